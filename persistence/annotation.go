@@ -72,7 +72,7 @@ type Hooks struct {
 
 // ObserveAnnotated registers the function that returns the hooks for each annotated log entry.
 // Call it before the first write.
-func (d *DB) ObserveAnnotated(fn func(op Op, annotation []byte) Hooks) { d.annotated = fn }
+func (d *DB) ObserveAnnotated(fn func(op Op, annotation []byte) Hooks) { d.hooksFor = fn }
 
 type applyingKey struct{}
 

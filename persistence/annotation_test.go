@@ -35,7 +35,7 @@ func TestHooksSeeEachEntryOfABatch(t *testing.T) {
 	})
 	rejected := publish("a", "never")
 	rejected.CAS = "another digest"
-	batch := entries(t, 1, publish("a", "1"), publish("a", "2"), rejected, publish("a", "3"), publish("a", "4"))
+	batch := logEntries(t, 1, publish("a", "1"), publish("a", "2"), rejected, publish("a", "3"), publish("a", "4"))
 	for i, author := range map[int]string{1: "ann", 2: "bob", 3: "carl"} {
 		batch[i].Data = (&persistence.Annotation{Data: []byte(author)}).Wrap(batch[i].Data)
 	}

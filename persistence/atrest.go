@@ -9,12 +9,14 @@ import (
 )
 
 // associatedData returns the AEAD associated data that binds encrypted content to this config.
-func (k ConfigKey) bound() []byte { return []byte(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID) }
+func (k ConfigKey) associatedData() []byte {
+	return []byte(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID)
+}
 
 // seal returns content in its stored form, which is encrypted if encryption at rest is enabled.
 func (t *txn) seal(k ConfigKey, content string) (string, error) {
-	if t.ring.Seals() {
-		return t.ring.Seal(k.bound(), []byte(content))
+	if t.keyring.Seals() {
+		return t.keyring.Seal(k.associatedData(), []byte(content))
 	}
 	if strings.HasPrefix(content, seal.Prefix) {
 		// The content would be mistaken for ciphertext as soon as a key is configured.
@@ -24,11 +26,11 @@ func (t *txn) seal(k ConfigKey, content string) (string, error) {
 }
 
 // open decrypts stored content. Unencrypted content is returned unchanged.
-func (s source) open(k ConfigKey, stored string) (string, error) {
+func (s querier) open(k ConfigKey, stored string) (string, error) {
 	if !strings.HasPrefix(stored, seal.Prefix) {
 		return stored, nil
 	}
-	text, err := s.ring.Open(k.bound(), stored)
+	text, err := s.keyring.Open(k.associatedData(), stored)
 	return string(text), err
 }
 
@@ -42,22 +44,22 @@ func IsSealed(err error) bool {
 const sealedOp opCode = 1
 
 // logAssociatedData is the AEAD associated data of encrypted log entries.
-const logName = "log"
+const logAssociatedData = "log"
 
 // Seal encodes op for the Raft log like Marshal, and encrypts the result if encryption at rest is
 // enabled.
 func (d *DB) Seal(op Op) ([]byte, error) {
 	b, err := Marshal(op)
-	if err != nil || !d.ring.Seals() {
+	if err != nil || !d.keyring.Seals() {
 		return b, err
 	}
-	s, err := d.ring.Seal([]byte(logName), b)
+	s, err := d.keyring.Seal([]byte(logAssociatedData), b)
 	return append([]byte{byte(sealedOp >> 8), byte(sealedOp)}, s...), err
 }
 
 // Unseal decodes an op that Seal or Marshal encoded.
 func (d *DB) Unseal(b []byte) (Op, error) {
-	plain, err := d.unsealed(b)
+	plain, err := d.decryptEntry(b)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +77,7 @@ func (d *DB) SinceSealed(b []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	plain, err := d.unsealed(b)
+	plain, err := d.decryptEntry(b)
 	if err != nil {
 		return 0, err
 	}
@@ -84,15 +86,15 @@ func (d *DB) SinceSealed(b []byte) (int, error) {
 		return 0, err
 	}
 	if fence != nil || annotation != nil {
-		return max(sinceCode(c), FenceVersion), nil
+		return max(minLogVersion(c), FenceVersion), nil
 	}
-	return sinceCode(c), nil
+	return minLogVersion(c), nil
 }
 
 // decryptEntry returns the marshaled op in a log entry, decrypting it if necessary.
-func (d *DB) unsealed(b []byte) ([]byte, error) {
+func (d *DB) decryptEntry(b []byte) ([]byte, error) {
 	if len(b) < 2 || opCode(b[0])<<8|opCode(b[1]) != sealedOp {
 		return b, nil
 	}
-	return d.ring.Open([]byte(logName), string(b[2:]))
+	return d.keyring.Open([]byte(logAssociatedData), string(b[2:]))
 }

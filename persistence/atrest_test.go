@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-func ring(tb testing.TB, plain bool, ids ...string) *seal.Keyring {
+func newKeyring(tb testing.TB, plain bool, ids ...string) *seal.Keyring {
 	tb.Helper()
 	var keys []seal.Key
 	for _, id := range ids {
@@ -56,7 +56,7 @@ func TestContentAtRest(t *testing.T) {
 		mustApply(t, db, persistence.PublishGray{ConfigKey: key(name), Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("1"), Content: secret, MD5: digest(secret)})
 	}
 	in(nil, func(db *persistence.DB) { write(db, "a") })
-	in(ring(t, false, "old"), func(db *persistence.DB) {
+	in(newKeyring(t, false, "old"), func(db *persistence.DB) {
 		write(db, "b")
 		readable(db, true)
 		if _, err := db.SearchConfigs(t.Context(), persistence.ConfigSearch{Detail: "fox"}, 1, 10); !errors.Is(err, persistence.ErrSealed) {
@@ -67,9 +67,9 @@ func TestContentAtRest(t *testing.T) {
 		}
 		readable(db, true)
 	})
-	inTheClear(t, path, plain)
+	wantNoPlaintext(t, path, plain)
 	in(nil, func(db *persistence.DB) { readable(db, false) })
-	in(ring(t, false, "new", "old"), func(db *persistence.DB) {
+	in(newKeyring(t, false, "new", "old"), func(db *persistence.DB) {
 		readable(db, true)
 		if r := must(db.Reseal(t.Context()))(t); r.Rows != 10 {
 			t.Errorf("%+v", r)
@@ -78,13 +78,13 @@ func TestContentAtRest(t *testing.T) {
 			t.Errorf("again %+v", r)
 		}
 	})
-	in(ring(t, false, "old"), func(db *persistence.DB) {
+	in(newKeyring(t, false, "old"), func(db *persistence.DB) {
 		readable(db, false)
 		if r := must(db.Reseal(t.Context()))(t); r.Failed != 10 {
 			t.Errorf("%+v", r)
 		}
 	})
-	in(ring(t, true, "new"), func(db *persistence.DB) {
+	in(newKeyring(t, true, "new"), func(db *persistence.DB) {
 		readable(db, true)
 		must(db.Reseal(t.Context()))(t)
 	})
@@ -93,7 +93,7 @@ func TestContentAtRest(t *testing.T) {
 
 // Reseal must finish the job if the server stopped after re-encrypting rows but before vacuuming,
 // or if plaintext was written and deleted while no key was configured.
-func TestSealingGoesOn(t *testing.T) {
+func TestResealResumesAfterRestart(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "p.db")
 	in := func(r *seal.Keyring, fn func(db *persistence.DB)) {
@@ -106,13 +106,13 @@ func TestSealingGoesOn(t *testing.T) {
 	}
 	secret := strings.Repeat("a secret ", 1000)
 	in(nil, func(db *persistence.DB) { must(db.Apply(t.Context(), publish("a", secret)))(t) })
-	in(ring(t, false, "k"), func(db *persistence.DB) { must(persistence.ResealRows(t.Context(), db))(t) })
+	in(newKeyring(t, false, "k"), func(db *persistence.DB) { must(persistence.ResealRows(t.Context(), db))(t) })
 	if !bytes.Contains(must(os.ReadFile(path))(t), []byte("a secret")) {
 		t.Fatal("nothing is left to be done")
 	}
 	for range 2 {
-		in(ring(t, false, "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
-		inTheClear(t, path, "a secret")
+		in(newKeyring(t, false, "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
+		wantNoPlaintext(t, path, "a secret")
 		in(nil, func(db *persistence.DB) {
 			must(db.Apply(t.Context(), publish("b", secret)))(t)
 			must(db.Apply(t.Context(), persistence.RemoveConfig{ConfigKey: publish("b", "").ConfigKey}))(t)
@@ -123,7 +123,7 @@ func TestSealingGoesOn(t *testing.T) {
 
 // wantNoPlaintext fails the test if the file of a closed database contains the given string, even
 // in free pages.
-func inTheClear(t *testing.T, path, what string) {
+func wantNoPlaintext(t *testing.T, path, what string) {
 	t.Helper()
 	if b := must(os.ReadFile(path))(t); bytes.Contains(b, []byte(what)) {
 		t.Errorf("%q stands in %s", what, filepath.Base(path))
@@ -131,7 +131,7 @@ func inTheClear(t *testing.T, path, what string) {
 }
 
 func TestSealedLogEntries(t *testing.T) {
-	db := must(persistence.OpenFile(filepath.Join(t.TempDir(), "p.db"), persistence.Options{Keys: ring(t, false, "k")}))(t)
+	db := must(persistence.OpenFile(filepath.Join(t.TempDir(), "p.db"), persistence.Options{Keys: newKeyring(t, false, "k")}))(t)
 	defer func() { _ = db.Close() }()
 	b := must(db.Seal(publish("a", "a secret")))(t)
 	if bytes.Contains(b, []byte("a secret")) {
@@ -149,8 +149,8 @@ func TestSealedLogEntries(t *testing.T) {
 	}
 }
 
-func TestSealedBeginningRefused(t *testing.T) {
-	wantRefusal(t, open(t), publish("a", seal.Prefix+"x"), persistence.ErrValue)
+func TestRejectsContentWithEncryptionPrefix(t *testing.T) {
+	wantRejection(t, open(t), publish("a", seal.Prefix+"x"), persistence.ErrValue)
 }
 
 // SinceSealed returns the log version that an entry requires, or an error if this node cannot read
@@ -161,7 +161,7 @@ func TestSinceSealed(t *testing.T) {
 		t.Cleanup(func() { _ = db.Close() })
 		return db
 	}
-	plain, sealed, other := open(nil), open(ring(t, false, "a")), open(ring(t, false, "b"))
+	plain, sealed, other := open(nil), open(newKeyring(t, false, "a")), open(newKeyring(t, false, "b"))
 	op := publish("a", "x")
 	readable, secret := must(plain.Seal(op))(t), must(sealed.Seal(op))(t)
 	for _, tt := range []struct {

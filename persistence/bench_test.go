@@ -82,7 +82,7 @@ func cpuTime(b *testing.B) time.Duration {
 func BenchmarkLoad(b *testing.B) {
 	db := open(b)
 	const configs = 50_000
-	fill(b, db, configs)
+	publishMany(b, db, configs)
 	for _, content := range []bool{false, true} {
 		b.Run(fmt.Sprintf("content=%v", content), func(b *testing.B) {
 			b.ReportAllocs()
@@ -108,7 +108,7 @@ func BenchmarkLoad(b *testing.B) {
 }
 
 // publishMany publishes n configs of 1 KB.
-func fill(b *testing.B, db *persistence.DB, n int) {
+func publishMany(b *testing.B, db *persistence.DB, n int) {
 	b.Helper()
 	body := strings.Repeat("k=v\n", 256)
 	var next atomic.Int64

@@ -32,8 +32,8 @@ func (c CapacityOf) table() (table, column string) {
 // capacityScope returns the scope that a config counts toward in addition to the cluster: its
 // namespace, or its group if it is in the public namespace. In the Nacos 3 layout, public configs
 // count toward the namespace "public".
-func (l *layout) counter(k ConfigKey) CapacityOf {
-	if t := l.tenant(k.Tenant); t != "" {
+func (l *layout) capacityScope(k ConfigKey) CapacityOf {
+	if t := l.storedTenant(k.Tenant); t != "" {
 		return CapacityOf{true, t}
 	}
 	return CapacityOf{false, k.Group}
@@ -41,31 +41,31 @@ func (l *layout) counter(k ConfigKey) CapacityOf {
 
 // adjustUsage increments (d > 0) or decrements the usage counters of the cluster and of the
 // config's namespace or group. It does nothing if q is nil.
-func (q *Quotas) add(tx *txn, k ConfigKey, d int, now time.Time) error {
+func (q *Quotas) adjustUsage(tx *txn, k ConfigKey, d int, now time.Time) error {
 	if q == nil {
 		return nil
 	}
-	who := tx.lay.counter(k)
-	if err := q.bump(tx, who, d, now); err != nil {
+	scope := tx.layout.capacityScope(k)
+	if err := q.adjustCounter(tx, scope, d, now); err != nil {
 		return err
 	}
 	// All writers contend for the cluster's row, so it is updated last to hold its lock for the
 	// shortest time.
-	return q.bump(tx, CapacityOf{}, d, now)
+	return q.adjustCounter(tx, CapacityOf{}, d, now)
 }
 
-func (q *Quotas) bump(tx *txn, who CapacityOf, d int, now time.Time) error {
-	table, column := who.table()
+func (q *Quotas) adjustCounter(tx *txn, scope CapacityOf, d int, now time.Time) error {
+	table, column := scope.table()
 	set := "`usage` + 1"
 	if d < 0 {
 		set = "CASE WHEN `usage` > 0 THEN `usage` - 1 ELSE 0 END"
 	}
 	move := func() (int64, error) {
-		return tx.exec("UPDATE "+table+" SET `usage` = "+set+", gmt_modified = ? WHERE "+column+" = ?", tx.lay.at(tx.lay.second(now)), who.Name)
+		return tx.exec("UPDATE "+table+" SET `usage` = "+set+", gmt_modified = ? WHERE "+column+" = ?", tx.layout.timeValue(tx.layout.truncateTime(now)), scope.Name)
 	}
 	n, err := move()
 	if err == nil && n == 0 {
-		n, err = tx.makeCapacity(who, *q, now)
+		n, err = tx.insertCapacity(scope, *q, now)
 	}
 	if err == nil && n == 0 { // another writer inserted the row without counting this config
 		_, err = move()
@@ -76,9 +76,9 @@ func (q *Quotas) bump(tx *txn, who CapacityOf, d int, now time.Time) error {
 // capacityInsert returns the start of an INSERT into a capacity table, and the zero values for its
 // limit columns. The caller supplies the leading values: name, quota, usage, creation time and
 // modification time.
-func (l *layout) newCapacity(table, column string) (insert, zeros string) {
+func (l *layout) capacityInsert(table, column string) (insert, zeros string) {
 	limits, zeros := "max_size, max_aggr_count, max_aggr_size", "0, 0, 0"
-	if l.historyMost {
+	if l.hasMaxHistory {
 		limits, zeros = limits+", max_history_count", zeros+", 0"
 	}
 	return "INSERT INTO " + table + " (" + column + ", quota, `usage`, gmt_create, gmt_modified, " + limits + ") ", zeros
@@ -86,37 +86,37 @@ func (l *layout) newCapacity(table, column string) (insert, zeros string) {
 
 // insertCapacity inserts a capacity row with the current usage. It does nothing if the row already
 // exists.
-func (t *txn) makeCapacity(who CapacityOf, q Quotas, now time.Time) (n int64, err error) {
-	table, column := who.table()
-	usage, err := t.countUsage(who)
+func (t *txn) insertCapacity(scope CapacityOf, q Quotas, now time.Time) (n int64, err error) {
+	table, column := scope.table()
+	usage, err := t.countUsage(scope)
 	if err != nil {
 		return 0, err
 	}
-	std := q.Group
+	defaultQuota := q.Group
 	switch {
-	case who.Tenant:
-		std = q.Tenant
-	case who.Name == "":
-		std = q.Cluster
+	case scope.Tenant:
+		defaultQuota = q.Tenant
+	case scope.Name == "":
+		defaultQuota = q.Cluster
 	}
 	var quota int64
-	if std > 0 && usage >= std {
-		quota = usage + std*q.Percent/100
+	if defaultQuota > 0 && usage >= defaultQuota {
+		quota = usage + defaultQuota*q.Percent/100
 	}
-	at := t.lay.at(t.lay.second(now))
-	insert, zeros := t.lay.newCapacity(table, column)
-	return t.exec(insert+"VALUES (?,?,?,?,?,"+zeros+")"+t.lay.orSkip(column), who.Name, quota, usage, at, at)
+	at := t.layout.timeValue(t.layout.truncateTime(now))
+	insert, zeros := t.layout.capacityInsert(table, column)
+	return t.exec(insert+"VALUES (?,?,?,?,?,"+zeros+")"+t.layout.ignoreDuplicates(column), scope.Name, quota, usage, at, at)
 }
 
-func (t *txn) countUsage(who CapacityOf) (n int64, err error) {
+func (t *txn) countUsage(scope CapacityOf) (n int64, err error) {
 	q, args := "SELECT COUNT(*) FROM config_info", []any{}
 	switch {
-	case who.Tenant:
-		q, args = q+" WHERE tenant_id = ?", []any{who.Name}
-	case who.Name != "":
-		q, args = q+" WHERE group_id = ? AND tenant_id = ''", []any{who.Name}
+	case scope.Tenant:
+		q, args = q+" WHERE tenant_id = ?", []any{scope.Name}
+	case scope.Name != "":
+		q, args = q+" WHERE group_id = ? AND tenant_id = ''", []any{scope.Name}
 	}
-	_, err = t.one(q, args, &n)
+	_, err = t.queryRow(q, args, &n)
 	return n, err
 }
 
@@ -129,13 +129,13 @@ type EnsureCapacity struct {
 }
 
 func (EnsureCapacity) code() opCode  { return opEnsureCapacity }
-func (EnsureCapacity) refusesFirst() {}
+func (EnsureCapacity) rejectsEarly() {}
 
 func (o EnsureCapacity) run(tx *txn) (Result, error) {
-	if !fit(o.Of.Name, 128) {
+	if !fitsWidth(o.Of.Name, 128) {
 		return Result{}, ErrValue
 	}
-	n, err := tx.makeCapacity(o.Of, o.Quotas, o.Time)
+	n, err := tx.insertCapacity(o.Of, o.Quotas, o.Time)
 	return Result{N: n}, err
 }
 
@@ -147,30 +147,30 @@ type InitCapacity struct {
 }
 
 func (InitCapacity) code() opCode  { return opInitCapacity }
-func (InitCapacity) refusesFirst() {}
+func (InitCapacity) rejectsEarly() {}
 
 func (o InitCapacity) run(tx *txn) (Result, error) {
-	n, err := tx.makeCapacity(CapacityOf{}, o.Quotas, o.Time)
+	n, err := tx.insertCapacity(CapacityOf{}, o.Quotas, o.Time)
 	if err != nil {
 		return Result{}, err
 	}
 	res := Result{N: n}
-	at := tx.lay.at(tx.lay.second(o.Time))
+	at := tx.layout.timeValue(tx.layout.truncateTime(o.Time))
 	for _, t := range []struct {
 		table, column, of string
-		std               int64
+		defaultQuota      int64
 	}{
 		{"group_capacity", "group_id", "tenant_id = '' AND group_id <> ''", o.Quotas.Group},
 		{"tenant_capacity", "tenant_id", "tenant_id <> ''", o.Quotas.Tenant},
 	} {
-		std := t.std
-		if std <= 0 {
-			std = math.MaxInt64 // no default quota, so it is never reached
+		defaultQuota := t.defaultQuota
+		if defaultQuota <= 0 {
+			defaultQuota = math.MaxInt64 // no default quota, so it is never reached
 		}
-		insert, zeros := tx.lay.newCapacity(t.table, t.column)
+		insert, zeros := tx.layout.capacityInsert(t.table, t.column)
 		n, err := tx.exec(insert+"SELECT "+t.column+", CASE WHEN COUNT(*) >= ? THEN COUNT(*) + ? ELSE 0 END, COUNT(*), ?, ?, "+zeros+" FROM config_info WHERE "+t.of+
-			" GROUP BY "+t.column+tx.lay.orSkip(t.table+"."+t.column),
-			std, t.std*o.Quotas.Percent/100, at, at)
+			" GROUP BY "+t.column+tx.layout.ignoreDuplicates(t.table+"."+t.column),
+			defaultQuota, t.defaultQuota*o.Quotas.Percent/100, at, at)
 		if err != nil {
 			return Result{}, err
 		}
@@ -193,7 +193,7 @@ func (o UpdateCapacity) run(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	table, column := o.Of.table()
-	set, args := "gmt_modified = ?", []any{tx.lay.at(tx.lay.second(o.Time))}
+	set, args := "gmt_modified = ?", []any{tx.layout.timeValue(tx.layout.truncateTime(o.Time))}
 	for _, c := range []struct {
 		name  string
 		value *int64
@@ -210,10 +210,10 @@ func (o UpdateCapacity) run(tx *txn) (Result, error) {
 type CorrectUsage struct{ Time time.Time }
 
 func (CorrectUsage) code() opCode  { return opCorrectUsage }
-func (CorrectUsage) refusesFirst() {}
+func (CorrectUsage) rejectsEarly() {}
 
 func (o CorrectUsage) run(tx *txn) (Result, error) {
-	at := tx.lay.at(tx.lay.second(o.Time))
+	at := tx.layout.timeValue(tx.layout.truncateTime(o.Time))
 	var res Result
 	for _, q := range []string{
 		"UPDATE group_capacity SET `usage` = (SELECT COUNT(*) FROM config_info), gmt_modified = ? WHERE group_id = ''",
@@ -231,14 +231,14 @@ func (o CorrectUsage) run(tx *txn) (Result, error) {
 
 // Capacity returns the capacity row of a group or namespace, or nil if it does not exist.
 func (d *DB) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
 	table, column := of.table()
 	var c Capacity
-	ok, err := s.one(ctx, "SELECT id, "+column+", quota, `usage`, max_size, max_aggr_count, max_aggr_size, gmt_create, gmt_modified FROM "+table+" WHERE "+column+" = ?",
-		[]any{of.Name}, &c.ID, &c.Name, &c.Quota, &c.Usage, &c.MaxSize, &c.MaxAggrCount, &c.MaxAggrSize, stamp{&c.Created}, stamp{&c.Modified})
+	ok, err := s.queryRow(ctx, "SELECT id, "+column+", quota, `usage`, max_size, max_aggr_count, max_aggr_size, gmt_create, gmt_modified FROM "+table+" WHERE "+column+" = ?",
+		[]any{of.Name}, &c.ID, &c.Name, &c.Quota, &c.Usage, &c.MaxSize, &c.MaxAggrCount, &c.MaxAggrSize, timeScanner{&c.Created}, timeScanner{&c.Modified})
 	if !ok {
 		return nil, err
 	}
@@ -247,16 +247,16 @@ func (d *DB) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
 
 // Usages returns all usage counters.
 func (d *DB) Usages(ctx context.Context) (map[CapacityOf]int64, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
 	out := map[CapacityOf]int64{}
 	const q = "SELECT 0, group_id, `usage` FROM group_capacity UNION ALL SELECT 1, tenant_id, `usage` FROM tenant_capacity"
-	err = s.each(ctx, q, nil, func(r *sql.Rows) error {
+	err = s.eachRow(ctx, q, nil, func(r *sql.Rows) error {
 		var of CapacityOf
 		var n int64
-		err := r.Scan(&of.Tenant, text{&of.Name}, &n)
+		err := r.Scan(&of.Tenant, stringScanner{&of.Name}, &n)
 		out[of] = n
 		return err
 	})
@@ -268,40 +268,40 @@ func (d *DB) Usages(ctx context.Context) (map[CapacityOf]int64, error) {
 type MergeAggregate struct{ ConfigKey }
 
 func (MergeAggregate) code() opCode  { return opMergeAggregate }
-func (MergeAggregate) refusesFirst() {}
+func (MergeAggregate) rejectsEarly() {}
 
 func (o MergeAggregate) run(tx *txn) (Result, error) {
-	if !tx.lay.aggr {
+	if !tx.layout.hasAggr {
 		return Result{}, ErrUnsupported
 	}
-	n, err := tx.exec("DELETE FROM config_info_aggr WHERE data_id = ? AND group_id = ? AND tenant_id = ?", o.DataID, o.Group, tx.lay.tenant(o.Tenant))
+	n, err := tx.exec("DELETE FROM config_info_aggr WHERE data_id = ? AND group_id = ? AND tenant_id = ?", o.DataID, o.Group, tx.layout.storedTenant(o.Tenant))
 	return Result{N: n}, err
 }
 
 // Aggregated lists the configs that are stored as parts. Only Nacos 1.x to 2.4 create such configs.
 func (d *DB) Aggregated(ctx context.Context) ([]ConfigKey, error) {
-	s, err := d.source(live)
-	if err != nil || !s.lay.aggr {
+	s, err := d.querier(liveOnly)
+	if err != nil || !s.layout.hasAggr {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM config_info_aggr ORDER BY tenant_id, group_id, data_id", nil, func(r *sql.Rows, k *ConfigKey) error {
-		err := r.Scan(&k.DataID, &k.Group, text{&k.Tenant})
-		k.Tenant = s.lay.tenantOf(k.Tenant)
+	return queryAll(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM config_info_aggr ORDER BY tenant_id, group_id, data_id", nil, func(r *sql.Rows, k *ConfigKey) error {
+		err := r.Scan(&k.DataID, &k.Group, stringScanner{&k.Tenant})
+		k.Tenant = s.layout.namespaceOf(k.Tenant)
 		return err
 	})
 }
 
 // Aggregates lists the parts of an aggregated config, ordered by datum ID.
 func (d *DB) Aggregates(ctx context.Context, k ConfigKey) ([]Aggregate, error) {
-	s, err := d.source(live)
-	if err != nil || !s.lay.aggr {
+	s, err := d.querier(liveOnly)
+	if err != nil || !s.layout.hasAggr {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT id, data_id, group_id, tenant_id, datum_id, content, app_name, gmt_modified FROM config_info_aggr"+
-		" WHERE data_id = ? AND group_id = ? AND tenant_id = ? ORDER BY datum_id", []any{k.DataID, k.Group, s.lay.tenant(k.Tenant)},
+	return queryAll(ctx, s, "SELECT id, data_id, group_id, tenant_id, datum_id, content, app_name, gmt_modified FROM config_info_aggr"+
+		" WHERE data_id = ? AND group_id = ? AND tenant_id = ? ORDER BY datum_id", []any{k.DataID, k.Group, s.layout.storedTenant(k.Tenant)},
 		func(r *sql.Rows, a *Aggregate) error {
-			err := r.Scan(&a.ID, &a.DataID, &a.Group, text{&a.Tenant}, &a.DatumID, &a.Content, text{&a.AppName}, stamp{&a.Modified})
-			a.Tenant = s.lay.tenantOf(a.Tenant)
+			err := r.Scan(&a.ID, &a.DataID, &a.Group, stringScanner{&a.Tenant}, &a.DatumID, &a.Content, stringScanner{&a.AppName}, timeScanner{&a.Modified})
+			a.Tenant = s.layout.namespaceOf(a.Tenant)
 			return err
 		})
 }

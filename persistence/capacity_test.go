@@ -36,7 +36,7 @@ func testCapacity(t *testing.T, db *persistence.DB) {
 	}
 }
 
-func testCapacityOfAll(t *testing.T, db *persistence.DB) {
+func testInitCapacity(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	q := persistence.Quotas{Cluster: 100, Group: 2, Tenant: 2, Percent: 100}
 	for _, n := range []string{"a", "b"} {

@@ -8,23 +8,23 @@ import (
 
 // Op codes for configs. They are stored in the Raft log and must never change.
 const (
-	opPublishConfig  opCode = 200
-	opRemoveConfig   opCode = 201
-	opRemoveConfigs  opCode = 202
-	opUpdateMetadata opCode = 203
-	opReviseConfig   opCode = 204 // PublishConfig with Keep
-	opRemoveWhole    opCode = 205 // RemoveConfig with Grays
-	opRemoveWholes   opCode = 206 // RemoveConfigs with Grays
-	opPublishGray    opCode = 210
-	opRemoveGray     opCode = 211
-	opPublishGrayIf  opCode = 212 // PublishGray with InsertOnly or UpdateOnly
-	opRemoveGrayIf   opCode = 213 // RemoveGray with CAS
-	opPurgeHistory   opCode = 220
-	opEnsureCapacity opCode = 230
-	opUpdateCapacity opCode = 231
-	opCorrectUsage   opCode = 232
-	opInitCapacity   opCode = 233
-	opMergeAggregate opCode = 240
+	opPublishConfig         opCode = 200
+	opRemoveConfig          opCode = 201
+	opRemoveConfigs         opCode = 202
+	opUpdateMetadata        opCode = 203
+	opPublishConfigKeep     opCode = 204 // PublishConfig with Keep
+	opRemoveConfigAndGrays  opCode = 205 // RemoveConfig with Grays
+	opRemoveConfigsAndGrays opCode = 206 // RemoveConfigs with Grays
+	opPublishGray           opCode = 210
+	opRemoveGray            opCode = 211
+	opPublishGrayIf         opCode = 212 // PublishGray with InsertOnly or UpdateOnly
+	opRemoveGrayIf          opCode = 213 // RemoveGray with CAS
+	opPurgeHistory          opCode = 220
+	opEnsureCapacity        opCode = 230
+	opUpdateCapacity        opCode = 231
+	opCorrectUsage          opCode = 232
+	opInitCapacity          opCode = 233
+	opMergeAggregate        opCode = 240
 )
 
 // maxNote is the maximum length of a change note, in characters. The database does not enforce it.
@@ -72,7 +72,7 @@ type PublishConfig struct {
 
 func (o PublishConfig) code() opCode {
 	if o.Keep {
-		return opReviseConfig
+		return opPublishConfigKeep
 	}
 	return opPublishConfig
 }
@@ -87,13 +87,13 @@ func (o PublishConfig) Earlier() Op {
 	return o
 }
 
-func (PublishConfig) refusesFirst() {}
+func (PublishConfig) rejectsEarly() {}
 
 func (o PublishConfig) run(tx *txn) (Result, error) {
-	if !fits(o) || !tagsFit(o.Tags) { // enforce the column limits of an external database
+	if !fitsColumns(o) || !areTagsValid(o.Tags) { // enforce the column limits of an external database
 		return Result{}, ErrValue
 	}
-	old, err := tx.stored(o.ConfigKey)
+	old, err := tx.lockConfig(o.ConfigKey)
 	if err != nil {
 		return Result{}, err
 	}
@@ -114,32 +114,32 @@ func (o PublishConfig) insert(tx *txn) (Result, error) {
 	if o.Type == nil && o.NewType != "" {
 		o.Type = &o.NewType
 	}
-	res := Result{Created: true, Time: tx.lay.second(o.Time), AppName: deref(o.AppName), Tags: joinTags(o.Tags), Type: o.Type, Desc: o.Desc}
+	res := Result{Created: true, Time: tx.layout.truncateTime(o.Time), AppName: deref(o.AppName), Tags: normalizeTags(o.Tags), Type: o.Type, Desc: o.Desc}
 	sealed, err := tx.seal(o.ConfigKey, o.Content)
 	if err != nil {
 		return Result{}, err
 	}
-	if res.ID, err = o.insertRow(tx, tx.lay.tenant(o.Tenant), sealed); err != nil {
+	if res.ID, err = o.insertRow(tx, tx.layout.storedTenant(o.Tenant), sealed); err != nil {
 		return Result{}, err
 	}
-	if err := tx.twin(o, sealed); err != nil {
+	if err := tx.writeCompatRow(o, sealed); err != nil {
 		return Result{}, err
 	}
 	if err := tx.addHistory(historyRow{
 		key: o.ConfigKey, app: deref(o.AppName), sealed: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
-		by: o.Writer, op: "I", ext: o.extInfo(),
+		writer: o.Writer, op: "I", ext: o.extInfo(),
 	}); err != nil {
 		return Result{}, err
 	}
-	return res, o.Count.add(tx, o.ConfigKey, 1, o.Time)
+	return res, o.Count.adjustUsage(tx, o.ConfigKey, 1, o.Time)
 }
 
 func (o PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) {
 	q := "INSERT INTO config_info (data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, c_desc, c_use, effect, type, c_schema"
-	at := tx.lay.at(tx.lay.second(o.Time))
-	args := append(make([]any, 0, 16), o.DataID, o.Group, tenant, deref(o.AppName), sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, at, at,
+	at := tx.layout.timeValue(tx.layout.truncateTime(o.Time))
+	args := append(make([]any, 0, 16), o.DataID, o.Group, tenant, deref(o.AppName), sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, at, at,
 		o.Desc, o.Use, o.Effect, o.Type, o.Schema)
-	if tx.lay.configKey {
+	if tx.layout.hasConfigDataKey {
 		q, args = q+", encrypted_data_key) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)", append(args, o.EncryptedDataKey)
 	} else {
 		q += ") VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)"
@@ -155,8 +155,8 @@ func (o PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) 
 }
 
 func (o PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
-	res := Result{ID: old.id, Time: tx.lay.second(o.Time)}
-	if err := tx.copyHistory(old, o.Writer, "U"); err != nil {
+	res := Result{ID: old.id, Time: tx.layout.truncateTime(o.Time)}
+	if err := tx.copyToHistory(old, o.Writer, "U"); err != nil {
 		return Result{}, err
 	}
 	sealed, err := tx.seal(o.ConfigKey, o.Content)
@@ -168,11 +168,11 @@ func (o PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 		app = *o.AppName
 	}
 	if o.Keep {
-		o.keep(old)
+		o.fillFromStored(old)
 	}
 	q := "UPDATE config_info SET content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_modified = ?, app_name = ?, c_desc = ?, c_use = ?, effect = ?, type = ?, c_schema = ?"
-	args := append(make([]any, 0, 13), sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, tx.lay.at(res.Time), app, o.Desc, o.Use, o.Effect, o.Type, o.Schema)
-	if tx.lay.configKey {
+	args := append(make([]any, 0, 13), sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, tx.layout.timeValue(res.Time), app, o.Desc, o.Use, o.Effect, o.Type, o.Schema)
+	if tx.layout.hasConfigDataKey {
 		q, args = q+", encrypted_data_key = ?", append(args, o.EncryptedDataKey)
 	}
 	if _, err := tx.exec(q+" WHERE id = ?", append(args, old.id)...); err != nil {
@@ -187,24 +187,24 @@ func (o PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 				return Result{}, err
 			}
 		}
-		if err := tx.addTags(old.id, tx.lay.tenant(o.Tenant), o.ConfigKey, o.Tags); err != nil {
+		if err := tx.addTags(old.id, tx.layout.storedTenant(o.Tenant), o.ConfigKey, o.Tags); err != nil {
 			return Result{}, err
 		}
 	} else {
 		o.Tags = old.tags
 	}
-	o.AppName, res.AppName, res.Tags, res.Type, res.Desc = &app, app, joinTags(o.Tags), o.Type, o.Desc
-	return res, tx.twin(o, sealed)
+	o.AppName, res.AppName, res.Tags, res.Type, res.Desc = &app, app, normalizeTags(o.Tags), o.Type, o.Desc
+	return res, tx.writeCompatRow(o, sealed)
 }
 
 // fillFromStored replaces the nil fields with the stored values.
-func (o *PublishConfig) keep(old *storedConfig) {
+func (o *PublishConfig) fillFromStored(old *storedConfig) {
 	for _, f := range []struct {
-		said   **string
+		info   **string
 		stored *string
 	}{{&o.Type, old.typ}, {&o.Desc, old.desc}, {&o.Use, old.use}, {&o.Effect, old.effect}, {&o.Schema, old.schema}} {
-		if *f.said == nil {
-			*f.said = f.stored
+		if *f.info == nil {
+			*f.info = f.stored
 		}
 	}
 }
@@ -222,7 +222,7 @@ type RemoveConfig struct {
 
 func (o RemoveConfig) code() opCode {
 	if o.Grays {
-		return opRemoveWhole
+		return opRemoveConfigAndGrays
 	}
 	return opRemoveConfig
 }
@@ -233,10 +233,10 @@ func (o RemoveConfig) Earlier() Op {
 	return o
 }
 
-func (RemoveConfig) refusesFirst() {}
+func (RemoveConfig) rejectsEarly() {}
 
 func (o RemoveConfig) run(tx *txn) (Result, error) {
-	old, err := tx.stored(o.ConfigKey)
+	old, err := tx.lockConfig(o.ConfigKey)
 	if err != nil {
 		return Result{}, err
 	}
@@ -246,7 +246,7 @@ func (o RemoveConfig) run(tx *txn) (Result, error) {
 	case o.CAS != "" && old.md5 != o.CAS:
 		return Result{}, ErrConflict
 	}
-	return Result{ID: old.id, N: 1, Time: tx.lay.second(o.Time)}, tx.removeConfig(old, o.ConfigKey, o.Writer, o.Count, o.Grays)
+	return Result{ID: old.id, N: 1, Time: tx.layout.truncateTime(o.Time)}, tx.removeConfig(old, o.ConfigKey, o.Writer, o.Count, o.Grays)
 }
 
 // RemoveConfigs deletes configs by ID and ignores unknown IDs. Result.Keys lists the deleted
@@ -261,7 +261,7 @@ type RemoveConfigs struct {
 
 func (o RemoveConfigs) code() opCode {
 	if o.Grays {
-		return opRemoveWholes
+		return opRemoveConfigsAndGrays
 	}
 	return opRemoveConfigs
 }
@@ -273,16 +273,16 @@ func (o RemoveConfigs) Earlier() Op {
 }
 
 func (o RemoveConfigs) run(tx *txn) (Result, error) {
-	res := Result{Time: tx.lay.second(o.Time)}
+	res := Result{Time: tx.layout.truncateTime(o.Time)}
 	for _, id := range o.IDs {
-		k, err := tx.keyOf(id)
+		k, err := tx.configKeyByID(id)
 		if err != nil {
 			return Result{}, err
 		}
 		if k == nil {
 			continue
 		}
-		old, err := tx.stored(*k)
+		old, err := tx.lockConfig(*k)
 		if err != nil {
 			return Result{}, err
 		}
@@ -308,13 +308,13 @@ type UpdateMetadata struct {
 }
 
 func (UpdateMetadata) code() opCode  { return opUpdateMetadata }
-func (UpdateMetadata) refusesFirst() {}
+func (UpdateMetadata) rejectsEarly() {}
 
 func (o UpdateMetadata) run(tx *txn) (Result, error) {
-	if !fitp(o.Desc, 256) || !tagsFit(o.Tags) {
+	if !fitsWidthOrNil(o.Desc, 256) || !areTagsValid(o.Tags) {
 		return Result{}, ErrValue
 	}
-	old, err := tx.stored(o.ConfigKey)
+	old, err := tx.lockConfig(o.ConfigKey)
 	if err != nil {
 		return Result{}, err
 	}
@@ -331,7 +331,7 @@ func (o UpdateMetadata) run(tx *txn) (Result, error) {
 			return Result{}, err
 		}
 	}
-	return Result{ID: old.id}, tx.addTags(old.id, tx.lay.tenant(o.Tenant), o.ConfigKey, o.Tags)
+	return Result{ID: old.id}, tx.addTags(old.id, tx.layout.storedTenant(o.Tenant), o.ConfigKey, o.Tags)
 }
 
 func deref(s *string) string {
@@ -342,18 +342,18 @@ func deref(s *string) string {
 }
 
 // fitsWidth reports whether s has at most n characters.
-func fit(s string, n int) bool { return len(s) <= n || utf8.RuneCountInString(s) <= n }
+func fitsWidth(s string, n int) bool { return len(s) <= n || utf8.RuneCountInString(s) <= n }
 
-func fitp(s *string, n int) bool { return s == nil || fit(*s, n) }
+func fitsWidthOrNil(s *string, n int) bool { return s == nil || fitsWidth(*s, n) }
 
 // areTagsValid reports whether all tags fit their column and are distinct. Like the table's unique
 // key, it ignores trailing spaces.
-func tagsFit(tags *string) bool {
+func areTagsValid(tags *string) bool {
 	items := splitTags(tags)
 	seen := make(map[string]bool, len(items))
 	for _, t := range items {
 		k := strings.TrimRight(t, " ")
-		if !fit(t, 128) || seen[k] {
+		if !fitsWidth(t, 128) || seen[k] {
 			return false
 		}
 		seen[k] = true

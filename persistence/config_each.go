@@ -10,17 +10,17 @@ import (
 
 // KeysByIDs returns the keys of the configs with the given IDs. It ignores unknown IDs.
 func (d *DB) KeysByIDs(ctx context.Context, ids []int64) (keys []ConfigKey, err error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	from, and := s.lay.configSource()
+	from, and := s.layout.configSource()
 	for part := range slices.Chunk(ids, 512) {
-		in, args := inIDs(part)
-		err := s.each(ctx, "SELECT c.data_id, c.group_id, c.tenant_id"+from+and+"c.id IN "+in, args, func(r *sql.Rows) error {
+		in, args := idPlaceholders(part)
+		err := s.eachRow(ctx, "SELECT c.data_id, c.group_id, c.tenant_id"+from+and+"c.id IN "+in, args, func(r *sql.Rows) error {
 			var k ConfigKey
-			err := r.Scan(&k.DataID, text{&k.Group}, text{&k.Tenant})
-			k.Tenant = s.lay.tenantOf(k.Tenant)
+			err := r.Scan(&k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant})
+			k.Tenant = s.layout.namespaceOf(k.Tenant)
 			keys = append(keys, k)
 			return err
 		})
@@ -33,12 +33,12 @@ func (d *DB) KeysByIDs(ctx context.Context, ids []int64) (keys []ConfigKey, err 
 
 // A batch of rows is full when it reaches either of these limits.
 const (
-	batchRows  = 200
-	batchBytes = 4 << 20
+	maxBatchRows  = 200
+	maxBatchBytes = 4 << 20
 )
 
 // errBatchFull is returned by a row callback to stop a query early.
-var errEnough = errors.New("batch is full")
+var errBatchFull = errors.New("batch is full")
 
 // EachConfig calls fn, in ID order, for each config with one of the given IDs, including its
 // content and tags. It reads batches of a few megabytes, and holds no lock or open query while fn
@@ -46,7 +46,7 @@ var errEnough = errors.New("batch is full")
 func (d *DB) EachConfig(ctx context.Context, ids []int64, fn func(*ConfigInfo) error) error {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	for len(ids) > 0 {
-		rows, rest, err := d.someConfigs(ctx, ids)
+		rows, rest, err := d.readConfigBatch(ctx, ids)
 		if err != nil {
 			return err
 		}
@@ -62,18 +62,18 @@ func (d *DB) EachConfig(ctx context.Context, ids []int64, fn func(*ConfigInfo) e
 
 // readConfigBatch reads one batch of configs from the start of ids, which must be sorted, and
 // returns the remaining IDs.
-func (d *DB) someConfigs(ctx context.Context, ids []int64) (rows []ConfigInfo, rest []int64, err error) {
-	s, err := d.source(mirrored)
+func (d *DB) readConfigBatch(ctx context.Context, ids []int64) (rows []ConfigInfo, rest []int64, err error) {
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, nil, err
 	}
-	n := min(len(ids), batchRows)
-	from, and := s.lay.configSource()
-	in, args := inIDs(ids[:n])
+	n := min(len(ids), maxBatchRows)
+	from, and := s.layout.configSource()
+	in, args := idPlaceholders(ids[:n])
 	bytes := 0
-	err = s.each(ctx, "SELECT "+s.lay.configCols(true, true)+from+and+"c.id IN "+in+" ORDER BY c.id", args, func(r *sql.Rows) error {
-		if bytes >= batchBytes {
-			return errEnough
+	err = s.eachRow(ctx, "SELECT "+s.layout.configCols(true, true)+from+and+"c.id IN "+in+" ORDER BY c.id", args, func(r *sql.Rows) error {
+		if bytes >= maxBatchBytes {
+			return errBatchFull
 		}
 		var c ConfigInfo
 		err := s.scanConfig(r, &c)
@@ -81,7 +81,7 @@ func (d *DB) someConfigs(ctx context.Context, ids []int64) (rows []ConfigInfo, r
 		return err
 	})
 	rest = ids[n:]
-	if errors.Is(err, errEnough) {
+	if errors.Is(err, errBatchFull) {
 		at, _ := slices.BinarySearch(ids, rows[len(rows)-1].ID)
 		rest, err = ids[at+1:], nil
 	}
@@ -93,7 +93,7 @@ func (d *DB) someConfigs(ctx context.Context, ids []int64) (rows []ConfigInfo, r
 
 // idPlaceholders returns the operand of an SQL IN clause and its arguments. It pads the list to a
 // power of two by repeating the last ID, to limit the number of distinct prepared statements.
-func inIDs(ids []int64) (in string, args []any) {
+func idPlaceholders(ids []int64) (in string, args []any) {
 	n := 1
 	for n < len(ids) {
 		n *= 2

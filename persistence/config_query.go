@@ -11,7 +11,7 @@ import (
 // configSource returns the FROM clause for config queries, and the keyword that appends a condition
 // to it. In the Nacos 3 layout, it excludes the compatibility rows under tenant "".
 func (l *layout) configSource() (from, and string) {
-	if l.public != "" {
+	if l.publicID != "" {
 		return " FROM config_info c WHERE c.tenant_id <> ''", " AND "
 	}
 	return " FROM config_info c", " WHERE "
@@ -30,14 +30,14 @@ func (l *layout) configCols(content, tags bool) string {
 func (l *layout) configColsWith(body string, tags bool) string {
 	tagCol := "NULL"
 	if tags {
-		tagCol = l.tags
+		tagCol = l.tagsQuery
 	}
-	return "c.id, c.data_id, c.group_id, c.tenant_id, " + body + ", c.md5, " + l.dataKeyOf("c") +
+	return "c.id, c.data_id, c.group_id, c.tenant_id, " + body + ", c.md5, " + l.dataKeyColumn("c") +
 		", c.app_name, c.type, c.src_user, c.src_ip, c.c_desc, c.c_use, c.effect, c.c_schema, c.gmt_create, c.gmt_modified, " + tagCol
 }
 
-func (s source) scanConfig(r *sql.Rows, c *ConfigInfo) error {
-	if err := s.scanStored(r, c); err != nil {
+func (s querier) scanConfig(r *sql.Rows, c *ConfigInfo) error {
+	if err := s.scanRawConfig(r, c); err != nil {
 		return err
 	}
 	c.Content, c.Err = s.open(c.ConfigKey, c.Content)
@@ -45,25 +45,25 @@ func (s source) scanConfig(r *sql.Rows, c *ConfigInfo) error {
 }
 
 // scanRawConfig is like scanConfig, but does not decrypt the content.
-func (s source) scanStored(r *sql.Rows, c *ConfigInfo) error {
-	err := r.Scan(&c.ID, &c.DataID, text{&c.Group}, text{&c.Tenant}, &c.Content, text{&c.MD5}, text{&c.EncryptedDataKey}, text{&c.AppName},
-		&c.Type, &c.SrcUser, &c.SrcIP, &c.Desc, &c.Use, &c.Effect, &c.Schema, stamp{&c.Created}, stamp{&c.Modified}, &c.Tags)
-	c.Tenant = s.lay.tenantOf(c.Tenant)
+func (s querier) scanRawConfig(r *sql.Rows, c *ConfigInfo) error {
+	err := r.Scan(&c.ID, &c.DataID, stringScanner{&c.Group}, stringScanner{&c.Tenant}, &c.Content, stringScanner{&c.MD5}, stringScanner{&c.EncryptedDataKey}, stringScanner{&c.AppName},
+		&c.Type, &c.SrcUser, &c.SrcIP, &c.Desc, &c.Use, &c.Effect, &c.Schema, timeScanner{&c.Created}, timeScanner{&c.Modified}, &c.Tags)
+	c.Tenant = s.layout.namespaceOf(c.Tenant)
 	return err
 }
 
 // configs lists the configs that match an SQL condition. tail holds ORDER BY and LIMIT clauses.
 func (d *DB) configs(ctx context.Context, content, tags bool, cond string, args []any, tail string) ([]ConfigInfo, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
 	return s.configs(ctx, content, tags, cond, args, tail)
 }
 
-func (s source) configs(ctx context.Context, content, tags bool, cond string, args []any, tail string) ([]ConfigInfo, error) {
-	from, and := s.lay.configSource()
-	out, err := list(ctx, s, "SELECT "+s.lay.configCols(content, tags)+from+and+cond+tail, args, s.scanConfig)
+func (s querier) configs(ctx context.Context, content, tags bool, cond string, args []any, tail string) ([]ConfigInfo, error) {
+	from, and := s.layout.configSource()
+	out, err := queryAll(ctx, s, "SELECT "+s.layout.configCols(content, tags)+from+and+cond+tail, args, s.scanConfig)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (s source) configs(ctx context.Context, content, tags bool, cond string, ar
 
 // Config returns a config with its content and tags, or nil if it does not exist.
 func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
@@ -81,15 +81,15 @@ func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 
 // LiveConfig is like Config, but never falls back to the read cache.
 func (d *DB) LiveConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
 	return s.config(ctx, k)
 }
 
-func (s source) config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
-	return first(s.configs(ctx, true, true, "c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, s.lay.tenant(k.Tenant)}, ""))
+func (s querier) config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
+	return firstOrNil(s.configs(ctx, true, true, "c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, s.layout.storedTenant(k.Tenant)}, ""))
 }
 
 // ConfigsByIDs returns the configs with the given IDs, including content and tags. It ignores
@@ -119,17 +119,17 @@ func (d *DB) ConfigPage(ctx context.Context, after int64, limit int, content boo
 
 // ConfigSizes is like ConfigPage, but returns the size of each config instead of its content.
 func (d *DB) ConfigSizes(ctx context.Context, after int64, limit int) ([]ConfigInfo, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	from, and := s.lay.configSource()
-	cols := s.lay.configColsWith(s.measure("c.content"), false)
-	out, err := list(ctx, s, "SELECT "+cols+from+and+"c.id > ? ORDER BY c.id LIMIT ?", []any{after, limit}, func(r *sql.Rows, c *ConfigInfo) error {
-		if err := s.scanStored(r, c); err != nil {
+	from, and := s.layout.configSource()
+	cols := s.layout.configColsWith(s.sizeExpression("c.content"), false)
+	out, err := queryAll(ctx, s, "SELECT "+cols+from+and+"c.id > ? ORDER BY c.id LIMIT ?", []any{after, limit}, func(r *sql.Rows, c *ConfigInfo) error {
+		if err := s.scanRawConfig(r, c); err != nil {
 			return err
 		}
-		c.Size, c.Content = sizeOf(c.Content), ""
+		c.Size, c.Content = parseSize(c.Content), ""
 		return nil
 	})
 	if err != nil {
@@ -141,34 +141,34 @@ func (d *DB) ConfigSizes(ctx context.Context, after int64, limit int) ([]ConfigI
 // ConfigsSince returns up to limit configs modified at or after since, oldest first and without
 // content. An external database stores whole seconds, so callers should start a few seconds early.
 func (d *DB) ConfigsSince(ctx context.Context, since time.Time, limit int) ([]ConfigInfo, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	return s.configs(ctx, false, false, "c.gmt_modified >= ?", []any{s.lay.at(since), limit}, " ORDER BY c.gmt_modified, c.id LIMIT ?")
+	return s.configs(ctx, false, false, "c.gmt_modified >= ?", []any{s.layout.timeValue(since), limit}, " ORDER BY c.gmt_modified, c.id LIMIT ?")
 }
 
 // ConfigsOf lists the configs of a namespace in ID order, without content.
 func (d *DB) ConfigsOf(ctx context.Context, tenant string) ([]ConfigInfo, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	return s.configs(ctx, false, false, "c.tenant_id = ?", []any{s.lay.tenant(tenant)}, " ORDER BY c.id")
+	return s.configs(ctx, false, false, "c.tenant_id = ?", []any{s.layout.storedTenant(tenant)}, " ORDER BY c.id")
 }
 
 // TagsBetween returns the tags of the configs with IDs from first to last inclusive,
 // comma-separated in their original order. One call covers a whole ConfigPage.
 func (d *DB) TagsBetween(ctx context.Context, first, last int64) (map[int64]string, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
 	out := map[int64]string{}
-	err = s.each(ctx, "SELECT id, tag_name FROM config_tags_relation WHERE id BETWEEN ? AND ? ORDER BY id, nid", []any{first, last}, func(r *sql.Rows) error {
+	err = s.eachRow(ctx, "SELECT id, tag_name FROM config_tags_relation WHERE id BETWEEN ? AND ? ORDER BY id, nid", []any{first, last}, func(r *sql.Rows) error {
 		var id int64
 		var tag string
-		if err := r.Scan(&id, text{&tag}); err != nil {
+		if err := r.Scan(&id, stringScanner{&tag}); err != nil {
 			return err
 		}
 		if all, ok := out[id]; ok {
@@ -202,19 +202,19 @@ type ConfigSearch struct {
 var ErrSealed = errors.New("configs cannot be searched by content because they are encrypted at rest")
 
 // Sealed reports whether content is encrypted at rest.
-func (d *DB) Sealed() bool { return d.ring.Seals() }
+func (d *DB) Sealed() bool { return d.keyring.Seals() }
 
 // SearchConfigs returns one page of matching configs, in ID order.
 func (d *DB) SearchConfigs(ctx context.Context, q ConfigSearch, pageNo, size int) (Page[ConfigInfo], error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return Page[ConfigInfo]{}, err
 	}
 	if q.Detail != "" && d.Sealed() {
 		return Page[ConfigInfo]{}, ErrSealed
 	}
-	from, w, args := q.where(s.lay)
-	p, err := page(ctx, s, s.lay.configCols(q.Content, q.TagColumn), from+whereOf(w), args, " ORDER BY c.id", pageNo, size, s.scanConfig)
+	from, w, args := q.where(s.layout)
+	p, err := queryPage(ctx, s, s.layout.configCols(q.Content, q.TagColumn), from+whereOf(w), args, " ORDER BY c.id", pageNo, size, s.scanConfig)
 	if err != nil {
 		return p, err
 	}
@@ -223,7 +223,7 @@ func (d *DB) SearchConfigs(ctx context.Context, q ConfigSearch, pageNo, size int
 
 func (q ConfigSearch) where(l *layout) (from string, w []string, args []any) {
 	from = " FROM config_info c"
-	tenant := l.tenant(q.Tenant)
+	tenant := l.storedTenant(q.Tenant)
 	for _, f := range []struct{ column, value string }{{"c.tenant_id", tenant}, {"c.data_id", q.DataID}, {"c.group_id", q.Group}} {
 		switch {
 		case f.value == "" && f.column != "c.tenant_id":
@@ -235,7 +235,7 @@ func (q ConfigSearch) where(l *layout) (from string, w []string, args []any) {
 		}
 	}
 	if q.AppName != "" {
-		w, args = append(w, l.padded.of("c.app_name")+" = ?"), append(args, q.AppName)
+		w, args = append(w, l.padInsensitive.apply("c.app_name")+" = ?"), append(args, q.AppName)
 	}
 	if len(q.Types) > 0 {
 		w = append(w, "c.type IN (?"+strings.Repeat(",?", len(q.Types)-1)+")")
@@ -255,7 +255,7 @@ func (q ConfigSearch) where(l *layout) (from string, w []string, args []any) {
 
 func (q ConfigSearch) whereTags(l *layout, from string, w []string, args []any) (string, []string, []any) {
 	if !q.TagPatterns {
-		w = append(w, l.padded.of("r.tag_name")+" IN (?"+strings.Repeat(",?", len(q.Tags)-1)+")")
+		w = append(w, l.padInsensitive.apply("r.tag_name")+" IN (?"+strings.Repeat(",?", len(q.Tags)-1)+")")
 		for _, t := range q.Tags {
 			args = append(args, t)
 		}
@@ -271,40 +271,40 @@ func (q ConfigSearch) whereTags(l *layout, from string, w []string, args []any) 
 
 // CountConfigs counts the configs of all namespaces.
 func (d *DB) CountConfigs(ctx context.Context) (n int64, err error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return 0, err
 	}
-	from, _ := s.lay.configSource()
-	_, err = s.one(ctx, "SELECT COUNT(*)"+from, nil, &n)
+	from, _ := s.layout.configSource()
+	_, err = s.queryRow(ctx, "SELECT COUNT(*)"+from, nil, &n)
 	return n, err
 }
 
 // CountOf counts the configs of a namespace.
 func (d *DB) CountOf(ctx context.Context, tenant string) (n int64, err error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return 0, err
 	}
-	_, err = s.one(ctx, "SELECT COUNT(*) FROM config_info WHERE tenant_id = ?", []any{s.lay.tenant(tenant)}, &n)
+	_, err = s.queryRow(ctx, "SELECT COUNT(*) FROM config_info WHERE tenant_id = ?", []any{s.layout.storedTenant(tenant)}, &n)
 	return n, err
 }
 
 // CountByTenant counts the configs of every namespace that has some.
 func (d *DB) CountByTenant(ctx context.Context) (map[string]int64, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	from, _ := s.lay.configSource()
+	from, _ := s.layout.configSource()
 	out := map[string]int64{}
-	err = s.each(ctx, "SELECT c.tenant_id, COUNT(*)"+from+" GROUP BY c.tenant_id", nil, func(r *sql.Rows) error {
+	err = s.eachRow(ctx, "SELECT c.tenant_id, COUNT(*)"+from+" GROUP BY c.tenant_id", nil, func(r *sql.Rows) error {
 		var t string
 		var n int64
-		if err := r.Scan(text{&t}, &n); err != nil {
+		if err := r.Scan(stringScanner{&t}, &n); err != nil {
 			return err
 		}
-		out[s.lay.tenantOf(t)] += n
+		out[s.layout.namespaceOf(t)] += n
 		return nil
 	})
 	return out, err

@@ -57,7 +57,7 @@ func mustApply(tb testing.TB, db *persistence.DB, op persistence.Op) persistence
 	return res
 }
 
-func wantRefusal(t *testing.T, db *persistence.DB, op persistence.Op, want persistence.Refusal) {
+func wantRejection(t *testing.T, db *persistence.DB, op persistence.Op, want persistence.Refusal) {
 	t.Helper()
 	if _, err := db.Apply(t.Context(), op); !errors.Is(err, want) {
 		t.Errorf("apply %T: got %v, want %v", op, err, want)
@@ -75,15 +75,15 @@ func must[T any](v T, err error) func(testing.TB) T {
 }
 
 // operationTests run against every database product.
-var operations = map[string]func(*testing.T, *persistence.DB){
+var operationTests = map[string]func(*testing.T, *persistence.DB){
 	"publish keeps history":           testPublishKeepsHistory,
-	"publish keeps what is not given": testPublishKeepsWhatIsNotGiven,
-	"publish refusals":                testPublishRefusals,
+	"publish keeps what is not given": testPublishKeepsOmittedFields,
+	"publish refusals":                testPublishRejections,
 	"remove by ids":                   testRemoveByIDs,
 	"search":                          testSearch,
 	"gray":                            testGray,
 	"capacity":                        testCapacity,
-	"capacity of all":                 testCapacityOfAll,
+	"capacity of all":                 testInitCapacity,
 	"purge history":                   testPurgeHistory,
 	"tenants":                         testTenants,
 	"users":                           testUsers,
@@ -94,7 +94,7 @@ var operations = map[string]func(*testing.T, *persistence.DB){
 }
 
 func TestOnSQLite(t *testing.T) {
-	for name, fn := range operations {
+	for name, fn := range operationTests {
 		t.Run(name, func(t *testing.T) { fn(t, open(t)) })
 	}
 }
@@ -130,7 +130,7 @@ func testPublishKeepsHistory(t *testing.T, db *persistence.DB) {
 	}
 }
 
-func testPublishKeepsWhatIsNotGiven(t *testing.T, db *persistence.DB) {
+func testPublishKeepsOmittedFields(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	first := publish("a", "one")
 	first.Tags, first.Desc, first.AppName = new("x,y"), new("d"), new("shop")
@@ -148,19 +148,19 @@ func testPublishKeepsWhatIsNotGiven(t *testing.T, db *persistence.DB) {
 	}
 }
 
-func testPublishRefusals(t *testing.T, db *persistence.DB) {
+func testPublishRejections(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	cas := publish("a", "one")
 	cas.CAS = "something"
 	mustApply(t, db, cas) // CAS is ignored on insert
-	wantRefusal(t, db, cas, persistence.ErrConflict)
+	wantRejection(t, db, cas, persistence.ErrConflict)
 	insert := publish("a", "two")
 	insert.InsertOnly = true
-	wantRefusal(t, db, insert, persistence.ErrExists)
+	wantRejection(t, db, insert, persistence.ErrExists)
 	twice := publish("b", "one")
 	twice.Tags = new("t,t ")
-	wantRefusal(t, db, twice, persistence.ErrValue)
-	wantRefusal(t, db, persistence.RemoveConfig{ConfigKey: key("b"), Writer: writer("bob")}, persistence.ErrNotFound)
+	wantRejection(t, db, twice, persistence.ErrValue)
+	wantRejection(t, db, persistence.RemoveConfig{ConfigKey: key("b"), Writer: writer("bob")}, persistence.ErrNotFound)
 	if h := must(db.HistoryOf(t.Context(), key("a"), 1, 10))(t); h.Total != 1 {
 		t.Errorf("a refused publish left history: %d rows", h.Total)
 	}
@@ -241,24 +241,24 @@ func testGray(t *testing.T, db *persistence.DB) {
 		t.Errorf("%+v", res)
 	}
 	op.CAS = "other"
-	wantRefusal(t, db, op, persistence.ErrConflict)
+	wantRejection(t, db, op, persistence.ErrConflict)
 	op.CAS, op.Content, op.MD5 = digest("beta"), "beta 2", digest("beta 2")
 	mustApply(t, db, op)
 	tag := op
 	tag.Name, tag.Rule = persistence.TagPrefix+"blue", persistence.TagRule("blue")
-	wantRefusal(t, db, tag, persistence.ErrTooMany)
+	wantRejection(t, db, tag, persistence.ErrTooMany)
 	g := must(db.Gray(t.Context(), key("a"), "beta"))(t)
 	if g.Content != "beta 2" || g.Rule != `{"type":"beta","version":"1.0.0","expr":"10.0.0.1,10.0.0.2","priority":2147483647}` || !g.Modified.Equal(now) {
 		t.Errorf("%+v", g)
 	}
 	first := op
 	first.CAS, first.InsertOnly = "", true
-	wantRefusal(t, db, first, persistence.ErrExists)
-	wantRefusal(t, db, persistence.RemoveGray{ConfigKey: key("a"), Writer: writer("bob"), Name: "beta", CAS: digest("beta")}, persistence.ErrConflict)
+	wantRejection(t, db, first, persistence.ErrExists)
+	wantRejection(t, db, persistence.RemoveGray{ConfigKey: key("a"), Writer: writer("bob"), Name: "beta", CAS: digest("beta")}, persistence.ErrConflict)
 	mustApply(t, db, persistence.RemoveGray{ConfigKey: key("a"), Writer: writer("bob"), Name: "beta", CAS: digest("beta 2")})
 	op.CAS, op.UpdateOnly = digest("beta 2"), true
-	wantRefusal(t, db, op, persistence.ErrConflict)
-	wantRefusal(t, db, persistence.RemoveGray{ConfigKey: key("a"), Writer: writer("bob"), Name: "beta"}, persistence.ErrNotFound)
+	wantRejection(t, db, op, persistence.ErrConflict)
+	wantRejection(t, db, persistence.RemoveGray{ConfigKey: key("a"), Writer: writer("bob"), Name: "beta"}, persistence.ErrNotFound)
 	h := must(db.HistoryOf(t.Context(), key("a"), 1, 10))(t)
 	if len(h.Items) != 3 || h.Items[0].Op != "D" || h.Items[0].PublishType != "gray" || *h.Items[0].GrayName != "beta" ||
 		*h.Items[0].ExtInfo != `{"gray_name":"beta","src_user":"ann","gray_rule":"{\"type\":\"beta\",\"expr\":\"10.0.0.1,10.0.0.2\",\"version\":\"1.0.0\",\"priority\":\"2147483647\"}"}` {
@@ -294,7 +294,7 @@ func TestTenantHasAnIndex(t *testing.T) {
 func testTenants(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	mustApply(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now})
-	wantRefusal(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now}, persistence.ErrExists)
+	wantRejection(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now}, persistence.ErrExists)
 	if res := mustApply(t, db, persistence.UpdateTenant{ID: "dev", Name: "D", Desc: new("d"), Time: now}); res.N != 1 {
 		t.Errorf("%+v", res)
 	}
@@ -312,13 +312,13 @@ func testUsers(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	admin := persistence.CreateUser{Name: "nacos", Password: "hash", First: "ROLE_ADMIN"}
 	mustApply(t, db, admin)
-	wantRefusal(t, db, admin, persistence.ErrConflict)
-	wantRefusal(t, db, persistence.CreateUser{Name: "nacos", Password: "h"}, persistence.ErrExists)
+	wantRejection(t, db, admin, persistence.ErrConflict)
+	wantRejection(t, db, persistence.CreateUser{Name: "nacos", Password: "h"}, persistence.ErrExists)
 	mustApply(t, db, persistence.CreateUser{Name: "a_b", Password: "h"})
 	mustApply(t, db, persistence.AddRole{Role: "dev", User: "a_b"})
-	wantRefusal(t, db, persistence.AddRole{Role: "dev", User: "a_b"}, persistence.ErrExists)
+	wantRejection(t, db, persistence.AddRole{Role: "dev", User: "a_b"}, persistence.ErrExists)
 	mustApply(t, db, persistence.AddPermission{Role: "dev", Resource: ":*:*", Action: "r"})
-	wantRefusal(t, db, persistence.AddPermission{Role: "dev", Resource: ":*:*", Action: "r"}, persistence.ErrExists)
+	wantRejection(t, db, persistence.AddPermission{Role: "dev", Resource: ":*:*", Action: "r"}, persistence.ErrExists)
 	for name, tc := range map[string]struct {
 		m    persistence.Match
 		want int64

@@ -41,7 +41,7 @@ func (w *writeConn) PrepareContext(ctx context.Context, query string) (*sql.Stmt
 		return s, nil
 	}
 	if len(w.stmts) >= maxStatements {
-		w.forget()
+		w.closeStatements()
 	}
 	s, err := w.conn.PrepareContext(ctx, query)
 	if err != nil {
@@ -115,7 +115,7 @@ func (w *writeTx) Rollback() error {
 	return err
 }
 
-func (w *writeConn) forget() {
+func (w *writeConn) closeStatements() {
 	for q, s := range w.stmts {
 		_ = s.Close() // a failure loses no data
 		delete(w.stmts, q)
@@ -124,6 +124,6 @@ func (w *writeConn) forget() {
 
 // Close closes the connection and its pool.
 func (w *writeConn) Close() error {
-	w.forget()
+	w.closeStatements()
 	return errors.Join(w.conn.Close(), w.pool.Close())
 }

@@ -10,16 +10,16 @@ func (c Contents) Empty() bool { return c == Contents{} }
 
 // Contents counts the configs, canary versions, namespaces and users.
 func (d *DB) Contents(ctx context.Context) (c Contents, err error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return c, err
 	}
-	from, _ := s.lay.configSource()
+	from, _ := s.layout.configSource()
 	for _, q := range []struct {
 		from string
 		n    *int64
-	}{{from, &c.Configs}, {" FROM " + s.lay.graySource(), &c.Grays}, {" FROM tenant_info", &c.Tenants}, {" FROM users", &c.Users}} {
-		if _, err := s.one(ctx, "SELECT COUNT(*)"+q.from, nil, q.n); err != nil {
+	}{{from, &c.Configs}, {" FROM " + s.layout.graySource(), &c.Grays}, {" FROM tenant_info", &c.Tenants}, {" FROM users", &c.Users}} {
+		if _, err := s.queryRow(ctx, "SELECT COUNT(*)"+q.from, nil, q.n); err != nil {
 			return c, err
 		}
 	}

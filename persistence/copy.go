@@ -20,11 +20,11 @@ const (
 
 	// The writer of the recovery copy sends a heartbeat every copyHeartbeatInterval. It is
 	// considered dead after copyHeartbeatTimeout, which is longer than an election or a reconnect.
-	beatEvery   = time.Second
-	copySilence = 5 * time.Second
+	copyHeartbeatInterval = time.Second
+	copyHeartbeatTimeout  = 5 * time.Second
 
-	copyLimit = time.Minute // for one sync, which may copy a large database in full
-	partBytes = 256 << 10   // well below any max_allowed_packet
+	copySyncTimeout = time.Minute // for one sync, which may copy a large database in full
+	maxPartBytes    = 256 << 10   // well below any max_allowed_packet
 )
 
 // ErrForeignCopy is returned if the recovery copy belongs to another embedded database, or is newer
@@ -33,15 +33,15 @@ var ErrForeignCopy = errors.New("the copy in the external database belongs to an
 
 // errCopyModified means that another writer changed the recovery copy or may still be active. The
 // next sync checks again.
-var errCopyMoved = errors.New("the copy in the external database was modified concurrently")
+var errCopyModified = errors.New("the copy in the external database was modified concurrently")
 
 // copyHeader is the metadata row of the recovery copy. The zero value means that no copy exists.
-type copyHead struct {
-	store   string // identity of the embedded database that wrote the copy
-	owner   string // token of that database's claim
-	index   uint64
-	version string // random; changes whenever the rows are written
-	beat    string // changes while the writer is alive; "" after a clean stop
+type copyHeader struct {
+	store     string // identity of the embedded database that wrote the copy
+	owner     string // token of that database's claim
+	index     uint64
+	version   string // random; changes whenever the rows are written
+	heartbeat string // changes while the writer is alive; "" after a clean stop
 }
 
 type digest = [sha256.Size]byte
@@ -50,24 +50,24 @@ type digest = [sha256.Size]byte
 // have no place in the Nacos tables. It lets those rows survive the loss of all local disks. The
 // embedded database remains the source of truth. A Copy is not safe for concurrent use.
 type Copy struct {
-	from, to *DB
-	write    func(context.Context, Op) (Result, error) // applies an op to the embedded database
-	changed  atomic.Bool
+	embedded, external *DB
+	write              func(context.Context, Op) (Result, error) // applies an op to the embedded database
+	changed            atomic.Bool
 
-	looked  time.Time // when the last sync started
-	idle    bool      // the last sync found no data and no copy
-	seen    copyHead
-	since   time.Time         // when the header last changed
-	lives   bool              // that change came from a running writer
-	version string            // version of the copy that ids describes
-	ids     map[digest]string // row IDs in the copy, by digest of the plaintext row
-	stale   []string          // IDs of rows that are unreadable, duplicated or due for re-encryption
+	lastSync        time.Time // when the last sync started
+	idle            bool      // the last sync found no data and no copy
+	lastHeader      copyHeader
+	headerChangedAt time.Time         // when the header last changed
+	writerAlive     bool              // that change came from a running writer
+	version         string            // version of the copy that ids describes
+	ids             map[digest]string // row IDs in the copy, by digest of the plaintext row
+	stale           []string          // IDs of rows that are unreadable, duplicated or due for re-encryption
 }
 
 // NewCopy returns a Copy that replicates the embedded database from to the external database to.
 // Call it before the first write.
 func NewCopy(from, to *DB, write func(context.Context, Op) (Result, error)) *Copy {
-	c := &Copy{from: from, to: to, write: write}
+	c := &Copy{embedded: from, external: to, write: write}
 	c.changed.Store(true)
 	from.Observe(func(Op, Result) { c.changed.Store(true) })
 	from.ObserveRestore(func() { c.changed.Store(true) })
@@ -76,87 +76,89 @@ func NewCopy(from, to *DB, write func(context.Context, Op) (Result, error)) *Cop
 
 // Due reports whether Keep has a change to replicate or a heartbeat to send.
 func (c *Copy) Due() bool {
-	return c.changed.Load() || !c.idle && time.Since(c.looked) >= beatEvery
+	return c.changed.Load() || !c.idle && time.Since(c.lastSync) >= copyHeartbeatInterval
 }
 
 // Keep syncs the recovery copy. Only a leader or a standalone server may call it. It returns
 // ErrUnsupported if the database user cannot create tables, and nil during an outage, which only
 // delays the sync.
 func (c *Copy) Keep(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, copyLimit)
+	ctx, cancel := context.WithTimeout(ctx, copySyncTimeout)
 	defer cancel()
 	changed := c.changed.Swap(false)
-	c.looked, c.idle = time.Now(), false
-	err := c.keep(ctx, changed)
+	c.lastSync, c.idle = time.Now(), false
+	err := c.sync(ctx, changed)
 	if err != nil && changed {
 		c.changed.Store(true)
 	}
-	if errors.Is(err, ErrUnavailable) && (c.to.ext.now.Load() == nil || cause(err) == "") {
-		c.seen = copyHead{} // restart the timeout, as no writer can send heartbeats now
+	if errors.Is(err, ErrUnavailable) && (c.external.external.primary.Load() == nil || publicReason(err) == "") {
+		c.lastHeader = copyHeader{} // restart the timeout, as no writer can send heartbeats now
 		return nil
 	}
-	if errors.Is(err, errCopyMoved) {
+	if errors.Is(err, errCopyModified) {
 		return nil
 	}
 	return err
 }
 
-func (c *Copy) keep(ctx context.Context, changed bool) error {
-	head, err := c.head(ctx)
+func (c *Copy) sync(ctx context.Context, changed bool) error {
+	head, err := c.readHeader(ctx)
 	if err != nil {
 		return err
 	}
-	own, err := c.claim(ctx, head)
+	own, err := c.ensureClaim(ctx, head)
 	if err != nil || c.idle {
 		return err
 	}
-	index, err := NewLog(c.from).Applied() //nolint:contextcheck // reads one row of a local file
+	index, err := NewLog(c.embedded).Applied() //nolint:contextcheck // reads one row of a local file
 	switch {
 	case err != nil:
 		return err
 	case head.owner == "", head.owner == own.Token && head.index <= index:
 	default:
-		if err := c.mayTakeOver(ctx, own, head); err != nil {
+		if err := c.checkTakeover(ctx, own, head); err != nil {
 			return err
 		}
 	}
 	if !changed && head.owner == own.Token && head.version == c.version {
-		return c.beat(ctx, rand.Text())
+		return c.writeHeartbeat(ctx, rand.Text())
 	}
 	if err := c.update(ctx, head, own.Token); err != nil || own.After == nil && own.Restores == "" {
 		return err
 	}
-	return c.from.putClaim(ctx, c.write, claim{Token: own.Token}) // a takeover right can be used only once
+	return c.embedded.putClaim(ctx, c.write, claim{Token: own.Token}) // a takeover right can be used only once
 }
 
 // readHeader reads the copy's header and records when it last changed.
-func (c *Copy) head(ctx context.Context) (h copyHead, _ error) {
-	s, err := c.to.source(live)
+func (c *Copy) readHeader(ctx context.Context) (h copyHeader, _ error) {
+	s, err := c.external.querier(liveOnly)
 	if err != nil {
 		return h, err
 	}
-	if !s.lay.owns(copyTable) || !s.lay.owns(copyRowsTable) {
-		if err := s.lay.own.look(ctx, s.run); err != nil || !s.lay.owns(copyTable) {
+	if !s.layout.hasPharosTable(copyTable) || !s.layout.hasPharosTable(copyRowsTable) {
+		if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil || !s.layout.hasPharosTable(copyTable) {
 			return h, err
 		}
 	}
-	if h, err = s.copyHead(ctx, ""); err == nil && h != c.seen {
-		c.lives = c.seen.owner != "" && h.beat != ""
-		c.seen, c.since = h, time.Now()
+	if h, err = s.readCopyHeader(ctx, ""); err == nil && h != c.lastHeader {
+		c.writerAlive = c.lastHeader.owner != "" && h.heartbeat != ""
+		c.lastHeader, c.headerChangedAt = h, time.Now()
 	}
 	return h, err
 }
 
-func (s source) copyHead(ctx context.Context, suffix string) (h copyHead, err error) {
-	_, err = s.one(ctx, "SELECT store, owner, log_index, version, beat FROM pharos_copy WHERE id = 1"+suffix, nil,
-		&h.store, &h.owner, &h.index, &h.version, &h.beat)
+func (s querier) readCopyHeader(ctx context.Context, suffix string) (h copyHeader, err error) {
+	_, err = s.queryRow(ctx, "SELECT store, owner, log_index, version, beat FROM pharos_copy WHERE id = 1"+suffix, nil,
+		&h.store, &h.owner, &h.index, &h.version, &h.heartbeat)
 	return h, err
 }
 
 // isWriterDead reports whether the copy's writer has stopped or its heartbeat has timed out.
-func (c *Copy) silent() bool { return c.seen.beat == "" || time.Since(c.since) >= copySilence }
+func (c *Copy) isWriterDead() bool {
+	return c.lastHeader.heartbeat == "" || time.Since(c.headerChangedAt) >= copyHeartbeatTimeout
+}
 
-func (c *Copy) beat(ctx context.Context, beat string) error {
+func (c *Copy) writeHeartbeat(ctx context.Context, beat string) error {
 	return c.transact(ctx, func(tx *txn) error {
 		_, err := tx.exec("UPDATE pharos_copy SET beat = ? WHERE id = 1 AND version = ?", beat, c.version)
 		return err
@@ -167,11 +169,11 @@ func (c *Copy) beat(ctx context.Context, beat string) error {
 // they have no leader, so that no other server treats the copy as abandoned. It may be called
 // concurrently with the other methods.
 func (c *Copy) ShowAlive(ctx context.Context) error {
-	own, err := c.from.claim(ctx)
-	if now := c.to.ext.now.Load(); err != nil || own.Token == "" || now == nil || !now.lay.owns(copyTable) {
+	own, err := c.embedded.readClaim(ctx)
+	if now := c.external.external.primary.Load(); err != nil || own.Token == "" || now == nil || !now.layout.hasPharosTable(copyTable) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, copySilence)
+	ctx, cancel := context.WithTimeout(ctx, copyHeartbeatTimeout)
 	defer cancel()
 	return c.transact(ctx, func(tx *txn) error {
 		_, err := tx.exec("UPDATE pharos_copy SET beat = ? WHERE id = 1 AND owner = ?", rand.Text(), own.Token)
@@ -184,57 +186,57 @@ func (c *Copy) Release(ctx context.Context) error {
 	if c.version == "" {
 		return nil
 	}
-	return c.beat(ctx, "")
+	return c.writeHeartbeat(ctx, "")
 }
 
 // transact runs fn in a transaction on the external database. It bypasses the observers and the
 // read cache, which do not use the copy's tables.
 func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
-	e := c.to.ext
-	now := e.now.Load()
+	e := c.external.external
+	now := e.primary.Load()
 	if now == nil {
-		return e.unavailable()
+		return e.unavailableError()
 	}
 	for _, table := range []string{copyRowsTable, copyTable} {
-		if err := e.makeOwn(ctx, now, table); err != nil {
+		if err := e.ensurePharosTable(ctx, now, table); err != nil {
 			return err
 		}
 	}
-	free, err := e.slot(ctx)
+	free, err := e.acquireSlot(ctx)
 	if err != nil {
 		return err
 	}
 	defer free()
-	err = now.transact(ctx, func(g *gorm.DB) error { return fn(&txn{g, now.lay, nil}) })
-	e.failed(err)
+	err = now.transact(ctx, func(g *gorm.DB) error { return fn(&txn{g, now.layout, nil}) })
+	e.probeIfUnavailable(err)
 	return err
 }
 
 // transactIfUnchanged runs fn in a transaction that locks the header. It returns errCopyModified if
 // the header no longer equals head.
-func (c *Copy) fenced(ctx context.Context, head copyHead, fn func(*txn) error) error {
+func (c *Copy) transactIfUnchanged(ctx context.Context, head copyHeader, fn func(*txn) error) error {
 	return c.transact(ctx, func(tx *txn) error {
-		now, err := tx.source().copyHead(ctx, " FOR UPDATE")
+		now, err := tx.querier().readCopyHeader(ctx, " FOR UPDATE")
 		if err != nil || now != head {
-			return firstErr(err, errCopyMoved)
+			return firstErr(err, errCopyModified)
 		}
 		return fn(tx)
 	})
 }
 
 // loadRowIDs rebuilds c.ids and c.stale from the copy, unless this process was its last writer.
-func (c *Copy) learn(ctx context.Context, head copyHead) error {
+func (c *Copy) loadRowIDs(ctx context.Context, head copyHeader) error {
 	if head.version == c.version && c.version != "" {
 		return nil
 	}
 	c.version = ""
-	return c.fenced(ctx, head, func(tx *txn) error {
+	return c.transactIfUnchanged(ctx, head, func(tx *txn) error {
 		c.ids, c.stale = map[digest]string{}, nil
-		stored, err := tx.source().copyRows(ctx)
+		stored, err := tx.querier().copyRows(ctx)
 		for id, body := range stored {
 			row, err := c.open(body)
 			sum := sha256.Sum256([]byte(row))
-			if _, same, _ := c.from.ring.Reseal([]byte(copyTable), body); err != nil || !same || c.ids[sum] != "" {
+			if _, same, _ := c.embedded.keyring.Reseal([]byte(copyTable), body); err != nil || !same || c.ids[sum] != "" {
 				c.stale = append(c.stale, id)
 			} else {
 				c.ids[sum] = id
@@ -245,9 +247,9 @@ func (c *Copy) learn(ctx context.Context, head copyHead) error {
 }
 
 // copyRows returns the rows of the recovery copy by ID, without decrypting them.
-func (s source) copyRows(ctx context.Context) (map[string]string, error) {
+func (s querier) copyRows(ctx context.Context) (map[string]string, error) {
 	all := map[string]string{}
-	err := s.each(ctx, "SELECT id, body FROM pharos_copy_rows ORDER BY id, part", nil, func(r *sql.Rows) error {
+	err := s.eachRow(ctx, "SELECT id, body FROM pharos_copy_rows ORDER BY id, part", nil, func(r *sql.Rows) error {
 		var id, part string
 		err := r.Scan(&id, &part)
 		all[id] += part
@@ -257,16 +259,16 @@ func (s source) copyRows(ctx context.Context) (map[string]string, error) {
 }
 
 // copyDiff holds the changes that make the copy equal to the embedded database at a log index.
-type copyChange struct {
+type copyDiff struct {
 	index  uint64
 	ids    map[digest]string // IDs of all rows after the change
 	add    map[string]string // new rows by ID, in stored form
 	remove []string
 }
 
-func (c *Copy) compare(ctx context.Context) (d copyChange, err error) {
-	d = copyChange{ids: make(map[digest]string, len(c.ids)), add: map[string]string{}, remove: slices.Clone(c.stale)}
-	d.index, err = Image{c.from}.source().ownRows(ctx, func(row []byte) (err error) {
+func (c *Copy) diff(ctx context.Context) (d copyDiff, err error) {
+	d = copyDiff{ids: make(map[digest]string, len(c.ids)), add: map[string]string{}, remove: slices.Clone(c.stale)}
+	d.index, err = Image{c.embedded}.querier().eachEmbeddedOnlyRow(ctx, func(row []byte) (err error) {
 		sum := sha256.Sum256(row)
 		id := c.ids[sum]
 		if id == "" {
@@ -285,23 +287,23 @@ func (c *Copy) compare(ctx context.Context) (d copyChange, err error) {
 }
 
 // update writes the changed rows and the header in one transaction.
-func (c *Copy) update(ctx context.Context, head copyHead, token string) error {
-	if err := c.learn(ctx, head); err != nil {
+func (c *Copy) update(ctx context.Context, head copyHeader, token string) error {
+	if err := c.loadRowIDs(ctx, head); err != nil {
 		return err
 	}
-	store, err := c.from.Identity(ctx, c.write)
+	store, err := c.embedded.Identity(ctx, c.write)
 	if err != nil {
 		return err
 	}
-	d, err := c.compare(ctx)
+	d, err := c.diff(ctx)
 	if err != nil {
 		return err
 	}
-	if c.from.file.full && len(d.add)+len(d.remove) > 0 {
+	if c.embedded.file.syncCommits && len(d.add)+len(d.remove) > 0 {
 		// Without a Raft log, the applied index counts syncs instead, so that an older state of the
 		// file can be detected.
 		d.index++
-		err = Image{c.from}.transact(func(tx *txn) error {
+		err = Image{c.embedded}.transact(func(tx *txn) error {
 			_, err := tx.exec("UPDATE pharos_meta SET applied = applied + 1")
 			return err
 		})
@@ -310,7 +312,7 @@ func (c *Copy) update(ctx context.Context, head copyHead, token string) error {
 		}
 	}
 	version := rand.Text()
-	err = c.fenced(ctx, head, func(tx *txn) error {
+	err = c.transactIfUnchanged(ctx, head, func(tx *txn) error {
 		if err := d.write(tx); err != nil {
 			return err
 		}
@@ -327,8 +329,8 @@ func (c *Copy) update(ctx context.Context, head copyHead, token string) error {
 	return err
 }
 
-func (d copyChange) write(tx *txn) error {
-	for ids := range slices.Chunk(d.remove, batchRows) {
+func (d copyDiff) write(tx *txn) error {
+	for ids := range slices.Chunk(d.remove, maxBatchRows) {
 		args := make([]any, len(ids))
 		for i, id := range ids {
 			args[i] = id
@@ -348,8 +350,8 @@ func (d copyChange) write(tx *txn) error {
 		return err
 	}
 	for id, body := range d.add {
-		for i, part := range slices.Collect(slices.Chunk([]byte(body), partBytes)) {
-			if size+len(part) > partBytes || len(args) >= batchRows*len(cols) {
+		for i, part := range slices.Collect(slices.Chunk([]byte(body), maxPartBytes)) {
+			if size+len(part) > maxPartBytes || len(args) >= maxBatchRows*len(cols) {
 				if err := flush(); err != nil {
 					return err
 				}

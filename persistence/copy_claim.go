@@ -15,7 +15,7 @@ const (
 
 	// fencingTokenMargin is added to the fencing token after a recovery. It skips the tokens that
 	// were issued after the last sync, even if clocks differ.
-	fenceJump = time.Hour
+	fencingTokenMargin = time.Hour
 )
 
 // claim is an embedded database's right to write the recovery copy. The database identity cannot
@@ -30,12 +30,12 @@ type claim struct {
 	Beat     string            `json:"beat,omitempty"`     // heartbeat that is known to be the previous owner's last
 }
 
-func (c claim) succeeds(h copyHead) bool {
+func (c claim) canTakeOver(h copyHeader) bool {
 	index, ok := c.After[h.owner]
 	return ok && h.index <= index || c.Restores == h.store || c.Restores == anyStore
 }
 
-func (d *DB) claim(ctx context.Context) (c claim, _ error) {
+func (d *DB) readClaim(ctx context.Context) (c claim, _ error) {
 	doc, err := d.storeDocument(ctx, claimName)
 	if err != nil || doc.Body == "" {
 		return c, err
@@ -59,41 +59,41 @@ func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Resu
 
 // ensureClaim returns the embedded database's claim. It creates a claim if the database has data
 // and no copy exists yet.
-func (c *Copy) claim(ctx context.Context, head copyHead) (claim, error) {
-	own, err := c.from.claim(ctx)
-	if err != nil || own.Token != "" {
-		return own, err
+func (c *Copy) ensureClaim(ctx context.Context, head copyHeader) (claim, error) {
+	held, err := c.embedded.readClaim(ctx)
+	if err != nil || held.Token != "" {
+		return held, err
 	}
 	if head.owner != "" {
-		return own, ErrForeignCopy
+		return held, ErrForeignCopy
 	}
-	if c.idle, err = c.from.Blank(ctx); err != nil || c.idle {
-		return own, err
+	if c.idle, err = c.embedded.Blank(ctx); err != nil || c.idle {
+		return held, err
 	}
-	own.Token = rand.Text()
-	return own, c.from.putClaim(ctx, c.write, own)
+	held.Token = rand.Text()
+	return held, c.embedded.putClaim(ctx, c.write, held)
 }
 
 // checkTakeover returns nil if the claim allows replacing the copy now. If the current writer turns
 // out to be alive, the takeover right is revoked, so that a restore drill cannot take over when
 // that writer next restarts.
-func (c *Copy) mayTakeOver(ctx context.Context, own claim, head copyHead) error {
+func (c *Copy) checkTakeover(ctx context.Context, own claim, head copyHeader) error {
 	switch {
-	case !own.succeeds(head):
+	case !own.canTakeOver(head):
 		return ErrForeignCopy
-	case head.beat == own.Beat, c.silent():
+	case head.heartbeat == own.Beat, c.isWriterDead():
 		return nil
-	case c.lives:
-		return firstErr(c.from.putClaim(ctx, c.write, claim{Token: own.Token}), ErrForeignCopy)
+	case c.writerAlive:
+		return firstErr(c.embedded.putClaim(ctx, c.write, claim{Token: own.Token}), ErrForeignCopy)
 	default:
-		return errCopyMoved
+		return errCopyModified
 	}
 }
 
 // RenewClaim preserves the database's right to the recovery copy before [Log.Forget] resets its
 // applied index. The database must not be attached to a Raft log.
 func (d *DB) RenewClaim(ctx context.Context) error {
-	own, err := d.claim(ctx)
+	own, err := d.readClaim(ctx)
 	if err != nil || own.Token == "" {
 		return err
 	}
@@ -125,21 +125,21 @@ func (m Image) ClaimCopy(ctx context.Context) error {
 // first waits to see whether the copy's writer is alive, and does nothing if so. The database must
 // not be attached to a Raft log.
 func (c *Copy) Begin(ctx context.Context) (bool, error) {
-	if blank, err := c.from.Blank(ctx); err != nil || !blank {
+	if blank, err := c.embedded.Blank(ctx); err != nil || !blank {
 		return false, err
 	}
-	head, err := c.head(ctx)
+	head, err := c.readHeader(ctx)
 	if err != nil || head.owner == "" {
 		return false, err
 	}
-	if head, err = c.awaitSilence(ctx, head); err == nil && head.owner != "" {
-		err = c.load(ctx, head)
+	if head, err = c.awaitWriterDeath(ctx, head); err == nil && head.owner != "" {
+		err = c.restore(ctx, head)
 		if err == nil {
-			c.from.notifyRestored()
+			c.embedded.notifyRestored()
 			return true, nil
 		}
 	}
-	if errors.Is(err, errCopyMoved) {
+	if errors.Is(err, errCopyModified) {
 		err = nil
 	}
 	return false, err
@@ -147,17 +147,17 @@ func (c *Copy) Begin(ctx context.Context) (bool, error) {
 
 // awaitWriterDeath waits until the writer stops or its heartbeat times out. It returns
 // errCopyModified if the writer is still active.
-func (c *Copy) awaitSilence(ctx context.Context, first copyHead) (head copyHead, err error) {
-	for head = first; !c.silent(); {
+func (c *Copy) awaitWriterDeath(ctx context.Context, first copyHeader) (head copyHeader, err error) {
+	for head = first; !c.isWriterDead(); {
 		if head != first {
-			return head, errCopyMoved
+			return head, errCopyModified
 		}
 		select {
 		case <-ctx.Done():
 			return head, ctx.Err()
-		case <-time.After(beatEvery / 10):
+		case <-time.After(copyHeartbeatInterval / 10):
 		}
-		if head, err = c.head(ctx); err != nil {
+		if head, err = c.readHeader(ctx); err != nil {
 			return head, err
 		}
 	}
@@ -166,10 +166,10 @@ func (c *Copy) awaitSilence(ctx context.Context, first copyHead) (head copyHead,
 
 // restore inserts the copy's rows and a claim on the copy into the embedded database, in one
 // transaction.
-func (c *Copy) load(ctx context.Context, head copyHead) error {
+func (c *Copy) restore(ctx context.Context, head copyHeader) error {
 	var stored map[string]string
-	err := c.fenced(ctx, head, func(tx *txn) (err error) {
-		stored, err = tx.source().copyRows(ctx)
+	err := c.transactIfUnchanged(ctx, head, func(tx *txn) (err error) {
+		stored, err = tx.querier().copyRows(ctx)
 		return err
 	})
 	if err != nil {
@@ -183,15 +183,15 @@ func (c *Copy) load(ctx context.Context, head copyHead) error {
 		}
 		rows = append(rows, row)
 	}
-	body, err := json.Marshal(claim{Token: rand.Text(), After: map[string]uint64{head.owner: head.index}, Beat: head.beat})
+	body, err := json.Marshal(claim{Token: rand.Text(), After: map[string]uint64{head.owner: head.index}, Beat: head.heartbeat})
 	if err != nil {
 		return err
 	}
-	if err := c.from.ForgetIdentity(ctx); err != nil {
+	if err := c.embedded.ForgetIdentity(ctx); err != nil {
 		return err
 	}
-	return Image{c.from}.transact(func(tx *txn) error {
-		if err := errors.Join(tx.insertOwnRows(rows), jumpFence(tx)); err != nil {
+	return Image{c.embedded}.transact(func(tx *txn) error {
+		if err := errors.Join(tx.insertCopyRows(rows), advanceFencingToken(tx)); err != nil {
 			return err
 		}
 		_, err := tx.exec("UPDATE pharos_documents SET body = ? WHERE kind = ? AND name = ? AND state = 'current'", string(body), kindStore, claimName)
@@ -199,13 +199,13 @@ func (c *Copy) load(ctx context.Context, head copyHead) error {
 	})
 }
 
-func jumpFence(tx *txn) error {
-	if err := lockTables(tx); err != nil {
+func advanceFencingToken(tx *txn) error {
+	if err := ensureLockTables(tx); err != nil {
 		return err
 	}
 	token, err := nextToken(tx, time.Now())
 	if err == nil {
-		_, err = tx.exec("UPDATE pharos_lock_fence SET token = ?", token+fenceJump.Microseconds())
+		_, err = tx.exec("UPDATE pharos_lock_fence SET token = ?", token+fencingTokenMargin.Microseconds())
 	}
 	return err
 }

@@ -16,39 +16,39 @@ import (
 // name and value. A value is NULL, a number or a quoted string. Because some tables are created on
 // first use, table and index definitions are copied too, as rows of schemaTable.
 const (
-	catalog   = "sqlite_master"
-	metaTable = "pharos_meta"
+	schemaTable = "sqlite_master"
+	metaTable   = "pharos_meta"
 )
 
 var (
-	plainName  = regexp.MustCompile(`^\w+$`)
-	definition = regexp.MustCompile(`^CREATE (TABLE|INDEX|UNIQUE INDEX) [^;]+$`)
+	identifierPattern = regexp.MustCompile(`^\w+$`)
+	createPattern     = regexp.MustCompile(`^CREATE (TABLE|INDEX|UNIQUE INDEX) [^;]+$`)
 
 	errCopyRow = errors.New("the copy in the external database contains a corrupt row")
 )
 
 func (c *Copy) seal(row []byte) (string, error) {
-	if !c.from.ring.Seals() {
+	if !c.embedded.keyring.Seals() {
 		return string(row), nil
 	}
-	return c.from.ring.Seal([]byte(copyTable), row)
+	return c.embedded.keyring.Seal([]byte(copyTable), row)
 }
 
 func (c *Copy) open(stored string) (string, error) {
 	if !strings.HasPrefix(stored, seal.Prefix) {
 		return stored, nil
 	}
-	row, err := c.from.ring.Open([]byte(copyTable), stored)
+	row, err := c.embedded.keyring.Open([]byte(copyTable), stored)
 	return string(row), err
 }
 
 // embeddedOnlyColumns returns the columns of each SQLite table that stays embedded when an external
 // database is used.
-func (s source) ownColumns(ctx context.Context) (map[string][]string, error) {
+func (s querier) embeddedOnlyColumns(ctx context.Context) (map[string][]string, error) {
 	all, shared := map[string][]string{}, sharedTables()
 	const tables = "(SELECT m.name AS t, p.name AS c FROM sqlite_master m, pragma_table_info(m.name) p " +
 		"WHERE m.type = 'table' AND m.name NOT GLOB 'sqlite_*' AND m.name NOT GLOB '*[^a-z0-9_]*') ORDER BY t, c"
-	err := s.values(ctx, []string{"t", "c"}, tables, func(row []any) error {
+	err := s.eachRawRow(ctx, []string{"t", "c"}, tables, func(row []any) error {
 		table, _ := row[0].(string)
 		col, _ := row[1].(string)
 		if table != metaTable && !slices.Contains(shared, table) {
@@ -62,22 +62,22 @@ func (s source) ownColumns(ctx context.Context) (map[string][]string, error) {
 // eachEmbeddedOnlyRow calls fn with each encoded row of the embedded-only tables, and returns the
 // applied log index. A single statement reads everything, so the result is a consistent snapshot.
 // fn must not retain the slice.
-func (s source) ownRows(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
-	tables, err := s.ownColumns(ctx)
+func (s querier) eachEmbeddedOnlyRow(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
+	tables, err := s.embeddedOnlyColumns(ctx)
 	if err != nil {
 		return 0, err
 	}
-	tables[catalog], tables[metaTable] = []string{"name", "tbl_name", "sql"}, []string{"applied"}
+	tables[schemaTable], tables[metaTable] = []string{"name", "tbl_name", "sql"}, []string{"applied"}
 	cols, query := unionOf(tables)
 	var text []byte
-	err = s.values(ctx, cols, query, func(row []any) error {
+	err = s.eachRawRow(ctx, cols, query, func(row []any) error {
 		table, _ := row[0].(string)
 		switch table {
 		case metaTable:
 			applied, _ := row[1].(int64)
 			index = uint64(max(applied, 0))
 			return nil
-		case catalog:
+		case schemaTable:
 			if of, _ := row[2].(string); tables[of] == nil || row[3] == nil {
 				return nil
 			}
@@ -127,9 +127,9 @@ func appendValue(text []byte, v any) []byte {
 	}
 }
 
-func parseRow(row string) (table string, cols []string, values []any, _ error) {
+func parseCopyRow(row string) (table string, cols []string, values []any, _ error) {
 	fields := strings.Split(row, "\t")
-	if len(fields) < 3 || len(fields)%2 == 0 || !plainName.MatchString(fields[0]) {
+	if len(fields) < 3 || len(fields)%2 == 0 || !identifierPattern.MatchString(fields[0]) {
 		return "", nil, nil, errCopyRow
 	}
 	for pair := range slices.Chunk(fields[1:], 2) {
@@ -144,7 +144,7 @@ func parseRow(row string) (table string, cols []string, values []any, _ error) {
 		default:
 			v, err = strconv.ParseInt(text, 10, 64)
 		}
-		if err != nil || !plainName.MatchString(pair[0]) {
+		if err != nil || !identifierPattern.MatchString(pair[0]) {
 			return "", nil, nil, errCopyRow
 		}
 		cols, values = append(cols, pair[0]), append(values, v)
@@ -154,21 +154,21 @@ func parseRow(row string) (table string, cols []string, values []any, _ error) {
 
 // insertCopyRows inserts rows that eachEmbeddedOnlyRow encoded. It creates tables before indexes
 // and data.
-func (t *txn) insertOwnRows(rows []string) error {
+func (t *txn) insertCopyRows(rows []string) error {
 	later := func(row string) int {
-		if strings.HasPrefix(row, catalog+"\t") && strings.Contains(row, "\tsql\t\"CREATE TABLE ") {
+		if strings.HasPrefix(row, schemaTable+"\t") && strings.Contains(row, "\tsql\t\"CREATE TABLE ") {
 			return 0
 		}
 		return 1
 	}
 	slices.SortFunc(rows, func(a, b string) int { return later(a) - later(b) })
 	for _, row := range rows {
-		table, cols, values, err := parseRow(row)
+		table, cols, values, err := parseCopyRow(row)
 		if err != nil {
 			return err
 		}
-		if table == catalog {
-			err = t.define(values[0], values[len(values)-1])
+		if table == schemaTable {
+			err = t.createIfMissing(values[0], values[len(values)-1])
 		} else {
 			_, err = t.exec("REPLACE"+strings.TrimPrefix(insertInto(table, cols, 1), "INSERT"), values...)
 		}
@@ -180,12 +180,12 @@ func (t *txn) insertOwnRows(rows []string) error {
 }
 
 // createIfMissing runs the CREATE statement of a table or index, unless the name already exists.
-func (t *txn) define(name, statement any) error {
-	if found, err := t.one("SELECT 1 FROM sqlite_master WHERE name = ?", []any{name}, new(int)); err != nil || found {
+func (t *txn) createIfMissing(name, statement any) error {
+	if found, err := t.queryRow("SELECT 1 FROM sqlite_master WHERE name = ?", []any{name}, new(int)); err != nil || found {
 		return err
 	}
 	create, _ := statement.(string)
-	if !definition.MatchString(create) {
+	if !createPattern.MatchString(create) {
 		return errCopyRow
 	}
 	_, err := t.exec(create)

@@ -13,9 +13,9 @@ import (
 
 // A database keeps its recovery copy after its Raft log is reset. A database restored from the copy
 // has identical data and issues higher fencing tokens.
-func TestCopy(t *testing.T) {
+func TestRestoreFromRecoveryCopy(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
-	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
 	keep := func(c *persistence.Copy) {
 		t.Helper()
 		if err := c.Keep(ctx); err != nil {
@@ -46,44 +46,44 @@ func TestCopy(t *testing.T) {
 	keep(c)
 	missed := acquire(from, "missed", time.Now().Add(time.Minute))
 
-	heir := open(t)
-	if !must(persistence.NewCopy(heir, to, heir.Apply).Begin(ctx))(t) {
+	successor := open(t)
+	if !must(persistence.NewCopy(successor, to, successor.Apply).Begin(ctx))(t) {
 		t.Fatal("it did not begin from the copy")
 	}
-	if docs := must(heir.Documents(ctx, "k"))(t); len(docs) != 1 || docs[0].Key != "007" || docs[0].Body != body {
+	if docs := must(successor.Documents(ctx, "k"))(t); len(docs) != 1 || docs[0].Key != "007" || docs[0].Body != body {
 		t.Errorf("the document differs, of %d", len(docs))
 	}
-	if a, b := must(from.Identity(ctx, from.Apply))(t), must(heir.Identity(ctx, heir.Apply))(t); a != b {
+	if a, b := must(from.Identity(ctx, from.Apply))(t), must(successor.Identity(ctx, successor.Apply))(t); a != b {
 		t.Errorf("identity %s, want %s", b, a)
 	}
-	if token := acquire(heir, "missed", time.Now()); token <= missed {
+	if token := acquire(successor, "missed", time.Now()); token <= missed {
 		t.Errorf("token %d after %d", token, missed)
 	}
 }
 
 // Heartbeats from a leaderless cluster prevent a new, empty server from taking over its recovery
 // copy.
-func TestCopyOfLeaderlessCluster(t *testing.T) {
+func TestLeaderlessClusterKeepsRecoveryCopy(t *testing.T) {
 	t.Parallel()
 	s, ctx := mariadb.Start(t), t.Context()
-	to, member := openExternal(t, at(s, s.Create("nacos"), "")), open(t)
+	to, member := openExternal(t, optionsFor(s, s.Create("nacos"), "")), open(t)
 	c := persistence.NewCopy(member, to, member.Apply)
 	mustApply(t, member, persistence.PutDocument{Document: persistence.Document{Kind: "k", Key: "a", Body: "b"}, Rows: 1})
 	if err := c.Keep(ctx); err != nil {
 		t.Fatal(err)
 	}
-	other, took := open(t), make(chan bool, 1)
+	other, succeeded := open(t), make(chan bool, 1)
 	go func() {
 		began, err := persistence.NewCopy(other, to, other.Apply).Begin(ctx)
-		took <- began || err != nil
+		succeeded <- began || err != nil
 	}()
 	wait.True(t, "the other server has decided", func() bool {
 		if err := c.ShowAlive(ctx); err != nil {
 			t.Error(err)
 		}
-		return len(took) > 0
+		return len(succeeded) > 0
 	})
-	if <-took {
+	if <-succeeded {
 		t.Error("the other server took the copy, or failed")
 	}
 }

@@ -37,11 +37,11 @@ func TestCrash(t *testing.T) {
 		rounds = must(strconv.Atoi(s))(t)
 	}
 	path := filepath.Join(t.TempDir(), "p.db")
-	answered := make([]int, crashWriters)
+	acked := make([]int, crashWriters)
 	total := 0
 	for round := range rounds {
-		total += crashOnce(t, path, answered)
-		checkCrash(t, round, path, answered)
+		total += crashOnce(t, path, acked)
+		checkCrash(t, round, path, acked)
 		if t.Failed() {
 			return
 		}
@@ -57,7 +57,7 @@ func publishForever(t *testing.T, path string) {
 	var wg sync.WaitGroup
 	for w := range crashWriters {
 		wg.Go(func() {
-			for v := stored(t, db, w) + 1; ; v++ {
+			for v := storedVersion(t, db, w) + 1; ; v++ {
 				op := publish("w"+strconv.Itoa(w), strconv.Itoa(v)+" "+strings.Repeat("x", rand.IntN(9000))) // need not be secure
 				op.Tags = new("t" + strconv.Itoa(v%3))
 				op.Count = &persistence.Quotas{Cluster: 10, Group: 10, Tenant: 10}
@@ -78,7 +78,7 @@ func publishForever(t *testing.T, path string) {
 }
 
 // storedVersion returns the stored version of a writer's config, or 0 if it does not exist.
-func stored(t *testing.T, db *persistence.DB, w int) int {
+func storedVersion(t *testing.T, db *persistence.DB, w int) int {
 	t.Helper()
 	c := must(db.Config(t.Context(), key("w"+strconv.Itoa(w))))(t)
 	if c == nil {
@@ -90,7 +90,7 @@ func stored(t *testing.T, db *persistence.DB, w int) int {
 
 // crashOnce starts the child process, kills it after some publishes, and records the acknowledged
 // versions.
-func crashOnce(t *testing.T, path string, answered []int) (n int) {
+func crashOnce(t *testing.T, path string, acked []int) (n int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCrash$") // the test binary itself
 	cmd.Env = append(os.Environ(), "PHAROS_CRASH_CHILD="+path)
@@ -106,7 +106,7 @@ func crashOnce(t *testing.T, path string, answered []int) (n int) {
 		if _, err := fmt.Sscanf(lines.Text(), "answered %d %d", &w, &v); err != nil {
 			t.Fatalf("the child says %q", lines.Text())
 		}
-		answered[w] = v
+		acked[w] = v
 		if n >= after && !killed {
 			killed = true
 			// Delay the kill, so that it does not always follow an acknowledgment.
@@ -123,7 +123,7 @@ func crashOnce(t *testing.T, path string, answered []int) (n int) {
 	return n
 }
 
-func checkCrash(t *testing.T, round int, path string, answered []int) {
+func checkCrash(t *testing.T, round int, path string, acked []int) {
 	t.Helper()
 	db := must(persistence.Open(path))(t)
 	defer func() {
@@ -132,12 +132,12 @@ func checkCrash(t *testing.T, round int, path string, answered []int) {
 		}
 	}()
 	there := 0
-	for w := range answered {
-		v := stored(t, db, w)
-		if v < answered[w] || v > answered[w]+1 {
-			t.Errorf("round %d, writer %d: version %d is there, %d was answered", round, w, v, answered[w])
+	for w := range acked {
+		v := storedVersion(t, db, w)
+		if v < acked[w] || v > acked[w]+1 {
+			t.Errorf("round %d, writer %d: version %d is there, %d was answered", round, w, v, acked[w])
 		}
-		answered[w] = v
+		acked[w] = v
 		if v == 0 {
 			continue
 		}

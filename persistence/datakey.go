@@ -6,15 +6,15 @@ import "context"
 // those schemas, the key is stored in pharos_data_keys.
 
 // requiredTable returns pharos_data_keys if the op has a data key that config_info cannot store.
-func (o PublishConfig) needs(l *layout) string {
-	if l.configKey || o.EncryptedDataKey == "" {
+func (o PublishConfig) requiredTable(l *layout) string {
+	if l.hasConfigDataKey || o.EncryptedDataKey == "" {
 		return ""
 	}
 	return "pharos_data_keys"
 }
 
 func (t *txn) setDataKey(k ConfigKey, old, key string) error {
-	if t.lay.configKey || old == key {
+	if t.layout.hasConfigDataKey || old == key {
 		return nil
 	}
 	args := []any{k.DataID, k.Group, k.Tenant}
@@ -26,21 +26,21 @@ func (t *txn) setDataKey(k ConfigKey, old, key string) error {
 }
 
 func (t *txn) dataKey(k ConfigKey) (key string, err error) {
-	if !t.lay.owns("pharos_data_keys") {
+	if !t.layout.hasPharosTable("pharos_data_keys") {
 		return "", nil
 	}
-	_, err = t.one("SELECT data_key FROM pharos_data_keys WHERE data_id = ? AND group_id = ? AND tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}, &key)
+	_, err = t.queryRow("SELECT data_key FROM pharos_data_keys WHERE data_id = ? AND group_id = ? AND tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}, &key)
 	return key, err
 }
 
 // addDataKeys fills in the data keys that are stored in pharos_data_keys.
-func (s source) addDataKeys(ctx context.Context, rows []ConfigInfo) error {
-	if s.lay.configKey || !s.lay.owns("pharos_data_keys") {
+func (s querier) addDataKeys(ctx context.Context, rows []ConfigInfo) error {
+	if s.layout.hasConfigDataKey || !s.layout.hasPharosTable("pharos_data_keys") {
 		return nil
 	}
 	for i := range rows {
 		k := rows[i].ConfigKey
-		if _, err := s.one(ctx, "SELECT data_key FROM pharos_data_keys WHERE data_id = ? AND group_id = ? AND tenant_id = ?",
+		if _, err := s.queryRow(ctx, "SELECT data_key FROM pharos_data_keys WHERE data_id = ? AND group_id = ? AND tenant_id = ?",
 			[]any{k.DataID, k.Group, k.Tenant}, &rows[i].EncryptedDataKey); err != nil {
 			return err
 		}

@@ -20,17 +20,17 @@ var ErrClosed = errors.New("the database is closed")
 // DB is an embedded SQLite database, or an external MySQL or PostgreSQL database that other nodes
 // share.
 type DB struct {
-	log       *slog.Logger
-	ring      *seal.Keyring
-	observers []observer
-	restored  []func()
-	annotated func(Op, []byte) Hooks // may be nil
+	log              *slog.Logger
+	keyring          *seal.Keyring
+	observers        []observer
+	restoreObservers []func()
+	hooksFor         func(Op, []byte) Hooks // may be nil
 
 	reported   atomic.Int64 // unix ns of the last failed write that was logged
 	unreported atomic.Int64 // failed writes since
 
-	file *file     // nil for an external database
-	ext  *external // nil for SQLite
+	file     *sqliteDB   // nil for an external database
+	external *externalDB // nil for SQLite
 }
 
 type observer func(Op, Result)
@@ -57,18 +57,18 @@ func Open(path string) (*DB, error) { return OpenFile(path, Options{}) }
 
 // OpenFile opens the SQLite file at path, migrates its schema, and starts the writer goroutine.
 func OpenFile(path string, o Options) (*DB, error) {
-	d := &DB{log: o.logger(), ring: o.Keys}
-	if err := sweepFile(path); err != nil {
+	d := &DB{log: o.logger(), keyring: o.Keys}
+	if err := removeTempFiles(path); err != nil {
 		return nil, err
 	}
-	d.file = newFile(path, d, !o.Replayed)
-	if !d.file.wiped(d.ring) {
-		if err := d.file.unwiped(); err != nil {
+	d.file = newSQLiteDB(path, d, !o.Replayed)
+	if !d.file.hasSealedMarker(d.keyring) {
+		if err := d.file.removeSealedMarker(); err != nil {
 			return nil, err
 		}
 	}
-	if err := d.file.openFile(path, d.file.full); err != nil {
-		return nil, d.file.lay.translate(err)
+	if err := d.file.openFile(path, d.file.syncCommits); err != nil {
+		return nil, d.file.layout.translate(err)
 	}
 	go d.file.run()
 	return d, nil
@@ -81,10 +81,10 @@ func (d *DB) Observe(fn func(Op, Result)) { d.observers = append(d.observers, fn
 // ObserveRestore registers fn to be called when any row may have changed without an op: after a
 // snapshot is restored, or after an external database recovers or fails over. Call it before the
 // first write.
-func (d *DB) ObserveRestore(fn func()) { d.restored = append(d.restored, fn) }
+func (d *DB) ObserveRestore(fn func()) { d.restoreObservers = append(d.restoreObservers, fn) }
 
 func (d *DB) notifyRestored() {
-	for _, fn := range d.restored {
+	for _, fn := range d.restoreObservers {
 		fn()
 	}
 }
@@ -98,31 +98,31 @@ func (d *DB) notify(op Op, res Result) {
 // Apply runs op in a transaction and returns after the commit. A [Refusal] means that the op was
 // rejected and changed nothing. If ctx is canceled first, the outcome is unknown.
 func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
-	if d.ext != nil {
-		res, err = d.ext.apply(ctx, op)
+	if d.external != nil {
+		res, err = d.external.apply(ctx, op)
 	} else {
 		res, err = d.file.apply(ctx, op)
 	}
 	if err != nil {
-		d.report(op, err)
+		d.logWriteFailure(op, err)
 	}
 	return res, err
 }
 
 // failureLogInterval is the minimum time between two log messages about failed writes.
-const reportEvery = time.Minute
+const failureLogInterval = time.Minute
 
 // logWriteFailure logs a write that failed for a reason the operator can fix, such as a full disk
 // or a missing privilege. Outages of an external database are logged by monitorPrimary instead.
-func (d *DB) report(op Op, err error) {
+func (d *DB) logWriteFailure(op Op, err error) {
 	var r Refusal
 	switch {
 	case errors.As(err, &r), errors.Is(err, ErrClosed), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded),
-		d.ext != nil && errors.Is(err, ErrUnavailable) && (d.ext.now.Load() == nil || cause(err) == ""):
+		d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || publicReason(err) == ""):
 		return
 	}
 	n, now, last := d.unreported.Add(1), time.Now().UnixNano(), d.reported.Load()
-	if last != 0 && now-last < int64(reportEvery) || !d.reported.CompareAndSwap(last, now) {
+	if last != 0 && now-last < int64(failureLogInterval) || !d.reported.CompareAndSwap(last, now) {
 		return
 	}
 	d.unreported.Add(-n)
@@ -133,47 +133,47 @@ func (d *DB) report(op Op, err error) {
 func (d *DB) Product() string { return d.dialect().name }
 
 func (d *DB) dialect() *dialect {
-	if d.ext == nil {
+	if d.external == nil {
 		return sqliteDialect
 	}
-	return dialectOf(d.ext.sources[0].g)
+	return dialectOf(d.external.sources[0].db)
 }
 
 // Close waits for writes in progress and closes the database.
 func (d *DB) Close() error {
-	if d.ext != nil {
-		return d.ext.close()
+	if d.external != nil {
+		return d.external.close()
 	}
 	return d.file.close()
 }
 
 // readMode controls whether a query may use the read cache while the external database is
 // unavailable.
-type kind int
+type readMode int
 
 const (
-	live     kind = iota // fail with ErrUnavailable
-	mirrored             // fall back to the read cache
+	liveOnly   readMode = iota // fail with ErrUnavailable
+	allowCache                 // fall back to the read cache
 )
 
 // querier returns the querier for a read in the given mode.
-func (d *DB) source(k kind) (source, error) {
-	if d.ext != nil {
-		return d.ext.source(k)
+func (d *DB) querier(k readMode) (querier, error) {
+	if d.external != nil {
+		return d.external.querier(k)
 	}
-	return source{run: d.file.query, lay: d.file.lay, ring: d.ring}, nil
+	return querier{run: d.file.query, layout: d.file.layout, keyring: d.keyring}, nil
 }
 
 // earlyRejecter marks an op that never writes before it returns a Refusal, and therefore needs no
 // savepoint.
-type refusesFirst interface{ refusesFirst() }
+type earlyRejecter interface{ rejectsEarly() }
 
 // runOp runs op in a transaction that may contain other ops. After a rejection, the transaction is
 // unchanged; after any other error, it must not be committed. The op runs in a savepoint, unless it
 // is an earlyRejecter and savepoint is false.
-func (d *DB) runOp(g *gorm.DB, lay *layout, op Op, savepoint bool) (res Result, refused, err error) {
-	if _, ok := op.(refusesFirst); ok && !savepoint {
-		res, err = op.run(&txn{g, lay, d.ring})
+func (d *DB) runOp(g *gorm.DB, lay *layout, op Op, savepoint bool) (res Result, rejection, err error) {
+	if _, ok := op.(earlyRejecter); ok && !savepoint {
+		res, err = op.run(&txn{g, lay, d.keyring})
 		// Only an unwrapped Refusal is safe. A wrapped one comes from the database, such as a
 		// constraint violation, and the op may already have written.
 		if _, ok := err.(Refusal); ok { //nolint:errorlint // wrapped errors must not match
@@ -182,7 +182,7 @@ func (d *DB) runOp(g *gorm.DB, lay *layout, op Op, savepoint bool) (res Result, 
 		return res, nil, err
 	}
 	err = g.Transaction(func(sp *gorm.DB) error {
-		res, err = op.run(&txn{sp, lay, d.ring})
+		res, err = op.run(&txn{sp, lay, d.keyring})
 		return err
 	})
 	if r := Refusal(0); errors.As(err, &r) {
@@ -192,12 +192,12 @@ func (d *DB) runOp(g *gorm.DB, lay *layout, op Op, savepoint bool) (res Result, 
 }
 
 // closeOnce runs a close function once and returns its error on every call.
-type once struct {
+type closeOnce struct {
 	once sync.Once
 	err  error
 }
 
-func (o *once) do(fn func() error) error {
+func (o *closeOnce) do(fn func() error) error {
 	o.once.Do(func() { o.err = fn() })
 	return o.err
 }

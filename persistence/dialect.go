@@ -9,51 +9,51 @@ import (
 // dialect holds the SQL fragments that differ between database products. All other SQL is written
 // once, with ? placeholders and backquoted identifiers, which postgresConn rewrites.
 type dialect struct {
-	name   string // product name for messages
-	schema string // embedded file that creates the Nacos tables
+	name       string // product name for messages
+	schemaFile string // embedded file that creates the Nacos tables
 
-	types *strings.Replacer // translates the DDL of the Pharos tables, which is written for MySQL
+	ddlReplacer *strings.Replacer // translates the DDL of the Pharos tables, which is written for MySQL
 
-	here      string // condition that restricts information_schema to this database
-	readOnly  string // query for name-value pairs; the server is read-only if any is on
-	returning string // INSERT suffix that returns the ID; "" if LastInsertId works
-	tags      string // subquery for the tags of config c, in their original order
-	misfit    string // advice for a value that a table cannot store
+	schemaFilter  string // condition that restricts information_schema to this database
+	readOnlyQuery string // query for name-value pairs; the server is read-only if any is on
+	returning     string // INSERT suffix that returns the ID; "" if LastInsertId works
+	tagsQuery     string // subquery for the tags of config c, in their original order
+	valueAdvice   string // advice for a value that a table cannot store
 
-	size    form // length of a string in UTF-8 bytes
-	padded  form // a string that compares equal regardless of trailing spaces
-	instant form // a timestamp as a sortable string
-	joined  form // aggregate that joins strings with commas
+	byteLength     sqlTemplate // length of a string in UTF-8 bytes
+	padInsensitive sqlTemplate // a string that compares equal regardless of trailing spaces
+	sortableTime   sqlTemplate // a timestamp as a sortable string
+	joinWithCommas sqlTemplate // aggregate that joins strings with commas
 }
 
 // sqlTemplate is an SQL expression in which % stands for the operand.
-type form string
+type sqlTemplate string
 
-func (f form) of(operand string) string { return strings.Replace(string(f), "%", operand, 1) }
+func (f sqlTemplate) apply(operand string) string { return strings.Replace(string(f), "%", operand, 1) }
 
 //nolint:gochecknoglobals // constant tables
 var (
 	sqliteDialect = &dialect{
-		name: "SQLite", size: "octet_length(%)", padded: "%",
-		tags:   "(SELECT group_concat(tag_name, ',') FROM (SELECT t.tag_name FROM config_tags_relation t WHERE t.id = c.id ORDER BY t.nid))",
-		misfit: "shorten or remove the value",
+		name: "SQLite", byteLength: "octet_length(%)", padInsensitive: "%",
+		tagsQuery:   "(SELECT group_concat(tag_name, ',') FROM (SELECT t.tag_name FROM config_tags_relation t WHERE t.id = c.id ORDER BY t.nid))",
+		valueAdvice: "shorten or remove the value",
 	}
 	mysqlDialect = &dialect{
-		name: "MySQL", schema: "schema/mysql-001-nacos.sql", types: strings.NewReplacer(), here: "table_schema = DATABASE()",
-		size: "LENGTH(CONVERT(% USING utf8mb4))", padded: "%", instant: "CAST(% AS CHAR)", joined: "GROUP_CONCAT(%)",
-		readOnly: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only')", // an Aurora reader sets innodb_read_only
-		tags:     "(SELECT GROUP_CONCAT(t.tag_name ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
-		misfit: "tables with the utf8 character set cannot store emoji; use a database that has no tables yet, " +
+		name: "MySQL", schemaFile: "schema/mysql-001-nacos.sql", ddlReplacer: strings.NewReplacer(), schemaFilter: "table_schema = DATABASE()",
+		byteLength: "LENGTH(CONVERT(% USING utf8mb4))", padInsensitive: "%", sortableTime: "CAST(% AS CHAR)", joinWithCommas: "GROUP_CONCAT(%)",
+		readOnlyQuery: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only')", // an Aurora reader sets innodb_read_only
+		tagsQuery:     "(SELECT GROUP_CONCAT(t.tag_name ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
+		valueAdvice: "tables with the utf8 character set cannot store emoji; use a database that has no tables yet, " +
 			"or run ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin on the table",
 	}
 	postgresDialect = &dialect{
-		name: "PostgreSQL", schema: "schema/postgresql-001-nacos.sql", here: "table_schema = ANY (current_schemas(false))", returning: " RETURNING id",
-		size: "octet_length(convert_to(%, 'UTF8'))", padded: "CAST(% AS bpchar)", instant: "to_char(%, 'YYYY-MM-DD HH24:MI:SS.US')", joined: "string_agg(%, ',')",
-		readOnly: "SELECT 'transaction_read_only', current_setting('transaction_read_only')", // on for a standby
-		tags:     "(SELECT string_agg(t.tag_name, ',' ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
-		types: strings.NewReplacer("mediumblob", "bytea", "mediumtext", "text", "username(191)", "username",
+		name: "PostgreSQL", schemaFile: "schema/postgresql-001-nacos.sql", schemaFilter: "table_schema = ANY (current_schemas(false))", returning: " RETURNING id",
+		byteLength: "octet_length(convert_to(%, 'UTF8'))", padInsensitive: "CAST(% AS bpchar)", sortableTime: "to_char(%, 'YYYY-MM-DD HH24:MI:SS.US')", joinWithCommas: "string_agg(%, ',')",
+		readOnlyQuery: "SELECT 'transaction_read_only', current_setting('transaction_read_only')", // on for a standby
+		tagsQuery:     "(SELECT string_agg(t.tag_name, ',' ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
+		ddlReplacer: strings.NewReplacer("mediumblob", "bytea", "mediumtext", "text", "username(191)", "username",
 			" ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin", "", " ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin", ""),
-		misfit: "PostgreSQL cannot store NUL characters or characters outside the database encoding; use a UTF8 database, " +
+		valueAdvice: "PostgreSQL cannot store NUL characters or characters outside the database encoding; use a UTF8 database, " +
 			"and if a config contains NUL, first encrypt it by running the source server with pharos.config.encryption.key",
 	}
 )
@@ -68,7 +68,7 @@ func dialectOf(g *gorm.DB) *dialect {
 
 // ignoreDuplicates returns the INSERT suffix that skips rows whose key exists. column may be any
 // column of the table.
-func (d *dialect) orSkip(column string) string {
+func (d *dialect) ignoreDuplicates(column string) string {
 	if d == mysqlDialect {
 		return " ON DUPLICATE KEY UPDATE " + column + " = " + column
 	}
@@ -77,7 +77,7 @@ func (d *dialect) orSkip(column string) string {
 
 // purgeHistorySQL returns a statement that deletes the first history rows that match cond. Its last
 // placeholder is the row limit.
-func (d *dialect) purge(cond, order string) string {
+func (d *dialect) purgeHistorySQL(cond, order string) string {
 	rows := " FROM his_config_info WHERE " + cond + " ORDER BY " + order + " LIMIT ?"
 	if d == mysqlDialect { // MySQL allows no LIMIT in this subquery, and the others none in a DELETE
 		return "DELETE" + rows
@@ -87,7 +87,7 @@ func (d *dialect) purge(cond, order string) string {
 
 // copyColumnsSQL returns an UPDATE that copies columns from config_info row c to row p, for each
 // pair of rows that matches cond.
-func (d *dialect) copyColumns(cols []string, cond string) string {
+func (d *dialect) copyColumnsSQL(cols []string, cond string) string {
 	tables, of, from := "config_info p, config_info c", "p.", ""
 	if d == postgresDialect {
 		tables, of, from = "config_info p", "", " FROM config_info c"

@@ -15,7 +15,7 @@ import (
 
 // mountTmpfs mounts a small file system, which requires privileges that not every test machine
 // grants.
-func tmpfs(t *testing.T, options string) string {
+func mountTmpfs(t *testing.T, options string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "disk")
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -36,7 +36,7 @@ func tmpfs(t *testing.T, options string) string {
 // On a full disk, writes fail with a clear error and no data is lost. Writes resume when space is
 // available.
 func TestFullDisk(t *testing.T) {
-	dir := tmpfs(t, "size=1500k")
+	dir := mountTmpfs(t, "size=1500k")
 	db := must(persistence.Open(filepath.Join(dir, "p.db")))(t)
 	defer func() {
 		if err := db.Close(); err != nil {
@@ -71,7 +71,7 @@ func TestFullDisk(t *testing.T) {
 
 // A read-only disk produces a clear error at startup or on the first write.
 func TestReadOnlyDisk(t *testing.T) {
-	dir := tmpfs(t, "size=8m")
+	dir := mountTmpfs(t, "size=8m")
 	db := must(persistence.Open(filepath.Join(dir, "p.db")))(t)
 	mustApply(t, db, publish("a", "one"))
 	if err := db.Close(); err != nil {

@@ -4,4 +4,4 @@ package persistence
 
 // isDiskFull always returns false on this platform, so a full disk is reported as a generic I/O
 // error.
-func diskFull(string) bool { return false }
+func isDiskFull(string) bool { return false }

@@ -42,7 +42,7 @@ type PutDocument struct {
 func (PutDocument) code() opCode { return opPutDocument }
 
 func (o PutDocument) run(tx *txn) (Result, error) {
-	if tx.lay.external {
+	if tx.layout.external {
 		return Result{}, ErrUnsupported
 	}
 	for _, create := range []string{createDocuments, indexDocuments} {
@@ -51,14 +51,14 @@ func (o PutDocument) run(tx *txn) (Result, error) {
 		}
 	}
 	var last, current int64
-	_, err := tx.one(`SELECT COALESCE(MAX(revision), 0), COALESCE(MAX(CASE state WHEN 'current' THEN revision END), 0)
+	_, err := tx.queryRow(`SELECT COALESCE(MAX(revision), 0), COALESCE(MAX(CASE state WHEN 'current' THEN revision END), 0)
 		FROM pharos_documents WHERE kind = ? AND name = ?`, []any{o.Kind, o.Key}, &last, &current)
 	switch {
 	case err != nil:
 	case current != o.Revision, current == 0 && o.Body == "":
 		err = ErrConflict
 	case last == 0:
-		err = o.makeRoom(tx)
+		err = o.evictIfFull(tx)
 	default:
 		err = o.supersede(tx, last)
 	}
@@ -82,14 +82,14 @@ func (o PutDocument) supersede(tx *txn, last int64) error {
 	return err
 }
 
-func (o PutDocument) makeRoom(tx *txn) error {
+func (o PutDocument) evictIfFull(tx *txn) error {
 	var rows int64
-	_, err := tx.one("SELECT COUNT(*) FROM pharos_documents WHERE kind = ? AND state IN ('current', 'removed')", []any{o.Kind}, &rows)
+	_, err := tx.queryRow("SELECT COUNT(*) FROM pharos_documents WHERE kind = ? AND state IN ('current', 'removed')", []any{o.Kind}, &rows)
 	if err != nil || rows < o.Rows {
 		return err
 	}
 	var oldest string
-	found, err := tx.one("SELECT name FROM pharos_documents WHERE kind = ? AND state = 'removed' ORDER BY modified, name LIMIT 1", []any{o.Kind}, &oldest)
+	found, err := tx.queryRow("SELECT name FROM pharos_documents WHERE kind = ? AND state = 'removed' ORDER BY modified, name LIMIT 1", []any{o.Kind}, &oldest)
 	if err != nil {
 		return err
 	}
@@ -111,14 +111,14 @@ func (d *DB) DocumentHistory(ctx context.Context, kind, key string) ([]Document,
 }
 
 func (d *DB) documents(ctx context.Context, clause string, args ...any) ([]Document, error) {
-	s, err := d.source(live)
-	if err != nil || s.lay.external {
+	s, err := d.querier(liveOnly)
+	if err != nil || s.layout.external {
 		return nil, err
 	}
-	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_documents'", nil, new(int)); !found {
+	if found, err := s.queryRow(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_documents'", nil, new(int)); !found {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT kind, name, revision, modified, author, body FROM pharos_documents "+clause, args,
+	return queryAll(ctx, s, "SELECT kind, name, revision, modified, author, body FROM pharos_documents "+clause, args,
 		func(r *sql.Rows, x *Document) error {
 			return r.Scan(&x.Kind, &x.Key, &x.Revision, &x.Modified, &x.Author, &x.Body)
 		})

@@ -24,10 +24,10 @@ func TestDocuments(t *testing.T) {
 		}
 	}
 	history()
-	wantRefusal(t, db, put("k", "a", 0, ""), persistence.ErrConflict)
+	wantRejection(t, db, put("k", "a", 0, ""), persistence.ErrConflict)
 	for revision := range int64(4) {
 		mustApply(t, db, put("k", "a", revision, "text"))
-		wantRefusal(t, db, put("k", "a", revision, "late"), persistence.ErrConflict)
+		wantRejection(t, db, put("k", "a", revision, "late"), persistence.ErrConflict)
 	}
 	history(4, 3, 2)
 	if must(db.Blank(ctx))(t) {
@@ -39,7 +39,7 @@ func TestDocuments(t *testing.T) {
 	}
 	mustApply(t, db, put("k", "b", 0, "text"))
 	mustApply(t, db, put("other", "a", 0, "text"))
-	wantRefusal(t, db, put("k", "c", 0, "text"), persistence.ErrTooMany)
+	wantRejection(t, db, put("k", "c", 0, "text"), persistence.ErrTooMany)
 	mustApply(t, db, put("k", "a", 6, ""))
 	history(7, 6, 5)
 	if all := must(db.Documents(ctx, "k"))(t); len(all) != 1 || all[0].Key != "b" {

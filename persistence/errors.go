@@ -15,25 +15,25 @@ var ErrUnavailable = errors.New("the database is unavailable")
 // Advice returns a description of a database failure that is safe to show to API clients. It omits
 // host and user names.
 func Advice(err error) string {
-	if why := cause(err); why != "" {
-		return "the database is unavailable: " + why
+	if reason := publicReason(err); reason != "" {
+		return "the database is unavailable: " + reason
 	}
 	return "the database is not responding; try again later"
 }
 
 // publicError is an error message that is safe to show to API clients.
-type reason string
+type publicError string
 
 // Error implements error.
-func (r reason) Error() string { return string(r) }
+func (r publicError) Error() string { return string(r) }
 
 // publicReason returns the client-safe cause of a database failure, or "" if the database is merely
 // not responding.
-func cause(err error) string {
-	if r, ok := errors.AsType[reason](err); ok {
+func publicReason(err error) string {
+	if r, ok := errors.AsType[publicError](err); ok {
 		return string(r)
 	}
-	return described(err).why
+	return lookUpError(err).reason
 }
 
 // ErrDenied is returned if the database user lacks the privilege for a write.
@@ -49,16 +49,16 @@ func (l *layout) translate(err error) error {
 
 func translateSQLite(err error) error {
 	switch {
-	case err == nil, known(err):
+	case err == nil, isTranslated(err):
 		return err
 	case errors.Is(err, sqlite3.CONSTRAINT_UNIQUE), errors.Is(err, sqlite3.CONSTRAINT_PRIMARYKEY):
 		return fmt.Errorf("%w: %w", ErrExists, err)
 	case errors.Is(err, sqlite3.CONSTRAINT), errors.Is(err, sqlite3.TOOBIG):
 		return fmt.Errorf("%w: %w", ErrValue, err)
 	case errors.Is(err, sqlite3.FULL):
-		return fmt.Errorf("%w: %w: %w", ErrUnavailable, reason("the disk is full"), err)
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, publicError("the disk is full"), err)
 	case errors.Is(err, sqlite3.READONLY), errors.Is(err, sqlite3.PERM), errors.Is(err, sqlite3.CANTOPEN):
-		return fmt.Errorf("%w: %w: %w", ErrUnavailable, reason("the database file is not writable"), err)
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, publicError("the database file is not writable"), err)
 	case errors.Is(err, sqlite3.IOERR), errors.Is(err, sqlite3.BUSY), errors.Is(err, sqlite3.LOCKED), errors.Is(err, sqlite3.NOMEM):
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
@@ -66,7 +66,7 @@ func translateSQLite(err error) error {
 }
 
 // isTranslated reports whether err already wraps a Refusal, ErrUnavailable or ErrClosed.
-func known(err error) bool {
+func isTranslated(err error) bool {
 	r := Refusal(0)
 	return errors.As(err, &r) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed)
 }

@@ -20,16 +20,16 @@ type ConfigExport struct {
 // EachKey calls fn with the ID and key of every selected config, in ID order. It stops at the first
 // error from fn and returns that error.
 func (d *DB) EachKey(ctx context.Context, q ConfigExport, fn func(id int64, k ConfigKey) error) error {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return err
 	}
 	if len(q.IDs) == 0 {
-		cond, args := q.where(s.lay)
+		cond, args := q.where(s.layout)
 		return s.eachKey(ctx, cond, args, fn)
 	}
 	for part := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(q.IDs))), 512) {
-		in, args := inIDs(part)
+		in, args := idPlaceholders(part)
 		if err := s.eachKey(ctx, "c.id IN "+in, args, fn); err != nil {
 			return err
 		}
@@ -38,7 +38,7 @@ func (d *DB) EachKey(ctx context.Context, q ConfigExport, fn func(id int64, k Co
 }
 
 func (q ConfigExport) where(l *layout) (cond string, args []any) {
-	w, args := []string{"c.tenant_id = ?"}, []any{l.tenant(q.Tenant)}
+	w, args := []string{"c.tenant_id = ?"}, []any{l.storedTenant(q.Tenant)}
 	if q.DataID != "" {
 		c, a := l.like("c.data_id", q.DataID, true, false)
 		w, args = append(w, c), append(args, a)
@@ -47,21 +47,21 @@ func (q ConfigExport) where(l *layout) (cond string, args []any) {
 		w, args = append(w, "c.group_id = ?"), append(args, q.Group)
 	}
 	if q.AppName != "" {
-		w, args = append(w, l.padded.of("c.app_name")+" = ?"), append(args, q.AppName)
+		w, args = append(w, l.padInsensitive.apply("c.app_name")+" = ?"), append(args, q.AppName)
 	}
 	return strings.Join(w, " AND "), args
 }
 
-func (s source) eachKey(ctx context.Context, cond string, args []any, fn func(id int64, k ConfigKey) error) error {
-	from, and := s.lay.configSource()
+func (s querier) eachKey(ctx context.Context, cond string, args []any, fn func(id int64, k ConfigKey) error) error {
+	from, and := s.layout.configSource()
 	var stop error
-	err := s.each(ctx, "SELECT c.id, c.data_id, c.group_id, c.tenant_id"+from+and+cond+" ORDER BY c.id", args, func(r *sql.Rows) error {
+	err := s.eachRow(ctx, "SELECT c.id, c.data_id, c.group_id, c.tenant_id"+from+and+cond+" ORDER BY c.id", args, func(r *sql.Rows) error {
 		var id int64
 		var k ConfigKey
-		if err := r.Scan(&id, &k.DataID, text{&k.Group}, text{&k.Tenant}); err != nil {
+		if err := r.Scan(&id, &k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant}); err != nil {
 			return err
 		}
-		k.Tenant = s.lay.tenantOf(k.Tenant)
+		k.Tenant = s.layout.namespaceOf(k.Tenant)
 		stop = fn(id, k)
 		return stop
 	})

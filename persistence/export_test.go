@@ -7,17 +7,17 @@ import (
 )
 
 // Look requests an immediate probe for the primary.
-func Look(db *DB) { db.ext.look() }
+func Look(db *DB) { db.external.requestProbe() }
 
 // CloseSockets closes the connections to the first database host, as a failover does.
-func CloseSockets(db *DB) { db.ext.sources[0].link.sockets.closeAll() }
+func CloseSockets(db *DB) { db.external.sources[0].connector.sockets.closeAll() }
 
 // MirrorHas reports whether the read cache contains the given config, canary version, user and
 // namespace.
 func MirrorHas(db *DB, k ConfigKey, gray, user, tenant string) bool {
-	c := db.ext.mirror.db
+	c := db.external.cache.db
 	ctx := context.Background()
-	if db.ext.mirror.empty(ctx) {
+	if db.external.cache.isUnfilled(ctx) {
 		return false
 	}
 	config, err := c.Config(ctx, k)
@@ -40,15 +40,15 @@ func MirrorHas(db *DB, k ConfigKey, gray, user, tenant string) bool {
 func ResealRows(ctx context.Context, db *DB) (Resealed, error) { return db.resealAll(ctx) }
 
 // SwitchedOn exports isSwitchedOn.
-func SwitchedOn(value string) bool { return switchedOn(value) }
+func SwitchedOn(value string) bool { return isSwitchedOn(value) }
 
 // TenantPlan returns SQLite's query plan for looking up a namespace.
 func TenantPlan(ctx context.Context, db *DB) (plan string, err error) {
-	s, err := db.source(live)
+	s, err := db.querier(liveOnly)
 	if err != nil {
 		return "", err
 	}
-	err = s.each(ctx, "EXPLAIN QUERY PLAN SELECT tenant_name FROM tenant_info WHERE "+s.lay.ofTenant(), []any{"dev"}, func(r *sql.Rows) error {
+	err = s.eachRow(ctx, "EXPLAIN QUERY PLAN SELECT tenant_name FROM tenant_info WHERE "+s.layout.tenantCondition(), []any{"dev"}, func(r *sql.Rows) error {
 		var id, parent, unused int
 		var detail string
 		err := r.Scan(&id, &parent, &unused, &detail)
@@ -70,7 +70,7 @@ func (AddPart) code() opCode { return 0 }
 
 func (o AddPart) run(tx *txn) (Result, error) {
 	n, err := tx.exec("INSERT INTO config_info_aggr (data_id, group_id, tenant_id, datum_id, content, gmt_modified) VALUES (?,?,?,?,'part',?)",
-		o.DataID, o.Group, o.Tenant, o.Datum, tx.lay.at(time.Unix(1e9, 0)))
+		o.DataID, o.Group, o.Tenant, o.Datum, tx.layout.timeValue(time.Unix(1e9, 0)))
 	return Result{N: n}, err
 }
 
@@ -91,9 +91,9 @@ func (o hookedOp) run(tx *txn) (Result, error) {
 
 // SessionValue evaluates an SQL expression on a connection of d.
 func SessionValue(ctx context.Context, d *DB, expression string) (value string, _ error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err == nil {
-		_, err = s.one(ctx, "SELECT "+expression, nil, &value)
+		_, err = s.queryRow(ctx, "SELECT "+expression, nil, &value)
 	}
 	return value, err
 }

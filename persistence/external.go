@@ -22,15 +22,15 @@ import (
 
 const (
 	// probeInterval is how often the hosts are probed while a primary is available, as in Nacos.
-	probeEvery = 10 * time.Second
+	probeInterval = 10 * time.Second
 	// probeRetryInterval is how often the hosts are probed during an outage.
-	retryEvery = time.Second
+	probeRetryInterval = time.Second
 	// writeTimeout limits one write, including the wait for other writers.
-	writeLimit = 10 * time.Second
+	writeTimeout = 10 * time.Second
 	// maxAttempts limits the attempts at a transaction that conflicts with other transactions.
-	attempts = 24
+	maxAttempts = 24
 	// maxRetryDelay limits the backoff between two attempts.
-	longestPause = 200 * time.Millisecond
+	maxRetryDelay = 200 * time.Millisecond
 )
 
 // ExternalOptions configures an external MySQL or PostgreSQL database.
@@ -73,64 +73,64 @@ type Pool struct {
 
 // externalDB is a MySQL or PostgreSQL database with one or more hosts. All statements go to the
 // current primary.
-type external struct {
-	db      *DB
-	pool    Pool
-	sources []*dataSource
-	mirror  *mirror // nil if there is no read cache
-	order   order   // keeps observer notifications in commit order
-	oneGray bool    // see ExternalOptions.OneGrayModel
-	foreign bool    // see ExternalOptions.Foreign
-	layout  string  // see ExternalOptions.Layout
-	zone    keptZone
+type externalDB struct {
+	db            *DB
+	pool          Pool
+	sources       []*dataSource
+	cache         *readCache  // nil if there is no read cache
+	writeLocks    stripedLock // keeps observer notifications in commit order
+	oneGrayModel  bool        // see ExternalOptions.OneGrayModel
+	foreign       bool        // see ExternalOptions.Foreign
+	layoutSetting string      // see ExternalOptions.Layout
+	zone          zoneResolver
 
-	now atomic.Pointer[connected] // nil while the database is unavailable
-	why atomic.Pointer[error]     // cause of the most recent outage
+	primary   atomic.Pointer[primaryHost] // nil while the database is unavailable
+	outageErr atomic.Pointer[error]       // cause of the most recent outage
 
 	slots chan struct{} // semaphore for connections in use; nil means no limit
 
-	kick   chan struct{} // requests an immediate probe
-	stop   context.CancelFunc
-	done   sync.WaitGroup
-	closed once
+	probeNow chan struct{} // requests an immediate probe
+	stop     context.CancelFunc
+	done     sync.WaitGroup
+	closed   closeOnce
 }
 
 // dataSource is one database host from a db.url.N setting.
 type dataSource struct {
-	name string // "host:port/database"
-	link *connector
-	g    *gorm.DB
-	loc  *time.Location
-	down atomic.Pointer[error] // error of the last probe; nil if it succeeded
+	name      string // "host:port/database"
+	connector *connector
+	db        *gorm.DB
+	loc       *time.Location
+	probeErr  atomic.Pointer[error] // error of the last probe; nil if it succeeded
 
-	layout   string      // the URL's pharosLayout parameter
-	readOnly atomic.Bool // as of the last probe
+	layoutSetting string      // the URL's pharosLayout parameter
+	readOnly      atomic.Bool // as of the last probe
 }
 
 // primaryHost is the host in use, together with its schema layout.
-type connected struct {
+type primaryHost struct {
 	*dataSource
 
-	lay *layout
+	layout *layout
 }
 
 // OpenExternal opens a MySQL or PostgreSQL database that has the Nacos schema, or creates the
 // schema in an empty database. If the database is unavailable but the read cache has been filled
 // before, OpenExternal succeeds and serves reads from the cache.
 func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
-	d := &DB{log: Options{Log: o.Log}.logger(), ring: o.Keys}
-	e := &external{db: d, pool: o.Pool, oneGray: o.OneGrayModel, foreign: o.Foreign, layout: o.Layout, order: order{seed: maphash.MakeSeed()}, kick: make(chan struct{}, 1)}
-	d.ext = e
+	d := &DB{log: Options{Log: o.Log}.logger(), keyring: o.Keys}
+	e := &externalDB{db: d, pool: o.Pool, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, writeLocks: stripedLock{seed: maphash.MakeSeed()}, probeNow: make(chan struct{}, 1)}
+	d.external = e
 	if o.Pool.Max > 0 {
 		e.slots = make(chan struct{}, o.Pool.Max)
 	}
-	if err := e.dial(o.Sources); err != nil {
+	if err := e.openPools(o.Sources); err != nil {
 		e.closeSources()
 		return nil, err
 	}
 	if o.Mirror != "" {
 		var err error
-		if e.mirror, err = openMirror(o.Mirror, d); err != nil { //nolint:contextcheck // opening a file cannot be canceled
+		if e.cache, err = openReadCache(o.Mirror, d); err != nil { //nolint:contextcheck // opening a file cannot be canceled
 			e.closeSources()
 			return nil, err
 		}
@@ -138,29 +138,29 @@ func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	e.stop = stop
 	e.done.Go(func() { e.enforceStallLimits(run) })
-	err := e.begin(ctx, o)
-	if err != nil && (e.mirror == nil || e.mirror.empty(ctx) || !errors.Is(err, ErrUnavailable) || errors.Is(err, errUnfit) && len(e.sources) == 1) {
+	err := e.start(ctx, o)
+	if err != nil && (e.cache == nil || e.cache.isUnfilled(ctx) || !errors.Is(err, ErrUnavailable) || errors.Is(err, errMisconfigured) && len(e.sources) == 1) {
 		return nil, errors.Join(err, e.close())
 	}
 	if err != nil {
 		d.log.Warn("external database is unavailable; serving reads from the local copy and rejecting writes", "error", err)
 	}
-	if err == nil && e.mirror != nil {
+	if err == nil && e.cache != nil {
 		// Sync the read cache before serving, so that no content is missing if an outage follows
 		// immediately.
-		if err := e.mirror.catchUp(ctx); err != nil {
+		if err := e.cache.sync(ctx); err != nil {
 			d.log.Warn("failed to update local copy of external database", "error", err)
 		}
 	}
-	e.done.Go(func() { e.watch(run) })
-	if e.mirror != nil {
-		e.done.Go(func() { e.mirror.run(run) })
+	e.done.Go(func() { e.monitorPrimary(run) })
+	if e.cache != nil {
+		e.done.Go(func() { e.cache.run(run) })
 	}
 	return d, nil
 }
 
 // openPools creates a connection pool for each host, without connecting.
-func (e *external) dial(sources []jdbc.Source) error {
+func (e *externalDB) openPools(sources []jdbc.Source) error {
 	if len(sources) == 0 {
 		return errNoDatabase
 	}
@@ -170,7 +170,7 @@ func (e *external) dial(sources []jdbc.Source) error {
 			return fmt.Errorf("db.url.%d: %w", i, err)
 		}
 		for _, t := range targets {
-			if err := e.add(t); err != nil {
+			if err := e.addHost(t); err != nil {
 				return fmt.Errorf("db.url.%d: %w", i, err)
 			}
 		}
@@ -178,7 +178,7 @@ func (e *external) dial(sources []jdbc.Source) error {
 	return nil
 }
 
-func (e *external) add(t *jdbc.Target) error {
+func (e *externalDB) addHost(t *jdbc.Target) error {
 	name := t.Addr + "/" + t.DBName
 	link, err := newConnector(t, name, e.db.log)
 	if err != nil {
@@ -201,81 +201,81 @@ func (e *external) add(t *jdbc.Target) error {
 	if err != nil {
 		return errors.Join(err, pool.Close())
 	}
-	e.sources = append(e.sources, &dataSource{name: name, link: link, g: g, loc: t.Loc, layout: t.Layout})
+	e.sources = append(e.sources, &dataSource{name: name, connector: link, db: g, loc: t.Loc, layoutSetting: t.Layout})
 	return nil
 }
 
 // closeSources closes the connection pools. Their errors do not matter: a pool may hold idle
 // connections that a failover has already closed, and closing a connection loses no data.
-func (e *external) closeSources() {
+func (e *externalDB) closeSources() {
 	for _, s := range e.sources {
-		s.link.sockets.closeStalled(probeTimeout) // closing the pool waits for its statements
-		_ = closeDB(s.g)
+		s.connector.sockets.closeStalled(probeTimeout) // closing the pool waits for its statements
+		_ = closeDB(s.db)
 	}
 }
 
-func (e *external) close() error {
+func (e *externalDB) close() error {
 	return e.closed.do(func() error {
 		e.stop()
 		e.done.Wait()
 		e.closeSources()
-		if e.mirror != nil {
-			return e.mirror.close()
+		if e.cache != nil {
+			return e.cache.close()
 		}
 		return nil
 	})
 }
 
 // unavailableError returns ErrUnavailable, wrapped with the cause of the outage if it is known.
-func (e *external) unavailable() error {
-	if why := e.why.Load(); why != nil && *why != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, *why)
+func (e *externalDB) unavailableError() error {
+	if reason := e.outageErr.Load(); reason != nil && *reason != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, *reason)
 	}
 	return ErrUnavailable
 }
 
 // probeIfUnavailable requests an immediate probe if err suggests that the primary is down.
-func (e *external) failed(err error) {
+func (e *externalDB) probeIfUnavailable(err error) {
 	if errors.Is(err, ErrUnavailable) {
-		e.look()
+		e.requestProbe()
 	}
 }
 
 // requestProbe makes monitorPrimary probe the hosts immediately. It does not block.
-func (e *external) look() {
+func (e *externalDB) requestProbe() {
 	select {
-	case e.kick <- struct{}{}:
+	case e.probeNow <- struct{}{}:
 	default:
 	}
 }
 
 // querier returns a querier for the primary, or for the read cache if there is an outage and the
 // mode allows it.
-func (e *external) source(k kind) (source, error) {
-	c := e.now.Load()
+func (e *externalDB) querier(k readMode) (querier, error) {
+	c := e.primary.Load()
 	if c == nil {
-		if k == mirrored && e.mirror != nil {
-			return e.mirror.db.source(mirrored)
+		if k == allowCache && e.cache != nil {
+			return e.cache.db.querier(allowCache)
 		}
-		return source{}, e.unavailable()
+		return querier{}, e.unavailableError()
 	}
-	return source{
+	return querier{
 		run: func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-			free, err := e.slot(ctx)
+			free, err := e.acquireSlot(ctx)
 			if err != nil {
 				return err
 			}
 			defer free()
-			err = translateExternal(runQuery(ctx, c.g.Statement.ConnPool, query, args, fn))
-			e.failed(err)
+			err = translateExternal(runQuery(ctx, c.db.Statement.ConnPool, query, args, fn))
+			e.probeIfUnavailable(err)
 			return err
 		},
-		lay: c.lay, ring: e.db.ring,
+		layout: c.layout, keyring: e.db.keyring,
 	}, nil
 }
 
 // acquireSlot waits up to Pool.Wait for a free connection. The caller must call free afterward.
-func (e *external) slot(ctx context.Context) (free func(), err error) {
+func (e *externalDB) acquireSlot(ctx context.Context) (free func(), err error) {
 	if e.slots == nil {
 		return func() {}, nil
 	}
@@ -288,53 +288,53 @@ func (e *external) slot(ctx context.Context) (free func(), err error) {
 	case e.slots <- struct{}{}:
 		return func() { <-e.slots }, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: %w", ErrUnavailable, reason(fmt.Sprintf("all %d connections in the pool are in use (db.pool.config.maximumPoolSize)", cap(e.slots))))
+		return nil, fmt.Errorf("%w: %w", ErrUnavailable, publicError(fmt.Sprintf("all %d connections in the pool are in use (db.pool.config.maximumPoolSize)", cap(e.slots))))
 	}
 }
 
 // tableRequirer is an op that writes to a Pharos table, which an external database creates on first
 // use. requiredTable returns "" if the op needs no such table.
-type needs interface{ needs(l *layout) string }
+type tableRequirer interface{ requiredTable(l *layout) string }
 
 // apply runs op in its own transaction, then notifies the observers and the read cache.
-func (e *external) apply(ctx context.Context, op Op) (Result, error) {
-	c := e.now.Load()
+func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
+	c := e.primary.Load()
 	if c == nil {
-		return Result{}, e.unavailable()
+		return Result{}, e.unavailableError()
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeLimit)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if n, ok := op.(needs); ok {
-		if t := n.needs(c.lay); t != "" {
-			if err := e.makeOwn(ctx, c, t); err != nil {
+	if n, ok := op.(tableRequirer); ok {
+		if t := n.requiredTable(c.layout); t != "" {
+			if err := e.ensurePharosTable(ctx, c, t); err != nil {
 				return Result{}, err
 			}
 		}
 	}
-	defer e.order.hold(op)()
-	free, err := e.slot(ctx)
+	defer e.writeLocks.acquire(op)()
+	free, err := e.acquireSlot(ctx)
 	if err != nil {
 		return Result{}, err
 	}
 	defer free()
 	var res Result
 	err = c.transact(ctx, func(g *gorm.DB) (err error) {
-		res, err = op.run(&txn{g, c.lay, e.db.ring})
+		res, err = op.run(&txn{g, c.layout, e.db.keyring})
 		if f := fenceOf(ctx); err == nil && f != nil && f.Check != nil {
 			err = f.Check(ctx)
 		}
 		return err
 	})
-	if c.link.moved.Load() {
-		e.look()
+	if c.connector.recycled.Load() {
+		e.requestProbe()
 	}
 	if err != nil {
-		e.failed(err)
+		e.probeIfUnavailable(err)
 		return Result{}, err
 	}
 	e.db.notify(op, res)
-	if e.mirror != nil {
-		e.mirror.changed(op, res)
+	if e.cache != nil {
+		e.cache.recordWrite(op, res)
 	}
 	return res, nil
 }
@@ -343,19 +343,19 @@ func (e *external) apply(ctx context.Context, op Op) (Result, error) {
 // server has become read-only, as a former primary does after a failover, it retries on a new
 // connection.
 func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) error {
-	var level isolation
+	var level isolationFallback
 	ctx = withIdleLimit(ctx)
 	for try := 1; ; try++ {
-		age := s.link.age.Load()
-		err := translateExternal(s.g.WithContext(ctx).Transaction(fn, &sql.TxOptions{Isolation: level.next}))
+		generation := s.connector.generation.Load()
+		err := translateExternal(s.db.WithContext(ctx).Transaction(fn, &sql.TxOptions{Isolation: level.next}))
 		ok := false
-		switch level.after(err) {
-		case exists: // a concurrent insert, or a real duplicate that no retry fixes
-			ok = try < attempts/3
-		case again:
-			ok = try < attempts && pause(ctx, try)
-		case readOnly:
-			ok = s.link.renew(age)
+		switch level.classify(err) {
+		case classDuplicate: // a concurrent insert, or a real duplicate that no retry fixes
+			ok = try < maxAttempts/3
+		case classConflict:
+			ok = try < maxAttempts && backOff(ctx, try)
+		case classReadOnly:
+			ok = s.connector.recycle(generation)
 		default:
 		}
 		if !ok {
@@ -366,8 +366,8 @@ func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) erro
 
 // backOff sleeps before the next attempt, with exponential backoff and full jitter. It returns
 // false if ctx is canceled first.
-func pause(ctx context.Context, try int) bool {
-	limit := min(time.Millisecond<<min(try, 10), longestPause)
+func backOff(ctx context.Context, try int) bool {
+	limit := min(time.Millisecond<<min(try, 10), maxRetryDelay)
 	timer := time.NewTimer(time.Duration(rand.IntN(int(limit)))) //nolint:gosec // only jitter
 	defer timer.Stop()
 	select {

@@ -19,92 +19,92 @@ import (
 // connector creates the connections to one host of an external database.
 type connector struct {
 	driver.Connector                  // uses TLS if the URL allows it
-	plain            driver.Connector // MySQL fallback without TLS; nil unless TLS is optional
+	plaintext        driver.Connector // MySQL fallback without TLS; nil unless TLS is optional
 
-	first  *firstTime
-	name   string
-	log    *slog.Logger
-	warned atomic.Bool // the fallback to plaintext has been logged
+	setup           *hostSetup
+	name            string
+	log             *slog.Logger
+	warnedPlaintext atomic.Bool // the fallback to plaintext has been logged
 
-	sockets           sockets
+	sockets           socketTracker
 	lacksIdleVariable atomic.Bool // the server is MySQL, not MariaDB
 
-	age     atomic.Int64 // incremented to replace all pooled connections
-	renewed atomic.Int64 // time of the last recycle, in Unix nanoseconds
-	moved   atomic.Bool  // connections were recycled, and monitorPrimary has not handled that yet
+	generation  atomic.Int64 // incremented to replace all pooled connections
+	lastRecycle atomic.Int64 // time of the last recycle, in Unix nanoseconds
+	recycled    atomic.Bool  // connections were recycled, and monitorPrimary has not handled that yet
 }
 
 // minRecycleInterval is the minimum time between two replacements of all connections.
-const renewEvery = time.Second
+const minRecycleInterval = time.Second
 
 func newConnector(t *jdbc.Target, name string, log *slog.Logger) (*connector, error) {
-	c := &connector{first: &firstTime{Target: t}, name: name, log: log}
+	c := &connector{setup: &hostSetup{Target: t}, name: name, log: log}
 	c.sockets.open = map[*socket]struct{}{}
 	if t.ReadTimeout == 0 {
-		c.sockets.limit = stallLimit
+		c.sockets.limit = stallTimeout
 	}
 	if t.Postgres == nil {
-		t.DialFunc = c.sockets.tracking(t.DialFunc)
-		return c, c.dialMySQL()
+		t.DialFunc = c.sockets.wrapDial(t.DialFunc)
+		return c, c.initMySQL()
 	}
-	t.Postgres.DialFunc = c.sockets.tracking(t.Postgres.DialFunc)
-	c.Connector = postgresConnector{stdlib.GetConnector(*t.Postgres), c.first}
+	t.Postgres.DialFunc = c.sockets.wrapDial(t.Postgres.DialFunc)
+	c.Connector = postgresConnector{stdlib.GetConnector(*t.Postgres), c.setup}
 	return c, nil
 }
 
 // Connect implements driver.Connector.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
-	age := c.age.Load()
+	generation := c.generation.Load()
 	in, err := c.Connector.Connect(ctx)
-	if c.plain != nil && noHandshake(ctx, err) {
-		why := err
-		if in, err = c.plain.Connect(ctx); err == nil && !c.warned.Swap(true) {
-			c.log.Warn("TLS handshake with database failed; using unencrypted connections, as sslMode=PREFERRED allows", "database", c.name, "error", why)
+	if c.plaintext != nil && isHandshakeFailure(ctx, err) {
+		reason := err
+		if in, err = c.plaintext.Connect(ctx); err == nil && !c.warnedPlaintext.Swap(true) {
+			c.log.Warn("TLS handshake with database failed; using unencrypted connections, as sslMode=PREFERRED allows", "database", c.name, "error", reason)
 		}
 	}
 	if err != nil {
-		return nil, unfitting(err)
+		return nil, explainMisconfiguration(err)
 	}
 	m, ok := in.(driverConn)
 	if !ok {
 		return nil, errors.Join(errDriver, in.Close())
 	}
-	return &conn{driverConn: m, of: c, age: age}, nil
+	return &conn{driverConn: m, connector: c, generation: generation}, nil
 }
 
 // explainMisconfiguration replaces driver errors that indicate wrong connection settings with
 // messages for the operator.
-func unfitting(err error) error {
-	for of, why := range driverErrors {
+func explainMisconfiguration(err error) error {
+	for of, reason := range driverErrors {
 		if errors.Is(err, of) {
-			return fmt.Errorf("%w: %w: %w", ErrUnavailable, errUnfit, why)
+			return fmt.Errorf("%w: %w: %w", ErrUnavailable, errMisconfigured, reason)
 		}
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("%w: %w: %w: %w", ErrUnavailable, errUnfit, errCertificate, err)
+		return fmt.Errorf("%w: %w: %w: %w", ErrUnavailable, errMisconfigured, errCertificate, err)
 	}
 	return err
 }
 
 // errMisconfigured marks errors that persist until the settings of Pharos or of the database server
 // change.
-var errUnfit = errors.New("the db.* settings do not match the database server")
+var errMisconfigured = errors.New("the db.* settings do not match the database server")
 
 var errDriver = errors.New("the database driver does not implement a required interface")
 
 // recycle makes the pool discard all existing connections, because the host name may now resolve to
 // another server. The caller passes the generation that it saw before its failure, so concurrent
 // failures recycle only once. recycle reports whether a retry will get a new connection.
-func (c *connector) renew(age int64) bool {
-	now, last := time.Now().UnixNano(), c.renewed.Load()
+func (c *connector) recycle(generation int64) bool {
+	now, last := time.Now().UnixNano(), c.lastRecycle.Load()
 	switch {
-	case c.age.Load() != age:
+	case c.generation.Load() != generation:
 		return true
-	case now-last < int64(renewEvery) || !c.renewed.CompareAndSwap(last, now):
+	case now-last < int64(minRecycleInterval) || !c.lastRecycle.CompareAndSwap(last, now):
 		return false
 	}
-	c.moved.Store(true)
-	return c.age.CompareAndSwap(age, age+1)
+	c.recycled.Store(true)
+	return c.generation.CompareAndSwap(generation, generation+1)
 }
 
 // driverConn is the set of interfaces that both MySQL and PostgreSQL connections implement.
@@ -124,24 +124,26 @@ type driverConn interface {
 type conn struct {
 	driverConn
 
-	of        *connector
-	age       int64
-	idleLimit int // the session's idle_transaction_timeout, in seconds
+	connector  *connector
+	generation int64
+	idleLimit  int // the session's idle_transaction_timeout, in seconds
 }
 
 // ResetSession implements driver.SessionResetter.
 func (c *conn) ResetSession(ctx context.Context) error {
-	if c.age != c.of.age.Load() {
+	if c.generation != c.connector.generation.Load() {
 		return driver.ErrBadConn
 	}
 	return c.driverConn.ResetSession(ctx)
 }
 
 // IsValid implements driver.Validator.
-func (c *conn) IsValid() bool { return c.age == c.of.age.Load() && c.driverConn.IsValid() }
+func (c *conn) IsValid() bool {
+	return c.generation == c.connector.generation.Load() && c.driverConn.IsValid()
+}
 
 // queryString returns the first column of a query's first row, or "" if it is NULL.
-func (c *conn) one(ctx context.Context, query string) (string, error) {
+func (c *conn) queryString(ctx context.Context, query string) (string, error) {
 	rows, err := c.QueryContext(ctx, query, nil)
 	if err != nil {
 		return "", err

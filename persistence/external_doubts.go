@@ -27,25 +27,25 @@ type Doubts struct {
 // Doubts diagnoses the layout and time zone of an external database. It returns the zero value for
 // an embedded database.
 func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
-	if d.ext == nil {
+	if d.external == nil {
 		return Doubts{}, nil
 	}
-	c := d.ext.now.Load()
+	c := d.external.primary.Load()
 	if c == nil {
-		return Doubts{}, d.ext.unavailable()
+		return Doubts{}, d.external.unavailableError()
 	}
-	all, err := readPublic(ctx, c.g)
+	all, err := readPublicPairs(ctx, c.db)
 	if err != nil {
 		return Doubts{}, translateExternal(err)
 	}
-	found := Doubts{Zone: d.ext.zone.unlike()}
-	if c.lay.public == "" {
-		found.Tenant, found.Hidden = publicTenant, all.names(func(p publicPair) bool { return p.public != nil && p.differs() })
+	found := Doubts{Zone: d.external.zone.mismatchedOffset()}
+	if c.layout.publicID == "" {
+		found.Tenant, found.Hidden = publicTenant, all.summarize(func(p publicPair) bool { return p.publicTenant != nil && p.differs() })
 	} else {
-		found.Mistaken = cmp.Or(c.layout, d.ext.layout) == "" && all.mistaken(c.lay)
-		found.Hidden = all.names(func(p publicPair) bool { return p.disputed() || p.public == nil })
+		found.Mistaken = cmp.Or(c.layoutSetting, d.external.layoutSetting) == "" && all.isMisdetected(c.layout)
+		found.Hidden = all.summarize(func(p publicPair) bool { return p.isInconsistent() || p.publicTenant == nil })
 	}
-	err = runQuery(ctx, c.g.Statement.ConnPool, "SELECT gmt_modified FROM his_config_info ORDER BY nid DESC LIMIT 1", nil, func(r *sql.Rows) error {
+	err = runQuery(ctx, c.db.Statement.ConnPool, "SELECT gmt_modified FROM his_config_info ORDER BY nid DESC LIMIT 1", nil, func(r *sql.Rows) error {
 		const skew = 10 * time.Minute // smaller differences are treated as clock skew
 		var last sql.NullTime
 		err := r.Scan(&last)
@@ -61,27 +61,27 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 // layout or an incomplete PostgreSQL schema. It writes nothing, and leaves other failures to
 // PingExternal. It skips the check once the read cache at o.Mirror has been filled.
 func CheckLayout(ctx context.Context, o ExternalOptions) error {
-	if !neverComplete(ctx, o.Mirror) {
+	if !isCacheUnused(ctx, o.Mirror) {
 		return nil
 	}
-	const patience = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	const timeout = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	e := &external{db: &DB{log: slog.New(slog.DiscardHandler)}, layout: o.Layout}
+	e := &externalDB{db: &DB{log: slog.New(slog.DiscardHandler)}, layoutSetting: o.Layout}
 	defer e.closeSources()
-	if err := e.dial(o.Sources); err != nil {
+	if err := e.openPools(o.Sources); err != nil {
 		return err
 	}
 	for _, s := range e.sources {
-		s.link.first.Create = false
-		lay, made, err := externalLayout(ctx, s.g, s.loc)
-		if made && err == nil && lay.dialect == postgresDialect {
-			if why, ok := e.checkPostgres(ctx, (&txn{s.g, lay, nil}).source()).(reason); ok { //nolint:errorlint // server errors are wrapped and must not match
-				return why
+		s.connector.setup.Create = false
+		lay, hasTables, err := readLayout(ctx, s.db, s.loc)
+		if hasTables && err == nil && lay.dialect == postgresDialect {
+			if reason, ok := e.checkPostgres(ctx, (&txn{s.db, lay, nil}).querier()).(publicError); ok { //nolint:errorlint // server errors are wrapped and must not match
+				return reason
 			}
 		}
-		if made && err == nil {
-			_, err = e.decidePublic(ctx, s, lay)
+		if hasTables && err == nil {
+			_, err = e.detectPublicTenant(ctx, s, lay)
 		}
 		if errors.Is(err, errAmbiguous) {
 			return err
@@ -93,7 +93,7 @@ func CheckLayout(ctx context.Context, o ExternalOptions) error {
 // isCacheUnused reports whether the read cache file is missing or was never filled. It takes no
 // lock and writes nothing, so it cannot read the write-ahead log; a cache with a nonempty log
 // counts as used.
-func neverComplete(ctx context.Context, path string) bool {
+func isCacheUnused(ctx context.Context, path string) bool {
 	if st, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && st.Size() == 0 {
 		return true
 	}

@@ -26,7 +26,7 @@ func withIdleLimit(ctx context.Context) context.Context {
 	if !ok {
 		return ctx
 	}
-	return context.WithValue(ctx, idleLimitKey{}, max(time.Until(deadline), writeLimit)/2)
+	return context.WithValue(ctx, idleLimitKey{}, max(time.Until(deadline), writeTimeout)/2)
 }
 
 // idleSeconds returns the limit that withIdleLimit set, or 0 if there is no limit.
@@ -41,7 +41,7 @@ func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, erro
 		return c.driverConn.BeginTx(ctx, o)
 	}
 	seconds := idleSeconds(ctx)
-	restore, err := c.limitMySQL(ctx, seconds)
+	restore, err := c.setMySQLTimeouts(ctx, seconds)
 	if err != nil {
 		return nil, err
 	}
@@ -57,19 +57,19 @@ func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, erro
 }
 
 // discard prevents the pool from reusing c.
-func (c *conn) discard() { c.age = -1 }
+func (c *conn) discard() { c.generation = -1 }
 
-// limitMySQL sets the limits of the next transaction. MariaDB has a variable for idle transactions,
+// setMySQLTimeouts sets the limits of the next transaction. MariaDB has a variable for idle transactions,
 // which can stay set. MySQL only has wait_timeout, which would also close the connection while it
 // is idle in the pool; restore is true if that variable was changed.
-func (c *conn) limitMySQL(ctx context.Context, seconds int) (restore bool, err error) {
+func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool, err error) {
 	if seconds == c.idleLimit {
 		return false, nil
 	}
 	n := strconv.Itoa(seconds)
 	// MySQL rejects the whole statement without the cast.
 	const lockWait = ", SESSION innodb_lock_wait_timeout = CAST(LEAST(@@session.innodb_lock_wait_timeout, 5) AS UNSIGNED)"
-	if !c.of.lacksIdleVariable.Load() {
+	if !c.connector.lacksIdleVariable.Load() {
 		_, err = c.ExecContext(ctx, "SET SESSION idle_transaction_timeout = "+n+lockWait, nil)
 		if err == nil {
 			c.idleLimit = seconds
@@ -77,7 +77,7 @@ func (c *conn) limitMySQL(ctx context.Context, seconds int) (restore bool, err e
 		if !rejectedByServer(err) {
 			return false, err
 		}
-		c.of.lacksIdleVariable.Store(true)
+		c.connector.lacksIdleVariable.Store(true)
 	}
 	if seconds == 0 {
 		return false, nil
@@ -91,7 +91,7 @@ func (c *conn) limitMySQL(ctx context.Context, seconds int) (restore bool, err e
 
 func rejectedByServer(err error) bool {
 	_, ok := errors.AsType[*mysql.MySQLError](err)
-	return ok && classOf(err) != away
+	return ok && classOf(err) != classUnavailable
 }
 
 // mysqlTx restores wait_timeout when it ends.
@@ -114,7 +114,7 @@ func (t *mysqlTx) Rollback() error {
 }
 
 func (t *mysqlTx) restore() {
-	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
 	if _, err := t.conn.ExecContext(ctx, "SET SESSION wait_timeout = @pharos_wait_timeout", nil); err != nil {
 		t.conn.discard()

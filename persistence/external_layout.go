@@ -31,19 +31,19 @@ var nacosTables = map[string]string{
 }
 
 // maxPharosTables is the number of Pharos tables that can exist in an external database.
-const ownTables = 8
+const maxPharosTables = 8
 
 // pharosTables tracks which Pharos tables exist in an external database. They are created on first
 // use.
-type own struct {
-	here string // see dialect.schemaFilter
+type pharosTables struct {
+	schemaFilter string // see dialect.schemaFilter
 
 	mu     sync.Mutex // guards the fields below
 	tables map[string]bool
 	denied map[string]bool // tables that the database user is not allowed to create
 }
 
-func (o *own) has(table string) bool {
+func (o *pharosTables) has(table string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.tables[table]
@@ -51,18 +51,18 @@ func (o *own) has(table string) bool {
 
 // refresh discovers tables that other nodes have created. It does nothing once all tables exist, or
 // if o is nil.
-func (o *own) look(ctx context.Context, run func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error) error {
+func (o *pharosTables) refresh(ctx context.Context, run func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error) error {
 	if o == nil {
 		return nil
 	}
 	o.mu.Lock()
-	complete := len(o.tables) >= ownTables
+	complete := len(o.tables) >= maxPharosTables
 	o.mu.Unlock()
 	if complete {
 		return nil
 	}
 	var found []string
-	err := run(ctx, "SELECT table_name FROM information_schema.tables WHERE "+o.here+" AND table_name LIKE 'pharos!_%' ESCAPE '!'", nil, func(r *sql.Rows) error {
+	err := run(ctx, "SELECT table_name FROM information_schema.tables WHERE "+o.schemaFilter+" AND table_name LIKE 'pharos!_%' ESCAPE '!'", nil, func(r *sql.Rows) error {
 		var t string
 		err := r.Scan(&t)
 		found = append(found, strings.ToLower(t))
@@ -77,8 +77,8 @@ func (o *own) look(ctx context.Context, run func(ctx context.Context, query stri
 }
 
 // listColumns returns the column names of every table, with all names in lowercase.
-func columns(ctx context.Context, g *gorm.DB) (map[string][]string, error) {
-	all, err := columnsWhere(ctx, g, dialectOf(g).here)
+func listColumns(ctx context.Context, g *gorm.DB) (map[string][]string, error) {
+	all, err := columnsWhere(ctx, g, dialectOf(g).schemaFilter)
 	if err == nil && all["config_info"] == nil && dialectOf(g) == postgresDialect {
 		// Tables such as "users" later in the search path belong to another application.
 		return columnsWhere(ctx, g, "table_schema = current_schema()")
@@ -103,75 +103,75 @@ func columnsWhere(ctx context.Context, g *gorm.DB, condition string) (map[string
 
 // readLayout inspects the Nacos schema of an external database. The caller sets layout.publicID
 // from detectPublicTenant. hasTables is false if the database has no Nacos tables.
-func externalLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layout, made bool, err error) {
-	cols, err := columns(ctx, g)
+func readLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layout, hasTables bool, err error) {
+	cols, err := listColumns(ctx, g)
 	if err != nil {
 		return nil, false, err
 	}
-	var lacks []string
+	var missing []string
 	for t, need := range nacosTables {
 		if cols[t] == nil {
-			lacks = append(lacks, t)
+			missing = append(missing, t)
 			continue
 		}
-		made = true
+		hasTables = true
 		for c := range strings.FieldsSeq(need) {
 			if !slices.Contains(cols[t], c) {
-				lacks = append(lacks, t+"."+c)
+				missing = append(missing, t+"."+c)
 			}
 		}
 	}
-	if !made {
+	if !hasTables {
 		return nil, false, nil
 	}
-	if len(lacks) > 0 {
-		slices.Sort(lacks)
-		return nil, true, reason(fmt.Sprintf("the schema does not match Nacos 1.2 or later (missing: %s); run the Nacos 1.x upgrade script or use an empty database",
-			strings.Join(lacks, ", ")))
+	if len(missing) > 0 {
+		slices.Sort(missing)
+		return nil, true, publicError(fmt.Sprintf("the schema does not match Nacos 1.2 or later (missing: %s); run the Nacos 1.x upgrade script or use an empty database",
+			strings.Join(missing, ", ")))
 	}
 	has := func(table, column string) bool { return slices.Contains(cols[table], column) }
 	lay = &layout{
 		dialect: dialectOf(g), external: true, loc: loc,
-		configKey:   has("config_info", "encrypted_data_key"),
-		historyKey:  has("his_config_info", "encrypted_data_key"),
-		historyExt:  has("his_config_info", "publish_type") && has("his_config_info", "gray_name") && has("his_config_info", "ext_info"),
-		gray:        cols["config_info_gray"] != nil,
-		beta:        cols["config_info_beta"] != nil,
-		betaKey:     has("config_info_beta", "encrypted_data_key"),
-		tag:         cols["config_info_tag"] != nil,
-		aggr:        cols["config_info_aggr"] != nil,
-		third:       cols["ai_resource"] != nil,
-		historyMost: has("group_capacity", "max_history_count") && has("tenant_capacity", "max_history_count"),
-		own:         &own{here: dialectOf(g).here, tables: map[string]bool{}, denied: map[string]bool{}},
+		hasConfigDataKey:  has("config_info", "encrypted_data_key"),
+		hasHistoryDataKey: has("his_config_info", "encrypted_data_key"),
+		hasHistoryExt:     has("his_config_info", "publish_type") && has("his_config_info", "gray_name") && has("his_config_info", "ext_info"),
+		hasGray:           cols["config_info_gray"] != nil,
+		hasBeta:           cols["config_info_beta"] != nil,
+		hasBetaDataKey:    has("config_info_beta", "encrypted_data_key"),
+		hasTag:            cols["config_info_tag"] != nil,
+		hasAggr:           cols["config_info_aggr"] != nil,
+		hasAIResource:     cols["ai_resource"] != nil,
+		hasMaxHistory:     has("group_capacity", "max_history_count") && has("tenant_capacity", "max_history_count"),
+		pharosTables:      &pharosTables{schemaFilter: dialectOf(g).schemaFilter, tables: map[string]bool{}, denied: map[string]bool{}},
 	}
 	for t := range cols {
 		if strings.HasPrefix(t, "pharos_") {
-			lay.own.tables[t] = true
+			lay.pharosTables.tables[t] = true
 		}
 	}
 	if lay.dialect == postgresDialect {
-		err = lay.readPostgres(ctx, (&txn{g, lay, nil}).source())
+		err = lay.readPostgresLayout(ctx, (&txn{g, lay, nil}).querier())
 	}
 	return lay, true, err
 }
 
 // schemaLockSeconds is how long a node waits while another node creates the tables.
-const lockWait = 20
+const schemaLockSeconds = 20
 
 func errSchemaLocked() error {
-	return fmt.Errorf("%w: %w", ErrUnavailable, reason(fmt.Sprintf("timed out after %d seconds waiting for another node to create the tables", lockWait)))
+	return fmt.Errorf("%w: %w", ErrUnavailable, publicError(fmt.Sprintf("timed out after %d seconds waiting for another node to create the tables", schemaLockSeconds)))
 }
 
 // withSchemaLock runs fn on a connection that holds the database-wide schema lock, which serializes
 // nodes that start together.
-func locked(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
+func withSchemaLock(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
 	if dialectOf(g) == postgresDialect {
-		return lockedPostgres(ctx, g, fn)
+		return withPostgresSchemaLock(ctx, g, fn)
 	}
 	return g.WithContext(ctx).Connection(func(g *gorm.DB) error {
 		const name = "LEFT(CONCAT('pharos schema ', DATABASE()), 64)" // lock names are limited to 64 characters
 		var held sql.NullInt64
-		err := runQuery(ctx, g.Statement.ConnPool, "SELECT GET_LOCK("+name+", "+strconv.Itoa(lockWait)+")", nil, func(r *sql.Rows) error { return r.Scan(&held) })
+		err := runQuery(ctx, g.Statement.ConnPool, "SELECT GET_LOCK("+name+", "+strconv.Itoa(schemaLockSeconds)+")", nil, func(r *sql.Rows) error { return r.Scan(&held) })
 		if err != nil {
 			return err
 		}
@@ -185,19 +185,19 @@ func locked(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
 
 // createSchema creates the tables in an empty database.
 func createSchema(ctx context.Context, g *gorm.DB) error {
-	err := runSchema(ctx, g, dialectOf(g).schema)
-	if denied(err) {
+	err := execSchemaFile(ctx, g, dialectOf(g).schemaFile)
+	if isPermissionDenied(err) {
 		return fmt.Errorf("the database user cannot access or create the Nacos tables; grant it CREATE, or load the Nacos schema manually: %w", err)
 	}
 	return err
 }
 
-func runSchema(ctx context.Context, g *gorm.DB, name string) error {
+func execSchemaFile(ctx context.Context, g *gorm.DB, name string) error {
 	text, err := schemas.ReadFile(name)
 	if err != nil {
 		return err
 	}
-	for stmt := range strings.SplitSeq(dialectOf(g).types.Replace(string(text)), ";\n") {
+	for stmt := range strings.SplitSeq(dialectOf(g).ddlReplacer.Replace(string(text)), ";\n") {
 		if strings.TrimSpace(stmt) == "" {
 			continue
 		}
@@ -210,8 +210,8 @@ func runSchema(ctx context.Context, g *gorm.DB, name string) error {
 
 // ensurePharosTable creates a Pharos table unless it exists. It returns ErrUnsupported if the
 // database user lacks the privilege.
-func (e *external) makeOwn(ctx context.Context, c *connected, table string) error {
-	o := c.lay.own
+func (e *externalDB) ensurePharosTable(ctx context.Context, c *primaryHost, table string) error {
+	o := c.layout.pharosTables
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.tables[table] {
@@ -220,18 +220,18 @@ func (e *external) makeOwn(ctx context.Context, c *connected, table string) erro
 	if o.denied[table] {
 		return ErrUnsupported
 	}
-	err := runSchema(ctx, c.g, "schema/own-"+table+".sql")
-	if classOf(err) == exists { // another node created it concurrently
+	err := execSchemaFile(ctx, c.db, "schema/own-"+table+".sql")
+	if classOf(err) == classDuplicate { // another node created it concurrently
 		err = nil
 	}
 	switch {
-	case denied(err):
+	case isPermissionDenied(err):
 		o.denied[table] = true
 		e.db.log.Warn("database user lacks permission to create a Pharos table; writes that need the table will fail", "table", table,
 			"grant", "CREATE", "error", err)
 		return fmt.Errorf("%w: %w", ErrUnsupported, err)
 	case err != nil:
-		return c.lay.translate(err)
+		return c.layout.translate(err)
 	}
 	o.tables[table] = true
 	return nil
@@ -239,16 +239,16 @@ func (e *external) makeOwn(ctx context.Context, c *connected, table string) erro
 
 // migrateLegacyGrays copies rows from the legacy beta and tag tables to config_info_gray if they
 // are missing or older there, as Nacos 2.5 does at startup. It writes no history.
-func (e *external) migrateLegacy(ctx context.Context, s *dataSource, lay *layout) error {
+func (e *externalDB) migrateLegacyGrays(ctx context.Context, s *dataSource, lay *layout) error {
 	old := *lay
-	old.gray = false
-	src := source{
+	old.hasGray = false
+	src := querier{
 		run: func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-			return runQuery(ctx, s.g.Statement.ConnPool, query, args, fn)
+			return runQuery(ctx, s.db.Statement.ConnPool, query, args, fn)
 		},
-		lay: &old, ring: e.db.ring,
+		layout: &old, keyring: e.db.keyring,
 	}
-	rows, err := list(ctx, src, "SELECT "+grayCols+" FROM "+old.graySource(), nil, src.scanGray)
+	rows, err := queryAll(ctx, src, "SELECT "+grayCols+" FROM "+old.graySource(), nil, src.scanGray)
 	if err != nil {
 		return err
 	}
@@ -257,8 +257,8 @@ func (e *external) migrateLegacy(ctx context.Context, s *dataSource, lay *layout
 			return fmt.Errorf("canary version %s of config %s: %w", g.Name, g.DataID, g.Err)
 		}
 		err := s.transact(ctx, func(t *gorm.DB) error {
-			tx := &txn{t, lay, e.db.ring}
-			have, err := tx.storedGray(g.ConfigKey, g.Name)
+			tx := &txn{t, lay, e.db.keyring}
+			have, err := tx.lockGray(g.ConfigKey, g.Name)
 			if err != nil || have != nil && !have.Modified.Before(g.Modified) {
 				return err
 			}
@@ -283,12 +283,12 @@ var errNoDatabase = errors.New("no external database is configured; set db.num a
 
 // isSchemaPartial reports whether createSchema was interrupted: the database has only the first few
 // tables, and no configs. This can happen because MySQL has no transactional DDL.
-func halfMade(ctx context.Context, g *gorm.DB) bool {
-	text, _ := schemas.ReadFile(dialectOf(g).schema) // the file is embedded
+func isSchemaPartial(ctx context.Context, g *gorm.DB) bool {
+	text, _ := schemas.ReadFile(dialectOf(g).schemaFile) // the file is embedded
 	tables := strings.Split(string(text), "CREATE TABLE IF NOT EXISTS ")[1:]
-	has, err := columns(ctx, g)
+	has, err := listColumns(ctx, g)
 	if err != nil || len(has) >= len(tables) || slices.ContainsFunc(tables[:len(has)], func(t string) bool { return has[strings.Fields(t)[0]] == nil }) {
 		return false
 	}
-	return runQuery(ctx, g.Statement.ConnPool, "SELECT encrypted_data_key FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return errEnough }) == nil
+	return runQuery(ctx, g.Statement.ConnPool, "SELECT encrypted_data_key FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return errBatchFull }) == nil
 }

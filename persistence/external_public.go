@@ -26,29 +26,29 @@ var errAmbiguous = errors.New("cannot determine whether the database uses the Na
 type publicRow struct {
 	id                     int64
 	md5, created, modified string
-	twin                   bool // a compatibility row, duplicated from the other tenant
+	isCompat               bool // a compatibility row, duplicated from the other tenant
 }
 
 // publicPair holds a config's rows under the tenants "" and "public". One of the rows may be nil.
 type publicPair struct {
-	name          [2]string // group and data ID
-	blank, public *publicRow
+	name                      [2]string // group and data ID
+	emptyTenant, publicTenant *publicRow
 }
 
 func (p publicPair) differs() bool {
-	return p.blank == nil || p.public == nil || p.blank.md5 != p.public.md5
+	return p.emptyTenant == nil || p.publicTenant == nil || p.emptyTenant.md5 != p.publicTenant.md5
 }
 
 // isInconsistent reports whether Nacos 3, which keeps both rows in sync, cannot have produced this
 // pair.
-func (p publicPair) disputed() bool {
+func (p publicPair) isInconsistent() bool {
 	switch {
-	case p.blank == nil:
-		return p.public.twin
-	case p.public == nil:
-		return p.blank.twin
+	case p.emptyTenant == nil:
+		return p.publicTenant.isCompat
+	case p.publicTenant == nil:
+		return p.emptyTenant.isCompat
 	default:
-		return p.differs() && !p.blank.twin
+		return p.differs() && !p.emptyTenant.isCompat
 	}
 }
 
@@ -57,22 +57,22 @@ type publicPairs []publicPair
 
 // readPublicPairs lists the configs under the tenants "" and "public". The result is empty if
 // "public" has no rows.
-func readPublic(ctx context.Context, g *gorm.DB) (publicPairs, error) {
-	instant := dialectOf(g).instant
-	query := "SELECT group_id, data_id, tenant_id, id, md5, " + instant.of("gmt_create") + ", " + instant.of("gmt_modified") + ", src_user FROM config_info" +
+func readPublicPairs(ctx context.Context, g *gorm.DB) (publicPairs, error) {
+	instant := dialectOf(g).sortableTime
+	query := "SELECT group_id, data_id, tenant_id, id, md5, " + instant.apply("gmt_create") + ", " + instant.apply("gmt_modified") + ", src_user FROM config_info" +
 		" WHERE tenant_id IN ('', 'public') AND EXISTS (SELECT 1 FROM config_info WHERE tenant_id = 'public')"
 	all := map[[2]string]publicPair{}
 	err := runQuery(ctx, g.Statement.ConnPool, query, nil, func(r *sql.Rows) error {
 		var name [2]string
 		var tenant, user string
 		var row publicRow
-		err := r.Scan(text{&name[0]}, &name[1], &tenant, &row.id, text{&row.md5}, text{&row.created}, text{&row.modified}, text{&user})
-		row.twin = user == twinUser
+		err := r.Scan(stringScanner{&name[0]}, &name[1], &tenant, &row.id, stringScanner{&row.md5}, stringScanner{&row.created}, stringScanner{&row.modified}, stringScanner{&user})
+		row.isCompat = user == compatRowUser
 		p := all[name]
 		if p.name = name; tenant == "" {
-			p.blank = &row
+			p.emptyTenant = &row
 		} else {
-			p.public = &row
+			p.publicTenant = &row
 		}
 		all[name] = p
 		return err
@@ -82,40 +82,42 @@ func readPublic(ctx context.Context, g *gorm.DB) (publicPairs, error) {
 
 // summarize lists the names of the first five matching pairs and counts the rest. It returns "" if
 // no pair matches.
-func (all publicPairs) names(match func(publicPair) bool) string {
-	const most = 5
+func (all publicPairs) summarize(match func(publicPair) bool) string {
+	const limit = 5
 	var names []string
 	for _, p := range all {
 		if match(p) {
 			names = append(names, p.name[0]+"/"+p.name[1])
 		}
 	}
-	if len(names) > most {
-		names = append(names[:most], "+"+strconv.Itoa(len(names)-most))
+	if len(names) > limit {
+		names = append(names[:limit], "+"+strconv.Itoa(len(names)-limit))
 	}
 	return strings.Join(names, ", ")
 }
 
-func (all publicPairs) hasTwins() bool {
-	return slices.ContainsFunc(all, func(p publicPair) bool { return p.blank != nil && p.blank.twin || p.public != nil && p.public.twin })
+func (all publicPairs) hasCompatRows() bool {
+	return slices.ContainsFunc(all, func(p publicPair) bool {
+		return p.emptyTenant != nil && p.emptyTenant.isCompat || p.publicTenant != nil && p.publicTenant.isCompat
+	})
 }
 
 // isMisdetected reports whether the first compatibility row was written by an earlier Pharos
 // version, which treated any row under publicTenant as a sign of Nacos 3. Unlike Nacos, that
 // version also copied the creation time.
-func (all publicPairs) mistaken(lay *layout) bool {
-	if !lay.gray {
-		return all.hasTwins()
+func (all publicPairs) isMisdetected(lay *layout) bool {
+	if !lay.hasGray {
+		return all.hasCompatRows()
 	}
 	var first int64
 	ours := false
 	for _, p := range all {
 		switch {
-		case p.blank == nil:
-		case p.blank.twin && (first == 0 || p.blank.id < first):
-			first, ours = p.blank.id, false
-		case !p.blank.twin && p.public != nil && p.public.twin && (first == 0 || p.public.id < first):
-			first, ours = p.public.id, p.public.created == p.blank.created
+		case p.emptyTenant == nil:
+		case p.emptyTenant.isCompat && (first == 0 || p.emptyTenant.id < first):
+			first, ours = p.emptyTenant.id, false
+		case !p.emptyTenant.isCompat && p.publicTenant != nil && p.publicTenant.isCompat && (first == 0 || p.publicTenant.id < first):
+			first, ours = p.publicTenant.id, p.publicTenant.created == p.emptyTenant.created
 		}
 	}
 	return ours
@@ -123,13 +125,13 @@ func (all publicPairs) mistaken(lay *layout) bool {
 
 // lastModified returns the latest modification time under each tenant, or "" for a tenant without
 // rows.
-func (all publicPairs) newest() (blank, public string) {
+func (all publicPairs) lastModified() (blank, public string) {
 	for _, p := range all {
-		if p.blank != nil {
-			blank = max(blank, p.blank.modified, "0")
+		if p.emptyTenant != nil {
+			blank = max(blank, p.emptyTenant.modified, "0")
 		}
-		if p.public != nil {
-			public = max(public, p.public.modified, "0")
+		if p.publicTenant != nil {
+			public = max(public, p.publicTenant.modified, "0")
 		}
 	}
 	return blank, public
@@ -137,13 +139,13 @@ func (all publicPairs) newest() (blank, public string) {
 
 // isMostlyPublic reports whether the tenant "public" has more rows than "", in which case the rows
 // under "" may be the stray ones.
-func (all publicPairs) mostlyPublic() bool {
+func (all publicPairs) isMostlyPublic() bool {
 	lead := 0
 	for _, p := range all {
 		switch {
-		case p.blank == nil:
+		case p.emptyTenant == nil:
 			lead++
-		case p.public == nil:
+		case p.publicTenant == nil:
 			lead--
 		}
 	}
@@ -152,69 +154,69 @@ func (all publicPairs) mostlyPublic() bool {
 
 // wasServedAsPublic reports whether the MD5 digests that this server last served are those under
 // publicTenant.
-func (all publicPairs) servedAsPublic(served map[[2]string]string) bool {
-	if slices.ContainsFunc(all, func(p publicPair) bool { return p.public == nil }) {
+func (all publicPairs) wasServedAsPublic(served map[[2]string]string) bool {
+	if slices.ContainsFunc(all, func(p publicPair) bool { return p.publicTenant == nil }) {
 		return false // the server would have created a compatibility row
 	}
-	if blank, _ := all.newest(); blank == "" {
+	if blank, _ := all.lastModified(); blank == "" {
 		return len(served) > 0
 	}
-	return slices.ContainsFunc(all, func(p publicPair) bool { return p.differs() && served[p.name] == p.public.md5 })
+	return slices.ContainsFunc(all, func(p publicPair) bool { return p.differs() && served[p.name] == p.publicTenant.md5 })
 }
 
 // detectPublicTenant returns the tenant_id under which the database stores the public namespace. It
 // writes nothing, and both the server and the commands use it. It never returns errAmbiguous to a
 // server that has used the database before.
-func (e *external) decidePublic(ctx context.Context, s *dataSource, lay *layout) (string, error) {
-	switch cmp.Or(s.layout, e.layout) {
+func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay *layout) (string, error) {
+	switch cmp.Or(s.layoutSetting, e.layoutSetting) {
 	case "2":
 		return "", nil
 	case "3":
 		return publicTenant, nil
 	}
-	all, err := readPublic(ctx, s.g)
-	if err == nil && len(all) == 0 && lay.third && lay.gray { // only Nacos 3 creates these tables
+	all, err := readPublicPairs(ctx, s.db)
+	if err == nil && len(all) == 0 && lay.hasAIResource && lay.hasGray { // only Nacos 3 creates these tables
 		return publicTenant, nil
 	}
 	if err != nil || len(all) == 0 {
 		return "", err
 	}
-	if all.hasTwins() {
-		return publicTenant, e.checkTwins(ctx, lay, all)
+	if all.hasCompatRows() {
+		return publicTenant, e.checkCompatRows(ctx, lay, all)
 	}
 	// With its compatibility mode off, Nacos 3 writes no compatibility rows, but it then writes
 	// nothing under "" either.
-	blank, public := all.newest()
+	blank, public := all.lastModified()
 	switch {
-	case !lay.gray:
+	case !lay.hasGray:
 		return "", nil
-	case lay.third && blank == "":
+	case lay.hasAIResource && blank == "":
 		return publicTenant, nil
-	case e.usedBefore(ctx):
-		served, err := e.mirror.publicDigests(ctx)
-		if err != nil || !all.servedAsPublic(served) {
+	case e.wasUsedBefore(ctx):
+		served, err := e.cache.publicDigests(ctx)
+		if err != nil || !all.wasServedAsPublic(served) {
 			return "", err
 		}
 		return publicTenant, nil
-	case !lay.third && blank >= public && !all.mostlyPublic():
+	case !lay.hasAIResource && blank >= public && !all.isMostlyPublic():
 		return "", nil
 	default:
-		return "", e.ambiguous("these configs are stored under the tenant 'public' without the copy that Nacos 3 writes under ''", all.names(func(p publicPair) bool { return p.public != nil }))
+		return "", e.ambiguityError("these configs are stored under the tenant 'public' without the copy that Nacos 3 writes under ''", all.summarize(func(p publicPair) bool { return p.publicTenant != nil }))
 	}
 }
 
 // checkCompatRows returns errAmbiguous if the rows under the tenants "" and "public" contradict
 // each other.
-func (e *external) checkTwins(ctx context.Context, lay *layout, all publicPairs) error {
-	doubtful := publicPair.disputed
+func (e *externalDB) checkCompatRows(ctx context.Context, lay *layout, all publicPairs) error {
+	doubtful := publicPair.isInconsistent
 	switch {
 	case e.foreign: // no rows are migrated, so a config only under "" would be missed
-		doubtful = func(p publicPair) bool { return p.disputed() || p.public == nil }
-	case e.usedBefore(ctx), slices.ContainsFunc(earlyTables, lay.own.has), all.mistaken(lay):
+		doubtful = func(p publicPair) bool { return p.isInconsistent() || p.publicTenant == nil }
+	case e.wasUsedBefore(ctx), slices.ContainsFunc(onDemandTables, lay.pharosTables.has), all.isMisdetected(lay):
 		return nil // DB.Doubts reports the differences
 	}
-	if names := all.names(doubtful); names != "" {
-		return e.ambiguous("these configs differ between the tenants '' and 'public'", names)
+	if names := all.summarize(doubtful); names != "" {
+		return e.ambiguityError("these configs differ between the tenants '' and 'public'", names)
 	}
 	return nil
 }
@@ -223,9 +225,9 @@ func (e *external) checkTwins(ctx context.Context, lay *layout, all publicPairs)
 // has served the database.
 //
 //nolint:gochecknoglobals // a table
-var earlyTables = []string{"pharos_data_keys", "pharos_ended_sessions", "pharos_namespace_policies", "pharos_preferences", "pharos_revocations"}
+var onDemandTables = []string{"pharos_data_keys", "pharos_ended_sessions", "pharos_namespace_policies", "pharos_preferences", "pharos_revocations"}
 
-func (e *external) ambiguous(what, names string) error {
+func (e *externalDB) ambiguityError(what, names string) error {
 	how := "set pharos.db.layout"
 	if e.foreign {
 		how = "set the database URL parameter pharosLayout"
@@ -236,20 +238,20 @@ func (e *external) ambiguous(what, names string) error {
 
 // wasUsedBefore reports whether this server has ever filled its read cache from an external
 // database.
-func (e *external) usedBefore(ctx context.Context) bool {
-	return e.mirror != nil && !e.mirror.empty(ctx)
+func (e *externalDB) wasUsedBefore(ctx context.Context) bool {
+	return e.cache != nil && !e.cache.isUnfilled(ctx)
 }
 
 // publicDigests returns the MD5 digests of the cached public configs, by group and data ID.
-func (m *mirror) publicDigests(ctx context.Context) (map[[2]string]string, error) {
-	s, err := m.db.source(mirrored)
+func (m *readCache) publicDigests(ctx context.Context) (map[[2]string]string, error) {
+	s, err := m.db.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
 	all := map[[2]string]string{}
-	return all, s.each(ctx, "SELECT group_id, data_id, md5 FROM config_info WHERE tenant_id = ''", nil, func(r *sql.Rows) error {
+	return all, s.eachRow(ctx, "SELECT group_id, data_id, md5 FROM config_info WHERE tenant_id = ''", nil, func(r *sql.Rows) error {
 		var group, id, md5 string
-		err := r.Scan(text{&group}, &id, text{&md5})
+		err := r.Scan(stringScanner{&group}, &id, stringScanner{&md5})
 		all[[2]string{group, id}] = md5
 		return err
 	})
@@ -257,22 +259,22 @@ func (m *mirror) publicDigests(ctx context.Context) (map[[2]string]string, error
 
 // migrateCompatRows does the startup migration of Nacos 3. It copies public configs that exist only
 // under "" to "public", and updates compatibility rows whose original is newer.
-func migrateTwins(ctx context.Context, s *dataSource, lay *layout) error {
+func migrateCompatRows(ctx context.Context, s *dataSource, lay *layout) error {
 	cols := strings.Fields("content md5 src_ip app_name c_desc c_use effect type c_schema gmt_modified")
-	if lay.configKey {
+	if lay.hasConfigDataKey {
 		cols = append(cols, "encrypted_data_key")
 	}
-	const twins = "p.data_id = c.data_id AND p.group_id = c.group_id AND p.tenant_id = 'public'"
+	const hasCompat = "p.data_id = c.data_id AND p.group_id = c.group_id AND p.tenant_id = 'public'"
 	// The new row gets its own creation time, as in Nacos. isMisdetected relies on that.
 	insert := "INSERT INTO config_info (data_id, group_id, tenant_id, src_user, gmt_create, " + strings.Join(cols, ", ") +
-		") SELECT c.data_id, c.group_id, 'public', ?, ?, c." + strings.Join(cols, ", c.") + " FROM config_info c LEFT JOIN config_info p ON " + twins + " WHERE c.tenant_id = '' AND p.id IS NULL"
-	update := lay.copyColumns(cols, twins+" AND c.tenant_id = '' AND p.src_user = ? AND COALESCE(c.src_user, '') <> p.src_user"+
+		") SELECT c.data_id, c.group_id, 'public', ?, ?, c." + strings.Join(cols, ", c.") + " FROM config_info c LEFT JOIN config_info p ON " + hasCompat + " WHERE c.tenant_id = '' AND p.id IS NULL"
+	update := lay.copyColumnsSQL(cols, hasCompat+" AND c.tenant_id = '' AND p.src_user = ? AND COALESCE(c.src_user, '') <> p.src_user"+
 		" AND p.md5 <> c.md5 AND p.gmt_modified <= c.gmt_modified")
 	return s.transact(ctx, func(t *gorm.DB) error {
-		if _, err := t.Statement.ConnPool.ExecContext(ctx, insert, twinUser, lay.second(time.Now())); err != nil {
+		if _, err := t.Statement.ConnPool.ExecContext(ctx, insert, compatRowUser, lay.truncateTime(time.Now())); err != nil {
 			return err
 		}
-		_, err := t.Statement.ConnPool.ExecContext(ctx, update, twinUser)
+		_, err := t.Statement.ConnPool.ExecContext(ctx, update, compatRowUser)
 		return err
 	})
 }

@@ -15,9 +15,9 @@ import (
 
 // viaProxy returns a source that reaches its database through a proxy, with a URL that sets no
 // socketTimeout.
-func through(t *testing.T, direct jdbc.Source) (jdbc.Source, *alias) {
+func viaProxy(t *testing.T, direct jdbc.Source) (jdbc.Source, *tcpProxy) {
 	t.Helper()
-	proxy := &alias{t: t}
+	proxy := &tcpProxy{t: t}
 	address := regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
 	proxy.to.Store(must(strconv.ParseInt(address.FindStringSubmatch(direct.URL)[1], 10, 64))(t))
 	direct.URL = address.ReplaceAllString(direct.URL, "127.0.0.1:"+proxy.listen())
@@ -25,12 +25,12 @@ func through(t *testing.T, direct jdbc.Source) (jdbc.Source, *alias) {
 	return direct, proxy
 }
 
-func TestSilentFailures(t *testing.T) {
+func TestUnresponsiveHost(t *testing.T) {
 	database.Each(t, func(t *testing.T, s database.Server) {
 		t.Helper()
 		t.Run("a failover ends the reads on the old host", func(t *testing.T) {
-			direct := source(s, s.Create("nacos"))
-			first, proxy := through(t, direct)
+			direct := jdbcSource(s, s.Create("nacos"))
+			first, proxy := viaProxy(t, direct)
 			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{first, direct}})
 			mustApply(t, db, publish("a", "one"))
 			proxy.silent.Store(true)
@@ -49,7 +49,7 @@ func TestSilentFailures(t *testing.T) {
 			})
 		})
 		t.Run("closing succeeds after a failover has closed idle connections", func(t *testing.T) {
-			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
 			mustApply(t, db, publish("a", "one"))
 			persistence.CloseSockets(db)
 			if err := db.Close(); err != nil {
@@ -57,8 +57,8 @@ func TestSilentFailures(t *testing.T) {
 			}
 		})
 		t.Run("the locks of a dead node are released", func(t *testing.T) {
-			direct := source(s, s.Create("nacos"))
-			proxied, proxy := through(t, direct)
+			direct := jdbcSource(s, s.Create("nacos"))
+			proxied, proxy := viaProxy(t, direct)
 			alive, dead := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{direct}}), openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{proxied}})
 			mustApply(t, alive, publish("a", "one"))
 			locked := make(chan struct{})

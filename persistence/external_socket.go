@@ -15,13 +15,13 @@ import (
 // stallTimeout is how long a database may send or accept nothing during a statement, unless its URL
 // sets socketTimeout. It limits lack of progress, not duration, so long backups are unaffected. It
 // must exceed schemaLockSeconds.
-const stallLimit = 30 * time.Second
+const stallTimeout = 30 * time.Second
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // socketTracker tracks the network connections to one database host. A host that loses power does
 // not close them, and the kernel times them out only after about 15 minutes.
-type sockets struct {
+type socketTracker struct {
 	limit time.Duration // stall timeout; 0 if the driver enforces socketTimeout
 
 	mu   sync.Mutex // guards open
@@ -33,12 +33,12 @@ type sockets struct {
 type socket struct {
 	net.Conn
 
-	of      *sockets
-	blocked atomic.Int64 // start of the current read or write, in Unix nanoseconds; 0 if idle
+	tracker      *socketTracker
+	blockedSince atomic.Int64 // start of the current read or write, in Unix nanoseconds; 0 if idle
 }
 
-// tracking returns a dial function whose connections are tracked. dial may be nil.
-func (s *sockets) tracking(dial dialFunc) dialFunc {
+// wrapDial returns a dial function whose connections are tracked. dial may be nil.
+func (s *socketTracker) wrapDial(dial dialFunc) dialFunc {
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
@@ -47,7 +47,7 @@ func (s *sockets) tracking(dial dialFunc) dialFunc {
 		if err != nil {
 			return nil, err
 		}
-		c := &socket{Conn: nc, of: s}
+		c := &socket{Conn: nc, tracker: s}
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.open[c] = struct{}{}
@@ -59,7 +59,7 @@ func (s *sockets) tracking(dial dialFunc) dialFunc {
 }
 
 // closeWhere closes the connections that match, which fails their statements.
-func (s *sockets) closeWhere(match func(*socket) bool) {
+func (s *socketTracker) closeWhere(match func(*socket) bool) {
 	s.mu.Lock()
 	all := slices.Collect(maps.Keys(s.open))
 	s.mu.Unlock()
@@ -70,30 +70,30 @@ func (s *sockets) closeWhere(match func(*socket) bool) {
 	}
 }
 
-func (s *sockets) closeAll() { s.closeWhere(func(*socket) bool { return true }) }
+func (s *socketTracker) closeAll() { s.closeWhere(func(*socket) bool { return true }) }
 
 // closeStalled closes the connections on which a read or write has been blocked for at least d.
-func (s *sockets) closeStalled(d time.Duration) {
+func (s *socketTracker) closeStalled(d time.Duration) {
 	before := time.Now().Add(-d).UnixNano()
 	s.closeWhere(func(c *socket) bool {
-		since := c.blocked.Load()
+		since := c.blockedSince.Load()
 		return since != 0 && since <= before
 	})
 }
 
 // Read implements net.Conn.
 func (c *socket) Read(b []byte) (int, error) {
-	c.blocked.Store(time.Now().UnixNano())
-	defer c.blocked.Store(0)
+	c.blockedSince.Store(time.Now().UnixNano())
+	defer c.blockedSince.Store(0)
 	return c.Conn.Read(b)
 }
 
 // Write implements net.Conn. It writes in pieces, so that a large value shows progress.
 func (c *socket) Write(b []byte) (n int, err error) {
 	const piece = 256 << 10
-	defer c.blocked.Store(0)
+	defer c.blockedSince.Store(0)
 	for n < len(b) && err == nil {
-		c.blocked.Store(time.Now().UnixNano())
+		c.blockedSince.Store(time.Now().UnixNano())
 		var m int
 		m, err = c.Conn.Write(b[n:min(n+piece, len(b))])
 		n += m
@@ -103,9 +103,9 @@ func (c *socket) Write(b []byte) (n int, err error) {
 
 // Close implements net.Conn.
 func (c *socket) Close() error {
-	c.of.mu.Lock()
-	delete(c.of.open, c)
-	c.of.mu.Unlock()
+	c.tracker.mu.Lock()
+	delete(c.tracker.open, c)
+	c.tracker.mu.Unlock()
 	return c.Conn.Close()
 }
 
@@ -123,7 +123,7 @@ func (c rawSocket) SyscallConn() (syscall.RawConn, error) {
 }
 
 // enforceStallLimits closes stalled connections to all hosts until ctx is canceled.
-func (e *external) enforceStallLimits(ctx context.Context) {
+func (e *externalDB) enforceStallLimits(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -133,7 +133,7 @@ func (e *external) enforceStallLimits(ctx context.Context) {
 		case <-tick.C:
 		}
 		for _, s := range e.sources {
-			if all := &s.link.sockets; all.limit > 0 {
+			if all := &s.connector.sockets; all.limit > 0 {
 				all.closeStalled(all.limit)
 			}
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func source(s database.Server, name string) jdbc.Source {
+func jdbcSource(s database.Server, name string) jdbc.Source {
 	set := s.Settings(name)
 	return jdbc.Source{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}
 }
@@ -43,31 +43,31 @@ func TestOnExternal(t *testing.T) {
 
 func testOnExternal(t *testing.T, s database.Server) {
 	t.Helper()
-	for name, fn := range operations {
+	for name, fn := range operationTests {
 		t.Run(name, func(t *testing.T) {
-			fn(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}}))
+			fn(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}}))
 		})
 	}
 	t.Run("writers at once", func(t *testing.T) {
-		db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
-		testWritersAtOnce(t, db)
+		db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
+		testConcurrentWriters(t, db)
 	})
 	t.Run("nodes at once", func(t *testing.T) {
-		o := at(s, s.Create("nacos"), "")
-		testWritersAtOnce(t, openExternal(t, o), openExternal(t, o), openExternal(t, o))
+		o := optionsFor(s, s.Create("nacos"), "")
+		testConcurrentWriters(t, openExternal(t, o), openExternal(t, o), openExternal(t, o))
 	})
-	t.Run("copies of Nacos 3 follow", func(t *testing.T) { testCopiesFollow(t, s) })
+	t.Run("copies of Nacos 3 follow", func(t *testing.T) { testCompatRowsAreMigrated(t, s) })
 	t.Run("fenced write", func(t *testing.T) { testFencedExternalWrite(t, s) })
 	if m, ok := s.(*mariadb.Server); ok {
-		t.Run("one writer at a time may not create", func(t *testing.T) { testMayNotCreate(t, m) })
+		t.Run("one writer at a time may not create", func(t *testing.T) { testWithoutCreatePrivilege(t, m) })
 	}
 }
 
 // Starting with the Nacos 3 layout copies the rows that an older server wrote under the empty
 // tenant.
-func testCopiesFollow(t *testing.T, s database.Server) {
+func testCompatRowsAreMigrated(t *testing.T, s database.Server) {
 	t.Helper()
-	o, op := at(s, s.Create("nacos"), ""), publish("a", "")
+	o, op := optionsFor(s, s.Create("nacos"), ""), publish("a", "")
 	op.Tenant = ""
 	for _, content := range []string{"new", "changed"} {
 		o.Layout, op.Content, op.MD5 = "2", content, digest(content)
@@ -80,7 +80,7 @@ func testCopiesFollow(t *testing.T, s database.Server) {
 }
 
 // Concurrent writes to the same and to different configs all succeed, and each adds a history row.
-func testWritersAtOnce(t *testing.T, nodes ...*persistence.DB) {
+func testConcurrentWriters(t *testing.T, nodes ...*persistence.DB) {
 	t.Helper()
 	db := nodes[0]
 	var wg sync.WaitGroup
@@ -116,7 +116,7 @@ func testWritersAtOnce(t *testing.T, nodes ...*persistence.DB) {
 }
 
 // A database user without the CREATE privilege can use every feature that needs no Pharos table.
-func testMayNotCreate(t *testing.T, s *mariadb.Server) {
+func testWithoutCreatePrivilege(t *testing.T, s *mariadb.Server) {
 	t.Helper()
 	name := s.Create("nacos")
 	s.Load(name, filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
@@ -131,13 +131,13 @@ func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 		}
 	}
 	var out bytes.Buffer
-	src := source(s, name)
+	src := jdbcSource(s, name)
 	src.User, src.Password = "rows", "a secret word"
 	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}, Log: slog.New(slog.NewTextHandler(&out, nil))})
-	wantRefusal(t, db, persistence.RevokeTokens{User: "x", Before: now}, persistence.ErrUnsupported)
+	wantRejection(t, db, persistence.RevokeTokens{User: "x", Before: now}, persistence.ErrUnsupported)
 	sealed := publish("cipher-x", "text")
 	sealed.EncryptedDataKey = "key"
-	wantRefusal(t, db, sealed, persistence.ErrUnsupported)
+	wantRejection(t, db, sealed, persistence.ErrUnsupported)
 	mustApply(t, db, publish("plain", "text"))
 	if n := strings.Count(out.String(), "lacks permission to create"); n != 2 {
 		t.Errorf("said %d times:\n%s", n, out.String())
@@ -150,15 +150,15 @@ func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 }
 
 // When several nodes start on an empty database together, one creates the tables and all succeed.
-func TestStartsTogether(t *testing.T) {
+func TestConcurrentSchemaCreation(t *testing.T) {
 	t.Parallel()
-	database.Each(t, testStartsTogether)
+	database.Each(t, testConcurrentSchemaCreation)
 }
 
-func testStartsTogether(t *testing.T, s database.Server) {
+func testConcurrentSchemaCreation(t *testing.T, s database.Server) {
 	t.Helper()
 	for round := range 3 {
-		src := source(s, s.Create("nacos"+strconv.Itoa(round)))
+		src := jdbcSource(s, s.Create("nacos"+strconv.Itoa(round)))
 		var group sync.WaitGroup
 		for range 6 {
 			group.Go(func() {
@@ -179,7 +179,7 @@ func testStartsTogether(t *testing.T, s database.Server) {
 	}
 }
 
-func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
+func TestMySQLRejectsUnusableDatabase(t *testing.T) {
 	t.Parallel()
 	s := mariadb.Start(t)
 	name := s.Create("other")
@@ -190,9 +190,9 @@ func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
 		src  jdbc.Source
 		want string
 	}{
-		"half a schema":  {source(s, name), "schema does not match Nacos"},
-		"no database":    {source(s, "nowhere"), "nowhere"},
-		"wrong password": {jdbc.Source{URL: source(s, name).URL, User: "nacos", Password: "wrong word"}, "Access denied"},
+		"half a schema":  {jdbcSource(s, name), "schema does not match Nacos"},
+		"no database":    {jdbcSource(s, "nowhere"), "nowhere"},
+		"wrong password": {jdbc.Source{URL: jdbcSource(s, name).URL, User: "nacos", Password: "wrong word"}, "Access denied"},
 		"no host":        {jdbc.Source{URL: "jdbc:mysql://127.0.0.1:1/x"}, persistence.ErrUnavailable.Error()},
 	} {
 		_, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{tc.src}})
@@ -204,15 +204,15 @@ func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
 
 // During an outage, reads continue and writes fail, even after a restart. Writes resume when the
 // database returns.
-func TestExternalAway(t *testing.T) {
+func TestExternalOutage(t *testing.T) {
 	t.Parallel()
-	database.Each(t, testExternalAway)
+	database.Each(t, testExternalOutage)
 }
 
-func testExternalAway(t *testing.T, s database.Server) {
+func testExternalOutage(t *testing.T, s database.Server) {
 	t.Helper()
 	o := persistence.ExternalOptions{
-		Sources: []jdbc.Source{source(s, s.Create("nacos"))},
+		Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))},
 		Mirror:  filepath.Join(t.TempDir(), "copy.db"),
 	}
 	db := openExternal(t, o)
@@ -269,7 +269,7 @@ func testExternalAway(t *testing.T, s database.Server) {
 func TestMySQLFailover(t *testing.T) {
 	t.Parallel()
 	one, two := mariadb.Start(t), mariadb.Start(t)
-	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(one, one.Create("nacos")), source(two, two.Create("nacos"))}})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(one, one.Create("nacos")), jdbcSource(two, two.Create("nacos"))}})
 	mustApply(t, db, publish("a", "one"))
 	if _, err := one.DB("").ExecContext(t.Context(), "SET GLOBAL read_only = 1"); err != nil {
 		t.Fatal(err)
@@ -289,14 +289,14 @@ func TestMySQLReadOnlyUser(t *testing.T) {
 	t.Parallel()
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
-	mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}}), publish("a", "one"))
+	mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}}), publish("a", "one"))
 	for _, statement := range []string{"CREATE USER reader@'127.0.0.1' IDENTIFIED BY 'only'", "GRANT SELECT ON `" + name + "`.* TO reader@'127.0.0.1'"} {
 		if _, err := s.DB("").ExecContext(t.Context(), statement); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var log bytes.Buffer
-	from := source(s, name)
+	from := jdbcSource(s, name)
 	from.User, from.Password = "reader", "only"
 	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{from}, Log: slog.New(slog.NewTextHandler(&log, nil))})
 	if c := must(db.Config(t.Context(), key("a")))(t); c == nil || c.Content != "one" {

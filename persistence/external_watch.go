@@ -12,24 +12,24 @@ import (
 )
 
 // start makes the first connection and determines the database's time zone.
-func (e *external) begin(ctx context.Context, o ExternalOptions) error {
-	if err := e.recallZone(ctx, o); err != nil {
+func (e *externalDB) start(ctx context.Context, o ExternalOptions) error {
+	if err := e.loadZone(ctx, o); err != nil {
 		return err
 	}
-	if err := e.firstProbe(ctx); err != nil {
+	if err := e.initialProbe(ctx); err != nil {
 		return err
 	}
-	return e.keepZone(ctx)
+	return e.saveZone(ctx)
 }
 
 // initialProbe probes the hosts at startup. It retries if the connection breaks, because a proxy or
 // a busy server that closes a connection should not abort startup.
-func (e *external) firstProbe(ctx context.Context) error {
-	const most = 3
+func (e *externalDB) initialProbe(ctx context.Context) error {
+	const limit = 3
 	err := e.probe(ctx)
-	for i := 1; i < most && broken(err); i++ {
+	for i := 1; i < limit && isConnectionBroken(err); i++ {
 		select {
-		case <-time.After(retryEvery):
+		case <-time.After(probeRetryInterval):
 		case <-ctx.Done():
 			return err
 		}
@@ -41,65 +41,65 @@ func (e *external) firstProbe(ctx context.Context) error {
 // monitorPrimary probes the hosts until ctx is canceled: every probeInterval while a primary is
 // available, and every probeRetryInterval otherwise. It notifies the restore observers after a
 // recovery or failover.
-func (e *external) watch(ctx context.Context) {
-	timer := time.NewTimer(probeEvery)
+func (e *externalDB) monitorPrimary(ctx context.Context) {
+	timer := time.NewTimer(probeInterval)
 	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-e.kick:
+		case <-e.probeNow:
 		}
-		was := e.now.Load()
+		before := e.primary.Load()
 		err := e.probe(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		is := e.now.Load()
-		e.closeDeadConnections(was, is)
+		after := e.primary.Load()
+		e.closeDeadConnections(before, after)
 		switch {
-		case was != nil && is == nil:
+		case before != nil && after == nil:
 			e.db.log.Warn("external database is unavailable; serving reads from the local copy and rejecting writes", "error", err)
-		case was == nil && is != nil:
-			e.db.log.Info("external database is available again", "database", is.name)
+		case before == nil && after != nil:
+			e.db.log.Info("external database is available again", "database", after.name)
 			e.db.notifyRestored()
-		case was != nil && is.dataSource != was.dataSource:
-			e.db.log.Warn("failed over to another database server", "database", is.name, "was", was.name)
+		case before != nil && after.dataSource != before.dataSource:
+			e.db.log.Warn("failed over to another database server", "database", after.name, "was", before.name)
 			e.db.notifyRestored()
-		case is != nil && !is.readOnly.Load() && is.link.moved.Swap(false):
-			e.db.log.Warn("database server became read-only; reconnected to a writable server", "database", is.name)
+		case after != nil && !after.readOnly.Load() && after.connector.recycled.Swap(false):
+			e.db.log.Warn("database server became read-only; reconnected to a writable server", "database", after.name)
 			e.db.notifyRestored()
 		}
-		if is == nil {
-			timer.Reset(retryEvery)
+		if after == nil {
+			timer.Reset(probeRetryInterval)
 		} else {
-			timer.Reset(probeEvery)
+			timer.Reset(probeInterval)
 		}
 	}
 }
 
 // closeDeadConnections aborts the statements that are waiting for a host that failed its probe.
 // before and after are the primary before and after the probe.
-func (e *external) closeDeadConnections(was, is *connected) {
+func (e *externalDB) closeDeadConnections(before, after *primaryHost) {
 	for _, s := range e.sources {
 		switch {
-		case s.down.Load() == nil || s.isStandby():
-		case is != nil && (was == nil || was.dataSource == s): // a failover
-			s.link.age.Add(1)
-			s.link.sockets.closeAll()
+		case s.probeErr.Load() == nil || s.isStandby():
+		case after != nil && (before == nil || before.dataSource == s): // a failover
+			s.connector.generation.Add(1)
+			s.connector.sockets.closeAll()
 		default: // the host may only be overloaded, so work that makes progress continues
-			s.link.age.Add(1)
-			s.link.sockets.closeStalled(probeTimeout)
+			s.connector.generation.Add(1)
+			s.connector.sockets.closeStalled(probeTimeout)
 		}
 	}
 }
 
 // errStandby is the result of probing a host that responds but accepts no writes.
-var errStandby = fmt.Errorf("%w: %w", ErrUnavailable, reason(whyReadOnly))
+var errStandby = fmt.Errorf("%w: %w", ErrUnavailable, publicError(reasonReadOnly))
 
 func (s *dataSource) isStandby() bool {
-	down := s.down.Load()
+	down := s.probeErr.Load()
 	return down != nil && errors.Is(*down, errStandby)
 }
 
@@ -108,59 +108,59 @@ const probeTimeout = 3 * time.Second
 
 // probe selects the first usable host as the primary. If there is no such host, it marks the
 // database unavailable.
-func (e *external) probe(ctx context.Context) error {
+func (e *externalDB) probe(ctx context.Context) error {
 	var errs []error
 	for _, s := range e.sources {
-		if err := e.test(ctx, s); err != nil {
-			s.down.Store(&err)
+		if err := e.checkHost(ctx, s); err != nil {
+			s.probeErr.Store(&err)
 			errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
 			continue
 		}
-		s.down.Store(nil)
-		if c := e.now.Load(); c != nil && c.dataSource == s {
+		s.probeErr.Store(nil)
+		if c := e.primary.Load(); c != nil && c.dataSource == s {
 			run := func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-				ctx, cancel := context.WithTimeout(ctx, writeLimit)
+				ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 				defer cancel()
-				return translateExternal(runQuery(ctx, s.g.Statement.ConnPool, query, args, fn))
+				return translateExternal(runQuery(ctx, s.db.Statement.ConnPool, query, args, fn))
 			}
 			// A Galera node without quorum rejects only statements that read a table.
 			err := run(ctx, "SELECT id FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
 			if err == nil {
-				return c.lay.own.look(ctx, run)
+				return c.layout.pharosTables.refresh(ctx, run)
 			}
-			s.down.Store(&err)
+			s.probeErr.Store(&err)
 			errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
 			continue
 		}
 		c, err := e.connect(ctx, s)
 		if err == nil {
-			e.now.Store(c)
+			e.primary.Store(c)
 			return nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
 	}
 	err := errors.Join(errs...)
-	e.why.Store(&err)
-	e.now.Store(nil)
+	e.outageErr.Store(&err)
+	e.primary.Store(nil)
 	return err
 }
 
 // checkHost returns an error if a host cannot be the primary. A read-only host is accepted if it is
 // the only host.
-func (e *external) test(ctx context.Context, s *dataSource) error {
+func (e *externalDB) checkHost(ctx context.Context, s *dataSource) error {
 	limit := e.pool.Test
 	if limit <= 0 || limit > probeTimeout {
 		limit = probeTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	age := s.link.age.Load()
-	off, err := s.writesOff(ctx, s.g.Statement.ConnPool)
+	generation := s.connector.generation.Load()
+	off, err := s.isReadOnly(ctx, s.db.Statement.ConnPool)
 	if err != nil {
 		return translateExternal(err)
 	}
-	if off && s.elsewhere(ctx) {
-		s.link.renew(age)
+	if off && s.isNewConnWritable(ctx) {
+		s.connector.recycle(generation)
 		off = false
 	}
 	s.readOnly.Store(off)
@@ -172,18 +172,18 @@ func (e *external) test(ctx context.Context, s *dataSource) error {
 
 // isNewConnWritable reports whether a new connection reaches a writable server. The host name may
 // resolve to a different server after a failover.
-func (s *dataSource) elsewhere(ctx context.Context) bool {
-	pool := sql.OpenDB(s.link)
-	off, err := s.writesOff(ctx, pool)
+func (s *dataSource) isNewConnWritable(ctx context.Context) bool {
+	pool := sql.OpenDB(s.connector)
+	off, err := s.isReadOnly(ctx, pool)
 	return errors.Join(err, pool.Close()) == nil && !off
 }
 
 // isReadOnly reports whether the server behind pool rejects writes.
-func (s *dataSource) writesOff(ctx context.Context, pool gorm.ConnPool) (off bool, err error) {
-	err = runQuery(ctx, pool, dialectOf(s.g).readOnly, nil, func(r *sql.Rows) error {
+func (s *dataSource) isReadOnly(ctx context.Context, pool gorm.ConnPool) (off bool, err error) {
+	err = runQuery(ctx, pool, dialectOf(s.db).readOnlyQuery, nil, func(r *sql.Rows) error {
 		var name, value string
 		err := r.Scan(&name, &value)
-		off = off || switchedOn(value)
+		off = off || isSwitchedOn(value)
 		return err
 	})
 	return off, err
@@ -191,85 +191,85 @@ func (s *dataSource) writesOff(ctx context.Context, pool gorm.ConnPool) (off boo
 
 // isSwitchedOn parses the value of a read-only variable. MariaDB 12 has several values that mean
 // "on".
-func switchedOn(value string) bool { return value != "0" && !strings.EqualFold(value, "OFF") }
+func isSwitchedOn(value string) bool { return value != "0" && !strings.EqualFold(value, "OFF") }
 
 // ensureSchema creates the Nacos tables unless they exist. g must hold the schema lock.
-func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
-	if lay, made, err := externalLayout(ctx, g, s.loc); made && err == nil || err != nil && !halfMade(ctx, g) {
+func (e *externalDB) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
+	if lay, hasTables, err := readLayout(ctx, g, s.loc); hasTables && err == nil || err != nil && !isSchemaPartial(ctx, g) {
 		return lay, err
 	}
 	if err := createSchema(ctx, g); err != nil {
 		return nil, err
 	}
 	e.db.log.Info("created Nacos tables in empty database", "database", s.name)
-	lay, made, err := externalLayout(ctx, g, s.loc)
-	if !made {
-		return nil, firstErr(err, reason("the database user cannot access the Nacos tables; grant it SELECT, INSERT, UPDATE and DELETE on them"))
+	lay, hasTables, err := readLayout(ctx, g, s.loc)
+	if !hasTables {
+		return nil, firstErr(err, publicError("the database user cannot access the Nacos tables; grant it SELECT, INSERT, UPDATE and DELETE on them"))
 	}
 	return lay, err
 }
 
 // connect prepares a host to be the primary: it creates the schema if needed, detects the layout,
 // and runs the startup migrations.
-func (e *external) connect(ctx context.Context, s *dataSource) (*connected, error) {
+func (e *externalDB) connect(ctx context.Context, s *dataSource) (*primaryHost, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	lay, made, err := externalLayout(ctx, s.g, s.loc)
-	if e.foreign && !made && err == nil {
-		return nil, reason("no Nacos tables found; check the database name")
+	lay, hasTables, err := readLayout(ctx, s.db, s.loc)
+	if e.foreign && !hasTables && err == nil {
+		return nil, publicError("no Nacos tables found; check the database name")
 	}
-	if !e.foreign && (!made || err != nil) { // the database is empty, or another node may be creating the tables
-		err = locked(ctx, s.g, func(g *gorm.DB) error {
+	if !e.foreign && (!hasTables || err != nil) { // the database is empty, or another node may be creating the tables
+		err = withSchemaLock(ctx, s.db, func(g *gorm.DB) error {
 			lay, err = e.ensureSchema(ctx, g, s)
 			return err
 		})
 	}
 	if err == nil && lay.dialect == postgresDialect {
-		err = e.takePostgres(ctx, (&txn{s.g, lay, nil}).source())
+		err = e.preparePostgres(ctx, (&txn{s.db, lay, nil}).querier())
 	}
 	if err == nil {
-		lay.public, err = e.decidePublic(ctx, s, lay)
+		lay.publicID, err = e.detectPublicTenant(ctx, s, lay)
 	}
 	if err != nil {
 		return nil, translateExternal(err)
 	}
 	if e.foreign { // a foreign database is never modified
-		return &connected{s, lay}, nil
+		return &primaryHost{s, lay}, nil
 	}
-	if lay.gray && e.oneGray {
-		lay.beta, lay.tag = false, false
+	if lay.hasGray && e.oneGrayModel {
+		lay.hasBeta, lay.hasTag = false, false
 	}
 	err = e.migrateRows(ctx, s, lay)
-	if class := classOf(err); lay.dialect == postgresDialect && (class == readOnly || class == forbidden) { // reads still work
+	if class := classOf(err); lay.dialect == postgresDialect && (class == classReadOnly || class == classDenied) { // reads still work
 		e.db.log.Warn("cannot migrate rows from an earlier Nacos version because the database is not writable; will retry at next startup", "error", err)
 	} else if err != nil {
 		return nil, translateExternal(err)
 	}
-	e.describe(s, lay)
-	return &connected{s, lay}, nil
+	e.logConnected(s, lay)
+	return &primaryHost{s, lay}, nil
 }
 
 // migrateRows runs the row migrations that Nacos runs at startup.
-func (e *external) migrateRows(ctx context.Context, s *dataSource, lay *layout) error {
-	if lay.public != "" {
-		if err := migrateTwins(ctx, s, lay); err != nil {
+func (e *externalDB) migrateRows(ctx context.Context, s *dataSource, lay *layout) error {
+	if lay.publicID != "" {
+		if err := migrateCompatRows(ctx, s, lay); err != nil {
 			return err
 		}
 	}
-	if lay.gray && (lay.beta || lay.tag) {
-		return e.migrateLegacy(ctx, s, lay)
+	if lay.hasGray && (lay.hasBeta || lay.hasTag) {
+		return e.migrateLegacyGrays(ctx, s, lay)
 	}
 	return nil
 }
 
 // logConnected logs the new connection and the features that its schema does not support.
-func (e *external) describe(s *dataSource, lay *layout) {
+func (e *externalDB) logConnected(s *dataSource, lay *layout) {
 	var without []string
-	if !lay.gray {
+	if !lay.hasGray {
 		without = append(without, "config rollouts other than beta and tag")
 	}
-	if !lay.historyExt {
+	if !lay.hasHistoryExt {
 		without = append(without, "config rollout history", "config history details")
 	}
-	e.db.log.Info("connected to external database", "kind", lay.name, "database", s.name, "public_namespace", lay.public, "without", strings.Join(without, ", "))
+	e.db.log.Info("connected to external database", "kind", lay.name, "database", s.name, "public_namespace", lay.publicID, "without", strings.Join(without, ", "))
 }

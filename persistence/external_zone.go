@@ -24,35 +24,35 @@ const (
 // zoneResolver determines the time zone of timestamp columns if the URL specifies none. The zone is
 // chosen once per database, because a change would shift all history. It is recorded in
 // pharos_marks for other nodes, and in a local file in case the database user cannot create tables.
-type keptZone struct {
-	offered string // see ExternalOptions.Zone
-	file    string // local record of the zone; "" without a read cache
-	own     string // zone that this server has used; "" on first startup
-	chosen  atomic.Pointer[time.Location]
+type zoneResolver struct {
+	configured string // see ExternalOptions.Zone
+	file       string // local record of the zone; "" without a read cache
+	previous   string // zone that this server has used; "" on first startup
+	chosen     atomic.Pointer[time.Location]
 }
 
 // loadZone reads the locally recorded time zone and attaches the resolver to hosts whose URL has no
 // zone. It runs before the first connection.
-func (e *external) recallZone(ctx context.Context, o ExternalOptions) error {
+func (e *externalDB) loadZone(ctx context.Context, o ExternalOptions) error {
 	z := &e.zone
-	z.offered = o.Zone
+	z.configured = o.Zone
 	if o.Mirror != "" {
 		z.file = o.Mirror + ".zone"
 		name, err := os.ReadFile(z.file)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		z.own = strings.TrimSpace(string(name))
+		z.previous = strings.TrimSpace(string(name))
 	}
-	if z.own == "" && z.offered == "" && e.foreign {
+	if z.previous == "" && z.configured == "" && e.foreign {
 		return nil
 	}
-	if z.own == "" && z.offered != "" && e.usedBefore(ctx) {
-		z.own = localZone
+	if z.previous == "" && z.configured != "" && e.wasUsedBefore(ctx) {
+		z.previous = localZone
 	}
 	for _, s := range e.sources {
-		if first := s.link.first; !first.Zoned && first.Loc == time.Local { //nolint:gosmopolitan // the URL specifies no zone
-			first.kept = z
+		if first := s.connector.setup; !first.Zoned && first.Loc == time.Local { //nolint:gosmopolitan // the URL specifies no zone
+			first.zone = z
 		}
 	}
 	return nil
@@ -60,24 +60,24 @@ func (e *external) recallZone(ctx context.Context, o ExternalOptions) error {
 
 // choose returns the database's time zone, determining it on the first call. c must have the
 // database selected.
-func (z *keptZone) choose(ctx context.Context, c *conn, d *dialect) (*time.Location, error) {
+func (z *zoneResolver) choose(ctx context.Context, c *conn, d *dialect) (*time.Location, error) {
 	if loc := z.chosen.Load(); loc != nil {
 		return loc, nil
 	}
-	found, err := c.one(ctx, "SELECT "+d.joined.of("LOWER(table_name)")+" FROM information_schema.tables WHERE "+d.here+" AND (table_name LIKE 'pharos%' OR table_name = 'his_config_info')")
+	found, err := c.queryString(ctx, "SELECT "+d.joinWithCommas.apply("LOWER(table_name)")+" FROM information_schema.tables WHERE "+d.schemaFilter+" AND (table_name LIKE 'pharos%' OR table_name = 'his_config_info')")
 	name, tables := "", strings.Split(found, ",")
 	switch {
-	case slices.Contains(tables, marks):
-		name, err = c.one(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
-	case z.own == "" && slices.ContainsFunc(earlyTables, func(t string) bool { return slices.Contains(tables, t) }):
+	case slices.Contains(tables, marksTable):
+		name, err = c.queryString(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
+	case z.previous == "" && slices.ContainsFunc(onDemandTables, func(t string) bool { return slices.Contains(tables, t) }):
 		name = localZone // an earlier version served it, but its local disk is lost
-	case z.own == "" && slices.Contains(tables, "his_config_info") && d == mysqlDialect: // earlier versions supported only MySQL
-		name, err = z.witnessed(ctx, c)
+	case z.previous == "" && slices.Contains(tables, "his_config_info") && d == mysqlDialect: // earlier versions supported only MySQL
+		name, err = z.inferFromLastWrite(ctx, c)
 	}
 	if err != nil {
 		return nil, err
 	}
-	name = cmp.Or(name, z.own, z.offered, localZone)
+	name = cmp.Or(name, z.previous, z.configured, localZone)
 	loc := time.Local //nolint:gosmopolitan // the Java driver's default
 	if name != localZone {
 		if loc = jdbc.Zone(name); loc == nil {
@@ -91,14 +91,14 @@ func (z *keptZone) choose(ctx context.Context, c *conn, d *dialect) (*time.Locat
 // inferFromLastWrite returns localZone if the last change was written in the process's time zone,
 // as an earlier version would have done, and "" without such evidence. It compares the last history
 // row with the tables' update_time, which the server retains until it restarts.
-func (z *keptZone) witnessed(ctx context.Context, c *conn) (string, error) {
+func (z *zoneResolver) inferFromLastWrite(ctx context.Context, c *conn) (string, error) {
 	const skew = 30 * time.Second
-	last, err := c.one(ctx, "SELECT CAST(MAX(gmt_modified) AS CHAR) FROM his_config_info WHERE nid = (SELECT MAX(nid) FROM his_config_info)")
+	last, err := c.queryString(ctx, "SELECT CAST(MAX(gmt_modified) AS CHAR) FROM his_config_info WHERE nid = (SELECT MAX(nid) FROM his_config_info)")
 	if err != nil {
 		return "", err
 	}
 	// Check both tables, because a history purge or a canary release changes only one of them.
-	changes, err := c.one(ctx, "SELECT GROUP_CONCAT(FLOOR(UNIX_TIMESTAMP(update_time))) FROM information_schema.tables"+
+	changes, err := c.queryString(ctx, "SELECT GROUP_CONCAT(FLOOR(UNIX_TIMESTAMP(update_time))) FROM information_schema.tables"+
 		" WHERE table_schema = DATABASE() AND table_name IN ('config_info', 'his_config_info')")
 	fits := func(loc *time.Location) bool {
 		written, invalid := time.ParseInLocation(time.DateTime, last, loc)
@@ -107,17 +107,17 @@ func (z *keptZone) witnessed(ctx context.Context, c *conn) (string, error) {
 			return unknown == nil && time.Unix(second, 0).Sub(written).Abs() <= skew
 		})
 	}
-	if offered := jdbc.Zone(z.offered); fits(time.Local) && (offered == nil || !fits(offered)) { //nolint:gosmopolitan // see localZone
+	if offered := jdbc.Zone(z.configured); fits(time.Local) && (offered == nil || !fits(offered)) { //nolint:gosmopolitan // see localZone
 		return localZone, err
 	}
 	return "", err
 }
 
 // saveZone records the chosen time zone in the database and in the local file.
-func (e *external) keepZone(ctx context.Context) error {
+func (e *externalDB) saveZone(ctx context.Context) error {
 	z := &e.zone
 	loc := z.chosen.Load()
-	if loc == nil || e.foreign || z.own == "" && z.offered == "" {
+	if loc == nil || e.foreign || z.previous == "" && z.configured == "" {
 		return nil
 	}
 	if z.file == "" { // a command cannot know the servers' zone, so it decides only for an empty database
@@ -133,7 +133,7 @@ func (e *external) keepZone(ctx context.Context) error {
 		e.db.log.Warn("failed to record time zone in database; will retry at next startup", "error", err)
 	}
 	e.db.log.Info("db.url specifies no time zone; using this zone for database timestamps", "zone", name)
-	if z.own == name || z.file == "" {
+	if z.previous == name || z.file == "" {
 		return nil
 	}
 	return os.WriteFile(z.file, []byte(name+"\n"), 0o600)
@@ -141,8 +141,8 @@ func (e *external) keepZone(ctx context.Context) error {
 
 // mismatchedOffset returns the UTC offset of the zone in use if it differs from the configured
 // zone's, and "" otherwise.
-func (z *keptZone) unlike() string {
-	loc, offered := z.chosen.Load(), jdbc.Zone(z.offered)
+func (z *zoneResolver) mismatchedOffset() string {
+	loc, offered := z.chosen.Load(), jdbc.Zone(z.configured)
 	if now := time.Now(); loc != nil && offered != nil && now.In(loc).Format(time.DateTime) != now.In(offered).Format(time.DateTime) {
 		return now.In(loc).Format("UTC-07:00")
 	}

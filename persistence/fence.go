@@ -72,10 +72,10 @@ func cutFence(b []byte) (f *Fence, entry []byte, _ error) {
 }
 
 // isValid reports whether the fence's revision is still current. A nil fence is always valid.
-func (f *Fence) holds(tx *txn) (bool, error) {
+func (f *Fence) isValid(tx *txn) (bool, error) {
 	if f == nil {
 		return true, nil
 	}
-	return tx.one("SELECT 1 FROM pharos_documents WHERE kind = ? AND name = ? AND revision = ? AND state = 'current'",
+	return tx.queryRow("SELECT 1 FROM pharos_documents WHERE kind = ? AND name = ? AND revision = ? AND state = 'current'",
 		[]any{f.Kind, f.Key, f.Revision}, new(int))
 }

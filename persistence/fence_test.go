@@ -14,7 +14,7 @@ func TestFencedLogEntry(t *testing.T) {
 	journal := func(replaces int64, body string) persistence.Op {
 		return persistence.PutDocument{Rows: 10, Document: persistence.Document{Kind: "set", Key: "k", Revision: replaces, Body: body}}
 	}
-	batch := entries(t, 1, journal(0, "open"), publish("a", "in time"), journal(1, ""), publish("a", "after the end"), journal(0, "the next set"), publish("a", "during the next set"))
+	batch := logEntries(t, 1, journal(0, "open"), publish("a", "in time"), journal(1, ""), publish("a", "after the end"), journal(0, "the next set"), publish("a", "during the next set"))
 	ctx := persistence.WithFence(t.Context(), &persistence.Fence{Kind: "set", Key: "k", Revision: 1})
 	for _, i := range []int{1, 3, 5} {
 		batch[i].Data = must(persistence.Fenced(ctx, batch[i].Data))(t)
@@ -33,7 +33,7 @@ func TestFencedLogEntry(t *testing.T) {
 
 func testFencedExternalWrite(t *testing.T, s database.Server) {
 	t.Helper()
-	db := openExternal(t, at(s, s.Create("nacos"), ""))
+	db := openExternal(t, optionsFor(s, s.Create("nacos"), ""))
 	ctx := persistence.WithFence(t.Context(), &persistence.Fence{Check: func(context.Context) error { return persistence.ErrConflict }})
 	if _, err := db.Apply(ctx, publish("a", "late")); !errors.Is(err, persistence.ErrConflict) || must(db.Config(t.Context(), key("a")))(t) != nil {
 		t.Errorf("a write whose fence fails: %v; want ErrConflict and no config", err)

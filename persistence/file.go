@@ -14,47 +14,47 @@ import (
 
 const (
 	// maxGroupSize limits the number of ops in one group commit.
-	maxGroup = 256
+	maxGroupSize = 256
 	// checkpointInterval is how often the write-ahead log is checkpointed if there were writes.
-	checkpointEvery = time.Minute
+	checkpointInterval = time.Minute
 )
 
 // sqliteDB is an SQLite file and its writer goroutine. Queued writes are committed as a group, so
 // that many writers share one fsync.
-type file struct {
-	handle
+type sqliteDB struct {
+	sqliteConns
 
-	db   *DB
-	path string
-	full bool
-	lay  *layout
+	db          *DB
+	path        string
+	syncCommits bool
+	layout      *layout
 
-	queue  chan request
+	queue  chan writeRequest
 	tasks  chan func() // functions for the writer goroutine to run between commits
 	stop   chan struct{}
 	done   chan struct{}
-	closed once
+	closed closeOnce
 }
 
-type request struct {
-	op     Op
-	answer chan answer
+type writeRequest struct {
+	op       Op
+	response chan writeResponse
 }
 
-type answer struct {
+type writeResponse struct {
 	res Result
 	err error
 }
 
-func newFile(path string, db *DB, full bool) *file {
-	return &file{
-		db: db, path: path, full: full, lay: sqliteLayout(),
-		queue: make(chan request, maxGroup), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
+func newSQLiteDB(path string, db *DB, syncCommits bool) *sqliteDB {
+	return &sqliteDB{
+		db: db, path: path, syncCommits: syncCommits, layout: sqliteLayout(),
+		queue: make(chan writeRequest, maxGroupSize), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 }
 
-func (f *file) apply(ctx context.Context, op Op) (Result, error) {
-	r := request{op: op, answer: make(chan answer, 1)}
+func (f *sqliteDB) apply(ctx context.Context, op Op) (Result, error) {
+	r := writeRequest{op: op, response: make(chan writeResponse, 1)}
 	select {
 	case f.queue <- r:
 	case <-f.stop:
@@ -63,11 +63,11 @@ func (f *file) apply(ctx context.Context, op Op) (Result, error) {
 		return Result{}, ctx.Err()
 	}
 	select {
-	case a := <-r.answer:
+	case a := <-r.response:
 		return a.res, a.err
 	case <-f.done:
 		select {
-		case a := <-r.answer:
+		case a := <-r.response:
 			return a.res, a.err
 		default:
 			return Result{}, ErrClosed
@@ -78,16 +78,16 @@ func (f *file) apply(ctx context.Context, op Op) (Result, error) {
 }
 
 // run is the writer goroutine.
-func (f *file) run() {
+func (f *sqliteDB) run() {
 	defer close(f.done)
-	tick := time.NewTicker(checkpointEvery)
+	tick := time.NewTicker(checkpointInterval)
 	defer tick.Stop()
-	group := make([]request, 0, maxGroup)
+	group := make([]writeRequest, 0, maxGroupSize)
 	wrote := false
 	for {
 		select {
 		case r := <-f.queue:
-			group = f.commit(f.gather(append(group[:0], r)))
+			group = f.commit(f.drainQueue(append(group[:0], r)))
 			wrote = true
 		case task := <-f.tasks:
 			task()
@@ -106,8 +106,8 @@ func (f *file) run() {
 }
 
 // drainQueue appends queued requests to group, without blocking.
-func (f *file) gather(group []request) []request {
-	for len(group) < maxGroup {
+func (f *sqliteDB) drainQueue(group []writeRequest) []writeRequest {
+	for len(group) < maxGroupSize {
 		select {
 		case r := <-f.queue:
 			group = append(group, r)
@@ -120,15 +120,15 @@ func (f *file) gather(group []request) []request {
 
 // commit runs a group of ops in one transaction and responds to each request. If the transaction
 // fails, it retries the ops individually, so that one bad op does not fail the others.
-func (f *file) commit(group []request) []request {
-	answers := make([]answer, len(group))
+func (f *sqliteDB) commit(group []writeRequest) []writeRequest {
+	results := make([]writeResponse, len(group))
 	err := f.write.Transaction(func(g *gorm.DB) error {
 		for i, r := range group {
-			res, refused, err := f.db.runOp(g, f.lay, r.op, false)
+			res, rejection, err := f.db.runOp(g, f.layout, r.op, false)
 			if err != nil {
 				return err
 			}
-			answers[i] = answer{res, refused}
+			results[i] = writeResponse{res, rejection}
 		}
 		return nil
 	})
@@ -139,33 +139,33 @@ func (f *file) commit(group []request) []request {
 		}
 		return group
 	case err != nil:
-		answers[0] = answer{err: f.explain(err)}
+		results[0] = writeResponse{err: f.translateWriteError(err)}
 	}
 	for i, r := range group {
-		if answers[i].err == nil {
-			f.db.notify(r.op, answers[i].res)
+		if results[i].err == nil {
+			f.db.notify(r.op, results[i].res)
 		}
-		r.answer <- answers[i]
+		r.response <- results[i]
 	}
 	return group
 }
 
 // translateWriteError translates the error of a write. It checks the free space, because the driver
 // can report a full disk as a generic I/O error.
-func (f *file) explain(err error) error {
-	if errors.Is(err, sqlite3.IOERR) && diskFull(filepath.Dir(f.path)) {
-		return fmt.Errorf("%w: %w: %w", ErrUnavailable, reason("the disk is full"), err)
+func (f *sqliteDB) translateWriteError(err error) error {
+	if errors.Is(err, sqlite3.IOERR) && isDiskFull(filepath.Dir(f.path)) {
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, publicError("the disk is full"), err)
 	}
-	return f.lay.translate(err)
+	return f.layout.translate(err)
 }
 
 // vacuum rewrites the file to erase its free pages, which still contain deleted content. It blocks
 // all writes.
-func (f *file) wipe(ctx context.Context) error {
-	return f.between(func() error {
+func (f *sqliteDB) vacuum(ctx context.Context) error {
+	return f.runExclusive(func() error {
 		for _, q := range []string{"VACUUM", "PRAGMA wal_checkpoint(TRUNCATE)"} {
 			if err := runQuery(ctx, f.conn, q, nil, func(*sql.Rows) error { return nil }); err != nil {
-				return f.explain(err)
+				return f.translateWriteError(err)
 			}
 		}
 		return nil
@@ -173,7 +173,7 @@ func (f *file) wipe(ctx context.Context) error {
 }
 
 // runExclusive runs fn on the writer goroutine, between commits, and returns its error.
-func (f *file) between(fn func() error) error {
+func (f *sqliteDB) runExclusive(fn func() error) error {
 	errs := make(chan error, 1)
 	select {
 	case f.tasks <- func() { errs <- fn() }:
@@ -183,7 +183,7 @@ func (f *file) between(fn func() error) error {
 	}
 }
 
-func (f *file) close() error {
+func (f *sqliteDB) close() error {
 	return f.closed.do(func() error {
 		close(f.stop)
 		<-f.done

@@ -10,14 +10,14 @@ import (
 // HoldWriters blocks this node's writes to a config until release is called, so that a read in
 // between is no older than the last observer notification. It does not block other nodes.
 func (d *DB) HoldWriters(k ConfigKey) (release func()) {
-	if d.ext == nil {
+	if d.external == nil {
 		return func() {} // SQLite observers are already notified in commit order
 	}
-	return d.ext.order.hold(k)
+	return d.external.writeLocks.acquire(k)
 }
 
 // Shared reports whether the database is external, so that other processes may write to it.
-func (d *DB) Shared() bool { return d.ext != nil }
+func (d *DB) Shared() bool { return d.external != nil }
 
 // Change identifies a history row and the config that it belongs to.
 type Change struct {
@@ -28,11 +28,11 @@ type Change struct {
 
 // LastHistory returns the NID of the newest history row, or 0 if the history is empty.
 func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return 0, err
 	}
-	_, err = s.one(ctx, "SELECT COALESCE(MAX(nid), 0) FROM his_config_info", nil, &nid)
+	_, err = s.queryRow(ctx, "SELECT COALESCE(MAX(nid), 0) FROM his_config_info", nil, &nid)
 	return nid, err
 }
 
@@ -40,14 +40,14 @@ func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
 // reads only the tail of the primary key, whereas ConfigsSince scans all configs. Transactions can
 // commit out of order, so rows with lower NIDs may still appear later.
 func (d *DB) HistorySince(ctx context.Context, after int64, limit int) ([]Change, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT nid, data_id, group_id, tenant_id FROM his_config_info WHERE nid > ? ORDER BY nid LIMIT ?", []any{after, limit},
+	return queryAll(ctx, s, "SELECT nid, data_id, group_id, tenant_id FROM his_config_info WHERE nid > ? ORDER BY nid LIMIT ?", []any{after, limit},
 		func(r *sql.Rows, c *Change) error {
-			err := r.Scan(&c.NID, &c.DataID, &c.Group, text{&c.Tenant})
-			c.Tenant = s.lay.tenantOf(c.Tenant)
+			err := r.Scan(&c.NID, &c.DataID, &c.Group, stringScanner{&c.Tenant})
+			c.Tenant = s.layout.namespaceOf(c.Tenant)
 			return err
 		})
 }
@@ -66,20 +66,20 @@ type GrayDigest struct {
 }
 
 // digestBatchSize is the number of configs that Digests reads per query.
-const digestBatch = 100
+const digestBatchSize = 100
 
 // Digests returns the digests of the given configs, omitting those that do not exist. It never uses
 // the read cache.
 func (d *DB) Digests(ctx context.Context, keys []ConfigKey) (map[ConfigKey]Digest, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
 	out := make(map[ConfigKey]Digest, len(keys))
-	for part := range slices.Chunk(keys, digestBatch) {
+	for part := range slices.Chunk(keys, digestBatchSize) {
 		args := make([]any, 0, 3*len(part))
 		for _, k := range part {
-			args = append(args, k.DataID, k.Group, s.lay.tenant(k.Tenant))
+			args = append(args, k.DataID, k.Group, s.layout.storedTenant(k.Tenant))
 		}
 		of := func(t string) string {
 			one := "(" + t + ".data_id = ? AND " + t + ".group_id = ? AND " + t + ".tenant_id = ?)"
@@ -92,7 +92,7 @@ func (d *DB) Digests(ctx context.Context, keys []ConfigKey) (map[ConfigKey]Diges
 		for i := range rows {
 			out[rows[i].ConfigKey] = Digest{Formal: true, MD5: rows[i].MD5}
 		}
-		grays, err := s.graysWithout(ctx, func(*layout) (string, []any) { return of("g"), args })
+		grays, err := s.graysWithoutContent(ctx, func(*layout) (string, []any) { return of("g"), args })
 		if err != nil {
 			return nil, err
 		}

@@ -102,13 +102,13 @@ func (o PublishGray) Earlier() Op {
 	return o
 }
 
-func (PublishGray) refusesFirst() {}
+func (PublishGray) rejectsEarly() {}
 
 func (o PublishGray) run(tx *txn) (Result, error) {
-	if !fits(o) {
+	if !fitsColumns(o) {
 		return Result{}, ErrValue
 	}
-	old, err := tx.storedGray(o.ConfigKey, o.Name)
+	old, err := tx.lockGray(o.ConfigKey, o.Name)
 	switch {
 	case err != nil:
 		return Result{}, err
@@ -125,7 +125,7 @@ func (o PublishGray) run(tx *txn) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return res, o.history(tx, old)
+	return res, o.addHistory(tx, old)
 }
 
 // put writes the canary version to config_info_gray and to the legacy tables, whichever exist.
@@ -135,7 +135,7 @@ func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
 		return Result{}, err
 	}
 	res = Result{Created: old == nil, Time: o.Time}
-	if !tx.lay.gray {
+	if !tx.layout.hasGray {
 		res.ID, res.Time, err = o.writeLegacy(tx, sealed)
 		return res, err
 	}
@@ -158,9 +158,9 @@ func (o PublishGray) putRow(tx *txn, old *Gray) (int64, error) {
 }
 
 // addHistory records the new state for an insert, or the previous state for an update.
-func (o PublishGray) history(tx *txn, old *Gray) error {
+func (o PublishGray) addHistory(tx *txn, old *Gray) error {
 	if old != nil {
-		return tx.addHistory(old.history(o.Writer, "U"))
+		return tx.addHistory(old.toHistoryRow(o.Writer, "U"))
 	}
 	sealed, err := tx.seal(o.ConfigKey, o.Content)
 	if err != nil {
@@ -168,16 +168,16 @@ func (o PublishGray) history(tx *txn, old *Gray) error {
 	}
 	return tx.addHistory(historyRow{
 		key: o.ConfigKey, app: o.AppName, sealed: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
-		by: o.Writer, op: "I", gray: o.Name, ext: o.Rule.extInfo(o.Name, o.SrcUser),
+		writer: o.Writer, op: "I", gray: o.Name, ext: o.Rule.extInfo(o.Name, o.SrcUser),
 	})
 }
 
 // toHistoryRow returns a history row for this state of the canary version. g.Content must be in its
 // stored form.
-func (g *Gray) history(by Writer, op string) historyRow {
+func (g *Gray) toHistoryRow(writer Writer, op string) historyRow {
 	h := historyRow{
 		id: g.ID, key: g.ConfigKey, app: g.AppName, sealed: g.Content, md5: g.MD5, dataKey: g.EncryptedDataKey,
-		by: by, op: op, gray: g.Name,
+		writer: writer, op: op, gray: g.Name,
 	}
 	if r, err := ParseGrayRule(g.Rule); err == nil {
 		h.ext = r.extInfo(g.Name, g.SrcUser)
@@ -188,17 +188,17 @@ func (g *Gray) history(by Writer, op string) historyRow {
 // write upserts the row in config_info_gray and, in the Nacos 3 layout, its compatibility row under
 // tenant "".
 func (o PublishGray) write(tx *txn, old *Gray, sealed string) (id int64, err error) {
-	if id, err = o.writeRow(tx, tx.lay.tenant(o.Tenant), old, sealed); err != nil || tx.lay.public == "" || o.Tenant != "" {
+	if id, err = o.writeRow(tx, tx.layout.storedTenant(o.Tenant), old, sealed); err != nil || tx.layout.publicID == "" || o.Tenant != "" {
 		return id, err
 	}
 	var twin Gray
-	ok, err := tx.one("SELECT id FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?",
+	ok, err := tx.queryRow("SELECT id FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?",
 		[]any{o.DataID, o.Group, o.Name}, &twin.ID)
 	if err != nil {
 		return 0, err
 	}
-	by := twinUser
-	o.SrcUser = &by
+	writer := compatRowUser
+	o.SrcUser = &writer
 	if ok {
 		_, err = o.writeRow(tx, "", &twin, sealed)
 	} else {
@@ -208,7 +208,7 @@ func (o PublishGray) write(tx *txn, old *Gray, sealed string) (id int64, err err
 }
 
 func (o PublishGray) writeRow(tx *txn, tenant string, old *Gray, sealed string) (int64, error) {
-	at := tx.lay.at(o.Time)
+	at := tx.layout.timeValue(o.Time)
 	if old == nil {
 		return tx.insert("INSERT INTO config_info_gray (data_id, group_id, tenant_id, gray_name, gray_rule, app_name, content, md5, encrypted_data_key, src_ip, src_user, gmt_create, gmt_modified) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?)",
 			o.DataID, o.Group, tenant, o.Name, o.Rule.String(), o.AppName, sealed, o.MD5, o.EncryptedDataKey, o.SrcIP, o.SrcUser, at, at)
@@ -241,10 +241,10 @@ func (o RemoveGray) Earlier() Op {
 	return o
 }
 
-func (RemoveGray) refusesFirst() {}
+func (RemoveGray) rejectsEarly() {}
 
 func (o RemoveGray) run(tx *txn) (Result, error) {
-	old, err := tx.storedGray(o.ConfigKey, o.Name)
+	old, err := tx.lockGray(o.ConfigKey, o.Name)
 	if err != nil {
 		return Result{}, err
 	}
@@ -254,11 +254,11 @@ func (o RemoveGray) run(tx *txn) (Result, error) {
 	if o.CAS != "" && old.MD5 != o.CAS {
 		return Result{}, ErrConflict
 	}
-	if tx.lay.gray {
+	if tx.layout.hasGray {
 		if _, err := tx.exec("DELETE FROM config_info_gray WHERE id = ?", old.ID); err != nil {
 			return Result{}, err
 		}
-		if tx.lay.public != "" && o.Tenant == "" {
+		if tx.layout.publicID != "" && o.Tenant == "" {
 			if _, err := tx.exec("DELETE FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?", o.DataID, o.Group, o.Name); err != nil {
 				return Result{}, err
 			}
@@ -267,7 +267,7 @@ func (o RemoveGray) run(tx *txn) (Result, error) {
 	if err := tx.removeLegacyGray(o.ConfigKey, o.Name); err != nil {
 		return Result{}, err
 	}
-	return Result{ID: old.ID, N: 1, Time: o.Time}, tx.addHistory(old.history(o.Writer, "D"))
+	return Result{ID: old.ID, N: 1, Time: o.Time}, tx.addHistory(old.toHistoryRow(o.Writer, "D"))
 }
 
 // firstErr returns err, or other if err is nil.

@@ -10,18 +10,18 @@ import (
 // the beta and tag tables in schemas before Nacos 2.5. To keep IDs unique, beta rows get even IDs
 // and tag rows get odd IDs.
 func (l *layout) graySource() string {
-	if l.gray {
+	if l.hasGray {
 		return "(SELECT id, data_id, group_id, tenant_id, gray_name, gray_rule, app_name, content, md5, encrypted_data_key, src_user, src_ip, gmt_create, gmt_modified FROM config_info_gray) g"
 	}
 	var parts []string
-	if l.beta {
+	if l.hasBeta {
 		key := "''"
-		if l.betaKey {
+		if l.hasBetaDataKey {
 			key = "encrypted_data_key"
 		}
 		parts = append(parts, "SELECT id * 2 AS id, data_id, group_id, tenant_id, 'beta' AS gray_name, beta_ips AS gray_rule, app_name, content, md5, "+key+" AS encrypted_data_key, src_user, src_ip, gmt_create, gmt_modified FROM config_info_beta")
 	}
-	if l.tag {
+	if l.hasTag {
 		parts = append(parts, "SELECT id * 2 + 1 AS id, data_id, group_id, tenant_id, CONCAT('tag_', tag_id) AS gray_name, tag_id AS gray_rule, app_name, content, md5, '' AS encrypted_data_key, src_user, src_ip, gmt_create, gmt_modified FROM config_info_tag")
 	}
 	if len(parts) == 0 {
@@ -34,10 +34,10 @@ const grayCols = "g.id, g.data_id, g.group_id, g.tenant_id, g.gray_name, g.gray_
 
 // scanGray scans the columns in grayCols without decrypting the content.
 func (l *layout) scanGray(r *sql.Rows, g *Gray) error {
-	err := r.Scan(&g.ID, &g.DataID, &g.Group, text{&g.Tenant}, &g.Name, text{&g.Rule}, text{&g.AppName}, &g.Content, text{&g.MD5},
-		text{&g.EncryptedDataKey}, &g.SrcUser, &g.SrcIP, stamp{&g.Created}, stamp{&g.Modified})
-	g.Tenant = l.tenantOf(g.Tenant)
-	if err != nil || l.gray {
+	err := r.Scan(&g.ID, &g.DataID, &g.Group, stringScanner{&g.Tenant}, &g.Name, stringScanner{&g.Rule}, stringScanner{&g.AppName}, &g.Content, stringScanner{&g.MD5},
+		stringScanner{&g.EncryptedDataKey}, &g.SrcUser, &g.SrcIP, timeScanner{&g.Created}, timeScanner{&g.Modified})
+	g.Tenant = l.namespaceOf(g.Tenant)
+	if err != nil || l.hasGray {
 		return err
 	}
 	if g.Name == BetaName {
@@ -50,20 +50,20 @@ func (l *layout) scanGray(r *sql.Rows, g *Gray) error {
 
 // lockGray returns a canary version without decrypting it, or nil if it does not exist. In an
 // external database with config_info_gray, it locks the row until the transaction ends.
-func (t *txn) storedGray(k ConfigKey, name string) (*Gray, error) {
-	from, lock := t.lay.graySource(), ""
-	if t.lay.gray && t.lay.external {
+func (t *txn) lockGray(k ConfigKey, name string) (*Gray, error) {
+	from, lock := t.layout.graySource(), ""
+	if t.layout.hasGray && t.layout.external {
 		from, lock = "config_info_gray g", " FOR UPDATE"
 	}
-	args := []any{k.DataID, k.Group, t.lay.tenant(k.Tenant), name}
+	args := []any{k.DataID, k.Group, t.layout.storedTenant(k.Tenant), name}
 	const where = " WHERE g.data_id = ? AND g.group_id = ? AND g.tenant_id = ? AND g.gray_name = ?"
 	if lock != "" { // avoid a gap lock on a missing row, as in lockConfig
 		var id int64
-		if ok, err := t.one("SELECT g.id FROM "+from+where, args, &id); !ok {
+		if ok, err := t.queryRow("SELECT g.id FROM "+from+where, args, &id); !ok {
 			return nil, err
 		}
 	}
-	found, err := list(t.Statement.Context, t.source(), "SELECT "+grayCols+" FROM "+from+where+lock, args, t.lay.scanGray)
+	found, err := queryAll(t.Statement.Context, t.querier(), "SELECT "+grayCols+" FROM "+from+where+lock, args, t.layout.scanGray)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -71,11 +71,11 @@ func (t *txn) storedGray(k ConfigKey, name string) (*Gray, error) {
 }
 
 // removeGrays deletes all canary versions of a config.
-func (t *txn) removeGrays(k ConfigKey, by Writer) error {
-	names, err := list(t.Statement.Context, t.source(), "SELECT g.gray_name FROM "+t.lay.graySource()+" WHERE g.data_id = ? AND g.group_id = ? AND g.tenant_id = ? ORDER BY g.gray_name",
-		[]any{k.DataID, k.Group, t.lay.tenant(k.Tenant)}, func(r *sql.Rows, name *string) error { return r.Scan(name) })
+func (t *txn) removeGrays(k ConfigKey, writer Writer) error {
+	names, err := queryAll(t.Statement.Context, t.querier(), "SELECT g.gray_name FROM "+t.layout.graySource()+" WHERE g.data_id = ? AND g.group_id = ? AND g.tenant_id = ? ORDER BY g.gray_name",
+		[]any{k.DataID, k.Group, t.layout.storedTenant(k.Tenant)}, func(r *sql.Rows, name *string) error { return r.Scan(name) })
 	for _, name := range names {
-		if _, err := (RemoveGray{ConfigKey: k, Writer: by, Name: name}).run(t); err != nil {
+		if _, err := (RemoveGray{ConfigKey: k, Writer: writer, Name: name}).run(t); err != nil {
 			return err
 		}
 	}
@@ -83,27 +83,27 @@ func (t *txn) removeGrays(k ConfigKey, by Writer) error {
 }
 
 func (t *txn) countGray(k ConfigKey) (n int, err error) {
-	_, err = t.one("SELECT COUNT(*) FROM "+t.lay.graySource()+" WHERE g.data_id = ? AND g.group_id = ? AND g.tenant_id = ?",
-		[]any{k.DataID, k.Group, t.lay.tenant(k.Tenant)}, &n)
+	_, err = t.queryRow("SELECT COUNT(*) FROM "+t.layout.graySource()+" WHERE g.data_id = ? AND g.group_id = ? AND g.tenant_id = ?",
+		[]any{k.DataID, k.Group, t.layout.storedTenant(k.Tenant)}, &n)
 	return n, err
 }
 
 // writeLegacy writes the canary version to the legacy beta or tag table. It returns ErrUnsupported
 // if no such table can hold a version with this name.
 func (o PublishGray) writeLegacy(tx *txn, sealed string) (int64, time.Time, error) {
-	at := tx.lay.second(o.Time)
+	at := tx.layout.truncateTime(o.Time)
 	tag, isTag := strings.CutPrefix(o.Name, TagPrefix)
 	var cols string
 	var args []any
 	switch {
-	case o.Name == BetaName && tx.lay.beta:
+	case o.Name == BetaName && tx.layout.hasBeta:
 		cols, args = "beta_ips", []any{o.Rule.Expr}
-		if tx.lay.betaKey {
+		if tx.layout.hasBetaDataKey {
 			cols, args = cols+", encrypted_data_key", append(args, o.EncryptedDataKey)
 		}
 		id, err := o.upsertLegacy(tx, "config_info_beta", "", nil, cols, args, sealed, at)
 		return id * 2, at, err
-	case isTag && tx.lay.tag:
+	case isTag && tx.layout.hasTag:
 		id, err := o.upsertLegacy(tx, "config_info_tag", " AND tag_id = ?", []any{tag}, "tag_id", []any{tag}, sealed, at)
 		return id*2 + 1, at, err
 	}
@@ -111,32 +111,32 @@ func (o PublishGray) writeLegacy(tx *txn, sealed string) (int64, time.Time, erro
 }
 
 func (o PublishGray) upsertLegacy(tx *txn, table, more string, moreArgs []any, cols string, args []any, sealed string, at time.Time) (int64, error) {
-	tenant := tx.lay.tenant(o.Tenant)
+	tenant := tx.layout.storedTenant(o.Tenant)
 	var id int64
-	ok, err := tx.one("SELECT id FROM "+table+" WHERE data_id = ? AND group_id = ? AND tenant_id = ?"+more,
+	ok, err := tx.queryRow("SELECT id FROM "+table+" WHERE data_id = ? AND group_id = ? AND tenant_id = ?"+more,
 		append([]any{o.DataID, o.Group, tenant}, moreArgs...), &id)
 	if err != nil {
 		return 0, err
 	}
-	when := tx.lay.at(at)
+	when := tx.layout.timeValue(at)
 	if ok {
 		set := strings.ReplaceAll(cols, ",", " = ?,") + " = ?"
 		_, err := tx.exec("UPDATE "+table+" SET "+set+", app_name = ?, content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_modified = ? WHERE id = ?",
-			append(args, o.AppName, sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, when, id)...)
+			append(args, o.AppName, sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, when, id)...)
 		return id, err
 	}
 	return tx.insert("INSERT INTO "+table+" ("+cols+", data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified) VALUES (?"+
 		strings.Repeat(",?", len(args)+9)+")",
-		append(args, o.DataID, o.Group, tenant, o.AppName, sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, when, when)...)
+		append(args, o.DataID, o.Group, tenant, o.AppName, sealed, o.MD5, tx.layout.truncateAddress(o.SrcIP), o.SrcUser, when, when)...)
 }
 
 func (t *txn) removeLegacyGray(k ConfigKey, name string) error {
-	args := []any{k.DataID, k.Group, t.lay.tenant(k.Tenant)}
+	args := []any{k.DataID, k.Group, t.layout.storedTenant(k.Tenant)}
 	const where = " WHERE data_id = ? AND group_id = ? AND tenant_id = ?"
 	var err error
-	if tag, ok := strings.CutPrefix(name, TagPrefix); ok && t.lay.tag {
+	if tag, ok := strings.CutPrefix(name, TagPrefix); ok && t.layout.hasTag {
 		_, err = t.exec("DELETE FROM config_info_tag"+where+" AND tag_id = ?", append(args, tag)...)
-	} else if name == BetaName && t.lay.beta {
+	} else if name == BetaName && t.layout.hasBeta {
 		_, err = t.exec("DELETE FROM config_info_beta"+where, args...)
 	}
 	return err

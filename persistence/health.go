@@ -17,23 +17,23 @@ type SourceState struct {
 
 // Health returns the state of each database host, in configuration order.
 func (d *DB) Health(ctx context.Context) []SourceState {
-	if d.ext == nil {
+	if d.external == nil {
 		err := d.file.query(ctx, "SELECT 1 FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
 		return []SourceState{{Master: true, Down: err}}
 	}
-	now := d.ext.now.Load()
-	out := make([]SourceState, 0, len(d.ext.sources))
-	for i, s := range d.ext.sources {
+	now := d.external.primary.Load()
+	out := make([]SourceState, 0, len(d.external.sources))
+	for i, s := range d.external.sources {
 		addr, _, _ := strings.Cut(s.name, "/")
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {
 			host = addr
 		}
 		st := SourceState{Host: host, Addr: addr, Master: now != nil && now.dataSource == s || now == nil && i == 0}
-		if down := s.down.Load(); down != nil && (now == nil || !s.isStandby()) {
+		if down := s.probeErr.Load(); down != nil && (now == nil || !s.isStandby()) {
 			st.Down = *down
 		} else if now == nil {
-			st.Down = d.ext.unavailable()
+			st.Down = d.external.unavailableError()
 		}
 		out = append(out, st)
 	}

@@ -17,7 +17,7 @@ type historyRow struct {
 	sealed  string
 	md5     string
 	dataKey string
-	by      Writer
+	writer  Writer
 	op      string
 	gray    string // name of the canary version; "" for the config itself
 	ext     *string
@@ -25,25 +25,25 @@ type historyRow struct {
 
 // addHistory inserts a history row whose content the caller supplies.
 func (t *txn) addHistory(h historyRow) error {
-	if h.gray != "" && !t.lay.historyExt {
+	if h.gray != "" && !t.layout.hasHistoryExt {
 		return nil // without publish_type, the row would look like a change to the config itself
 	}
-	if !t.lay.historyExt && h.op == "I" && notesArrival(noted(h.ext, h.by)) {
-		h.id = arrivalID
+	if !t.layout.hasHistoryExt && h.op == "I" && hasArrivalNote(withNote(h.ext, h.writer)) {
+		h.id = importedRowID
 	}
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
-	at := t.lay.at(t.lay.second(h.by.Time))
-	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.lay.tenant(h.key.Tenant), h.app, h.sealed, h.md5, t.lay.address(h.by.SrcIP), h.by.SrcUser, at, at, h.op)
+	at := t.layout.timeValue(t.layout.truncateTime(h.writer.Time))
+	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.layout.storedTenant(h.key.Tenant), h.app, h.sealed, h.md5, t.layout.truncateAddress(h.writer.SrcIP), h.writer.SrcUser, at, at, h.op)
 	marks := ") VALUES (?,?,?,?,?,?,?,?,?,?,?,?"
-	if t.lay.historyKey {
+	if t.layout.hasHistoryDataKey {
 		q, marks, args = q+", encrypted_data_key", marks+",?", append(args, h.dataKey)
 	}
-	if t.lay.historyExt {
+	if t.layout.hasHistoryExt {
 		kind := "formal"
 		if h.gray != "" {
 			kind = "gray"
 		}
-		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.gray, noted(h.ext, h.by))
+		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.gray, withNote(h.ext, h.writer))
 	}
 	_, err := t.exec(q+marks+")", args...)
 	return err
@@ -51,22 +51,22 @@ func (t *txn) addHistory(h historyRow) error {
 
 // copyToHistory inserts a history row with the config's state before the op. The content is copied
 // within the database.
-func (t *txn) copyHistory(old *storedConfig, by Writer, op string) error {
-	at := t.lay.at(t.lay.second(by.Time))
+func (t *txn) copyToHistory(old *storedConfig, writer Writer, op string) error {
+	at := t.layout.timeValue(t.layout.truncateTime(writer.Time))
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	sel := ") SELECT id, data_id, group_id, tenant_id, app_name, content, md5, ?, ?, ?, ?, ?"
-	args := append(make([]any, 0, 10), t.lay.address(by.SrcIP), by.SrcUser, at, at, op)
-	if t.lay.historyKey {
+	args := append(make([]any, 0, 10), t.layout.truncateAddress(writer.SrcIP), writer.SrcUser, at, at, op)
+	if t.layout.hasHistoryDataKey {
 		q += ", encrypted_data_key"
-		if t.lay.configKey {
+		if t.layout.hasConfigDataKey {
 			sel += ", encrypted_data_key"
 		} else {
 			sel, args = sel+", ?", append(args, old.dataKey)
 		}
 	}
-	if t.lay.historyExt {
+	if t.layout.hasHistoryExt {
 		q += ", publish_type, gray_name, ext_info"
-		sel, args = sel+", 'formal', '', ?", append(args, noted(old.extInfo(), by))
+		sel, args = sel+", 'formal', '', ?", append(args, withNote(old.extInfo(), writer))
 	}
 	_, err := t.exec(q+sel+" FROM config_info WHERE id = ?", append(args, old.id)...)
 	return err
@@ -82,12 +82,12 @@ type PurgeHistory struct {
 }
 
 func (PurgeHistory) code() opCode  { return opPurgeHistory }
-func (PurgeHistory) refusesFirst() {}
+func (PurgeHistory) rejectsEarly() {}
 
 func (o PurgeHistory) run(tx *txn) (Result, error) {
 	var res Result
 	if !o.Before.IsZero() {
-		n, err := tx.exec(tx.lay.purge("gmt_modified < ?", "gmt_modified, nid"), tx.lay.at(o.Before), o.Limit)
+		n, err := tx.exec(tx.layout.purgeHistorySQL("gmt_modified < ?", "gmt_modified, nid"), tx.layout.timeValue(o.Before), o.Limit)
 		if err != nil {
 			return Result{}, err
 		}
@@ -105,7 +105,7 @@ func (o PurgeHistory) run(tx *txn) (Result, error) {
 
 // trim deletes up to limit rows that are not among the Keep newest of their config.
 func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
-	keys, err := list(tx.Statement.Context, tx.source(),
+	keys, err := queryAll(tx.Statement.Context, tx.querier(),
 		"SELECT data_id, group_id, tenant_id FROM his_config_info GROUP BY data_id, group_id, tenant_id HAVING COUNT(*) > ? ORDER BY data_id, group_id, tenant_id LIMIT ?",
 		[]any{o.Keep, limit}, scanHistoryKey)
 	if err != nil {
@@ -118,11 +118,11 @@ func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 		args := []any{k.DataID, k.Group, k.Tenant}
 		const of = "data_id = ? AND group_id = ? AND tenant_id = ?"
 		var last int64
-		ok, err := tx.one("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY nid DESC LIMIT 1 OFFSET ?", append(args, o.Keep), &last)
+		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY nid DESC LIMIT 1 OFFSET ?", append(args, o.Keep), &last)
 		if err != nil || !ok {
 			return n, err
 		}
-		m, err := tx.exec(tx.lay.purge(of+" AND nid <= ?", "nid"), append(args, last, limit-int(n))...)
+		m, err := tx.exec(tx.layout.purgeHistorySQL(of+" AND nid <= ?", "nid"), append(args, last, limit-int(n))...)
 		if err != nil {
 			return n, err
 		}
@@ -157,9 +157,9 @@ func extInfo(pairs ...string) *string {
 		} else {
 			b.WriteByte(',')
 		}
-		b.WriteString(quote(pairs[i]))
+		b.WriteString(quoteJSON(pairs[i]))
 		b.WriteByte(':')
-		b.WriteString(quote(v))
+		b.WriteString(quoteJSON(v))
 	}
 	if b.Len() == 0 {
 		return nil
@@ -171,8 +171,8 @@ func extInfo(pairs ...string) *string {
 
 // withNote adds the writer's note and message to an ext_info value, so that the Nacos table needs
 // no extra column.
-func noted(ext *string, by Writer) *string {
-	own := extInfo("note", by.Note, "change_message", by.Message)
+func withNote(ext *string, writer Writer) *string {
+	own := extInfo("note", writer.Note, "change_message", writer.Message)
 	if own == nil || ext == nil {
 		return cmp.Or(own, ext)
 	}
@@ -181,7 +181,7 @@ func noted(ext *string, by Writer) *string {
 }
 
 // quoteJSON returns s as a JSON string, without escaping "<", ">" and "&".
-func quote(s string) string {
+func quoteJSON(s string) string {
 	var b strings.Builder
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)

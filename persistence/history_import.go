@@ -14,12 +14,12 @@ const ArrivalNote = "from "
 // importedRowID replaces ArrivalNote in a history table without ext_info. It goes in the id column
 // of the insert's row, where Nacos writes 0, so it needs no extra table and is backed up and purged
 // with the row. No config has this ID, and JavaScript can represent it exactly.
-const arrivalID = 1<<53 - 1
+const importedRowID = 1<<53 - 1
 
 // Arrived reports whether the row records a migration or replication from another server.
-func (h *History) Arrived() bool { return notesArrival(h.ExtInfo) }
+func (h *History) Arrived() bool { return hasArrivalNote(h.ExtInfo) }
 
-func notesArrival(info *string) bool {
+func hasArrivalNote(info *string) bool {
 	var ext struct{ Note string }
 	_ = json.Unmarshal([]byte(deref(info)), &ext) // invalid JSON has no note
 	return strings.HasPrefix(ext.Note, ArrivalNote)
@@ -37,8 +37,8 @@ func (ImportHistory) code() opCode { return opImportHistory }
 
 func (o ImportHistory) run(tx *txn) (Result, error) {
 	var nid int64
-	found, err := tx.one("SELECT nid FROM his_config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ? LIMIT 1",
-		[]any{o.DataID, o.Group, tx.lay.tenant(o.Tenant)}, &nid)
+	found, err := tx.queryRow("SELECT nid FROM his_config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ? LIMIT 1",
+		[]any{o.DataID, o.Group, tx.layout.storedTenant(o.Tenant)}, &nid)
 	if err != nil || found {
 		return Result{}, firstErr(err, ErrExists)
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func scanHistoryKey(r *sql.Rows, k *ConfigKey) error {
-	return r.Scan(&k.DataID, &k.Group, text{&k.Tenant})
+	return r.Scan(&k.DataID, &k.Group, stringScanner{&k.Tenant})
 }
 
 // historyCols returns the columns that scanHistory reads.
@@ -16,26 +16,26 @@ func (l *layout) historyCols(content bool) string {
 	if content {
 		body = "h.content"
 	}
-	if l.historyKey {
+	if l.hasHistoryDataKey {
 		key = "h.encrypted_data_key"
 	}
-	if l.historyExt {
+	if l.hasHistoryExt {
 		ext = "h.publish_type, h.gray_name, h.ext_info"
 	}
 	return "h.id, h.nid, h.data_id, h.group_id, h.tenant_id, h.app_name, " + body + ", h.md5, " + key +
 		", h.src_user, h.src_ip, h.op_type, " + ext + ", h.gmt_create, h.gmt_modified"
 }
 
-func (s source) scanHistory(r *sql.Rows, h *History) error {
-	err := r.Scan(&h.ID, &h.NID, &h.DataID, &h.Group, text{&h.Tenant}, text{&h.AppName}, &h.Content, text{&h.MD5}, text{&h.EncryptedDataKey},
-		&h.SrcUser, &h.SrcIP, text{&h.Op}, text{&h.PublishType}, &h.GrayName, &h.ExtInfo, stamp{&h.Created}, stamp{&h.Modified})
+func (s querier) scanHistory(r *sql.Rows, h *History) error {
+	err := r.Scan(&h.ID, &h.NID, &h.DataID, &h.Group, stringScanner{&h.Tenant}, stringScanner{&h.AppName}, &h.Content, stringScanner{&h.MD5}, stringScanner{&h.EncryptedDataKey},
+		&h.SrcUser, &h.SrcIP, stringScanner{&h.Op}, stringScanner{&h.PublishType}, &h.GrayName, &h.ExtInfo, timeScanner{&h.Created}, timeScanner{&h.Modified})
 	if err != nil {
 		return err
 	}
-	if h.ID == arrivalID { // check in every layout, because backups preserve the ID
+	if h.ID == importedRowID { // check in every layout, because backups preserve the ID
 		h.ID, h.ExtInfo = 0, extInfo("note", ArrivalNote+"another server")
 	}
-	h.Tenant = s.lay.tenantOf(h.Tenant)
+	h.Tenant = s.layout.namespaceOf(h.Tenant)
 	h.Content, h.Err = s.open(h.ConfigKey, h.Content)
 	return nil
 }
@@ -47,14 +47,14 @@ func (d *DB) HistoryOf(ctx context.Context, k ConfigKey, pageNo, size int) (Page
 }
 
 func (d *DB) history(ctx context.Context, content bool, cond string, args ...any) ([]History, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT "+s.lay.historyCols(content)+" FROM his_config_info h WHERE "+cond, args, s.scanHistory)
+	return queryAll(ctx, s, "SELECT "+s.layout.historyCols(content)+" FROM his_config_info h WHERE "+cond, args, s.scanHistory)
 }
 
-func first[T any](found []T, err error) (*T, error) {
+func firstOrNil[T any](found []T, err error) (*T, error) {
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -63,30 +63,30 @@ func first[T any](found []T, err error) (*T, error) {
 
 // History returns a history row with its content, or nil if it does not exist.
 func (d *DB) History(ctx context.Context, nid int64) (*History, error) {
-	return first(d.history(ctx, true, "h.nid = ?", nid))
+	return firstOrNil(d.history(ctx, true, "h.nid = ?", nid))
 }
 
 // HistoryPrevious returns the newest history row of the config with the given ID, or nil. It never
 // returns the row of an insert, which has no config ID.
 func (d *DB) HistoryPrevious(ctx context.Context, id int64) (*History, error) {
-	return first(d.history(ctx, true, "h.nid = (SELECT MAX(n.nid) FROM his_config_info n WHERE n.id = ?)", id))
+	return firstOrNil(d.history(ctx, true, "h.nid = (SELECT MAX(n.nid) FROM his_config_info n WHERE n.id = ?)", id))
 }
 
 // HistoryNext returns the row after h with the same config and publish type, or nil. For a canary
 // row, a non-nil GrayName must match too.
 func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	cond, args := "h.data_id = ? AND h.group_id = ? AND h.tenant_id = ? AND h.nid > ?", []any{h.DataID, h.Group, s.lay.tenant(h.Tenant), h.NID}
-	if s.lay.historyExt {
+	cond, args := "h.data_id = ? AND h.group_id = ? AND h.tenant_id = ? AND h.nid > ?", []any{h.DataID, h.Group, s.layout.storedTenant(h.Tenant), h.NID}
+	if s.layout.hasHistoryExt {
 		cond, args = cond+" AND h.publish_type = ?", append(args, h.PublishType)
 		if h.PublishType == "gray" && h.GrayName != nil {
 			cond, args = cond+" AND h.gray_name = ?", append(args, *h.GrayName)
 		}
 	}
-	return first(d.history(ctx, true, cond+" ORDER BY h.nid LIMIT 1", args...))
+	return firstOrNil(d.history(ctx, true, cond+" ORDER BY h.nid LIMIT 1", args...))
 }
 
 // HistoryFilter selects history rows. A zero field matches every row.
@@ -99,7 +99,7 @@ type HistoryFilter struct {
 
 // HistoryPage returns up to limit rows that match f, newest first and without content.
 func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]History, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -107,23 +107,23 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 	add := func(c string, v any) { cond, args = cond+" AND "+c, append(args, v) }
 	if f.Tenant != nil {
 		column := "h.tenant_id"
-		if !s.lay.external && !f.From.IsZero() && !f.To.IsZero() {
+		if !s.layout.external && !f.From.IsZero() && !f.To.IsZero() {
 			column = "+" + column // makes SQLite use the time index, which is more selective here
 		}
-		add(column+" = ?", s.lay.tenant(*f.Tenant))
+		add(column+" = ?", s.layout.storedTenant(*f.Tenant))
 	}
 	if f.Before > 0 {
 		add("h.nid < ?", f.Before)
 	}
 	if !f.From.IsZero() {
-		add("h.gmt_modified >= ?", s.lay.at(f.From))
+		add("h.gmt_modified >= ?", s.layout.timeValue(f.From))
 	}
 	if !f.To.IsZero() {
-		add("h.gmt_modified <= ?", s.lay.at(f.To))
+		add("h.gmt_modified <= ?", s.layout.timeValue(f.To))
 	}
 	if f.Removals {
 		add("h.op_type = ?", "D")
-		if s.lay.historyExt {
+		if s.layout.hasHistoryExt {
 			add("h.publish_type = ?", "formal")
 		}
 	}
@@ -134,39 +134,39 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 // than after, in NID order and without content. Nodes use it to discover deletions by other nodes.
 // An external database stores whole seconds, so callers should start a few seconds early.
 func (d *DB) RemovedSince(ctx context.Context, since time.Time, after int64, limit int) ([]History, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY h.nid LIMIT ?", s.lay.at(since), after, limit)
+	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY h.nid LIMIT ?", s.layout.timeValue(since), after, limit)
 }
 
 // RemovedAt returns when a config was last deleted, or the zero time if the history has no
 // deletion.
 func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return at, err
 	}
 	formal := ""
-	if s.lay.historyExt {
+	if s.layout.hasHistoryExt {
 		formal = " AND publish_type = 'formal'"
 	}
-	_, err = s.one(ctx, "SELECT gmt_modified FROM his_config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ? AND op_type = 'D'"+formal+" ORDER BY nid DESC LIMIT 1",
-		[]any{k.DataID, k.Group, s.lay.tenant(k.Tenant)}, stamp{&at})
+	_, err = s.queryRow(ctx, "SELECT gmt_modified FROM his_config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ? AND op_type = 'D'"+formal+" ORDER BY nid DESC LIMIT 1",
+		[]any{k.DataID, k.Group, s.layout.storedTenant(k.Tenant)}, timeScanner{&at})
 	return at, err
 }
 
 // HistoryKeys lists the keys of the configs in a namespace that have history rows.
 func (d *DB) HistoryKeys(ctx context.Context, tenant string) ([]ConfigKey, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM his_config_info WHERE tenant_id = ? ORDER BY group_id, data_id", []any{s.lay.tenant(tenant)},
+	return queryAll(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM his_config_info WHERE tenant_id = ? ORDER BY group_id, data_id", []any{s.layout.storedTenant(tenant)},
 		func(r *sql.Rows, k *ConfigKey) error {
 			err := scanHistoryKey(r, k)
-			k.Tenant = s.lay.tenantOf(k.Tenant)
+			k.Tenant = s.layout.namespaceOf(k.Tenant)
 			return err
 		})
 }

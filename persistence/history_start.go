@@ -32,15 +32,15 @@ func (b HistoryStart) Excludes(h *History) bool {
 
 // HistoryFrom is like HistoryOf, but omits the rows that start excludes.
 func (d *DB) HistoryFrom(ctx context.Context, k ConfigKey, start HistoryStart, pageNo, size int) (Page[History], error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return Page[History]{}, err
 	}
-	from, args := " FROM his_config_info h WHERE h.data_id = ? AND h.group_id = ? AND h.tenant_id = ?", []any{k.DataID, k.Group, s.lay.tenant(k.Tenant)}
+	from, args := " FROM his_config_info h WHERE h.data_id = ? AND h.group_id = ? AND h.tenant_id = ?", []any{k.DataID, k.Group, s.layout.storedTenant(k.Tenant)}
 	if start.Time != 0 {
 		earliest, latest := start.bounds()
 		from += " AND h.gmt_modified >= ? AND (h.nid > ? OR h.gmt_modified > ?)"
-		args = append(args, s.lay.at(earliest), start.LastNID, s.lay.at(latest))
+		args = append(args, s.layout.timeValue(earliest), start.LastNID, s.layout.timeValue(latest))
 	}
-	return page(ctx, s, s.lay.historyCols(false), from, args, " ORDER BY h.nid DESC", pageNo, size, s.scanHistory)
+	return queryPage(ctx, s, s.layout.historyCols(false), from, args, " ORDER BY h.nid DESC", pageNo, size, s.scanHistory)
 }

@@ -30,8 +30,8 @@ type Identity struct {
 // Identity returns the database's random ID, creating it on first use. write applies ops to an
 // embedded database. The ID is empty for an external database whose user cannot create tables.
 func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Result, error)) (string, error) {
-	if d.ext != nil {
-		id, err := d.mark(ctx, identityName)
+	if d.external != nil {
+		id, err := d.readMark(ctx, identityName)
 		if id == "" && err == nil {
 			id, err = d.setMark(ctx, identityName, rand.Text())
 		}
@@ -56,7 +56,7 @@ func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Resu
 // has the same identity but may have had later writes. It is empty for a database that was never
 // restored, and for an external database.
 func (d *DB) Generation(ctx context.Context) (string, error) {
-	if d.ext != nil {
+	if d.external != nil {
 		return "", nil
 	}
 	doc, err := d.storeDocument(ctx, generationName)
@@ -95,9 +95,9 @@ func (d *DB) ForgetIdentity(ctx context.Context) error {
 		return err
 	}
 	f := d.file
-	return f.between(func() error {
+	return f.runExclusive(func() error {
 		return f.write.Transaction(func(g *gorm.DB) error {
-			_, err := (&txn{g, f.lay, nil}).exec("DELETE FROM pharos_documents WHERE kind = ?", kindStore)
+			_, err := (&txn{g, f.layout, nil}).exec("DELETE FROM pharos_documents WHERE kind = ?", kindStore)
 			return err
 		})
 	})
@@ -105,12 +105,12 @@ func (d *DB) ForgetIdentity(ctx context.Context) error {
 
 // Predates reports whether a database has a config or a namespace that was created before t.
 func (d *DB) Predates(ctx context.Context, t time.Time) (bool, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return false, err
 	}
-	if found, err := s.one(ctx, "SELECT 1 FROM config_info WHERE gmt_create < ? LIMIT 1", []any{s.lay.at(t)}, new(int)); found || err != nil {
+	if found, err := s.queryRow(ctx, "SELECT 1 FROM config_info WHERE gmt_create < ? LIMIT 1", []any{s.layout.timeValue(t)}, new(int)); found || err != nil {
 		return found, err
 	}
-	return s.one(ctx, "SELECT 1 FROM tenant_info WHERE gmt_create < ? LIMIT 1", []any{s.lay.tenantAt(t)}, new(int))
+	return s.queryRow(ctx, "SELECT 1 FROM tenant_info WHERE gmt_create < ? LIMIT 1", []any{s.layout.tenantTimeValue(t)}, new(int))
 }

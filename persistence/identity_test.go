@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-func TestAnIdentityStaysAndIsNoData(t *testing.T) {
+func TestIdentityIsStableAndNotUserData(t *testing.T) {
 	t.Parallel()
 	db, ctx := must(persistence.Open(filepath.Join(t.TempDir(), "pharos.db")))(t), t.Context()
 	defer func() { _ = db.Close() }()
@@ -23,7 +23,7 @@ func TestAnIdentityStaysAndIsNoData(t *testing.T) {
 	}
 }
 
-func TestARestoreBeginsAGenerationAndKeepsTheIdentity(t *testing.T) {
+func TestRestoreChangesGenerationButNotIdentity(t *testing.T) {
 	t.Parallel()
 	db, ctx := open(t), t.Context()
 	id := must(db.Identity(ctx, db.Apply))(t)

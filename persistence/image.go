@@ -19,10 +19,10 @@ type Image struct{ DB *DB }
 // WriteImage writes a consistent backup image to a new file while writes continue. rows is the
 // database that holds configs: either embedded itself or the external database.
 func WriteImage(ctx context.Context, path string, embedded, rows *DB) error {
-	if rows.ext == nil {
+	if rows.external == nil {
 		return embedded.file.vacuumInto(path)
 	}
-	return rows.ext.writeImage(ctx, path, embedded.file)
+	return rows.external.writeImage(ctx, path, embedded.file)
 }
 
 // OpenImage checks the integrity of a backup image and migrates it to the current schema.
@@ -36,21 +36,21 @@ func OpenImage(path string, keys *seal.Keyring) (Image, error) {
 
 // Counts returns the number of rows of each table.
 func (m Image) Counts(ctx context.Context) (map[string]int64, error) {
-	s := m.source()
-	tables, err := list(ctx, s, "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB '*[^a-z0-9_]*'", nil, scanText)
+	s := m.querier()
+	tables, err := queryAll(ctx, s, "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB '*[^a-z0-9_]*'", nil, scanString)
 	if err != nil {
 		return nil, err
 	}
-	return s.counts(ctx, tables)
+	return s.countRows(ctx, tables)
 }
 
-func scanText(r *sql.Rows, s *string) error { return r.Scan(s) }
+func scanString(r *sql.Rows, s *string) error { return r.Scan(s) }
 
-func (s source) counts(ctx context.Context, tables []string) (map[string]int64, error) {
+func (s querier) countRows(ctx context.Context, tables []string) (map[string]int64, error) {
 	counts := map[string]int64{}
 	for _, table := range tables {
 		var n int64
-		if _, err := s.one(ctx, "SELECT COUNT(*) FROM "+table, nil, &n); err != nil {
+		if _, err := s.queryRow(ctx, "SELECT COUNT(*) FROM "+table, nil, &n); err != nil {
 			return nil, err
 		}
 		counts[table] = n
@@ -58,15 +58,15 @@ func (s source) counts(ctx context.Context, tables []string) (map[string]int64, 
 	return counts, nil
 }
 
-func (m Image) source() source {
-	return source{run: m.DB.file.query, lay: m.DB.file.lay, ring: m.DB.ring}
+func (m Image) querier() querier {
+	return querier{run: m.DB.file.query, layout: m.DB.file.layout, keyring: m.DB.keyring}
 }
 
 // Unreadable counts the configs and canary versions that the configured keys cannot decrypt.
 func (m Image) Unreadable(ctx context.Context) (n int, err error) {
 	const cols = "SELECT tenant_id, group_id, data_id, content FROM "
-	s := m.source()
-	err = s.each(ctx, cols+"config_info UNION ALL "+cols+"config_info_gray", nil, func(r *sql.Rows) error {
+	s := m.querier()
+	err = s.eachRow(ctx, cols+"config_info UNION ALL "+cols+"config_info_gray", nil, func(r *sql.Rows) error {
 		var k ConfigKey
 		var stored string
 		if err := r.Scan(&k.Tenant, &k.Group, &k.DataID, &stored); err != nil {
@@ -82,8 +82,8 @@ func (m Image) Unreadable(ctx context.Context) (n int, err error) {
 
 func (m Image) transact(fn func(*txn) error) error {
 	f := m.DB.file
-	return f.between(func() error {
-		return f.write.Transaction(func(g *gorm.DB) error { return fn(&txn{g, f.lay, nil}) })
+	return f.runExclusive(func() error {
+		return f.write.Transaction(func(g *gorm.DB) error { return fn(&txn{g, f.layout, nil}) })
 	})
 }
 
@@ -100,7 +100,7 @@ func (m Image) DropShared(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return m.DB.file.wipe(ctx)
+	return m.DB.file.vacuum(ctx)
 }
 
 // Install closes the image and atomically makes it the database at path. It resets the applied
@@ -111,7 +111,7 @@ func (m Image) Install(path string) error {
 		return err
 	})
 	// SQLite would replay the write-ahead log of an earlier database into this one.
-	if err := errors.Join(err, m.DB.file.between(m.DB.file.checkpoint), m.DB.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm")); err != nil {
+	if err := errors.Join(err, m.DB.file.runExclusive(m.DB.file.checkpoint), m.DB.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm")); err != nil {
 		return err
 	}
 	return Rename(m.DB.file.path, path)

@@ -14,61 +14,61 @@ import (
 )
 
 // aggregatesTable holds the parts of Nacos 1.x aggregated configs.
-const aggregates = "config_info_aggr"
+const aggregatesTable = "config_info_aggr"
 
 // sharedTables lists the tables whose rows are in the external database when one is configured.
 func sharedTables() []string {
 	return []string{
-		"config_info", "config_info_gray", aggregates, "config_tags_relation", "his_config_info", "group_capacity", "tenant_capacity",
-		"tenant_info", "users", "roles", "permissions", "pharos_revocations", "pharos_ended_sessions", "pharos_preferences", policies,
+		"config_info", "config_info_gray", aggregatesTable, "config_tags_relation", "his_config_info", "group_capacity", "tenant_capacity",
+		"tenant_info", "users", "roles", "permissions", "pharos_revocations", "pharos_ended_sessions", "pharos_preferences", policiesTable,
 	}
 }
 
 // writeImage copies the embedded file to path, then adds the external database's rows from one
 // snapshot transaction.
-func (e *external) writeImage(ctx context.Context, path string, embedded *file) error {
-	c := e.now.Load()
+func (e *externalDB) writeImage(ctx context.Context, path string, embedded *sqliteDB) error {
+	c := e.primary.Load()
 	if c == nil {
-		return e.unavailable()
+		return e.unavailableError()
 	}
-	free, err := e.slot(ctx)
+	free, err := e.acquireSlot(ctx)
 	if err != nil {
 		return err
 	}
 	defer free()
-	has, err := columns(ctx, c.g) // inside the transaction, this would take PostgreSQL's snapshot too early
+	has, err := listColumns(ctx, c.db) // inside the transaction, this would take PostgreSQL's snapshot too early
 	if err != nil {
 		return err
 	}
-	return c.g.WithContext(ctx).Transaction(func(g *gorm.DB) error {
-		from := (&txn{g, c.lay, nil}).source()
-		if err := embedded.copyWith(ctx, path, from); err != nil {
+	return c.db.WithContext(ctx).Transaction(func(g *gorm.DB) error {
+		from := (&txn{g, c.layout, nil}).querier()
+		if err := embedded.copyAtSnapshot(ctx, path, from); err != nil {
 			return err
 		}
 		db, err := Open(path) //nolint:contextcheck // opening a file cannot be canceled
 		if err != nil {
 			return err
 		}
-		return errors.Join(Image{db}.fill(ctx, from, has), db.Close())
+		return errors.Join(Image{db}.importSharedTables(ctx, from, has), db.Close())
 	}, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true})
 }
 
 // copyAtSnapshot copies the file as of tx's first read, which establishes tx's snapshot. The two
 // must be consistent, because the file holds journals of writes to the external database.
-func (f *file) copyWith(ctx context.Context, path string, tx source) error {
+func (f *sqliteDB) copyAtSnapshot(ctx context.Context, path string, tx querier) error {
 	var copyErr error
 	done := make(chan struct{})
-	err := f.between(func() error {
-		ctx, cancel := context.WithTimeout(ctx, writeLimit/2) // writes to the file are blocked meanwhile
+	err := f.runExclusive(func() error {
+		ctx, cancel := context.WithTimeout(ctx, writeTimeout/2) // writes to the file are blocked meanwhile
 		defer cancel()
-		if _, err := tx.one(ctx, "SELECT id FROM config_info LIMIT 1", nil, new(int64)); err != nil {
+		if _, err := tx.queryRow(ctx, "SELECT id FROM config_info LIMIT 1", nil, new(int64)); err != nil {
 			return err
 		}
 		go func() {
 			defer close(done)
 			copyErr = f.vacuumInto(path)
 		}()
-		awaitCopy(path, done)
+		awaitCopyStart(path, done)
 		return nil
 	})
 	if err != nil {
@@ -80,7 +80,7 @@ func (f *file) copyWith(ctx context.Context, path string, tx source) error {
 
 // importSharedTables replaces the image's shared tables with those of an external database. has
 // lists that database's columns by table.
-func (m Image) fill(ctx context.Context, from source, has map[string][]string) error {
+func (m Image) importSharedTables(ctx context.Context, from querier, has map[string][]string) error {
 	if err := m.DropShared(ctx); err != nil { // a migration leaves its source rows in the file
 		return err
 	}
@@ -102,39 +102,39 @@ func (m Image) fill(ctx context.Context, from source, has map[string][]string) e
 	return nil
 }
 
-func dumpDataKeys(ctx context.Context, from source, to *txn) error {
-	if from.lay.configKey {
+func dumpDataKeys(ctx context.Context, from querier, to *txn) error {
+	if from.layout.hasConfigDataKey {
 		return nil
 	}
-	return from.values(ctx, []string{"data_key", "data_id", "group_id", "tenant_id"}, "pharos_data_keys", func(row []any) error {
+	return from.eachRawRow(ctx, []string{"data_key", "data_id", "group_id", "tenant_id"}, "pharos_data_keys", func(row []any) error {
 		_, err := to.exec("UPDATE config_info SET encrypted_data_key = ? WHERE data_id = ? AND group_id = ? AND tenant_id = ?", row...)
 		return err
 	})
 }
 
 // dumpTable copies a table into the image, normalizing the differences between Nacos versions.
-func dumpTable(ctx context.Context, from source, to *txn, table string, has []string) error {
-	cols, err := to.source().commonColumns(ctx, table, has)
+func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceCols []string) error {
+	cols, err := to.querier().commonColumns(ctx, table, sourceCols)
 	if err != nil {
 		return err
 	}
-	rows, twins := table, from.lay.public != "" && slices.Contains(cols, "data_id")
+	rows, hasCompat := table, from.layout.publicID != "" && slices.Contains(cols, "data_id")
 	if table == "config_info_gray" {
-		rows = from.lay.graySource()
+		rows = from.layout.graySource()
 	}
-	if twins {
+	if hasCompat {
 		rows += " WHERE tenant_id <> ''"
 	}
-	insert := insertInto(table, cols, 1) + skipRepeated(table)
-	return from.values(ctx, cols, rows, func(row []any) error {
+	insert := insertInto(table, cols, 1) + ignoreDuplicateUsers(table)
+	return from.eachRawRow(ctx, cols, rows, func(row []any) error {
 		for i, col := range cols {
 			s, _ := row[i].(string)
 			switch {
-			case col == "tenant_id" && twins:
-				row[i] = from.lay.tenantOf(s)
+			case col == "tenant_id" && hasCompat:
+				row[i] = from.layout.namespaceOf(s)
 			case col == "tenant_id", col == "group_id", col == "encrypted_data_key":
 				row[i] = s // converts NULL to ""
-			case col != "gray_rule" || from.lay.gray:
+			case col != "gray_rule" || from.layout.hasGray:
 			case row[slices.Index(cols, "gray_name")] == BetaName:
 				row[i] = BetaRule(s).String()
 			default:
@@ -149,22 +149,22 @@ func dumpTable(ctx context.Context, from source, to *txn, table string, has []st
 // ignoreDuplicateUsers returns the suffix for inserting external rows into an SQLite table. The
 // Nacos users table for PostgreSQL has no unique key, and a duplicate name must not fail every
 // backup and cache sync.
-func skipRepeated(table string) string {
+func ignoreDuplicateUsers(table string) string {
 	if table == "users" {
-		return sqliteDialect.orSkip("")
+		return sqliteDialect.ignoreDuplicates("")
 	}
 	return ""
 }
 
 // commonColumns returns the columns of an SQLite table that also appear in others.
-func (s source) commonColumns(ctx context.Context, table string, others []string) ([]string, error) {
-	cols, err := list(ctx, s, "SELECT name FROM pragma_table_info(?)", []any{table}, scanText)
+func (s querier) commonColumns(ctx context.Context, table string, others []string) ([]string, error) {
+	cols, err := queryAll(ctx, s, "SELECT name FROM pragma_table_info(?)", []any{table}, scanString)
 	return slices.DeleteFunc(cols, func(c string) bool { return !slices.Contains(others, c) }), err
 }
 
 // eachRawRow calls fn with the values of each row, converted to the types of the embedded schema.
 // fn must not retain the slice.
-func (s source) values(ctx context.Context, cols []string, from string, fn func([]any) error) error {
+func (s querier) eachRawRow(ctx context.Context, cols []string, from string, fn func([]any) error) error {
 	row, into := make([]any, len(cols)), make([]any, len(cols))
 	for i := range row {
 		into[i] = &row[i]
@@ -178,7 +178,7 @@ func (s source) values(ctx context.Context, cols []string, from string, fn func(
 			case []byte:
 				row[i] = string(v)
 			case time.Time:
-				if row[i] = v.UnixMilli(); !s.lay.external { // the SQLite driver parses strings in this format as times; undo that
+				if row[i] = v.UnixMilli(); !s.layout.external { // the SQLite driver parses strings in this format as times; undo that
 					row[i] = v.Format(time.RFC3339Nano)
 				}
 			}
@@ -196,42 +196,42 @@ func insertInto(table string, cols []string, rows int) string {
 // begin before it writes. It returns ErrExists if the database has rows, unless resumed is set and
 // the row counts show that an earlier call committed.
 func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
-	c := to.ext.now.Load()
+	c := to.external.primary.Load()
 	if c == nil {
-		return to.ext.unavailable()
+		return to.external.unavailableError()
 	}
-	want, err := m.prepare(ctx, to.ext, c)
+	want, err := m.prepareLoad(ctx, to.external, c)
 	if err != nil {
 		return err
 	}
 	// Taking the lock also waits for a killed process's transaction to end.
-	return locked(ctx, c.g, func(g *gorm.DB) error {
+	return withSchemaLock(ctx, c.db, func(g *gorm.DB) error {
 		tables := slices.Sorted(maps.Keys(want))
-		have, err := (&txn{g, c.lay, nil}).source().counts(ctx, tables)
+		have, err := (&txn{g, c.layout, nil}).querier().countRows(ctx, tables)
 		switch {
 		case err != nil, resumed && maps.Equal(have, want):
 			return err
 		case slices.ContainsFunc(tables, func(t string) bool { return have[t] > 0 }):
 			return ErrExists
-		case !c.lay.gray || !c.lay.historyExt || !c.lay.configKey || !c.lay.historyKey:
-			return reason("the schema is older than Nacos 2.5; use a database that has no tables yet")
+		case !c.layout.hasGray || !c.layout.hasHistoryExt || !c.layout.hasConfigDataKey || !c.layout.hasHistoryDataKey:
+			return publicError("the schema is older than Nacos 2.5; use a database that has no tables yet")
 		}
 		if err := begin(); err != nil {
 			return err
 		}
-		return g.Transaction(func(g *gorm.DB) error { return m.loadTables(ctx, &txn{g, c.lay, nil}, tables) })
+		return g.Transaction(func(g *gorm.DB) error { return m.loadTables(ctx, &txn{g, c.layout, nil}, tables) })
 	})
 }
 
 // prepareLoad creates the Pharos tables that the image has rows for. It returns the row count of
 // each table to load.
-func (m Image) prepare(ctx context.Context, e *external, c *connected) (map[string]int64, error) {
-	want, err := m.source().counts(ctx, sharedTables())
+func (m Image) prepareLoad(ctx context.Context, e *externalDB, c *primaryHost) (map[string]int64, error) {
+	want, err := m.querier().countRows(ctx, sharedTables())
 	for table, rows := range want {
 		switch own := strings.HasPrefix(table, "pharos_"); {
 		case own && rows > 0:
-			err = errors.Join(err, e.makeOwn(ctx, c, table))
-		case own, table == "config_info_gray" && !c.lay.gray, table == aggregates && !c.lay.aggr: // config_info has the merged content
+			err = errors.Join(err, e.ensurePharosTable(ctx, c, table))
+		case own, table == "config_info_gray" && !c.layout.hasGray, table == aggregatesTable && !c.layout.hasAggr: // config_info has the merged content
 			delete(want, table)
 		}
 	}
@@ -239,32 +239,32 @@ func (m Image) prepare(ctx context.Context, e *external, c *connected) (map[stri
 }
 
 func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
-	has, err := columns(ctx, to.DB)
+	has, err := listColumns(ctx, to.DB)
 	if err != nil {
 		return err
 	}
 	for _, table := range tables {
 		if err := m.loadTable(ctx, to, table, has[table], false); err != nil {
-			return fmt.Errorf("table %s: %w", table, to.lay.explainMisfit(err))
+			return fmt.Errorf("table %s: %w", table, to.layout.addValueAdvice(err))
 		}
 	}
-	return to.source().advanceSequences(ctx)
+	return to.querier().advanceSequences(ctx)
 }
 
 // loadTable inserts a table's rows, limited to the columns in has. If merge is set, existing rows
 // are preserved and the inserted rows get new IDs.
-func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, keep bool) error {
+func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, merge bool) error {
 	const packet = 256 << 10 // well below any max_allowed_packet
-	cols, err := m.source().commonColumns(ctx, table, has)
+	cols, err := m.querier().commonColumns(ctx, table, has)
 	if err != nil {
 		return err
 	}
 	suffix := ""
-	if keep {
+	if merge {
 		cols = slices.DeleteFunc(cols, func(c string) bool { return c == "id" })
-		suffix = to.lay.orSkip(cols[0])
+		suffix = to.layout.ignoreDuplicates(cols[0])
 	}
-	takes, err := to.admission(ctx, table, cols, keep)
+	accept, err := to.rowFilter(ctx, table, cols, merge)
 	if err != nil {
 		return err
 	}
@@ -277,15 +277,15 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 		args, size = args[:0], 0
 		return err
 	}
-	err = m.source().values(ctx, cols, table, func(row []any) (err error) {
-		n := to.lay.convert(table, cols, row)
-		if ok, err := takes(row); err != nil || !ok {
+	err = m.querier().eachRawRow(ctx, cols, table, func(row []any) (err error) {
+		n := to.layout.convertRow(table, cols, row)
+		if ok, err := accept(row); err != nil || !ok {
 			return err
 		}
-		if err := to.lay.holdsRow(cols, row); err != nil {
+		if err := to.layout.checkPostgresRow(cols, row); err != nil {
 			return err
 		}
-		if size+n > packet || len(args) >= batchRows*len(cols) {
+		if size+n > packet || len(args) >= maxBatchRows*len(cols) {
 			err = flush()
 		}
 		args, size = append(args, row...), size+n
@@ -299,21 +299,21 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 
 // rowFilter returns a function that reports whether to insert a converted row. It covers the rules
 // that the table's keys do not enforce.
-func (t *txn) admission(ctx context.Context, table string, cols []string, keep bool) (func(row []any) (bool, error), error) {
+func (t *txn) rowFilter(ctx context.Context, table string, cols []string, merge bool) (func(row []any) (bool, error), error) {
 	field := func(row []any, col string) string {
 		s, _ := row[slices.Index(cols, col)].(string)
 		return s
 	}
 	switch {
 	case table == "permissions":
-		return func(row []any) (bool, error) { return true, t.holdsResource(field(row, "resource")) }, nil
-	case table == "users" && keep && t.lay.dialect == postgresDialect: // the table may have no unique key
+		return func(row []any) (bool, error) { return true, t.checkResourceWidth(field(row, "resource")) }, nil
+	case table == "users" && merge && t.layout.dialect == postgresDialect: // the table may have no unique key
 		return func(row []any) (bool, error) {
-			found, err := t.one("SELECT 1 FROM users WHERE username = ?", []any{field(row, "username")}, new(int))
+			found, err := t.queryRow("SELECT 1 FROM users WHERE username = ?", []any{field(row, "username")}, new(int))
 			return !found, err
-		}, t.holdUsers()
-	case table == aggregates && keep:
-		kept, err := t.keptConfigs(ctx)
+		}, t.lockUsers()
+	case table == aggregatesTable && merge:
+		kept, err := t.existingConfigs(ctx)
 		return func(row []any) (bool, error) {
 			return !kept[ConfigKey{DataID: field(row, "data_id"), Group: field(row, "group_id"), Tenant: field(row, "tenant_id")}], nil
 		}, err
@@ -323,13 +323,13 @@ func (t *txn) admission(ctx context.Context, table string, cols []string, keep b
 
 // checkPostgresRow returns an error that names the config if PostgreSQL would reject a row.
 // PostgreSQL's own error does not identify the row.
-func (l *layout) holdsRow(cols []string, row []any) error {
+func (l *layout) checkPostgresRow(cols []string, row []any) error {
 	name := slices.Index(cols, "data_id")
 	if l.dialect != postgresDialect || name < 0 {
 		return nil
 	}
 	for i, v := range row {
-		if s, _ := v.(string); !postgresHolds(s) {
+		if s, _ := v.(string); !isValidPostgresText(s) {
 			return fmt.Errorf("column %s of config %q: %w", cols[i], row[name], ErrValue)
 		}
 	}
@@ -338,22 +338,22 @@ func (l *layout) holdsRow(cols []string, row []any) error {
 
 // convertRow converts an embedded row in place to the external database's format. It returns the
 // total size of the row's strings in bytes.
-func (l *layout) convert(table string, cols []string, row []any) (size int) {
+func (l *layout) convertRow(table string, cols []string, row []any) (size int) {
 	for i, v := range row {
 		s, _ := v.(string)
 		size += len(s)
 		switch ms, _ := v.(int64); {
 		case cols[i] == "tenant_id" && slices.Contains(cols, "data_id"):
-			row[i] = l.tenant(s)
+			row[i] = l.storedTenant(s)
 		case cols[i] == "src_ip" && v != nil:
-			row[i] = l.address(s)
+			row[i] = l.truncateAddress(s)
 		case !strings.HasPrefix(cols[i], "gmt_"):
 		case table == "tenant_info":
-			row[i] = l.tenantAt(time.UnixMilli(ms))
+			row[i] = l.tenantTimeValue(time.UnixMilli(ms))
 		case table == "config_info_gray":
-			row[i] = l.at(time.UnixMilli(ms))
+			row[i] = l.timeValue(time.UnixMilli(ms))
 		default:
-			row[i] = l.at(l.second(time.UnixMilli(ms)))
+			row[i] = l.timeValue(l.truncateTime(time.UnixMilli(ms)))
 		}
 	}
 	return size

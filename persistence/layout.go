@@ -14,43 +14,43 @@ type layout struct {
 
 	// publicID is the tenant_id of the public namespace: "" in Nacos 1 and 2, and "public" in Nacos
 	// 3, which also keeps a compatibility row under "".
-	public string
+	publicID string
 
-	configKey   bool // config_info.encrypted_data_key
-	historyKey  bool // his_config_info.encrypted_data_key
-	historyExt  bool // his_config_info.publish_type, gray_name, ext_info
-	gray        bool // the table config_info_gray
-	beta        bool // the table config_info_beta
-	betaKey     bool // config_info_beta.encrypted_data_key
-	tag         bool // the table config_info_tag
-	aggr        bool // the table config_info_aggr
-	third       bool // the table ai_resource from Nacos 3.2; earlier 3.x has the 2.5 schema
-	historyMost bool // the capacity tables have max_history_count, which may lack a default
+	hasConfigDataKey  bool // config_info.encrypted_data_key
+	hasHistoryDataKey bool // his_config_info.encrypted_data_key
+	hasHistoryExt     bool // his_config_info.publish_type, gray_name, ext_info
+	hasGray           bool // the table config_info_gray
+	hasBeta           bool // the table config_info_beta
+	hasBetaDataKey    bool // config_info_beta.encrypted_data_key
+	hasTag            bool // the table config_info_tag
+	hasAggr           bool // the table config_info_aggr
+	hasAIResource     bool // the table ai_resource from Nacos 3.2; earlier 3.x has the 2.5 schema
+	hasMaxHistory     bool // the capacity tables have max_history_count, which may lack a default
 
 	// These fields apply only to PostgreSQL.
-	tenantTimes  bool     // tenant_info stores timestamps instead of milliseconds
-	addressWidth int      // width of src_ip if it is below maxAddressLength; otherwise 0
-	serials      []serial // auto-increment columns
+	hasTenantTimestamps bool           // tenant_info stores timestamps instead of milliseconds
+	addressWidth        int            // width of src_ip if it is below maxAddressLength; otherwise 0
+	serials             []serialColumn // auto-increment columns
 
-	own *own // nil for SQLite, which has all Pharos tables
+	pharosTables *pharosTables // nil for SQLite, which has all Pharos tables
 }
 
 // sqliteLayout returns the layout of the embedded schema.
 func sqliteLayout() *layout {
-	return &layout{dialect: sqliteDialect, configKey: true, historyKey: true, historyExt: true, gray: true, aggr: true}
+	return &layout{dialect: sqliteDialect, hasConfigDataKey: true, hasHistoryDataKey: true, hasHistoryExt: true, hasGray: true, hasAggr: true}
 }
 
 // storedTenant converts a namespace ID to its tenant_id value.
-func (l *layout) tenant(id string) string {
+func (l *layout) storedTenant(id string) string {
 	if id == "" {
-		return l.public
+		return l.publicID
 	}
 	return id
 }
 
 // namespaceOf converts a tenant_id value to its namespace ID.
-func (l *layout) tenantOf(stored string) string {
-	if stored == l.public {
+func (l *layout) namespaceOf(stored string) string {
+	if stored == l.publicID {
 		return ""
 	}
 	return stored
@@ -58,7 +58,7 @@ func (l *layout) tenantOf(stored string) string {
 
 // timeValue converts t to a query argument: a timestamp for an external database, or Unix
 // milliseconds for SQLite.
-func (l *layout) at(t time.Time) any {
+func (l *layout) timeValue(t time.Time) any {
 	if l.external {
 		return t.In(l.loc).Truncate(time.Millisecond)
 	}
@@ -67,7 +67,7 @@ func (l *layout) at(t time.Time) any {
 
 // truncateTime truncates t to the precision of config timestamps: seconds in an external database,
 // and milliseconds in SQLite.
-func (l *layout) second(t time.Time) time.Time {
+func (l *layout) truncateTime(t time.Time) time.Time {
 	if l.external {
 		return t.Truncate(time.Second)
 	}
@@ -75,21 +75,21 @@ func (l *layout) second(t time.Time) time.Time {
 }
 
 // tenantTimeValue converts t to a query argument for tenant_info.
-func (l *layout) tenantAt(t time.Time) any {
-	if l.tenantTimes {
-		return l.at(t)
+func (l *layout) tenantTimeValue(t time.Time) any {
+	if l.hasTenantTimestamps {
+		return l.timeValue(t)
 	}
 	return t.UnixMilli()
 }
 
 // maxAddressLength is the maximum length of a writer's IP address, in characters.
-const widestAddress = 50
+const maxAddressLength = 50
 
 // truncateAddress shortens ip to fit a src_ip column that is too narrow for IPv6, and marks the
 // truncation with "...".
-func (l *layout) address(ip string) string {
+func (l *layout) truncateAddress(ip string) string {
 	const mark = "..."
-	if l.addressWidth <= len(mark) || fit(ip, l.addressWidth) {
+	if l.addressWidth <= len(mark) || fitsWidth(ip, l.addressWidth) {
 		return ip
 	}
 	return string([]rune(ip)[:l.addressWidth-len(mark)]) + mark
@@ -126,4 +126,4 @@ var (
 )
 
 // hasPharosTable reports whether the given Pharos table exists.
-func (l *layout) owns(table string) bool { return !l.external || l.own.has(table) }
+func (l *layout) hasPharosTable(table string) bool { return !l.external || l.pharosTables.has(table) }

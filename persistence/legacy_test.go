@@ -30,7 +30,7 @@ func TestBothGrayModels(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}})
 	lamp := persistence.ConfigKey{Group: "shade", DataID: "lamp"}
 	g := must(db.GraysOf(t.Context(), lamp))(t)
 	if len(g) != 3 || g[0].Name != "beta" || g[0].Rule != persistence.BetaRule("198.51.100.1,198.51.100.2").String() || *g[0].SrcUser != "nacos_auto_migrate" ||
@@ -39,17 +39,17 @@ func TestBothGrayModels(t *testing.T) {
 	}
 	op := persistence.PublishGray{ConfigKey: lamp, Writer: writer("ann"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: "b", MD5: digest("b")}
 	mustApply(t, db, op)
-	if n := count(t, raw, "config_info_beta", "data_id = 'lamp' AND beta_ips = '10.0.0.1' AND content = 'b' AND src_user = 'ann'"); n != 1 {
+	if n := countRows(t, raw, "config_info_beta", "data_id = 'lamp' AND beta_ips = '10.0.0.1' AND content = 'b' AND src_user = 'ann'"); n != 1 {
 		t.Errorf("%d rows in the table for beta", n)
 	}
 	mustApply(t, db, persistence.RemoveGray{ConfigKey: lamp, Writer: writer("ann"), Name: "tag_blue-2"})
-	if n := count(t, raw, "config_info_tag", "data_id = 'lamp'") + count(t, raw, "config_info_gray", "data_id = 'lamp'"); n != 1+2 {
+	if n := countRows(t, raw, "config_info_tag", "data_id = 'lamp'") + countRows(t, raw, "config_info_gray", "data_id = 'lamp'"); n != 1+2 {
 		t.Errorf("%d rows left", n)
 	}
-	alone := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, OneGrayModel: true})
+	alone := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, OneGrayModel: true})
 	op.Content, op.MD5 = "c", digest("c")
 	mustApply(t, alone, op)
-	if n := count(t, raw, "config_info_beta", "data_id = 'lamp' AND content = 'b'"); n != 1 {
+	if n := countRows(t, raw, "config_info_beta", "data_id = 'lamp' AND content = 'b'"); n != 1 {
 		t.Errorf("the table for beta was touched")
 	}
 }
@@ -58,12 +58,12 @@ func TestBothGrayModels(t *testing.T) {
 func TestTimeZone(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
-	src := source(s, name)
+	src := jdbcSource(s, name)
 	src.URL += "&serverTimezone=Asia/Shanghai"
 	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 	mustApply(t, db, publish("a", "one"))
 	shanghai := must(time.LoadLocation("Asia/Shanghai"))(t)
-	if n := count(t, s.DB(name), "config_info", "gmt_modified = '"+now.In(shanghai).Format(time.DateTime)+"'"); n != 1 {
+	if n := countRows(t, s.DB(name), "config_info", "gmt_modified = '"+now.In(shanghai).Format(time.DateTime)+"'"); n != 1 {
 		t.Error("the row has another wall clock")
 	}
 	if c := must(db.Config(t.Context(), key("a")))(t); !c.Modified.Equal(now) {
@@ -82,24 +82,24 @@ func TestSealedMySQL(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
 	s.Load(name, filepath.Join("testdata", "mysql", "nacos-2.5.1.sql"))
-	o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, Keys: ring(t, false, "k"), Mirror: filepath.Join(t.TempDir(), "copy.db")}
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Keys: newKeyring(t, false, "k"), Mirror: filepath.Join(t.TempDir(), "copy.db")}
 	db := openExternal(t, o)
 	if r := must(db.Reseal(t.Context()))(t); r.Rows != 55+9+97 || r.Failed != 0 {
 		t.Errorf("%+v", r)
 	}
-	if n := count(t, s.DB(name), "config_info", "content NOT LIKE 'pharos:sealed:v1:k:%'"); n != 0 {
+	if n := countRows(t, s.DB(name), "config_info", "content NOT LIKE 'pharos:sealed:v1:k:%'"); n != 0 {
 		t.Errorf("%d rows in the clear", n)
 	}
-	n := readNacos(t, "2.5.1")
+	n := readRecording(t, "2.5.1")
 	n.checkConfigs(t, db)
 	n.checkHistory(t, db)
 }
 
 // Reseal also encrypts the read cache, which then needs only the newest key.
-func TestSealedCopy(t *testing.T) {
+func TestResealEncryptsReadCache(t *testing.T) {
 	s := mariadb.Start(t)
 	path := filepath.Join(t.TempDir(), "copy.db")
-	o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}, Mirror: path}
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}, Mirror: path}
 	in := func(keys *seal.Keyring, fn func(*persistence.DB)) {
 		t.Helper()
 		o.Keys = keys
@@ -117,11 +117,11 @@ func TestSealedCopy(t *testing.T) {
 		mustApply(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now})
 		wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, key("a"), "beta", "u", "dev") })
 	})
-	in(ring(t, false, "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
-	inTheClear(t, path, plain)
-	in(ring(t, false, "new", "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
+	in(newKeyring(t, false, "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
+	wantNoPlaintext(t, path, plain)
+	in(newKeyring(t, false, "new", "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
 	s.Kill()
-	in(ring(t, false, "new"), func(db *persistence.DB) {
+	in(newKeyring(t, false, "new"), func(db *persistence.DB) {
 		if c := must(db.Config(t.Context(), key("a")))(t); c == nil || c.Err != nil || !strings.HasPrefix(c.Content, plain) {
 			t.Errorf("from the copy, without the old key: %+v", c)
 		}

@@ -48,11 +48,11 @@ type lockRow struct {
 
 func (r lockRow) result() Result { return Result{ID: r.token, N: r.holds} }
 
-func (c LockClaim) repeats(r lockRow) bool   { return c.Origin == r.origin && c.Serial == r.serial }
-func (c LockClaim) overtaken(r lockRow) bool { return c.Origin == r.origin && c.Serial < r.serial }
+func (c LockClaim) isDuplicate(r lockRow) bool { return c.Origin == r.origin && c.Serial == r.serial }
+func (c LockClaim) isOutdated(r lockRow) bool  { return c.Origin == r.origin && c.Serial < r.serial }
 
-func lockTables(tx *txn) error {
-	if tx.lay.external {
+func ensureLockTables(tx *txn) error {
+	if tx.layout.external {
 		return ErrUnsupported
 	}
 	if _, err := tx.exec(createLocks); err != nil {
@@ -65,10 +65,10 @@ func lockTables(tx *txn) error {
 // read returns the lock's row, or ErrConflict if another owner holds the lock. An expired lock is
 // free.
 func (c LockClaim) read(tx *txn) (r lockRow, err error) {
-	if err := lockTables(tx); err != nil {
+	if err := ensureLockTables(tx); err != nil {
 		return r, err
 	}
-	held, err := tx.one("SELECT owner, origin, serial, holds, token, expires FROM pharos_locks WHERE kind = ? AND name = ? AND expires > ?",
+	held, err := tx.queryRow("SELECT owner, origin, serial, holds, token, expires FROM pharos_locks WHERE kind = ? AND name = ? AND expires > ?",
 		[]any{c.Kind, c.Name, c.Now.UnixMilli()}, &r.owner, &r.origin, &r.serial, &r.holds, &r.token, &r.expires)
 	if held && r.owner != c.Owner {
 		err = ErrConflict
@@ -77,7 +77,7 @@ func (c LockClaim) read(tx *txn) (r lockRow, err error) {
 }
 
 // readHeld is like read, but returns ErrNotFound if the lock is free.
-func (c LockClaim) own(tx *txn) (lockRow, error) {
+func (c LockClaim) readHeld(tx *txn) (lockRow, error) {
 	r, err := c.read(tx)
 	if err == nil && r.holds == 0 {
 		err = ErrNotFound
@@ -112,12 +112,12 @@ func (o AcquireLock) run(tx *txn) (Result, error) {
 	switch {
 	case err != nil:
 	case r.holds == 0:
-		if err = o.makeRoom(tx); err == nil {
+		if err = o.purgeIfFull(tx); err == nil {
 			r.token, err = nextToken(tx, o.Now)
 		}
-	case o.repeats(r):
+	case o.isDuplicate(r):
 		return r.result(), nil
-	case !o.Reentrant, o.overtaken(r):
+	case !o.Reentrant, o.isOutdated(r):
 		err = ErrConflict
 	}
 	if err != nil {
@@ -127,9 +127,9 @@ func (o AcquireLock) run(tx *txn) (Result, error) {
 	return o.write(tx, r)
 }
 
-func (o AcquireLock) makeRoom(tx *txn) error {
+func (o AcquireLock) purgeIfFull(tx *txn) error {
 	var rows int64
-	if _, err := tx.one("SELECT COUNT(*) FROM pharos_locks", nil, &rows); err != nil || rows < o.Rows {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_locks", nil, &rows); err != nil || rows < o.Rows {
 		return err
 	}
 	purged, err := PurgeLocks{o.Now}.run(tx)
@@ -142,7 +142,7 @@ func (o AcquireLock) makeRoom(tx *txn) error {
 // nextToken returns a fencing token greater than all earlier ones. A token is at least the current
 // time in microseconds, so tokens keep increasing after an older backup is restored.
 func nextToken(tx *txn, now time.Time) (token int64, err error) {
-	if _, err := tx.one("SELECT token FROM pharos_lock_fence", nil, &token); err != nil {
+	if _, err := tx.queryRow("SELECT token FROM pharos_lock_fence", nil, &token); err != nil {
 		return 0, err
 	}
 	token = max(token+1, now.UnixMicro())
@@ -161,7 +161,7 @@ type RenewLock struct {
 func (RenewLock) code() opCode { return opRenewLock }
 
 func (o RenewLock) run(tx *txn) (Result, error) {
-	r, err := o.own(tx)
+	r, err := o.readHeld(tx)
 	if err != nil {
 		return Result{}, err
 	}
@@ -175,13 +175,13 @@ type ReleaseLock struct{ LockClaim }
 func (ReleaseLock) code() opCode { return opReleaseLock }
 
 func (o ReleaseLock) run(tx *txn) (Result, error) {
-	r, err := o.own(tx)
+	r, err := o.readHeld(tx)
 	switch {
 	case err != nil:
 		return Result{}, err
-	case o.overtaken(r):
+	case o.isOutdated(r):
 		return Result{}, ErrConflict
-	case o.repeats(r):
+	case o.isDuplicate(r):
 		return r.result(), nil
 	}
 	r.origin, r.serial, r.holds = o.Origin, o.Serial, r.holds-1
@@ -194,7 +194,7 @@ type PurgeLocks struct{ Now time.Time }
 func (PurgeLocks) code() opCode { return opPurgeLocks }
 
 func (o PurgeLocks) run(tx *txn) (Result, error) {
-	if err := lockTables(tx); err != nil {
+	if err := ensureLockTables(tx); err != nil {
 		return Result{}, err
 	}
 	n, err := tx.exec("DELETE FROM pharos_locks WHERE expires <= ?", o.Now.UnixMilli())
@@ -203,18 +203,18 @@ func (o PurgeLocks) run(tx *txn) (Result, error) {
 
 // Leases returns the expiry time of each lock, including expired locks that have not been purged.
 func (d *DB) Leases(ctx context.Context) (map[LockKey]time.Time, error) {
-	s, err := d.source(live)
-	if err != nil || s.lay.external {
+	s, err := d.querier(liveOnly)
+	if err != nil || s.layout.external {
 		return nil, err
 	}
-	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_locks'", nil, new(int)); !found {
+	if found, err := s.queryRow(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_locks'", nil, new(int)); !found {
 		return nil, err
 	}
 	all := map[LockKey]time.Time{}
-	err = s.each(ctx, "SELECT kind, name, expires FROM pharos_locks", nil, func(r *sql.Rows) error {
+	err = s.eachRow(ctx, "SELECT kind, name, expires FROM pharos_locks", nil, func(r *sql.Rows) error {
 		var k LockKey
 		var end time.Time
-		err := r.Scan(&k.Kind, &k.Name, stamp{&end})
+		err := r.Scan(&k.Kind, &k.Name, timeScanner{&end})
 		all[k] = end
 		return err
 	})

@@ -70,23 +70,23 @@ func (l Log) Apply(index uint64, data []byte) Answer {
 // It panics if this node cannot follow the log, for example because an entry does not decode. If
 // the disk is at fault, the panic value wraps ErrUnavailable, and the entries may be retried.
 func (l Log) ApplyBatch(entries []Entry) []Answer {
-	ops := make([]decoded, len(entries))
+	ops := make([]decodedEntry, len(entries))
 	for i, e := range entries {
 		var err error
 		if ops[i], err = l.decode(e.Data); err != nil {
 			panic(fmt.Sprintf("log entry %d: %v", e.Index, err))
 		}
 	}
-	var answers []Answer
-	err := l.db.file.between(func() error {
-		took, out, err := l.run(entries, ops, false)
+	var results []Answer
+	err := l.db.file.runExclusive(func() error {
+		succeeded, out, err := l.applyEntries(entries, ops, false)
 		if err != nil {
 			// The database may have rejected an op after it wrote. Retry with a savepoint around
 			// each op.
-			took, out, err = l.run(entries, ops, true)
+			succeeded, out, err = l.applyEntries(entries, ops, true)
 		}
-		answers = out
-		for i, ok := range took {
+		results = out
+		for i, ok := range succeeded {
 			if ok && err == nil {
 				after := ops[i].hooks.Notify.begin(nil)
 				l.db.notify(ops[i].op, out[i].Result)
@@ -96,19 +96,19 @@ func (l Log) ApplyBatch(entries []Entry) []Answer {
 		return err
 	})
 	if err != nil {
-		panic(fmt.Errorf("log entries starting at index %d: %w", entries[0].Index, l.db.file.explain(err)))
+		panic(fmt.Errorf("log entries starting at index %d: %w", entries[0].Index, l.db.file.translateWriteError(err)))
 	}
-	return answers
+	return results
 }
 
 // decodedEntry is a log entry that is ready to be applied.
-type decoded struct {
+type decodedEntry struct {
 	op    Op
 	fence *Fence
 	hooks Hooks
 }
 
-func (l Log) decode(data []byte) (d decoded, _ error) {
+func (l Log) decode(data []byte) (d decodedEntry, _ error) {
 	annotation, data, err := cutAnnotation(data)
 	if err != nil {
 		return d, err
@@ -116,19 +116,19 @@ func (l Log) decode(data []byte) (d decoded, _ error) {
 	if d.fence, data, err = cutFence(data); err != nil {
 		return d, err
 	}
-	if d.op, err = l.db.Unseal(data); err == nil && annotation != nil && l.db.annotated != nil {
-		d.hooks = l.db.annotated(d.op, annotation)
+	if d.op, err = l.db.Unseal(data); err == nil && annotation != nil && l.db.hooksFor != nil {
+		d.hooks = l.db.hooksFor(d.op, annotation)
 	}
 	return d, err
 }
 
-func (l Log) run(entries []Entry, ops []decoded, savepoints bool) (took []bool, answers []Answer, err error) {
+func (l Log) applyEntries(entries []Entry, ops []decodedEntry, savepoints bool) (succeeded []bool, results []Answer, err error) {
 	f := l.db.file
-	took, answers = make([]bool, len(ops)), make([]Answer, len(ops))
+	succeeded, results = make([]bool, len(ops)), make([]Answer, len(ops))
 	err = f.write.Transaction(func(g *gorm.DB) error {
-		tx := &txn{g, f.lay, l.db.ring}
+		tx := &txn{g, f.layout, l.db.keyring}
 		var applied uint64
-		if _, err := tx.one("SELECT applied FROM pharos_meta WHERE id = 1", nil, &applied); err != nil {
+		if _, err := tx.queryRow("SELECT applied FROM pharos_meta WHERE id = 1", nil, &applied); err != nil {
 			return err
 		}
 		last := applied
@@ -137,19 +137,19 @@ func (l Log) run(entries []Entry, ops []decoded, savepoints bool) (took []bool, 
 				continue
 			}
 			last = entries[i].Index
-			if holds, err := d.fence.holds(tx); err != nil {
+			if holds, err := d.fence.isValid(tx); err != nil {
 				return err
 			} else if !holds {
-				answers[i].Err = ErrConflict
+				results[i].Err = ErrConflict
 				continue
 			}
 			after := d.hooks.Write.begin(tx)
-			res, refused, err := l.db.runOp(g, f.lay, d.op, savepoints)
+			res, rejection, err := l.db.runOp(g, f.layout, d.op, savepoints)
 			if err != nil {
 				return err
 			}
-			answers[i], took[i] = Answer{res, refused}, refused == nil
-			if took[i] {
+			results[i], succeeded[i] = Answer{res, rejection}, rejection == nil
+			if succeeded[i] {
 				after(res)
 			}
 		}
@@ -159,17 +159,17 @@ func (l Log) run(entries []Entry, ops []decoded, savepoints bool) (took []bool, 
 		_, err := tx.exec("UPDATE pharos_meta SET applied = ? WHERE id = 1", int64(last))
 		return err
 	})
-	return took, answers, err
+	return succeeded, results, err
 }
 
 // Applied returns the index of the last applied entry.
 func (l Log) Applied() (uint64, error) {
-	s, err := l.db.source(live)
+	s, err := l.db.querier(liveOnly)
 	if err != nil {
 		return 0, err
 	}
 	var n uint64
-	_, err = s.one(context.Background(), "SELECT applied FROM pharos_meta WHERE id = 1", nil, &n)
+	_, err = s.queryRow(context.Background(), "SELECT applied FROM pharos_meta WHERE id = 1", nil, &n)
 	return n, err
 }
 
@@ -177,9 +177,9 @@ func (l Log) Applied() (uint64, error) {
 // unchanged.
 func (l Log) Forget() error {
 	f := l.db.file
-	return f.between(func() error {
+	return f.runExclusive(func() error {
 		return f.write.Transaction(func(g *gorm.DB) error {
-			_, err := (&txn{g, f.lay, l.db.ring}).exec("UPDATE pharos_meta SET applied = 0 WHERE id = 1 AND applied <> 0")
+			_, err := (&txn{g, f.layout, l.db.keyring}).exec("UPDATE pharos_meta SET applied = 0 WHERE id = 1 AND applied <> 0")
 			return err
 		})
 	})
@@ -197,7 +197,7 @@ func (l Log) Restore(r io.Reader) error {
 	if err := checkFile(next); err != nil {
 		return err
 	}
-	err := f.between(func() error {
+	err := f.runExclusive(func() error {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if err := f.closeFile(); err != nil {
@@ -214,7 +214,7 @@ func (l Log) Restore(r io.Reader) error {
 		if err := syncDir(filepath.Dir(f.path)); err != nil {
 			return err
 		}
-		return f.openFile(f.path, f.full)
+		return f.openFile(f.path, f.syncCommits)
 	})
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ func openLog(tb testing.TB) (*persistence.DB, persistence.Log) {
 	return db, persistence.NewLog(db)
 }
 
-func entries(tb testing.TB, first uint64, ops ...persistence.Op) []persistence.Entry {
+func logEntries(tb testing.TB, first uint64, ops ...persistence.Op) []persistence.Entry {
 	tb.Helper()
 	out := make([]persistence.Entry, len(ops))
 	for i, op := range ops {
@@ -42,7 +42,7 @@ func TestLogAppliesOnce(t *testing.T) {
 	})
 	cas := publish("a", "three")
 	cas.CAS = "no such digest"
-	batch := entries(t, 5, publish("a", "one"), publish("b", "two"), cas)
+	batch := logEntries(t, 5, publish("a", "one"), publish("b", "two"), cas)
 	got := log.ApplyBatch(batch)
 	if got[0].Err != nil || got[1].Err != nil || !errors.Is(got[2].Err, persistence.ErrConflict) {
 		t.Errorf("%+v", got)
@@ -50,7 +50,7 @@ func TestLogAppliesOnce(t *testing.T) {
 	if n := must(log.Applied())(t); n != 7 {
 		t.Errorf("applied %d", n)
 	}
-	log.ApplyBatch(append(batch, entries(t, 8, publish("c", "four"))...)) // replays the first three entries
+	log.ApplyBatch(append(batch, logEntries(t, 8, publish("c", "four"))...)) // replays the first three entries
 	if d := cmp.Diff([]string{"a=one", "b=two", "c=four"}, seen); d != "" {
 		t.Error(d)
 	}
@@ -61,10 +61,10 @@ func TestLogAppliesOnce(t *testing.T) {
 
 // An op that the database rejects after it has written must not affect the other entries or the
 // applied index.
-func TestLogLateRefusal(t *testing.T) {
+func TestLogIsolatesLateRejection(t *testing.T) {
 	_, log := openLog(t)
 	user := persistence.CreateUser{Name: "x", Password: "p", First: "ROLE_ADMIN"}
-	got := log.ApplyBatch(entries(t, 1, publish("a", "one"), persistence.AddRole{Role: "ROLE_X", User: "x"}, user, publish("b", "two")))
+	got := log.ApplyBatch(logEntries(t, 1, publish("a", "one"), persistence.AddRole{Role: "ROLE_X", User: "x"}, user, publish("b", "two")))
 	for i, a := range got {
 		if a.Err != nil {
 			t.Errorf("entry %d: %v", i, a.Err)
@@ -77,7 +77,7 @@ func TestLogLateRefusal(t *testing.T) {
 
 func TestLogSnapshot(t *testing.T) {
 	db, log := openLog(t)
-	log.ApplyBatch(entries(t, 1, publish("a", "one"), publish("b", "two")))
+	log.ApplyBatch(logEntries(t, 1, publish("a", "one"), publish("b", "two")))
 	snap := must(log.Snapshot())(t)
 	image := must(io.ReadAll(snap))(t)
 	if err := snap.Close(); err != nil {
@@ -85,9 +85,9 @@ func TestLogSnapshot(t *testing.T) {
 	}
 
 	other, otherLog := openLog(t)
-	told := 0
-	other.ObserveRestore(func() { told++ })
-	otherLog.ApplyBatch(entries(t, 1, publish("z", "gone")))
+	notified := 0
+	other.ObserveRestore(func() { notified++ })
+	otherLog.ApplyBatch(logEntries(t, 1, publish("z", "gone")))
 	damaged := bytes.Clone(image)
 	for i := 4096; i < len(damaged); i++ {
 		damaged[i] ^= 0x55
@@ -97,23 +97,23 @@ func TestLogSnapshot(t *testing.T) {
 			t.Errorf("%s: restored", name)
 		}
 	}
-	if c := must(other.Config(t.Context(), key("z")))(t); c == nil || told != 0 {
+	if c := must(other.Config(t.Context(), key("z")))(t); c == nil || notified != 0 {
 		t.Fatalf("a snapshot that was refused changed the database: %+v", c)
 	}
 	if err := otherLog.Restore(bytes.NewReader(image)); err != nil {
 		t.Fatal(err)
 	}
 	want, got := must(db.ConfigPage(t.Context(), 0, 10, true))(t), must(other.ConfigPage(t.Context(), 0, 10, true))(t)
-	if d := cmp.Diff(want, got); d != "" || told != 1 {
-		t.Errorf("told %d times; %s", told, d)
+	if d := cmp.Diff(want, got); d != "" || notified != 1 {
+		t.Errorf("told %d times; %s", notified, d)
 	}
-	otherLog.ApplyBatch(entries(t, 2, publish("b", "passed over"), publish("c", "three")))
+	otherLog.ApplyBatch(logEntries(t, 2, publish("b", "passed over"), publish("c", "three")))
 	if c := must(other.Config(t.Context(), key("b")))(t); c.Content != "two" {
 		t.Errorf("%+v", c)
 	}
 }
 
-func TestAnswerTravels(t *testing.T) {
+func TestAnswerJSONRoundTrip(t *testing.T) {
 	for _, want := range []persistence.Answer{
 		{Result: persistence.Result{ID: 7, Created: true, Time: now, Keys: []persistence.ConfigKey{key("a")}}},
 		{Err: persistence.ErrConflict},

@@ -14,7 +14,7 @@ var schemas embed.FS
 
 // migrateSchema upgrades an SQLite file to the latest schema. It runs each schema/sqlite-NNN-*.sql
 // file once, in name order, and records the number of the last one in user_version.
-func migrate(g *gorm.DB) error {
+func migrateSchema(g *gorm.DB) error {
 	at, files, err := schemaVersion(g)
 	if err != nil {
 		return err
@@ -39,13 +39,13 @@ func migrate(g *gorm.DB) error {
 			return fmt.Errorf("%s: %w", files[i], err)
 		}
 	}
-	return g.Exec(historyByTenant).Error
+	return g.Exec(createHistoryTenantIndex).Error
 }
 
 // createHistoryTenantIndex speeds up queries for a namespace's latest changes. It does not increase
 // the schema version, because earlier releases maintain the index automatically and must accept
 // this file's snapshots during a rolling upgrade.
-const historyByTenant = "CREATE INDEX IF NOT EXISTS idx_his_tenant ON his_config_info (tenant_id)"
+const createHistoryTenantIndex = "CREATE INDEX IF NOT EXISTS idx_his_tenant ON his_config_info (tenant_id)"
 
 // schemaVersion returns the schema version of an SQLite file and the list of all migration files.
 // It fails if the version is newer than this build supports.

@@ -12,48 +12,48 @@ import (
 
 const (
 	// cachePageSize is the number of rows per query during a full sync.
-	mirrorPage = 1000
+	cachePageSize = 1000
 	// cachePollInterval is how often changes by other nodes are copied to the cache.
-	followEvery = 30 * time.Second
+	cachePollInterval = 30 * time.Second
 	// fullSyncInterval is how often all rows are compared, to repair missed changes.
-	compareEvery = 10 * time.Minute
+	fullSyncInterval = 10 * time.Minute
 )
 
 // readCache is a local SQLite copy of an external database, excluding history and capacity. During
 // an outage, it serves reads and allows the server to start.
-type mirror struct {
+type readCache struct {
 	db  *DB // the cache file
 	src *DB // the external database
 
-	kick chan struct{}
+	syncNow chan struct{}
 
-	mu    sync.Mutex // guards the fields below
-	dirty map[ConfigKey]bool
-	small bool // one of smallTables may have changed
-	all   bool // the next sync must compare all rows
-	held  held // content that the cache file does not have yet
+	mu               sync.Mutex // guards the fields below
+	dirty            map[ConfigKey]bool
+	smallTablesDirty bool          // one of smallTables may have changed
+	needsFullSync    bool          // the next sync must compare all rows
+	pending          pendingWrites // content that the cache file does not have yet
 }
 
-func openMirror(path string, src *DB) (*mirror, error) {
-	db, err := OpenFile(path, Options{Log: src.log, Replayed: true, Keys: src.ring}) // the next sync restores lost commits
+func openReadCache(path string, src *DB) (*readCache, error) {
+	db, err := OpenFile(path, Options{Log: src.log, Replayed: true, Keys: src.keyring}) // the next sync restores lost commits
 	if err != nil {
 		return nil, err
 	}
-	m := &mirror{db: db, src: src, kick: make(chan struct{}, 1), dirty: map[ConfigKey]bool{}, all: true}
-	src.ObserveRestore(m.compareAll)
+	m := &readCache{db: db, src: src, syncNow: make(chan struct{}, 1), dirty: map[ConfigKey]bool{}, needsFullSync: true}
+	src.ObserveRestore(m.requestFullSync)
 	return m, nil
 }
 
 // isUnfilled reports whether the cache has never completed a full sync, and therefore cannot be
 // served.
-func (m *mirror) empty(ctx context.Context) bool {
+func (m *readCache) isUnfilled(ctx context.Context) bool {
 	at, err := m.db.MovedAt(ctx)
 	return err != nil || at.IsZero()
 }
 
 // markFilled records that a full sync has completed. It reuses the column pharos_meta.moved.
-func (m *mirror) complete(ctx context.Context) error {
-	first := m.empty(ctx)
+func (m *readCache) markFilled(ctx context.Context) error {
+	first := m.isUnfilled(ctx)
 	if _, err := m.db.Apply(ctx, markMoved{time.Now()}); err != nil {
 		return err
 	}
@@ -63,22 +63,22 @@ func (m *mirror) complete(ctx context.Context) error {
 	return nil
 }
 
-func (m *mirror) close() error { return m.db.Close() }
+func (m *readCache) close() error { return m.db.Close() }
 
 // recordWrite schedules the rows that a local op changed for the next sync.
-func (m *mirror) changed(op Op, res Result) {
+func (m *readCache) recordWrite(op Op, res Result) {
 	m.mu.Lock()
 	switch op := op.(type) {
 	case PublishConfig:
 		m.dirty[op.ConfigKey] = true
-		m.held.put(op.ConfigKey, "", Text{MD5: op.MD5, Content: op.Content})
+		m.pending.put(op.ConfigKey, "", Text{MD5: op.MD5, Content: op.Content})
 	case RemoveConfig:
 		m.dirty[op.ConfigKey] = true
 	case UpdateMetadata:
 		m.dirty[op.ConfigKey] = true
 	case PublishGray:
 		m.dirty[op.ConfigKey] = true
-		m.held.put(op.ConfigKey, op.Name, Text{MD5: op.MD5, Content: op.Content})
+		m.pending.put(op.ConfigKey, op.Name, Text{MD5: op.MD5, Content: op.Content})
 	case RemoveGray:
 		m.dirty[op.ConfigKey] = true
 	case RemoveConfigs:
@@ -87,29 +87,29 @@ func (m *mirror) changed(op Op, res Result) {
 		}
 	case PurgeHistory, EnsureCapacity, UpdateCapacity, CorrectUsage, MergeAggregate:
 	default:
-		m.small = true
+		m.smallTablesDirty = true
 	}
 	m.mu.Unlock()
 	m.wake()
 }
 
-func (m *mirror) compareAll() {
+func (m *readCache) requestFullSync() {
 	m.mu.Lock()
-	m.all = true
+	m.needsFullSync = true
 	m.mu.Unlock()
 	m.wake()
 }
 
-func (m *mirror) wake() {
+func (m *readCache) wake() {
 	select {
-	case m.kick <- struct{}{}:
+	case m.syncNow <- struct{}{}:
 	default:
 	}
 }
 
 // run keeps the cache in sync until ctx is canceled.
-func (m *mirror) run(ctx context.Context) {
-	follow, compare := time.NewTicker(followEvery), time.NewTicker(compareEvery)
+func (m *readCache) run(ctx context.Context) {
+	follow, compare := time.NewTicker(cachePollInterval), time.NewTicker(fullSyncInterval)
 	defer follow.Stop()
 	defer compare.Stop()
 	since := time.Now()
@@ -119,14 +119,14 @@ func (m *mirror) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-m.kick:
-			err = m.catchUp(ctx)
+		case <-m.syncNow:
+			err = m.sync(ctx)
 		case <-compare.C:
-			m.compareAll()
+			m.requestFullSync()
 		case now := <-follow.C:
 			// The windows overlap, because timestamps are whole seconds and come from the clocks of
 			// several nodes.
-			if err = m.follow(ctx, since.Add(-10*time.Second)); err == nil {
+			if err = m.pollChanges(ctx, since.Add(-10*time.Second)); err == nil {
 				since = now
 			}
 		}
@@ -137,40 +137,40 @@ func (m *mirror) run(ctx context.Context) {
 }
 
 // sync copies the rows that are marked as changed. If it fails, the next sync is a full sync.
-func (m *mirror) catchUp(ctx context.Context) error {
+func (m *readCache) sync(ctx context.Context) error {
 	m.mu.Lock()
-	dirty, small, all, held := m.dirty, m.small, m.all, m.held.mark()
-	m.dirty, m.small, m.all = map[ConfigKey]bool{}, false, false
+	dirty, small, all, held := m.dirty, m.smallTablesDirty, m.needsFullSync, m.pending.currentSeq()
+	m.dirty, m.smallTablesDirty, m.needsFullSync = map[ConfigKey]bool{}, false, false
 	m.mu.Unlock()
 	var err error
 	switch {
 	case all:
-		err = errors.Join(m.compareConfigs(ctx), m.compareGrays(ctx), m.mirrorSmall(ctx))
+		err = errors.Join(m.syncAllConfigs(ctx), m.syncAllGrays(ctx), m.syncSmallTables(ctx))
 		if err == nil {
-			err = m.complete(ctx)
+			err = m.markFilled(ctx)
 		}
 	default:
 		if small {
-			err = m.mirrorSmall(ctx)
+			err = m.syncSmallTables(ctx)
 		}
 		for k := range dirty {
 			if err == nil {
-				err = m.mirrorOne(ctx, k)
+				err = m.syncConfig(ctx, k)
 			}
 		}
 	}
 	m.mu.Lock()
 	if err != nil {
-		m.all = true // probably an outage; compare everything after it
+		m.needsFullSync = true // probably an outage; compare everything after it
 	} else {
-		m.held.forget(held)
+		m.pending.dropThrough(held)
 	}
 	m.mu.Unlock()
 	return err
 }
 
 // pollChanges copies the rows that any node has changed since the given time.
-func (m *mirror) follow(ctx context.Context, since time.Time) error {
+func (m *readCache) pollChanges(ctx context.Context, since time.Time) error {
 	changed, err := m.src.ConfigsSince(ctx, since, maxRows)
 	if err != nil {
 		return err
@@ -194,15 +194,15 @@ func (m *mirror) follow(ctx context.Context, since time.Time) error {
 		keys[r.ConfigKey] = true
 	}
 	for k := range keys {
-		if err := m.mirrorOne(ctx, k); err != nil {
+		if err := m.syncConfig(ctx, k); err != nil {
 			return err
 		}
 	}
-	return m.mirrorSmall(ctx)
+	return m.syncSmallTables(ctx)
 }
 
 // syncConfig copies one config and its canary versions.
-func (m *mirror) mirrorOne(ctx context.Context, k ConfigKey) error {
+func (m *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
 	row, err := m.src.LiveConfig(ctx, k)
 	if err != nil {
 		return err
@@ -228,29 +228,29 @@ var smallTables = []struct{ table, cols string }{
 	{"roles", "username, role"},
 	{"permissions", "role, resource, action"},
 	{"pharos_revocations", "username, issued_before"},
-	{endedSessions, "id, username, kept, issued_before, expires"},
-	{preferences, "username, name, value"},
-	{policies, "tenant_id, policy"},
+	{endedSessionsTable, "id, username, kept, issued_before, expires"},
+	{preferencesTable, "username, name, value"},
+	{policiesTable, "tenant_id, policy"},
 }
 
-func (m *mirror) mirrorSmall(ctx context.Context) error {
-	src, err := m.src.source(live)
+func (m *readCache) syncSmallTables(ctx context.Context) error {
+	src, err := m.src.querier(liveOnly)
 	if err != nil {
 		return err
 	}
-	dst, err := m.db.source(live)
+	dst, err := m.db.querier(liveOnly)
 	if err != nil {
 		return err
 	}
 	for _, t := range smallTables {
-		if strings.HasPrefix(t.table, "pharos_") && !src.lay.owns(t.table) {
+		if strings.HasPrefix(t.table, "pharos_") && !src.layout.hasPharosTable(t.table) {
 			continue
 		}
 		op := mirrorTable{Table: t.table, Columns: t.cols}
-		if op.Rows, err = rawRows(ctx, src, t.table, t.cols); err != nil {
+		if op.Rows, err = readTableAsStrings(ctx, src, t.table, t.cols); err != nil {
 			return err
 		}
-		have, err := rawRows(ctx, dst, t.table, t.cols)
+		have, err := readTableAsStrings(ctx, dst, t.table, t.cols)
 		if err != nil {
 			return err
 		}
@@ -266,11 +266,11 @@ func (m *mirror) mirrorSmall(ctx context.Context) error {
 
 // readTableAsStrings returns all rows of a table as strings, with nullMarker for NULL. It sorts
 // them in Go, because collations differ between databases.
-func rawRows(ctx context.Context, s source, table, cols string) (all [][]string, _ error) {
-	err := s.values(ctx, strings.Split(cols, ", "), table, func(row []any) error {
+func readTableAsStrings(ctx context.Context, s querier, table, cols string) (all [][]string, _ error) {
+	err := s.eachRawRow(ctx, strings.Split(cols, ", "), table, func(row []any) error {
 		texts := make([]string, len(row))
 		for i, v := range row {
-			if texts[i] = null; v != nil {
+			if texts[i] = nullMarker; v != nil {
 				texts[i] = fmt.Sprint(v)
 			}
 		}
@@ -278,8 +278,8 @@ func rawRows(ctx context.Context, s source, table, cols string) (all [][]string,
 		return nil
 	})
 	slices.SortFunc(all, slices.Compare)
-	return all, s.lay.translate(err)
+	return all, s.layout.translate(err)
 }
 
 // nullMarker represents NULL in the result of readTableAsStrings.
-const null = "\x00"
+const nullMarker = "\x00"

@@ -7,8 +7,8 @@ import (
 
 // syncAllConfigs compares all configs and copies those that differ. It reads content only for
 // those.
-func (m *mirror) compareConfigs(ctx context.Context) error {
-	stale, gone, err := m.differing(ctx)
+func (m *readCache) syncAllConfigs(ctx context.Context) error {
+	stale, gone, err := m.diffConfigs(ctx)
 	if err != nil {
 		return err
 	}
@@ -16,7 +16,7 @@ func (m *mirror) compareConfigs(ctx context.Context) error {
 		return err
 	}
 	for len(stale) > 0 {
-		rows, rest, err := m.src.someConfigs(ctx, stale)
+		rows, rest, err := m.src.readConfigBatch(ctx, stale)
 		if err != nil {
 			return err
 		}
@@ -34,14 +34,14 @@ func (m *mirror) compareConfigs(ctx context.Context) error {
 
 // diffConfigs compares the cache with the external database in ID order. It returns the IDs of
 // configs that are missing or outdated in the cache, and of configs that exist only in the cache.
-func (m *mirror) differing(ctx context.Context) (stale, gone []int64, err error) {
-	here, there := walk{db: m.db}, walk{db: m.src}
+func (m *readCache) diffConfigs(ctx context.Context) (stale, gone []int64, err error) {
+	cached, remote := configCursor{db: m.db}, configCursor{db: m.src}
 	for {
-		h, err := here.row(ctx)
+		h, err := cached.current(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
-		t, err := there.row(ctx)
+		t, err := remote.current(ctx)
 		switch {
 		case err != nil:
 			return nil, nil, err
@@ -49,32 +49,32 @@ func (m *mirror) differing(ctx context.Context) (stale, gone []int64, err error)
 			return stale, gone, nil
 		case t == nil || h != nil && h.ID < t.ID:
 			gone = append(gone, h.ID)
-			here.at++
+			cached.pos++
 		case h == nil || t.ID < h.ID:
 			stale = append(stale, t.ID)
-			there.at++
+			remote.pos++
 		default:
 			if h.MD5 != t.MD5 || !h.Modified.Equal(t.Modified) || h.ConfigKey != t.ConfigKey {
 				stale = append(stale, t.ID)
 			}
-			here.at++
-			there.at++
+			cached.pos++
+			remote.pos++
 		}
 	}
 }
 
 // configCursor iterates over a database's configs in ID order, one page at a time.
-type walk struct {
+type configCursor struct {
 	db    *DB
 	rows  []ConfigInfo
-	at    int // current position in rows
+	pos   int // current position in rows
 	ended bool
 }
 
 // current returns the config at the cursor, or nil at the end.
-func (w *walk) row(ctx context.Context) (*ConfigInfo, error) {
-	if w.at < len(w.rows) {
-		return &w.rows[w.at], nil
+func (w *configCursor) current(ctx context.Context) (*ConfigInfo, error) {
+	if w.pos < len(w.rows) {
+		return &w.rows[w.pos], nil
 	}
 	if w.ended {
 		return nil, nil //nolint:nilnil // nil marks the end
@@ -83,11 +83,11 @@ func (w *walk) row(ctx context.Context) (*ConfigInfo, error) {
 	if len(w.rows) > 0 {
 		after = w.rows[len(w.rows)-1].ID
 	}
-	rows, err := w.db.ConfigPage(ctx, after, mirrorPage, false)
+	rows, err := w.db.ConfigPage(ctx, after, cachePageSize, false)
 	if err != nil {
 		return nil, err
 	}
-	w.rows, w.at, w.ended = rows, 0, len(rows) < mirrorPage
+	w.rows, w.pos, w.ended = rows, 0, len(rows) < cachePageSize
 	if len(rows) == 0 {
 		return nil, nil //nolint:nilnil // nil marks the end
 	}
@@ -95,23 +95,23 @@ func (w *walk) row(ctx context.Context) (*ConfigInfo, error) {
 }
 
 // syncAllGrays recopies the canary versions of each config for which any version differs.
-func (m *mirror) compareGrays(ctx context.Context) error {
-	here, err := grayStates(ctx, m.db)
+func (m *readCache) syncAllGrays(ctx context.Context) error {
+	cached, err := grayFingerprints(ctx, m.db)
 	if err != nil {
 		return err
 	}
-	there, err := grayStates(ctx, m.src)
+	remote, err := grayFingerprints(ctx, m.src)
 	if err != nil {
 		return err
 	}
-	for k, state := range there {
-		if here[k] == state {
-			delete(here, k)
+	for k, state := range remote {
+		if cached[k] == state {
+			delete(cached, k)
 		} else {
-			here[k] = state
+			cached[k] = state
 		}
 	}
-	for k := range here { // configs that differ or exist only in the cache
+	for k := range cached { // configs that differ or exist only in the cache
 		grays, err := m.src.LiveGrays(ctx, k)
 		if err != nil {
 			return err
@@ -124,14 +124,14 @@ func (m *mirror) compareGrays(ctx context.Context) error {
 }
 
 // grayFingerprints returns a fingerprint of each config's canary versions.
-func grayStates(ctx context.Context, db *DB) (map[ConfigKey]string, error) {
-	s, err := db.source(live)
+func grayFingerprints(ctx context.Context, db *DB) (map[ConfigKey]string, error) {
+	s, err := db.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
 	out := map[ConfigKey]string{}
 	for after := int64(-1); ; {
-		rows, err := s.graysWithout(ctx, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, mirrorPage} })
+		rows, err := s.graysWithoutContent(ctx, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, cachePageSize} })
 		if err != nil {
 			return nil, err
 		}
@@ -140,7 +140,7 @@ func grayStates(ctx context.Context, db *DB) (map[ConfigKey]string, error) {
 			out[g.ConfigKey] += fmt.Sprintf("%d %q %q %s %d\n", g.ID, g.Name, g.Rule, g.MD5, g.Modified.UnixMilli())
 			after = g.ID
 		}
-		if len(rows) < mirrorPage {
+		if len(rows) < cachePageSize {
 			return out, nil
 		}
 	}

@@ -16,18 +16,18 @@ func (mirrorRows) code() opCode { return 0 }
 
 func (o mirrorRows) run(tx *txn) (Result, error) {
 	for _, id := range o.IDs {
-		if err := tx.drop(id); err != nil {
+		if err := tx.deleteConfigByID(id); err != nil {
 			return Result{}, err
 		}
 	}
 	for _, k := range o.Keys {
 		var id int64
-		ok, err := tx.one("SELECT id FROM config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}, &id)
+		ok, err := tx.queryRow("SELECT id FROM config_info WHERE data_id = ? AND group_id = ? AND tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}, &id)
 		if err != nil {
 			return Result{}, err
 		}
 		if ok {
-			if err := tx.drop(id); err != nil {
+			if err := tx.deleteConfigByID(id); err != nil {
 				return Result{}, err
 			}
 		}
@@ -54,7 +54,7 @@ func (o mirrorRows) runGrays(tx *txn) error {
 	return nil
 }
 
-func (t *txn) drop(id int64) error {
+func (t *txn) deleteConfigByID(id int64) error {
 	if _, err := t.exec("DELETE FROM config_info WHERE id = ?", id); err != nil {
 		return err
 	}
@@ -71,9 +71,9 @@ func (t *txn) putConfig(c ConfigInfo) error {
 	if err != nil {
 		return err
 	}
-	tenant := t.lay.tenant(c.Tenant)
+	tenant := t.layout.storedTenant(c.Tenant)
 	_, err = t.exec("INSERT INTO config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, c_desc, c_use, effect, type, c_schema, encrypted_data_key) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
-		c.ID, c.DataID, c.Group, tenant, c.AppName, sealed, c.MD5, c.SrcIP, c.SrcUser, t.lay.at(c.Created), t.lay.at(c.Modified), c.Desc, c.Use, c.Effect, c.Type, c.Schema, c.EncryptedDataKey)
+		c.ID, c.DataID, c.Group, tenant, c.AppName, sealed, c.MD5, c.SrcIP, c.SrcUser, t.layout.timeValue(c.Created), t.layout.timeValue(c.Modified), c.Desc, c.Use, c.Effect, c.Type, c.Schema, c.EncryptedDataKey)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (t *txn) putGray(g Gray) error {
 		return err
 	}
 	_, err = t.exec("INSERT INTO config_info_gray (id, data_id, group_id, tenant_id, gray_name, gray_rule, app_name, content, md5, encrypted_data_key, src_ip, src_user, gmt_create, gmt_modified) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?)",
-		g.ID, g.DataID, g.Group, t.lay.tenant(g.Tenant), g.Name, g.Rule, g.AppName, sealed, g.MD5, g.EncryptedDataKey, g.SrcIP, g.SrcUser, t.lay.at(g.Created), t.lay.at(g.Modified))
+		g.ID, g.DataID, g.Group, t.layout.storedTenant(g.Tenant), g.Name, g.Rule, g.AppName, sealed, g.MD5, g.EncryptedDataKey, g.SrcIP, g.SrcUser, t.layout.timeValue(g.Created), t.layout.timeValue(g.Modified))
 	return err
 }
 
@@ -110,11 +110,11 @@ func (o mirrorTable) run(tx *txn) (Result, error) {
 	for _, row := range o.Rows {
 		args := make([]any, len(row))
 		for i, v := range row {
-			if v != null {
+			if v != nullMarker {
 				args[i] = v
 			}
 		}
-		if _, err := tx.exec("INSERT INTO "+o.Table+" ("+o.Columns+") VALUES ("+marks+")"+skipRepeated(o.Table), args...); err != nil {
+		if _, err := tx.exec("INSERT INTO "+o.Table+" ("+o.Columns+") VALUES ("+marks+")"+ignoreDuplicateUsers(o.Table), args...); err != nil {
 			return Result{}, err
 		}
 	}

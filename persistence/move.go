@@ -46,15 +46,15 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	}
 	// Copy tables before configs, so that aggregate parts are skipped only for configs that the
 	// target already had.
-	for _, step := range []func(context.Context, *DB, *DB) error{m.tables, m.logouts, m.configs, m.grays, m.history} {
+	for _, step := range []func(context.Context, *DB, *DB) error{m.copyTables, m.copyRevocations, m.copyConfigs, m.copyGrays, m.copyHistory} {
 		if err := step(ctx, from, to); err != nil {
-			return m, to.dialect().explainMisfit(err)
+			return m, to.dialect().addValueAdvice(err)
 		}
 	}
 	if _, err := to.Apply(ctx, CorrectUsage{now}); err != nil {
 		return m, err
 	}
-	if err := m.unlessDenied(marks, recordMove(ctx, from, to, now)); err != nil {
+	if err := m.ignoreDenied(marksTable, recordMove(ctx, from, to, now)); err != nil {
 		return m, err
 	}
 	_, err := from.Apply(ctx, markMoved{now})
@@ -63,7 +63,7 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 
 // ignoreDenied adds table to m.Denied and returns nil if err means that the table cannot be
 // created. It returns any other error unchanged.
-func (m *Moved) unlessDenied(table string, err error) error {
+func (m *Moved) ignoreDenied(table string, err error) error {
 	if !errors.Is(err, ErrUnsupported) {
 		return err
 	}
@@ -74,7 +74,7 @@ func (m *Moved) unlessDenied(table string, err error) error {
 }
 
 // applyAndCount applies op and increments moved, or kept if the row already exists.
-func put(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
+func applyAndCount(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
 	_, err := to.Apply(ctx, op)
 	switch {
 	case err == nil:
@@ -88,13 +88,13 @@ func put(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
 }
 
 // copyRevocations copies token revocations and ended console sessions.
-func (m *Moved) logouts(ctx context.Context, from, to *DB) error {
+func (m *Moved) copyRevocations(ctx context.Context, from, to *DB) error {
 	revoked, err := from.Revocations(ctx)
 	if err != nil {
 		return err
 	}
 	for _, r := range revoked {
-		if _, err := to.Apply(ctx, RevokeTokens(r)); m.unlessDenied("pharos_revocations", err) != nil {
+		if _, err := to.Apply(ctx, RevokeTokens(r)); m.ignoreDenied("pharos_revocations", err) != nil {
 			return err
 		}
 	}
@@ -104,16 +104,16 @@ func (m *Moved) logouts(ctx context.Context, from, to *DB) error {
 	}
 	for _, e := range ended {
 		op := EndSession{User: e.User, ID: e.ID, Before: e.Before, Kept: e.Kept, Expires: e.Expires, Max: maxRows}
-		if _, err := to.Apply(ctx, op); m.unlessDenied(endedSessions, err) != nil {
+		if _, err := to.Apply(ctx, op); m.ignoreDenied(endedSessionsTable, err) != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *Moved) configs(ctx context.Context, from, to *DB) error {
+func (m *Moved) copyConfigs(ctx context.Context, from, to *DB) error {
 	for after := int64(0); ; {
-		rows, err := from.configs(ctx, true, true, "c.id > ?", []any{after, resealPage}, " ORDER BY c.id LIMIT ?")
+		rows, err := from.configs(ctx, true, true, "c.id > ?", []any{after, maxResealRows}, " ORDER BY c.id LIMIT ?")
 		if err != nil || len(rows) == 0 {
 			return err
 		}
@@ -122,16 +122,16 @@ func (m *Moved) configs(ctx context.Context, from, to *DB) error {
 				return fmt.Errorf("config %s in group %s: %w", c.DataID, c.Group, c.Err)
 			}
 			after = c.ID
-			if err := put(ctx, to, moveConfig{c}, &m.Configs, &m.Kept.Configs); err != nil {
+			if err := applyAndCount(ctx, to, moveConfig{c}, &m.Configs, &m.Kept.Configs); err != nil {
 				return fmt.Errorf("config %s in group %s: %w", c.DataID, c.Group, err)
 			}
 		}
 	}
 }
 
-func (m *Moved) grays(ctx context.Context, from, to *DB) error {
+func (m *Moved) copyGrays(ctx context.Context, from, to *DB) error {
 	for after := int64(0); ; {
-		rows, err := from.GrayPage(ctx, after, resealPage)
+		rows, err := from.GrayPage(ctx, after, maxResealRows)
 		if err != nil || len(rows) == 0 {
 			return err
 		}
@@ -140,7 +140,7 @@ func (m *Moved) grays(ctx context.Context, from, to *DB) error {
 				return fmt.Errorf("canary version %s of config %s: %w", g.Name, g.DataID, g.Err)
 			}
 			after = g.ID
-			if err := put(ctx, to, moveGray{g}, &m.Grays, &m.Kept.Grays); err != nil {
+			if err := applyAndCount(ctx, to, moveGray{g}, &m.Grays, &m.Kept.Grays); err != nil {
 				return fmt.Errorf("canary version %s of config %s: %w", g.Name, g.DataID, err)
 			}
 		}
@@ -148,21 +148,21 @@ func (m *Moved) grays(ctx context.Context, from, to *DB) error {
 }
 
 // copyHistory copies the history of each config that has no history in the target.
-func (m *Moved) history(ctx context.Context, from, to *DB) error {
-	s, err := from.source(live)
+func (m *Moved) copyHistory(ctx context.Context, from, to *DB) error {
+	s, err := from.querier(liveOnly)
 	if err != nil {
 		return err
 	}
-	keys, err := list(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM his_config_info", nil, scanHistoryKey)
+	keys, err := queryAll(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM his_config_info", nil, scanHistoryKey)
 	if err != nil {
 		return err
 	}
 	for _, k := range keys {
-		there, err := to.HistoryOf(ctx, k, 1, 1)
+		existing, err := to.HistoryOf(ctx, k, 1, 1)
 		if err != nil {
 			return err
 		}
-		if there.Total > 0 {
+		if existing.Total > 0 {
 			continue
 		}
 		op := moveHistory{ConfigKey: k}
@@ -189,7 +189,7 @@ type moveConfig struct{ Row ConfigInfo }
 func (moveConfig) code() opCode { return 0 }
 
 func (o moveConfig) run(tx *txn) (Result, error) {
-	old, err := tx.stored(o.Row.ConfigKey)
+	old, err := tx.lockConfig(o.Row.ConfigKey)
 	if err != nil || old != nil {
 		return Result{}, firstErr(err, ErrExists)
 	}
@@ -202,14 +202,14 @@ func (o moveConfig) run(tx *txn) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	id, err := op.insertRow(tx, tx.lay.tenant(op.Tenant), sealed)
+	id, err := op.insertRow(tx, tx.layout.storedTenant(op.Tenant), sealed)
 	if err != nil {
 		return Result{}, err
 	}
-	if _, err := tx.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", tx.lay.at(tx.lay.second(o.Row.Created)), id); err != nil {
+	if _, err := tx.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", tx.layout.timeValue(tx.layout.truncateTime(o.Row.Created)), id); err != nil {
 		return Result{}, err
 	}
-	return Result{ID: id}, tx.twin(op, sealed)
+	return Result{ID: id}, tx.writeCompatRow(op, sealed)
 }
 
 type moveGray struct{ Row Gray }
@@ -218,7 +218,7 @@ func (moveGray) code() opCode { return 0 }
 
 func (o moveGray) run(tx *txn) (Result, error) {
 	g := o.Row
-	old, err := tx.storedGray(g.ConfigKey, g.Name)
+	old, err := tx.lockGray(g.ConfigKey, g.Name)
 	if err != nil || old != nil {
 		return Result{}, firstErr(err, ErrExists)
 	}
@@ -242,11 +242,11 @@ type moveHistory struct {
 func (moveHistory) code() opCode { return 0 }
 
 func (o moveHistory) run(tx *txn) (Result, error) {
-	var here int64
-	if old, err := tx.stored(o.ConfigKey); err != nil {
+	var targetID int64
+	if old, err := tx.lockConfig(o.ConfigKey); err != nil {
 		return Result{}, err
 	} else if old != nil {
-		here = old.id
+		targetID = old.id
 	}
 	for _, h := range o.Rows {
 		if h.Err != nil {
@@ -258,10 +258,10 @@ func (o moveHistory) run(tx *txn) (Result, error) {
 		}
 		row := historyRow{
 			key: o.ConfigKey, app: h.AppName, sealed: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
-			by: Writer{SrcUser: h.SrcUser, SrcIP: deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), ext: h.ExtInfo,
+			writer: Writer{SrcUser: h.SrcUser, SrcIP: deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), ext: h.ExtInfo,
 		}
 		if h.ID != 0 && h.ID == o.ID {
-			row.id = here
+			row.id = targetID
 		}
 		if h.PublishType == "gray" {
 			row.gray = deref(h.GrayName)
@@ -286,12 +286,12 @@ func (o markMoved) run(tx *txn) (Result, error) {
 // MovedAt returns when an embedded database's rows were migrated, or the zero time if they never
 // were.
 func (d *DB) MovedAt(ctx context.Context) (time.Time, error) {
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return time.Time{}, err
 	}
 	var at sql.NullInt64
-	if _, err := s.one(ctx, "SELECT moved FROM pharos_meta WHERE id = 1", nil, &at); err != nil || at.Int64 == 0 {
+	if _, err := s.queryRow(ctx, "SELECT moved FROM pharos_meta WHERE id = 1", nil, &at); err != nil || at.Int64 == 0 {
 		return time.Time{}, err
 	}
 	return time.UnixMilli(at.Int64).UTC(), nil

@@ -12,30 +12,30 @@ import (
 
 // fingerprintRows is how many of a table's oldest rows identify a file. One is not enough, because
 // a lagging replica may have rows that the others have deleted.
-const witnessRows = 8
+const fingerprintRows = 8
 
 // fingerprint is a row that identifies an SQLite file and its replicas. It consists of a name and a
 // value that an unrelated database would not share: a creation time in milliseconds, or a salted
 // password hash.
-type witness struct {
+type fingerprint struct {
 	table string
 	cols  []string
 	row   []any
 }
 
-func (w witness) mark() string {
+func (w fingerprint) markName() string {
 	return fmt.Sprintf("moved:%.16x", sha256.Sum256(fmt.Appendf(nil, "%s %v %v", w.table, w.row[0], w.row[1])))
 }
 
 // readFingerprints returns the oldest configs, namespaces and users, in that order.
-func witnesses(ctx context.Context, db *DB) (all []witness, _ error) {
-	for _, w := range []witness{
+func readFingerprints(ctx context.Context, db *DB) (all []fingerprint, _ error) {
+	for _, w := range []fingerprint{
 		{table: "config_info", cols: []string{"data_id", "gmt_create"}},
 		{table: "tenant_info", cols: []string{"tenant_id", "gmt_create"}},
 		{table: "users", cols: []string{"username", "password"}},
 	} {
-		err := Image{db}.source().values(ctx, w.cols, w.table+" ORDER BY rowid LIMIT "+strconv.Itoa(witnessRows), func(row []any) error {
-			all = append(all, witness{w.table, w.cols, slices.Clone(row)})
+		err := Image{db}.querier().eachRawRow(ctx, w.cols, w.table+" ORDER BY rowid LIMIT "+strconv.Itoa(fingerprintRows), func(row []any) error {
+			all = append(all, fingerprint{w.table, w.cols, slices.Clone(row)})
 			return nil
 		})
 		if err != nil {
@@ -47,17 +47,17 @@ func witnesses(ctx context.Context, db *DB) (all []witness, _ error) {
 
 // distinctiveFingerprints drops the users if there are other fingerprints, because servers that
 // imported the same Nacos data have the same password hashes.
-func telling(all []witness) []witness {
-	if i := slices.IndexFunc(all, func(w witness) bool { return w.table == "users" }); i > 0 {
+func distinctiveFingerprints(all []fingerprint) []fingerprint {
+	if i := slices.IndexFunc(all, func(w fingerprint) bool { return w.table == "users" }); i > 0 {
 		return all[:i]
 	}
 	return all
 }
 
 func recordMove(ctx context.Context, from, to *DB, at time.Time) error {
-	all, err := witnesses(ctx, from)
-	for i := 0; i < len(all) && err == nil && to.ext != nil; i++ {
-		_, err = to.setMark(ctx, all[i].mark(), at.UTC().Format(time.RFC3339Nano))
+	all, err := readFingerprints(ctx, from)
+	for i := 0; i < len(all) && err == nil && to.external != nil; i++ {
+		_, err = to.setMark(ctx, all[i].markName(), at.UTC().Format(time.RFC3339Nano))
 	}
 	return err
 }
@@ -66,11 +66,11 @@ func recordMove(ctx context.Context, from, to *DB, at time.Time) error {
 // It returns the zero time if they never were. If only one database has a record of the migration,
 // MovedTo adds the record to the other.
 func MovedTo(ctx context.Context, from, to *DB) (time.Time, error) {
-	all, err := witnesses(ctx, from)
+	all, err := readFingerprints(ctx, from)
 	if err != nil {
 		return time.Time{}, err
 	}
-	all = telling(all)
+	all = distinctiveFingerprints(all)
 	noted, err := from.MovedAt(ctx)
 	if err != nil {
 		return time.Time{}, err
@@ -86,9 +86,9 @@ func MovedTo(ctx context.Context, from, to *DB) (time.Time, error) {
 	return at, err
 }
 
-func recordedMove(ctx context.Context, to *DB, all []witness) (time.Time, error) {
+func recordedMove(ctx context.Context, to *DB, all []fingerprint) (time.Time, error) {
 	for _, w := range all {
-		if value, err := to.mark(ctx, w.mark()); err != nil {
+		if value, err := to.readMark(ctx, w.markName()); err != nil {
 			return time.Time{}, err
 		} else if value != "" {
 			return time.Parse(time.RFC3339Nano, value)
@@ -99,15 +99,15 @@ func recordedMove(ctx context.Context, to *DB, all []witness) (time.Time, error)
 
 // adoptMove adds a migration that only the source file records, as earlier versions did, to the
 // target. That record does not name the target, so a fingerprint row must be found there first.
-func adoptMove(ctx context.Context, from, to *DB, all []witness, noted time.Time) (time.Time, error) {
-	s, err := to.source(live)
+func adoptMove(ctx context.Context, from, to *DB, all []fingerprint, noted time.Time) (time.Time, error) {
+	s, err := to.querier(liveOnly)
 	if err != nil {
 		return time.Time{}, err
 	}
 	for _, w := range all {
 		row := slices.Clone(w.row)
-		s.lay.convert(w.table, w.cols, row)
-		found, err := s.one(ctx, "SELECT 1 FROM "+w.table+" WHERE "+w.cols[0]+" = ? AND "+w.cols[1]+" = ? LIMIT 1", row, new(int))
+		s.layout.convertRow(w.table, w.cols, row)
+		found, err := s.queryRow(ctx, "SELECT 1 FROM "+w.table+" WHERE "+w.cols[0]+" = ? AND "+w.cols[1]+" = ? LIMIT 1", row, new(int))
 		if err != nil && !errors.Is(err, ErrValue) {
 			return time.Time{}, err
 		}

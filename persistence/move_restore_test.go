@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-func TestMoveAndRestoreCarryTheSame(t *testing.T) {
+func TestMoveAndRestoreCopySameRows(t *testing.T) {
 	tagged := publish("a", "one")
 	tagged.Tags, tagged.Desc = new("x,y"), new("d")
 	quota := func(of persistence.CapacityOf) persistence.Op {
@@ -24,7 +24,7 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 			Quota:          new(int64(1)), MaxSize: new(int64(2)), MaxAggrCount: new(int64(3)), MaxAggrSize: new(int64(4)),
 		}
 	}
-	from := replica(t, tagged, publish("b", "one"), publish("b", "two"),
+	from := newReplica(t, tagged, publish("b", "one"), publish("b", "two"),
 		persistence.PublishGray{ConfigKey: key("a"), Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: "g", MD5: digest("g")},
 		persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now},
 		persistence.UpdateTenant{ID: "dev", Name: "Renamed", Time: now.Add(time.Hour)},
@@ -40,7 +40,7 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	s.Load(s.Create("old"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
 	empty := func(name string) *persistence.DB {
-		o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create(name))}}
+		o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create(name))}}
 		openExternal(t, o)
 		// A database that was upgraded from Nacos 2.0 still has config_info_aggr.
 		must(s.DB(name).ExecContext(t.Context(), "CREATE TABLE config_info_aggr LIKE old.config_info_aggr"))(t)
@@ -50,8 +50,8 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 		t.Fatal(err)
 	}
 	must(persistence.Move(ctx, from, empty("moved"), now))(t)
-	moved := carriedRows(t, s.DB("moved"))
-	if d := cmp.Diff(carriedRows(t, s.DB("restored")), moved); d != "" {
+	moved := comparableRows(t, s.DB("moved"))
+	if d := cmp.Diff(comparableRows(t, s.DB("restored")), moved); d != "" {
 		t.Errorf("-restored +moved:\n%s", d)
 	}
 	for _, table := range []string{"config_info_aggr", "group_capacity", "tenant_capacity"} {
@@ -65,7 +65,7 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 func TestMoveIntoNacos20(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	s.Load(s.Create("nacos"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
-	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, "nacos")}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, "nacos")}})
 	both := []persistence.Op{
 		persistence.CreateTenant{ID: "both", Name: "Both", Time: now},
 		publish("there", "x"),
@@ -77,7 +77,7 @@ func TestMoveIntoNacos20(t *testing.T) {
 	}
 	arrived := publish("new", "x")
 	arrived.Note = persistence.ArrivalNote + "old"
-	from := replica(t, append(both, arrived, persistence.CreateUser{Name: "both", Password: "p"}, persistence.CreateUser{Name: "new", Password: "p", First: "first"},
+	from := newReplica(t, append(both, arrived, persistence.CreateUser{Name: "both", Password: "p"}, persistence.CreateUser{Name: "new", Password: "p", First: "first"},
 		persistence.AddPart{ConfigKey: key("there"), Datum: "1"}, persistence.AddPart{ConfigKey: key("new"), Datum: "1"})...)
 	want := persistence.Moved{
 		Contents: persistence.Contents{Configs: 1, Users: 1}, Roles: 1, History: 1,
@@ -101,20 +101,20 @@ func TestMoveIntoNacos20(t *testing.T) {
 
 // comparableRows returns the rows of all tables except pharos_marks, without the IDs that a
 // migration reassigns.
-func carriedRows(t *testing.T, db *sql.DB) map[string][]string {
+func comparableRows(t *testing.T, db *sql.DB) map[string][]string {
 	t.Helper()
 	all := map[string][]string{}
-	for _, table := range sortedTexts(t, db, "SHOW TABLES") {
-		cols := sortedTexts(t, db, "SELECT CONCAT('QUOTE(`', column_name, '`)') FROM information_schema.columns WHERE table_schema = DATABASE() "+
+	for _, table := range querySorted(t, db, "SHOW TABLES") {
+		cols := querySorted(t, db, "SELECT CONCAT('QUOTE(`', column_name, '`)') FROM information_schema.columns WHERE table_schema = DATABASE() "+
 			"AND table_name = ? AND NOT (column_name IN ('id', 'nid') AND data_type = 'bigint')", table)
-		if rows := sortedTexts(t, db, "SELECT CONCAT_WS(' ', "+strings.Join(cols, ", ")+") FROM "+table); len(rows) > 0 && table != "pharos_marks" {
+		if rows := querySorted(t, db, "SELECT CONCAT_WS(' ', "+strings.Join(cols, ", ")+") FROM "+table); len(rows) > 0 && table != "pharos_marks" {
 			all[table] = rows
 		}
 	}
 	return all
 }
 
-func sortedTexts(t *testing.T, db *sql.DB, query string, args ...any) (all []string) {
+func querySorted(t *testing.T, db *sql.DB, query string, args ...any) (all []string) {
 	t.Helper()
 	rows, err := db.QueryContext(t.Context(), query, args...)
 	if err != nil {
@@ -137,17 +137,17 @@ func sortedTexts(t *testing.T, db *sql.DB, query string, args ...any) (all []str
 
 func TestRestoreIntoTheLayoutOfNacos3(t *testing.T) {
 	k, ctx := persistence.ConfigKey{Group: "G", DataID: "app"}, t.Context()
-	from := replica(t,
+	from := newReplica(t,
 		persistence.PublishConfig{ConfigKey: k, Writer: writer("x"), Content: "one", MD5: digest("one")},
 		persistence.PublishGray{ConfigKey: k, Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("127.0.0.1"), Content: "g", MD5: digest("g")},
 	)
 	s := mariadb.Start(t)
-	o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("third"))}, Layout: "3"}
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("third"))}, Layout: "3"}
 	if err := (persistence.Image{DB: from}).Load(ctx, openExternal(t, o), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	for _, table := range []string{"config_info", "config_info_gray", "his_config_info"} {
-		if got := sortedTexts(t, s.DB("third"), "SELECT DISTINCT tenant_id FROM "+table); !slices.Equal(got, []string{"public"}) {
+		if got := querySorted(t, s.DB("third"), "SELECT DISTINCT tenant_id FROM "+table); !slices.Equal(got, []string{"public"}) {
 			t.Errorf("%s has the tenants %q", table, got)
 		}
 	}

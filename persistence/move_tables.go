@@ -12,14 +12,14 @@ import (
 // of a restore. A restore fills empty Nacos 2.5 tables, but a migration must also handle ID
 // collisions, older schemas, Nacos 3 compatibility rows, and revocations of the same user, where
 // the later one must win.
-func movedByOps(table string) bool {
-	return slices.Contains([]string{"config_info", "config_tags_relation", "config_info_gray", "his_config_info", "pharos_revocations", endedSessions}, table)
+func isMigratedByOps(table string) bool {
+	return slices.Contains([]string{"config_info", "config_tags_relation", "config_info_gray", "his_config_info", "pharos_revocations", endedSessionsTable}, table)
 }
 
 // copyTables copies the shared tables that have no dedicated migration step.
-func (m *Moved) tables(ctx context.Context, from, to *DB) error {
-	image, tables := Image{from}, slices.DeleteFunc(sharedTables(), movedByOps)
-	rows, err := image.source().counts(ctx, tables)
+func (m *Moved) copyTables(ctx context.Context, from, to *DB) error {
+	image, tables := Image{from}, slices.DeleteFunc(sharedTables(), isMigratedByOps)
+	rows, err := image.querier().countRows(ctx, tables)
 	if err != nil {
 		return err
 	}
@@ -28,15 +28,15 @@ func (m *Moved) tables(ctx context.Context, from, to *DB) error {
 			continue
 		}
 		res, err := to.Apply(ctx, moveTable{image, table})
-		if m.unlessDenied(table, err) != nil {
+		if m.ignoreDenied(table, err) != nil {
 			return fmt.Errorf("table %s: %w", table, err)
 		}
-		m.count(table, res.N, rows[table]-res.N)
+		m.recordCounts(table, res.N, rows[table]-res.N)
 	}
 	return nil
 }
 
-func (m *Moved) count(table string, moved, kept int64) {
+func (m *Moved) recordCounts(table string, moved, kept int64) {
 	switch table {
 	case "tenant_info":
 		m.Tenants, m.Kept.Tenants = moved, kept
@@ -58,7 +58,7 @@ type moveTable struct {
 
 func (moveTable) code() opCode { return 0 }
 
-func (o moveTable) needs(*layout) string {
+func (o moveTable) requiredTable(*layout) string {
 	if strings.HasPrefix(o.table, "pharos_") {
 		return o.table
 	}
@@ -66,7 +66,7 @@ func (o moveTable) needs(*layout) string {
 }
 
 func (o moveTable) run(tx *txn) (Result, error) {
-	if o.table == aggregates && !tx.lay.aggr { // config_info has the merged content
+	if o.table == aggregatesTable && !tx.layout.hasAggr { // config_info has the merged content
 		return Result{}, nil
 	}
 	ctx := tx.Statement.Context
@@ -74,7 +74,7 @@ func (o moveTable) run(tx *txn) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	before, err := tx.source().counts(ctx, []string{o.table})
+	before, err := tx.querier().countRows(ctx, []string{o.table})
 	if err != nil {
 		return Result{}, err
 	}
@@ -82,19 +82,19 @@ func (o moveTable) run(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	if kind, ok := strings.CutSuffix(o.table, "_capacity"); ok {
-		if err := o.limits(ctx, tx, kind+"_id"); err != nil {
+		if err := o.copyLimits(ctx, tx, kind+"_id"); err != nil {
 			return Result{}, err
 		}
 	}
-	after, err := tx.source().counts(ctx, []string{o.table})
+	after, err := tx.querier().countRows(ctx, []string{o.table})
 	return Result{N: after[o.table] - before[o.table]}, err
 }
 
 // existingConfigs returns the configs that the database has, either whole or as aggregate parts.
 // Adding parts to them would change their content at the next merge.
-func (t *txn) keptConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
+func (t *txn) existingConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
 	const keys = "SELECT data_id, group_id, tenant_id FROM "
-	all, err := list(ctx, t.source(), keys+"config_info UNION ALL "+keys+aggregates, nil, scanHistoryKey)
+	all, err := queryAll(ctx, t.querier(), keys+"config_info UNION ALL "+keys+aggregatesTable, nil, scanHistoryKey)
 	kept := make(map[ConfigKey]bool, len(all))
 	for _, k := range all {
 		kept[k] = true
@@ -104,9 +104,9 @@ func (t *txn) keptConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
 
 // copyLimits copies the capacity limits that are still at their default in the target. Servers
 // create capacity rows automatically, so an existing row does not mean that an operator set it.
-func (o moveTable) limits(ctx context.Context, tx *txn, key string) error {
+func (o moveTable) copyLimits(ctx context.Context, tx *txn, key string) error {
 	for _, col := range []string{"quota", "max_size", "max_aggr_count", "max_aggr_size"} {
-		err := o.from.source().values(ctx, []string{col, key}, o.table+" WHERE "+col+" <> 0", func(row []any) error {
+		err := o.from.querier().eachRawRow(ctx, []string{col, key}, o.table+" WHERE "+col+" <> 0", func(row []any) error {
 			_, err := tx.exec("UPDATE "+o.table+" SET "+col+" = ? WHERE "+key+" = ? AND "+col+" = 0", row...)
 			return err
 		})
@@ -119,20 +119,20 @@ func (o moveTable) limits(ctx context.Context, tx *txn, key string) error {
 
 func (t *txn) columnsOf(ctx context.Context, table string) ([]string, error) {
 	query := "SELECT name FROM pragma_table_info(?)"
-	if t.lay.external {
-		query = "SELECT LOWER(column_name) FROM information_schema.columns WHERE " + t.lay.here + " AND table_name = ? ORDER BY ordinal_position"
+	if t.layout.external {
+		query = "SELECT LOWER(column_name) FROM information_schema.columns WHERE " + t.layout.schemaFilter + " AND table_name = ? ORDER BY ordinal_position"
 	}
-	cols, err := list(ctx, t.source(), query, []any{table}, scanText)
+	cols, err := queryAll(ctx, t.querier(), query, []any{table}, scanString)
 	if err == nil && len(cols) == 0 {
-		err = reason("the table does not exist")
+		err = publicError("the table does not exist")
 	}
 	return cols, err
 }
 
 // addValueAdvice appends the dialect's suggested fix to an ErrValue.
-func (d *dialect) explainMisfit(err error) error {
+func (d *dialect) addValueAdvice(err error) error {
 	if !errors.Is(err, ErrValue) {
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, d.misfit)
+	return fmt.Errorf("%w; %s", err, d.valueAdvice)
 }

@@ -33,7 +33,7 @@ func TestMove(t *testing.T) {
 	mustApply(t, from, persistence.PutPreference{User: "u", Name: "theme", Value: "dark", Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 9, Rows: 1}})
 
 	s := mariadb.Start(t)
-	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
 	mustApply(t, to, publish("there", "of its own"))
 	m := must(persistence.Move(t.Context(), from, to, now))(t)
 	want := persistence.Moved{
@@ -84,7 +84,7 @@ func TestMove(t *testing.T) {
 }
 
 // newReplica returns an embedded database that has applied ops.
-func replica(t *testing.T, ops ...persistence.Op) *persistence.DB {
+func newReplica(t *testing.T, ops ...persistence.Op) *persistence.DB {
 	t.Helper()
 	db := open(t)
 	for _, op := range ops {
@@ -97,9 +97,9 @@ func replica(t *testing.T, ops ...persistence.Op) *persistence.DB {
 // different target.
 func TestMoveHappensOnce(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
-	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
 	log := []persistence.Op{persistence.CreateUser{Name: "leaver", Password: "p"}, publish("a", "x"), publish("b", "x")}
-	a, lagging := replica(t, log...), replica(t, log[:2]...)
+	a, lagging := newReplica(t, log...), newReplica(t, log[:2]...)
 	must(persistence.Move(ctx, a, to, now))(t)
 	mustApply(t, to, persistence.RemoveUser{Name: "leaver"})
 	once := func(what string, from *persistence.DB) {
@@ -112,15 +112,15 @@ func TestMoveHappensOnce(t *testing.T) {
 
 	must(s.DB("nacos").ExecContext(ctx, "DELETE FROM pharos_marks"))(t)
 	once("a move that an earlier version noted only in the file", a)
-	once("and its replica", replica(t, log...))
+	once("and its replica", newReplica(t, log...))
 
-	if m := must(persistence.Move(ctx, replica(t, publish("c", "x")), to, now))(t); m.Configs != 1 {
+	if m := must(persistence.Move(ctx, newReplica(t, publish("c", "x")), to, now))(t); m.Configs != 1 {
 		t.Errorf("another server: %+v", m)
 	}
 	if m := must(persistence.MoveAgain(ctx, lagging, to, now))(t); m.Users != 1 {
 		t.Errorf("on demand: %+v", m)
 	}
-	other := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("other"))}})
+	other := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("other"))}})
 	if m := must(persistence.Move(ctx, a, other, now))(t); m.Configs != 2 {
 		t.Errorf("another MySQL: %+v", m)
 	}
@@ -135,11 +135,11 @@ func TestMoveCarriesEmojiAndQuotas(t *testing.T) {
 	}
 	first := publish("a", emoji)
 	first.Desc, first.Tags = new(emoji), new(emoji)
-	from := replica(t, first, publish("a", "plain"), limit("new", 1, 2), limit("there", 3, 4),
+	from := newReplica(t, first, publish("a", "plain"), limit("new", 1, 2), limit("there", 3, 4),
 		persistence.PublishGray{ConfigKey: key("a"), Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: emoji, MD5: digest(emoji)},
 		persistence.CreateTenant{ID: "dev", Name: emoji, Time: now}, persistence.CreateUser{Name: emoji, Password: "p", First: emoji},
 		persistence.PutPreference{User: emoji, Name: "n", Value: emoji, Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 99, Rows: 1}})
-	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
 	mustApply(t, to, limit("there", 9, 0))
 
 	must(s.DB("nacos").ExecContext(ctx, "ALTER TABLE his_config_info CONVERT TO CHARACTER SET utf8"))(t)

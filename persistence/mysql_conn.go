@@ -12,29 +12,29 @@ import (
 )
 
 // initMySQL sets up c's MySQL connectors, without connecting.
-func (c *connector) dialMySQL() (err error) {
-	t := c.first.Target
-	t.Logger = quiet{}
-	if err := t.Apply(mysql.BeforeConnect(c.first.prepare)); err != nil {
+func (c *connector) initMySQL() (err error) {
+	t := c.setup.Target
+	t.Logger = discardLogger{}
+	if err := t.Apply(mysql.BeforeConnect(c.setup.prepare)); err != nil {
 		return err
 	}
 	if c.Connector, err = mysql.NewConnector(t.Config); err == nil && t.TLS != nil && t.AllowFallbackToPlaintext {
 		p := t.Clone()
 		p.TLS = nil
-		c.plain, err = mysql.NewConnector(p)
+		c.plaintext, err = mysql.NewConnector(p)
 	}
 	return err
 }
 
 // discardLogger suppresses the MySQL driver's log output.
-type quiet struct{}
+type discardLogger struct{}
 
 // Print does nothing, because relevant failures are also returned as errors.
-func (quiet) Print(...any) {}
+func (discardLogger) Print(...any) {}
 
 // isHandshakeFailure reports whether a connection probably failed in the TLS handshake, meaning
 // that err is not a dial error, a timeout or a server error.
-func noHandshake(ctx context.Context, err error) bool {
+func isHandshakeFailure(ctx context.Context, err error) bool {
 	if err == nil || ctx.Err() != nil {
 		return false
 	}
@@ -53,7 +53,7 @@ func noHandshake(ctx context.Context, err error) bool {
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	res, err := c.driverConn.ExecContext(ctx, query, args)
 	if errors.Is(err, driver.ErrSkip) {
-		if e := c.oversize(ctx, args); e != nil {
+		if e := c.checkValueSizes(ctx, args); e != nil {
 			return nil, e
 		}
 	}
@@ -71,7 +71,7 @@ func (e SizeError) Error() string {
 }
 
 // checkValueSizes returns a SizeError if an argument does not fit in max_allowed_packet.
-func (c *conn) oversize(ctx context.Context, args []driver.NamedValue) error {
+func (c *conn) checkValueSizes(ctx context.Context, args []driver.NamedValue) error {
 	largest := 0
 	for _, a := range args {
 		switch v := a.Value.(type) {
@@ -81,7 +81,7 @@ func (c *conn) oversize(ctx context.Context, args []driver.NamedValue) error {
 			largest = max(largest, len(v))
 		}
 	}
-	text, err := c.one(ctx, "SELECT @@max_allowed_packet")
+	text, err := c.queryString(ctx, "SELECT @@max_allowed_packet")
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 // driverErrors maps MySQL driver errors to messages for the operator.
 //
 //nolint:gochecknoglobals // a table
-var driverErrors = map[error]reason{
+var driverErrors = map[error]publicError{
 	mysql.ErrNoTLS:             errNoTLS,
 	mysql.ErrCleartextPassword: "the database server requires a cleartext password, which is sent only over TLS; set sslMode=REQUIRED in db.url",
 	mysql.ErrUnknownPlugin:     "the db.user account uses an unsupported authentication plugin",
@@ -22,101 +22,101 @@ var driverErrors = map[error]reason{
 // (mariadb.com/kb/en/mariadb-error-codes).
 //
 //nolint:gochecknoglobals // a table
-var errorNumbers = map[uint16]serverError{
-	1062: {class: exists}, // ER_DUP_ENTRY
-	1586: {class: exists}, // ER_DUP_ENTRY_WITH_KEY_NAME
+var mysqlErrors = map[uint16]errorInfo{
+	1062: {class: classDuplicate}, // ER_DUP_ENTRY
+	1586: {class: classDuplicate}, // ER_DUP_ENTRY_WITH_KEY_NAME
 
-	1048: {class: misfit}, // ER_BAD_NULL_ERROR
-	1264: {class: misfit}, // ER_WARN_DATA_OUT_OF_RANGE
-	1265: {class: misfit}, // WARN_DATA_TRUNCATED
-	1267: {class: misfit}, // ER_CANT_AGGREGATE_2COLLATIONS
-	1292: {class: misfit}, // ER_TRUNCATED_WRONG_VALUE
-	1364: {class: misfit}, // ER_NO_DEFAULT_FOR_FIELD
-	1366: {class: misfit}, // ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, also characters that the column's character set lacks
-	1406: {class: misfit}, // ER_DATA_TOO_LONG
-	3854: {class: misfit}, // ER_CANNOT_CONVERT_STRING
-	3988: {class: misfit}, // ER_IMPOSSIBLE_STRING_CONVERSION
+	1048: {class: classBadValue}, // ER_BAD_NULL_ERROR
+	1264: {class: classBadValue}, // ER_WARN_DATA_OUT_OF_RANGE
+	1265: {class: classBadValue}, // WARN_DATA_TRUNCATED
+	1267: {class: classBadValue}, // ER_CANT_AGGREGATE_2COLLATIONS
+	1292: {class: classBadValue}, // ER_TRUNCATED_WRONG_VALUE
+	1364: {class: classBadValue}, // ER_NO_DEFAULT_FOR_FIELD
+	1366: {class: classBadValue}, // ER_TRUNCATED_WRONG_VALUE_FOR_FIELD, also characters that the column's character set lacks
+	1406: {class: classBadValue}, // ER_DATA_TOO_LONG
+	3854: {class: classBadValue}, // ER_CANNOT_CONVERT_STRING
+	3988: {class: classBadValue}, // ER_IMPOSSIBLE_STRING_CONVERSION
 
-	1044: {class: forbidden}, // ER_DBACCESS_DENIED_ERROR
-	1142: {class: forbidden}, // ER_TABLEACCESS_DENIED_ERROR
-	1143: {class: forbidden}, // ER_COLUMNACCESS_DENIED_ERROR
-	1227: {class: forbidden}, // ER_SPECIFIC_ACCESS_DENIED_ERROR
+	1044: {class: classDenied}, // ER_DBACCESS_DENIED_ERROR
+	1142: {class: classDenied}, // ER_TABLEACCESS_DENIED_ERROR
+	1143: {class: classDenied}, // ER_COLUMNACCESS_DENIED_ERROR
+	1227: {class: classDenied}, // ER_SPECIFIC_ACCESS_DENIED_ERROR
 
-	1153: {class: oversize}, // ER_NET_PACKET_TOO_LARGE
+	1153: {class: classTooLarge}, // ER_NET_PACKET_TOO_LARGE
 
-	1020: {class: again},                // ER_CHECKREAD; MariaDB, innodb_snapshot_isolation: "treated in the same way as a deadlock", on by default from 11.6.2
-	1205: {class: again},                // ER_LOCK_WAIT_TIMEOUT: "try restarting transaction"
-	1213: {class: again},                // ER_LOCK_DEADLOCK; Galera: also a conflict with another node, at the commit too (galeracluster.com, "Deadlock found")
-	1614: {class: again},                // ER_XA_RBDEADLOCK
-	1637: {class: again},                // ER_TOO_MANY_CONCURRENT_TRXS
-	3058: {class: again},                // ER_USER_LOCK_DEADLOCK
-	3101: {class: again},                // ER_TRANSACTION_ROLLBACK_DURING_COMMIT; Group Replication: two members changed the same rows
-	3572: {class: again},                // ER_LOCK_NOWAIT
-	1180: {class: again, why: whyGroup}, // ER_ERROR_DURING_COMMIT; Galera: the node left its cluster during the commit
-	3100: {class: again, why: whyGroup}, // ER_RUN_HOOK_ERROR; Group Replication: the member is leaving, or group_replication_transaction_size_limit is exceeded
+	1020: {class: classConflict},                                // ER_CHECKREAD; MariaDB, innodb_snapshot_isolation: "treated in the same way as a deadlock", on by default from 11.6.2
+	1205: {class: classConflict},                                // ER_LOCK_WAIT_TIMEOUT: "try restarting transaction"
+	1213: {class: classConflict},                                // ER_LOCK_DEADLOCK; Galera: also a conflict with another node, at the commit too (galeracluster.com, "Deadlock found")
+	1614: {class: classConflict},                                // ER_XA_RBDEADLOCK
+	1637: {class: classConflict},                                // ER_TOO_MANY_CONCURRENT_TRXS
+	3058: {class: classConflict},                                // ER_USER_LOCK_DEADLOCK
+	3101: {class: classConflict},                                // ER_TRANSACTION_ROLLBACK_DURING_COMMIT; Group Replication: two members changed the same rows
+	3572: {class: classConflict},                                // ER_LOCK_NOWAIT
+	1180: {class: classConflict, reason: reasonClusterRejected}, // ER_ERROR_DURING_COMMIT; Galera: the node left its cluster during the commit
+	3100: {class: classConflict, reason: reasonClusterRejected}, // ER_RUN_HOOK_ERROR; Group Replication: the member is leaving, or group_replication_transaction_size_limit is exceeded
 
-	1290: {class: readOnly, why: whyReadOnly}, // ER_OPTION_PREVENTS_STATEMENT: --read-only, --super-read-only; Aurora during fail-over (go-sql-driver, rejectReadOnly)
-	1792: {class: readOnly, why: whyReadOnly}, // ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION
-	1836: {class: readOnly, why: whyReadOnly}, // ER_READ_ONLY_MODE: innodb_read_only
-	1874: {class: readOnly, why: whyReadOnly}, // ER_INNODB_READ_ONLY
+	1290: {class: classReadOnly, reason: reasonReadOnly}, // ER_OPTION_PREVENTS_STATEMENT: --read-only, --super-read-only; Aurora during fail-over (go-sql-driver, rejectReadOnly)
+	1792: {class: classReadOnly, reason: reasonReadOnly}, // ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION
+	1836: {class: classReadOnly, reason: reasonReadOnly}, // ER_READ_ONLY_MODE: innodb_read_only
+	1874: {class: classReadOnly, reason: reasonReadOnly}, // ER_INNODB_READ_ONLY
 
-	3:    {class: away, why: whyFull}, // EE_WRITE
-	28:   {class: away, why: whyFull}, // ENOSPC of the server's system
-	1021: {class: away, why: whyFull}, // ER_DISK_FULL
-	1026: {class: away, why: whyFull}, // ER_ERROR_ON_WRITE
-	1030: {class: away, why: whyFull}, // ER_GET_ERRNO: an error of the storage engine, mostly 28
-	1114: {class: away, why: whyFull}, // ER_RECORD_FILE_FULL
+	3:    {class: classUnavailable, reason: reasonDiskFull}, // EE_WRITE
+	28:   {class: classUnavailable, reason: reasonDiskFull}, // ENOSPC of the server's system
+	1021: {class: classUnavailable, reason: reasonDiskFull}, // ER_DISK_FULL
+	1026: {class: classUnavailable, reason: reasonDiskFull}, // ER_ERROR_ON_WRITE
+	1030: {class: classUnavailable, reason: reasonDiskFull}, // ER_GET_ERRNO: an error of the storage engine, mostly 28
+	1114: {class: classUnavailable, reason: reasonDiskFull}, // ER_RECORD_FILE_FULL
 
-	1040: {class: away, why: whyLimit}, // ER_CON_COUNT_ERROR
-	1203: {class: away, why: whyLimit}, // ER_TOO_MANY_USER_CONNECTIONS
-	1226: {class: away, why: whyLimit}, // ER_USER_LIMIT_REACHED
+	1040: {class: classUnavailable, reason: reasonConnLimit}, // ER_CON_COUNT_ERROR
+	1203: {class: classUnavailable, reason: reasonConnLimit}, // ER_TOO_MANY_USER_CONNECTIONS
+	1226: {class: classUnavailable, reason: reasonConnLimit}, // ER_USER_LIMIT_REACHED
 
-	1045: {class: unfit, why: whyLogin},                                                                      // ER_ACCESS_DENIED_ERROR
-	1049: {class: unfit, why: whyNoDatabase},                                                                 // ER_BAD_DB_ERROR
-	1698: {class: unfit, why: whyLogin},                                                                      // ER_ACCESS_DENIED_NO_PASSWORD_ERROR
-	1820: {class: unfit, why: "the db.user account's password has expired"},                                  // ER_MUST_CHANGE_PASSWORD
-	1862: {class: unfit, why: "the db.user account's password has expired"},                                  // ER_MUST_CHANGE_PASSWORD_LOGIN
-	3118: {class: unfit, why: "the db.user account is locked"},                                               // ER_ACCOUNT_HAS_BEEN_LOCKED
-	4151: {class: unfit, why: "the db.user account is locked"},                                               // ER_ACCOUNT_HAS_BEEN_LOCKED of MariaDB
-	1129: {class: away, why: "the database server has blocked this host; run FLUSH HOSTS"},                   // ER_HOST_IS_BLOCKED
-	1130: {class: unfit, why: "the database server does not allow connections from this host"},               // ER_HOST_NOT_PRIVILEGED
-	3159: {class: unfit, why: "the database server requires TLS; set sslMode=REQUIRED in db.url"},            // ER_SECURE_TRANSPORT_REQUIRED
-	1047: {class: away, why: "the database server has lost quorum or is still syncing with its cluster"},     // ER_UNKNOWN_COM_ERROR; Galera: "WSREP has not yet prepared node for application use"
-	3098: {class: away, why: "a table does not meet a Group Replication requirement, such as a primary key"}, // ER_BEFORE_DML_VALIDATION_ERROR
+	1045: {class: classMisconfigured, reason: reasonLogin},                                                                  // ER_ACCESS_DENIED_ERROR
+	1049: {class: classMisconfigured, reason: reasonNoDatabase},                                                             // ER_BAD_DB_ERROR
+	1698: {class: classMisconfigured, reason: reasonLogin},                                                                  // ER_ACCESS_DENIED_NO_PASSWORD_ERROR
+	1820: {class: classMisconfigured, reason: "the db.user account's password has expired"},                                 // ER_MUST_CHANGE_PASSWORD
+	1862: {class: classMisconfigured, reason: "the db.user account's password has expired"},                                 // ER_MUST_CHANGE_PASSWORD_LOGIN
+	3118: {class: classMisconfigured, reason: "the db.user account is locked"},                                              // ER_ACCOUNT_HAS_BEEN_LOCKED
+	4151: {class: classMisconfigured, reason: "the db.user account is locked"},                                              // ER_ACCOUNT_HAS_BEEN_LOCKED of MariaDB
+	1129: {class: classUnavailable, reason: "the database server has blocked this host; run FLUSH HOSTS"},                   // ER_HOST_IS_BLOCKED
+	1130: {class: classMisconfigured, reason: "the database server does not allow connections from this host"},              // ER_HOST_NOT_PRIVILEGED
+	3159: {class: classMisconfigured, reason: "the database server requires TLS; set sslMode=REQUIRED in db.url"},           // ER_SECURE_TRANSPORT_REQUIRED
+	1047: {class: classUnavailable, reason: "the database server has lost quorum or is still syncing with its cluster"},     // ER_UNKNOWN_COM_ERROR; Galera: "WSREP has not yet prepared node for application use"
+	3098: {class: classUnavailable, reason: "a table does not meet a Group Replication requirement, such as a primary key"}, // ER_BEFORE_DML_VALIDATION_ERROR
 
-	1053: {class: away}, // ER_SERVER_SHUTDOWN
-	1152: {class: away}, // ER_ABORTING_CONNECTION
-	1158: {class: away}, // ER_NET_READ_ERROR
-	1159: {class: away}, // ER_NET_READ_INTERRUPTED
-	1160: {class: away}, // ER_NET_ERROR_ON_WRITE
-	1161: {class: away}, // ER_NET_WRITE_INTERRUPTED
-	1184: {class: away}, // ER_NEW_ABORTING_CONNECTION
-	1317: {class: away}, // ER_QUERY_INTERRUPTED
-	1927: {class: away}, // ER_CONNECTION_KILLED of MariaDB
-	1969: {class: away}, // ER_STATEMENT_TIMEOUT of MariaDB
-	3024: {class: away}, // ER_QUERY_TIMEOUT
-	3169: {class: away}, // ER_SESSION_WAS_KILLED
-	4031: {class: away}, // ER_CLIENT_INTERACTION_TIMEOUT
+	1053: {class: classUnavailable}, // ER_SERVER_SHUTDOWN
+	1152: {class: classUnavailable}, // ER_ABORTING_CONNECTION
+	1158: {class: classUnavailable}, // ER_NET_READ_ERROR
+	1159: {class: classUnavailable}, // ER_NET_READ_INTERRUPTED
+	1160: {class: classUnavailable}, // ER_NET_ERROR_ON_WRITE
+	1161: {class: classUnavailable}, // ER_NET_WRITE_INTERRUPTED
+	1184: {class: classUnavailable}, // ER_NEW_ABORTING_CONNECTION
+	1317: {class: classUnavailable}, // ER_QUERY_INTERRUPTED
+	1927: {class: classUnavailable}, // ER_CONNECTION_KILLED of MariaDB
+	1969: {class: classUnavailable}, // ER_STATEMENT_TIMEOUT of MariaDB
+	3024: {class: classUnavailable}, // ER_QUERY_TIMEOUT
+	3169: {class: classUnavailable}, // ER_SESSION_WAS_KILLED
+	4031: {class: classUnavailable}, // ER_CLIENT_INTERACTION_TIMEOUT
 }
 
 // isolationFallback chooses the isolation level for the next attempt at a transaction. With
 // innodb_snapshot_isolation, MariaDB aborts a transaction that locks any row changed since it
 // began, even an adjacent row, so a writer can lose every attempt. Under READ COMMITTED, the writer
 // waits for the lock instead.
-type isolation struct {
-	next    sql.IsolationLevel
-	refused bool
+type isolationFallback struct {
+	next        sql.IsolationLevel
+	unsupported bool
 }
 
 // classify returns the class of an attempt's error, and updates the level for the next attempt.
-func (i *isolation) after(err error) class {
+func (i *isolationFallback) classify(err error) errorClass {
 	const checkRead, binlogOfStatements = 1020, 1665 // ER_CHECKREAD, ER_BINLOG_STMT_MODE_AND_ROW_ENGINE
 	switch m, ok := errors.AsType[*mysql.MySQLError](err); {
-	case ok && m.Number == checkRead && !i.refused:
+	case ok && m.Number == checkRead && !i.unsupported:
 		i.next = sql.LevelReadCommitted
 	case ok && m.Number == binlogOfStatements && i.next == sql.LevelReadCommitted:
-		*i = isolation{refused: true}
-		return again
+		*i = isolationFallback{unsupported: true}
+		return classConflict
 	}
 	return classOf(err)
 }

@@ -25,7 +25,7 @@ func TestMySQLErrors(t *testing.T) {
 	name := s.Create("nacos")
 	var log bytes.Buffer
 	db := openExternal(t, persistence.ExternalOptions{
-		Sources: []jdbc.Source{source(s, name)}, Pool: persistence.Pool{Max: 1}, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		Sources: []jdbc.Source{jdbcSource(s, name)}, Pool: persistence.Pool{Max: 1}, Log: slog.New(slog.NewTextHandler(&log, nil)),
 	})
 	raw := s.DB(name)
 	for i, tc := range []struct {
@@ -67,13 +67,13 @@ func TestMySQLErrors(t *testing.T) {
 
 // A conflicting transaction is retried under READ COMMITTED. It must still succeed if
 // statement-based binary logging rejects that level.
-func TestMySQLConflictWithALogOfStatements(t *testing.T) {
+func TestMySQLConflictWithStatementBinlog(t *testing.T) {
 	t.Parallel()
 	s := mariadb.Start(t, "--log-bin", "--server-id=1", "--binlog-format=STATEMENT", "--log-bin-trust-function-creators")
-	o := at(s, s.Create("nacos"), "")
+	o := optionsFor(s, s.Create("nacos"), "")
 	o.Pool.Max = 1
 	db := openExternal(t, o)
-	run(t, s, "nacos", "CREATE TRIGGER fault BEFORE INSERT ON config_info FOR EACH ROW BEGIN IF COALESCE(@lost, 0) < 2 THEN "+
+	mustExec(t, s, "nacos", "CREATE TRIGGER fault BEFORE INSERT ON config_info FOR EACH ROW BEGIN IF COALESCE(@lost, 0) < 2 THEN "+
 		"SET @lost = COALESCE(@lost, 0) + 1; SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020, MESSAGE_TEXT = 'x'; END IF; END")
 	mustApply(t, db, publish("a", "text"))
 }
@@ -82,11 +82,11 @@ func TestMySQLConflictWithALogOfStatements(t *testing.T) {
 // writes switch over.
 func TestMySQLFailoverBehindName(t *testing.T) {
 	t.Parallel()
-	name := &alias{t: t}
+	name := &tcpProxy{t: t}
 	servers := []*mariadb.Server{mariadb.Start(t), mariadb.Start(t)}
 	var src jdbc.Source
 	for i, s := range servers {
-		direct := source(s, s.Create("nacos"))
+		direct := jdbcSource(s, s.Create("nacos"))
 		mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{direct}}), publish("where", strconv.Itoa(i)))
 		for _, q := range []string{"CREATE USER app@'127.0.0.1' IDENTIFIED BY 'app'", "GRANT ALL ON nacos.* TO app@'127.0.0.1'"} { // a user who cannot write to a read-only server
 			if _, err := s.DB("").ExecContext(t.Context(), q); err != nil {
@@ -106,8 +106,8 @@ func TestMySQLFailoverBehindName(t *testing.T) {
 	}
 	lead(1, 0)
 	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}})
-	told := make(chan struct{}, 8)
-	db.ObserveRestore(func() { told <- struct{}{} })
+	notified := make(chan struct{}, 8)
+	db.ObserveRestore(func() { notified <- struct{}{} })
 	where := func() string { return must(db.Config(t.Context(), key("where")))(t).Content }
 	if got := where(); got != "0" {
 		t.Fatal(got)
@@ -117,15 +117,15 @@ func TestMySQLFailoverBehindName(t *testing.T) {
 	if got := where(); got != "1" {
 		t.Errorf("after a write, reads come from server %s", got)
 	}
-	wait.Receive(t, "observers are told", told)
+	wait.Receive(t, "observers are told", notified)
 	lead(1, 0)
 	persistence.Look(db) // instead of waiting for the periodic probe
 	wait.True(t, "reads leave the read-only server by themselves", func() bool { return where() == "0" })
-	wait.Receive(t, "observers are told", told)
+	wait.Receive(t, "observers are told", notified)
 }
 
 // tcpProxy forwards connections to a local port that the test can change.
-type alias struct {
+type tcpProxy struct {
 	t      *testing.T
 	to     atomic.Int64 // target port
 	addr   net.Listener
@@ -133,7 +133,7 @@ type alias struct {
 }
 
 // listen starts the proxy if necessary and returns its port.
-func (a *alias) listen() string {
+func (a *tcpProxy) listen() string {
 	a.t.Helper()
 	if a.addr == nil {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -148,7 +148,7 @@ func (a *alias) listen() string {
 	return port
 }
 
-func (a *alias) serve() {
+func (a *tcpProxy) serve() {
 	for {
 		in, err := a.addr.Accept()
 		if err != nil {
@@ -161,7 +161,7 @@ func (a *alias) serve() {
 		}
 		for _, way := range [][2]net.Conn{{in, out}, {out, in}} {
 			go func() {
-				_, _ = io.Copy(unlessSilent{way[0], a}, way[1]) // until either side closes
+				_, _ = io.Copy(droppingWriter{way[0], a}, way[1]) // until either side closes
 				if a.silent.Load() {
 					<-a.t.Context().Done()
 				}
@@ -171,12 +171,12 @@ func (a *alias) serve() {
 	}
 }
 
-type unlessSilent struct {
+type droppingWriter struct {
 	to net.Conn
-	of *alias
+	of *tcpProxy
 }
 
-func (w unlessSilent) Write(b []byte) (int, error) {
+func (w droppingWriter) Write(b []byte) (int, error) {
 	if w.of.silent.Load() {
 		return len(b), nil
 	}

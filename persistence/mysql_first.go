@@ -15,10 +15,10 @@ import (
 
 // hostSetup does the one-time work that a URL requires before the first connection: creating the
 // database and determining the time zone.
-type firstTime struct {
+type hostSetup struct {
 	*jdbc.Target
 
-	kept *keptZone // nil if the URL or the process determines the zone
+	zone *zoneResolver // nil if the URL or the process determines the zone
 
 	mu   sync.Mutex // guards the fields below; held during initialize
 	done bool
@@ -27,14 +27,14 @@ type firstTime struct {
 
 // prepare is the MySQL driver's BeforeConnect hook. It receives a separate copy of the settings for
 // each connection, which matters because the driver removes TLS from them if the server lacks it.
-func (f *firstTime) prepare(ctx context.Context, c *mysql.Config) error {
-	if !f.Create && !f.Zoned && f.kept == nil {
+func (f *hostSetup) prepare(ctx context.Context, c *mysql.Config) error {
+	if !f.Create && !f.Zoned && f.zone == nil {
 		return nil
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.done {
-		if err := f.ask(ctx, c.Clone()); err != nil {
+		if err := f.initialize(ctx, c.Clone()); err != nil {
 			return err
 		}
 		f.done = true
@@ -47,7 +47,7 @@ func (f *firstTime) prepare(ctx context.Context, c *mysql.Config) error {
 
 // initialize creates the database and determines the time zone as needed, on a connection with no
 // default database.
-func (f *firstTime) ask(ctx context.Context, c *mysql.Config) (err error) {
+func (f *hostSetup) initialize(ctx context.Context, c *mysql.Config) (err error) {
 	c.DBName = ""
 	if err := c.Apply(mysql.BeforeConnect(func(context.Context, *mysql.Config) error { return nil })); err != nil {
 		return err
@@ -71,16 +71,16 @@ func (f *firstTime) ask(ctx context.Context, c *mysql.Config) (err error) {
 			return err
 		}
 	}
-	if f.kept != nil {
+	if f.zone != nil {
 		if _, err = m.ExecContext(ctx, "USE "+database, nil); err == nil {
-			f.loc, err = f.kept.choose(ctx, &conn{driverConn: m}, mysqlDialect)
+			f.loc, err = f.zone.choose(ctx, &conn{driverConn: m}, mysqlDialect)
 		}
 		return err
 	}
 	if !f.Zoned {
 		return nil
 	}
-	name, err := (&conn{driverConn: m}).one(ctx, "SELECT IF(@@session.time_zone = 'SYSTEM', @@system_time_zone, @@session.time_zone)")
+	name, err := (&conn{driverConn: m}).queryString(ctx, "SELECT IF(@@session.time_zone = 'SYSTEM', @@system_time_zone, @@session.time_zone)")
 	if err != nil {
 		return err
 	}

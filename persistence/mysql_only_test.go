@@ -20,19 +20,19 @@ func startMySQL(t *testing.T, options ...string) *mariadb.Server {
 // Managed MySQL services often set sql_require_primary_key.
 func TestMySQLRequiresPrimaryKeys(t *testing.T) {
 	s := startMySQL(t, "--sql-require-primary-key=ON")
-	for name, fn := range operations {
-		t.Run(name, func(t *testing.T) { fn(t, openExternal(t, at(s, s.Create("nacos"), ""))) })
+	for name, fn := range operationTests {
+		t.Run(name, func(t *testing.T) { fn(t, openExternal(t, optionsFor(s, s.Create("nacos"), ""))) })
 	}
-	mustApply(t, openExternal(t, at(s, "nacos", "")), publish("after-a-restart", "one"))
+	mustApply(t, openExternal(t, optionsFor(s, "nacos", "")), publish("after-a-restart", "one"))
 }
 
-// TestSilentFailures shows that the limit releases locks. It must not close pooled connections.
+// The idle limit must not close pooled connections. TestUnresponsiveHost shows that it frees locks.
 func TestMySQLWaitTimeoutEndsWithItsTransaction(t *testing.T) {
 	s := startMySQL(t, "--wait-timeout=777")
-	o := at(s, s.Create("nacos"), "")
+	o := optionsFor(s, s.Create("nacos"), "")
 	o.Pool.Max = 1
 	db := openExternal(t, o)
-	run(t, s, "nacos", "CREATE TRIGGER observe BEFORE INSERT ON config_info FOR EACH ROW SET NEW.c_use = @@session.wait_timeout")
+	mustExec(t, s, "nacos", "CREATE TRIGGER observe BEFORE INSERT ON config_info FOR EACH ROW SET NEW.c_use = @@session.wait_timeout")
 	rejected := publish("a", "two")
 	rejected.CAS = "another digest"
 	for _, op := range []persistence.Op{publish("a", "one"), rejected} { // a commit and a rollback

@@ -15,11 +15,11 @@ import (
 
 // loadNacosDump loads a database dump from a real Nacos server, and returns options whose URL has
 // no time zone.
-func nacosDump(t *testing.T, s *mariadb.Server, version string) (*sql.DB, persistence.ExternalOptions) {
+func loadNacosDump(t *testing.T, s *mariadb.Server, version string) (*sql.DB, persistence.ExternalOptions) {
 	t.Helper()
 	name := s.Create("nacos")
 	s.Load(name, filepath.Join("testdata", "mysql", "nacos-"+version+".sql"))
-	src := source(s, name)
+	src := jdbcSource(s, name)
 	src.URL = regexp.MustCompile(`(server|connection)Time[zZ]one=[^&]*`).ReplaceAllString(src.URL, "")
 	return s.DB(name), persistence.ExternalOptions{Sources: []jdbc.Source{src}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
 }
@@ -30,7 +30,7 @@ func runSQL(t *testing.T, raw *sql.DB, statements string) {
 }
 
 // insertAppSQL returns a statement that inserts the config G/app.
-func appRow(tenant, content, year, user string) string {
+func insertAppSQL(tenant, content, year, user string) string {
 	at := "'" + year + "-01-01'"
 	return "INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified, src_user) VALUES ('app', 'G', '" +
 		tenant + "', '" + content + "', MD5('" + content + "'), " + at + ", " + at + ", '" + user + "');"
@@ -62,7 +62,7 @@ func TestPublicNamespace(t *testing.T) {
 		earlier = "INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified, src_user) SELECT data_id, group_id, 'public'," +
 			" content, md5, gmt_create, gmt_modified, '" + twin + "' FROM config_info WHERE tenant_id = '' AND data_id <> 'app';"
 	)
-	live, stale, fresh := appRow("", "real", "2020", "ann"), appRow("public", "stray", "2019", "bob"), appRow("public", "stray", "2037", "bob")
+	live, stale, fresh := insertAppSQL("", "real", "2020", "ann"), insertAppSQL("public", "stray", "2019", "bob"), insertAppSQL("public", "stray", "2037", "bob")
 	s := mariadb.Start(t)
 	for _, tt := range []struct {
 		name, version, rows, layout string
@@ -83,14 +83,14 @@ func TestPublicNamespace(t *testing.T) {
 		{name: "3 and a row without a twin", version: "3.0.3", rows: stale, server: "stray", mover: "stray"},
 		{name: "3 and a row of an older node", version: "3.0.3", rows: live, server: "real", mover: "refused", writes: true},
 		{name: "3 and a conflict", version: "3.0.3", rows: live + stale, server: "refused", mover: "refused"},
-		{name: "back from 3 to 2", version: "3.0.3", rows: live + appRow("public", "old", "2019", twin), server: "refused", mover: "refused"},
+		{name: "back from 3 to 2", version: "3.0.3", rows: live + insertAppSQL("public", "old", "2019", twin), server: "refused", mover: "refused"},
 		{name: "mistaken 2.0", version: "2.0.3", rows: live + stale + earlier, server: "stray", mover: "refused", hidden: true, mistaken: true},
 		{name: "mistaken 2.5", version: "2.5.1", rows: live + stale + earlier, server: "stray", mover: "refused", hidden: true, mistaken: true},
-		{name: "mistaken, then changed", version: "2.5.1", rows: earlier + live + appRow("public", "old", "2019", twin), server: "real", mover: "refused", mistaken: true, writes: true},
+		{name: "mistaken, then changed", version: "2.5.1", rows: earlier + live + insertAppSQL("public", "old", "2019", twin), server: "real", mover: "refused", mistaken: true, writes: true},
 		{name: "the way out", version: "2.5.1", rows: live + stale + earlier, layout: "2", server: "real", mover: "real", hidden: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			raw, o := nacosDump(t, s, tt.version)
+			raw, o := loadNacosDump(t, s, tt.version)
 			runSQL(t, raw, tt.rows)
 			sum := func() (n int64) {
 				if err := raw.QueryRowContext(t.Context(), "CHECKSUM TABLE config_info").Scan(new(string), &n); err != nil {
@@ -120,8 +120,8 @@ func TestPublicNamespace(t *testing.T) {
 		})
 	}
 	t.Run("the check after a refused start", func(t *testing.T) {
-		raw, o := nacosDump(t, s, "3.0.3")
-		runSQL(t, raw, live+appRow("public", "old", "2019", twin))
+		raw, o := loadNacosDump(t, s, "3.0.3")
+		runSQL(t, raw, live+insertAppSQL("public", "old", "2019", twin))
 		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
 		if got, _ := servedApp(t, o); got != "refused" || persistence.CheckLayout(t.Context(), o) == nil {
 			t.Errorf("served %q, or the check has passed", got)
@@ -134,7 +134,7 @@ func TestPublicNamespace(t *testing.T) {
 		}
 	})
 	t.Run("a stray row beside a server that has run", func(t *testing.T) {
-		raw, o := nacosDump(t, s, "2.5.1")
+		raw, o := loadNacosDump(t, s, "2.5.1")
 		runSQL(t, raw, none+live)
 		servedApp(t, o)
 		runSQL(t, raw, fresh)
@@ -159,8 +159,8 @@ func TestZoneIsChosenOnce(t *testing.T) {
 	}
 	fill := func(t *testing.T) (*sql.DB, persistence.ExternalOptions) {
 		t.Helper()
-		raw, o := nacosDump(t, s, "2.5.1")
-		runSQL(t, raw, appRow("", "real", "2020", "ann"))
+		raw, o := loadNacosDump(t, s, "2.5.1")
+		runSQL(t, raw, insertAppSQL("", "real", "2020", "ann"))
 		return raw, o
 	}
 	local := time.Now().Location()
@@ -187,14 +187,14 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		})
 	}
 	t.Run("a restore before the first start", func(t *testing.T) {
-		raw, o := nacosDump(t, s, "2.5.1")
+		raw, o := loadNacosDump(t, s, "2.5.1")
 		runSQL(t, raw, "DELETE FROM config_info; DELETE FROM tenant_info;")
 		command := o
 		command.Mirror, command.Zone = "", east
 		if err := must(persistence.OpenExternal(t.Context(), command))(t).Close(); err != nil {
 			t.Fatal(err)
 		}
-		runSQL(t, raw, appRow("", "real", "2020", "ann")+"CREATE TABLE pharos_preferences (username varchar(50), name varchar(50), value text);")
+		runSQL(t, raw, insertAppSQL("", "real", "2020", "ann")+"CREATE TABLE pharos_preferences (username varchar(50), name varchar(50), value text);")
 		check(t, o, east, jdbc.Zone(east), false)
 	})
 	t.Run("a server that has data", func(t *testing.T) {
@@ -213,7 +213,7 @@ func TestZoneIsChosenOnce(t *testing.T) {
 // The tables of Nacos 3.2 decide where public configs go even if there are none yet.
 func TestEmptyPublicNamespaceOfNacos3(t *testing.T) {
 	t.Parallel()
-	raw, o := nacosDump(t, mariadb.Start(t), "2.5.1")
+	raw, o := loadNacosDump(t, mariadb.Start(t), "2.5.1")
 	runSQL(t, raw, "DELETE FROM config_info; CREATE TABLE ai_resource (id int PRIMARY KEY);")
 	op := publish("a", "one")
 	op.Tenant = ""

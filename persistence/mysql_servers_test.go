@@ -20,13 +20,13 @@ import (
 
 // The server from mariadb.Start has unusual TLS, character set and packet size settings, which must
 // all work.
-func TestMySQLAwkward(t *testing.T) {
+func TestMySQLUnusualServerSettings(t *testing.T) {
 	if mariadb.IsMySQL() { // the options that imitate MySQL 5.7 are MariaDB's
 		need.Target(t, "test")
 	}
 	s, plain := mariadb.Start(t), mariadb.Start(t, mariadb.Plain()...)
 	name := s.Create("nacos")
-	src := source(s, name)
+	src := jdbcSource(s, name)
 	t.Run("TLS of a MySQL 5.7", func(t *testing.T) {
 		src := src
 		src.URL += "&sslMode=REQUIRED"
@@ -55,7 +55,7 @@ func TestMySQLAwkward(t *testing.T) {
 		}
 	})
 	t.Run("no TLS where it is demanded", func(t *testing.T) {
-		src := source(plain, plain.Create("nacos"))
+		src := jdbcSource(plain, plain.Create("nacos"))
 		mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}}), publish("a", "one"))
 		src.URL += "&requireSSL=true"
 		if _, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}}); err == nil || !strings.Contains(err.Error(), "db.url requires TLS") {
@@ -67,7 +67,7 @@ func TestMySQLAwkward(t *testing.T) {
 			t.Fatal(err)
 		}
 		name := plain.Create("zoned")
-		src := source(plain, name)
+		src := jdbcSource(plain, name)
 		src.URL = strings.Replace(src.URL, "serverTimezone=UTC", "connectionTimeZone=SERVER", 1)
 		db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 		mustApply(t, db, publish("zoned", "text"))
@@ -109,7 +109,7 @@ func TestMySQLAwkward(t *testing.T) {
 }
 
 // The last two values of read_only exist since MariaDB 12.
-func TestSwitchedOn(t *testing.T) {
+func TestReadOnlyVariableValues(t *testing.T) {
 	for value, want := range map[string]bool{"0": false, "OFF": false, "off": false, "1": true, "ON": true, "NO_LOCK": true, "NO_LOCK_NO_ADMIN": true} {
 		if got := persistence.SwitchedOn(value); got != want {
 			t.Errorf("%s: %t", value, got)

@@ -34,7 +34,7 @@ func checksums(t *testing.T, raw *sql.DB) map[string]string {
 // This test adds stray rows, which Nacos did not serve, to real Nacos databases. Pharos must either
 // serve the same data as Nacos, or fail to start without writing anything until the layout is
 // configured.
-func TestTakeoverWithStrays(t *testing.T) {
+func TestTakeoverWithStrayRows(t *testing.T) {
 	shadow := func(year string) string {
 		return "INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified) SELECT data_id, group_id, 'public', 'stray', MD5('stray'), '" +
 			year + "-01-01', '" + year + "-01-01' FROM config_info WHERE tenant_id = '' ORDER BY id LIMIT 2"
@@ -43,7 +43,7 @@ func TestTakeoverWithStrays(t *testing.T) {
 	s := mariadb.Start(t)
 	for _, tt := range []struct {
 		name, version, rows string
-		refused             bool
+		rejection           bool
 	}{
 		{"old rows in 2.0", "2.0.3", shadow("2019"), false},
 		{"new rows in 2.0", "2.0.3", shadow("2037"), false},
@@ -60,8 +60,8 @@ func TestTakeoverWithStrays(t *testing.T) {
 				t.Fatal("no stray row was made")
 			}
 			before := checksums(t, raw)
-			o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
-			if tt.refused {
+			o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
+			if tt.rejection {
 				if _, err := persistence.OpenExternal(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pharos.db.layout") {
 					t.Fatalf("want a refusal that names the setting: %v", err)
 				}
@@ -70,13 +70,13 @@ func TestTakeoverWithStrays(t *testing.T) {
 				}
 				o.Layout = tt.version[:1]
 			}
-			db, n := openExternal(t, o), readNacos(t, tt.version)
+			db, n := openExternal(t, o), readRecording(t, tt.version)
 			for _, want := range n.Configs {
 				c := must(db.Config(t.Context(), n.key(want)))(t)
 				if c == nil {
 					t.Fatalf("%v is not there", n.key(want))
 				}
-				body(t, c.DataID, want, c.Content)
+				checkContent(t, c.DataID, want, c.Content)
 			}
 			n.checkGrays(t, db)
 			n.checkHistory(t, db)

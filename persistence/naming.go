@@ -39,7 +39,7 @@ type PutService struct {
 }
 
 func (PutService) code() opCode  { return opPutService }
-func (PutService) refusesFirst() {}
+func (PutService) rejectsEarly() {}
 
 func (o PutService) run(tx *txn) (Result, error) {
 	n, err := tx.exec("INSERT INTO pharos_service (namespace, grp, name, ephemeral, threshold, metadata, selector) VALUES (?,?,?,?,?,?,?) ON CONFLICT DO NOTHING",
@@ -62,7 +62,7 @@ type RemoveService struct {
 }
 
 func (RemoveService) code() opCode  { return opRemoveService }
-func (RemoveService) refusesFirst() {}
+func (RemoveService) rejectsEarly() {}
 
 func (o RemoveService) run(tx *txn) (Result, error) {
 	if _, err := tx.exec("DELETE FROM pharos_cluster"+whereService, o.args()...); err != nil {
@@ -90,17 +90,17 @@ type PutCluster struct {
 }
 
 func (PutCluster) code() opCode  { return opPutCluster }
-func (PutCluster) refusesFirst() {}
+func (PutCluster) rejectsEarly() {}
 
 func (o PutCluster) run(tx *txn) (Result, error) {
-	made, err := tx.exec("INSERT INTO pharos_service (namespace, grp, name, ephemeral, threshold, metadata, selector) VALUES (?,?,?,?,?,?,?) ON CONFLICT DO NOTHING",
+	inserted, err := tx.exec("INSERT INTO pharos_service (namespace, grp, name, ephemeral, threshold, metadata, selector) VALUES (?,?,?,?,?,?,?) ON CONFLICT DO NOTHING",
 		o.args(o.New.Ephemeral, o.New.Threshold, o.New.Metadata, o.New.Selector)...)
 	if err != nil {
 		return Result{}, err
 	}
 	n, err := tx.exec("INSERT OR REPLACE INTO pharos_cluster (namespace, grp, name, cluster, check_port, use_instance_port, checker, metadata) VALUES (?,?,?,?,?,?,?,?)",
 		o.args(o.Cluster.Cluster, o.CheckPort, o.UseInstancePort, o.Checker, o.Metadata)...)
-	return Result{N: n, Created: made > 0}, err
+	return Result{N: n, Created: inserted > 0}, err
 }
 
 // Instance is a persistent instance.
@@ -121,11 +121,11 @@ type Instance struct {
 type PutInstance struct{ Instance }
 
 func (PutInstance) code() opCode  { return opPutInstance }
-func (PutInstance) refusesFirst() {}
+func (PutInstance) rejectsEarly() {}
 
 func (o PutInstance) run(tx *txn) (Result, error) {
 	var ephemeral bool
-	if _, err := tx.one("SELECT ephemeral FROM pharos_service"+whereService, o.args(), &ephemeral); err != nil || ephemeral {
+	if _, err := tx.queryRow("SELECT ephemeral FROM pharos_service"+whereService, o.args(), &ephemeral); err != nil || ephemeral {
 		return Result{}, firstErr(err, ErrConflict)
 	}
 	n, err := tx.exec("INSERT OR REPLACE INTO pharos_instance (namespace, grp, name, ip, port, cluster, weight, healthy, enabled, metadata, instance_id) VALUES (?,?,?,?,?,?,?,?,?,?,?)",
@@ -141,7 +141,7 @@ type RemoveInstance struct {
 }
 
 func (RemoveInstance) code() opCode  { return opRemoveInstance }
-func (RemoveInstance) refusesFirst() {}
+func (RemoveInstance) rejectsEarly() {}
 
 func (o RemoveInstance) run(tx *txn) (Result, error) {
 	n, err := tx.exec("DELETE FROM pharos_instance"+whereService+" AND ip = ? AND port = ?", o.args(o.IP, o.Port)...)
@@ -158,7 +158,7 @@ type SetHealth struct {
 }
 
 func (SetHealth) code() opCode  { return opSetHealth }
-func (SetHealth) refusesFirst() {}
+func (SetHealth) rejectsEarly() {}
 
 func (o SetHealth) run(tx *txn) (Result, error) {
 	n, err := tx.exec("UPDATE pharos_instance SET healthy = ?"+whereService+" AND ip = ? AND port = ?",
@@ -184,7 +184,7 @@ type PutOverlays struct {
 }
 
 func (PutOverlays) code() opCode  { return opPutOverlays }
-func (PutOverlays) refusesFirst() {}
+func (PutOverlays) rejectsEarly() {}
 
 func (o PutOverlays) run(tx *txn) (res Result, err error) {
 	for _, v := range o.Overlays {
@@ -206,7 +206,7 @@ type RemoveOverlays struct {
 }
 
 func (RemoveOverlays) code() opCode  { return opRemoveOverlays }
-func (RemoveOverlays) refusesFirst() {}
+func (RemoveOverlays) rejectsEarly() {}
 
 func (o RemoveOverlays) run(tx *txn) (res Result, err error) {
 	for _, v := range o.Overlays {
@@ -223,7 +223,7 @@ func (o RemoveOverlays) run(tx *txn) (res Result, err error) {
 type SetSwitch struct{ Entry, Value string }
 
 func (SetSwitch) code() opCode  { return opSetSwitch }
-func (SetSwitch) refusesFirst() {}
+func (SetSwitch) rejectsEarly() {}
 
 func (o SetSwitch) run(tx *txn) (Result, error) {
 	n, err := tx.exec("INSERT OR REPLACE INTO pharos_switch (entry, value) VALUES (?,?)", o.Entry, o.Value)

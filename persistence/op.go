@@ -34,7 +34,7 @@ type Result struct {
 }
 
 // normalizeTags returns a request's tags as a query would return them after they are stored.
-func joinTags(tags *string) *string {
+func normalizeTags(tags *string) *string {
 	items := splitTags(tags)
 	if len(items) == 0 {
 		return nil
@@ -90,26 +90,26 @@ const LogVersion = 6
 
 // minLogVersions maps each op added after version 1 to the LogVersion that introduced it. To add an
 // op, update decoders, this table and LogVersion together.
-var since = map[opCode]int{ //nolint:gochecknoglobals // a table
-	opReviseConfig:  2,
-	opRemoveWhole:   2,
-	opRemoveWholes:  2,
-	opPublishGrayIf: 2,
-	opRemoveGrayIf:  2,
-	opPutZone:       3,
-	opAcquireLock:   4,
-	opRenewLock:     4,
-	opReleaseLock:   4,
-	opPurgeLocks:    4,
-	opPutDocument:   4,
-	opImportHistory: 5,
+var minLogVersions = map[opCode]int{ //nolint:gochecknoglobals // a table
+	opPublishConfigKeep:     2,
+	opRemoveConfigAndGrays:  2,
+	opRemoveConfigsAndGrays: 2,
+	opPublishGrayIf:         2,
+	opRemoveGrayIf:          2,
+	opPutZone:               3,
+	opAcquireLock:           4,
+	opRenewLock:             4,
+	opReleaseLock:           4,
+	opPurgeLocks:            4,
+	opPutDocument:           4,
+	opImportHistory:         5,
 }
 
 // Since returns the minimum LogVersion that supports op.
-func Since(op Op) int { return sinceCode(op.code()) }
+func Since(op Op) int { return minLogVersion(op.code()) }
 
-func sinceCode(c opCode) int {
-	if v, ok := since[c]; ok {
+func minLogVersion(c opCode) int {
+	if v, ok := minLogVersions[c]; ok {
 		return v
 	}
 	return 1
@@ -143,24 +143,24 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opRemoveOverlays: decode[RemoveOverlays],
 	opSetSwitch:      decode[SetSwitch],
 
-	opPublishConfig:  decode[PublishConfig],
-	opRemoveConfig:   decode[RemoveConfig],
-	opRemoveConfigs:  decode[RemoveConfigs],
-	opUpdateMetadata: decode[UpdateMetadata],
-	opReviseConfig:   decode[PublishConfig],
-	opRemoveWhole:    decode[RemoveConfig],
-	opRemoveWholes:   decode[RemoveConfigs],
-	opPublishGray:    decode[PublishGray],
-	opRemoveGray:     decode[RemoveGray],
-	opPublishGrayIf:  decode[PublishGray],
-	opRemoveGrayIf:   decode[RemoveGray],
-	opPurgeHistory:   decode[PurgeHistory],
-	opImportHistory:  decode[ImportHistory],
-	opEnsureCapacity: decode[EnsureCapacity],
-	opUpdateCapacity: decode[UpdateCapacity],
-	opCorrectUsage:   decode[CorrectUsage],
-	opInitCapacity:   decode[InitCapacity],
-	opMergeAggregate: decode[MergeAggregate],
+	opPublishConfig:         decode[PublishConfig],
+	opRemoveConfig:          decode[RemoveConfig],
+	opRemoveConfigs:         decode[RemoveConfigs],
+	opUpdateMetadata:        decode[UpdateMetadata],
+	opPublishConfigKeep:     decode[PublishConfig],
+	opRemoveConfigAndGrays:  decode[RemoveConfig],
+	opRemoveConfigsAndGrays: decode[RemoveConfigs],
+	opPublishGray:           decode[PublishGray],
+	opRemoveGray:            decode[RemoveGray],
+	opPublishGrayIf:         decode[PublishGray],
+	opRemoveGrayIf:          decode[RemoveGray],
+	opPurgeHistory:          decode[PurgeHistory],
+	opImportHistory:         decode[ImportHistory],
+	opEnsureCapacity:        decode[EnsureCapacity],
+	opUpdateCapacity:        decode[UpdateCapacity],
+	opCorrectUsage:          decode[CorrectUsage],
+	opInitCapacity:          decode[InitCapacity],
+	opMergeAggregate:        decode[MergeAggregate],
 
 	opCreateTenant: decode[CreateTenant],
 	opUpdateTenant: decode[UpdateTenant],

@@ -19,7 +19,7 @@ import (
 var update = flag.Bool("update", false, "write golden files of ops that have none")
 
 // sampleOps returns an example of each op other than those for service discovery.
-func ops() []persistence.Op {
+func sampleOps() []persistence.Op {
 	k := persistence.ConfigKey{Tenant: "dev", Group: "G", DataID: "app.yaml"}
 	w := writer("ann")
 	q := &persistence.Quotas{Cluster: 1, Group: 2, Tenant: 3, Percent: 4}
@@ -77,7 +77,7 @@ func ops() []persistence.Op {
 // must never change.
 func TestGoldenOps(t *testing.T) {
 	db := open(t)
-	for _, op := range ops() {
+	for _, op := range sampleOps() {
 		name := reflect.TypeOf(op).Name()
 		if old, ok := op.(interface{ Earlier() persistence.Op }); ok && persistence.Since(op) > persistence.Since(old.Earlier()) {
 			name += "2" // this variant has its own op code
@@ -107,7 +107,7 @@ func TestGoldenOps(t *testing.T) {
 	}
 }
 
-func TestUnmarshalRefuses(t *testing.T) {
+func TestUnmarshalRejectsInvalidOps(t *testing.T) {
 	for name, b := range map[string]string{
 		"empty": "", "short": "\x00", "no op": "\xff\xff{}", "copy of rows": "\x00\x00{}", "no json": "\x00\xc8{", "another type": "\x00\xc8[]", "a text for a number": "\x00\xca{\"IDs\":\"x\"}",
 	} {
@@ -118,7 +118,7 @@ func TestUnmarshalRefuses(t *testing.T) {
 }
 
 func FuzzUnmarshal(f *testing.F) {
-	for _, op := range ops() {
+	for _, op := range sampleOps() {
 		b, err := persistence.Marshal(op)
 		if err != nil {
 			f.Fatal(err)
@@ -153,7 +153,7 @@ func sameJSON(t *testing.T, a, b any) bool {
 
 // No op may require a version above LogVersion.
 func TestSince(t *testing.T) {
-	for _, op := range ops() {
+	for _, op := range sampleOps() {
 		if v := persistence.Since(op); v < 1 || v > persistence.LogVersion {
 			t.Errorf("%T is of version %d, the program of %d", op, v, persistence.LogVersion)
 		}
@@ -166,8 +166,8 @@ func TestTooLong(t *testing.T) {
 		"username": persistence.CreateUser{Name: long}, "role": persistence.AddRole{Role: long}, "resource": persistence.AddPermission{Resource: long},
 		"namespaceName": persistence.CreateTenant{Name: long}, "tag": persistence.PublishGray{Name: long}, "": persistence.RemoveUser{Name: long},
 	} {
-		if got, most := persistence.TooLong(op); got != want || (most > 0) != (want != "") {
-			t.Errorf("%T: %q, over %d, not %q", op, got, most, want)
+		if got, limit := persistence.TooLong(op); got != want || (limit > 0) != (want != "") {
+			t.Errorf("%T: %q, over %d, not %q", op, got, limit, want)
 		}
 	}
 }

@@ -8,24 +8,24 @@ import (
 // stripedLock serializes this node's writes to each config in an external database. A writer holds
 // it from before its transaction until the observers are notified, so observers see commits in
 // order. It does not cover other nodes, whose changes are discovered by rereading.
-type order struct {
-	seed maphash.Seed
-	all  sync.RWMutex // read-locked before a stripe; write-locked by ops that are not on a single config
-	keys [256]sync.Mutex
+type stripedLock struct {
+	seed    maphash.Seed
+	all     sync.RWMutex // read-locked before a stripe; write-locked by ops that are not on a single config
+	stripes [256]sync.Mutex
 }
 
 // lockKey returns the key to lock. Ops on a single config inherit it by embedding ConfigKey.
-func (k ConfigKey) only() ConfigKey { return k }
+func (k ConfigKey) lockKey() ConfigKey { return k }
 
 // acquire locks the stripe for an op or a ConfigKey, or all stripes if op has no single key.
-func (o *order) hold(op any) (release func()) {
-	one, ok := op.(interface{ only() ConfigKey })
+func (o *stripedLock) acquire(op any) (release func()) {
+	one, ok := op.(interface{ lockKey() ConfigKey })
 	if !ok {
 		o.all.Lock()
 		return o.all.Unlock
 	}
 	o.all.RLock()
-	stripe := &o.keys[maphash.Comparable(o.seed, one.only())%uint64(len(o.keys))]
+	stripe := &o.stripes[maphash.Comparable(o.seed, one.lockKey())%uint64(len(o.stripes))]
 	stripe.Lock()
 	return func() {
 		stripe.Unlock()

@@ -17,16 +17,16 @@ type Scope struct {
 
 // Configs lists the namespace's configs, with their tags, and its canary versions.
 func (n Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
-	s, err := n.DB.source(live)
+	s, err := n.DB.querier(liveOnly)
 	if err != nil {
 		return nil, nil, err
 	}
-	args := []any{s.lay.tenant(n.Tenant)}
+	args := []any{s.layout.storedTenant(n.Tenant)}
 	configs, err := s.configs(ctx, false, true, "c.tenant_id = ?", args, "")
 	if err != nil {
 		return nil, nil, err
 	}
-	grays, err := s.graysWithout(ctx, func(*layout) (string, []any) { return "g.tenant_id = ?", args })
+	grays, err := s.graysWithoutContent(ctx, func(*layout) (string, []any) { return "g.tenant_id = ?", args })
 	return configs, grays, err
 }
 
@@ -42,17 +42,17 @@ func (n Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) 
 }
 
 func (n Scope) changes(ctx context.Context, pick, relation string, t time.Time) ([]History, error) {
-	s, err := n.DB.source(live)
+	s, err := n.DB.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
 	formal := ""
-	if s.lay.historyExt {
+	if s.layout.hasHistoryExt {
 		formal = " AND COALESCE(publish_type, '') <> 'gray'"
 	}
-	return list(ctx, s, "SELECT "+s.lay.historyCols(false)+" FROM his_config_info h JOIN (SELECT "+pick+"(nid) AS nid FROM his_config_info"+
+	return queryAll(ctx, s, "SELECT "+s.layout.historyCols(false)+" FROM his_config_info h JOIN (SELECT "+pick+"(nid) AS nid FROM his_config_info"+
 		" WHERE tenant_id = ? AND gmt_modified "+relation+" ?"+formal+" GROUP BY data_id, group_id) f ON f.nid = h.nid",
-		[]any{s.lay.tenant(n.Tenant), s.lay.at(t)}, s.scanHistory)
+		[]any{s.layout.storedTenant(n.Tenant), s.layout.timeValue(t)}, s.scanHistory)
 }
 
 // Trimmed returns the configs that may have lost history rows after t, given that only keep rows
@@ -63,13 +63,13 @@ func (n Scope) Trimmed(ctx context.Context, t time.Time, keep int) ([]ConfigKey,
 
 // TrimmedBy is like Trimmed, but for a retention policy that may no longer be in effect.
 func (n Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]ConfigKey, error) {
-	s, err := n.DB.source(live)
+	s, err := n.DB.querier(liveOnly)
 	if err != nil || r.Keep == 0 {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE tenant_id = ? AND gmt_modified <= ?"+
+	return queryAll(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE tenant_id = ? AND gmt_modified <= ?"+
 		" GROUP BY data_id, group_id HAVING COUNT(*) >= ? AND MIN(gmt_modified) > ?",
-		[]any{s.lay.tenant(n.Tenant), s.lay.at(r.end().Add(time.Second)), r.Keep, s.lay.at(t)}, func(r *sql.Rows, k *ConfigKey) error {
+		[]any{s.layout.storedTenant(n.Tenant), s.layout.timeValue(r.end().Add(time.Second)), r.Keep, s.layout.timeValue(t)}, func(r *sql.Rows, k *ConfigKey) error {
 			k.Tenant = n.Tenant
 			return r.Scan(&k.DataID, &k.Group)
 		})

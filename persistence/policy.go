@@ -8,7 +8,7 @@ import (
 // opPutPolicy is stored in the Raft log and must never change.
 const opPutPolicy opCode = 460
 
-const policies = "pharos_namespace_policies"
+const policiesTable = "pharos_namespace_policies"
 
 // PutPolicy stores a namespace's policy, or deletes it if Policy is empty. An empty Tenant is the
 // public namespace. The op fails with ErrTooMany if it would exceed Rows policies.
@@ -20,10 +20,10 @@ type PutPolicy struct {
 
 func (PutPolicy) code() opCode { return opPutPolicy }
 
-func (PutPolicy) needs(*layout) string { return policies }
+func (PutPolicy) requiredTable(*layout) string { return policiesTable }
 
 func (o PutPolicy) run(tx *txn) (Result, error) {
-	if !fit(o.Tenant, 128) || !fit(o.Policy, 1024) {
+	if !fitsWidth(o.Tenant, 128) || !fitsWidth(o.Policy, 1024) {
 		return Result{}, ErrValue
 	}
 	n, err := tx.exec("DELETE FROM pharos_namespace_policies WHERE tenant_id = ?", o.Tenant)
@@ -31,7 +31,7 @@ func (o PutPolicy) run(tx *txn) (Result, error) {
 		return Result{N: n}, err
 	}
 	var rows int64
-	if _, err := tx.one("SELECT COUNT(*) FROM pharos_namespace_policies", nil, &rows); err != nil {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_namespace_policies", nil, &rows); err != nil {
 		return Result{}, err
 	}
 	if rows >= o.Rows {
@@ -46,24 +46,24 @@ type Policy struct{ Tenant, Policy string }
 
 // Policies lists the policies of all namespaces that have one.
 func (d *DB) Policies(ctx context.Context) ([]Policy, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
+	if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
-	if !s.lay.owns(policies) {
+	if !s.layout.hasPharosTable(policiesTable) {
 		return nil, nil
 	}
-	return list(ctx, s, "SELECT tenant_id, policy FROM pharos_namespace_policies ORDER BY tenant_id", nil,
+	return queryAll(ctx, s, "SELECT tenant_id, policy FROM pharos_namespace_policies ORDER BY tenant_id", nil,
 		func(r *sql.Rows, v *Policy) error { return r.Scan(&v.Tenant, &v.Policy) })
 }
 
 // deletePolicy deletes a namespace's policy, so that a new namespace with the same ID does not
 // inherit it.
-func (t *txn) lift(tenant string) error {
-	if !t.lay.owns(policies) {
+func (t *txn) deletePolicy(tenant string) error {
+	if !t.layout.hasPharosTable(policiesTable) {
 		return nil
 	}
 	_, err := t.exec("DELETE FROM pharos_namespace_policies WHERE tenant_id = ?", tenant)

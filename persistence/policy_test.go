@@ -28,9 +28,9 @@ func testPolicies(t *testing.T, db *persistence.DB) {
 	mustApply(t, db, put("prod", `{"protected":true}`))
 	mustApply(t, db, put("", `{"color":"red"}`))
 	check(persistence.Policy{Policy: `{"color":"red"}`}, persistence.Policy{Tenant: "prod", Policy: `{"protected":true}`})
-	wantRefusal(t, db, put("dev", "{}"), persistence.ErrTooMany)
-	wantRefusal(t, db, put(strings.Repeat("x", 129), "{}"), persistence.ErrValue)
-	wantRefusal(t, db, put("dev", strings.Repeat("x", 1025)), persistence.ErrValue)
+	wantRejection(t, db, put("dev", "{}"), persistence.ErrTooMany)
+	wantRejection(t, db, put(strings.Repeat("x", 129), "{}"), persistence.ErrValue)
+	wantRejection(t, db, put("dev", strings.Repeat("x", 1025)), persistence.ErrValue)
 	mustApply(t, db, persistence.RemoveTenant{ID: "prod"})
 	check(persistence.Policy{Policy: `{"color":"red"}`})
 	mustApply(t, db, put("", ""))
@@ -40,24 +40,24 @@ func testPolicies(t *testing.T, db *persistence.DB) {
 // A change note is stored in the history row of that change only.
 func testNotes(t *testing.T, db *persistence.DB) {
 	t.Helper()
-	by := func(note string) persistence.Writer {
+	writer := func(note string) persistence.Writer {
 		w := writer("ann")
 		w.Note = note
 		return w
 	}
 	config := func(content, note string) persistence.PublishConfig {
 		p := publish("a", content)
-		p.Writer = by(note)
+		p.Writer = writer(note)
 		return p
 	}
-	gray := persistence.PublishGray{ConfigKey: key("a"), Name: "tag_x", Rule: persistence.TagRule("x"), Content: "g", MD5: digest("g"), Writer: by("a try")}
+	gray := persistence.PublishGray{ConfigKey: key("a"), Name: "tag_x", Rule: persistence.TagRule("x"), Content: "g", MD5: digest("g"), Writer: writer("a try")}
 	mustApply(t, db, config("one", " first \U0001F680 "))
 	mustApply(t, db, config("two", ""))
 	mustApply(t, db, config("three", `what "was" <asked>`))
 	mustApply(t, db, gray)
-	mustApply(t, db, persistence.RemoveGray{ConfigKey: key("a"), Name: "tag_x", Writer: by("no good")})
-	mustApply(t, db, persistence.RemoveConfig{ConfigKey: key("a"), Writer: by("not needed")})
-	wantRefusal(t, db, config("four", strings.Repeat("x", 1025)), persistence.ErrValue)
+	mustApply(t, db, persistence.RemoveGray{ConfigKey: key("a"), Name: "tag_x", Writer: writer("no good")})
+	mustApply(t, db, persistence.RemoveConfig{ConfigKey: key("a"), Writer: writer("not needed")})
+	wantRejection(t, db, config("four", strings.Repeat("x", 1025)), persistence.ErrValue)
 
 	rows := must(db.HistoryOf(t.Context(), key("a"), 1, 10))(t).Items
 	var got []string

@@ -20,27 +20,27 @@ import (
 type postgresConnector struct {
 	driver.Connector
 
-	first *firstTime
+	setup *hostSetup
 }
 
 // Connect implements driver.Connector.
 func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	in, err := p.Connector.Connect(ctx)
 	if err != nil {
-		return nil, p.plainly(err)
+		return nil, p.simplifyError(err)
 	}
 	own, ok := in.(*stdlib.Conn)
 	if !ok {
 		return nil, errors.Join(errDriver, in.Close())
 	}
-	c := &postgresConn{Conn: own, loc: p.first.Loc}
+	c := &postgresConn{Conn: own, loc: p.setup.Loc}
 	// Products that are derived from an old PostgreSQL may lack this setting.
 	_, err = c.Conn.Conn().PgConn().Exec(ctx, "SHOW idle_in_transaction_session_timeout").ReadAll()
 	if c.limitsIdle = err == nil; !c.IsValid() {
 		return nil, errors.Join(err, c.Close())
 	}
-	if p.first.kept != nil {
-		if c.loc, err = p.first.kept.choose(ctx, &conn{driverConn: c}, postgresDialect); err != nil {
+	if p.setup.zone != nil {
+		if c.loc, err = p.setup.zone.choose(ctx, &conn{driverConn: c}, postgresDialect); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
@@ -49,18 +49,18 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 
 // simplifyError extracts the cause of a failed connection. The driver's error lists every attempt,
 // for each address with and without TLS.
-func (p postgresConnector) plainly(err error) error {
-	if said, ok := errors.AsType[*pgconn.PgError](err); ok {
-		if classOf(said) == other { // for example, the database currently allows no connections
-			return fmt.Errorf("%w: %w", ErrUnavailable, said)
+func (p postgresConnector) simplifyError(err error) error {
+	if info, ok := errors.AsType[*pgconn.PgError](err); ok {
+		if classOf(info) == classOther { // for example, the database currently allows no connections
+			return fmt.Errorf("%w: %w", ErrUnavailable, info)
 		}
-		return said
+		return info
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return op
 	}
-	if len(p.first.Postgres.Fallbacks) == 0 && strings.Contains(err.Error(), "server refused TLS") {
-		return fmt.Errorf("%w: %w: %w", ErrUnavailable, errUnfit, errNoTLS)
+	if len(p.setup.Postgres.Fallbacks) == 0 && strings.Contains(err.Error(), "server refused TLS") {
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, errMisconfigured, errNoTLS)
 	}
 	return err
 }
@@ -98,7 +98,7 @@ func (c *postgresConn) CheckNamedValue(v *driver.NamedValue) (err error) {
 	case int64:
 		v.Value = strconv.FormatInt(value, 10)
 	case bool:
-		v.Value = strconv.FormatInt(number(value), 10)
+		v.Value = strconv.FormatInt(boolToInt(value), 10)
 	case time.Time:
 		value = value.In(c.loc)
 		if value.Year() < 1 {
@@ -109,7 +109,7 @@ func (c *postgresConn) CheckNamedValue(v *driver.NamedValue) (err error) {
 	return err
 }
 
-func number(b bool) int64 {
+func boolToInt(b bool) int64 {
 	if b {
 		return 1
 	}
@@ -118,7 +118,7 @@ func number(b bool) int64 {
 
 // ExecContext implements driver.ExecerContext.
 func (c *postgresConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
-	return c.Conn.ExecContext(ctx, numbered(query), args)
+	return c.Conn.ExecContext(ctx, rewriteForPostgres(query), args)
 }
 
 // QueryContext implements driver.QueryerContext. In a SELECT, it replaces strings that PostgreSQL
@@ -126,12 +126,12 @@ func (c *postgresConn) ExecContext(ctx context.Context, query string, args []dri
 func (c *postgresConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	if strings.HasPrefix(query, "SELECT ") {
 		for i := range args {
-			if s, _ := args[i].Value.(string); !postgresHolds(s) {
+			if s, _ := args[i].Value.(string); !isValidPostgresText(s) {
 				args[i].Value = nil
 			}
 		}
 	}
-	rows, err := c.Conn.QueryContext(ctx, numbered(query), args)
+	rows, err := c.Conn.QueryContext(ctx, rewriteForPostgres(query), args)
 	if err != nil {
 		return nil, err
 	}
@@ -143,11 +143,11 @@ func (c *postgresConn) QueryContext(ctx context.Context, query string, args []dr
 }
 
 // isValidPostgresText reports whether PostgreSQL can store s.
-func postgresHolds(s string) bool { return strings.IndexByte(s, 0) < 0 && utf8.ValidString(s) }
+func isValidPostgresText(s string) bool { return strings.IndexByte(s, 0) < 0 && utf8.ValidString(s) }
 
 // rewriteForPostgres replaces ? placeholders with $1, $2 and so on, and backquotes with double
 // quotes. Statements must not contain either character in a literal.
-func numbered(query string) string {
+func rewriteForPostgres(query string) string {
 	out, n := make([]byte, 0, len(query)+len(query)/8), int64(0)
 	for i := range len(query) {
 		switch c := query[i]; c {
@@ -185,7 +185,7 @@ func (r *postgresRows) Next(row []driver.Value) error {
 	for i, v := range row {
 		switch v := v.(type) {
 		case bool:
-			row[i] = number(v)
+			row[i] = boolToInt(v)
 		case string:
 			if r.types[i] == "BPCHAR" {
 				row[i] = strings.TrimRight(v, " ")

@@ -5,47 +5,47 @@ package persistence
 // is also installed as errcodes.txt.
 //
 //nolint:gochecknoglobals // a table
-var sqlStates = map[string]serverError{
-	"23505": {class: exists}, // unique_violation
-	"42P07": {class: exists}, // duplicate_table: CREATE TABLE IF NOT EXISTS does not wait for another one
-	"42710": {class: exists}, // duplicate_object: likewise, for the type of the table
+var sqlStates = map[string]errorInfo{
+	"23505": {class: classDuplicate}, // unique_violation
+	"42P07": {class: classDuplicate}, // duplicate_table: CREATE TABLE IF NOT EXISTS does not wait for another one
+	"42710": {class: classDuplicate}, // duplicate_object: likewise, for the type of the table
 
-	"22":    {class: misfit}, // data_exception, such as string_data_right_truncation and character_not_in_repertoire
-	"23":    {class: misfit}, // integrity_constraint_violation, such as not_null_violation
-	"54000": {class: misfit}, // program_limit_exceeded: a key is too long for its index
+	"22":    {class: classBadValue}, // data_exception, such as string_data_right_truncation and character_not_in_repertoire
+	"23":    {class: classBadValue}, // integrity_constraint_violation, such as not_null_violation
+	"54000": {class: classBadValue}, // program_limit_exceeded: a key is too long for its index
 
-	"42501": {class: forbidden}, // insufficient_privilege
+	"42501": {class: classDenied}, // insufficient_privilege
 
-	"40001": {class: again}, // serialization_failure
-	"40P01": {class: again}, // deadlock_detected
-	"55P03": {class: again}, // lock_not_available: lock_timeout has passed
-	"0A000": {class: again}, // feature_not_supported: a column's type changed, so the statement must be prepared again
+	"40001": {class: classConflict}, // serialization_failure
+	"40P01": {class: classConflict}, // deadlock_detected
+	"55P03": {class: classConflict}, // lock_not_available: lock_timeout has passed
+	"0A000": {class: classConflict}, // feature_not_supported: a column's type changed, so the statement must be prepared again
 
-	"25006": {class: readOnly, why: whyReadOnly}, // read_only_sql_transaction: a standby, or default_transaction_read_only
+	"25006": {class: classReadOnly, reason: reasonReadOnly}, // read_only_sql_transaction: a standby, or default_transaction_read_only
 
-	"53100": {class: away, why: whyFull},   // disk_full
-	"53300": {class: away, why: whyLimit},  // too_many_connections
-	"26000": {class: away, why: whyPooler}, // invalid_sql_statement_name
-	"42P05": {class: away, why: whyPooler}, // duplicate_prepared_statement
+	"53100": {class: classUnavailable, reason: reasonDiskFull},  // disk_full
+	"53300": {class: classUnavailable, reason: reasonConnLimit}, // too_many_connections
+	"26000": {class: classUnavailable, reason: reasonPooler},    // invalid_sql_statement_name
+	"42P05": {class: classUnavailable, reason: reasonPooler},    // duplicate_prepared_statement
 
-	"28P01": {class: unfit, why: whyLogin},                                                        // invalid_password
-	"28":    {class: unfit, why: "authentication failed; check db.user, sslmode and pg_hba.conf"}, // invalid_authorization_specification
-	"3D":    {class: unfit, why: whyNoDatabase},                                                   // invalid_catalog_name
-	"3F":    {class: unfit, why: "db.user has no usable schema; check currentSchema in db.url"},   // invalid_schema_name
+	"28P01": {class: classMisconfigured, reason: reasonLogin},                                                     // invalid_password
+	"28":    {class: classMisconfigured, reason: "authentication failed; check db.user, sslmode and pg_hba.conf"}, // invalid_authorization_specification
+	"3D":    {class: classMisconfigured, reason: reasonNoDatabase},                                                // invalid_catalog_name
+	"3F":    {class: classMisconfigured, reason: "db.user has no usable schema; check currentSchema in db.url"},   // invalid_schema_name
 
-	"08":    {class: away}, // connection_exception; with transaction_resolution_unknown a commit may have happened, so it is not repeated
-	"40003": {class: away}, // statement_completion_unknown: likewise
-	"25P03": {class: away}, // idle_in_transaction_session_timeout
-	"25P04": {class: away}, // transaction_timeout, since PostgreSQL 17
-	"53":    {class: away}, // insufficient_resources, such as out_of_memory
-	"57":    {class: away}, // operator_intervention, such as query_canceled, admin_shutdown and cannot_connect_now
-	"58":    {class: away}, // system_error, such as io_error
+	"08":    {class: classUnavailable}, // connection_exception; with transaction_resolution_unknown a commit may have happened, so it is not repeated
+	"40003": {class: classUnavailable}, // statement_completion_unknown: likewise
+	"25P03": {class: classUnavailable}, // idle_in_transaction_session_timeout
+	"25P04": {class: classUnavailable}, // transaction_timeout, since PostgreSQL 17
+	"53":    {class: classUnavailable}, // insufficient_resources, such as out_of_memory
+	"57":    {class: classUnavailable}, // operator_intervention, such as query_canceled, admin_shutdown and cannot_connect_now
+	"58":    {class: classUnavailable}, // system_error, such as io_error
 }
 
-const whyPooler = "the connection pooler does not support prepared statements; add prepareThreshold=0 to db.url"
+const reasonPooler = "the connection pooler does not support prepared statements; add prepareThreshold=0 to db.url"
 
 // lookUpSQLState describes an SQLSTATE code, falling back to its two-character class.
-func ofState(code string) serverError {
+func lookUpSQLState(code string) errorInfo {
 	if known, ok := sqlStates[code]; ok {
 		return known
 	}

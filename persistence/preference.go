@@ -8,7 +8,7 @@ import (
 // opPutPreference is stored in the Raft log and must never change.
 const opPutPreference opCode = 450
 
-const preferences = "pharos_preferences"
+const preferencesTable = "pharos_preferences"
 
 // PutPreference stores a user preference, or deletes it if Value is empty. It fails with ErrTooMany
 // if it would exceed Bounds.
@@ -27,10 +27,10 @@ type PreferenceBounds struct {
 
 func (PutPreference) code() opCode { return opPutPreference }
 
-func (PutPreference) needs(*layout) string { return preferences }
+func (PutPreference) requiredTable(*layout) string { return preferencesTable }
 
 func (o PutPreference) run(tx *txn) (Result, error) {
-	if !fit(o.User, 255) || !fit(o.Name, 64) {
+	if !fitsWidth(o.User, 255) || !fitsWidth(o.Name, 64) {
 		return Result{}, ErrValue
 	}
 	n, err := tx.exec("DELETE FROM pharos_preferences WHERE username = ? AND name = ?", o.User, o.Name)
@@ -38,10 +38,10 @@ func (o PutPreference) run(tx *txn) (Result, error) {
 		return Result{N: n}, err
 	}
 	var names, bytes, rows int64
-	if _, err := tx.one("SELECT COUNT(*), COALESCE(SUM("+tx.lay.size.of("value")+"), 0) FROM pharos_preferences WHERE username = ?", []any{o.User}, &names, &bytes); err != nil {
+	if _, err := tx.queryRow("SELECT COUNT(*), COALESCE(SUM("+tx.layout.byteLength.apply("value")+"), 0) FROM pharos_preferences WHERE username = ?", []any{o.User}, &names, &bytes); err != nil {
 		return Result{}, err
 	}
-	if _, err := tx.one("SELECT COUNT(*) FROM pharos_preferences", nil, &rows); err != nil {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_preferences", nil, &rows); err != nil {
 		return Result{}, err
 	}
 	if names >= o.Bounds.Names || bytes+int64(len(o.Value)) > o.Bounds.Bytes || rows >= o.Bounds.Rows {
@@ -60,24 +60,24 @@ func (d *DB) Preferences(ctx context.Context, user string) ([]Preference, error)
 }
 
 func (d *DB) preferences(ctx context.Context, where string, args ...any) ([]Preference, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
+	if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
-	if !s.lay.owns(preferences) {
+	if !s.layout.hasPharosTable(preferencesTable) {
 		return nil, nil
 	}
-	return list(ctx, s, "SELECT username, name, value FROM pharos_preferences"+where+" ORDER BY username, name", args,
+	return queryAll(ctx, s, "SELECT username, name, value FROM pharos_preferences"+where+" ORDER BY username, name", args,
 		func(r *sql.Rows, v *Preference) error { return r.Scan(&v.User, &v.Name, &v.Value) })
 }
 
 // deletePreferences deletes a user's preferences, so that a new user with the same name does not
 // inherit them.
-func (t *txn) forget(user string) error {
-	if !t.lay.owns(preferences) {
+func (t *txn) deletePreferences(user string) error {
+	if !t.layout.hasPharosTable(preferencesTable) {
 		return nil
 	}
 	_, err := t.exec("DELETE FROM pharos_preferences WHERE username = ?", user)

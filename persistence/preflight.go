@@ -41,8 +41,8 @@ func PingExternal(ctx context.Context, sources []jdbc.Source) (states []SourceSt
 }
 
 func logIn(ctx context.Context, t *jdbc.Target) error {
-	const patience = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	const timeout = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if t.Create { // the database need not exist yet
 		t.Create, t.DBName = false, ""

@@ -14,8 +14,8 @@ import (
 
 // These limit the rows and bytes that one transaction re-encrypts.
 const (
-	resealPage  = 100
-	resealBytes = 4 << 20
+	maxResealRows  = 100
+	maxResealBytes = 4 << 20
 )
 
 // Resealed counts the rows that Reseal processed, excluding the read cache.
@@ -29,16 +29,16 @@ type Resealed struct {
 // If encryption is enabled, it also vacuums the embedded database or the read cache, so that free
 // pages retain no old content.
 func (d *DB) Reseal(ctx context.Context) (done Resealed, err error) {
-	if d.ext != nil && d.ext.mirror != nil {
-		if _, err := d.ext.mirror.db.Reseal(ctx); err != nil {
+	if d.external != nil && d.external.cache != nil {
+		if _, err := d.external.cache.db.Reseal(ctx); err != nil {
 			return done, fmt.Errorf("local copy of the external database: %w", err)
 		}
 	}
-	if done, err = d.resealAll(ctx); err != nil || d.file == nil || !d.ring.Seals() || d.file.wiped(d.ring) {
+	if done, err = d.resealAll(ctx); err != nil || d.file == nil || !d.keyring.Seals() || d.file.hasSealedMarker(d.keyring) {
 		return done, err
 	}
-	if err = d.file.wipe(ctx); err == nil {
-		err = writeFile(d.file.path+wipedSuffix, strings.NewReader(d.ring.First()))
+	if err = d.file.vacuum(ctx); err == nil {
+		err = writeFile(d.file.path+sealedMarkerSuffix, strings.NewReader(d.keyring.First()))
 	}
 	return done, err
 }
@@ -46,17 +46,17 @@ func (d *DB) Reseal(ctx context.Context) (done Resealed, err error) {
 // sealedMarkerSuffix is appended to a database's path to name its marker file. The marker holds the
 // ID of the key that encrypts all content, including free pages. It exists only while that is
 // certain; if it is missing, Reseal vacuums the database again.
-const wipedSuffix = ".sealed"
+const sealedMarkerSuffix = ".sealed"
 
-func (f *file) wiped(ring *seal.Keyring) bool {
-	note, err := os.ReadFile(f.path + wipedSuffix)
+func (f *sqliteDB) hasSealedMarker(ring *seal.Keyring) bool {
+	note, err := os.ReadFile(f.path + sealedMarkerSuffix)
 	return err == nil && ring.Seals() && string(note) == ring.First()
 }
 
 // removeSealedMarker durably removes the marker file. It must be called before a write that would
 // invalidate the marker.
-func (f *file) unwiped() error {
-	if removed, err := removeFile(f.path + wipedSuffix); !removed || err != nil {
+func (f *sqliteDB) removeSealedMarker() error {
+	if removed, err := removeFile(f.path + sealedMarkerSuffix); !removed || err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(f.path))
@@ -73,7 +73,7 @@ func (d *DB) resealAll(ctx context.Context) (Resealed, error) {
 	} {
 		for more := true; more; {
 			var err error
-			if more, err = d.resealSome(ctx, &t, &done); err != nil {
+			if more, err = d.resealBatch(ctx, &t, &done); err != nil {
 				return done, err
 			}
 		}
@@ -82,9 +82,9 @@ func (d *DB) resealAll(ctx context.Context) (Resealed, error) {
 }
 
 // resealBatch re-encrypts the next batch of a table's rows, and reports whether more may remain.
-func (d *DB) resealSome(ctx context.Context, t *resealRows, done *Resealed) (more bool, err error) {
-	s, err := d.source(live)
-	if err != nil || !t.in(s.lay) {
+func (d *DB) resealBatch(ctx context.Context, t *resealRows, done *Resealed) (more bool, err error) {
+	s, err := d.querier(liveOnly)
+	if err != nil || !t.tableExists(s.layout) {
 		return false, err
 	}
 	last, more, err := t.read(ctx, s, func(err error, k ConfigKey) {
@@ -95,7 +95,7 @@ func (d *DB) resealSome(ctx context.Context, t *resealRows, done *Resealed) (mor
 		return false, err
 	}
 	if d.file != nil && len(t.Rows) > 0 {
-		if err := d.file.unwiped(); err != nil {
+		if err := d.file.removeSealedMarker(); err != nil {
 			return false, err
 		}
 	}
@@ -117,27 +117,27 @@ type resealRows struct {
 }
 
 type resealRow struct {
-	id       int64
-	was, now string
+	id                     int64
+	oldContent, newContent string
 }
 
 func (resealRows) code() opCode { return 0 }
 
-func (r resealRows) in(l *layout) bool {
+func (r resealRows) tableExists(l *layout) bool {
 	switch r.Table {
 	case "config_info_gray":
-		return l.gray
+		return l.hasGray
 	case "config_info_beta":
-		return l.beta
+		return l.hasBeta
 	case "config_info_tag":
-		return l.tag
+		return l.hasTag
 	}
 	return true
 }
 
 // needsResealCondition returns the SQL condition for content that does not match the current
 // keyring. It checks the prefix in the database, so that up-to-date rows are not transferred.
-func unlike(ring *seal.Keyring) (cond string, args []any) {
+func needsResealCondition(ring *seal.Keyring) (cond string, args []any) {
 	begin, is := seal.Prefix, "="
 	if ring.Seals() {
 		begin, is = seal.Prefix+ring.First()+":", "<>"
@@ -146,25 +146,25 @@ func unlike(ring *seal.Keyring) (cond string, args []any) {
 }
 
 // read fills r.Rows with the next batch of re-encrypted rows, and reports whether more may remain.
-func (r *resealRows) read(ctx context.Context, s source, failed func(error, ConfigKey)) (last int64, more bool, err error) {
-	cond, args := unlike(s.ring)
+func (r *resealRows) read(ctx context.Context, s querier, failed func(error, ConfigKey)) (last int64, more bool, err error) {
+	cond, args := needsResealCondition(s.keyring)
 	q := fmt.Sprintf("SELECT %s, data_id, group_id, tenant_id, content FROM %s WHERE %s > ?%s ORDER BY %s LIMIT ?", r.ID, r.Table, r.ID, cond, r.ID)
 	last = r.After
 	n, bytes := 0, 0
-	err = s.each(ctx, q, append(append([]any{r.After}, args...), resealPage), func(rows *sql.Rows) error {
-		if bytes >= resealBytes {
-			return errEnough
+	err = s.eachRow(ctx, q, append(append([]any{r.After}, args...), maxResealRows), func(rows *sql.Rows) error {
+		if bytes >= maxResealBytes {
+			return errBatchFull
 		}
 		var row resealRow
 		var k ConfigKey
-		if err := rows.Scan(&row.id, &k.DataID, text{&k.Group}, text{&k.Tenant}, &row.was); err != nil {
+		if err := rows.Scan(&row.id, &k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant}, &row.oldContent); err != nil {
 			return err
 		}
-		n, bytes, last = n+1, bytes+len(row.was), row.id
-		k.Tenant = s.lay.tenantOf(k.Tenant)
+		n, bytes, last = n+1, bytes+len(row.oldContent), row.id
+		k.Tenant = s.layout.namespaceOf(k.Tenant)
 		var same bool
 		var err error
-		if row.now, same, err = s.ring.Reseal(k.bound(), row.was); err != nil {
+		if row.newContent, same, err = s.keyring.Reseal(k.associatedData(), row.oldContent); err != nil {
 			failed(err, k)
 			return nil
 		}
@@ -173,17 +173,17 @@ func (r *resealRows) read(ctx context.Context, s source, failed func(error, Conf
 		}
 		return nil
 	})
-	if errors.Is(err, errEnough) {
+	if errors.Is(err, errBatchFull) {
 		return last, true, nil
 	}
-	return last, n == resealPage, err
+	return last, n == maxResealRows, err
 }
 
 func (r resealRows) run(tx *txn) (Result, error) {
 	var res Result
 	for _, row := range r.Rows {
 		// Skip the row if its content has changed since it was read.
-		n, err := tx.exec("UPDATE "+r.Table+" SET content = ? WHERE "+r.ID+" = ? AND content = ?", row.now, row.id, row.was)
+		n, err := tx.exec("UPDATE "+r.Table+" SET content = ? WHERE "+r.ID+" = ? AND content = ?", row.newContent, row.id, row.oldContent)
 		if err != nil {
 			return Result{}, err
 		}

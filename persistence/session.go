@@ -27,9 +27,9 @@ type EndSession struct {
 
 func (EndSession) code() opCode { return opEndSession }
 
-func (EndSession) needs(*layout) string { return endedSessions }
+func (EndSession) requiredTable(*layout) string { return endedSessionsTable }
 
-const endedSessions = "pharos_ended_sessions"
+const endedSessionsTable = "pharos_ended_sessions"
 
 // rowID returns the primary key of the op's row. The key that revokes all of a user's sessions has
 // a fixed length and cannot collide with a session ID.
@@ -42,10 +42,10 @@ func (o EndSession) rowID() string {
 }
 
 func (o EndSession) run(tx *txn) (Result, error) {
-	if !fit(o.User, 255) || !fit(o.ID, 128) || !fit(o.Kept, 128) {
+	if !fitsWidth(o.User, 255) || !fitsWidth(o.ID, 128) || !fitsWidth(o.Kept, 128) {
 		return Result{}, ErrValue
 	}
-	kept, err := o.goesOn(tx)
+	kept, err := o.survivingSession(tx)
 	if err != nil {
 		return Result{}, err
 	}
@@ -53,7 +53,7 @@ func (o EndSession) run(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	var n int64
-	if _, err := tx.one("SELECT COUNT(*) FROM pharos_ended_sessions WHERE username = ?", []any{o.User}, &n); err != nil {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_ended_sessions WHERE username = ?", []any{o.User}, &n); err != nil {
 		return Result{}, err
 	}
 	before := int64(0)
@@ -70,13 +70,13 @@ func (o EndSession) run(tx *txn) (Result, error) {
 
 // survivingSession returns o.Kept, or "" if an earlier op has revoked that session. If two sessions
 // concurrently revoke all others, the second op thus cannot revive its own session.
-func (o EndSession) goesOn(tx *txn) (string, error) {
+func (o EndSession) survivingSession(tx *txn) (string, error) {
 	if o.ID != "" || o.Kept == "" {
 		return "", nil
 	}
 	var kept string
 	var before int64
-	found, err := tx.one("SELECT kept, issued_before FROM pharos_ended_sessions WHERE id = ?", []any{o.rowID()}, &kept, &before)
+	found, err := tx.queryRow("SELECT kept, issued_before FROM pharos_ended_sessions WHERE id = ?", []any{o.rowID()}, &kept, &before)
 	if err != nil || found && kept != o.Kept && o.Since.Unix() <= before/1000 {
 		return "", err
 	}
@@ -94,17 +94,17 @@ type EndedSession struct {
 
 // EndedSessions lists the revoked console sessions.
 func (d *DB) EndedSessions(ctx context.Context) ([]EndedSession, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
+	if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
-	if !s.lay.owns(endedSessions) {
+	if !s.layout.hasPharosTable(endedSessionsTable) {
 		return nil, nil
 	}
-	return list(ctx, s, "SELECT id, username, kept, issued_before, expires FROM pharos_ended_sessions ORDER BY id", nil, func(r *sql.Rows, v *EndedSession) error {
+	return queryAll(ctx, s, "SELECT id, username, kept, issued_before, expires FROM pharos_ended_sessions ORDER BY id", nil, func(r *sql.Rows, v *EndedSession) error {
 		var before, expires int64
 		err := r.Scan(&v.ID, &v.User, &v.Kept, &before, &expires)
 		if before != 0 {

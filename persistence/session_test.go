@@ -40,14 +40,14 @@ func testEndedSessions(t *testing.T, db *persistence.DB) {
 	check("all but a later one", rowAll, rowOne)
 	more := one
 	more.ID = "s4"
-	wantRefusal(t, db, more, persistence.ErrTooMany)
+	wantRejection(t, db, more, persistence.ErrTooMany)
 	check("one too many", rowAll, rowOne)
 	mustApply(t, db, over) // revoking all sessions is exempt from the limit
 	more.User = "bob"
 	mustApply(t, db, more)
 	mustApply(t, db, persistence.EndSession{User: "bob", ID: "s4", Expires: now.Add(3 * time.Hour), Now: now.Add(90 * time.Minute), Max: 2})
 	check("later", rowAll, persistence.EndedSession{ID: "s4", User: "bob", Expires: now.Add(3 * time.Hour).UTC()})
-	wantRefusal(t, db, persistence.EndSession{User: strings.Repeat("x", 256), ID: "s", Max: 9}, persistence.ErrValue)
+	wantRejection(t, db, persistence.EndSession{User: strings.Repeat("x", 256), ID: "s", Max: 9}, persistence.ErrValue)
 }
 
 // Preferences are stored per user and within their limits.
@@ -67,13 +67,13 @@ func testPreferences(t *testing.T, db *persistence.DB) {
 	mustApply(t, db, put("ann", "a", "12345"))
 	mustApply(t, db, put("ann", "a", "1234567890")) // replaces the previous value
 	check("ann", persistence.Preference{User: "ann", Name: "a", Value: "1234567890"})
-	wantRefusal(t, db, put("ann", "b", "x"), persistence.ErrTooMany) // exceeds Bytes
+	wantRejection(t, db, put("ann", "b", "x"), persistence.ErrTooMany) // exceeds Bytes
 	mustApply(t, db, put("ann", "a", "é"))
-	wantRefusal(t, db, put("ann", "b", "123456789"), persistence.ErrTooMany) // bytes, not characters
+	wantRejection(t, db, put("ann", "b", "123456789"), persistence.ErrTooMany) // bytes, not characters
 	mustApply(t, db, put("ann", "b", "12345678"))
-	wantRefusal(t, db, put("ann", "c", "x"), persistence.ErrTooMany) // exceeds Names
+	wantRejection(t, db, put("ann", "c", "x"), persistence.ErrTooMany) // exceeds Names
 	mustApply(t, db, put("bob", "a", "x"))
-	wantRefusal(t, db, put("eve", "a", "x"), persistence.ErrTooMany) // exceeds Rows
+	wantRejection(t, db, put("eve", "a", "x"), persistence.ErrTooMany) // exceeds Rows
 	check("bob", persistence.Preference{User: "bob", Name: "a", Value: "x"})
 	mustApply(t, db, put("ann", "a", ""))
 	mustApply(t, db, put("ann", "a", ""))
@@ -81,5 +81,5 @@ func testPreferences(t *testing.T, db *persistence.DB) {
 	mustApply(t, db, persistence.RemoveUser{Name: "ann", Roles: true})
 	check("ann")
 	check("bob", persistence.Preference{User: "bob", Name: "a", Value: "x"})
-	wantRefusal(t, db, put("bob", strings.Repeat("n", 65), "x"), persistence.ErrValue)
+	wantRejection(t, db, put("bob", strings.Repeat("n", 65), "x"), persistence.ErrValue)
 }

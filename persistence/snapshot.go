@@ -22,7 +22,7 @@ func (l Log) Snapshot() (io.ReadCloser, error) {
 		defer close(s.done)
 		s.file, s.err = l.copyTo(path)
 	}()
-	if awaitCopy(path, s.done) && s.err != nil {
+	if awaitCopyStart(path, s.done) && s.err != nil {
 		return nil, s.err
 	}
 	return s, nil
@@ -30,7 +30,7 @@ func (l Log) Snapshot() (io.ReadCloser, error) {
 
 // awaitCopyStart waits until VACUUM INTO has begun its read transaction, which is certain once it
 // has written a page to path. It reports whether the copy has also finished.
-func awaitCopy(path string, done <-chan struct{}) (ended bool) {
+func awaitCopyStart(path string, done <-chan struct{}) (ended bool) {
 	look := time.NewTicker(5 * time.Millisecond)
 	defer look.Stop()
 	for {
@@ -45,14 +45,14 @@ func awaitCopy(path string, done <-chan struct{}) (ended bool) {
 	}
 }
 
-func (f *file) vacuumInto(path string) error {
+func (f *sqliteDB) vacuumInto(path string) error {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if f.read == nil {
 		return ErrClosed
 	}
 	if err := f.read.Exec("VACUUM INTO ?", fileURI(path, "")).Error; err != nil {
-		return errors.Join(f.lay.translate(err), os.RemoveAll(path))
+		return errors.Join(f.layout.translate(err), os.RemoveAll(path))
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Entries that are applied while a large file is still being copied are not in the snapshot.
-func TestSnapshotIsOfOneMoment(t *testing.T) {
+func TestSnapshotIsPointInTime(t *testing.T) {
 	const rows = 24 // 1 MB each, which exceeds SQLite's page cache
 	from, to := persistence.NewLog(open(t)), open(t)
 	apply := func(index uint64, name int, body string, expect uint32) {

@@ -16,10 +16,10 @@ import (
 )
 
 // maxReadConns is the number of read connections to an SQLite file.
-const readers = 4
+const maxReadConns = 4
 
 // sqliteConns holds the open connections to an SQLite file.
-type handle struct {
+type sqliteConns struct {
 	mu    sync.RWMutex // guards the fields below, which Log.Restore replaces
 	conn  *writeConn
 	write *gorm.DB // used only by the writer goroutine
@@ -28,16 +28,16 @@ type handle struct {
 
 // openFile opens the SQLite file at path and migrates it to the latest schema. If syncCommits is
 // false, a power failure may lose the last commits, which the Raft log then replays.
-func (h *handle) openFile(path string, full bool) (err error) {
+func (h *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 	sync := "normal"
-	if full {
+	if syncCommits {
 		sync = "full"
 	}
 	dsn := fileURI(path, "_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous("+sync+")"+
 		"&_pragma=journal_size_limit(67108864)&_pragma=wal_autocheckpoint(4000)")
 	defer func() {
 		if err != nil {
-			err = errors.Join(fmt.Errorf("open %s: %w", path, cure(err)), h.closeFile())
+			err = errors.Join(fmt.Errorf("open %s: %w", path, addRecoveryAdvice(err)), h.closeFile())
 		}
 	}()
 	pool, err := sql.Open("sqlite3", dsn+"&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
@@ -50,15 +50,15 @@ func (h *handle) openFile(path string, full bool) (err error) {
 	if h.write, err = gorm.Open(gormlite.OpenDB(h.conn), gormConfig()); err != nil {
 		return err
 	}
-	if err = migrate(h.write); err != nil {
+	if err = migrateSchema(h.write); err != nil {
 		return err
 	}
 	r, err := sql.Open("sqlite3", dsn)
 	if err != nil {
 		return err
 	}
-	r.SetMaxOpenConns(readers)
-	r.SetMaxIdleConns(readers)
+	r.SetMaxOpenConns(maxReadConns)
+	r.SetMaxIdleConns(maxReadConns)
 	if h.read, err = gorm.Open(gormlite.OpenDB(newReadPool(r)), gormConfig()); err != nil {
 		return errors.Join(err, r.Close())
 	}
@@ -66,7 +66,7 @@ func (h *handle) openFile(path string, full bool) (err error) {
 }
 
 // addRecoveryAdvice adds recovery instructions to the error for a corrupt file.
-func cure(err error) error {
+func addRecoveryAdvice(err error) error {
 	if errors.Is(err, sqlite3.NOTADB) || errors.Is(err, sqlite3.CORRUPT) {
 		return fmt.Errorf("the file is corrupt or is not a database; restore it from a backup, or move it away to start with an empty database "+
 			"(on a cluster node, move the whole data directory away, and the node will fetch all data from the other nodes): %w", err)
@@ -85,7 +85,7 @@ func gormConfig() *gorm.Config {
 	}
 }
 
-func (h *handle) closeFile() error {
+func (h *sqliteConns) closeFile() error {
 	var err error
 	if h.read != nil {
 		err = closeDB(h.read)
@@ -107,9 +107,9 @@ func closeDB(g *gorm.DB) error {
 
 // query runs a query on a read connection, or in the current transaction if ctx belongs to a write
 // hook.
-func (h *handle) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
+func (h *sqliteConns) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
 	if tx, _ := ctx.Value(applyingKey{}).(*txn); tx != nil { // see Hooks.Write
-		return tx.source().run(ctx, query, args, fn)
+		return tx.querier().run(ctx, query, args, fn)
 	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()
@@ -120,7 +120,7 @@ func (h *handle) query(ctx context.Context, query string, args []any, fn func(*s
 }
 
 // checkpoint copies as much of the write-ahead log into the database file as active readers allow.
-func (h *handle) checkpoint() error {
+func (h *sqliteConns) checkpoint() error {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	if h.conn == nil {

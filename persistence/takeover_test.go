@@ -30,8 +30,8 @@ func TestTakeover(t *testing.T) {
 			name := s.Create("nacos_" + strings.ReplaceAll(version, ".", "_"))
 			s.Load(name, filepath.Join("testdata", "mysql", "nacos-"+version+".sql"))
 			before := schemaOf(t, s.DB(name))
-			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")})
-			n := readNacos(t, version)
+			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")})
+			n := readRecording(t, version)
 			n.checkConfigs(t, db)
 			n.checkGrays(t, db)
 			n.checkHistory(t, db)
@@ -39,7 +39,7 @@ func TestTakeover(t *testing.T) {
 			n.checkUsers(t, db)
 			n.checkCapacity(t, db)
 			checkWrites(t, db, s.DB(name), version)
-			if d := cmp.Diff(before, withoutOwn(schemaOf(t, s.DB(name)))); d != "" {
+			if d := cmp.Diff(before, withoutPharosTables(schemaOf(t, s.DB(name)))); d != "" {
 				t.Errorf("the schema was altered: %s", d)
 			}
 		})
@@ -47,7 +47,7 @@ func TestTakeover(t *testing.T) {
 }
 
 // nacosRecording holds the recorded responses of a Nacos server about its data.
-type nacos struct {
+type nacosRecording struct {
 	v3      bool
 	Configs []map[string]any `json:"configs"`
 	Gray    []map[string]any `json:"gray"`
@@ -65,13 +65,13 @@ type nacos struct {
 	} `json:"capacity"`
 }
 
-func readNacos(t *testing.T, version string) nacos {
+func readRecording(t *testing.T, version string) nacosRecording {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "mysql", "nacos-"+version+".json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := nacos{v3: strings.HasPrefix(version, "3.")}
+	n := nacosRecording{v3: strings.HasPrefix(version, "3.")}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	if err := d.Decode(&n); err != nil {
@@ -81,7 +81,7 @@ func readNacos(t *testing.T, version string) nacos {
 }
 
 // optionalField returns the first non-null field among names as a string, or nil.
-func str(m map[string]any, names ...string) *string {
+func optionalField(m map[string]any, names ...string) *string {
 	for _, name := range names {
 		if v, ok := m[name]; ok && v != nil {
 			return new(fmt.Sprint(v))
@@ -90,39 +90,39 @@ func str(m map[string]any, names ...string) *string {
 	return nil
 }
 
-func txt(m map[string]any, names ...string) string {
-	if s := str(m, names...); s != nil {
+func stringField(m map[string]any, names ...string) string {
+	if s := optionalField(m, names...); s != nil {
 		return *s
 	}
 	return ""
 }
 
 // tenant converts a recorded namespace ID, mapping Nacos 3's "public" to "".
-func (n nacos) tenant(id string) string {
+func (n nacosRecording) tenant(id string) string {
 	if n.v3 && id == "public" {
 		return ""
 	}
 	return id
 }
 
-func (n nacos) key(m map[string]any) persistence.ConfigKey {
-	return persistence.ConfigKey{Tenant: n.tenant(txt(m, "tenant", "namespaceId")), Group: txt(m, "group", "groupName"), DataID: txt(m, "dataId")}
+func (n nacosRecording) key(m map[string]any) persistence.ConfigKey {
+	return persistence.ConfigKey{Tenant: n.tenant(stringField(m, "tenant", "namespaceId")), Group: stringField(m, "group", "groupName"), DataID: stringField(m, "dataId")}
 }
 
 // checkContent compares content with the recorded content or its hash.
-func body(t *testing.T, what string, m map[string]any, got string) {
+func checkContent(t *testing.T, what string, m map[string]any, got string) {
 	t.Helper()
-	if sum := txt(m, "contentSha256"); sum != "" {
+	if sum := stringField(m, "contentSha256"); sum != "" {
 		h := sha256.Sum256([]byte(got))
-		if hex.EncodeToString(h[:]) != sum || txt(m, "contentLength") != strconv.Itoa(utf8.RuneCountInString(got)) {
+		if hex.EncodeToString(h[:]) != sum || stringField(m, "contentLength") != strconv.Itoa(utf8.RuneCountInString(got)) {
 			t.Errorf("%s: another content of %d letters", what, utf8.RuneCountInString(got))
 		}
-	} else if got != txt(m, "content") {
-		t.Errorf("%s: content %q, want %q", what, got, txt(m, "content"))
+	} else if got != stringField(m, "content") {
+		t.Errorf("%s: content %q, want %q", what, got, stringField(m, "content"))
 	}
 }
 
-func (n nacos) checkConfigs(t *testing.T, db *persistence.DB) {
+func (n nacosRecording) checkConfigs(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	total := must(db.CountConfigs(t.Context()))(t)
 	if total != int64(len(n.Configs)) {
@@ -135,16 +135,16 @@ func (n nacos) checkConfigs(t *testing.T, db *persistence.DB) {
 			t.Errorf("%v is not there", k)
 			continue
 		}
-		body(t, fmt.Sprint(k), want, c.Content)
+		checkContent(t, fmt.Sprint(k), want, c.Content)
 		type row struct {
 			ID, MD5, Key, App                              string
 			Type, User, IP, Desc, Use, Effect, Schema, Tag *string
 			Modified                                       string
 		}
-		got := row{strconv.FormatInt(c.ID, 10), c.MD5, c.EncryptedDataKey, c.AppName, c.Type, c.SrcUser, c.SrcIP, c.Desc, c.Use, c.Effect, c.Schema, sorted(c.Tags), strconv.FormatInt(c.Modified.UnixMilli(), 10)}
+		got := row{strconv.FormatInt(c.ID, 10), c.MD5, c.EncryptedDataKey, c.AppName, c.Type, c.SrcUser, c.SrcIP, c.Desc, c.Use, c.Effect, c.Schema, sortTags(c.Tags), strconv.FormatInt(c.Modified.UnixMilli(), 10)}
 		exp := row{
-			txt(want, "id"), txt(want, "md5"), txt(want, "encryptedDataKey"), txt(want, "appName"), str(want, "type"), str(want, "createUser"), str(want, "createIp"),
-			str(want, "desc"), str(want, "use"), str(want, "effect"), str(want, "schema"), str(want, "configTags"), txt(want, "modifyTime"),
+			stringField(want, "id"), stringField(want, "md5"), stringField(want, "encryptedDataKey"), stringField(want, "appName"), optionalField(want, "type"), optionalField(want, "createUser"), optionalField(want, "createIp"),
+			optionalField(want, "desc"), optionalField(want, "use"), optionalField(want, "effect"), optionalField(want, "schema"), optionalField(want, "configTags"), stringField(want, "modifyTime"),
 		}
 		if n.v3 { // Nacos 3 omits these fields from its response
 			exp.Use, exp.Effect, exp.Schema = got.Use, got.Effect, got.Schema
@@ -155,7 +155,7 @@ func (n nacos) checkConfigs(t *testing.T, db *persistence.DB) {
 	}
 }
 
-func sorted(tags *string) *string {
+func sortTags(tags *string) *string {
 	if tags == nil {
 		return nil
 	}
@@ -164,30 +164,30 @@ func sorted(tags *string) *string {
 	return new(strings.Join(items, ","))
 }
 
-func (n nacos) checkGrays(t *testing.T, db *persistence.DB) {
+func (n nacosRecording) checkGrays(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	if rows := must(db.GrayPage(t.Context(), -1, 1000))(t); len(rows) != len(n.Gray) {
 		t.Errorf("%d gray copies, want %d", len(rows), len(n.Gray))
 	}
 	for _, want := range n.Gray {
 		k := n.key(want)
-		g := must(db.Gray(t.Context(), k, txt(want, "grayName")))(t)
+		g := must(db.Gray(t.Context(), k, stringField(want, "grayName")))(t)
 		if g == nil {
 			t.Errorf("%v %v is not there", k, want["grayName"])
 			continue
 		}
 		rule := want["rule"].(map[string]any)
 		got, err := persistence.ParseGrayRule(g.Rule)
-		if err != nil || got.Type != txt(rule, "type") || got.Expr != txt(rule, "expr") || got.Version != txt(rule, "version") || strconv.FormatInt(got.Priority, 10) != txt(rule, "priority") {
+		if err != nil || got.Type != stringField(rule, "type") || got.Expr != stringField(rule, "expr") || got.Version != stringField(rule, "version") || strconv.FormatInt(got.Priority, 10) != stringField(rule, "priority") {
 			t.Errorf("%v: rule %q, want %v", k, g.Rule, rule)
 		}
-		if g.MD5 != txt(want, "md5") || g.EncryptedDataKey != txt(want, "encryptedDataKey") || g.MD5 != digest(g.Content) {
+		if g.MD5 != stringField(want, "md5") || g.EncryptedDataKey != stringField(want, "encryptedDataKey") || g.MD5 != digest(g.Content) {
 			t.Errorf("%v: %+v, want %v", k, g, want)
 		}
 	}
 }
 
-func (n nacos) checkHistory(t *testing.T, db *persistence.DB) {
+func (n nacosRecording) checkHistory(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	for _, h := range n.History {
 		k := persistence.ConfigKey{Tenant: n.tenant(h.Tenant), Group: h.Group, DataID: h.DataID}
@@ -198,15 +198,15 @@ func (n nacos) checkHistory(t *testing.T, db *persistence.DB) {
 		}
 		for i, want := range h.Items {
 			r := must(db.History(t.Context(), p.Items[i].NID))(t)
-			body(t, fmt.Sprint("history of ", k), want, r.Content)
+			checkContent(t, fmt.Sprint("history of ", k), want, r.Content)
 			at := r.Modified.Format("2006-01-02T15:04:05.000+00:00")
 			if n.v3 {
 				at = strconv.FormatInt(r.Modified.UnixMilli(), 10)
 			}
 			got := []any{strconv.FormatInt(r.NID, 10), r.AppName, r.SrcIP, r.SrcUser, r.Op, r.PublishType, r.GrayName, r.ExtInfo, r.EncryptedDataKey, at}
 			exp := []any{
-				txt(want, "id"), txt(want, "appName"), str(want, "srcIp"), str(want, "srcUser"), txt(want, "opType"), txt(want, "publishType"),
-				str(want, "grayName"), str(want, "extInfo"), txt(want, "encryptedDataKey"), txt(want, "lastModifiedTime", "modifyTime"),
+				stringField(want, "id"), stringField(want, "appName"), optionalField(want, "srcIp"), optionalField(want, "srcUser"), stringField(want, "opType"), stringField(want, "publishType"),
+				optionalField(want, "grayName"), optionalField(want, "extInfo"), stringField(want, "encryptedDataKey"), stringField(want, "lastModifiedTime", "modifyTime"),
 			}
 			if d := cmp.Diff(exp, got); d != "" {
 				t.Errorf("history of %v, row %d: %s", k, i, d)
@@ -215,7 +215,7 @@ func (n nacos) checkHistory(t *testing.T, db *persistence.DB) {
 	}
 }
 
-func (n nacos) checkTenants(t *testing.T, db *persistence.DB) {
+func (n nacosRecording) checkTenants(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	rows := must(db.Tenants(t.Context()))(t)
 	counts := must(db.CountByTenant(t.Context()))(t)
@@ -224,21 +224,21 @@ func (n nacos) checkTenants(t *testing.T, db *persistence.DB) {
 		got[r.ID] = []any{r.Name, r.Desc, counts[r.ID]}
 	}
 	for _, m := range n.Namespaces {
-		if id := txt(m, "namespace"); id == "" || id == "public" {
-			if strconv.FormatInt(counts[""], 10) != txt(m, "configCount") {
+		if id := stringField(m, "namespace"); id == "" || id == "public" {
+			if strconv.FormatInt(counts[""], 10) != stringField(m, "configCount") {
 				t.Errorf("%d public configs, want %v", counts[""], m["configCount"])
 			}
 			continue
 		}
 		c := must(m["configCount"].(json.Number).Int64())(t)
-		want[txt(m, "namespace")] = []any{txt(m, "namespaceShowName"), str(m, "namespaceDesc"), c}
+		want[stringField(m, "namespace")] = []any{stringField(m, "namespaceShowName"), optionalField(m, "namespaceDesc"), c}
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
 }
 
-func (n nacos) checkUsers(t *testing.T, db *persistence.DB) {
+func (n nacosRecording) checkUsers(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	users := must(db.Users(t.Context(), persistence.Match{}, 1, 100))(t)
 	if len(users.Items) != len(n.Users) {
@@ -269,7 +269,7 @@ func (n nacos) checkUsers(t *testing.T, db *persistence.DB) {
 	}
 }
 
-func (n nacos) checkCapacity(t *testing.T, db *persistence.DB) {
+func (n nacosRecording) checkCapacity(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	for _, want := range n.Capacity {
 		of := persistence.CapacityOf{Name: want.Query["group"] + want.Query["groupName"]}
@@ -280,7 +280,7 @@ func (n nacos) checkCapacity(t *testing.T, db *persistence.DB) {
 		if c == nil {
 			continue // Nacos created the row on demand
 		}
-		std := func(v, d int64) string {
+		defaultQuota := func(v, d int64) string {
 			if v == 0 {
 				v = d
 			}
@@ -290,7 +290,7 @@ func (n nacos) checkCapacity(t *testing.T, db *persistence.DB) {
 		if !of.Tenant && of.Name == "" {
 			quota = 100000
 		}
-		if std(c.Quota, quota) != txt(want.Data, "quota") || std(c.Usage, 0) != txt(want.Data, "usage") || std(c.MaxSize, 102400) != txt(want.Data, "maxSize") {
+		if defaultQuota(c.Quota, quota) != stringField(want.Data, "quota") || defaultQuota(c.Usage, 0) != stringField(want.Data, "usage") || defaultQuota(c.MaxSize, 102400) != stringField(want.Data, "maxSize") {
 			t.Errorf("%v: %+v, want %v", of, c, want.Data)
 		}
 	}

@@ -39,7 +39,7 @@ func checkWrites(t *testing.T, db *persistence.DB, raw *sql.DB, version string) 
 	mustApply(t, db, persistence.RemoveGray{ConfigKey: k, Writer: op.Writer, Name: "tag_blue"})
 	mustApply(t, db, persistence.RemoveConfig{ConfigKey: k, Writer: op.Writer})
 	for _, table := range []string{"config_info", "config_info_gray", "config_info_beta", "config_info_tag", "config_tags_relation"} {
-		if n := count(t, raw, table, "data_id = 'pharos.new'"); n > 0 {
+		if n := countRows(t, raw, table, "data_id = 'pharos.new'"); n > 0 {
 			t.Errorf("%d rows left in %s", n, table)
 		}
 	}
@@ -54,11 +54,11 @@ func checkRows(t *testing.T, raw *sql.DB, version string, at time.Time) {
 	}
 	for tenant, want := range public {
 		w := where + " AND tenant_id = " + tenant
-		if n := count(t, raw, "config_info", w+" AND c_use IS NULL AND effect IS NULL AND c_schema IS NULL AND c_desc = 'd' AND type = 'yaml' AND src_ip = '10.9.9.9' AND app_name = 'app' AND md5 = '"+digest("a: 2")+
+		if n := countRows(t, raw, "config_info", w+" AND c_use IS NULL AND effect IS NULL AND c_schema IS NULL AND c_desc = 'd' AND type = 'yaml' AND src_ip = '10.9.9.9' AND app_name = 'app' AND md5 = '"+digest("a: 2")+
 			"' AND gmt_create = '"+at.Format(time.DateTime)+"' AND gmt_modified = '"+at.Format(time.DateTime)+"'"); n != want {
 			t.Errorf("%d rows of config_info under %s", n, tenant)
 		}
-		if n := count(t, raw, "config_tags_relation", w+" AND tag_type = '' AND tag_name IN ('t1', 't2')"); n != 2*want {
+		if n := countRows(t, raw, "config_tags_relation", w+" AND tag_type = '' AND tag_name IN ('t1', 't2')"); n != 2*want {
 			t.Errorf("%d tags under %s", n, tenant)
 		}
 	}
@@ -66,31 +66,31 @@ func checkRows(t *testing.T, raw *sql.DB, version string, at time.Time) {
 	if version == "3.0.3" {
 		history += " AND tenant_id = 'public'"
 	}
-	if n := count(t, raw, "his_config_info", history+" AND op_type = 'I' AND id = 0 AND content = 'a: 1'"); n != 1 {
+	if n := countRows(t, raw, "his_config_info", history+" AND op_type = 'I' AND id = 0 AND content = 'a: 1'"); n != 1 {
 		t.Errorf("%d rows of history for the insert", n)
 	}
-	if n := count(t, raw, "his_config_info", history+" AND op_type = 'U' AND id > 0 AND content = 'a: 1'"); n != 1 {
+	if n := countRows(t, raw, "his_config_info", history+" AND op_type = 'U' AND id > 0 AND content = 'a: 1'"); n != 1 {
 		t.Errorf("%d rows of history for the update", n)
 	}
 	switch version {
 	case "2.0.3":
-		if n := count(t, raw, "config_info_beta", where+" AND beta_ips = '10.1.1.1' AND content = 'g'"); n != 1 {
+		if n := countRows(t, raw, "config_info_beta", where+" AND beta_ips = '10.1.1.1' AND content = 'g'"); n != 1 {
 			t.Errorf("%d beta rows", n)
 		}
-		if n := count(t, raw, "config_info_tag", where+" AND tag_id = 'blue' AND tenant_id = '' AND app_name = ''"); n != 1 {
+		if n := countRows(t, raw, "config_info_tag", where+" AND tag_id = 'blue' AND tenant_id = '' AND app_name = ''"); n != 1 {
 			t.Errorf("%d tag rows", n)
 		}
 	default:
-		if n := count(t, raw, "config_info_gray", where+" AND gray_name = 'tag_blue' AND gmt_modified = '"+at.Format("2006-01-02 15:04:05.000")+"'"); n != len(public) {
+		if n := countRows(t, raw, "config_info_gray", where+" AND gray_name = 'tag_blue' AND gmt_modified = '"+at.Format("2006-01-02 15:04:05.000")+"'"); n != len(public) {
 			t.Errorf("%d gray rows", n)
 		}
-		if n := count(t, raw, "his_config_info", where+" AND publish_type = 'gray' AND op_type = 'I' AND id = 0"); n != 2 {
+		if n := countRows(t, raw, "his_config_info", where+" AND publish_type = 'gray' AND op_type = 'I' AND id = 0"); n != 2 {
 			t.Errorf("%d rows of history for gray copies", n)
 		}
 	}
 }
 
-func count(t *testing.T, raw *sql.DB, table, where string) (n int) {
+func countRows(t *testing.T, raw *sql.DB, table, where string) (n int) {
 	t.Helper()
 	var there int
 	if err := raw.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = ?", table).Scan(&there); err != nil {
@@ -127,7 +127,7 @@ func schemaOf(t *testing.T, raw *sql.DB) map[string]string {
 	return out
 }
 
-func withoutOwn(schema map[string]string) map[string]string {
+func withoutPharosTables(schema map[string]string) map[string]string {
 	for t := range schema {
 		if strings.HasPrefix(t, "pharos_") {
 			delete(schema, t)

@@ -14,7 +14,7 @@ const (
 )
 
 // namespaceKP is the value of the column tenant_info.kp in every namespace row.
-const kp = "1"
+const namespaceKP = "1"
 
 // CreateTenant creates a namespace. It fails with ErrExists if the ID is taken, and with ErrValue
 // if a value is too long.
@@ -25,33 +25,33 @@ type CreateTenant struct {
 }
 
 func (CreateTenant) code() opCode  { return opCreateTenant }
-func (CreateTenant) refusesFirst() {}
+func (CreateTenant) rejectsEarly() {}
 
 func (o CreateTenant) run(tx *txn) (Result, error) {
-	if !fits(o) {
+	if !fitsColumns(o) {
 		return Result{}, ErrValue
 	}
 	if n, err := tx.countTenant(o.ID); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	at := tx.lay.tenantAt(o.Time)
+	at := tx.layout.tenantTimeValue(o.Time)
 	id, err := tx.insert("INSERT INTO tenant_info (kp, tenant_id, tenant_name, tenant_desc, create_source, gmt_create, gmt_modified) VALUES (?,?,?,?,?,?,?)",
-		kp, o.ID, o.Name, o.Desc, "nacos", at, at)
+		namespaceKP, o.ID, o.Name, o.Desc, "nacos", at, at)
 	return Result{ID: id, N: 1, Time: o.Time}, err
 }
 
 func (t *txn) countTenant(id string) (n int64, err error) {
-	_, err = t.one("SELECT COUNT(*) FROM tenant_info WHERE "+t.lay.ofTenant(), []any{id}, &n)
+	_, err = t.queryRow("SELECT COUNT(*) FROM tenant_info WHERE "+t.layout.tenantCondition(), []any{id}, &n)
 	return n, err
 }
 
 // tenantCondition returns the SQL condition that selects a namespace by ID. SQLite has no index on
 // the ID alone, so the condition includes kp to avoid a table scan.
-func (l *layout) ofTenant() string {
+func (l *layout) tenantCondition() string {
 	if l.external {
 		return "tenant_id = ?"
 	}
-	return "kp = '" + kp + "' AND tenant_id = ?"
+	return "kp = '" + namespaceKP + "' AND tenant_id = ?"
 }
 
 // UpdateTenant changes a namespace's name and description. Result.N is 0 if the namespace does not
@@ -63,14 +63,14 @@ type UpdateTenant struct {
 }
 
 func (UpdateTenant) code() opCode  { return opUpdateTenant }
-func (UpdateTenant) refusesFirst() {}
+func (UpdateTenant) rejectsEarly() {}
 
 func (o UpdateTenant) run(tx *txn) (Result, error) {
-	if !fits(o) {
+	if !fitsColumns(o) {
 		return Result{}, ErrValue
 	}
 	n, err := tx.exec("UPDATE tenant_info SET tenant_name = ?, tenant_desc = ?, gmt_modified = ? WHERE tenant_id = ? AND kp = ?",
-		o.Name, o.Desc, tx.lay.tenantAt(o.Time), o.ID, kp)
+		o.Name, o.Desc, tx.layout.tenantTimeValue(o.Time), o.ID, namespaceKP)
 	return Result{N: n, Time: o.Time}, err
 }
 
@@ -79,32 +79,32 @@ func (o UpdateTenant) run(tx *txn) (Result, error) {
 type RemoveTenant struct{ ID string }
 
 func (RemoveTenant) code() opCode  { return opRemoveTenant }
-func (RemoveTenant) refusesFirst() {}
+func (RemoveTenant) rejectsEarly() {}
 
 func (o RemoveTenant) run(tx *txn) (Result, error) {
-	n, err := tx.exec("DELETE FROM tenant_info WHERE tenant_id = ? AND kp = ?", o.ID, kp)
+	n, err := tx.exec("DELETE FROM tenant_info WHERE tenant_id = ? AND kp = ?", o.ID, namespaceKP)
 	if err != nil {
 		return Result{}, err
 	}
-	return Result{N: n}, tx.lift(o.ID)
+	return Result{N: n}, tx.deletePolicy(o.ID)
 }
 
 // Tenants lists the namespaces in creation order, excluding the public namespace.
 func (d *DB) Tenants(ctx context.Context) ([]Tenant, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT tenant_id, tenant_name, tenant_desc, gmt_create, gmt_modified FROM tenant_info WHERE kp = ? ORDER BY id", []any{kp}, scanTenant)
+	return queryAll(ctx, s, "SELECT tenant_id, tenant_name, tenant_desc, gmt_create, gmt_modified FROM tenant_info WHERE kp = ? ORDER BY id", []any{namespaceKP}, scanTenant)
 }
 
 // Tenant returns a namespace, or nil if it does not exist.
 func (d *DB) Tenant(ctx context.Context, id string) (*Tenant, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	found, err := list(ctx, s, "SELECT tenant_id, tenant_name, tenant_desc, gmt_create, gmt_modified FROM tenant_info WHERE "+s.lay.ofTenant()+" ORDER BY kp", []any{id}, scanTenant)
+	found, err := queryAll(ctx, s, "SELECT tenant_id, tenant_name, tenant_desc, gmt_create, gmt_modified FROM tenant_info WHERE "+s.layout.tenantCondition()+" ORDER BY kp", []any{id}, scanTenant)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -112,5 +112,5 @@ func (d *DB) Tenant(ctx context.Context, id string) (*Tenant, error) {
 }
 
 func scanTenant(r *sql.Rows, t *Tenant) error {
-	return r.Scan(text{&t.ID}, text{&t.Name}, &t.Desc, stamp{&t.Created}, stamp{&t.Modified})
+	return r.Scan(stringScanner{&t.ID}, stringScanner{&t.Name}, &t.Desc, timeScanner{&t.Created}, timeScanner{&t.Modified})
 }

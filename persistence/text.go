@@ -34,26 +34,26 @@ func (t *Text) Is(digest string) bool {
 // Text returns the content of the canary version named gray, or of the config itself if gray is
 // empty. It returns ErrNotFound if that does not exist, and ErrConflict if its MD5 is not digest.
 func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
-	if d.ext != nil && d.ext.mirror != nil {
-		if text, ok := d.ext.mirror.text(ctx, k, gray, digest); ok {
+	if d.external != nil && d.external.cache != nil {
+		if text, ok := d.external.cache.content(ctx, k, gray, digest); ok {
 			return text, nil
 		}
 	}
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil {
 		return "", err
 	}
-	return s.text(ctx, k, gray, digest)
+	return s.content(ctx, k, gray, digest)
 }
 
-func (s source) text(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
+func (s querier) content(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
 	const where = " WHERE data_id = ? AND group_id = ? AND tenant_id = ?"
-	query, args := "SELECT md5, content FROM config_info"+where, []any{k.DataID, k.Group, s.lay.tenant(k.Tenant)}
+	query, args := "SELECT md5, content FROM config_info"+where, []any{k.DataID, k.Group, s.layout.storedTenant(k.Tenant)}
 	if gray != "" {
-		query, args = "SELECT md5, content FROM "+s.lay.graySource()+where+" AND gray_name = ?", append(args, gray)
+		query, args = "SELECT md5, content FROM "+s.layout.graySource()+where+" AND gray_name = ?", append(args, gray)
 	}
 	var t Text
-	found, err := s.one(ctx, query, args, text{&t.MD5}, &t.Content)
+	found, err := s.queryRow(ctx, query, args, stringScanner{&t.MD5}, &t.Content)
 	switch {
 	case err != nil:
 		return "", err
@@ -72,23 +72,23 @@ func (s source) text(ctx context.Context, k ConfigKey, gray, digest string) (str
 // Texts returns the content of up to a few hundred configs by ID, omitting unknown IDs. It uses the
 // read cache if there is one, so the content may be stale and callers must check the digests.
 func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
-	if d.ext != nil && d.ext.mirror != nil {
-		d = d.ext.mirror.db
+	if d.external != nil && d.external.cache != nil {
+		d = d.external.cache.db
 	}
-	s, err := d.source(live)
+	s, err := d.querier(liveOnly)
 	if err != nil || len(ids) == 0 {
 		return nil, err
 	}
-	in, args := inIDs(ids)
+	in, args := idPlaceholders(ids)
 	out := make(map[int64]Text, len(ids))
-	err = s.each(ctx, "SELECT id, data_id, group_id, tenant_id, md5, content FROM config_info WHERE id IN "+in, args, func(r *sql.Rows) error {
+	err = s.eachRow(ctx, "SELECT id, data_id, group_id, tenant_id, md5, content FROM config_info WHERE id IN "+in, args, func(r *sql.Rows) error {
 		var id int64
 		var k ConfigKey
 		var t Text
-		if err := r.Scan(&id, &k.DataID, text{&k.Group}, text{&k.Tenant}, text{&t.MD5}, &t.Content); err != nil {
+		if err := r.Scan(&id, &k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant}, stringScanner{&t.MD5}, &t.Content); err != nil {
 			return err
 		}
-		k.Tenant = s.lay.tenantOf(k.Tenant)
+		k.Tenant = s.layout.namespaceOf(k.Tenant)
 		t.Content, t.Err = s.open(k, t.Content)
 		out[id] = t
 		return nil
@@ -99,7 +99,7 @@ func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
 // Notified waits until the observers have been notified of every write to a config that this node
 // had committed before the call.
 func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
-	if d.ext != nil {
+	if d.external != nil {
 		d.HoldWriters(k)()
 		return nil
 	}
@@ -121,15 +121,15 @@ func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
 
 // sizeExpression returns the SQL expression that parseSize needs: the column's length and, if it
 // may be encrypted, its prefix.
-func (s source) measure(column string) string {
-	if s.ring == nil {
-		return s.lay.size.of(column)
+func (s querier) sizeExpression(column string) string {
+	if s.keyring == nil {
+		return s.layout.byteLength.apply(column)
 	}
-	return "CONCAT(" + s.lay.size.of(column) + ", ' ', substr(" + column + ", 1, " + strconv.Itoa(seal.Head) + "))"
+	return "CONCAT(" + s.layout.byteLength.apply(column) + ", ' ', substr(" + column + ", 1, " + strconv.Itoa(seal.Head) + "))"
 }
 
 // parseSize returns the plaintext size in bytes, given the value of a sizeExpression.
-func sizeOf(measured string) int {
+func parseSize(measured string) int {
 	length, head, _ := strings.Cut(measured, " ")
 	n, err := strconv.Atoi(length)
 	if err != nil {

@@ -17,55 +17,55 @@ import (
 type txn struct {
 	*gorm.DB
 
-	lay  *layout
-	ring *seal.Keyring // encrypts content at rest; may be nil
+	layout  *layout
+	keyring *seal.Keyring // encrypts content at rest; may be nil
 }
 
 func (t *txn) exec(query string, args ...any) (n int64, err error) {
 	res, err := t.Statement.ConnPool.ExecContext(t.Statement.Context, query, args...)
 	if err != nil {
-		return 0, t.lay.translate(err)
+		return 0, t.layout.translate(err)
 	}
 	return res.RowsAffected()
 }
 
 // insert runs an INSERT and returns the generated row ID.
 func (t *txn) insert(query string, args ...any) (id int64, err error) {
-	if t.lay.returning != "" {
-		_, err = t.one(query+t.lay.returning, args, &id)
+	if t.layout.returning != "" {
+		_, err = t.queryRow(query+t.layout.returning, args, &id)
 		return id, err
 	}
 	res, err := t.Statement.ConnPool.ExecContext(t.Statement.Context, query, args...)
 	if err != nil {
-		return 0, t.lay.translate(err)
+		return 0, t.layout.translate(err)
 	}
 	return res.LastInsertId()
 }
 
 // queryRow scans the first row of a query into dest, and reports whether there was a row.
-func (t *txn) one(query string, args []any, dest ...any) (found bool, err error) {
-	return t.source().one(t.Statement.Context, query, args, dest...)
+func (t *txn) queryRow(query string, args []any, dest ...any) (found bool, err error) {
+	return t.querier().queryRow(t.Statement.Context, query, args, dest...)
 }
 
 // querier returns a querier that reads within the transaction.
-func (t *txn) source() source {
-	return source{
+func (t *txn) querier() querier {
+	return querier{
 		run: func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
 			return runQuery(ctx, t.Statement.ConnPool, query, args, fn)
 		},
-		lay: t.lay, ring: t.ring,
+		layout: t.layout, keyring: t.keyring,
 	}
 }
 
 // querier runs queries against a database, the read cache or a transaction.
-type source struct {
-	run  func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error
-	lay  *layout
-	ring *seal.Keyring
+type querier struct {
+	run     func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error
+	layout  *layout
+	keyring *seal.Keyring
 }
 
-func (s source) one(ctx context.Context, query string, args []any, dest ...any) (found bool, err error) {
-	err = s.each(ctx, query, args, func(r *sql.Rows) error {
+func (s querier) queryRow(ctx context.Context, query string, args []any, dest ...any) (found bool, err error) {
+	err = s.eachRow(ctx, query, args, func(r *sql.Rows) error {
 		if found {
 			return nil
 		}
@@ -75,14 +75,14 @@ func (s source) one(ctx context.Context, query string, args []any, dest ...any) 
 	return found && err == nil, err
 }
 
-func (s source) each(ctx context.Context, query string, args []any, scan func(*sql.Rows) error) error {
-	return s.lay.translate(s.run(ctx, query, args, scan))
+func (s querier) eachRow(ctx context.Context, query string, args []any, scan func(*sql.Rows) error) error {
+	return s.layout.translate(s.run(ctx, query, args, scan))
 }
 
 // queryAll runs a query and returns all rows, each converted by scan.
-func list[T any](ctx context.Context, s source, query string, args []any, scan func(*sql.Rows, *T) error) ([]T, error) {
+func queryAll[T any](ctx context.Context, s querier, query string, args []any, scan func(*sql.Rows, *T) error) ([]T, error) {
 	out := []T{}
-	err := s.each(ctx, query, args, func(r *sql.Rows) error {
+	err := s.eachRow(ctx, query, args, func(r *sql.Rows) error {
 		var v T
 		if err := scan(r, &v); err != nil {
 			return err
@@ -94,9 +94,9 @@ func list[T any](ctx context.Context, s source, query string, args []any, scan f
 }
 
 // queryPage returns one page of a query's rows and the total row count. pageNo starts at 1.
-func page[T any](ctx context.Context, s source, cols, rest string, args []any, order string, pageNo, size int, scan func(*sql.Rows, *T) error) (Page[T], error) {
+func queryPage[T any](ctx context.Context, s querier, cols, rest string, args []any, order string, pageNo, size int, scan func(*sql.Rows, *T) error) (Page[T], error) {
 	var p Page[T]
-	if _, err := s.one(ctx, "SELECT COUNT(*)"+rest, args, &p.Total); err != nil {
+	if _, err := s.queryRow(ctx, "SELECT COUNT(*)"+rest, args, &p.Total); err != nil {
 		return p, err
 	}
 	offset := int64(pageNo-1) * int64(size)
@@ -106,7 +106,7 @@ func page[T any](ctx context.Context, s source, cols, rest string, args []any, o
 	}
 	var err error
 	args = append(slices.Clip(args), min(size, maxRows), offset)
-	p.Items, err = list(ctx, s, "SELECT "+cols+rest+order+" LIMIT ? OFFSET ?", args, scan)
+	p.Items, err = queryAll(ctx, s, "SELECT "+cols+rest+order+" LIMIT ? OFFSET ?", args, scan)
 	return p, err
 }
 
@@ -114,10 +114,10 @@ func page[T any](ctx context.Context, s source, cols, rest string, args []any, o
 const maxRows = 50000
 
 // timeScanner scans a timestamp or Unix milliseconds into a UTC time. NULL becomes the zero time.
-type stamp struct{ t *time.Time }
+type timeScanner struct{ t *time.Time }
 
 // Scan implements sql.Scanner.
-func (s stamp) Scan(v any) error {
+func (s timeScanner) Scan(v any) error {
 	switch v := v.(type) {
 	case nil:
 		*s.t = time.Time{}
@@ -136,10 +136,10 @@ func (s stamp) Scan(v any) error {
 }
 
 // stringScanner scans a nullable string. NULL becomes "".
-type text struct{ s *string }
+type stringScanner struct{ s *string }
 
 // Scan implements sql.Scanner.
-func (t text) Scan(v any) error {
+func (t stringScanner) Scan(v any) error {
 	var n sql.NullString
 	err := n.Scan(v)
 	*t.s = n.String

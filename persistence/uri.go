@@ -23,7 +23,7 @@ func fileURI(path, options string) string {
 
 // legacyPath returns the file that earlier versions opened instead of path, because they did not
 // escape it. It returns "" if they opened path itself.
-func misnamed(path string) string {
+func legacyPath(path string) string {
 	cut, _, _ := strings.Cut(path, "#")
 	cut, _, _ = strings.Cut(cut, "?")
 	used, err := url.PathUnescape(cut)
@@ -38,7 +38,7 @@ func misnamed(path string) string {
 // returns the name of the other file, or "" if there was nothing to recover. The other file is not
 // modified, because several servers may have used it.
 func Reclaim(ctx context.Context, path string) (from string, err error) {
-	from = misnamed(path)
+	from = legacyPath(path)
 	if from == "" {
 		return "", nil
 	}
@@ -117,7 +117,7 @@ const (
 )
 
 // removeTempFiles removes the temporary files that a killed process left next to the database.
-func sweepFile(path string) error {
+func removeTempFiles(path string) error {
 	var err error
 	for _, suffix := range []string{snapshotSuffix, restoreSuffix, reclaimSuffix} {
 		for _, more := range []string{"", "-journal", "-wal", "-shm"} {

@@ -11,7 +11,7 @@ import (
 )
 
 // A database whose path contains URI metacharacters must be created at exactly that path.
-func TestPathLetters(t *testing.T) {
+func TestPathWithURIMetacharacters(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	for _, name := range []string{"node#1", "node#2", "a?b", "a%41", "a%zz", "a b", "配置", "a&b=c", "file:x", "a//b"} {
@@ -57,7 +57,7 @@ func TestReclaim(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		writeOld(t, old)
+		writeLegacyDatabase(t, old)
 		if from := must(persistence.Reclaim(t.Context(), path))(t); from != "" {
 			t.Errorf("%s: a directory that was never used got the data of %s", name, from)
 		}
@@ -102,7 +102,7 @@ func TestReclaimDamaged(t *testing.T) {
 
 // writeLegacyDatabase creates a database with one config in SQLite's default journal mode, because
 // the unescaped path also cut off the URI options.
-func writeOld(t *testing.T, path string) {
+func writeLegacyDatabase(t *testing.T, path string) {
 	t.Helper()
 	db := must(persistence.Open(path))(t)
 	must(db.Apply(t.Context(), publish("x", "text")))(t)

@@ -27,22 +27,22 @@ type CreateUser struct {
 }
 
 func (CreateUser) code() opCode  { return opCreateUser }
-func (CreateUser) refusesFirst() {}
+func (CreateUser) rejectsEarly() {}
 
 func (o CreateUser) run(tx *txn) (Result, error) {
-	if !fits(o) {
+	if !fitsColumns(o) {
 		return Result{}, ErrValue
 	}
-	if err := tx.holdUsers(); err != nil {
+	if err := tx.lockUsers(); err != nil {
 		return Result{}, err
 	}
 	var n int64
 	if o.First != "" {
-		if _, err := tx.one("SELECT COUNT(*) FROM roles WHERE role = ?", []any{o.First}, &n); err != nil || n > 0 {
+		if _, err := tx.queryRow("SELECT COUNT(*) FROM roles WHERE role = ?", []any{o.First}, &n); err != nil || n > 0 {
 			return Result{}, firstErr(err, ErrConflict)
 		}
 	}
-	if _, err := tx.one("SELECT COUNT(*) FROM users WHERE username = ?", []any{o.Name}, &n); err != nil || n > 0 {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM users WHERE username = ?", []any{o.Name}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
 	if _, err := tx.exec("INSERT INTO users (username, password, enabled) VALUES (?,?,?)", o.Name, o.Password, true); err != nil {
@@ -63,10 +63,10 @@ type UpdatePassword struct {
 }
 
 func (UpdatePassword) code() opCode  { return opUpdatePassword }
-func (UpdatePassword) refusesFirst() {}
+func (UpdatePassword) rejectsEarly() {}
 
 func (o UpdatePassword) run(tx *txn) (Result, error) {
-	if !fit(o.Password, 500) {
+	if !fitsWidth(o.Password, 500) {
 		return Result{}, ErrValue
 	}
 	n, err := tx.exec("UPDATE users SET password = ? WHERE username = ?", o.Password, o.Name)
@@ -81,7 +81,7 @@ type RemoveUser struct {
 }
 
 func (RemoveUser) code() opCode  { return opRemoveUser }
-func (RemoveUser) refusesFirst() {}
+func (RemoveUser) rejectsEarly() {}
 
 func (o RemoveUser) run(tx *txn) (Result, error) {
 	n, err := tx.exec("DELETE FROM users WHERE username = ?", o.Name)
@@ -89,7 +89,7 @@ func (o RemoveUser) run(tx *txn) (Result, error) {
 		_, err = tx.exec("DELETE FROM roles WHERE username = ?", o.Name)
 	}
 	if err == nil {
-		err = tx.forget(o.Name)
+		err = tx.deletePreferences(o.Name)
 	}
 	return Result{N: n}, err
 }
@@ -98,14 +98,14 @@ func (o RemoveUser) run(tx *txn) (Result, error) {
 type AddRole struct{ Role, User string }
 
 func (AddRole) code() opCode  { return opAddRole }
-func (AddRole) refusesFirst() {}
+func (AddRole) rejectsEarly() {}
 
 func (o AddRole) run(tx *txn) (Result, error) {
-	if !fits(o) {
+	if !fitsColumns(o) {
 		return Result{}, ErrValue
 	}
 	var n int64
-	if _, err := tx.one("SELECT COUNT(*) FROM roles WHERE username = ? AND role = ?", []any{o.User, o.Role}, &n); err != nil || n > 0 {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM roles WHERE username = ? AND role = ?", []any{o.User, o.Role}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
 	_, err := tx.exec("INSERT INTO roles (username, role) VALUES (?,?)", o.User, o.Role)
@@ -116,7 +116,7 @@ func (o AddRole) run(tx *txn) (Result, error) {
 type RemoveRole struct{ Role, User string }
 
 func (RemoveRole) code() opCode  { return opRemoveRole }
-func (RemoveRole) refusesFirst() {}
+func (RemoveRole) rejectsEarly() {}
 
 func (o RemoveRole) run(tx *txn) (Result, error) {
 	q, args := "DELETE FROM roles WHERE role = ?", []any{o.Role}
@@ -132,17 +132,17 @@ func (o RemoveRole) run(tx *txn) (Result, error) {
 type AddPermission struct{ Role, Resource, Action string }
 
 func (AddPermission) code() opCode  { return opAddPermission }
-func (AddPermission) refusesFirst() {}
+func (AddPermission) rejectsEarly() {}
 
 func (o AddPermission) run(tx *txn) (Result, error) {
-	if !fits(o) {
+	if !fitsColumns(o) {
 		return Result{}, ErrValue
 	}
-	if err := tx.holdsResource(o.Resource); err != nil {
+	if err := tx.checkResourceWidth(o.Resource); err != nil {
 		return Result{}, err
 	}
 	var n int64
-	if _, err := tx.one("SELECT COUNT(*) FROM permissions WHERE role = ? AND resource = ? AND action = ?", []any{o.Role, o.Resource, o.Action}, &n); err != nil || n > 0 {
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM permissions WHERE role = ? AND resource = ? AND action = ?", []any{o.Role, o.Resource, o.Action}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
 	_, err := tx.exec("INSERT INTO permissions (role, resource, action) VALUES (?,?,?)", o.Role, o.Resource, o.Action)
@@ -155,14 +155,14 @@ var ErrNarrow = fmt.Errorf("%w: the resource does not fit in the column permissi
 
 // checkResourceWidth returns ErrNarrow if a resource does not fit its column. Without strict mode,
 // MySQL would truncate it and so grant a different permission.
-func (t *txn) holdsResource(resource string) error {
+func (t *txn) checkResourceWidth(resource string) error {
 	const narrowest = 128 // the width in Nacos 2.5
-	if !t.lay.external || fit(resource, narrowest) {
+	if !t.layout.external || fitsWidth(resource, narrowest) {
 		return nil
 	}
-	var most int
-	_, err := t.one("SELECT COALESCE(character_maximum_length, 512) FROM information_schema.columns WHERE "+t.lay.here+" AND table_name = 'permissions' AND column_name = 'resource'", nil, &most)
-	if err == nil && !fit(resource, most) {
+	var limit int
+	_, err := t.queryRow("SELECT COALESCE(character_maximum_length, 512) FROM information_schema.columns WHERE "+t.layout.schemaFilter+" AND table_name = 'permissions' AND column_name = 'resource'", nil, &limit)
+	if err == nil && !fitsWidth(resource, limit) {
 		return ErrNarrow
 	}
 	return err
@@ -172,7 +172,7 @@ func (t *txn) holdsResource(resource string) error {
 type RemovePermission struct{ Role, Resource, Action string }
 
 func (RemovePermission) code() opCode  { return opRemovePermission }
-func (RemovePermission) refusesFirst() {}
+func (RemovePermission) rejectsEarly() {}
 
 func (o RemovePermission) run(tx *txn) (Result, error) {
 	n, err := tx.exec("DELETE FROM permissions WHERE role = ? AND resource = ? AND action = ?", o.Role, o.Resource, o.Action)
@@ -187,16 +187,16 @@ type RevokeTokens struct {
 }
 
 func (RevokeTokens) code() opCode  { return opRevokeTokens }
-func (RevokeTokens) refusesFirst() {}
+func (RevokeTokens) rejectsEarly() {}
 
-func (RevokeTokens) needs(*layout) string { return "pharos_revocations" }
+func (RevokeTokens) requiredTable(*layout) string { return "pharos_revocations" }
 
 func (o RevokeTokens) run(tx *txn) (Result, error) {
 	at := o.Before.UnixMilli()
 	const raise = "UPDATE pharos_revocations SET issued_before = CASE WHEN issued_before < ? THEN ? ELSE issued_before END WHERE username = ?"
 	n, err := tx.exec(raise, at, at, o.User)
 	if err == nil && n == 0 {
-		_, err = tx.exec("INSERT INTO pharos_revocations (username, issued_before) VALUES (?,?)"+tx.lay.orSkip("username"), o.User, at)
+		_, err = tx.exec("INSERT INTO pharos_revocations (username, issued_before) VALUES (?,?)"+tx.layout.ignoreDuplicates("username"), o.User, at)
 	}
 	if err == nil && n == 0 { // another node may have inserted an earlier time meanwhile
 		_, err = tx.exec(raise, at, at, o.User)

@@ -34,12 +34,12 @@ func whereOf(clauses []string) string {
 
 // User returns a user, or nil if it does not exist.
 func (d *DB) User(ctx context.Context, name string) (*User, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
 	var u User
-	ok, err := s.one(ctx, "SELECT username, password FROM users WHERE username = ?", []any{name}, &u.Name, &u.Password)
+	ok, err := s.queryRow(ctx, "SELECT username, password FROM users WHERE username = ?", []any{name}, &u.Name, &u.Password)
 	if !ok {
 		return nil, err
 	}
@@ -48,12 +48,12 @@ func (d *DB) User(ctx context.Context, name string) (*User, error) {
 
 // Users returns one page of matching users, ordered by name.
 func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User], error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return Page[User]{}, err
 	}
-	w, args := name.where(s.lay, "username", nil, nil)
-	return page(ctx, s, "username, password", " FROM users"+whereOf(w), args, " ORDER BY username", pageNo, size,
+	w, args := name.where(s.layout, "username", nil, nil)
+	return queryPage(ctx, s, "username, password", " FROM users"+whereOf(w), args, " ORDER BY username", pageNo, size,
 		func(r *sql.Rows, u *User) error { return r.Scan(&u.Name, &u.Password) })
 }
 
@@ -68,51 +68,51 @@ func (d *DB) RoleNames(ctx context.Context, part string) ([]string, error) {
 }
 
 func (d *DB) names(ctx context.Context, column, table, part string) ([]string, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	pattern, arg := s.lay.like(column, part, false, true)
-	return list(ctx, s, "SELECT "+column+" FROM "+table+" WHERE "+pattern+" ORDER BY "+column, []any{arg},
+	pattern, arg := s.layout.like(column, part, false, true)
+	return queryAll(ctx, s, "SELECT "+column+" FROM "+table+" WHERE "+pattern+" ORDER BY "+column, []any{arg},
 		func(r *sql.Rows, n *string) error { return r.Scan(n) })
 }
 
 // Roles returns one page of matching role assignments.
 func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Page[Role], error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return Page[Role]{}, err
 	}
-	w, args := user.where(s.lay, "username", nil, nil)
-	w, args = role.where(s.lay, "role", w, args)
-	return page(ctx, s, "role, username", " FROM roles"+whereOf(w), args, " ORDER BY role, username", pageNo, size,
+	w, args := user.where(s.layout, "username", nil, nil)
+	w, args = role.where(s.layout, "role", w, args)
+	return queryPage(ctx, s, "role, username", " FROM roles"+whereOf(w), args, " ORDER BY role, username", pageNo, size,
 		func(r *sql.Rows, v *Role) error { return r.Scan(&v.Role, &v.User) })
 }
 
 // Permissions returns one page of the permissions of matching roles.
 func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Page[Permission], error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return Page[Permission]{}, err
 	}
-	w, args := role.where(s.lay, "role", nil, nil)
-	return page(ctx, s, "role, resource, action", " FROM permissions"+whereOf(w), args, " ORDER BY role, resource, action", pageNo, size,
+	w, args := role.where(s.layout, "role", nil, nil)
+	return queryPage(ctx, s, "role, resource, action", " FROM permissions"+whereOf(w), args, " ORDER BY role, resource, action", pageNo, size,
 		func(r *sql.Rows, v *Permission) error { return r.Scan(&v.Role, &v.Resource, &v.Action) })
 }
 
 // Revocations lists the token revocations, ordered by user.
 func (d *DB) Revocations(ctx context.Context) ([]Revocation, error) {
-	s, err := d.source(mirrored)
+	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
+	if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
-	if !s.lay.owns("pharos_revocations") {
+	if !s.layout.hasPharosTable("pharos_revocations") {
 		return nil, nil
 	}
-	return list(ctx, s, "SELECT username, issued_before FROM pharos_revocations ORDER BY username", nil, func(r *sql.Rows, v *Revocation) error {
+	return queryAll(ctx, s, "SELECT username, issued_before FROM pharos_revocations ORDER BY username", nil, func(r *sql.Rows, v *Revocation) error {
 		var at int64
 		err := r.Scan(&v.User, &at)
 		v.Before = time.UnixMilli(at).UTC()

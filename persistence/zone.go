@@ -31,14 +31,14 @@ type PutZone struct {
 func (PutZone) code() opCode { return opPutZone }
 
 func (o PutZone) run(tx *txn) (Result, error) {
-	if tx.lay.external {
+	if tx.layout.external {
 		return Result{}, ErrUnsupported
 	}
 	if _, err := tx.exec(createZones); err != nil {
 		return Result{}, err
 	}
 	var rows, serial int64
-	_, err := tx.one("SELECT COUNT(*), COALESCE(MAX(CASE name WHEN ? THEN serial END), 0) FROM pharos_dns_zones", []any{o.Name}, &rows, &serial)
+	_, err := tx.queryRow("SELECT COUNT(*), COALESCE(MAX(CASE name WHEN ? THEN serial END), 0) FROM pharos_dns_zones", []any{o.Name}, &rows, &serial)
 	switch {
 	case err != nil:
 	case serial != int64(o.Expect):
@@ -55,13 +55,13 @@ func (o PutZone) run(tx *txn) (Result, error) {
 
 // Zones lists all DNS zones, ordered by name.
 func (d *DB) Zones(ctx context.Context) ([]Zone, error) {
-	s, err := d.source(live)
-	if err != nil || s.lay.external {
+	s, err := d.querier(liveOnly)
+	if err != nil || s.layout.external {
 		return nil, err
 	}
-	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_dns_zones'", nil, new(int)); !found {
+	if found, err := s.queryRow(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_dns_zones'", nil, new(int)); !found {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT name, serial, body FROM pharos_dns_zones ORDER BY name", nil,
+	return queryAll(ctx, s, "SELECT name, serial, body FROM pharos_dns_zones ORDER BY name", nil,
 		func(r *sql.Rows, z *Zone) error { return r.Scan(&z.Name, &z.Serial, &z.Body) })
 }

@@ -20,18 +20,18 @@ type keyStore struct {
 }
 
 // maxKeyStoreBytes limits the size of a keystore file.
-const maxKeyStore = 4 << 20
+const maxKeyStoreBytes = 4 << 20
 
 // read returns the file's content. It rejects the JKS format; PKCS12 has been the default since
 // Java 9.
 func (k keyStore) read() ([]byte, error) {
 	path := strings.TrimPrefix(strings.TrimPrefix(k.url, "file:"), "//")
 	if strings.Contains(path, "://") {
-		return nil, fmt.Errorf("invalid %s %q in the database URL: expected a file path", k.name, clip(k.url))
+		return nil, fmt.Errorf("invalid %s %q in the database URL: expected a file path", k.name, truncate(k.url))
 	}
 	info, err := os.Stat(path)
-	if err == nil && info.Size() > maxKeyStore {
-		err = fmt.Errorf("the file is larger than %d bytes", maxKeyStore)
+	if err == nil && info.Size() > maxKeyStoreBytes {
+		err = fmt.Errorf("the file is larger than %d bytes", maxKeyStoreBytes)
 	}
 	var text []byte
 	if err == nil {
@@ -47,7 +47,7 @@ func (k keyStore) read() ([]byte, error) {
 	return text, nil
 }
 
-func (k keyStore) failed(err error) error {
+func (k keyStore) decodeError(err error) error {
 	return fmt.Errorf("%s in the database URL is not a PKCS12 keystore, or its password is wrong: %w", k.name, err)
 }
 
@@ -59,7 +59,7 @@ func (k keyStore) addTo(pool *x509.CertPool) error {
 	}
 	trusted, err := pkcs12.DecodeTrustStore(text, k.password)
 	if err != nil {
-		return k.failed(err)
+		return k.decodeError(err)
 	}
 	for _, c := range trusted {
 		pool.AddCert(c)
@@ -73,11 +73,11 @@ func (k keyStore) certificate() (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, own, chain, err := pkcs12.DecodeChain(text, k.password)
+	key, cert, chain, err := pkcs12.DecodeChain(text, k.password)
 	if err != nil {
-		return tls.Certificate{}, k.failed(err)
+		return tls.Certificate{}, k.decodeError(err)
 	}
-	out := tls.Certificate{PrivateKey: key, Leaf: own, Certificate: [][]byte{own.Raw}}
+	out := tls.Certificate{PrivateKey: key, Leaf: cert, Certificate: [][]byte{cert.Raw}}
 	for _, c := range chain {
 		out.Certificate = append(out.Certificate, c.Raw)
 	}
@@ -85,25 +85,25 @@ func (k keyStore) certificate() (tls.Certificate, error) {
 }
 
 // certVerifier verifies a database server's certificate.
-type trust struct {
+type certVerifier struct {
 	roots *x509.CertPool // nil means the system roots
 	host  string         // "" skips the host name check
 }
 
 // verify checks that a trusted CA signed the certificate and that it matches the host. Like the
 // Java driver, it falls back to the common name if there are no subject alternative names.
-func (t trust) verify(s tls.ConnectionState) error {
-	own := *s.PeerCertificates[0]
+func (t certVerifier) verify(s tls.ConnectionState) error {
+	cert := *s.PeerCertificates[0]
 	o := x509.VerifyOptions{Intermediates: x509.NewCertPool(), Roots: t.roots}
 	for _, c := range s.PeerCertificates[1:] {
 		o.Intermediates.AddCert(c)
 	}
-	_, err := own.Verify(o)
+	_, err := cert.Verify(o)
 	if t.host != "" {
-		if len(own.DNSNames) == 0 && len(own.IPAddresses) == 0 {
-			own.DNSNames = []string{own.Subject.CommonName}
+		if len(cert.DNSNames) == 0 && len(cert.IPAddresses) == 0 {
+			cert.DNSNames = []string{cert.Subject.CommonName}
 		}
-		err = errors.Join(err, own.VerifyHostname(t.host))
+		err = errors.Join(err, cert.VerifyHostname(t.host))
 	}
 	if err != nil {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}

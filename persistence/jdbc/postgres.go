@@ -21,53 +21,53 @@ const postgresScheme = "jdbc:postgresql:"
 // serverTimezone, which URLs often retain from MySQL.
 //
 //nolint:gochecknoglobals // a table
-var postgresTaken = map[string]func(t *Target, v string) error{
-	"currentschema":   startWith("search_path"),
-	"applicationname": startWith("application_name"),
-	"options":         startWith("options"),
+var postgresSetters = map[string]func(t *Target, v string) error{
+	"currentschema":   runtimeParamSetter("search_path"),
+	"applicationname": runtimeParamSetter("application_name"),
+	"options":         runtimeParamSetter("options"),
 	"requireauth":     func(t *Target, v string) error { t.Postgres.RequireAuth = v; return nil },
 	"connecttimeout": func(t *Target, v string) (err error) {
-		t.Postgres.ConnectTimeout, err = readSeconds("connectTimeout", v)
+		t.Postgres.ConnectTimeout, err = parseSeconds("connectTimeout", v)
 		return err
 	},
 	"sockettimeout": setSocketTimeout,
 	"preparethreshold": func(t *Target, v string) error {
 		n, err := strconv.Atoi(v)
 		if err != nil {
-			return fmt.Errorf("invalid prepareThreshold %q in the database URL: expected an integer", clip(v))
+			return fmt.Errorf("invalid prepareThreshold %q in the database URL: expected an integer", truncate(v))
 		}
-		return unprepared(t, n == 0)
+		return disablePreparedStatements(t, n == 0)
 	},
-	"preparedstatementcachequeries": func(t *Target, v string) error { return unprepared(t, v == "0") },
-	"preferquerymode":               func(t *Target, v string) error { return unprepared(t, v == "simple") },
+	"preparedstatementcachequeries": func(t *Target, v string) error { return disablePreparedStatements(t, v == "0") },
+	"preferquerymode":               func(t *Target, v string) error { return disablePreparedStatements(t, v == "simple") },
 	"channelbinding": func(t *Target, v string) error {
 		if t.Postgres.ChannelBinding = v; !containsWord("disable prefer require", v) {
-			return fmt.Errorf("invalid channelBinding %q in the database URL: expected disable, prefer or require", clip(v))
+			return fmt.Errorf("invalid channelBinding %q in the database URL: expected disable, prefer or require", truncate(v))
 		}
 		return nil
 	},
 	"pharoslayout": setLayout,
 	"pharostimezone": func(t *Target, v string) error {
 		if t.Loc = Zone(v); t.Loc == nil {
-			return fmt.Errorf("invalid pharosTimeZone %q in the database URL: expected a time zone such as Asia/Shanghai or GMT+8", clip(v))
+			return fmt.Errorf("invalid pharosTimeZone %q in the database URL: expected a time zone such as Asia/Shanghai or GMT+8", truncate(v))
 		}
 		return nil
 	},
 }
 
 const (
-	javaClass     = "names a Java class, which Pharos cannot load; "
-	nonValidating = "org.postgresql.ssl.NonValidatingFactory"
-	javaTrust     = "org.postgresql.ssl.DefaultJavaSSLFactory"
+	reasonJavaClass      = "names a Java class, which Pharos cannot load; "
+	nonValidatingFactory = "org.postgresql.ssl.NonValidatingFactory"
+	defaultJavaFactory   = "org.postgresql.ssl.DefaultJavaSSLFactory"
 )
 
 //nolint:gochecknoglobals // a table
-var postgresRefused = refusals{
-	"socketfactory":                 {"socketFactory", "", javaClass + "connect to the database host directly, or through your provider's proxy"},
-	"authenticationpluginclassname": {"authenticationPluginClassName", "", javaClass + "use an account with a password"},
-	"sslfactory":                    {"sslfactory", "org.postgresql.ssl.LibPQFactory " + nonValidating + " " + javaTrust, javaClass + "use sslmode and sslrootcert"},
-	"sslhostnameverifier":           {"sslhostnameverifier", "org.postgresql.ssl.PGjdbcHostnameVerifier", javaClass + "use sslmode=verify-full or verify-ca"},
-	"sslpasswordcallback":           {"sslpasswordcallback", "", javaClass + "use sslpassword"},
+var postgresUnsupported = unsupportedProperties{
+	"socketfactory":                 {"socketFactory", "", reasonJavaClass + "connect to the database host directly, or through your provider's proxy"},
+	"authenticationpluginclassname": {"authenticationPluginClassName", "", reasonJavaClass + "use an account with a password"},
+	"sslfactory":                    {"sslfactory", "org.postgresql.ssl.LibPQFactory " + nonValidatingFactory + " " + defaultJavaFactory, reasonJavaClass + "use sslmode and sslrootcert"},
+	"sslhostnameverifier":           {"sslhostnameverifier", "org.postgresql.ssl.PGjdbcHostnameVerifier", reasonJavaClass + "use sslmode=verify-full or verify-ca"},
+	"sslpasswordcallback":           {"sslpasswordcallback", "", reasonJavaClass + "use sslpassword"},
 	"gssencmode":                    {"gssEncMode", "disable allow prefer", "requires Kerberos, which is not supported; use sslmode and a password"},
 	"service":                       {"service", "", "refers to pg_service.conf, which is not supported; put the host, database and parameters in the URL"},
 	"replication":                   {"replication", "false", "requests a replication connection, which is not supported; remove the parameter"},
@@ -86,14 +86,14 @@ func (s Source) postgresTargets(rest string) ([]*Target, error) {
 	if remote, ok := strings.CutPrefix(place, "//"); ok {
 		var slash bool
 		if hosts, database, slash = strings.Cut(remote, "/"); !slash && hosts != "" {
-			return nil, errPostgresForm
+			return nil, errInvalidPostgresURL
 		}
 	}
 	if strings.Contains(place, "@") || strings.Contains(database, "/") {
-		return nil, errPostgresForm
+		return nil, errInvalidPostgresURL
 	}
 	p := properties{"user": s.User, "password": s.Password, "dbname": unescape(database)} // credentials in the URL override these, as in pgJDBC
-	if err := p.read(query, "&"); err != nil {
+	if err := p.parse(query, "&"); err != nil {
 		return nil, err
 	}
 	if p["user"] == "" {
@@ -140,24 +140,24 @@ func (p properties) postgresAddresses(list string) ([]string, error) {
 	return hosts, nil
 }
 
-var errPostgresForm = errors.New("invalid database URL: expected jdbc:postgresql://host:port/database?parameters, with the credentials in db.user and db.password")
+var errInvalidPostgresURL = errors.New("invalid database URL: expected jdbc:postgresql://host:port/database?parameters, with the credentials in db.user and db.password")
 
 // baseConnString overrides the PG* environment variables and libpq's default files, which have no
 // effect in Java either.
-const neutral = "host=localhost port=5432 user=- password=- connect_timeout=0 target_session_attrs=any channel_binding=prefer require_auth='' " +
+const baseConnString = "host=localhost port=5432 user=- password=- connect_timeout=0 target_session_attrs=any channel_binding=prefer require_auth='' " +
 	"sslmode=disable sslnegotiation=postgres sslcertmode=allow sslrootcert='' sslcert='' sslkey=''"
 
 // postgresTarget builds the settings of the connections to one host.
 func (p properties) postgresTarget(address string) (*Target, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, errPostgresForm
+		return nil, errInvalidPostgresURL
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || number == 0 || strings.ContainsAny(host, "()=[] ") {
-		return nil, errPostgresForm
+		return nil, errInvalidPostgresURL
 	}
-	c, err := pgx.ParseConfig(neutral)
+	c, err := pgx.ParseConfig(baseConnString)
 	if err != nil {
 		return nil, fmt.Errorf("a PG* environment variable interferes with the database settings; unset it: %w", err)
 	}
@@ -168,14 +168,14 @@ func (p properties) postgresTarget(address string) (*Target, error) {
 	t := &Target{Postgres: c, Config: &mysql.Config{
 		Addr: net.JoinHostPort(c.Host, port), DBName: c.Database, Loc: time.Local, //nolint:gosmopolitan // pgJDBC also uses the local zone
 	}}
-	if err := p.apply(t, postgresTaken, postgresRefused); err != nil {
+	if err := p.apply(t, postgresSetters, postgresUnsupported); err != nil {
 		return nil, err
 	}
 	return t, p.postgresTLS(&c.Config)
 }
 
 // runtimeParamSetter returns a setter for a server parameter that is sent with each connection.
-func startWith(name string) func(*Target, string) error {
+func runtimeParamSetter(name string) func(*Target, string) error {
 	return func(t *Target, v string) error {
 		if v != "" {
 			t.Postgres.RuntimeParams[name] = v
@@ -186,30 +186,30 @@ func startWith(name string) func(*Target, string) error {
 
 // disablePreparedStatements turns off named server-side prepared statements if on is set. Some
 // connection poolers require that.
-func unprepared(t *Target, on bool) error {
+func disablePreparedStatements(t *Target, on bool) error {
 	if on {
 		t.Postgres.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
 	return nil
 }
 
-func readSeconds(k, v string) (time.Duration, error) {
+func parseSeconds(k, v string) (time.Duration, error) {
 	n, err := strconv.ParseUint(v, 10, 31)
 	if err != nil {
-		return 0, fmt.Errorf("invalid %s %q in the database URL: expected a number of seconds", k, clip(v))
+		return 0, fmt.Errorf("invalid %s %q in the database URL: expected a number of seconds", k, truncate(v))
 	}
 	return time.Duration(n) * time.Second, nil
 }
 
 func setSocketTimeout(t *Target, v string) error {
-	limit, err := readSeconds("socketTimeout", v)
+	limit, err := parseSeconds("socketTimeout", v)
 	if t.ReadTimeout = limit; limit > 0 {
 		t.Postgres.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c, err := new(net.Dialer).DialContext(ctx, network, addr)
 			if err != nil {
 				return nil, err
 			}
-			return impatient{c, limit}, nil
+			return readTimeoutConn{c, limit}, nil
 		}
 	}
 	return err
@@ -217,14 +217,14 @@ func setSocketTimeout(t *Target, v string) error {
 
 // readTimeoutConn is a connection that is closed if a read takes too long. It cannot use deadlines,
 // because the driver sets its own.
-type impatient struct {
+type readTimeoutConn struct {
 	net.Conn
 
 	limit time.Duration
 }
 
 // Read implements net.Conn.
-func (c impatient) Read(b []byte) (int, error) {
+func (c readTimeoutConn) Read(b []byte) (int, error) {
 	defer time.AfterFunc(c.limit, func() { _ = c.Close() }).Stop()
 	return c.Conn.Read(b)
 }

@@ -46,7 +46,7 @@ func TestPostgresURLs(t *testing.T) {
 	}
 }
 
-func TestPostgresRefuses(t *testing.T) {
+func TestPostgresRejectsInvalidURLs(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	for url, want := range map[string]string{
 		"//u:hunter2@db/n":         "db.user and db.password",

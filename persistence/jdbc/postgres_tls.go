@@ -18,11 +18,11 @@ import (
 // sslMode returns the effective sslmode. ssl=true means verify-full, as it has since pgJDBC 42.2.5.
 func (p properties) sslMode() string {
 	mode := "prefer"
-	if on, said := p["ssl"]; said && (on == "" || strings.EqualFold(on, "true")) {
+	if on, isSet := p["ssl"]; isSet && (on == "" || strings.EqualFold(on, "true")) {
 		mode = "verify-full"
 	}
 	mode = cmp.Or(strings.ToLower(p["sslmode"]), mode)
-	if p["sslfactory"] == nonValidating && (mode == "verify-ca" || mode == "verify-full") {
+	if p["sslfactory"] == nonValidatingFactory && (mode == "verify-ca" || mode == "verify-full") {
 		return "require"
 	}
 	return mode
@@ -31,8 +31,8 @@ func (p properties) sslMode() string {
 func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 	secure := &tls.Config{InsecureSkipVerify: true, ServerName: c.Host} //nolint:gosec // the verifying modes set VerifyConnection below
 	mode := p.sslMode()
-	if p["sslfactory"] == javaTrust && mode != "disable" { // this factory verifies the certificate in every mode
-		var t trust
+	if p["sslfactory"] == defaultJavaFactory && mode != "disable" { // this factory verifies the certificate in every mode
+		var t certVerifier
 		if t.roots, err = p.postgresRoots(false); err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 	case "require":
 		c.TLSConfig = secure
 	case "verify-ca", "verify-full":
-		var t trust
+		var t certVerifier
 		if mode == "verify-full" {
 			t.host = c.Host
 		}
@@ -57,7 +57,7 @@ func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 		}
 		c.TLSConfig, secure.VerifyConnection = secure, t.verify
 	default:
-		return fmt.Errorf("invalid sslmode %q in the database URL: expected disable, allow, prefer, require, verify-ca or verify-full", clip(mode))
+		return fmt.Errorf("invalid sslmode %q in the database URL: expected disable, allow, prefer, require, verify-ca or verify-full", truncate(mode))
 	}
 	if p["sslnegotiation"] == "direct" {
 		c.SSLNegotiation, secure.NextProtos = "direct", []string{"postgresql"}
@@ -65,18 +65,18 @@ func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 	if p["sslkey"] == "" && p["sslcert"] == "" {
 		return nil
 	}
-	own, err := p.postgresCertificate()
-	secure.Certificates = []tls.Certificate{own}
+	cert, err := p.postgresCertificate()
+	secure.Certificates = []tls.Certificate{cert}
 	return err
 }
 
 // postgresRoots returns the CAs in sslrootcert or its default file. Without either file it uses the
 // system roots, but only if the host name is verified, because anyone can get a certificate from a
 // public CA.
-func (p properties) postgresRoots(named bool) (*x509.CertPool, error) {
+func (p properties) postgresRoots(verifiesHost bool) (*x509.CertPool, error) {
 	home, _ := os.UserHomeDir() // on error, the default file is simply not found
 	text, err := keyStore{name: "sslrootcert", url: cmp.Or(p["sslrootcert"], filepath.Join(home, ".postgresql", "root.crt"))}.read()
-	if p["sslfactory"] == javaTrust || named && p["sslrootcert"] == "" && errors.Is(err, fs.ErrNotExist) {
+	if p["sslfactory"] == defaultJavaFactory || verifiesHost && p["sslrootcert"] == "" && errors.Is(err, fs.ErrNotExist) {
 		return x509.SystemCertPool()
 	}
 	if err != nil {
@@ -107,11 +107,11 @@ func (p properties) postgresCertificate() (none tls.Certificate, _ error) {
 	if err != nil {
 		return none, err
 	}
-	own, err := tls.X509KeyPair(asPEM(chain, "CERTIFICATE"), asPEM(key, "PRIVATE KEY"))
+	cert, err := tls.X509KeyPair(asPEM(chain, "CERTIFICATE"), asPEM(key, "PRIVATE KEY"))
 	if err != nil {
 		return none, fmt.Errorf("sslcert and sslkey in the database URL are not a valid certificate and key pair (an encrypted key must be in a .p12 file): %w", err)
 	}
-	return own, nil
+	return cert, nil
 }
 
 // asPEM converts DER data to PEM. It returns PEM data unchanged.

@@ -40,25 +40,25 @@ var aliases = map[string]string{
 // logging) or request what Pharos does anyway, such as autoReconnect and characterEncoding.
 //
 //nolint:gochecknoglobals // a table
-var taken = map[string]func(t *Target, v string) error{
+var mysqlSetters = map[string]func(t *Target, v string) error{
 	"user":     func(t *Target, v string) error { t.User = v; return nil },
 	"password": func(t *Target, v string) error { t.Passwd = v; return nil },
 	"dbname":   func(t *Target, v string) error { t.DBName = v; return nil },
 	"connecttimeout": func(t *Target, v string) (err error) {
-		t.Timeout, err = readMillis("connectTimeout", v)
+		t.Timeout, err = parseMillis("connectTimeout", v)
 		return err
 	},
 	"sockettimeout": func(t *Target, v string) (err error) {
-		t.ReadTimeout, err = readMillis("socketTimeout", v)
+		t.ReadTimeout, err = parseMillis("socketTimeout", v)
 		t.WriteTimeout = t.ReadTimeout
 		return err
 	},
 	"usecompression": func(t *Target, v string) error {
-		on, err := readBool("useCompression", v)
+		on, err := parseBool("useCompression", v)
 		return errors.Join(err, t.Apply(mysql.EnableCompression(on)))
 	},
 	"createdatabaseifnotexist": func(t *Target, v string) (err error) {
-		t.Create, err = readBool("createDatabaseIfNotExist", v)
+		t.Create, err = parseBool("createDatabaseIfNotExist", v)
 		return err
 	},
 	"connectionattributes": func(t *Target, v string) error {
@@ -70,12 +70,12 @@ var taken = map[string]func(t *Target, v string) error{
 	"pharoslayout":       setLayout,
 	"connectiontimezone": setZone,
 	"localsocketaddress": setLocalAddress,
-	"maxallowedpacket":   checkPacket,
+	"maxallowedpacket":   validateMaxPacket,
 	"sessionvariables":   setVariables,
 
-	"usessl":                  sslBool("useSSL", func(p *sslProperties) **bool { return &p.use }),
-	"requiressl":              sslBool("requireSSL", func(p *sslProperties) **bool { return &p.require }),
-	"verifyservercertificate": sslBool("verifyServerCertificate", func(p *sslProperties) **bool { return &p.verify }),
+	"usessl":                  sslBoolSetter("useSSL", func(p *sslProperties) **bool { return &p.use }),
+	"requiressl":              sslBoolSetter("requireSSL", func(p *sslProperties) **bool { return &p.require }),
+	"verifyservercertificate": sslBoolSetter("verifyServerCertificate", func(p *sslProperties) **bool { return &p.verify }),
 	"sslmode":                 func(t *Target, v string) error { t.ssl.mode = strings.ToUpper(v); return nil },
 	"trustcertificatekeystoreurl": func(t *Target, v string) error {
 		t.ssl.trust.name, t.ssl.trust.url = "trustCertificateKeyStoreUrl", v
@@ -88,8 +88,8 @@ var taken = map[string]func(t *Target, v string) error{
 	},
 	"clientcertificatekeystorepassword": func(t *Target, v string) error { t.ssl.client.password = v; return nil },
 	"fallbacktosystemtruststore": func(t *Target, v string) error {
-		on, err := readBool("fallbackToSystemTrustStore", v)
-		t.ssl.storeAlone = !on
+		on, err := parseBool("fallbackToSystemTrustStore", v)
+		t.ssl.trustStoreOnly = !on
 		return err
 	},
 	"tlsversions":     func(t *Target, v string) error { t.ssl.versions = v; return nil },
@@ -98,16 +98,16 @@ var taken = map[string]func(t *Target, v string) error{
 
 // unsupportedProperties lists properties that cannot be ignored safely, with the reason for
 // rejecting each. harmless is a space-separated list of values that are accepted.
-type refusals map[string]struct{ name, harmless, why string }
+type unsupportedProperties map[string]struct{ name, harmless, reason string }
 
 // apply runs the setter of each property on t. It returns an error for an unsupported property.
-func (p properties) apply(t *Target, taken map[string]func(*Target, string) error, refused refusals) error {
+func (p properties) apply(t *Target, setters map[string]func(*Target, string) error, unsupported unsupportedProperties) error {
 	for k, v := range p {
-		if r, ok := refused[k]; ok && v != "" && !containsWord(r.harmless, v) {
-			return fmt.Errorf("%s in the database URL %s", r.name, r.why)
+		if r, ok := unsupported[k]; ok && v != "" && !containsWord(r.harmless, v) {
+			return fmt.Errorf("%s in the database URL %s", r.name, r.reason)
 		}
-		if take, ok := taken[k]; ok {
-			if err := take(t, v); err != nil {
+		if set, ok := setters[k]; ok {
+			if err := set(t, v); err != nil {
 				return err
 			}
 		}
@@ -118,12 +118,12 @@ func (p properties) apply(t *Target, taken map[string]func(*Target, string) erro
 // mysqlUnsupported lists the Connector/J properties that are rejected.
 //
 //nolint:gochecknoglobals // a table
-var refused = refusals{
+var mysqlUnsupported = unsupportedProperties{
 	"socketfactory": {
 		"socketFactory", "com.mysql.cj.protocol.StandardSocketFactory com.mysql.jdbc.StandardSocketFactory",
-		javaClass + "connect to the database host directly, or through your provider's proxy",
+		reasonJavaClass + "connect to the database host directly, or through your provider's proxy",
 	},
-	"propertiestransform": {"propertiesTransform", "", javaClass + "put the resulting properties in the URL instead"},
+	"propertiestransform": {"propertiesTransform", "", reasonJavaClass + "put the resulting properties in the URL instead"},
 	"socksproxyhost":      {"socksProxyHost", "", "requires a SOCKS proxy, which is not supported; use port forwarding instead"},
 	"protocol":            {"protocol", "tcp TCP", "names an unsupported protocol; connect over TCP instead"},
 	"path":                {"path", "", "refers to a named pipe, which is not supported; connect over TCP instead"},
@@ -144,19 +144,19 @@ func (p properties) target() (*Target, error) {
 		// A server may ignore the character set in the handshake
 		// (--skip-character-set-client-handshake).
 		"character_set_client": "utf8mb4", "character_set_results": "utf8mb4", "collation_connection": "utf8mb4_general_ci",
-		"sql_mode": strict("@@sql_mode"),
+		"sql_mode": withStrictMode("@@sql_mode"),
 	}
-	if err := p.apply(t, taken, refused); err != nil {
+	if err := p.apply(t, mysqlSetters, mysqlUnsupported); err != nil {
 		return nil, err
 	}
 	if c.DBName == "" {
 		return nil, errors.New("the database URL has no database name: expected jdbc:mysql://host:port/database")
 	}
-	if keep, err := readBool("preserveInstants", p["preserveinstants"]); err == nil && !keep && p["preserveinstants"] != "" {
+	if keep, err := parseBool("preserveInstants", p["preserveinstants"]); err == nil && !keep && p["preserveinstants"] != "" {
 		c.Loc, t.Zoned = time.Local, false //nolint:gosmopolitan // the Java driver also uses the local zone
 	}
-	if enc := p["passwordcharacterencoding"]; enc != "" && !strings.EqualFold(strings.ReplaceAll(enc, "-", ""), "utf8") && strings.ContainsFunc(c.Passwd, beyondASCII) {
-		return nil, fmt.Errorf("unsupported passwordCharacterEncoding %q in the database URL: a password with non-ASCII characters can only be sent as UTF-8", clip(enc))
+	if enc := p["passwordcharacterencoding"]; enc != "" && !strings.EqualFold(strings.ReplaceAll(enc, "-", ""), "utf8") && strings.ContainsFunc(c.Passwd, isNonASCII) {
+		return nil, fmt.Errorf("unsupported passwordCharacterEncoding %q in the database URL: a password with non-ASCII characters can only be sent as UTF-8", truncate(enc))
 	}
 	var err error
 	if c.Addr, err = p.address(); err != nil {
@@ -167,12 +167,12 @@ func (p properties) target() (*Target, error) {
 
 func setLayout(t *Target, v string) error {
 	if t.Layout = v; v != "2" && v != "3" {
-		return fmt.Errorf("invalid pharosLayout %q in the database URL: expected 2 or 3", clip(v))
+		return fmt.Errorf("invalid pharosLayout %q in the database URL: expected 2 or 3", truncate(v))
 	}
 	return nil
 }
 
-func beyondASCII(r rune) bool { return r > unicode.MaxASCII }
+func isNonASCII(r rune) bool { return r > unicode.MaxASCII }
 
 func containsWord(words, word string) bool {
 	for w := range strings.FieldsSeq(words) {
@@ -185,34 +185,34 @@ func containsWord(words, word string) bool {
 
 // withStrictMode adds STRICT_TRANS_TABLES to an SQL mode, as the Java driver does, so that
 // oversized values are rejected instead of truncated.
-func strict(mode string) string { return "CONCAT(" + mode + ",',STRICT_TRANS_TABLES')" }
+func withStrictMode(mode string) string { return "CONCAT(" + mode + ",',STRICT_TRANS_TABLES')" }
 
 // parseBool parses a boolean property. Unlike the Java driver, it accepts 1 and 0, which earlier
 // Pharos versions allowed.
-func readBool(k, v string) (bool, error) {
+func parseBool(k, v string) (bool, error) {
 	switch strings.ToLower(v) {
 	case "true", "yes", "1":
 		return true, nil
 	case "false", "no", "0":
 		return false, nil
 	default:
-		return false, fmt.Errorf("invalid %s %q in the database URL: expected true or false", k, clip(v))
+		return false, fmt.Errorf("invalid %s %q in the database URL: expected true or false", k, truncate(v))
 	}
 }
 
-func readMillis(k, v string) (time.Duration, error) {
+func parseMillis(k, v string) (time.Duration, error) {
 	n, err := strconv.ParseFloat(v, 64) // the Java driver also accepts "3000.0"
 	if err != nil || math.IsNaN(n) || n < 0 || n > math.MaxInt32 {
-		return 0, fmt.Errorf("invalid %s %q in the database URL: expected a number of milliseconds", k, clip(v))
+		return 0, fmt.Errorf("invalid %s %q in the database URL: expected a number of milliseconds", k, truncate(v))
 	}
 	return time.Duration(n) * time.Millisecond, nil
 }
 
 // validateMaxPacket validates maxAllowedPacket. The value is unused, because the server's own limit
 // applies.
-func checkPacket(_ *Target, v string) error {
+func validateMaxPacket(_ *Target, v string) error {
 	if n, err := strconv.Atoi(v); err != nil || n < 0 {
-		return fmt.Errorf("invalid maxAllowedPacket %q in the database URL: expected a number of bytes", clip(v))
+		return fmt.Errorf("invalid maxAllowedPacket %q in the database URL: expected a number of bytes", truncate(v))
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func checkPacket(_ *Target, v string) error {
 func setLocalAddress(t *Target, v string) error {
 	ip := net.ParseIP(v)
 	if ip == nil {
-		return fmt.Errorf("invalid localSocketAddress %q in the database URL: expected an IP address of this host", clip(v))
+		return fmt.Errorf("invalid localSocketAddress %q in the database URL: expected an IP address of this host", truncate(v))
 	}
 	t.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: ip}}).DialContext(ctx, network, addr)
@@ -231,7 +231,7 @@ func setLocalAddress(t *Target, v string) error {
 
 // setVariables parses sessionVariables, such as "a=1,b='x,y';@c=2".
 func setVariables(t *Target, v string) error {
-	for _, one := range splitOutside(v, ",;", `"'(`, `"')`) {
+	for _, one := range splitUnquoted(v, ",;", `"'(`, `"')`) {
 		k, val, ok := strings.Cut(strings.TrimSpace(one), "=")
 		k, val = strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(k), ":")), strings.TrimSpace(val)
 		if k == "" && val == "" {
@@ -239,10 +239,10 @@ func setVariables(t *Target, v string) error {
 		}
 		name := strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(k), "@@"), "session."), "session ")
 		if !ok || val == "" || strings.Trim(name, "@abcdefghijklmnopqrstuvwxyz0123456789_.") != "" {
-			return fmt.Errorf("invalid sessionVariables entry %q in the database URL: expected assignments such as a=1,b='x'", clip(one))
+			return fmt.Errorf("invalid sessionVariables entry %q in the database URL: expected assignments such as a=1,b='x'", truncate(one))
 		}
 		if name == "sql_mode" {
-			val = strict(val)
+			val = withStrictMode(val)
 		}
 		t.Params[name] = val
 	}

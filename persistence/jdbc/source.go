@@ -22,28 +22,28 @@ type Source struct {
 }
 
 // maxURLBytes limits the length of a JDBC URL.
-const maxURL = 8192
+const maxURLBytes = 8192
 
 // urlPattern splits a URL into scheme, hosts, database and parameters, as Connector/J does.
 // Anything after "#" is a comment.
-var urlForm = regexp.MustCompile(`^([\w+:%]+)\s*(?://([^/?#]*))?\s*(?:/([^?#]*))?(?:\?([^#]*))?(?:\s*#.*)?$`)
+var urlPattern = regexp.MustCompile(`^([\w+:%]+)\s*(?://([^/?#]*))?\s*(?:/([^?#]*))?(?:\?([^#]*))?(?:\s*#.*)?$`)
 
 // Targets parses the URL and returns the hosts that may be written to. Errors name the invalid
 // parameter and never contain the password.
 func (s Source) Targets() ([]*Target, error) {
-	if rest, ok := strings.CutPrefix(strings.TrimSpace(s.URL), postgresScheme); ok && len(s.URL) <= maxURL {
+	if rest, ok := strings.CutPrefix(strings.TrimSpace(s.URL), postgresScheme); ok && len(s.URL) <= maxURLBytes {
 		return s.postgresTargets(rest)
 	}
-	parts := urlForm.FindStringSubmatch(strings.TrimSpace(s.URL))
-	if parts == nil || len(s.URL) > maxURL || !strings.Contains(parts[1], ":") {
+	parts := urlPattern.FindStringSubmatch(strings.TrimSpace(s.URL))
+	if parts == nil || len(s.URL) > maxURLBytes || !strings.Contains(parts[1], ":") {
 		return nil, errors.New("invalid database URL: expected jdbc:mysql://host:port/database?parameters")
 	}
-	replicated, err := readScheme(parts[1])
+	replicated, err := parseScheme(parts[1])
 	if err != nil {
 		return nil, err
 	}
 	common := properties{}
-	if err := common.read(parts[4], "&"); err != nil {
+	if err := common.parse(parts[4], "&"); err != nil {
 		return nil, err
 	}
 	if common["dbname"] == "" {
@@ -55,12 +55,12 @@ func (s Source) Targets() ([]*Target, error) {
 	if s.Password != "" {
 		common["password"] = s.Password
 	}
-	hosts, err := readHosts(parts[2])
+	hosts, err := parseHosts(parts[2])
 	if err != nil {
 		return nil, err
 	}
 	if replicated {
-		hosts = masters(hosts)
+		hosts = primaryHosts(hosts)
 	}
 	out := make([]*Target, 0, len(hosts))
 	for _, h := range hosts {
@@ -80,7 +80,7 @@ func (s Source) Targets() ([]*Target, error) {
 
 // parseScheme validates a MySQL URL scheme, and reports whether the hosts are a primary and its
 // replicas.
-func readScheme(scheme string) (replicated bool, err error) {
+func parseScheme(scheme string) (replicated bool, err error) {
 	switch s := strings.ToLower(strings.TrimSuffix(scheme, ":")); s {
 	case "jdbc:mysql", "jdbc:mariadb", "jdbc:mysql:loadbalance", "jdbc:mariadb:loadbalance", "jdbc:mariadb:sequential":
 		return false, nil
@@ -90,7 +90,7 @@ func readScheme(scheme string) (replicated bool, err error) {
 		if strings.Contains(s, "+srv") {
 			return false, errSRV
 		}
-		return false, fmt.Errorf("unsupported scheme %q in the database URL: expected jdbc:postgresql://, jdbc:mysql:// or jdbc:mariadb://", clip(scheme))
+		return false, fmt.Errorf("unsupported scheme %q in the database URL: expected jdbc:postgresql://, jdbc:mysql:// or jdbc:mariadb://", truncate(scheme))
 	}
 }
 
@@ -101,7 +101,7 @@ var errSRV = errors.New("the database URL requires SRV lookups, which are not su
 type properties map[string]string
 
 // parse adds the name=value pairs in text to p.
-func (p properties) read(text, separator string) error {
+func (p properties) parse(text, separator string) error {
 	for pair := range strings.SplitSeq(text, separator) {
 		k, v, _ := strings.Cut(pair, "=")
 		k, v = strings.ToLower(strings.Trim(unescape(k), " (")), unescape(strings.TrimSpace(v))
@@ -120,9 +120,9 @@ func (p properties) read(text, separator string) error {
 
 // parseHosts parses a URL's host list. Each entry has the form host:port, (host=h,port=p) or
 // address=(host=h)(port=p), or [host1,host2] for hosts that share credentials.
-func readHosts(authority string) ([]properties, error) {
+func parseHosts(authority string) ([]properties, error) {
 	var out []properties
-	for _, part := range splitOutside(authority, ",", "[(", "])") {
+	for _, part := range splitUnquoted(authority, ",", "[(", "])") {
 		login := properties{}
 		if at := strings.LastIndexByte(part, '@'); at >= 0 {
 			user, password, ok := strings.Cut(part[:at], ":")
@@ -135,10 +135,10 @@ func readHosts(authority string) ([]properties, error) {
 		part = strings.TrimSpace(part)
 		list := []string{part}
 		if in, ok := strings.CutPrefix(part, "["); ok && strings.HasSuffix(in, "]") && net.ParseIP(strings.TrimSuffix(in, "]")) == nil {
-			list = splitOutside(strings.TrimSuffix(in, "]"), ",", "[(", "])")
+			list = splitUnquoted(strings.TrimSuffix(in, "]"), ",", "[(", "])")
 		}
 		for _, text := range list {
-			h, err := readHost(strings.TrimSpace(text))
+			h, err := parseHost(strings.TrimSpace(text))
 			if err != nil {
 				return nil, err
 			}
@@ -150,19 +150,19 @@ func readHosts(authority string) ([]properties, error) {
 }
 
 // addressPattern matches (host=h)(port=p).
-var addressForm = regexp.MustCompile(`^\s*(\(\s*[\w.%-]+\s*=[^()]*\)\s*)+$`)
+var addressPattern = regexp.MustCompile(`^\s*(\(\s*[\w.%-]+\s*=[^()]*\)\s*)+$`)
 
 // parseHost parses one host entry. The name and the port are optional.
-func readHost(text string) (properties, error) {
+func parseHost(text string) (properties, error) {
 	h := properties{}
 	if in, ok := strings.CutPrefix(text, "("); ok && strings.HasSuffix(in, ")") {
-		return h, h.read(strings.TrimSuffix(in, ")"), ",")
+		return h, h.parse(strings.TrimSuffix(in, ")"), ",")
 	}
 	if len(text) > 8 && strings.EqualFold(text[:8], "address=") {
-		if !addressForm.MatchString(text[8:]) {
+		if !addressPattern.MatchString(text[8:]) {
 			return nil, errHost(text)
 		}
-		return h, h.read(strings.Trim(strings.TrimSpace(text[8:]), "()"), ")")
+		return h, h.parse(strings.Trim(strings.TrimSpace(text[8:]), "()"), ")")
 	}
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
@@ -177,7 +177,7 @@ func readHost(text string) (properties, error) {
 
 // primaryHosts returns the writable hosts of a replication URL: those of type source or master, or
 // else the first host without a type.
-func masters(hosts []properties) []properties {
+func primaryHosts(hosts []properties) []properties {
 	named := slices.DeleteFunc(slices.Clone(hosts), func(h properties) bool {
 		return !strings.EqualFold(h["type"], "source") && !strings.EqualFold(h["type"], "master")
 	})
@@ -208,12 +208,12 @@ func (p properties) address() (string, error) {
 }
 
 func errHost(text string) error {
-	return fmt.Errorf("invalid host %q in the database URL: expected host:port", clip(text))
+	return fmt.Errorf("invalid host %q in the database URL: expected host:port", truncate(text))
 }
 
 // splitUnquoted splits text at the separators that are outside quotes and brackets. Each character
 // in open is closed by the character at the same index in closing.
-func splitOutside(text, separators, open, shut string) []string {
+func splitUnquoted(text, separators, open, closing string) []string {
 	var out []string
 	var within []byte // stack of expected closing characters
 	from := 0
@@ -225,7 +225,7 @@ func splitOutside(text, separators, open, shut string) []string {
 			within = within[:len(within)-1]
 		case len(within) > 0 && strings.IndexByte(`"'`, within[len(within)-1]) >= 0: // inside a quoted string
 		case o >= 0:
-			within = append(within, shut[o])
+			within = append(within, closing[o])
 		case len(within) == 0 && strings.IndexByte(separators, c) >= 0:
 			out = append(out, text[from:i])
 			from = i + 1
@@ -242,7 +242,7 @@ func unescape(s string) string {
 }
 
 // truncate shortens a value for use in an error message.
-func clip(s string) string {
+func truncate(s string) string {
 	if len(s) > 64 {
 		return s[:64] + "…"
 	}

@@ -121,7 +121,7 @@ func TestJDBCTLS(t *testing.T) {
 		case c.TLS.VerifyConnection == nil:
 			got = "required"
 		default: // find out whether the host name is checked as well as the CA
-			got = verified(t, c)
+			got = verificationLevel(t, c)
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", query, got, want)
@@ -135,7 +135,7 @@ func TestJDBCTLS(t *testing.T) {
 
 // verificationLevel reports what a connection verifies, based on its error for an unsigned
 // certificate of another host.
-func verified(t *testing.T, c *mysql.Config) string {
+func verificationLevel(t *testing.T, c *mysql.Config) string {
 	t.Helper()
 	err := c.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "other"}}}})
 	if err == nil {
@@ -147,7 +147,7 @@ func verified(t *testing.T, c *mysql.Config) string {
 	return "authority"
 }
 
-func TestJDBCRefuses(t *testing.T) {
+func TestJDBCRejectsInvalidURLs(t *testing.T) {
 	for url, want := range map[string]string{
 		"":                                              "invalid database URL",
 		"nonsense":                                      "invalid database URL",

@@ -17,21 +17,21 @@ type sslProperties struct {
 	mode                 string // sslMode; if set, it overrides the next three fields
 	use, require, verify *bool
 	trust, client        keyStore
-	storeAlone           bool // trust only the CAs in the trust store, not the system roots
+	trustStoreOnly       bool // trust only the CAs in the trust store, not the system roots
 	versions, suites     string
 }
 
 // sslBoolSetter returns a setter for one of the legacy boolean TLS properties.
-func sslBool(name string, of func(*sslProperties) **bool) func(*Target, string) error {
+func sslBoolSetter(name string, of func(*sslProperties) **bool) func(*Target, string) error {
 	return func(t *Target, v string) error {
-		on, err := readBool(name, v)
+		on, err := parseBool(name, v)
 		*of(&t.ssl) = &on
 		return err
 	}
 }
 
 // effectiveMode returns sslMode, deriving it from the legacy properties if it is unset.
-func (p *sslProperties) effective() string {
+func (p *sslProperties) effectiveMode() string {
 	on := func(b *bool) bool { return b != nil && *b }
 	switch {
 	case p.mode != "":
@@ -47,7 +47,7 @@ func (p *sslProperties) effective() string {
 }
 
 func (p *sslProperties) apply(c *mysql.Config) error {
-	mode := strings.ReplaceAll(p.effective(), "-", "_")
+	mode := strings.ReplaceAll(p.effectiveMode(), "-", "_")
 	switch mode {
 	case "DISABLED", "DISABLE":
 		return nil
@@ -57,7 +57,7 @@ func (p *sslProperties) apply(c *mysql.Config) error {
 	case "REQUIRED", "TRUST":
 		c.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the Java driver does not verify in this mode
 	case "VERIFY_CA", "VERIFY_IDENTITY", "VERIFY_FULL":
-		t, err := p.trusted()
+		t, err := p.newVerifier()
 		if err != nil {
 			return err
 		}
@@ -66,25 +66,25 @@ func (p *sslProperties) apply(c *mysql.Config) error {
 		}
 		c.TLS = &tls.Config{InsecureSkipVerify: true, VerifyConnection: t.verify} //nolint:gosec // VerifyConnection does the verification
 	default:
-		return fmt.Errorf("invalid sslMode %q in the database URL: expected DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", clip(mode))
+		return fmt.Errorf("invalid sslMode %q in the database URL: expected DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", truncate(mode))
 	}
 	c.AllowCleartextPasswords = !c.AllowFallbackToPlaintext // for LDAP or PAM accounts; the Java driver also requires TLS for this
 	if p.client.url != "" {
-		own, err := p.client.certificate()
+		cert, err := p.client.certificate()
 		if err != nil {
 			return err
 		}
-		c.TLS.Certificates = []tls.Certificate{own}
+		c.TLS.Certificates = []tls.Certificate{cert}
 	}
 	return errors.Join(p.setVersions(c.TLS), p.setSuites(c.TLS))
 }
 
 // newVerifier returns a verifier with the trusted CAs.
-func (p *sslProperties) trusted() (t trust, err error) {
+func (p *sslProperties) newVerifier() (t certVerifier, err error) {
 	if p.trust.url == "" {
-		return trust{}, nil
+		return certVerifier{}, nil
 	}
-	if !p.storeAlone {
+	if !p.trustStoreOnly {
 		t.roots, err = x509.SystemCertPool()
 	}
 	if t.roots == nil || err != nil { // the system roots are unavailable or excluded
@@ -101,7 +101,7 @@ func (p *sslProperties) setVersions(c *tls.Config) error {
 	two, three := strings.Contains(p.versions, "TLSv1.2"), strings.Contains(p.versions, "TLSv1.3")
 	switch {
 	case !two && !three:
-		return fmt.Errorf("invalid tlsVersions %q in the database URL: expected TLSv1.2, TLSv1.3 or both", clip(p.versions))
+		return fmt.Errorf("invalid tlsVersions %q in the database URL: expected TLSv1.2, TLSv1.3 or both", truncate(p.versions))
 	case !two:
 		c.MinVersion = tls.VersionTLS13
 	case !three:
@@ -125,7 +125,7 @@ func (p *sslProperties) setSuites(c *tls.Config) error {
 		}
 	}
 	if len(c.CipherSuites) == 0 {
-		return fmt.Errorf("invalid tlsCiphersuites %q in the database URL: none of these cipher suites is supported", clip(p.suites))
+		return fmt.Errorf("invalid tlsCiphersuites %q in the database URL: none of these cipher suites is supported", truncate(p.suites))
 	}
 	return nil
 }

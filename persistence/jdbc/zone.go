@@ -20,7 +20,7 @@ func setZone(t *Target, v string) error {
 	}
 	l := Zone(v)
 	if l == nil {
-		return fmt.Errorf("invalid serverTimezone %q in the database URL: expected a time zone such as Asia/Shanghai or GMT+8", clip(v))
+		return fmt.Errorf("invalid serverTimezone %q in the database URL: expected a time zone such as Asia/Shanghai or GMT+8", truncate(v))
 	}
 	t.Loc = l
 	return nil

@@ -9,8 +9,8 @@ import (
 // Save appends the changed values, values(false). If the file is new or mostly outdated, or
 // appending fails, it rewrites the file with values(true). A nil value deletes its key.
 func (f *File) Save(values func(all bool) iter.Seq2[string, []byte]) error {
-	old, err := f.Append(values(false))
-	if old || err != nil {
+	outdated, err := f.Append(values(false))
+	if outdated || err != nil {
 		return f.Rewrite(values(true))
 	}
 	return nil

@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	mark    = "pharos notes" // the first bytes of every file
+	magic   = "pharos notes" // the first bytes of every file
 	version = 1              // format version; follows the magic string
 
-	headBytes  = 8         // frame header: length and checksum
-	frameBytes = 256 << 10 // a frame is flushed once it reaches this size
-	maxFrame   = 256 << 20 // larger frames are neither written nor read
+	frameHeaderBytes = 8         // frame header: length and checksum
+	targetFrameBytes = 256 << 10 // a frame is flushed once it reaches this size
+	maxFrameBytes    = 256 << 20 // larger frames are neither written nor read
 
-	least = 1 << 20 // a file is not compacted until it is twice this size
+	minCompactionBytes = 1 << 20 // a file is not compacted until it is twice this size
 )
 
 // Errors for files that cannot be read or written.
@@ -38,16 +38,16 @@ var (
 	// ErrVersion is returned for a file with an unsupported format version.
 	ErrVersion = errors.New("the file was written by an incompatible Pharos version")
 
-	errClosed = errors.New("the file has not been created yet")
-	errLarge  = errors.New("value is too large to store")
+	errNotOpen  = errors.New("the file has not been created yet")
+	errTooLarge = errors.New("value is too large to store")
 )
 
 // File writes a key-value file. It is not safe for concurrent use.
 type File struct {
-	path string
-	file *os.File // nil if the file is not open for appending
-	size int64
-	base int64 // size without outdated records, as of the last Rewrite or Resume
+	path     string
+	file     *os.File // nil if the file is not open for appending
+	size     int64
+	liveSize int64 // size without outdated records, as of the last Rewrite or Resume
 }
 
 // New returns a File for path. It does not touch an existing file until Rewrite or Resume is
@@ -60,31 +60,31 @@ func (f *File) Size() int64 { return f.size }
 // Rewrite replaces the file's content with the records in all. The old file remains until the new
 // one is complete, and the iterator may call Append on it meanwhile.
 func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
-	beside := f.path + ".new"
-	file, err := os.OpenFile(beside, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path comes from the settings
+	tempPath := f.path + ".new"
+	file, err := os.OpenFile(tempPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path comes from the settings
 	if err != nil {
 		return err
 	}
-	head := append([]byte(mark), version)
+	head := append([]byte(magic), version)
 	var size int64
 	if _, err = file.Write(head); err == nil {
-		size, err = write(file, all)
+		size, err = writeFrames(file, all)
 	}
 	// Windows cannot rename an open file.
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
 		err = f.Close()
 	}
 	if err == nil {
-		err = os.Rename(beside, f.path)
+		err = os.Rename(tempPath, f.path)
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(beside))
+		return errors.Join(err, os.Remove(tempPath))
 	}
 	if file, err = os.OpenFile(f.path, os.O_APPEND|os.O_WRONLY, 0); err != nil {
 		return err
 	}
 	f.file, f.size = file, int64(len(head))+size
-	f.base = f.size
+	f.liveSize = f.size
 	atomicfile.SyncDir(filepath.Dir(f.path))
 	return nil
 }
@@ -100,22 +100,22 @@ func (f *File) Resume(r *Reader) error {
 	if err != nil {
 		return err
 	}
-	f.file, f.size, f.base = file, r.size, r.live
+	f.file, f.size, f.liveSize = file, r.size, r.liveSize
 	return nil
 }
 
 // Append appends records, where a nil value deletes its key. If it fails or reports that the file
 // is mostly outdated, call Rewrite next.
-func (f *File) Append(all iter.Seq2[string, []byte]) (old bool, err error) {
+func (f *File) Append(all iter.Seq2[string, []byte]) (outdated bool, err error) {
 	if f.file == nil {
-		return false, errClosed
+		return false, errNotOpen
 	}
-	size, err := write(f.file, all)
+	size, err := writeFrames(f.file, all)
 	if err != nil { // frames after an incomplete one would not be read
 		return false, errors.Join(err, f.Close())
 	}
 	f.size += size
-	return f.size > 2*max(f.base, least), nil
+	return f.size > 2*max(f.liveSize, minCompactionBytes), nil
 }
 
 // Close syncs and closes the file.
@@ -130,17 +130,17 @@ func (f *File) Close() error {
 
 // writeFrames writes the records as frames. It always writes at least one frame, because the
 // timestamp shows when the data was last current.
-func write(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err error) {
-	b := stamp(make([]byte, headBytes, 4<<10))
+func writeFrames(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err error) {
+	b := appendTimestamp(make([]byte, frameHeaderBytes, 4<<10))
 	flush := func() error {
-		if len(b) > maxFrame {
-			return errLarge
+		if len(b) > maxFrameBytes {
+			return errTooLarge
 		}
-		binary.LittleEndian.PutUint32(b, uint32(len(b)-headBytes)) //nolint:gosec // bounded above
-		binary.LittleEndian.PutUint32(b[4:], sum(b[headBytes:]))
+		binary.LittleEndian.PutUint32(b, uint32(len(b)-frameHeaderBytes)) //nolint:gosec // bounded above
+		binary.LittleEndian.PutUint32(b[4:], checksum(b[frameHeaderBytes:]))
 		n, err := w.Write(b)
 		size += int64(n)
-		b = stamp(b[:headBytes])
+		b = appendTimestamp(b[:frameHeaderBytes])
 		return err
 	}
 	for key, value := range all {
@@ -151,7 +151,7 @@ func write(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err error) {
 		} else {
 			b = append(binary.AppendUvarint(b, uint64(len(value))+1), value...)
 		}
-		if len(b) >= frameBytes {
+		if len(b) >= targetFrameBytes {
 			if err := flush(); err != nil {
 				return size, err
 			}
@@ -161,8 +161,8 @@ func write(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err error) {
 }
 
 // appendTimestamp appends the current time in Unix milliseconds.
-func stamp(b []byte) []byte {
+func appendTimestamp(b []byte) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(time.Now().UnixMilli()))
 }
 
-func sum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
+func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }

@@ -15,11 +15,11 @@ import (
 )
 
 // records converts "key=value" strings to records. A string without "=" is a deletion.
-func some(all ...string) iter.Seq2[string, []byte] {
+func records(all ...string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for _, x := range all {
-			key, value, there := strings.Cut(x, "=")
-			if b := []byte(value); !there && !yield(key, nil) || there && !yield(key, b) {
+			key, value, hasValue := strings.Cut(x, "=")
+			if b := []byte(value); !hasValue && !yield(key, nil) || hasValue && !yield(key, b) {
 				return
 			}
 		}
@@ -42,40 +42,40 @@ func read(t *testing.T, path string) (string, bool) {
 	return fmt.Sprint(texts), n.Torn
 }
 
-func start(t *testing.T, all ...string) (*notes.File, string) {
+func createFile(t *testing.T, all ...string) (*notes.File, string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "notes")
 	f := notes.New(path)
 	t.Cleanup(func() { _ = f.Close() })
-	if err := f.Rewrite(some(all...)); err != nil {
+	if err := f.Rewrite(records(all...)); err != nil {
 		t.Fatal(err)
 	}
 	return f, path
 }
 
-func add(t *testing.T, f *notes.File, all ...string) (old bool) {
+func appendRecords(t *testing.T, f *notes.File, all ...string) (outdated bool) {
 	t.Helper()
-	old, err := f.Append(some(all...))
+	outdated, err := f.Append(records(all...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return old
+	return outdated
 }
 
 func TestLastValue(t *testing.T) {
-	f, path := start(t, "a=1", "b=2", "c=")
-	add(t, f, "a=3", "b", "d=4")
-	add(t, f)
+	f, path := createFile(t, "a=1", "b=2", "c=")
+	appendRecords(t, f, "a=3", "b", "d=4")
+	appendRecords(t, f)
 	if got, torn := read(t, path); got != "map[a:3 c: d:4]" || torn {
 		t.Errorf("%s, torn %t", got, torn)
 	}
 }
 
 // If the last frame is truncated or corrupted at any byte, the earlier content is still readable.
-func TestCutAnywhere(t *testing.T) {
-	f, path := start(t, "a=1")
+func TestTruncatedOrCorruptFrame(t *testing.T) {
+	f, path := createFile(t, "a=1")
 	whole := f.Size()
-	add(t, f, "a=2", "b=3")
+	appendRecords(t, f, "a=2", "b=3")
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -95,8 +95,8 @@ func TestCutAnywhere(t *testing.T) {
 	}
 }
 
-func TestNotOurs(t *testing.T) {
-	_, path := start(t, "a=1")
+func TestRejectsUnknownFormat(t *testing.T) {
+	_, path := createFile(t, "a=1")
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -129,23 +129,23 @@ func TestNotOurs(t *testing.T) {
 }
 
 // The file does not grow with the number of changes.
-func TestBounded(t *testing.T) {
-	f, path := start(t)
-	value, most := strings.Repeat("x", 10_000), int64(0)
+func TestFileSizeIsBounded(t *testing.T) {
+	f, path := createFile(t)
+	value, largest := strings.Repeat("x", 10_000), int64(0)
 	for i := range 2000 {
-		if add(t, f, fmt.Sprintf("k%d=%s", i%10, value)) {
+		if appendRecords(t, f, fmt.Sprintf("k%d=%s", i%10, value)) {
 			n, err := notes.Read(path)
 			if err != nil {
 				t.Fatal(err)
 			}
-			most = max(most, f.Size())
+			largest = max(largest, f.Size())
 			if err := f.Rewrite(maps.All(n.All)); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	if most == 0 || most > 3<<20 {
-		t.Errorf("it grew to %d bytes", most)
+	if largest == 0 || largest > 3<<20 {
+		t.Errorf("it grew to %d bytes", largest)
 	}
 	if n, err := notes.Read(path); err != nil || len(n.All) != 10 {
 		t.Errorf("%d keys, %v", len(n.All), err)
@@ -153,15 +153,15 @@ func TestBounded(t *testing.T) {
 }
 
 // A failed Rewrite returns an error and leaves the old file usable.
-func TestNoRoom(t *testing.T) {
-	f, path := start(t, "a=1")
+func TestFailedRewriteKeepsOldFile(t *testing.T) {
+	f, path := createFile(t, "a=1")
 	if err := os.Mkdir(path+".new", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Rewrite(some("a=2")); err == nil {
+	if err := f.Rewrite(records("a=2")); err == nil {
 		t.Error("it was written")
 	}
-	add(t, f, "b=2")
+	appendRecords(t, f, "b=2")
 	if got, _ := read(t, path); got != "map[a:1 b:2]" {
 		t.Error(got)
 	}
@@ -169,7 +169,7 @@ func TestNoRoom(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	path := filepath.Join(f.TempDir(), "seed")
-	if err := notes.New(path).Rewrite(some("a=1", "b=2")); err != nil {
+	if err := notes.New(path).Rewrite(records("a=1", "b=2")); err != nil {
 		f.Fatal(err)
 	}
 	b, err := os.ReadFile(path)

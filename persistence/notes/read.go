@@ -33,10 +33,10 @@ type Reader struct {
 	At   time.Time // time of the last write
 	Torn bool      // the file ends with an incomplete or corrupt frame, as after a crash
 
-	path    string
-	size    int64  // offset of the end of the last complete frame
-	live    int64  // approximate size of the records that are not outdated
-	current []bool // for each record, whether it is its key's latest and not a deletion
+	path     string
+	size     int64  // offset of the end of the last complete frame
+	liveSize int64  // approximate size of the records that are not outdated
+	current  []bool // for each record, whether it is its key's latest and not a deletion
 }
 
 // Open checks the file at path, and finds the last value of each key.
@@ -48,9 +48,9 @@ func Open(path string) (*Reader, error) {
 	var hashes []uint64
 	var sizes []uint32 // 0 for a deletion
 	var err error
-	r.size, err = scan(path, func(frame []byte) bool {
+	r.size, err = scanFrames(path, func(frame []byte) bool {
 		before := len(hashes)
-		if !split(frame, func(key, value []byte, size int) {
+		if !eachRecord(frame, func(key, value []byte, size int) {
 			if value == nil {
 				size = 0
 			}
@@ -71,7 +71,7 @@ func Open(path string) (*Reader, error) {
 		known := len(later)
 		if later[h] = struct{}{}; len(later) > known {
 			r.current[i] = sizes[i] > 0
-			r.live += int64(sizes[i])
+			r.liveSize += int64(sizes[i])
 		}
 	}
 	return r, nil
@@ -81,8 +81,8 @@ func Open(path string) (*Reader, error) {
 // slice. Each is safe for concurrent use.
 func (r *Reader) Each(fn func(key, value []byte)) error {
 	i := 0
-	_, err := scan(r.path, func(frame []byte) bool {
-		return i < len(r.current) && split(frame, func(key, value []byte, _ int) {
+	_, err := scanFrames(r.path, func(frame []byte) bool {
+		return i < len(r.current) && eachRecord(frame, func(key, value []byte, _ int) {
 			if i++; i <= len(r.current) && r.current[i-1] {
 				fn(key, value)
 			}
@@ -91,17 +91,17 @@ func (r *Reader) Each(fn func(key, value []byte)) error {
 	if i >= len(r.current) {
 		return nil
 	}
-	return errors.Join(errShorter, err)
+	return errors.Join(errFileChanged, err)
 }
 
 var (
-	errTorn    = errors.New("incomplete or corrupt frame")
-	errShorter = errors.New("the file changed while it was being read")
+	errTorn        = errors.New("incomplete or corrupt frame")
+	errFileChanged = errors.New("the file changed while it was being read")
 )
 
 // scanFrames calls accept with each frame, reusing one buffer, and returns the offset after the
 // last accepted frame. It returns errTorn if more data follows that offset.
-func scan(path string, take func(frame []byte) bool) (size int64, err error) {
+func scanFrames(path string, accept func(frame []byte) bool) (size int64, err error) {
 	file, err := os.Open(path) //nolint:gosec // the path comes from the settings
 	if err != nil {
 		return 0, err
@@ -111,16 +111,16 @@ func scan(path string, take func(frame []byte) bool) (size int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	b := make([]byte, len(mark)+1)
-	if _, err := io.ReadFull(file, b); err != nil || string(b[:len(mark)]) != mark {
+	b := make([]byte, len(magic)+1)
+	if _, err := io.ReadFull(file, b); err != nil || string(b[:len(magic)]) != magic {
 		return 0, ErrForeign
 	}
-	if b[len(mark)] != version {
+	if b[len(magic)] != version {
 		return 0, ErrVersion
 	}
-	for size = int64(len(b)); size < info.Size(); size += headBytes + int64(len(b)) {
+	for size = int64(len(b)); size < info.Size(); size += frameHeaderBytes + int64(len(b)) {
 		var ok bool
-		if b, ok = readFrame(file, b, info.Size()-size); !ok || !take(b) {
+		if b, ok = readFrame(file, b, info.Size()-size); !ok || !accept(b) {
 			return size, errTorn
 		}
 	}
@@ -129,30 +129,30 @@ func scan(path string, take func(frame []byte) bool) (size int64, err error) {
 
 // readFrame reads the payload of the next frame into b. remaining is the number of unread bytes in
 // the file.
-func readFrame(r io.Reader, b []byte, left int64) (frame []byte, ok bool) {
-	var head [headBytes]byte
+func readFrame(r io.Reader, b []byte, remaining int64) (frame []byte, ok bool) {
+	var head [frameHeaderBytes]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, false
 	}
 	size := int64(binary.LittleEndian.Uint32(head[:]))
-	if size < 8 || size > min(maxFrame, left) {
+	if size < 8 || size > min(maxFrameBytes, remaining) {
 		return nil, false
 	}
 	b = slices.Grow(b[:0], int(size))[:size]
 	_, err := io.ReadFull(r, b)
-	return b, err == nil && sum(b) == binary.LittleEndian.Uint32(head[4:])
+	return b, err == nil && checksum(b) == binary.LittleEndian.Uint32(head[4:])
 }
 
 // eachRecord calls fn with each record in a frame and its encoded size. The value of a deletion is
 // nil. It returns false if the frame is malformed.
-func split(frame []byte, fn func(key, value []byte, size int)) bool {
+func eachRecord(frame []byte, fn func(key, value []byte, size int)) bool {
 	for b := frame[8:]; len(b) > 0; {
 		var value []byte
-		key, rest, ok := cut(b, 0)
+		key, rest, ok := cutLengthPrefixed(b, 0)
 		if len(rest) > 0 && rest[0] == 0 {
 			rest = rest[1:]
 		} else if ok {
-			value, rest, ok = cut(rest, 1)
+			value, rest, ok = cutLengthPrefixed(rest, 1)
 		}
 		if !ok {
 			return false
@@ -164,11 +164,11 @@ func split(frame []byte, fn func(key, value []byte, size int)) bool {
 }
 
 // cutLengthPrefixed splits a field off b. The field's uvarint prefix holds its length plus bias.
-func cut(b []byte, more uint64) (head, rest []byte, ok bool) {
+func cutLengthPrefixed(b []byte, bias uint64) (head, rest []byte, ok bool) {
 	n, size := binary.Uvarint(b)
-	if size <= 0 || n < more || n-more > uint64(len(b)-size) { //nolint:gosec // size is at most the length
+	if size <= 0 || n < bias || n-bias > uint64(len(b)-size) { //nolint:gosec // size is at most the length
 		return nil, nil, false
 	}
-	b, n = b[size:], n-more
+	b, n = b[size:], n-bias
 	return b[:n:n], b[n:], true
 }

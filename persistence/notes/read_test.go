@@ -21,8 +21,8 @@ func open(t *testing.T, path string) *notes.Reader {
 
 // Each yields every remaining key once, at the position of its last write.
 func TestEach(t *testing.T) {
-	f, path := start(t, "a=1", "b=2", "c=3", "d")
-	add(t, f, "a=4", "b", "d=5", "d=6")
+	f, path := createFile(t, "a=1", "b=2", "c=3", "d")
+	appendRecords(t, f, "a=4", "b", "d=5", "d=6")
 	var got []string
 	err := open(t, path).Each(func(key, value []byte) { got = append(got, fmt.Sprintf("%s=%s", key, value)) })
 	if all := strings.Join(got, " "); all != "c=3 a=4 d=6" || err != nil {
@@ -31,9 +31,9 @@ func TestEach(t *testing.T) {
 }
 
 func TestFileShrinksWhileItIsRead(t *testing.T) {
-	f, path := start(t, "a=1")
+	f, path := createFile(t, "a=1")
 	first := f.Size()
-	add(t, f, "b=2")
+	appendRecords(t, f, "b=2")
 	r := open(t, path)
 	if err := os.Truncate(path, first); err != nil {
 		t.Fatal(err)
@@ -45,15 +45,15 @@ func TestFileShrinksWhileItIsRead(t *testing.T) {
 
 // Resume continues a torn file after its last complete frame.
 func TestResume(t *testing.T) {
-	f, path := start(t, "a=1")
-	add(t, f, "b=2")
+	f, path := createFile(t, "a=1")
+	appendRecords(t, f, "b=2")
 	if err := errors.Join(f.Close(), os.Truncate(path, f.Size()-1), os.WriteFile(path+".new", nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if err := f.Resume(open(t, path)); err != nil {
 		t.Fatal(err)
 	}
-	add(t, f, "c=3")
+	appendRecords(t, f, "c=3")
 	if got, torn := read(t, path); got != "map[a:1 c:3]" || torn {
 		t.Errorf("%s, torn %t", got, torn)
 	}
@@ -63,9 +63,9 @@ func TestResume(t *testing.T) {
 }
 
 // Restarts do not raise the size at which a file counts as mostly outdated.
-func TestBoundedOverRestarts(t *testing.T) {
-	f, path := start(t)
-	for !add(t, f, "k="+strings.Repeat("x", 200_000)) {
+func TestFileSizeIsBoundedAcrossRestarts(t *testing.T) {
+	f, path := createFile(t)
+	for !appendRecords(t, f, "k="+strings.Repeat("x", 200_000)) {
 		if err := f.Resume(open(t, path)); err != nil || f.Size() > 3<<20 {
 			t.Fatalf("%d bytes, %v", f.Size(), err)
 		}

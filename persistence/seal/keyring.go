@@ -67,9 +67,9 @@ func KeyOf(secret []byte) Key {
 // put the new key first, and remove the old key once Reseal has processed every stored value. A nil
 // Keyring neither encrypts nor decrypts.
 type Keyring struct {
-	first string
-	keys  map[string]cipher.AEAD
-	plain bool
+	primaryID   string
+	keys        map[string]cipher.AEAD
+	decryptOnly bool
 }
 
 // NewKeyring validates keys and returns a keyring, or nil if keys is empty. If plain is set, the
@@ -78,7 +78,7 @@ func NewKeyring(keys []Key, plain bool) (*Keyring, error) {
 	if len(keys) == 0 {
 		return nil, nil //nolint:nilnil // a nil keyring is valid
 	}
-	r := &Keyring{first: keys[0].ID, keys: map[string]cipher.AEAD{}, plain: plain}
+	r := &Keyring{primaryID: keys[0].ID, keys: map[string]cipher.AEAD{}, decryptOnly: plain}
 	for _, k := range keys {
 		if k.ID == "" || len(k.ID) > maxKeyID || strings.Trim(k.ID, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != "" {
 			return nil, fmt.Errorf("invalid encryption key ID %.64q: expected up to %d letters, digits, hyphens or underscores", k.ID, maxKeyID)
@@ -90,14 +90,14 @@ func NewKeyring(keys []Key, plain bool) (*Keyring, error) {
 			return nil, fmt.Errorf("duplicate encryption key (ID %q)", k.ID)
 		}
 		var err error
-		if r.keys[k.ID], err = gcm(k.Secret); err != nil {
+		if r.keys[k.ID], err = newGCM(k.Secret); err != nil {
 			return nil, err
 		}
 	}
 	return r, nil
 }
 
-func gcm(key []byte) (cipher.AEAD, error) {
+func newGCM(key []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(key)
 	if err != nil {
 		return nil, err
@@ -106,27 +106,27 @@ func gcm(key []byte) (cipher.AEAD, error) {
 }
 
 // Seals reports whether the keyring encrypts new values.
-func (r *Keyring) Seals() bool { return r != nil && !r.plain }
+func (r *Keyring) Seals() bool { return r != nil && !r.decryptOnly }
 
 // First returns the ID of the key that encrypts new values, or "" if encryption is off.
 func (r *Keyring) First() string {
 	if !r.Seals() {
 		return ""
 	}
-	return r.first
+	return r.primaryID
 }
 
 // Seal encrypts text with name as associated data. Call it only if Seals returns true.
 func (r *Keyring) Seal(name, text []byte) (string, error) {
 	dataKey := make([]byte, 32)
 	rand.Read(dataKey) // never fails
-	box, err := gcm(dataKey)
+	aead, err := newGCM(dataKey)
 	if err != nil {
 		return "", err
 	}
 	enc := base64.RawStdEncoding
-	return Prefix + r.first + ":" + enc.EncodeToString(r.keys[r.first].Seal(nil, nil, dataKey, name)) + //nolint:gosec // the cipher generates its own nonce
-		":" + enc.EncodeToString(box.Seal(nil, nil, text, name)), nil //nolint:gosec // the cipher generates its own nonce
+	return Prefix + r.primaryID + ":" + enc.EncodeToString(r.keys[r.primaryID].Seal(nil, nil, dataKey, name)) + //nolint:gosec // the cipher generates its own nonce
+		":" + enc.EncodeToString(aead.Seal(nil, nil, text, name)), nil //nolint:gosec // the cipher generates its own nonce
 }
 
 // Open decrypts a value that Seal returned for the same name. Every error is or wraps an [Error].
@@ -139,11 +139,11 @@ func (r *Keyring) Open(name []byte, sealed string) ([]byte, error) {
 	if err != nil {
 		return nil, ErrMalformed
 	}
-	box, err := gcm(dataKey)
+	aead, err := newGCM(dataKey)
 	if err != nil {
 		return nil, ErrTampered
 	}
-	plain, err := box.Open(nil, nil, body, name)
+	plain, err := aead.Open(nil, nil, body, name)
 	if err != nil {
 		return nil, ErrTampered
 	}
@@ -175,7 +175,7 @@ func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, text strin
 func (r *Keyring) Reseal(name []byte, stored string) (now string, same bool, err error) {
 	sealed := strings.HasPrefix(stored, Prefix)
 	switch {
-	case !sealed && !r.Seals(), r.Seals() && strings.HasPrefix(stored, Prefix+r.first+":"):
+	case !sealed && !r.Seals(), r.Seals() && strings.HasPrefix(stored, Prefix+r.primaryID+":"):
 		return stored, true, nil
 	case !sealed:
 		now, err = r.Seal(name, []byte(stored))
@@ -188,8 +188,8 @@ func (r *Keyring) Reseal(name []byte, stored string) (now string, same bool, err
 	if err != nil {
 		return stored, true, err
 	}
-	wrapped := r.keys[r.first].Seal(nil, nil, dataKey, name) //nolint:gosec // the cipher generates its own nonce
-	return Prefix + r.first + ":" + base64.RawStdEncoding.EncodeToString(wrapped) + ":" + text, false, nil
+	wrapped := r.keys[r.primaryID].Seal(nil, nil, dataKey, name) //nolint:gosec // the cipher generates its own nonce
+	return Prefix + r.primaryID + ":" + base64.RawStdEncoding.EncodeToString(wrapped) + ":" + text, false, nil
 }
 
 // Head is the length of the prefix of a stored value that Size needs.

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-func ring(t *testing.T, plain bool, ids ...string) *seal.Keyring {
+func newKeyring(t *testing.T, plain bool, ids ...string) *seal.Keyring {
 	t.Helper()
 	var keys []seal.Key
 	for _, id := range ids {
@@ -24,7 +24,7 @@ func ring(t *testing.T, plain bool, ids ...string) *seal.Keyring {
 
 func TestOpen(t *testing.T) {
 	name, text := []byte("a"), "a secret"
-	sealed, err := ring(t, false, "old").Seal(name, []byte(text))
+	sealed, err := newKeyring(t, false, "old").Seal(name, []byte(text))
 	if err != nil || strings.Contains(sealed, text) || seal.Size(len(sealed), sealed[:min(seal.Head, len(sealed))]) != len(text) {
 		t.Fatal(sealed, err)
 	}
@@ -35,14 +35,14 @@ func TestOpen(t *testing.T) {
 		sealed string
 		want   error
 	}{
-		{"the same key", ring(t, false, "old"), "a", sealed, nil},
-		{"an older key", ring(t, false, "new", "old"), "a", sealed, nil},
-		{"a ring that seals nothing", ring(t, true, "old"), "a", sealed, nil},
+		{"the same key", newKeyring(t, false, "old"), "a", sealed, nil},
+		{"an older key", newKeyring(t, false, "new", "old"), "a", sealed, nil},
+		{"a ring that seals nothing", newKeyring(t, true, "old"), "a", sealed, nil},
 		{"no ring", nil, "a", sealed, seal.ErrNoKey},
-		{"another key", ring(t, false, "new"), "a", sealed, seal.ErrNoKey},
-		{"another name", ring(t, false, "old"), "b", sealed, seal.ErrTampered},
-		{"a plain text", ring(t, false, "old"), "a", text, seal.ErrMalformed},
-		{"cut", ring(t, false, "old"), "a", sealed[:strings.LastIndex(sealed, ":")], seal.ErrMalformed},
+		{"another key", newKeyring(t, false, "new"), "a", sealed, seal.ErrNoKey},
+		{"another name", newKeyring(t, false, "old"), "b", sealed, seal.ErrTampered},
+		{"a plain text", newKeyring(t, false, "old"), "a", text, seal.ErrMalformed},
+		{"cut", newKeyring(t, false, "old"), "a", sealed[:strings.LastIndex(sealed, ":")], seal.ErrMalformed},
 	} {
 		got, err := tt.ring.Open([]byte(tt.name), tt.sealed)
 		if !errors.Is(err, tt.want) || err == nil && string(got) != text {
@@ -61,10 +61,10 @@ func TestReseal(t *testing.T) {
 		first string // expected prefix of the result
 	}{
 		{"no ring", nil, true, "a secret"},
-		{"a first key", ring(t, false, "old"), false, seal.Prefix + "old:"},
-		{"the same key", ring(t, false, "old"), true, seal.Prefix + "old:"},
-		{"a newer key", ring(t, false, "new", "old"), false, seal.Prefix + "new:"},
-		{"back to plain text", ring(t, true, "new"), false, "a secret"},
+		{"a first key", newKeyring(t, false, "old"), false, seal.Prefix + "old:"},
+		{"the same key", newKeyring(t, false, "old"), true, seal.Prefix + "old:"},
+		{"a newer key", newKeyring(t, false, "new", "old"), false, seal.Prefix + "new:"},
+		{"back to plain text", newKeyring(t, true, "new"), false, "a secret"},
 	} {
 		now, same, err := tt.ring.Reseal(name, stored)
 		if err != nil || same != tt.same || same != (now == stored) || !strings.HasPrefix(now, tt.first) {
@@ -74,7 +74,7 @@ func TestReseal(t *testing.T) {
 	}
 }
 
-func TestNewKeyringRefuses(t *testing.T) {
+func TestNewKeyringRejectsInvalidKeys(t *testing.T) {
 	good := bytes.Repeat([]byte("x"), 32)
 	for name, keys := range map[string][]seal.Key{
 		"short": {{ID: "a", Secret: good[1:]}},
