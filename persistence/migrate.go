@@ -1,63 +1,298 @@
 package persistence
 
 import (
-	"embed"
+	"context"
+	"database/sql"
+	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
-
-	"gorm.io/gorm"
+	"time"
 )
 
-//go:embed schema/*.sql
-var schemas embed.FS
+// Moved is the result of a migration. It counts the copied rows and, in Kept, the rows that were
+// skipped because the target already had them.
+type Moved struct {
+	Contents
 
-// migrateSchema upgrades an SQLite file to the latest schema. It runs each schema/sqlite-NNN-*.sql
-// file once, in name order, and records the number of the last one in user_version.
-func migrateSchema(g *gorm.DB) error {
-	at, files, err := schemaVersion(g)
+	Roles, Permissions, History int64
+
+	Kept Contents
+
+	// Earlier is the time of a previous migration from this file or a replica of it. If it is not
+	// zero, nothing was copied.
+	Earlier time.Time
+	// Denied lists the Pharos tables that were skipped because the database user cannot create
+	// them.
+	Denied string
+}
+
+// Move migrates the shared tables from an embedded database to another database. Rows that already
+// exist in the target are preserved, so an interrupted migration can be rerun. A completed
+// migration is recorded in the target and not repeated, because that would resurrect deleted rows.
+func Move(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
+	if at, err := MovedTo(ctx, from, to); err != nil || !at.IsZero() {
+		return Moved{Earlier: at}, err
+	}
+	return MoveAgain(ctx, from, to, now)
+}
+
+// MoveAgain is like Move, but runs even if the rows were migrated before.
+func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
+	var m Moved
+	// Clear the record of any earlier migration, so that this one does not look complete if it is
+	// interrupted.
+	if _, err := from.Apply(ctx, markMoved{time.UnixMilli(0)}); err != nil {
+		return m, err
+	}
+	// Copy tables before configs, so that aggregate parts are skipped only for configs that the
+	// target already had.
+	for _, step := range []func(context.Context, *DB, *DB) error{m.copyTables, m.copyRevocations, m.copyConfigs, m.copyGrays, m.copyHistory} {
+		if err := step(ctx, from, to); err != nil {
+			return m, to.dialect().addValueAdvice(err)
+		}
+	}
+	if _, err := to.Apply(ctx, CorrectUsage{now}); err != nil {
+		return m, err
+	}
+	if err := m.ignoreDenied(marksTable, recordMove(ctx, from, to, now)); err != nil {
+		return m, err
+	}
+	_, err := from.Apply(ctx, markMoved{now})
+	return m, err
+}
+
+// ignoreDenied adds table to m.Denied and returns nil if err means that the table cannot be
+// created. It returns any other error unchanged.
+func (m *Moved) ignoreDenied(table string, err error) error {
+	if !errors.Is(err, ErrUnsupported) {
+		return err
+	}
+	if !strings.Contains(m.Denied, table) {
+		m.Denied = strings.TrimPrefix(m.Denied+", "+table, ", ")
+	}
+	return nil
+}
+
+// applyAndCount applies op and increments moved, or kept if the row already exists.
+func applyAndCount(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
+	_, err := to.Apply(ctx, op)
+	switch {
+	case err == nil:
+		*moved++
+	case errors.Is(err, ErrExists):
+		*kept++
+	default:
+		return fmt.Errorf("%T: %w", op, err)
+	}
+	return nil
+}
+
+// copyRevocations copies token revocations and ended console sessions.
+func (m *Moved) copyRevocations(ctx context.Context, from, to *DB) error {
+	revoked, err := from.Revocations(ctx)
 	if err != nil {
 		return err
 	}
-	for i := at; i < len(files); i++ {
-		sql, err := schemas.ReadFile(files[i])
+	for _, r := range revoked {
+		if _, err := to.Apply(ctx, RevokeTokens(r)); m.ignoreDenied("pharos_revocations", err) != nil {
+			return err
+		}
+	}
+	ended, err := from.EndedSessions(ctx)
+	if err != nil {
+		return err
+	}
+	for _, e := range ended {
+		op := EndSession{User: e.User, ID: e.ID, Before: e.Before, Kept: e.Kept, Expires: e.Expires, Max: maxRows}
+		if _, err := to.Apply(ctx, op); m.ignoreDenied(endedSessionsTable, err) != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *Moved) copyConfigs(ctx context.Context, from, to *DB) error {
+	for after := int64(0); ; {
+		rows, err := from.configs(ctx, true, true, "c.id > ?", []any{after, maxResealRows}, " ORDER BY c.id LIMIT ?")
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		for _, c := range rows {
+			if c.Err != nil {
+				return fmt.Errorf("config %s in group %s: %w", c.DataID, c.Group, c.Err)
+			}
+			after = c.ID
+			if err := applyAndCount(ctx, to, moveConfig{c}, &m.Configs, &m.Kept.Configs); err != nil {
+				return fmt.Errorf("config %s in group %s: %w", c.DataID, c.Group, err)
+			}
+		}
+	}
+}
+
+func (m *Moved) copyGrays(ctx context.Context, from, to *DB) error {
+	for after := int64(0); ; {
+		rows, err := from.GrayPage(ctx, after, maxResealRows)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		for _, g := range rows {
+			if g.Err != nil {
+				return fmt.Errorf("canary version %s of config %s: %w", g.Name, g.DataID, g.Err)
+			}
+			after = g.ID
+			if err := applyAndCount(ctx, to, moveGray{g}, &m.Grays, &m.Kept.Grays); err != nil {
+				return fmt.Errorf("canary version %s of config %s: %w", g.Name, g.DataID, err)
+			}
+		}
+	}
+}
+
+// copyHistory copies the history of each config that has no history in the target.
+func (m *Moved) copyHistory(ctx context.Context, from, to *DB) error {
+	s, err := from.querier(liveOnly)
+	if err != nil {
+		return err
+	}
+	keys, err := queryAll(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM his_config_info", nil, scanHistoryKey)
+	if err != nil {
+		return err
+	}
+	for _, k := range keys {
+		existing, err := to.HistoryOf(ctx, k, 1, 1)
 		if err != nil {
 			return err
 		}
-		err = g.Transaction(func(tx *gorm.DB) error {
-			for stmt := range strings.SplitSeq(string(sql), ";\n") {
-				if strings.TrimSpace(stmt) == "" {
-					continue
-				}
-				if err := tx.Exec(stmt).Error; err != nil {
-					return err
-				}
-			}
-			return tx.Exec(fmt.Sprintf("PRAGMA user_version = %d", i+1)).Error
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", files[i], err)
+		if existing.Total > 0 {
+			continue
 		}
+		op := moveHistory{ConfigKey: k}
+		if op.Rows, err = from.history(ctx, true, "h.data_id = ? AND h.group_id = ? AND h.tenant_id = ? ORDER BY h.nid", k.DataID, k.Group, k.Tenant); err != nil {
+			return err
+		}
+		if c, err := from.LiveConfig(ctx, k); err != nil {
+			return err
+		} else if c != nil {
+			op.ID = c.ID
+		}
+		if _, err := to.Apply(ctx, op); err != nil {
+			return fmt.Errorf("history of config %s: %w", k.DataID, err)
+		}
+		m.History += int64(len(op.Rows))
 	}
-	return g.Exec(createHistoryTenantIndex).Error
+	return nil
 }
 
-// createHistoryTenantIndex speeds up queries for a namespace's latest changes. It does not increase
-// the schema version, because earlier releases maintain the index automatically and must accept
-// this file's snapshots during a rolling upgrade.
-const createHistoryTenantIndex = "CREATE INDEX IF NOT EXISTS idx_his_tenant ON his_config_info (tenant_id)"
+// moveConfig inserts a migrated config under a new ID. Like the other migration ops, it has op code
+// 0 because it is never written to the Raft log.
+type moveConfig struct{ Row ConfigInfo }
 
-// schemaVersion returns the schema version of an SQLite file and the list of all migration files.
-// It fails if the version is newer than this build supports.
-func schemaVersion(g *gorm.DB) (at int, files []string, err error) {
-	if files, err = fs.Glob(schemas, "schema/sqlite-*.sql"); err != nil { // the result is sorted
-		return 0, nil, err
+func (moveConfig) code() opCode { return 0 }
+
+func (o moveConfig) run(tx *txn) (Result, error) {
+	old, err := tx.lockConfig(o.Row.ConfigKey)
+	if err != nil || old != nil {
+		return Result{}, firstErr(err, ErrExists)
 	}
-	if err = g.Raw("PRAGMA user_version").Scan(&at).Error; err != nil {
-		return 0, nil, err
+	op := PublishConfig{
+		ConfigKey: o.Row.ConfigKey, Writer: Writer{SrcUser: o.Row.SrcUser, SrcIP: deref(o.Row.SrcIP), Time: o.Row.Modified},
+		Content: o.Row.Content, MD5: o.Row.MD5, EncryptedDataKey: o.Row.EncryptedDataKey, AppName: &o.Row.AppName, Tags: o.Row.Tags, Type: o.Row.Type,
+		Desc: o.Row.Desc, Use: o.Row.Use, Effect: o.Row.Effect, Schema: o.Row.Schema,
 	}
-	if at > len(files) {
-		return 0, nil, fmt.Errorf("the database has schema version %d, but this Pharos version supports only up to %d; upgrade Pharos", at, len(files))
+	sealed, err := tx.seal(op.ConfigKey, op.Content)
+	if err != nil {
+		return Result{}, err
 	}
-	return at, files, nil
+	id, err := op.insertRow(tx, tx.layout.storedTenant(op.Tenant), sealed)
+	if err != nil {
+		return Result{}, err
+	}
+	if _, err := tx.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", tx.layout.timeValue(tx.layout.truncateTime(o.Row.Created)), id); err != nil {
+		return Result{}, err
+	}
+	return Result{ID: id}, tx.writeCompatRow(op, sealed)
+}
+
+type moveGray struct{ Row Gray }
+
+func (moveGray) code() opCode { return 0 }
+
+func (o moveGray) run(tx *txn) (Result, error) {
+	g := o.Row
+	old, err := tx.lockGray(g.ConfigKey, g.Name)
+	if err != nil || old != nil {
+		return Result{}, firstErr(err, ErrExists)
+	}
+	rule, err := ParseGrayRule(g.Rule)
+	if err != nil {
+		return Result{}, err
+	}
+	return PublishGray{
+		ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
+		Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
+	}.put(tx, nil)
+}
+
+type moveHistory struct {
+	ConfigKey
+
+	ID   int64 // the config's ID in the source database
+	Rows []History
+}
+
+func (moveHistory) code() opCode { return 0 }
+
+func (o moveHistory) run(tx *txn) (Result, error) {
+	var targetID int64
+	if old, err := tx.lockConfig(o.ConfigKey); err != nil {
+		return Result{}, err
+	} else if old != nil {
+		targetID = old.id
+	}
+	for _, h := range o.Rows {
+		if h.Err != nil {
+			return Result{}, h.Err
+		}
+		sealed, err := tx.seal(o.ConfigKey, h.Content)
+		if err != nil {
+			return Result{}, err
+		}
+		row := historyRow{
+			key: o.ConfigKey, app: h.AppName, sealed: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
+			writer: Writer{SrcUser: h.SrcUser, SrcIP: deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), ext: h.ExtInfo,
+		}
+		if h.ID != 0 && h.ID == o.ID {
+			row.id = targetID
+		}
+		if h.PublishType == "gray" {
+			row.gray = deref(h.GrayName)
+		}
+		if err := tx.addHistory(row); err != nil {
+			return Result{}, err
+		}
+	}
+	return Result{N: int64(len(o.Rows))}, nil
+}
+
+// markMoved records the time of a completed migration in an SQLite file.
+type markMoved struct{ Time time.Time }
+
+func (markMoved) code() opCode { return 0 }
+
+func (o markMoved) run(tx *txn) (Result, error) {
+	n, err := tx.exec("UPDATE pharos_meta SET moved = ? WHERE id = 1", o.Time.UnixMilli())
+	return Result{N: n}, err
+}
+
+// MovedAt returns when an embedded database's rows were migrated, or the zero time if they never
+// were.
+func (d *DB) MovedAt(ctx context.Context) (time.Time, error) {
+	s, err := d.querier(liveOnly)
+	if err != nil {
+		return time.Time{}, err
+	}
+	var at sql.NullInt64
+	if _, err := s.queryRow(ctx, "SELECT moved FROM pharos_meta WHERE id = 1", nil, &at); err != nil || at.Int64 == 0 {
+		return time.Time{}, err
+	}
+	return time.UnixMilli(at.Int64).UTC(), nil
 }
