@@ -1,0 +1,78 @@
+// Package persistence stores Pharos's durable data in an embedded SQLite database and, optionally,
+// in an external MySQL or PostgreSQL database with the Nacos schema.
+//
+// # Model
+//
+// A [DB] is either embedded ([OpenFile]) or external ([OpenExternal]). Reads are methods of DB.
+// Each write is an [Op], a value that is applied in a transaction by one of three paths:
+//
+//   - A standalone server passes ops to [DB.Apply]. One writer goroutine commits them in groups.
+//   - A cluster encodes ops with [DB.Seal] and replicates them through Raft. Each node applies
+//     them with [Log.ApplyBatch], on the same writer goroutine.
+//   - For an external database, [DB.Apply] runs each op in its own transaction on the primary
+//     host, and retries after conflicts. Other nodes write to the same tables concurrently.
+//
+// An external database holds configs, namespaces and accounts; see sharedTables. Service discovery
+// state, locks, DNS zones and documents always stay in the embedded database. SQL is written once:
+// a dialect covers the differences between products, and a layout those between Nacos versions.
+//
+// Data is copied between the two kinds of database in four ways:
+//
+//   - The read cache ([MySQLOptions].Mirror) is a local copy of the external database that serves
+//     reads during an outage.
+//   - The recovery copy ([Copy]) replicates embedded-only rows to the external database.
+//   - A backup image ([Image]) holds both databases in one SQLite file.
+//   - A migration ([Move]) copies the shared tables from the embedded to the external database.
+//
+// In identifiers, a tenant is a namespace, a gray is a canary version of a config, and to seal is
+// to encrypt at rest.
+//
+// # Invariants
+//
+//   - Replicated ops are deterministic. They carry their own timestamps and limits, and do not read
+//     the clock.
+//   - Op codes, the ops' JSON encoding and [Refusal] values are stored or sent between nodes, so
+//     they never change. A new op requires a new [LogVersion].
+//   - An op that returns a Refusal has no effect, even if it shares a transaction with other ops.
+//   - The applied index is committed together with the entries' changes, so a replayed entry is
+//     skipped.
+//   - Observers are called after the commit, and only for successful ops. They see all commits to
+//     an embedded database in order. For an external database, they see only this node's writes,
+//     in order for each config.
+//   - Pharos creates the Nacos tables in an empty database, but never alters existing ones. Its own
+//     tables start with "pharos_", and an external database gets them on first use.
+//
+// # Locks
+//
+// In an embedded database, the writer goroutine serializes all writes, and sqliteDB.runExclusive
+// runs other work on it. Observers and hooks run on that goroutine, so they must not wait for a
+// write. Queries hold sqliteConns.mu for reading, and may then take readPool.mu. Only
+// [Log.Restore] and [DB.Close] hold sqliteConns.mu for writing.
+//
+// A write to an external database acquires, in this order:
+//
+//  1. stripedLock.all, and then one stripe if the op affects a single config;
+//  2. a connection slot;
+//  3. the database's row locks, with the cluster's usage counter after the config's other rows.
+//
+// It holds the first two until the observers have returned. pharosTables.mu is taken briefly inside
+// transactions, and is held while a Pharos table is created, which happens before step 1.
+// readCache.mu and socketTracker.mu are leaf locks. Nodes serialize schema creation and restores
+// with a lock in the database; see withSchemaLock.
+//
+// # Files
+//
+// Start with op.go, db.go and txn.go, and then read table_config.go for a typical op. The other
+// files are grouped by prefix:
+//
+//	table_*       ops and queries for each kind of data
+//	db_*          health, identity, row counts and preflight checks
+//	sqlite_*      the embedded database; start with sqlite_writer.go
+//	log*          the Raft state machine, snapshots, fences and annotations
+//	external*     MySQL and PostgreSQL: connections, failover and layout detection
+//	readcache*    the read cache
+//	replica*      the recovery copy
+//	backup*       backup images
+//	migrate*      migration to an external database
+//	encryption*   encryption at rest and key rotation
+package persistence
