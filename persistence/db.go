@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"gorm.io/gorm"
 
@@ -26,8 +24,7 @@ type DB struct {
 	restoreObservers []func()
 	hooksFor         func(Op, []byte) Hooks // may be nil
 
-	reported   atomic.Int64 // unix ns of the last failed write that was logged
-	unreported atomic.Int64 // failed writes since
+	failures failureThrottle
 
 	file     *sqliteDB   // nil for an external database
 	external *externalDB // nil for SQLite
@@ -109,9 +106,6 @@ func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
 	return res, err
 }
 
-// failureLogInterval is the minimum time between two log messages about failed writes.
-const failureLogInterval = time.Minute
-
 // logWriteFailure logs a write that failed for a reason the operator can fix, such as a full disk
 // or a missing privilege. Outages of an external database are logged by monitorPrimary instead.
 func (d *DB) logWriteFailure(op Op, err error) {
@@ -121,12 +115,9 @@ func (d *DB) logWriteFailure(op Op, err error) {
 		d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || publicReason(err) == ""):
 		return
 	}
-	n, now, last := d.unreported.Add(1), time.Now().UnixNano(), d.reported.Load()
-	if last != 0 && now-last < int64(failureLogInterval) || !d.reported.CompareAndSwap(last, now) {
-		return
+	if n, ok := d.failures.record(); ok {
+		d.log.Error("database write failed", "op", fmt.Sprintf("%T", op), "failed", n, "error", err)
 	}
-	d.unreported.Add(-n)
-	d.log.Error("database write failed", "op", fmt.Sprintf("%T", op), "failed", n, "error", err)
 }
 
 // Product returns the name of the database product: "SQLite", "MySQL" or "PostgreSQL".
