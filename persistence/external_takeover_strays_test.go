@@ -43,7 +43,7 @@ func TestTakeoverWithStrayRows(t *testing.T) {
 	s := mariadb.Start(t)
 	for _, tt := range []struct {
 		name, version, rows string
-		rejection           bool
+		rejected            bool
 	}{
 		{"old rows in 2.0", "2.0.3", shadow("2019"), false},
 		{"new rows in 2.0", "2.0.3", shadow("2037"), false},
@@ -61,7 +61,7 @@ func TestTakeoverWithStrayRows(t *testing.T) {
 			}
 			before := checksums(t, raw)
 			o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
-			if tt.rejection {
+			if tt.rejected {
 				if _, err := persistence.OpenExternal(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pharos.db.layout") {
 					t.Fatalf("want a refusal that names the setting: %v", err)
 				}

@@ -280,7 +280,7 @@ func (n nacosRecording) checkCapacity(t *testing.T, db *persistence.DB) {
 		if c == nil {
 			continue // Nacos created the row on demand
 		}
-		defaultQuota := func(v, d int64) string {
+		orDefault := func(v, d int64) string {
 			if v == 0 {
 				v = d
 			}
@@ -290,7 +290,7 @@ func (n nacosRecording) checkCapacity(t *testing.T, db *persistence.DB) {
 		if !of.Tenant && of.Name == "" {
 			quota = 100000
 		}
-		if defaultQuota(c.Quota, quota) != stringField(want.Data, "quota") || defaultQuota(c.Usage, 0) != stringField(want.Data, "usage") || defaultQuota(c.MaxSize, 102400) != stringField(want.Data, "maxSize") {
+		if orDefault(c.Quota, quota) != stringField(want.Data, "quota") || orDefault(c.Usage, 0) != stringField(want.Data, "usage") || orDefault(c.MaxSize, 102400) != stringField(want.Data, "maxSize") {
 			t.Errorf("%v: %+v, want %v", of, c, want.Data)
 		}
 	}

@@ -39,9 +39,9 @@ func (p *readPool) QueryContext(ctx context.Context, query string, args ...any) 
 // statement returns the cached prepared statement for query, or nil if the cache is full.
 func (p *readPool) statement(ctx context.Context, query string) (*sql.Stmt, error) {
 	p.mu.RLock()
-	s, syncCommits := p.stmts[query], len(p.stmts) >= maxStatements
+	s, cacheFull := p.stmts[query], len(p.stmts) >= maxStatements
 	p.mu.RUnlock()
-	if s != nil || syncCommits {
+	if s != nil || cacheFull {
 		return s, nil
 	}
 	p.mu.Lock()
