@@ -11,18 +11,17 @@ import (
 	"time"
 )
 
-// maxCause limits the text of a cause, in bytes.
+// maxCauseBytes limits the length of a failure message.
 const maxCause = 300
 
-// outcome is the result of the last check of an instance. The zero value is for one that
-// was not checked yet.
+// outcome is the result of an instance's latest check. The zero value means not checked yet.
 type outcome struct {
 	verdict Verdict
-	text    string    // the reason if it did not pass
-	since   time.Time // when the first one of the present series did not pass
+	text    string    // the failure message; "" after a pass
+	since   time.Time // start of the current run of failures, or time of the last pass
 }
 
-// after returns the outcome of a check that follows o.
+// next returns the outcome after result r, given the previous outcome o.
 func (o outcome) after(t *Target, r Result, now time.Time) outcome {
 	next := outcome{verdict: r.Verdict, since: now}
 	if r.Verdict == Pass {
@@ -34,7 +33,7 @@ func (o outcome) after(t *Target, r Result, now time.Time) outcome {
 	switch {
 	case r.Verdict == Unknown:
 		next.text = shorten("not checked: " + reason(r.Err))
-	case t.Type == Ping: // it knows no ports
+	case t.Type == Ping: // ICMP has no ports
 		next.text = shorten(t.Type + " " + t.IP + ": " + reason(r.Err))
 	default:
 		next.text = shorten(t.Type + " " + t.Address + ": " + reason(r.Err))
@@ -42,13 +41,13 @@ func (o outcome) after(t *Target, r Result, now time.Time) outcome {
 	return next
 }
 
-// silent reports whether err means that there was no answer in time.
+// isTimeout reports whether err is a timeout.
 func silent(err error) bool {
 	var n net.Error
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
-// result returns r as a word, for metrics.
+// metricLabel returns the label value for r in metrics.
 func (r Result) result() string {
 	switch {
 	case r.Verdict == Pass:
@@ -62,7 +61,7 @@ func (r Result) result() string {
 	}
 }
 
-// reason returns the text of an error without the address, which is shown beside it.
+// errorReason returns the message of err without the address, which callers display separately.
 func reason(err error) string {
 	var (
 		request *url.Error
@@ -85,7 +84,7 @@ func reason(err error) string {
 	}
 }
 
-// shorten returns a text as one line of limited length.
+// truncateLine collapses s to one line of valid UTF-8 and truncates it at maxCauseBytes.
 func shorten(s string) string {
 	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "?")), " ")
 	if len(s) > maxCause {
@@ -94,8 +93,8 @@ func shorten(s string) string {
 	return s
 }
 
-// Cause returns why an instance is unhealthy or could not be checked, "" for a healthy
-// one. since is when that began, zero if that is unknown.
+// Cause explains why an instance is unhealthy or could not be checked. text is "" for a healthy
+// instance. since is when the condition began, or zero if unknown.
 func (s *Scheduler) Cause(k Key, ip string, port uint16, healthy bool) (text string, since time.Time) {
 	sw := s.o.Switches()
 	s.mu.Lock()

@@ -20,7 +20,7 @@ func (w *world) answer(v health.Verdict, err error) {
 	w.set(func() { w.verdict, w.reason = v, err })
 }
 
-// TestCause: an instance is shown with the reason why it is unhealthy, and since when.
+// TestCause checks that Cause reports why an instance is unhealthy, and since when.
 func TestCause(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, s *health.Scheduler) {

@@ -1,5 +1,6 @@
-// Package health checks the persistent instances of services from the server's side, as
-// they send no beats.
+// Package health runs server-side health checks of persistent instances, which send no heartbeats.
+// A [Scheduler] runs a [Probe] for each instance at an adaptive interval and reports changes in
+// health.
 package health
 
 import (
@@ -14,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// The types of checks. The first three are Nacos's. The others are additions, which
-// clients need not know. NONE and unknown types are never checked.
+// The health check types. The first three come from Nacos; the rest are Pharos extensions.
+// Instances with type NONE or an unknown type are never checked.
 const (
 	TCP    = "TCP"
 	HTTP   = "HTTP"
@@ -26,57 +27,57 @@ const (
 	Custom = "CUSTOM"
 )
 
-// Key names a service.
+// Key identifies a service.
 type Key struct{ Namespace, Group, Service string }
 
-// Target is a persistent instance and how it is checked.
+// Target is a persistent instance with its health check settings.
 type Target struct {
 	Key     Key
 	IP      string
 	Port    uint16
 	Cluster string
-	Healthy bool // its present health
+	Healthy bool // the current health
 
-	Type    string // of the check
-	Address string // host:port to check, which need not be the instance's port
-	Path    string // HTTP: of the request, with its query
+	Type    string // the check type
+	Address string // host:port to check; the port may differ from Port
+	Path    string // HTTP: the request path and query
 	Headers string // HTTP: Name:Value|Name2:Value2
 	User    string // MYSQL, REDIS
 	Pwd     string // MYSQL, REDIS
 	Cmd     string // MYSQL: the statement; GRPC: the name of the service to check
 }
 
-// Address returns host:port. An IPv6 address may stand in brackets already.
+// Address returns host:port. An IPv6 host may already be in brackets.
 func Address(host string, port int) string {
 	return net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(port))
 }
 
-// Verdict is the result of a check.
+// Verdict classifies the result of a check.
 type Verdict uint8
 
-// The verdicts.
+// The possible verdicts.
 const (
 	// Unknown means that the check itself could not run.
 	Unknown Verdict = iota
-	// Pass is a healthy instance.
+	// Pass means that the instance is healthy.
 	Pass
-	// Soft is a failure that may be temporary; several in a row make an instance
+	// Soft is a failure that may be temporary. Several consecutive soft failures make an instance
 	// unhealthy.
 	Soft
-	// Hard is a failure that makes it unhealthy at once.
+	// Hard is a failure that makes an instance unhealthy immediately.
 	Hard
 )
 
-// Result is a verdict with its reason, for the log.
+// Result is a verdict with the error that caused it.
 type Result struct {
 	Verdict Verdict
 	Err     error // nil for Pass
 }
 
-// Probe checks a target once. It ends within seconds, and at once with ctx.
+// Probe checks a target once. It must return within seconds, and promptly when ctx is canceled.
 type Probe func(ctx context.Context, t *Target) Result
 
-// timeout limits connecting, and then reading: the reference's 500 ms.
+// probeTimeout applies separately to connecting and to reading. Nacos uses the same value.
 const timeout = 500 * time.Millisecond
 
 func pass() Result { return Result{Verdict: Pass} }
@@ -85,8 +86,8 @@ func soft(err error) Result { return Result{Soft, err} }
 
 func hard(err error) Result { return Result{Hard, err} }
 
-// Unreachable returns the result for an error of connecting: a refused connection is an
-// answer, any other error may be temporary.
+// Unreachable classifies a connection error. "Connection refused" is a hard failure; any other
+// error may be temporary and is soft.
 func Unreachable(err error) Result {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return hard(err)
@@ -94,9 +95,8 @@ func Unreachable(err error) Result {
 	return soft(err)
 }
 
-// Probes returns the checks of this package: all but GRPC, which a gRPC adapter provides,
-// and CUSTOM, which an operator has to configure. They connect only to addresses that the
-// rule allows.
+// Probes returns the built-in probes by type. They connect only to addresses that rule allows. GRPC
+// is provided by a gRPC adapter, and CUSTOM must be configured by an operator.
 func Probes(rule egress.Rule) map[string]Probe {
 	d := rule.Dialer(timeout)
 	return map[string]Probe{
@@ -108,7 +108,7 @@ func Probes(rule egress.Rule) map[string]Probe {
 	}
 }
 
-// newTCPProbe returns the check that passes when a connection can be made.
+// newTCPProbe returns a probe that passes if a TCP connection succeeds.
 func newTCPProbe(d *net.Dialer) Probe {
 	return func(ctx context.Context, t *Target) Result {
 		c, err := d.DialContext(ctx, "tcp", t.Address)

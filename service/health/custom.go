@@ -17,16 +17,18 @@ import (
 )
 
 const (
-	// customLimit is how long a user-defined check may take.
+	// customTimeout limits the duration of a custom check.
 	customLimit = 5 * time.Second
-	// maxCommands limits the programs that run at once.
+	// maxCommands limits the number of check commands that run concurrently.
 	maxCommands = 8
 )
 
-// Command returns the check that runs a program of the operator's, with its arguments
-// separated by spaces and without a shell. The environment describes the instance:
-// PHAROS_CHECK_IP, _PORT, _ADDRESS, _CLUSTER, _SERVICE, _GROUP and _NAMESPACE. Exit code
-// 0 passes, 1 is a soft failure, any other a hard one. The output is discarded.
+// Command returns a probe that runs an operator's command. The line is split at white space and run
+// without a shell, and its output is discarded. Exit code 0 passes, 1 is a soft failure, and any
+// other code is a hard failure.
+//
+// The environment variables PHAROS_CHECK_IP, _PORT, _ADDRESS, _CLUSTER, _SERVICE, _GROUP and
+// _NAMESPACE describe the instance.
 func Command(line string) (Probe, error) {
 	words := strings.Fields(line)
 	if len(words) == 0 {
@@ -46,7 +48,7 @@ func Command(line string) (Probe, error) {
 		}
 		ctx, cancel := context.WithTimeout(ctx, customLimit)
 		defer cancel()
-		cmd := exec.CommandContext(ctx, program, words[1:]...) //nolint:gosec // the program is one that a setting allows
+		cmd := exec.CommandContext(ctx, program, words[1:]...) //nolint:gosec // the operator configures the command
 		cmd.Env = environment(t)
 		cmd.WaitDelay = time.Second
 		OwnGroup(cmd)
@@ -67,7 +69,7 @@ func environment(t *Target) []string {
 	}
 }
 
-// clean removes the characters that an environment cannot contain.
+// stripNUL removes NUL bytes, which environment variables cannot contain.
 func clean(s string) string { return strings.ReplaceAll(s, "\x00", "") }
 
 func judgeExit(ctx context.Context, err error) Result {
@@ -78,7 +80,7 @@ func judgeExit(ctx context.Context, err error) Result {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return soft(fmt.Errorf("command timed out after %v: %w", customLimit, context.DeadlineExceeded))
 	case ctx.Err() != nil || !errors.As(err, &exit) || !exit.Exited():
-		return Result{Unknown, err} // it did not run, or was killed
+		return Result{Unknown, err} // the command did not start, or was killed
 	case exit.ExitCode() == 1:
 		return soft(err)
 	default:
@@ -86,10 +88,10 @@ func judgeExit(ctx context.Context, err error) Result {
 	}
 }
 
-// Hook returns the check that calls a URL of the operator's: a POST of a JSON object with
-// namespaceId, groupName, serviceName, clusterName, ip and port. 2xx passes, 503 is a
-// soft failure, any other answer a hard one. If the hook does not answer, or the rule
-// does not allow its address, the result is Unknown.
+// Hook returns a probe that calls an operator's webhook. It posts a JSON object with namespaceId,
+// groupName, serviceName, clusterName, ip and port. A 2xx status passes, 503 is a soft failure, and
+// any other status is a hard failure. The verdict is Unknown if the webhook does not respond or
+// rule denies its address.
 func Hook(url string, rule egress.Rule) Probe {
 	c := rule.Client(egress.ClientOptions{Connect: timeout, Timeout: customLimit})
 	return func(ctx context.Context, t *Target) Result {

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// OwnGroup makes the end of a command kill its child processes too.
+// OwnGroup runs cmd in its own process group, so that canceling it also kills its children.
 func OwnGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -9,11 +9,11 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// maxHeaders limits the headers that a check sends.
+// maxHeaders limits the number of custom headers in an HTTP check.
 const maxHeaders = 64
 
-// newHTTPProbe returns the check that passes when a GET is answered with 200. It ignores
-// the code that a checker expects, as the reference does.
+// newHTTPProbe returns a probe that passes if a GET returns status 200. Like Nacos, it ignores the
+// configured expectedResponseCode.
 func newHTTPProbe(rule egress.Rule) Probe {
 	c := rule.Client(egress.ClientOptions{Connect: timeout, Answer: timeout, Timeout: 2 * timeout})
 	return func(ctx context.Context, t *Target) Result {
@@ -45,8 +45,8 @@ func newHTTPProbe(rule egress.Rule) Probe {
 
 func statusError(code int) error { return fmt.Errorf("returned status %d", code) }
 
-// setHeaders adds Name:Value|Name2:Value2. It ignores parts that do not have exactly one
-// colon, as the reference does.
+// setHeaders sets request headers from a list of the form Name:Value|Name2:Value2. Like Nacos, it
+// ignores items that do not have exactly one colon.
 func setHeaders(req *http.Request, list string) {
 	n := 0
 	for piece := range strings.SplitSeq(list, "|") {

@@ -16,19 +16,17 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// Times of the MySQL check.
 const (
-	mysqlLimit = time.Second // login and statement together
-	mysqlIdle  = time.Minute // after which an unused connection is closed
+	mysqlLimit = time.Second // covers the login and the statement
+	mysqlIdle  = time.Minute // an unused connection is closed after this time
 )
 
-// readOnly is the statement whose answer distinguishes a replica from a master.
+// readOnlyQuery is the statement that distinguishes a read-only replica from a primary.
 const readOnly = "show global variables where variable_name='read_only'"
 
-// errReplica is returned for a server that takes no writes.
 var errReplica = errors.New("server is a read-only replica")
 
-// mysqlProbe keeps one connection per target.
+// mysqlProbe checks MySQL servers. It reuses one connection per address and credentials.
 type mysqlProbe struct {
 	dialer *net.Dialer
 
@@ -45,9 +43,9 @@ type mysqlDB struct {
 	busy int
 }
 
-// newMySQLProbe returns the check that passes when a statement runs. An error of the
-// server, also at the login, is a hard failure, as exceptions of JDBC are in the
-// reference; a replica is a soft one.
+// newMySQLProbe returns a probe that passes if the configured statement succeeds. Any error,
+// including a failed login, is a hard failure, like a JDBC exception in Nacos. A read-only replica
+// is a soft failure.
 func newMySQLProbe(d *net.Dialer) Probe {
 	p := &mysqlProbe{dialer: d, dbs: map[mysqlLogin]*mysqlDB{}, swept: time.Now()}
 	return p.probe
@@ -65,7 +63,7 @@ func (p *mysqlProbe) probe(ctx context.Context, t *Target) Result {
 	began := time.Now()
 	rows, err := db.QueryContext(ctx, t.Cmd)
 	if err != nil && time.Since(began) >= timeout && (errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn)) {
-		err = fmt.Errorf("%w: %w", context.DeadlineExceeded, err) // the driver does not report the time-out
+		err = fmt.Errorf("%w: %w", context.DeadlineExceeded, err) // the driver does not report the timeout
 	}
 	if err != nil {
 		return hard(err)
@@ -86,7 +84,7 @@ func (p *mysqlProbe) probe(ctx context.Context, t *Target) Result {
 	return pass()
 }
 
-// acquire returns the pool of one connection for a login.
+// acquire returns the single-connection pool for a login. The caller must call release.
 func (p *mysqlProbe) acquire(login mysqlLogin) (*sql.DB, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,11 +111,11 @@ func (p *mysqlProbe) acquire(login mysqlLogin) (*sql.DB, error) {
 	return d.db, nil
 }
 
-// anyTLS accepts any version of TLS and any certificate. MySQL 5.7 with its default
-// settings shares no cipher suite with Go's defaults, and does not fall back to a
-// connection without TLS (go-sql-driver, issue 1635).
+// permissiveTLS accepts any TLS version, cipher suite and certificate. By default MySQL 5.7 shares
+// no cipher suite with Go, and the connection does not fall back to plaintext (go-sql-driver issue
+// 1635).
 func anyTLS() *tls.Config {
-	c := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10} //nolint:gosec // without TLS, which would do as well, everything is readable
+	c := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10} //nolint:gosec // the check accepts plaintext too
 	for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
 		c.CipherSuites = append(c.CipherSuites, s.ID)
 	}
@@ -130,8 +128,7 @@ func (p *mysqlProbe) release(login mysqlLogin) {
 	p.dbs[login].busy--
 }
 
-// sweep closes the connections of targets that are not checked any more. Call it
-// with the lock held.
+// closeIdle closes the connections of targets that are no longer checked. p.mu must be held.
 func (p *mysqlProbe) sweep(now time.Time) {
 	if now.Sub(p.swept) < mysqlIdle {
 		return
@@ -140,7 +137,7 @@ func (p *mysqlProbe) sweep(now time.Time) {
 	for login, d := range p.dbs {
 		if d.busy == 0 && now.Sub(d.used) >= mysqlIdle {
 			delete(p.dbs, login)
-			go func() { _ = d.db.Close() }() // this waits for the server, which may be slow
+			go func() { _ = d.db.Close() }() // Close waits for the server, which may be slow
 		}
 	}
 }

@@ -20,16 +20,17 @@ import (
 )
 
 const (
-	// resend is the wait before a request is repeated, as nothing else replaces a lost packet.
+	// pingResendInterval is the wait before an echo request is repeated, because ICMP does not
+	// retransmit.
 	resend = 250 * time.Millisecond
-	// maxPinged limits the addresses of one name that get requests.
+	// maxPingAddresses limits how many addresses of one host name are pinged.
 	maxPinged = 4
 )
 
-// errNoPing is returned where only an operator can make the check possible.
+// errPingForbidden means that the operating system does not allow unprivileged ICMP sockets.
 var errNoPing = errors.New("PING is not permitted")
 
-// newPingProbe returns the check that passes when the host answers an echo request.
+// newPingProbe returns a probe that passes if the host replies to an ICMP echo request.
 func newPingProbe(rule egress.Rule) Probe {
 	return func(ctx context.Context, t *Target) Result {
 		host, _, err := net.SplitHostPort(t.Address)
@@ -42,9 +43,9 @@ func newPingProbe(rule egress.Rule) Probe {
 	}
 }
 
-// Echo sends echo requests of ICMP or ICMPv6 to a host until it answers or ctx ends. A name
-// passes if one of its addresses does. The verdict is Unknown if the rule or the system
-// allows no request.
+// Echo sends ICMP or ICMPv6 echo requests to host until it replies or ctx is done. A host name
+// passes if any of its addresses replies. The verdict is Unknown if rule or the operating system
+// forbids every request.
 func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 	addrs, err := net.DefaultResolver.LookupIPAddr(ctx, host)
 	if err != nil {
@@ -55,7 +56,7 @@ func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 	var best Result
 	results, asked := make(chan Result, maxPinged), 0
 	for _, a := range addrs {
-		ip, _ := netip.AddrFromSlice(a.IP) // the rule refuses an invalid one
+		ip, _ := netip.AddrFromSlice(a.IP) // the rule rejects an invalid address
 		if err := rule.Judge(ip.Unmap()); err != nil {
 			best.Err = err
 		} else if asked < maxPinged {
@@ -75,7 +76,7 @@ func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 	return best
 }
 
-// echo checks one address, by a socket that needs no privileges.
+// pingAddress pings one address over an unprivileged ICMP socket.
 func echo(ctx context.Context, to *net.UDPAddr) Result {
 	network, local := "udp4", "0.0.0.0"
 	var request, reply icmp.Type = ipv4.ICMPTypeEcho, ipv4.ICMPTypeEchoReply
@@ -89,7 +90,8 @@ func echo(ctx context.Context, to *net.UDPAddr) Result {
 	defer func() { _ = c.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
-	// Linux replaces the identifier, and macOS hands a socket the replies to others: the data tells ours.
+	// Match replies by a random payload: Linux rewrites the identifier, and macOS also delivers the
+	// replies meant for other sockets.
 	body := &icmp.Echo{Data: []byte(rand.Text())}
 	for {
 		body.Seq++
@@ -104,7 +106,8 @@ func echo(ctx context.Context, to *net.UDPAddr) Result {
 	}
 }
 
-// exchange sends a request, and waits for a reply with the data until the next request is due.
+// exchangeEcho sends one echo request and waits up to pingResendInterval for a reply that carries
+// data.
 func exchange(c net.PacketConn, to net.Addr, request *icmp.Message, reply icmp.Type, data []byte) error {
 	packet, err := request.Marshal(nil)
 	if err != nil {
@@ -129,7 +132,7 @@ func exchange(c net.PacketConn, to net.Addr, request *icmp.Message, reply icmp.T
 	}
 }
 
-// noSocket says what to do about a socket that the system has refused.
+// explainSocketError converts a failure to open an ICMP socket into an error that suggests a fix.
 func noSocket(system string, err error) error {
 	switch {
 	case system != "linux" && system != "darwin":
@@ -137,12 +140,12 @@ func noSocket(system string, err error) error {
 	case system == "linux" && errors.Is(err, os.ErrPermission):
 		return fmt.Errorf("%w for group ID %d; add the group to the sysctl net.ipv4.ping_group_range, which also applies to IPv6", errNoPing, os.Getegid())
 	default:
-		return errors.New("failed to open ICMP socket: " + reason(err)) // as text, of which a cause shows all
+		return errors.New("failed to open ICMP socket: " + reason(err)) // not wrapped, or Cause would strip the prefix
 	}
 }
 
-// warnOfPing logs the first check that the system forbids. It changes no health, so nothing
-// else would be logged.
+// warnIfPingForbidden logs once that the system forbids PING checks. Such a check does not change
+// any health status, so nothing else would be logged.
 func (s *Scheduler) warnOfPing(r Result) {
 	if errors.Is(r.Err, errNoPing) && !s.warned.Swap(true) {
 		s.o.Log.Warn("cannot run PING health checks; affected instances keep their current health status", "reason", r.Err)

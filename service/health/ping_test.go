@@ -32,7 +32,7 @@ func TestPing(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "127.1.2.3", "::1", "[::1]", "::ffff:127.0.0.1", "localhost"} {
 		check(t, p, at(host), health.Pass)
 	}
-	check(t, p, at("127.255.255.255"), health.Soft)                  // a broadcast is not sent
+	check(t, p, at("127.255.255.255"), health.Soft)                  // broadcasts are not sent
 	check(t, p, at(strings.Repeat("x", 64)+".invalid"), health.Soft) // fails to resolve without a query
 
 	narrow, err := egress.New([]string{"127.0.0.0/8"}, []string{"127.0.0.0/24"})

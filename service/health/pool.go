@@ -2,8 +2,8 @@ package health
 
 import "sync"
 
-// pool runs functions, a limited number at once. The queue needs no limit of its own, as
-// each check waits in it only once.
+// pool runs functions with limited concurrency. Its queue needs no bound, because each check is
+// queued at most once.
 type pool struct {
 	limit int
 	tasks sync.WaitGroup
@@ -15,7 +15,7 @@ type pool struct {
 
 func newPool(limit int) *pool { return &pool{limit: limit} }
 
-// do runs fn as soon as there is room.
+// submit runs fn as soon as a worker is free. It does not block.
 func (p *pool) do(fn func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -27,7 +27,7 @@ func (p *pool) do(fn func()) {
 	p.tasks.Go(func() { p.run(fn) })
 }
 
-// run runs fn and then the waiting functions.
+// run runs fn and then drains the queue.
 func (p *pool) run(fn func()) {
 	for fn != nil {
 		fn()
@@ -49,5 +49,5 @@ func (p *pool) next() func() {
 	return fn
 }
 
-// wait returns once no function runs or waits.
+// wait blocks until all submitted functions have returned.
 func (p *pool) wait() { p.tasks.Wait() }

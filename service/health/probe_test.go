@@ -26,7 +26,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// onLoopback lets a test connect to this machine alone.
+// onLoopback returns an egress rule that allows only loopback addresses.
 func onLoopback(tb testing.TB) egress.Rule {
 	tb.Helper()
 	rule, err := egress.New([]string{egress.Loopback}, nil)
@@ -36,8 +36,8 @@ func onLoopback(tb testing.TB) egress.Rule {
 	return rule
 }
 
-// refused is an address of this machine without a listener. A connection of the test holds its
-// port, so that no other test can begin to listen there.
+// refusingAddr returns a loopback address without a listener. An outgoing connection holds the
+// port, so that no other test can listen on it.
 func refused(tb testing.TB) string {
 	tb.Helper()
 	c, err := net.Dial("tcp", silent(tb))
@@ -58,13 +58,13 @@ func listen(tb testing.TB) net.Listener {
 	return l
 }
 
-// silent is a server that takes connections and says nothing.
+// silentServer starts a server that accepts connections and never responds. It returns the address.
 func silent(tb testing.TB) string {
 	tb.Helper()
 	return talker(tb, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
 }
 
-// talker is a server that treats each connection with fn.
+// serveTCP starts a server that handles each connection with fn. It returns the address.
 func talker(tb testing.TB, fn func(c net.Conn)) string {
 	tb.Helper()
 	l := listen(tb)
@@ -83,14 +83,14 @@ func talker(tb testing.TB, fn func(c net.Conn)) string {
 	return l.Addr().String()
 }
 
-// late reports whether a probe ran out of its time, which may be half a second.
+// isTimeout reports whether a probe timed out.
 func late(err error) bool {
 	var n net.Error
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
-// check runs a probe, which has to end by itself with the verdict. Probes have fixed limits: one
-// that the machine did not let finish has shown nothing yet, and is run again.
+// checkVerdict runs a probe and checks its verdict. Probe timeouts are fixed and a slow machine can
+// exceed them, so an unexpected timeout is retried.
 func check(t *testing.T, p health.Probe, target health.Target, want health.Verdict) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
@@ -117,7 +117,7 @@ func TestTCP(t *testing.T) {
 	check(t, p, health.Target{Address: refused(t)}, health.Hard)
 	// The label is too long, so the name fails to resolve without a query.
 	check(t, p, health.Target{Address: strings.Repeat("x", 64) + ".invalid:80"}, health.Soft)
-	// A listener whose queue is full answers nothing at all.
+	// A listener with a full backlog does not respond at all.
 	if addr, ok := unanswering(t); ok {
 		began := time.Now()
 		check(t, p, health.Target{Address: addr}, health.Soft)
@@ -135,7 +135,7 @@ func TestHTTP(t *testing.T) {
 		last.Store(r)
 		switch code := r.URL.Query().Get("code"); code {
 		case "":
-			_, _ = io.WriteString(w, strings.Repeat("x", 1<<20)) // it is not read
+			_, _ = io.WriteString(w, strings.Repeat("x", 1<<20)) // the probe does not read the body
 		case "302":
 			http.Redirect(w, r, "/?code=200", http.StatusFound)
 		case "slow":
@@ -159,9 +159,9 @@ func TestHTTP(t *testing.T) {
 	if got := last.Load(); got.URL.Path != "/ready" {
 		t.Errorf("asked for %s", got.URL)
 	}
-	check(t, p, at("@127.0.0.2/?code=500"), health.Hard) // never another host
+	check(t, p, at("@127.0.0.2/?code=500"), health.Hard) // the path must not change the host
 	check(t, p, at("/?code=503"), health.Soft)
-	check(t, p, at("/?code=302"), health.Soft) // not followed, or it would pass
+	check(t, p, at("/?code=302"), health.Soft) // following the redirect would pass
 	check(t, p, at("/?code=301"), health.Hard)
 	check(t, p, at("/?code=201"), health.Hard)
 	check(t, p, at("/?code=404"), health.Hard)
@@ -192,7 +192,7 @@ func TestMySQL(t *testing.T) {
 		return health.Target{Address: cfg.Addr, User: cfg.User, Pwd: cfg.Passwd, Cmd: cmd}
 	}
 	const readOnly = "show global variables where variable_name='read_only'"
-	for range 2 { // the second time over the kept connection
+	for range 2 { // the second round reuses the connection
 		check(t, p, at("select 1"), health.Pass)
 		check(t, p, at(readOnly), health.Pass)
 		check(t, p, at("select no_such_column"), health.Hard)
@@ -206,7 +206,7 @@ func TestMySQL(t *testing.T) {
 	}
 	setReadOnly(1)
 	check(t, p, at(readOnly), health.Soft)
-	check(t, p, at("show global variables where variable_name = 'read_only'"), health.Pass) // only that very statement
+	check(t, p, at("show global variables where variable_name = 'read_only'"), health.Pass) // only the exact statement detects a replica
 	setReadOnly(0)
 	check(t, p, at(readOnly), health.Pass)
 
@@ -217,13 +217,13 @@ func TestMySQL(t *testing.T) {
 	check(t, p, health.Target{Address: silent(t), Cmd: "select 1"}, health.Hard)
 }
 
-// TestSilence: a check of any type without an answer reports that.
+// Every probe that expects a response reports a timeout if the server stays silent.
 func TestSilence(t *testing.T) {
 	t.Parallel()
 	addr := silent(t)
 	for kind, p := range health.Probes(onLoopback(t)) {
 		if kind == health.Ping {
-			continue // the host answers, not the port
+			continue // PING checks the host, not the port
 		}
 		r := p(t.Context(), &health.Target{Type: kind, Address: addr, Cmd: "select 1"})
 		if kind != health.TCP && !late(r.Err) {
@@ -249,7 +249,7 @@ func TestRedis(t *testing.T) {
 		"-LOADING Redis is loading\r\n":       health.Soft,
 		"-NOAUTH Authentication required\n":   health.Hard,
 		"HTTP/1.1 400 Bad Request\r\n\r\n":    health.Hard,
-		"+PO":                                 health.Soft, // and then silence
+		"+PO":                                 health.Soft, // a partial reply
 		strings.Repeat("x", 10_000):           health.Soft,
 		strings.Repeat("x", 600) + "\r\n":     health.Soft,
 		"-MASTERDOWN Link with MASTER is\r\n": health.Soft,
@@ -293,7 +293,7 @@ case "$PHAROS_CHECK_PORT" in
 6) [ "$1 $2" = "-a b" ] && [ "$PHAROS_CHECK_IP|$PHAROS_CHECK_ADDRESS|$PHAROS_CHECK_CLUSTER|$PHAROS_CHECK_SERVICE|$PHAROS_CHECK_GROUP|$PHAROS_CHECK_NAMESPACE" = '10.0.0.1|10.0.0.1:6|c|$(id)|G|ns' ] && [ -z "$SECRET" ] ;;
 esac
 `
-	if err := os.WriteFile(script, []byte(text), 0o700); err != nil { // a program
+	if err := os.WriteFile(script, []byte(text), 0o700); err != nil { // must be executable
 		t.Fatal(err)
 	}
 	t.Setenv("SECRET", "of the server")
@@ -350,5 +350,5 @@ func TestHook(t *testing.T) {
 		t.Errorf("sent %s, want %s", body, want)
 	}
 	srv.Close()
-	check(t, p, target, health.Unknown) // the hook is down: the health is unknown
+	check(t, p, target, health.Unknown) // the webhook is down, so the health is unknown
 }

@@ -2,9 +2,8 @@ package health
 
 import "time"
 
-// Recheck schedules a check soon for an unhealthy instance whose client says that it is
-// healthy: then a single check that passes is enough. It returns false if the instance is
-// not checked.
+// Recheck schedules an early check of an unhealthy instance that its client reports as healthy. A
+// single pass then restores it. Recheck returns false if the instance cannot be checked.
 func (s *Scheduler) Recheck(k Key, ip string, port uint16) bool {
 	sw := s.o.Switches()
 	s.mu.Lock()
@@ -18,15 +17,14 @@ func (s *Scheduler) Recheck(k Key, ip string, port uint16) bool {
 		return false
 	}
 	c.ok = max(c.ok, sw.Times-1)
-	if time.Since(c.began) >= time.Second { // a client that repeats this does not cause more checks
+	if time.Since(c.began) >= time.Second { // rate-limit repeated requests
 		a.timer.Reset(0)
 	}
 	return true
 }
 
-// overdue logs once that a check does not end. No check takes longer than patience, so
-// either it hangs or there are too many checks for this machine. Call it with the lock
-// held.
+// warnIfOverdue logs once that a check has exceeded overdueTimeout. Either the check hangs, or
+// there are too many checks for this machine. s.mu must be held.
 func (s *Scheduler) overdue(c *check) {
 	if took := time.Since(c.began); took >= patience && !c.late {
 		c.late = true
@@ -34,7 +32,7 @@ func (s *Scheduler) overdue(c *check) {
 	}
 }
 
-// Overdue returns how many checks do not end.
+// Overdue returns the number of checks that are taking longer than any probe should.
 func (s *Scheduler) Overdue() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// maxReply limits a line of Redis.
+// maxReplyBytes limits the length of a Redis reply line.
 const maxReply = 512
 
-// maxWord limits the word that names an error, such as -MASTERDOWN.
+// maxErrorCodeBytes limits the length of a Redis error code, such as -MASTERDOWN.
 const maxWord = 32
 
-// newRedisProbe returns the check that passes when PING is answered with PONG, after AUTH
-// if there is a password.
+// newRedisProbe returns a probe that passes if PING returns PONG. It sends AUTH first if a password
+// is set.
 func newRedisProbe(d *net.Dialer) Probe {
 	return func(ctx context.Context, t *Target) Result { return probeRedis(ctx, d, t) }
 }
@@ -56,11 +56,11 @@ func probeRedis(ctx context.Context, d *net.Dialer, t *Target) Result {
 	return judgeRedis(reply)
 }
 
-// judgeRedis returns the result for a reply other than the expected one. A server that is
-// busy or loading its data says so, and may be ready in a moment.
+// classifyRedisReply returns the result for an unexpected reply. Transient errors, such as a server
+// that is busy or loading, are soft failures.
 func judgeRedis(reply string) Result {
 	word, _, _ := strings.Cut(reply, " ")
-	err := errors.New("response is not a valid Redis reply") // the answer of another service must not be revealed
+	err := errors.New("response is not a valid Redis reply") // never reveal the response of a non-Redis service
 	if len(word) <= maxWord && strings.HasPrefix(word, "-") && !strings.ContainsFunc(word[1:], notUpper) {
 		err = errors.New("server returned Redis error " + word[1:])
 	}
@@ -74,7 +74,7 @@ func judgeRedis(reply string) Result {
 
 func notUpper(r rune) bool { return r < 'A' || r > 'Z' }
 
-// ask sends a command and returns the first line of the reply.
+// sendRedisCommand sends a command and returns the first line of the reply.
 func ask(w io.Writer, r *bufio.Reader, words ...string) (string, error) {
 	b := append(strconv.AppendInt([]byte("*"), int64(len(words)), 10), "\r\n"...)
 	for _, word := range words {

@@ -12,22 +12,22 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// Params limit how often a type of check runs (the switches httpHealthParams,
-// tcpHealthParams, mysqlHealthParams).
+// Params bounds the interval of one check type. It corresponds to the switches httpHealthParams,
+// tcpHealthParams and mysqlHealthParams.
 type Params struct {
 	Max, Min int     // milliseconds
-	Factor   float64 // weight of the last value in the average
+	Factor   float64 // weight of the previous interval in the moving average
 }
 
-// Switches are settings that an operator can change while checks run.
+// Switches holds the settings that an operator can change at run time.
 type Switches struct {
-	Check            bool // false: nothing is checked
-	Times            int  // how many equal results in a row change the health
+	Check            bool // enables health checks
+	Times            int  // consecutive passes or soft failures needed to change the health
 	TCP, HTTP, MySQL Params
 }
 
-// params returns the limits for a type of check. PING and Redis have those of TCP, and the more
-// expensive types have those of the most similar one.
+// params returns the interval bounds for a check type. Types without their own switch use the
+// bounds of the most similar type.
 func (s *Switches) params(kind string) Params {
 	switch kind {
 	case HTTP, GRPC:
@@ -39,81 +39,78 @@ func (s *Switches) params(kind string) Params {
 	}
 }
 
-// Options are what a Scheduler needs. All but Owns are required.
+// Options configures a Scheduler. All fields except Owns and Made are required.
 type Options struct {
 	// Services calls yield with every service that has persistent instances.
 	Services func(yield func(Key) bool)
 	// Targets returns the persistent instances of a service.
 	Targets func(k Key) []Target
-	// Report records that an instance is healthy or not. It may take long.
+	// Report stores a change in an instance's health. It may block.
 	Report func(ctx context.Context, t Target, healthy bool) error
-	// Owns reports whether this node checks an address; nil: it does.
+	// Owns reports whether this node is responsible for checking an address. Nil means always.
 	Owns     func(ip string, port uint16) bool
 	Switches func() Switches
-	Probes   map[string]Probe          // by type; instances of other types are not checked
+	Probes   map[string]Probe          // by check type; instances of other types are not checked
 	Made     func(kind, result string) // called after each check; may be nil
 	Log      *slog.Logger
 }
 
-// Limits of the scheduler.
 const (
-	// concurrency limits the concurrent checks.
 	concurrency = 128
-	// firstWait is the least wait before a new address is checked, in ms.
+	// minFirstDelayMillis is the minimum delay before a new address is first checked.
 	firstWait = 2000
-	// leastInterval is used instead of invalid values of the switches, in ms.
+	// minIntervalMillis is a floor for the check interval, in case the switches are invalid.
 	leastInterval = 100
-	// patience is more than any check takes.
+	// overdueTimeout is longer than any probe should take.
 	patience = 10 * time.Second
-	// resync is how often everything is read again, in case a change was lost.
+	// resyncInterval is how often all targets are reloaded, in case a change notification was lost.
 	resync = time.Minute
 )
 
-// Scheduler checks instances. The faster an address answers, the more often it is
-// checked, within the limits of the switches. An instance never has two checks at once.
+// Scheduler runs health checks. The faster an address responds, the more often it is checked,
+// within the bounds of the switches. Checks of the same instance never overlap.
 type Scheduler struct {
 	o     Options
 	work  *pool
-	dirty chan struct{} // some services have to be read again
+	dirty chan struct{} // signaled when changed has new keys
 
-	warned atomic.Bool // that the system forbids PING was logged
+	warned atomic.Bool // the warning that PING is forbidden was logged
 
-	mu      sync.Mutex // guards the following fields, and those of addresses and checks
+	mu      sync.Mutex // guards the following fields, and all addressState and check values
 	changed map[Key]struct{}
 	all     map[addr]*address
 	known   map[Key][]*check
-	made    map[string]int64 // checks since the start, by type
+	made    map[string]int64 // number of checks since startup, by type
 	ended   bool
 }
 
-// addr identifies what the reference calls a client: all services of an ip:port are
-// checked together.
+// addr is an ip:port, which Nacos calls a client. All services at one addr are checked together.
 type addr struct {
 	ip   string
 	port uint16
 }
 
-// address is one ip:port and the checks of its services.
+// addressState holds the timer and the checks of one ip:port.
 type address struct {
 	addr
-	interval int // ms: the average response time, which is the next wait
+	interval int // ms until the next round; a moving average of response times
 	timer    *time.Timer
 	checks   map[Key]*check
 }
 
-// check is an instance of a service with its latest results.
+// check is the health check state of one instance of one service.
 type check struct {
 	address  *address
 	target   Target
-	ok, bad  int // results in a row
+	ok, bad  int // consecutive results
 	last     outcome
-	began    time.Time // the last check
+	began    time.Time // start of the latest check
 	underway bool
-	late     bool // that it does not end was logged
+	late     bool // the overdue warning was logged
 	gone     bool
 }
 
-// New returns a Scheduler. It checks nothing before Run.
+// New returns a Scheduler. Checks start when Run is called.
 func New(o Options) *Scheduler {
 	if o.Made == nil {
 		o.Made = func(string, string) {}
@@ -129,8 +126,8 @@ func New(o Options) *Scheduler {
 	}
 }
 
-// Changed reports that the instances of a service, or their checks, may have changed. It
-// does not block.
+// Changed tells the scheduler to reload the instances and check settings of a service. It does not
+// block.
 func (s *Scheduler) Changed(k Key) {
 	s.mu.Lock()
 	s.changed[k] = struct{}{}
@@ -141,7 +138,7 @@ func (s *Scheduler) Changed(k Key) {
 	}
 }
 
-// Run checks until ctx ends, and returns once no check is running.
+// Run performs checks until ctx is canceled, and then waits for the running checks to finish.
 func (s *Scheduler) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer s.work.wait()
@@ -177,7 +174,7 @@ func (s *Scheduler) stop() {
 	}
 }
 
-// readAll reads every service that has instances or had some.
+// syncAll reloads every service that has persistent instances or existing checks.
 func (s *Scheduler) readAll(ctx context.Context) {
 	s.mu.Lock()
 	keys := map[Key]struct{}{}
@@ -194,7 +191,7 @@ func (s *Scheduler) readAll(ctx context.Context) {
 	}
 }
 
-// read updates the checks of a service to match its instances.
+// syncService updates the checks of a service to match its instances.
 func (s *Scheduler) read(ctx context.Context, k Key) {
 	targets := s.o.Targets(k)
 	sw := s.o.Switches()
@@ -234,7 +231,7 @@ func (s *Scheduler) read(ctx context.Context, k Key) {
 	}
 }
 
-// drop removes a check, and its address with the last one. Call it with the lock held.
+// removeCheck removes c, and also its address if no other check uses it. s.mu must be held.
 func (s *Scheduler) drop(c *check) {
 	c.gone = true
 	a := c.address
@@ -245,12 +242,12 @@ func (s *Scheduler) drop(c *check) {
 	}
 }
 
-// address returns the state of an address. The first check of a new one comes after a
-// random wait, so that checks are spread over time. Call it with the lock held.
+// ensureAddress returns the state of an address, creating it if necessary. A new address is first
+// checked after a random delay, to spread the load. s.mu must be held.
 func (s *Scheduler) address(ctx context.Context, at addr, sw *Switches) *address {
 	a := s.all[at]
 	if a == nil {
-		a = &address{addr: at, interval: firstWait + rand.IntN(1+rand.IntN(max(1, sw.TCP.Max))), checks: map[Key]*check{}} //nolint:gosec // spreads checks over time
+		a = &address{addr: at, interval: firstWait + rand.IntN(1+rand.IntN(max(1, sw.TCP.Max))), checks: map[Key]*check{}} //nolint:gosec // jitter needs no secure randomness
 		a.timer = time.AfterFunc(a.wait(), func() { s.turn(ctx, a) })
 		s.all[at] = a
 	}
@@ -259,7 +256,7 @@ func (s *Scheduler) address(ctx context.Context, at addr, sw *Switches) *address
 
 func (a *address) wait() time.Duration { return time.Duration(a.interval) * time.Millisecond }
 
-// turn starts the checks of an address, and the wait for the next turn.
+// startRound starts the checks of an address and schedules its next round.
 func (s *Scheduler) turn(ctx context.Context, a *address) {
 	sw := s.o.Switches()
 	mine := sw.Check && (s.o.Owns == nil || s.o.Owns(a.ip, a.port))
@@ -282,14 +279,14 @@ func (s *Scheduler) turn(ctx context.Context, a *address) {
 	a.timer.Reset(a.wait())
 }
 
-// feed adds a response time to the average, which is the interval.
+// updateInterval adds a response time to the moving average that serves as the check interval.
 func (a *address) feed(ms int, p Params) {
 	least := max(p.Min, leastInterval)
 	a.interval = int(p.Factor*float64(a.interval) + (1-p.Factor)*float64(ms))
 	a.interval = min(max(a.interval, least), max(p.Max, least))
 }
 
-// run makes one check and records its result.
+// runCheck probes one instance, records the result and reports any change in health.
 func (s *Scheduler) run(ctx context.Context, c *check) {
 	s.mu.Lock()
 	t, gone := c.target, c.gone
@@ -300,7 +297,7 @@ func (s *Scheduler) run(ctx context.Context, c *check) {
 	began := time.Now()
 	r := s.o.Probes[t.Type](ctx, &t)
 	if no := egress.Refused(r.Err); no != nil {
-		r = Result{Unknown, no} // no check was made
+		r = Result{Unknown, no} // the egress rule blocked the check
 	}
 	s.warnOfPing(r)
 	s.o.Made(t.Type, r.result())
@@ -313,7 +310,7 @@ func (s *Scheduler) run(ctx context.Context, c *check) {
 			"instance", t.Address, "check", t.Type, "healthy", healthy, "reason", r.Err)
 		if err := s.o.Report(ctx, t, healthy); err != nil {
 			s.o.Log.Warn("failed to record health change", "instance", t.Address, "error", err)
-			s.Changed(t.Key) // its assumed health is wrong
+			s.Changed(t.Key) // reload, because the cached health is now wrong
 		}
 	}
 	s.mu.Lock()
@@ -321,7 +318,8 @@ func (s *Scheduler) run(ctx context.Context, c *check) {
 	s.mu.Unlock()
 }
 
-// record counts a verdict, and reports whether it changes the health of the instance.
+// record updates the counters and the interval with a result. flip is true if the instance's health
+// changes.
 func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (healthy, flip bool) {
 	sw := s.o.Switches()
 	p, v := sw.params(t.Type), r.Verdict
@@ -338,7 +336,7 @@ func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (h
 	case Hard, Unknown:
 		a.feed(p.Max, p)
 	}
-	known := c.target.Healthy // not that of t, as it may have been set by hand meanwhile
+	known := c.target.Healthy // t may be outdated if an operator set the health meanwhile
 	switch v {
 	case Pass:
 		c.bad = 0
@@ -361,18 +359,18 @@ func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (h
 		return known, false
 	}
 	c.ok, c.bad = 0, 0
-	c.target.Healthy = healthy // until it is read again
+	c.target.Healthy = healthy // cached until the next reload
 	return healthy, true
 }
 
-// Made returns how many checks of a type were made since the start.
+// Made returns the number of checks of one type since startup.
 func (s *Scheduler) Made(kind string) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.made[kind]
 }
 
-// Len returns how many instances are checked.
+// Len returns the number of instances that have a health check.
 func (s *Scheduler) Len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,12 +18,12 @@ func TestIntervalFollowsTheAnswers(t *testing.T) {
 		kind    string
 		verdict health.Verdict
 		takes   time.Duration
-		want    int // where the interval ends, ms
+		want    int // the final interval, in ms
 	}{
 		{health.TCP, health.Pass, time.Millisecond, 1000},
 		{health.HTTP, health.Pass, time.Millisecond, 500},
 		{health.MySQL, health.Pass, time.Millisecond, 2000},
-		{health.TCP, health.Soft, time.Millisecond, 5000}, // each failure doubles what is fed
+		{health.TCP, health.Soft, time.Millisecond, 5000}, // each soft failure counts as twice the interval
 		{health.TCP, health.Hard, time.Millisecond, 5000},
 		{health.MySQL, health.Unknown, time.Millisecond, 3000},
 	} {
@@ -48,7 +48,7 @@ func TestIntervalStepIsTheContracts(t *testing.T) {
 		w.set(func() { w.takes = 7 * time.Millisecond })
 		faketime.Pass(2 * time.Minute)
 		first, gaps := w.gaps()
-		// The wait for the second turn was set as the first began, before its answer.
+		// The second round was scheduled when the first started, before its result was known.
 		want := []int{int(first.Milliseconds())}
 		for n := want[0]; len(want) < len(gaps); {
 			n = min(max(int(0.75*float64(n)+0.25*7), 1000), 5000)
@@ -80,7 +80,7 @@ func TestSoftFailuresInARow(t *testing.T) {
 		}
 		w.set(func() { w.verdict = health.Soft })
 		until(2)
-		w.set(func() { w.verdict = health.Pass }) // one success forgives both
+		w.set(func() { w.verdict = health.Pass }) // one pass resets the failure count
 		until(3)
 		w.set(func() { w.verdict = health.Soft })
 		until(5)
@@ -192,7 +192,7 @@ func TestFollowsTheRegistry(t *testing.T) {
 			w.tb.Errorf("%d instances are checked after one has gone, want 1", n)
 		}
 		w.set(func() { delete(w.targets, key) })
-		faketime.Pass(2 * time.Minute) // without a notification: the full read finds it
+		faketime.Pass(2 * time.Minute) // no notification; the periodic resync finds the change
 		if n := s.Len(); n != 0 {
 			w.tb.Errorf("%d instances are checked, want 0", n)
 		}
@@ -204,7 +204,7 @@ func TestFollowsTheRegistry(t *testing.T) {
 	})
 }
 
-// TestNotRecorded: a flip that could not be written is found out again.
+// A health change that could not be stored is detected and reported again.
 func TestNotRecorded(t *testing.T) {
 	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
 		w.set(func() { w.verdict, w.refuse = health.Hard, errors.New("no leader") })
@@ -238,8 +238,7 @@ func TestBoundedAndSpread(t *testing.T) {
 	})
 }
 
-// TestRecheck: an unhealthy instance that is said to be well is checked soon, and
-// one check decides.
+// Recheck checks an unhealthy instance early, and a single pass restores it.
 func TestRecheck(t *testing.T) {
 	bubble(t, []health.Target{target(1, health.TCP, false), target(2, "NONE", false)}, func(w *world, s *health.Scheduler) {
 		w.set(func() { w.verdict = health.Hard })

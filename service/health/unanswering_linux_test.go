@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// unanswering is an address whose queue of connections is full, so that the
-// next one is neither taken nor refused.
+// fullBacklogAddr returns an address whose accept queue is full, so that a new connection is
+// neither accepted nor refused.
 func unanswering(tb testing.TB) (addr string, ok bool) {
 	tb.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)

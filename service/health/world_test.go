@@ -15,8 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 )
 
-// world is what a registry is to the scheduler, with a check whose answers the
-// test decides.
+// fakeRegistry supplies the scheduler's Options, with a probe whose results the test controls.
 type world struct {
 	tb    testing.TB
 	start time.Time
@@ -26,9 +25,9 @@ type world struct {
 	switches health.Switches
 	foreign  bool
 	verdict  health.Verdict
-	reason   error // nil is any
+	reason   error // nil means a generic error
 	takes    time.Duration
-	refuse   error // of the next Report
+	refuse   error // returned by the next Report
 	asked    []time.Duration
 	running  int
 	most     int
@@ -114,14 +113,15 @@ func (w *world) options() health.Options {
 	}
 }
 
-// set changes the world under its lock.
+// set calls fn with the lock held.
 func (w *world) set(fn func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	fn()
 }
 
-// gaps returns the times between checks and forgets them.
+// gaps returns the time of the first check and the milliseconds between checks, and clears the
+// history.
 func (w *world) gaps() (first time.Duration, gaps []int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -151,7 +151,7 @@ func target(i int, kind string, healthy bool) health.Target {
 	return health.Target{Key: key, IP: ip, Port: 80, Address: ip + ":80", Type: kind, Healthy: healthy}
 }
 
-// bubble runs fn under fake time with a running scheduler over the targets.
+// withScheduler runs fn under fake time with a running scheduler for the targets.
 func bubble(t *testing.T, targets []health.Target, fn func(w *world, s *health.Scheduler)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

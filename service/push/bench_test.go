@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// BenchmarkFanOut is one change of a service with 1,000 followers on connections
-// that take everything.
+// BenchmarkFanOut measures pushing one change to up to 1,000 subscribers whose connections never
+// block.
 func BenchmarkFanOut(b *testing.B) {
 	for _, subscribers := range []int{0, 1, 1000} {
 		b.Run(strconv.Itoa(subscribers), func(b *testing.B) {
@@ -22,7 +22,7 @@ func BenchmarkFanOut(b *testing.B) {
 			o := w.options(0)
 			o.Peer = func(string) push.Conn { return sink }
 			h := push.New(o)
-			topics := make([]push.Topic, 64) // so that none is still in its window
+			topics := make([]push.Topic, 64) // rotate, so that no topic is still in its window
 			for k := range topics {
 				topics[k] = topicOf(strconv.Itoa(k))
 				for i := range subscribers {

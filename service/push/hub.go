@@ -8,75 +8,72 @@ import (
 	"time"
 )
 
-// Times of the hub.
 const (
-	// Greeting is the wait between a new subscription and a push that covers a change
-	// after the first answer, as in Nacos.
+	// Greeting is the delay before a new subscriber's initial push. As in Nacos, that push covers
+	// any change made just after the subscribe response.
 	Greeting = 500 * time.Millisecond
-	// perPush and perByte are how long further changes are collected for what a fan-out has
-	// sent: one topic gets 20,000 pushes or 100 MB in a second.
+	// perPushDelay and perByteDelay extend the batching window in proportion to a fan-out's size.
+	// They limit one topic to 20,000 pushes or 100 MB per second.
 	perPush = 50 * time.Microsecond
 	perByte = 10 * time.Nanosecond
-	// longestWindow limits how far a large or slow fan-out extends that time.
+	// maxWindow limits how far a large or slow fan-out extends the batching window.
 	longestWindow = 2 * time.Second
-	// paused is how often a hub that is switched off checks whether it still is.
+	// disabledPollInterval is how often the hub checks whether pushes were enabled again.
 	paused = time.Second
 )
 
-// Options are what a Hub needs. All functions but Followed, Peer and Enabled
-// are required; none may block.
+// Options configures a Hub. Subscribers and Render are required, and the other functions may be
+// nil. No function may block.
 type Options struct {
-	// Window is how long changes of a topic are collected after a push. The first change
-	// after a quiet time is pushed at once.
+	// Window is how long a topic's changes are batched after a push. The first change after an idle
+	// period is pushed immediately.
 	Window time.Duration
-	// Retry is the wait before a message that could not be sent is repeated, with the
-	// state at that time.
+	// Retry is the delay before a failed push is retried. The retry carries the latest state.
 	Retry time.Duration
-	// Subscribers appends the followers of a topic to into.
+	// Subscribers appends the subscribers of t to into.
 	Subscribers func(t Topic, into []Subscriber) []Subscriber
-	// Followed is a cheap guess whether a topic has followers; nil guesses yes.
+	// Followed is a cheap check of whether t may have subscribers. Nil means always.
 	Followed func(t Topic) bool
-	// Render returns the name of the payload and its body for such a subscriber of a
-	// topic. The body must not be changed. The ID of s is not set.
+	// Render returns the payload type and body for subscribers like s, whose ID is not set. The
+	// body must not be modified afterward.
 	Render func(t Topic, s Subscriber, f Form) (kind string, body []byte)
-	// Empty reports whether a body lists nothing, which is counted separately; nil: none
-	// does.
+	// Empty reports whether a body lists no instances. Such pushes are counted separately.
 	Empty func(body []byte) bool
-	// Peer returns the connection for an id that has no attached connection, or nil. Its
-	// Send must not block, and is called by several goroutines at once.
+	// Peer returns a connection for a subscriber ID that has no attached connection, or nil. Its
+	// Send method must not block, and must be safe for concurrent use.
 	Peer func(id string) Conn
-	// Enabled reports whether pushes are sent now; nil: they are. Changes in the meantime
-	// are pushed afterwards.
+	// Enabled reports whether pushes are enabled; nil means always. Changes made while pushes are
+	// disabled are sent later.
 	Enabled func() bool
-	// Notified gets the time from a change to each acknowledgement of it; it may be nil.
+	// Notified is called for each acknowledgment, with the time since the change.
 	Notified func(t Topic, took time.Duration)
-	// Stats counts pushes; connections add the acknowledgements.
+	// Stats counts the pushes. Connections record the acknowledgments in it.
 	Stats *Stats
 	Log   *slog.Logger
 }
 
-// Hub notifies subscribers. Changed, Subscribed, Tell and Attach never wait for a
+// Hub pushes changes to subscribers. Changed, Subscribed, Tell and Attach never block on a
 // subscriber.
 //
-// Lock order: mu, then link.mu.
+// Lock order: mu, then outbox.mu.
 type Hub struct {
 	o     Options
 	seq   sequence
 	wake  chan struct{}
-	tasks Pacer // goroutines that send on attached connections
+	tasks Pacer // runs the goroutines that send on attached connections
 
 	mu     sync.Mutex // guards the following fields
 	topics map[Topic]*topic
-	ready  []Topic // each at most once
+	ready  []Topic // topics that await a worker, without duplicates
 	ended  bool
 
-	receipts sync.Map // by Topic; replaced with mu held
+	receipts sync.Map // Topic to *ackSet; entries are replaced with mu held
 
 	links sync.RWMutex // guards conns
 	conns map[string]*link
 }
 
-// New returns a Hub. It sends nothing before Run.
+// New returns a Hub. It pushes no changes until Run is called.
 func New(o Options) *Hub {
 	return &Hub{
 		o:      o,
@@ -86,7 +83,7 @@ func New(o Options) *Hub {
 	}
 }
 
-// Run pushes changes until ctx ends, then closes every connection.
+// Run pushes changes until ctx is canceled, and then closes every connection.
 func (h *Hub) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	for range max(2, runtime.GOMAXPROCS(0)) {
@@ -98,8 +95,8 @@ func (h *Hub) Run(ctx context.Context) error {
 	return nil
 }
 
-// Attach makes c the connection of id. It replaces and closes an older one. The returned
-// function detaches c and closes it.
+// Attach registers c as the connection of subscriber id, and closes any previous connection. The
+// returned function detaches and closes c.
 func (h *Hub) Attach(id string, c Conn) (detach func()) {
 	l := &link{hub: h, id: id, conn: c}
 	h.links.Lock()
@@ -118,21 +115,21 @@ func (h *Hub) Attach(id string, c Conn) (detach func()) {
 	return func() { h.detach(id, l) }
 }
 
-// Connections returns how many connections are attached.
+// Connections returns the number of attached connections.
 func (h *Hub) Connections() int {
 	h.links.RLock()
 	defer h.links.RUnlock()
 	return len(h.conns)
 }
 
-// Backlog has the numbers of pushes that are still to be made.
+// Backlog counts pending pushes.
 type Backlog struct {
-	Topics int // with something to push
-	Dirty  int // of these, those that have changed
-	Late   int // subscribers with a push of their own: new ones, and those that could not be reached
+	Topics int // topics with a pending push
+	Dirty  int // topics with a change that was not pushed yet
+	Late   int // subscribers that await an initial push or a retry
 }
 
-// Backlog returns the numbers of pushes that are still to be made.
+// Backlog returns the current counts of pending pushes.
 func (h *Hub) Backlog() (b Backlog) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -148,13 +145,13 @@ func (h *Hub) Backlog() (b Backlog) {
 	return b
 }
 
-// Content returns a content for Tell.
+// Content creates a payload for Tell, with a new sequence number.
 func (h *Hub) Content(kind string, body []byte) *Content {
 	return &Content{Type: kind, Body: body, Seq: h.seq.next()}
 }
 
-// Tell queues m for an attached connection. It returns false if there is none
-// or it is too far behind, in which case it is closed.
+// Tell queues m for an attached connection. It returns false if id is not attached. It also returns
+// false, and closes the connection, if the connection's queue is full.
 func (h *Hub) Tell(id string, m Message) bool {
 	l := h.link(id)
 	if l == nil {
@@ -186,8 +183,7 @@ func (h *Hub) detach(id string, l *link) {
 	l.close()
 }
 
-// send passes m to the connection. If it certainly was not sent, the subscriber is
-// notified again later, with the state at that time, as long as it is one.
+// send writes m to c, and schedules a retry if that fails.
 func (h *Hub) send(id string, c Conn, m Message) {
 	h.o.Stats.Sent(m.Empty)
 	err := c.Send(m)
@@ -199,8 +195,8 @@ func (h *Hub) send(id string, c Conn, m Message) {
 	h.Again(id, m)
 }
 
-// Again notifies the subscriber that did not get m later, with the state at that time, as
-// long as it is one. A message of Tell has to be repeated by its sender.
+// Again schedules a new push, with the latest state, for a subscriber that did not receive m. It
+// ignores messages queued with Tell, which their sender must retry.
 func (h *Hub) Again(id string, m Message) {
 	if n, ok := m.Key.(news); ok {
 		h.later(n.topic, id, h.o.Retry)

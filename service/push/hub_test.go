@@ -25,8 +25,8 @@ func TestFirstChangeAtOnceThenCollected(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		faketime.Pass(time.Second)
-		// A change at the very end of a window may be pushed with the one before or by
-		// itself, but never late.
+		// A change at the very end of a window may be merged with the previous change or pushed
+		// separately, but is never late.
 		got := r.told()
 		if len(got) < 4 || got[0] != "a[]1/1@0" || !strings.HasPrefix(got[len(got)-1], "a[]13/1@1") {
 			t.Errorf("notified %v", got)
@@ -98,7 +98,7 @@ func TestNewSubscriptionIsToldOnce(t *testing.T) {
 		a := topicOf("a")
 		r1, r2, r3 := &recorder{start: time.Now()}, &recorder{start: time.Now()}, &recorder{start: time.Now()}
 		w.peers["p1"], w.peers["p2"], w.peers["p3"] = r1, r2, r3
-		w.subscribe(a, "p3", "") // an old one, which gets no push
+		w.subscribe(a, "p3", "") // an existing subscriber, which gets no push
 		w.subscribe(a, "p1", "")
 		h.Subscribed(a, "p1")
 		faketime.Pass(200 * time.Millisecond)
@@ -112,10 +112,10 @@ func TestNewSubscriptionIsToldOnce(t *testing.T) {
 			t.Errorf("pending is %+v after all pushes", got)
 		}
 		want(t, r1.told(), "a[]0/0@500")
-		want(t, r2.told(), "a[]0/0@500") // together with the first
+		want(t, r2.told(), "a[]0/0@500") // shares the first subscriber's timer
 		want(t, r3.told())
 
-		// After a push to all subscribers the greeting is not needed.
+		// A push to all subscribers replaces the initial push.
 		r4 := &recorder{start: time.Now()}
 		w.peers["p4"] = r4
 		w.subscribe(a, "p4", "")
@@ -151,7 +151,7 @@ func TestSlowConnectionHoldsNobodyUp(t *testing.T) {
 		}
 		close(slow.block)
 		synctest.Wait()
-		// What it was stuck in, then the newest state of each topic, once.
+		// The blocked message arrives first, followed by the latest state of each topic.
 		want(t, slow.told(), "a[]1/1@0", "b[]100/1@0", "a[]100/1@0")
 	})
 }
@@ -217,7 +217,7 @@ func TestAttachAgainAndDetach(t *testing.T) {
 		if !first.closed {
 			t.Error("the replaced connection was not closed")
 		}
-		detachFirst() // takes off nothing but itself
+		detachFirst() // must not detach the second connection
 		h.Changed(a)
 		synctest.Wait()
 		want(t, second.told(), "a[]0/1@0")

@@ -4,28 +4,27 @@ import (
 	"sync"
 )
 
-// maxPending limits the messages that wait for one connection. A connection subscribes to
-// each topic once, so one with this many waiting does not read any more: it is closed,
-// and its client reconnects and asks again.
+// maxPending limits the queued messages per connection. Messages are merged by key, so a connection
+// with this many has stopped reading. It is closed, and its client reconnects and subscribes again.
 const maxPending = 20_000
 
-// link is an attached connection with its waiting messages: at most one per key. A
-// goroutine runs only while there is something to send.
+// outbox is an attached connection with its message queue, which holds at most one message per key.
+// A sender goroutine runs only while there are messages.
 type link struct {
 	hub  *Hub
 	id   string
 	conn Conn
 
 	mu      sync.Mutex // guards the following fields
-	first   Message    // waits before all in order; mostly the only one, which then needs no map
+	first   Message    // head of the queue; usually the only message, which avoids the map
 	order   []any
 	waiting map[any]*Content
 	busy    bool
 	closed  bool
 }
 
-// put queues m. It returns false if the connection is closed, or has to be because it is
-// too far behind.
+// enqueue queues m, replacing any queued message with the same key. It returns false if the
+// connection is closed or its queue is full.
 func (l *link) put(m Message) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,7 +53,7 @@ func (l *link) put(m Message) bool {
 	return true
 }
 
-// drain sends until no message waits.
+// drain sends messages until the queue is empty.
 func (l *link) drain() {
 	for {
 		m, ok := l.next()

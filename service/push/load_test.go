@@ -23,7 +23,7 @@ func TestWindowGrowsWithTheLoad(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
-				a := topicOf(strings.Repeat("a", c.size)) // a body begins with the name
+				a := topicOf(strings.Repeat("a", c.size)) // the body starts with the topic name
 				r := &recorder{start: time.Now()}
 				defer h.Attach("0", r)()
 				for i := range c.subscribers {
@@ -48,7 +48,7 @@ func TestWindowGrowsWithTheLoad(t *testing.T) {
 	}
 }
 
-// sink is a connection that takes everything.
+// sink is a connection that discards all messages.
 type sink struct{}
 
 func (sink) Send(push.Message) error { return nil }

@@ -1,6 +1,6 @@
-// Package push notifies subscribers of changes. Its Hub knows the connections, merges
-// changes that follow each other closely, and never lets a slow reader delay a writer or
-// fill the memory.
+// Package push notifies subscribers of service changes. A [Hub] batches changes per topic, renders
+// each payload once, and queues it per connection. A slow subscriber can neither delay writers nor
+// use unbounded memory.
 package push
 
 import (
@@ -9,51 +9,51 @@ import (
 	"time"
 )
 
-// Topic is what subscribers subscribe to: a service of a namespace.
+// Topic identifies a service that clients subscribe to.
 type Topic struct{ Namespace, Group, Service string }
 
 // Subscriber is one subscriber of a topic.
 type Subscriber struct {
-	ID       string // of its connection
-	Clusters string // as requested, comma separated; "" is all
-	Unsaid   bool   // the request had no member for clusters
-	Consumer string // its address if its list depends on that, else ""
-	Hidden   bool   // it may not see the instances
+	ID       string // the connection ID
+	Clusters string // comma-separated, as requested; "" means all
+	Unsaid   bool   // the request had no clusters field
+	Consumer string // the subscriber's IP if its list depends on it, otherwise ""
+	Hidden   bool   // the subscriber is not allowed to see the instances
 }
 
 // Form is the format of a push.
 type Form uint8
 
-// The forms.
+// The push formats.
 const (
-	// Datagram is what 1.x SDKs read from UDP.
+	// Datagram is the UDP format of the 1.x SDKs.
 	Datagram Form = iota
-	// Stream is what SDKs read from their gRPC connection.
+	// Stream is the format for gRPC connections.
 	Stream
 )
 
-// Content is the content of a push in one form. All messages of one change share it, so
-// that it is rendered once. It must not be changed after it was handed over.
+// Content is a push payload in one format. It is rendered once and shared by all recipients, so it
+// must not be modified after it is queued.
 type Content struct {
-	// Type names the payload for connections that carry several kinds.
+	// Type is the payload type, for connections that carry several types.
 	Type string
-	// Body is the text, usually JSON.
+	// Body is the payload, usually JSON.
 	Body []byte
-	// Seq is unique in this process and grows: subscribers return it to acknowledge the
-	// message. It fits into 53 bits, the limit of a JavaScript client.
+	// Seq is a sequence number that increases within this process. Subscribers echo it to
+	// acknowledge the message. It fits in 53 bits, the integer range of JavaScript.
 	Seq int64
-	// Change is what caused the push; nil for a greeting or a repetition.
+	// Change is the change that caused the push. It is nil for an initial push or a retry.
 	Change *Change
-	// Empty is set if nothing is listed.
+	// Empty is true if the payload lists no instances.
 	Empty bool
 
-	receipts *receipts // nil: nobody asks who has acknowledged it
+	receipts *receipts // nil unless acknowledgments are being tracked
 
 	once sync.Once
 	wire []byte
 }
 
-// Wire returns the body as enc encodes it for the network. It is encoded once.
+// Wire returns the wire encoding of c. It calls enc only once and caches the result.
 func (c *Content) Wire(enc func(*Content) []byte) []byte {
 	c.once.Do(func() { c.wire = enc(c) })
 	return c.wire
@@ -67,17 +67,15 @@ type Message struct {
 	*Content
 }
 
-// Conn is a connection to a subscriber. For an attached connection Send is called by one
-// goroutine at a time. It may block while the connection accepts bytes slowly, and
-// returns an error if the message certainly was not sent. Close may be called at any
-// time, more than once, and ends a blocked Send.
+// Conn is a connection to a subscriber. On an attached connection, only one goroutine calls Send at
+// a time. Send may block under backpressure, and returns an error only if the message definitely
+// was not sent. Close may be called at any time and more than once, and it unblocks Send.
 type Conn interface {
 	Send(m Message) error
 	Close()
 }
 
-// sequence makes the Seq of contents: microseconds since 1970, and never the same number
-// twice.
+// sequence generates strictly increasing Content.Seq values from the Unix time in microseconds.
 type sequence struct{ last atomic.Int64 }
 
 func (s *sequence) next() int64 {

@@ -5,12 +5,13 @@ import (
 	"sync"
 )
 
-// stride is how many sends a Pacer starts before it lets them run.
+// sendsPerYield is how many sends a Pacer starts before it yields the processor.
 const stride = 16
 
-// Pacer starts the sends of a fan-out a few at a time. Started at once, thousands would each need
-// a stack and a buffer, and gRPC would flush the first only after the last had run. Each has its
-// own goroutine, so one that blocks delays no other. The zero value is ready for use.
+// Pacer starts the sends of a fan-out a few at a time. If thousands started together, each would
+// need a stack and a buffer, and gRPC would flush the first only after the last had run. Each send
+// has its own goroutine, so a blocked send does not delay the others. The zero value is ready to
+// use.
 type Pacer struct {
 	running sync.WaitGroup
 
@@ -19,7 +20,7 @@ type Pacer struct {
 	busy  bool
 }
 
-// Go runs send in a goroutine, soon. It does not block.
+// Go queues send to run in its own goroutine. It does not block.
 func (p *Pacer) Go(send func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

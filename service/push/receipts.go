@@ -5,20 +5,22 @@ import (
 	"time"
 )
 
-// keepReceipts is how long acknowledgements are tracked after the last question about them.
+// ackTrackingTTL is how long acknowledgments are tracked after the last call to Receipts.
 const keepReceipts = time.Minute
 
-// receipts are the acknowledgements of the fan-outs of a topic that began after their creation.
+// ackSet records which subscribers have acknowledged a fan-out that started after the set was
+// created.
 type receipts struct {
 	version int64
 	expiry  *time.Timer
-	acked   sync.Map // of receipt
+	acked   sync.Map // a set of ackKey
 }
 
 type receipt struct{ id, clusters string }
 
-// Receipts returns a test of whether a subscriber has acknowledged a state of t. version is a
-// growing number that the caller gives to the present state; the first call with it pushes t again.
+// Receipts returns a function that reports whether a subscriber has acknowledged the current state
+// of t. version is an increasing number that the caller assigns to that state. The first call with
+// a new version pushes t again.
 func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bool) {
 	h.mu.Lock()
 	r := h.receiptsOf(t)
@@ -45,7 +47,7 @@ func (h *Hub) receiptsOf(t Topic) *receipts {
 	return r
 }
 
-// Acked is called by a connection whose subscriber has acknowledged m.
+// Acked records that subscriber id has acknowledged m.
 func (m Message) Acked(id string) {
 	m.Change.Arrived()
 	if n, ok := m.Key.(news); ok && m.receipts != nil {

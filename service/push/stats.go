@@ -8,29 +8,29 @@ import (
 // Stats counts pushes to SDKs. It is safe for concurrent use.
 type Stats struct {
 	mu    sync.Mutex // guards the following fields
-	since Counts     // since the last reset
+	since Counts     // counts since the last reset
 	ever  Counts
-	last  [lately]failures // by the minute
+	last  [lately]failures // ring buffer with one slot per minute
 }
 
-// lately is for how many minutes a failure counts as recent.
+// recentMinutes is how many minutes a failure counts as recent.
 const lately = 5
 
-// failures are those of one minute.
+// minuteFailures is the number of failures in one Unix minute.
 type failures struct{ minute, count int64 }
 
-// Counts has the figures of Stats.
+// Counts is a snapshot of Stats.
 type Counts struct {
-	Total   int64         // messages sent, each counted once however often it was repeated
-	Empty   int64         // of these, without an instance in them
-	Failed  int64         // of these, never acknowledged or refused by the network
-	Acked   int64         // of these, acknowledged
-	Cost    time.Duration // sum of the times from sending to acknowledgement
-	MaxCost time.Duration // the longest of them
+	Total   int64         // messages sent, not counting retransmissions
+	Empty   int64         // messages without instances
+	Failed  int64         // messages that could not be sent or were never acknowledged
+	Acked   int64         // acknowledged messages
+	Cost    time.Duration // total time from send to acknowledgment
+	MaxCost time.Duration // longest time from send to acknowledgment
 }
 
-// AvgCostMillis returns the mean time to acknowledgement in milliseconds, -1 if there was
-// none.
+// AvgCostMillis returns the mean acknowledgment latency in milliseconds, or -1 if nothing was
+// acknowledged.
 func (c Counts) AvgCostMillis() float64 {
 	if c.Acked == 0 {
 		return -1
@@ -38,8 +38,8 @@ func (c Counts) AvgCostMillis() float64 {
 	return float64(c.Cost.Milliseconds()) / float64(c.Acked)
 }
 
-// MaxCostMillis returns the longest time to acknowledgement in milliseconds, -1 if there
-// was none.
+// MaxCostMillis returns the highest acknowledgment latency in milliseconds, or -1 if nothing was
+// acknowledged.
 func (c Counts) MaxCostMillis() float64 {
 	if c.Acked == 0 {
 		return -1
@@ -47,7 +47,7 @@ func (c Counts) MaxCostMillis() float64 {
 	return float64(c.MaxCost.Milliseconds())
 }
 
-// Sent counts one message, and whether it lists nothing.
+// Sent counts a sent message. empty is true if it lists no instances.
 func (s *Stats) Sent(empty bool) {
 	c := Counts{Total: 1}
 	if empty {
@@ -56,7 +56,7 @@ func (s *Stats) Sent(empty bool) {
 	s.add(c)
 }
 
-// Failed counts one message that did not arrive.
+// Failed counts a message that was not delivered.
 func (s *Stats) Failed() {
 	s.add(Counts{Failed: 1})
 	minute := time.Now().Unix() / 60
@@ -69,7 +69,7 @@ func (s *Stats) Failed() {
 	f.count++
 }
 
-// FailedLately returns how many messages did not arrive in the last five minutes.
+// FailedLately returns the number of undelivered messages in the last five minutes.
 func (s *Stats) FailedLately() (n int64) {
 	minute := time.Now().Unix() / 60
 	s.mu.Lock()
@@ -82,7 +82,7 @@ func (s *Stats) FailedLately() (n int64) {
 	return n
 }
 
-// Acked counts one message that was acknowledged after cost.
+// Acked counts an acknowledged message with its latency.
 func (s *Stats) Acked(cost time.Duration) {
 	s.add(Counts{Acked: 1, Cost: cost, MaxCost: cost})
 }
@@ -100,7 +100,7 @@ func (s *Stats) add(d Counts) {
 	}
 }
 
-// Read returns the counts since the last reset and, if reset, begins again.
+// Read returns the counts since the last reset, and then clears them if reset is true.
 func (s *Stats) Read(reset bool) Counts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,8 +111,8 @@ func (s *Stats) Read(reset bool) Counts {
 	return c
 }
 
-// Ever returns the counts since the start, which a reset does not change: metrics must
-// only grow.
+// Ever returns the counts since startup. A reset does not affect them, because metric counters must
+// not decrease.
 func (s *Stats) Ever() Counts {
 	s.mu.Lock()
 	defer s.mu.Unlock()

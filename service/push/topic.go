@@ -5,18 +5,17 @@ import (
 	"time"
 )
 
-// topic is a topic with a push that is due or was made a moment ago. Other topics have
-// none.
+// topicState is the state of a topic with a pending or recent push. Idle topics have no state.
 type topic struct {
-	dirty   bool        // changed since the last fan-out began
-	queued  bool        // is in Hub.ready
-	busy    bool        // a fan-out is in progress or its window is open
-	window  *time.Timer // ends the window
+	dirty   bool        // changed since the last fan-out started
+	queued  bool        // in Hub.ready
+	busy    bool        // a fan-out is running or its batching window is open
+	window  *time.Timer // ends the batching window
 	late    map[string]struct{}
-	due     bool        // the subscribers in late are due
-	waiting *time.Timer // until due
+	due     bool        // the delay of the subscribers in delayed has passed
+	waiting *time.Timer // sets due
 
-	next, current *Change // of the next fan-out, and of the one in progress; nil: none caused it
+	next, current *Change // the changes behind the next and the running fan-out; may be nil
 }
 
 func (t *topic) stop() {
@@ -28,7 +27,7 @@ func (t *topic) stop() {
 	}
 }
 
-// Changed reports that what subscribers of t see may have changed.
+// Changed schedules a push to all subscribers of t.
 func (h *Hub) Changed(t Topic) {
 	if h.o.Followed != nil && !h.o.Followed(t) {
 		return
@@ -44,12 +43,12 @@ func (h *Hub) Changed(t Topic) {
 	}
 }
 
-// Subscribed reports that the connection subscribes to t from now on. It gets a push
-// after Greeting, unless all subscribers get one before.
+// Subscribed schedules the initial push for a new subscriber after the Greeting delay. An earlier
+// push to all subscribers replaces it.
 func (h *Hub) Subscribed(t Topic, id string) { h.later(t, id, Greeting) }
 
-// later notifies one subscriber after the delay. Those that wait for the same topic are
-// notified together.
+// schedulePush schedules a push to one subscriber after delay. Subscribers that wait for the same
+// topic share the earliest subscriber's timer.
 func (h *Hub) later(t Topic, id string, delay time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -70,13 +69,14 @@ func (h *Hub) fallDue(t Topic, s *topic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.topics[t] != s {
-		return // forgotten meanwhile
+		return // the state was dropped meanwhile
 	}
 	s.waiting, s.due = nil, len(s.late) > 0
 	h.offer(t, s)
 }
 
-// topic returns the state of t, nil after the end of the hub. Call it with the lock held.
+// ensureTopic returns the state of t, creating it if necessary. It returns nil after the hub has
+// stopped. h.mu must be held.
 func (h *Hub) topic(t Topic) *topic {
 	if h.ended {
 		return nil
@@ -89,8 +89,8 @@ func (h *Hub) topic(t Topic) *topic {
 	return s
 }
 
-// offer queues t if a push is due and no worker has it, and drops its state if there is
-// nothing to do. Call it with the lock held.
+// enqueueIfDue queues t for a worker if a push is due and t is not busy. It drops the state of an
+// idle topic. h.mu must be held.
 func (h *Hub) offer(t Topic, s *topic) {
 	switch {
 	case h.ended || s.queued || s.busy:
@@ -110,7 +110,7 @@ func (h *Hub) signal() {
 	}
 }
 
-// work makes the pushes of ready topics until ctx ends.
+// runWorker fans out ready topics until ctx is canceled.
 func (h *Hub) work(ctx context.Context) {
 	var f fan
 	for {
@@ -130,7 +130,7 @@ func (h *Hub) work(ctx context.Context) {
 				f.change = s.current
 				load = f.out(h, t, only)
 			}
-			if only != nil { // greetings are no reason to hold back the next change
+			if only != nil { // initial pushes and retries must not delay the next change
 				load = min(load, h.o.Window)
 			}
 			h.settle(t, s, h.window(load, time.Since(began)))
@@ -138,8 +138,8 @@ func (h *Hub) work(ctx context.Context) {
 	}
 }
 
-// take returns the next topic. If only is nil, all subscribers are to be notified, else
-// those in it. It returns none while pushing is switched off.
+// takeReady dequeues the next ready topic. only is the set of subscribers to notify: nil means all,
+// and it is empty while pushes are disabled.
 func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
 	on := h.o.Enabled == nil || h.o.Enabled()
 	h.mu.Lock()
@@ -149,7 +149,7 @@ func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
 	}
 	t = h.ready[0]
 	if h.ready = h.ready[1:]; len(h.ready) > 0 {
-		h.signal() // another worker may take it
+		h.signal() // wake another worker for the rest
 	} else {
 		h.ready = nil
 	}
@@ -170,9 +170,9 @@ func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
 	return t, s, only, true
 }
 
-// window returns how long changes are collected after a fan-out. Connections send after the
-// fan-out has returned, so its load extends the window. So does a slow one, which then takes a
-// third of the time at most.
+// batchWindow returns how long to batch changes after a fan-out. Connections send after the fan-out
+// returns, so its load extends the window. A slow fan-out also extends it, up to maxWindow, so that
+// fan-outs use at most a third of the time.
 func (h *Hub) window(load, took time.Duration) time.Duration {
 	switch {
 	case h.o.Enabled != nil && !h.o.Enabled():
@@ -184,7 +184,7 @@ func (h *Hub) window(load, took time.Duration) time.Duration {
 	}
 }
 
-// settle opens the window in which changes of t are collected.
+// openWindow keeps t busy for the batching window, and then queues it again if a push is due.
 func (h *Hub) settle(t Topic, s *topic, window time.Duration) {
 	cooled := func() {
 		h.mu.Lock()
@@ -203,7 +203,7 @@ func (h *Hub) settle(t Topic, s *topic, window time.Duration) {
 	}
 }
 
-// fan has the buffers of one worker.
+// fanOut holds a worker's reusable buffers.
 type fan struct {
 	change   *Change
 	subs     []Subscriber
@@ -211,21 +211,22 @@ type fan struct {
 	receipts *receipts
 }
 
-// view identifies subscribers of a topic that get the same content.
+// audience identifies the subscribers of a topic that receive the same payload.
 type view struct {
 	clusters, consumer string
 	unsaid, hidden     bool
 	form               Form
 }
 
-// news is the Key of the hub's own messages. A connection may subscribe to several sets
-// of clusters of a topic.
+// topicKey is the Message.Key of a topic push. It includes the clusters, because a connection may
+// subscribe to a topic with several cluster lists.
 type news struct {
 	topic    Topic
 	clusters string
 }
 
-// out notifies the subscribers of t, or only those in only, and returns the load of their pushes.
+// run pushes t to its subscribers, restricted to only unless that is nil. It returns the total load
+// of the pushes.
 func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (load time.Duration) {
 	f.subs = h.o.Subscribers(t, f.subs[:0])
 	if len(f.subs) == 0 {
@@ -234,7 +235,7 @@ func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (load time.Duration
 	if f.messages == nil {
 		f.messages = map[view]Message{}
 	}
-	f.receipts = h.receiptsOf(t) // before anything is rendered
+	f.receipts = h.receiptsOf(t) // before rendering, so that an acknowledgment implies the tracked state
 	for _, s := range f.subs {
 		if only != nil {
 			if _, ok := only[s.ID]; !ok {
@@ -252,14 +253,14 @@ func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (load time.Duration
 		}
 	}
 	clear(f.messages)
-	clear(f.subs) // so that it does not hold their strings
+	clear(f.subs) // release the strings
 	return load
 }
 
-// load returns the part of a window that one push of c accounts for.
+// load returns how much one push of c adds to the batching window.
 func (c *Content) load() time.Duration { return perPush + time.Duration(len(c.Body))*perByte }
 
-// message returns the message for all subscribers with the same view of t, rendered once.
+// message returns the message for an audience, rendering it once per fan-out.
 func (f *fan) message(h *Hub, t Topic, v view) Message {
 	m, ok := f.messages[v]
 	if !ok {

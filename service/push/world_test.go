@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// world is what a registry is to the hub.
+// fakeRegistry supplies the hub's Options in tests.
 type world struct {
 	t       testing.TB
 	stats   *push.Stats
@@ -78,11 +78,11 @@ func newWorld(tb testing.TB) *world {
 	return &world{t: tb, stats: &push.Stats{}, subs: map[push.Topic][]push.Subscriber{}, version: map[push.Topic]int{}, peers: map[string]*recorder{}}
 }
 
-// recorder is a connection that stores its messages with their times.
+// recorder is a connection that records each message with its time.
 type recorder struct {
 	start time.Time
-	block chan struct{} // nil: takes everything at once
-	fail  int           // how many sends are refused first
+	block chan struct{} // if not nil, Send blocks on it
+	fail  int           // number of initial sends that fail
 
 	mu     sync.Mutex
 	got    []string
@@ -119,7 +119,7 @@ func topicOf(name string) push.Topic {
 	return push.Topic{Namespace: "public", Group: "DEFAULT_GROUP", Service: name}
 }
 
-// bubble runs fn under fake time with a running hub.
+// withHub runs fn under fake time with a running hub.
 func bubble(t *testing.T, window time.Duration, fn func(w *world, h *push.Hub)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
