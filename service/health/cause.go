@@ -12,7 +12,7 @@ import (
 )
 
 // maxCauseBytes limits the length of a failure message.
-const maxCause = 300
+const maxCauseBytes = 300
 
 // outcome is the result of an instance's latest check. The zero value means not checked yet.
 type outcome struct {
@@ -22,7 +22,7 @@ type outcome struct {
 }
 
 // next returns the outcome after result r, given the previous outcome o.
-func (o outcome) after(t *Target, r Result, now time.Time) outcome {
+func (o outcome) next(t *Target, r Result, now time.Time) outcome {
 	next := outcome{verdict: r.Verdict, since: now}
 	if r.Verdict == Pass {
 		return next
@@ -32,29 +32,29 @@ func (o outcome) after(t *Target, r Result, now time.Time) outcome {
 	}
 	switch {
 	case r.Verdict == Unknown:
-		next.text = shorten("not checked: " + reason(r.Err))
+		next.text = truncateLine("not checked: " + errorReason(r.Err))
 	case t.Type == Ping: // ICMP has no ports
-		next.text = shorten(t.Type + " " + t.IP + ": " + reason(r.Err))
+		next.text = truncateLine(t.Type + " " + t.IP + ": " + errorReason(r.Err))
 	default:
-		next.text = shorten(t.Type + " " + t.Address + ": " + reason(r.Err))
+		next.text = truncateLine(t.Type + " " + t.Address + ": " + errorReason(r.Err))
 	}
 	return next
 }
 
 // isTimeout reports whether err is a timeout.
-func silent(err error) bool {
+func isTimeout(err error) bool {
 	var n net.Error
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
 // metricLabel returns the label value for r in metrics.
-func (r Result) result() string {
+func (r Result) metricLabel() string {
 	switch {
 	case r.Verdict == Pass:
 		return "passed"
 	case r.Verdict == Unknown:
 		return "not_checked"
-	case silent(r.Err):
+	case isTimeout(r.Err):
 		return "no_answer"
 	default:
 		return "failed"
@@ -62,7 +62,7 @@ func (r Result) result() string {
 }
 
 // errorReason returns the message of err without the address, which callers display separately.
-func reason(err error) string {
+func errorReason(err error) string {
 	var (
 		request *url.Error
 		op      *net.OpError
@@ -71,7 +71,7 @@ func reason(err error) string {
 	switch {
 	case err == nil:
 		return "check failed"
-	case silent(err):
+	case isTimeout(err):
 		return "timed out"
 	case errors.As(err, &call):
 		return call.Err.Error()
@@ -85,10 +85,10 @@ func reason(err error) string {
 }
 
 // truncateLine collapses s to one line of valid UTF-8 and truncates it at maxCauseBytes.
-func shorten(s string) string {
+func truncateLine(s string) string {
 	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "?")), " ")
-	if len(s) > maxCause {
-		s = strings.ToValidUTF8(s[:maxCause], "") + "…"
+	if len(s) > maxCauseBytes {
+		s = strings.ToValidUTF8(s[:maxCauseBytes], "") + "…"
 	}
 	return s
 }
@@ -100,12 +100,12 @@ func (s *Scheduler) Cause(k Key, ip string, port uint16, healthy bool) (text str
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var c *check
-	if a := s.all[addr{ip, port}]; a != nil {
+	if a := s.byAddress[addr{ip, port}]; a != nil {
 		c = a.checks[k]
 	}
 	switch {
-	case c != nil && c.underway && time.Since(c.began) >= patience:
-		return fmt.Sprintf("not checked: the previous check is still running after %d s", int(time.Since(c.began).Seconds())), c.began
+	case c != nil && c.running && time.Since(c.startedAt) >= overdueTimeout:
+		return fmt.Sprintf("not checked: the previous check is still running after %d s", int(time.Since(c.startedAt).Seconds())), c.startedAt
 	case c != nil && c.last.verdict == Unknown && c.last.text != "":
 		return c.last.text, c.last.since
 	case healthy:

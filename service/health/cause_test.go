@@ -16,14 +16,14 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-func (w *world) answer(v health.Verdict, err error) {
+func (w *fakeRegistry) setResult(v health.Verdict, err error) {
 	w.set(func() { w.verdict, w.reason = v, err })
 }
 
 // TestCause checks that Cause reports why an instance is unhealthy, and since when.
 func TestCause(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, s *health.Scheduler) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, s *health.Scheduler) {
 		cause := func() (string, time.Time) {
 			synctest.Wait()
 			w.mu.Lock()
@@ -38,17 +38,17 @@ func TestCause(t *testing.T) {
 			}
 		}
 		want("before the first check", "")
-		w.answer(health.Hard, refused)
+		w.setResult(health.Hard, refused)
 		faketime.Pass(10 * time.Second)
 		want("a refusal", "TCP 10.0.0.1:80: connection refused")
 		_, since := cause()
-		w.answer(health.Soft, fmt.Errorf("read: %w", context.DeadlineExceeded))
+		w.setResult(health.Soft, fmt.Errorf("read: %w", context.DeadlineExceeded))
 		faketime.Pass(time.Minute)
 		want("silence", "TCP 10.0.0.1:80: timed out")
 		if _, still := cause(); since.IsZero() || !still.Equal(since) {
 			w.tb.Errorf("unhealthy since %v, then since %v", since, still)
 		}
-		w.answer(health.Soft, errors.New("a\nb "+strings.Repeat("ä", 500)))
+		w.setResult(health.Soft, errors.New("a\nb "+strings.Repeat("ä", 500)))
 		faketime.Pass(10 * time.Second)
 		if got, _ := cause(); !strings.HasPrefix(got, "TCP 10.0.0.1:80: a b ää") || len(got) > 310 {
 			w.tb.Errorf("a long text: %q", got)
@@ -56,10 +56,10 @@ func TestCause(t *testing.T) {
 		w.set(func() { w.switches.Check = false })
 		want("switched off", "health checks are disabled")
 		w.set(func() { w.switches.Check = true })
-		w.answer(health.Pass, nil)
+		w.setResult(health.Pass, nil)
 		faketime.Pass(time.Minute)
 		want("well again", "")
-		w.answer(health.Unknown, errors.New("no such program"))
+		w.setResult(health.Unknown, errors.New("no such program"))
 		faketime.Pass(10 * time.Second)
 		want("healthy as far as known", "not checked: no such program")
 		if got, _ := s.Cause(key, "10.0.0.9", 80, false); got != "was registered as unhealthy or marked unhealthy by an operator, and has no running health check" {

@@ -78,7 +78,7 @@ type Result struct {
 type Probe func(ctx context.Context, t *Target) Result
 
 // probeTimeout applies separately to connecting and to reading. Nacos uses the same value.
-const timeout = 500 * time.Millisecond
+const probeTimeout = 500 * time.Millisecond
 
 func pass() Result { return Result{Verdict: Pass} }
 
@@ -98,7 +98,7 @@ func Unreachable(err error) Result {
 // Probes returns the built-in probes by type. They connect only to addresses that rule allows. GRPC
 // is provided by a gRPC adapter, and CUSTOM must be configured by an operator.
 func Probes(rule egress.Rule) map[string]Probe {
-	d := rule.Dialer(timeout)
+	d := rule.Dialer(probeTimeout)
 	return map[string]Probe{
 		TCP:   newTCPProbe(d),
 		HTTP:  newHTTPProbe(rule),

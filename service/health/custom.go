@@ -18,7 +18,7 @@ import (
 
 const (
 	// customTimeout limits the duration of a custom check.
-	customLimit = 5 * time.Second
+	customTimeout = 5 * time.Second
 	// maxCommands limits the number of check commands that run concurrently.
 	maxCommands = 8
 )
@@ -38,47 +38,47 @@ func Command(line string) (Probe, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid custom health check command: %w", err)
 	}
-	room := make(chan struct{}, maxCommands)
+	semaphore := make(chan struct{}, maxCommands)
 	return func(ctx context.Context, t *Target) Result {
 		select {
-		case room <- struct{}{}:
-			defer func() { <-room }()
+		case semaphore <- struct{}{}:
+			defer func() { <-semaphore }()
 		case <-ctx.Done():
 			return Result{Unknown, ctx.Err()}
 		}
-		ctx, cancel := context.WithTimeout(ctx, customLimit)
+		ctx, cancel := context.WithTimeout(ctx, customTimeout)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, program, words[1:]...) //nolint:gosec // the operator configures the command
-		cmd.Env = environment(t)
+		cmd.Env = commandEnv(t)
 		cmd.WaitDelay = time.Second
 		OwnGroup(cmd)
-		return judgeExit(ctx, cmd.Run())
+		return classifyExit(ctx, cmd.Run())
 	}, nil
 }
 
-func environment(t *Target) []string {
+func commandEnv(t *Target) []string {
 	return []string{
 		"PATH=" + os.Getenv("PATH"),
-		"PHAROS_CHECK_IP=" + clean(t.IP),
+		"PHAROS_CHECK_IP=" + stripNUL(t.IP),
 		"PHAROS_CHECK_PORT=" + strconv.Itoa(int(t.Port)),
-		"PHAROS_CHECK_ADDRESS=" + clean(t.Address),
-		"PHAROS_CHECK_CLUSTER=" + clean(t.Cluster),
-		"PHAROS_CHECK_SERVICE=" + clean(t.Key.Service),
-		"PHAROS_CHECK_GROUP=" + clean(t.Key.Group),
-		"PHAROS_CHECK_NAMESPACE=" + clean(t.Key.Namespace),
+		"PHAROS_CHECK_ADDRESS=" + stripNUL(t.Address),
+		"PHAROS_CHECK_CLUSTER=" + stripNUL(t.Cluster),
+		"PHAROS_CHECK_SERVICE=" + stripNUL(t.Key.Service),
+		"PHAROS_CHECK_GROUP=" + stripNUL(t.Key.Group),
+		"PHAROS_CHECK_NAMESPACE=" + stripNUL(t.Key.Namespace),
 	}
 }
 
 // stripNUL removes NUL bytes, which environment variables cannot contain.
-func clean(s string) string { return strings.ReplaceAll(s, "\x00", "") }
+func stripNUL(s string) string { return strings.ReplaceAll(s, "\x00", "") }
 
-func judgeExit(ctx context.Context, err error) Result {
+func classifyExit(ctx context.Context, err error) Result {
 	exit := (*exec.ExitError)(nil)
 	switch {
 	case err == nil:
 		return pass()
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return soft(fmt.Errorf("command timed out after %v: %w", customLimit, context.DeadlineExceeded))
+		return soft(fmt.Errorf("command timed out after %v: %w", customTimeout, context.DeadlineExceeded))
 	case ctx.Err() != nil || !errors.As(err, &exit) || !exit.Exited():
 		return Result{Unknown, err} // the command did not start, or was killed
 	case exit.ExitCode() == 1:
@@ -93,7 +93,7 @@ func judgeExit(ctx context.Context, err error) Result {
 // any other status is a hard failure. The verdict is Unknown if the webhook does not respond or
 // rule denies its address.
 func Hook(url string, rule egress.Rule) Probe {
-	c := rule.Client(egress.ClientOptions{Connect: timeout, Timeout: customLimit})
+	c := rule.Client(egress.ClientOptions{Connect: probeTimeout, Timeout: customTimeout})
 	return func(ctx context.Context, t *Target) Result {
 		body, err := json.Marshal(map[string]any{
 			"namespaceId": t.Key.Namespace, "groupName": t.Key.Group, "serviceName": t.Key.Service,

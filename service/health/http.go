@@ -15,7 +15,7 @@ const maxHeaders = 64
 // newHTTPProbe returns a probe that passes if a GET returns status 200. Like Nacos, it ignores the
 // configured expectedResponseCode.
 func newHTTPProbe(rule egress.Rule) Probe {
-	c := rule.Client(egress.ClientOptions{Connect: timeout, Answer: timeout, Timeout: 2 * timeout})
+	c := rule.Client(egress.ClientOptions{Connect: probeTimeout, Answer: probeTimeout, Timeout: 2 * probeTimeout})
 	return func(ctx context.Context, t *Target) Result {
 		path := t.Path
 		if !strings.HasPrefix(path, "/") {

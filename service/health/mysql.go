@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	mysqlLimit = time.Second // covers the login and the statement
-	mysqlIdle  = time.Minute // an unused connection is closed after this time
+	mysqlTimeout     = time.Second // covers the login and the statement
+	mysqlIdleTimeout = time.Minute // an unused connection is closed after this time
 )
 
 // readOnlyQuery is the statement that distinguishes a read-only replica from a primary.
-const readOnly = "show global variables where variable_name='read_only'"
+const readOnlyQuery = "show global variables where variable_name='read_only'"
 
 var errReplica = errors.New("server is a read-only replica")
 
@@ -30,24 +30,24 @@ var errReplica = errors.New("server is a read-only replica")
 type mysqlProbe struct {
 	dialer *net.Dialer
 
-	mu    sync.Mutex // guards the following fields
-	dbs   map[mysqlLogin]*mysqlDB
-	swept time.Time
+	mu        sync.Mutex // guards the following fields
+	dbs       map[mysqlLogin]*mysqlDB
+	lastSweep time.Time
 }
 
 type mysqlLogin struct{ address, user, pwd string }
 
 type mysqlDB struct {
-	db   *sql.DB
-	used time.Time
-	busy int
+	db       *sql.DB
+	lastUsed time.Time
+	refs     int
 }
 
 // newMySQLProbe returns a probe that passes if the configured statement succeeds. Any error,
 // including a failed login, is a hard failure, like a JDBC exception in Nacos. A read-only replica
 // is a soft failure.
 func newMySQLProbe(d *net.Dialer) Probe {
-	p := &mysqlProbe{dialer: d, dbs: map[mysqlLogin]*mysqlDB{}, swept: time.Now()}
+	p := &mysqlProbe{dialer: d, dbs: map[mysqlLogin]*mysqlDB{}, lastSweep: time.Now()}
 	return p.probe
 }
 
@@ -58,18 +58,18 @@ func (p *mysqlProbe) probe(ctx context.Context, t *Target) Result {
 		return hard(err)
 	}
 	defer p.release(login)
-	ctx, cancel := context.WithTimeout(ctx, mysqlLimit)
+	ctx, cancel := context.WithTimeout(ctx, mysqlTimeout)
 	defer cancel()
 	began := time.Now()
 	rows, err := db.QueryContext(ctx, t.Cmd)
-	if err != nil && time.Since(began) >= timeout && (errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn)) {
+	if err != nil && time.Since(began) >= probeTimeout && (errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn)) {
 		err = fmt.Errorf("%w: %w", context.DeadlineExceeded, err) // the driver does not report the timeout
 	}
 	if err != nil {
 		return hard(err)
 	}
 	defer func() { _ = rows.Close() }()
-	if strings.TrimSpace(t.Cmd) == readOnly && rows.Next() {
+	if strings.TrimSpace(t.Cmd) == readOnlyQuery && rows.Next() {
 		var name, value string
 		if err := rows.Scan(&name, &value); err != nil {
 			return hard(err)
@@ -89,14 +89,14 @@ func (p *mysqlProbe) acquire(login mysqlLogin) (*sql.DB, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	p.sweep(now)
+	p.closeIdle(now)
 	d := p.dbs[login]
 	if d == nil {
 		cfg := mysql.NewConfig()
 		cfg.Net, cfg.Addr, cfg.User, cfg.Passwd = "tcp", login.address, login.user, login.pwd
 		cfg.DialFunc = p.dialer.DialContext
-		cfg.Timeout, cfg.ReadTimeout, cfg.WriteTimeout = timeout, timeout, timeout
-		cfg.TLS, cfg.AllowFallbackToPlaintext = anyTLS(), true
+		cfg.Timeout, cfg.ReadTimeout, cfg.WriteTimeout = probeTimeout, probeTimeout, probeTimeout
+		cfg.TLS, cfg.AllowFallbackToPlaintext = permissiveTLS(), true
 		cfg.Logger = &mysql.NopLogger{}
 		connector, err := mysql.NewConnector(cfg)
 		if err != nil {
@@ -106,15 +106,15 @@ func (p *mysqlProbe) acquire(login mysqlLogin) (*sql.DB, error) {
 		d.db.SetMaxOpenConns(1)
 		p.dbs[login] = d
 	}
-	d.busy++
-	d.used = now
+	d.refs++
+	d.lastUsed = now
 	return d.db, nil
 }
 
 // permissiveTLS accepts any TLS version, cipher suite and certificate. By default MySQL 5.7 shares
 // no cipher suite with Go, and the connection does not fall back to plaintext (go-sql-driver issue
 // 1635).
-func anyTLS() *tls.Config {
+func permissiveTLS() *tls.Config {
 	c := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10} //nolint:gosec // the check accepts plaintext too
 	for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
 		c.CipherSuites = append(c.CipherSuites, s.ID)
@@ -125,17 +125,17 @@ func anyTLS() *tls.Config {
 func (p *mysqlProbe) release(login mysqlLogin) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.dbs[login].busy--
+	p.dbs[login].refs--
 }
 
 // closeIdle closes the connections of targets that are no longer checked. p.mu must be held.
-func (p *mysqlProbe) sweep(now time.Time) {
-	if now.Sub(p.swept) < mysqlIdle {
+func (p *mysqlProbe) closeIdle(now time.Time) {
+	if now.Sub(p.lastSweep) < mysqlIdleTimeout {
 		return
 	}
-	p.swept = now
+	p.lastSweep = now
 	for login, d := range p.dbs {
-		if d.busy == 0 && now.Sub(d.used) >= mysqlIdle {
+		if d.refs == 0 && now.Sub(d.lastUsed) >= mysqlIdleTimeout {
 			delete(p.dbs, login)
 			go func() { _ = d.db.Close() }() // Close waits for the server, which may be slow
 		}

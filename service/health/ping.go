@@ -22,13 +22,13 @@ import (
 const (
 	// pingResendInterval is the wait before an echo request is repeated, because ICMP does not
 	// retransmit.
-	resend = 250 * time.Millisecond
+	pingResendInterval = 250 * time.Millisecond
 	// maxPingAddresses limits how many addresses of one host name are pinged.
-	maxPinged = 4
+	maxPingAddresses = 4
 )
 
 // errPingForbidden means that the operating system does not allow unprivileged ICMP sockets.
-var errNoPing = errors.New("PING is not permitted")
+var errPingForbidden = errors.New("PING is not permitted")
 
 // newPingProbe returns a probe that passes if the host replies to an ICMP echo request.
 func newPingProbe(rule egress.Rule) Probe {
@@ -37,7 +37,7 @@ func newPingProbe(rule egress.Rule) Probe {
 		if err != nil {
 			return soft(err)
 		}
-		ctx, cancel := context.WithTimeout(ctx, timeout)
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
 		return Echo(ctx, rule, host)
 	}
@@ -54,17 +54,17 @@ func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var best Result
-	results, asked := make(chan Result, maxPinged), 0
+	results, started := make(chan Result, maxPingAddresses), 0
 	for _, a := range addrs {
 		ip, _ := netip.AddrFromSlice(a.IP) // the rule rejects an invalid address
 		if err := rule.Judge(ip.Unmap()); err != nil {
 			best.Err = err
-		} else if asked < maxPinged {
-			asked++
-			go func() { results <- echo(ctx, &net.UDPAddr{IP: a.IP, Zone: a.Zone}) }()
+		} else if started < maxPingAddresses {
+			started++
+			go func() { results <- pingAddress(ctx, &net.UDPAddr{IP: a.IP, Zone: a.Zone}) }()
 		}
 	}
-	for range asked {
+	for range started {
 		r := <-results
 		if r.Verdict == Pass {
 			cancel()
@@ -77,7 +77,7 @@ func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 }
 
 // pingAddress pings one address over an unprivileged ICMP socket.
-func echo(ctx context.Context, to *net.UDPAddr) Result {
+func pingAddress(ctx context.Context, to *net.UDPAddr) Result {
 	network, local := "udp4", "0.0.0.0"
 	var request, reply icmp.Type = ipv4.ICMPTypeEcho, ipv4.ICMPTypeEchoReply
 	if to.IP.To4() == nil {
@@ -85,7 +85,7 @@ func echo(ctx context.Context, to *net.UDPAddr) Result {
 	}
 	c, err := icmp.ListenPacket(network, local)
 	if err != nil {
-		return Result{Unknown, noSocket(runtime.GOOS, err)}
+		return Result{Unknown, explainSocketError(runtime.GOOS, err)}
 	}
 	defer func() { _ = c.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
@@ -95,7 +95,7 @@ func echo(ctx context.Context, to *net.UDPAddr) Result {
 	body := &icmp.Echo{Data: []byte(rand.Text())}
 	for {
 		body.Seq++
-		switch err := exchange(c, to, &icmp.Message{Type: request, Body: body}, reply, body.Data); {
+		switch err := exchangeEcho(c, to, &icmp.Message{Type: request, Body: body}, reply, body.Data); {
 		case err == nil:
 			return pass()
 		case ctx.Err() != nil:
@@ -108,12 +108,12 @@ func echo(ctx context.Context, to *net.UDPAddr) Result {
 
 // exchangeEcho sends one echo request and waits up to pingResendInterval for a reply that carries
 // data.
-func exchange(c net.PacketConn, to net.Addr, request *icmp.Message, reply icmp.Type, data []byte) error {
+func exchangeEcho(c net.PacketConn, to net.Addr, request *icmp.Message, reply icmp.Type, data []byte) error {
 	packet, err := request.Marshal(nil)
 	if err != nil {
 		return err
 	}
-	if err := c.SetDeadline(time.Now().Add(resend)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(pingResendInterval)); err != nil {
 		return err
 	}
 	if _, err := c.WriteTo(packet, to); err != nil {
@@ -133,21 +133,21 @@ func exchange(c net.PacketConn, to net.Addr, request *icmp.Message, reply icmp.T
 }
 
 // explainSocketError converts a failure to open an ICMP socket into an error that suggests a fix.
-func noSocket(system string, err error) error {
+func explainSocketError(system string, err error) error {
 	switch {
 	case system != "linux" && system != "darwin":
-		return fmt.Errorf("%w for unprivileged processes on this operating system (only Linux and macOS allow it); use another check type", errNoPing)
+		return fmt.Errorf("%w for unprivileged processes on this operating system (only Linux and macOS allow it); use another check type", errPingForbidden)
 	case system == "linux" && errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("%w for group ID %d; add the group to the sysctl net.ipv4.ping_group_range, which also applies to IPv6", errNoPing, os.Getegid())
+		return fmt.Errorf("%w for group ID %d; add the group to the sysctl net.ipv4.ping_group_range, which also applies to IPv6", errPingForbidden, os.Getegid())
 	default:
-		return errors.New("failed to open ICMP socket: " + reason(err)) // not wrapped, or Cause would strip the prefix
+		return errors.New("failed to open ICMP socket: " + errorReason(err)) // not wrapped, or Cause would strip the prefix
 	}
 }
 
 // warnIfPingForbidden logs once that the system forbids PING checks. Such a check does not change
 // any health status, so nothing else would be logged.
-func (s *Scheduler) warnOfPing(r Result) {
-	if errors.Is(r.Err, errNoPing) && !s.warned.Swap(true) {
+func (s *Scheduler) warnIfPingForbidden(r Result) {
+	if errors.Is(r.Err, errPingForbidden) && !s.pingWarned.Swap(true) {
 		s.o.Log.Warn("cannot run PING health checks; affected instances keep their current health status", "reason", r.Err)
 	}
 }

@@ -30,10 +30,10 @@ func TestPing(t *testing.T) {
 
 	netns.AllowPing(t)
 	for _, host := range []string{"127.0.0.1", "127.1.2.3", "::1", "[::1]", "::ffff:127.0.0.1", "localhost"} {
-		check(t, p, at(host), health.Pass)
+		checkVerdict(t, p, at(host), health.Pass)
 	}
-	check(t, p, at("127.255.255.255"), health.Soft)                  // broadcasts are not sent
-	check(t, p, at(strings.Repeat("x", 64)+".invalid"), health.Soft) // fails to resolve without a query
+	checkVerdict(t, p, at("127.255.255.255"), health.Soft)                  // broadcasts are not sent
+	checkVerdict(t, p, at(strings.Repeat("x", 64)+".invalid"), health.Soft) // fails to resolve without a query
 
 	narrow, err := egress.New([]string{"127.0.0.0/8"}, []string{"127.0.0.0/24"})
 	if err != nil {
@@ -46,8 +46,8 @@ func TestPing(t *testing.T) {
 	}
 
 	netns.Set(t, "net.ipv4.icmp_echo_ignore_all", "1")
-	check(t, p, at("::1"), health.Pass)
-	if r := p(t.Context(), new(at("127.0.0.1"))); r.Verdict != health.Soft || !late(r.Err) {
+	checkVerdict(t, p, at("::1"), health.Pass)
+	if r := p(t.Context(), new(at("127.0.0.1"))); r.Verdict != health.Soft || !isTimeout(r.Err) {
 		t.Errorf("a silent host: %+v", r)
 	}
 	ended, cancel := context.WithCancel(t.Context())

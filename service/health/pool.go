@@ -16,7 +16,7 @@ type pool struct {
 func newPool(limit int) *pool { return &pool{limit: limit} }
 
 // submit runs fn as soon as a worker is free. It does not block.
-func (p *pool) do(fn func()) {
+func (p *pool) submit(fn func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.running == p.limit {

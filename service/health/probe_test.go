@@ -38,9 +38,9 @@ func onLoopback(tb testing.TB) egress.Rule {
 
 // refusingAddr returns a loopback address without a listener. An outgoing connection holds the
 // port, so that no other test can listen on it.
-func refused(tb testing.TB) string {
+func refusingAddr(tb testing.TB) string {
 	tb.Helper()
-	c, err := net.Dial("tcp", silent(tb))
+	c, err := net.Dial("tcp", silentServer(tb))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -59,13 +59,13 @@ func listen(tb testing.TB) net.Listener {
 }
 
 // silentServer starts a server that accepts connections and never responds. It returns the address.
-func silent(tb testing.TB) string {
+func silentServer(tb testing.TB) string {
 	tb.Helper()
-	return talker(tb, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
+	return serveTCP(tb, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) })
 }
 
 // serveTCP starts a server that handles each connection with fn. It returns the address.
-func talker(tb testing.TB, fn func(c net.Conn)) string {
+func serveTCP(tb testing.TB, fn func(c net.Conn)) string {
 	tb.Helper()
 	l := listen(tb)
 	go func() {
@@ -84,20 +84,20 @@ func talker(tb testing.TB, fn func(c net.Conn)) string {
 }
 
 // isTimeout reports whether a probe timed out.
-func late(err error) bool {
+func isTimeout(err error) bool {
 	var n net.Error
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
 // checkVerdict runs a probe and checks its verdict. Probe timeouts are fixed and a slow machine can
 // exceed them, so an unexpected timeout is retried.
-func check(t *testing.T, p health.Probe, target health.Target, want health.Verdict) {
+func checkVerdict(t *testing.T, p health.Probe, target health.Target, want health.Verdict) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	var r health.Result
 	wait.Eventually(t, func() error {
-		if r = p(ctx, &target); r.Verdict != want && late(r.Err) {
+		if r = p(ctx, &target); r.Verdict != want && isTimeout(r.Err) {
 			return r.Err
 		}
 		return ctx.Err()
@@ -113,14 +113,14 @@ func check(t *testing.T, p health.Probe, target health.Target, want health.Verdi
 func TestTCP(t *testing.T) {
 	t.Parallel()
 	p := health.Probes(onLoopback(t))[health.TCP]
-	check(t, p, health.Target{Address: silent(t)}, health.Pass)
-	check(t, p, health.Target{Address: refused(t)}, health.Hard)
+	checkVerdict(t, p, health.Target{Address: silentServer(t)}, health.Pass)
+	checkVerdict(t, p, health.Target{Address: refusingAddr(t)}, health.Hard)
 	// The label is too long, so the name fails to resolve without a query.
-	check(t, p, health.Target{Address: strings.Repeat("x", 64) + ".invalid:80"}, health.Soft)
+	checkVerdict(t, p, health.Target{Address: strings.Repeat("x", 64) + ".invalid:80"}, health.Soft)
 	// A listener with a full backlog does not respond at all.
-	if addr, ok := unanswering(t); ok {
+	if addr, ok := fullBacklogAddr(t); ok {
 		began := time.Now()
-		check(t, p, health.Target{Address: addr}, health.Soft)
+		checkVerdict(t, p, health.Target{Address: addr}, health.Soft)
 		if took := time.Since(began); took < 400*time.Millisecond {
 			t.Errorf("gave up after %v, want 500 ms", took)
 		}
@@ -153,30 +153,30 @@ func TestHTTP(t *testing.T) {
 	addr := srv.Listener.Addr().String()
 	at := func(path string) health.Target { return health.Target{Address: addr, Path: path} }
 
-	check(t, p, at(""), health.Pass)
-	check(t, p, at("/ready?code=200"), health.Pass)
-	check(t, p, at("ready?code=200"), health.Pass)
+	checkVerdict(t, p, at(""), health.Pass)
+	checkVerdict(t, p, at("/ready?code=200"), health.Pass)
+	checkVerdict(t, p, at("ready?code=200"), health.Pass)
 	if got := last.Load(); got.URL.Path != "/ready" {
 		t.Errorf("asked for %s", got.URL)
 	}
-	check(t, p, at("@127.0.0.2/?code=500"), health.Hard) // the path must not change the host
-	check(t, p, at("/?code=503"), health.Soft)
-	check(t, p, at("/?code=302"), health.Soft) // following the redirect would pass
-	check(t, p, at("/?code=301"), health.Hard)
-	check(t, p, at("/?code=201"), health.Hard)
-	check(t, p, at("/?code=404"), health.Hard)
-	check(t, p, at("/?code=500"), health.Hard)
-	check(t, p, at("/?code=slow"), health.Soft)
-	check(t, p, at("/?code=headers"), health.Soft)
-	check(t, p, at("/%zz"), health.Soft)
-	check(t, p, health.Target{Address: refused(t)}, health.Hard)
-	check(t, p, health.Target{Address: silent(t)}, health.Soft)
+	checkVerdict(t, p, at("@127.0.0.2/?code=500"), health.Hard) // the path must not change the host
+	checkVerdict(t, p, at("/?code=503"), health.Soft)
+	checkVerdict(t, p, at("/?code=302"), health.Soft) // following the redirect would pass
+	checkVerdict(t, p, at("/?code=301"), health.Hard)
+	checkVerdict(t, p, at("/?code=201"), health.Hard)
+	checkVerdict(t, p, at("/?code=404"), health.Hard)
+	checkVerdict(t, p, at("/?code=500"), health.Hard)
+	checkVerdict(t, p, at("/?code=slow"), health.Soft)
+	checkVerdict(t, p, at("/?code=headers"), health.Soft)
+	checkVerdict(t, p, at("/%zz"), health.Soft)
+	checkVerdict(t, p, health.Target{Address: refusingAddr(t)}, health.Hard)
+	checkVerdict(t, p, health.Target{Address: silentServer(t)}, health.Soft)
 
-	check(t, p, health.Target{Address: addr, Headers: "X-A:1|X-B:2:3|x-c: 4 |Host:shop.example|noColon|:x"}, health.Pass)
+	checkVerdict(t, p, health.Target{Address: addr, Headers: "X-A:1|X-B:2:3|x-c: 4 |Host:shop.example|noColon|:x"}, health.Pass)
 	if got := last.Load(); got.Header.Get("X-A") != "1" || got.Header.Get("X-B") != "" || got.Header.Get("X-C") != "4" || got.Host != "shop.example" {
 		t.Errorf("headers %v, host %s", got.Header, got.Host)
 	}
-	check(t, p, health.Target{Address: addr, Headers: "X-A:1\r\nX-Evil"}, health.Soft)
+	checkVerdict(t, p, health.Target{Address: addr, Headers: "X-A:1\r\nX-Evil"}, health.Soft)
 }
 
 func TestMySQL(t *testing.T) {
@@ -193,11 +193,11 @@ func TestMySQL(t *testing.T) {
 	}
 	const readOnly = "show global variables where variable_name='read_only'"
 	for range 2 { // the second round reuses the connection
-		check(t, p, at("select 1"), health.Pass)
-		check(t, p, at(readOnly), health.Pass)
-		check(t, p, at("select no_such_column"), health.Hard)
-		check(t, p, at(""), health.Hard)
-		check(t, p, at("select sleep(30)"), health.Hard)
+		checkVerdict(t, p, at("select 1"), health.Pass)
+		checkVerdict(t, p, at(readOnly), health.Pass)
+		checkVerdict(t, p, at("select no_such_column"), health.Hard)
+		checkVerdict(t, p, at(""), health.Hard)
+		checkVerdict(t, p, at("select sleep(30)"), health.Hard)
 	}
 	setReadOnly := func(on int) {
 		if _, err := db.ExecContext(t.Context(), "set global read_only="+strconv.Itoa(on)); err != nil {
@@ -205,28 +205,28 @@ func TestMySQL(t *testing.T) {
 		}
 	}
 	setReadOnly(1)
-	check(t, p, at(readOnly), health.Soft)
-	check(t, p, at("show global variables where variable_name = 'read_only'"), health.Pass) // only the exact statement detects a replica
+	checkVerdict(t, p, at(readOnly), health.Soft)
+	checkVerdict(t, p, at("show global variables where variable_name = 'read_only'"), health.Pass) // only the exact statement detects a replica
 	setReadOnly(0)
-	check(t, p, at(readOnly), health.Pass)
+	checkVerdict(t, p, at(readOnly), health.Pass)
 
 	wrong := at("select 1")
 	wrong.Pwd = "wrong"
-	check(t, p, wrong, health.Hard)
-	check(t, p, health.Target{Address: refused(t), Cmd: "select 1"}, health.Hard)
-	check(t, p, health.Target{Address: silent(t), Cmd: "select 1"}, health.Hard)
+	checkVerdict(t, p, wrong, health.Hard)
+	checkVerdict(t, p, health.Target{Address: refusingAddr(t), Cmd: "select 1"}, health.Hard)
+	checkVerdict(t, p, health.Target{Address: silentServer(t), Cmd: "select 1"}, health.Hard)
 }
 
 // Every probe that expects a response reports a timeout if the server stays silent.
-func TestSilence(t *testing.T) {
+func TestProbesReportTimeouts(t *testing.T) {
 	t.Parallel()
-	addr := silent(t)
+	addr := silentServer(t)
 	for kind, p := range health.Probes(onLoopback(t)) {
 		if kind == health.Ping {
 			continue // PING checks the host, not the port
 		}
 		r := p(t.Context(), &health.Target{Type: kind, Address: addr, Cmd: "select 1"})
-		if kind != health.TCP && !late(r.Err) {
+		if kind != health.TCP && !isTimeout(r.Err) {
 			t.Errorf("%s: %v", kind, r.Err)
 		}
 	}
@@ -236,7 +236,7 @@ func TestRedis(t *testing.T) {
 	t.Parallel()
 	p := health.Probes(onLoopback(t))[health.Redis]
 	says := func(reply string) string {
-		return talker(t, func(c net.Conn) {
+		return serveTCP(t, func(c net.Conn) {
 			buf := make([]byte, 512)
 			if _, err := c.Read(buf); err == nil {
 				_, _ = io.WriteString(c, reply)
@@ -254,10 +254,10 @@ func TestRedis(t *testing.T) {
 		strings.Repeat("x", 600) + "\r\n":     health.Soft,
 		"-MASTERDOWN Link with MASTER is\r\n": health.Soft,
 	} {
-		check(t, p, health.Target{Type: health.Redis, Address: says(reply)}, want)
+		checkVerdict(t, p, health.Target{Type: health.Redis, Address: says(reply)}, want)
 	}
-	check(t, p, health.Target{Address: refused(t)}, health.Hard)
-	check(t, p, health.Target{Address: silent(t)}, health.Soft)
+	checkVerdict(t, p, health.Target{Address: refusingAddr(t)}, health.Hard)
+	checkVerdict(t, p, health.Target{Address: silentServer(t)}, health.Soft)
 }
 
 func TestRealRedis(t *testing.T) {
@@ -273,10 +273,10 @@ func TestRealRedis(t *testing.T) {
 		return c.Close()
 	})
 	p := health.Probes(onLoopback(t))[health.Redis]
-	check(t, p, health.Target{Address: addr, Pwd: "s3cret"}, health.Pass)
-	check(t, p, health.Target{Address: addr, User: "default", Pwd: "s3cret"}, health.Pass)
-	check(t, p, health.Target{Address: addr, Pwd: "wrong"}, health.Hard)
-	check(t, p, health.Target{Address: addr}, health.Hard)
+	checkVerdict(t, p, health.Target{Address: addr, Pwd: "s3cret"}, health.Pass)
+	checkVerdict(t, p, health.Target{Address: addr, User: "default", Pwd: "s3cret"}, health.Pass)
+	checkVerdict(t, p, health.Target{Address: addr, Pwd: "wrong"}, health.Hard)
+	checkVerdict(t, p, health.Target{Address: addr}, health.Hard)
 }
 
 func TestCommand(t *testing.T) {
@@ -307,12 +307,12 @@ esac
 			Address: fmt.Sprintf("10.0.0.1:%d", port), Cluster: "c", Type: health.Custom,
 		}
 	}
-	check(t, p, at(1), health.Pass)
-	check(t, p, at(2), health.Soft)
-	check(t, p, at(3), health.Hard)
-	check(t, p, at(5), health.Unknown)
-	check(t, p, at(6), health.Pass)
-	check(t, p, at(4), health.Soft)
+	checkVerdict(t, p, at(1), health.Pass)
+	checkVerdict(t, p, at(2), health.Soft)
+	checkVerdict(t, p, at(3), health.Hard)
+	checkVerdict(t, p, at(5), health.Unknown)
+	checkVerdict(t, p, at(6), health.Pass)
+	checkVerdict(t, p, at(4), health.Soft)
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
 	target := at(4)
@@ -323,7 +323,7 @@ esac
 	if err := os.Remove(script); err != nil {
 		t.Fatal(err)
 	}
-	check(t, p, at(1), health.Unknown)
+	checkVerdict(t, p, at(1), health.Unknown)
 	for _, bad := range []string{"", "  ", script, filepath.Join(dir, "no such")} {
 		if _, err := health.Command(bad); err == nil {
 			t.Errorf("Command(%q) was accepted", bad)
@@ -344,11 +344,11 @@ func TestHook(t *testing.T) {
 	target := health.Target{Key: health.Key{Namespace: "public", Group: "G", Service: "s"}, IP: "10.0.0.1", Port: 80, Cluster: "c"}
 	for c, want := range map[int]health.Verdict{200: health.Pass, 204: health.Pass, 503: health.Soft, 404: health.Hard, 500: health.Hard, 307: health.Hard} {
 		code = c
-		check(t, p, target, want)
+		checkVerdict(t, p, target, want)
 	}
 	if want := `POST application/json {"clusterName":"c","groupName":"G","ip":"10.0.0.1","namespaceId":"public","port":80,"serviceName":"s"}`; body != want {
 		t.Errorf("sent %s, want %s", body, want)
 	}
 	srv.Close()
-	check(t, p, target, health.Unknown) // the webhook is down, so the health is unknown
+	checkVerdict(t, p, target, health.Unknown) // the webhook is down, so the health is unknown
 }

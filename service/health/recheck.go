@@ -8,16 +8,16 @@ func (s *Scheduler) Recheck(k Key, ip string, port uint16) bool {
 	sw := s.o.Switches()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	a := s.all[addr{ip, port}]
-	if a == nil || !sw.Check || s.ended {
+	a := s.byAddress[addr{ip, port}]
+	if a == nil || !sw.Check || s.stopped {
 		return false
 	}
 	c := a.checks[k]
 	if c == nil || c.last.verdict == Unknown && c.last.text != "" {
 		return false
 	}
-	c.ok = max(c.ok, sw.Times-1)
-	if time.Since(c.began) >= time.Second { // rate-limit repeated requests
+	c.passes = max(c.passes, sw.Times-1)
+	if time.Since(c.startedAt) >= time.Second { // rate-limit repeated requests
 		a.timer.Reset(0)
 	}
 	return true
@@ -25,9 +25,9 @@ func (s *Scheduler) Recheck(k Key, ip string, port uint16) bool {
 
 // warnIfOverdue logs once that a check has exceeded overdueTimeout. Either the check hangs, or
 // there are too many checks for this machine. s.mu must be held.
-func (s *Scheduler) overdue(c *check) {
-	if took := time.Since(c.began); took >= patience && !c.late {
-		c.late = true
+func (s *Scheduler) warnIfOverdue(c *check) {
+	if took := time.Since(c.startedAt); took >= overdueTimeout && !c.overdueLogged {
+		c.overdueLogged = true
 		s.o.Log.Warn("health check is taking too long", "instance", c.target.Address, "check", c.target.Type, "took", took)
 	}
 }
@@ -37,9 +37,9 @@ func (s *Scheduler) Overdue() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
-	for _, a := range s.all {
+	for _, a := range s.byAddress {
 		for _, c := range a.checks {
-			if c.underway && time.Since(c.began) >= patience {
+			if c.running && time.Since(c.startedAt) >= overdueTimeout {
 				n++
 			}
 		}

@@ -12,10 +12,10 @@ import (
 )
 
 // maxReplyBytes limits the length of a Redis reply line.
-const maxReply = 512
+const maxReplyBytes = 512
 
 // maxErrorCodeBytes limits the length of a Redis error code, such as -MASTERDOWN.
-const maxWord = 32
+const maxErrorCodeBytes = 32
 
 // newRedisProbe returns a probe that passes if PING returns PONG. It sends AUTH first if a password
 // is set.
@@ -31,37 +31,37 @@ func probeRedis(ctx context.Context, d *net.Dialer, t *Target) Result {
 	defer func() { _ = c.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
-	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(probeTimeout)); err != nil {
 		return soft(err)
 	}
-	r := bufio.NewReader(io.LimitReader(c, 2*maxReply))
+	r := bufio.NewReader(io.LimitReader(c, 2*maxReplyBytes))
 	if t.Pwd != "" {
 		auth := []string{"AUTH", t.Pwd}
 		if t.User != "" {
 			auth = []string{"AUTH", t.User, t.Pwd}
 		}
-		if reply, err := ask(c, r, auth...); err != nil {
+		if reply, err := sendRedisCommand(c, r, auth...); err != nil {
 			return soft(err)
 		} else if reply != "+OK" {
-			return judgeRedis(reply)
+			return classifyRedisReply(reply)
 		}
 	}
-	reply, err := ask(c, r, "PING")
+	reply, err := sendRedisCommand(c, r, "PING")
 	if err != nil {
 		return soft(err)
 	}
 	if reply == "+PONG" {
 		return pass()
 	}
-	return judgeRedis(reply)
+	return classifyRedisReply(reply)
 }
 
 // classifyRedisReply returns the result for an unexpected reply. Transient errors, such as a server
 // that is busy or loading, are soft failures.
-func judgeRedis(reply string) Result {
+func classifyRedisReply(reply string) Result {
 	word, _, _ := strings.Cut(reply, " ")
 	err := errors.New("response is not a valid Redis reply") // never reveal the response of a non-Redis service
-	if len(word) <= maxWord && strings.HasPrefix(word, "-") && !strings.ContainsFunc(word[1:], notUpper) {
+	if len(word) <= maxErrorCodeBytes && strings.HasPrefix(word, "-") && !strings.ContainsFunc(word[1:], isNotUpper) {
 		err = errors.New("server returned Redis error " + word[1:])
 	}
 	switch word {
@@ -72,10 +72,10 @@ func judgeRedis(reply string) Result {
 	}
 }
 
-func notUpper(r rune) bool { return r < 'A' || r > 'Z' }
+func isNotUpper(r rune) bool { return r < 'A' || r > 'Z' }
 
 // sendRedisCommand sends a command and returns the first line of the reply.
-func ask(w io.Writer, r *bufio.Reader, words ...string) (string, error) {
+func sendRedisCommand(w io.Writer, r *bufio.Reader, words ...string) (string, error) {
 	b := append(strconv.AppendInt([]byte("*"), int64(len(words)), 10), "\r\n"...)
 	for _, word := range words {
 		b = append(strconv.AppendInt(append(b, '$'), int64(len(word)), 10), "\r\n"...)
@@ -88,7 +88,7 @@ func ask(w io.Writer, r *bufio.Reader, words ...string) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case len(line) > maxReply:
+	case len(line) > maxReplyBytes:
 		return "", errors.New("reply is too long")
 	}
 	return strings.TrimRight(string(line), "\r\n"), nil

@@ -56,15 +56,15 @@ type Options struct {
 }
 
 const (
-	concurrency = 128
+	maxConcurrentChecks = 128
 	// minFirstDelayMillis is the minimum delay before a new address is first checked.
-	firstWait = 2000
+	minFirstDelayMillis = 2000
 	// minIntervalMillis is a floor for the check interval, in case the switches are invalid.
-	leastInterval = 100
+	minIntervalMillis = 100
 	// overdueTimeout is longer than any probe should take.
-	patience = 10 * time.Second
+	overdueTimeout = 10 * time.Second
 	// resyncInterval is how often all targets are reloaded, in case a change notification was lost.
-	resync = time.Minute
+	resyncInterval = time.Minute
 )
 
 // Scheduler runs health checks. The faster an address responds, the more often it is checked,
@@ -74,14 +74,14 @@ type Scheduler struct {
 	work  *pool
 	dirty chan struct{} // signaled when changed has new keys
 
-	warned atomic.Bool // the warning that PING is forbidden was logged
+	pingWarned atomic.Bool // the warning that PING is forbidden was logged
 
-	mu      sync.Mutex // guards the following fields, and all addressState and check values
-	changed map[Key]struct{}
-	all     map[addr]*address
-	known   map[Key][]*check
-	made    map[string]int64 // number of checks since startup, by type
-	ended   bool
+	mu          sync.Mutex // guards the following fields, and all addressState and check values
+	changed     map[Key]struct{}
+	byAddress   map[addr]*addressState
+	byService   map[Key][]*check
+	checkCounts map[string]int64 // number of checks since startup, by type
+	stopped     bool
 }
 
 // addr is an ip:port, which Nacos calls a client. All services at one addr are checked together.
@@ -91,7 +91,7 @@ type addr struct {
 }
 
 // addressState holds the timer and the checks of one ip:port.
-type address struct {
+type addressState struct {
 	addr
 	interval int // ms until the next round; a moving average of response times
 	timer    *time.Timer
@@ -100,14 +100,14 @@ type address struct {
 
 // check is the health check state of one instance of one service.
 type check struct {
-	address  *address
-	target   Target
-	ok, bad  int // consecutive results
-	last     outcome
-	began    time.Time // start of the latest check
-	underway bool
-	late     bool // the overdue warning was logged
-	gone     bool
+	address          *addressState
+	target           Target
+	passes, failures int // consecutive results
+	last             outcome
+	startedAt        time.Time // start of the latest check
+	running          bool
+	overdueLogged    bool // the overdue warning was logged
+	removed          bool
 }
 
 // New returns a Scheduler. Checks start when Run is called.
@@ -116,13 +116,13 @@ func New(o Options) *Scheduler {
 		o.Made = func(string, string) {}
 	}
 	return &Scheduler{
-		o:       o,
-		work:    newPool(concurrency),
-		dirty:   make(chan struct{}, 1),
-		changed: map[Key]struct{}{},
-		all:     map[addr]*address{},
-		known:   map[Key][]*check{},
-		made:    map[string]int64{},
+		o:           o,
+		work:        newPool(maxConcurrentChecks),
+		dirty:       make(chan struct{}, 1),
+		changed:     map[Key]struct{}{},
+		byAddress:   map[addr]*addressState{},
+		byService:   map[Key][]*check{},
+		checkCounts: map[string]int64{},
 	}
 }
 
@@ -144,22 +144,22 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	defer s.work.wait()
 	defer s.stop()
 	defer cancel()
-	s.readAll(ctx)
-	again := time.NewTicker(resync)
-	defer again.Stop()
+	s.syncAll(ctx)
+	resync := time.NewTicker(resyncInterval)
+	defer resync.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-again.C:
-			s.readAll(ctx)
+		case <-resync.C:
+			s.syncAll(ctx)
 		case <-s.dirty:
 			s.mu.Lock()
 			keys := s.changed
 			s.changed = map[Key]struct{}{}
 			s.mu.Unlock()
 			for k := range keys {
-				s.read(ctx, k)
+				s.syncService(ctx, k)
 			}
 		}
 	}
@@ -168,17 +168,17 @@ func (s *Scheduler) Run(ctx context.Context) error {
 func (s *Scheduler) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ended = true
-	for _, a := range s.all {
+	s.stopped = true
+	for _, a := range s.byAddress {
 		a.timer.Stop()
 	}
 }
 
 // syncAll reloads every service that has persistent instances or existing checks.
-func (s *Scheduler) readAll(ctx context.Context) {
+func (s *Scheduler) syncAll(ctx context.Context) {
 	s.mu.Lock()
 	keys := map[Key]struct{}{}
-	for k := range s.known {
+	for k := range s.byService {
 		keys[k] = struct{}{}
 	}
 	s.mu.Unlock()
@@ -187,37 +187,37 @@ func (s *Scheduler) readAll(ctx context.Context) {
 		return true
 	})
 	for k := range maps.Keys(keys) {
-		s.read(ctx, k)
+		s.syncService(ctx, k)
 	}
 }
 
 // syncService updates the checks of a service to match its instances.
-func (s *Scheduler) read(ctx context.Context, k Key) {
+func (s *Scheduler) syncService(ctx context.Context, k Key) {
 	targets := s.o.Targets(k)
 	sw := s.o.Switches()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stay := make(map[addr]struct{}, len(targets))
+	wanted := make(map[addr]struct{}, len(targets))
 	for _, t := range targets {
 		if _, ok := s.o.Probes[t.Type]; ok {
-			stay[addr{t.IP, t.Port}] = struct{}{}
+			wanted[addr{t.IP, t.Port}] = struct{}{}
 		}
 	}
-	kept := s.known[k][:0]
-	for _, c := range s.known[k] {
-		if _, ok := stay[c.address.addr]; ok {
+	kept := s.byService[k][:0]
+	for _, c := range s.byService[k] {
+		if _, ok := wanted[c.address.addr]; ok {
 			kept = append(kept, c)
 		} else {
-			s.drop(c)
+			s.removeCheck(c)
 		}
 	}
-	clear(s.known[k][len(kept):])
+	clear(s.byService[k][len(kept):])
 	for _, t := range targets {
 		at := addr{t.IP, t.Port}
-		if _, ok := stay[at]; !ok {
+		if _, ok := wanted[at]; !ok {
 			continue
 		}
-		a := s.address(ctx, at, &sw)
+		a := s.ensureAddress(ctx, at, &sw)
 		c := a.checks[k]
 		if c == nil {
 			c = &check{address: a}
@@ -226,81 +226,81 @@ func (s *Scheduler) read(ctx context.Context, k Key) {
 		}
 		c.target = t
 	}
-	if s.known[k] = kept; len(kept) == 0 {
-		delete(s.known, k)
+	if s.byService[k] = kept; len(kept) == 0 {
+		delete(s.byService, k)
 	}
 }
 
 // removeCheck removes c, and also its address if no other check uses it. s.mu must be held.
-func (s *Scheduler) drop(c *check) {
-	c.gone = true
+func (s *Scheduler) removeCheck(c *check) {
+	c.removed = true
 	a := c.address
 	delete(a.checks, c.target.Key)
 	if len(a.checks) == 0 {
 		a.timer.Stop()
-		delete(s.all, a.addr)
+		delete(s.byAddress, a.addr)
 	}
 }
 
 // ensureAddress returns the state of an address, creating it if necessary. A new address is first
 // checked after a random delay, to spread the load. s.mu must be held.
-func (s *Scheduler) address(ctx context.Context, at addr, sw *Switches) *address {
-	a := s.all[at]
+func (s *Scheduler) ensureAddress(ctx context.Context, at addr, sw *Switches) *addressState {
+	a := s.byAddress[at]
 	if a == nil {
-		a = &address{addr: at, interval: firstWait + rand.IntN(1+rand.IntN(max(1, sw.TCP.Max))), checks: map[Key]*check{}} //nolint:gosec // jitter needs no secure randomness
-		a.timer = time.AfterFunc(a.wait(), func() { s.turn(ctx, a) })
-		s.all[at] = a
+		a = &addressState{addr: at, interval: minFirstDelayMillis + rand.IntN(1+rand.IntN(max(1, sw.TCP.Max))), checks: map[Key]*check{}} //nolint:gosec // jitter needs no secure randomness
+		a.timer = time.AfterFunc(a.delay(), func() { s.startRound(ctx, a) })
+		s.byAddress[at] = a
 	}
 	return a
 }
 
-func (a *address) wait() time.Duration { return time.Duration(a.interval) * time.Millisecond }
+func (a *addressState) delay() time.Duration { return time.Duration(a.interval) * time.Millisecond }
 
 // startRound starts the checks of an address and schedules its next round.
-func (s *Scheduler) turn(ctx context.Context, a *address) {
+func (s *Scheduler) startRound(ctx context.Context, a *addressState) {
 	sw := s.o.Switches()
-	mine := sw.Check && (s.o.Owns == nil || s.o.Owns(a.ip, a.port))
+	owned := sw.Check && (s.o.Owns == nil || s.o.Owns(a.ip, a.port))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ended || s.all[a.addr] != a {
+	if s.stopped || s.byAddress[a.addr] != a {
 		return
 	}
-	if mine {
+	if owned {
 		for _, c := range a.checks {
-			if c.underway {
-				s.overdue(c)
-				a.feed(2*a.interval, sw.params(c.target.Type))
+			if c.running {
+				s.warnIfOverdue(c)
+				a.updateInterval(2*a.interval, sw.params(c.target.Type))
 				continue
 			}
-			c.underway, c.began = true, time.Now()
-			s.work.do(func() { s.run(ctx, c) })
+			c.running, c.startedAt = true, time.Now()
+			s.work.submit(func() { s.runCheck(ctx, c) })
 		}
 	}
-	a.timer.Reset(a.wait())
+	a.timer.Reset(a.delay())
 }
 
 // updateInterval adds a response time to the moving average that serves as the check interval.
-func (a *address) feed(ms int, p Params) {
-	least := max(p.Min, leastInterval)
+func (a *addressState) updateInterval(ms int, p Params) {
+	minInterval := max(p.Min, minIntervalMillis)
 	a.interval = int(p.Factor*float64(a.interval) + (1-p.Factor)*float64(ms))
-	a.interval = min(max(a.interval, least), max(p.Max, least))
+	a.interval = min(max(a.interval, minInterval), max(p.Max, minInterval))
 }
 
 // runCheck probes one instance, records the result and reports any change in health.
-func (s *Scheduler) run(ctx context.Context, c *check) {
+func (s *Scheduler) runCheck(ctx context.Context, c *check) {
 	s.mu.Lock()
-	t, gone := c.target, c.gone
+	t, gone := c.target, c.removed
 	s.mu.Unlock()
 	if gone || ctx.Err() != nil {
 		return
 	}
 	began := time.Now()
 	r := s.o.Probes[t.Type](ctx, &t)
-	if no := egress.Refused(r.Err); no != nil {
-		r = Result{Unknown, no} // the egress rule blocked the check
+	if denied := egress.Refused(r.Err); denied != nil {
+		r = Result{Unknown, denied} // the egress rule blocked the check
 	}
-	s.warnOfPing(r)
-	s.o.Made(t.Type, r.result())
+	s.warnIfPingForbidden(r)
+	s.o.Made(t.Type, r.metricLabel())
 	took := time.Since(began)
 	if ctx.Err() != nil {
 		return
@@ -314,7 +314,7 @@ func (s *Scheduler) run(ctx context.Context, c *check) {
 		}
 	}
 	s.mu.Lock()
-	c.underway, c.late = false, false
+	c.running, c.overdueLogged = false, false
 	s.mu.Unlock()
 }
 
@@ -325,40 +325,40 @@ func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (h
 	p, v := sw.params(t.Type), r.Verdict
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.made[t.Type]++
-	c.last = c.last.after(t, r, time.Now())
+	s.checkCounts[t.Type]++
+	c.last = c.last.next(t, r, time.Now())
 	a := c.address
 	switch v {
 	case Pass:
-		a.feed(int(took.Milliseconds()), p)
+		a.updateInterval(int(took.Milliseconds()), p)
 	case Soft:
-		a.feed(2*a.interval, p)
+		a.updateInterval(2*a.interval, p)
 	case Hard, Unknown:
-		a.feed(p.Max, p)
+		a.updateInterval(p.Max, p)
 	}
-	known := c.target.Healthy // t may be outdated if an operator set the health meanwhile
+	wasHealthy := c.target.Healthy // t may be outdated if an operator set the health meanwhile
 	switch v {
 	case Pass:
-		c.bad = 0
-		if known {
+		c.failures = 0
+		if wasHealthy {
 			return true, false
 		}
-		c.ok++
-		flip = c.ok >= sw.Times
+		c.passes++
+		flip = c.passes >= sw.Times
 		healthy = true
 	case Soft, Hard:
-		c.ok = 0
-		if !known {
+		c.passes = 0
+		if !wasHealthy {
 			return false, false
 		}
-		c.bad++
-		flip = v == Hard || c.bad >= sw.Times
+		c.failures++
+		flip = v == Hard || c.failures >= sw.Times
 	case Unknown:
 	}
-	if !flip || c.gone || !sw.Check {
-		return known, false
+	if !flip || c.removed || !sw.Check {
+		return wasHealthy, false
 	}
-	c.ok, c.bad = 0, 0
+	c.passes, c.failures = 0, 0
 	c.target.Healthy = healthy // cached until the next reload
 	return healthy, true
 }
@@ -367,7 +367,7 @@ func (s *Scheduler) record(c *check, t *Target, r Result, took time.Duration) (h
 func (s *Scheduler) Made(kind string) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.made[kind]
+	return s.checkCounts[kind]
 }
 
 // Len returns the number of instances that have a health check.
@@ -375,7 +375,7 @@ func (s *Scheduler) Len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
-	for _, a := range s.all {
+	for _, a := range s.byAddress {
 		n += len(a.checks)
 	}
 	return n

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-func TestIntervalFollowsTheAnswers(t *testing.T) {
+func TestIntervalAdaptsToResults(t *testing.T) {
 	for _, c := range []struct {
 		kind    string
 		verdict health.Verdict
@@ -28,8 +28,8 @@ func TestIntervalFollowsTheAnswers(t *testing.T) {
 		{health.MySQL, health.Unknown, time.Millisecond, 3000},
 	} {
 		t.Run(fmt.Sprintf("%s %d %v", c.kind, c.verdict, c.takes), func(t *testing.T) {
-			bubble(t, []health.Target{target(1, c.kind, true)}, func(w *world, _ *health.Scheduler) {
-				w.set(func() { w.verdict, w.takes = c.verdict, c.takes })
+			withScheduler(t, []health.Target{target(1, c.kind, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
+				w.set(func() { w.verdict, w.latency = c.verdict, c.takes })
 				faketime.Pass(3 * time.Minute)
 				first, gaps := w.gaps()
 				if first < 2*time.Second || first > 7*time.Second {
@@ -43,9 +43,9 @@ func TestIntervalFollowsTheAnswers(t *testing.T) {
 	}
 }
 
-func TestIntervalStepIsTheContracts(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
-		w.set(func() { w.takes = 7 * time.Millisecond })
+func TestIntervalIsMovingAverage(t *testing.T) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
+		w.set(func() { w.latency = 7 * time.Millisecond })
 		faketime.Pass(2 * time.Minute)
 		first, gaps := w.gaps()
 		// The second round was scheduled when the first started, before its result was known.
@@ -60,18 +60,18 @@ func TestIntervalStepIsTheContracts(t *testing.T) {
 	})
 }
 
-func TestStillUnderWay(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
-		w.set(func() { w.takes = 10 * time.Minute })
+func TestChecksDoNotOverlap(t *testing.T) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
+		w.set(func() { w.latency = 10 * time.Minute })
 		faketime.Pass(5 * time.Minute)
-		if w.set(func() {}); len(w.asked) != 1 {
-			w.tb.Errorf("%d checks of one instance at once", len(w.asked))
+		if w.set(func() {}); len(w.checkTimes) != 1 {
+			w.tb.Errorf("%d checks of one instance at once", len(w.checkTimes))
 		}
 	})
 }
 
 func TestSoftFailuresInARow(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
 		until := func(n int) {
 			for w.count() < n {
 				faketime.Pass(time.Millisecond)
@@ -84,77 +84,77 @@ func TestSoftFailuresInARow(t *testing.T) {
 		until(3)
 		w.set(func() { w.verdict = health.Soft })
 		until(5)
-		if got := w.told(); len(got) != 0 {
+		if got := w.takeReports(); len(got) != 0 {
 			w.tb.Fatalf("notified %v after two failures in a row", got)
 		}
 		until(6)
 		faketime.Pass(time.Second)
-		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.told()); d != "" {
+		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.takeReports()); d != "" {
 			w.tb.Fatal(d)
 		}
 		w.set(func() { w.verdict = health.Pass })
 		n := w.count()
 		until(n + 2)
-		if got := w.told(); len(got) != 0 {
+		if got := w.takeReports(); len(got) != 0 {
 			w.tb.Fatalf("notified %v after two successes in a row", got)
 		}
 		until(n + 3)
 		faketime.Pass(time.Second)
-		if d := gocmp.Diff([]string{"10.0.0.1:80 true"}, w.told()); d != "" {
+		if d := gocmp.Diff([]string{"10.0.0.1:80 true"}, w.takeReports()); d != "" {
 			w.tb.Fatal(d)
 		}
 	})
 }
 
-func TestHardFailureAtOnce(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
+func TestHardFailureIsImmediate(t *testing.T) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
 		w.set(func() { w.verdict = health.Hard })
 		faketime.Pass(8 * time.Second)
-		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.told()); d != "" {
+		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.takeReports()); d != "" {
 			w.tb.Error(d)
 		}
 		faketime.Pass(time.Minute)
-		if got := w.told(); len(got) != 0 {
+		if got := w.takeReports(); len(got) != 0 {
 			w.tb.Errorf("notified again: %v", got)
 		}
 	})
 }
 
 func TestUnknownChangesNothing(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
 		w.set(func() { w.verdict = health.Unknown })
 		faketime.Pass(time.Hour)
-		if got := w.told(); len(got) != 0 {
+		if got := w.takeReports(); len(got) != 0 {
 			w.tb.Errorf("notified %v", got)
 		}
 	})
 }
 
 func TestSwitchAndOwner(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
 		w.set(func() { w.switches.Check, w.verdict = false, health.Hard })
 		faketime.Pass(time.Minute)
-		w.set(func() { w.switches.Check, w.foreign = true, true })
+		w.set(func() { w.switches.Check, w.notOwner = true, true })
 		faketime.Pass(time.Minute)
 		if n := w.count(); n != 0 {
 			w.tb.Errorf("checked %d times while switched off or owned by another node", n)
 		}
-		w.set(func() { w.foreign = false })
+		w.set(func() { w.notOwner = false })
 		faketime.Pass(10 * time.Second)
-		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.told()); d != "" {
+		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.takeReports()); d != "" {
 			w.tb.Error(d)
 		}
 	})
 }
 
-func TestTimesIsASwitch(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
+func TestCheckTimesSwitch(t *testing.T) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
 		w.set(func() { w.switches.Times, w.verdict = 1, health.Soft })
 		for w.count() < 1 {
 			faketime.Pass(time.Millisecond)
 		}
 		faketime.Pass(10 * time.Millisecond)
-		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.told()); d != "" {
+		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.takeReports()); d != "" {
 			w.tb.Error(d)
 		}
 	})
@@ -162,7 +162,7 @@ func TestTimesIsASwitch(t *testing.T) {
 
 func TestMadeCountsByType(t *testing.T) {
 	targets := []health.Target{target(1, health.TCP, true), target(2, health.HTTP, true), target(3, health.HTTP, true)}
-	bubble(t, targets, func(w *world, s *health.Scheduler) {
+	withScheduler(t, targets, func(w *fakeRegistry, s *health.Scheduler) {
 		faketime.Pass(20 * time.Second)
 		synctest.Wait()
 		tcp, http := s.Made(health.TCP), s.Made(health.HTTP)
@@ -173,7 +173,7 @@ func TestMadeCountsByType(t *testing.T) {
 }
 
 func TestFollowsTheRegistry(t *testing.T) {
-	bubble(t, nil, func(w *world, s *health.Scheduler) {
+	withScheduler(t, nil, func(w *fakeRegistry, s *health.Scheduler) {
 		if s.Len() != 0 {
 			w.tb.Fatal("checks without instances")
 		}
@@ -205,42 +205,42 @@ func TestFollowsTheRegistry(t *testing.T) {
 }
 
 // A health change that could not be stored is detected and reported again.
-func TestNotRecorded(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, true)}, func(w *world, _ *health.Scheduler) {
-		w.set(func() { w.verdict, w.refuse = health.Hard, errors.New("no leader") })
+func TestFailedReportIsRetried(t *testing.T) {
+	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
+		w.set(func() { w.verdict, w.reportErr = health.Hard, errors.New("no leader") })
 		faketime.Pass(30 * time.Second)
-		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.told()); d != "" {
+		if d := gocmp.Diff([]string{"10.0.0.1:80 false"}, w.takeReports()); d != "" {
 			w.tb.Error(d)
 		}
 	})
 }
 
-func TestBoundedAndSpread(t *testing.T) {
+func TestChecksAreBoundedAndSpread(t *testing.T) {
 	const n = 2000
 	var targets []health.Target
 	for i := range n {
 		targets = append(targets, target(i, health.TCP, true))
 	}
-	bubble(t, targets, func(w *world, _ *health.Scheduler) {
-		w.set(func() { w.takes = 500 * time.Millisecond })
+	withScheduler(t, targets, func(w *fakeRegistry, _ *health.Scheduler) {
+		w.set(func() { w.latency = 500 * time.Millisecond })
 		faketime.Pass(7500 * time.Millisecond)
 		w.set(func() {})
-		if w.most > 128 {
-			w.tb.Errorf("%d checks at once", w.most)
+		if w.maxRunning > 128 {
+			w.tb.Errorf("%d checks at once", w.maxRunning)
 		}
 		perSecond := map[int]int{}
-		for _, at := range w.asked {
+		for _, at := range w.checkTimes {
 			perSecond[int(at.Seconds())]++
 		}
-		if len(w.asked) < n/2 || len(perSecond) < 4 {
-			w.tb.Errorf("%d first checks in seconds %v, want them spread", len(w.asked), perSecond)
+		if len(w.checkTimes) < n/2 || len(perSecond) < 4 {
+			w.tb.Errorf("%d first checks in seconds %v, want them spread", len(w.checkTimes), perSecond)
 		}
 	})
 }
 
 // Recheck checks an unhealthy instance early, and a single pass restores it.
 func TestRecheck(t *testing.T) {
-	bubble(t, []health.Target{target(1, health.TCP, false), target(2, "NONE", false)}, func(w *world, s *health.Scheduler) {
+	withScheduler(t, []health.Target{target(1, health.TCP, false), target(2, "NONE", false)}, func(w *fakeRegistry, s *health.Scheduler) {
 		w.set(func() { w.verdict = health.Hard })
 		faketime.Pass(time.Minute)
 		n := w.count()
@@ -257,7 +257,7 @@ func TestRecheck(t *testing.T) {
 		faketime.Pass(time.Second)
 		s.Recheck(key, "10.0.0.1", 80)
 		faketime.Pass(10 * time.Millisecond)
-		if d := gocmp.Diff([]string{"10.0.0.1:80 true"}, w.told()); d != "" {
+		if d := gocmp.Diff([]string{"10.0.0.1:80 true"}, w.takeReports()); d != "" {
 			t.Error(d)
 		}
 		if s.Recheck(key, "10.0.0.2", 80) || s.Recheck(key, "10.0.0.3", 80) {

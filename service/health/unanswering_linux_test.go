@@ -9,7 +9,7 @@ import (
 
 // fullBacklogAddr returns an address whose accept queue is full, so that a new connection is
 // neither accepted nor refused.
-func unanswering(tb testing.TB) (addr string, ok bool) {
+func fullBacklogAddr(tb testing.TB) (addr string, ok bool) {
 	tb.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

@@ -4,4 +4,4 @@ package health_test
 
 import "testing"
 
-func unanswering(testing.TB) (addr string, ok bool) { return "", false }
+func fullBacklogAddr(testing.TB) (addr string, ok bool) { return "", false }

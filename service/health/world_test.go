@@ -16,27 +16,27 @@ import (
 )
 
 // fakeRegistry supplies the scheduler's Options, with a probe whose results the test controls.
-type world struct {
+type fakeRegistry struct {
 	tb    testing.TB
 	start time.Time
 
-	mu       sync.Mutex
-	targets  map[health.Key][]health.Target
-	switches health.Switches
-	foreign  bool
-	verdict  health.Verdict
-	reason   error // nil means a generic error
-	takes    time.Duration
-	refuse   error // returned by the next Report
-	asked    []time.Duration
-	running  int
-	most     int
-	reports  []string
+	mu         sync.Mutex
+	targets    map[health.Key][]health.Target
+	switches   health.Switches
+	notOwner   bool
+	verdict    health.Verdict
+	reason     error // nil means a generic error
+	latency    time.Duration
+	reportErr  error // returned by the next Report
+	checkTimes []time.Duration
+	running    int
+	maxRunning int
+	reports    []string
 }
 
-func newWorld(tb testing.TB) *world {
+func newFakeRegistry(tb testing.TB) *fakeRegistry {
 	tb.Helper()
-	return &world{
+	return &fakeRegistry{
 		tb: tb, start: time.Now(), targets: map[health.Key][]health.Target{}, verdict: health.Pass,
 		switches: health.Switches{
 			Check: true, Times: 3,
@@ -47,12 +47,12 @@ func newWorld(tb testing.TB) *world {
 	}
 }
 
-func (w *world) probe(ctx context.Context, _ *health.Target) health.Result {
+func (w *fakeRegistry) probe(ctx context.Context, _ *health.Target) health.Result {
 	w.mu.Lock()
-	w.asked = append(w.asked, time.Since(w.start))
+	w.checkTimes = append(w.checkTimes, time.Since(w.start))
 	w.running++
-	w.most = max(w.most, w.running)
-	takes := w.takes
+	w.maxRunning = max(w.maxRunning, w.running)
+	takes := w.latency
 	w.mu.Unlock()
 	select {
 	case <-time.After(takes):
@@ -67,7 +67,7 @@ func (w *world) probe(ctx context.Context, _ *health.Target) health.Result {
 	return health.Result{Verdict: w.verdict, Err: cmp.Or(w.reason, errors.New("no"))}
 }
 
-func (w *world) options() health.Options {
+func (w *fakeRegistry) options() health.Options {
 	return health.Options{
 		Services: func(yield func(health.Key) bool) {
 			w.mu.Lock()
@@ -86,8 +86,8 @@ func (w *world) options() health.Options {
 		Report: func(_ context.Context, t health.Target, healthy bool) error {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			if err := w.refuse; err != nil {
-				w.refuse = nil
+			if err := w.reportErr; err != nil {
+				w.reportErr = nil
 				return err
 			}
 			w.reports = append(w.reports, fmt.Sprintf("%s %v", t.Address, healthy))
@@ -101,7 +101,7 @@ func (w *world) options() health.Options {
 		Owns: func(string, uint16) bool {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			return !w.foreign
+			return !w.notOwner
 		},
 		Switches: func() health.Switches {
 			w.mu.Lock()
@@ -114,7 +114,7 @@ func (w *world) options() health.Options {
 }
 
 // set calls fn with the lock held.
-func (w *world) set(fn func()) {
+func (w *fakeRegistry) set(fn func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	fn()
@@ -122,21 +122,21 @@ func (w *world) set(fn func()) {
 
 // gaps returns the time of the first check and the milliseconds between checks, and clears the
 // history.
-func (w *world) gaps() (first time.Duration, gaps []int) {
+func (w *fakeRegistry) gaps() (first time.Duration, gaps []int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for i, at := range w.asked {
+	for i, at := range w.checkTimes {
 		if i == 0 {
 			first = at
 			continue
 		}
-		gaps = append(gaps, int((at - w.asked[i-1]).Milliseconds()))
+		gaps = append(gaps, int((at - w.checkTimes[i-1]).Milliseconds()))
 	}
-	w.asked = nil
+	w.checkTimes = nil
 	return first, gaps
 }
 
-func (w *world) told() []string {
+func (w *fakeRegistry) takeReports() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.reports
@@ -152,10 +152,10 @@ func target(i int, kind string, healthy bool) health.Target {
 }
 
 // withScheduler runs fn under fake time with a running scheduler for the targets.
-func bubble(t *testing.T, targets []health.Target, fn func(w *world, s *health.Scheduler)) {
+func withScheduler(t *testing.T, targets []health.Target, fn func(w *fakeRegistry, s *health.Scheduler)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeRegistry(t)
 		w.targets[key] = targets
 		s := health.New(w.options())
 		ctx, cancel := context.WithCancel(t.Context())
@@ -170,8 +170,8 @@ func bubble(t *testing.T, targets []health.Target, fn func(w *world, s *health.S
 	})
 }
 
-func (w *world) count() int {
+func (w *fakeRegistry) count() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.asked)
+	return len(w.checkTimes)
 }

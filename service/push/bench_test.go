@@ -16,7 +16,7 @@ func BenchmarkFanOut(b *testing.B) {
 	for _, subscribers := range []int{0, 1, 1000} {
 		b.Run(strconv.Itoa(subscribers), func(b *testing.B) {
 			b.ReportAllocs()
-			w := newWorld(b)
+			w := newFakeRegistry(b)
 			var all sync.WaitGroup
 			sink := sinkConn{&all}
 			o := w.options(0)

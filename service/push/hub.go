@@ -14,12 +14,12 @@ const (
 	Greeting = 500 * time.Millisecond
 	// perPushDelay and perByteDelay extend the batching window in proportion to a fan-out's size.
 	// They limit one topic to 20,000 pushes or 100 MB per second.
-	perPush = 50 * time.Microsecond
-	perByte = 10 * time.Nanosecond
+	perPushDelay = 50 * time.Microsecond
+	perByteDelay = 10 * time.Nanosecond
 	// maxWindow limits how far a large or slow fan-out extends the batching window.
-	longestWindow = 2 * time.Second
+	maxWindow = 2 * time.Second
 	// disabledPollInterval is how often the hub checks whether pushes were enabled again.
-	paused = time.Second
+	disabledPollInterval = time.Second
 )
 
 // Options configures a Hub. Subscribers and Render are required, and the other functions may be
@@ -62,15 +62,15 @@ type Hub struct {
 	wake  chan struct{}
 	tasks Pacer // runs the goroutines that send on attached connections
 
-	mu     sync.Mutex // guards the following fields
-	topics map[Topic]*topic
-	ready  []Topic // topics that await a worker, without duplicates
-	ended  bool
+	mu      sync.Mutex // guards the following fields
+	topics  map[Topic]*topicState
+	ready   []Topic // topics that await a worker, without duplicates
+	stopped bool
 
-	receipts sync.Map // Topic to *ackSet; entries are replaced with mu held
+	ackSets sync.Map // Topic to *ackSet; entries are replaced with mu held
 
-	links sync.RWMutex // guards conns
-	conns map[string]*link
+	connsMu sync.RWMutex // guards conns
+	conns   map[string]*outbox
 }
 
 // New returns a Hub. It pushes no changes until Run is called.
@@ -78,8 +78,8 @@ func New(o Options) *Hub {
 	return &Hub{
 		o:      o,
 		wake:   make(chan struct{}, 1),
-		topics: map[Topic]*topic{},
-		conns:  map[string]*link{},
+		topics: map[Topic]*topicState{},
+		conns:  map[string]*outbox{},
 	}
 }
 
@@ -87,10 +87,10 @@ func New(o Options) *Hub {
 func (h *Hub) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	for range max(2, runtime.GOMAXPROCS(0)) {
-		workers.Go(func() { h.work(ctx) })
+		workers.Go(func() { h.runWorker(ctx) })
 	}
 	workers.Wait()
-	h.end()
+	h.shutdown()
 	h.tasks.Wait()
 	return nil
 }
@@ -98,14 +98,14 @@ func (h *Hub) Run(ctx context.Context) error {
 // Attach registers c as the connection of subscriber id, and closes any previous connection. The
 // returned function detaches and closes c.
 func (h *Hub) Attach(id string, c Conn) (detach func()) {
-	l := &link{hub: h, id: id, conn: c}
-	h.links.Lock()
+	l := &outbox{hub: h, id: id, conn: c}
+	h.connsMu.Lock()
 	old := h.conns[id]
 	ended := h.conns == nil
 	if !ended {
 		h.conns[id] = l
 	}
-	h.links.Unlock()
+	h.connsMu.Unlock()
 	if old != nil {
 		old.close()
 	}
@@ -117,8 +117,8 @@ func (h *Hub) Attach(id string, c Conn) (detach func()) {
 
 // Connections returns the number of attached connections.
 func (h *Hub) Connections() int {
-	h.links.RLock()
-	defer h.links.RUnlock()
+	h.connsMu.RLock()
+	defer h.connsMu.RUnlock()
 	return len(h.conns)
 }
 
@@ -137,10 +137,10 @@ func (h *Hub) Backlog() (b Backlog) {
 		if t.dirty {
 			b.Dirty++
 		}
-		if t.dirty || len(t.late) > 0 {
+		if t.dirty || len(t.delayed) > 0 {
 			b.Topics++
 		}
-		b.Late += len(t.late)
+		b.Late += len(t.delayed)
 	}
 	return b
 }
@@ -153,33 +153,33 @@ func (h *Hub) Content(kind string, body []byte) *Content {
 // Tell queues m for an attached connection. It returns false if id is not attached. It also returns
 // false, and closes the connection, if the connection's queue is full.
 func (h *Hub) Tell(id string, m Message) bool {
-	l := h.link(id)
+	l := h.outboxOf(id)
 	if l == nil {
 		return false
 	}
-	return h.put(l, m)
+	return h.enqueue(l, m)
 }
 
-func (h *Hub) put(l *link, m Message) bool {
-	if l.put(m) {
+func (h *Hub) enqueue(l *outbox, m Message) bool {
+	if l.enqueue(m) {
 		return true
 	}
 	h.detach(l.id, l)
 	return false
 }
 
-func (h *Hub) link(id string) *link {
-	h.links.RLock()
-	defer h.links.RUnlock()
+func (h *Hub) outboxOf(id string) *outbox {
+	h.connsMu.RLock()
+	defer h.connsMu.RUnlock()
 	return h.conns[id]
 }
 
-func (h *Hub) detach(id string, l *link) {
-	h.links.Lock()
+func (h *Hub) detach(id string, l *outbox) {
+	h.connsMu.Lock()
 	if h.conns[id] == l {
 		delete(h.conns, id)
 	}
-	h.links.Unlock()
+	h.connsMu.Unlock()
 	l.close()
 }
 
@@ -198,14 +198,14 @@ func (h *Hub) send(id string, c Conn, m Message) {
 // Again schedules a new push, with the latest state, for a subscriber that did not receive m. It
 // ignores messages queued with Tell, which their sender must retry.
 func (h *Hub) Again(id string, m Message) {
-	if n, ok := m.Key.(news); ok {
-		h.later(n.topic, id, h.o.Retry)
+	if n, ok := m.Key.(topicKey); ok {
+		h.schedulePush(n.topic, id, h.o.Retry)
 	}
 }
 
-func (h *Hub) end() {
+func (h *Hub) shutdown() {
 	h.mu.Lock()
-	h.ended = true
+	h.stopped = true
 	for _, t := range h.topics {
 		t.stop()
 	}
@@ -213,10 +213,10 @@ func (h *Hub) end() {
 	h.ready = nil
 	h.mu.Unlock()
 
-	h.links.Lock()
+	h.connsMu.Lock()
 	all := h.conns
 	h.conns = nil
-	h.links.Unlock()
+	h.connsMu.Unlock()
 	for _, l := range all {
 		l.close()
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-func TestFirstChangeAtOnceThenCollected(t *testing.T) {
-	bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
+func TestFirstChangeIsImmediateThenBatched(t *testing.T) {
+	withHub(t, 50*time.Millisecond, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		a := topicOf("a")
 		r := &recorder{start: time.Now()}
@@ -27,7 +27,7 @@ func TestFirstChangeAtOnceThenCollected(t *testing.T) {
 		faketime.Pass(time.Second)
 		// A change at the very end of a window may be merged with the previous change or pushed
 		// separately, but is never late.
-		got := r.told()
+		got := r.received()
 		if len(got) < 4 || got[0] != "a[]1/1@0" || !strings.HasPrefix(got[len(got)-1], "a[]13/1@1") {
 			t.Errorf("notified %v", got)
 		}
@@ -37,14 +37,14 @@ func TestFirstChangeAtOnceThenCollected(t *testing.T) {
 		w.change(a)
 		h.Changed(a)
 		synctest.Wait()
-		if last := r.told()[len(r.told())-1]; last != "a[]14/1@1130" {
+		if last := r.received()[len(r.received())-1]; last != "a[]14/1@1130" {
 			t.Errorf("after a quiet time the change was pushed as %s", last)
 		}
 	})
 }
 
-func TestOneContentForAll(t *testing.T) {
-	bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
+func TestPayloadIsRenderedOnce(t *testing.T) {
+	withHub(t, 50*time.Millisecond, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		a := topicOf("a")
 		var all []*recorder
@@ -63,7 +63,7 @@ func TestOneContentForAll(t *testing.T) {
 		h.Changed(a)
 		synctest.Wait()
 		for i, r := range all {
-			want(t, r.told(), fmt.Sprintf("a[%s]1/%d@0", []string{"", "x"}[i%2], []int{1, 1, 0}[i%3]))
+			checkReceived(t, r.received(), fmt.Sprintf("a[%s]1/%d@0", []string{"", "x"}[i%2], []int{1, 1, 0}[i%3]))
 		}
 		if w.renders != 4 {
 			t.Errorf("rendered %d times, want once per clusters and form: 4", w.renders)
@@ -75,7 +75,7 @@ func TestOneContentForAll(t *testing.T) {
 }
 
 func TestSeveralClustersOfOneTopic(t *testing.T) {
-	bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
+	withHub(t, 50*time.Millisecond, func(w *fakeRegistry, h *push.Hub) {
 		a := topicOf("a")
 		r := &recorder{start: time.Now(), block: make(chan struct{})}
 		defer h.Attach("c1", r)()
@@ -88,12 +88,12 @@ func TestSeveralClustersOfOneTopic(t *testing.T) {
 		}
 		close(r.block)
 		synctest.Wait()
-		want(w.t, r.told(), "a[x]1/1@3000", "a[x,y]3/1@3000", "a[x]3/1@3000")
+		checkReceived(w.t, r.received(), "a[x]1/1@3000", "a[x,y]3/1@3000", "a[x]3/1@3000")
 	})
 }
 
-func TestNewSubscriptionIsToldOnce(t *testing.T) {
-	bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
+func TestNewSubscriberGetsOneInitialPush(t *testing.T) {
+	withHub(t, 50*time.Millisecond, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		a := topicOf("a")
 		r1, r2, r3 := &recorder{start: time.Now()}, &recorder{start: time.Now()}, &recorder{start: time.Now()}
@@ -111,9 +111,9 @@ func TestNewSubscriptionIsToldOnce(t *testing.T) {
 		if got := h.Backlog(); got != (push.Backlog{}) {
 			t.Errorf("pending is %+v after all pushes", got)
 		}
-		want(t, r1.told(), "a[]0/0@500")
-		want(t, r2.told(), "a[]0/0@500") // shares the first subscriber's timer
-		want(t, r3.told())
+		checkReceived(t, r1.received(), "a[]0/0@500")
+		checkReceived(t, r2.received(), "a[]0/0@500") // shares the first subscriber's timer
+		checkReceived(t, r3.received())
 
 		// A push to all subscribers replaces the initial push.
 		r4 := &recorder{start: time.Now()}
@@ -123,12 +123,12 @@ func TestNewSubscriptionIsToldOnce(t *testing.T) {
 		w.change(a)
 		h.Changed(a)
 		faketime.Pass(time.Second)
-		want(t, r4.told(), "a[]1/0@0")
+		checkReceived(t, r4.received(), "a[]1/0@0")
 	})
 }
 
-func TestSlowConnectionHoldsNobodyUp(t *testing.T) {
-	bubble(t, 0, func(w *world, h *push.Hub) {
+func TestSlowConnectionDoesNotBlockOthers(t *testing.T) {
+	withHub(t, 0, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		a, b := topicOf("a"), topicOf("b")
 		slow := &recorder{start: time.Now(), block: make(chan struct{})}
@@ -146,18 +146,18 @@ func TestSlowConnectionHoldsNobodyUp(t *testing.T) {
 				synctest.Wait()
 			}
 		}
-		if got := len(fast.told()); got != 200 {
+		if got := len(fast.received()); got != 200 {
 			t.Errorf("the fast connection was notified %d times, want 200", got)
 		}
 		close(slow.block)
 		synctest.Wait()
 		// The blocked message arrives first, followed by the latest state of each topic.
-		want(t, slow.told(), "a[]1/1@0", "b[]100/1@0", "a[]100/1@0")
+		checkReceived(t, slow.received(), "a[]1/1@0", "b[]100/1@0", "a[]100/1@0")
 	})
 }
 
-func TestSwitchedOffKeepsWhatChanged(t *testing.T) {
-	bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
+func TestChangesArePushedAfterReenabling(t *testing.T) {
+	withHub(t, 50*time.Millisecond, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		a := topicOf("a")
 		r := &recorder{start: time.Now()}
@@ -167,7 +167,7 @@ func TestSwitchedOffKeepsWhatChanged(t *testing.T) {
 		w.change(a)
 		h.Changed(a)
 		faketime.Pass(2500 * time.Millisecond)
-		want(t, r.told())
+		checkReceived(t, r.received())
 		if got, want := h.Backlog(), (push.Backlog{Topics: 1, Dirty: 1}); got != want {
 			t.Errorf("pending is %+v, want %+v", got, want)
 		}
@@ -175,12 +175,12 @@ func TestSwitchedOffKeepsWhatChanged(t *testing.T) {
 		w.off = false
 		w.mu.Unlock()
 		faketime.Pass(time.Second)
-		want(t, r.told(), "a[]1/1@3000")
+		checkReceived(t, r.received(), "a[]1/1@3000")
 	})
 }
 
-func TestRefusedIsTriedAgain(t *testing.T) {
-	bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
+func TestFailedPushIsRetried(t *testing.T) {
+	withHub(t, 50*time.Millisecond, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		a := topicOf("a")
 		r := &recorder{start: time.Now(), fail: 2}
@@ -191,8 +191,8 @@ func TestRefusedIsTriedAgain(t *testing.T) {
 		w.change(a)
 		h.Changed(a)
 		faketime.Pass(5 * time.Second)
-		want(t, r.told(), "a[]1/0@2000")
-		want(t, other.told(), "a[]1/0@0")
+		checkReceived(t, r.received(), "a[]1/0@2000")
+		checkReceived(t, other.received(), "a[]1/0@0")
 		c := w.stats.Read(true)
 		if c.Total != 4 || c.Failed != 2 {
 			t.Errorf("counted %+v, want 4 sent and 2 failed", c)
@@ -207,7 +207,7 @@ func TestRefusedIsTriedAgain(t *testing.T) {
 }
 
 func TestAttachAgainAndDetach(t *testing.T) {
-	bubble(t, 0, func(w *world, h *push.Hub) {
+	withHub(t, 0, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		a := topicOf("a")
 		w.subscribe(a, "c", "")
@@ -220,12 +220,12 @@ func TestAttachAgainAndDetach(t *testing.T) {
 		detachFirst() // must not detach the second connection
 		h.Changed(a)
 		synctest.Wait()
-		want(t, second.told(), "a[]0/1@0")
+		checkReceived(t, second.received(), "a[]0/1@0")
 		if !h.Tell("c", push.Message{Key: "k", Content: h.Content("x", []byte("hello"))}) {
 			t.Error("Tell to an attached connection was refused")
 		}
 		synctest.Wait()
-		want(t, second.told(), "a[]0/1@0", "hello@0")
+		checkReceived(t, second.received(), "a[]0/1@0", "hello@0")
 		detachSecond()
 		if !second.closed || h.Connections() != 0 {
 			t.Error("the connection is not gone after detach")
@@ -236,8 +236,8 @@ func TestAttachAgainAndDetach(t *testing.T) {
 	})
 }
 
-func TestTooFarBehindIsClosed(t *testing.T) {
-	bubble(t, 0, func(w *world, h *push.Hub) {
+func TestFullQueueClosesConnection(t *testing.T) {
+	withHub(t, 0, func(w *fakeRegistry, h *push.Hub) {
 		t := w.t
 		slow := &recorder{start: time.Now(), block: make(chan struct{})}
 		defer close(slow.block)
@@ -256,7 +256,7 @@ func TestTooFarBehindIsClosed(t *testing.T) {
 }
 
 func TestSeqGrows(t *testing.T) {
-	h := push.New(newWorld(t).options(0))
+	h := push.New(newFakeRegistry(t).options(0))
 	last := int64(0)
 	for range 1000 {
 		c := h.Content("", nil)

@@ -10,29 +10,29 @@ const maxPending = 20_000
 
 // outbox is an attached connection with its message queue, which holds at most one message per key.
 // A sender goroutine runs only while there are messages.
-type link struct {
+type outbox struct {
 	hub  *Hub
 	id   string
 	conn Conn
 
-	mu      sync.Mutex // guards the following fields
-	first   Message    // head of the queue; usually the only message, which avoids the map
-	order   []any
-	waiting map[any]*Content
-	busy    bool
-	closed  bool
+	mu       sync.Mutex // guards the following fields
+	first    Message    // head of the queue; usually the only message, which avoids the map
+	order    []any
+	waiting  map[any]*Content
+	draining bool
+	closed   bool
 }
 
 // enqueue queues m, replacing any queued message with the same key. It returns false if the
 // connection is closed or its queue is full.
-func (l *link) put(m Message) bool {
+func (l *outbox) enqueue(m Message) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
 		return false
 	}
-	if !l.busy {
-		l.first, l.busy = m, true
+	if !l.draining {
+		l.first, l.draining = m, true
 		l.hub.tasks.Go(l.drain)
 		return true
 	}
@@ -54,7 +54,7 @@ func (l *link) put(m Message) bool {
 }
 
 // drain sends messages until the queue is empty.
-func (l *link) drain() {
+func (l *outbox) drain() {
 	for {
 		m, ok := l.next()
 		if !ok {
@@ -64,7 +64,7 @@ func (l *link) drain() {
 	}
 }
 
-func (l *link) next() (Message, bool) {
+func (l *outbox) next() (Message, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m := l.first; m.Content != nil && !l.closed {
@@ -72,7 +72,7 @@ func (l *link) next() (Message, bool) {
 		return m, true
 	}
 	if len(l.order) == 0 || l.closed {
-		l.busy, l.order, l.waiting = false, nil, nil // an idle connection holds no buffers
+		l.draining, l.order, l.waiting = false, nil, nil // an idle connection holds no buffers
 		return Message{}, false
 	}
 	key := l.order[0]
@@ -83,7 +83,7 @@ func (l *link) next() (Message, bool) {
 	return Message{Key: key, Content: c}, true
 }
 
-func (l *link) close() {
+func (l *outbox) close() {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()

@@ -22,7 +22,7 @@ func TestWindowGrowsWithTheLoad(t *testing.T) {
 		{"beyond the limit", 500, 500_000, "2000"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble(t, 50*time.Millisecond, func(w *world, h *push.Hub) {
+			withHub(t, 50*time.Millisecond, func(w *fakeRegistry, h *push.Hub) {
 				a := topicOf(strings.Repeat("a", c.size)) // the body starts with the topic name
 				r := &recorder{start: time.Now()}
 				defer h.Attach("0", r)()
@@ -38,11 +38,11 @@ func TestWindowGrowsWithTheLoad(t *testing.T) {
 					faketime.Pass(10 * time.Millisecond)
 				}
 				faketime.Pass(5 * time.Second)
-				got := r.told()
+				got := r.received()
 				for i := range got {
 					got[i] = got[i][c.size:]
 				}
-				want(w.t, got, "[]1/1@0", "[]3/1@"+c.second)
+				checkReceived(w.t, got, "[]1/1@0", "[]3/1@"+c.second)
 			})
 		})
 	}

@@ -47,7 +47,7 @@ type Content struct {
 	// Empty is true if the payload lists no instances.
 	Empty bool
 
-	receipts *receipts // nil unless acknowledgments are being tracked
+	acks *ackSet // nil unless acknowledgments are being tracked
 
 	once sync.Once
 	wire []byte

@@ -6,7 +6,7 @@ import (
 )
 
 // sendsPerYield is how many sends a Pacer starts before it yields the processor.
-const stride = 16
+const sendsPerYield = 16
 
 // Pacer starts the sends of a fan-out a few at a time. If thousands started together, each would
 // need a stack and a buffer, and gRPC would flush the first only after the last had run. Each send
@@ -27,25 +27,25 @@ func (p *Pacer) Go(send func()) {
 	p.queue = append(p.queue, send)
 	if !p.busy {
 		p.busy = true
-		p.running.Go(p.start)
+		p.running.Go(p.dispatch)
 	}
 }
 
 // Wait waits until all sends have returned.
 func (p *Pacer) Wait() { p.running.Wait() }
 
-func (p *Pacer) start() {
-	for sends := p.take(); sends != nil; sends = p.take() {
+func (p *Pacer) dispatch() {
+	for sends := p.takeAll(); sends != nil; sends = p.takeAll() {
 		for i, send := range sends {
 			p.running.Go(send)
-			if i%stride == 0 {
+			if i%sendsPerYield == 0 {
 				runtime.Gosched()
 			}
 		}
 	}
 }
 
-func (p *Pacer) take() (sends []func()) {
+func (p *Pacer) takeAll() (sends []func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	sends, p.queue, p.busy = p.queue, nil, p.queue != nil

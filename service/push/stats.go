@@ -7,17 +7,17 @@ import (
 
 // Stats counts pushes to SDKs. It is safe for concurrent use.
 type Stats struct {
-	mu    sync.Mutex // guards the following fields
-	since Counts     // counts since the last reset
-	ever  Counts
-	last  [lately]failures // ring buffer with one slot per minute
+	mu             sync.Mutex // guards the following fields
+	sinceReset     Counts     // counts since the last reset
+	total          Counts
+	recentFailures [recentMinutes]minuteFailures // ring buffer with one slot per minute
 }
 
 // recentMinutes is how many minutes a failure counts as recent.
-const lately = 5
+const recentMinutes = 5
 
 // minuteFailures is the number of failures in one Unix minute.
-type failures struct{ minute, count int64 }
+type minuteFailures struct{ minute, count int64 }
 
 // Counts is a snapshot of Stats.
 type Counts struct {
@@ -62,9 +62,9 @@ func (s *Stats) Failed() {
 	minute := time.Now().Unix() / 60
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := &s.last[minute%lately]
+	f := &s.recentFailures[minute%recentMinutes]
 	if f.minute != minute {
-		*f = failures{minute: minute}
+		*f = minuteFailures{minute: minute}
 	}
 	f.count++
 }
@@ -74,8 +74,8 @@ func (s *Stats) FailedLately() (n int64) {
 	minute := time.Now().Unix() / 60
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, f := range s.last {
-		if minute-f.minute < lately {
+	for _, f := range s.recentFailures {
+		if minute-f.minute < recentMinutes {
 			n += f.count
 		}
 	}
@@ -90,7 +90,7 @@ func (s *Stats) Acked(cost time.Duration) {
 func (s *Stats) add(d Counts) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, c := range []*Counts{&s.since, &s.ever} {
+	for _, c := range []*Counts{&s.sinceReset, &s.total} {
 		c.Total += d.Total
 		c.Empty += d.Empty
 		c.Failed += d.Failed
@@ -104,9 +104,9 @@ func (s *Stats) add(d Counts) {
 func (s *Stats) Read(reset bool) Counts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.since
+	c := s.sinceReset
 	if reset {
-		s.since = Counts{}
+		s.sinceReset = Counts{}
 	}
 	return c
 }
@@ -116,5 +116,5 @@ func (s *Stats) Read(reset bool) Counts {
 func (s *Stats) Ever() Counts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ever
+	return s.total
 }

@@ -6,24 +6,24 @@ import (
 )
 
 // topicState is the state of a topic with a pending or recent push. Idle topics have no state.
-type topic struct {
-	dirty   bool        // changed since the last fan-out started
-	queued  bool        // in Hub.ready
-	busy    bool        // a fan-out is running or its batching window is open
-	window  *time.Timer // ends the batching window
-	late    map[string]struct{}
-	due     bool        // the delay of the subscribers in delayed has passed
-	waiting *time.Timer // sets due
+type topicState struct {
+	dirty       bool        // changed since the last fan-out started
+	queued      bool        // in Hub.ready
+	busy        bool        // a fan-out is running or its batching window is open
+	windowTimer *time.Timer // ends the batching window
+	delayed     map[string]struct{}
+	due         bool        // the delay of the subscribers in delayed has passed
+	delayTimer  *time.Timer // sets due
 
 	next, current *Change // the changes behind the next and the running fan-out; may be nil
 }
 
-func (t *topic) stop() {
-	if t.window != nil {
-		t.window.Stop()
+func (t *topicState) stop() {
+	if t.windowTimer != nil {
+		t.windowTimer.Stop()
 	}
-	if t.waiting != nil {
-		t.waiting.Stop()
+	if t.delayTimer != nil {
+		t.delayTimer.Stop()
 	}
 }
 
@@ -34,56 +34,56 @@ func (h *Hub) Changed(t Topic) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s := h.topic(t); s != nil {
+	if s := h.ensureTopic(t); s != nil {
 		if !s.dirty {
 			s.next = &Change{t, time.Now(), h.o.Notified}
 		}
 		s.dirty = true
-		h.offer(t, s)
+		h.enqueueIfDue(t, s)
 	}
 }
 
 // Subscribed schedules the initial push for a new subscriber after the Greeting delay. An earlier
 // push to all subscribers replaces it.
-func (h *Hub) Subscribed(t Topic, id string) { h.later(t, id, Greeting) }
+func (h *Hub) Subscribed(t Topic, id string) { h.schedulePush(t, id, Greeting) }
 
 // schedulePush schedules a push to one subscriber after delay. Subscribers that wait for the same
 // topic share the earliest subscriber's timer.
-func (h *Hub) later(t Topic, id string, delay time.Duration) {
+func (h *Hub) schedulePush(t Topic, id string, delay time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := h.topic(t)
+	s := h.ensureTopic(t)
 	if s == nil {
 		return
 	}
-	if s.late == nil {
-		s.late = map[string]struct{}{}
+	if s.delayed == nil {
+		s.delayed = map[string]struct{}{}
 	}
-	s.late[id] = struct{}{}
-	if s.waiting == nil {
-		s.waiting = time.AfterFunc(delay, func() { h.fallDue(t, s) })
+	s.delayed[id] = struct{}{}
+	if s.delayTimer == nil {
+		s.delayTimer = time.AfterFunc(delay, func() { h.markDue(t, s) })
 	}
 }
 
-func (h *Hub) fallDue(t Topic, s *topic) {
+func (h *Hub) markDue(t Topic, s *topicState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.topics[t] != s {
 		return // the state was dropped meanwhile
 	}
-	s.waiting, s.due = nil, len(s.late) > 0
-	h.offer(t, s)
+	s.delayTimer, s.due = nil, len(s.delayed) > 0
+	h.enqueueIfDue(t, s)
 }
 
 // ensureTopic returns the state of t, creating it if necessary. It returns nil after the hub has
 // stopped. h.mu must be held.
-func (h *Hub) topic(t Topic) *topic {
-	if h.ended {
+func (h *Hub) ensureTopic(t Topic) *topicState {
+	if h.stopped {
 		return nil
 	}
 	s := h.topics[t]
 	if s == nil {
-		s = &topic{}
+		s = &topicState{}
 		h.topics[t] = s
 	}
 	return s
@@ -91,19 +91,19 @@ func (h *Hub) topic(t Topic) *topic {
 
 // enqueueIfDue queues t for a worker if a push is due and t is not busy. It drops the state of an
 // idle topic. h.mu must be held.
-func (h *Hub) offer(t Topic, s *topic) {
+func (h *Hub) enqueueIfDue(t Topic, s *topicState) {
 	switch {
-	case h.ended || s.queued || s.busy:
+	case h.stopped || s.queued || s.busy:
 	case s.dirty || s.due:
 		s.queued = true
 		h.ready = append(h.ready, t)
-		h.signal()
-	case s.waiting == nil:
+		h.wakeWorker()
+	case s.delayTimer == nil:
 		delete(h.topics, t)
 	}
 }
 
-func (h *Hub) signal() {
+func (h *Hub) wakeWorker() {
 	select {
 	case h.wake <- struct{}{}:
 	default:
@@ -111,8 +111,8 @@ func (h *Hub) signal() {
 }
 
 // runWorker fans out ready topics until ctx is canceled.
-func (h *Hub) work(ctx context.Context) {
-	var f fan
+func (h *Hub) runWorker(ctx context.Context) {
+	var f fanOut
 	for {
 		select {
 		case <-ctx.Done():
@@ -120,7 +120,7 @@ func (h *Hub) work(ctx context.Context) {
 		case <-h.wake:
 		}
 		for ctx.Err() == nil {
-			t, s, only, ok := h.take()
+			t, s, only, ok := h.takeReady()
 			if !ok {
 				break
 			}
@@ -128,19 +128,19 @@ func (h *Hub) work(ctx context.Context) {
 			var load time.Duration
 			if only == nil || len(only) > 0 {
 				f.change = s.current
-				load = f.out(h, t, only)
+				load = f.run(h, t, only)
 			}
 			if only != nil { // initial pushes and retries must not delay the next change
 				load = min(load, h.o.Window)
 			}
-			h.settle(t, s, h.window(load, time.Since(began)))
+			h.openWindow(t, s, h.batchWindow(load, time.Since(began)))
 		}
 	}
 }
 
 // takeReady dequeues the next ready topic. only is the set of subscribers to notify: nil means all,
 // and it is empty while pushes are disabled.
-func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
+func (h *Hub) takeReady() (t Topic, s *topicState, only map[string]struct{}, ok bool) {
 	on := h.o.Enabled == nil || h.o.Enabled()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -149,7 +149,7 @@ func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
 	}
 	t = h.ready[0]
 	if h.ready = h.ready[1:]; len(h.ready) > 0 {
-		h.signal() // wake another worker for the rest
+		h.wakeWorker() // wake another worker for the rest
 	} else {
 		h.ready = nil
 	}
@@ -159,13 +159,13 @@ func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
 		return t, s, map[string]struct{}{}, true
 	}
 	if !s.dirty {
-		only = s.late
+		only = s.delayed
 	}
-	if s.waiting != nil {
-		s.waiting.Stop()
-		s.waiting = nil
+	if s.delayTimer != nil {
+		s.delayTimer.Stop()
+		s.delayTimer = nil
 	}
-	s.dirty, s.due, s.late = false, false, nil
+	s.dirty, s.due, s.delayed = false, false, nil
 	s.current, s.next = s.next, nil
 	return t, s, only, true
 }
@@ -173,81 +173,81 @@ func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
 // batchWindow returns how long to batch changes after a fan-out. Connections send after the fan-out
 // returns, so its load extends the window. A slow fan-out also extends it, up to maxWindow, so that
 // fan-outs use at most a third of the time.
-func (h *Hub) window(load, took time.Duration) time.Duration {
+func (h *Hub) batchWindow(load, took time.Duration) time.Duration {
 	switch {
 	case h.o.Enabled != nil && !h.o.Enabled():
-		return paused
+		return disabledPollInterval
 	case load == 0:
 		return 0
 	default:
-		return max(h.o.Window, min(max(load.Truncate(time.Millisecond), 2*took), longestWindow))
+		return max(h.o.Window, min(max(load.Truncate(time.Millisecond), 2*took), maxWindow))
 	}
 }
 
 // openWindow keeps t busy for the batching window, and then queues it again if a push is due.
-func (h *Hub) settle(t Topic, s *topic, window time.Duration) {
-	cooled := func() {
+func (h *Hub) openWindow(t Topic, s *topicState, window time.Duration) {
+	closeWindow := func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		s.busy = false
-		h.offer(t, s)
+		h.enqueueIfDue(t, s)
 	}
 	if window <= 0 {
-		cooled()
+		closeWindow()
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.ended {
-		s.window = time.AfterFunc(window, cooled)
+	if !h.stopped {
+		s.windowTimer = time.AfterFunc(window, closeWindow)
 	}
 }
 
 // fanOut holds a worker's reusable buffers.
-type fan struct {
+type fanOut struct {
 	change   *Change
 	subs     []Subscriber
-	messages map[view]Message
-	receipts *receipts
+	messages map[audience]Message
+	acks     *ackSet
 }
 
 // audience identifies the subscribers of a topic that receive the same payload.
-type view struct {
-	clusters, consumer string
-	unsaid, hidden     bool
-	form               Form
+type audience struct {
+	clusters, consumer   string
+	omitClusters, hidden bool
+	form                 Form
 }
 
 // topicKey is the Message.Key of a topic push. It includes the clusters, because a connection may
 // subscribe to a topic with several cluster lists.
-type news struct {
+type topicKey struct {
 	topic    Topic
 	clusters string
 }
 
 // run pushes t to its subscribers, restricted to only unless that is nil. It returns the total load
 // of the pushes.
-func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (load time.Duration) {
+func (f *fanOut) run(h *Hub, t Topic, only map[string]struct{}) (load time.Duration) {
 	f.subs = h.o.Subscribers(t, f.subs[:0])
 	if len(f.subs) == 0 {
 		return 0
 	}
 	if f.messages == nil {
-		f.messages = map[view]Message{}
+		f.messages = map[audience]Message{}
 	}
-	f.receipts = h.receiptsOf(t) // before rendering, so that an acknowledgment implies the tracked state
+	f.acks = h.ackSetOf(t) // before rendering, so that an acknowledgment implies the tracked state
 	for _, s := range f.subs {
 		if only != nil {
 			if _, ok := only[s.ID]; !ok {
 				continue
 			}
 		}
-		if l := h.link(s.ID); l != nil {
-			m := f.message(h, t, view{s.Clusters, s.Consumer, s.Unsaid, s.Hidden, Stream})
-			h.put(l, m)
+		if l := h.outboxOf(s.ID); l != nil {
+			m := f.message(h, t, audience{s.Clusters, s.Consumer, s.Unsaid, s.Hidden, Stream})
+			h.enqueue(l, m)
 			load += m.load()
 		} else if c := h.peer(s.ID); c != nil {
-			m := f.message(h, t, view{s.Clusters, s.Consumer, false, s.Hidden, Datagram})
+			m := f.message(h, t, audience{s.Clusters, s.Consumer, false, s.Hidden, Datagram})
 			h.send(s.ID, c, m)
 			load += m.load()
 		}
@@ -258,15 +258,15 @@ func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (load time.Duration
 }
 
 // load returns how much one push of c adds to the batching window.
-func (c *Content) load() time.Duration { return perPush + time.Duration(len(c.Body))*perByte }
+func (c *Content) load() time.Duration { return perPushDelay + time.Duration(len(c.Body))*perByteDelay }
 
 // message returns the message for an audience, rendering it once per fan-out.
-func (f *fan) message(h *Hub, t Topic, v view) Message {
+func (f *fanOut) message(h *Hub, t Topic, v audience) Message {
 	m, ok := f.messages[v]
 	if !ok {
-		kind, body := h.o.Render(t, Subscriber{Clusters: v.clusters, Consumer: v.consumer, Unsaid: v.unsaid, Hidden: v.hidden}, v.form)
-		m = Message{Key: news{t, v.clusters}, Content: h.Content(kind, body)}
-		m.receipts = f.receipts
+		kind, body := h.o.Render(t, Subscriber{Clusters: v.clusters, Consumer: v.consumer, Unsaid: v.omitClusters, Hidden: v.hidden}, v.form)
+		m = Message{Key: topicKey{t, v.clusters}, Content: h.Content(kind, body)}
+		m.acks = f.acks
 		m.Empty = h.o.Empty != nil && h.o.Empty(body)
 		m.Change = f.change
 		f.messages[v] = m

@@ -17,7 +17,7 @@ import (
 )
 
 // fakeRegistry supplies the hub's Options in tests.
-type world struct {
+type fakeRegistry struct {
 	t       testing.TB
 	stats   *push.Stats
 	mu      sync.Mutex
@@ -28,19 +28,19 @@ type world struct {
 	peers   map[string]*recorder
 }
 
-func (w *world) subscribe(t push.Topic, id, clusters string) {
+func (w *fakeRegistry) subscribe(t push.Topic, id, clusters string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.subs[t] = append(w.subs[t], push.Subscriber{ID: id, Clusters: clusters})
 }
 
-func (w *world) change(t push.Topic) {
+func (w *fakeRegistry) change(t push.Topic) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.version[t]++
 }
 
-func (w *world) options(window time.Duration) push.Options {
+func (w *fakeRegistry) options(window time.Duration) push.Options {
 	return push.Options{
 		Window: window,
 		Retry:  time.Second,
@@ -73,9 +73,9 @@ func (w *world) options(window time.Duration) push.Options {
 	}
 }
 
-func newWorld(tb testing.TB) *world {
+func newFakeRegistry(tb testing.TB) *fakeRegistry {
 	tb.Helper()
-	return &world{t: tb, stats: &push.Stats{}, subs: map[push.Topic][]push.Subscriber{}, version: map[push.Topic]int{}, peers: map[string]*recorder{}}
+	return &fakeRegistry{t: tb, stats: &push.Stats{}, subs: map[push.Topic][]push.Subscriber{}, version: map[push.Topic]int{}, peers: map[string]*recorder{}}
 }
 
 // recorder is a connection that records each message with its time.
@@ -109,7 +109,7 @@ func (r *recorder) Close() {
 	r.closed = true
 }
 
-func (r *recorder) told() []string {
+func (r *recorder) received() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.got)
@@ -120,10 +120,10 @@ func topicOf(name string) push.Topic {
 }
 
 // withHub runs fn under fake time with a running hub.
-func bubble(t *testing.T, window time.Duration, fn func(w *world, h *push.Hub)) {
+func withHub(t *testing.T, window time.Duration, fn func(w *fakeRegistry, h *push.Hub)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
+		w := newFakeRegistry(t)
 		h := push.New(w.options(window))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
@@ -136,7 +136,7 @@ func bubble(t *testing.T, window time.Duration, fn func(w *world, h *push.Hub)) 
 	})
 }
 
-func want(tb testing.TB, got []string, want ...string) {
+func checkReceived(tb testing.TB, got []string, want ...string) {
 	tb.Helper()
 	if d := cmp.Diff(want, got); d != "" {
 		tb.Errorf("notified (-want +got):\n%s", d)
