@@ -33,15 +33,15 @@ type replication struct {
 	Spread
 
 	self   string
-	paused func() bool // Options.Paused
+	paused func() bool // see Options.Paused
 	log    *slog.Logger
 	index  *distro.Index[*registration]
 	beats  *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
 	unreachable atomic.Pointer[[]string] // addresses of the unreachable members
-	partitioned atomic.Int64             // when this node last may have been partitioned from a member, in unix ms
+	partitioned atomic.Int64             // when this node last may have been partitioned from a member, in Unix ms
 	incomplete  atomic.Int64             // like partitioned, but only within maxIncompleteWindow of the member's last response
-	isolated    atomic.Int64             // when this node last may have been partitioned from all members, in unix ms
+	isolated    atomic.Int64             // when this node last may have been partitioned from all members, in Unix ms
 }
 
 // Replicate enables replication of ephemeral instances. Call it once, before Run and before any

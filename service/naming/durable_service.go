@@ -185,7 +185,7 @@ func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
 	switch {
 	case !gone:
 		return nil
-	case remaining > 0: // the check came early
+	case remaining > 0: // not expired yet; check again when it is
 		s.wheel.scheduleCleanup(k, now+remaining)
 		return nil
 	case !s.o.Leads():

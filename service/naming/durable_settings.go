@@ -70,7 +70,7 @@ type Checker struct {
 	Expect  int    // HTTP: stored and displayed, but unused, as in Nacos
 	User    string // MYSQL
 	Pwd     string // MYSQL
-	Cmd     string // MYSQL; the command of other types
+	Cmd     string // MYSQL: the statement; GRPC: the service name
 }
 
 type checkerJSON struct {

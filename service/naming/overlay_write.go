@@ -354,7 +354,7 @@ func (s *Service) dueOverlays(k Key, now int64) (rows []persistence.Overlay) {
 			rows = append(rows, o.row(ok))
 		case due: // this node may be the leader by then
 			next = now + cleanupRetryMillis
-		case o.expiredAt != 0 && next == 0: // the check came early
+		case o.expiredAt != 0 && next == 0: // not expired yet; check again when it is
 			next = o.expiredAt + s.cleanMetaAfter
 		}
 	}

@@ -198,7 +198,7 @@ func (e *entry) revive() {
 // replaceInstance makes in the reported instance of g. client.mu and entry.mu must be held.
 func (r *Registry) replaceInstance(g *registration, in *Instance, now int64) {
 	old := g.reported
-	if moved := old.IP != in.IP || old.Port != in.Port; moved { // possible only for a connection
+	if moved := old.IP != in.IP || old.Port != in.Port; moved { // only a connection can change the address
 		g.entry.removeRegistration(g)
 		defer g.entry.insert(g)
 	}

@@ -37,7 +37,7 @@ type Options struct {
 	// Paused reports whether the process was suspended recently. It may be nil.
 	Paused func() bool
 
-	Expire             bool          // remove instances whose beats stop
+	Expire             bool          // remove instances whose heartbeats stop
 	ClientExpired      time.Duration // idle limit of an HTTP client, and how long the clients of an unreachable node are kept
 	CleanEmptyInterval time.Duration
 	CleanEmptyAfter    time.Duration

@@ -81,7 +81,7 @@ func ignoreSwitch(*Switches, string) (string, error) { return "", nil }
 
 // setters is the table of the switches that can be set.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // a read-only table
 var setters = map[string]setter{
 	"distroThreshold":    setDistroThreshold,
 	"clientBeatInterval": setLong(func(s *Switches) *int64 { return &s.BeatInterval }, 0, ""),
@@ -237,7 +237,7 @@ func (s *Service) applySwitch(op persistence.SetSwitch) {
 }
 
 // statuses lists the server states that an operator can force.
-var statuses = []string{"UP", "DOWN", "STARTING", "PAUSED", "WRITE_ONLY", "READ_ONLY"} //nolint:gochecknoglobals // a table
+var statuses = []string{"UP", "DOWN", "STARTING", "PAUSED", "WRITE_ONLY", "READ_ONLY"} //nolint:gochecknoglobals // a read-only table
 
 // Status returns the server state that an operator has forced. Otherwise it returns DOWN during the
 // initial load, and UP after it.
