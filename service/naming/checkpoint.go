@@ -97,13 +97,13 @@ func (m *Memory) handleChange(client string, keys []Key) {
 func (m *Memory) Run(ctx context.Context) error {
 	m.tracking.Store(true)
 	m.write(!m.resume())
-	alive := time.NewTicker(checkpointIdleInterval)
-	defer alive.Stop()
+	idle := time.NewTicker(checkpointIdleInterval)
+	defer idle.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-alive.C:
+		case <-idle.C:
 		case <-m.wake:
 		}
 		m.write(false)
@@ -170,10 +170,10 @@ func (m *Memory) takeDirty() map[publicationKey]struct{} {
 }
 
 // notesFor yields the current notes of the given publications.
-func (m *Memory) notesFor(some map[publicationKey]struct{}) iter.Seq2[string, []byte] {
+func (m *Memory) notesFor(keys map[publicationKey]struct{}) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		buf := make([]byte, 0, typicalNoteSize)
-		for p := range some {
+		for p := range keys {
 			if !yield(recordID(p.client, slotKey{p.key, 0}), m.s.encodeNote(buf, p)) {
 				return
 			}

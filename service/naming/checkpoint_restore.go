@@ -34,7 +34,7 @@ func (m *Memory) Recall() {
 	wg.Wait()
 	count, bad, shared := 0, 0, false
 	for _, r := range all {
-		count, bad, shared = count+r.count, bad+r.bad, shared || r.fromCluster
+		count, bad, shared = count+r.count, bad+r.failures, shared || r.fromCluster
 	}
 	if bad > 0 {
 		m.s.o.Log.Warn("failed to restore some saved ephemeral instances", "file", m.path, "count", bad)
@@ -57,8 +57,8 @@ type restorer struct {
 	names  string // the current service, as encoded in a note's key
 	key    Key    // the current service, decoded
 
-	count, bad  int
-	fromCluster bool // the file was written in cluster mode
+	count, failures int
+	fromCluster     bool // the file was written in cluster mode
 }
 
 // run restores the services whose hash modulo parts equals part.
@@ -69,11 +69,11 @@ func (r *restorer) run(file *notes.Reader, part, parts uint64) {
 			return
 		}
 		if !r.selectService(names) || r.note.read(b) != nil || r.restoreNote(client) != nil {
-			r.bad++
+			r.failures++
 		}
 	})
 	if err != nil {
-		r.bad++
+		r.failures++
 	}
 }
 

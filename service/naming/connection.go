@@ -74,11 +74,11 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	ins = assignSlots(before, ins)
 	changed := false
 	for i := range ins {
-		var one bool
-		if one, err = s.publishAt(c, slotKey{k, i}, &ins[i], now, false); err != nil {
+		var slotChanged bool
+		if slotChanged, err = s.publishAt(c, slotKey{k, i}, &ins[i], now, false); err != nil {
 			break
 		}
-		changed = changed || one
+		changed = changed || slotChanged
 	}
 	if err == nil {
 		changed = s.removeSlotsFrom(c, k, len(ins), now) || changed
@@ -105,15 +105,15 @@ func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Regi
 
 // removeSlotsFrom removes c's instances of k in slots from and higher, and reports whether there
 // were any. c.mu must be held.
-func (s *Service) removeSlotsFrom(c *client, k Key, from int, now int64) (some bool) {
+func (s *Service) removeSlotsFrom(c *client, k Key, from int, now int64) (removed bool) {
 	for i := from; ; i++ {
 		g := c.registrationAt(slotKey{k, i})
 		if g == nil {
-			return some
+			return removed
 		}
 		s.removeRegistration(c, g, now)
 		s.replicateWithdrawal(g)
-		some = true
+		removed = true
 	}
 }
 
@@ -127,18 +127,18 @@ func (s *Service) Follow(id string, sub Subscriber) error {
 	if err != nil {
 		return err
 	}
-	fresh := false
+	added := false
 	if i := slices.IndexFunc(c.subs, func(b *subscription) bool { return b.entry.key == sub.Key }); i >= 0 {
 		b := c.subs[i]
 		s.updateCaller(b, sub.By)
 		b.entry.mu.Lock()
 		b.clusters, b.omitClusters = strings.Clone(sub.Clusters), sub.Unsaid
 		b.entry.mu.Unlock()
-	} else if fresh = s.subscribe(c, &sub); !fresh {
+	} else if added = s.subscribe(c, &sub); !added {
 		err = service.Errorf(service.TooMany, "a client is limited to %d service subscriptions", maxSubscriptions)
 	}
 	c.mu.Unlock()
-	if fresh {
+	if added {
 		for _, fn := range s.subscribeHooks {
 			fn(sub)
 		}

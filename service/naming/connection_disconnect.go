@@ -79,7 +79,7 @@ func (s *Service) Lose(id string, open int) {
 	s.Disconnect(id, true)
 
 	l.mu.Lock()
-	gone := slices.Concat(l.closed.slide(now.Add(-closedWindow)), l.silent.slide(now.Add(-silentWindow)))
+	expired := slices.Concat(l.closed.slide(now.Add(-closedWindow)), l.silent.slide(now.Add(-silentWindow)))
 	w, pause, window := &l.closed, closedQuietWindow, closedWindow
 	// A config connection has no naming client. It closes together with its application's other
 	// connections.
@@ -88,20 +88,20 @@ func (s *Service) Lose(id string, open int) {
 	}
 	w.ends = append(w.ends, disconnectEvent{id, now})
 	n := len(l.closed.ends) + len(l.silent.ends)
-	many := n >= minMassDisconnect && n*massDisconnectDivisor >= open+n
-	if many {
+	isMass := n >= minMassDisconnect && n*massDisconnectDivisor >= open+n
+	if isMass {
 		s.orphans.until.Store(now.Add(reconnectWindow).UnixMilli())
 	}
-	first := many && !now.Before(l.massUntil)
+	first := isMass && !now.Before(l.massUntil)
 	var kept []string
 	switch {
-	case many, now.Before(l.massUntil) && now.UnixMilli() < s.orphans.until.Load():
+	case isMass, now.Before(l.massUntil) && now.UnixMilli() < s.orphans.until.Load():
 		if until := now.Add(window); until.After(l.massUntil) {
 			l.massUntil = until
 		}
 		kept = slices.Concat(l.closed.takeUndecided(now), l.silent.takeUndecided(now))
 	case open+n < minMassDisconnect:
-		gone = append(gone, w.takeUndecided(now)...)
+		expired = append(expired, w.takeUndecided(now)...)
 	default:
 		s.scheduleDecision(w, pause, window)
 	}
@@ -110,7 +110,7 @@ func (s *Service) Lose(id string, open int) {
 	if first {
 		s.o.Log.Warn("many client connections closed simultaneously; keeping their instances while the clients reconnect", "count", n, "at_most", reconnectWindow)
 	}
-	s.finishDisconnects(gone, false)
+	s.finishDisconnects(expired, false)
 	s.finishDisconnects(kept, true)
 }
 

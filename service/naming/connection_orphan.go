@@ -58,13 +58,13 @@ func (e *entry) anyAtSameAddress(i int, is func(*registration) bool) bool {
 // old connection is closed or on an unreachable node. It works per address, because a batch arrives
 // from a peer in pieces.
 func (s *Service) removeSuperseded(k Key) {
-	orphans := len(s.unreachableMembers()) > 0
-	if s.orphans.clients.Load() == 0 && !orphans {
+	hasUnreachable := len(s.unreachableMembers()) > 0
+	if s.orphans.clients.Load() == 0 && !hasUnreachable {
 		return
 	}
 	s.removeOrphaned(k, func(e *entry) (old []*registration) {
 		for i, g := range e.regs {
-			if former := g.client.orphaned.Load(); former && e.hasSuccessor(i) || !former && orphans && e.isReplaced(i) {
+			if orphaned := g.client.orphaned.Load(); orphaned && e.hasSuccessor(i) || !orphaned && hasUnreachable && e.isReplaced(i) {
 				old = append(old, g)
 			}
 		}
@@ -165,14 +165,14 @@ func (s *Service) relaySuccessors(e *entry, old []*registration) {
 	if s.replicas == nil {
 		return
 	}
-	going := make(map[*registration]bool, len(old))
+	removing := make(map[*registration]bool, len(old))
 	for _, g := range old {
-		going[g] = true
+		removing[g] = true
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i, g := range e.regs {
-		if g.client.ephemeral && !g.client.orphaned.Load() && !going[g] && e.anyAtSameAddress(i, func(o *registration) bool { return going[o] }) {
+		if g.client.ephemeral && !g.client.orphaned.Load() && !removing[g] && e.anyAtSameAddress(i, func(o *registration) bool { return removing[o] }) {
 			s.replicas.Syncer.Changed(recordID(g.client.id, g.slotKey()))
 		}
 	}
@@ -205,7 +205,7 @@ func (r *Registry) releaseOrphan(c *client) {
 // markOrphaned marks c as an orphan if its connection belonged to this node and is not open. c.mu
 // must be held.
 func (r *Registry) markOrphaned(c *client) {
-	if ours := c.homeNode == "" || r.replicas != nil && c.homeNode == r.replicas.self; ours && !c.open && c.orphaned.CompareAndSwap(false, true) {
+	if local := c.homeNode == "" || r.replicas != nil && c.homeNode == r.replicas.self; local && !c.open && c.orphaned.CompareAndSwap(false, true) {
 		r.orphans.clients.Add(1)
 	}
 }

@@ -33,19 +33,19 @@ func (s *Service) Incomplete() bool {
 // recordPartition updates the partition timestamps if a member is unreachable but may still be
 // running.
 func (s *Service) recordPartition(now time.Time) {
-	members, unheard := s.replicas.Members.View().Members, 0
+	members, unreachable := s.replicas.Members.View().Members, 0
 	for _, m := range members {
-		silent := time.Duration(now.UnixMilli()-max(millisFromTime(m.Refresh), s.servingSince)) * time.Millisecond
-		if !isUnreachable(&m) || m.Stopped || m.Refused || silent >= s.o.ClientExpired {
+		elapsed := time.Duration(now.UnixMilli()-max(millisFromTime(m.Refresh), s.servingSince)) * time.Millisecond
+		if !isUnreachable(&m) || m.Stopped || m.Refused || elapsed >= s.o.ClientExpired {
 			continue
 		}
-		unheard++
+		unreachable++
 		s.replicas.partitioned.Store(now.UnixMilli())
-		if silent < maxIncompleteWindow {
+		if elapsed < maxIncompleteWindow {
 			s.replicas.incomplete.Store(now.UnixMilli())
 		}
 	}
-	if unheard > 0 && unheard == len(members)-1 {
+	if unreachable > 0 && unreachable == len(members)-1 {
 		s.replicas.isolated.Store(now.UnixMilli())
 	}
 }

@@ -115,24 +115,24 @@ func (r *Registry) mergeTombstone(name string, p slotKey, rec *distro.Record, no
 	}
 	c.mu.Lock()
 	g := c.registrationAt(p)
-	ends := g != nil && rec.Ends(g.version())
+	remove := g != nil && rec.Ends(g.version())
 	// The peer could not reach this node and assumed that the client was gone, but it is still
 	// active. While this node shuts down, however, peers deregister instances on its behalf.
-	if ends && c.isActive(now) && (r.replicas == nil || !r.replicas.Syncer.Leaving()) {
+	if remove && c.isActive(now) && (r.replicas == nil || !r.replicas.Syncer.Leaving()) {
 		r.replicateChange(g)
-		ends = false
+		remove = false
 	}
-	if ends && r.awaitsSuccessor(g) {
-		ends = false
+	if remove && r.awaitsSuccessor(g) {
+		remove = false
 	}
-	if ends && c.connected && r.replicas != nil { // a third node may learn of the removal from this node
+	if remove && c.connected && r.replicas != nil { // a third node may learn of the removal from this node
 		r.relayDuplicates(g)
 	}
-	if ends {
+	if remove {
 		r.removeRegistration(c, g, now)
 	}
 	r.releaseOrphan(c)
-	return ends, g != nil && !ends
+	return remove, g != nil && !remove
 }
 
 // mergeRecord stores rec if it is newer than the local record.

@@ -23,7 +23,7 @@ func (s *Service) write(ctx context.Context, op persistence.Op) error {
 		return service.Errorf(service.Unavailable, "this server has no persistent storage")
 	}
 	_, err := s.o.Write(ctx, op)
-	if _, refused := errors.AsType[persistence.Refusal](err); err == nil || refused {
+	if _, rejected := errors.AsType[persistence.Refusal](err); err == nil || rejected {
 		return err
 	}
 	if _, isServiceError := errors.AsType[*service.Error](err); isServiceError {
@@ -170,9 +170,9 @@ func (s *Service) Targets(yield func(Target) bool) {
 			return
 		}
 		e.mu.Lock()
-		none := e.ephemeral || len(e.regs) == 0
+		skip := e.ephemeral || len(e.regs) == 0
 		e.mu.Unlock()
-		if none {
+		if skip {
 			return // skip building a View
 		}
 		v := e.currentView()

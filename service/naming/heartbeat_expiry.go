@@ -53,9 +53,9 @@ func (s *Service) Run(ctx context.Context) error {
 // runEviction removes empty services and unused Views until ctx is canceled. It is separate from
 // sweep because it may block on the index.
 func (s *Service) runEviction(ctx context.Context) {
-	clean, shed := time.NewTimer(firstCleanupDelay), time.NewTicker(viewEvictionInterval)
+	clean, evict := time.NewTimer(firstCleanupDelay), time.NewTicker(viewEvictionInterval)
 	defer clean.Stop()
-	defer shed.Stop()
+	defer evict.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -63,7 +63,7 @@ func (s *Service) runEviction(ctx context.Context) {
 		case now := <-clean.C:
 			clean.Reset(max(s.o.CleanEmptyInterval, sweepInterval))
 			s.removeEmptyServices(now)
-		case <-shed.C:
+		case <-evict.C:
 			s.evictViews()
 		}
 	}
@@ -131,22 +131,22 @@ func (s *Service) expireIfOverdue(g *registration, now time.Time) (changed bool)
 	ms := now.UnixMilli()
 	since, owned := s.ownedSince(c)
 	last := max(g.lastHeard(), since)
-	silent := ms - last
+	elapsed := ms - last
 	e.mu.Lock()
-	paused, timeout, deletion := s.isExpiryDisabled(g), g.heartbeatTimeout(), g.deleteTimeout()
+	exempt, timeout, deletion := s.isExpiryDisabled(g), g.heartbeatTimeout(), g.deleteTimeout()
 	switch {
 	case !owned: // if this node becomes the owner, the timeout starts then
 		s.wheel.scheduleFrom(g, ms)
-	case paused:
+	case exempt:
 		s.wheel.scheduleAt(g, now.Add(5*time.Second))
-	case silent > deletion && s.o.Expire:
+	case elapsed > deletion && s.o.Expire:
 		e.mu.Unlock()
 		s.removeRegistration(c, g, ms)
 		s.recordEvent(Expired, e.key, g.reported, "")
 		s.replicateExpiry(g)
 		s.wheel.scheduleClient(c, c.lastActive.Load()+idleClientTimeout.Milliseconds())
 		return true
-	case silent > timeout && g.reported.Healthy:
+	case elapsed > timeout && g.reported.Healthy:
 		in := *g.reported
 		in.Healthy = false
 		s.replaceInstance(g, &in, ms)
@@ -156,7 +156,7 @@ func (s *Service) expireIfOverdue(g *registration, now time.Time) (changed bool)
 			s.o.Detected(e.key, time.Duration(ms-g.lastHeard())*time.Millisecond)
 		}
 		changed = true
-	case silent > deletion: // Options.Expire is off
+	case elapsed > deletion: // Options.Expire is off
 		s.wheel.scheduleAt(g, now.Add(5*time.Second))
 	default:
 		s.wheel.scheduleFrom(g, last)

@@ -204,19 +204,19 @@ func compareAddresses(a, b *Instance) int {
 func (x *index) indexEntry(e *entry) {
 	e.mu.Lock()
 	e.stale = false
-	now, gone := e.buildBrief(), e.removed
+	current, gone := e.buildBrief(), e.removed
 	e.mu.Unlock()
 	previous, sp := cmp.Or(e.brief, &Brief{}), x.ensureNamespace(e.key.Namespace)
 	x.sums.count(previous, -1)
-	x.sums.count(now, 1)
+	x.sums.count(current, 1)
 	sp.sums.count(previous, -1)
-	sp.sums.count(now, 1)
-	sp.replace(e, previous, now)
-	setMembership(x.subscribed, e, now.subscribers > 0)
-	setMembership(x.persistent, e, !now.Ephemeral && now.registered > 0)
-	setMembership(x.empty, e, now.registered == 0 && !gone)
+	sp.sums.count(current, 1)
+	sp.replace(e, previous, current)
+	setMembership(x.subscribed, e, current.subscribers > 0)
+	setMembership(x.persistent, e, !current.Ephemeral && current.registered > 0)
+	setMembership(x.empty, e, current.registered == 0 && !gone)
 	x.dropIfEmpty(e.key.Namespace, sp)
-	if !previous.Exists || !now.Exists {
+	if !previous.Exists || !current.Exists {
 		for _, fn := range x.observers {
 			fn(e.key)
 		}
@@ -224,18 +224,18 @@ func (x *index) indexEntry(e *entry) {
 }
 
 // replace sets the Brief of e and updates its position in the sorted sets.
-func (sp *namespaceIndex) replace(e *entry, previous, now *Brief) {
-	localWins := previous.lowestAddress == now.lowestAddress || previous.lowestAddress != nil && now.lowestAddress != nil && compareAddresses(previous.lowestAddress, now.lowestAddress) == 0
-	if !localWins && previous.lowestAddress != nil {
+func (sp *namespaceIndex) replace(e *entry, previous, current *Brief) {
+	sameLowest := previous.lowestAddress == current.lowestAddress || previous.lowestAddress != nil && current.lowestAddress != nil && compareAddresses(previous.lowestAddress, current.lowestAddress) == 0
+	if !sameLowest && previous.lowestAddress != nil {
 		sp.byLowest.remove(addressKeyOf(previous))
 	}
-	if e.brief = now; !localWins && now.lowestAddress != nil {
-		sp.byLowest.add(addressKeyOf(now))
+	if e.brief = current; !sameLowest && current.lowestAddress != nil {
+		sp.byLowest.add(addressKeyOf(current))
 	}
-	sp.byName.set(e, previous.Exists, now.Exists)
-	sp.byGrouped.set(e, previous.Exists, now.Exists)
-	setMembership(sp.faulty, e, now.faults > 0)
-	if sp.groups[e.key.Group] += oneIf(now.Exists) - oneIf(previous.Exists); sp.groups[e.key.Group] == 0 {
+	sp.byName.set(e, previous.Exists, current.Exists)
+	sp.byGrouped.set(e, previous.Exists, current.Exists)
+	setMembership(sp.faulty, e, current.faults > 0)
+	if sp.groups[e.key.Group] += oneIf(current.Exists) - oneIf(previous.Exists); sp.groups[e.key.Group] == 0 {
 		delete(sp.groups, e.key.Group)
 	}
 }

@@ -105,8 +105,8 @@ func (r *Registry) Roll(q *Roll) (ids []string, more int) {
 	}
 	var first []plainRow
 	for namespace, v := range visible {
-		if left := v.addresses - taken[namespace]; v.seesAll && left > 0 {
-			first, more = append(first, x.firstPlain(v.namespaceIndex, min(q.First, left), chosen)...), more+left
+		if remaining := v.addresses - taken[namespace]; v.seesAll && remaining > 0 {
+			first, more = append(first, x.firstPlain(v.namespaceIndex, min(q.First, remaining), chosen)...), more+remaining
 		}
 	}
 	for _, p := range service.Window(first, 0, q.First, comparePlain) {

@@ -102,21 +102,21 @@ func (x *index) namespacesOf(c *client, buf *[1]string) []string {
 // indexClient recomputes the summary of c and updates the counts and lists.
 func (x *index) indexClient(c *client) {
 	var before, after [1]string
-	previous, now := x.namespacesOf(c, &before), after[:0]
+	previous, current := x.namespacesOf(c, &before), after[:0]
 	c.mu.Lock()
 	c.stale = false
-	st, gone, talks := clientSummary{instances: len(c.regs), owned: x.owns(c)}, c.removed, c.connected || len(c.subs) > 0
+	st, gone, interactive := clientSummary{instances: len(c.regs), owned: x.owns(c)}, c.removed, c.connected || len(c.subs) > 0
 	if !gone && (st.owned || len(c.subs) > 0) {
-		now = c.appendNamespaces(now)
+		current = c.appendNamespaces(current)
 	}
 	c.mu.Unlock()
-	if st.listed, st.multiNamespace = len(now) > 0, len(now) > 1; st.listed {
-		st.namespace = now[0]
+	if st.listed, st.multiNamespace = len(current) > 0, len(current) > 1; st.listed {
+		st.namespace = current[0]
 	}
-	setMembership(x.interactive, c, st.listed && talks)
-	if !slices.Equal(previous, now) {
+	setMembership(x.interactive, c, st.listed && interactive)
+	if !slices.Equal(previous, current) {
 		x.unlistClient(c, previous)
-		x.listClient(c, now)
+		x.listClient(c, current)
 	}
 	x.countClient(c, -1)
 	if c.indexed = (summaryHandle{}); !gone {

@@ -52,11 +52,11 @@ func (o *sortedSet[T]) remove(item T) {
 }
 
 // set adds or removes item if its membership has changed.
-func (o *sortedSet[T]) set(item T, previous, is bool) {
+func (o *sortedSet[T]) set(item T, wasMember, isMember bool) {
 	switch {
-	case is && !previous:
+	case isMember && !wasMember:
 		o.add(item)
-	case previous && !is:
+	case wasMember && !isMember:
 		o.remove(item)
 	}
 }

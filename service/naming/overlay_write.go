@@ -29,11 +29,11 @@ func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, cha
 	lock.Lock()
 	defer lock.Unlock()
 	op := persistence.PutOverlays{ServiceKey: rowKey(k)}
-	for _, ok := range keys {
-		reported, o := s.instanceAndOverlay(k, ok)
+	for _, key := range keys {
+		reported, o := s.instanceAndOverlay(k, key)
 		if reported != nil {
 			change(reported, &o)
-			op.Overlays = append(op.Overlays, o.row(ok))
+			op.Overlays = append(op.Overlays, o.row(key))
 		}
 	}
 	if len(op.Overlays) == 0 {
@@ -44,17 +44,17 @@ func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, cha
 
 // instanceAndOverlay returns an instance without its overlay, or nil if it does not exist, and a
 // copy of the overlay.
-func (s *Service) instanceAndOverlay(k Key, ok overlayKey) (reported *Instance, o Overlay) {
+func (s *Service) instanceAndOverlay(k Key, key overlayKey) (reported *Instance, o Overlay) {
 	e := s.entry(k)
 	if e == nil {
 		return nil, o
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if set := e.overlay(ok); set != nil {
+	if set := e.overlay(key); set != nil {
 		o = *set
 	}
-	return e.split.forceEnable(e.reportedAt(ok), &o), o
+	return e.split.forceEnable(e.reportedAt(key), &o), o
 }
 
 // Said records which fields an instance update request contains.
@@ -256,16 +256,16 @@ func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 		if err != nil {
 			s.o.Log.Error("failed to parse metadata of instance override", "ip", row.IP, "port", row.Port, "error", err)
 		}
-		ok := overlayKey{strings.Clone(row.IP), row.Port, strings.Clone(row.Cluster)}
+		key := overlayKey{strings.Clone(row.IP), row.Port, strings.Clone(row.Cluster)}
 		o := &Overlay{Weight: row.Weight, Enabled: row.Enabled, Metadata: meta}
-		if old := e.overlay(ok); old != nil {
+		if old := e.overlay(key); old != nil {
 			o.expiredAt, o.deregistered = old.expiredAt, old.deregistered
 		}
 		if e.overlays == nil {
 			e.overlays = map[overlayKey]*Overlay{}
 		}
-		e.overlays[ok] = o
-		s.expireOverlay(e, ok, time.Now().UnixMilli()) // no effect if the instance exists
+		e.overlays[key] = o
+		s.expireOverlay(e, key, time.Now().UnixMilli()) // no effect if the instance exists
 	}
 	changed := s.refreshInstances(e, rows)
 	s.releaseEntry(e)
@@ -348,10 +348,10 @@ func (s *Service) dueOverlays(k Key, now int64) (rows []persistence.Overlay) {
 	}
 	next, leads := int64(0), s.o.Leads()
 	e.mu.Lock()
-	for ok, o := range e.overlays {
+	for key, o := range e.overlays {
 		switch due, owned := o.isDue(now, s.cleanMetaAfter); {
 		case due && (owned || leads):
-			rows = append(rows, o.row(ok))
+			rows = append(rows, o.row(key))
 		case due: // this node may be the leader by then
 			next = now + cleanupRetryMillis
 		case o.expiredAt != 0 && next == 0: // not expired yet; check again when it is

@@ -129,11 +129,11 @@ func (r *Registry) eachEntry(fn func(*entry)) { r.entries.each(fn) }
 // wrongKindError returns Nacos's error for mixing ephemeral and persistent instances. ephemeral is
 // the kind of the service.
 func wrongKindError(grouped string, ephemeral bool) error {
-	service1, instance := "persistent", "ephemeral"
+	serviceKind, instanceKind := "persistent", "ephemeral"
 	if ephemeral {
-		service1, instance = instance, service1
+		serviceKind, instanceKind = instanceKind, serviceKind
 	}
-	return service.Errorf(service.WrongKind, "errCode: 400, errMsg: Current service %s is %s service, can't register %s instance. ", grouped, service1, instance)
+	return service.Errorf(service.WrongKind, "errCode: 400, errMsg: Current service %s is %s service, can't register %s instance. ", grouped, serviceKind, instanceKind)
 }
 
 // publish adds or replaces c's instance of k and reports whether the visible list changed. mixed

@@ -30,14 +30,14 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 		return nil
 	}
 	ephemeral := func(_ context.Context, r *Registration) (bool, error) { return s.deregisterEphemeral(r, false), nil }
-	ways := [...]func(context.Context, *Registration) (bool, error){ephemeral, s.deregisterPersistent, s.deregisterConnected}
+	strategies := [...]func(context.Context, *Registration) (bool, error){ephemeral, s.deregisterPersistent, s.deregisterConnected}
 	if !r.Ephemeral {
-		ways[0], ways[1] = ways[1], ways[0]
+		strategies[0], strategies[1] = strategies[1], strategies[0]
 	}
-	for _, way := range ways {
-		if gone, err := way(ctx, r); err != nil {
+	for _, try := range strategies {
+		if removed, err := try(ctx, r); err != nil {
 			return err
-		} else if gone {
+		} else if removed {
 			break
 		}
 	}
@@ -72,7 +72,7 @@ func (s *Service) replicateRemovals(ctx context.Context) error {
 
 // deregisterEphemeral removes the ephemeral instance of an HTTP client and reports whether it
 // existed.
-func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bool) {
+func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (removed bool) {
 	var buf [64]byte
 	id := appendClientID(buf[:0], r.IP, r.Port, true)
 	if s.client(id) == nil && (s.replicas == nil || !r.Ephemeral) {
@@ -108,15 +108,15 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bo
 // leader election.
 const readBarrierTimeout = time.Second
 
-func (s *Service) deregisterPersistent(ctx context.Context, r *Registration) (gone bool, err error) {
+func (s *Service) deregisterPersistent(ctx context.Context, r *Registration) (removed bool, err error) {
 	in := s.persistentInstance(r.Key, r.IP, r.Port)
 	if in == nil { // another node may have just registered it
 		if r.Ephemeral {
 			if v := s.View(r.Key); v.Ephemeral && len(v.Instances) > 0 {
 				return false, nil
 			}
-			brief, cancel := context.WithTimeout(ctx, readBarrierTimeout)
-			_ = s.o.Current(brief)
+			barrierCtx, cancel := context.WithTimeout(ctx, readBarrierTimeout)
+			_ = s.o.Current(barrierCtx)
 			cancel()
 		} else if err := s.o.Current(ctx); err != nil {
 			return false, err
@@ -208,16 +208,16 @@ func (s *Service) applyWithdrawal(w *withdrawal) bool {
 		return false
 	}
 	c.mu.Lock()
-	gone := s.removeFromBatch(c, w)
-	if gone {
+	removed := s.removeFromBatch(c, w)
+	if removed {
 		s.releaseOrphan(c)
 	} else {
 		c.mu.Unlock()
 	}
-	if gone {
+	if removed {
 		s.notify(c.id, w.Key)
 	}
-	return gone
+	return removed
 }
 
 // removeFromBatch removes the instances at w's address from c's batch. c.mu must be held.
@@ -225,16 +225,16 @@ func (s *Service) removeFromBatch(c *client, w *withdrawal) bool {
 	now := time.Now().UnixMilli()
 	matches := func(in *Instance) bool { return in.IP == w.IP && in.Port == w.Port }
 	if !c.open { // a closed connection cannot publish again, so gaps in its slots are harmless
-		var gone []*Instance
+		var removed []*Instance
 		for _, g := range slices.Clone(c.regs) {
 			if g.entry.key == w.Key && matches(g.reported) {
 				s.removeRegistration(c, g, now)
 				s.replicateWithdrawal(g)
-				gone = append(gone, g.reported)
+				removed = append(removed, g.reported)
 			}
 		}
-		s.recordBatchChanges(w.Key, gone, nil, w.By)
-		return len(gone) > 0
+		s.recordBatchChanges(w.Key, removed, nil, w.By)
+		return len(removed) > 0
 	}
 	before := c.publishedInstances(w.Key)
 	var rest []Instance

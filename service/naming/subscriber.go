@@ -118,10 +118,10 @@ func (s *Service) Subscribe(sub Subscriber) {
 	now := time.Now().UnixMilli()
 	c := s.lockClient(appendClientID(buf[:0], sub.IP, sub.Port, true))
 	c.lastActive.Store(now)
-	fresh := s.subscribe(c, &sub)
+	added := s.subscribe(c, &sub)
 	s.wheel.scheduleClient(c, now+idleClientTimeout.Milliseconds())
 	c.mu.Unlock()
-	if fresh {
+	if added {
 		for _, fn := range s.subscribeHooks {
 			fn(sub)
 		}

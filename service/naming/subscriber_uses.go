@@ -38,7 +38,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 		}
 	})
 	out := make(map[Use]int, len(subs))
-	var alone map[string]Key // built lazily
+	var soleService map[string]Key // built lazily
 	for _, p := range subs {
 		if byAddress {
 			out[Use{To: p.to, IP: p.c.ip}]++
@@ -51,10 +51,10 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 		if len(own) > 0 {
 			continue
 		}
-		if alone == nil {
-			alone = s.soleServiceByIP(sees)
+		if soleService == nil {
+			soleService = s.soleServiceByIP(sees)
 		}
-		switch k := alone[p.c.ip]; {
+		switch k := soleService[p.c.ip]; {
 		case k != Key{}:
 			out[Use{To: p.to, Service: k, Inferred: true}]++
 		case p.app != "" && p.app != "unknown" && p.app != "-": // placeholders that unnamed clients send

@@ -82,18 +82,18 @@ func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown
 		Key: e.key, Grouped: e.grouped, Exists: e.exists, Ephemeral: e.ephemeral,
 		Meta: e.meta, Instances: make([]*Instance, 0, len(e.regs)),
 	}
-	sided := split != nil && split.Chosen != nil
+	divided := split != nil && split.Chosen != nil
 	var off []bool
 	for i, g := range e.regs {
 		in := shown(g)
 		if v.containsEqual(in) || e.isSuperseded(i) {
 			continue
 		}
-		if v.add(in); sided {
+		if v.add(in); divided {
 			off = append(off, overlay(g.overlayKey()).isSwitchedOff())
 		}
 	}
-	if sided {
+	if divided {
 		v.applySplit(split, off)
 	}
 	return v

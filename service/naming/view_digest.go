@@ -38,9 +38,9 @@ func (r *Registry) Digests(yield func(Key, uint64) bool) {
 			return
 		}
 		e.mu.Lock()
-		none := len(e.regs) == 0
+		empty := len(e.regs) == 0
 		e.mu.Unlock()
-		if !none {
+		if !empty {
 			more = yield(e.key, e.currentView().Digest())
 		}
 	})

@@ -69,11 +69,11 @@ func (s *Split) forceEnable(reported *Instance, o *Overlay) *Instance {
 	if s == nil || reported == nil || reported.Enabled || reported.selfDisabled {
 		return reported
 	}
-	labelled := reported
+	labeled := reported
 	if o != nil {
-		labelled = o.apply(reported)
+		labeled = o.apply(reported)
 	}
-	if !s.Enables(labelled) {
+	if !s.Enables(labeled) {
 		return reported
 	}
 	on := *reported
