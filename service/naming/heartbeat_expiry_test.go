@@ -298,7 +298,7 @@ func TestOverlayRetention(t *testing.T) {
 		kind       []func(*naming.Registration)
 		deregister bool
 		after      time.Duration
-		localWins  bool
+		retained   bool
 	}{
 		"deregistered to register anew":         {nil, true, time.Second, true},
 		"deregistered":                          {nil, true, 4 * time.Second, false},
@@ -327,7 +327,7 @@ func TestOverlayRetention(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					if localWins := in.Weight == 3 && !in.Enabled; localWins != tt.localWins || in.Enabled != (in.Weight == 1) {
+					if retained := in.Weight == 3 && !in.Enabled; retained != tt.retained || in.Enabled != (in.Weight == 1) {
 						t.Errorf("weight %v, enabled %v", in.Weight, in.Enabled)
 					}
 					faketime.Pass(10 * time.Second)

@@ -152,14 +152,14 @@ func (s *Service) serveWithdrawals() {
 }
 
 // deregisterConnected removes the instances that connections publish at r's address.
-func (s *Service) deregisterConnected(ctx context.Context, r *Registration) (gone bool, err error) {
+func (s *Service) deregisterConnected(ctx context.Context, r *Registration) (anyRemoved bool, err error) {
 	for _, c := range s.connectionsPublishing(r) {
 		w := withdrawal{c.id, r.Key, r.IP, r.Port, r.By}
 		c.mu.Lock()
 		home := s.homeNode(c)
 		c.mu.Unlock()
 		if s.replicas == nil || home == s.replicas.self || s.hasShutDown(home) {
-			gone = s.applyWithdrawal(&w) || gone
+			anyRemoved = s.applyWithdrawal(&w) || anyRemoved
 			continue
 		}
 		to, err := peer.AddrOf(home)
@@ -171,11 +171,11 @@ func (s *Service) deregisterConnected(ctx context.Context, r *Registration) (gon
 			s.applyWithdrawal(&w)
 		}
 		if err != nil {
-			return gone, service.Wrap(service.Unavailable, err, "the instance was registered through a connection to node "+home+", which is unreachable; try again")
+			return anyRemoved, service.Wrap(service.Unavailable, err, "the instance was registered through a connection to node "+home+", which is unreachable; try again")
 		}
-		gone = true
+		anyRemoved = true
 	}
-	return gone, nil
+	return anyRemoved, nil
 }
 
 // hasShutDown reports whether a member has announced its shutdown, which closed its connections.
