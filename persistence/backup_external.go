@@ -228,10 +228,10 @@ func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() erro
 func (m Image) prepareLoad(ctx context.Context, e *externalDB, c *primaryHost) (map[string]int64, error) {
 	want, err := m.querier().countRows(ctx, sharedTables())
 	for table, rows := range want {
-		switch own := strings.HasPrefix(table, "pharos_"); {
-		case own && rows > 0:
+		switch isPharosTable := strings.HasPrefix(table, "pharos_"); {
+		case isPharosTable && rows > 0:
 			err = errors.Join(err, e.ensurePharosTable(ctx, c, table))
-		case own, table == "config_info_gray" && !c.layout.hasGray, table == aggregatesTable && !c.layout.hasAggr: // config_info has the merged content
+		case isPharosTable, table == "config_info_gray" && !c.layout.hasGray, table == aggregatesTable && !c.layout.hasAggr: // config_info has the merged content
 			delete(want, table)
 		}
 	}
@@ -254,7 +254,7 @@ func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
 // loadTable inserts a table's rows, limited to the columns in has. If merge is set, existing rows
 // are preserved and the inserted rows get new IDs.
 func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, merge bool) error {
-	const packet = 256 << 10 // well below any max_allowed_packet
+	const maxStatementBytes = 256 << 10 // well below any max_allowed_packet
 	cols, err := m.querier().commonColumns(ctx, table, has)
 	if err != nil {
 		return err
@@ -285,7 +285,7 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 		if err := to.layout.checkPostgresRow(cols, row); err != nil {
 			return err
 		}
-		if size+n > packet || len(args) >= maxBatchRows*len(cols) {
+		if size+n > maxStatementBytes || len(args) >= maxBatchRows*len(cols) {
 			err = flush()
 		}
 		args, size = append(args, row...), size+n

@@ -21,7 +21,7 @@ func (d *DB) Health(ctx context.Context) []SourceState {
 		err := d.file.query(ctx, "SELECT 1 FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
 		return []SourceState{{Master: true, Down: err}}
 	}
-	now := d.external.primary.Load()
+	primary := d.external.primary.Load()
 	out := make([]SourceState, 0, len(d.external.sources))
 	for i, s := range d.external.sources {
 		addr, _, _ := strings.Cut(s.name, "/")
@@ -29,10 +29,10 @@ func (d *DB) Health(ctx context.Context) []SourceState {
 		if err != nil {
 			host = addr
 		}
-		st := SourceState{Host: host, Addr: addr, Master: now != nil && now.dataSource == s || now == nil && i == 0}
-		if down := s.probeErr.Load(); down != nil && (now == nil || !s.isStandby()) {
+		st := SourceState{Host: host, Addr: addr, Master: primary != nil && primary.dataSource == s || primary == nil && i == 0}
+		if down := s.probeErr.Load(); down != nil && (primary == nil || !s.isStandby()) {
 			st.Down = *down
-		} else if now == nil {
+		} else if primary == nil {
 			st.Down = d.external.unavailableError()
 		}
 		out = append(out, st)

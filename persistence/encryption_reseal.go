@@ -28,19 +28,19 @@ type Resealed struct {
 // keyring. Call it after a key is added, replaced or removed. Reads and writes continue meanwhile.
 // If encryption is enabled, it also vacuums the embedded database or the read cache, so that free
 // pages retain no old content.
-func (d *DB) Reseal(ctx context.Context) (done Resealed, err error) {
+func (d *DB) Reseal(ctx context.Context) (counts Resealed, err error) {
 	if d.external != nil && d.external.cache != nil {
 		if _, err := d.external.cache.db.Reseal(ctx); err != nil {
-			return done, fmt.Errorf("local copy of the external database: %w", err)
+			return counts, fmt.Errorf("local copy of the external database: %w", err)
 		}
 	}
-	if done, err = d.resealAll(ctx); err != nil || d.file == nil || !d.keyring.Seals() || d.file.hasSealedMarker(d.keyring) {
-		return done, err
+	if counts, err = d.resealAll(ctx); err != nil || d.file == nil || !d.keyring.Seals() || d.file.hasSealedMarker(d.keyring) {
+		return counts, err
 	}
 	if err = d.file.vacuum(ctx); err == nil {
 		err = writeFile(d.file.path+sealedMarkerSuffix, strings.NewReader(d.keyring.First()))
 	}
-	return done, err
+	return counts, err
 }
 
 // sealedMarkerSuffix is appended to a database's path to name its marker file. The marker holds the
@@ -138,11 +138,11 @@ func (r resealRows) tableExists(l *layout) bool {
 // needsResealCondition returns the SQL condition for content that does not match the current
 // keyring. It checks the prefix in the database, so that up-to-date rows are not transferred.
 func needsResealCondition(ring *seal.Keyring) (cond string, args []any) {
-	begin, is := seal.Prefix, "="
+	prefix, operator := seal.Prefix, "="
 	if ring.Seals() {
-		begin, is = seal.Prefix+ring.First()+":", "<>"
+		prefix, operator = seal.Prefix+ring.First()+":", "<>"
 	}
-	return fmt.Sprintf(" AND substr(content, 1, %d) %s ?", len(begin), is), []any{begin}
+	return fmt.Sprintf(" AND substr(content, 1, %d) %s ?", len(prefix), operator), []any{prefix}
 }
 
 // read fills r.Rows with the next batch of re-encrypted rows, and reports whether more may remain.

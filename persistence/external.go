@@ -228,8 +228,8 @@ func (e *externalDB) close() error {
 
 // unavailableError returns ErrUnavailable, wrapped with the cause of the outage if it is known.
 func (e *externalDB) unavailableError() error {
-	if reason := e.outageErr.Load(); reason != nil && *reason != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, *reason)
+	if cause := e.outageErr.Load(); cause != nil && *cause != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, *cause)
 	}
 	return ErrUnavailable
 }

@@ -57,9 +57,9 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	generation := c.generation.Load()
 	in, err := c.Connector.Connect(ctx)
 	if c.plaintext != nil && isHandshakeFailure(ctx, err) {
-		reason := err
+		tlsErr := err
 		if in, err = c.plaintext.Connect(ctx); err == nil && !c.warnedPlaintext.Swap(true) {
-			c.log.Warn("TLS handshake with database failed; using unencrypted connections, as sslMode=PREFERRED allows", "database", c.name, "error", reason)
+			c.log.Warn("TLS handshake with database failed; using unencrypted connections, as sslMode=PREFERRED allows", "database", c.name, "error", tlsErr)
 		}
 	}
 	if err != nil {
@@ -75,8 +75,8 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 // explainMisconfiguration replaces driver errors that indicate wrong connection settings with
 // messages for the operator.
 func explainMisconfiguration(err error) error {
-	for of, reason := range driverErrors {
-		if errors.Is(err, of) {
+	for driverErr, reason := range driverErrors {
+		if errors.Is(err, driverErr) {
 			return fmt.Errorf("%w: %w: %w", ErrUnavailable, errMisconfigured, reason)
 		}
 	}

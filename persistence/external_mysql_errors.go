@@ -110,11 +110,11 @@ type isolationFallback struct {
 
 // classify returns the class of an attempt's error, and updates the level for the next attempt.
 func (i *isolationFallback) classify(err error) errorClass {
-	const checkRead, binlogOfStatements = 1020, 1665 // ER_CHECKREAD, ER_BINLOG_STMT_MODE_AND_ROW_ENGINE
+	const checkRead, statementBinlog = 1020, 1665 // ER_CHECKREAD, ER_BINLOG_STMT_MODE_AND_ROW_ENGINE
 	switch m, ok := errors.AsType[*mysql.MySQLError](err); {
 	case ok && m.Number == checkRead && !i.unsupported:
 		i.next = sql.LevelReadCommitted
-	case ok && m.Number == binlogOfStatements && i.next == sql.LevelReadCommitted:
+	case ok && m.Number == statementBinlog && i.next == sql.LevelReadCommitted:
 		*i = isolationFallback{unsupported: true}
 		return classConflict
 	}

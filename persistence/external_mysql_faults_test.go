@@ -43,10 +43,10 @@ func TestMySQLErrors(t *testing.T) {
 		{1114, 1000, "server's disk is full"},
 		{1142, 1000, ""},
 	} {
-		left := fmt.Sprint("@left", i) // a session variable; the pool has one connection
+		counter := fmt.Sprint("@left", i) // a session variable; the pool has one connection
 		_, err := raw.ExecContext(t.Context(), fmt.Sprintf("DROP TRIGGER IF EXISTS fault; CREATE TRIGGER fault BEFORE INSERT ON config_info FOR EACH ROW BEGIN "+
 			"IF COALESCE(%s, 0) < %d THEN SET %s = COALESCE(%s, 0) + 1; SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = %d, MESSAGE_TEXT = 'x'; END IF; END",
-			left, tc.times, left, left, tc.number))
+			counter, tc.times, counter, counter, tc.number))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,11 +29,11 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, p.simplifyError(err)
 	}
-	own, ok := in.(*stdlib.Conn)
+	pgxConn, ok := in.(*stdlib.Conn)
 	if !ok {
 		return nil, errors.Join(errDriver, in.Close())
 	}
-	c := &postgresConn{Conn: own, loc: p.setup.Loc}
+	c := &postgresConn{Conn: pgxConn, loc: p.setup.Loc}
 	// Products that are derived from an old PostgreSQL may lack this setting.
 	_, err = c.Conn.Conn().PgConn().Exec(ctx, "SHOW idle_in_transaction_session_timeout").ReadAll()
 	if c.limitsIdle = err == nil; !c.IsValid() {
@@ -50,11 +50,11 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 // simplifyError extracts the cause of a failed connection. The driver's error lists every attempt,
 // for each address with and without TLS.
 func (p postgresConnector) simplifyError(err error) error {
-	if info, ok := errors.AsType[*pgconn.PgError](err); ok {
-		if classOf(info) == classOther { // for example, the database currently allows no connections
-			return fmt.Errorf("%w: %w", ErrUnavailable, info)
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
+		if classOf(pgErr) == classOther { // for example, the database currently allows no connections
+			return fmt.Errorf("%w: %w", ErrUnavailable, pgErr)
 		}
-		return info
+		return pgErr
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return op
@@ -135,11 +135,11 @@ func (c *postgresConn) QueryContext(ctx context.Context, query string, args []dr
 	if err != nil {
 		return nil, err
 	}
-	own, ok := rows.(driver.RowsColumnTypeDatabaseTypeName)
+	typedRows, ok := rows.(driver.RowsColumnTypeDatabaseTypeName)
 	if !ok {
 		return nil, errors.Join(errDriver, rows.Close())
 	}
-	return &postgresRows{RowsColumnTypeDatabaseTypeName: own, loc: c.loc}, nil
+	return &postgresRows{RowsColumnTypeDatabaseTypeName: typedRows, loc: c.loc}, nil
 }
 
 // isValidPostgresText reports whether PostgreSQL can store s.

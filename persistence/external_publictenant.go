@@ -110,17 +110,17 @@ func (all publicPairs) isMisdetected(lay *layout) bool {
 		return all.hasCompatRows()
 	}
 	var first int64
-	ours := false
+	byPharos := false
 	for _, p := range all {
 		switch {
 		case p.emptyTenant == nil:
 		case p.emptyTenant.isCompat && (first == 0 || p.emptyTenant.id < first):
-			first, ours = p.emptyTenant.id, false
+			first, byPharos = p.emptyTenant.id, false
 		case !p.emptyTenant.isCompat && p.publicTenant != nil && p.publicTenant.isCompat && (first == 0 || p.publicTenant.id < first):
-			first, ours = p.publicTenant.id, p.publicTenant.created == p.emptyTenant.created
+			first, byPharos = p.publicTenant.id, p.publicTenant.created == p.emptyTenant.created
 		}
 	}
-	return ours
+	return byPharos
 }
 
 // lastModified returns the latest modification time under each tenant, or "" for a tenant without
@@ -208,14 +208,14 @@ func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay 
 // checkCompatRows returns errAmbiguous if the rows under the tenants "" and "public" contradict
 // each other.
 func (e *externalDB) checkCompatRows(ctx context.Context, lay *layout, all publicPairs) error {
-	doubtful := publicPair.isInconsistent
+	isSuspect := publicPair.isInconsistent
 	switch {
 	case e.foreign: // no rows are migrated, so a config only under "" would be missed
-		doubtful = func(p publicPair) bool { return p.isInconsistent() || p.publicTenant == nil }
+		isSuspect = func(p publicPair) bool { return p.isInconsistent() || p.publicTenant == nil }
 	case e.wasUsedBefore(ctx), slices.ContainsFunc(onDemandTables, lay.pharosTables.has), all.isMisdetected(lay):
 		return nil // DB.Doubts reports the differences
 	}
-	if names := all.summarize(doubtful); names != "" {
+	if names := all.summarize(isSuspect); names != "" {
 		return e.ambiguityError("these configs differ between the tenants '' and 'public'", names)
 	}
 	return nil

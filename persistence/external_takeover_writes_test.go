@@ -92,11 +92,11 @@ func checkRows(t *testing.T, raw *sql.DB, version string, at time.Time) {
 
 func countRows(t *testing.T, raw *sql.DB, table, where string) (n int) {
 	t.Helper()
-	var there int
-	if err := raw.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = ?", table).Scan(&there); err != nil {
+	var tables int
+	if err := raw.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = ?", table).Scan(&tables); err != nil {
 		t.Fatal(err)
 	}
-	if there == 0 {
+	if tables == 0 {
 		return 0
 	}
 	if err := raw.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM "+table+" WHERE "+where).Scan(&n); err != nil { // the test supplies the SQL

@@ -31,13 +31,13 @@ func (l Log) Snapshot() (io.ReadCloser, error) {
 // awaitCopyStart waits until VACUUM INTO has begun its read transaction, which is certain once it
 // has written a page to path. It reports whether the copy has also finished.
 func awaitCopyStart(path string, done <-chan struct{}) (ended bool) {
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
+	poll := time.NewTicker(5 * time.Millisecond)
+	defer poll.Stop()
 	for {
 		select {
 		case <-done:
 			return true
-		case <-look.C:
+		case <-poll.C:
 			if info, err := os.Stat(path); err == nil && info.Size() > 0 {
 				return false
 			}

@@ -71,17 +71,17 @@ func MovedTo(ctx context.Context, from, to *DB) (time.Time, error) {
 		return time.Time{}, err
 	}
 	all = distinctiveFingerprints(all)
-	noted, err := from.MovedAt(ctx)
+	sourceTime, err := from.MovedAt(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
 	at, err := recordedMove(ctx, to, all)
 	switch {
 	case err != nil:
-	case !at.IsZero() && noted.IsZero():
+	case !at.IsZero() && sourceTime.IsZero():
 		_, err = from.Apply(ctx, markMoved{at})
-	case at.IsZero() && !noted.IsZero():
-		return adoptMove(ctx, from, to, all, noted)
+	case at.IsZero() && !sourceTime.IsZero():
+		return adoptMove(ctx, from, to, all, sourceTime)
 	}
 	return at, err
 }
@@ -99,7 +99,7 @@ func recordedMove(ctx context.Context, to *DB, all []fingerprint) (time.Time, er
 
 // adoptMove adds a migration that only the source file records, as earlier versions did, to the
 // target. That record does not name the target, so a fingerprint row must be found there first.
-func adoptMove(ctx context.Context, from, to *DB, all []fingerprint, noted time.Time) (time.Time, error) {
+func adoptMove(ctx context.Context, from, to *DB, all []fingerprint, sourceTime time.Time) (time.Time, error) {
 	s, err := to.querier(liveOnly)
 	if err != nil {
 		return time.Time{}, err
@@ -112,10 +112,10 @@ func adoptMove(ctx context.Context, from, to *DB, all []fingerprint, noted time.
 			return time.Time{}, err
 		}
 		if found {
-			if err = recordMove(ctx, from, to, noted); errors.Is(err, ErrUnsupported) {
+			if err = recordMove(ctx, from, to, sourceTime); errors.Is(err, ErrUnsupported) {
 				err = nil // the source file still has the record
 			}
-			return noted, err
+			return sourceTime, err
 		}
 	}
 	return time.Time{}, nil

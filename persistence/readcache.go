@@ -139,7 +139,7 @@ func (m *readCache) run(ctx context.Context) {
 // sync copies the rows that are marked as changed. If it fails, the next sync is a full sync.
 func (m *readCache) sync(ctx context.Context) error {
 	m.mu.Lock()
-	dirty, small, all, held := m.dirty, m.smallTablesDirty, m.needsFullSync, m.pending.currentSeq()
+	dirty, small, all, seq := m.dirty, m.smallTablesDirty, m.needsFullSync, m.pending.currentSeq()
 	m.dirty, m.smallTablesDirty, m.needsFullSync = map[ConfigKey]bool{}, false, false
 	m.mu.Unlock()
 	var err error
@@ -163,7 +163,7 @@ func (m *readCache) sync(ctx context.Context) error {
 	if err != nil {
 		m.needsFullSync = true // probably an outage; compare everything after it
 	} else {
-		m.pending.dropThrough(held)
+		m.pending.dropThrough(seq)
 	}
 	m.mu.Unlock()
 	return err
@@ -179,7 +179,7 @@ func (m *readCache) pollChanges(ctx context.Context, since time.Time) error {
 	if err != nil {
 		return err
 	}
-	gone, err := m.src.RemovedSince(ctx, since, 0, maxRows)
+	deleted, err := m.src.RemovedSince(ctx, since, 0, maxRows)
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (m *readCache) pollChanges(ctx context.Context, since time.Time) error {
 	for _, r := range grays {
 		keys[r.ConfigKey] = true
 	}
-	for _, r := range gone {
+	for _, r := range deleted {
 		keys[r.ConfigKey] = true
 	}
 	for k := range keys {

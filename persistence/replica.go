@@ -106,7 +106,7 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 	if err != nil {
 		return err
 	}
-	own, err := c.ensureClaim(ctx, head)
+	held, err := c.ensureClaim(ctx, head)
 	if err != nil || c.idle {
 		return err
 	}
@@ -114,19 +114,19 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 	switch {
 	case err != nil:
 		return err
-	case head.owner == "", head.owner == own.Token && head.index <= index:
+	case head.owner == "", head.owner == held.Token && head.index <= index:
 	default:
-		if err := c.checkTakeover(ctx, own, head); err != nil {
+		if err := c.checkTakeover(ctx, held, head); err != nil {
 			return err
 		}
 	}
-	if !changed && head.owner == own.Token && head.version == c.version {
+	if !changed && head.owner == held.Token && head.version == c.version {
 		return c.writeHeartbeat(ctx, rand.Text())
 	}
-	if err := c.update(ctx, head, own.Token); err != nil || own.After == nil && own.Restores == "" {
+	if err := c.update(ctx, head, held.Token); err != nil || held.After == nil && held.Restores == "" {
 		return err
 	}
-	return c.embedded.putClaim(ctx, c.write, claim{Token: own.Token}) // a takeover right can be used only once
+	return c.embedded.putClaim(ctx, c.write, claim{Token: held.Token}) // a takeover right can be used only once
 }
 
 // readHeader reads the copy's header and records when it last changed.
@@ -169,14 +169,14 @@ func (c *Copy) writeHeartbeat(ctx context.Context, beat string) error {
 // they have no leader, so that no other server treats the copy as abandoned. It may be called
 // concurrently with the other methods.
 func (c *Copy) ShowAlive(ctx context.Context) error {
-	own, err := c.embedded.readClaim(ctx)
-	if now := c.external.external.primary.Load(); err != nil || own.Token == "" || now == nil || !now.layout.hasPharosTable(copyTable) {
+	held, err := c.embedded.readClaim(ctx)
+	if primary := c.external.external.primary.Load(); err != nil || held.Token == "" || primary == nil || !primary.layout.hasPharosTable(copyTable) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, copyHeartbeatTimeout)
 	defer cancel()
 	return c.transact(ctx, func(tx *txn) error {
-		_, err := tx.exec("UPDATE pharos_copy SET beat = ? WHERE id = 1 AND owner = ?", rand.Text(), own.Token)
+		_, err := tx.exec("UPDATE pharos_copy SET beat = ? WHERE id = 1 AND owner = ?", rand.Text(), held.Token)
 		return err
 	})
 }
@@ -193,12 +193,12 @@ func (c *Copy) Release(ctx context.Context) error {
 // read cache, which do not use the copy's tables.
 func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
 	e := c.external.external
-	now := e.primary.Load()
-	if now == nil {
+	primary := e.primary.Load()
+	if primary == nil {
 		return e.unavailableError()
 	}
 	for _, table := range []string{copyRowsTable, copyTable} {
-		if err := e.ensurePharosTable(ctx, now, table); err != nil {
+		if err := e.ensurePharosTable(ctx, primary, table); err != nil {
 			return err
 		}
 	}
@@ -207,7 +207,7 @@ func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
 		return err
 	}
 	defer free()
-	err = now.transact(ctx, func(g *gorm.DB) error { return fn(&txn{g, now.layout, nil}) })
+	err = primary.transact(ctx, func(g *gorm.DB) error { return fn(&txn{g, primary.layout, nil}) })
 	e.probeIfUnavailable(err)
 	return err
 }
@@ -216,8 +216,8 @@ func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
 // the header no longer equals head.
 func (c *Copy) transactIfUnchanged(ctx context.Context, head copyHeader, fn func(*txn) error) error {
 	return c.transact(ctx, func(tx *txn) error {
-		now, err := tx.querier().readCopyHeader(ctx, " FOR UPDATE")
-		if err != nil || now != head {
+		current, err := tx.querier().readCopyHeader(ctx, " FOR UPDATE")
+		if err != nil || current != head {
 			return firstErr(err, errCopyModified)
 		}
 		return fn(tx)

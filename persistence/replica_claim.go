@@ -77,14 +77,14 @@ func (c *Copy) ensureClaim(ctx context.Context, head copyHeader) (claim, error) 
 // checkTakeover returns nil if the claim allows replacing the copy now. If the current writer turns
 // out to be alive, the takeover right is revoked, so that a restore drill cannot take over when
 // that writer next restarts.
-func (c *Copy) checkTakeover(ctx context.Context, own claim, head copyHeader) error {
+func (c *Copy) checkTakeover(ctx context.Context, held claim, head copyHeader) error {
 	switch {
-	case !own.canTakeOver(head):
+	case !held.canTakeOver(head):
 		return ErrForeignCopy
-	case head.heartbeat == own.Beat, c.isWriterDead():
+	case head.heartbeat == held.Beat, c.isWriterDead():
 		return nil
 	case c.writerAlive:
-		return firstErr(c.embedded.putClaim(ctx, c.write, claim{Token: own.Token}), ErrForeignCopy)
+		return firstErr(c.embedded.putClaim(ctx, c.write, claim{Token: held.Token}), ErrForeignCopy)
 	default:
 		return errCopyModified
 	}
@@ -93,19 +93,19 @@ func (c *Copy) checkTakeover(ctx context.Context, own claim, head copyHeader) er
 // RenewClaim preserves the database's right to the recovery copy before [Log.Forget] resets its
 // applied index. The database must not be attached to a Raft log.
 func (d *DB) RenewClaim(ctx context.Context) error {
-	own, err := d.readClaim(ctx)
-	if err != nil || own.Token == "" {
+	held, err := d.readClaim(ctx)
+	if err != nil || held.Token == "" {
 		return err
 	}
 	index, err := NewLog(d).Applied() //nolint:contextcheck // reads one row of a local file
 	if err != nil || index == 0 {
 		return err
 	}
-	if own.After == nil {
-		own.After = map[string]uint64{}
+	if held.After == nil {
+		held.After = map[string]uint64{}
 	}
-	own.After[own.Token], own.Token = index, rand.Text()
-	return d.putClaim(ctx, d.Apply, own)
+	held.After[held.Token], held.Token = index, rand.Text()
+	return d.putClaim(ctx, d.Apply, held)
 }
 
 // ClaimCopy allows a restored backup image to replace the recovery copy of the same database, even

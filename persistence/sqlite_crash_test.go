@@ -131,7 +131,7 @@ func checkCrash(t *testing.T, round int, path string, acked []int) {
 			t.Error(err)
 		}
 	}()
-	there := 0
+	present := 0
 	for w := range acked {
 		v := storedVersion(t, db, w)
 		if v < acked[w] || v > acked[w]+1 {
@@ -141,7 +141,7 @@ func checkCrash(t *testing.T, round int, path string, acked []int) {
 		if v == 0 {
 			continue
 		}
-		there++
+		present++
 		k := key("w" + strconv.Itoa(w))
 		c := must(db.Config(t.Context(), k))(t)
 		if c.MD5 != digest(c.Content) || c.Tags == nil || *c.Tags != "t"+strconv.Itoa(v%3) {
@@ -156,7 +156,7 @@ func checkCrash(t *testing.T, round int, path string, acked []int) {
 			t.Errorf("round %d, writer %d: the newest history is %.20q, version %d is stored", round, w, row.Content, v)
 		}
 	}
-	if c := must(db.Capacity(t.Context(), persistence.CapacityOf{}))(t); there > 0 && c.Usage != int64(there) {
-		t.Errorf("round %d: %d configs, %d counted", round, there, c.Usage)
+	if c := must(db.Capacity(t.Context(), persistence.CapacityOf{}))(t); present > 0 && c.Usage != int64(present) {
+		t.Errorf("round %d: %d configs, %d counted", round, present, c.Usage)
 	}
 }

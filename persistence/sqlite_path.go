@@ -42,7 +42,7 @@ func Reclaim(ctx context.Context, path string) (from string, err error) {
 	if from == "" {
 		return "", nil
 	}
-	if own, err := os.Stat(path); err != nil || own.Size() > 0 {
+	if info, err := os.Stat(path); err != nil || info.Size() > 0 {
 		return "", ignoreAbsent(err)
 	}
 	other, err := os.Stat(from)

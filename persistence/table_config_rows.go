@@ -117,8 +117,8 @@ func (t *txn) writeCompatRow(o PublishConfig, sealed string) error {
 	if err := t.removeCompatRow(o.ConfigKey); err != nil {
 		return err
 	}
-	writer := compatRowUser
-	o.SrcUser = &writer
+	user := compatRowUser
+	o.SrcUser = &user
 	_, err := o.insertRow(t, "", sealed)
 	return err
 }

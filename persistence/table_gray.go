@@ -191,16 +191,16 @@ func (o PublishGray) write(tx *txn, old *Gray, sealed string) (id int64, err err
 	if id, err = o.writeRow(tx, tx.layout.storedTenant(o.Tenant), old, sealed); err != nil || tx.layout.publicID == "" || o.Tenant != "" {
 		return id, err
 	}
-	var twin Gray
+	var compat Gray
 	ok, err := tx.queryRow("SELECT id FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?",
-		[]any{o.DataID, o.Group, o.Name}, &twin.ID)
+		[]any{o.DataID, o.Group, o.Name}, &compat.ID)
 	if err != nil {
 		return 0, err
 	}
-	writer := compatRowUser
-	o.SrcUser = &writer
+	user := compatRowUser
+	o.SrcUser = &user
 	if ok {
-		_, err = o.writeRow(tx, "", &twin, sealed)
+		_, err = o.writeRow(tx, "", &compat, sealed)
 	} else {
 		_, err = o.writeRow(tx, "", nil, sealed)
 	}

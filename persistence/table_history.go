@@ -172,11 +172,11 @@ func extInfo(pairs ...string) *string {
 // withNote adds the writer's note and message to an ext_info value, so that the Nacos table needs
 // no extra column.
 func withNote(ext *string, writer Writer) *string {
-	own := extInfo("note", writer.Note, "change_message", writer.Message)
-	if own == nil || ext == nil {
-		return cmp.Or(own, ext)
+	note := extInfo("note", writer.Note, "change_message", writer.Message)
+	if note == nil || ext == nil {
+		return cmp.Or(note, ext)
 	}
-	s := strings.TrimSuffix(*ext, "}") + "," + (*own)[1:]
+	s := strings.TrimSuffix(*ext, "}") + "," + (*note)[1:]
 	return &s
 }
 

@@ -40,23 +40,23 @@ func testPolicies(t *testing.T, db *persistence.DB) {
 // A change note is stored in the history row of that change only.
 func testNotes(t *testing.T, db *persistence.DB) {
 	t.Helper()
-	writer := func(note string) persistence.Writer {
+	withNote := func(note string) persistence.Writer {
 		w := writer("ann")
 		w.Note = note
 		return w
 	}
 	config := func(content, note string) persistence.PublishConfig {
 		p := publish("a", content)
-		p.Writer = writer(note)
+		p.Writer = withNote(note)
 		return p
 	}
-	gray := persistence.PublishGray{ConfigKey: key("a"), Name: "tag_x", Rule: persistence.TagRule("x"), Content: "g", MD5: digest("g"), Writer: writer("a try")}
+	gray := persistence.PublishGray{ConfigKey: key("a"), Name: "tag_x", Rule: persistence.TagRule("x"), Content: "g", MD5: digest("g"), Writer: withNote("a try")}
 	mustApply(t, db, config("one", " first \U0001F680 "))
 	mustApply(t, db, config("two", ""))
 	mustApply(t, db, config("three", `what "was" <asked>`))
 	mustApply(t, db, gray)
-	mustApply(t, db, persistence.RemoveGray{ConfigKey: key("a"), Name: "tag_x", Writer: writer("no good")})
-	mustApply(t, db, persistence.RemoveConfig{ConfigKey: key("a"), Writer: writer("not needed")})
+	mustApply(t, db, persistence.RemoveGray{ConfigKey: key("a"), Name: "tag_x", Writer: withNote("no good")})
+	mustApply(t, db, persistence.RemoveConfig{ConfigKey: key("a"), Writer: withNote("not needed")})
 	wantRejection(t, db, config("four", strings.Repeat("x", 1025)), persistence.ErrValue)
 
 	rows := must(db.HistoryOf(t.Context(), key("a"), 1, 10))(t).Items
