@@ -9,18 +9,17 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// About is the description of a config in its row, without the content: what lists show
-// and searches compare. It never changes.
+// About is the metadata of a config that lists display and searches filter on. It is immutable.
 type About struct {
 	ID      int64
 	AppName string
 	User    string // the last writer
 	Desc    string
-	Tags    string // joined by commas, "" is none
-	Typed   bool   // the type is not NULL
+	Tags    string // comma-separated; empty if there are no tags
+	Typed   bool   // the type column is not NULL
 }
 
-// word returns s as a string that many configs share.
+// intern returns a canonical copy of s, so that configs with equal values share memory.
 func word(s string) string {
 	if s == "" {
 		return ""
@@ -32,17 +31,17 @@ func aboutOf(r *persistence.ConfigInfo, tags string) *About {
 	return &About{ID: r.ID, AppName: word(r.AppName), User: word(deref(r.SrcUser)), Desc: deref(r.Desc), Tags: word(tags), Typed: r.Type != nil}
 }
 
-// published returns the description of a config after a publish.
+// aboutAfterPublish returns the metadata that a committed publish gave its config.
 func published(o *persistence.PublishConfig, res *persistence.Result) *About {
 	return &About{
 		ID: res.ID, AppName: word(res.AppName), User: word(deref(o.SrcUser)), Desc: strings.Clone(deref(res.Desc)), Tags: word(deref(res.Tags)), Typed: res.Type != nil,
 	}
 }
 
-// same reports whether two descriptions are equal.
+// equal reports whether a and b hold the same metadata. Either may be nil.
 func (a *About) same(b *About) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// describe replaces the description, and wakes no waiters.
+// updateMetadata applies a change of description or tags to the cache. It notifies no listeners.
 func (c *Cache) describe(o *persistence.UpdateMetadata) {
 	c.update(o.ConfigKey, func(it *Item) (*Item, bool) {
 		if it == nil || it.Formal == nil || it.Formal.About == nil {
@@ -61,19 +60,19 @@ func (c *Cache) describe(o *persistence.UpdateMetadata) {
 	})
 }
 
-// Found is a config in a list.
+// Found is a config in a list or search result.
 type Found struct {
-	Key  *Key // to be read only
+	Key  *Key // shared with the cache; must not be modified
 	Item *Item
 }
 
-// About returns its description.
+// About returns the config's metadata.
 func (f Found) About() *About { return f.Item.Formal.About }
 
-// Gray reports whether it has gray copies.
+// Gray reports whether the config has gray (canary) copies.
 func (f Found) Gray() bool { return len(f.Item.grays) > 0 }
 
-// row returns the config as a read of the database would, without its content.
+// row converts f to a database row without content.
 func (f Found) row() Row {
 	c, about := f.Item.Formal, f.About()
 	r := Row{
@@ -89,13 +88,15 @@ func (f Found) row() Row {
 	return r
 }
 
-// Configs lists the configs of a namespace, nil is all, in the order of their namespaces and ids.
+// Configs returns the configs of a namespace, or of all namespaces if tenant is nil, sorted by
+// namespace and ID.
 func (s *Service) Configs(tenant *string) []Found {
 	all, total := s.cache.ByID(tenant)
 	return slices.AppendSeq(make([]Found, 0, total), all)
 }
 
-// described reads a page of rows with their tags, and without their contents.
+// readPageWithTags reads the next page of config rows, without content, and their tags by config
+// ID.
 func (s *Service) described(ctx context.Context, after int64) ([]Row, map[int64]string, error) {
 	rows, err := s.db.ConfigPage(ctx, after, loadPage, false)
 	if err != nil || len(rows) == 0 {

@@ -8,12 +8,12 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// partEnd separates the parts of an aggregated config.
+// aggregateSeparator separates the parts of an aggregate config.
 const partEnd = "\r\n"
 
-// mergeAggregates publishes the configs that a database of Nacos 1.x has only in parts. A
-// Nacos 1.x merges them when it starts, and the server that wrote the last parts may have
-// stopped before that. Existing configs and the parts stay as they are.
+// mergeAggregates publishes the aggregate configs that a Nacos 1.x database holds only as parts.
+// Nacos 1.x merges them at startup, but it may have stopped after writing the last parts. Existing
+// configs and the parts are left unchanged.
 func (s *Service) mergeAggregates(ctx context.Context) error {
 	keys, err := s.db.Aggregated(ctx)
 	if err != nil {
@@ -30,7 +30,7 @@ func (s *Service) mergeAggregates(ctx context.Context) error {
 	return nil
 }
 
-// merge publishes one config from its parts, in the order of their ids.
+// mergeAggregate joins the parts of an aggregate config in ID order and publishes the result.
 func (s *Service) merge(ctx context.Context, k Key) error {
 	parts, err := s.db.Aggregates(ctx, k)
 	if err != nil || len(parts) == 0 {
@@ -43,7 +43,7 @@ func (s *Service) merge(ctx context.Context, k Key) error {
 	app := parts[0].AppName
 	err = s.publishFormal(ctx, Publish{Key: k, Content: strings.Join(texts, partEnd), AppName: &app}, true)
 	var known *service.Error
-	if errors.As(err, &known) && known.Code == service.Conflict { // another node was faster
+	if errors.As(err, &known) && known.Code == service.Conflict { // another node published it first
 		return nil
 	}
 	return err

@@ -12,29 +12,30 @@ import (
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
-// The limits of a change set.
+// Size limits of a ChangeSet.
 const (
 	MaxSteps        = 10000
 	MaxChangeSetLen = 8 << 20 // bytes of JSON
 )
 
-// Step publishes or removes one config.
+// Step publishes or removes one config as part of a ChangeSet.
 type Step struct {
 	Group   string `json:"groupName"`
 	DataID  string `json:"dataId"`
-	Expect  string `json:"expect"` // its digest now, ExpectAbsent or ExpectAny
+	Expect  string `json:"expect"` // the expected current MD5, ExpectAbsent or ExpectAny
 	Content string `json:"content,omitempty"`
-	Type    string `json:"type,omitempty"` // of a new config
+	Type    string `json:"type,omitempty"` // the type to use if the config is new
 	Remove  bool   `json:"remove,omitempty"`
 }
 
-// ChangeSet has the contents that configs of one namespace are to get.
+// ChangeSet is an apply request: the desired content of several configs in one namespace.
+// [Applier.Apply] turns it into a [Set].
 type ChangeSet struct {
 	Tenant string
 	Steps  []Step
 	By     Author
 
-	Unchecked bool // contents that CheckContent refuses are published all the same
+	Unchecked bool // skip content validation
 }
 
 func (c *ChangeSet) key(s *Step) Key { return Key{Tenant: c.Tenant, Group: s.Group, DataID: s.DataID} }
@@ -47,7 +48,7 @@ func (c *ChangeSet) publish(s *Step) Publish {
 	return p
 }
 
-// Apply checks all steps, and makes none if one is refused. Otherwise it applies them as a Set.
+// Apply validates all steps and applies them as a Set. If any step is rejected, nothing is written.
 func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied, error) {
 	if err := a.checkNames(ctx, c, may); err != nil {
 		return nil, err
@@ -74,10 +75,12 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied
 	return set.Apply(ctx)
 }
 
-// WholeNamespace is the Lock of a set that is to make a whole namespace consistent.
+// WholeNamespace is the Lock of a Set that updates a namespace as a whole. Only one such set runs
+// per namespace at a time.
 const WholeNamespace = "namespace"
 
-// Check refuses what Apply would refuse, but for the need of a review, and writes nothing.
+// Check is a dry run of Apply. It returns the same errors, except that it does not require
+// approval.
 func (a *Applier) Check(ctx context.Context, c *ChangeSet, may Permit) (*Applied, error) {
 	ctx, _ = a.s.Propose(ctx, func(context.Context, *Write) error { return nil })
 	return a.Apply(ctx, c, may)
@@ -112,7 +115,8 @@ func (a *Applier) checkNames(ctx context.Context, c *ChangeSet, may Permit) erro
 	return err
 }
 
-// checkStep returns the type by which the content of a step is read.
+// checkStep verifies a step's precondition and returns the config type with which to validate its
+// content.
 func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (typ string, _ error) {
 	now, err := a.s.Detail(ctx, c.key(s))
 	switch {
@@ -128,7 +132,7 @@ func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (typ str
 	return cmp.Or(s.Type, deref(now.Type)), nil
 }
 
-// readChangeSet plans what is left of an apply of 66254ba.
+// readChangeSet plans the remaining steps of a ChangeSet that release 66254ba left in its journal.
 func (a *Applier) readChangeSet(ctx context.Context, body []byte) (*Set, error) {
 	var c ChangeSet
 	if err := json.Unmarshal(body, &c); err != nil {
@@ -143,17 +147,19 @@ func (a *Applier) readChangeSet(ctx context.Context, body []byte) (*Set, error) 
 	return set, nil
 }
 
-// maxFaults limits the faults of contents that one refusal names.
+// maxFaults limits the content errors that one error message lists.
 const maxFaults = 10
 
-// Checker returns the faults of a content, given those that were found so far. It may know that
-// the content's client reads more than its format allows.
+// Checker validates config content. It receives the errors found so far and returns the updated
+// list. It may remove errors if the config's client accepts more than the format allows.
 type Checker func(k Key, content string, found []keypaths.Fault) []keypaths.Fault
 
-// CheckContent adds a check to those of change sets. Call it before the node serves.
+// CheckContent registers an additional content check for change sets. Call it before the node
+// serves requests.
 func (s *Service) CheckContent(check Checker) { s.checkers = append(s.checkers, check) }
 
-// faults returns what would keep a client from reading a content, each as FILE:LINE: CAUSE.
+// contentErrors returns the errors that would prevent a client from parsing content, each formatted
+// as FILE:LINE: CAUSE.
 func (s *Service) faults(k Key, typ, content string) (texts []string) {
 	found := keypaths.Check(typ, k.DataID, content)
 	for _, check := range s.checkers {
@@ -165,7 +171,7 @@ func (s *Service) faults(k Key, typ, content string) (texts []string) {
 	return texts
 }
 
-// Readable reports whether a content passes the check of change sets.
+// Readable reports whether content passes the validation that change sets apply.
 func (s *Service) Readable(k Key, typ, content string) bool {
 	return len(s.faults(k, typ, content)) == 0
 }

@@ -15,17 +15,17 @@ import (
 	"github.com/pharos-registry/pharos/service/stray"
 )
 
-// Limits of an imported archive, in bytes. They are checked against its directory, so
-// that a file that exceeds one is refused at once.
+// Size limits of an imported archive, in bytes. They are checked against the ZIP directory, so an
+// oversized archive is rejected before any extraction.
 const (
-	maxDirectory = 48 << 20 // half a million configs
+	maxDirectory = 48 << 20 // enough for half a million configs
 	maxUnpacked  = 8 << 30  // all entries together
 	maxMetadata  = 128 << 20
 
-	archiveRoom = 256 << 20 // memory for all archives that are being read
+	archiveRoom = 256 << 20 // memory budget shared by all open archives
 )
 
-// Source is a file that was uploaded.
+// Source is an uploaded archive file.
 type Source interface {
 	io.ReaderAt
 	Size() int64
@@ -39,19 +39,19 @@ func (e *ArchiveError) Error() string { return e.Reason }
 
 func refused(format string, args ...any) error { return &ArchiveError{fmt.Sprintf(format, args...)} }
 
-// archive has the directory and the metadata of a file. Contents are read one by one,
-// when they are needed.
+// archive is an open ZIP file of configs. Its directory and metadata are in memory, and config
+// content is extracted on demand.
 type archive struct {
 	members      []member
 	unrecognized []string // entries that are not configs
-	letters      int64    // of one config
-	limit        int64    // bytes of one config
-	close        func()   // returns its share of memory
+	letters      int64    // per config
+	limit        int64    // per config
+	close        func()   // releases the archive's memory reservation
 	filter       stray.Filter
-	export       bool // a server has written it, so a name that looks like a leftover is a config
+	export       bool // the archive is a server export, so even names of stray files are configs
 }
 
-// member is a config of an archive.
+// archivedConfig is a config in an archive.
 type member struct {
 	group, dataID string
 	file          *zip.File
@@ -60,7 +60,7 @@ type member struct {
 
 func (m *member) key(tenant string) Key { return Key{Tenant: tenant, Group: m.group, DataID: m.dataID} }
 
-// typ returns the type in the metadata, or else the one of the name's ending.
+// configType returns the type from the metadata, or else the type implied by the file extension.
 func (m *member) typ() string {
 	if m.about.Type != nil && !blank(*m.about.Type) {
 		return *m.about.Type
@@ -68,8 +68,8 @@ func (m *member) typ() string {
 	return typeOf(m.dataID)
 }
 
-// publish returns the config as it is to be published. Fields that the archive does not
-// have stay as they are in an existing config.
+// toPublish returns the request that publishes the config. Fields missing from the archive retain
+// their values in an existing config.
 func (m *member) publish(k Key, content string, by Author) *Publish {
 	p := &Publish{
 		Key: k, Content: content, EncryptedKey: deref(m.about.Key), NewType: m.typ(), By: by,
@@ -81,15 +81,15 @@ func (m *member) publish(k Key, content string, by Author) *Publish {
 	return p
 }
 
-// openArchive opens a file once there is enough memory for its directory and metadata:
-// all archives that are being read share a limit.
+// openArchive opens file and parses its metadata. It first waits for room in the memory budget that
+// all open archives share.
 func (s *Service) openArchive(ctx context.Context, file Source) (*archive, error) {
 	directory := &metered{ReaderAt: file, left: maxDirectory}
 	z, err := zip.NewReader(directory, file.Size())
 	switch {
 	case directory.left < 0:
 		return nil, refused("the archive's file index is larger than %d MB; split the archive and import each part", maxDirectory>>20)
-	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // names are not paths here
+	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // entry names are never used as file paths
 		return nil, errors.Join(ErrNoConfigs, err)
 	}
 	directory.left = math.MaxInt64
@@ -110,7 +110,7 @@ func (s *Service) openArchive(ctx context.Context, file Source) (*archive, error
 	return a, nil
 }
 
-// metered is a file with a limit on how many bytes may be read.
+// limitedReaderAt fails once the total number of bytes requested exceeds a limit.
 type metered struct {
 	io.ReaderAt
 
@@ -127,13 +127,13 @@ func (m *metered) ReadAt(p []byte, at int64) (int, error) {
 	return m.ReaderAt.ReadAt(p, at)
 }
 
-// packed is a file of an archive with its intended name.
+// zipEntry is a file in an archive, with its normalized name.
 type packed struct {
 	name string
 	file *zip.File
 }
 
-// read finds the metadata and the configs that it describes.
+// read parses the archive's metadata and sorts the entries into configs and unrecognized files.
 func (a *archive) read(entries []packed) (err error) {
 	var items []member
 	var meta, metaName string
@@ -169,11 +169,11 @@ func (a *archive) read(entries []packed) (err error) {
 	return err
 }
 
-// bounded refuses an archive that exceeds a limit according to its directory; no more of
-// an entry than that is ever read. Otherwise it returns how much memory reading the
-// archive takes.
+// checkLimits rejects an archive whose directory declares sizes above the limits. Otherwise it
+// estimates the memory needed to read the archive. The declared sizes can be trusted, because no
+// entry is read beyond its declared size.
 func (a *archive) bounded(files []*zip.File) (share int64, err error) {
-	const described = 1 << 10 // bytes of an entry in memory, with its metadata
+	const described = 1 << 10 // bytes of memory per entry, including its metadata
 	total, largest, meta := uint64(0), uint64(0), uint64(0)
 	ignores := slices.ContainsFunc(files, func(f *zip.File) bool { return strings.HasSuffix(f.Name, stray.IgnoreFile) })
 	for _, f := range files {
@@ -181,9 +181,9 @@ func (a *archive) bounded(files []*zip.File) (share int64, err error) {
 		switch base := path.Base(strings.ReplaceAll(f.Name, `\`, "/")); {
 		case base == metaV1, base == metaV2:
 			meta = max(meta, size)
-		case size > uint64(a.limit) && (ignores || isStray(base)): //nolint:gosec // it is positive
-			largest = uint64(a.limit) //nolint:gosec // if it is not left out, it is refused when it is read
-		case size > uint64(a.limit): //nolint:gosec // it is positive
+		case size > uint64(a.limit) && (ignores || isStray(base)): //nolint:gosec // the limit is positive
+			largest = uint64(a.limit) //nolint:gosec // the entry is either skipped or rejected on extraction
+		case size > uint64(a.limit): //nolint:gosec // the limit is positive
 			return 0, refused("%s is %d bytes, but a config file is limited to %d bytes; reduce its size or raise the maxContent setting", shortName(f.Name), size, a.limit)
 		default:
 			largest = max(largest, size)
@@ -198,7 +198,7 @@ func (a *archive) bounded(files []*zip.File) (share int64, err error) {
 	return int64(len(files))*described + int64(3*largest+2*meta), nil
 }
 
-// shortName returns the name of an entry for an error.
+// shortName sanitizes and truncates an entry name for an error message.
 func shortName(name string) string {
 	const most = 300
 	name = strings.ToValidUTF8(name, "?")
@@ -208,12 +208,12 @@ func shortName(name string) string {
 	return name
 }
 
-// entriesOf returns the files of an archive, without those that systems add to folders
-// and without a folder that contains all of them.
+// normalizeEntries returns the files of an archive with normalized names. It drops directories and
+// __MACOSX, and strips any folders that enclose all files.
 func entriesOf(files []*zip.File) []packed {
 	out := make([]packed, 0, len(files))
 	for _, f := range files {
-		name := strings.ReplaceAll(f.Name, `\`, "/") // as PowerShell and .NET have written them
+		name := strings.ReplaceAll(f.Name, `\`, "/") // PowerShell and .NET write backslashes
 		for strings.HasPrefix(name, "./") {
 			name = name[2:]
 		}
@@ -229,8 +229,8 @@ func entriesOf(files []*zip.File) []packed {
 	return out
 }
 
-// topOf returns the folder that an archive was packed with, "" if there is none. A group
-// looks like one, but contains configs and no metadata.
+// enclosingFolder returns the folder that wraps the whole archive, or "". A single group folder
+// does not count: it directly contains configs and no metadata.
 func topOf(entries []packed) string {
 	top, deep, shallow, meta := "", false, false, false
 	for _, e := range entries {
@@ -255,8 +255,9 @@ func topOf(entries []packed) string {
 	return top + "/"
 }
 
-// spelled returns the name of a group or a config as an archive has it. A name that would
-// lead to another folder when it is unpacked gets a character that no name can have.
+// escapeEntryName returns a group or data ID as it appears in an archive. It escapes "." and "..",
+// which would extract to another directory. No valid name contains "%", so the result is
+// unambiguous.
 func spelled(name string) string {
 	if name == "." || name == ".." {
 		return strings.ReplaceAll(name, ".", "%2E")
@@ -264,7 +265,7 @@ func spelled(name string) string {
 	return name
 }
 
-// unspelled is the inverse of spelled.
+// unescapeEntryName is the inverse of escapeEntryName.
 func unspelled(spelled string) string {
 	if spelled == "%2E" || spelled == "%2E%2E" {
 		return strings.ReplaceAll(spelled, "%2E", ".")
@@ -272,11 +273,11 @@ func unspelled(spelled string) string {
 	return spelled
 }
 
-// text returns the content of a config.
+// readContent extracts the content of a config.
 func (a *archive) text(m *member) (string, error) { return readEntry(m.file, a.limit) }
 
-// each reads the configs one by one. It leaves out and reports one without content, as no
-// client could read it.
+// forEachConfig extracts the configs one at a time and passes them to fn. Blank configs, which no
+// client could read, are removed from the archive's list and reported as unrecognized.
 func (a *archive) each(ctx context.Context, fn func(m *member, content string) error) error {
 	some := a.members[:0]
 	for _, m := range a.members {
@@ -302,7 +303,7 @@ func (a *archive) each(ctx context.Context, fn func(m *member, content string) e
 	return nil
 }
 
-// readEntry unpacks an entry of at most limit bytes.
+// readEntry extracts an entry as text. It fails if the entry exceeds limit bytes.
 func readEntry(f *zip.File, limit int64) (string, error) {
 	r, err := f.Open()
 	if err != nil {

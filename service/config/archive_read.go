@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// ReadArchive returns the configs of an export without a server. Unlike an import it refuses
-// an archive with entries that are not configs.
+// ReadArchive returns the configs in an exported archive, for offline use. Unlike an import, it
+// rejects an archive that has entries other than configs.
 func ReadArchive(z *zip.Reader, tenant string, maxContent int64) ([]*Publish, error) {
 	a := &archive{letters: maxContent, limit: maxContent, export: true}
 	if _, err := a.bounded(z.File); err != nil {
@@ -29,5 +29,5 @@ func ReadArchive(z *zip.Reader, tenant string, maxContent int64) ([]*Publish, er
 	return all, nil
 }
 
-// StoredType returns the type that a config has once it is published with typ.
+// StoredType returns the type that is stored when a config is published with typ.
 func StoredType(typ string) string { return validType(typ) }

@@ -6,13 +6,14 @@ import (
 	"github.com/pharos-registry/pharos/service/stray"
 )
 
-// isStray reports whether a name is left out without an ignore file.
+// isStray reports whether name looks like a stray file, such as a backup, that imports skip by
+// default.
 func isStray(name string) bool {
 	_, why := stray.Filter{}.Why(name)
 	return why != ""
 }
 
-// readIgnoreFile reads the ignore file, if there is one, and returns the other entries.
+// readIgnoreFile parses the archive's ignore file, if any, and returns the remaining entries.
 func (a *archive) readIgnoreFile(entries []packed) ([]packed, error) {
 	i := slices.IndexFunc(entries, func(e packed) bool { return e.name == stray.IgnoreFile })
 	if i < 0 {
@@ -28,8 +29,9 @@ func (a *archive) readIgnoreFile(entries []packed) ([]packed, error) {
 	return slices.Delete(entries, i, i+1), nil
 }
 
-// skips reports whether a file is left out, and names it unless an operating system has added it.
-// A file that the metadata describes was a config when it was exported, however stray its name.
+// shouldSkip reports whether to skip a file. It lists skipped files as unrecognized, except
+// operating system files. A stray-looking file that appears in the metadata was exported as a
+// config, so it is imported.
 func (a *archive) skips(m *member, described bool) bool {
 	name := m.group + "/" + m.dataID
 	_, why := a.filter.Why(name)

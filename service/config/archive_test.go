@@ -20,12 +20,12 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// may permits everything.
+// allowAll is a Permit that allows every config.
 func may(config.Key) error { return nil }
 
 type entry struct{ name, text string }
 
-// load imports a file.
+// importArchive imports file into the public namespace.
 func load(ctx context.Context, s *config.Service, file []byte, policy config.Policy, may config.Permit) (*config.Imported, error) {
 	return s.Import(ctx, "", bytes.NewReader(file), config.Importing{Policy: policy, May: may, By: config.Author{User: "u", IP: "10.0.0.1"}})
 }
@@ -49,7 +49,7 @@ func archive(tb testing.TB, entries ...entry) []byte {
 	return b.Bytes()
 }
 
-// namesIn are the names of the entries of an archive.
+// entryNames returns the names of an archive's entries.
 func namesIn(tb testing.TB, file []byte) []string {
 	tb.Helper()
 	z, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
@@ -63,7 +63,7 @@ func namesIn(tb testing.TB, file []byte) []string {
 	return out
 }
 
-// save writes an archive.
+// exportArchive writes the configs selected by e to w.
 func save(tb testing.TB, s *config.Service, w io.Writer, e config.Export, v2 bool) {
 	tb.Helper()
 	x, err := s.Export(tb.Context(), e, may)
@@ -142,13 +142,12 @@ func TestImport(t *testing.T) {
 	}
 }
 
-// TestImportOfHostileMetadata has metadata that costs a careless parser time and
-// memory by the square of its size. Memory is what is measured: it does not depend
-// on what else the machine does.
+// TestImportOfHostileMetadata imports metadata that would cost a naive parser quadratic time and
+// memory. It measures allocations, which do not depend on machine load.
 func TestImportOfHostileMetadata(t *testing.T) {
 	const (
 		much = 20_000
-		most = 64 << 20 // bytes; 1 GB and more where the square counts
+		most = 64 << 20 // bytes; a quadratic parser allocates 1 GB or more
 	)
 	var keys strings.Builder
 	for i := range much {
@@ -210,8 +209,8 @@ func TestImportAsksForEach(t *testing.T) {
 	}
 }
 
-// TestExportRoundTrip exports configs with awkward descriptions and imports them
-// elsewhere.
+// TestExportRoundTrip exports configs whose descriptions need quoting, and imports them into
+// another service.
 func TestExportRoundTrip(t *testing.T) {
 	for _, v2 := range []bool{false, true} {
 		t.Run(fmt.Sprint("v2=", v2), func(t *testing.T) {
@@ -245,7 +244,8 @@ func TestExportRoundTrip(t *testing.T) {
 	}
 }
 
-// TestArchiveHoldsAll takes all that can be said of a config there and back.
+// TestArchivePreservesAllMetadata checks that every metadata field survives an export and an
+// import.
 func TestArchiveHoldsAll(t *testing.T) {
 	for _, v2 := range []bool{false, true} {
 		t.Run(fmt.Sprint("v2=", v2), func(t *testing.T) {
@@ -285,7 +285,7 @@ func TestArchiveHoldsAll(t *testing.T) {
 	}
 }
 
-// TestArchivesAsPeoplePackThem has files that were unpacked, edited and packed again by hand.
+// TestImportRepackedArchives imports archives that a user extracted, edited and zipped again.
 func TestArchivesAsPeoplePackThem(t *testing.T) {
 	const meta = "metadata:\n- appName: shop\n  dataId: a.yaml\n  group: g\n"
 	const utf16 = "\xff\xfea\x00:\x00 \x001\x00"

@@ -16,27 +16,28 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// audience has the terms among the addresses of a beta copy, which make the copy a rollout. No address
-// equals a term, so a server that does not know them gives the formal copy to their clients.
+// audience holds the selectors (share:, net:, label: and zone:) in the address list of a beta copy.
+// No client address equals a selector, so a server that does not support selectors serves those
+// clients the formal copy.
 type audience struct {
-	share  uint64 // of wholeShare
-	seed   uint64 // from the config's key, so that not always the same clients go first
+	share  uint64 // selected fraction, out of fullShare
+	seed   uint64 // derived from the config key, so each config has different canary clients
 	nets   []netip.Prefix
 	labels []label
-	places []*place // one for each of labels
+	places []*place // the address set of each element of labels
 }
 
-// label is a term that is resolved by address.
+// label is a label: or zone: selector.
 type label struct {
 	key, value string
-	zone       bool // the cluster of an instance counts too
+	zone       bool // also match the cluster name of instances
 }
 
 const (
 	wholeShare  = 10_000
 	zoneLabel   = "zone"
-	maxAudience = 1024 // bytes of a list with terms: the width of beta_ips in Nacos's tables
-	maxLabels   = 16   // labels and zones of one list
+	maxAudience = 1024 // bytes in a list with selectors; the width of Nacos's beta_ips column
+	maxLabels   = 16   // label and zone selectors per list
 )
 
 // badTarget returns an error about a rollout target. The console translates it from the reason, the
@@ -46,8 +47,8 @@ func badTarget(reason, target string, limit int, format string, args ...any) err
 		Keyed("invalid", "reason", reason, "target", fmt.Sprintf("%.80s", target), "limit", strconv.Itoa(limit))
 }
 
-// parseAudience returns the terms of a list, nil if it has none. Nacos's routes take any list, so
-// what is malformed is left out.
+// parseAudience returns the selectors in an address list, or nil if there are none. It ignores
+// malformed items, because the Nacos endpoints accept any list.
 func parseAudience(list string) *audience {
 	if len(list) > maxAudience || !strings.Contains(list, ":") {
 		return nil
@@ -63,7 +64,7 @@ func parseAudience(list string) *audience {
 	return a
 }
 
-// checkAudience returns a list without blanks and repeats, or what is wrong with it.
+// checkAudience validates an address list and returns it without empty or duplicate items.
 func checkAudience(list string) (string, error) {
 	var a audience
 	var items []string
@@ -93,10 +94,10 @@ func checkAudience(list string) (string, error) {
 	return list, nil
 }
 
-// add adds an item of a list, and reports whether it is a term.
+// add parses one item of an address list and reports whether it is a selector.
 func (a *audience) add(item string) (term bool, _ error) {
 	switch kind, arg, _ := strings.Cut(item, ":"); {
-	case kind == item && !strings.ContainsAny(item, "/=%"): // an address, or what a client takes for one
+	case kind == item && !strings.ContainsAny(item, "/=%"): // an IPv4 address or a host name
 		return false, nil
 	case kind == "share":
 		return true, a.addShare(item, arg)
@@ -156,8 +157,8 @@ func (a *audience) addNet(item, arg string) error {
 	return nil
 }
 
-// addressOf returns the one form of an address, the zero value for a name. Some proxies forward
-// it with a port, which differs between a client's poll and its read.
+// canonicalAddress parses s, or returns the zero Addr if s is a host name. It drops the port that
+// some proxies append, which differs between a client's poll and its read.
 func addressOf(s string) netip.Addr {
 	ip, err := netip.ParseAddr(strings.Trim(s, "[]"))
 	if err != nil {
@@ -167,7 +168,7 @@ func addressOf(s string) netip.Addr {
 	return ip.Unmap().WithZone("")
 }
 
-// matches reports whether any term names a client.
+// matches reports whether any selector matches the client.
 func (a *audience) matches(v Viewer) bool {
 	ip := addressOf(v.IP)
 	if a.share > 0 && a.rank(ip, v.IP) < a.share || slices.ContainsFunc(a.nets, func(p netip.Prefix) bool { return p.Contains(ip) }) {
@@ -176,13 +177,14 @@ func (a *audience) matches(v Viewer) bool {
 	return slices.ContainsFunc(a.places, func(p *place) bool { return p.has(ip) || v.label(p.key) == p.value })
 }
 
-// rank returns the place of a client in the order in which a growing share reaches them. Nodes of
-// all releases must agree on it: it can never change.
+// rank maps a client to a number below fullShare. A share selects the clients ranked below it.
+// Nodes of all releases must agree on ranks, so this function must never change.
 func (a *audience) rank(ip netip.Addr, name string) uint64 {
 	switch {
 	case ip.IsValid():
 		b := ip.As16()
-		// Steps of the golden ratio spread the addresses of one /24 evenly, so that a small fleet gets its share too.
+		// Golden-ratio steps spread the addresses of one /24 evenly, so the percentage also holds
+		// for a small fleet.
 		network := mix(mix(a.seed^binary.BigEndian.Uint64(b[:8])) ^ binary.BigEndian.Uint64(b[8:])>>8)
 		rank, _ := bits.Mul64(network+uint64(b[15])*goldenRatio, wholeShare)
 		return rank
@@ -192,7 +194,7 @@ func (a *audience) rank(ip netip.Addr, name string) uint64 {
 	return mix(a.seed^hashOf(name)) % wholeShare
 }
 
-// goldenRatio is its fraction, times 2^64.
+// goldenRatio is the fractional part of the golden ratio, multiplied by 2^64.
 const goldenRatio = 0x9e3779b97f4a7c15
 
 // mix is the finalizer of SplitMix64.
@@ -210,7 +212,7 @@ func hashOf(s string) uint64 {
 
 func seedOf(k Key) uint64 { return hashOf(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID) }
 
-// compileFor is compile for a copy of k. It resolves the terms of a rollout.
+// compileFor is like compileRule, but also resolves the selectors of a beta rule for config k.
 func (s *Service) compileFor(k Key, stored GrayRule) (rule, bool) {
 	r, ok := compile(stored)
 	if r.beta == nil {
@@ -225,7 +227,7 @@ func (s *Service) compileFor(k Key, stored GrayRule) (rule, bool) {
 	return r, ok
 }
 
-// audience returns the terms of the item's rollout, nil if it has none.
+// audience returns the selectors of the item's beta copy, or nil if there are none.
 func (it *Item) audience() *audience {
 	if it == nil {
 		return nil

@@ -23,7 +23,7 @@ var (
 	mistypedAddress = regexp.MustCompile(`^[\d.-]+(\.[xX]+)*$`)
 )
 
-// checkClientAddress returns an error for an item of a rollout's target that no client address can equal.
+// checkClientAddress rejects an item of a rollout target that cannot equal any client's address.
 func checkClientAddress(item string) error {
 	if withPort, err := netip.ParseAddrPort(item); err == nil {
 		return badTarget("target_port", item, 0,

@@ -10,15 +10,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Base is the formal version from which a gray copy has begun. It is read from the history, so
-// it is the same on all nodes, and known also of copies that Nacos has published.
+// Base describes the formal version on which a gray copy is based. It is derived from the config
+// history, so all nodes agree on it, and it is also available for gray copies that Nacos published.
 type Base struct {
-	MD5 string `json:"baseMd5"` // "" if there was none, or if it is not known any more
+	MD5 string `json:"baseMd5"` // empty if there was no formal version or it is no longer known
 	// Outdated is set if the formal version has changed since, and the copy lacks that change.
 	Outdated bool `json:"outdated"`
 }
 
-// BaseOf returns the base of a gray copy, the zero value if there is no such copy.
+// BaseOf returns the base of a gray copy, or the zero value if the copy does not exist.
 func (s *Service) BaseOf(ctx context.Context, k Key, name string) (Base, error) {
 	g, err := s.Gray(ctx, k, name)
 	if err != nil || g == nil {
@@ -31,7 +31,8 @@ func (s *Service) BaseOf(ctx context.Context, k Key, name string) (Base, error) 
 	return s.base(ctx, g, formal)
 }
 
-// base compares a gray copy with the formal one, which may be nil and must have been read before.
+// computeBase finds the base of g in the history. formal is the current formal row, or nil. The
+// caller must read it before this call, so that the history includes it.
 func (s *Service) base(ctx context.Context, g *GrayRow, formal *Row) (Base, error) {
 	if formal == nil {
 		return Base{}, nil
@@ -50,21 +51,21 @@ func (s *Service) base(ctx context.Context, g *GrayRow, formal *Row) (Base, erro
 	case ReleaseOf(&since[first]).Kind == releaseCreate:
 		return Base{Outdated: !includes("", formal.Content, g.Content)}, nil
 	}
-	h, err := s.Version(ctx, g.ConfigKey, since[first].NID) // it has the content that it replaced
+	h, err := s.Version(ctx, g.ConfigKey, since[first].NID) // an update row holds the replaced content
 	if err != nil || h == nil {
 		return Base{Outdated: true}, err
 	}
 	return Base{MD5: h.MD5, Outdated: !includes(h.Content, formal.Content, g.Content)}, nil
 }
 
-// rowsSince returns the rows of history after the beginning of a gray copy, oldest first, and
-// whether rows, which are newest first, reach back that far. A change of the copy is no new
-// beginning: whoever adds an address has not merged anything.
+// rowsSince returns the history rows written after g was created, oldest first. rows is newest
+// first, and complete reports whether it reaches back that far. Updating g does not change its
+// base, because adding an address merges nothing.
 func rowsSince(g *GrayRow, rows []HistoryRow) (since []HistoryRow, complete bool) {
 	n := slices.IndexFunc(rows, func(h HistoryRow) bool {
 		return h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" && ReleaseOf(&h).Gray == g.Name
 	})
-	if n < 0 || strings.TrimSpace(rows[n].Op) != "I" { // the tables of Nacos before 2.5 have no history of gray copies
+	if n < 0 || strings.TrimSpace(rows[n].Op) != "I" { // Nacos before 2.5 records no history for gray copies
 		n = slices.IndexFunc(rows, func(h HistoryRow) bool { return precedes(h.Modified, g.Created) })
 	}
 	if n < 0 {
@@ -75,7 +76,7 @@ func rowsSince(g *GrayRow, rows []HistoryRow) (since []HistoryRow, complete bool
 	return since, true
 }
 
-// precedes reports whether a is certainly before b. MySQL keeps whole seconds.
+// precedes reports whether a is definitely before b, given that MySQL stores only whole seconds.
 func precedes(a, b time.Time) bool {
 	if a.Nanosecond() == 0 {
 		a = a.Add(time.Second - time.Nanosecond)
@@ -83,8 +84,8 @@ func precedes(a, b time.Time) bool {
 	return a.Before(b)
 }
 
-// includes reports whether gray has all changes that lead from base to later. That is so if
-// later lies on a shortest way of added and removed lines from base to gray.
+// includesChanges reports whether gray contains every change from base to later. It does if later
+// lies on a shortest edit path of line insertions and deletions from base to gray.
 func includes(base, later, gray string) bool {
 	if later == base || later == gray {
 		return true
@@ -93,10 +94,11 @@ func includes(base, later, gray string) bool {
 	return onTheWay(b, l, g) || onTheWay(b, l, sharingLines(b, l, g))
 }
 
-// maxLinePairs limits the work of distance.
+// maxLinePairs limits the comparisons that editDistance performs.
 const maxLinePairs = 4 << 20
 
-// distance counts the lines to add and remove between two texts, -1 if that takes too long.
+// editDistance returns the number of insertions and deletions that turn a into b, or -1 if the
+// inputs are too large.
 func distance(a, b []string) int {
 	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
 		a, b = a[1:], b[1:]
@@ -107,7 +109,7 @@ func distance(a, b []string) int {
 	if len(a) > 0 && len(b) > maxLinePairs/len(a) {
 		return -1
 	}
-	common := make([]int, len(b)+1) // the longest common subsequence with each prefix of b
+	common := make([]int, len(b)+1) // longest common subsequence length for each prefix of b
 	for _, line := range a {
 		diagonal := 0
 		for j := range b {
@@ -123,8 +125,8 @@ func distance(a, b []string) int {
 	return len(a) + len(b) - 2*common[len(b)]
 }
 
-// promotable returns what the promotion of g has to expect, so that it replaces no other version
-// than the one that was checked here.
+// checkPromotion verifies that promoting g would not overwrite a later formal change. It returns
+// the precondition for the publish, so that the promotion replaces only the version checked here.
 func (s *Service) promotable(ctx context.Context, g *GrayRow, expect string) (string, error) {
 	formal, err := s.Detail(ctx, g.ConfigKey)
 	if err != nil {
@@ -132,7 +134,7 @@ func (s *Service) promotable(ctx context.Context, g *GrayRow, expect string) (st
 	}
 	now := ExpectAbsent
 	if formal != nil {
-		now = cmp.Or(formal.MD5, ExpectAny) // a row that was written by hand may have no digest
+		now = cmp.Or(formal.MD5, ExpectAny) // a manually inserted row may have no MD5
 	}
 	if expect != ExpectAny && now != ExpectAny && expect != now {
 		return "", s.Overtaken(ctx, g.ConfigKey, "")

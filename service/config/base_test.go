@@ -16,7 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-// promotions are publishes, gray ones with a ~ before their lines, and whether the copy is outdated then.
+// promotionCases maps sequences of publishes to whether the gray copy is outdated afterward. Commas
+// separate publishes, spaces separate lines, and "~" marks a gray publish.
 func promotions() map[string]bool {
 	return map[string]bool{
 		"a b, ~a B":                 false,
@@ -38,7 +39,8 @@ func promotions() map[string]bool {
 	}
 }
 
-// testPromotions publishes with times that are step apart, and promotes on a node that starts afterwards.
+// testPromotions runs promotionCases with timestamps that are step apart, and promotes on a newly
+// started node.
 func testPromotions(t *testing.T, db *persistence.DB, step time.Duration) {
 	t.Helper()
 	at := time.Now()
@@ -87,7 +89,7 @@ func embedded(t *testing.T) *persistence.DB {
 	return db
 }
 
-// The order of the history decides, whatever the clocks of the nodes say.
+// The history order determines the base, even if node clocks run backward.
 func TestPromotionKeepsLaterPublishes(t *testing.T) {
 	testPromotions(t, embedded(t), -time.Minute)
 }

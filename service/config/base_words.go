@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// GrayIncludes reports whether a gray copy has all changes that lead from one formal content to a
-// later one, so that its promotion would not undo them.
+// GrayIncludes reports whether the content gray contains every change from the formal content base
+// to the formal content later. If so, promoting the gray copy does not undo those changes.
 func GrayIncludes(base, later, gray string) bool { return includes(base, later, gray) }
 
-// onTheWay reports whether later lies on a shortest way of additions and removals from base to gray.
+// onShortestEditPath reports whether later lies on a shortest path of insertions and deletions from
+// base to gray.
 func onTheWay(base, later, gray []string) bool {
 	first, second, whole := distance(base, later), distance(later, gray), distance(base, gray)
 	return min(first, second, whole) >= 0 && first+second == whole
@@ -18,8 +19,9 @@ func onTheWay(base, later, gray []string) bool {
 
 var wordOrSign = regexp.MustCompile(`[\pL\pN_]+|.`)
 
-// sharingLines returns gray with the line of later wherever it has that line's change beside one of
-// its own, as a new password in an address whose host the gray copy changes.
+// substituteMergedLines returns a copy of gray in which each line that combines a change from later
+// with its own change is replaced by later's line. An example is a URL whose password changed in
+// later and whose host also changed in gray.
 func sharingLines(base, later, gray []string) []string {
 	if len(base) != len(later) || len(base)*len(gray) > maxLinePairs {
 		return gray
@@ -35,7 +37,7 @@ func sharingLines(base, later, gray []string) []string {
 			if own == line || own == base[i] || !strings.HasPrefix(own, key) || budget <= 0 {
 				continue
 			}
-			budget -= min(max(len(own)*len(line), maxLinePairs/200), maxLinePairs/4) // 200 short lines, or 4 long ones
+			budget -= min(max(len(own)*len(line), maxLinePairs/200), maxLinePairs/4) // the budget covers 200 short lines or 4 long lines
 			if onTheWay(words(base[i]), words(line), words(own)) {
 				out[j] = line
 			}

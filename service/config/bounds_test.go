@@ -20,15 +20,15 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// unwritten has what is published go nowhere: what is read is what counts.
+// discardWrites is an option for tests that exercise only archive parsing.
 func unwritten(o *config.Options) {
 	o.Write = func(context.Context, persistence.Op) (persistence.Result, error) {
 		return persistence.Result{Time: time.Now()}, nil
 	}
 }
 
-// TestMoreThanAPage has more configs than one page of a search may have. None has a
-// type, as in a database that was taken over.
+// TestListAndExportBeyondMaxPageSize uses more configs than fit in one search page. The configs
+// have no type, as in a database inherited from Nacos.
 func TestMoreThanAPage(t *testing.T) {
 	const many = 50_001
 	path := filepath.Join(t.TempDir(), "pharos.db")
@@ -62,12 +62,13 @@ func TestMoreThanAPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	meta, err := fs.ReadFile(z, ".metadata.yml")
-	if err != nil || !strings.Contains(string(meta), " type: text\n") { // a Nacos refuses an archive that lacks it
+	if err != nil || !strings.Contains(string(meta), " type: text\n") { // Nacos rejects metadata without a type
 		t.Errorf("%s %v", meta, err)
 	}
 }
 
-// claim is an entry of an archive with a length and no content: unpacking it fails.
+// declaredEntry is an archive entry that declares a size but has no content, so extracting it
+// fails.
 type claim struct {
 	name    string
 	bytes   uint64
@@ -96,8 +97,8 @@ func claims(t *testing.T, all ...claim) []byte {
 	return b.Bytes()
 }
 
-// TestArchivesOverABound has them refused by what their directory says, with the bound.
-// Large ones that are under all bounds are imported.
+// TestArchiveSizeLimits checks that an oversized archive is rejected from its directory alone, with
+// the limit in the message, and that large archives within the limits are imported.
 func TestArchivesOverABound(t *testing.T) {
 	repeated := func(n int, c claim) []claim { return slices.Repeat([]claim{c}, n) }
 	for want, file := range map[string][]byte{
@@ -120,7 +121,8 @@ func TestArchivesOverABound(t *testing.T) {
 	}
 }
 
-// TestPreviewOfMuch has one content in memory at a time.
+// TestPreviewMemoryIsBounded checks that an import preview holds only one config's content at a
+// time.
 func TestPreviewOfMuch(t *testing.T) {
 	s, all := centre(t), make([]entry, 8)
 	for i := range all {
@@ -147,10 +149,11 @@ func TestPreviewOfMuch(t *testing.T) {
 	}
 }
 
-// TestPreviewsShareMemory has as many archives read at once as there is room for.
+// TestPreviewsShareMemory checks that the memory budget limits how many archives are open
+// concurrently.
 func TestPreviewsShareMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, file := centre(t), claims(t, claim{name: "g/large", bytes: 40 << 20}) // three times that is its share
+		s, file := centre(t), claims(t, claim{name: "g/large", bytes: 40 << 20}) // reserves three times this size
 		preview := func(tell func(*config.Planned)) error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
@@ -169,7 +172,7 @@ func TestPreviewsShareMemory(t *testing.T) {
 		close(release)
 		wg.Wait()
 		read := false
-		_ = preview(func(*config.Planned) { read = true }) // the large one cannot be unpacked
+		_ = preview(func(*config.Planned) { read = true }) // extracting the large entry fails
 		if !read {
 			t.Error("nothing was given back")
 		}

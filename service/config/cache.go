@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 )
 
-// shards is the number of parts of the cache, a power of two. Readers share a lock with
-// the writers of one sixty-fourth of the configs.
+// numShards is the number of cache shards, a power of two. A write blocks only the readers of its
+// shard.
 const shards = 64
 
-// Cache has the description of every config, and its watchers. It is updated by what was
-// committed and by reloads, never by a request, so its content is always in the database.
-// Listening and listing need nothing else; contents are in texts.
+// Cache holds the metadata and the listeners of every config. Only commits and reloads update it,
+// so it never shows data that was not stored. Listening and listing use only this cache; config
+// content is in a separate contentCache.
 type Cache struct {
 	seed   maphash.Seed
 	shards [shards]shard
@@ -21,33 +21,33 @@ type Cache struct {
 	places places
 	index  *index
 
-	switches atomic.Pointer[Switches] // from the config that sets them
-	changed  []func(Key)              // the observers
-	replaced func(was, now *Item)     // nil if there is no observer
+	switches atomic.Pointer[Switches] // parsed from the switch config
+	changed  []func(Key)              // callbacks registered with OnChange
+	replaced func(was, now *Item)     // called after each update; may be nil
 }
 
-// OnChange registers fn to be called with the key of each changed config. fn must not
-// block. Call OnChange before anything changes.
+// OnChange registers fn to be called with the key of each changed config. fn must not block. Call
+// OnChange before the first change.
 func (c *Cache) OnChange(fn func(Key)) { c.changed = append(c.changed, fn) }
 
 type shard struct {
-	clients *clients // of all shards
+	clients *clients // shared by all shards
 
-	mu       sync.RWMutex // guards the following fields, and all of every entry
+	mu       sync.RWMutex // guards the following fields and all fields of the entries
 	entries  map[Key]*entry
-	grayed   map[*entry]struct{}          // those with gray copies
-	watched  []*entry                     // those with waiters
-	digested func(k Key, was, now uint64) // nil if nobody follows the digests
-	_        [48]byte                     // keeps neighbours on different cache lines
+	grayed   map[*entry]struct{}          // entries with gray copies
+	watched  []*entry                     // entries with waiters
+	digested func(k Key, was, now uint64) // set by FollowDigests; may be nil
+	_        [48]byte                     // padding against false sharing
 }
 
-// entry is a config that exists or is watched.
+// entry is the cache slot of a config that exists or has waiters.
 type entry struct {
 	key   Key
 	shard *shard
-	item  *Item   // nil if there is no such config
-	first *Waiter // the waiters, newest first
-	place int     // in shard.watched, while it has waiters
+	item  *Item   // nil if the config does not exist
+	first *Waiter // head of the waiter list, newest first
+	place int     // index in shard.watched; valid while there are waiters
 }
 
 // NewCache returns an empty cache.
@@ -67,7 +67,7 @@ func (c *Cache) shard(k Key) *shard {
 	return &c.shards[maphash.Comparable(c.seed, k)%shards]
 }
 
-// Get returns the item of a config, nil if there is none.
+// Get returns the cached state of a config, or nil if the config does not exist.
 func (c *Cache) Get(k Key) *Item {
 	s := c.shard(k)
 	s.mu.RLock()
@@ -80,7 +80,8 @@ func (c *Cache) Get(k Key) *Item {
 	return it
 }
 
-// Keys returns the configs that match and have a formal copy, in no order.
+// Keys returns the keys of the configs that have a formal copy and satisfy match, in unspecified
+// order.
 func (c *Cache) Keys(match func(Key) bool) (keys []Key) {
 	all, _ := c.ByID(nil)
 	for x := range all {
@@ -91,8 +92,8 @@ func (c *Cache) Keys(match func(Key) bool) (keys []Key) {
 	return keys
 }
 
-// each calls fn with every entry that has a config, shard by shard and with its lock
-// held.
+// forEach calls fn for the entry of every existing config, with the entry's shard locked for
+// reading.
 func (c *Cache) each(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
@@ -106,7 +107,7 @@ func (c *Cache) each(fn func(*entry)) {
 	}
 }
 
-// eachGrayed is each for the entries with gray copies. It does not look at the others.
+// forEachGrayed is like forEach, but visits only entries with gray copies.
 func (c *Cache) eachGrayed(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
@@ -118,8 +119,9 @@ func (c *Cache) eachGrayed(fn func(*entry)) {
 	}
 }
 
-// update replaces the item of k by the result of change, and wakes the waiters if change
-// says so. Both are one step: a new watcher either sees the new item or is woken.
+// update replaces the item of k with the result of change, and notifies the listeners if change
+// returns true. The listeners are collected under the same lock, so a new listener either sees the
+// new item or is notified.
 func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 	s := c.shard(k)
 	s.mu.Lock()
@@ -130,7 +132,7 @@ func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 	}
 	it, wake := change(old)
 	if k.DataID == switchDataID {
-		c.turn(old, it) // in the order of the changes, and before any waiter is woken
+		c.turn(old, it) // under the lock, so in commit order and before any notification
 	}
 	if e == nil && it != nil {
 		e = s.make(k)
@@ -156,8 +158,8 @@ func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 	}
 }
 
-// record brings what is kept about all configs up to date with e, whose item has replaced was.
-// The shard is locked.
+// updateIndexes updates the derived data after e.item replaced old. The caller holds the shard
+// lock.
 func (c *Cache) record(e *entry, was *Item) {
 	if e.item == was {
 		return
@@ -176,9 +178,8 @@ func (c *Cache) record(e *entry, was *Item) {
 	}
 }
 
-// make adds an entry. The names in k may share memory with a whole request: the entry
-// gets copies, and namespaces and groups, which many configs have in common, are stored
-// once.
+// addEntry adds an empty entry for k. It copies the key's strings, which could otherwise keep a
+// whole request in memory, and interns the namespace and group.
 func (s *shard) make(k Key) *entry {
 	k = Key{Tenant: word(k.Tenant), Group: word(k.Group), DataID: strings.Clone(k.DataID)}
 	e := &entry{key: k, shard: s}
@@ -186,15 +187,16 @@ func (s *shard) make(k Key) *entry {
 	return e
 }
 
-// drop removes an entry that is not needed. The shard is locked.
+// removeIfUnused removes an entry that has neither a config nor waiters. The caller holds the shard
+// lock.
 func (e *entry) drop() {
 	if e.item == nil && e.first == nil {
 		delete(e.shard.entries, e.key)
 	}
 }
 
-// setFormal replaces the formal copy. If the content is the same, no waiter is woken,
-// whatever else has changed, as in Nacos.
+// setFormal replaces the formal copy. As in Nacos, listeners are notified only if the content
+// changed.
 func (c *Cache) setFormal(k Key, n *Copy) {
 	c.update(k, func(it *Item) (*Item, bool) {
 		same := it != nil && it.Formal != nil && it.Formal.MD5 == n.MD5
@@ -224,7 +226,7 @@ func (c *Cache) removeGray(k Key, name string) {
 	})
 }
 
-// swap replaces was by n, unless something was committed meanwhile.
+// compareAndSwap replaces the item of k with n if it is still old, and reports whether it did.
 func (c *Cache) swap(k Key, was, n *Item) (done bool) {
 	c.update(k, func(now *Item) (*Item, bool) {
 		if done = now == was; !done {
@@ -235,7 +237,7 @@ func (c *Cache) swap(k Key, was, n *Item) (done bool) {
 	return done
 }
 
-// snapshot returns the present item of every config.
+// snapshot returns the current item of every config.
 func (c *Cache) snapshot() map[Key]*Item {
 	m := make(map[Key]*Item, c.Len())
 	c.each(func(e *entry) { m[e.key] = e.item })

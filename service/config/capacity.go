@@ -8,17 +8,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Capacity is what a group, a namespace or the whole cluster may use, and uses. A 0 in
-// the database stands for the default.
+// Capacity holds the quotas and the usage of a group, a namespace or the whole cluster. A stored
+// limit of 0 means the default.
 type Capacity = persistence.Capacity
 
-// CapacityOf names what a capacity is of.
+// CapacityOf identifies the group, namespace or cluster to which a Capacity applies.
 type CapacityOf = persistence.CapacityOf
 
-// CapacityChange is what an operator sets; nil leaves a number as it is.
+// CapacityChange holds new capacity limits. A nil field leaves that limit unchanged.
 type CapacityChange struct{ Quota, MaxSize, MaxAggrCount, MaxAggrSize *int64 }
 
-// Capacity reads the capacity of a group or namespace. It creates the row if there is none.
+// Capacity returns the capacity of a group or namespace. It creates the row if it is missing,
+// except in a dry run.
 func (s *Service) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
 	c, err := s.db.Capacity(ctx, of)
 	if err == nil && c == nil && IsDryRun(ctx) {
@@ -62,14 +63,14 @@ func (s *Service) SetCapacity(ctx context.Context, of CapacityOf, c CapacityChan
 	return service.Stored(err)
 }
 
-// InitCapacity creates the missing rows of all groups and namespaces that have configs.
+// InitCapacity creates the missing capacity rows of all groups and namespaces that have configs.
 func (s *Service) InitCapacity(ctx context.Context) error {
 	_, err := s.o.Write(ctx, persistence.InitCapacity{Quotas: s.o.Quotas, Time: time.Now()})
 	return service.Stored(err)
 }
 
-// recount corrects the usage counters. The database counts all configs for that while writers
-// wait, which it is spared where memory shows that each counter is right.
+// recountUsage corrects the usage counters. A recount in the database blocks writers, so it is
+// skipped if the counters already match the cache.
 func (s *Service) recount(ctx context.Context) error {
 	if s.whole() {
 		usages, err := s.db.Usages(ctx)
@@ -81,7 +82,7 @@ func (s *Service) recount(ctx context.Context) error {
 	return err
 }
 
-// agrees reports whether each counter has the number of its configs.
+// usageMatchesCache reports whether every usage counter equals the number of cached configs.
 func (s *Service) agrees(usages map[CapacityOf]int64) bool {
 	for of, usage := range usages {
 		if int64(s.countConfigs(of)) != usage {
@@ -103,8 +104,8 @@ func (s *Service) countConfigs(of CapacityOf) int {
 	}
 }
 
-// checkQuotas refuses a publish that exceeds a quota, if quotas are checked. It checks
-// before the write, so two publishes at once may both pass.
+// checkQuotas rejects a publish that would exceed a quota, if quotas are enforced. The check is not
+// atomic with the write, so two concurrent publishes may both pass.
 func (s *Service) checkQuotas(ctx context.Context, p Publish) error {
 	if !s.o.CheckQuotas || !s.o.CountUsage {
 		return nil

@@ -2,8 +2,8 @@ package config
 
 import "hash/fnv"
 
-// digest returns a checksum of what clients can see of an item, 0 only for nil: two nodes with
-// equal checksums of a config serve the same content to the same client.
+// digest returns a checksum of the client-visible state of the item. Two nodes with equal digests
+// serve the same content to the same client. Only a nil item has the digest 0.
 func (it *Item) digest() uint64 {
 	if it == nil {
 		return 0
@@ -13,7 +13,7 @@ func (it *Item) digest() uint64 {
 	if it.Formal != nil {
 		write(it.Formal.MD5)
 	}
-	for i := range it.grays { // the order matters
+	for i := range it.grays { // the order determines which rule wins
 		write(it.grays[i].Gray)
 		write(it.grays[i].source)
 		write(it.grays[i].MD5)
@@ -21,8 +21,8 @@ func (it *Item) digest() uint64 {
 	return max(h.Sum64(), 1)
 }
 
-// Digests calls yield with every config and the digest of its state, until yield returns
-// false. yield must be quick, as writers wait.
+// Digests calls yield with the key and digest of every config, until yield returns false. yield
+// must be fast, because it blocks writers.
 func (c *Cache) Digests(yield func(Key, uint64) bool) {
 	more := true
 	c.each(func(e *entry) {
@@ -32,9 +32,9 @@ func (c *Cache) Digests(yield func(Key, uint64) bool) {
 	})
 }
 
-// FollowDigests calls changed with each config, as if it were new, and from then on with each
-// change of one. The digest of a missing config is 0. changed is called under a lock, and for
-// different configs at the same time. There can be one follower.
+// FollowDigests calls changed for every existing config, as if it were just created, and then for
+// every change. A missing config has the digest 0. changed runs under a shard lock, concurrently
+// for different shards. A second call replaces the first callback.
 func (c *Cache) FollowDigests(changed func(k Key, was, now uint64)) {
 	for i := range c.shards {
 		s := &c.shards[i]

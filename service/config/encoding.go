@@ -11,7 +11,7 @@ import (
 
 const markUTF8 = "\xef\xbb\xbf"
 
-// textOf returns a file as text. Its error is a sentence that lacks the name of the file as its subject.
+// decodeText decodes a file to a string. Its error message is worded to follow the file name.
 func textOf(b []byte) (string, error) {
 	text, err := textfile.Text("", b)
 	if f, ok := errors.AsType[textfile.Fault](err); ok {
@@ -20,9 +20,10 @@ func textOf(b []byte) (string, error) {
 	return text, err
 }
 
-// notUTF8 returns the probable encoding of a text, "" for UTF-8.
+// encodingProblem describes why s is not UTF-8 text, including its probable encoding. It returns ""
+// for valid text.
 func notUTF8(s string) string {
-	if utf8.ValidString(s) && !strings.Contains(s, "\x00") { // as nearly all contents, which are spared a copy
+	if utf8.ValidString(s) && !strings.Contains(s, "\x00") { // the common case avoids copying s
 		return ""
 	}
 	return textfile.NotUTF8([]byte(s))

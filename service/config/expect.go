@@ -9,13 +9,13 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// What a writer may expect to find, apart from a digest.
+// Preconditions that a write can specify instead of an MD5.
 const (
 	ExpectAny    = "any"
 	ExpectAbsent = "absent"
 )
 
-// Present is a config as it is now, for a writer who expected another state and has to
+// Present is the current state of a config. It is returned after a conflict, so that the caller can
 // merge.
 type Present struct {
 	Exists   bool   `json:"exists"`
@@ -25,23 +25,23 @@ type Present struct {
 	User     string `json:"user"`
 	Modified int64  `json:"modified"`
 	Version  string `json:"version"`
-	Gray     string `json:"grayName,omitempty"` // if this is the state of a gray copy
+	Gray     string `json:"grayName,omitempty"` // set if this describes a gray copy
 }
 
-// OvertakenError refuses a write that expected another state. Its cause is a
-// service.Conflict.
+// OvertakenError is a write conflict: the config was not in the state that the write expected. It
+// wraps a service.Conflict error.
 type OvertakenError struct{ Now Present }
 
-// Error returns the text for the caller.
+// Error implements the error interface.
 func (e *OvertakenError) Error() string { return "modified or deleted by another request" }
 
-// Unwrap returns the error of the service.
+// Unwrap returns an error with the code service.Conflict.
 func (e *OvertakenError) Unwrap() error {
 	return service.Errorf(service.Conflict, "%s", e.Error())
 }
 
-// Overtaken returns the OvertakenError with the present state of a config, or of one of
-// its gray copies if gray is not "".
+// Overtaken returns a conflict error, an [OvertakenError], with the current state of the config. If
+// gray is not empty, the error describes that gray copy.
 func (s *Service) Overtaken(ctx context.Context, k Key, gray string) error {
 	if gray != "" {
 		g, err := s.Gray(ctx, k, gray)
@@ -75,8 +75,8 @@ type Published struct {
 	Version  string `json:"version"`
 }
 
-// PublishExpecting publishes if the config, or the copy that p is for, is as its writer
-// expects: a digest, ExpectAbsent or ExpectAny. Otherwise it returns an OvertakenError.
+// PublishExpecting is a conditional publish. expect is the required state of the copy that p
+// targets: an MD5, ExpectAbsent or ExpectAny. On a mismatch, it returns an [OvertakenError].
 func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string) (*Published, error) {
 	gray := GrayName(p.Tag, p.BetaIPs)
 	if err := CheckTag(p.Tag); err != nil {
@@ -114,14 +114,14 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 	return s.published(ctx, p.Key, gray)
 }
 
-// prepareGray checks and completes the publish of a gray copy. formal may be nil.
+// prepareGray validates the publish of a gray copy and fills in its defaults. formal may be nil.
 func (s *Service) prepareGray(ctx context.Context, p *Publish, formal *Row) (err error) {
 	if !blank(p.BetaIPs) {
 		if p.BetaIPs, err = checkAudience(p.BetaIPs); err != nil {
 			return err
 		}
 	}
-	// A copy that was written from an earlier version would undo the later one unnoticed.
+	// A gray copy edited from an older formal version would silently undo the newer version.
 	if p.BaseMD5 != "" && (formal == nil || formal.MD5 != "" && formal.MD5 != p.BaseMD5) {
 		return s.Overtaken(ctx, p.Key, "")
 	}
@@ -147,8 +147,8 @@ func (s *Service) published(ctx context.Context, k Key, gray string) (*Published
 	return out, err
 }
 
-// RemoveExpecting is RemoveExactly, with ExpectAny for any digest and an OvertakenError if
-// the config has another one.
+// RemoveExpecting is like RemoveExactly, but accepts ExpectAny and returns an [OvertakenError] on a
+// mismatch.
 func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, by Author) error {
 	if expect == ExpectAny {
 		expect = ""
@@ -160,10 +160,12 @@ func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, by 
 	return err
 }
 
-// Promote publishes the content of a gray copy as the formal one, as PublishExpecting, and
-// removes the copy. seen is the digest that the copy must have, "" is any. If the server
-// stops in between, both have the same content, and the copy can be removed later. A copy
-// whose Base is outdated is refused with service.Conflict.
+// Promote publishes the content of a gray copy as the formal version, and then removes the gray
+// copy. seen, if not empty, is the MD5 that the gray copy must have, and expect is as in
+// PublishExpecting. Promote returns service.Conflict if the copy's Base is outdated.
+//
+// If the server stops between the two writes, both copies have the same content, and the gray copy
+// can be removed later.
 func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string, by Author) (*Published, error) {
 	if s.o.Current != nil {
 		if err := s.o.Current(ctx); err != nil {
@@ -186,14 +188,16 @@ func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string,
 	if err != nil {
 		return nil, err
 	}
-	// A copy that was changed meanwhile stays: it is not what was published.
+	// A gray copy that changed in the meantime is retained, because its new content was not
+	// promoted.
 	if err := s.RemoveGray(ctx, k, name, g.MD5, by); err != nil && !service.Is(err, service.Stale) {
 		return nil, err
 	}
 	return out, nil
 }
 
-// Restore publishes a former version of a config again, as PublishExpecting.
+// Restore republishes the version of a config with history ID nid. expect is as in
+// PublishExpecting.
 func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, by Author) (*Published, error) {
 	h, err := s.found(ctx, k, nid)
 	if err != nil {
@@ -206,13 +210,13 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 	p := Publish{Key: k, Content: v.Content, EncryptedKey: v.EncryptedKey, By: by}
 	n := notedIn(v.ExtInfo)
 	p.Type = n.Type
-	if s.Copy(k, "") == nil { // it was removed: its description is restored, too
+	if s.Copy(k, "") == nil { // the config was deleted, so restore its metadata too
 		p.AppName, p.Tags, p.Desc, p.Use, p.Effect, p.Schema = &h.AppName, n.Tags, n.Desc, n.Use, n.Effect, n.Schema
 	}
 	return s.PublishExpecting(ctx, p, expect)
 }
 
-// madeBy returns what a version has published, or, if it is a removal, removed.
+// versionOf returns the content that the change in h published or, for a removal, removed.
 func (s *Service) madeBy(ctx context.Context, h *HistoryRow) (*After, error) {
 	if strings.TrimSpace(h.Op) != "U" {
 		return &After{MD5: h.MD5, Content: h.Content, EncryptedKey: h.EncryptedDataKey, ExtInfo: h.ExtInfo}, nil

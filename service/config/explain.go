@@ -1,6 +1,6 @@
 package config
 
-// Candidate is a gray copy, and whether its rule matches a viewer.
+// Candidate is a gray copy together with the result of matching its rule against a client.
 type Candidate struct {
 	*Copy
 

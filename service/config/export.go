@@ -12,21 +12,20 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Export chooses the configs of an archive: those with these ids, or else those that
-// match the rest.
+// Export selects the configs to export: by ID if IDs is set, and otherwise by the other fields.
 type Export = persistence.ConfigExport
 
-// Shown returns the content of a config as an archive is to have it.
+// Shown transforms config content before it is written to an archive.
 type Shown func(k Key, content string) string
 
-// Exported is what an archive will hold.
+// Exported is a selection of configs that is ready to be written as an archive.
 type Exported struct {
 	service *Service
 	ids     []int64
 }
 
-// Export chooses the configs that e asks for. It calls may for each of them. Of two
-// configs with the same group and data id in different namespaces it takes the first one.
+// Export selects the configs that match e, and fails if may denies any of them. If configs in
+// different namespaces have the same group and data ID, only the first is exported.
 func (s *Service) Export(ctx context.Context, e Export, may Permit) (*Exported, error) {
 	x := &Exported{service: s}
 	names := map[string]bool{}
@@ -35,7 +34,7 @@ func (s *Service) Export(ctx context.Context, e Export, may Permit) (*Exported, 
 		if denied = may(k); denied != nil {
 			return denied
 		}
-		if len(e.IDs) > 0 { // else they are in one namespace
+		if len(e.IDs) > 0 { // only a selection by ID can span namespaces
 			name := k.Group + "/" + k.DataID
 			if names[name] {
 				return nil
@@ -51,8 +50,8 @@ func (s *Service) Export(ctx context.Context, e Export, may Permit) (*Exported, 
 	return x, service.Stored(err)
 }
 
-// WriteTo writes the archive: an entry for each formal config as it is now, and the
-// metadata at the end. If shown is nil, contents are written unchanged.
+// WriteTo writes the archive: one entry with the current formal content of each config, followed by
+// the metadata. If shown is nil, content is written unchanged.
 func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {
 	z := zip.NewWriter(w)
 	name, describe := metaV1, describeV1
@@ -72,7 +71,7 @@ func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Show
 			content = shown(r.ConfigKey, content)
 		}
 		if strings.HasPrefix(content, markUTF8) {
-			content = markUTF8 + content // readers of archives remove one
+			content = markUTF8 + content // an import strips one byte order mark
 		}
 		return addEntry(z, spelled(r.Group)+"/"+spelled(r.DataID), content)
 	})
@@ -107,13 +106,13 @@ func metaOf(r *Row) metaItem {
 		AppName: &r.AppName, Desc: r.Desc, Type: r.Type, Tags: filled(r.Tags), Key: filled(&r.EncryptedDataKey), Use: filled(r.Use),
 		Effect: filled(r.Effect), Schema: filled(r.Schema), DataID: r.DataID, Group: r.Group,
 	}
-	if filled(m.Type) == nil { // Nacos refuses an archive without a type
+	if filled(m.Type) == nil { // Nacos rejects metadata without a type
 		m.Type = new(typeOf(r.DataID))
 	}
 	return m
 }
 
-// filled returns s, or nil if it is blank.
+// nonBlank returns s, or nil if s is nil or blank.
 func filled(s *string) *string {
 	if s == nil || blank(*s) {
 		return nil
@@ -121,8 +120,8 @@ func filled(s *string) *string {
 	return s
 }
 
-// describeV1 writes a line for the application of a config, if it has one. The other
-// metadata follow in URL encoding, as a line may have only one equals sign.
+// writeMetadataV1 writes a config's metadata in the v1 format. The application name is written as
+// Nacos does. Other values are URL-encoded, because a line may contain only one equals sign.
 func describeV1(b *strings.Builder, r *Row) {
 	name, m := lineName(r.Group, r.DataID), metaOf(r)
 	if !strings.ContainsAny(r.AppName, "=\r\n") {
@@ -131,7 +130,7 @@ func describeV1(b *strings.Builder, r *Row) {
 		}
 		m.AppName = nil
 	}
-	if *m.Type == typeOf(r.DataID) && !isStray(r.Group+"/"+r.DataID) { // an import takes a stray name only if it has a line
+	if *m.Type == typeOf(r.DataID) && !isStray(r.Group+"/"+r.DataID) { // a stray-looking name is imported only if it has metadata
 		m.Type = nil
 	}
 	for _, f := range m.fields() {
@@ -141,7 +140,8 @@ func describeV1(b *strings.Builder, r *Row) {
 	}
 }
 
-// describeV2 writes an item of YAML in block style, without fields that are not set.
+// writeMetadataV2 writes a config's metadata as a YAML list item in block style, omitting unset
+// fields.
 func describeV2(b *strings.Builder, r *Row) {
 	m := metaOf(r)
 	mark := "- "
@@ -153,7 +153,7 @@ func describeV2(b *strings.Builder, r *Row) {
 	}
 }
 
-// scalar returns s in YAML: plain where that is safe, else in quotes.
+// yamlScalar formats s as a YAML scalar, with quotes unless it is safe without them.
 func scalar(s string) string {
 	if plain(s) {
 		return s
@@ -166,8 +166,8 @@ func scalar(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", "''") + "'"
 }
 
-// plain reports whether s is certainly safe without quotes: letters, digits and the
-// characters of names, beginning with a letter, and no word with a meaning in YAML.
+// isPlainScalar conservatively reports whether s needs no quotes in YAML: it starts with a letter,
+// has only simple characters, and is not a YAML keyword.
 func plain(s string) bool {
 	if s == "" || strings.HasSuffix(s, " ") {
 		return false

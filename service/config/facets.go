@@ -8,10 +8,10 @@ import (
 	"github.com/google/btree"
 )
 
-// Column is one of those whose values are counted.
+// Column is a config attribute whose values are counted as facets.
 type Column uint8
 
-// The columns. Of applications and tags only those count that were given.
+// The facet columns. Empty application names and tags are not counted.
 const (
 	ColumnGroup Column = iota
 	ColumnType
@@ -19,27 +19,27 @@ const (
 	ColumnTag
 )
 
-// facet is a value of a column in a namespace.
+// facet is one value of a column within a namespace.
 type facet struct {
 	tenant, value string
 	column        Column
-	everywhere    bool // in all namespaces together; tenant is "" then
+	everywhere    bool // the total over all namespaces; tenant is empty
 }
 
-// rank is a facet with the number of configs that have it.
+// facetCount is a facet with the number of configs that have it.
 type rank struct {
 	facet
 
 	count int
 }
 
-// facets counts the values of the columns. The lock of the index guards it.
+// facets counts the configs that have each facet. It is guarded by index.mu.
 type facets struct {
 	counts map[facet]int
-	ranks  *btree.BTreeG[rank] // nil until somebody asks, which spares a start the work
+	ranks  *btree.BTreeG[rank] // built on first use, to speed up startup
 }
 
-// replace moves the counts from one state of a config to the next.
+// replace updates the counts after a config changed.
 func (f *facets) replace(was, now Found) {
 	if was.Item.listed() && now.Item.listed() && was.Item.Formal.Type == now.Item.Formal.Type &&
 		was.About().AppName == now.About().AppName && was.About().Tags == now.About().Tags {
@@ -83,7 +83,7 @@ func (f *facets) add(k facet, by int) {
 	}
 }
 
-// ranked returns the facets by namespace and column, the most frequent first.
+// ranked returns the facets sorted by namespace, column and descending count.
 func (f *facets) ranked() *btree.BTreeG[rank] {
 	if f.ranks == nil {
 		f.ranks = btree.NewG(degree, func(a, b rank) bool {
@@ -99,8 +99,8 @@ func (f *facets) ranked() *btree.BTreeG[rank] {
 	return f.ranks
 }
 
-// Frequent calls yield with the values of a column in a namespace, nil is all, and how many configs
-// have each, the most frequent first, until yield returns false. yield is called under a lock.
+// Frequent calls yield with each value of a column and its config count, most frequent first, until
+// yield returns false. A nil tenant means all namespaces. yield runs with the index locked.
 func (c *Cache) Frequent(tenant *string, column Column, yield func(value string, configs int) bool) {
 	first := rank{facet{deref(tenant), "", column, tenant == nil}, math.MaxInt}
 	c.index.mu.Lock()
@@ -110,7 +110,7 @@ func (c *Cache) Frequent(tenant *string, column Column, yield func(value string,
 	})
 }
 
-// inGroup returns the number of configs in a group of the public namespace.
+// countInGroup returns the number of configs in a group of the public namespace.
 func (c *Cache) inGroup(group string) int {
 	c.index.mu.Lock()
 	defer c.index.mu.Unlock()

@@ -11,15 +11,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// finder answers a Search from memory as the embedded database would: with the same rows,
-// in the same order, the same number of times.
+// finder evaluates a Search in memory. Its results match those of the embedded database, including
+// order and duplicate rows.
 type finder struct {
 	q                       Search
-	tenant, dataID, group   *service.Pattern // nil if compared whole, or not at all
+	tenant, dataID, group   *service.Pattern // nil in an exact search
 	detail                  func([]byte) bool
 	tags                    []service.Pattern
 	app                     string
-	wanted                  []string // tags that are compared whole
+	wanted                  []string // tags to match exactly
 	anyDataID, anyGroup, of bool
 }
 
@@ -44,12 +44,12 @@ func newFinder(q Search) *finder {
 	return f
 }
 
-// bare returns a text without the blanks at its end, which do not count in names of
-// applications and tags.
+// trimTrailingSpaces removes trailing spaces, which are ignored when comparing application names
+// and tags.
 func bare(s string) string { return strings.TrimRight(s, " ") }
 
-// times returns how often a config is found, whatever its content is: not at all, once,
-// or, if tags are compared whole, once for each matching tag.
+// countMatches returns how many result rows x produces, ignoring the content filter. It is 0 or 1,
+// except that an exact tag search produces one row per matching tag.
 func (f *finder) times(x Found) int {
 	k, c := x.Key, x.Item.Formal
 	switch {
@@ -90,14 +90,14 @@ func (f *finder) tagged(tags string) int {
 	return n
 }
 
-// all reports whether the search finds each config of its namespace once.
+// matchesAll reports whether the search returns every config in its namespace exactly once.
 func (f *finder) all() bool {
 	open := func(none bool, p *service.Pattern) bool { return none || p != nil && p.MatchesAll() }
 	return open(f.anyDataID, f.dataID) && open(f.anyGroup, f.group) && f.q.AppName == "" && len(f.q.Types)+len(f.q.Tags) == 0 && f.detail == nil
 }
 
-// page returns the configs that are found from one place up to another, and how many are found.
-// all are the candidates by id, and n is how many they are.
+// page returns the results in the range [from, to) and the total number of results. all yields the
+// n candidates in ID order.
 func (f *finder) page(all iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
 	each := f.all()
 	for x := range all {
@@ -107,15 +107,15 @@ func (f *finder) page(all iter.Seq[Found], n int, from, to int64) (shown []Found
 			}
 			total++
 		}
-		if each && total >= to { // the rest need not be counted
+		if each && total >= to { // the total is known without counting the rest
 			return shown, int64(n)
 		}
 	}
 	return shown, total
 }
 
-// candidates returns the configs with the namespace and the content that are searched for, by id,
-// and how many they are.
+// searchCandidates returns the configs that pass the namespace and content filters, in ID order,
+// and their count.
 func (s *Service) candidates(ctx context.Context, f *finder) (all iter.Seq[Found], n int, err error) {
 	if f.of {
 		all, n = s.cache.ByID(&f.q.Tenant)
@@ -143,15 +143,15 @@ func (s *Service) candidates(ctx context.Context, f *finder) (all iter.Seq[Found
 	return slices.Values(with), len(with), err
 }
 
-// find answers a search from memory, and reads contents only if they are searched or
-// returned: those of the page, or all that may match.
+// searchCache runs a search on the cache. It reads content only for the returned page and, with a
+// content filter, for the configs that pass the other filters.
 func (s *Service) find(ctx context.Context, q Search, pageNo, size int) (RowPage, error) {
 	f := newFinder(q)
 	all, n, err := s.candidates(ctx, f)
 	if err != nil {
 		return RowPage{}, err
 	}
-	from := min(int64(pageNo-1), math.MaxUint32) * int64(size) // which cannot overflow
+	from := min(int64(pageNo-1), math.MaxUint32) * int64(size) // clamped to prevent overflow
 	shown, found := f.page(all, n, from, from+int64(size))
 	p := RowPage{Total: found, Items: []Row{}}
 	total := 0
@@ -173,6 +173,6 @@ func (s *Service) find(ctx context.Context, q Search, pageNo, size int) (RowPage
 
 func byID(a, b Found) int { return cmp.Compare(a.About().ID, b.About().ID) }
 
-// whole reports whether memory always describes all that the database has: no other
-// program writes to it.
+// isCacheComplete reports whether the cache lists everything in the database: it has been loaded,
+// and no other program writes to the database.
 func (s *Service) whole() bool { return !s.o.Shared && s.loaded.Load() }

@@ -18,8 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// twins are two services on one database: the first answers lists from memory,
-// the second, which believes that others write too, asks the database.
+// cachedAndUncached returns two services on one database. The first searches its cache. The second
+// has Options.Shared set, so it queries the database.
 func twins(tb testing.TB) (memory, rows *config.Service, db *persistence.DB) {
 	tb.Helper()
 	db, err := persistence.Open(tb.TempDir() + "/pharos.db")
@@ -32,7 +32,7 @@ func twins(tb testing.TB) (memory, rows *config.Service, db *persistence.DB) {
 	return memory, rows, db
 }
 
-// listed is what lists show of a row.
+// listedRow holds the fields of a search result that the tests compare.
 type listed struct {
 	Key                        config.Key
 	ID                         int64
@@ -68,8 +68,8 @@ func text(s *string) string {
 
 func one[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// TestSearchesOfMemoryAreThoseOfTheDatabase does random things to a database and
-// compares what two services find, of which one asks the database.
+// TestCacheSearchMatchesDatabase applies random writes, and compares the results of searching the
+// cache and the database.
 func TestSearchesOfMemoryAreThoseOfTheDatabase(t *testing.T) {
 	memory, rows, db := twins(t)
 	r := rand.New(rand.NewPCG(1, 9))
@@ -96,7 +96,8 @@ func TestSearchesOfMemoryAreThoseOfTheDatabase(t *testing.T) {
 				t.Fatal(err)
 			}
 		default:
-			// What is refused by the service may be in a database that it was given.
+			// Write directly, because an inherited database may contain keys that the service would
+			// reject.
 			content := one(r, "n: 1", "N: 1\nport: 80%", "a_b *", "内容") + strconv.Itoa(r.IntN(3))
 			p := persistence.PublishConfig{ConfigKey: k, Content: content, MD5: fmt.Sprintf("%032x", len(content)), Writer: persistence.Writer{SrcUser: one(r, nil, new("li")), Time: time.Now()}}
 			if r.IntN(2) == 0 {
@@ -154,14 +155,14 @@ func compareSearches(t *testing.T, r *rand.Rand, memory, rows *config.Service) {
 	}
 }
 
-// TestWhatDescribesAConfig follows the tags and the rest, which searches of memory
-// do not show, through what may be done to a config, and through a start.
+// TestCachedMetadata checks the cached tags and other metadata after publishes, a metadata update
+// and a restart.
 func TestWhatDescribesAConfig(t *testing.T) {
 	memory, _, db := twins(t)
 	k := config.Key{Group: "g", DataID: "d"}
 	by := config.Author{User: "li"}
 	publish(t, memory, config.Publish{Key: k, Content: "1", Tags: new("a,b,"), Desc: new("first"), AppName: new("order"), By: by})
-	publish(t, memory, config.Publish{Key: k, Content: "2", Desc: new("second"), By: config.Author{User: "wang"}}) // keeps tags and application
+	publish(t, memory, config.Publish{Key: k, Content: "2", Desc: new("second"), By: config.Author{User: "wang"}}) // retains the tags and the application name
 	check := func(s *config.Service, want config.About) {
 		t.Helper()
 		tenant := ""
@@ -187,8 +188,7 @@ func TestWhatDescribesAConfig(t *testing.T) {
 	}
 }
 
-// TestDescriptionsOfOthers: another program changes what describes a config, and
-// nothing else.
+// TestExternalMetadataUpdate changes only a config's metadata, bypassing the service.
 func TestDescriptionsOfOthers(t *testing.T) {
 	memory, rows, db := twins(t)
 	k := config.Key{Group: "g", DataID: "d"}
@@ -200,7 +200,7 @@ func TestDescriptionsOfOthers(t *testing.T) {
 	var e ear
 	var w config.Waiter
 	rows.Cache().WatchAny(&w, k, &e)
-	// The second service hears of what the first commits, so it is made to forget.
+	// Hold on to the cached item, to check that the update does not modify it in place.
 	it := rows.Cache().Get(k)
 	old := *it.Formal.About
 	if _, err := db.Apply(t.Context(), persistence.UpdateMetadata{ConfigKey: k, Tags: new("new")}); err != nil {
@@ -220,7 +220,7 @@ func TestDescriptionsOfOthers(t *testing.T) {
 	}
 }
 
-// FuzzPattern compares patterns with what SQLite makes of them.
+// FuzzPattern compares in-memory content matching with SQLite's.
 func FuzzPattern(f *testing.F) {
 	for _, s := range []string{"*a*", "a_c", `a\%`, "%", "", "[a]", "a*b*c", `\`, "é_", "**", "_*_"} {
 		f.Add(s, "abc", true)
@@ -241,7 +241,7 @@ func FuzzPattern(f *testing.F) {
 	})
 }
 
-// many is a service with n configs in one namespace.
+// serviceWithConfigs returns a service with n configs in one namespace.
 func many(b *testing.B, n int) *config.Service {
 	b.Helper()
 	s := centre(b, func(o *config.Options) { o.CountUsage = false })

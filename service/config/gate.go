@@ -13,13 +13,13 @@ type (
 	dryRunKey   struct{}
 )
 
-// Approved returns a context whose writes pass Options.Gate.
+// Approved returns a context whose writes bypass the approval gate, Options.Gate.
 func Approved(ctx context.Context) context.Context {
 	return context.WithValue(ctx, approvedKey{}, true)
 }
 
-// DryRun returns a context whose changes of configs are validated as usual, then given to record
-// instead of the database. Several goroutines may call record.
+// DryRun returns a context in which config writes are validated as usual, and then passed to record
+// instead of the database. record may be called concurrently.
 func DryRun(ctx context.Context, record Writer) context.Context {
 	return context.WithValue(ctx, dryRunKey{}, record)
 }
@@ -30,11 +30,13 @@ func IsDryRun(ctx context.Context) bool {
 	return ctx.Value(dryRunKey{}) != nil || service.DryRunOf(ctx) != nil
 }
 
-// GatedWriter returns the writer of s, for a service that makes ops on configs itself.
+// GatedWriter returns the writer of s, which enforces the approval gate. It is for other services
+// that build config ops themselves.
 func GatedWriter(s *Service) Writer { return s.o.Write }
 
-// admit asks the gate. A call that writes several configs asks for all first, so that a refusal
-// leaves nothing half done.
+// checkGate returns an error if changing any of the configs requires an approval that ctx lacks. An
+// operation on several configs checks all of them first, so that a rejection leaves no partial
+// result.
 func (o *Options) admit(ctx context.Context, keys ...Key) error {
 	if o.Gate == nil {
 		return nil
@@ -47,9 +49,9 @@ func (o *Options) admit(ctx context.Context, keys ...Key) error {
 	return nil
 }
 
-// gated returns a writer that checks each op against the approval gate, and then plans or performs it.
-// The service has no other way to the database. An op that is not listed here is rejected, so that a
-// new kind of config write cannot bypass approvals.
+// gatedWriter returns a writer that checks each op against the approval gate, and then plans or
+// performs it. All of the service's writes use it. An op that is not listed here is rejected, so
+// that a new kind of config write cannot bypass approvals.
 func (s *Service) gated(write Writer) Writer {
 	o := &s.o
 	return func(ctx context.Context, op persistence.Op) (_ persistence.Result, err error) {
@@ -87,7 +89,8 @@ func (s *Service) gated(write Writer) Writer {
 	}
 }
 
-// admitIDs returns op without unknown ids: a new config could get one of them after the check.
+// checkGateByIDs checks a removal by ID against the approval gate. It returns op without unknown
+// IDs, because a new config could receive such an ID after the check.
 func (o *Options) admitIDs(ctx context.Context, op persistence.RemoveConfigs) (persistence.Op, error) {
 	if o.Current != nil {
 		if err := o.Current(ctx); err != nil {
@@ -99,7 +102,8 @@ func (o *Options) admitIDs(ctx context.Context, op persistence.RemoveConfigs) (p
 	return op, err
 }
 
-// knownIDs admits the configs with these ids, and finds the unknown ones by bisection.
+// checkExistingIDs checks the configs with the given IDs against the approval gate, and returns the
+// IDs that exist. It finds unknown IDs by bisection.
 func (o *Options) knownIDs(ctx context.Context, ids []int64) ([]int64, error) {
 	keys, err := o.DB.KeysByIDs(ctx, ids)
 	switch {

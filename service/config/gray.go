@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Viewer has the attributes of a client that decide which copy it sees.
+// Viewer holds the client attributes that determine which copy of a config the client receives.
 type Viewer struct {
 	IP     string
 	Tag    string
@@ -18,17 +18,17 @@ type Viewer struct {
 // GrayRule decides which clients read a gray copy.
 type GrayRule = persistence.GrayRule
 
-// rule is a persistence.GrayRule prepared for matching.
+// rule is a GrayRule compiled for matching.
 type rule struct {
 	beta     []string
-	terms    *audience // among beta; nil if there are none
+	terms    *audience // the selectors in beta; nil if there are none
 	tag      string
 	labels   labelRule
 	priority int64
 }
 
-// compile prepares a rule. It reports false for an unknown kind of rule: no client sees
-// its copy.
+// compileRule compiles r. It reports false for an invalid or unknown rule, whose copy no client
+// receives.
 func compile(r persistence.GrayRule) (rule, bool) {
 	switch r.Type {
 	case "beta":
@@ -43,14 +43,14 @@ func compile(r persistence.GrayRule) (rule, bool) {
 	}
 }
 
-// Limits of a gray copy: the width of the column of its name, and the bytes of its rule.
+// Limits on the name of a gray copy (the column width, in characters) and on its rule (in bytes).
 const (
 	maxGrayName = 50
 	maxGrayRule = 4096
 )
 
-// checkGray checks the name and the rule of a gray copy. Clients learn from the name whether a
-// copy is for addresses or for a tag, so these two kinds keep their names.
+// checkGray validates the name and rule of a gray copy. Clients recognize beta and tag copies by
+// name, so those two kinds must use their conventional names.
 func checkGray(name string, r GrayRule) error {
 	if name == "" || !valid(name) || length(name) > maxGrayName {
 		return bad("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayName)
@@ -68,7 +68,8 @@ func checkGray(name string, r GrayRule) error {
 	return nil
 }
 
-// matches compares whole strings, untrimmed, as the reference does.
+// matches reports whether the rule selects the client. As in Nacos, addresses and tags are compared
+// exactly, without trimming.
 func (r *rule) matches(v Viewer) bool {
 	if r.labels != nil {
 		return r.labels.matches(v)
@@ -79,18 +80,17 @@ func (r *rule) matches(v Viewer) bool {
 	return v.Tag != "" && v.Tag == r.tag
 }
 
-// Trial returns which viewers would see a gray copy of k if it were published for these
-// addresses, or for this tag if there are none. It reports for each viewer whether the
-// rule matches it, and whether it would see the copy: if several rules match, the first
-// one wins.
+// Trial simulates a rollout of k to betaIPs, or to tag if betaIPs is blank. The returned function
+// reports whether the new rule matches a client, and whether the client would receive the new copy.
+// The two differ if another matching rule takes precedence.
 func (s *Service) Trial(k Key, tag, betaIPs string) func(Viewer) (named, sees bool) {
 	name := GrayName(tag, betaIPs)
 	stored := persistence.TagRule(strings.TrimSpace(tag))
 	if name == persistence.BetaName {
-		tidy, _ := checkAudience(betaIPs) // as PublishExpecting stores it
+		tidy, _ := checkAudience(betaIPs) // normalize as PublishExpecting does
 		stored = persistence.BetaRule(cmp.Or(tidy, betaIPs))
 	}
-	r, _ := s.compileFor(k, stored) // of a known kind
+	r, _ := s.compileFor(k, stored) // beta and tag rules always compile
 	it := s.cache.Get(k).withGray(gray{r, stored.String(), &Copy{Gray: name}})
 	return func(v Viewer) (named, sees bool) {
 		c := it.gray(v)

@@ -10,13 +10,13 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// HistoryRow is a former version, as it is stored.
+// HistoryRow is a stored row of the config history.
 type HistoryRow = persistence.History
 
 // HistoryPage is one page of a config's history.
 type HistoryPage = persistence.Page[persistence.History]
 
-// MaxHistoryPage limits the rows of one page of history, as in the reference.
+// MaxHistoryPage is the maximum page size of the config history, as in Nacos.
 const MaxHistoryPage = 500
 
 type fullHistoryKey struct{}
@@ -27,7 +27,7 @@ func WithFullHistory(ctx context.Context) context.Context {
 	return context.WithValue(ctx, fullHistoryKey{}, true)
 }
 
-// HistoryStart returns where the history of a namespace begins for the caller of ctx.
+// HistoryStart returns the earliest point in a namespace's history that the caller in ctx may see.
 func (s *Service) HistoryStart(ctx context.Context, tenant string) persistence.HistoryStart {
 	if s.o.HistoryStart == nil || ctx.Value(fullHistoryKey{}) != nil {
 		return persistence.HistoryStart{}
@@ -35,7 +35,7 @@ func (s *Service) HistoryStart(ctx context.Context, tenant string) persistence.H
 	return s.o.HistoryStart(tenant)
 }
 
-// hides reports whether h is from a deleted namespace that the caller of ctx may not see.
+// isHidden reports whether h belongs to a deleted namespace that the caller in ctx may not see.
 func (s *Service) hides(ctx context.Context, h *HistoryRow) bool {
 	return s.HistoryStart(ctx, h.Tenant).Excludes(h)
 }
@@ -50,13 +50,14 @@ func (s *Service) History(ctx context.Context, k Key, pageNo, size int) (History
 	return p, service.Stored(err)
 }
 
-// Version reads one version with its content, nil if there is none. k is the config that
-// the caller may see; the version must be one of it.
+// Version returns the history row nid with its content, or nil if it does not exist. k is the
+// config for which the caller is authorized; a row of another config is denied.
 func (s *Service) Version(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
 	return s.ofKey(ctx, k)(s.db.History(ctx, nid))
 }
 
-// Previous reads the newest version of the config with that id.
+// Previous returns the newest history row of the config with the given database ID. k is as in
+// Version.
 func (s *Service) Previous(ctx context.Context, k Key, id int64) (*HistoryRow, error) {
 	return s.ofKey(ctx, k)(s.db.HistoryPrevious(ctx, id))
 }
@@ -67,7 +68,7 @@ func (s *Service) ofKey(ctx context.Context, k Key) func(*HistoryRow, error) (*H
 		case err != nil:
 			return nil, service.Stored(err)
 		case h == nil, s.hides(ctx, h):
-			return nil, nil //nolint:nilnil // there is none
+			return nil, nil //nolint:nilnil // nil means not found
 		case h.ConfigKey != k:
 			return nil, service.Errorf(service.Forbidden, "Please check dataId, group or namespaceId.")
 		}
@@ -75,14 +76,14 @@ func (s *Service) ofKey(ctx context.Context, k Key) func(*HistoryRow, error) (*H
 	}
 }
 
-// After is the version that replaced another one.
+// After is the config version that resulted from a change.
 type After struct {
 	MD5, Content, EncryptedKey string
 	ExtInfo                    *string // nil if unknown, as for the current version
 }
 
-// ReplacedBy returns what replaced the version h, which is an update: the next version,
-// or the current state. It is nil if that does not exist any more.
+// ReplacedBy returns the version that the update h produced, taken from the next history row or
+// from the current config. It returns nil if neither exists.
 func (s *Service) ReplacedBy(ctx context.Context, h *HistoryRow) (*After, error) {
 	if next, err := nextVersion(ctx, s.db, h); next != nil || err != nil {
 		return next, err
@@ -91,7 +92,7 @@ func (s *Service) ReplacedBy(ctx context.Context, h *HistoryRow) (*After, error)
 	if err != nil {
 		return nil, err
 	}
-	next, err := nextVersion(ctx, s.db, h) // there may have been a publish between the two reads
+	next, err := nextVersion(ctx, s.db, h) // a publish may have happened between the two reads
 	return cmp.Or(next, now), err
 }
 
@@ -121,15 +122,15 @@ func currentVersion(ctx context.Context, s *Service, h *HistoryRow) (*After, err
 	return &After{MD5: c.MD5, Content: c.Content, EncryptedKey: c.EncryptedDataKey}, nil
 }
 
-// Cleaning of history: at this interval, so many rows in one transaction, and again at
-// once while there are more. Other writers take turns with it.
+// History cleanup runs at a fixed interval. It deletes rows in batches, one transaction each, so
+// that other writers can interleave.
 const (
 	cleanEvery = 10 * time.Minute
 	cleanBatch = 1000
 )
 
-// Run cleans history, corrects the counters of capacity and serves Reload,
-// until ctx ends.
+// Run performs background maintenance until ctx is canceled: it cleans up the history, recounts
+// capacity usage and handles Reload requests.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	defer loops.Wait()
@@ -159,8 +160,8 @@ func (s *Service) leader(name string, every time.Duration) service.LeaderLoop {
 	return service.LeaderLoop{Name: name, Leads: s.o.Leads, Elected: s.o.Elected, Every: every, Late: true, Log: s.o.Log}
 }
 
-// mergeOnce does what is to be done once, after the start or when this node becomes the
-// leader. It reports whether it came to its end.
+// cleanUpLegacyData removes orphaned gray copies and merges aggregate configs. The leader runs it
+// once. Failures are only logged; it returns false if ctx was canceled.
 func (s *Service) mergeOnce(ctx context.Context) bool {
 	if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove rollouts of deleted configs from the database", "error", err)

@@ -8,23 +8,23 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Policy decides what happens to an existing config.
+// Policy determines how an import or clone treats a config that already exists.
 type Policy string
 
-// The policies, as they are written in requests.
+// The conflict policies, as spelled in requests.
 const (
-	Abort     Policy = "ABORT" // the import ends; configs before it stay imported
+	Abort     Policy = "ABORT" // stop at the conflict; earlier configs remain imported
 	Skip      Policy = "SKIP"
 	Overwrite Policy = "OVERWRITE"
 )
 
-// Named is a config in the result of an import.
+// Named identifies a config in an import result.
 type Named struct {
 	DataID string `json:"dataId"`
 	Group  string `json:"group"`
 }
 
-// Entry is something in an archive that is not a config.
+// Entry is an archive entry that was not recognized as a config.
 type Entry struct {
 	Name string `json:"itemName"`
 }
@@ -39,29 +39,30 @@ type Imported struct {
 	Unrecognized      []Entry `json:"unrecognizedData,omitempty"`
 }
 
-// Errors that the adapters answer with numbers of their own.
+// Errors that the HTTP adapters map to specific Nacos result codes.
 var (
-	// ErrNoNamespace is for a namespace that does not exist.
+	// ErrNoNamespace means that the target namespace does not exist.
 	ErrNoNamespace = errors.New("the namespace does not exist")
-	// ErrMetadata is for an archive whose metadata cannot be used.
+	// ErrMetadata means that the archive's metadata is invalid.
 	ErrMetadata = errMetadata
-	// ErrNoConfigs is for an archive without configs, or a file that is none.
+	// ErrNoConfigs means that there are no configs to import or clone, or that the file is not an
+	// archive.
 	ErrNoConfigs = errors.New("nothing to import")
-	// ErrNoneChosen is for a clone without configs.
+	// ErrNoneChosen means that a clone request selected no configs.
 	ErrNoneChosen = errors.New("no configs selected")
 )
 
-// Importing is how an archive is to be imported.
+// Importing holds the options of an import.
 type Importing struct {
 	Policy Policy
 	By     Author
-	May    Permit                     // called for each config before the first one is published
-	Look   func(content string) error // called for each content before that, too; may be nil
-	Tell   func(done, of int)         // called from time to time and at the end with how many are done; may be nil
+	May    Permit                     // authorizes every config before the first write
+	Look   func(content string) error // inspects all content before the first write; may be nil
+	Tell   func(done, of int)         // reports progress periodically and at the end; may be nil
 }
 
-// Import publishes the configs of an archive into a namespace, in their order. It
-// publishes none if one of them cannot be read.
+// Import publishes the configs of an archive to a namespace. If any config cannot be read, nothing
+// is published.
 func (s *Service) Import(ctx context.Context, tenant string, file Source, how Importing) (*Imported, error) {
 	if err := s.mustExist(ctx, tenant); err != nil {
 		return nil, err
@@ -92,7 +93,7 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, how Im
 	return out, nil
 }
 
-// check asks for permission for all configs to be imported, and reads them.
+// check authorizes every config in the archive and verifies that its content can be read.
 func (a *archive) check(ctx context.Context, tenant string, how *Importing) error {
 	for i := range a.members {
 		if err := how.May(a.members[i].key(tenant)); err != nil {
@@ -107,8 +108,8 @@ func (a *archive) check(ctx context.Context, tenant string, how *Importing) erro
 	})
 }
 
-// Copied returns the publish that copies a config under another key, or from another
-// time: with its whole description, and without its gray copies.
+// Copied returns a request that publishes the content and all metadata of r under the key k. Gray
+// copies are not included.
 func Copied(r *Row, k Key, by Author) Publish {
 	return Publish{
 		Key: k, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &r.AppName, Type: r.Type,
@@ -116,15 +117,15 @@ func Copied(r *Row, k Key, by Author) Publish {
 	}
 }
 
-// Chosen is a config to clone: its id, and the name of its copy if that is not "".
+// Chosen selects a config to clone by ID. Group and DataID, if not blank, rename the clone.
 type Chosen struct {
 	ID     int64
 	Group  string
 	DataID string
 }
 
-// Clone publishes copies of configs into a namespace, see Copied. mayRead is called for
-// the originals, mayWrite for the copies.
+// Clone copies configs into a namespace; see [Copied]. mayRead authorizes each source, and mayWrite
+// each destination.
 func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, policy Policy, by Author, mayRead, mayWrite Permit) (*Imported, error) {
 	if len(chosen) == 0 {
 		return nil, ErrNoneChosen
@@ -132,7 +133,7 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	if err := s.mustExist(ctx, tenant); err != nil {
 		return nil, err
 	}
-	if s.o.Current != nil { // another node may have just published one of them
+	if s.o.Current != nil { // another node may have just published a source
 		if err := s.o.Current(ctx); err != nil {
 			return nil, service.Stored(err)
 		}
@@ -143,7 +144,7 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 		ids[i], byID[c.ID] = c.ID, c
 	}
 	var from []int64
-	var keys []Key // of the configs, then of their copies
+	var keys []Key // source keys, rewritten to destination keys below
 	err := s.db.EachKey(ctx, persistence.ConfigExport{IDs: ids}, func(id int64, was Key) error {
 		from, keys = append(from, id), append(keys, was)
 		return nil

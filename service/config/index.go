@@ -12,27 +12,27 @@ import (
 	"github.com/google/btree"
 )
 
-// degree is that of the trees: a node has up to twice as many rows.
+// btreeDegree is the degree of the index trees. A node holds up to twice as many items.
 const degree = 32
 
-// index keeps the orders and counts of all configs with each change, so that a page or a
-// total costs the same among a million configs as among a hundred. Readers walk over a clone
-// of a tree, which shares its nodes: no scan holds a lock.
+// index maintains the sort orders and counts of all configs incrementally, so that a page or a
+// total needs no full scan. Readers iterate over a copy-on-write clone of a tree, so a scan holds
+// no lock.
 type index struct {
-	mu      sync.Mutex // guards the following fields; taken after the lock of a shard
-	ids     *tree      // by namespace, then by id
+	mu      sync.Mutex // guards the following fields; acquired after shard.mu
+	ids     *tree      // by namespace, then by ID
 	names   *tree      // by namespace, then by name
 	across  *tree      // by name, then by namespace
 	tenants map[string]Counts
 	all     Counts
-	items   int // also those that have only gray copies
+	items   int // all configs, including gray-only configs
 	facets  facets
 }
 
 type tree = btree.BTreeG[Found]
 
 func newIndex() *index {
-	// A reload may meet an id twice, until it has removed one of them.
+	// During a reload, two configs may briefly have the same ID, so the name breaks ties.
 	ids := func(a, b Found) int { return cmp.Compare(a.About().ID, b.About().ID) }
 	return &index{
 		ids: ordered(byTenant, ids, byName), names: ordered(byTenant, byName), across: ordered(byName, byTenant),
@@ -40,7 +40,7 @@ func newIndex() *index {
 	}
 }
 
-// ordered returns an empty tree in the order of the first comparison that finds a difference.
+// newTree returns an empty tree sorted by the given comparisons, in order of precedence.
 func ordered(by ...func(a, b Found) int) *tree {
 	return btree.NewG(degree, func(a, b Found) bool {
 		for _, compare := range by {
@@ -61,10 +61,10 @@ func byName(a, b Found) int {
 	return strings.Compare(a.Key.Group, b.Key.Group)
 }
 
-// listed reports whether lists show an item.
+// isListed reports whether the item appears in lists, which requires a formal copy with metadata.
 func (it *Item) listed() bool { return it != nil && it.Formal != nil && it.Formal.About != nil }
 
-// replace records that the item of k has changed. Its shard is locked.
+// replace updates the index after the item of k changed. The caller holds the shard lock.
 func (x *index) replace(k *Key, was, now *Item) {
 	old, next := Found{k, was}, Found{k, now}
 	x.mu.Lock()
@@ -97,7 +97,8 @@ func (x *index) count(tenant string, it *Item, by int) {
 	}
 }
 
-// countsOf returns the counts of a namespace, nil is all. x is locked.
+// countsOf returns the counts of a namespace, or of all namespaces if tenant is nil. The caller
+// holds x.mu.
 func (x *index) countsOf(tenant *string) Counts {
 	if tenant == nil {
 		return x.all
@@ -105,8 +106,8 @@ func (x *index) countsOf(tenant *string) Counts {
 	return x.tenants[*tenant]
 }
 
-// walk returns the configs of a namespace, nil is all, as they are at present in one of the
-// trees, and how many they are.
+// scan returns an iterator over a snapshot of tree t, and the number of configs that it yields. A
+// non-nil tenant limits the scan to that namespace.
 func (x *index) walk(t *tree, tenant *string, down bool) (all iter.Seq[Found], total int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -125,18 +126,18 @@ func (x *index) walk(t *tree, tenant *string, down bool) (all iter.Seq[Found], t
 	}, x.countsOf(tenant).Total
 }
 
-// edge returns a row that comes before all configs of a namespace.
+// lowerBound returns a pivot that sorts before all configs of a namespace.
 func edge(tenant string) Found {
 	return Found{&Key{Tenant: tenant}, &Item{Formal: &Copy{About: &About{ID: math.MinInt64}}}}
 }
 
-// ByID returns the configs of a namespace, nil is all, in the order of their namespaces and
-// ids, and how many they are.
+// ByID returns the configs of a namespace, sorted by namespace and ID, and their count. A nil
+// tenant means all namespaces.
 func (c *Cache) ByID(tenant *string) (all iter.Seq[Found], total int) {
 	return c.index.walk(c.index.ids, tenant, false)
 }
 
-// ByName is ByID in the order of data id, group and namespace, or down in its reverse.
+// ByName is like ByID, but sorts by data ID, group and namespace. down reverses the order.
 func (c *Cache) ByName(tenant *string, down bool) (all iter.Seq[Found], total int) {
 	if tenant == nil {
 		return c.index.walk(c.index.across, nil, down)
@@ -151,7 +152,7 @@ func (c *Cache) Len() int {
 	return c.index.items
 }
 
-// Tenants returns the namespaces that have configs, in no order.
+// Tenants returns the namespaces that have configs, in unspecified order.
 func (c *Cache) Tenants() []string {
 	c.index.mu.Lock()
 	defer c.index.mu.Unlock()
@@ -164,8 +165,8 @@ func (c *Cache) counts(tenant *string) Counts {
 	return c.index.countsOf(tenant)
 }
 
-// CountOf returns the number of configs in a namespace. known is false if only the database can
-// say it, as other programs write there too.
+// CountOf returns the number of cached configs in a namespace. known is false if the cache may be
+// incomplete, in which case the caller must query the database.
 func (s *Service) CountOf(tenant string) (n int64, known bool) {
 	return int64(s.cache.counts(&tenant).Total), s.whole()
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// TestListenersAreCounted compares the kept counts with the waiters, which come and go at random.
+// TestListenersAreCounted subscribes and cancels at random, and checks the incrementally maintained
+// counts.
 func TestListenersAreCounted(t *testing.T) {
 	c, r := config.NewCache(), rand.New(rand.NewPCG(3, 1))
 	ears, waiters := make([]ear, 100), make([]config.Waiter, 400)
@@ -37,7 +38,7 @@ func TestListenersAreCounted(t *testing.T) {
 	}
 }
 
-// TestDigestsAreFollowed begins to follow while there are configs.
+// TestDigestsAreFollowed calls FollowDigests when some configs already exist.
 func TestDigestsAreFollowed(t *testing.T) {
 	s, r := centre(t), rand.New(rand.NewPCG(4, 1))
 	got := map[config.Key]uint64{}

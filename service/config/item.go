@@ -9,25 +9,25 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Copy is one readable version of a config: the formal one, or a gray one, without
-// its content, see Text. It never changes; a publish makes a new Copy.
+// Copy describes one servable version of a config: the formal (stable) version or a gray (canary)
+// version. It has no content; see [Text]. A Copy is immutable, and every publish creates a new
+// Copy.
 type Copy struct {
-	Size         int    // bytes of the content
-	MD5          string // lower-case hex of it
-	EncryptedKey string // the wrapped key of content that a client encrypted; "" is none
-	Type         string // of the formal config, for gray copies too; "" is unknown
-	Modified     int64  // milliseconds since 1970
-	Gray         string // "" for the formal copy, "beta", or "tag_" and the tag
+	Size         int    // content length in bytes
+	MD5          string // of the content, in lowercase hex
+	EncryptedKey string // the wrapped data key if a client encrypted the content
+	Type         string // gray copies inherit the formal type; empty if unknown
+	Modified     int64  // Unix milliseconds
+	Gray         string // the gray name, such as "beta" or "tag_blue"; empty for the formal copy
 
-	About *About // of the formal config; nil for gray copies
+	About *About // nil for gray copies
 
-	switches *Switches // the values in the content if this is the config of the switches
+	switches *Switches // the parsed content; set only for the switch config
 }
 
-// modified returns when it was written.
 func (c *Copy) modified() time.Time { return time.UnixMilli(c.Modified).UTC() }
 
-// Tag returns the tag that a copy is for, "" for other copies.
+// Tag returns the client tag that the copy targets, or "" if it is not a tag copy.
 func (c *Copy) Tag() string {
 	tag, ok := strings.CutPrefix(c.Gray, persistence.TagPrefix)
 	if !ok {
@@ -36,7 +36,7 @@ func (c *Copy) Tag() string {
 	return tag
 }
 
-// Item is a config in memory. It never changes.
+// Item is an immutable snapshot of a config's formal and gray copies.
 type Item struct {
 	Formal *Copy // nil if there are only gray copies
 	grays  []gray
@@ -48,8 +48,8 @@ type gray struct {
 	*Copy
 }
 
-// GrayName returns the name of the copy that a publish with a tag or beta addresses is
-// for; "" is the formal one.
+// GrayName returns the name of the gray copy that a publish with the given tag or beta addresses
+// writes, or "" for the formal copy.
 func GrayName(tag, betaIPs string) string {
 	switch {
 	case !blank(betaIPs):
@@ -61,13 +61,13 @@ func GrayName(tag, betaIPs string) string {
 	}
 }
 
-// Copy returns a copy of a config by its name, which is "" for the formal one; nil if
-// there is none.
+// Copy returns the named copy of a config, or nil if it does not exist. An empty name selects the
+// formal copy.
 func (s *Service) Copy(k Key, gray string) *Copy {
 	return s.cache.Get(k).named(gray)
 }
 
-// named returns the copy of that name, nil if there is none.
+// copyNamed returns the named copy, or nil. An empty name selects the formal copy.
 func (it *Item) named(gray string) *Copy {
 	switch {
 	case it == nil:
@@ -79,7 +79,7 @@ func (it *Item) named(gray string) *Copy {
 	return c
 }
 
-// MD5 returns the digest of a copy of a config, "" if there is none.
+// MD5 returns the MD5 of the named copy of a config, or "" if it does not exist.
 func (s *Service) MD5(k Key, gray string) string {
 	if c := s.Copy(k, gray); c != nil {
 		return c.MD5
@@ -87,8 +87,8 @@ func (s *Service) MD5(k Key, gray string) string {
 	return ""
 }
 
-// View returns the copy that v sees: the first gray one whose rule matches, else the
-// formal one. It is nil if there is none.
+// View returns the copy that client v receives: the first gray copy whose rule matches, or else the
+// formal copy, which may be nil.
 func (it *Item) View(v Viewer) *Copy {
 	if it == nil {
 		return nil
@@ -99,7 +99,7 @@ func (it *Item) View(v Viewer) *Copy {
 	return it.Formal
 }
 
-// gray returns the gray copy that v sees, nil if no rule matches.
+// matchingGray returns the first gray copy whose rule matches v, or nil.
 func (it *Item) gray(v Viewer) *Copy {
 	for i := range it.grays {
 		if it.grays[i].matches(v) {
@@ -109,7 +109,7 @@ func (it *Item) gray(v Viewer) *Copy {
 	return nil
 }
 
-// MD5 returns the digest of what v sees, "" if there is nothing.
+// MD5 returns the MD5 of the copy that client v receives, or "" if there is no such copy.
 func (it *Item) MD5(v Viewer) string {
 	if c := it.View(v); c != nil {
 		return c.MD5
@@ -117,8 +117,8 @@ func (it *Item) MD5(v Viewer) string {
 	return ""
 }
 
-// withFormal returns the item with another formal copy. Gray copies carry the type of the
-// formal one, so they are replaced when it changes.
+// withFormal returns a new item with the formal copy c. Gray copies inherit the formal type, so
+// they are replaced if the type changes.
 func (it *Item) withFormal(c *Copy) *Item {
 	n := &Item{Formal: c}
 	if it == nil {
@@ -140,7 +140,7 @@ func (c *Copy) retyped(t string) *Copy {
 	}
 }
 
-// withGray returns the item with a gray copy added or replaced.
+// withGray returns a new item in which g is added, or replaces the gray copy with the same name.
 func (it *Item) withGray(g gray) *Item {
 	n := &Item{}
 	if it != nil {
@@ -157,8 +157,7 @@ func (it *Item) withGray(g gray) *Item {
 	return n
 }
 
-// withoutGray returns the item without the gray copy of that name, nil if nothing is
-// left.
+// withoutGray returns a new item without the named gray copy, or nil if no copy remains.
 func (it *Item) withoutGray(name string) *Item {
 	if it == nil {
 		return nil
@@ -171,8 +170,7 @@ func (it *Item) withoutGray(name string) *Item {
 	return n
 }
 
-// grayNamed returns the gray copy of that name and its rule as stored, nil and "" if
-// there is none.
+// grayNamed returns the named gray copy and its stored rule, or nil and "" if it does not exist.
 func (it *Item) grayNamed(name string) (*Copy, string) {
 	if it == nil {
 		return nil, ""
@@ -185,7 +183,8 @@ func (it *Item) grayNamed(name string) (*Copy, string) {
 	return nil, ""
 }
 
-// sameContent reports whether every viewer sees the same content in two items.
+// sameContent reports whether two items have the same content and rules, so that every client
+// receives the same content from both.
 func sameContent(a, b *Item) bool {
 	if a == nil || b == nil {
 		return a == b

@@ -24,49 +24,49 @@ import (
 )
 
 const (
-	journalKind = "change set" // a document for each set that is being applied
-	journalRows = 4096         // with those of sets that have ended
-	maxJournal  = 12 << 20     // compressed; encoded and sealed, it must fit into an entry of the Raft log
+	journalKind = "change set" // document kind of a set that is being applied
+	journalRows = 4096         // rows retained, including those of finished sets
+	maxJournal  = 12 << 20     // compressed bytes; must fit a Raft entry after encoding and encryption
 	resumeEvery = time.Second
 	askApplying = "applying"
 )
 
-// Journal is where change sets are kept until they are complete.
+// Journal holds the options of an [Applier], which stores change sets until they are complete.
 type Journal struct {
-	DB      *persistence.DB // the embedded one, also beside an external database
+	DB      *persistence.DB // always the embedded database, even if an external database is used
 	Write   Writer
-	Current func(context.Context) error // as in Options
-	Keys    *seal.Keyring               // a set has contents, which may have to be encrypted at rest
-	Peers   *peers.Nodes                // which may be working on a set; may be nil
+	Current func(context.Context) error // see Options.Current
+	Keys    *seal.Keyring               // encrypts sets at rest, because they contain config content
+	Peers   *peers.Nodes                // used to ask whether a peer is applying a set; may be nil
 }
 
 // Applier is the write-ahead journal of a Service's change sets.
 type Applier struct {
 	s       *Service
 	j       Journal
-	pending atomic.Bool // the journal may have a set
-	working sync.Map    // of keys and *journalEntry: the sets that this node works on
+	pending atomic.Bool // the journal may contain a set
+	working sync.Map    // journal key → *journalEntry, for the sets that this node is applying
 	former  map[string]Reader
-	failed  atomic.Pointer[map[string]error] // by key: why the last round of Run did not complete a set
+	failed  atomic.Pointer[map[string]error] // by journal key, the errors of Run's last round
 }
 
-// Reader plans again what an earlier release has left in a journal of its own.
+// Reader converts an entry from an earlier release's journal into a Set.
 type Reader func(ctx context.Context, body []byte) (*Set, error)
 
-// journalEntry is a set in the journal that this node works on.
+// journalEntry identifies a journaled set that this node is applying.
 type journalEntry struct {
 	kind     string
 	key      string
 	revision int64
-	removed  atomic.Int64 // the last revision that has removed the key
+	removed  atomic.Int64 // the latest revision that removed the key
 }
 
 func (e *journalEntry) ended() bool { return e != nil && e.removed.Load() > e.revision }
 
-// fenced returns a context whose writes fail with ErrConflict once e has left the journal. Without
-// it, a write that was delayed on a paused node could follow an undo of the whole set.
+// withFence returns a context whose writes fail with ErrConflict once e has left the journal.
+// Without it, a write that was delayed on a paused node could follow an undo of the whole set.
 func (a *Applier) fenced(ctx context.Context, e *journalEntry) context.Context {
-	if e == nil || a.j.Current == nil { // there is no other node that could end the set
+	if e == nil || a.j.Current == nil { // no other node could finish the set
 		return ctx
 	}
 	return persistence.WithFence(ctx, &persistence.Fence{Kind: e.kind, Key: e.key, Revision: e.revision, Check: func(ctx context.Context) error {
@@ -80,7 +80,7 @@ func (a *Applier) fenced(ctx context.Context, e *journalEntry) context.Context {
 	}})
 }
 
-// NewApplier gives s its journal, and observes the commits of j.DB.
+// NewApplier creates the journal of s, and starts observing the commits of j.DB.
 func NewApplier(s *Service, j Journal) *Applier {
 	a := &Applier{s: s, j: j, former: map[string]Reader{}}
 	s.journal, a.former["changeset"] = a, a.readChangeSet
@@ -101,7 +101,8 @@ func NewApplier(s *Service, j Journal) *Applier {
 	return a
 }
 
-// Adopt has the leader complete the documents of a former journal. Call it before the node serves.
+// Adopt registers a Reader for an earlier release's journal, so that the leader completes its
+// entries. Call it before the node serves requests.
 func (s *Service) Adopt(kind string, read Reader) {
 	if s.journal != nil {
 		s.journal.former[kind] = read
@@ -127,7 +128,8 @@ func (a *Applier) put(ctx context.Context, kind, key string, replaces int64, bod
 	return res.ID, err
 }
 
-// open returns the document of a set; it has no body if the set is not in the journal.
+// readDocument returns the journal document of a set. Its Body is empty if the set is not in the
+// journal.
 func (a *Applier) open(ctx context.Context, kind, key string) (persistence.Document, error) {
 	all, err := a.j.DB.DocumentHistory(ctx, kind, key)
 	if len(all) == 0 {
@@ -162,7 +164,8 @@ func (a *Applier) begin(ctx context.Context, c *Set) (_ *journalEntry, err error
 	return e, service.Stored(err)
 }
 
-// complete finishes a set, and removes it from the journal unless another try may do more.
+// complete executes a set and removes it from the journal. After a transient error, the set stays
+// in the journal for a retry.
 func (a *Applier) complete(ctx context.Context, e *journalEntry, c *Set) (*Applied, error) {
 	defer a.working.Delete(e.key)
 	out, err := c.finish(ctx, e)
@@ -178,7 +181,7 @@ func (a *Applier) end(ctx context.Context, e *journalEntry, c *Set, completed bo
 		ctx = context.WithValue(ctx, completedKey{}, c)
 	}
 	_, err := a.put(ctx, e.kind, e.key, e.revision, "")
-	if errors.Is(err, persistence.ErrConflict) { // another node was first
+	if errors.Is(err, persistence.ErrConflict) { // another node already removed it
 		return nil
 	}
 	if err == nil && completed && a.s.applied != nil {
@@ -207,7 +210,7 @@ func (a *Applier) encode(c *Set) (_ string, err error) {
 	return base64.StdEncoding.EncodeToString(b.Bytes()), nil
 }
 
-// plain returns the JSON in a document of any journal.
+// documentJSON decrypts and decompresses a document of the current or a legacy journal.
 func (a *Applier) plain(d *persistence.Document) (b []byte, err error) {
 	switch b = []byte(d.Body); {
 	case strings.HasPrefix(d.Body, seal.Prefix):
@@ -225,8 +228,9 @@ func (a *Applier) plain(d *persistence.Document) (b []byte, err error) {
 	return io.ReadAll(z)
 }
 
-// Run completes the sets that no node works on any more. The leader does so at once, and the others
-// after a while, as a leader of the release 66254ba does not know this journal.
+// Run completes journaled sets that no node is applying, until ctx is canceled. The leader does so
+// immediately. Followers do so after a delay, because a leader running release 66254ba ignores this
+// journal.
 func (a *Applier) Run(ctx context.Context) error {
 	o := &a.s.o
 	return service.LeaderLoop{Name: "change set recovery", Leads: func() bool { return true }, Every: resumeEvery, Log: o.Log}.Run(ctx, func(ctx context.Context) (all error) {
@@ -251,7 +255,7 @@ func (a *Applier) Run(ctx context.Context) error {
 }
 
 func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
-	const formerTime = 5 * time.Second // for a node of an earlier release, which is not asked
+	const formerTime = 5 * time.Second // for a node of an earlier release, which cannot be queried
 	const leaderTime = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
 	if !a.s.o.Leads() && (d.Kind != journalKind || age < leaderTime) {
@@ -268,7 +272,7 @@ func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
 		return nil
 	}
 	defer a.working.CompareAndDelete(e.key, e)
-	if err := a.current(ctx); err != nil { // a new leader may not have seen its end yet
+	if err := a.current(ctx); err != nil { // a new leader may not have applied the set's removal yet
 		return err
 	}
 	if now, err := a.open(ctx, d.Kind, d.Key); err != nil || now.Revision != d.Revision {

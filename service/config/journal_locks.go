@@ -13,16 +13,16 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// ErrBusy refuses a set whose Lock another one holds.
+// ErrBusy is returned for a set whose Lock is held by another set.
 var ErrBusy = service.Errorf(service.Conflict, "other changes are being applied to this namespace, so nothing was written; try again")
 
-// RecordLock returns the lock of one record of a service.
+// RecordLock returns the name of the lock on a service's record of the given kind.
 func RecordLock(kind, group, name string) string { return kind + " " + group + "@@" + name }
 
 func journalKey(tenant, lock string) string { return tenant + "\n" + lock }
 
-// Unlocked returns ErrBusy if a set in the journal holds this lock, whichever node works on the set.
-// A set that cannot be read may hold any lock of its namespace.
+// Unlocked returns ErrBusy if a journaled set on any node holds the lock. A set that cannot be
+// decoded is assumed to hold every lock in its namespace.
 func (s *Service) Unlocked(ctx context.Context, tenant, lock string) error {
 	if s.journal == nil {
 		return nil
@@ -33,7 +33,7 @@ func (s *Service) Unlocked(ctx context.Context, tenant, lock string) error {
 	return s.journal.unlocked(ctx, tenant, []string{lock})
 }
 
-// unlocked returns ErrBusy if a set in the journal, or one of its extras, holds one of the locks.
+// checkUnlocked returns ErrBusy if a journaled set, or one of its extras, holds any of the locks.
 func (a *Applier) unlocked(ctx context.Context, tenant string, locks []string) error {
 	if len(locks) == 0 {
 		return nil
@@ -59,7 +59,7 @@ func (a *Applier) unlocked(ctx context.Context, tenant string, locks []string) e
 	return nil
 }
 
-// vacant returns ErrBusy if the journal has a set with this key.
+// checkKeyFree returns ErrBusy if the journal has a set with this key.
 func (a *Applier) vacant(ctx context.Context, key string) error {
 	d, err := a.open(ctx, journalKind, key)
 	if err == nil && d.Body != "" {
@@ -86,7 +86,8 @@ func (a *Applier) blockedBy(d *persistence.Document) error {
 	return service.Wrap(service.Conflict, errors.Join(ErrBusy, cause), "an incomplete change set blocks this namespace: "+service.Text(cause))
 }
 
-// obstacle returns why the set in d cannot be completed, or nil if this node knows no reason.
+// blockingError returns the error that prevents the set in d from completing, or nil if this node
+// has seen no such error.
 func (a *Applier) obstacle(d *persistence.Document) error {
 	if strings.HasPrefix(d.Body, seal.Prefix) {
 		if _, err := a.decrypt(d); err != nil {

@@ -18,7 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// journalLab has two nodes on one database. The first fails when no write is left to it.
+// journalFixture has two nodes on one database. The first node's writes fail once writesLeft
+// reaches zero.
 type journalLab struct {
 	db            *persistence.DB
 	failing, s    *config.Service

@@ -1,6 +1,3 @@
-// Package config is the configuration centre: publish, read and watch. The durable data
-// is in persistence; this package has the description of each config, the contents that
-// were read last, and the waiters for changes.
 package config
 
 import (
@@ -10,21 +7,21 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Key names a config. The public namespace is "".
+// Key identifies a config. The public namespace is the empty string.
 type Key = persistence.ConfigKey
 
-// Resource returns the config k as permissions name it.
+// Resource returns the authorization resource for config k.
 func Resource(k Key) auth.Resource {
 	return auth.Resource{Namespace: k.Tenant, Group: k.Group, Kind: auth.Config, Name: k.DataID}
 }
 
-// Secrets returns the secrets in the config k as permissions name them.
+// Secrets returns the authorization resource for revealing the secrets in config k.
 func Secrets(k Key) auth.Resource {
 	return auth.Resource{Namespace: k.Tenant, Group: k.Group, Kind: auth.Reveal, Name: k.DataID}
 }
 
-// GroupKey returns the name of a config as Nacos writes it in one text: data id, group
-// and, if there is one, the namespace, each escaped, joined by '+'.
+// GroupKey returns the Nacos group key of a config: the escaped data ID, group and optional
+// namespace, joined by '+'.
 func GroupKey(k Key) string {
 	s := escapeKey(k.DataID) + "+" + escapeKey(k.Group)
 	if k.Tenant != "" {
@@ -33,7 +30,7 @@ func GroupKey(k Key) string {
 	return s
 }
 
-// ParseGroupKey is the inverse of GroupKey. It reports false for any other text.
+// ParseGroupKey is the inverse of GroupKey. It reports false if s is malformed.
 func ParseGroupKey(s string) (k Key, ok bool) {
 	dataID, rest, ok := strings.Cut(s, "+")
 	if !ok {
@@ -58,9 +55,8 @@ func escapeKey(s string) string {
 	return strings.ReplaceAll(s, "+", "%2B")
 }
 
-// Namespace maps what clients call the public namespace to "": blank, "public" and "null"
-// in any case. The reference omits it on half of its endpoints;
-// here every adapter does it.
+// Namespace normalizes a namespace ID. Blank, "public" and "null", in any letter case, become "".
+// Nacos skips this on half of its endpoints, but every Pharos adapter applies it.
 func Namespace(s string) string {
 	s = strings.TrimSpace(s)
 	if strings.EqualFold(s, "public") || strings.EqualFold(s, "null") {

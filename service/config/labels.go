@@ -6,12 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// Labels are what an SDK says of its application, for gray rules: a line "key=value" for each.
-// A string keeps a Viewer comparable and small.
+// Labels holds the labels that an SDK reports, for matching gray rules, as one "key=value" line
+// each. It is a string so that Viewer stays small and comparable.
 type Labels string
 
-// LabelsOf returns the labels of a gRPC connection that rules can match: those with the prefix
-// app_, without it, the application and the version of the SDK.
+// LabelsOf returns the labels of a gRPC connection that gray rules can match: the application name,
+// the SDK version, and all labels prefixed with "app_", without that prefix.
 func LabelsOf(connection map[string]string, version string) Labels {
 	var lines []string
 	add := func(k, v string) {
@@ -30,7 +30,7 @@ func LabelsOf(connection map[string]string, version string) Labels {
 	return Labels(word(strings.Join(lines, "\n")))
 }
 
-// label returns the value of a label, "" if there is none.
+// label returns the value of the client's label, or "" if it is not set.
 func (v Viewer) label(key string) string {
 	switch key {
 	case "ClientIp":
@@ -46,16 +46,17 @@ func (v Viewer) label(key string) string {
 	return ""
 }
 
-// labelWord reports whether s can be a key or a value in a rule.
+// isLabelWord reports whether s is a valid key or value in a label rule.
 func labelWord(s string) bool {
 	return s != "" && valid(s) && utf8.RuneCountInString(s) == len(s)
 }
 
-// labelRule is a rule of Nacos's type tagv2, such as "region=hz,sh && env=prod || canary=1":
-// alternatives, each with the values that its labels must have.
+// labelRule is a parsed Nacos tagv2 rule, such as "region=hz,sh && env=prod || canary=1". Each
+// element is one alternative, which maps its label keys to the accepted values.
 type labelRule []map[string][]string
 
-// parseLabelRule parses a rule. Version 1.0.0 has a single term.
+// parseLabelRule parses a tagv2 expression and reports whether it is valid. Version 1.0.0 allows
+// only one term.
 func parseLabelRule(version, expr string) (labelRule, bool) {
 	var r labelRule
 	for alternative := range strings.SplitSeq(expr, "||") {

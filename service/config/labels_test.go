@@ -16,8 +16,8 @@ func TestLabelRules(t *testing.T) {
 	}{
 		{"1.0.0", " region = sh , hz ", true, true},
 		{"1.0.0", "region=h", true, false},
-		{"1.0.0", "module=config", true, false}, // no label of the application
-		{"1.0.0", "canary=1", true, false},      // a value cannot add a label
+		{"1.0.0", "module=config", true, false}, // lacks the app_ prefix
+		{"1.0.0", "canary=1", true, false},      // a newline in a value cannot inject a label
 		{"1.0.0", "ClientIp=10.0.0.9", true, false},
 		{"1.1.0", "AppName=shop&&ClientIp=10.0.0.1&&ClientVersion=Nacos-Java-Client:v3.2.1", true, true},
 		{"1.1.0", "region=hz&&env=test", true, false},
@@ -36,7 +36,7 @@ func TestLabelRules(t *testing.T) {
 	}
 }
 
-// No rule selects a client of which nothing is known.
+// No rule may select a client that has no attributes.
 func FuzzLabelRule(f *testing.F) {
 	f.Add("region=hz,sh && env=prod || canary=1")
 	f.Fuzz(func(t *testing.T, expr string) {

@@ -9,85 +9,85 @@ import (
 	"time"
 )
 
-// Client describes a listening client as far as it is known.
+// Client identifies a client that listens to configs. Unknown fields are empty.
 type Client struct {
 	Address string // ip:port of its connection
-	IP      string // which rules for addresses match
+	IP      string // the address that gray rules match
 	App     string
 	Agent   string
 	Tag     string
 	Labels  Labels `json:"-"`
 
-	Transport string // "" is a long poll
+	Transport string // empty for HTTP long polling
 }
 
-// Follower is a Listener that identifies its client, so that operators can see which
-// clients were notified of a change and have not come back for it yet.
+// Follower is a Listener that identifies its client, so that operators can see which notified
+// clients are still outdated.
 type Follower interface {
 	Listener
 	// Client returns the same value for as long as the listener waits.
 	Client() *Client
 }
 
-// Lag is a client with a stale config.
+// Lag describes an outdated client: it has not confirmed the latest content of a config.
 type Lag struct {
 	Key    Key
 	Client Client
-	MD5    string // of what it had when it was notified; "" is nothing
+	MD5    string // of the content that the client had when notified; empty if it had no content
 	Since  time.Time
 
-	closed time.Time // when its connection was closed; zero if it is open
-	back   bool      // it has come back, and is kept to distinguish it from others of its host
+	closed time.Time // when the connection closed; zero while it is open
+	back   bool      // now up to date; retained to distinguish it from other clients on its host
 }
 
-// Connected reports whether the client is still there.
+// Connected reports whether the client's connection is still open.
 func (l *Lag) Connected() bool { return l.closed.IsZero() }
 
-// polls reports whether the client sends a request for each poll, possibly each over
-// another connection.
+// isLongPoll reports whether the client uses long polling, in which each request may use a new
+// connection.
 func (l *Lag) polls() bool { return l.Client.Transport == "" }
 
-// alike reports whether a client may be the same one on another connection.
+// mayBeSameClient reports whether c could be the same client on another connection.
 func (l *Lag) alike(c *Client) bool {
 	x := &l.Client
 	return x.Transport == c.Transport && x.IP == c.IP && x.App == c.App && x.Agent == c.Agent && x.Tag == c.Tag
 }
 
-// Lags has the clients of this node that were notified of a change and have not come back
-// with the new content yet. A client that listens has the present content, so only
-// notified clients need to be remembered.
+// Lags tracks this node's outdated clients, which were notified of a change but have not yet
+// confirmed the new content. Any other listening client has the current content, so it needs no
+// tracking.
 type Lags struct {
-	active atomic.Int64 // number of waves: while it is 0, no lock is taken
+	active atomic.Int64 // len(byConfig), so that callers can skip the lock when it is 0
 
 	mu    sync.Mutex // guards the following field
 	waves map[Key]*wave
 }
 
-// Lags returns the clients that were notified of a change and have not come back yet.
+// Lags returns the tracker of outdated clients.
 func (s *Service) Lags() *Lags { return s.cache.lags }
 
-// wave has the clients that were notified of changes of one config.
+// configLags holds the outdated clients of one config.
 type wave struct {
-	woken []Listener // not processed yet, as a publish must not wait for that
+	woken []Listener // not yet added to behind, which would slow down the publish
 	was   *Item
 	at    time.Time
 
 	behind map[string]map[string]*Lag // by IP address, then by the address of the connection
-	left   int                        // number of those in behind that are not back
+	left   int                        // number of clients in behind that have not caught up
 }
 
-// Limits of what is remembered.
+// Limits on the tracking of outdated clients.
 const (
 	lagWaves   = 1000
-	lagForget  = 30 * time.Minute // a client that does not come back for so long is forgotten
-	lagGone    = 10 * time.Minute // and so is one whose connection has been closed for so long
-	lagClients = 100_000          // of one config
+	lagForget  = 30 * time.Minute // after the notification
+	lagGone    = 10 * time.Minute // after the connection closed
+	lagClients = 100_000          // per config
 )
 
 func newLags() *Lags { return &Lags{waves: map[Key]*wave{}} }
 
-// woken records that listeners are being notified of a change of k; was is its former
-// item. It must be quick.
+// recordNotified records that listeners are being notified of a change to k, whose previous item is
+// old. It runs under the shard lock, so it defers the per-client work.
 func (l *Lags) woken(k Key, was *Item, listeners []Listener) {
 	if len(listeners) == 0 {
 		return
@@ -99,7 +99,8 @@ func (l *Lags) woken(k Key, was *Item, listeners []Listener) {
 	w.woken, w.was, w.at = listeners, was, time.Now()
 }
 
-// wave returns the wave of k, a new one if there is none. l.mu is held.
+// getOrCreate returns the outdated clients of k, adding an empty set if needed. The caller holds
+// l.mu.
 func (l *Lags) wave(k Key) *wave {
 	w := l.waves[k]
 	if w != nil {
@@ -108,7 +109,7 @@ func (l *Lags) wave(k Key) *wave {
 	if len(l.waves) >= lagWaves {
 		l.sweep(time.Now())
 	}
-	if len(l.waves) >= lagWaves { // the oldest is dropped
+	if len(l.waves) >= lagWaves { // evict the oldest
 		var oldest Key
 		var at time.Time
 		for k, w := range l.waves {
@@ -124,7 +125,7 @@ func (l *Lags) wave(k Key) *wave {
 	return w
 }
 
-// unfold processes the listeners that were woken.
+// flushNotified moves the listeners in w.notified to w.behind.
 func (w *wave) unfold(k Key) {
 	for _, x := range w.woken {
 		if f, ok := x.(Follower); ok {
@@ -135,8 +136,7 @@ func (w *wave) unfold(k Key) {
 	w.woken, w.was = nil, nil
 }
 
-// add remembers a client, unless it is known to be behind already: then it has been so
-// for longer.
+// add records an outdated client. A client that is already outdated retains its earlier entry.
 func (w *wave) add(lag Lag) {
 	ip := hostOf(lag.Client.Address)
 	at := w.behind[ip]
@@ -159,7 +159,7 @@ func hostOf(address string) string {
 	return host
 }
 
-// Told records that a client came with a stale digest, and was answered with the change.
+// Told records that a client sent an outdated MD5, and that the response reported the change.
 func (l *Lags) Told(c Client, k Key, md5 string) {
 	c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 	l.mu.Lock()
@@ -167,10 +167,10 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 	l.wave(k).add(Lag{Key: k, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
 }
 
-// Any reports whether any client is behind. If not, Caught need not be called.
+// Any reports whether any client is outdated. If not, callers can skip Caught.
 func (l *Lags) Any() bool { return l.active.Load() > 0 }
 
-// Caught records that a client has the present content of k.
+// Caught records that a client has caught up with the current content of k.
 func (l *Lags) Caught(c Client, k Key) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -183,8 +183,8 @@ func (l *Lags) Caught(c Client, k Key) {
 	l.end(k, w)
 }
 
-// caught finds the client among those of its host, by its address or by that of an
-// earlier connection.
+// markCaughtUp marks c as up to date. If its connection is unknown, it matches the longest-outdated
+// similar client on the same host that may have reconnected.
 func (w *wave) caught(c *Client) {
 	ip := hostOf(c.Address)
 	at := w.behind[ip]
@@ -206,7 +206,7 @@ func (w *wave) caught(c *Client) {
 	w.tidy(ip)
 }
 
-// tidy forgets the clients of a host once all of them are back.
+// pruneHost removes the entries of a host once all of its clients have caught up.
 func (w *wave) tidy(ip string) {
 	for _, lag := range w.behind[ip] {
 		if !lag.back {
@@ -224,7 +224,7 @@ func (w *wave) drop(ip, address string) {
 	w.tidy(ip)
 }
 
-// end forgets a wave that has no clients left. l.mu is held.
+// removeIfEmpty stops tracking k if it has no outdated clients. The caller holds l.mu.
 func (l *Lags) end(k Key, w *wave) {
 	if w.left == 0 && len(w.woken) == 0 {
 		delete(l.waves, k)
@@ -232,8 +232,8 @@ func (l *Lags) end(k Key, w *wave) {
 	}
 }
 
-// Closed records that a connection was closed. A client that polls is then unknown: it
-// comes back over another connection, to this node or another one, or not at all.
+// Closed records that the connection from address has closed. A long-polling client is no longer
+// tracked, because it may return on any connection to any node, or never.
 func (l *Lags) Closed(address string) {
 	if !l.Any() {
 		return
@@ -255,7 +255,8 @@ func (l *Lags) Closed(address string) {
 	}
 }
 
-// sweep forgets clients that are not expected back any more. l.mu is held.
+// removeExpired removes the clients that have exceeded lagTTL or closedLagTTL. The caller holds
+// l.mu.
 func (l *Lags) sweep(now time.Time) {
 	for k, w := range l.waves {
 		w.unfold(k)
@@ -270,7 +271,7 @@ func (l *Lags) sweep(now time.Time) {
 	}
 }
 
-// Of returns the clients that are behind on k, the longest first.
+// Of returns the outdated clients of k, longest outdated first.
 func (l *Lags) Of(k Key) []Lag {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -294,7 +295,7 @@ func (w *wave) all(out []Lag) []Lag {
 	return out
 }
 
-// All returns the clients that are behind on any config.
+// All returns the outdated clients of all configs.
 func (l *Lags) All() []Lag {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -306,7 +307,7 @@ func (l *Lags) All() []Lag {
 	return out
 }
 
-// Count returns how many clients are behind on each config.
+// Count returns the number of outdated clients of each config.
 func (l *Lags) Count() map[Key]int {
 	if !l.Any() {
 		return nil
@@ -321,8 +322,8 @@ func (l *Lags) Count() map[Key]int {
 	return out
 }
 
-// Away returns how many of the clients that are behind on k are not among the given ones,
-// which wait for it.
+// Away returns the number of outdated clients of k that are not among its current listeners, given
+// in waiting.
 func (l *Lags) Away(k Key, waiting []Watched) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

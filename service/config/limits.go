@@ -9,8 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Limits of one publish, from Nacos's ParamUtils. Lengths are in characters as Java
-// counts them.
+// Limits on a publish, from Nacos's ParamUtils. Lengths are in characters.
 const (
 	maxTag        = 16
 	maxTags       = 5
@@ -26,9 +25,9 @@ const (
 	defaultedType = "text"
 )
 
-// types has the types that a config can have; anything else is text.
+// knownTypes is the set of valid config types. Any other type is stored as text.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var types = map[string]bool{
 	"properties": true, "xml": true, "json": true, "text": true, "html": true, "yaml": true, "toml": true, "unset": true,
 }
@@ -36,7 +35,7 @@ var types = map[string]bool{
 // KnownType reports whether a publish stores t unchanged.
 func KnownType(t string) bool { return types[t] }
 
-// validType returns the type that a publish stores.
+// validType returns t if it is a known config type, and the default type otherwise.
 func validType(t string) string {
 	if types[t] {
 		return t
@@ -44,7 +43,7 @@ func validType(t string) string {
 	return defaultedType
 }
 
-// typeOf returns the type for the ending of a data id.
+// typeFromExtension returns the config type implied by the file extension of a data ID.
 func typeOf(dataID string) string {
 	switch ending := strings.ToLower(strings.TrimPrefix(path.Ext(dataID), ".")); ending {
 	case "yml":
@@ -58,7 +57,8 @@ func typeOf(dataID string) string {
 	}
 }
 
-// valid is ParamUtils.isValid: letters and digits of any script, and a few other characters.
+// isValidName reports whether s contains only Unicode letters, digits and "_-.:", like Nacos's
+// ParamUtils.isValid.
 func valid(s string) bool {
 	for _, r := range s {
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:", r) {
@@ -70,7 +70,7 @@ func valid(s string) bool {
 
 func blank(s string) bool { return strings.TrimSpace(s) == "" }
 
-// length returns the length of s in UTF-16, as Java counts.
+// utf16Length returns the length of s in UTF-16 code units, like Java's String.length.
 func length(s string) int {
 	n := 0
 	for _, r := range s {
@@ -84,7 +84,7 @@ func length(s string) int {
 
 func bad(format string, args ...any) error { return service.Errorf(service.BadParam, format, args...) }
 
-// CheckKey returns an error for a key that no config can have.
+// CheckKey returns an error if k is not a valid config key.
 func CheckKey(k Key) error {
 	switch {
 	case !valid(k.Tenant):
@@ -99,7 +99,7 @@ func CheckKey(k Key) error {
 	return nil
 }
 
-// checkNamed returns an error for a key or a content that cannot be published.
+// checkKeyAndContent validates the key and the content of a publish.
 func checkNamed(k Key, content string, maxContent int64) error {
 	if err := CheckKey(k); err != nil {
 		return err
@@ -113,7 +113,7 @@ func checkNamed(k Key, content string, maxContent int64) error {
 	return checkContent(content, maxContent)
 }
 
-// CheckTag returns an error for a tag that no gray copy can have. "" is no tag.
+// CheckTag returns an error if tag is not valid for a gray copy. A blank tag is accepted.
 func CheckTag(tag string) error {
 	switch {
 	case blank(tag):
@@ -139,10 +139,10 @@ func checkContent(s string, limit int64) error {
 	return nil
 }
 
-// maxMessage limits the message of a publish, in code points, as Nacos 3.3 does.
+// maxMessage limits the change message of a publish, in code points, as in Nacos 3.3.
 const maxMessage = 512
 
-// check checks all limits, in the order of the reference.
+// check validates p. It checks the fields in the same order as Nacos.
 func (p *Publish) check(maxContent int64) error {
 	if err := checkNamed(p.Key, p.Content, maxContent); err != nil {
 		return err
@@ -156,7 +156,7 @@ func (p *Publish) check(maxContent int64) error {
 	return p.CheckAbout()
 }
 
-// CheckAbout checks the description of a config. Publish does so too.
+// CheckAbout validates the metadata fields of p. [Service.Publish] also calls it.
 func (p *Publish) CheckAbout() error {
 	if p.Tags != nil {
 		tags := strings.Split(strings.TrimRight(*p.Tags, ","), ",")

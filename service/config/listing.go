@@ -9,10 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// GrayCopy is a gray copy as it is in memory.
+// GrayCopy is a cached gray copy with its rule.
 type GrayCopy struct {
-	Name string // beta, tag_ and the tag, or any other for a rule on labels
-	Rule string // JSON, as it is stored
+	Name string // "beta", "tag_" plus the tag, or any other name for a label rule
+	Rule string // the stored JSON
 	IPs  []string
 	Tag  string
 	*Copy
@@ -31,7 +31,7 @@ func (it *Item) Grays() []GrayCopy {
 	return out
 }
 
-// Watching counts the listeners to each config on this node.
+// Watching returns the number of listeners of each config on this node.
 func (c *Cache) Watching() map[Key]int {
 	out := map[Key]int{}
 	for i := range c.shards {
@@ -45,7 +45,7 @@ func (c *Cache) Watching() map[Key]int {
 	return out
 }
 
-// WatchingOf is Watching for one config.
+// WatchingOf returns the number of listeners of k on this node.
 func (c *Cache) WatchingOf(k Key) int {
 	s := c.shard(k)
 	s.mu.RLock()
@@ -56,7 +56,7 @@ func (c *Cache) WatchingOf(k Key) int {
 	return 0
 }
 
-// waiters counts them. The shard is locked.
+// countWaiters returns the length of the waiter list. The caller holds the shard lock.
 func (e *entry) waiters() (n int) {
 	for w := e.first; w != nil; w = w.next {
 		n++
@@ -64,7 +64,7 @@ func (e *entry) waiters() (n int) {
 	return n
 }
 
-// WatchedKeys returns the configs that have listeners on this node, up to a limit.
+// WatchedKeys returns at most limit configs that have listeners on this node.
 func (c *Cache) WatchedKeys(limit int) (keys []Key) {
 	for i := range c.shards {
 		s := &c.shards[i]
@@ -77,7 +77,8 @@ func (c *Cache) WatchedKeys(limit int) (keys []Key) {
 	return keys
 }
 
-// clients counts the waiters of each client as they come and go.
+// clientCounter counts the waiters of each client, so that the number of distinct clients is known
+// without a scan.
 type clients struct {
 	mu      sync.Mutex // guards waiters
 	waiters map[any]int
@@ -94,7 +95,7 @@ func (c *clients) add(l Listener, by int) {
 	}
 }
 
-// Listeners counts the clients that listen on this node, each once.
+// Listeners returns the number of distinct clients that listen on this node.
 func (c *Cache) Listeners() int {
 	all := c.shards[0].clients
 	all.mu.Lock()
@@ -102,8 +103,8 @@ func (c *Cache) Listeners() int {
 	return len(all.waiters)
 }
 
-// clientOf returns a value that the listeners of one client share. A poll is one listener
-// for all its configs, but a connection has one for each.
+// clientIdentity returns a map key that all listeners of one client share. A long poll is a single
+// listener for all its configs, but a gRPC connection has one listener per config.
 func clientOf(l Listener) any {
 	f, follows := l.(Follower)
 	if _, stays := l.(Holder); follows && stays {
@@ -112,13 +113,13 @@ func clientOf(l Listener) any {
 	return l
 }
 
-// Counts has the numbers of configs.
+// Counts holds config counts.
 type Counts struct {
 	Total int `json:"total"`
-	Gray  int `json:"gray"` // that have gray copies
+	Gray  int `json:"gray"` // configs with gray copies
 }
 
-// add counts an item so many times.
+// add adds delta to each count that includes the item.
 func (n *Counts) add(it *Item, times int) {
 	if it.Formal != nil {
 		n.Total += times
@@ -128,8 +129,8 @@ func (n *Counts) add(it *Item, times int) {
 	}
 }
 
-// CountsOf counts the configs that match. match is called under a lock, with each config: see
-// CountsFor, which is faster.
+// CountsOf counts the configs that satisfy match. It calls match for every config under a shard
+// lock, so prefer the faster CountsFor.
 func (c *Cache) CountsOf(match func(Key) bool) (n Counts) {
 	c.each(func(e *entry) {
 		if match(e.key) {
@@ -139,10 +140,10 @@ func (c *Cache) CountsOf(match func(Key) bool) (n Counts) {
 	return n
 }
 
-// HistoryFilter chooses rows of history; see persistence.HistoryFilter.
+// HistoryFilter selects history rows; see [persistence.HistoryFilter].
 type HistoryFilter = persistence.HistoryFilter
 
-// Timeline lists the changes of configs, newest first and without content.
+// Timeline returns the history rows that match f, newest first and without content.
 func (s *Service) Timeline(ctx context.Context, f HistoryFilter, limit int) ([]HistoryRow, error) {
 	rows, err := s.db.HistoryPage(ctx, f, min(limit, MaxHistoryPage))
 	return slices.DeleteFunc(rows, func(h HistoryRow) bool { return s.hides(ctx, &h) }), service.Stored(err)

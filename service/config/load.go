@@ -9,11 +9,11 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// loadPage is how many rows are read at once.
+// loadPageSize is the number of rows read per query in a full scan.
 const loadPage = 1000
 
-// Load fills the cache with the description of all configs in the database, without
-// reading their contents. What is committed while it runs takes precedence.
+// Load fills the cache with the metadata of all configs in the database. Writes that commit during
+// the load take precedence over the loaded rows.
 func (s *Service) Load(ctx context.Context) error {
 	before := s.cache.snapshot()
 	seen := make(map[Key]bool, len(before))
@@ -64,8 +64,8 @@ func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map
 	}
 }
 
-// sizedCopy returns the copy of a row that was read without its content. It reads the
-// content only if the digest is missing or it has the values of the switches.
+// copyFromSummary builds a Copy from a row that was read without content. It reads the content only
+// if the row has no MD5 or is the switch config.
 func (s *Service) sizedCopy(ctx context.Context, r *persistence.ConfigInfo, tags string) (*Copy, error) {
 	if r.MD5 != "" && r.DataID != switchDataID {
 		c := describedCopy(r.Size, r.MD5, r.EncryptedDataKey, deref(r.Type), "", r.Modified)
@@ -113,8 +113,9 @@ func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[
 	return nil
 }
 
-// leftBehind reports whether a gray copy was written before its config was removed.
-// Earlier versions left such rows in the database; they are recorded, to be removed.
+// recordIfOrphaned reports whether a gray copy predates the removal of its config, and if so
+// records it for deletion. Earlier releases left such rows behind. Only the first Load checks for
+// them.
 func (s *Service) leftBehind(ctx context.Context, r *persistence.Gray) (bool, error) {
 	if s.loaded.Load() {
 		return false, nil
@@ -127,7 +128,8 @@ func (s *Service) leftBehind(ctx context.Context, r *persistence.Gray) (bool, er
 	return true, nil
 }
 
-// sweep removes the gray copies that were left behind, except those that were published again.
+// removeOrphanedGrays deletes the orphaned gray copies that Load found, unless they have been
+// published again.
 func (s *Service) sweep(ctx context.Context) error {
 	for _, op := range s.left {
 		if s.Copy(op.ConfigKey, op.Name) != nil {
@@ -142,7 +144,7 @@ func (s *Service) sweep(ctx context.Context) error {
 	return nil
 }
 
-// sizedGray is grayOf for a row that was read without its content.
+// grayFromSummary is like grayFromRow, for a row that was read without content.
 func (s *Service) sizedGray(ctx context.Context, r *persistence.Gray) (gray, bool, error) {
 	if r.MD5 != "" {
 		match, ok := s.ruleOf(r)
@@ -156,7 +158,8 @@ func (s *Service) sizedGray(ctx context.Context, r *persistence.Gray) (gray, boo
 	return g, ok, nil
 }
 
-// copyOf returns the copy of a row, nil if its content cannot be read.
+// copyFromRow builds a Copy from a full row. It logs an error and returns nil if the content is
+// unreadable.
 func (s *Service) copyOf(r *persistence.ConfigInfo, tags string) *Copy {
 	if r.Err != nil {
 		s.o.Log.Error("failed to read config", "data_id", r.DataID, "group", r.Group, "namespace", r.Tenant, "error", r.Err)
@@ -171,8 +174,8 @@ func (s *Service) copyOf(r *persistence.ConfigInfo, tags string) *Copy {
 	return c
 }
 
-// grayOf returns the gray copy of a row. It reports false if the row cannot be read or
-// its rule is unknown.
+// grayFromRow builds a gray copy from a full row. It reports false if the content is unreadable or
+// the rule is unsupported.
 func (s *Service) grayOf(r *persistence.Gray) (gray, bool) {
 	if r.Err != nil {
 		s.o.Log.Error("failed to read rollout version of config", "data_id", r.DataID, "group", r.Group, "namespace", r.Tenant, "gray", r.Name, "error", r.Err)
@@ -199,8 +202,8 @@ func (s *Service) ruleOf(r *persistence.Gray) (rule, bool) {
 	return match, true
 }
 
-// Current makes the next Read of k return what the database has now, if other programs
-// write to it.
+// Current refreshes k if other programs write to the database, so that the next Read returns the
+// stored state.
 func (s *Service) Current(ctx context.Context, k Key) error {
 	if !s.o.Shared {
 		return nil
@@ -212,6 +215,6 @@ func (s *Service) Current(ctx context.Context, k Key) error {
 func (s *Service) Reload() {
 	select {
 	case s.reload <- struct{}{}:
-	default: // one is requested already
+	default: // a reload is already pending
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// TestLoad compares what another Service finds in the database with what the
-// first one has in memory.
+// TestLoad checks that a newly loaded Service has the same configs as the Service that published
+// them.
 func TestLoad(t *testing.T) {
 	db, err := persistence.Open(t.TempDir() + "/pharos.db")
 	if err != nil {
@@ -52,7 +52,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestReloadSeesWhatOthersWrote writes behind the cache's back.
+// TestReloadSeesOtherWriters loads configs that another Service published.
 func TestReloadSeesWhatOthersWrote(t *testing.T) {
 	db, err := persistence.Open(t.TempDir() + "/pharos.db")
 	if err != nil {
@@ -64,7 +64,7 @@ func TestReloadSeesWhatOthersWrote(t *testing.T) {
 	publish(t, first, config.Publish{Key: behind, Content: "one"})
 	publish(t, first, config.Publish{Key: app, Content: "one"})
 	s := centreOn(t, db)
-	// From here on s follows db as well: take what it knows away again.
+	// A reload that finds no change must not notify listeners.
 	var e ear
 	var w config.Waiter
 	s.Cache().WatchAny(&w, app, &e)

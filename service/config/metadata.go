@@ -9,18 +9,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Names of the metadata entries of an archive: of the first format, which has
-// applications only, and of the second. Further metadata are written in both in ways that
-// Nacos ignores.
+// Names of an archive's metadata file in the v1 format, in which Nacos stores only application
+// names, and in the v2 format. Pharos adds fields to both formats in ways that Nacos ignores.
 const (
 	metaV1 = ".meta.yml"
 	metaV2 = ".metadata.yml"
 )
 
-// errMetadata is returned for metadata that cannot be used.
 var errMetadata = errors.New("invalid archive metadata")
 
-// metaItem has the metadata of a config. Fields that are nil are not given.
+// metaItem is the archive metadata of one config. A nil field is absent from the archive.
 type metaItem struct {
 	DataID, Group                  string
 	AppName, Desc, Type            *string
@@ -32,7 +30,7 @@ type metaField struct {
 	value **string
 }
 
-// all returns the fields of an item with their names, sorted by name.
+// allFields returns the item's fields, sorted by name.
 func (m *metaItem) all() []metaField {
 	id, group := &m.DataID, &m.Group
 	return []metaField{
@@ -49,7 +47,7 @@ func (m *metaItem) all() []metaField {
 	}
 }
 
-// fields returns all fields except the names.
+// optionalFields returns all fields except the data ID and the group.
 func (m *metaItem) fields() []metaField {
 	return slices.DeleteFunc(m.all(), func(f metaField) bool { return f.name == "dataId" || f.name == "group" })
 }
@@ -80,15 +78,15 @@ func (m *metaItem) set(name, value string) {
 	}
 }
 
-// describedV1 adds the metadata in lines of names and values to the configs. Without
-// metadata there are no lines.
+// applyMetadataV1 attaches v1 metadata, which consists of name=value lines, to items and adds them
+// to the archive. meta is empty if the archive has no metadata.
 func (a *archive) describedV1(items []member, meta string) error {
 	said := map[string]string{}
 	for line := range strings.FieldsFuncSeq(meta, func(r rune) bool { return r == '\r' || r == '\n' }) {
 		if blank(line) {
 			continue
 		}
-		part := strings.Split(strings.TrimRight(line, "="), "=") // as Java's split, which drops empty parts at the end
+		part := strings.Split(strings.TrimRight(line, "="), "=") // like Java's split, which drops trailing empty parts
 		if len(part) != 2 {
 			return errMetadata
 		}
@@ -114,8 +112,8 @@ func (a *archive) describedV1(items []member, meta string) error {
 	return nil
 }
 
-// lineName returns the beginning of the names of a config's lines in the first format.
-// The last dot of the data id is written as a tilde.
+// metaKeyPrefix returns the prefix of a config's keys in v1 metadata. The last dot of the data ID
+// is written as a tilde.
 func lineName(group, dataID string) string {
 	if dot := strings.LastIndexByte(dataID, '.'); dot >= 0 {
 		dataID = dataID[:dot] + "~" + dataID[dot+1:]
@@ -123,7 +121,8 @@ func lineName(group, dataID string) string {
 	return group + "." + dataID + "."
 }
 
-// describedV2 returns the configs that are both in the metadata and in the archive.
+// applyMetadataV2 attaches v2 metadata to items and adds them to the archive. Files without
+// metadata, and metadata without a file, are reported as unrecognized.
 func (a *archive) describedV2(items []member, meta string) error {
 	described, err := parseMetadata(meta)
 	if err != nil {
@@ -161,16 +160,16 @@ func (a *archive) describedV2(items []member, meta string) error {
 	return nil
 }
 
-// Metadata is parsed in pieces of this size, as the tree of a text takes some twenty
-// times its memory. A piece with more marks than this is refused: every value in it ends
-// with one.
+// Metadata is parsed in chunks of about metaChunkSize bytes, because a YAML tree needs some twenty
+// times the memory of its source. Every value is followed by a delimiter, so maxDelimiters bounds
+// the tree of a chunk.
 const (
 	metaPiece = 256 << 10
 	maxMarks  = 1_000_000
 )
 
-// parseMetadata reads the list below the first key, whatever its name. It cuts a long
-// list between items, provided that each item begins a line.
+// parseMetadata parses the list under the first key of v2 metadata, whatever the key's name. It
+// splits a long list into chunks if each item starts a line.
 func parseMetadata(s string) ([]metaItem, error) {
 	key, list, ok := strings.Cut(s, "\n")
 	indent := list[:len(list)-len(strings.TrimLeft(list, " "))]
@@ -194,8 +193,8 @@ func parseMetadata(s string) ([]metaItem, error) {
 	return all, nil
 }
 
-// parseItems reads a list as YAML. The parser limits the depth of nesting; aliases are
-// refused, as they can be made to expand without end.
+// parseItems parses one chunk of YAML metadata. The parser limits the nesting depth. Aliases are
+// rejected, because they allow unbounded expansion.
 func parseItems(s string) ([]metaItem, error) {
 	marks := 0
 	for _, sign := range []string{"\n", "\r", ",", "[", "{"} {
@@ -226,8 +225,7 @@ func parseItems(s string) ([]metaItem, error) {
 	return items, nil
 }
 
-// fill sets the fields that it knows from a mapping. It ignores a value that is null or
-// not a text.
+// fill sets the known fields from a YAML mapping. It ignores null and non-scalar values.
 func (m *metaItem) fill(n *yaml.Node) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if v := n.Content[i+1]; v.Kind == yaml.ScalarNode && v.ShortTag() != "!!null" {
@@ -236,7 +234,7 @@ func (m *metaItem) fill(n *yaml.Node) {
 	}
 }
 
-// refers reports whether a node is or contains an alias.
+// hasAlias reports whether n or any descendant is an alias or has an anchor.
 func refers(n *yaml.Node) bool {
 	return n.Kind == yaml.AliasNode || n.Anchor != "" || slices.ContainsFunc(n.Content, refers)
 }

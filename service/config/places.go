@@ -11,26 +11,28 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Metadata is that of an instance.
+// Metadata provides access to the metadata of a service instance.
 type Metadata interface {
 	Get(key string) (string, bool)
 }
 
-// Places says what is known of addresses, for rollouts to a label or a zone. Any field may be nil.
+// Places supplies the labels of client addresses, for rollouts that target a label or a zone. Any
+// field may be nil.
 type Places struct {
-	// Machines returns the labels of the CMDB, by address.
+	// Machines returns the CMDB labels of each address.
 	Machines func() map[string]map[string]string
-	// Instances calls each with the instances of a namespace.
+	// Instances calls each for every instance in a namespace.
 	Instances func(namespace string, each func(ip, cluster string, metadata Metadata))
-	// Observe registers a function to be called after either has changed.
+	// Observe registers a function to be called after machines or instances change.
 	Observe func(changed func())
 }
 
 const (
-	// placeLinger is how long an address keeps its labels after its last instance has gone. A client
-	// that reconnects or restarts must not get the formal copy in between.
+	// labelGracePeriod is how long an address retains its labels after its last instance is
+	// deregistered, so that a reconnecting or restarting client does not briefly receive the formal
+	// copy.
 	placeLinger = time.Minute
-	// placePause is the least time between two looks at the instances.
+	// minRescanInterval is the minimum time between two scans of the instances.
 	placePause = 100 * time.Millisecond
 )
 
@@ -39,16 +41,17 @@ type placeKey struct {
 	label
 }
 
-// addresses is a set that never changes.
+// addressSet is an immutable set of IP addresses.
 type addresses map[netip.Addr]struct{}
 
-// place has the addresses with a label.
+// labelGroup is the set of addresses that have one label in one namespace.
 type place struct {
 	placeKey
 
 	at atomic.Pointer[addresses]
-	// registered has those of them that have it from an instance, and since when they are without
-	// any. Once the place is in an item, only FollowPlaces uses it.
+	// registered holds the addresses that have the label from an instance. The value is when the
+	// address's last instance disappeared, or zero if it still has an instance. Once the group is
+	// part of an Item, only FollowPlaces accesses this map.
 	registered map[netip.Addr]time.Time
 }
 
@@ -57,15 +60,15 @@ func (p *place) has(ip netip.Addr) bool {
 	return ok
 }
 
-// places keeps the places of the running rollouts up to date.
+// labelResolver maintains the label groups of the active rollouts.
 type places struct {
 	Places
 
-	used  atomic.Pointer[map[placeKey]*place] // nil while no rollout has one
-	stale chan struct{}                       // room for one
+	used  atomic.Pointer[map[placeKey]*place] // nil while no rollout targets a label
+	stale chan struct{}                       // requests a rescan; capacity 1
 }
 
-// of returns the place that a running rollout has, or else a new one.
+// groupFor returns the label group for k, reusing the group of an active rollout if possible.
 func (ps *places) of(k placeKey) *place {
 	if used := ps.used.Load(); used != nil && (*used)[k] != nil {
 		return (*used)[k]
@@ -75,7 +78,7 @@ func (ps *places) of(k placeKey) *place {
 	return p
 }
 
-// find returns the addresses that belong to a place now.
+// resolve returns the addresses that currently have p's label. It also updates p.registered.
 func (ps *places) find(p *place) addresses {
 	at := addresses{}
 	if ps.Machines != nil {
@@ -95,8 +98,8 @@ func (ps *places) find(p *place) addresses {
 	return at
 }
 
-// registered returns the next value of p.registered. Only the config's own namespace counts: others
-// must neither steer its rollout nor be found out by it.
+// scanInstances returns the new value of p.registered. It scans only the config's namespace, so
+// that other namespaces can neither influence the rollout nor be probed through it.
 func (ps *places) registered(p *place) map[netip.Addr]time.Time {
 	found, missing := map[netip.Addr]time.Time{}, maps.Clone(p.registered)
 	ps.Instances(service.NamespaceID(p.tenant), func(ip, cluster string, metadata Metadata) {
@@ -129,21 +132,22 @@ func (p *place) lingers() bool {
 func (ps *places) wake() {
 	select {
 	case ps.stale <- struct{}{}:
-	default: // it is awake already
+	default: // a rescan is already pending
 	}
 }
 
-// changed is called with each change of an instance.
+// handleChange requests a rescan after an instance or machine changed, if any rollout targets a
+// label.
 func (ps *places) changed() {
 	if ps.used.Load() != nil {
 		ps.wake()
 	}
 }
 
-// FollowPlaces notifies the listeners that enter or leave a rollout because the labels of their
-// address change, until ctx ends. It is idle while no rollout names a label or a zone.
+// FollowPlaces notifies listeners that enter or leave a rollout because the labels of their address
+// change. It runs until ctx is canceled, and is idle while no rollout targets a label or a zone.
 func (s *Service) FollowPlaces(ctx context.Context) error {
-	const looks, idle = 12, 20 // within placeLinger; and how many times longer than a look it pauses
+	const looks, idle = 12, 20 // rescans per grace period; pause as a multiple of the scan time
 	var again <-chan time.Time
 	for {
 		select {
@@ -163,7 +167,8 @@ func (s *Service) FollowPlaces(ctx context.Context) error {
 	}
 }
 
-// locate renews all places, and reports whether an address lingers in one.
+// refreshLabelGroups resolves all label groups again and notifies the affected listeners. It
+// reports whether any address is in its grace period.
 func (c *Cache) locate() (lingers bool) {
 	all := c.usePlaces()
 	former := map[*place]*addresses{}
@@ -181,7 +186,8 @@ func (c *Cache) locate() (lingers bool) {
 	return lingers
 }
 
-// usePlaces returns the places of the running rollouts, and forgets all others.
+// collectLabelGroups returns the label groups of the active rollouts, and drops all other groups
+// from the resolver.
 func (c *Cache) usePlaces() map[*place]bool {
 	all, used := map[*place]bool{}, map[placeKey]*place{}
 	for _, k := range c.Grayed() {
@@ -199,7 +205,8 @@ func (c *Cache) usePlaces() map[*place]bool {
 	return all
 }
 
-// moved wakes the listeners of k that saw another copy with the former addresses of some places.
+// notifyRelabeled notifies the listeners of k whose content changed with the label groups. former
+// holds the previous addresses of the changed groups.
 func (c *Cache) moved(k Key, former map[*place]*addresses) {
 	s := c.shard(k)
 	s.mu.Lock()
@@ -216,7 +223,8 @@ func (c *Cache) moved(k Key, former map[*place]*addresses) {
 	}
 }
 
-// placed returns the item with other addresses for some places, or the item itself if it has none of them.
+// withAddresses returns a copy of the item in which the given label groups have other addresses. It
+// returns the item itself if it uses none of those groups.
 func (it *Item) placed(at map[*place]*addresses) *Item {
 	a := it.audience()
 	if a == nil || !slices.ContainsFunc(a.places, func(p *place) bool { return at[p] != nil }) {

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// Planned is a config of an archive, compared with the existing one.
+// Planned describes one config in an import preview.
 type Planned struct {
 	Key     Key
 	Type    string
@@ -14,14 +14,14 @@ type Planned struct {
 	Same    bool // the existing config has the same content
 }
 
-// Plan is what an import would do.
+// Plan summarizes an import preview.
 type Plan struct {
-	Exists       bool // the namespace
+	Exists       bool // the target namespace exists
 	Unrecognized []string
 }
 
-// PlanImport reads an archive without importing anything, and describes each config in
-// it. It calls may for each one before it reveals whether that exists.
+// PlanImport previews an import: it passes each config in the archive to report, and writes
+// nothing. It reveals that a config already exists only if may allows access to that config.
 func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, may Permit, tell func(*Planned)) (*Plan, error) {
 	p := &Plan{Exists: true}
 	if err := s.mustExist(ctx, tenant); errors.Is(err, ErrNoNamespace) {

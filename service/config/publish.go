@@ -13,19 +13,19 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Author is the author of a write.
+// Author identifies who makes a write, and why.
 type Author struct {
 	User string // "" if unknown
 	IP   string
-	Note string // what the change is for; "" is none
+	Note string // the reason for the change; optional
 
-	Message string // the same from a program: changeMessage of Nacos 3.3
+	Message string // like Note, from the changeMessage parameter of Nacos 3.3
 
-	Draft, Approver string // of a change that has passed a review
+	Draft, Approver string // the change request ID and its approver, for an approved change
 }
 
-// An approval is kept in the history as a message beside a note. No request can give both, so
-// it cannot be forged, and nodes of earlier releases write the same row.
+// The history stores an approval as a message together with a note. A request can never store both,
+// so an approval cannot be forged, and nodes of earlier releases write the same row.
 const (
 	approvalDraft = "draft "
 	approvalBy    = ", approved by "
@@ -46,32 +46,32 @@ func (a Author) writer() persistence.Writer {
 	return w
 }
 
-// Publish is a version of a config to be written. A field that is nil was not given, and
-// stays as it is.
+// Publish is a request to write a config. A nil metadata field retains its stored value, unless
+// Whole is set.
 type Publish struct {
 	Key          Key
 	Content      string
-	Tag          string // if not blank: the copy for clients with the tag
-	BetaIPs      string // if not blank: the copy for these addresses; takes precedence over Tag
+	Tag          string // if not blank, write the gray copy for this client tag
+	BetaIPs      string // if not blank, write the beta copy for these addresses; overrides Tag
 	AppName      *string
-	Tags         *string // of the config, joined by commas
+	Tags         *string // comma-separated config tags
 	Type         *string
 	Desc         *string
 	Use          *string
 	Effect       *string
 	Schema       *string
-	NewType      string // of a new config without a Type; "" is text
-	Whole        bool   // fields that were not given are removed instead
-	EncryptedKey string // if not "": the content was encrypted by the client
-	CASMD5       string // if not "": the digest that the config must have; see expectsContent
-	BaseMD5      string // if not "": the digest that the formal copy must have, for a gray one of PublishExpecting
-	Absent       bool   // there must be no config, else service.Conflict
-	Present      bool   // there must be a config, else service.Stale
+	NewType      string // the type of a new config if Type is nil; defaults to text
+	Whole        bool   // clear nil fields instead of retaining their values
+	EncryptedKey string // the wrapped data key if the client encrypted the content
+	CASMD5       string // if set, the required current MD5; see expectsContent
+	BaseMD5      string // if set, the required formal MD5 when PublishExpecting writes a gray copy
+	Absent       bool   // fail with service.Conflict if the config exists
+	Present      bool   // fail with service.Stale if the config does not exist
 	By           Author
 }
 
-// Publish writes a version of a config. When it returns, the version can be read, and its
-// waiters are being notified.
+// Publish writes a new version of a config. When it returns, the version is readable on this node
+// and its listeners are being notified.
 func (s *Service) Publish(ctx context.Context, p Publish) error {
 	s.countPublish(ctx)
 	if err := p.check(s.o.MaxContent); err != nil {
@@ -106,8 +106,9 @@ func (s *Service) PublishGray(ctx context.Context, p Publish, name string, rule 
 	return s.publishGray(ctx, p, name, rule)
 }
 
-// Describe changes the description and the tags of a config, where they are not nil. It makes
-// no version and notifies no listener. It returns service.NotFound if there is no such config.
+// Describe updates the description and the tags of a config; a nil argument leaves that value
+// unchanged. It creates no history row and notifies no listeners. It returns service.NotFound if
+// the config does not exist.
 func (s *Service) Describe(ctx context.Context, k Key, desc, tags *string) error {
 	if err := cmp.Or(CheckKey(k), (&Publish{Desc: desc, Tags: tags}).CheckAbout()); err != nil {
 		return err
@@ -119,33 +120,33 @@ func (s *Service) Describe(ctx context.Context, k Key, desc, tags *string) error
 	return service.Stored(err)
 }
 
-// CheckNamed checks the key and the content of a publish, as Publish does too: some
-// protocols distinguish these two errors from the others.
+// CheckNamed validates only the key and the content of a publish. Some protocols report these
+// errors differently from the other errors of Publish.
 func (s *Service) CheckNamed(k Key, content string) error {
 	return checkNamed(k, content, s.o.MaxContent)
 }
 
-// Digest returns the MD5 of a content, by which clients know a version.
+// Digest returns the hex MD5 of s, which clients use to identify a config version.
 func Digest(s string) string {
-	h := md5.New()       //nolint:gosec // as above
-	var piece [1024]byte // on the stack: []byte(s) would be a copy of the whole content on the heap
+	h := md5.New()       //nolint:gosec // the Nacos protocol requires MD5
+	var piece [1024]byte // a stack buffer avoids copying all of s to the heap
 	for s != "" {
 		n := copy(piece[:], s)
-		_, _ = h.Write(piece[:n]) // a hash takes all
+		_, _ = h.Write(piece[:n]) // never fails
 		s = s[n:]
 	}
 	return hex.EncodeToString(h.Sum(piece[:0]))
 }
 
-// expectsContent reports whether the digest of a compare-and-set is that of an existing config.
-// Clients say "there is none yet" by zeros, or by the digest of the empty text. A gray copy is
-// created with any digest, as the console of Nacos sends that of the formal one.
+// expectsContent reports whether the MD5 of a compare-and-set requires an existing config. Clients
+// send zeros, or the MD5 of the empty string, to create a config. Gray copies skip this check,
+// because the Nacos console creates them with the formal copy's MD5.
 func expectsContent(md5 string) bool {
 	return strings.Trim(md5, "0 ") != "" && !strings.EqualFold(md5, Digest(""))
 }
 
-// publishFormal writes the formal copy. With insertOnly it refuses to replace an existing
-// one with service.Conflict.
+// publishFormal writes the formal copy. With insertOnly, it returns service.Conflict if the config
+// exists.
 func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool) error {
 	if err := s.checkQuotas(ctx, p); err != nil {
 		return err
@@ -187,7 +188,7 @@ func (s *Service) publishGray(ctx context.Context, p Publish, name string, rule 
 	return service.Stored(err)
 }
 
-// newType returns the type of a new config without one.
+// newType returns the type to store if the config is new and p.Type is nil.
 func (p *Publish) newType() string {
 	if p.Whole {
 		return ""
@@ -195,8 +196,8 @@ func (p *Publish) newType() string {
 	return cmp.Or(p.NewType, defaultedType)
 }
 
-// grayApp returns the application of a gray copy that is published: the given one, or
-// else the one that it had.
+// grayAppName returns the application name to store with a gray copy: p.AppName if set, or else the
+// copy's current value.
 func (s *Service) grayApp(ctx context.Context, p Publish, name string) (string, error) {
 	if p.AppName != nil {
 		return *p.AppName, nil
@@ -208,7 +209,7 @@ func (s *Service) grayApp(ctx context.Context, p Publish, name string) (string, 
 	return g.AppName, nil
 }
 
-// quotas returns the quotas with which the usage counters are kept, nil if they are not.
+// quotas returns the quotas for ops that update the usage counters, or nil if usage is not counted.
 func (s *Service) quotas() *persistence.Quotas {
 	if !s.o.CountUsage {
 		return nil
@@ -216,9 +217,9 @@ func (s *Service) quotas() *persistence.Quotas {
 	return &s.o.Quotas
 }
 
-// Remove removes a config with its gray copies or, if tag is not blank, its copy for the
-// tag. It is no error if there is none. A tag may also be the name under which its copy
-// is stored, as in the reference.
+// Remove removes a config and its gray copies or, if tag is not blank, only the gray copy for that
+// tag. As in Nacos, tag may also be the stored name of a beta or tag copy. Removing a missing
+// config is not an error.
 func (s *Service) Remove(ctx context.Context, k Key, tag string, by Author) error {
 	if err := CheckKey(k); err != nil {
 		return err
@@ -241,8 +242,8 @@ func (s *Service) Remove(ctx context.Context, k Key, tag string, by Author) erro
 	return nil
 }
 
-// RemoveExactly removes a config whose content still has the digest md5, "" is any.
-// Otherwise it returns service.Stale.
+// RemoveExactly removes a config if its MD5 equals md5, and returns service.Stale otherwise. An
+// empty md5 removes it unconditionally.
 func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, by Author) error {
 	if err := CheckKey(k); err != nil {
 		return err
@@ -254,8 +255,8 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, by Autho
 	return absentIsFine(err)
 }
 
-// RemoveGray removes a gray copy by its name, if its content has the digest md5; "" is any.
-// It refuses with service.Stale where the copy has another one.
+// RemoveGray removes the named gray copy. It returns service.Stale if md5 is not empty and differs
+// from the copy's MD5.
 func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, by Author) error {
 	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: by.writer(), Name: name, CAS: md5})
 	if errors.Is(err, persistence.ErrConflict) {
@@ -264,18 +265,17 @@ func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, by Au
 	return absentIsFine(err)
 }
 
-// RemoveBeta removes the copy for the beta addresses.
+// RemoveBeta removes the beta copy of a config, if it exists.
 func (s *Service) RemoveBeta(ctx context.Context, k Key, by Author) error {
 	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: by.writer(), Name: persistence.BetaName})
 	return absentIsFine(err)
 }
 
-// Permit returns nil if a caller may access a config, else the error for the caller. It
-// is for requests that do not name configs by their keys.
+// Permit authorizes access to a config, and returns nil if it is allowed. It is for requests whose
+// config keys are not known in advance.
 type Permit func(Key) error
 
-// RemoveAll removes the configs with these ids, all or none. It ignores ids that do not
-// exist.
+// RemoveAll atomically removes the configs with the given IDs. It ignores unknown IDs.
 func (s *Service) RemoveAll(ctx context.Context, ids []int64, by Author, may Permit) error {
 	if len(ids) == 0 {
 		return nil

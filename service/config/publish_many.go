@@ -7,20 +7,21 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// many publishes the configs of an import or a clone, as change sets of a bounded size.
+// batchPublisher publishes the configs of an import or a clone in change sets of bounded size.
 type many struct {
 	policy Policy
 	set    *Set
 	out    Imported
 }
 
-// publishEach publishes configs in their order; read returns nil for one that was removed
-// meanwhile. Any error but that a config exists ends it; what was published stays.
+// publishBatch publishes the configs in keys. read returns the request for keys[i], or nil if the
+// source was removed. Existing configs are handled according to the policy. Any other error stops
+// the batch, without rolling back earlier configs.
 func (s *Service) publishEach(ctx context.Context, name string, keys []Key, how *Importing, read func(i int) (*Publish, error)) (*Imported, error) {
 	if err := s.o.admit(ctx, keys...); err != nil {
 		return nil, err
 	}
-	if s.o.Current != nil { // another node may have just published one of them
+	if s.o.Current != nil { // another node may have just published one of the configs
 		if err := s.o.Current(ctx); err != nil {
 			return nil, service.Stored(err)
 		}
@@ -56,14 +57,14 @@ func (s *Service) publishEach(ctx context.Context, name string, keys []Key, how 
 	return &m.out, nil
 }
 
-// apply applies what has been planned.
+// flush applies the pending change set, if any, and adds its results to m.out.
 func (m *many) apply(ctx context.Context) error {
 	if m.set == nil {
 		return nil
 	}
 	_, err := m.set.Apply(ctx)
 	for _, w := range m.set.Writes {
-		if w.Err == nil || m.policy == Overwrite && Overtook(w.Err) { // as if the other write had come a moment later
+		if w.Err == nil || m.policy == Overwrite && Overtook(w.Err) { // equivalent to the conflicting write arriving just afterward
 			m.out.Succeeded++
 		} else {
 			err = cmp.Or(err, m.count(w.Key, w.Err))
@@ -73,7 +74,7 @@ func (m *many) apply(ctx context.Context) error {
 	return err
 }
 
-// count notes a config that exists, and returns any other error.
+// recordConflict records k as skipped or failed if err is a conflict. It returns any other error.
 func (m *many) count(k Key, err error) error {
 	switch name := (Named{k.DataID, k.Group}); {
 	case !Overtook(err):

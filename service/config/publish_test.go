@@ -248,8 +248,8 @@ func TestSwitches(t *testing.T) {
 	}
 }
 
-// TestPublishKeeps has a publish that says nothing but its content, and one that says all to
-// be empty.
+// TestPublishRetainsOmittedMetadata checks that omitted fields retain their values, and that empty
+// fields are cleared.
 func TestPublishKeeps(t *testing.T) {
 	s := centre(t)
 	all := config.Publish{
@@ -292,8 +292,8 @@ func TestPublishRefusesOtherEncodings(t *testing.T) {
 	}
 }
 
-// TestGrayCopiesGoWithTheirConfig has them gone after a restart as well, also those that
-// earlier versions have left in the database.
+// TestGrayCopiesAreRemovedWithConfig checks that gray copies stay removed after a restart,
+// including orphans that earlier releases left in the database.
 func TestGrayCopiesGoWithTheirConfig(t *testing.T) {
 	db, err := persistence.Open(t.TempDir() + "/pharos.db")
 	if err != nil {
@@ -309,7 +309,7 @@ func TestGrayCopiesGoWithTheirConfig(t *testing.T) {
 	if err := s.Remove(t.Context(), app, "", config.Author{}); err != nil {
 		t.Fatal(err)
 	}
-	for _, k := range []config.Key{old, later} { // as versions before this one did
+	for _, k := range []config.Key{old, later} { // remove only the formal copy, as earlier releases did
 		if _, err := db.Apply(t.Context(), persistence.RemoveConfig{ConfigKey: k, Writer: persistence.Writer{Time: time.Now().Add(time.Second)}}); err != nil {
 			t.Fatal(err)
 		}

@@ -9,15 +9,14 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// refreshTries is how often Refresh starts again if a Load changes the cache while it
-// reads.
+// maxRefreshAttempts limits how often Refresh reads a config whose cache entry a concurrent Load
+// keeps changing.
 const refreshTries = 5
 
-// errChanging is returned for a config that changes faster than it can be read.
 var errChanging = errors.New("the config kept changing while it was being read")
 
-// Refresh reads one config again after another node or program has written it. It wakes
-// the waiters if what they see has changed.
+// Refresh reloads one config after another node or program has written it. It notifies the
+// listeners if the content or the gray rules changed.
 func (s *Service) Refresh(ctx context.Context, k Key) error {
 	defer s.db.HoldWriters(k)()
 	for range refreshTries {
@@ -39,15 +38,15 @@ func (s *Service) Refresh(ctx context.Context, k Key) error {
 	return errChanging
 }
 
-// reread is a config that was just read: its item, and the rows.
+// storedConfig holds the database rows of a config and the Item built from them.
 type reread struct {
 	now   *Item
 	row   *persistence.ConfigInfo
 	grays []persistence.Gray
 }
 
-// stored returns a config as the database has it, and as Load shows it. A formal copy that cannot be
-// read stays as it was.
+// readStored reads a config from the database, with the same result as Load. If the formal content
+// is unreadable, the cached formal copy is retained.
 func (s *Service) stored(ctx context.Context, k Key, was *Item) (r reread, err error) {
 	if r.row, err = s.db.LiveConfig(ctx, k); err != nil {
 		return r, err
@@ -74,8 +73,8 @@ func (s *Service) stored(ctx context.Context, k Key, was *Item) (r reread, err e
 	return r, nil
 }
 
-// currentGrays reads the gray copies of a config, without those that a Nacos has left behind when it
-// removed the formal one.
+// currentGrays reads the gray copies of a config, omitting orphans that a Nacos server left behind
+// when it removed the formal copy.
 func (s *Service) currentGrays(ctx context.Context, k Key, formal bool) ([]persistence.Gray, error) {
 	grays, err := s.db.LiveGrays(ctx, k)
 	if err != nil || formal || len(grays) == 0 {
@@ -85,21 +84,22 @@ func (s *Service) currentGrays(ctx context.Context, k Key, formal bool) ([]persi
 	return slices.DeleteFunc(grays, func(g persistence.Gray) bool { return removed.After(g.Modified) }), err
 }
 
-// put replaces was by now, unless the item has changed meanwhile.
+// replaceItem stores now in the cache if it differs from old. It returns false if the cache entry
+// changed concurrently.
 func (s *Service) put(k Key, was, now *Item) bool {
 	if was == now || sameContent(was, now) && (was.Formal == nil || was.Formal.sameRow(now.Formal)) {
-		return true // what was rendered of it stays valid
+		return true // keeping the old item preserves its cached responses
 	}
 	return s.cache.swap(k, was, now)
 }
 
-// sameRow reports whether two copies of one content come from the same row.
+// sameRow reports whether two copies have the same modification time, type and metadata.
 func (c *Copy) sameRow(n *Copy) bool {
 	return c.Modified == n.Modified && c.Type == n.Type && c.About.same(n.About)
 }
 
-// Compare reads those of the configs again whose state in the database differs from the
-// one here, and returns how many there were.
+// Compare refreshes the given configs whose cached state differs from the database, and returns how
+// many were stale.
 func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error) {
 	there, err := s.db.Digests(ctx, keys)
 	if err != nil {
@@ -112,15 +112,15 @@ func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error
 			continue
 		}
 		errs = errors.Join(errs, s.Refresh(ctx, k))
-		if there[k].Formal || s.cache.Get(k) != was { // gray copies that were left behind differ for good
+		if there[k].Formal || s.cache.Get(k) != was { // orphaned gray copies always differ, so they do not count
 			stale++
 		}
 	}
 	return stale, errs
 }
 
-// redescribe reads those of the configs again whose description differs: nothing else
-// shows that another program has changed only a description.
+// refreshChangedMetadata refreshes the configs whose metadata differs from rows. Digests do not
+// reveal that another program changed only metadata.
 func (s *Service) redescribe(ctx context.Context, rows []Row, tags map[int64]string) (errs error) {
 	for i := range rows {
 		r := &rows[i]
@@ -131,8 +131,8 @@ func (s *Service) redescribe(ctx context.Context, rows []Row, tags map[int64]str
 	return errs
 }
 
-// sameAs reports whether an item is in the state of a digest. A row without an md5 counts
-// as equal.
+// matchesDigest reports whether a cached item matches its database digest. A row without an MD5
+// matches any content.
 func sameAs(it *Item, d persistence.Digest) bool {
 	if it == nil {
 		return !d.Formal && len(d.Grays) == 0
@@ -156,7 +156,7 @@ func sameAs(it *Item, d persistence.Digest) bool {
 	return shown == len(d.Grays)
 }
 
-// known reports whether this server supports a stored rule.
+// isSupportedRule reports whether this server supports a stored gray rule.
 func known(stored string) bool {
 	r, err := persistence.ParseGrayRule(stored)
 	if err != nil {
@@ -166,8 +166,8 @@ func known(stored string) bool {
 	return ok
 }
 
-// CompareAll is Compare for all configs, in the database and here, and for their
-// descriptions.
+// CompareAll is like Compare for every config in the database or the cache. It also compares
+// metadata.
 func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 	seen := map[Key]bool{}
 	for after := int64(0); ; {
@@ -198,7 +198,8 @@ func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 	return stale + n, err
 }
 
-// withoutRow returns the configs that have no formal row, but are shown here or have a gray copy.
+// keysWithoutFormalRow returns the configs that are cached or have a gray row, but are not in
+// formal.
 func (s *Service) withoutRow(ctx context.Context, formal map[Key]bool) ([]Key, error) {
 	rest := map[Key]bool{}
 	add := func(k Key) {

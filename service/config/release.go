@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Release is something that was done to a config: a row of its history, with what the
-// rows after it tell about it.
+// Release is one change in a config's history. It is built from a history row and completed from
+// later rows.
 type Release struct {
 	NID       string `json:"nid"`
 	Version   string `json:"version"`
@@ -26,18 +26,18 @@ type Release struct {
 	User      string `json:"user"`
 	Address   string `json:"address"`
 	AppName   string `json:"appName"`
-	At        int64  `json:"at"` // unix ms
+	At        int64  `json:"at"` // Unix milliseconds
 	Type      string `json:"type"`
-	Note      string `json:"note"` // what its author said it is for
+	Note      string `json:"note"` // the author's reason for the change
 	Current   bool   `json:"current"`
-	Draft     string `json:"draftId,omitempty"`  // if it has passed a review
-	Approver  string `json:"approver,omitempty"` // of that draft
+	Draft     string `json:"draftId,omitempty"`  // the change request, for an approved change
+	Approver  string `json:"approver,omitempty"` // who approved the change request
 
 	// Promoted is set for the removal of a rollout whose content had become the main version.
 	Promoted bool `json:"promoted,omitempty"`
 }
 
-// The kinds of releases.
+// Values of Release.Kind.
 const (
 	releaseCreate     = "create"
 	releasePublish    = "publish"
@@ -46,11 +46,10 @@ const (
 	releaseGrayRemove = "gray_remove"
 )
 
-// removes reports whether the release has removed a copy.
+// isRemoval reports whether the release removed a config or a gray copy.
 func (r *Release) removes() bool { return r.Kind == releaseRemove || r.Kind == releaseGrayRemove }
 
-// noted is what a row of history says of a config beside its columns. What is nil was not
-// recorded.
+// extInfo is the JSON in the ext_info column of a history row. A nil field was not recorded.
 type noted struct {
 	Gray    string  `json:"gray_name"`
 	Note    string  `json:"note"`
@@ -66,12 +65,13 @@ type noted struct {
 
 func notedIn(info *string) (n noted) {
 	if info != nil {
-		_ = json.Unmarshal([]byte(*info), &n) // a text that is not JSON says nothing
+		_ = json.Unmarshal([]byte(*info), &n) // treat invalid JSON as empty
 	}
 	return n
 }
 
-// approval returns the draft and its approver, see Author.writer.
+// approval returns the change request ID and the approver that Author.writer encoded, or empty
+// strings.
 func (n *noted) approval() (draft, approver string) {
 	rest, marked := strings.CutPrefix(n.Message, approvalDraft)
 	draft, approver, approved := strings.Cut(rest, approvalBy)
@@ -81,13 +81,13 @@ func (n *noted) approval() (draft, approver string) {
 	return draft, approver
 }
 
-// SchemaOf returns the schema that a row of history has recorded, "" for none.
+// SchemaOf returns the schema recorded in a history row, or "".
 func SchemaOf(h *HistoryRow) string { return deref(notedIn(h.ExtInfo).Schema) }
 
-// releaseName returns the name under which the console shows the release of a row.
+// releaseName returns the version name that the console shows for a history row.
 func releaseName(nid int64) string { return "h" + strconv.FormatInt(nid, 10) }
 
-// ReleaseOf returns the release of a row of history, as far as the row itself tells it.
+// ReleaseOf converts a history row to a Release. Fields that depend on later rows are left unset.
 func ReleaseOf(h *HistoryRow) Release {
 	n := notedIn(h.ExtInfo)
 	r := Release{
@@ -97,7 +97,7 @@ func ReleaseOf(h *HistoryRow) Release {
 	}
 	r.Draft, r.Approver = n.approval()
 	gray := h.PublishType == "gray"
-	switch op := strings.TrimSpace(h.Op); { // a CHAR(10) in a table that Nacos has made
+	switch op := strings.TrimSpace(h.Op); { // Nacos tables pad this CHAR(10) column
 	case op == "D" && gray:
 		r.Kind, r.Previous = releaseGrayRemove, h.MD5
 	case op == "D":
@@ -114,9 +114,11 @@ func ReleaseOf(h *HistoryRow) Release {
 	return r
 }
 
-// link sets what updates have published: what the next row of the same copy replaced, or
-// the present content. rows are of one config, newest first; newer has, by copy, what the
-// row before the first one replaced.
+// linkReleases fills in MD5, Current and Promoted. An update row stores only the replaced content,
+// so its result comes from the next row of the same copy, or from the current config.
+//
+// rows belong to config k, newest first. newer maps each gray name to the MD5 that the closest row
+// newer than rows replaced.
 func (s *Service) link(k Key, rows []Release, newer map[string]string) {
 	for i := range rows {
 		r := &rows[i]
@@ -136,8 +138,7 @@ func (s *Service) link(k Key, rows []Release, newer map[string]string) {
 	}
 }
 
-// Releases returns a page of the releases of a config, newest first, and how many there
-// are.
+// Releases returns one page of a config's releases, newest first, and the total count.
 func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total int64, rows []Release, err error) {
 	p, err := s.History(ctx, k, pageNo, size)
 	if err != nil {
@@ -155,8 +156,9 @@ func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total 
 	return p.Total, rows, nil
 }
 
-// replacedAfter returns, by copy, what the oldest of a config's first n rows has replaced. It reads
-// no further than the copies of rows need.
+// replacedAfter builds the newer argument of linkReleases. For each gray name, it returns the MD5
+// replaced by the oldest of the config's n newest rows. It stops reading once all copies in rows
+// are covered.
 func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Release) (map[string]string, error) {
 	newer := map[string]string{}
 	unknown := func(r Release) bool { _, ok := newer[r.Gray]; return !ok }
@@ -164,7 +166,7 @@ func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Releas
 		rows = append(slices.Clip(rows), Release{}) // recognizing a promotion also needs the main version
 	}
 	for n > 0 && slices.ContainsFunc(rows, unknown) {
-		before := (n - 1) / knownReleases // whole pages
+		before := (n - 1) / knownReleases // full pages before row n
 		p, err := s.History(ctx, k, before+1, knownReleases)
 		if err != nil {
 			return nil, err
@@ -179,11 +181,11 @@ func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Releas
 	return newer, nil
 }
 
-// knownReleases is how many releases of a config are searched for a digest.
+// releaseSearchDepth is the number of a config's releases that are searched for an MD5.
 const knownReleases = 200
 
-// ReleaseNames returns the names of a config's last releases by digest; if several have
-// the same one, that of the newest.
+// ReleaseNames maps the MD5 of each recent release of a config to its version name. If releases
+// share an MD5, the newest wins.
 func (s *Service) ReleaseNames(ctx context.Context, k Key) (map[string]string, error) {
 	_, rows, err := s.Releases(ctx, k, 1, knownReleases)
 	names := map[string]string{}
@@ -195,10 +197,9 @@ func (s *Service) ReleaseNames(ctx context.Context, k Key) (map[string]string, e
 	return names, err
 }
 
-// NewestRelease returns the name of the last release of the formal copy, "" if it is
-// unknown.
+// NewestRelease returns the version name of the latest formal release, or "" if it is unknown.
 func (s *Service) NewestRelease(ctx context.Context, k Key) (string, error) {
-	const look = 20 // rows, as gray copies may have newer ones
+	const look = 20 // the newest rows may belong to gray copies
 	p, err := s.History(ctx, k, 1, look)
 	if err != nil {
 		return "", err
@@ -211,7 +212,7 @@ func (s *Service) NewestRelease(ctx context.Context, k Key) (string, error) {
 	return "", nil
 }
 
-// ReleaseText is a release with its content and the one that it replaced.
+// ReleaseText is a release with its new and previous content.
 type ReleaseText struct {
 	Release
 	Content  string  `json:"content"`
@@ -238,7 +239,7 @@ func (s *Service) Promoted(ctx context.Context, h *HistoryRow) (bool, error) {
 	return stable != nil && stable.MD5 == h.MD5, err
 }
 
-// Release reads a release with its content. It returns service.NotFound if there is none.
+// Release returns a release with its content, or service.NotFound if it does not exist.
 func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, error) {
 	h, err := s.found(ctx, k, nid)
 	if err != nil {
@@ -278,7 +279,7 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 	return r, nil
 }
 
-// found is Version with an error if there is none.
+// requireVersion is like Version, but returns service.NotFound instead of nil.
 func (s *Service) found(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
 	h, err := s.Version(ctx, k, nid)
 	if err == nil && h == nil {
@@ -287,15 +288,16 @@ func (s *Service) found(ctx context.Context, k Key, nid int64) (*HistoryRow, err
 	return h, err
 }
 
-// ReleasePage is a part of the releases of many configs, which continues at Next.
+// ReleasePage is one page of releases across configs.
 type ReleasePage struct {
 	Items []Release `json:"items"`
-	Next  string    `json:"next"` // the cursor; "" at the end
+	Next  string    `json:"next"` // cursor of the next page; empty on the last page
 
-	Store string `json:"store,omitempty"` // see Identity; only for a caller who asks
+	Store string `json:"store,omitempty"` // see Service.Identity; set only on request
 }
 
-// Identity returns that of the store of configs and their history, "" if it has none.
+// Identity returns the ID of the database that stores configs and their history, or "" if it has no
+// ID.
 func (s *Service) Identity(ctx context.Context) (string, error) {
 	if s.o.Identity == nil {
 		return "", nil
@@ -303,10 +305,11 @@ func (s *Service) Identity(ctx context.Context) (string, error) {
 	return s.o.Identity(ctx)
 }
 
-// maxWalked limits the rows that are read for one ReleasePage.
+// maxScannedRows limits the history rows scanned for one ReleasePage.
 const maxWalked = 5000
 
-// FindReleases returns the releases that match, newest first, at most limit.
+// FindReleases returns at most limit releases that satisfy f and match, newest first. If the scan
+// limit is reached, a short page can still have a Next cursor.
 func (s *Service) FindReleases(ctx context.Context, f HistoryFilter, limit int, match func(*HistoryRow) bool) (ReleasePage, error) {
 	out := ReleasePage{Items: []Release{}}
 	walked := 0

@@ -13,7 +13,7 @@ import (
 // The digests of "a" and "b".
 const md5A, md5B = "0cc175b9c0f1b6a831c399e269772661", "92eb5ffee6ae2fec3ad71c777531578f"
 
-// verdict returns "ok", or the content that an overtaken writer is shown.
+// writeOutcome returns "ok" for a nil error, or the current content that a conflict error reports.
 func verdict(t *testing.T, err error) string {
 	t.Helper()
 	if e, ok := errors.AsType[*config.OvertakenError](err); ok {

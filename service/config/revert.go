@@ -12,14 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/service/internal/merge"
 )
 
-// Made is a change of one copy by its digests, each of which may be ExpectAbsent.
+// Made describes a past change to one copy of a config. Before and After are MD5s or ExpectAbsent.
 type Made struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
 	Gray   string `json:"grayName,omitempty"`
 	Before string `json:"before"`
 	After  string `json:"after"`
-	NID    int64  `json:"-"` // its row of history; 0 if Locate has not found it yet
+	NID    int64  `json:"-"` // the history row ID; 0 until Locate finds it
 
 	// KeepDesc and KeepTags tell Revert that the description or the tags were edited after the
 	// change. The config history does not record such edits.
@@ -27,7 +27,7 @@ type Made struct {
 	KeepTags bool `json:"-"`
 }
 
-// MadeBy returns the change that a row of history records.
+// MadeBy returns the change recorded in the history row nid.
 func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ error) {
 	h, err := s.db.History(ctx, nid)
 	if h == nil {
@@ -37,8 +37,9 @@ func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ 
 	return &r.Release, Made{Group: h.Group, DataID: h.DataID, Gray: r.Gray, Before: cmp.Or(r.Previous, ExpectAbsent), After: cmp.Or(r.MD5, ExpectAbsent), NID: nid}, err
 }
 
-// Locate returns the history row of a change that a change set made, or 0 if there is none. If
-// the same change was made several times, it prefers the last one up to the Unix millisecond at.
+// Locate returns the history row ID of a change that a change set made, or 0 if it is not found. If
+// the same change was made several times, it prefers the latest row not after at, in Unix
+// milliseconds.
 func (s *Service) Locate(ctx context.Context, tenant string, m Made, at int64) (nid int64, _ error) {
 	page, err := s.History(ctx, Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, 1, MaxHistoryPage)
 	matches := func(want, md5 string) bool { return want == ExpectAny || want == cmp.Or(md5, ExpectAbsent) }
@@ -69,7 +70,7 @@ type copyState struct {
 	content merge.Content
 	md5     string
 	app     string
-	rule    GrayRule // of a rollout; the zero value if it is unknown
+	rule    GrayRule // set for a rollout; zero if unknown
 
 	described                             bool // the following attributes are known
 	kind, tags, desc, use, effect, schema *string
@@ -99,7 +100,7 @@ func stateOfRow(h *HistoryRow) *copyState {
 	}
 }
 
-// storedState returns the state in the database, or nil if there is none.
+// storedState returns the state of t in the database, or nil if t does not exist.
 func (s *Service) storedState(ctx context.Context, t target) (*copyState, error) {
 	if t.gray != "" {
 		g, err := s.Gray(ctx, t.key, t.gray)
@@ -222,7 +223,7 @@ func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t target) (*cop
 	return stateOfRow(next), service.Stored(next.Err)
 }
 
-// revertedState returns the state now without the update h.
+// revertedState returns the result of undoing the update h on the current state, now.
 func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, now *copyState) (*copyState, error) {
 	t := target{h.ConfigKey, m.Gray}
 	after, err := s.stateAfter(ctx, h, t)
@@ -285,7 +286,8 @@ func (s *Service) publishState(ctx context.Context, t target, now, next *copySta
 	return s.publishFormal(ctx, p, p.Absent)
 }
 
-// keepsGrays reports whether a config has a gray copy that the set of ctx does not remove.
+// hasRemainingGrays reports whether a config has a gray copy that the change set in ctx does not
+// remove.
 func (s *Service) keepsGrays(ctx context.Context, k Key) bool {
 	c, _ := ctx.Value(setKey{}).(*Set)
 	it := s.cache.Get(k)
@@ -298,7 +300,7 @@ func (c *Set) removes(t target) bool {
 	return c.last[t] == ExpectAbsent
 }
 
-// replaced returns the row of history that has what a change replaced.
+// historyRowOf returns the history row of m, which holds the state that m replaced.
 func (s *Service) replaced(ctx context.Context, k Key, m Made) (_ *HistoryRow, err error) {
 	if m.NID == 0 {
 		if m.NID, err = s.Locate(ctx, k.Tenant, m, math.MaxInt64); m.NID == 0 {

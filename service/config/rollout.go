@@ -9,17 +9,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Widening gives the beta copy of a config to other clients: more of them, or fewer.
+// Widening is a request to change the target of a rollout, to more clients or fewer.
 type Widening struct {
 	Key Key
-	To  string // addresses and terms, joined by commas
-	// From is the list that the copy must have, and MD5 its digest; "" is any.
+	To  string // comma-separated addresses and selectors
+	// From and MD5, if not empty, are the target list and the MD5 that the beta copy must currently
+	// have.
 	From, MD5 string
 	By        Author
 }
 
-// Widen changes who gets the beta copy. Its content and its Base stay. It returns an OvertakenError
-// if the copy is not as expected.
+// Widen changes which clients receive the beta copy, without changing its content or Base. It
+// returns an [OvertakenError] if a precondition fails.
 func (s *Service) Widen(ctx context.Context, w Widening) (*Published, error) {
 	to, err := checkAudience(w.To)
 	if err != nil {
@@ -43,14 +44,14 @@ func (s *Service) Widen(ctx context.Context, w Widening) (*Published, error) {
 	return s.PublishExpecting(ctx, p, cmp.Or(g.MD5, ExpectAny))
 }
 
-// CheckBetaIPs returns an error for a list with a malformed term, or with an address that no client can have.
+// CheckBetaIPs returns an error if a rollout target list has a malformed selector or address.
 func CheckBetaIPs(list string) error {
 	_, err := checkAudience(list)
 	return err
 }
 
-// Grayed returns the configs that have gray copies, in the order of their names. It does not
-// look at the others.
+// Grayed returns the sorted keys of the configs that have gray copies. It does not scan other
+// configs.
 func (c *Cache) Grayed() []Key {
 	var all []Key
 	c.eachGrayed(func(e *entry) { all = append(all, e.key) })
@@ -60,9 +61,9 @@ func (c *Cache) Grayed() []Key {
 	return all
 }
 
-// wake returns the listeners to notify now that was has been replaced, and records that they are
-// behind. As in Nacos these are all, but a rollout leaves alone those whose content stays. The shard
-// is locked.
+// listenersToNotify returns the listeners to notify after e.item replaced old, and records them as
+// outdated. As in Nacos, all listeners are notified, except that a rollout with selectors skips
+// those whose content is unchanged. The caller holds the shard lock.
 func (c *Cache) wake(e *entry, was *Item) []Listener {
 	concerns := func(Listener) bool { return true }
 	if was.audience() != nil || e.item.audience() != nil {

@@ -45,7 +45,7 @@ func TestTerms(t *testing.T) {
 		{"label:ring=canary", "10.0.0.1", true},
 		{"label:ring=other", "10.0.0.1", false},
 		{"zone:a", "10.0.0.1", true},
-		{"share:x,net:10.0.0.0/8", "10.0.0.1", true}, // Nacos's routes take it
+		{"share:x,net:10.0.0.0/8", "10.0.0.1", true}, // Nacos endpoints accept malformed selectors
 		{"share:101", "10.0.0.1", false},
 	} {
 		v := config.Viewer{IP: c.ip, Labels: config.LabelsOf(map[string]string{"app_ring": "canary", "app_zone": "a"}, "")}
@@ -105,7 +105,7 @@ func TestCountSelectsListenersAndKeepsEarlierOnes(t *testing.T) {
 	}
 }
 
-// Nodes of different releases serve the same clients, so the order of a share is fixed for good.
+// Nodes of different releases serve the same clients, so client ranks must never change.
 func TestShareIsFixed(t *testing.T) {
 	s := centreOn(t, embedded(t))
 	for want, forms := range map[int][]string{
@@ -149,7 +149,7 @@ func TestShareIsEvenAndMonotonic(t *testing.T) {
 	}
 }
 
-// testWidening widens a rollout, and reads it on a node that starts afterwards.
+// testWidening changes the target of a rollout, and reads it on a newly started node.
 func testWidening(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	s, ctx := centreOn(t, db), t.Context()
@@ -205,7 +205,7 @@ func TestWideningOnMySQL(t *testing.T) {
 	}
 }
 
-// located is a listener that counts its notifications.
+// addressListener is a listener at an IP address that counts its notifications.
 type located struct {
 	ip   string
 	told atomic.Int64
@@ -226,7 +226,7 @@ func (l *located) state(t *testing.T, s *config.Service) string {
 	return string(read(t, s, app, l.ip, "", "").Content) + " " + strconv.FormatInt(l.told.Load(), 10)
 }
 
-// version is the metadata of an instance.
+// versionMetadata is instance metadata with only a "version" key.
 type version string
 
 func (v version) Get(key string) (string, bool) {

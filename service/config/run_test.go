@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// TestHistoryGoes runs the housekeeping for a month and a day, of fake time.
+// TestHistoryCleanup checks the row limit and the retention period, using fake time.
 func TestHistoryGoes(t *testing.T) {
 	path := t.TempDir() + "/pharos.db"
 	synctest.Test(t, func(t *testing.T) {

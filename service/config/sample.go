@@ -1,7 +1,7 @@
 package config
 
-// EachListener calls fn for each client here and existing config that it listens to, with no
-// lock held and no allocation per call. fn must not change its arguments.
+// EachListener calls fn for each pair of an existing config and a local client that listens to it.
+// fn runs with no lock held, and must not modify its arguments. There is no allocation per call.
 func (c *Cache) EachListener(fn func(*Key, *Client)) {
 	type listening struct {
 		key    *Key

@@ -9,25 +9,25 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Row is a config as it is stored, with its whole description.
+// Row is a stored config with all its metadata.
 type Row = persistence.ConfigInfo
 
-// GrayRow is a gray copy as it is stored.
+// GrayRow is a stored gray copy.
 type GrayRow = persistence.Gray
 
 // RowPage is one page of a search.
 type RowPage = persistence.Page[persistence.ConfigInfo]
 
-// Search has the criteria of a search; see persistence.ConfigSearch.
+// Search holds search criteria; see [persistence.ConfigSearch].
 type Search = persistence.ConfigSearch
 
-// maxPage limits the rows of one page, as the reference limits a statement.
+// maxPageSize limits the rows of one search page. It equals Nacos's row limit for a SQL statement.
 const maxPage = 50_000
 
-// maxPageBytes limits the contents of one page, in bytes.
+// maxPageBytes limits the total content size of one search page.
 const maxPageBytes = 64 << 20
 
-// Detail reads a config from the database, nil if there is none.
+// Detail reads a config from the database. It returns nil if the config does not exist.
 func (s *Service) Detail(ctx context.Context, k Key) (*Row, error) {
 	r, err := s.db.Config(ctx, k)
 	if err == nil && r != nil {
@@ -36,7 +36,7 @@ func (s *Service) Detail(ctx context.Context, k Key) (*Row, error) {
 	return r, service.Stored(err)
 }
 
-// Gray reads a gray copy from the database, nil if there is none.
+// Gray reads a gray copy from the database. It returns nil if the copy does not exist.
 func (s *Service) Gray(ctx context.Context, k Key, name string) (*GrayRow, error) {
 	r, err := s.db.Gray(ctx, k, name)
 	if err == nil && r != nil {
@@ -45,7 +45,6 @@ func (s *Service) Gray(ctx context.Context, k Key, name string) (*GrayRow, error
 	return r, service.Stored(err)
 }
 
-// checkPage returns an error for an invalid page.
 func checkPage(pageNo, size int) error {
 	if pageNo <= 0 || size <= 0 {
 		return bad("pageNo and pageSize must be greater than zero")
@@ -53,7 +52,8 @@ func checkPage(pageNo, size int) error {
 	return nil
 }
 
-// Search finds configs.
+// Search returns one page of the configs that match q. It uses the cache unless the cache may be
+// incomplete.
 func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPage, error) {
 	if err := checkPage(pageNo, size); err != nil {
 		return RowPage{}, service.Wrap(service.BadParam, err, "serialize page error, dataId="+q.DataID+", group="+q.Group)
@@ -75,8 +75,8 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 	return p, service.Stored(err)
 }
 
-// SearchContent finds configs by their content too. It is the only read that scans all
-// configs, so few of them run at once.
+// SearchContent is like Search, for queries that filter by content. Such a query may read every
+// config, so its concurrency and duration are limited.
 func (s *Service) SearchContent(ctx context.Context, q Search, pageNo, size int) (p RowPage, err error) {
 	if err := checkPage(pageNo, size); err != nil {
 		return p, errBusy
@@ -106,10 +106,10 @@ func (s *Service) OfNamespace(ctx context.Context, tenant string) ([]Row, error)
 
 var errBusy = service.Errorf(service.Unavailable, "errCode: 503, errMsg: server limit match. ")
 
-// searchPool limits how many searches run and how many wait.
+// searchLimiter limits the number of running and queued content searches.
 type searchPool struct {
 	running chan struct{}
-	inside  chan struct{} // running and waiting
+	inside  chan struct{} // one slot per running or queued search
 	wait    time.Duration
 }
 
@@ -140,8 +140,8 @@ func (p *searchPool) leave() {
 	<-p.inside
 }
 
-// Health returns "UP" while the databases answer, else which one does not, in the same
-// words as Nacos.
+// Health returns "UP" if all databases are reachable. Otherwise it names an unreachable database,
+// in Nacos's wording.
 func (s *Service) Health(ctx context.Context) string {
 	for _, d := range s.db.Health(ctx) {
 		switch {
@@ -155,7 +155,7 @@ func (s *Service) Health(ctx context.Context) string {
 	return "UP"
 }
 
-// BetaIPs returns the addresses that see a beta copy.
+// BetaIPs returns the target list of a beta copy, or "" if its rule is malformed.
 func BetaIPs(g *GrayRow) string {
 	r, err := persistence.ParseGrayRule(g.Rule)
 	if err != nil {

@@ -6,8 +6,9 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// SeesAll reports whether a user may see all configs of a namespace, nil is all. Only a wildcard of
-// a permission matches the "*" that is asked for, and that matches any other name as well.
+// SeesAll reports whether a user may read every config in a namespace, or in all namespaces if
+// tenant is nil. It tests the literal name "*": only a wildcard permission matches that, and such a
+// permission matches every other name too.
 func SeesAll(who auth.Viewer, tenant *string) bool {
 	if tenant == nil {
 		tenant = new("*")
@@ -15,7 +16,8 @@ func SeesAll(who auth.Viewer, tenant *string) bool {
 	return who.Sees(Resource(Key{Tenant: *tenant}))
 }
 
-// reached returns the namespaces, of one or of all, in which a user may be allowed to see a config.
+// accessibleTenants returns the namespaces in which the user may be able to read some config. A
+// non-nil tenant limits the result to that namespace.
 func (c *Cache) reached(who auth.Viewer, tenant *string) []string {
 	var all []string
 	if tenant == nil {
@@ -29,8 +31,8 @@ func (c *Cache) reached(who auth.Viewer, tenant *string) []string {
 	})
 }
 
-// Seen returns the configs of a namespace, nil is all, that match and that a user may see, in no
-// order. It does not look into namespaces that are closed to the user.
+// Seen returns the configs that satisfy match and that the user may read, in unspecified order. A
+// nil tenant means all namespaces. Namespaces that the user cannot access are not scanned.
 func (c *Cache) Seen(who auth.Viewer, tenant *string, match func(Found) bool) (found []Found) {
 	add := func(tenant *string) {
 		all, _ := c.ByID(tenant)
@@ -51,8 +53,8 @@ func (c *Cache) Seen(who auth.Viewer, tenant *string, match func(Found) bool) (f
 	return found
 }
 
-// CountsFor counts the configs of a namespace, nil is all, that a user may see. It looks at
-// single configs only where the user sees a part of a namespace.
+// CountsFor counts the configs that the user may read. A nil tenant means all namespaces. It scans
+// only the namespaces to which the user has partial access.
 func (c *Cache) CountsFor(who auth.Viewer, tenant *string) (n Counts) {
 	if SeesAll(who, tenant) {
 		return c.counts(tenant)

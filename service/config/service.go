@@ -13,91 +13,91 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Writer commits one op: to the database at hand, or through the Raft log.
+// Writer commits one op, either directly to the database or through the Raft log.
 type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
 
-// Options are the options of the configuration centre; settings.Config explains where
-// each comes from.
+// Options configures a Service. settings.Config documents the corresponding settings.
 type Options struct {
 	DB    *persistence.DB
 	Write Writer
 	Log   *slog.Logger
-	// Leads reports whether this node cleans the history and corrects the counters, which
-	// only one node of a cluster does; nil: it does.
+	// Leads reports whether this node is the leader, which cleans up the history and recounts
+	// usage. If it is nil, this node always leads.
 	Leads   func() bool
-	Elected func() <-chan struct{} // as in service.LeaderLoop
-	// Current waits until the database has what was written on other nodes; nil if it
-	// always has.
+	Elected func() <-chan struct{} // see service.LeaderLoop
+	// Current is a read barrier: it waits until the local database includes the writes made on
+	// other nodes. It is nil if no wait is ever needed.
 	Current func(context.Context) error
 
-	// Gate may refuse any change of a config, unless that is Approved; nil: none is refused.
+	// Gate is the approval gate. It may reject any config change whose context is not Approved. If
+	// it is nil, all changes pass.
 	Gate Permit
 
 	// Places resolves the labels and zones of rollouts; FollowPlaces keeps them up to date.
 	Places Places
 
-	// Shared is set if other programs write to the same database, whose changes are
-	// noticed later.
+	// Shared is set if other programs write to the same database. The cache sees their changes only
+	// after a delay.
 	Shared bool
 
-	Cache         int64 // bytes of contents that are kept in memory; 0 is 32 MB
-	MaxContent    int64 // characters of one config
-	MaxGray       int   // gray copies of one config
+	Cache         int64 // content cache size in bytes; 0 means 32 MB
+	MaxContent    int64 // characters per config
+	MaxGray       int   // gray copies per config
 	Quotas        persistence.Quotas
-	CountUsage    bool          // keep the usage counters
-	CheckQuotas   bool          // refuse what is over quota
-	MaxSize       int64         // bytes of one config if quotas are checked
-	MaxAggrCount  int64         // shown by the capacity endpoint
-	MaxAggrSize   int64         // shown by the capacity endpoint
-	Recount       time.Duration // between two corrections of the usage counters
+	CountUsage    bool          // maintain the usage counters
+	CheckQuotas   bool          // reject publishes that exceed a quota
+	MaxSize       int64         // bytes per config, if CheckQuotas is set
+	MaxAggrCount  int64         // only reported by the capacity endpoint
+	MaxAggrSize   int64         // only reported by the capacity endpoint
+	Recount       time.Duration // interval between usage recounts
 	RetentionDays int           // age at which history is removed
-	HistoryKeep   int           // history rows kept of one config; 0 is no limit
-	SearchQueue   int           // searches in content that may wait
-	SearchThreads int           // searches in content that may run
-	SearchWait    time.Duration // longest search in content
+	HistoryKeep   int           // history rows retained per config; 0 means no limit
+	SearchQueue   int           // maximum queued content searches
+	SearchThreads int           // maximum concurrent content searches
+	SearchWait    time.Duration // timeout of a content search
 
-	Identity func(context.Context) (string, error) // of DB; may be nil
-	Pruning  func(context.Context) error           // is told before history is removed; may be nil
+	Identity func(context.Context) (string, error) // returns the ID of DB; may be nil
+	Pruning  func(context.Context) error           // called before each history cleanup; may be nil
 
 	// HistoryStart returns where the history of a namespace begins; see WithFullHistory. It may be nil.
 	HistoryStart func(tenant string) persistence.HistoryStart
 }
 
-// Service is the configuration centre.
+// Service publishes, reads and watches configs. It is safe for concurrent use.
 type Service struct {
 	o     Options
 	db    *persistence.DB
 	cache *Cache
 	texts texts
 
-	journal   *Applier // nil: sets are applied without one
+	journal   *Applier // if nil, sets are applied without a journal
 	finishers map[string]Finisher
 	applied   func(context.Context, *Set)
 	checkers  []Checker
 
 	search   *searchPool
-	archives *semaphore.Weighted // memory for those that are being read
-	reload   chan struct{}       // asks Run for a Reload; room for one
+	archives *semaphore.Weighted // memory budget of open archives, in bytes
+	reload   chan struct{}       // asks Run to call Load; capacity 1
 
-	loaded atomic.Bool              // the cache has been filled
-	left   []persistence.RemoveGray // gray copies without a config that the first Load has found; Run removes them
+	loaded atomic.Bool              // the first Load has finished
+	left   []persistence.RemoveGray // found by the first Load; Run removes them
 
-	reads, publishes, fuzzy atomic.Int64 // since the start
+	reads, publishes, fuzzy atomic.Int64 // request counts since startup
 }
 
-// Asked has the numbers of reads and changes of configs here since the start.
+// Asked holds this node's config request counts since startup.
 type Asked struct {
-	Reads     int64 // of one config
+	Reads     int64 // reads of a single config
 	Publishes int64
 	Fuzzy     int64 // searches with wildcards
 }
 
-// Asked returns the counts.
+// Asked returns this node's request counts.
 func (s *Service) Asked() Asked {
 	return Asked{Reads: s.reads.Load(), Publishes: s.publishes.Load(), Fuzzy: s.fuzzy.Load()}
 }
 
-// New returns a Service that observes the commits of o.DB. Load fills it.
+// New returns a Service that observes the commits of o.DB. Call Load to fill its cache.
 func New(o Options) *Service {
 	if o.Leads == nil {
 		o.Leads, o.Elected = func() bool { return true }, func() <-chan struct{} { return nil }
@@ -116,19 +116,19 @@ func New(o Options) *Service {
 	return s
 }
 
-// defaultCache is the default limit of contents in memory, in bytes.
+// defaultCacheSize is the default size of the content cache, in bytes.
 const defaultCache = 32 << 20
 
-// Cache returns the cache of all configs, which also has the waiters.
+// Cache returns the cache of config metadata and listeners.
 func (s *Service) Cache() *Cache { return s.cache }
 
-// MaxBody returns how many bytes a form may have that publishes a config: as many bytes
-// of content as characters are allowed, each three bytes in URL encoding, and the
-// description. Longer content is refused even if it has fewer characters.
+// MaxBody returns the size limit of a publish form, in bytes. It allows MaxContent bytes of
+// content, each URL-encoded as three bytes, plus metadata. Multibyte content can exceed this limit
+// with fewer than MaxContent characters.
 func (s *Service) MaxBody() int64 { return 3*s.o.MaxContent + 1<<20 }
 
-// committed keeps the cache in step with the database, in the order of the
-// commits and before their writers are answered.
+// handleCommit applies a committed op to the cache. The database calls it in commit order, before
+// the write returns.
 func (s *Service) committed(op persistence.Op, res persistence.Result) {
 	switch o := op.(type) {
 	case persistence.PublishConfig:
@@ -152,9 +152,8 @@ func (s *Service) committed(op persistence.Op, res persistence.Result) {
 	}
 }
 
-// newCopy returns a copy whose content is at hand, and keeps that content so that the
-// next read does not need the database. The strings may share memory with a whole
-// request, so it copies them.
+// newCopy returns a Copy and caches its content, so that the next read needs no database query. It
+// copies the strings, which could otherwise keep a whole request in memory.
 func (s *Service) newCopy(k *Key, content, md5, key, typ, gray string, at time.Time) *Copy {
 	c := describedCopy(len(content), md5, key, typ, gray, at)
 	if k.DataID == switchDataID {

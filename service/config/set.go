@@ -12,28 +12,30 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Set is a change set: writes to the configs of one namespace that belong together. It is the one
-// way to change several configs. An operation is planned by running it in the context of Plan,
-// where its writes are checked and answered as usual, but only recorded. Apply then makes them
-// through the journal, or hands them to a draft.
+// Set is a change set: a group of config writes in one namespace. Operations on several configs use
+// it. An operation first runs in the context returned by Plan, where its writes are validated and
+// return their usual results, but are only recorded. Apply then performs them through the journal,
+// or adds them to a change request.
 type Set struct {
 	Tenant string
-	Name   string // what it is, such as "import"
+	Name   string // the operation, such as "import"
 	By     Author
 	Writes []*Write
 	Extras []Extra
-	Halts  bool `json:",omitempty"` // a write that is refused, and not just overtaken, ends it
+	Halts  bool `json:",omitempty"` // stop at the first write that fails for a reason other than a conflict
 
-	// Lock names what no other set may hold meanwhile; "" is nothing.
+	// Lock, if not empty, names a lock that excludes other sets in the namespace while this set is
+	// applied.
 	Lock string `json:"-"`
-	// Anyway applies it without the journal if that cannot be written, as Nacos's routes need no majority.
+	// Anyway makes the journal optional: the set is applied without it if the journal is
+	// unavailable. Nacos endpoints use it because they must work without a quorum.
 	Anyway bool `json:"-"`
 
 	s    *Service
-	sink func(context.Context, *Write) error // takes the writes of a proposal
+	sink func(context.Context, *Write) error // receives the planned writes; set only by Propose
 
-	mu   sync.Mutex        // guards the following fields and, while it is planned, Tenant and Writes
-	last map[target]string // the digests after the writes so far
+	mu   sync.Mutex        // guards the following fields and, during planning, Tenant and Writes
+	last map[target]string // the MD5 of each copy after the writes planned so far
 	size int
 }
 
@@ -42,41 +44,43 @@ type target struct {
 	gray string
 }
 
-// Write is one step of a Set. It is made only over the version that it was planned for.
+// Write is one step of a Set. It succeeds only if its copy is unchanged since planning.
 type Write struct {
 	Key           Key
 	Gray          string `json:",omitempty"`
-	Before, After string // digests, or ExpectAbsent
-	Stored        []byte // Op, in the journal
+	Before, After string // MD5s, or ExpectAbsent
+	Stored        []byte // Op, serialized for the journal
 
 	Op  persistence.Op `json:"-"`
-	Err error          `json:"-"` // after Apply: why it was not made
+	Err error          `json:"-"` // set by Apply if the write was skipped
 }
 
-// String returns GROUP/NAME, and the name of a gray copy behind it.
+// String returns GROUP/DATAID, followed by the gray name if there is one.
 func (w *Write) String() string {
 	return strings.TrimSpace(w.Key.Group + "/" + w.Key.DataID + " " + w.Gray)
 }
 
-// Extra is what a Set changes besides configs. The Finisher of its kind reads the data.
+// Extra is a change in a Set to something other than a config. The Finisher for Kind interprets
+// Data.
 type Extra struct {
 	Kind string
 	Data json.RawMessage
-	Says []string // what it does, for a reviewer
+	Says []string // descriptions of the change, for a reviewer
 }
 
-// Finisher does the extras of one kind, on whichever node completes their set. Before and After may
-// be nil, and both may run again. An error that Transient knows leaves the set in the journal; any
-// other one of Before ends the set with nothing written.
+// Finisher applies the extras of one kind, on the node that completes their set. Before and After
+// run before and after the config writes. Each may be nil, and must be idempotent. A [Transient]
+// error leaves the set in the journal for a retry. Any other error from Before cancels the set
+// before any config is written.
 type Finisher struct {
 	Before, After func(ctx context.Context, data []byte, out *Applied) error
 
-	// Locks returns the locks that an extra holds besides the Lock of its set. It may be nil.
-	// An extra thus keeps its lock when it becomes part of another set, such as that of a draft.
+	// Locks returns the locks that an extra holds in addition to its set's Lock, so that it retains
+	// them when it becomes part of another set, such as a change request. It may be nil.
 	Locks func(data []byte) []string
 }
 
-// Finish registers the Finisher of a kind. Call it before the node serves.
+// Finish registers the Finisher for a kind of Extra. Call it before the node serves requests.
 func (s *Service) Finish(kind string, f Finisher) { s.finishers[kind] = f }
 
 // NewSet returns an empty change set.
@@ -86,32 +90,35 @@ func (s *Service) NewSet(name, tenant string, by Author) *Set {
 
 type setKey struct{}
 
-// Plan returns a context whose changes of configs are added to the set. Several goroutines may use it.
+// Plan returns a context in which config writes are added to the set instead of being performed. It
+// is safe for concurrent use.
 func (c *Set) Plan(ctx context.Context) context.Context { return context.WithValue(ctx, setKey{}, c) }
 
-// Propose returns a context of DryRun in which every planned write goes to each, and nothing is
-// stored. The set that it returns collects the extras.
+// Propose returns a dry-run context that passes every planned write to each, and stores nothing.
+// The returned set collects the extras.
 func (s *Service) Propose(ctx context.Context, each func(context.Context, *Write) error) (context.Context, *Set) {
 	c := s.NewSet("proposal", "", Author{})
 	c.sink = each
 	return DryRun(c.Plan(ctx), c.record), c
 }
 
-// Add adds an extra.
+// Add appends an Extra with the JSON encoding of data.
 func (c *Set) Add(kind string, data any, says ...string) error {
 	b, err := json.Marshal(data)
 	c.Extras = append(c.Extras, Extra{kind, b, says})
 	return err
 }
 
-// Full reports whether the set should be applied before more is added. A long operation goes on in
-// another one, so that its memory and its entry in the journal stay small.
+// Full reports whether the set should be applied before adding a write with more bytes of content.
+// A long operation continues in a new set, which bounds its memory and the size of the journal
+// entry.
 func (c *Set) Full(more int) bool {
 	const most, mostBytes = 1000, 4 << 20
 	return len(c.Writes) >= most || len(c.Writes) > 0 && c.size+more > mostBytes
 }
 
-// record answers an op as the database would, and adds it as a compare-and-set.
+// record adds op to the set as a compare-and-set. It returns the error that the database would
+// return after the writes planned so far.
 func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.Result, err error) {
 	w, want, ok := describe(op)
 	if !ok {
@@ -152,7 +159,8 @@ func (c *Set) add(ctx context.Context, w *Write) error {
 	return nil
 }
 
-// present returns the digest of a copy as the database has it. One that no key opens can be replaced too.
+// storedMD5 returns the MD5 of a copy in the database, or ExpectAbsent. It ignores content errors,
+// so that a copy that cannot be decrypted can still be replaced.
 func (s *Service) present(ctx context.Context, k Key, gray string) (string, error) {
 	if gray != "" {
 		g, err := s.db.Gray(ctx, k, gray)
@@ -165,10 +173,10 @@ func (s *Service) present(ctx context.Context, k Key, gray string) (string, erro
 	if r == nil {
 		return ExpectAbsent, service.Stored(err)
 	}
-	return cmp.Or(r.MD5, ExpectAny), nil // a row that was written by hand may have no digest
+	return cmp.Or(r.MD5, ExpectAny), nil // a manually inserted row may have no MD5
 }
 
-// precondition is what an op demands of its copy.
+// precondition is the state that an op requires of the copy that it writes.
 type precondition struct {
 	md5             string
 	absent, present bool
@@ -190,8 +198,8 @@ func describe(op persistence.Op) (*Write, precondition, bool) {
 	return nil, precondition{}, false
 }
 
-// guarded returns op as a compare-and-set, with the present time: the history must say when it
-// took effect, which after an interruption is long after the plan.
+// asCompareAndSet returns op with the precondition before and the current time. The history must
+// show when the op took effect, which may be long after planning if the set was interrupted.
 func guarded(op persistence.Op, before string) persistence.Op {
 	md5, absent := before, before == ExpectAbsent
 	if absent || before == ExpectAny {
@@ -233,5 +241,6 @@ func CompletedSet(ctx context.Context) *Set {
 	return c
 }
 
-// OnApplied has fn told of each set that this node has completed. Call it before the node serves.
+// OnApplied registers fn to be called for each set that this node completes. Call it before the
+// node serves requests.
 func (s *Service) OnApplied(fn func(context.Context, *Set)) { s.applied = fn }

@@ -14,34 +14,36 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-// atOnce is how many configs are written at once, so that the database can commit them together.
+// maxConcurrentWrites is the number of configs written in parallel, which lets the database batch
+// their commits.
 const atOnce = 32
 
 // Applied is the result of a change set.
 type Applied struct {
 	Done    int      `json:"done"`
-	Skipped []string `json:"skipped"` // each with the reason
+	Skipped []string `json:"skipped"` // the skipped changes, each with its reason
 }
 
-// Transient reports whether another try of a write may end better.
+// Transient reports whether retrying a write that failed with err may succeed.
 func Transient(err error) bool {
 	return err != nil && slices.Contains([]service.Code{service.Unavailable, service.Internal, service.TooMany}, service.CodeOf(err))
 }
 
-// Apply makes the writes. Once the journal has the set, it is carried out even if ctx ends or this
-// node dies. A write that is refused then is skipped with the later ones of its config, and the
-// others go on. In a proposal the writes go to that instead.
+// Apply performs the planned writes. Once the set is in the journal, it is completed even if ctx is
+// canceled or this node crashes. A rejected write is skipped, together with later writes to the
+// same config, and the other writes continue. In a dry run, Apply passes the writes to the dry
+// run's recorder.
 func (c *Set) Apply(ctx context.Context) (*Applied, error) {
 	if IsDryRun(ctx) {
 		return &Applied{Done: len(c.Writes), Skipped: []string{}}, c.propose(ctx)
 	}
 	ctx, j := c.acting(ctx), c.s.journal
-	if j == nil || len(c.Writes) <= 1 && len(c.Extras) == 0 { // one write is atomic by itself
+	if j == nil || len(c.Writes) <= 1 && len(c.Extras) == 0 { // a single write is already atomic
 		return c.finish(ctx, nil)
 	}
 	ctx = context.WithoutCancel(ctx)
 	e, err := j.begin(ctx, c)
-	if c.Anyway && service.Is(err, service.Unavailable) && !errors.Is(err, service.ErrUnconfirmed) { // else it could be applied twice
+	if c.Anyway && service.Is(err, service.Unavailable) && !errors.Is(err, service.ErrUnconfirmed) { // an unconfirmed journal write could apply the set twice
 		return c.finish(ctx, nil)
 	} else if err != nil {
 		return nil, err
@@ -70,7 +72,8 @@ func (c *Set) propose(ctx context.Context) error {
 	return nil
 }
 
-// acting returns a context whose writes are attributed to the set's author, unless ctx has an act.
+// withAuthor returns a context that attributes writes to the set's author, unless ctx already has
+// an audit.Act.
 func (c *Set) acting(ctx context.Context) context.Context {
 	if audit.ActOf(ctx) != nil {
 		return ctx
@@ -78,13 +81,14 @@ func (c *Set) acting(ctx context.Context) context.Context {
 	return audit.With(ctx, &audit.Act{User: c.By.User, Address: c.By.IP, Job: c.Name, Note: c.By.Note, ID: rand.Text()})
 }
 
-// finish does what has not been done. Several nodes may do so at once. e is nil without a journal.
+// execute performs the outstanding writes and extras. Several nodes may run it concurrently for the
+// same set. e is nil if the set is not journaled.
 func (c *Set) finish(ctx context.Context, e *journalEntry) (*Applied, error) {
 	out := &Applied{Skipped: []string{}}
 	if err := c.before(ctx, out); err != nil {
 		return nil, err
 	}
-	if err := c.writeAll(Approved(ctx), e); err != nil { // each write has passed the gate when it was planned
+	if err := c.writeAll(Approved(ctx), e); err != nil { // each write passed the approval gate during planning
 		return nil, err
 	}
 	for _, w := range c.Writes {
@@ -97,13 +101,13 @@ func (c *Set) finish(ctx context.Context, e *journalEntry) (*Applied, error) {
 	if err := c.after(ctx, e, out); err != nil {
 		return nil, err
 	}
-	if c.s.applied != nil && e == nil { // otherwise Applier.end calls it
+	if c.s.applied != nil && e == nil { // otherwise Applier.removeEntry calls it
 		c.s.applied(ctx, c)
 	}
 	return out, nil
 }
 
-// before does the part of the extras that the writes need.
+// runBeforeHooks runs Finisher.Before for each extra. It fails if an extra has no Finisher.
 func (c *Set) before(ctx context.Context, out *Applied) error {
 	for _, x := range c.Extras {
 		f, ok := c.s.finishers[x.Kind]
@@ -119,7 +123,8 @@ func (c *Set) before(ctx context.Context, out *Applied) error {
 	return nil
 }
 
-// after does the part of the extras that needs the writes.
+// runAfterHooks runs Finisher.After for each extra, in reverse order. It skips the hooks if another
+// node has finished the set.
 func (c *Set) after(ctx context.Context, e *journalEntry, out *Applied) error {
 	for _, x := range slices.Backward(c.Extras) {
 		if after := c.s.finishers[x.Kind].After; after != nil && !e.ended() {
@@ -143,7 +148,7 @@ func (c *Set) writeAll(ctx context.Context, e *journalEntry) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
-	if c.s.o.CheckQuotas { // which are checked before the write
+	if c.s.o.CheckQuotas { // quota checks are not atomic with the write
 		g.SetLimit(1)
 	}
 	var halted atomic.Bool
@@ -153,7 +158,7 @@ func (c *Set) writeAll(ctx context.Context, e *journalEntry) error {
 	return g.Wait()
 }
 
-// writeInTurn makes the writes of one config, up to the first that is refused.
+// writeSequence performs the writes of one config in order, and skips the rest after a rejection.
 func (c *Set) writeInTurn(ctx context.Context, e *journalEntry, writes []*Write, halted *atomic.Bool) error {
 	refused := halted.Load()
 	for i, w := range writes {
@@ -172,13 +177,15 @@ func (c *Set) writeInTurn(ctx context.Context, e *journalEntry, writes []*Write,
 
 var errFollows = service.Errorf(service.Stale, "skipped because an earlier change was rejected")
 
-// Overtook reports whether a write was not made because another one came first.
+// Overtook reports whether err is a write conflict, meaning that another write changed the config
+// first.
 func Overtook(err error) bool {
 	return service.Is(err, service.Conflict) || service.Is(err, service.Stale)
 }
 
-// write makes a write unless an earlier attempt has made it, and perhaps some later ones of its
-// config. A write by somebody else since the plan wins, as it would have a moment later.
+// write performs w. A conflict counts as success if the config already shows the result of w or of
+// a later write, because an earlier attempt applied it. Any other change since planning wins, as it
+// would if it had arrived just after w.
 func (c *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Write) (err error) {
 	if ctx.Err() != nil {
 		return service.Stored(ctx.Err())
@@ -192,7 +199,7 @@ func (c *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Wri
 		o.Count = c.s.quotas()
 		op = o
 	}
-	if e.ended() { // by another node; the config may have been changed back since
+	if e.ended() { // another node finished the set, and the config may have been reverted since
 		err = persistence.ErrConflict
 	} else if err == nil {
 		_, err = c.s.o.Write(c.s.journal.fenced(ctx, e), op)

@@ -7,23 +7,23 @@ import (
 	"time"
 )
 
-// switchDataID names the config, of any group and namespace, that sets the
-// switches of the configuration centre.
+// switchDataID is the data ID of the switch config, which sets the Switches. It can be in any group
+// and namespace.
 const switchDataID = "com.alibaba.nacos.meta.switch"
 
-// Switches are settings that an operator can change while the server runs.
+// Switches are long-polling settings that an operator can change at runtime.
 type Switches struct {
-	Delay         time.Duration // fixedDelayTime: how much before its own timeout a long poll is answered
+	Delay         time.Duration // fixedDelayTime: how long before the client's timeout the server responds
 	MinTimeout    time.Duration // MIN_LONG_POOLING_TIMEOUT
-	Fixed         bool          // isFixedPolling: polls wait for a fixed time and are not woken (1.x)
-	FixedInterval time.Duration // fixedPollingInertval, spelled so
+	Fixed         bool          // isFixedPolling: polls wait a fixed time and ignore changes (Nacos 1.x)
+	FixedInterval time.Duration // fixedPollingInertval (Nacos's spelling)
 }
 
 func defaultSwitches() *Switches {
 	return &Switches{Delay: 500 * time.Millisecond, MinTimeout: 10 * time.Second, FixedInterval: 10 * time.Second}
 }
 
-// parseSwitches reads lines of key=value. Unknown and invalid ones leave the defaults.
+// parseSwitches parses key=value lines. It ignores unknown keys and invalid values.
 func parseSwitches(s string) *Switches {
 	w := defaultSwitches()
 	for line := range strings.Lines(s) {
@@ -47,7 +47,7 @@ func parseSwitches(s string) *Switches {
 	return w
 }
 
-// longest limits the times that a switch may set.
+// maxSwitchDuration limits the durations that a switch can set, and the wait of a long poll.
 const longest = time.Hour
 
 func millis(s string, to *time.Duration) {
@@ -56,10 +56,10 @@ func millis(s string, to *time.Duration) {
 	}
 }
 
-// Switches returns the switches in force.
+// Switches returns the switches currently in effect.
 func (s *Service) Switches() *Switches { return s.cache.switches.Load() }
 
-// turn puts the switches of now in force, if they have changed.
+// updateSwitches applies a change of the switch config. Removing the config restores the defaults.
 func (c *Cache) turn(was, now *Item) {
 	switch {
 	case was == now:
@@ -70,7 +70,7 @@ func (c *Cache) turn(was, now *Item) {
 	}
 }
 
-// Wait returns how long a poll with this timeout waits.
+// Wait returns how long the server holds a long poll that has the given client timeout.
 func (w *Switches) Wait(timeout time.Duration) time.Duration {
 	if w.Fixed {
 		return max(10*time.Second, w.FixedInterval)

@@ -18,36 +18,34 @@ type Text struct {
 
 	Content []byte // as stored
 
-	// Rendered is for the adapters: what one has rendered from this text. It is dropped
-	// together with the text.
+	// Rendered caches a response that an adapter built from this Text. It is evicted with the Text.
 	Rendered atomic.Value
 
 	packed []byte // see Service.Packed
-	blank  bool   // only white space, which clients get as a missing config
+	blank  bool   // the content is only white space, which clients see as a missing config
 }
 
 func newText(c *Copy, content string) *Text {
 	return &Text{Copy: c, Content: []byte(content), blank: blank(content)}
 }
 
-// Limits of reading a text.
+// Parameters of the content cache.
 const (
-	// textTries is how often a read starts again because the config has changed meanwhile.
+	// maxReadAttempts limits how often a read is attempted while the config keeps changing.
 	textTries = 5
-	// textWait is how long the database may take, however long callers wait.
+	// contentReadTimeout limits a database read, independently of the callers' deadlines.
 	textWait = 10 * time.Second
-	// textOver is how many bytes of memory a text takes in addition to its content, with
-	// what is rendered of it.
+	// textOverhead is the estimated memory of a Text beyond its content, including Rendered, in
+	// bytes.
 	textOver = 1 << 10
 )
 
-// texts has the contents of the copies that were read or written last, up to a limit in
-// bytes. All contents are in the database. The key is the copy itself, which never
-// changes: a text cannot appear with the digest of another.
+// contentCache is a size-limited cache of config content, backed by the database. Its key is the
+// immutable *Copy, so content can never be served with the MD5 of another version.
 type texts struct {
 	db    *persistence.DB
 	cache service.Cache[*Copy, *Text]
-	share func(context.Context, *Copy, textReader) (*Text, error) // reads once for all callers, and caches
+	share func(context.Context, *Copy, textReader) (*Text, error) // loads and caches, sharing one read among callers
 }
 
 type textReader func(context.Context, *Copy) (*Text, error)
@@ -55,7 +53,7 @@ type textReader func(context.Context, *Copy) (*Text, error)
 func newTexts(db *persistence.DB, most int64) texts {
 	cache := otter.Must(&otter.Options[*Copy, *Text]{
 		MaximumWeight: uint64(max(most, textOver)),
-		Weigher:       func(_ *Copy, t *Text) uint32 { return uint32(len(t.Content) + len(t.packed) + textOver) }, //nolint:gosec // a content has less than a gigabyte
+		Weigher:       func(_ *Copy, t *Text) uint32 { return uint32(len(t.Content) + len(t.packed) + textOver) }, //nolint:gosec // content is smaller than 1 GB
 	})
 	return texts{db, cache, func(ctx context.Context, c *Copy, read textReader) (*Text, error) {
 		return cache.Get(ctx, c, otter.LoaderFunc[*Copy, *Text](read))
@@ -65,14 +63,14 @@ func newTexts(db *persistence.DB, most int64) texts {
 // put stores the content of a copy that was just written or read.
 func (t texts) put(c *Copy, content string) { t.cache.Set(c, newText(c, content)) }
 
-// of returns the text of a copy. Concurrent callers share one read. An error for which
-// IsMoved is true means that the config has changed meanwhile.
+// get returns the content of c. Concurrent callers share one database read. An error that satisfies
+// persistence.IsMoved means that the stored config no longer matches c.
 func (t texts) of(ctx context.Context, k Key, c *Copy) (*Text, error) {
 	if x, ok := t.cache.GetIfPresent(c); ok {
 		return x, nil
 	}
 	return t.share(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
-		// Other callers may still wait for it when the first one has left.
+		// Other callers may still be waiting after the first caller cancels.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), textWait)
 		defer cancel()
 		content, err := t.db.Text(ctx, k, c.Gray, c.MD5)
@@ -83,7 +81,7 @@ func (t texts) of(ctx context.Context, k Key, c *Copy) (*Text, error) {
 	})
 }
 
-// replaced forgets the texts of copies that do not exist any more.
+// evictReplaced evicts the content of the copies that are in old but not in now.
 func (t texts) replaced(was, now *Item) {
 	if was == nil || was == now {
 		return
@@ -99,13 +97,14 @@ func (t texts) replaced(was, now *Item) {
 	}
 }
 
-// pick reads the text of the copy that choose returns, nil if it returns none.
+// readChosen returns the content of the copy that choose selects, or nil if choose returns nil. It
+// retries if the config changes during the read.
 func (s *Service) pick(ctx context.Context, k Key, choose func(*Item) *Copy) (*Text, error) {
 	for range textTries {
 		it := s.cache.Get(k)
 		c := choose(it)
 		if c == nil {
-			return nil, nil //nolint:nilnil // there is none
+			return nil, nil //nolint:nilnil // nil means not found
 		}
 		t, err := s.texts.of(ctx, k, c)
 		if err == nil {
@@ -121,7 +120,8 @@ func (s *Service) pick(ctx context.Context, k Key, choose func(*Item) *Copy) (*T
 	return nil, service.Stored(errChanging)
 }
 
-// catchUp updates memory from the database after a config was found to differ there.
+// syncStaleItem brings the cache up to date after a read found that the item differs from the
+// database.
 func (s *Service) catchUp(ctx context.Context, k Key, it *Item) error {
 	if err := s.db.Notified(ctx, k); err != nil || s.cache.Get(k) != it {
 		return err
@@ -129,7 +129,7 @@ func (s *Service) catchUp(ctx context.Context, k Key, it *Item) error {
 	return s.Refresh(ctx, k)
 }
 
-// unread returns the error for a content that cannot be read.
+// contentReadError converts an error from reading content into a service error.
 func unread(err error) error {
 	if persistence.IsSealed(err) {
 		return service.Wrap(service.Internal, err, "failed to decrypt the config content; see the server log for details")
@@ -137,14 +137,14 @@ func unread(err error) error {
 	return service.Stored(err)
 }
 
-// Read returns the text that a client sees, nil if there is none. If tag is set and has
-// no copy, there is no answer. known is a tag that the client has: if it has no copy, the
-// answer is the formal one.
+// Read returns the config content that a client receives, or nil if it is missing or blank. tag is
+// an explicitly requested tag, for which Read never falls back to the formal copy. known is the
+// client's own tag, for which it does.
 func (s *Service) Read(ctx context.Context, k Key, ip, tag, known string) (*Text, error) {
 	return s.ReadAs(ctx, k, Viewer{IP: ip, Tag: known}, tag)
 }
 
-// ReadAs is Read for a client that may have labels.
+// ReadAs is like Read, for a client that may have labels.
 func (s *Service) ReadAs(ctx context.Context, k Key, v Viewer, tag string) (*Text, error) {
 	s.reads.Add(1)
 	asked := !blank(tag)
@@ -167,33 +167,32 @@ func (s *Service) ReadAs(ctx context.Context, k Key, v Viewer, tag string) (*Tex
 	return t, nil
 }
 
-// Packed returns what pack makes of a text for gRPC. It is kept with the text and counts towards the
-// size of the cache, so pack has to depend on nothing else.
+// Packed returns the gRPC encoding of t, calling pack if it is not cached. The result is cached
+// with t and counts toward the cache size, so pack must depend only on t.
 func (s *Service) Packed(t *Text, pack func() []byte) []byte {
 	if t.packed == nil {
 		t = &Text{Copy: t.Copy, Content: t.Content, packed: pack(), blank: t.blank}
-		if _, kept := s.texts.cache.GetIfPresent(t.Copy); kept { // else it was replaced meanwhile
+		if _, kept := s.texts.cache.GetIfPresent(t.Copy); kept { // otherwise the entry was replaced or evicted
 			s.texts.cache.Set(t.Copy, t)
 		}
 	}
 	return t.packed
 }
 
-// Text returns a copy of a config with its content, by its name, which is "" for the
-// formal one; nil if there is none.
+// Text returns the named copy of a config with its content, or nil if it does not exist. An empty
+// name selects the formal copy.
 func (s *Service) Text(ctx context.Context, k Key, gray string) (*Text, error) {
 	return s.pick(ctx, k, func(it *Item) *Copy { return it.named(gray) })
 }
 
-// Limits of what EachText reads at a time.
+// Limits on one batch that EachText reads.
 const (
 	eachRows  = 128
 	eachBytes = 4 << 20
 )
 
-// EachText calls fn with the content of each of these configs, in the order of their ids,
-// by which it sorts found. It leaves out configs that are removed meanwhile or cannot be
-// read. Only some megabytes are in memory at a time.
+// EachText sorts found by ID and calls fn with the formal content of each config. It skips configs
+// that are unreadable or have been removed. It reads in batches of a few megabytes.
 func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
 	slices.SortFunc(found, byID)
 	for len(found) > 0 {
@@ -227,7 +226,7 @@ func (s *Service) eachOne(ctx context.Context, x Found, read persistence.Text, f
 	return s.visit(ctx, x, "", fn)
 }
 
-// visit calls fn with the content of a copy, unless that is removed or cannot be opened.
+// visitCopy calls fn with the content of the named copy, unless the copy is removed or unreadable.
 func (s *Service) visit(ctx context.Context, x Found, gray string, fn func(x Found, content []byte)) error {
 	t, err := s.Text(ctx, *x.Key, gray)
 	switch {
@@ -241,7 +240,7 @@ func (s *Service) visit(ctx context.Context, x Found, gray string, fn func(x Fou
 	return nil
 }
 
-// SearchTexts is SearchCopies for the formal copies alone.
+// SearchTexts is like SearchCopies, but passes only formal copies to fn.
 func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
 	return s.SearchCopies(ctx, found, func(x Found, gray string, content []byte) {
 		if gray == "" {
@@ -250,8 +249,8 @@ func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Foun
 	})
 }
 
-// SearchCopies is EachText for a search: first the formal copies, whose name is "", then the gray
-// ones. It may read all configs, so few of them run at once.
+// SearchCopies calls fn for the formal copies in found, with an empty gray name, and then for their
+// gray copies. It may read every config, so it counts toward the limit on concurrent searches.
 func (s *Service) SearchCopies(ctx context.Context, found []Found, fn func(x Found, gray string, content []byte)) error {
 	if len(found) == 0 {
 		return nil

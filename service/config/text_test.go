@@ -18,10 +18,10 @@ func sumOf(content []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// noCache keeps no content in memory: each read asks the database.
+// noCache shrinks the content cache, so that reads go to the database.
 func noCache(o *config.Options) { o.Cache = 1 }
 
-// Contents are read from the database, gray ones too, after a start as before it.
+// Formal and gray content is read from the database, both before and after a restart.
 func TestTextsAreOnTheDisk(t *testing.T) {
 	path := t.TempDir() + "/pharos.db"
 	ring, err := seal.NewKeyring([]seal.Key{seal.KeyOf(make([]byte, 32))}, false)
@@ -56,8 +56,7 @@ func TestTextsAreOnTheDisk(t *testing.T) {
 	}
 }
 
-// A reader gets a content with its own digest while others publish, however little is in
-// memory.
+// A read always returns content with its matching MD5, even with concurrent publishes and no cache.
 func TestReadsBesidePublishes(t *testing.T) {
 	s := centre(t, noCache)
 	var wg sync.WaitGroup
@@ -83,7 +82,7 @@ func TestReadsBesidePublishes(t *testing.T) {
 	wg.Wait()
 }
 
-// Many concurrent reads of a content that is not in memory share one read of the database.
+// Concurrent reads of uncached content share one database read.
 func TestOneReadForMany(t *testing.T) {
 	db, err := persistence.Open(t.TempDir() + "/pharos.db")
 	if err != nil {

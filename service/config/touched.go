@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-// maxTouched limits the configs that one record of the audit log lists.
+// maxTouched limits the configs listed in one audit log record.
 const maxTouched = 20
 
-// Touched remembers the configs of a call that names them by ids or in a file, with their
-// digests, for the audit log.
+// Touched collects, for the audit log, the configs affected by a request that selects them by ID or
+// in a file, along with their MD5s.
 type Touched struct {
 	service *Service
-	keys    []Key    // the first ones
-	md5s    []string // of keys, "" if there was none
-	count   int      // of all
+	keys    []Key    // the first maxTouched configs
+	md5s    []string // the previous MD5 for each key; empty for a new config
+	count   int      // the total number of configs
 }
 
 // Touched returns an empty Touched.
 func (s *Service) Touched() *Touched { return &Touched{service: s} }
 
-// Watch returns may, and remembers the configs that it allows: all are asked for before
-// anything is written.
+// Watch wraps may to record each config that it allows. Operations authorize all configs before
+// writing, so the recorded MD5s predate the change.
 func (t *Touched) Watch(may Permit) Permit {
 	return func(k Key) error {
 		if err := may(k); err != nil {
@@ -34,16 +34,16 @@ func (t *Touched) Watch(may Permit) Permit {
 	}
 }
 
-// Before lists the configs with the digests that they had.
+// Before lists the configs with their MD5s from before the request.
 func (t *Touched) Before() string { return t.list(func(i int) string { return t.md5s[i] }) }
 
-// After lists the configs with the digests that they have now.
+// After lists the configs with their current MD5s.
 func (t *Touched) After() string {
 	return t.list(func(i int) string { return t.service.MD5(t.keys[i], "") })
 }
 
-// list returns the number of configs, and of the first ones the name and the digest:
-// "2 configs: app.yaml+G 0cc1…, new.yaml+G -".
+// list formats the config count and the recorded configs, as in "2 configs: app.yaml+G 0cc1…,
+// new.yaml+G -".
 func (t *Touched) list(md5 func(i int) string) string {
 	if t.count == 0 {
 		return ""

@@ -1,42 +1,43 @@
 package config
 
-// Listener is notified when a config changes: a parked long poll, or a gRPC connection.
-// It is a pointer, so that listeners can be compared.
+// Listener is notified when a config changes. It represents a pending long poll or a gRPC
+// subscription. Implementations must be pointers, because listeners are compared.
 type Listener interface {
-	// Changed is called after k has changed, with no locks held. It must not block, and
-	// may be called once more after a concurrent Cancel. All listeners share k and must
-	// not change it.
+	// Changed is called after k has changed, with no locks held. It must not block, and may be
+	// called once more after a concurrent Cancel. It must not modify k, which is shared.
 	Changed(k *Key)
-	// Viewer returns what decides which copy the listener sees. It is called with a lock held.
+	// Viewer returns the attributes that select the listener's copy. It is called with a shard lock
+	// held.
 	Viewer() Viewer
 }
 
-// Deferred is a Listener that is answered when its time is over, whatever changes before.
+// Deferred is a Listener that responds only at its timeout, even if a config changes earlier.
 type Deferred interface {
 	Listener
 	Deferred()
 }
 
-// Holder is a Listener that stays after a change. It knows which digest its client had at
-// the last contact.
+// Holder is a Listener that stays subscribed after a change, and tracks which version its client
+// has.
 type Holder interface {
 	Listener
-	// Held returns that digest. It is called with a lock held.
+	// Held returns the MD5 that the client had at its last contact. It is called with a shard lock
+	// held.
 	Held() string
 }
 
-// Waiter is one config that one listener waits for. Its memory belongs to the
-// listener, so that a poll of many configs is one allocation.
+// Waiter is one listener's subscription to one config. The listener owns its memory, so a long poll
+// for many configs needs only one allocation.
 type Waiter struct {
-	entry      *entry // nil if it is not waiting
+	entry      *entry // nil while not subscribed
 	next, prev *Waiter
 	listener   Listener
-	spent      bool // its poll was woken and is about to end; guarded by the shard
+	spent      bool // the long poll was notified and is about to return; guarded by shard.mu
 }
 
-// Watch makes w wait for k on behalf of l, unless what l sees of k no longer has the
-// digest md5: then it reports true and w does not wait. Comparing and subscribing are one
-// step, so no change is missed in between. w stays until Cancel, however often k changes.
+// Watch subscribes l to k through w. If the MD5 of l's copy differs from md5, it returns true
+// instead of subscribing. The comparison and the subscription are atomic, so no change is missed.
+// The subscription lasts until Cancel.
 func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
 	s := c.shard(k)
 	s.mu.Lock()
@@ -49,7 +50,7 @@ func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
 	return false
 }
 
-// WatchAny makes w wait for k without comparing anything.
+// WatchAny is like Watch, but subscribes unconditionally.
 func (c *Cache) WatchAny(w *Waiter, k Key, l Listener) {
 	s := c.shard(k)
 	s.mu.Lock()
@@ -71,13 +72,13 @@ func (c *Cache) add(s *shard, e *entry, w *Waiter, k Key, l Listener) {
 	s.clients.add(l, 1)
 }
 
-// Key returns the config that w waits for. It is only valid while w waits.
+// Key returns the key of the subscribed config. It must be called only while w is subscribed.
 func (w *Waiter) Key() Key { return w.entry.key }
 
-// Waiting reports whether w waits. Only its owner may call it.
+// Waiting reports whether w is subscribed. Only the owner of w may call it.
 func (w *Waiter) Waiting() bool { return w.entry != nil }
 
-// Cancel ends the waiting. It does nothing if w does not wait.
+// Cancel unsubscribes w. It does nothing if w is not subscribed.
 func (w *Waiter) Cancel() {
 	e := w.entry
 	if e == nil {
@@ -101,7 +102,8 @@ func (w *Waiter) Cancel() {
 	*w = Waiter{}
 }
 
-// unwatch takes e from the watched entries, and gives its place to the last. s is locked.
+// unwatch removes e from s.watched by moving the last element into its position. The caller holds
+// s.mu.
 func (s *shard) unwatch(e *entry) {
 	n := len(s.watched) - 1
 	last := s.watched[n]
@@ -110,9 +112,9 @@ func (s *shard) unwatch(e *entry) {
 	s.watched = s.watched[:n]
 }
 
-// spend returns the listeners that a change concerns, and those of them that are woken for the first
-// time or stay after a change. The client of a poll may be back with the next one before this one is
-// cancelled, and must not count twice. The shard is locked.
+// markNotified returns all listeners that satisfy affected, and the subset to record as outdated.
+// The subset omits long polls that were already notified: their client may have started a new poll
+// before the old poll is canceled, and must not count twice. The caller holds the shard lock.
 func (e *entry) spend(concerns func(Listener) bool) (all, first []Listener) {
 	for w := e.first; w != nil; w = w.next {
 		if !concerns(w.listener) {
@@ -129,8 +131,8 @@ func (e *entry) spend(concerns func(Listener) bool) (all, first []Listener) {
 	return all, first
 }
 
-// FollowersOf returns the followers that listen to k on this node. Each can be notified
-// again by its Changed.
+// FollowersOf returns the Followers that listen to k on this node. The caller can notify them again
+// by calling Changed.
 func (c *Cache) FollowersOf(k Key) []Follower {
 	s := c.shard(k)
 	s.mu.RLock()
@@ -148,8 +150,8 @@ func (c *Cache) FollowersOf(k Key) []Follower {
 	return out
 }
 
-// Watched is a config that a client listens to, with the digest of what the client has:
-// what it sees, unless it was notified of a change just now.
+// Watched describes a client's subscription to a config. MD5 identifies the version that the client
+// has, which is current unless the client was just notified.
 type Watched struct {
 	Key    Key
 	Viewer Viewer
@@ -169,8 +171,8 @@ func (c *Cache) WatchersOf(k Key) []Watched {
 	return e.watched(nil, "")
 }
 
-// WatchedBy returns what the clients at ip listen to on this node. It walks over all
-// watched configs: it is for operators, not for clients.
+// WatchedBy returns the subscriptions of the clients at ip on this node. It scans all watched
+// configs, so it is meant only for operator requests.
 func (c *Cache) WatchedBy(ip string) []Watched {
 	var out []Watched
 	for i := range c.shards {
@@ -184,7 +186,8 @@ func (c *Cache) WatchedBy(ip string) []Watched {
 	return out
 }
 
-// watched appends the waiters for e, only those at ip if that is not "".
+// appendWatched appends the subscriptions to e. If ip is not empty, it includes only clients at
+// that address.
 func (e *entry) watched(out []Watched, ip string) []Watched {
 	for w := e.first; w != nil; w = w.next {
 		if v := w.listener.Viewer(); !w.spent && (ip == "" || v.IP == ip) {

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// centre is a Service on a database of its own.
+// newService returns a loaded Service with its own database.
 func centre(tb testing.TB, change ...func(*config.Options)) *config.Service {
 	tb.Helper()
 	db, err := persistence.Open(filepath.Join(tb.TempDir(), "pharos.db"))
@@ -58,7 +58,7 @@ func publish(tb testing.TB, s *config.Service, p config.Publish) {
 	}
 }
 
-// read is what a client reads, nil where there is nothing.
+// read calls Service.Read and fails the test on an error.
 func read(tb testing.TB, s *config.Service, k config.Key, ip, tag, known string) *config.Text {
 	tb.Helper()
 	c, err := s.Read(tb.Context(), k, ip, tag, known)
@@ -68,7 +68,7 @@ func read(tb testing.TB, s *config.Service, k config.Key, ip, tag, known string)
 	return c
 }
 
-// ear is a listener that counts.
+// countingListener counts its notifications.
 type ear struct {
 	viewer config.Viewer
 	heard  atomic.Int64
@@ -121,8 +121,8 @@ func TestWatchComparesThenSubscribes(t *testing.T) {
 	}
 }
 
-// TestNoWakeUpIsLost lets publishes race with subscriptions: a client that compares an
-// old digest always learns of the change.
+// TestNoWakeUpIsLost races publishes with subscriptions. A client that subscribes with an old MD5
+// must always learn of the change.
 func TestNoWakeUpIsLost(t *testing.T) {
 	s := centre(t)
 	c := s.Cache()
@@ -205,7 +205,7 @@ func TestWhoListens(t *testing.T) {
 	}
 }
 
-// BenchmarkGetFromDisk reads what is not in memory.
+// BenchmarkGetFromDisk measures reads that miss the content cache.
 func BenchmarkGetFromDisk(b *testing.B) {
 	s := centre(b, noCache)
 	const n = 1000
@@ -267,7 +267,7 @@ func BenchmarkPublish(b *testing.B) {
 	})
 }
 
-// poller is a listener whose poll ends with the first change.
+// poller is a long-polling listener, which responds at the first change.
 type poller struct {
 	ear
 
@@ -276,7 +276,8 @@ type poller struct {
 
 func (p *poller) Client() *config.Client { return &p.client }
 
-// A poll is cancelled some time after its answer, when its client may be back already.
+// A long poll is canceled some time after its response, when its client may already be polling
+// again.
 func TestAnsweredPollIsNoSecondClient(t *testing.T) {
 	s, k := centre(t), config.Key{Group: "G", DataID: "app"}
 	first, second := &poller{client: config.Client{Address: "127.0.0.1:1"}}, &poller{client: config.Client{Address: "127.0.0.1:2"}}

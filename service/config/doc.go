@@ -1,0 +1,48 @@
+// Package config implements configuration management: publishing, reading and watching configs, with
+// their rollouts, history, change sets and archives.
+//
+// # Model
+//
+// A config is identified by a [Key]. It has at most one formal (stable) copy, and may have gray
+// (canary) copies, each with a rule that selects clients. A client receives the first gray copy that
+// matches it, or else the formal copy. An [Item] is a snapshot of a config's copies. A [Copy] holds
+// the MD5 and metadata of one version, and a [Text] adds its content.
+//
+// The database is the source of truth. [Cache] holds the Item and the listeners of every config. A
+// separate size-limited cache holds content, and reads the database on a miss. An operation on
+// several configs is planned as a change set ([Set]), which a journal ([Applier]) completes after a
+// crash.
+//
+// # Invariants
+//
+//   - Every config write is a persistence.Op that passes through Service.gatedWriter, which enforces
+//     approvals and diverts planned and dry-run writes.
+//   - Requests never modify the cached items directly. Service.handleCommit applies committed ops, and
+//     Load and Refresh use compare-and-swap, so that they cannot overwrite a later commit.
+//   - Items and copies are immutable, so readers use them without a lock. Content is cached by *Copy,
+//     so it always matches its MD5.
+//   - [Cache.Watch] compares and subscribes under one lock, so a listener misses no change.
+//   - The writes of a Set are compare-and-set operations (except metadata updates), so a set can be
+//     retried without overwriting later content.
+//
+// # Locks
+//
+// Each of the 64 cache shards has a lock, shard.mu, and no code holds two of them. index.mu, Lags.mu
+// and clientCounter.mu may be acquired under a shard lock, and are never nested in each other. None
+// of these locks is held during I/O or a call to Listener.Changed. Refresh blocks the config's
+// database writers (persistence.DB.HoldWriters) before it takes a shard lock. Set.mu guards a set
+// during planning, and is acquired before any shard lock.
+//
+// # Files
+//
+// Start with service.go, item.go, cache.go and publish.go. The file name prefixes are:
+//
+//   - cache: the metadata cache and its indexes, the content cache, and loading
+//   - publish: writes, validation, quotas and the approval gate
+//   - watch: listeners, outdated clients and long-polling switches
+//   - gray: gray rules, rollout targets and promotion
+//   - changeset: planning, applying and journaling change sets
+//   - history: the config history, releases and undo
+//   - import, export: archives and cloning
+//   - search: searches and permission-filtered lists
+package config
