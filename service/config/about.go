@@ -20,7 +20,7 @@ type About struct {
 }
 
 // intern returns a canonical copy of s, so that configs with equal values share memory.
-func word(s string) string {
+func intern(s string) string {
 	if s == "" {
 		return ""
 	}
@@ -28,21 +28,21 @@ func word(s string) string {
 }
 
 func aboutOf(r *persistence.ConfigInfo, tags string) *About {
-	return &About{ID: r.ID, AppName: word(r.AppName), User: word(deref(r.SrcUser)), Desc: deref(r.Desc), Tags: word(tags), Typed: r.Type != nil}
+	return &About{ID: r.ID, AppName: intern(r.AppName), User: intern(deref(r.SrcUser)), Desc: deref(r.Desc), Tags: intern(tags), Typed: r.Type != nil}
 }
 
 // aboutAfterPublish returns the metadata that a committed publish gave its config.
-func published(o *persistence.PublishConfig, res *persistence.Result) *About {
+func aboutAfterPublish(o *persistence.PublishConfig, res *persistence.Result) *About {
 	return &About{
-		ID: res.ID, AppName: word(res.AppName), User: word(deref(o.SrcUser)), Desc: strings.Clone(deref(res.Desc)), Tags: word(deref(res.Tags)), Typed: res.Type != nil,
+		ID: res.ID, AppName: intern(res.AppName), User: intern(deref(o.SrcUser)), Desc: strings.Clone(deref(res.Desc)), Tags: intern(deref(res.Tags)), Typed: res.Type != nil,
 	}
 }
 
 // equal reports whether a and b hold the same metadata. Either may be nil.
-func (a *About) same(b *About) bool { return a == b || a != nil && b != nil && *a == *b }
+func (a *About) equal(b *About) bool { return a == b || a != nil && b != nil && *a == *b }
 
 // updateMetadata applies a change of description or tags to the cache. It notifies no listeners.
-func (c *Cache) describe(o *persistence.UpdateMetadata) {
+func (c *Cache) updateMetadata(o *persistence.UpdateMetadata) {
 	c.update(o.ConfigKey, func(it *Item) (*Item, bool) {
 		if it == nil || it.Formal == nil || it.Formal.About == nil {
 			return it, false
@@ -52,9 +52,9 @@ func (c *Cache) describe(o *persistence.UpdateMetadata) {
 			about.Desc = strings.Clone(*o.Desc)
 		}
 		if o.Tags != nil {
-			about.Tags = word(strings.TrimRight(*o.Tags, ","))
+			about.Tags = intern(strings.TrimRight(*o.Tags, ","))
 		}
-		n := it.Formal.retyped(it.Formal.Type)
+		n := it.Formal.withType(it.Formal.Type)
 		n.About = &about
 		return it.withFormal(n), false
 	})
@@ -97,8 +97,8 @@ func (s *Service) Configs(tenant *string) []Found {
 
 // readPageWithTags reads the next page of config rows, without content, and their tags by config
 // ID.
-func (s *Service) described(ctx context.Context, after int64) ([]Row, map[int64]string, error) {
-	rows, err := s.db.ConfigPage(ctx, after, loadPage, false)
+func (s *Service) readPageWithTags(ctx context.Context, after int64) ([]Row, map[int64]string, error) {
+	rows, err := s.db.ConfigPage(ctx, after, loadPageSize, false)
 	if err != nil || len(rows) == 0 {
 		return nil, nil, err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // aggregateSeparator separates the parts of an aggregate config.
-const partEnd = "\r\n"
+const aggregateSeparator = "\r\n"
 
 // mergeAggregates publishes the aggregate configs that a Nacos 1.x database holds only as parts.
 // Nacos 1.x merges them at startup, but it may have stopped after writing the last parts. Existing
@@ -23,7 +23,7 @@ func (s *Service) mergeAggregates(ctx context.Context) error {
 		if it := s.cache.Get(k); it != nil && it.Formal != nil {
 			continue
 		}
-		if err := s.merge(ctx, k); err != nil {
+		if err := s.mergeAggregate(ctx, k); err != nil {
 			return err
 		}
 	}
@@ -31,7 +31,7 @@ func (s *Service) mergeAggregates(ctx context.Context) error {
 }
 
 // mergeAggregate joins the parts of an aggregate config in ID order and publishes the result.
-func (s *Service) merge(ctx context.Context, k Key) error {
+func (s *Service) mergeAggregate(ctx context.Context, k Key) error {
 	parts, err := s.db.Aggregates(ctx, k)
 	if err != nil || len(parts) == 0 {
 		return service.Stored(err)
@@ -41,7 +41,7 @@ func (s *Service) merge(ctx context.Context, k Key) error {
 		texts[i] = parts[i].Content
 	}
 	app := parts[0].AppName
-	err = s.publishFormal(ctx, Publish{Key: k, Content: strings.Join(texts, partEnd), AppName: &app}, true)
+	err = s.publishFormal(ctx, Publish{Key: k, Content: strings.Join(texts, aggregateSeparator), AppName: &app}, true)
 	var known *service.Error
 	if errors.As(err, &known) && known.Code == service.Conflict { // another node published it first
 		return nil

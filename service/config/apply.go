@@ -40,7 +40,7 @@ type ChangeSet struct {
 
 func (c *ChangeSet) key(s *Step) Key { return Key{Tenant: c.Tenant, Group: s.Group, DataID: s.DataID} }
 
-func (c *ChangeSet) publish(s *Step) Publish {
+func (c *ChangeSet) toPublish(s *Step) Publish {
 	p := Publish{Key: c.key(s), Content: s.Content, NewType: validType(s.Type), Absent: s.Expect == ExpectAbsent, By: c.By}
 	if !p.Absent && s.Expect != ExpectAny {
 		p.CASMD5, p.Present = s.Expect, true
@@ -50,7 +50,7 @@ func (c *ChangeSet) publish(s *Step) Publish {
 
 // Apply validates all steps and applies them as a Set. If any step is rejected, nothing is written.
 func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied, error) {
-	if err := a.checkNames(ctx, c, may); err != nil {
+	if err := a.checkKeys(ctx, c, may); err != nil {
 		return nil, err
 	}
 	set := a.s.NewSet("apply", c.Tenant, c.By)
@@ -60,13 +60,13 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied
 		s := &c.Steps[i]
 		typ, err := a.checkStep(ctx, c, s)
 		if err == nil {
-			err = a.write(set.Plan(ctx), c, s)
+			err = a.writeStep(set.Plan(ctx), c, s)
 		}
 		if err != nil {
 			return nil, service.Wrap(service.CodeOf(err), err, fmt.Sprintf("%s/%s: %s; nothing was written", s.Group, s.DataID, service.Text(err)))
 		}
 		if !s.Remove && !c.Unchecked && len(faults) < maxFaults {
-			faults = append(faults, a.s.faults(c.key(s), typ, s.Content)...)
+			faults = append(faults, a.s.contentErrors(c.key(s), typ, s.Content)...)
 		}
 	}
 	if len(faults) > 0 {
@@ -86,29 +86,29 @@ func (a *Applier) Check(ctx context.Context, c *ChangeSet, may Permit) (*Applied
 	return a.Apply(ctx, c, may)
 }
 
-func (a *Applier) write(ctx context.Context, c *ChangeSet, s *Step) error {
+func (a *Applier) writeStep(ctx context.Context, c *ChangeSet, s *Step) error {
 	if s.Remove {
 		return a.s.RemoveExpecting(ctx, c.key(s), s.Expect, c.By)
 	}
-	return a.s.Publish(ctx, c.publish(s))
+	return a.s.Publish(ctx, c.toPublish(s))
 }
 
-func (a *Applier) checkNames(ctx context.Context, c *ChangeSet, may Permit) error {
+func (a *Applier) checkKeys(ctx context.Context, c *ChangeSet, may Permit) error {
 	if len(c.Steps) == 0 || len(c.Steps) > MaxSteps {
-		return bad("a change set must contain 1 to %d changes, got %d", MaxSteps, len(c.Steps))
+		return badParamf("a change set must contain 1 to %d changes, got %d", MaxSteps, len(c.Steps))
 	}
 	seen := map[Key]bool{}
 	for i := range c.Steps {
 		k := c.key(&c.Steps[i])
-		if err := cmp.Or(CheckKey(k), may(k), a.s.o.admit(ctx, k)); err != nil {
+		if err := cmp.Or(CheckKey(k), may(k), a.s.o.checkGate(ctx, k)); err != nil {
 			return err
 		}
 		if seen[k] {
-			return bad("config %s/%s appears more than once in the change set", k.Group, k.DataID)
+			return badParamf("config %s/%s appears more than once in the change set", k.Group, k.DataID)
 		}
 		seen[k] = true
 	}
-	err := cmp.Or(a.current(ctx), a.s.mustExist(ctx, c.Tenant))
+	err := cmp.Or(a.catchUp(ctx), a.s.checkNamespaceExists(ctx, c.Tenant))
 	if errors.Is(err, ErrNoNamespace) {
 		return service.Errorf(service.NamespaceMissing, "namespace %s does not exist; create it first", c.Tenant)
 	}
@@ -127,7 +127,7 @@ func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (typ str
 	case now == nil, s.Remove:
 		return s.Type, nil
 	case now.EncryptedDataKey != "":
-		return "", bad("the config uses client-side encryption; publish it with the client that encrypted it")
+		return "", badParamf("the config uses client-side encryption; publish it with the client that encrypted it")
 	}
 	return cmp.Or(s.Type, deref(now.Type)), nil
 }
@@ -140,7 +140,7 @@ func (a *Applier) readChangeSet(ctx context.Context, body []byte) (*Set, error) 
 	}
 	set := a.s.NewSet("apply", c.Tenant, c.By)
 	for i := range c.Steps {
-		if err := a.write(set.Plan(ctx), &c, &c.Steps[i]); Transient(err) {
+		if err := a.writeStep(set.Plan(ctx), &c, &c.Steps[i]); Transient(err) {
 			return nil, err
 		}
 	}
@@ -160,7 +160,7 @@ func (s *Service) CheckContent(check Checker) { s.checkers = append(s.checkers, 
 
 // contentErrors returns the errors that would prevent a client from parsing content, each formatted
 // as FILE:LINE: CAUSE.
-func (s *Service) faults(k Key, typ, content string) (texts []string) {
+func (s *Service) contentErrors(k Key, typ, content string) (texts []string) {
 	found := keypaths.Check(typ, k.DataID, content)
 	for _, check := range s.checkers {
 		found = check(k, content, found)
@@ -173,5 +173,5 @@ func (s *Service) faults(k Key, typ, content string) (texts []string) {
 
 // Readable reports whether content passes the validation that change sets apply.
 func (s *Service) Readable(k Key, typ, content string) bool {
-	return len(s.faults(k, typ, content)) == 0
+	return len(s.contentErrors(k, typ, content)) == 0
 }

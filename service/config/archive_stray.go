@@ -9,13 +9,13 @@ import (
 // isStray reports whether name looks like a stray file, such as a backup, that imports skip by
 // default.
 func isStray(name string) bool {
-	_, why := stray.Filter{}.Why(name)
-	return why != ""
+	_, reason := stray.Filter{}.Why(name)
+	return reason != ""
 }
 
 // readIgnoreFile parses the archive's ignore file, if any, and returns the remaining entries.
-func (a *archive) readIgnoreFile(entries []packed) ([]packed, error) {
-	i := slices.IndexFunc(entries, func(e packed) bool { return e.name == stray.IgnoreFile })
+func (a *archive) readIgnoreFile(entries []zipEntry) ([]zipEntry, error) {
+	i := slices.IndexFunc(entries, func(e zipEntry) bool { return e.name == stray.IgnoreFile })
 	if i < 0 {
 		return entries, nil
 	}
@@ -24,7 +24,7 @@ func (a *archive) readIgnoreFile(entries []packed) ([]packed, error) {
 		return nil, err
 	}
 	if a.filter, err = stray.Parse([]byte(text)); err != nil {
-		return nil, refused("%v", err)
+		return nil, archiveErrorf("%v", err)
 	}
 	return slices.Delete(entries, i, i+1), nil
 }
@@ -32,18 +32,18 @@ func (a *archive) readIgnoreFile(entries []packed) ([]packed, error) {
 // shouldSkip reports whether to skip a file. It lists skipped files as unrecognized, except
 // operating system files. A stray-looking file that appears in the metadata was exported as a
 // config, so it is imported.
-func (a *archive) skips(m *member, described bool) bool {
+func (a *archive) shouldSkip(m *archivedConfig, described bool) bool {
 	name := m.group + "/" + m.dataID
-	_, why := a.filter.Why(name)
-	_, anyway := stray.Filter{}.Why(name)
+	_, reason := a.filter.Why(name)
+	_, defaultReason := stray.Filter{}.Why(name)
 	switch {
-	case why == "", why == anyway && described:
+	case reason == "", reason == defaultReason && described:
 		return false
 	case stray.System(name):
 		return true
-	case a.export && why == anyway:
+	case a.isExport && reason == defaultReason:
 		return false
 	}
-	a.unrecognized = append(a.unrecognized, name+": "+why)
+	a.unrecognized = append(a.unrecognized, name+": "+reason)
 	return true
 }

@@ -9,31 +9,31 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-func TestArchiveLeavesOutStrays(t *testing.T) {
-	s := centre(t, func(o *config.Options) { o.MaxContent = 100 })
-	got, err := load(t.Context(), s, archive(t,
+func TestImportSkipsStrayFiles(t *testing.T) {
+	s := newService(t, func(o *config.Options) { o.MaxContent = 100 })
+	got, err := importArchive(t.Context(), s, archive(t,
 		entry{"conf/.pharosignore", "docs/\r\n!kept.bak\r\n"}, entry{"conf/g/a", "a"}, entry{"conf/g/kept.bak", "a"}, entry{"conf/g/a.orig", "a"},
 		entry{"conf/g/Thumbs.db", "\xd0\xcf"}, entry{"conf/docs/big.pdf", strings.Repeat("\xff", 1000)}, entry{"conf/README.md", "a"},
-	), config.Abort, may)
+	), config.Abort, allowAll)
 	const want = "[{README.md} {g/a.orig: probably a file left over from a merge} {docs/big.pdf: ignored by line 1 of .pharosignore}]"
 	if err != nil || got.Succeeded != 2 || fmt.Sprint(got.Unrecognized) != want {
 		t.Errorf("%+v, %v", got, err)
 	}
-	_, err = load(t.Context(), s, archive(t, entry{".pharosignore", "a?"}, entry{"g/b", "b"}), config.Abort, may)
+	_, err = importArchive(t.Context(), s, archive(t, entry{".pharosignore", "a?"}, entry{"g/b", "b"}), config.Abort, allowAll)
 	if !strings.Contains(fmt.Sprint(err), ".pharosignore:1: ") {
 		t.Errorf("a broken ignore file: %v", err)
 	}
 }
 
 func TestArchiveKeepsConfigsWithStrayNames(t *testing.T) {
-	from := centre(t)
+	from := newService(t)
 	for _, name := range []string{"a.bak", "desktop.ini"} {
 		publish(t, from, config.Publish{Key: config.Key{Group: "g", DataID: name}, Content: "a"})
 	}
 	for _, v2 := range []bool{false, true} {
 		var b bytes.Buffer
-		save(t, from, &b, config.Export{}, v2)
-		if got, err := load(t.Context(), centre(t), b.Bytes(), config.Abort, may); err != nil || got.Succeeded != 2 {
+		exportArchive(t, from, &b, config.Export{}, v2)
+		if got, err := importArchive(t.Context(), newService(t), b.Bytes(), config.Abort, allowAll); err != nil || got.Succeeded != 2 {
 			t.Errorf("v2=%v: %+v, %v", v2, got, err)
 		}
 	}

@@ -21,12 +21,12 @@ import (
 )
 
 // allowAll is a Permit that allows every config.
-func may(config.Key) error { return nil }
+func allowAll(config.Key) error { return nil }
 
 type entry struct{ name, text string }
 
 // importArchive imports file into the public namespace.
-func load(ctx context.Context, s *config.Service, file []byte, policy config.Policy, may config.Permit) (*config.Imported, error) {
+func importArchive(ctx context.Context, s *config.Service, file []byte, policy config.Policy, may config.Permit) (*config.Imported, error) {
 	return s.Import(ctx, "", bytes.NewReader(file), config.Importing{Policy: policy, May: may, By: config.Author{User: "u", IP: "10.0.0.1"}})
 }
 
@@ -50,7 +50,7 @@ func archive(tb testing.TB, entries ...entry) []byte {
 }
 
 // entryNames returns the names of an archive's entries.
-func namesIn(tb testing.TB, file []byte) []string {
+func entryNames(tb testing.TB, file []byte) []string {
 	tb.Helper()
 	z, err := zip.NewReader(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
@@ -64,9 +64,9 @@ func namesIn(tb testing.TB, file []byte) []string {
 }
 
 // exportArchive writes the configs selected by e to w.
-func save(tb testing.TB, s *config.Service, w io.Writer, e config.Export, v2 bool) {
+func exportArchive(tb testing.TB, s *config.Service, w io.Writer, e config.Export, v2 bool) {
 	tb.Helper()
-	x, err := s.Export(tb.Context(), e, may)
+	x, err := s.Export(tb.Context(), e, allowAll)
 	if err == nil {
 		err = x.WriteTo(tb.Context(), w, v2, nil)
 	}
@@ -126,12 +126,12 @@ func TestImport(t *testing.T) {
 		"line without value":  {file: archive(t, entry{"g/a", "a"}, entry{".meta.yml", "g.a.app="}), err: config.ErrMetadata},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := centre(t)
+			s := newService(t)
 			publish(t, s, config.Publish{Key: config.Key{Group: "g", DataID: "there"}, Content: "old"})
 			if c.policy == "" {
 				c.policy = config.Abort
 			}
-			got, err := load(context.Background(), s, c.file, c.policy, may)
+			got, err := importArchive(context.Background(), s, c.file, c.policy, allowAll)
 			if !errors.Is(err, c.err) || c.err == nil && err != nil {
 				t.Fatalf("error %v, want %v", err, c.err)
 			}
@@ -146,41 +146,41 @@ func TestImport(t *testing.T) {
 // memory. It measures allocations, which do not depend on machine load.
 func TestImportOfHostileMetadata(t *testing.T) {
 	const (
-		much = 20_000
-		most = 64 << 20 // bytes; a quadratic parser allocates 1 GB or more
+		size     = 20_000
+		maxBytes = 64 << 20 // bytes; a quadratic parser allocates 1 GB or more
 	)
 	var keys strings.Builder
-	for i := range much {
+	for i := range size {
 		fmt.Fprintf(&keys, "k%d: v\n", i)
 	}
 	for name, meta := range map[string]string{
-		"lists in lists":  "metadata:\n- dataId: " + strings.Repeat("[", much),
-		"items in items":  strings.Repeat("- ", much),
-		"maps in maps":    strings.Repeat("{a: ", much),
+		"lists in lists":  "metadata:\n- dataId: " + strings.Repeat("[", size),
+		"items in items":  strings.Repeat("- ", size),
+		"maps in maps":    strings.Repeat("{a: ", size),
 		"keys":            keys.String(),
 		"millions of all": "metadata: [" + strings.Repeat("a,", 2_000_000) + "]",
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, file := centre(t), archive(t, entry{"g/a", "a"}, entry{".metadata.yml", meta})
+			s, file := newService(t), archive(t, entry{"g/a", "a"}, entry{".metadata.yml", meta})
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			_, err := load(t.Context(), s, file, config.Abort, may)
+			_, err := importArchive(t.Context(), s, file, config.Abort, allowAll)
 			runtime.ReadMemStats(&after)
 			if !errors.Is(err, config.ErrMetadata) {
 				t.Errorf("error %v", err)
 			}
-			if used := after.TotalAlloc - before.TotalAlloc; used > most {
+			if used := after.TotalAlloc - before.TotalAlloc; used > maxBytes {
 				t.Errorf("%d MB were allocated", used>>20)
 			}
 		})
 	}
 }
 
-func TestImportDescribes(t *testing.T) {
-	s := centre(t)
+func TestImportStoresMetadata(t *testing.T) {
+	s := newService(t)
 	ctx := context.Background()
 	const meta = "metadata:\n- appName: shop\n  dataId: a.yaml\n  desc: \"two\\nlines\"\n  group: g\n  type: yaml\n"
-	if _, err := load(ctx, s, archive(t, entry{"g/a.yaml", "a: 1"}, entry{".metadata.yml", meta}), config.Abort, may); err != nil {
+	if _, err := importArchive(ctx, s, archive(t, entry{"g/a.yaml", "a: 1"}, entry{".metadata.yml", meta}), config.Abort, allowAll); err != nil {
 		t.Fatal(err)
 	}
 	r, err := s.Detail(ctx, config.Key{Group: "g", DataID: "a.yaml"})
@@ -192,10 +192,10 @@ func TestImportDescribes(t *testing.T) {
 	}
 }
 
-func TestImportAsksForEach(t *testing.T) {
-	s := centre(t)
+func TestImportAuthorizesEveryConfig(t *testing.T) {
+	s := newService(t)
 	denied := service.Errorf(service.Forbidden, "no")
-	_, err := load(context.Background(), s, archive(t, entry{"g/a", "a"}, entry{"g/b", "b"}), config.Abort, func(k config.Key) error {
+	_, err := importArchive(context.Background(), s, archive(t, entry{"g/a", "a"}, entry{"g/b", "b"}), config.Abort, func(k config.Key) error {
 		if k.DataID == "b" {
 			return denied
 		}
@@ -214,7 +214,7 @@ func TestImportAsksForEach(t *testing.T) {
 func TestExportRoundTrip(t *testing.T) {
 	for _, v2 := range []bool{false, true} {
 		t.Run(fmt.Sprint("v2=", v2), func(t *testing.T) {
-			from, to := centre(t), centre(t)
+			from, to := newService(t), newService(t)
 			ctx := context.Background()
 			texts := []string{"", "plain words", "it's: #tricky", "null", "true", "two\nlines\ttab", "zweitausend – ü", "\"quoted\" \\", "- list", "123", " lead", "trail ", "\u2028x\x7f"}
 			for i, text := range texts {
@@ -223,8 +223,8 @@ func TestExportRoundTrip(t *testing.T) {
 				publish(t, from, config.Publish{Key: config.Key{Group: "g", DataID: fmt.Sprintf("d.%d", i)}, Content: "content " + text, AppName: &app, Desc: &text, Type: &typ})
 			}
 			var b bytes.Buffer
-			save(t, from, &b, config.Export{Group: "g"}, v2)
-			got, err := load(ctx, to, b.Bytes(), config.Abort, may)
+			exportArchive(t, from, &b, config.Export{Group: "g"}, v2)
+			got, err := importArchive(ctx, to, b.Bytes(), config.Abort, allowAll)
 			if err != nil || got.Succeeded != len(texts) {
 				t.Fatalf("%+v %v", got, err)
 			}
@@ -246,10 +246,10 @@ func TestExportRoundTrip(t *testing.T) {
 
 // TestArchivePreservesAllMetadata checks that every metadata field survives an export and an
 // import.
-func TestArchiveHoldsAll(t *testing.T) {
+func TestArchivePreservesAllMetadata(t *testing.T) {
 	for _, v2 := range []bool{false, true} {
 		t.Run(fmt.Sprint("v2=", v2), func(t *testing.T) {
-			from, to := centre(t), centre(t)
+			from, to := newService(t), newService(t)
 			keys := []config.Key{{Group: "..", DataID: "."}, {Group: "G", DataID: "cipher-aes-a.yaml"}, {Group: "G", DataID: "marked"}}
 			for _, k := range keys {
 				publish(t, from, config.Publish{
@@ -258,17 +258,17 @@ func TestArchiveHoldsAll(t *testing.T) {
 				})
 			}
 			var b bytes.Buffer
-			save(t, from, &b, config.Export{}, v2)
-			for _, name := range namesIn(t, b.Bytes()) {
+			exportArchive(t, from, &b, config.Export{}, v2)
+			for _, name := range entryNames(t, b.Bytes()) {
 				if !filepath.IsLocal(name) || filepath.Clean(name) != name {
 					t.Errorf("who unpacks it gets a file elsewhere: %s", name)
 				}
 			}
-			if got, err := load(t.Context(), to, b.Bytes(), config.Abort, may); err != nil || got.Succeeded != len(keys) || got.UnrecognizedCount > 0 {
+			if got, err := importArchive(t.Context(), to, b.Bytes(), config.Abort, allowAll); err != nil || got.Succeeded != len(keys) || got.UnrecognizedCount > 0 {
 				t.Fatalf("%+v %v", got, err)
 			}
 			for _, k := range keys {
-				was, err := from.Detail(t.Context(), k)
+				old, err := from.Detail(t.Context(), k)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -276,8 +276,8 @@ func TestArchiveHoldsAll(t *testing.T) {
 				if err != nil || now == nil {
 					t.Fatalf("%v: %v %v", k, now, err)
 				}
-				now.ID, now.Created, now.Modified, now.SrcUser, now.SrcIP = was.ID, was.Created, was.Modified, was.SrcUser, was.SrcIP
-				if d := cmp.Diff(was, now); d != "" {
+				now.ID, now.Created, now.Modified, now.SrcUser, now.SrcIP = old.ID, old.Created, old.Modified, old.SrcUser, old.SrcIP
+				if d := cmp.Diff(old, now); d != "" {
 					t.Errorf("%v (-exported +imported):\n%s", k, d)
 				}
 			}
@@ -286,7 +286,7 @@ func TestArchiveHoldsAll(t *testing.T) {
 }
 
 // TestImportRepackedArchives imports archives that a user extracted, edited and zipped again.
-func TestArchivesAsPeoplePackThem(t *testing.T) {
+func TestImportRepackedArchives(t *testing.T) {
 	const meta = "metadata:\n- appName: shop\n  dataId: a.yaml\n  group: g\n"
 	const utf16 = "\xff\xfea\x00:\x00 \x001\x00"
 	for name, c := range map[string]struct {
@@ -307,8 +307,8 @@ func TestArchivesAsPeoplePackThem(t *testing.T) {
 		"too long":             {entries: []entry{{"g/b", "b"}, {"g/a.yaml", strings.Repeat("x", 100_000)}}, refused: "maxContent"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := centre(t, func(o *config.Options) { o.MaxContent = 10_000 })
-			got, err := load(t.Context(), s, archive(t, c.entries...), config.Abort, may)
+			s := newService(t, func(o *config.Options) { o.MaxContent = 10_000 })
+			got, err := importArchive(t.Context(), s, archive(t, c.entries...), config.Abort, allowAll)
 			if c.refused != "" {
 				if unusable, ok := errors.AsType[*config.ArchiveError](err); !ok || !strings.Contains(unusable.Reason, c.refused) {
 					t.Fatalf("error %v, want %q", err, c.refused)
@@ -330,20 +330,20 @@ func TestArchivesAsPeoplePackThem(t *testing.T) {
 }
 
 func TestClone(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	ctx := context.Background()
 	publish(t, s, config.Publish{Key: app, Content: "a"})
 	r, err := s.Detail(ctx, app)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Clone(ctx, "nowhere", []config.Chosen{{ID: r.ID}}, config.Abort, config.Author{}, may, may); !errors.Is(err, config.ErrNoNamespace) {
+	if _, err := s.Clone(ctx, "nowhere", []config.Chosen{{ID: r.ID}}, config.Abort, config.Author{}, allowAll, allowAll); !errors.Is(err, config.ErrNoNamespace) {
 		t.Errorf("into a namespace that is not there: %v", err)
 	}
-	if _, err := s.Clone(ctx, "", nil, config.Abort, config.Author{}, may, may); !errors.Is(err, config.ErrNoneChosen) {
+	if _, err := s.Clone(ctx, "", nil, config.Abort, config.Author{}, allowAll, allowAll); !errors.Is(err, config.ErrNoneChosen) {
 		t.Errorf("nothing chosen: %v", err)
 	}
-	got, err := s.Clone(ctx, "", []config.Chosen{{ID: r.ID, DataID: "copy"}}, config.Abort, config.Author{}, may, may)
+	got, err := s.Clone(ctx, "", []config.Chosen{{ID: r.ID, DataID: "copy"}}, config.Abort, config.Author{}, allowAll, allowAll)
 	if err != nil || got.Succeeded != 1 {
 		t.Fatalf("%+v %v", got, err)
 	}
@@ -356,14 +356,14 @@ func FuzzImport(f *testing.F) {
 	f.Add(archive(f, entry{"g/a.yaml", "a: 1"}, entry{".metadata.yml", "metadata:\n- dataId: a.yaml\n  group: g\n  type: yaml\n"}))
 	f.Add(archive(f, entry{"g/a.yaml", "a: 1"}, entry{".meta.yml", "g.a~yaml.app=shop\r\n"}))
 	f.Add([]byte("PK\x05\x06"))
-	s := centre(f, func(o *config.Options) {
+	s := newService(f, func(o *config.Options) {
 		// What is read is what counts here; nothing is written.
 		o.Write = func(context.Context, persistence.Op) (persistence.Result, error) {
 			return persistence.Result{Time: time.Unix(0, 0)}, nil
 		}
 	})
 	f.Fuzz(func(t *testing.T, file []byte) {
-		out, err := load(context.Background(), s, file, config.Overwrite, func(k config.Key) error { return config.CheckKey(k) })
+		out, err := importArchive(context.Background(), s, file, config.Overwrite, func(k config.Key) error { return config.CheckKey(k) })
 		if err == nil && out.Succeeded == 0 {
 			t.Fatalf("nothing was imported and nothing said: %+v", out)
 		}

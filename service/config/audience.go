@@ -24,7 +24,7 @@ type audience struct {
 	seed   uint64 // derived from the config key, so each config has different canary clients
 	nets   []netip.Prefix
 	labels []label
-	places []*place // the address set of each element of labels
+	groups []*labelGroup // the address set of each element of labels
 }
 
 // label is a label: or zone: selector.
@@ -34,10 +34,10 @@ type label struct {
 }
 
 const (
-	wholeShare  = 10_000
-	zoneLabel   = "zone"
-	maxAudience = 1024 // bytes in a list with selectors; the width of Nacos's beta_ips column
-	maxLabels   = 16   // label and zone selectors per list
+	fullShare          = 10_000
+	zoneLabel          = "zone"
+	maxTargetListBytes = 1024 // bytes in a list with selectors; the width of Nacos's beta_ips column
+	maxLabels          = 16   // label and zone selectors per list
 )
 
 // badTarget returns an error about a rollout target. The console translates it from the reason, the
@@ -50,7 +50,7 @@ func badTarget(reason, target string, limit int, format string, args ...any) err
 // parseAudience returns the selectors in an address list, or nil if there are none. It ignores
 // malformed items, because the Nacos endpoints accept any list.
 func parseAudience(list string) *audience {
-	if len(list) > maxAudience || !strings.Contains(list, ":") {
+	if len(list) > maxTargetListBytes || !strings.Contains(list, ":") {
 		return nil
 	}
 	a, found := &audience{}, false
@@ -87,9 +87,9 @@ func checkAudience(list string) (string, error) {
 	case list == "":
 		return "", badTarget("target_empty", list, 0,
 			"betaIps selects no clients; specify IP addresses, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR")
-	case terms && len(list) > maxAudience:
-		return "", badTarget("target_too_long", list, maxAudience,
-			"betaIps is limited to %d bytes when it contains share:, label:, zone: or net:; replace individual addresses with net:CIDR or a label", maxAudience)
+	case terms && len(list) > maxTargetListBytes:
+		return "", badTarget("target_too_long", list, maxTargetListBytes,
+			"betaIps is limited to %d bytes when it contains share:, label:, zone: or net:; replace individual addresses with net:CIDR or a label", maxTargetListBytes)
 	}
 	return list, nil
 }
@@ -108,7 +108,7 @@ func (a *audience) add(item string) (term bool, _ error) {
 		return true, a.addLabel(item, label{zoneLabel, arg, true}, "zone:hangzhou-a")
 	case kind == "net":
 		return true, a.addNet(item, arg)
-	case addressOf(item).IsValid():
+	case canonicalAddress(item).IsValid():
 		return false, nil
 	}
 	return false, badTarget("target_unknown", item, 0,
@@ -122,7 +122,7 @@ func (a *audience) addShare(item, arg string) error {
 		return badTarget("target_percentage", item, 0,
 			"invalid percentage in %.80q; use a number from 0.01 to 100 with at most two decimal places, such as share:10", item)
 	}
-	a.share = max(a.share, uint64(math.Round(percent*wholeShare/100)))
+	a.share = max(a.share, uint64(math.Round(percent*fullShare/100)))
 	return nil
 }
 
@@ -159,7 +159,7 @@ func (a *audience) addNet(item, arg string) error {
 
 // canonicalAddress parses s, or returns the zero Addr if s is a host name. It drops the port that
 // some proxies append, which differs between a client's poll and its read.
-func addressOf(s string) netip.Addr {
+func canonicalAddress(s string) netip.Addr {
 	ip, err := netip.ParseAddr(strings.Trim(s, "[]"))
 	if err != nil {
 		withPort, _ := netip.ParseAddrPort(s)
@@ -170,11 +170,11 @@ func addressOf(s string) netip.Addr {
 
 // matches reports whether any selector matches the client.
 func (a *audience) matches(v Viewer) bool {
-	ip := addressOf(v.IP)
+	ip := canonicalAddress(v.IP)
 	if a.share > 0 && a.rank(ip, v.IP) < a.share || slices.ContainsFunc(a.nets, func(p netip.Prefix) bool { return p.Contains(ip) }) {
 		return true
 	}
-	return slices.ContainsFunc(a.places, func(p *place) bool { return p.has(ip) || v.label(p.key) == p.value })
+	return slices.ContainsFunc(a.groups, func(p *labelGroup) bool { return p.has(ip) || v.label(p.key) == p.value })
 }
 
 // rank maps a client to a number below fullShare. A share selects the clients ranked below it.
@@ -186,12 +186,12 @@ func (a *audience) rank(ip netip.Addr, name string) uint64 {
 		// Golden-ratio steps spread the addresses of one /24 evenly, so the percentage also holds
 		// for a small fleet.
 		network := mix(mix(a.seed^binary.BigEndian.Uint64(b[:8])) ^ binary.BigEndian.Uint64(b[8:])>>8)
-		rank, _ := bits.Mul64(network+uint64(b[15])*goldenRatio, wholeShare)
+		rank, _ := bits.Mul64(network+uint64(b[15])*goldenRatio, fullShare)
 		return rank
 	case name == "":
-		return wholeShare - 1
+		return fullShare - 1
 	}
-	return mix(a.seed^hashOf(name)) % wholeShare
+	return mix(a.seed^hashOf(name)) % fullShare
 }
 
 // goldenRatio is the fractional part of the golden ratio, multiplied by 2^64.
@@ -214,14 +214,14 @@ func seedOf(k Key) uint64 { return hashOf(k.Tenant + "\x00" + k.Group + "\x00" +
 
 // compileFor is like compileRule, but also resolves the selectors of a beta rule for config k.
 func (s *Service) compileFor(k Key, stored GrayRule) (rule, bool) {
-	r, ok := compile(stored)
+	r, ok := compileRule(stored)
 	if r.beta == nil {
 		return r, ok
 	}
-	if r.terms = parseAudience(strings.Clone(stored.Expr)); r.terms != nil {
-		r.terms.seed = seedOf(k)
-		for _, l := range r.terms.labels {
-			r.terms.places = append(r.terms.places, s.cache.places.of(placeKey{word(k.Tenant), l}))
+	if r.selectors = parseAudience(strings.Clone(stored.Expr)); r.selectors != nil {
+		r.selectors.seed = seedOf(k)
+		for _, l := range r.selectors.labels {
+			r.selectors.groups = append(r.selectors.groups, s.cache.labels.groupFor(labelGroupKey{intern(k.Tenant), l}))
 		}
 	}
 	return r, ok
@@ -233,7 +233,7 @@ func (it *Item) audience() *audience {
 		return nil
 	}
 	for i := range it.grays {
-		if a := it.grays[i].terms; a != nil {
+		if a := it.grays[i].selectors; a != nil {
 			return a
 		}
 	}

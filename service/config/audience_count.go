@@ -30,7 +30,7 @@ func checkClientAddress(item string) error {
 			"invalid rollout target %.80q: clients are matched without a port; use %s", item, withPort.Addr())
 	}
 	switch {
-	case addressOf(item).IsValid(), hostName.MatchString(item) && !mistypedAddress.MatchString(item):
+	case canonicalAddress(item).IsValid(), hostName.MatchString(item) && !mistypedAddress.MatchString(item):
 		return nil
 	case strings.ContainsAny(item, "，、；; \t\r\n\u3000"):
 		return badTarget("target_separator", item, 0,
@@ -73,9 +73,9 @@ func (s *Service) rankClients(k Key, listeners []Viewer) (addresses []string) {
 		if checkClientAddress(v.IP) != nil {
 			continue
 		}
-		rank := order.rank(addressOf(v.IP), v.IP)
+		rank := order.rank(canonicalAddress(v.IP), v.IP)
 		if c := it.View(v); c == nil || c.Gray != persistence.BetaName {
-			rank += wholeShare
+			rank += fullShare
 		}
 		if known, ok := ranks[v.IP]; ok {
 			rank = min(rank, known)

@@ -28,12 +28,12 @@ func (s *Service) BaseOf(ctx context.Context, k Key, name string) (Base, error) 
 	if err != nil {
 		return Base{}, err
 	}
-	return s.base(ctx, g, formal)
+	return s.computeBase(ctx, g, formal)
 }
 
 // computeBase finds the base of g in the history. formal is the current formal row, or nil. The
 // caller must read it before this call, so that the history includes it.
-func (s *Service) base(ctx context.Context, g *GrayRow, formal *Row) (Base, error) {
+func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Base, error) {
 	if formal == nil {
 		return Base{}, nil
 	}
@@ -49,13 +49,13 @@ func (s *Service) base(ctx context.Context, g *GrayRow, formal *Row) (Base, erro
 	case !complete:
 		return Base{Outdated: g.Content != formal.Content}, nil
 	case ReleaseOf(&since[first]).Kind == releaseCreate:
-		return Base{Outdated: !includes("", formal.Content, g.Content)}, nil
+		return Base{Outdated: !includesChanges("", formal.Content, g.Content)}, nil
 	}
 	h, err := s.Version(ctx, g.ConfigKey, since[first].NID) // an update row holds the replaced content
 	if err != nil || h == nil {
 		return Base{Outdated: true}, err
 	}
-	return Base{MD5: h.MD5, Outdated: !includes(h.Content, formal.Content, g.Content)}, nil
+	return Base{MD5: h.MD5, Outdated: !includesChanges(h.Content, formal.Content, g.Content)}, nil
 }
 
 // rowsSince returns the history rows written after g was created, oldest first. rows is newest
@@ -86,12 +86,12 @@ func precedes(a, b time.Time) bool {
 
 // includesChanges reports whether gray contains every change from base to later. It does if later
 // lies on a shortest edit path of line insertions and deletions from base to gray.
-func includes(base, later, gray string) bool {
+func includesChanges(base, later, gray string) bool {
 	if later == base || later == gray {
 		return true
 	}
 	b, l, g := strings.Split(base, "\n"), strings.Split(later, "\n"), strings.Split(gray, "\n")
-	return onTheWay(b, l, g) || onTheWay(b, l, sharingLines(b, l, g))
+	return onShortestEditPath(b, l, g) || onShortestEditPath(b, l, substituteMergedLines(b, l, g))
 }
 
 // maxLinePairs limits the comparisons that editDistance performs.
@@ -99,7 +99,7 @@ const maxLinePairs = 4 << 20
 
 // editDistance returns the number of insertions and deletions that turn a into b, or -1 if the
 // inputs are too large.
-func distance(a, b []string) int {
+func editDistance(a, b []string) int {
 	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
 		a, b = a[1:], b[1:]
 	}
@@ -127,7 +127,7 @@ func distance(a, b []string) int {
 
 // checkPromotion verifies that promoting g would not overwrite a later formal change. It returns
 // the precondition for the publish, so that the promotion replaces only the version checked here.
-func (s *Service) promotable(ctx context.Context, g *GrayRow, expect string) (string, error) {
+func (s *Service) checkPromotion(ctx context.Context, g *GrayRow, expect string) (string, error) {
 	formal, err := s.Detail(ctx, g.ConfigKey)
 	if err != nil {
 		return "", err
@@ -139,7 +139,7 @@ func (s *Service) promotable(ctx context.Context, g *GrayRow, expect string) (st
 	if expect != ExpectAny && now != ExpectAny && expect != now {
 		return "", s.Overtaken(ctx, g.ConfigKey, "")
 	}
-	b, err := s.base(ctx, g, formal)
+	b, err := s.computeBase(ctx, g, formal)
 	if err == nil && b.Outdated {
 		err = service.Errorf(service.Conflict, "the main version has changed since rollout %s started, and promoting the rollout would overwrite that change; "+
 			"apply the same change to the rollout, or roll it back and start a new rollout", g.Name).Keyed("gray_outdated", "name", g.Name)

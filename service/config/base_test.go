@@ -18,7 +18,7 @@ import (
 
 // promotionCases maps sequences of publishes to whether the gray copy is outdated afterward. Commas
 // separate publishes, spaces separate lines, and "~" marks a gray publish.
-func promotions() map[string]bool {
+func promotionCases() map[string]bool {
 	return map[string]bool{
 		"a b, ~a B":                 false,
 		"x b, a b, ~a B":            false,
@@ -44,7 +44,7 @@ func promotions() map[string]bool {
 func testPromotions(t *testing.T, db *persistence.DB, step time.Duration) {
 	t.Helper()
 	at := time.Now()
-	s := centreOn(t, db, func(o *config.Options) {
+	s := newServiceOn(t, db, func(o *config.Options) {
 		o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			at = at.Add(step)
 			switch x := op.(type) {
@@ -59,7 +59,7 @@ func testPromotions(t *testing.T, db *persistence.DB, step time.Duration) {
 		}
 	})
 	n := 0
-	for script, outdated := range promotions() {
+	for script, outdated := range promotionCases() {
 		n++
 		k := st.Config("", "promoted"+strconv.Itoa(n))
 		for lines := range strings.SplitSeq(script, ", ") {
@@ -69,7 +69,7 @@ func testPromotions(t *testing.T, db *persistence.DB, step time.Duration) {
 			}
 			publish(t, s, p)
 		}
-		other, want := centreOn(t, db), s.MD5(k, "beta")
+		other, want := newServiceOn(t, db), s.MD5(k, "beta")
 		base, err := other.BaseOf(t.Context(), k, "beta")
 		st.Must(t, err)
 		st.Equal(t, script, base.Outdated, outdated)
@@ -81,7 +81,7 @@ func testPromotions(t *testing.T, db *persistence.DB, step time.Duration) {
 	}
 }
 
-func embedded(t *testing.T) *persistence.DB {
+func openEmbeddedDB(t *testing.T) *persistence.DB {
 	t.Helper()
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
 	st.Must(t, err)
@@ -91,7 +91,7 @@ func embedded(t *testing.T) *persistence.DB {
 
 // The history order determines the base, even if node clocks run backward.
 func TestPromotionKeepsLaterPublishes(t *testing.T) {
-	testPromotions(t, embedded(t), -time.Minute)
+	testPromotions(t, openEmbeddedDB(t), -time.Minute)
 }
 
 func TestPromotionOnMySQL(t *testing.T) {
@@ -113,7 +113,7 @@ func TestPromotionOnMySQL(t *testing.T) {
 
 func TestPromotionWithoutHistory(t *testing.T) {
 	for _, later := range []bool{false, true} {
-		db, began := embedded(t), time.Now().Add(-time.Hour)
+		db, began := openEmbeddedDB(t), time.Now().Add(-time.Hour)
 		formal := persistence.PublishConfig{ConfigKey: app, Content: "a", MD5: md5A, Writer: persistence.Writer{Time: began.Add(-time.Minute)}}
 		if later {
 			formal.Time = began.Add(time.Minute)
@@ -124,7 +124,7 @@ func TestPromotionWithoutHistory(t *testing.T) {
 			_, err := db.Apply(t.Context(), op)
 			st.Must(t, err)
 		}
-		_, err := centreOn(t, db).Promote(t.Context(), app, "beta", md5B, md5A, config.Author{})
+		_, err := newServiceOn(t, db).Promote(t.Context(), app, "beta", md5B, md5A, config.Author{})
 		st.Equal(t, "refused", []bool{err != nil, service.Is(err, service.Conflict)}, []bool{later, later})
 	}
 }

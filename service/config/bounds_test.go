@@ -21,7 +21,7 @@ import (
 )
 
 // discardWrites is an option for tests that exercise only archive parsing.
-func unwritten(o *config.Options) {
+func discardWrites(o *config.Options) {
 	o.Write = func(context.Context, persistence.Op) (persistence.Result, error) {
 		return persistence.Result{Time: time.Now()}, nil
 	}
@@ -29,7 +29,7 @@ func unwritten(o *config.Options) {
 
 // TestListAndExportBeyondMaxPageSize uses more configs than fit in one search page. The configs
 // have no type, as in a database inherited from Nacos.
-func TestMoreThanAPage(t *testing.T) {
+func TestListAndExportBeyondMaxPageSize(t *testing.T) {
 	const many = 50_001
 	path := filepath.Join(t.TempDir(), "pharos.db")
 	db, err := persistence.Open(path)
@@ -47,7 +47,7 @@ func TestMoreThanAPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := centreOn(t, db)
+	s := newServiceOn(t, db)
 	if listed, err := s.OfNamespace(t.Context(), ""); err != nil || len(listed) != many {
 		t.Errorf("%d configs of the namespace are listed: %v", len(listed), err)
 	}
@@ -56,7 +56,7 @@ func TestMoreThanAPage(t *testing.T) {
 		t.Errorf("%d configs are exported: %v", asked, err)
 	}
 	var file bytes.Buffer
-	save(t, s, &file, config.Export{DataID: "d1"}, true)
+	exportArchive(t, s, &file, config.Export{DataID: "d1"}, true)
 	z, err := zip.NewReader(bytes.NewReader(file.Bytes()), int64(file.Len()))
 	if err != nil {
 		t.Fatal(err)
@@ -69,13 +69,13 @@ func TestMoreThanAPage(t *testing.T) {
 
 // declaredEntry is an archive entry that declares a size but has no content, so extracting it
 // fails.
-type claim struct {
+type declaredEntry struct {
 	name    string
 	bytes   uint64
 	comment string
 }
 
-func claims(t *testing.T, all ...claim) []byte {
+func archiveDeclaring(t *testing.T, all ...declaredEntry) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
@@ -99,23 +99,23 @@ func claims(t *testing.T, all ...claim) []byte {
 
 // TestArchiveSizeLimits checks that an oversized archive is rejected from its directory alone, with
 // the limit in the message, and that large archives within the limits are imported.
-func TestArchivesOverABound(t *testing.T) {
-	repeated := func(n int, c claim) []claim { return slices.Repeat([]claim{c}, n) }
+func TestArchiveSizeLimits(t *testing.T) {
+	repeated := func(n int, c declaredEntry) []declaredEntry { return slices.Repeat([]declaredEntry{c}, n) }
 	for want, file := range map[string][]byte{
-		"g/a is 50000000 bytes, but a config file is limited to 41943040 bytes": claims(t, claim{name: "g/a", bytes: 50_000_000}),
-		"larger than 8 GB when extracted":                                       claims(t, repeated(300, claim{name: "g/a", bytes: 30 << 20})...),
-		"archive's metadata is 200000000 bytes":                                 claims(t, claim{name: ".metadata.yml", bytes: 200_000_000}),
-		"file index is larger than 48 MB":                                       claims(t, repeated(800, claim{name: "g/a", comment: strings.Repeat("x", 65_535)})...),
+		"g/a is 50000000 bytes, but a config file is limited to 41943040 bytes": archiveDeclaring(t, declaredEntry{name: "g/a", bytes: 50_000_000}),
+		"larger than 8 GB when extracted":                                       archiveDeclaring(t, repeated(300, declaredEntry{name: "g/a", bytes: 30 << 20})...),
+		"archive's metadata is 200000000 bytes":                                 archiveDeclaring(t, declaredEntry{name: ".metadata.yml", bytes: 200_000_000}),
+		"file index is larger than 48 MB":                                       archiveDeclaring(t, repeated(800, declaredEntry{name: "g/a", comment: strings.Repeat("x", 65_535)})...),
 	} {
-		if _, err := load(t.Context(), centre(t, unwritten), file, config.Abort, may); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := importArchive(t.Context(), newService(t, discardWrites), file, config.Abort, allowAll); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
 	for name, file := range map[string][]byte{
-		"many entries":         claims(t, repeated(50_001, claim{name: "top"})...),
+		"many entries":         archiveDeclaring(t, repeated(50_001, declaredEntry{name: "top"})...),
 		"what compresses well": archive(t, entry{"g/a", strings.Repeat("x", 10<<20)}),
 	} {
-		if got, err := load(t.Context(), centre(t, unwritten), file, config.Abort, may); err != nil || got.Succeeded != 1 {
+		if got, err := importArchive(t.Context(), newService(t, discardWrites), file, config.Abort, allowAll); err != nil || got.Succeeded != 1 {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -123,8 +123,8 @@ func TestArchivesOverABound(t *testing.T) {
 
 // TestPreviewMemoryIsBounded checks that an import preview holds only one config's content at a
 // time.
-func TestPreviewOfMuch(t *testing.T) {
-	s, all := centre(t), make([]entry, 8)
+func TestPreviewMemoryIsBounded(t *testing.T) {
+	s, all := newService(t), make([]entry, 8)
 	for i := range all {
 		all[i] = entry{"g/" + string(rune('a'+i)), strings.Repeat("x", 4<<20)}
 	}
@@ -137,7 +137,7 @@ func TestPreviewOfMuch(t *testing.T) {
 		return m.HeapAlloc
 	}
 	before, seen := used(), 0
-	_, err := s.PlanImport(t.Context(), "", bytes.NewReader(file), may, func(*config.Planned) {
+	_, err := s.PlanImport(t.Context(), "", bytes.NewReader(file), allowAll, func(*config.Planned) {
 		if seen++; seen == len(all) {
 			if now := used(); now > before+16<<20 {
 				t.Errorf("%d MB are in memory", (now-before)>>20)
@@ -153,11 +153,11 @@ func TestPreviewOfMuch(t *testing.T) {
 // concurrently.
 func TestPreviewsShareMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, file := centre(t), claims(t, claim{name: "g/large", bytes: 40 << 20}) // reserves three times this size
+		s, file := newService(t), archiveDeclaring(t, declaredEntry{name: "g/large", bytes: 40 << 20}) // reserves three times this size
 		preview := func(tell func(*config.Planned)) error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			_, err := s.PlanImport(ctx, "", bytes.NewReader(file), may, tell)
+			_, err := s.PlanImport(ctx, "", bytes.NewReader(file), allowAll, tell)
 			return err
 		}
 		release := make(chan struct{})

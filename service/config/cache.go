@@ -9,53 +9,53 @@ import (
 
 // numShards is the number of cache shards, a power of two. A write blocks only the readers of its
 // shard.
-const shards = 64
+const numShards = 64
 
 // Cache holds the metadata and the listeners of every config. Only commits and reloads update it,
 // so it never shows data that was not stored. Listening and listing use only this cache; config
 // content is in a separate contentCache.
 type Cache struct {
 	seed   maphash.Seed
-	shards [shards]shard
+	shards [numShards]shard
 	lags   *Lags
-	places places
+	labels labelResolver
 	index  *index
 
-	switches atomic.Pointer[Switches] // parsed from the switch config
-	changed  []func(Key)              // callbacks registered with OnChange
-	replaced func(was, now *Item)     // called after each update; may be nil
+	switches  atomic.Pointer[Switches] // parsed from the switch config
+	onChange  []func(Key)              // callbacks registered with OnChange
+	onReplace func(was, now *Item)     // called after each update; may be nil
 }
 
 // OnChange registers fn to be called with the key of each changed config. fn must not block. Call
 // OnChange before the first change.
-func (c *Cache) OnChange(fn func(Key)) { c.changed = append(c.changed, fn) }
+func (c *Cache) OnChange(fn func(Key)) { c.onChange = append(c.onChange, fn) }
 
 type shard struct {
-	clients *clients // shared by all shards
+	clients *clientCounter // shared by all shards
 
 	mu       sync.RWMutex // guards the following fields and all fields of the entries
 	entries  map[Key]*entry
 	grayed   map[*entry]struct{}          // entries with gray copies
 	watched  []*entry                     // entries with waiters
-	digested func(k Key, was, now uint64) // set by FollowDigests; may be nil
+	onDigest func(k Key, was, now uint64) // set by FollowDigests; may be nil
 	_        [48]byte                     // padding against false sharing
 }
 
 // entry is the cache slot of a config that exists or has waiters.
 type entry struct {
-	key   Key
-	shard *shard
-	item  *Item   // nil if the config does not exist
-	first *Waiter // head of the waiter list, newest first
-	place int     // index in shard.watched; valid while there are waiters
+	key          Key
+	shard        *shard
+	item         *Item   // nil if the config does not exist
+	firstWaiter  *Waiter // head of the waiter list, newest first
+	watchedIndex int     // index in shard.watched; valid while there are waiters
 }
 
 // NewCache returns an empty cache.
 func NewCache() *Cache {
 	c := &Cache{seed: maphash.MakeSeed(), lags: newLags(), index: newIndex()}
 	c.switches.Store(defaultSwitches())
-	c.places.stale = make(chan struct{}, 1)
-	all := &clients{waiters: map[any]int{}}
+	c.labels.stale = make(chan struct{}, 1)
+	all := &clientCounter{waiters: map[any]int{}}
 	for i := range c.shards {
 		c.shards[i].clients = all
 		c.shards[i].entries, c.shards[i].grayed = map[Key]*entry{}, map[*entry]struct{}{}
@@ -64,7 +64,7 @@ func NewCache() *Cache {
 }
 
 func (c *Cache) shard(k Key) *shard {
-	return &c.shards[maphash.Comparable(c.seed, k)%shards]
+	return &c.shards[maphash.Comparable(c.seed, k)%numShards]
 }
 
 // Get returns the cached state of a config, or nil if the config does not exist.
@@ -94,7 +94,7 @@ func (c *Cache) Keys(match func(Key) bool) (keys []Key) {
 
 // forEach calls fn for the entry of every existing config, with the entry's shard locked for
 // reading.
-func (c *Cache) each(fn func(*entry)) {
+func (c *Cache) forEach(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.RLock()
@@ -108,7 +108,7 @@ func (c *Cache) each(fn func(*entry)) {
 }
 
 // forEachGrayed is like forEach, but visits only entries with gray copies.
-func (c *Cache) eachGrayed(fn func(*entry)) {
+func (c *Cache) forEachGrayed(fn func(*entry)) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.RLock()
@@ -132,56 +132,56 @@ func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 	}
 	it, wake := change(old)
 	if k.DataID == switchDataID {
-		c.turn(old, it) // under the lock, so in commit order and before any notification
+		c.updateSwitches(old, it) // under the lock, so in commit order and before any notification
 	}
 	if e == nil && it != nil {
-		e = s.make(k)
+		e = s.addEntry(k)
 	}
 	var woken []Listener
 	if e != nil {
 		e.item = it
-		c.record(e, old)
+		c.updateIndexes(e, old)
 		if wake {
-			woken = c.wake(e, old)
+			woken = c.listenersToNotify(e, old)
 		}
-		e.drop()
+		e.removeIfUnused()
 	}
 	s.mu.Unlock()
 	for _, l := range woken {
 		l.Changed(&e.key)
 	}
-	if c.replaced != nil {
-		c.replaced(old, it)
+	if c.onReplace != nil {
+		c.onReplace(old, it)
 	}
-	for _, fn := range c.changed {
+	for _, fn := range c.onChange {
 		fn(k)
 	}
 }
 
 // updateIndexes updates the derived data after e.item replaced old. The caller holds the shard
 // lock.
-func (c *Cache) record(e *entry, was *Item) {
-	if e.item == was {
+func (c *Cache) updateIndexes(e *entry, old *Item) {
+	if e.item == old {
 		return
 	}
-	c.index.replace(&e.key, was, e.item)
+	c.index.replace(&e.key, old, e.item)
 	if e.item != nil && len(e.item.grays) > 0 {
 		e.shard.grayed[e] = struct{}{}
 	} else {
 		delete(e.shard.grayed, e)
 	}
-	if e.shard.digested != nil {
-		e.shard.digested(e.key, was.digest(), e.item.digest())
+	if e.shard.onDigest != nil {
+		e.shard.onDigest(e.key, old.digest(), e.item.digest())
 	}
-	if was.audience() != e.item.audience() {
-		c.places.wake()
+	if old.audience() != e.item.audience() {
+		c.labels.requestRescan()
 	}
 }
 
 // addEntry adds an empty entry for k. It copies the key's strings, which could otherwise keep a
 // whole request in memory, and interns the namespace and group.
-func (s *shard) make(k Key) *entry {
-	k = Key{Tenant: word(k.Tenant), Group: word(k.Group), DataID: strings.Clone(k.DataID)}
+func (s *shard) addEntry(k Key) *entry {
+	k = Key{Tenant: intern(k.Tenant), Group: intern(k.Group), DataID: strings.Clone(k.DataID)}
 	e := &entry{key: k, shard: s}
 	s.entries[k] = e
 	return e
@@ -189,8 +189,8 @@ func (s *shard) make(k Key) *entry {
 
 // removeIfUnused removes an entry that has neither a config nor waiters. The caller holds the shard
 // lock.
-func (e *entry) drop() {
-	if e.item == nil && e.first == nil {
+func (e *entry) removeIfUnused() {
+	if e.item == nil && e.firstWaiter == nil {
 		delete(e.shard.entries, e.key)
 	}
 }
@@ -212,8 +212,8 @@ func (c *Cache) removeFormal(k Key) {
 // setGray adds or replaces a gray copy.
 func (c *Cache) setGray(k Key, g gray) {
 	c.update(k, func(it *Item) (*Item, bool) {
-		old, was := it.grayNamed(g.Gray)
-		same := old != nil && old.MD5 == g.MD5 && was == g.source
+		old, oldRule := it.grayNamed(g.Gray)
+		same := old != nil && old.MD5 == g.MD5 && oldRule == g.storedRule
 		return it.withGray(g), !same
 	})
 }
@@ -227,12 +227,12 @@ func (c *Cache) removeGray(k Key, name string) {
 }
 
 // compareAndSwap replaces the item of k with n if it is still old, and reports whether it did.
-func (c *Cache) swap(k Key, was, n *Item) (done bool) {
+func (c *Cache) compareAndSwap(k Key, old, n *Item) (done bool) {
 	c.update(k, func(now *Item) (*Item, bool) {
-		if done = now == was; !done {
+		if done = now == old; !done {
 			return now, false
 		}
-		return n, !sameContent(was, n)
+		return n, !sameContent(old, n)
 	})
 	return done
 }
@@ -240,13 +240,13 @@ func (c *Cache) swap(k Key, was, n *Item) (done bool) {
 // snapshot returns the current item of every config.
 func (c *Cache) snapshot() map[Key]*Item {
 	m := make(map[Key]*Item, c.Len())
-	c.each(func(e *entry) { m[e.key] = e.item })
+	c.forEach(func(e *entry) { m[e.key] = e.item })
 	return m
 }
 
 // GrayOnly returns the configs that have gray copies, but no formal one.
 func (c *Cache) GrayOnly() (all []Key) {
-	c.eachGrayed(func(e *entry) {
+	c.forEachGrayed(func(e *entry) {
 		if e.item.Formal == nil {
 			all = append(all, e.key)
 		}

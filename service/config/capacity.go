@@ -32,11 +32,11 @@ func (s *Service) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error
 	if err != nil || c == nil {
 		return c, service.Stored(err)
 	}
-	s.fill(c, of)
+	s.fillDefaultLimits(c, of)
 	return c, nil
 }
 
-func (s *Service) fill(c *Capacity, of CapacityOf) {
+func (s *Service) fillDefaultLimits(c *Capacity, of CapacityOf) {
 	quota := s.o.Quotas.Group
 	switch {
 	case of.Tenant:
@@ -71,10 +71,10 @@ func (s *Service) InitCapacity(ctx context.Context) error {
 
 // recountUsage corrects the usage counters. A recount in the database blocks writers, so it is
 // skipped if the counters already match the cache.
-func (s *Service) recount(ctx context.Context) error {
-	if s.whole() {
+func (s *Service) recountUsage(ctx context.Context) error {
+	if s.isCacheComplete() {
 		usages, err := s.db.Usages(ctx)
-		if err != nil || s.agrees(usages) {
+		if err != nil || s.usageMatchesCache(usages) {
 			return err
 		}
 	}
@@ -83,7 +83,7 @@ func (s *Service) recount(ctx context.Context) error {
 }
 
 // usageMatchesCache reports whether every usage counter equals the number of cached configs.
-func (s *Service) agrees(usages map[CapacityOf]int64) bool {
+func (s *Service) usageMatchesCache(usages map[CapacityOf]int64) bool {
 	for of, usage := range usages {
 		if int64(s.countConfigs(of)) != usage {
 			return false
@@ -100,7 +100,7 @@ func (s *Service) countConfigs(of CapacityOf) int {
 	case of.Name == "":
 		return s.cache.counts(nil).Total
 	default:
-		return s.cache.inGroup(of.Name)
+		return s.cache.countInGroup(of.Name)
 	}
 }
 

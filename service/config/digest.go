@@ -15,7 +15,7 @@ func (it *Item) digest() uint64 {
 	}
 	for i := range it.grays { // the order determines which rule wins
 		write(it.grays[i].Gray)
-		write(it.grays[i].source)
+		write(it.grays[i].storedRule)
 		write(it.grays[i].MD5)
 	}
 	return max(h.Sum64(), 1)
@@ -25,7 +25,7 @@ func (it *Item) digest() uint64 {
 // must be fast, because it blocks writers.
 func (c *Cache) Digests(yield func(Key, uint64) bool) {
 	more := true
-	c.each(func(e *entry) {
+	c.forEach(func(e *entry) {
 		if more {
 			more = yield(e.key, e.item.digest())
 		}
@@ -35,11 +35,11 @@ func (c *Cache) Digests(yield func(Key, uint64) bool) {
 // FollowDigests calls changed for every existing config, as if it were just created, and then for
 // every change. A missing config has the digest 0. changed runs under a shard lock, concurrently
 // for different shards. A second call replaces the first callback.
-func (c *Cache) FollowDigests(changed func(k Key, was, now uint64)) {
+func (c *Cache) FollowDigests(changed func(k Key, old, now uint64)) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		s.digested = changed
+		s.onDigest = changed
 		for k, e := range s.entries {
 			changed(k, 0, e.item.digest())
 		}

@@ -9,10 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-const markUTF8 = "\xef\xbb\xbf"
+const utf8BOM = "\xef\xbb\xbf"
 
 // decodeText decodes a file to a string. Its error message is worded to follow the file name.
-func textOf(b []byte) (string, error) {
+func decodeText(b []byte) (string, error) {
 	text, err := textfile.Text("", b)
 	if f, ok := errors.AsType[textfile.Fault](err); ok {
 		return "", fmt.Errorf("%s (see line %d)", strings.TrimPrefix(f.Cause, "the file "), f.Line)
@@ -22,7 +22,7 @@ func textOf(b []byte) (string, error) {
 
 // encodingProblem describes why s is not UTF-8 text, including its probable encoding. It returns ""
 // for valid text.
-func notUTF8(s string) string {
+func encodingProblem(s string) string {
 	if utf8.ValidString(s) && !strings.Contains(s, "\x00") { // the common case avoids copying s
 		return ""
 	}

@@ -82,24 +82,24 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 	if err := CheckTag(p.Tag); err != nil {
 		return nil, err
 	}
-	was, err := s.Detail(ctx, p.Key)
+	old, err := s.Detail(ctx, p.Key)
 	if err != nil {
 		return nil, err
 	}
 	if gray != "" {
-		if err := s.prepareGray(ctx, &p, was); err != nil {
+		if err := s.prepareGray(ctx, &p, old); err != nil {
 			return nil, err
 		}
 	}
 	switch expect {
 	case ExpectAny:
 	case ExpectAbsent:
-		if gray != "" && s.MD5(p.Key, gray) != "" || gray == "" && was != nil {
+		if gray != "" && s.MD5(p.Key, gray) != "" || gray == "" && old != nil {
 			return nil, s.Overtaken(ctx, p.Key, gray)
 		}
 		p.Absent = true
 	default:
-		if s.MD5(p.Key, gray) == "" && (gray != "" || was == nil) {
+		if s.MD5(p.Key, gray) == "" && (gray != "" || old == nil) {
 			return nil, s.Overtaken(ctx, p.Key, gray)
 		}
 		p.CASMD5, p.Present = expect, true
@@ -111,12 +111,12 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 	if err != nil {
 		return nil, err
 	}
-	return s.published(ctx, p.Key, gray)
+	return s.publishResult(ctx, p.Key, gray)
 }
 
 // prepareGray validates the publish of a gray copy and fills in its defaults. formal may be nil.
 func (s *Service) prepareGray(ctx context.Context, p *Publish, formal *Row) (err error) {
-	if !blank(p.BetaIPs) {
+	if !isBlank(p.BetaIPs) {
 		if p.BetaIPs, err = checkAudience(p.BetaIPs); err != nil {
 			return err
 		}
@@ -131,7 +131,7 @@ func (s *Service) prepareGray(ctx context.Context, p *Publish, formal *Row) (err
 	return nil
 }
 
-func (s *Service) published(ctx context.Context, k Key, gray string) (*Published, error) {
+func (s *Service) publishResult(ctx context.Context, k Key, gray string) (*Published, error) {
 	r, err := s.Detail(ctx, k)
 	if err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string,
 	case seen != "" && seen != g.MD5:
 		return nil, s.Overtaken(ctx, k, name)
 	}
-	if expect, err = s.promotable(ctx, g, expect); err != nil {
+	if expect, err = s.checkPromotion(ctx, g, expect); err != nil {
 		return nil, err
 	}
 	out, err := s.PublishExpecting(ctx, Publish{Key: k, Content: g.Content, EncryptedKey: g.EncryptedDataKey, By: by}, expect)
@@ -199,16 +199,16 @@ func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string,
 // Restore republishes the version of a config with history ID nid. expect is as in
 // PublishExpecting.
 func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, by Author) (*Published, error) {
-	h, err := s.found(ctx, k, nid)
+	h, err := s.requireVersion(ctx, k, nid)
 	if err != nil {
 		return nil, err
 	}
-	v, err := s.madeBy(ctx, h)
+	v, err := s.versionOf(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 	p := Publish{Key: k, Content: v.Content, EncryptedKey: v.EncryptedKey, By: by}
-	n := notedIn(v.ExtInfo)
+	n := parseExtInfo(v.ExtInfo)
 	p.Type = n.Type
 	if s.Copy(k, "") == nil { // the config was deleted, so restore its metadata too
 		p.AppName, p.Tags, p.Desc, p.Use, p.Effect, p.Schema = &h.AppName, n.Tags, n.Desc, n.Use, n.Effect, n.Schema
@@ -217,7 +217,7 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 }
 
 // versionOf returns the content that the change in h published or, for a removal, removed.
-func (s *Service) madeBy(ctx context.Context, h *HistoryRow) (*After, error) {
+func (s *Service) versionOf(ctx context.Context, h *HistoryRow) (*After, error) {
 	if strings.TrimSpace(h.Op) != "U" {
 		return &After{MD5: h.MD5, Content: h.Content, EncryptedKey: h.EncryptedDataKey, ExtInfo: h.ExtInfo}, nil
 	}

@@ -16,7 +16,7 @@ func (it *Item) Candidates(v Viewer) []Candidate {
 	out := make([]Candidate, len(it.grays))
 	for i := range it.grays {
 		g := &it.grays[i]
-		out[i] = Candidate{g.Copy, g.source, g.matches(v)}
+		out[i] = Candidate{g.Copy, g.storedRule, g.matches(v)}
 	}
 	return out
 }

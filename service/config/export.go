@@ -54,13 +54,13 @@ func (s *Service) Export(ctx context.Context, e Export, may Permit) (*Exported, 
 // the metadata. If shown is nil, content is written unchanged.
 func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {
 	z := zip.NewWriter(w)
-	name, describe := metaV1, describeV1
+	name, describe := metaV1, writeMetadataV1
 	var meta strings.Builder
 	if v2 {
-		name, describe = metaV2, describeV2
+		name, describe = metaV2, writeMetadataV2
 		meta.WriteString("metadata:\n")
 	}
-	none := meta.Len()
+	headerLen := meta.Len()
 	err := x.service.db.EachConfig(ctx, x.ids, func(r *Row) error {
 		if r.Err != nil {
 			return r.Err
@@ -70,16 +70,16 @@ func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Show
 		if shown != nil {
 			content = shown(r.ConfigKey, content)
 		}
-		if strings.HasPrefix(content, markUTF8) {
-			content = markUTF8 + content // an import strips one byte order mark
+		if strings.HasPrefix(content, utf8BOM) {
+			content = utf8BOM + content // an import strips one byte order mark
 		}
-		return addEntry(z, spelled(r.Group)+"/"+spelled(r.DataID), content)
+		return addEntry(z, escapeEntryName(r.Group)+"/"+escapeEntryName(r.DataID), content)
 	})
 	if err != nil {
 		return service.Stored(err)
 	}
 	text := meta.String()
-	if v2 && len(text) == none {
+	if v2 && len(text) == headerLen {
 		text = "metadata: []\n"
 	}
 	if text != "" {
@@ -103,18 +103,18 @@ func addEntry(z *zip.Writer, name, content string) error {
 // writes them too.
 func metaOf(r *Row) metaItem {
 	m := metaItem{
-		AppName: &r.AppName, Desc: r.Desc, Type: r.Type, Tags: filled(r.Tags), Key: filled(&r.EncryptedDataKey), Use: filled(r.Use),
-		Effect: filled(r.Effect), Schema: filled(r.Schema), DataID: r.DataID, Group: r.Group,
+		AppName: &r.AppName, Desc: r.Desc, Type: r.Type, Tags: nonBlank(r.Tags), Key: nonBlank(&r.EncryptedDataKey), Use: nonBlank(r.Use),
+		Effect: nonBlank(r.Effect), Schema: nonBlank(r.Schema), DataID: r.DataID, Group: r.Group,
 	}
-	if filled(m.Type) == nil { // Nacos rejects metadata without a type
-		m.Type = new(typeOf(r.DataID))
+	if nonBlank(m.Type) == nil { // Nacos rejects metadata without a type
+		m.Type = new(typeFromExtension(r.DataID))
 	}
 	return m
 }
 
 // nonBlank returns s, or nil if s is nil or blank.
-func filled(s *string) *string {
-	if s == nil || blank(*s) {
+func nonBlank(s *string) *string {
+	if s == nil || isBlank(*s) {
 		return nil
 	}
 	return s
@@ -122,19 +122,19 @@ func filled(s *string) *string {
 
 // writeMetadataV1 writes a config's metadata in the v1 format. The application name is written as
 // Nacos does. Other values are URL-encoded, because a line may contain only one equals sign.
-func describeV1(b *strings.Builder, r *Row) {
-	name, m := lineName(r.Group, r.DataID), metaOf(r)
+func writeMetadataV1(b *strings.Builder, r *Row) {
+	name, m := metaKeyPrefix(r.Group, r.DataID), metaOf(r)
 	if !strings.ContainsAny(r.AppName, "=\r\n") {
-		if !blank(r.AppName) {
+		if !isBlank(r.AppName) {
 			b.WriteString(name + "app=" + r.AppName + "\r\n")
 		}
 		m.AppName = nil
 	}
-	if *m.Type == typeOf(r.DataID) && !isStray(r.Group+"/"+r.DataID) { // a stray-looking name is imported only if it has metadata
+	if *m.Type == typeFromExtension(r.DataID) && !isStray(r.Group+"/"+r.DataID) { // a stray-looking name is imported only if it has metadata
 		m.Type = nil
 	}
-	for _, f := range m.fields() {
-		if v := filled(*f.value); v != nil {
+	for _, f := range m.optionalFields() {
+		if v := nonBlank(*f.value); v != nil {
 			b.WriteString(name + f.name + "=" + url.QueryEscape(*v) + "\r\n")
 		}
 	}
@@ -142,20 +142,20 @@ func describeV1(b *strings.Builder, r *Row) {
 
 // writeMetadataV2 writes a config's metadata as a YAML list item in block style, omitting unset
 // fields.
-func describeV2(b *strings.Builder, r *Row) {
+func writeMetadataV2(b *strings.Builder, r *Row) {
 	m := metaOf(r)
 	mark := "- "
-	for _, f := range m.all() {
+	for _, f := range m.allFields() {
 		if *f.value != nil {
-			b.WriteString(mark + f.name + ": " + scalar(**f.value) + "\n")
+			b.WriteString(mark + f.name + ": " + yamlScalar(**f.value) + "\n")
 			mark = "  "
 		}
 	}
 }
 
 // yamlScalar formats s as a YAML scalar, with quotes unless it is safe without them.
-func scalar(s string) string {
-	if plain(s) {
+func yamlScalar(s string) string {
+	if isPlainScalar(s) {
 		return s
 	}
 	if strings.ContainsFunc(s, func(r rune) bool {
@@ -168,7 +168,7 @@ func scalar(s string) string {
 
 // isPlainScalar conservatively reports whether s needs no quotes in YAML: it starts with a letter,
 // has only simple characters, and is not a YAML keyword.
-func plain(s string) bool {
+func isPlainScalar(s string) bool {
 	if s == "" || strings.HasSuffix(s, " ") {
 		return false
 	}

@@ -23,11 +23,11 @@ const (
 type facet struct {
 	tenant, value string
 	column        Column
-	everywhere    bool // the total over all namespaces; tenant is empty
+	allTenants    bool // the total over all namespaces; tenant is empty
 }
 
 // facetCount is a facet with the number of configs that have it.
-type rank struct {
+type facetCount struct {
 	facet
 
 	count int
@@ -36,26 +36,26 @@ type rank struct {
 // facets counts the configs that have each facet. It is guarded by index.mu.
 type facets struct {
 	counts map[facet]int
-	ranks  *btree.BTreeG[rank] // built on first use, to speed up startup
+	ranks  *btree.BTreeG[facetCount] // built on first use, to speed up startup
 }
 
 // replace updates the counts after a config changed.
-func (f *facets) replace(was, now Found) {
-	if was.Item.listed() && now.Item.listed() && was.Item.Formal.Type == now.Item.Formal.Type &&
-		was.About().AppName == now.About().AppName && was.About().Tags == now.About().Tags {
+func (f *facets) replace(old, now Found) {
+	if old.Item.isListed() && now.Item.isListed() && old.Item.Formal.Type == now.Item.Formal.Type &&
+		old.About().AppName == now.About().AppName && old.About().Tags == now.About().Tags {
 		return
 	}
-	f.count(was, -1)
+	f.count(old, -1)
 	f.count(now, 1)
 }
 
-func (f *facets) count(x Found, by int) {
-	if !x.Item.listed() {
+func (f *facets) count(x Found, delta int) {
+	if !x.Item.isListed() {
 		return
 	}
 	add := func(c Column, value string) {
-		f.add(facet{x.Key.Tenant, value, c, false}, by)
-		f.add(facet{"", value, c, true}, by)
+		f.add(facet{x.Key.Tenant, value, c, false}, delta)
+		f.add(facet{"", value, c, true}, delta)
 	}
 	about := x.About()
 	add(ColumnGroup, x.Key.Group)
@@ -70,30 +70,30 @@ func (f *facets) count(x Found, by int) {
 	}
 }
 
-func (f *facets) add(k facet, by int) {
-	n := f.counts[k] + by
+func (f *facets) add(k facet, delta int) {
+	n := f.counts[k] + delta
 	if f.counts[k] = n; n == 0 {
 		delete(f.counts, k)
 	}
 	if f.ranks == nil {
 		return
 	}
-	if f.ranks.Delete(rank{k, n - by}); n > 0 {
-		f.ranks.ReplaceOrInsert(rank{k, n})
+	if f.ranks.Delete(facetCount{k, n - delta}); n > 0 {
+		f.ranks.ReplaceOrInsert(facetCount{k, n})
 	}
 }
 
 // ranked returns the facets sorted by namespace, column and descending count.
-func (f *facets) ranked() *btree.BTreeG[rank] {
+func (f *facets) ranked() *btree.BTreeG[facetCount] {
 	if f.ranks == nil {
-		f.ranks = btree.NewG(degree, func(a, b rank) bool {
-			if a.everywhere != b.everywhere {
-				return a.everywhere
+		f.ranks = btree.NewG(btreeDegree, func(a, b facetCount) bool {
+			if a.allTenants != b.allTenants {
+				return a.allTenants
 			}
 			return cmp.Or(strings.Compare(a.tenant, b.tenant), cmp.Compare(a.column, b.column), cmp.Compare(b.count, a.count), strings.Compare(a.value, b.value)) < 0
 		})
 		for k, n := range f.counts {
-			f.ranks.ReplaceOrInsert(rank{k, n})
+			f.ranks.ReplaceOrInsert(facetCount{k, n})
 		}
 	}
 	return f.ranks
@@ -102,16 +102,16 @@ func (f *facets) ranked() *btree.BTreeG[rank] {
 // Frequent calls yield with each value of a column and its config count, most frequent first, until
 // yield returns false. A nil tenant means all namespaces. yield runs with the index locked.
 func (c *Cache) Frequent(tenant *string, column Column, yield func(value string, configs int) bool) {
-	first := rank{facet{deref(tenant), "", column, tenant == nil}, math.MaxInt}
+	first := facetCount{facet{deref(tenant), "", column, tenant == nil}, math.MaxInt}
 	c.index.mu.Lock()
 	defer c.index.mu.Unlock()
-	c.index.facets.ranked().AscendGreaterOrEqual(first, func(r rank) bool {
-		return r.everywhere == first.everywhere && r.tenant == first.tenant && r.column == column && yield(r.value, r.count)
+	c.index.facets.ranked().AscendGreaterOrEqual(first, func(r facetCount) bool {
+		return r.allTenants == first.allTenants && r.tenant == first.tenant && r.column == column && yield(r.value, r.count)
 	})
 }
 
 // countInGroup returns the number of configs in a group of the public namespace.
-func (c *Cache) inGroup(group string) int {
+func (c *Cache) countInGroup(group string) int {
 	c.index.mu.Lock()
 	defer c.index.mu.Unlock()
 	return c.index.facets.counts[facet{value: group, column: ColumnGroup}]

@@ -14,31 +14,31 @@ import (
 // finder evaluates a Search in memory. Its results match those of the embedded database, including
 // order and duplicate rows.
 type finder struct {
-	q                       Search
-	tenant, dataID, group   *service.Pattern // nil in an exact search
-	detail                  func([]byte) bool
-	tags                    []service.Pattern
-	app                     string
-	wanted                  []string // tags to match exactly
-	anyDataID, anyGroup, of bool
+	q                                 Search
+	tenant, dataID, group             *service.Pattern // nil in an exact search
+	matchContent                      func([]byte) bool
+	tags                              []service.Pattern
+	app                               string
+	exactTags                         []string // tags to match exactly
+	anyDataID, anyGroup, singleTenant bool
 }
 
 func newFinder(q Search) *finder {
-	f := &finder{q: q, anyDataID: q.DataID == "", anyGroup: q.Group == "", app: bare(q.AppName), of: !q.Blur || !strings.Contains(q.Tenant, "*")}
+	f := &finder{q: q, anyDataID: q.DataID == "", anyGroup: q.Group == "", app: trimTrailingSpaces(q.AppName), singleTenant: !q.Blur || !strings.Contains(q.Tenant, "*")}
 	if q.Blur {
 		f.tenant, f.dataID, f.group = new(service.NewPattern(q.Tenant)), new(service.NewPattern(q.DataID)), new(service.NewPattern(q.Group))
 	}
 	if q.Detail != "" {
-		f.detail = func(content []byte) bool { return string(content) == q.Detail }
+		f.matchContent = func(content []byte) bool { return string(content) == q.Detail }
 		if q.Blur {
-			f.detail = service.NewPattern("*" + q.Detail + "*").MatchBytes
+			f.matchContent = service.NewPattern("*" + q.Detail + "*").MatchBytes
 		}
 	}
 	for _, t := range q.Tags {
 		if q.TagPatterns {
 			f.tags = append(f.tags, service.NewPattern(t))
 		} else {
-			f.wanted = append(f.wanted, bare(t))
+			f.exactTags = append(f.exactTags, trimTrailingSpaces(t))
 		}
 	}
 	return f
@@ -46,31 +46,31 @@ func newFinder(q Search) *finder {
 
 // trimTrailingSpaces removes trailing spaces, which are ignored when comparing application names
 // and tags.
-func bare(s string) string { return strings.TrimRight(s, " ") }
+func trimTrailingSpaces(s string) string { return strings.TrimRight(s, " ") }
 
 // countMatches returns how many result rows x produces, ignoring the content filter. It is 0 or 1,
 // except that an exact tag search produces one row per matching tag.
-func (f *finder) times(x Found) int {
+func (f *finder) countMatches(x Found) int {
 	k, c := x.Key, x.Item.Formal
 	switch {
-	case !f.of && !f.tenant.Match(k.Tenant),
-		!f.anyDataID && !named(f.dataID, f.q.DataID, k.DataID),
-		!f.anyGroup && !named(f.group, f.q.Group, k.Group),
-		f.q.AppName != "" && bare(c.About.AppName) != f.app,
+	case !f.singleTenant && !f.tenant.Match(k.Tenant),
+		!f.anyDataID && !matchName(f.dataID, f.q.DataID, k.DataID),
+		!f.anyGroup && !matchName(f.group, f.q.Group, k.Group),
+		f.q.AppName != "" && trimTrailingSpaces(c.About.AppName) != f.app,
 		len(f.q.Types) > 0 && (!c.About.Typed || !slices.Contains(f.q.Types, c.Type)):
 		return 0
 	}
-	return f.tagged(c.About.Tags)
+	return f.countTagMatches(c.About.Tags)
 }
 
-func named(p *service.Pattern, want, name string) bool {
+func matchName(p *service.Pattern, want, name string) bool {
 	if p == nil {
 		return name == want
 	}
 	return p.Match(name)
 }
 
-func (f *finder) tagged(tags string) int {
+func (f *finder) countTagMatches(tags string) int {
 	if len(f.q.Tags) == 0 {
 		return 1
 	}
@@ -83,7 +83,7 @@ func (f *finder) tagged(tags string) int {
 			if slices.ContainsFunc(f.tags, func(p service.Pattern) bool { return p.Match(t) }) {
 				return 1
 			}
-		} else if slices.Contains(f.wanted, bare(t)) {
+		} else if slices.Contains(f.exactTags, trimTrailingSpaces(t)) {
 			n++
 		}
 	}
@@ -91,17 +91,17 @@ func (f *finder) tagged(tags string) int {
 }
 
 // matchesAll reports whether the search returns every config in its namespace exactly once.
-func (f *finder) all() bool {
+func (f *finder) matchesAll() bool {
 	open := func(none bool, p *service.Pattern) bool { return none || p != nil && p.MatchesAll() }
-	return open(f.anyDataID, f.dataID) && open(f.anyGroup, f.group) && f.q.AppName == "" && len(f.q.Types)+len(f.q.Tags) == 0 && f.detail == nil
+	return open(f.anyDataID, f.dataID) && open(f.anyGroup, f.group) && f.q.AppName == "" && len(f.q.Types)+len(f.q.Tags) == 0 && f.matchContent == nil
 }
 
 // page returns the results in the range [from, to) and the total number of results. all yields the
 // n candidates in ID order.
 func (f *finder) page(all iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
-	each := f.all()
+	each := f.matchesAll()
 	for x := range all {
-		for range f.times(x) {
+		for range f.countMatches(x) {
 			if from <= total && total < to {
 				shown = append(shown, x)
 			}
@@ -116,27 +116,27 @@ func (f *finder) page(all iter.Seq[Found], n int, from, to int64) (shown []Found
 
 // searchCandidates returns the configs that pass the namespace and content filters, in ID order,
 // and their count.
-func (s *Service) candidates(ctx context.Context, f *finder) (all iter.Seq[Found], n int, err error) {
-	if f.of {
+func (s *Service) searchCandidates(ctx context.Context, f *finder) (all iter.Seq[Found], n int, err error) {
+	if f.singleTenant {
 		all, n = s.cache.ByID(&f.q.Tenant)
 	} else {
 		all, n = s.cache.ByID(nil)
 	}
-	if f.of && f.detail == nil {
+	if f.singleTenant && f.matchContent == nil {
 		return all, n, nil
 	}
 	var hits, with []Found
 	for x := range all {
-		if f.times(x) > 0 {
+		if f.countMatches(x) > 0 {
 			hits = append(hits, x)
 		}
 	}
-	if f.detail == nil {
+	if f.matchContent == nil {
 		slices.SortFunc(hits, byID)
 		return slices.Values(hits), len(hits), nil
 	}
 	err = s.EachText(ctx, hits, func(x Found, content []byte) {
-		if f.detail(content) {
+		if f.matchContent(content) {
 			with = append(with, x)
 		}
 	})
@@ -145,9 +145,9 @@ func (s *Service) candidates(ctx context.Context, f *finder) (all iter.Seq[Found
 
 // searchCache runs a search on the cache. It reads content only for the returned page and, with a
 // content filter, for the configs that pass the other filters.
-func (s *Service) find(ctx context.Context, q Search, pageNo, size int) (RowPage, error) {
+func (s *Service) searchCache(ctx context.Context, q Search, pageNo, size int) (RowPage, error) {
 	f := newFinder(q)
-	all, n, err := s.candidates(ctx, f)
+	all, n, err := s.searchCandidates(ctx, f)
 	if err != nil {
 		return RowPage{}, err
 	}
@@ -175,4 +175,4 @@ func byID(a, b Found) int { return cmp.Compare(a.About().ID, b.About().ID) }
 
 // isCacheComplete reports whether the cache lists everything in the database: it has been loaded,
 // and no other program writes to the database.
-func (s *Service) whole() bool { return !s.o.Shared && s.loaded.Load() }
+func (s *Service) isCacheComplete() bool { return !s.o.Shared && s.loaded.Load() }

@@ -20,20 +20,20 @@ import (
 
 // cachedAndUncached returns two services on one database. The first searches its cache. The second
 // has Options.Shared set, so it queries the database.
-func twins(tb testing.TB) (memory, rows *config.Service, db *persistence.DB) {
+func cachedAndUncached(tb testing.TB) (memory, rows *config.Service, db *persistence.DB) {
 	tb.Helper()
 	db, err := persistence.Open(tb.TempDir() + "/pharos.db")
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = db.Close() })
-	memory = centreOn(tb, db)
-	rows = centreOn(tb, db, func(o *config.Options) { o.Shared = true })
+	memory = newServiceOn(tb, db)
+	rows = newServiceOn(tb, db, func(o *config.Options) { o.Shared = true })
 	return memory, rows, db
 }
 
 // listedRow holds the fields of a search result that the tests compare.
-type listed struct {
+type listedRow struct {
 	Key                        config.Key
 	ID                         int64
 	Content, MD5, App, Key2    string
@@ -44,14 +44,14 @@ type listed struct {
 	Desc, User, Tags, TypeText string
 }
 
-func listedOf(p config.RowPage, err error) []listed {
-	out := []listed{{Total: p.Total}}
+func listedRows(p config.RowPage, err error) []listedRow {
+	out := []listedRow{{Total: p.Total}}
 	if err != nil {
 		out[0].Err = err.Error()
 	}
 	for i := range p.Items {
 		r := &p.Items[i]
-		out = append(out, listed{
+		out = append(out, listedRow{
 			Key: r.ConfigKey, ID: r.ID, Content: r.Content, MD5: r.MD5, App: r.AppName, Key2: r.EncryptedDataKey, Type: r.Type, Modified: r.Modified,
 			Desc: text(r.Desc), User: text(r.SrcUser),
 		})
@@ -66,17 +66,17 @@ func text(s *string) string {
 	return *s
 }
 
-func one[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
+func pickOne[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
 // TestCacheSearchMatchesDatabase applies random writes, and compares the results of searching the
 // cache and the database.
-func TestSearchesOfMemoryAreThoseOfTheDatabase(t *testing.T) {
-	memory, rows, db := twins(t)
+func TestCacheSearchMatchesDatabase(t *testing.T) {
+	memory, rows, db := cachedAndUncached(t)
 	r := rand.New(rand.NewPCG(1, 9))
 	names := []string{"app.yaml", "APP.yaml", "app-1.yaml", "a_b", "a%b", "äpp.yaml", "配置.yaml", "app[1].yaml", "a", "app.yaml.bak"}
 	tags := []string{"", "core", "core,eu", "eu,core,x", "x", "Core"}
 	key := func() config.Key {
-		return config.Key{Tenant: one(r, "", "dev", "dev-2", "d_v"), Group: one(r, "G", "g", "DEFAULT_GROUP"), DataID: one(r, names...)}
+		return config.Key{Tenant: pickOne(r, "", "dev", "dev-2", "d_v"), Group: pickOne(r, "G", "g", "DEFAULT_GROUP"), DataID: pickOne(r, names...)}
 	}
 	for range need.Size(200, 400) {
 		k := key()
@@ -91,26 +91,26 @@ func TestSearchesOfMemoryAreThoseOfTheDatabase(t *testing.T) {
 				t.Fatal(err)
 			}
 		case 2:
-			_, err := db.Apply(context.Background(), persistence.UpdateMetadata{ConfigKey: k, Tags: new(one(r, tags...)), Desc: new(one(r, "", "new"))})
+			_, err := db.Apply(context.Background(), persistence.UpdateMetadata{ConfigKey: k, Tags: new(pickOne(r, tags...)), Desc: new(pickOne(r, "", "new"))})
 			if err != nil && memory.MD5(k, "") != "" {
 				t.Fatal(err)
 			}
 		default:
 			// Write directly, because an inherited database may contain keys that the service would
 			// reject.
-			content := one(r, "n: 1", "N: 1\nport: 80%", "a_b *", "内容") + strconv.Itoa(r.IntN(3))
-			p := persistence.PublishConfig{ConfigKey: k, Content: content, MD5: fmt.Sprintf("%032x", len(content)), Writer: persistence.Writer{SrcUser: one(r, nil, new("li")), Time: time.Now()}}
+			content := pickOne(r, "n: 1", "N: 1\nport: 80%", "a_b *", "内容") + strconv.Itoa(r.IntN(3))
+			p := persistence.PublishConfig{ConfigKey: k, Content: content, MD5: fmt.Sprintf("%032x", len(content)), Writer: persistence.Writer{SrcUser: pickOne(r, nil, new("li")), Time: time.Now()}}
 			if r.IntN(2) == 0 {
-				p.Tags, p.AppName, p.Desc = new(one(r, tags...)), new(one(r, "", "order", "Order", "order ")), new(one(r, "", "what it is"))
+				p.Tags, p.AppName, p.Desc = new(pickOne(r, tags...)), new(pickOne(r, "", "order", "Order", "order ")), new(pickOne(r, "", "what it is"))
 			}
-			p.Type = one(r, nil, new("yaml"), new("json"), new(""))
+			p.Type = pickOne(r, nil, new("yaml"), new("json"), new(""))
 			if _, err := db.Apply(context.Background(), p); err != nil {
 				t.Fatal(err)
 			}
 		}
 		compareSearches(t, r, memory, rows)
 	}
-	again := centreOn(t, db)
+	again := newServiceOn(t, db)
 	for range need.Size(60, 300) {
 		compareSearches(t, r, again, rows)
 	}
@@ -119,23 +119,23 @@ func TestSearchesOfMemoryAreThoseOfTheDatabase(t *testing.T) {
 func compareSearches(t *testing.T, r *rand.Rand, memory, rows *config.Service) {
 	t.Helper()
 	pattern := func() string {
-		return one(r, "", "", "app.yaml", "*app*", "a*", "*.yaml", "a%", "_pp.yaml", `a\_b`, `a\%b`, "%", "a*l*", "*[1]*", "APP*", "?", "a**", `*\`, "_____yaml", "*_配_*", "*p_y*")
+		return pickOne(r, "", "", "app.yaml", "*app*", "a*", "*.yaml", "a%", "_pp.yaml", `a\_b`, `a\%b`, "%", "a*l*", "*[1]*", "APP*", "?", "a**", `*\`, "_____yaml", "*_配_*", "*p_y*")
 	}
 	q := config.Search{
-		Tenant: one(r, "", "dev", "d_v", "dev*"), DataID: pattern(), Group: one(r, "", "", "G", "*g*", "DEFAULT_GROUP"), Blur: r.IntN(3) > 0,
-		AppName: one(r, "", "", "", "order", "order "), TagPatterns: r.IntN(2) == 0,
+		Tenant: pickOne(r, "", "dev", "d_v", "dev*"), DataID: pattern(), Group: pickOne(r, "", "", "G", "*g*", "DEFAULT_GROUP"), Blur: r.IntN(3) > 0,
+		AppName: pickOne(r, "", "", "", "order", "order "), TagPatterns: r.IntN(2) == 0,
 	}
 	if r.IntN(4) == 0 {
-		q.Types = one(r, []string{"yaml"}, []string{"json", "text"}, []string{"", "none"})
+		q.Types = pickOne(r, []string{"yaml"}, []string{"json", "text"}, []string{"", "none"})
 	}
 	if r.IntN(3) == 0 {
-		q.Tags = one(r, []string{"core"}, []string{"core", "eu"}, []string{"c*", "x "}, []string{"_u"})
+		q.Tags = pickOne(r, []string{"core"}, []string{"core", "eu"}, []string{"c*", "x "}, []string{"_u"})
 	}
 	if r.IntN(4) == 0 {
-		q.Detail = one(r, "1", "n:", "80%", "*", "_", "内", "N*80", `\`)
+		q.Detail = pickOne(r, "1", "n:", "80%", "*", "_", "内", "N*80", `\`)
 	}
-	pageNo, size := 1+r.IntN(3), one(r, 1, 3, 10, 500)
-	want, got := listedOf(rows.Search(context.Background(), q, pageNo, size)), listedOf(memory.Search(context.Background(), q, pageNo, size))
+	pageNo, size := 1+r.IntN(3), pickOne(r, 1, 3, 10, 500)
+	want, got := listedRows(rows.Search(context.Background(), q, pageNo, size)), listedRows(memory.Search(context.Background(), q, pageNo, size))
 	if d := cmp.Diff(want, got); d != "" {
 		t.Fatalf("%+v, page %d of %d: -database +memory\n%s", q, pageNo, size, d)
 	}
@@ -150,15 +150,15 @@ func compareSearches(t *testing.T, r *rand.Rand, memory, rows *config.Service) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(listedOf(config.RowPage{Items: a}, nil), listedOf(config.RowPage{Items: b}, nil)); d != "" {
+	if d := cmp.Diff(listedRows(config.RowPage{Items: a}, nil), listedRows(config.RowPage{Items: b}, nil)); d != "" {
 		t.Fatalf("namespace %q: -database +memory\n%s", q.Tenant, d)
 	}
 }
 
 // TestCachedMetadata checks the cached tags and other metadata after publishes, a metadata update
 // and a restart.
-func TestWhatDescribesAConfig(t *testing.T) {
-	memory, _, db := twins(t)
+func TestCachedMetadata(t *testing.T) {
+	memory, _, db := cachedAndUncached(t)
 	k := config.Key{Group: "g", DataID: "d"}
 	by := config.Author{User: "li"}
 	publish(t, memory, config.Publish{Key: k, Content: "1", Tags: new("a,b,"), Desc: new("first"), AppName: new("order"), By: by})
@@ -176,28 +176,28 @@ func TestWhatDescribesAConfig(t *testing.T) {
 	}
 	want := config.About{ID: 1, AppName: "order", User: "wang", Desc: "second", Tags: "a,b", Typed: true}
 	check(memory, want)
-	check(centreOn(t, db), want)
+	check(newServiceOn(t, db), want)
 	if _, err := db.Apply(context.Background(), persistence.UpdateMetadata{ConfigKey: k, Tags: new("c"), Desc: new("third")}); err != nil {
 		t.Fatal(err)
 	}
 	want.Desc, want.Tags = "third", "c"
 	check(memory, want)
-	check(centreOn(t, db), want)
+	check(newServiceOn(t, db), want)
 	if c := read(t, memory, k, "", "", ""); c == nil || string(c.Content) != "2" {
 		t.Errorf("the content is %v", c)
 	}
 }
 
 // TestExternalMetadataUpdate changes only a config's metadata, bypassing the service.
-func TestDescriptionsOfOthers(t *testing.T) {
-	memory, rows, db := twins(t)
+func TestExternalMetadataUpdate(t *testing.T) {
+	memory, rows, db := cachedAndUncached(t)
 	k := config.Key{Group: "g", DataID: "d"}
 	publish(t, memory, config.Publish{Key: k, Content: "1"})
-	stranger, err := db.Config(t.Context(), k)
-	if err != nil || stranger == nil {
-		t.Fatal(stranger, err)
+	row, err := db.Config(t.Context(), k)
+	if err != nil || row == nil {
+		t.Fatal(row, err)
 	}
-	var e ear
+	var e countingListener
 	var w config.Waiter
 	rows.Cache().WatchAny(&w, k, &e)
 	// Hold on to the cached item, to check that the update does not modify it in place.
@@ -215,7 +215,7 @@ func TestDescriptionsOfOthers(t *testing.T) {
 	if got := rows.Cache().Get(k).Formal.About.Tags; got != "new" {
 		t.Errorf("tags %q", got)
 	}
-	if e.heard.Load() != 0 {
+	if e.notified.Load() != 0 {
 		t.Error("a client was notified of a description")
 	}
 }
@@ -226,7 +226,7 @@ func FuzzPattern(f *testing.F) {
 		f.Add(s, "abc", true)
 		f.Add(s, "a%b[a]c", false)
 	}
-	memory, rows, _ := twins(f)
+	memory, rows, _ := cachedAndUncached(f)
 	k := config.Key{Group: "g", DataID: "d"}
 	f.Fuzz(func(t *testing.T, detail, content string, blur bool) {
 		if len(detail) > 50 || len(content) > 200 || strings.TrimSpace(content) == "" || strings.ContainsRune(content+detail, 0) || !utf8.ValidString(detail) || !utf8.ValidString(content) {
@@ -234,7 +234,7 @@ func FuzzPattern(f *testing.F) {
 		}
 		publish(t, memory, config.Publish{Key: k, Content: content})
 		q := config.Search{Detail: detail, Blur: blur}
-		want, got := listedOf(rows.Search(t.Context(), q, 1, 10)), listedOf(memory.Search(t.Context(), q, 1, 10))
+		want, got := listedRows(rows.Search(t.Context(), q, 1, 10)), listedRows(memory.Search(t.Context(), q, 1, 10))
 		if d := cmp.Diff(want, got); d != "" {
 			t.Fatalf("%q in %q: -database +memory\n%s", detail, content, d)
 		}
@@ -242,9 +242,9 @@ func FuzzPattern(f *testing.F) {
 }
 
 // serviceWithConfigs returns a service with n configs in one namespace.
-func many(b *testing.B, n int) *config.Service {
+func batchPublisher(b *testing.B, n int) *config.Service {
 	b.Helper()
-	s := centre(b, func(o *config.Options) { o.CountUsage = false })
+	s := newService(b, func(o *config.Options) { o.CountUsage = false })
 	body := strings.Repeat("key: value\n", 50)
 	for i := range n {
 		publish(b, s, config.Publish{
@@ -256,7 +256,7 @@ func many(b *testing.B, n int) *config.Service {
 }
 
 func BenchmarkSearch(b *testing.B) {
-	s := many(b, 12_000)
+	s := batchPublisher(b, 12_000)
 	for name, q := range map[string]config.Search{
 		"all": {}, "blur": {Blur: true, DataID: "*0119*"}, "application": {AppName: "app-3"}, "tag": {Tags: []string{"core"}}, "content": {Detail: "lacking"},
 	} {

@@ -37,7 +37,7 @@ func GatedWriter(s *Service) Writer { return s.o.Write }
 // checkGate returns an error if changing any of the configs requires an approval that ctx lacks. An
 // operation on several configs checks all of them first, so that a rejection leaves no partial
 // result.
-func (o *Options) admit(ctx context.Context, keys ...Key) error {
+func (o *Options) checkGate(ctx context.Context, keys ...Key) error {
 	if o.Gate == nil {
 		return nil
 	}
@@ -52,25 +52,25 @@ func (o *Options) admit(ctx context.Context, keys ...Key) error {
 // gatedWriter returns a writer that checks each op against the approval gate, and then plans or
 // performs it. All of the service's writes use it. An op that is not listed here is rejected, so
 // that a new kind of config write cannot bypass approvals.
-func (s *Service) gated(write Writer) Writer {
+func (s *Service) gatedWriter(write Writer) Writer {
 	o := &s.o
 	return func(ctx context.Context, op persistence.Op) (_ persistence.Result, err error) {
 		switch x := op.(type) {
 		case persistence.PublishConfig:
-			err = o.admit(ctx, x.ConfigKey)
+			err = o.checkGate(ctx, x.ConfigKey)
 		case persistence.RemoveConfig:
-			err = o.admit(ctx, x.ConfigKey)
+			err = o.checkGate(ctx, x.ConfigKey)
 		case persistence.UpdateMetadata:
-			err = o.admit(ctx, x.ConfigKey)
+			err = o.checkGate(ctx, x.ConfigKey)
 		case persistence.PublishGray:
-			err = o.admit(ctx, x.ConfigKey)
+			err = o.checkGate(ctx, x.ConfigKey)
 		case persistence.RemoveGray:
 			// Aborting a rollout returns its clients to the stable version, which is already approved.
 			if s.Copy(x.ConfigKey, "") == nil {
-				err = o.admit(ctx, x.ConfigKey)
+				err = o.checkGate(ctx, x.ConfigKey)
 			}
 		case persistence.RemoveConfigs:
-			op, err = o.admitIDs(ctx, x)
+			op, err = o.checkGateByIDs(ctx, x)
 		case persistence.EnsureCapacity, persistence.UpdateCapacity, persistence.InitCapacity, persistence.CorrectUsage, persistence.PurgeHistory:
 			return write(ctx, op) // these change no config
 		default:
@@ -91,31 +91,31 @@ func (s *Service) gated(write Writer) Writer {
 
 // checkGateByIDs checks a removal by ID against the approval gate. It returns op without unknown
 // IDs, because a new config could receive such an ID after the check.
-func (o *Options) admitIDs(ctx context.Context, op persistence.RemoveConfigs) (persistence.Op, error) {
+func (o *Options) checkGateByIDs(ctx context.Context, op persistence.RemoveConfigs) (persistence.Op, error) {
 	if o.Current != nil {
 		if err := o.Current(ctx); err != nil {
 			return nil, err
 		}
 	}
-	known, err := o.knownIDs(ctx, slices.Compact(slices.Sorted(slices.Values(op.IDs))))
+	known, err := o.checkExistingIDs(ctx, slices.Compact(slices.Sorted(slices.Values(op.IDs))))
 	op.IDs = known
 	return op, err
 }
 
 // checkExistingIDs checks the configs with the given IDs against the approval gate, and returns the
 // IDs that exist. It finds unknown IDs by bisection.
-func (o *Options) knownIDs(ctx context.Context, ids []int64) ([]int64, error) {
+func (o *Options) checkExistingIDs(ctx context.Context, ids []int64) ([]int64, error) {
 	keys, err := o.DB.KeysByIDs(ctx, ids)
 	switch {
 	case err != nil, len(keys) == 0:
 		return nil, err
 	case len(keys) >= len(ids):
-		return ids, o.admit(ctx, keys...)
+		return ids, o.checkGate(ctx, keys...)
 	}
-	left, err := o.knownIDs(ctx, ids[:len(ids)/2])
+	left, err := o.checkExistingIDs(ctx, ids[:len(ids)/2])
 	if err != nil {
 		return nil, err
 	}
-	right, err := o.knownIDs(ctx, ids[len(ids)/2:])
+	right, err := o.checkExistingIDs(ctx, ids[len(ids)/2:])
 	return slices.Concat(left, right), err
 }

@@ -20,16 +20,16 @@ type GrayRule = persistence.GrayRule
 
 // rule is a GrayRule compiled for matching.
 type rule struct {
-	beta     []string
-	terms    *audience // the selectors in beta; nil if there are none
-	tag      string
-	labels   labelRule
-	priority int64
+	beta      []string
+	selectors *audience // the selectors in beta; nil if there are none
+	tag       string
+	labels    labelRule
+	priority  int64
 }
 
 // compileRule compiles r. It reports false for an invalid or unknown rule, whose copy no client
 // receives.
-func compile(r persistence.GrayRule) (rule, bool) {
+func compileRule(r persistence.GrayRule) (rule, bool) {
 	switch r.Type {
 	case "beta":
 		return rule{beta: strings.Split(r.Expr, ","), priority: r.Priority}, true
@@ -52,18 +52,18 @@ const (
 // checkGray validates the name and rule of a gray copy. Clients recognize beta and tag copies by
 // name, so those two kinds must use their conventional names.
 func checkGray(name string, r GrayRule) error {
-	if name == "" || !valid(name) || length(name) > maxGrayName {
-		return bad("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayName)
+	if name == "" || !isValidName(name) || utf16Length(name) > maxGrayName {
+		return badParamf("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayName)
 	}
 	if len(r.Expr)+len(r.Version) > maxGrayRule {
-		return bad("grayRuleExp and grayVersion are limited to %d bytes in total", maxGrayRule)
+		return badParamf("grayRuleExp and grayVersion are limited to %d bytes in total", maxGrayRule)
 	}
-	if _, ok := compile(r); !ok {
-		return bad("invalid gray rule: grayType must be beta, tag or tagv2; for tagv2, grayVersion 1.0.0 accepts one expression such as key=a,b and 1.1.0 accepts several joined by && or ||")
+	if _, ok := compileRule(r); !ok {
+		return badParamf("invalid gray rule: grayType must be beta, tag or tagv2; for tagv2, grayVersion 1.0.0 accepts one expression such as key=a,b and 1.1.0 accepts several joined by && or ||")
 	}
 	tag, tagged := strings.CutPrefix(name, persistence.TagPrefix)
 	if (name == persistence.BetaName) != (r.Type == "beta") || tagged != (r.Type == "tag") || tagged && tag != r.Expr {
-		return bad("invalid grayName: use beta for grayType beta, tag_ followed by the tag for grayType tag, and any other name for grayType tagv2")
+		return badParamf("invalid grayName: use beta for grayType beta, tag_ followed by the tag for grayType tag, and any other name for grayType tagv2")
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (r *rule) matches(v Viewer) bool {
 		return r.labels.matches(v)
 	}
 	if r.beta != nil {
-		return v.IP != "" && slices.Contains(r.beta, v.IP) || r.terms != nil && r.terms.matches(v)
+		return v.IP != "" && slices.Contains(r.beta, v.IP) || r.selectors != nil && r.selectors.matches(v)
 	}
 	return v.Tag != "" && v.Tag == r.tag
 }
@@ -93,7 +93,7 @@ func (s *Service) Trial(k Key, tag, betaIPs string) func(Viewer) (named, sees bo
 	r, _ := s.compileFor(k, stored) // beta and tag rules always compile
 	it := s.cache.Get(k).withGray(gray{r, stored.String(), &Copy{Gray: name}})
 	return func(v Viewer) (named, sees bool) {
-		c := it.gray(v)
+		c := it.matchingGray(v)
 		return r.matches(v), c != nil && c.Gray == name
 	}
 }

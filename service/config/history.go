@@ -36,7 +36,7 @@ func (s *Service) HistoryStart(ctx context.Context, tenant string) persistence.H
 }
 
 // isHidden reports whether h belongs to a deleted namespace that the caller in ctx may not see.
-func (s *Service) hides(ctx context.Context, h *HistoryRow) bool {
+func (s *Service) isHidden(ctx context.Context, h *HistoryRow) bool {
 	return s.HistoryStart(ctx, h.Tenant).Excludes(h)
 }
 
@@ -53,21 +53,21 @@ func (s *Service) History(ctx context.Context, k Key, pageNo, size int) (History
 // Version returns the history row nid with its content, or nil if it does not exist. k is the
 // config for which the caller is authorized; a row of another config is denied.
 func (s *Service) Version(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
-	return s.ofKey(ctx, k)(s.db.History(ctx, nid))
+	return s.checkHistoryAccess(ctx, k)(s.db.History(ctx, nid))
 }
 
 // Previous returns the newest history row of the config with the given database ID. k is as in
 // Version.
 func (s *Service) Previous(ctx context.Context, k Key, id int64) (*HistoryRow, error) {
-	return s.ofKey(ctx, k)(s.db.HistoryPrevious(ctx, id))
+	return s.checkHistoryAccess(ctx, k)(s.db.HistoryPrevious(ctx, id))
 }
 
-func (s *Service) ofKey(ctx context.Context, k Key) func(*HistoryRow, error) (*HistoryRow, error) {
+func (s *Service) checkHistoryAccess(ctx context.Context, k Key) func(*HistoryRow, error) (*HistoryRow, error) {
 	return func(h *HistoryRow, err error) (*HistoryRow, error) {
 		switch {
 		case err != nil:
 			return nil, service.Stored(err)
-		case h == nil, s.hides(ctx, h):
+		case h == nil, s.isHidden(ctx, h):
 			return nil, nil //nolint:nilnil // nil means not found
 		case h.ConfigKey != k:
 			return nil, service.Errorf(service.Forbidden, "Please check dataId, group or namespaceId.")
@@ -125,8 +125,8 @@ func currentVersion(ctx context.Context, s *Service, h *HistoryRow) (*After, err
 // History cleanup runs at a fixed interval. It deletes rows in batches, one transaction each, so
 // that other writers can interleave.
 const (
-	cleanEvery = 10 * time.Minute
-	cleanBatch = 1000
+	historyCleanupInterval  = 10 * time.Minute
+	historyCleanupBatchSize = 1000
 )
 
 // Run performs background maintenance until ctx is canceled: it cleans up the history, recounts
@@ -134,15 +134,15 @@ const (
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	defer loops.Wait()
-	merged := s.o.Leads() && s.mergeOnce(ctx)
+	merged := s.o.Leads() && s.cleanUpLegacyData(ctx)
 	loops.Go(func() {
-		_ = s.leader("config history cleanup", cleanEvery).Run(ctx, func(ctx context.Context) error {
-			merged = merged || s.mergeOnce(ctx)
-			return s.clean(ctx)
+		_ = s.leaderLoop("config history cleanup", historyCleanupInterval).Run(ctx, func(ctx context.Context) error {
+			merged = merged || s.cleanUpLegacyData(ctx)
+			return s.purgeHistory(ctx)
 		})
 	})
 	if s.o.CountUsage {
-		loops.Go(func() { _ = s.leader("capacity usage recount", s.o.Recount).Run(ctx, s.recount) })
+		loops.Go(func() { _ = s.leaderLoop("capacity usage recount", s.o.Recount).Run(ctx, s.recountUsage) })
 	}
 	for {
 		select {
@@ -156,14 +156,14 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-func (s *Service) leader(name string, every time.Duration) service.LeaderLoop {
+func (s *Service) leaderLoop(name string, every time.Duration) service.LeaderLoop {
 	return service.LeaderLoop{Name: name, Leads: s.o.Leads, Elected: s.o.Elected, Every: every, Late: true, Log: s.o.Log}
 }
 
 // cleanUpLegacyData removes orphaned gray copies and merges aggregate configs. The leader runs it
 // once. Failures are only logged; it returns false if ctx was canceled.
-func (s *Service) mergeOnce(ctx context.Context) bool {
-	if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
+func (s *Service) cleanUpLegacyData(ctx context.Context) bool {
+	if err := s.removeOrphanedGrays(ctx); err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove rollouts of deleted configs from the database", "error", err)
 	}
 	if err := s.mergeAggregates(ctx); err != nil && ctx.Err() == nil {
@@ -172,7 +172,7 @@ func (s *Service) mergeOnce(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-func (s *Service) clean(ctx context.Context) error {
+func (s *Service) purgeHistory(ctx context.Context) error {
 	if s.o.Pruning != nil {
 		if err := s.o.Pruning(ctx); err != nil {
 			return err
@@ -180,9 +180,9 @@ func (s *Service) clean(ctx context.Context) error {
 	}
 	for ctx.Err() == nil {
 		res, err := s.o.Write(ctx, persistence.PurgeHistory{
-			Before: time.Now().AddDate(0, 0, -s.o.RetentionDays), Keep: s.o.HistoryKeep, Limit: cleanBatch,
+			Before: time.Now().AddDate(0, 0, -s.o.RetentionDays), Keep: s.o.HistoryKeep, Limit: historyCleanupBatchSize,
 		})
-		if err != nil || res.N < cleanBatch {
+		if err != nil || res.N < historyCleanupBatchSize {
 			return err
 		}
 	}

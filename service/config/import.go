@@ -64,7 +64,7 @@ type Importing struct {
 // Import publishes the configs of an archive to a namespace. If any config cannot be read, nothing
 // is published.
 func (s *Service) Import(ctx context.Context, tenant string, file Source, how Importing) (*Imported, error) {
-	if err := s.mustExist(ctx, tenant); err != nil {
+	if err := s.checkNamespaceExists(ctx, tenant); err != nil {
 		return nil, err
 	}
 	a, err := s.openArchive(ctx, file)
@@ -75,13 +75,13 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, how Im
 	if err := a.check(ctx, tenant, &how); err != nil {
 		return nil, err
 	}
-	keys := make([]Key, len(a.members))
-	for i := range a.members {
-		keys[i] = a.members[i].key(tenant)
+	keys := make([]Key, len(a.configs))
+	for i := range a.configs {
+		keys[i] = a.configs[i].key(tenant)
 	}
-	out, err := s.publishEach(ctx, "import", keys, &how, func(i int) (*Publish, error) {
-		content, err := a.text(&a.members[i])
-		return a.members[i].publish(keys[i], content, how.By), err
+	out, err := s.publishBatch(ctx, "import", keys, &how, func(i int) (*Publish, error) {
+		content, err := a.readContent(&a.configs[i])
+		return a.configs[i].toPublish(keys[i], content, how.By), err
 	})
 	if err != nil {
 		return nil, err
@@ -95,12 +95,12 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, how Im
 
 // check authorizes every config in the archive and verifies that its content can be read.
 func (a *archive) check(ctx context.Context, tenant string, how *Importing) error {
-	for i := range a.members {
-		if err := how.May(a.members[i].key(tenant)); err != nil {
+	for i := range a.configs {
+		if err := how.May(a.configs[i].key(tenant)); err != nil {
 			return err
 		}
 	}
-	return a.each(ctx, func(_ *member, content string) error {
+	return a.forEachConfig(ctx, func(_ *archivedConfig, content string) error {
 		if how.Look == nil {
 			return nil
 		}
@@ -130,7 +130,7 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	if len(chosen) == 0 {
 		return nil, ErrNoneChosen
 	}
-	if err := s.mustExist(ctx, tenant); err != nil {
+	if err := s.checkNamespaceExists(ctx, tenant); err != nil {
 		return nil, err
 	}
 	if s.o.Current != nil { // another node may have just published a source
@@ -145,8 +145,8 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	}
 	var from []int64
 	var keys []Key // source keys, rewritten to destination keys below
-	err := s.db.EachKey(ctx, persistence.ConfigExport{IDs: ids}, func(id int64, was Key) error {
-		from, keys = append(from, id), append(keys, was)
+	err := s.db.EachKey(ctx, persistence.ConfigExport{IDs: ids}, func(id int64, old Key) error {
+		from, keys = append(from, id), append(keys, old)
 		return nil
 	})
 	if err != nil {
@@ -155,23 +155,23 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	if len(keys) == 0 {
 		return nil, ErrNoConfigs
 	}
-	for i, was := range keys {
+	for i, old := range keys {
 		c := byID[from[i]]
 		keys[i].Tenant = tenant
-		if !blank(c.Group) {
+		if !isBlank(c.Group) {
 			keys[i].Group = c.Group
 		}
-		if !blank(c.DataID) {
+		if !isBlank(c.DataID) {
 			keys[i].DataID = c.DataID
 		}
-		if err := mayRead(was); err != nil {
+		if err := mayRead(old); err != nil {
 			return nil, err
 		}
-		if err := firstOf(CheckKey(keys[i]), mayWrite(keys[i])); err != nil {
+		if err := firstError(CheckKey(keys[i]), mayWrite(keys[i])); err != nil {
 			return nil, err
 		}
 	}
-	return s.publishEach(ctx, "clone", keys, &Importing{Policy: policy, By: by}, func(i int) (*Publish, error) {
+	return s.publishBatch(ctx, "clone", keys, &Importing{Policy: policy, By: by}, func(i int) (*Publish, error) {
 		rows, err := s.db.ConfigsByIDs(ctx, from[i:i+1])
 		if err != nil || len(rows) == 0 {
 			return nil, service.Stored(err)
@@ -181,7 +181,7 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	})
 }
 
-func firstOf(errs ...error) error {
+func firstError(errs ...error) error {
 	for _, err := range errs {
 		if err != nil {
 			return err
@@ -190,7 +190,7 @@ func firstOf(errs ...error) error {
 	return nil
 }
 
-func (s *Service) mustExist(ctx context.Context, tenant string) error {
+func (s *Service) checkNamespaceExists(ctx context.Context, tenant string) error {
 	if tenant == "" {
 		return nil
 	}

@@ -13,20 +13,20 @@ import (
 )
 
 // btreeDegree is the degree of the index trees. A node holds up to twice as many items.
-const degree = 32
+const btreeDegree = 32
 
 // index maintains the sort orders and counts of all configs incrementally, so that a page or a
 // total needs no full scan. Readers iterate over a copy-on-write clone of a tree, so a scan holds
 // no lock.
 type index struct {
-	mu      sync.Mutex // guards the following fields; acquired after shard.mu
-	ids     *tree      // by namespace, then by ID
-	names   *tree      // by namespace, then by name
-	across  *tree      // by name, then by namespace
-	tenants map[string]Counts
-	all     Counts
-	items   int // all configs, including gray-only configs
-	facets  facets
+	mu                  sync.Mutex // guards the following fields; acquired after shard.mu
+	byID                *tree      // by namespace, then by ID
+	byName              *tree      // by namespace, then by name
+	byNameAcrossTenants *tree      // by name, then by namespace
+	tenants             map[string]Counts
+	all                 Counts
+	items               int // all configs, including gray-only configs
+	facets              facets
 }
 
 type tree = btree.BTreeG[Found]
@@ -35,14 +35,14 @@ func newIndex() *index {
 	// During a reload, two configs may briefly have the same ID, so the name breaks ties.
 	ids := func(a, b Found) int { return cmp.Compare(a.About().ID, b.About().ID) }
 	return &index{
-		ids: ordered(byTenant, ids, byName), names: ordered(byTenant, byName), across: ordered(byName, byTenant),
+		byID: newTree(byTenant, ids, byName), byName: newTree(byTenant, byName), byNameAcrossTenants: newTree(byName, byTenant),
 		tenants: map[string]Counts{}, facets: facets{counts: map[facet]int{}},
 	}
 }
 
 // newTree returns an empty tree sorted by the given comparisons, in order of precedence.
-func ordered(by ...func(a, b Found) int) *tree {
-	return btree.NewG(degree, func(a, b Found) bool {
+func newTree(by ...func(a, b Found) int) *tree {
+	return btree.NewG(btreeDegree, func(a, b Found) bool {
 		for _, compare := range by {
 			if c := compare(a, b); c != 0 {
 				return c < 0
@@ -62,36 +62,36 @@ func byName(a, b Found) int {
 }
 
 // isListed reports whether the item appears in lists, which requires a formal copy with metadata.
-func (it *Item) listed() bool { return it != nil && it.Formal != nil && it.Formal.About != nil }
+func (it *Item) isListed() bool { return it != nil && it.Formal != nil && it.Formal.About != nil }
 
 // replace updates the index after the item of k changed. The caller holds the shard lock.
-func (x *index) replace(k *Key, was, now *Item) {
-	old, next := Found{k, was}, Found{k, now}
+func (x *index) replace(k *Key, oldItem, now *Item) {
+	old, next := Found{k, oldItem}, Found{k, now}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.count(k.Tenant, was, -1)
+	x.count(k.Tenant, oldItem, -1)
 	x.count(k.Tenant, now, 1)
 	x.facets.replace(old, next)
-	if was.listed() && (!now.listed() || old.About().ID != next.About().ID) {
-		x.ids.Delete(old)
-		x.names.Delete(old)
-		x.across.Delete(old)
+	if oldItem.isListed() && (!now.isListed() || old.About().ID != next.About().ID) {
+		x.byID.Delete(old)
+		x.byName.Delete(old)
+		x.byNameAcrossTenants.Delete(old)
 	}
-	if now.listed() {
-		x.ids.ReplaceOrInsert(next)
-		x.names.ReplaceOrInsert(next)
-		x.across.ReplaceOrInsert(next)
+	if now.isListed() {
+		x.byID.ReplaceOrInsert(next)
+		x.byName.ReplaceOrInsert(next)
+		x.byNameAcrossTenants.ReplaceOrInsert(next)
 	}
 }
 
-func (x *index) count(tenant string, it *Item, by int) {
+func (x *index) count(tenant string, it *Item, delta int) {
 	if it == nil {
 		return
 	}
 	n := x.tenants[tenant]
-	n.add(it, by)
-	x.all.add(it, by)
-	x.items += by
+	n.add(it, delta)
+	x.all.add(it, delta)
+	x.items += delta
 	if x.tenants[tenant] = n; n == (Counts{}) {
 		delete(x.tenants, tenant)
 	}
@@ -108,7 +108,7 @@ func (x *index) countsOf(tenant *string) Counts {
 
 // scan returns an iterator over a snapshot of tree t, and the number of configs that it yields. A
 // non-nil tenant limits the scan to that namespace.
-func (x *index) walk(t *tree, tenant *string, down bool) (all iter.Seq[Found], total int) {
+func (x *index) scan(t *tree, tenant *string, down bool) (all iter.Seq[Found], total int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	t = t.Clone()
@@ -119,30 +119,30 @@ func (x *index) walk(t *tree, tenant *string, down bool) (all iter.Seq[Found], t
 		case tenant == nil:
 			t.Ascend(yield)
 		case down:
-			t.DescendLessOrEqual(edge(*tenant+"\x00"), func(f Found) bool { return f.Key.Tenant == *tenant && yield(f) })
+			t.DescendLessOrEqual(lowerBound(*tenant+"\x00"), func(f Found) bool { return f.Key.Tenant == *tenant && yield(f) })
 		default:
-			t.AscendGreaterOrEqual(edge(*tenant), func(f Found) bool { return f.Key.Tenant == *tenant && yield(f) })
+			t.AscendGreaterOrEqual(lowerBound(*tenant), func(f Found) bool { return f.Key.Tenant == *tenant && yield(f) })
 		}
 	}, x.countsOf(tenant).Total
 }
 
 // lowerBound returns a pivot that sorts before all configs of a namespace.
-func edge(tenant string) Found {
+func lowerBound(tenant string) Found {
 	return Found{&Key{Tenant: tenant}, &Item{Formal: &Copy{About: &About{ID: math.MinInt64}}}}
 }
 
 // ByID returns the configs of a namespace, sorted by namespace and ID, and their count. A nil
 // tenant means all namespaces.
 func (c *Cache) ByID(tenant *string) (all iter.Seq[Found], total int) {
-	return c.index.walk(c.index.ids, tenant, false)
+	return c.index.scan(c.index.byID, tenant, false)
 }
 
 // ByName is like ByID, but sorts by data ID, group and namespace. down reverses the order.
 func (c *Cache) ByName(tenant *string, down bool) (all iter.Seq[Found], total int) {
 	if tenant == nil {
-		return c.index.walk(c.index.across, nil, down)
+		return c.index.scan(c.index.byNameAcrossTenants, nil, down)
 	}
-	return c.index.walk(c.index.names, tenant, down)
+	return c.index.scan(c.index.byName, tenant, down)
 }
 
 // Len returns the number of configs.
@@ -168,5 +168,5 @@ func (c *Cache) counts(tenant *string) Counts {
 // CountOf returns the number of cached configs in a namespace. known is false if the cache may be
 // incomplete, in which case the caller must query the database.
 func (s *Service) CountOf(tenant string) (n int64, known bool) {
-	return int64(s.cache.counts(&tenant).Total), s.whole()
+	return int64(s.cache.counts(&tenant).Total), s.isCacheComplete()
 }

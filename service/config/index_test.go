@@ -17,19 +17,19 @@ import (
 // counts.
 func TestListenersAreCounted(t *testing.T) {
 	c, r := config.NewCache(), rand.New(rand.NewPCG(3, 1))
-	ears, waiters := make([]ear, 100), make([]config.Waiter, 400)
+	listeners, waiters := make([]countingListener, 100), make([]config.Waiter, 400)
 	for range 2000 {
 		i := r.IntN(len(waiters))
 		if w := &waiters[i]; w.Waiting() {
 			w.Cancel()
 		} else {
-			c.WatchAny(w, config.Key{DataID: strconv.Itoa(r.IntN(300))}, &ears[i%len(ears)])
+			c.WatchAny(w, config.Key{DataID: strconv.Itoa(r.IntN(300))}, &listeners[i%len(listeners)])
 		}
 		want, clients := map[config.Key]int{}, map[int]bool{}
 		for i := range waiters {
 			if waiters[i].Waiting() {
 				want[waiters[i].Key()]++
-				clients[i%len(ears)] = true
+				clients[i%len(listeners)] = true
 			}
 		}
 		if got := c.Watching(); !maps.Equal(got, want) || c.Listeners() != len(clients) || len(c.WatchedKeys(100)) != min(len(want), 100) {
@@ -40,13 +40,13 @@ func TestListenersAreCounted(t *testing.T) {
 
 // TestDigestsAreFollowed calls FollowDigests when some configs already exist.
 func TestDigestsAreFollowed(t *testing.T) {
-	s, r := centre(t), rand.New(rand.NewPCG(4, 1))
+	s, r := newService(t), rand.New(rand.NewPCG(4, 1))
 	got := map[config.Key]uint64{}
 	for i := range 100 {
 		if i == 20 {
-			s.Cache().FollowDigests(func(k config.Key, was, now uint64) {
-				if got[k] != was {
-					t.Errorf("%v was %d, not %d", k, got[k], was)
+			s.Cache().FollowDigests(func(k config.Key, old, now uint64) {
+				if got[k] != old {
+					t.Errorf("%v was %d, not %d", k, got[k], old)
 				}
 				if got[k] = now; now == 0 {
 					delete(got, k)
@@ -55,8 +55,8 @@ func TestDigestsAreFollowed(t *testing.T) {
 		}
 		k := config.Key{Group: "G", DataID: strconv.Itoa(r.IntN(20))}
 		if r.IntN(3) > 0 {
-			publish(t, s, config.Publish{Key: k, Content: one(r, "1", "2"), Tag: one(r, "", "", "blue")})
-		} else if err := s.Remove(t.Context(), k, one(r, "", "blue"), config.Author{}); err != nil {
+			publish(t, s, config.Publish{Key: k, Content: pickOne(r, "1", "2"), Tag: pickOne(r, "", "", "blue")})
+		} else if err := s.Remove(t.Context(), k, pickOne(r, "", "blue"), config.Author{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -65,7 +65,7 @@ func TestDigestsAreFollowed(t *testing.T) {
 	}
 }
 
-func TestOnlyWrongCountersAreCountedAgain(t *testing.T) {
+func TestRecountOnlyWhenUsageIsWrong(t *testing.T) {
 	path := t.TempDir() + "/pharos.db"
 	synctest.Test(t, func(t *testing.T) {
 		db, err := persistence.Open(path)
@@ -79,7 +79,7 @@ func TestOnlyWrongCountersAreCountedAgain(t *testing.T) {
 				recounts <- struct{}{}
 			}
 		})
-		s, careless := centreOn(t, db), centreOn(t, db, func(o *config.Options) { o.CountUsage = false })
+		s, careless := newServiceOn(t, db), newServiceOn(t, db, func(o *config.Options) { o.CountUsage = false })
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go func() { _ = s.Run(ctx) }()

@@ -44,7 +44,7 @@ type Item struct {
 
 type gray struct {
 	rule
-	source string // the rule as stored
+	storedRule string // the rule as stored
 	*Copy
 }
 
@@ -52,9 +52,9 @@ type gray struct {
 // writes, or "" for the formal copy.
 func GrayName(tag, betaIPs string) string {
 	switch {
-	case !blank(betaIPs):
+	case !isBlank(betaIPs):
 		return persistence.BetaName
-	case !blank(tag):
+	case !isBlank(tag):
 		return persistence.TagPrefix + strings.TrimSpace(tag)
 	default:
 		return ""
@@ -64,11 +64,11 @@ func GrayName(tag, betaIPs string) string {
 // Copy returns the named copy of a config, or nil if it does not exist. An empty name selects the
 // formal copy.
 func (s *Service) Copy(k Key, gray string) *Copy {
-	return s.cache.Get(k).named(gray)
+	return s.cache.Get(k).copyNamed(gray)
 }
 
 // copyNamed returns the named copy, or nil. An empty name selects the formal copy.
-func (it *Item) named(gray string) *Copy {
+func (it *Item) copyNamed(gray string) *Copy {
 	switch {
 	case it == nil:
 		return nil
@@ -93,14 +93,14 @@ func (it *Item) View(v Viewer) *Copy {
 	if it == nil {
 		return nil
 	}
-	if g := it.gray(v); g != nil {
+	if g := it.matchingGray(v); g != nil {
 		return g
 	}
 	return it.Formal
 }
 
 // matchingGray returns the first gray copy whose rule matches v, or nil.
-func (it *Item) gray(v Viewer) *Copy {
+func (it *Item) matchingGray(v Viewer) *Copy {
 	for i := range it.grays {
 		if it.grays[i].matches(v) {
 			return it.grays[i].Copy
@@ -128,13 +128,13 @@ func (it *Item) withFormal(c *Copy) *Item {
 	if len(n.grays) > 0 && (it.Formal == nil || it.Formal.Type != c.Type) {
 		n.grays = slices.Clone(n.grays)
 		for i := range n.grays {
-			n.grays[i].Copy = n.grays[i].retyped(c.Type)
+			n.grays[i].Copy = n.grays[i].withType(c.Type)
 		}
 	}
 	return n
 }
 
-func (c *Copy) retyped(t string) *Copy {
+func (c *Copy) withType(t string) *Copy {
 	return &Copy{
 		Size: c.Size, MD5: c.MD5, EncryptedKey: c.EncryptedKey, Type: t, Modified: c.Modified, Gray: c.Gray, switches: c.switches,
 	}
@@ -177,7 +177,7 @@ func (it *Item) grayNamed(name string) (*Copy, string) {
 	}
 	for i := range it.grays {
 		if it.grays[i].Gray == name {
-			return it.grays[i].Copy, it.grays[i].source
+			return it.grays[i].Copy, it.grays[i].storedRule
 		}
 	}
 	return nil, ""
@@ -189,6 +189,6 @@ func sameContent(a, b *Item) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return slices.EqualFunc(a.grays, b.grays, func(x, y gray) bool { return x.Gray == y.Gray && x.MD5 == y.MD5 && x.source == y.source }) &&
+	return slices.EqualFunc(a.grays, b.grays, func(x, y gray) bool { return x.Gray == y.Gray && x.MD5 == y.MD5 && x.storedRule == y.storedRule }) &&
 		(a.Formal == nil) == (b.Formal == nil) && (a.Formal == nil || a.Formal.MD5 == b.Formal.MD5)
 }

@@ -24,11 +24,11 @@ import (
 )
 
 const (
-	journalKind = "change set" // document kind of a set that is being applied
-	journalRows = 4096         // rows retained, including those of finished sets
-	maxJournal  = 12 << 20     // compressed bytes; must fit a Raft entry after encoding and encryption
-	resumeEvery = time.Second
-	askApplying = "applying"
+	journalKind          = "change set" // document kind of a set that is being applied
+	maxJournalRows       = 4096         // rows retained, including those of finished sets
+	maxJournalEntryBytes = 12 << 20     // compressed bytes; must fit a Raft entry after encoding and encryption
+	resumeInterval       = time.Second
+	applyingQuery        = "applying"
 )
 
 // Journal holds the options of an [Applier], which stores change sets until they are complete.
@@ -42,12 +42,12 @@ type Journal struct {
 
 // Applier is the write-ahead journal of a Service's change sets.
 type Applier struct {
-	s       *Service
-	j       Journal
-	pending atomic.Bool // the journal may contain a set
-	working sync.Map    // journal key → *journalEntry, for the sets that this node is applying
-	former  map[string]Reader
-	failed  atomic.Pointer[map[string]error] // by journal key, the errors of Run's last round
+	s             *Service
+	j             Journal
+	pending       atomic.Bool // the journal may contain a set
+	inProgress    sync.Map    // journal key → *journalEntry, for the sets that this node is applying
+	legacyReaders map[string]Reader
+	lastErrors    atomic.Pointer[map[string]error] // by journal key, the errors of Run's last round
 }
 
 // Reader converts an entry from an earlier release's journal into a Set.
@@ -55,25 +55,25 @@ type Reader func(ctx context.Context, body []byte) (*Set, error)
 
 // journalEntry identifies a journaled set that this node is applying.
 type journalEntry struct {
-	kind     string
-	key      string
-	revision int64
-	removed  atomic.Int64 // the latest revision that removed the key
+	kind      string
+	key       string
+	revision  int64
+	removedAt atomic.Int64 // the latest revision that removed the key
 }
 
-func (e *journalEntry) ended() bool { return e != nil && e.removed.Load() > e.revision }
+func (e *journalEntry) isFinished() bool { return e != nil && e.removedAt.Load() > e.revision }
 
 // withFence returns a context whose writes fail with ErrConflict once e has left the journal.
 // Without it, a write that was delayed on a paused node could follow an undo of the whole set.
-func (a *Applier) fenced(ctx context.Context, e *journalEntry) context.Context {
+func (a *Applier) withFence(ctx context.Context, e *journalEntry) context.Context {
 	if e == nil || a.j.Current == nil { // no other node could finish the set
 		return ctx
 	}
 	return persistence.WithFence(ctx, &persistence.Fence{Kind: e.kind, Key: e.key, Revision: e.revision, Check: func(ctx context.Context) error {
-		if err := a.current(ctx); err != nil {
+		if err := a.catchUp(ctx); err != nil {
 			return err
 		}
-		if e.ended() {
+		if e.isFinished() {
 			return persistence.ErrConflict
 		}
 		return nil
@@ -82,21 +82,21 @@ func (a *Applier) fenced(ctx context.Context, e *journalEntry) context.Context {
 
 // NewApplier creates the journal of s, and starts observing the commits of j.DB.
 func NewApplier(s *Service, j Journal) *Applier {
-	a := &Applier{s: s, j: j, former: map[string]Reader{}}
-	s.journal, a.former["changeset"] = a, a.readChangeSet
+	a := &Applier{s: s, j: j, legacyReaders: map[string]Reader{}}
+	s.journal, a.legacyReaders["changeset"] = a, a.readChangeSet
 	a.pending.Store(true)
-	a.failed.Store(&map[string]error{})
+	a.lastErrors.Store(&map[string]error{})
 	j.DB.ObserveRestore(func() { a.pending.Store(true) })
 	j.DB.Observe(func(op persistence.Op, res persistence.Result) {
-		if put, ok := op.(persistence.PutDocument); ok && (put.Kind == journalKind || a.former[put.Kind] != nil) {
-			if e, ok := a.working.Load(put.Key); ok && put.Body == "" && put.Kind == journalKind {
-				e.(*journalEntry).removed.Store(res.ID)
+		if put, ok := op.(persistence.PutDocument); ok && (put.Kind == journalKind || a.legacyReaders[put.Kind] != nil) {
+			if e, ok := a.inProgress.Load(put.Key); ok && put.Body == "" && put.Kind == journalKind {
+				e.(*journalEntry).removedAt.Store(res.ID)
 			}
 			a.pending.Store(true)
 		}
 	})
 	if j.Peers != nil {
-		peers.Handle(j.Peers, askApplying, a.worksOn)
+		peers.Handle(j.Peers, applyingQuery, a.isApplying)
 	}
 	return a
 }
@@ -105,24 +105,24 @@ func NewApplier(s *Service, j Journal) *Applier {
 // entries. Call it before the node serves requests.
 func (s *Service) Adopt(kind string, read Reader) {
 	if s.journal != nil {
-		s.journal.former[kind] = read
+		s.journal.legacyReaders[kind] = read
 	}
 }
 
-func (a *Applier) worksOn(key string) bool {
-	_, ok := a.working.Load(key)
+func (a *Applier) isApplying(key string) bool {
+	_, ok := a.inProgress.Load(key)
 	return ok
 }
 
-func (a *Applier) current(ctx context.Context) error {
+func (a *Applier) catchUp(ctx context.Context) error {
 	if a.j.Current == nil {
 		return nil
 	}
 	return a.j.Current(ctx)
 }
 
-func (a *Applier) put(ctx context.Context, kind, key string, replaces int64, body string) (int64, error) {
-	res, err := a.j.Write(ctx, persistence.PutDocument{Rows: journalRows, Document: persistence.Document{
+func (a *Applier) putDocument(ctx context.Context, kind, key string, replaces int64, body string) (int64, error) {
+	res, err := a.j.Write(ctx, persistence.PutDocument{Rows: maxJournalRows, Document: persistence.Document{
 		Kind: kind, Key: key, Revision: replaces, Modified: time.Now().UnixMilli(), Body: body,
 	}})
 	return res.ID, err
@@ -130,7 +130,7 @@ func (a *Applier) put(ctx context.Context, kind, key string, replaces int64, bod
 
 // readDocument returns the journal document of a set. Its Body is empty if the set is not in the
 // journal.
-func (a *Applier) open(ctx context.Context, kind, key string) (persistence.Document, error) {
+func (a *Applier) readDocument(ctx context.Context, kind, key string) (persistence.Document, error) {
 	all, err := a.j.DB.DocumentHistory(ctx, kind, key)
 	if len(all) == 0 {
 		return persistence.Document{}, service.Stored(err)
@@ -138,27 +138,27 @@ func (a *Applier) open(ctx context.Context, kind, key string) (persistence.Docum
 	return all[0], nil
 }
 
-func (a *Applier) begin(ctx context.Context, c *Set) (_ *journalEntry, err error) {
+func (a *Applier) addEntry(ctx context.Context, c *Set) (_ *journalEntry, err error) {
 	e := &journalEntry{kind: journalKind, key: journalKey(c.Tenant, cmp.Or(c.Lock, rand.Text()))}
-	if _, taken := a.working.LoadOrStore(e.key, e); taken {
+	if _, taken := a.inProgress.LoadOrStore(e.key, e); taken {
 		return nil, ErrBusy
 	}
 	defer func() {
 		if err != nil {
-			a.working.Delete(e.key)
+			a.inProgress.Delete(e.key)
 		}
 	}()
-	if err := a.vacant(ctx, e.key); err != nil {
+	if err := a.checkKeyFree(ctx, e.key); err != nil {
 		return nil, err
 	}
-	if err := a.unlocked(ctx, c.Tenant, c.extraLocks()); err != nil {
+	if err := a.checkUnlocked(ctx, c.Tenant, c.extraLocks()); err != nil {
 		return nil, err
 	}
 	body, err := a.encode(c)
 	if err != nil {
 		return nil, err
 	}
-	if e.revision, err = a.put(ctx, journalKind, e.key, 0, body); errors.Is(err, persistence.ErrConflict) {
+	if e.revision, err = a.putDocument(ctx, journalKind, e.key, 0, body); errors.Is(err, persistence.ErrConflict) {
 		return nil, ErrBusy
 	}
 	return e, service.Stored(err)
@@ -167,25 +167,25 @@ func (a *Applier) begin(ctx context.Context, c *Set) (_ *journalEntry, err error
 // complete executes a set and removes it from the journal. After a transient error, the set stays
 // in the journal for a retry.
 func (a *Applier) complete(ctx context.Context, e *journalEntry, c *Set) (*Applied, error) {
-	defer a.working.Delete(e.key)
-	out, err := c.finish(ctx, e)
+	defer a.inProgress.Delete(e.key)
+	out, err := c.execute(ctx, e)
 	if Transient(err) {
 		return nil, err
 	}
-	return out, cmp.Or(a.end(ctx, e, c, err == nil), err)
+	return out, cmp.Or(a.removeEntry(ctx, e, c, err == nil), err)
 }
 
-// end removes a set from the journal. completed is false if the set was rejected.
-func (a *Applier) end(ctx context.Context, e *journalEntry, c *Set, completed bool) error {
+// removeEntry removes a set from the journal. completed is false if the set was rejected.
+func (a *Applier) removeEntry(ctx context.Context, e *journalEntry, c *Set, completed bool) error {
 	if completed {
 		ctx = context.WithValue(ctx, completedKey{}, c)
 	}
-	_, err := a.put(ctx, e.kind, e.key, e.revision, "")
+	_, err := a.putDocument(ctx, e.kind, e.key, e.revision, "")
 	if errors.Is(err, persistence.ErrConflict) { // another node already removed it
 		return nil
 	}
-	if err == nil && completed && a.s.applied != nil {
-		a.s.applied(ctx, c)
+	if err == nil && completed && a.s.onApplied != nil {
+		a.s.onApplied(ctx, c)
 	}
 	return service.Stored(err)
 }
@@ -202,7 +202,7 @@ func (a *Applier) encode(c *Set) (_ string, err error) {
 	switch err := errors.Join(json.NewEncoder(z).Encode(c), z.Close()); {
 	case err != nil:
 		return "", err
-	case b.Len() > maxJournal:
+	case b.Len() > maxJournalEntryBytes:
 		return "", service.Errorf(service.TooLarge, "the changes are too large for one change set, so nothing was written; apply one group at a time")
 	case a.j.Keys.Seals():
 		return a.j.Keys.Seal([]byte(journalKind), b.Bytes())
@@ -211,7 +211,7 @@ func (a *Applier) encode(c *Set) (_ string, err error) {
 }
 
 // documentJSON decrypts and decompresses a document of the current or a legacy journal.
-func (a *Applier) plain(d *persistence.Document) (b []byte, err error) {
+func (a *Applier) documentJSON(d *persistence.Document) (b []byte, err error) {
 	switch b = []byte(d.Body); {
 	case strings.HasPrefix(d.Body, seal.Prefix):
 		b, err = a.decrypt(d)
@@ -233,12 +233,12 @@ func (a *Applier) plain(d *persistence.Document) (b []byte, err error) {
 // journal.
 func (a *Applier) Run(ctx context.Context) error {
 	o := &a.s.o
-	return service.LeaderLoop{Name: "change set recovery", Leads: func() bool { return true }, Every: resumeEvery, Log: o.Log}.Run(ctx, func(ctx context.Context) (all error) {
+	return service.LeaderLoop{Name: "change set recovery", Leads: func() bool { return true }, Every: resumeInterval, Log: o.Log}.Run(ctx, func(ctx context.Context) (all error) {
 		if !a.pending.Swap(false) {
 			return nil
 		}
 		failed := map[string]error{}
-		for _, kind := range append(slices.Collect(maps.Keys(a.former)), journalKind) {
+		for _, kind := range append(slices.Collect(maps.Keys(a.legacyReaders)), journalKind) {
 			open, err := a.j.DB.Documents(ctx, kind)
 			if all = errors.Join(all, err); err != nil || len(open) > 0 {
 				a.pending.Store(true)
@@ -249,41 +249,41 @@ func (a *Applier) Run(ctx context.Context) error {
 				}
 			}
 		}
-		a.failed.Store(&failed)
+		a.lastErrors.Store(&failed)
 		return all
 	})
 }
 
 func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
-	const formerTime = 5 * time.Second // for a node of an earlier release, which cannot be queried
-	const leaderTime = 30 * time.Second
+	const legacyGracePeriod = 5 * time.Second // for a node of an earlier release, which cannot be queried
+	const followerDelay = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
-	if !a.s.o.Leads() && (d.Kind != journalKind || age < leaderTime) {
+	if !a.s.o.Leads() && (d.Kind != journalKind || age < followerDelay) {
 		return nil
 	}
-	e, busy := &journalEntry{kind: d.Kind, key: d.Key, revision: d.Revision}, d.Kind != journalKind && age < formerTime
-	if a.j.Peers != nil && !a.worksOn(d.Key) {
-		peers.Ask(ctx, a.j.Peers, askApplying, d.Key, func(yes bool) { busy = busy || yes })
+	e, busy := &journalEntry{kind: d.Kind, key: d.Key, revision: d.Revision}, d.Kind != journalKind && age < legacyGracePeriod
+	if a.j.Peers != nil && !a.isApplying(d.Key) {
+		peers.Ask(ctx, a.j.Peers, applyingQuery, d.Key, func(yes bool) { busy = busy || yes })
 	}
 	if busy {
 		return nil
 	}
-	if _, taken := a.working.LoadOrStore(e.key, e); taken {
+	if _, taken := a.inProgress.LoadOrStore(e.key, e); taken {
 		return nil
 	}
-	defer a.working.CompareAndDelete(e.key, e)
-	if err := a.current(ctx); err != nil { // a new leader may not have applied the set's removal yet
+	defer a.inProgress.CompareAndDelete(e.key, e)
+	if err := a.catchUp(ctx); err != nil { // a new leader may not have applied the set's removal yet
 		return err
 	}
-	if now, err := a.open(ctx, d.Kind, d.Key); err != nil || now.Revision != d.Revision {
+	if now, err := a.readDocument(ctx, d.Kind, d.Key); err != nil || now.Revision != d.Revision {
 		return err
 	}
 	c, err := a.decode(ctx, d)
 	if err != nil {
 		return err
 	}
-	ctx = c.acting(ctx)
-	out, err := c.finish(ctx, e)
+	ctx = c.withAuthor(ctx)
+	out, err := c.execute(ctx, e)
 	if Transient(err) {
 		return err
 	}
@@ -292,15 +292,15 @@ func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
 	} else {
 		a.s.o.Log.Warn("failed to complete interrupted change set; it may be partially applied", "what", c.Name, "namespace", service.NamespaceID(c.Tenant), "error", err)
 	}
-	return a.end(ctx, e, c, err == nil)
+	return a.removeEntry(ctx, e, c, err == nil)
 }
 
 func (a *Applier) decode(ctx context.Context, d *persistence.Document) (*Set, error) {
-	b, err := a.plain(d)
+	b, err := a.documentJSON(d)
 	if err != nil {
 		return nil, err
 	}
-	if read := a.former[d.Kind]; read != nil {
+	if read := a.legacyReaders[d.Kind]; read != nil {
 		return read(Approved(ctx), b)
 	}
 	c := a.s.NewSet("", "", Author{})

@@ -27,14 +27,14 @@ func (s *Service) Unlocked(ctx context.Context, tenant, lock string) error {
 	if s.journal == nil {
 		return nil
 	}
-	if err := s.journal.current(ctx); err != nil {
+	if err := s.journal.catchUp(ctx); err != nil {
 		return service.Stored(err)
 	}
-	return s.journal.unlocked(ctx, tenant, []string{lock})
+	return s.journal.checkUnlocked(ctx, tenant, []string{lock})
 }
 
 // checkUnlocked returns ErrBusy if a journaled set, or one of its extras, holds any of the locks.
-func (a *Applier) unlocked(ctx context.Context, tenant string, locks []string) error {
+func (a *Applier) checkUnlocked(ctx context.Context, tenant string, locks []string) error {
 	if len(locks) == 0 {
 		return nil
 	}
@@ -60,8 +60,8 @@ func (a *Applier) unlocked(ctx context.Context, tenant string, locks []string) e
 }
 
 // checkKeyFree returns ErrBusy if the journal has a set with this key.
-func (a *Applier) vacant(ctx context.Context, key string) error {
-	d, err := a.open(ctx, journalKind, key)
+func (a *Applier) checkKeyFree(ctx context.Context, key string) error {
+	d, err := a.readDocument(ctx, journalKind, key)
 	if err == nil && d.Body != "" {
 		return a.blockedBy(&d)
 	}
@@ -79,7 +79,7 @@ func (c *Set) extraLocks() (locks []string) {
 
 // blockedBy returns the error for a write that must wait for the set in d. It wraps ErrBusy.
 func (a *Applier) blockedBy(d *persistence.Document) error {
-	cause := a.obstacle(d)
+	cause := a.blockingError(d)
 	if cause == nil {
 		return ErrBusy
 	}
@@ -88,13 +88,13 @@ func (a *Applier) blockedBy(d *persistence.Document) error {
 
 // blockingError returns the error that prevents the set in d from completing, or nil if this node
 // has seen no such error.
-func (a *Applier) obstacle(d *persistence.Document) error {
+func (a *Applier) blockingError(d *persistence.Document) error {
 	if strings.HasPrefix(d.Body, seal.Prefix) {
 		if _, err := a.decrypt(d); err != nil {
 			return err
 		}
 	}
-	return (*a.failed.Load())[d.Key]
+	return (*a.lastErrors.Load())[d.Key]
 }
 
 func (a *Applier) decrypt(d *persistence.Document) ([]byte, error) {
@@ -126,7 +126,7 @@ func (a *Applier) Unfinished(ctx context.Context) (map[string]UnfinishedSet, err
 		if first, ok := oldest[id]; ok && !set.Accepted.Before(first.Accepted) {
 			continue
 		}
-		if cause := a.obstacle(&open[i]); cause != nil {
+		if cause := a.blockingError(&open[i]); cause != nil {
 			set.Reason = service.Text(cause)
 		}
 		oldest[id] = set

@@ -20,14 +20,14 @@ import (
 
 // journalFixture has two nodes on one database. The first node's writes fail once writesLeft
 // reaches zero.
-type journalLab struct {
-	db            *persistence.DB
-	failing, s    *config.Service
-	dying, leader *config.Applier
-	left          atomic.Int64
+type journalFixture struct {
+	db                     *persistence.DB
+	failing, s             *config.Service
+	failingApplier, leader *config.Applier
+	writesLeft             atomic.Int64
 }
 
-func newJournalLab(t *testing.T) *journalLab {
+func newJournalFixture(t *testing.T) *journalFixture {
 	t.Helper()
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
 	servicetest.Must(t, err)
@@ -38,9 +38,9 @@ func newJournalLab(t *testing.T) *journalLab {
 		s := config.New(config.Options{DB: db, Write: write, Log: slog.New(slog.DiscardHandler), MaxContent: 100})
 		return s, config.NewApplier(s, config.Journal{DB: db, Write: write, Keys: keys})
 	}
-	j := &journalLab{db: db}
-	j.failing, j.dying = node(func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		if j.left.Add(-1) < 0 {
+	j := &journalFixture{db: db}
+	j.failing, j.failingApplier = node(func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		if j.writesLeft.Add(-1) < 0 {
 			return persistence.Result{}, persistence.ErrClosed
 		}
 		return db.Apply(context.WithoutCancel(ctx), op)
@@ -49,7 +49,7 @@ func newJournalLab(t *testing.T) *journalLab {
 	return j
 }
 
-func (j *journalLab) resume(t *testing.T) {
+func (j *journalFixture) resume(t *testing.T) {
 	t.Helper()
 	running, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
@@ -59,13 +59,13 @@ func (j *journalLab) resume(t *testing.T) {
 // An undo of several changes writes one config several times.
 func TestJournalCompletesTheWritesOfOneConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := newJournalLab(t)
+		j := newJournalFixture(t)
 		for made := range int64(4) {
 			k, set := config.Key{Group: "G", DataID: strconv.FormatInt(made, 10)}, j.failing.NewSet("undo", "", config.Author{})
 			for _, content := range []string{"c", "b", "a"} {
 				servicetest.Must(t, j.failing.Publish(set.Plan(t.Context()), config.Publish{Key: k, Content: content}))
 			}
-			j.left.Store(1 + made)
+			j.writesLeft.Store(1 + made)
 			_, err := set.Apply(t.Context())
 			servicetest.Equal(t, "interrupted", config.Transient(err), true)
 			j.resume(t)
@@ -80,8 +80,8 @@ func TestJournalCompletesTheWritesOfOneConfig(t *testing.T) {
 func TestJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		j := newJournalLab(t)
-		db, s, dying, leader, left := j.db, j.s, j.dying, j.leader, &j.left
+		j := newJournalFixture(t)
+		db, s, dying, leader, left := j.db, j.s, j.failingApplier, j.leader, &j.writesLeft
 		all := func(config.Key) error { return nil }
 		for i, x := range []struct {
 			writes    int64

@@ -15,7 +15,7 @@ type Labels string
 func LabelsOf(connection map[string]string, version string) Labels {
 	var lines []string
 	add := func(k, v string) {
-		if labelWord(k) && labelWord(v) {
+		if isLabelWord(k) && isLabelWord(v) {
 			lines = append(lines, k+"="+v)
 		}
 	}
@@ -27,7 +27,7 @@ func LabelsOf(connection map[string]string, version string) Labels {
 		}
 	}
 	slices.Sort(lines)
-	return Labels(word(strings.Join(lines, "\n")))
+	return Labels(intern(strings.Join(lines, "\n")))
 }
 
 // label returns the value of the client's label, or "" if it is not set.
@@ -47,8 +47,8 @@ func (v Viewer) label(key string) string {
 }
 
 // isLabelWord reports whether s is a valid key or value in a label rule.
-func labelWord(s string) bool {
-	return s != "" && valid(s) && utf8.RuneCountInString(s) == len(s)
+func isLabelWord(s string) bool {
+	return s != "" && isValidName(s) && utf8.RuneCountInString(s) == len(s)
 }
 
 // labelRule is a parsed Nacos tagv2 rule, such as "region=hz,sh && env=prod || canary=1". Each
@@ -63,11 +63,11 @@ func parseLabelRule(version, expr string) (labelRule, bool) {
 		terms := map[string][]string{}
 		for term := range strings.SplitSeq(alternative, "&&") {
 			key, values, _ := strings.Cut(term, "=")
-			if key = strings.TrimSpace(key); !labelWord(key) || terms[key] != nil {
+			if key = strings.TrimSpace(key); !isLabelWord(key) || terms[key] != nil {
 				return nil, false
 			}
 			for v := range strings.SplitSeq(values, ",") {
-				if v = strings.TrimSpace(v); !labelWord(v) {
+				if v = strings.TrimSpace(v); !isLabelWord(v) {
 					return nil, false
 				}
 				terms[key] = append(terms[key], v)

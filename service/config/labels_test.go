@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func labelled() Viewer {
+func labeledViewer() Viewer {
 	sent := map[string]string{"AppName": "shop", "app_region": "hz", "app_env": "prod", "module": "config", "app_x": "1\ncanary=1", "app_ClientIp": "10.0.0.9"}
 	return Viewer{IP: "10.0.0.1", Labels: LabelsOf(sent, "Nacos-Java-Client:v3.2.1")}
 }
@@ -30,7 +30,7 @@ func TestLabelRules(t *testing.T) {
 		{"2.0.0", "region=hz", false, false},
 	} {
 		r, ok := parseLabelRule(c.version, c.expr)
-		if matches := ok && r.matches(labelled()); ok != c.valid || matches != c.matches {
+		if matches := ok && r.matches(labeledViewer()); ok != c.valid || matches != c.matches {
 			t.Errorf("%s %q: valid %v, matches %v", c.version, c.expr, ok, matches)
 		}
 	}

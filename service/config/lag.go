@@ -36,19 +36,19 @@ type Lag struct {
 	MD5    string // of the content that the client had when notified; empty if it had no content
 	Since  time.Time
 
-	closed time.Time // when the connection closed; zero while it is open
-	back   bool      // now up to date; retained to distinguish it from other clients on its host
+	closedAt time.Time // when the connection closed; zero while it is open
+	caughtUp bool      // now up to date; retained to distinguish it from other clients on its host
 }
 
 // Connected reports whether the client's connection is still open.
-func (l *Lag) Connected() bool { return l.closed.IsZero() }
+func (l *Lag) Connected() bool { return l.closedAt.IsZero() }
 
 // isLongPoll reports whether the client uses long polling, in which each request may use a new
 // connection.
-func (l *Lag) polls() bool { return l.Client.Transport == "" }
+func (l *Lag) isLongPoll() bool { return l.Client.Transport == "" }
 
 // mayBeSameClient reports whether c could be the same client on another connection.
-func (l *Lag) alike(c *Client) bool {
+func (l *Lag) mayBeSameClient(c *Client) bool {
 	x := &l.Client
 	return x.Transport == c.Transport && x.IP == c.IP && x.App == c.App && x.Agent == c.Agent && x.Tag == c.Tag
 }
@@ -59,88 +59,88 @@ func (l *Lag) alike(c *Client) bool {
 type Lags struct {
 	active atomic.Int64 // len(byConfig), so that callers can skip the lock when it is 0
 
-	mu    sync.Mutex // guards the following field
-	waves map[Key]*wave
+	mu       sync.Mutex // guards the following field
+	byConfig map[Key]*configLags
 }
 
 // Lags returns the tracker of outdated clients.
 func (s *Service) Lags() *Lags { return s.cache.lags }
 
 // configLags holds the outdated clients of one config.
-type wave struct {
-	woken []Listener // not yet added to behind, which would slow down the publish
-	was   *Item
-	at    time.Time
+type configLags struct {
+	notified   []Listener // not yet added to behind, which would slow down the publish
+	oldItem    *Item
+	notifiedAt time.Time
 
-	behind map[string]map[string]*Lag // by IP address, then by the address of the connection
-	left   int                        // number of clients in behind that have not caught up
+	behind   map[string]map[string]*Lag // by IP address, then by the address of the connection
+	outdated int                        // number of clients in behind that have not caught up
 }
 
 // Limits on the tracking of outdated clients.
 const (
-	lagWaves   = 1000
-	lagForget  = 30 * time.Minute // after the notification
-	lagGone    = 10 * time.Minute // after the connection closed
-	lagClients = 100_000          // per config
+	maxLagConfigs = 1000
+	lagTTL        = 30 * time.Minute // after the notification
+	closedLagTTL  = 10 * time.Minute // after the connection closed
+	maxLagClients = 100_000          // per config
 )
 
-func newLags() *Lags { return &Lags{waves: map[Key]*wave{}} }
+func newLags() *Lags { return &Lags{byConfig: map[Key]*configLags{}} }
 
 // recordNotified records that listeners are being notified of a change to k, whose previous item is
 // old. It runs under the shard lock, so it defers the per-client work.
-func (l *Lags) woken(k Key, was *Item, listeners []Listener) {
+func (l *Lags) recordNotified(k Key, old *Item, listeners []Listener) {
 	if len(listeners) == 0 {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w := l.wave(k)
-	w.unfold(k)
-	w.woken, w.was, w.at = listeners, was, time.Now()
+	w := l.getOrCreate(k)
+	w.flushNotified(k)
+	w.notified, w.oldItem, w.notifiedAt = listeners, old, time.Now()
 }
 
 // getOrCreate returns the outdated clients of k, adding an empty set if needed. The caller holds
 // l.mu.
-func (l *Lags) wave(k Key) *wave {
-	w := l.waves[k]
+func (l *Lags) getOrCreate(k Key) *configLags {
+	w := l.byConfig[k]
 	if w != nil {
 		return w
 	}
-	if len(l.waves) >= lagWaves {
-		l.sweep(time.Now())
+	if len(l.byConfig) >= maxLagConfigs {
+		l.removeExpired(time.Now())
 	}
-	if len(l.waves) >= lagWaves { // evict the oldest
+	if len(l.byConfig) >= maxLagConfigs { // evict the oldest
 		var oldest Key
 		var at time.Time
-		for k, w := range l.waves {
-			if at.IsZero() || w.at.Before(at) {
-				oldest, at = k, w.at
+		for k, w := range l.byConfig {
+			if at.IsZero() || w.notifiedAt.Before(at) {
+				oldest, at = k, w.notifiedAt
 			}
 		}
-		delete(l.waves, oldest)
+		delete(l.byConfig, oldest)
 	}
-	w = &wave{at: time.Now(), behind: map[string]map[string]*Lag{}}
-	l.waves[k] = w
-	l.active.Store(int64(len(l.waves)))
+	w = &configLags{notifiedAt: time.Now(), behind: map[string]map[string]*Lag{}}
+	l.byConfig[k] = w
+	l.active.Store(int64(len(l.byConfig)))
 	return w
 }
 
 // flushNotified moves the listeners in w.notified to w.behind.
-func (w *wave) unfold(k Key) {
-	for _, x := range w.woken {
+func (w *configLags) flushNotified(k Key) {
+	for _, x := range w.notified {
 		if f, ok := x.(Follower); ok {
 			c := f.Client()
-			w.add(Lag{Key: k, Client: *c, MD5: w.was.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: w.at})
+			w.add(Lag{Key: k, Client: *c, MD5: w.oldItem.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: w.notifiedAt})
 		}
 	}
-	w.woken, w.was = nil, nil
+	w.notified, w.oldItem = nil, nil
 }
 
 // add records an outdated client. A client that is already outdated retains its earlier entry.
-func (w *wave) add(lag Lag) {
+func (w *configLags) add(lag Lag) {
 	ip := hostOf(lag.Client.Address)
 	at := w.behind[ip]
-	if old := at[lag.Client.Address]; old != nil && !old.back || w.left >= lagClients {
+	if old := at[lag.Client.Address]; old != nil && !old.caughtUp || w.outdated >= maxLagClients {
 		return
 	}
 	if at == nil {
@@ -148,7 +148,7 @@ func (w *wave) add(lag Lag) {
 		w.behind[ip] = at
 	}
 	at[lag.Client.Address] = &lag
-	w.left++
+	w.outdated++
 }
 
 func hostOf(address string) string {
@@ -164,7 +164,7 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 	c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.wave(k).add(Lag{Key: k, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
+	l.getOrCreate(k).add(Lag{Key: k, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
 }
 
 // Any reports whether any client is outdated. If not, callers can skip Caught.
@@ -174,61 +174,61 @@ func (l *Lags) Any() bool { return l.active.Load() > 0 }
 func (l *Lags) Caught(c Client, k Key) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w := l.waves[k]
+	w := l.byConfig[k]
 	if w == nil {
 		return
 	}
-	w.unfold(k)
-	w.caught(&c)
-	l.end(k, w)
+	w.flushNotified(k)
+	w.markCaughtUp(&c)
+	l.removeIfEmpty(k, w)
 }
 
 // markCaughtUp marks c as up to date. If its connection is unknown, it matches the longest-outdated
 // similar client on the same host that may have reconnected.
-func (w *wave) caught(c *Client) {
+func (w *configLags) markCaughtUp(c *Client) {
 	ip := hostOf(c.Address)
 	at := w.behind[ip]
 	lag := at[c.Address]
 	if lag == nil {
 		for _, x := range at {
-			if !x.back && x.alike(c) && (x.polls() || !x.closed.IsZero()) && (lag == nil || x.Since.Before(lag.Since)) {
+			if !x.caughtUp && x.mayBeSameClient(c) && (x.isLongPoll() || !x.closedAt.IsZero()) && (lag == nil || x.Since.Before(lag.Since)) {
 				lag = x
 			}
 		}
 	}
-	if lag == nil || lag.back {
+	if lag == nil || lag.caughtUp {
 		return
 	}
 	delete(at, lag.Client.Address)
-	lag.Client.Address, lag.back = strings.Clone(c.Address), true
+	lag.Client.Address, lag.caughtUp = strings.Clone(c.Address), true
 	at[lag.Client.Address] = lag
-	w.left--
-	w.tidy(ip)
+	w.outdated--
+	w.pruneHost(ip)
 }
 
 // pruneHost removes the entries of a host once all of its clients have caught up.
-func (w *wave) tidy(ip string) {
+func (w *configLags) pruneHost(ip string) {
 	for _, lag := range w.behind[ip] {
-		if !lag.back {
+		if !lag.caughtUp {
 			return
 		}
 	}
 	delete(w.behind, ip)
 }
 
-func (w *wave) drop(ip, address string) {
-	if lag := w.behind[ip][address]; lag != nil && !lag.back {
-		w.left--
+func (w *configLags) remove(ip, address string) {
+	if lag := w.behind[ip][address]; lag != nil && !lag.caughtUp {
+		w.outdated--
 	}
 	delete(w.behind[ip], address)
-	w.tidy(ip)
+	w.pruneHost(ip)
 }
 
 // removeIfEmpty stops tracking k if it has no outdated clients. The caller holds l.mu.
-func (l *Lags) end(k Key, w *wave) {
-	if w.left == 0 && len(w.woken) == 0 {
-		delete(l.waves, k)
-		l.active.Store(int64(len(l.waves)))
+func (l *Lags) removeIfEmpty(k Key, w *configLags) {
+	if w.outdated == 0 && len(w.notified) == 0 {
+		delete(l.byConfig, k)
+		l.active.Store(int64(len(l.byConfig)))
 	}
 }
 
@@ -242,32 +242,32 @@ func (l *Lags) Closed(address string) {
 	ip := hostOf(address)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for k, w := range l.waves {
-		w.unfold(k)
+	for k, w := range l.byConfig {
+		w.flushNotified(k)
 		switch lag := w.behind[ip][address]; {
 		case lag == nil:
-		case lag.polls() || lag.back:
-			w.drop(ip, address)
-			l.end(k, w)
+		case lag.isLongPoll() || lag.caughtUp:
+			w.remove(ip, address)
+			l.removeIfEmpty(k, w)
 		default:
-			lag.closed = now
+			lag.closedAt = now
 		}
 	}
 }
 
 // removeExpired removes the clients that have exceeded lagTTL or closedLagTTL. The caller holds
 // l.mu.
-func (l *Lags) sweep(now time.Time) {
-	for k, w := range l.waves {
-		w.unfold(k)
+func (l *Lags) removeExpired(now time.Time) {
+	for k, w := range l.byConfig {
+		w.flushNotified(k)
 		for ip, at := range w.behind {
 			for address, lag := range at {
-				if now.Sub(lag.Since) > lagForget || !lag.closed.IsZero() && now.Sub(lag.closed) > lagGone {
-					w.drop(ip, address)
+				if now.Sub(lag.Since) > lagTTL || !lag.closedAt.IsZero() && now.Sub(lag.closedAt) > closedLagTTL {
+					w.remove(ip, address)
 				}
 			}
 		}
-		l.end(k, w)
+		l.removeIfEmpty(k, w)
 	}
 }
 
@@ -275,19 +275,19 @@ func (l *Lags) sweep(now time.Time) {
 func (l *Lags) Of(k Key) []Lag {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.sweep(time.Now())
+	l.removeExpired(time.Now())
 	var out []Lag
-	if w := l.waves[k]; w != nil {
-		out = w.all(nil)
+	if w := l.byConfig[k]; w != nil {
+		out = w.appendOutdated(nil)
 	}
 	slices.SortFunc(out, func(a, b Lag) int { return a.Since.Compare(b.Since) })
 	return out
 }
 
-func (w *wave) all(out []Lag) []Lag {
+func (w *configLags) appendOutdated(out []Lag) []Lag {
 	for _, at := range w.behind {
 		for _, lag := range at {
-			if !lag.back {
+			if !lag.caughtUp {
 				out = append(out, *lag)
 			}
 		}
@@ -299,10 +299,10 @@ func (w *wave) all(out []Lag) []Lag {
 func (l *Lags) All() []Lag {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.sweep(time.Now())
+	l.removeExpired(time.Now())
 	var out []Lag
-	for _, w := range l.waves {
-		out = w.all(out)
+	for _, w := range l.byConfig {
+		out = w.appendOutdated(out)
 	}
 	return out
 }
@@ -314,10 +314,10 @@ func (l *Lags) Count() map[Key]int {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.sweep(time.Now())
-	out := make(map[Key]int, len(l.waves))
-	for k, w := range l.waves {
-		out[k] = w.left
+	l.removeExpired(time.Now())
+	out := make(map[Key]int, len(l.byConfig))
+	for k, w := range l.byConfig {
+		out[k] = w.outdated
 	}
 	return out
 }
@@ -327,17 +327,17 @@ func (l *Lags) Count() map[Key]int {
 func (l *Lags) Away(k Key, waiting []Watched) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w := l.waves[k]
+	w := l.byConfig[k]
 	if w == nil {
 		return 0
 	}
-	n := w.left
+	n := w.outdated
 	for i := range waiting {
 		c := waiting[i].Client
 		if c == nil {
 			continue
 		}
-		if lag := w.behind[hostOf(c.Address)][c.Address]; lag != nil && !lag.back {
+		if lag := w.behind[hostOf(c.Address)][c.Address]; lag != nil && !lag.caughtUp {
 			n--
 		}
 	}

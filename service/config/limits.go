@@ -11,47 +11,47 @@ import (
 
 // Limits on a publish, from Nacos's ParamUtils. Lengths are in characters.
 const (
-	maxTag        = 16
-	maxTags       = 5
-	maxConfigTag  = 64
-	maxDesc       = 128
-	maxUse        = 32
-	maxEffect     = 32
-	maxSchema     = 32_768
-	maxTenant     = 128
-	maxDataID     = 255
-	maxGroup      = 128
-	maxAppName    = 128
-	defaultedType = "text"
+	maxTag       = 16
+	maxTags      = 5
+	maxConfigTag = 64
+	maxDesc      = 128
+	maxUse       = 32
+	maxEffect    = 32
+	maxSchema    = 32_768
+	maxTenant    = 128
+	maxDataID    = 255
+	maxGroup     = 128
+	maxAppName   = 128
+	defaultType  = "text"
 )
 
 // knownTypes is the set of valid config types. Any other type is stored as text.
 //
 //nolint:gochecknoglobals // read-only table
-var types = map[string]bool{
+var knownTypes = map[string]bool{
 	"properties": true, "xml": true, "json": true, "text": true, "html": true, "yaml": true, "toml": true, "unset": true,
 }
 
 // KnownType reports whether a publish stores t unchanged.
-func KnownType(t string) bool { return types[t] }
+func KnownType(t string) bool { return knownTypes[t] }
 
 // validType returns t if it is a known config type, and the default type otherwise.
 func validType(t string) string {
-	if types[t] {
+	if knownTypes[t] {
 		return t
 	}
-	return defaultedType
+	return defaultType
 }
 
 // typeFromExtension returns the config type implied by the file extension of a data ID.
-func typeOf(dataID string) string {
+func typeFromExtension(dataID string) string {
 	switch ending := strings.ToLower(strings.TrimPrefix(path.Ext(dataID), ".")); ending {
 	case "yml":
 		return "yaml"
 	case "htm":
 		return "html"
 	case "unset":
-		return defaultedType
+		return defaultType
 	default:
 		return validType(ending)
 	}
@@ -59,7 +59,7 @@ func typeOf(dataID string) string {
 
 // isValidName reports whether s contains only Unicode letters, digits and "_-.:", like Nacos's
 // ParamUtils.isValid.
-func valid(s string) bool {
+func isValidName(s string) bool {
 	for _, r := range s {
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:", r) {
 			return false
@@ -68,10 +68,10 @@ func valid(s string) bool {
 	return true
 }
 
-func blank(s string) bool { return strings.TrimSpace(s) == "" }
+func isBlank(s string) bool { return strings.TrimSpace(s) == "" }
 
 // utf16Length returns the length of s in UTF-16 code units, like Java's String.length.
-func length(s string) int {
+func utf16Length(s string) int {
 	n := 0
 	for _, r := range s {
 		n++
@@ -82,33 +82,35 @@ func length(s string) int {
 	return n
 }
 
-func bad(format string, args ...any) error { return service.Errorf(service.BadParam, format, args...) }
+func badParamf(format string, args ...any) error {
+	return service.Errorf(service.BadParam, format, args...)
+}
 
 // CheckKey returns an error if k is not a valid config key.
 func CheckKey(k Key) error {
 	switch {
-	case !valid(k.Tenant):
-		return bad("invalid tenant")
-	case len(k.Tenant) > maxTenant && length(k.Tenant) > maxTenant:
-		return bad("too long tenant, over %d", maxTenant)
-	case blank(k.DataID) || !valid(strings.TrimSpace(k.DataID)):
-		return bad("invalid dataId : %s", k.DataID)
-	case blank(k.Group) || !valid(k.Group):
-		return bad("invalid group : %s", k.Group)
+	case !isValidName(k.Tenant):
+		return badParamf("invalid tenant")
+	case len(k.Tenant) > maxTenant && utf16Length(k.Tenant) > maxTenant:
+		return badParamf("too long tenant, over %d", maxTenant)
+	case isBlank(k.DataID) || !isValidName(strings.TrimSpace(k.DataID)):
+		return badParamf("invalid dataId : %s", k.DataID)
+	case isBlank(k.Group) || !isValidName(k.Group):
+		return badParamf("invalid group : %s", k.Group)
 	}
 	return nil
 }
 
 // checkKeyAndContent validates the key and the content of a publish.
-func checkNamed(k Key, content string, maxContent int64) error {
+func checkKeyAndContent(k Key, content string, maxContent int64) error {
 	if err := CheckKey(k); err != nil {
 		return err
 	}
 	switch {
 	case len(k.DataID) > maxDataID && utf8.RuneCountInString(k.DataID) > maxDataID:
-		return bad("too long dataId, over %d", maxDataID)
+		return badParamf("too long dataId, over %d", maxDataID)
 	case len(k.Group) > maxGroup && utf8.RuneCountInString(k.Group) > maxGroup:
-		return bad("too long group, over %d", maxGroup)
+		return badParamf("too long group, over %d", maxGroup)
 	}
 	return checkContent(content, maxContent)
 }
@@ -116,25 +118,25 @@ func checkNamed(k Key, content string, maxContent int64) error {
 // CheckTag returns an error if tag is not valid for a gray copy. A blank tag is accepted.
 func CheckTag(tag string) error {
 	switch {
-	case blank(tag):
+	case isBlank(tag):
 		return nil
-	case !valid(strings.TrimSpace(tag)):
-		return bad("invalid tag : %s", tag)
-	case length(tag) > maxTag:
-		return bad("too long tag, over %d", maxTag)
+	case !isValidName(strings.TrimSpace(tag)):
+		return badParamf("invalid tag : %s", tag)
+	case utf16Length(tag) > maxTag:
+		return badParamf("too long tag, over %d", maxTag)
 	}
 	return nil
 }
 
 func checkContent(s string, limit int64) error {
 	switch {
-	case blank(s):
-		return bad("content is blank : %s", s)
-	case int64(len(s)) > limit && int64(length(s)) > limit:
-		return bad("invalid content, over %d", limit)
+	case isBlank(s):
+		return badParamf("content is blank : %s", s)
+	case int64(len(s)) > limit && int64(utf16Length(s)) > limit:
+		return badParamf("invalid content, over %d", limit)
 	}
-	if why := notUTF8(s); why != "" {
-		return bad("the content %s", why)
+	if reason := encodingProblem(s); reason != "" {
+		return badParamf("the content %s", reason)
 	}
 	return nil
 }
@@ -144,14 +146,14 @@ const maxMessage = 512
 
 // check validates p. It checks the fields in the same order as Nacos.
 func (p *Publish) check(maxContent int64) error {
-	if err := checkNamed(p.Key, p.Content, maxContent); err != nil {
+	if err := checkKeyAndContent(p.Key, p.Content, maxContent); err != nil {
 		return err
 	}
 	if err := CheckTag(p.Tag); err != nil {
 		return err
 	}
 	if m := p.By.Message; !utf8.ValidString(m) || utf8.RuneCountInString(m) > maxMessage {
-		return bad("changeMessage must be valid UTF-8 and is limited to %d characters", maxMessage)
+		return badParamf("changeMessage must be valid UTF-8 and is limited to %d characters", maxMessage)
 	}
 	return p.CheckAbout()
 }
@@ -161,11 +163,11 @@ func (p *Publish) CheckAbout() error {
 	if p.Tags != nil {
 		tags := strings.Split(strings.TrimRight(*p.Tags, ","), ",")
 		if len(tags) > maxTags {
-			return bad("too much config_tags, over %d", maxTags)
+			return badParamf("too much config_tags, over %d", maxTags)
 		}
 		for _, t := range tags {
-			if length(t) > maxConfigTag {
-				return bad("too long tag, over %d", maxConfigTag)
+			if utf16Length(t) > maxConfigTag {
+				return badParamf("too long tag, over %d", maxConfigTag)
 			}
 		}
 	}
@@ -183,10 +185,10 @@ func (p *Publish) CheckAbout() error {
 	} {
 		switch {
 		case f.value == nil:
-		case len(*f.value) > f.limit && length(*f.value) > f.limit:
-			return bad("too long %s, over %d", f.name, f.limit)
+		case len(*f.value) > f.limit && utf16Length(*f.value) > f.limit:
+			return badParamf("too long %s, over %d", f.name, f.limit)
 		case !utf8.ValidString(*f.value):
-			return bad("%s %s", f.name, notUTF8(*f.value))
+			return badParamf("%s %s", f.name, encodingProblem(*f.value))
 		}
 	}
 	return nil

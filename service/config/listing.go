@@ -26,7 +26,7 @@ func (it *Item) Grays() []GrayCopy {
 	out := make([]GrayCopy, 0, len(it.grays))
 	for i := range it.grays {
 		g := &it.grays[i]
-		out = append(out, GrayCopy{g.Gray, g.source, g.beta, g.tag, g.Copy})
+		out = append(out, GrayCopy{g.Gray, g.storedRule, g.beta, g.tag, g.Copy})
 	}
 	return out
 }
@@ -38,7 +38,7 @@ func (c *Cache) Watching() map[Key]int {
 		s := &c.shards[i]
 		s.mu.RLock()
 		for _, e := range s.watched {
-			out[e.key] = e.waiters()
+			out[e.key] = e.countWaiters()
 		}
 		s.mu.RUnlock()
 	}
@@ -51,14 +51,14 @@ func (c *Cache) WatchingOf(k Key) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if e := s.entries[k]; e != nil {
-		return e.waiters()
+		return e.countWaiters()
 	}
 	return 0
 }
 
 // countWaiters returns the length of the waiter list. The caller holds the shard lock.
-func (e *entry) waiters() (n int) {
-	for w := e.first; w != nil; w = w.next {
+func (e *entry) countWaiters() (n int) {
+	for w := e.firstWaiter; w != nil; w = w.next {
 		n++
 	}
 	return n
@@ -79,16 +79,16 @@ func (c *Cache) WatchedKeys(limit int) (keys []Key) {
 
 // clientCounter counts the waiters of each client, so that the number of distinct clients is known
 // without a scan.
-type clients struct {
+type clientCounter struct {
 	mu      sync.Mutex // guards waiters
 	waiters map[any]int
 }
 
-func (c *clients) add(l Listener, by int) {
-	client := clientOf(l)
+func (c *clientCounter) add(l Listener, delta int) {
+	client := clientIdentity(l)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n := c.waiters[client] + by; n > 0 {
+	if n := c.waiters[client] + delta; n > 0 {
 		c.waiters[client] = n
 	} else {
 		delete(c.waiters, client)
@@ -105,7 +105,7 @@ func (c *Cache) Listeners() int {
 
 // clientIdentity returns a map key that all listeners of one client share. A long poll is a single
 // listener for all its configs, but a gRPC connection has one listener per config.
-func clientOf(l Listener) any {
+func clientIdentity(l Listener) any {
 	f, follows := l.(Follower)
 	if _, stays := l.(Holder); follows && stays {
 		return f.Client()
@@ -120,19 +120,19 @@ type Counts struct {
 }
 
 // add adds delta to each count that includes the item.
-func (n *Counts) add(it *Item, times int) {
+func (n *Counts) add(it *Item, delta int) {
 	if it.Formal != nil {
-		n.Total += times
+		n.Total += delta
 	}
 	if len(it.grays) > 0 {
-		n.Gray += times
+		n.Gray += delta
 	}
 }
 
 // CountsOf counts the configs that satisfy match. It calls match for every config under a shard
 // lock, so prefer the faster CountsFor.
 func (c *Cache) CountsOf(match func(Key) bool) (n Counts) {
-	c.each(func(e *entry) {
+	c.forEach(func(e *entry) {
 		if match(e.key) {
 			n.add(e.item, 1)
 		}
@@ -146,5 +146,5 @@ type HistoryFilter = persistence.HistoryFilter
 // Timeline returns the history rows that match f, newest first and without content.
 func (s *Service) Timeline(ctx context.Context, f HistoryFilter, limit int) ([]HistoryRow, error) {
 	rows, err := s.db.HistoryPage(ctx, f, min(limit, MaxHistoryPage))
-	return slices.DeleteFunc(rows, func(h HistoryRow) bool { return s.hides(ctx, &h) }), service.Stored(err)
+	return slices.DeleteFunc(rows, func(h HistoryRow) bool { return s.isHidden(ctx, &h) }), service.Stored(err)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // loadPageSize is the number of rows read per query in a full scan.
-const loadPage = 1000
+const loadPageSize = 1000
 
 // Load fills the cache with the metadata of all configs in the database. Writes that commit during
 // the load take precedence over the loaded rows.
@@ -25,7 +25,7 @@ func (s *Service) Load(ctx context.Context) error {
 	}
 	for k, it := range before {
 		if !seen[k] {
-			s.cache.swap(k, it, nil)
+			s.cache.compareAndSwap(k, it, nil)
 		}
 	}
 	s.loaded.Store(true)
@@ -34,7 +34,7 @@ func (s *Service) Load(ctx context.Context) error {
 
 func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map[Key]bool) error {
 	for after := int64(0); ; {
-		rows, err := s.db.ConfigSizes(ctx, after, loadPage)
+		rows, err := s.db.ConfigSizes(ctx, after, loadPageSize)
 		if err != nil || len(rows) == 0 {
 			return err
 		}
@@ -46,19 +46,19 @@ func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map
 			after = rows[i].ID
 			k := rows[i].ConfigKey
 			seen[k] = true
-			c, err := s.sizedCopy(ctx, &rows[i], tags[after])
+			c, err := s.copyFromSummary(ctx, &rows[i], tags[after])
 			if err != nil {
 				return err
 			}
 			if c == nil {
 				continue
 			}
-			if was := before[k]; was == nil || was.Formal == nil || was.Formal.MD5 != c.MD5 || !was.Formal.sameRow(c) {
-				before[k] = was.withFormal(c)
-				s.cache.swap(k, was, before[k])
+			if old := before[k]; old == nil || old.Formal == nil || old.Formal.MD5 != c.MD5 || !old.Formal.sameRow(c) {
+				before[k] = old.withFormal(c)
+				s.cache.compareAndSwap(k, old, before[k])
 			}
 		}
-		if len(rows) < loadPage {
+		if len(rows) < loadPageSize {
 			return nil
 		}
 	}
@@ -66,9 +66,9 @@ func (s *Service) loadFormal(ctx context.Context, before map[Key]*Item, seen map
 
 // copyFromSummary builds a Copy from a row that was read without content. It reads the content only
 // if the row has no MD5 or is the switch config.
-func (s *Service) sizedCopy(ctx context.Context, r *persistence.ConfigInfo, tags string) (*Copy, error) {
+func (s *Service) copyFromSummary(ctx context.Context, r *persistence.ConfigInfo, tags string) (*Copy, error) {
 	if r.MD5 != "" && r.DataID != switchDataID {
-		c := describedCopy(r.Size, r.MD5, r.EncryptedDataKey, deref(r.Type), "", r.Modified)
+		c := newCopyWithoutContent(r.Size, r.MD5, r.EncryptedDataKey, deref(r.Type), "", r.Modified)
 		c.About = aboutOf(r, tags)
 		return c, nil
 	}
@@ -76,12 +76,12 @@ func (s *Service) sizedCopy(ctx context.Context, r *persistence.ConfigInfo, tags
 	if err != nil || full == nil {
 		return nil, err
 	}
-	return s.copyOf(full, tags), nil
+	return s.copyFromRow(full, tags), nil
 }
 
 func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[Key]bool) error {
 	for after := int64(0); ; {
-		rows, err := s.db.GraySizes(ctx, after, loadPage)
+		rows, err := s.db.GraySizes(ctx, after, loadPageSize)
 		if err != nil {
 			return err
 		}
@@ -91,32 +91,32 @@ func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[
 				return err
 			}
 		}
-		if len(rows) < loadPage {
+		if len(rows) < loadPageSize {
 			return nil
 		}
 	}
 }
 
 func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[Key]*Item, seen map[Key]bool) error {
-	if left, err := s.leftBehind(ctx, r); left || err != nil {
+	if orphaned, err := s.recordIfOrphaned(ctx, r); orphaned || err != nil {
 		return err
 	}
 	k := r.ConfigKey
 	seen[k] = true
-	g, ok, err := s.sizedGray(ctx, r)
+	g, ok, err := s.grayFromSummary(ctx, r)
 	if err != nil || !ok {
 		return err
 	}
-	was := before[k]
-	before[k] = was.withGray(g)
-	s.cache.swap(k, was, before[k])
+	old := before[k]
+	before[k] = old.withGray(g)
+	s.cache.compareAndSwap(k, old, before[k])
 	return nil
 }
 
 // recordIfOrphaned reports whether a gray copy predates the removal of its config, and if so
 // records it for deletion. Earlier releases left such rows behind. Only the first Load checks for
 // them.
-func (s *Service) leftBehind(ctx context.Context, r *persistence.Gray) (bool, error) {
+func (s *Service) recordIfOrphaned(ctx context.Context, r *persistence.Gray) (bool, error) {
 	if s.loaded.Load() {
 		return false, nil
 	}
@@ -124,43 +124,43 @@ func (s *Service) leftBehind(ctx context.Context, r *persistence.Gray) (bool, er
 	if err != nil || !at.After(r.Modified) {
 		return false, err
 	}
-	s.left = append(s.left, persistence.RemoveGray{ConfigKey: r.ConfigKey, Name: r.Name})
+	s.orphanedGrays = append(s.orphanedGrays, persistence.RemoveGray{ConfigKey: r.ConfigKey, Name: r.Name})
 	return true, nil
 }
 
 // removeOrphanedGrays deletes the orphaned gray copies that Load found, unless they have been
 // published again.
-func (s *Service) sweep(ctx context.Context) error {
-	for _, op := range s.left {
+func (s *Service) removeOrphanedGrays(ctx context.Context) error {
+	for _, op := range s.orphanedGrays {
 		if s.Copy(op.ConfigKey, op.Name) != nil {
 			continue
 		}
 		op.Time = time.Now()
-		if _, err := s.o.Write(Approved(ctx), op); absentIsFine(err) != nil {
+		if _, err := s.o.Write(Approved(ctx), op); ignoreNotFound(err) != nil {
 			return err
 		}
 	}
-	s.left = nil
+	s.orphanedGrays = nil
 	return nil
 }
 
 // grayFromSummary is like grayFromRow, for a row that was read without content.
-func (s *Service) sizedGray(ctx context.Context, r *persistence.Gray) (gray, bool, error) {
+func (s *Service) grayFromSummary(ctx context.Context, r *persistence.Gray) (gray, bool, error) {
 	if r.MD5 != "" {
-		match, ok := s.ruleOf(r)
-		return gray{match, r.Rule, describedCopy(r.Size, r.MD5, r.EncryptedDataKey, "", r.Name, r.Modified)}, ok, nil
+		match, ok := s.ruleFromRow(r)
+		return gray{match, r.Rule, newCopyWithoutContent(r.Size, r.MD5, r.EncryptedDataKey, "", r.Name, r.Modified)}, ok, nil
 	}
 	full, err := s.db.Gray(ctx, r.ConfigKey, r.Name)
 	if err != nil || full == nil {
 		return gray{}, false, err
 	}
-	g, ok := s.grayOf(full)
+	g, ok := s.grayFromRow(full)
 	return g, ok, nil
 }
 
 // copyFromRow builds a Copy from a full row. It logs an error and returns nil if the content is
 // unreadable.
-func (s *Service) copyOf(r *persistence.ConfigInfo, tags string) *Copy {
+func (s *Service) copyFromRow(r *persistence.ConfigInfo, tags string) *Copy {
 	if r.Err != nil {
 		s.o.Log.Error("failed to read config", "data_id", r.DataID, "group", r.Group, "namespace", r.Tenant, "error", r.Err)
 		return nil
@@ -176,12 +176,12 @@ func (s *Service) copyOf(r *persistence.ConfigInfo, tags string) *Copy {
 
 // grayFromRow builds a gray copy from a full row. It reports false if the content is unreadable or
 // the rule is unsupported.
-func (s *Service) grayOf(r *persistence.Gray) (gray, bool) {
+func (s *Service) grayFromRow(r *persistence.Gray) (gray, bool) {
 	if r.Err != nil {
 		s.o.Log.Error("failed to read rollout version of config", "data_id", r.DataID, "group", r.Group, "namespace", r.Tenant, "gray", r.Name, "error", r.Err)
 		return gray{}, false
 	}
-	match, ok := s.ruleOf(r)
+	match, ok := s.ruleFromRow(r)
 	if !ok {
 		return gray{}, false
 	}
@@ -192,7 +192,7 @@ func (s *Service) grayOf(r *persistence.Gray) (gray, bool) {
 	return gray{match, r.Rule, s.newCopy(&r.ConfigKey, r.Content, md5, r.EncryptedDataKey, "", r.Name, r.Modified)}, true
 }
 
-func (s *Service) ruleOf(r *persistence.Gray) (rule, bool) {
+func (s *Service) ruleFromRow(r *persistence.Gray) (rule, bool) {
 	parsed, err := persistence.ParseGrayRule(r.Rule)
 	match, ok := s.compileFor(r.ConfigKey, parsed)
 	if err != nil || !ok {

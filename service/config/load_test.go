@@ -18,7 +18,7 @@ func TestLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
-	s := centreOn(t, db)
+	s := newServiceOn(t, db)
 	const n = 1100 // more than a page
 	var writers sync.WaitGroup
 	for w := range 20 {
@@ -34,7 +34,7 @@ func TestLoad(t *testing.T) {
 	}
 	writers.Wait()
 	publish(t, s, config.Publish{Key: config.Key{Group: "g", DataID: "com.alibaba.nacos.meta.switch"}, Content: "MIN_LONG_POOLING_TIMEOUT=1"})
-	again := centreOn(t, db)
+	again := newServiceOn(t, db)
 	if again.Cache().Len() != s.Cache().Len() {
 		t.Fatalf("%d configs, not %d", again.Cache().Len(), s.Cache().Len())
 	}
@@ -53,25 +53,25 @@ func TestLoad(t *testing.T) {
 }
 
 // TestReloadSeesOtherWriters loads configs that another Service published.
-func TestReloadSeesWhatOthersWrote(t *testing.T) {
+func TestReloadSeesOtherWriters(t *testing.T) {
 	db, err := persistence.Open(t.TempDir() + "/pharos.db")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
 	behind := config.Key{Group: "g", DataID: "behind"}
-	first := centreOn(t, db)
+	first := newServiceOn(t, db)
 	publish(t, first, config.Publish{Key: behind, Content: "one"})
 	publish(t, first, config.Publish{Key: app, Content: "one"})
-	s := centreOn(t, db)
+	s := newServiceOn(t, db)
 	// A reload that finds no change must not notify listeners.
-	var e ear
+	var e countingListener
 	var w config.Waiter
 	s.Cache().WatchAny(&w, app, &e)
 	if err := s.Load(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	if n := e.heard.Load(); n != 0 {
+	if n := e.notified.Load(); n != 0 {
 		t.Errorf("a reload that changed nothing was heard of %d times", n)
 	}
 	if err := s.Refresh(context.Background(), behind); err != nil {

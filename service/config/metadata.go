@@ -31,7 +31,7 @@ type metaField struct {
 }
 
 // allFields returns the item's fields, sorted by name.
-func (m *metaItem) all() []metaField {
+func (m *metaItem) allFields() []metaField {
 	id, group := &m.DataID, &m.Group
 	return []metaField{
 		{"appName", &m.AppName},
@@ -48,8 +48,8 @@ func (m *metaItem) all() []metaField {
 }
 
 // optionalFields returns all fields except the data ID and the group.
-func (m *metaItem) fields() []metaField {
-	return slices.DeleteFunc(m.all(), func(f metaField) bool { return f.name == "dataId" || f.name == "group" })
+func (m *metaItem) optionalFields() []metaField {
+	return slices.DeleteFunc(m.allFields(), func(f metaField) bool { return f.name == "dataId" || f.name == "group" })
 }
 
 // set sets a field by its name. It ignores unknown names.
@@ -80,33 +80,33 @@ func (m *metaItem) set(name, value string) {
 
 // applyMetadataV1 attaches v1 metadata, which consists of name=value lines, to items and adds them
 // to the archive. meta is empty if the archive has no metadata.
-func (a *archive) describedV1(items []member, meta string) error {
-	said := map[string]string{}
+func (a *archive) applyMetadataV1(items []archivedConfig, meta string) error {
+	values := map[string]string{}
 	for line := range strings.FieldsFuncSeq(meta, func(r rune) bool { return r == '\r' || r == '\n' }) {
-		if blank(line) {
+		if isBlank(line) {
 			continue
 		}
 		part := strings.Split(strings.TrimRight(line, "="), "=") // like Java's split, which drops trailing empty parts
 		if len(part) != 2 {
 			return errMetadata
 		}
-		said[part[0]] = part[1]
+		values[part[0]] = part[1]
 	}
 	for _, m := range items {
-		m.about = &metaItem{}
-		name := lineName(m.group, m.dataID)
-		if app, ok := said[name+"app"]; ok {
-			m.about.AppName = &app
+		m.meta = &metaItem{}
+		name := metaKeyPrefix(m.group, m.dataID)
+		if app, ok := values[name+"app"]; ok {
+			m.meta.AppName = &app
 		}
-		for _, f := range m.about.fields() {
-			if v, ok := said[name+f.name]; ok {
+		for _, f := range m.meta.optionalFields() {
+			if v, ok := values[name+f.name]; ok {
 				if v, err := url.QueryUnescape(v); err == nil {
 					*f.value = &v
 				}
 			}
 		}
-		if !a.skips(&m, *m.about != metaItem{}) {
-			a.members = append(a.members, m)
+		if !a.shouldSkip(&m, *m.meta != metaItem{}) {
+			a.configs = append(a.configs, m)
 		}
 	}
 	return nil
@@ -114,7 +114,7 @@ func (a *archive) describedV1(items []member, meta string) error {
 
 // metaKeyPrefix returns the prefix of a config's keys in v1 metadata. The last dot of the data ID
 // is written as a tilde.
-func lineName(group, dataID string) string {
+func metaKeyPrefix(group, dataID string) string {
 	if dot := strings.LastIndexByte(dataID, '.'); dot >= 0 {
 		dataID = dataID[:dot] + "~" + dataID[dot+1:]
 	}
@@ -123,37 +123,37 @@ func lineName(group, dataID string) string {
 
 // applyMetadataV2 attaches v2 metadata to items and adds them to the archive. Files without
 // metadata, and metadata without a file, are reported as unrecognized.
-func (a *archive) describedV2(items []member, meta string) error {
+func (a *archive) applyMetadataV2(items []archivedConfig, meta string) error {
 	described, err := parseMetadata(meta)
 	if err != nil {
 		return err
 	}
 	byName := make(map[string]int, len(described))
 	for i, d := range described {
-		if blank(d.DataID) || blank(d.Group) {
+		if isBlank(d.DataID) || isBlank(d.Group) {
 			return errMetadata
 		}
 		byName[d.Group+"/"+d.DataID] = i
 	}
-	held := make([]bool, len(described))
-	var strangers []string
+	hasFile := make([]bool, len(described))
+	var unlisted []string
 	for _, m := range items {
 		name := m.group + "/" + m.dataID
 		i, ok := byName[name]
 		if ok {
-			held[i], m.about = true, &described[i]
+			hasFile[i], m.meta = true, &described[i]
 		}
 		switch {
-		case a.skips(&m, ok):
+		case a.shouldSkip(&m, ok):
 		case ok:
-			a.members = append(a.members, m)
+			a.configs = append(a.configs, m)
 		default:
-			strangers = append(strangers, "未在元数据中找到: "+name)
+			unlisted = append(unlisted, "未在元数据中找到: "+name)
 		}
 	}
-	a.unrecognized = append(strangers, a.unrecognized...)
+	a.unrecognized = append(unlisted, a.unrecognized...)
 	for i, d := range described {
-		if name := d.Group + "/" + d.DataID; !held[i] && byName[name] == i {
+		if name := d.Group + "/" + d.DataID; !hasFile[i] && byName[name] == i {
 			a.unrecognized = append(a.unrecognized, "未在文件中找到: "+name)
 		}
 	}
@@ -164,8 +164,8 @@ func (a *archive) describedV2(items []member, meta string) error {
 // times the memory of its source. Every value is followed by a delimiter, so maxDelimiters bounds
 // the tree of a chunk.
 const (
-	metaPiece = 256 << 10
-	maxMarks  = 1_000_000
+	metaChunkSize = 256 << 10
+	maxDelimiters = 1_000_000
 )
 
 // parseMetadata parses the list under the first key of v2 metadata, whatever the key's name. It
@@ -173,15 +173,15 @@ const (
 func parseMetadata(s string) ([]metaItem, error) {
 	key, list, ok := strings.Cut(s, "\n")
 	indent := list[:len(list)-len(strings.TrimLeft(list, " "))]
-	if len(s) <= metaPiece || !ok || !strings.HasSuffix(strings.TrimSpace(key), ":") || !strings.HasPrefix(list[len(indent):], "- ") {
+	if len(s) <= metaChunkSize || !ok || !strings.HasSuffix(strings.TrimSpace(key), ":") || !strings.HasPrefix(list[len(indent):], "- ") {
 		return parseItems(s)
 	}
 	var all []metaItem
 	for list != "" {
 		end := len(list)
-		if end > metaPiece {
-			if next := strings.Index(list[metaPiece:], "\n"+indent+"- "); next >= 0 {
-				end = metaPiece + next + 1
+		if end > metaChunkSize {
+			if next := strings.Index(list[metaChunkSize:], "\n"+indent+"- "); next >= 0 {
+				end = metaChunkSize + next + 1
 			}
 		}
 		items, err := parseItems(key + "\n" + list[:end])
@@ -196,18 +196,18 @@ func parseMetadata(s string) ([]metaItem, error) {
 // parseItems parses one chunk of YAML metadata. The parser limits the nesting depth. Aliases are
 // rejected, because they allow unbounded expansion.
 func parseItems(s string) ([]metaItem, error) {
-	marks := 0
+	delimiters := 0
 	for _, sign := range []string{"\n", "\r", ",", "[", "{"} {
-		marks += strings.Count(s, sign)
+		delimiters += strings.Count(s, sign)
 	}
-	if marks > maxMarks {
+	if delimiters > maxDelimiters {
 		return nil, errMetadata
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(s), &doc); err != nil {
 		return nil, errMetadata
 	}
-	if doc.Kind != yaml.DocumentNode || len(doc.Content) == 0 || refers(&doc) {
+	if doc.Kind != yaml.DocumentNode || len(doc.Content) == 0 || hasAlias(&doc) {
 		return nil, errMetadata
 	}
 	root := doc.Content[0]
@@ -235,6 +235,6 @@ func (m *metaItem) fill(n *yaml.Node) {
 }
 
 // hasAlias reports whether n or any descendant is an alias or has an anchor.
-func refers(n *yaml.Node) bool {
-	return n.Kind == yaml.AliasNode || n.Anchor != "" || slices.ContainsFunc(n.Content, refers)
+func hasAlias(n *yaml.Node) bool {
+	return n.Kind == yaml.AliasNode || n.Anchor != "" || slices.ContainsFunc(n.Content, hasAlias)
 }

@@ -31,65 +31,65 @@ const (
 	// labelGracePeriod is how long an address retains its labels after its last instance is
 	// deregistered, so that a reconnecting or restarting client does not briefly receive the formal
 	// copy.
-	placeLinger = time.Minute
+	labelGracePeriod = time.Minute
 	// minRescanInterval is the minimum time between two scans of the instances.
-	placePause = 100 * time.Millisecond
+	minRescanInterval = 100 * time.Millisecond
 )
 
-type placeKey struct {
+type labelGroupKey struct {
 	tenant string
 	label
 }
 
 // addressSet is an immutable set of IP addresses.
-type addresses map[netip.Addr]struct{}
+type addressSet map[netip.Addr]struct{}
 
 // labelGroup is the set of addresses that have one label in one namespace.
-type place struct {
-	placeKey
+type labelGroup struct {
+	labelGroupKey
 
-	at atomic.Pointer[addresses]
+	addresses atomic.Pointer[addressSet]
 	// registered holds the addresses that have the label from an instance. The value is when the
 	// address's last instance disappeared, or zero if it still has an instance. Once the group is
 	// part of an Item, only FollowPlaces accesses this map.
 	registered map[netip.Addr]time.Time
 }
 
-func (p *place) has(ip netip.Addr) bool {
-	_, ok := (*p.at.Load())[ip]
+func (p *labelGroup) has(ip netip.Addr) bool {
+	_, ok := (*p.addresses.Load())[ip]
 	return ok
 }
 
 // labelResolver maintains the label groups of the active rollouts.
-type places struct {
+type labelResolver struct {
 	Places
 
-	used  atomic.Pointer[map[placeKey]*place] // nil while no rollout targets a label
-	stale chan struct{}                       // requests a rescan; capacity 1
+	used  atomic.Pointer[map[labelGroupKey]*labelGroup] // nil while no rollout targets a label
+	stale chan struct{}                                 // requests a rescan; capacity 1
 }
 
 // groupFor returns the label group for k, reusing the group of an active rollout if possible.
-func (ps *places) of(k placeKey) *place {
+func (ps *labelResolver) groupFor(k labelGroupKey) *labelGroup {
 	if used := ps.used.Load(); used != nil && (*used)[k] != nil {
 		return (*used)[k]
 	}
-	p := &place{placeKey: k}
-	p.at.Store(new(ps.find(p)))
+	p := &labelGroup{labelGroupKey: k}
+	p.addresses.Store(new(ps.resolve(p)))
 	return p
 }
 
 // resolve returns the addresses that currently have p's label. It also updates p.registered.
-func (ps *places) find(p *place) addresses {
-	at := addresses{}
+func (ps *labelResolver) resolve(p *labelGroup) addressSet {
+	at := addressSet{}
 	if ps.Machines != nil {
 		for ip, labels := range ps.Machines() {
 			if labels[p.key] == p.value {
-				at[addressOf(ip)] = struct{}{}
+				at[canonicalAddress(ip)] = struct{}{}
 			}
 		}
 	}
 	if ps.Instances != nil {
-		p.registered = ps.registered(p)
+		p.registered = ps.scanInstances(p)
 	}
 	for ip := range p.registered {
 		at[ip] = struct{}{}
@@ -100,27 +100,27 @@ func (ps *places) find(p *place) addresses {
 
 // scanInstances returns the new value of p.registered. It scans only the config's namespace, so
 // that other namespaces can neither influence the rollout nor be probed through it.
-func (ps *places) registered(p *place) map[netip.Addr]time.Time {
+func (ps *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
 	found, missing := map[netip.Addr]time.Time{}, maps.Clone(p.registered)
 	ps.Instances(service.NamespaceID(p.tenant), func(ip, cluster string, metadata Metadata) {
 		if value, _ := metadata.Get(p.key); value == p.value || p.zone && cluster == p.value {
-			found[addressOf(ip)] = time.Time{}
+			found[canonicalAddress(ip)] = time.Time{}
 		}
 		if len(missing) > 0 {
-			delete(missing, addressOf(ip))
+			delete(missing, canonicalAddress(ip))
 		}
 	})
 	for ip, since := range missing {
 		if since.IsZero() {
 			found[ip] = time.Now()
-		} else if time.Since(since) < placeLinger {
+		} else if time.Since(since) < labelGracePeriod {
 			found[ip] = since
 		}
 	}
 	return found
 }
 
-func (p *place) lingers() bool {
+func (p *labelGroup) hasAddressInGrace() bool {
 	for _, since := range p.registered {
 		if !since.IsZero() {
 			return true
@@ -129,7 +129,7 @@ func (p *place) lingers() bool {
 	return false
 }
 
-func (ps *places) wake() {
+func (ps *labelResolver) requestRescan() {
 	select {
 	case ps.stale <- struct{}{}:
 	default: // a rescan is already pending
@@ -138,49 +138,49 @@ func (ps *places) wake() {
 
 // handleChange requests a rescan after an instance or machine changed, if any rollout targets a
 // label.
-func (ps *places) changed() {
+func (ps *labelResolver) handleChange() {
 	if ps.used.Load() != nil {
-		ps.wake()
+		ps.requestRescan()
 	}
 }
 
 // FollowPlaces notifies listeners that enter or leave a rollout because the labels of their address
 // change. It runs until ctx is canceled, and is idle while no rollout targets a label or a zone.
 func (s *Service) FollowPlaces(ctx context.Context) error {
-	const looks, idle = 12, 20 // rescans per grace period; pause as a multiple of the scan time
+	const rescans, pauseFactor = 12, 20 // rescans per grace period; pause as a multiple of the scan time
 	var again <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-s.cache.places.stale:
+		case <-s.cache.labels.stale:
 		case <-again:
 		}
 		began := time.Now()
-		if again = nil; s.cache.locate() {
-			again = time.After(placeLinger / looks)
+		if again = nil; s.cache.refreshLabelGroups() {
+			again = time.After(labelGracePeriod / rescans)
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(max(placePause, idle*time.Since(began))):
+		case <-time.After(max(minRescanInterval, pauseFactor*time.Since(began))):
 		}
 	}
 }
 
 // refreshLabelGroups resolves all label groups again and notifies the affected listeners. It
 // reports whether any address is in its grace period.
-func (c *Cache) locate() (lingers bool) {
-	all := c.usePlaces()
-	former := map[*place]*addresses{}
+func (c *Cache) refreshLabelGroups() (lingers bool) {
+	all := c.collectLabelGroups()
+	former := map[*labelGroup]*addressSet{}
 	for p := range all {
-		if now := c.places.find(p); !maps.Equal(now, *p.at.Load()) {
-			former[p] = p.at.Swap(&now)
+		if now := c.labels.resolve(p); !maps.Equal(now, *p.addresses.Load()) {
+			former[p] = p.addresses.Swap(&now)
 		}
-		lingers = lingers || p.lingers()
+		lingers = lingers || p.hasAddressInGrace()
 	}
 	if len(former) > 0 {
 		for _, k := range c.Grayed() {
-			c.moved(k, former)
+			c.notifyRelabeled(k, former)
 		}
 	}
 	return lingers
@@ -188,33 +188,33 @@ func (c *Cache) locate() (lingers bool) {
 
 // collectLabelGroups returns the label groups of the active rollouts, and drops all other groups
 // from the resolver.
-func (c *Cache) usePlaces() map[*place]bool {
-	all, used := map[*place]bool{}, map[placeKey]*place{}
+func (c *Cache) collectLabelGroups() map[*labelGroup]bool {
+	all, used := map[*labelGroup]bool{}, map[labelGroupKey]*labelGroup{}
 	for _, k := range c.Grayed() {
 		if a := c.Get(k).audience(); a != nil {
-			for _, p := range a.places {
-				all[p], used[p.placeKey] = true, p
+			for _, p := range a.groups {
+				all[p], used[p.labelGroupKey] = true, p
 			}
 		}
 	}
 	if len(used) == 0 {
-		c.places.used.Store(nil)
+		c.labels.used.Store(nil)
 	} else {
-		c.places.used.Store(&used)
+		c.labels.used.Store(&used)
 	}
 	return all
 }
 
 // notifyRelabeled notifies the listeners of k whose content changed with the label groups. former
 // holds the previous addresses of the changed groups.
-func (c *Cache) moved(k Key, former map[*place]*addresses) {
+func (c *Cache) notifyRelabeled(k Key, former map[*labelGroup]*addressSet) {
 	s := c.shard(k)
 	s.mu.Lock()
 	var woken []Listener
 	e := s.entries[k]
 	if e != nil {
-		if was := e.item.placed(former); was != e.item {
-			woken = c.wake(e, was)
+		if old := e.item.withAddresses(former); old != e.item {
+			woken = c.listenersToNotify(e, old)
 		}
 	}
 	s.mu.Unlock()
@@ -225,20 +225,20 @@ func (c *Cache) moved(k Key, former map[*place]*addresses) {
 
 // withAddresses returns a copy of the item in which the given label groups have other addresses. It
 // returns the item itself if it uses none of those groups.
-func (it *Item) placed(at map[*place]*addresses) *Item {
+func (it *Item) withAddresses(at map[*labelGroup]*addressSet) *Item {
 	a := it.audience()
-	if a == nil || !slices.ContainsFunc(a.places, func(p *place) bool { return at[p] != nil }) {
+	if a == nil || !slices.ContainsFunc(a.groups, func(p *labelGroup) bool { return at[p] != nil }) {
 		return it
 	}
 	other := *a
-	other.places = slices.Clone(a.places)
-	for i, p := range a.places {
+	other.groups = slices.Clone(a.groups)
+	for i, p := range a.groups {
 		if at[p] != nil {
-			other.places[i] = &place{placeKey: p.placeKey}
-			other.places[i].at.Store(at[p])
+			other.groups[i] = &labelGroup{labelGroupKey: p.labelGroupKey}
+			other.groups[i].addresses.Store(at[p])
 		}
 	}
 	n := &Item{Formal: it.Formal, grays: slices.Clone(it.grays)}
-	n.grays[slices.IndexFunc(n.grays, func(g gray) bool { return g.terms == a })].terms = &other
+	n.grays[slices.IndexFunc(n.grays, func(g gray) bool { return g.selectors == a })].selectors = &other
 	return n
 }

@@ -22,9 +22,9 @@ type Plan struct {
 
 // PlanImport previews an import: it passes each config in the archive to report, and writes
 // nothing. It reveals that a config already exists only if may allows access to that config.
-func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, may Permit, tell func(*Planned)) (*Plan, error) {
+func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, may Permit, report func(*Planned)) (*Plan, error) {
 	p := &Plan{Exists: true}
-	if err := s.mustExist(ctx, tenant); errors.Is(err, ErrNoNamespace) {
+	if err := s.checkNamespaceExists(ctx, tenant); errors.Is(err, ErrNoNamespace) {
 		p.Exists = false
 	} else if err != nil {
 		return nil, err
@@ -34,12 +34,12 @@ func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, ma
 		return nil, err
 	}
 	defer a.close()
-	err = a.each(ctx, func(m *member, content string) error {
-		x := &Planned{Key: m.key(tenant), Type: m.typ(), Content: content}
+	err = a.forEachConfig(ctx, func(m *archivedConfig, content string) error {
+		x := &Planned{Key: m.key(tenant), Type: m.configType(), Content: content}
 		if c := s.Copy(x.Key, ""); c != nil && may(x.Key) == nil {
 			x.Exists, x.Same = true, c.MD5 == Digest(content)
 		}
-		tell(x)
+		report(x)
 		return nil
 	})
 	p.Unrecognized = a.unrecognized

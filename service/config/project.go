@@ -38,7 +38,7 @@ func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 // fails where the real write would.
 func (c *Set) checkPlanned(w *Write) error {
 	if name, limit := persistence.TooLong(w.Op); name != "" {
-		return bad("too long %s, over %d", name, limit)
+		return badParamf("too long %s, over %d", name, limit)
 	}
 	op, ok := w.Op.(persistence.PublishGray)
 	if !ok || op.Max == 0 || w.Before != ExpectAbsent {
@@ -46,7 +46,7 @@ func (c *Set) checkPlanned(w *Write) error {
 	}
 	rollouts := 0
 	for _, g := range c.s.cache.Get(w.Key).Grays() {
-		if c.last[target{w.Key, g.Name}] != ExpectAbsent {
+		if c.plannedMD5[target{w.Key, g.Name}] != ExpectAbsent {
 			rollouts++
 		}
 	}

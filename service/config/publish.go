@@ -81,10 +81,10 @@ func (s *Service) Publish(ctx context.Context, p Publish) error {
 		t := validType(*p.Type)
 		p.Type = &t
 	}
-	if !blank(p.BetaIPs) {
+	if !isBlank(p.BetaIPs) {
 		return s.publishGray(ctx, p, persistence.BetaName, persistence.BetaRule(p.BetaIPs))
 	}
-	if !blank(p.Tag) {
+	if !isBlank(p.Tag) {
 		tag := strings.TrimSpace(p.Tag)
 		return s.publishGray(ctx, p, persistence.TagPrefix+tag, persistence.TagRule(tag))
 	}
@@ -123,7 +123,7 @@ func (s *Service) Describe(ctx context.Context, k Key, desc, tags *string) error
 // CheckNamed validates only the key and the content of a publish. Some protocols report these
 // errors differently from the other errors of Publish.
 func (s *Service) CheckNamed(k Key, content string) error {
-	return checkNamed(k, content, s.o.MaxContent)
+	return checkKeyAndContent(k, content, s.o.MaxContent)
 }
 
 // Digest returns the hex MD5 of s, which clients use to identify a config version.
@@ -168,7 +168,7 @@ func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool)
 }
 
 func (s *Service) publishGray(ctx context.Context, p Publish, name string, rule persistence.GrayRule) error {
-	app, err := s.grayApp(ctx, p, name)
+	app, err := s.grayAppName(ctx, p, name)
 	if err != nil {
 		return err
 	}
@@ -193,12 +193,12 @@ func (p *Publish) newType() string {
 	if p.Whole {
 		return ""
 	}
-	return cmp.Or(p.NewType, defaultedType)
+	return cmp.Or(p.NewType, defaultType)
 }
 
 // grayAppName returns the application name to store with a gray copy: p.AppName if set, or else the
 // copy's current value.
-func (s *Service) grayApp(ctx context.Context, p Publish, name string) (string, error) {
+func (s *Service) grayAppName(ctx context.Context, p Publish, name string) (string, error) {
 	if p.AppName != nil {
 		return *p.AppName, nil
 	}
@@ -224,9 +224,9 @@ func (s *Service) Remove(ctx context.Context, k Key, tag string, by Author) erro
 	if err := CheckKey(k); err != nil {
 		return err
 	}
-	if blank(tag) {
+	if isBlank(tag) {
 		_, err := s.o.Write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: by.writer(), Count: s.quotas(), Grays: true})
-		return absentIsFine(err)
+		return ignoreNotFound(err)
 	}
 	tag = strings.TrimSpace(tag)
 	names := []string{persistence.TagPrefix + tag}
@@ -252,7 +252,7 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, by Autho
 	if errors.Is(err, persistence.ErrConflict) || md5 != "" && errors.Is(err, persistence.ErrNotFound) {
 		return service.Errorf(service.Stale, "modified or deleted by another request")
 	}
-	return absentIsFine(err)
+	return ignoreNotFound(err)
 }
 
 // RemoveGray removes the named gray copy. It returns service.Stale if md5 is not empty and differs
@@ -262,13 +262,13 @@ func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, by Au
 	if errors.Is(err, persistence.ErrConflict) {
 		return service.Errorf(service.Stale, "the rollout was modified by another request")
 	}
-	return absentIsFine(err)
+	return ignoreNotFound(err)
 }
 
 // RemoveBeta removes the beta copy of a config, if it exists.
 func (s *Service) RemoveBeta(ctx context.Context, k Key, by Author) error {
 	_, err := s.o.Write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: by.writer(), Name: persistence.BetaName})
-	return absentIsFine(err)
+	return ignoreNotFound(err)
 }
 
 // Permit authorizes access to a config, and returns nil if it is allowed. It is for requests whose
@@ -293,7 +293,7 @@ func (s *Service) RemoveAll(ctx context.Context, ids []int64, by Author, may Per
 	return service.Stored(err)
 }
 
-func absentIsFine(err error) error {
+func ignoreNotFound(err error) error {
 	if errors.Is(err, persistence.ErrNotFound) {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // batchPublisher publishes the configs of an import or a clone in change sets of bounded size.
-type many struct {
+type batchPublisher struct {
 	policy Policy
 	set    *Set
 	out    Imported
@@ -17,8 +17,8 @@ type many struct {
 // publishBatch publishes the configs in keys. read returns the request for keys[i], or nil if the
 // source was removed. Existing configs are handled according to the policy. Any other error stops
 // the batch, without rolling back earlier configs.
-func (s *Service) publishEach(ctx context.Context, name string, keys []Key, how *Importing, read func(i int) (*Publish, error)) (*Imported, error) {
-	if err := s.o.admit(ctx, keys...); err != nil {
+func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, how *Importing, read func(i int) (*Publish, error)) (*Imported, error) {
+	if err := s.o.checkGate(ctx, keys...); err != nil {
 		return nil, err
 	}
 	if s.o.Current != nil { // another node may have just published one of the configs
@@ -26,9 +26,9 @@ func (s *Service) publishEach(ctx context.Context, name string, keys []Key, how 
 			return nil, service.Stored(err)
 		}
 	}
-	m, tell := &many{policy: how.Policy}, how.Tell
-	if tell == nil {
-		tell = func(int, int) {}
+	m, progress := &batchPublisher{policy: how.Policy}, how.Tell
+	if progress == nil {
+		progress = func(int, int) {}
 	}
 	for i, k := range keys {
 		if len(m.out.Failed) > 0 {
@@ -37,28 +37,28 @@ func (s *Service) publishEach(ctx context.Context, name string, keys []Key, how 
 		}
 		p, err := read(i)
 		if err == nil && p != nil && (m.set == nil || m.set.Full(len(p.Content))) {
-			err = m.apply(ctx)
+			err = m.flush(ctx)
 			m.set = s.NewSet(name, k.Tenant, how.By)
 			m.set.Halts, m.set.Anyway = true, true
-			tell(i, len(keys))
+			progress(i, len(keys))
 		}
 		if err == nil && p != nil {
-			err = m.count(k, s.publishFormal(m.set.Plan(ctx), *p, m.policy != Overwrite))
+			err = m.recordConflict(k, s.publishFormal(m.set.Plan(ctx), *p, m.policy != Overwrite))
 		}
 		if err != nil {
-			return nil, cmp.Or(m.apply(ctx), err)
+			return nil, cmp.Or(m.flush(ctx), err)
 		}
 	}
-	if err := m.apply(ctx); err != nil {
+	if err := m.flush(ctx); err != nil {
 		return nil, err
 	}
 	m.out.Skipped = len(m.out.SkippedData)
-	tell(len(keys), len(keys))
+	progress(len(keys), len(keys))
 	return &m.out, nil
 }
 
 // flush applies the pending change set, if any, and adds its results to m.out.
-func (m *many) apply(ctx context.Context) error {
+func (m *batchPublisher) flush(ctx context.Context) error {
 	if m.set == nil {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (m *many) apply(ctx context.Context) error {
 		if w.Err == nil || m.policy == Overwrite && Overtook(w.Err) { // equivalent to the conflicting write arriving just afterward
 			m.out.Succeeded++
 		} else {
-			err = cmp.Or(err, m.count(w.Key, w.Err))
+			err = cmp.Or(err, m.recordConflict(w.Key, w.Err))
 		}
 	}
 	m.set = nil
@@ -75,7 +75,7 @@ func (m *many) apply(ctx context.Context) error {
 }
 
 // recordConflict records k as skipped or failed if err is a conflict. It returns any other error.
-func (m *many) count(k Key, err error) error {
+func (m *batchPublisher) recordConflict(k Key, err error) error {
 	switch name := (Named{k.DataID, k.Group}); {
 	case !Overtook(err):
 		return err

@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func TestPublishRefuses(t *testing.T) {
-	s := centre(t)
+func TestPublishRejectsInvalidInput(t *testing.T) {
+	s := newService(t)
 	long := func(n int) string { return strings.Repeat("x", n) }
 	ok := config.Key{Group: "g", DataID: "d"}
 	for _, c := range []struct {
@@ -54,7 +54,7 @@ func TestPublishRefuses(t *testing.T) {
 }
 
 func TestCompareAndSet(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	ctx := context.Background()
 	for _, c := range []struct {
 		p  config.Publish
@@ -76,7 +76,7 @@ func TestCompareAndSet(t *testing.T) {
 }
 
 func TestCompareAndSetAfterARemoval(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	for md5, creates := range map[string]bool{md5A: false, "0": true, strings.Repeat("0", 32): true, "d41d8cd98f00b204e9800998ecf8427e": true} {
 		publish(t, s, config.Publish{Key: app, Content: "a"})
 		if err := s.Remove(t.Context(), app, "", config.Author{}); err != nil {
@@ -89,8 +89,8 @@ func TestCompareAndSetAfterARemoval(t *testing.T) {
 	}
 }
 
-func TestWhatIsRead(t *testing.T) {
-	s := centre(t)
+func TestReadSelectsCopy(t *testing.T) {
+	s := newService(t)
 	publish(t, s, config.Publish{Key: app, Content: "formal", Type: new("yaml")})
 	publish(t, s, config.Publish{Key: app, Content: "beta", BetaIPs: "10.0.0.1,10.0.0.2"})
 	publish(t, s, config.Publish{Key: app, Content: "blue", Tag: "blue"})
@@ -130,7 +130,7 @@ func TestWhatIsRead(t *testing.T) {
 }
 
 func TestTooManyGrayCopies(t *testing.T) {
-	s := centre(t, func(o *config.Options) { o.MaxGray = 2 })
+	s := newService(t, func(o *config.Options) { o.MaxGray = 2 })
 	for i := range 2 {
 		publish(t, s, config.Publish{Key: app, Content: "x", Tag: fmt.Sprint("t", i)})
 	}
@@ -142,7 +142,7 @@ func TestTooManyGrayCopies(t *testing.T) {
 }
 
 func TestHistory(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	ctx := context.Background()
 	publish(t, s, config.Publish{Key: app, Content: "one", By: config.Author{User: "u1", IP: "10.0.0.1"}})
 	publish(t, s, config.Publish{Key: app, Content: "two", By: config.Author{User: "u2", IP: "10.0.0.2"}})
@@ -185,7 +185,7 @@ func TestHistory(t *testing.T) {
 }
 
 func TestQuotas(t *testing.T) {
-	s := centre(t, func(o *config.Options) { o.CheckQuotas, o.Quotas.Group, o.Quotas.Tenant, o.MaxSize = true, 2, 1, 10 })
+	s := newService(t, func(o *config.Options) { o.CheckQuotas, o.Quotas.Group, o.Quotas.Tenant, o.MaxSize = true, 2, 1, 10 })
 	ctx := context.Background()
 	in := func(tenant string, i int) config.Key {
 		return config.Key{Tenant: tenant, Group: "g", DataID: fmt.Sprint("d", i)}
@@ -219,7 +219,7 @@ func TestQuotas(t *testing.T) {
 }
 
 func TestSwitches(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	w := s.Switches()
 	if got := w.Wait(30_000_000_000).String(); got != "29.5s" {
 		t.Errorf("30 s is %s", got)
@@ -250,12 +250,12 @@ func TestSwitches(t *testing.T) {
 
 // TestPublishRetainsOmittedMetadata checks that omitted fields retain their values, and that empty
 // fields are cleared.
-func TestPublishKeeps(t *testing.T) {
-	s := centre(t)
+func TestPublishRetainsOmittedMetadata(t *testing.T) {
+	s := newService(t)
 	all := config.Publish{
 		Key: app, Content: "a: 1", AppName: new("shop"), Tags: new("x,y"), Type: new("yaml"), Desc: new("d"), Use: new("u"), Effect: new("e"), Schema: new("s"),
 	}
-	said := func() string {
+	metadata := func() string {
 		r, err := s.Detail(t.Context(), app)
 		if err != nil || r == nil {
 			t.Fatal(r, err)
@@ -274,17 +274,17 @@ func TestPublishKeeps(t *testing.T) {
 	}
 	publish(t, s, all)
 	publish(t, s, config.Publish{Key: app, Content: "a: 2"})
-	if got := said(); got != "shop|x,y|yaml|d|u|e|s|" {
+	if got := metadata(); got != "shop|x,y|yaml|d|u|e|s|" {
 		t.Errorf("after a publish that says nothing: %s", got)
 	}
 	publish(t, s, config.Publish{Key: app, Content: "a: 3", AppName: new(""), Tags: new(""), Type: new(""), Desc: new(""), Use: new(""), Effect: new(""), Schema: new("")})
-	if got := said(); got != "||text|||||" {
+	if got := metadata(); got != "||text|||||" {
 		t.Errorf("after one that says all to be empty: %s", got)
 	}
 }
 
-func TestPublishRefusesOtherEncodings(t *testing.T) {
-	s := centre(t)
+func TestPublishRejectsNonUTF8(t *testing.T) {
+	s := newService(t)
 	for content, want := range map[string]string{"\xc5\xe4\xd6\xc3": "GBK", "caf\xe9": "Windows-1252", "\xff\xfea\x00": "UTF-16", "a\x00b\x00c\x00": "UTF-16"} {
 		if err := s.Publish(t.Context(), config.Publish{Key: app, Content: content}); !service.Is(err, service.BadParam) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", content, err, want)
@@ -294,13 +294,13 @@ func TestPublishRefusesOtherEncodings(t *testing.T) {
 
 // TestGrayCopiesAreRemovedWithConfig checks that gray copies stay removed after a restart,
 // including orphans that earlier releases left in the database.
-func TestGrayCopiesGoWithTheirConfig(t *testing.T) {
+func TestGrayCopiesAreRemovedWithConfig(t *testing.T) {
 	db, err := persistence.Open(t.TempDir() + "/pharos.db")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = db.Close() }()
-	s := centreOn(t, db)
+	s := newServiceOn(t, db)
 	old, later := config.Key{Group: "G", DataID: "old"}, config.Key{Group: "G", DataID: "later"}
 	for _, k := range []config.Key{app, old, later} {
 		publish(t, s, config.Publish{Key: k, Content: "formal"})
@@ -319,7 +319,7 @@ func TestGrayCopiesGoWithTheirConfig(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	again := centreOn(t, db)
+	again := newServiceOn(t, db)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- again.Run(ctx) }()

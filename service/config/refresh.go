@@ -11,7 +11,7 @@ import (
 
 // maxRefreshAttempts limits how often Refresh reads a config whose cache entry a concurrent Load
 // keeps changing.
-const refreshTries = 5
+const maxRefreshAttempts = 5
 
 var errChanging = errors.New("the config kept changing while it was being read")
 
@@ -19,16 +19,16 @@ var errChanging = errors.New("the config kept changing while it was being read")
 // listeners if the content or the gray rules changed.
 func (s *Service) Refresh(ctx context.Context, k Key) error {
 	defer s.db.HoldWriters(k)()
-	for range refreshTries {
-		was := s.cache.Get(k)
-		r, err := s.stored(ctx, k, was)
+	for range maxRefreshAttempts {
+		old := s.cache.Get(k)
+		r, err := s.readStored(ctx, k, old)
 		if err != nil {
 			return err
 		}
-		done := s.put(k, was, r.now)
-		if shown := s.cache.Get(k); shown != r.now {
-			s.texts.replaced(r.now, shown)
-		} else if shown != was {
+		done := s.replaceItem(k, old, r.item)
+		if shown := s.cache.Get(k); shown != r.item {
+			s.contents.evictReplaced(r.item, shown)
+		} else if shown != old {
 			s.db.Seen(k, r.row, r.grays)
 		}
 		if done {
@@ -39,15 +39,15 @@ func (s *Service) Refresh(ctx context.Context, k Key) error {
 }
 
 // storedConfig holds the database rows of a config and the Item built from them.
-type reread struct {
-	now   *Item
+type storedConfig struct {
+	item  *Item
 	row   *persistence.ConfigInfo
 	grays []persistence.Gray
 }
 
 // readStored reads a config from the database, with the same result as Load. If the formal content
 // is unreadable, the cached formal copy is retained.
-func (s *Service) stored(ctx context.Context, k Key, was *Item) (r reread, err error) {
+func (s *Service) readStored(ctx context.Context, k Key, old *Item) (r storedConfig, err error) {
 	if r.row, err = s.db.LiveConfig(ctx, k); err != nil {
 		return r, err
 	}
@@ -55,19 +55,19 @@ func (s *Service) stored(ctx context.Context, k Key, was *Item) (r reread, err e
 		return r, err
 	}
 	if r.row != nil {
-		formal := s.copyOf(r.row, deref(r.row.Tags))
+		formal := s.copyFromRow(r.row, deref(r.row.Tags))
 		if formal == nil {
-			if was == nil || was.Formal == nil {
-				r.now = was
+			if old == nil || old.Formal == nil {
+				r.item = old
 				return r, nil
 			}
-			formal = was.Formal
+			formal = old.Formal
 		}
-		r.now = (*Item)(nil).withFormal(formal)
+		r.item = (*Item)(nil).withFormal(formal)
 	}
 	for i := range r.grays {
-		if g, ok := s.grayOf(&r.grays[i]); ok {
-			r.now = r.now.withGray(g)
+		if g, ok := s.grayFromRow(&r.grays[i]); ok {
+			r.item = r.item.withGray(g)
 		}
 	}
 	return r, nil
@@ -86,33 +86,33 @@ func (s *Service) currentGrays(ctx context.Context, k Key, formal bool) ([]persi
 
 // replaceItem stores now in the cache if it differs from old. It returns false if the cache entry
 // changed concurrently.
-func (s *Service) put(k Key, was, now *Item) bool {
-	if was == now || sameContent(was, now) && (was.Formal == nil || was.Formal.sameRow(now.Formal)) {
+func (s *Service) replaceItem(k Key, old, now *Item) bool {
+	if old == now || sameContent(old, now) && (old.Formal == nil || old.Formal.sameRow(now.Formal)) {
 		return true // keeping the old item preserves its cached responses
 	}
-	return s.cache.swap(k, was, now)
+	return s.cache.compareAndSwap(k, old, now)
 }
 
 // sameRow reports whether two copies have the same modification time, type and metadata.
 func (c *Copy) sameRow(n *Copy) bool {
-	return c.Modified == n.Modified && c.Type == n.Type && c.About.same(n.About)
+	return c.Modified == n.Modified && c.Type == n.Type && c.About.equal(n.About)
 }
 
 // Compare refreshes the given configs whose cached state differs from the database, and returns how
 // many were stale.
 func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error) {
-	there, err := s.db.Digests(ctx, keys)
+	digests, err := s.db.Digests(ctx, keys)
 	if err != nil {
 		return 0, err
 	}
 	var errs error
 	for _, k := range keys {
-		was := s.cache.Get(k)
-		if sameAs(was, there[k]) {
+		old := s.cache.Get(k)
+		if matchesDigest(old, digests[k]) {
 			continue
 		}
 		errs = errors.Join(errs, s.Refresh(ctx, k))
-		if there[k].Formal || s.cache.Get(k) != was { // orphaned gray copies always differ, so they do not count
+		if digests[k].Formal || s.cache.Get(k) != old { // orphaned gray copies always differ, so they do not count
 			stale++
 		}
 	}
@@ -121,10 +121,10 @@ func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error
 
 // refreshChangedMetadata refreshes the configs whose metadata differs from rows. Digests do not
 // reveal that another program changed only metadata.
-func (s *Service) redescribe(ctx context.Context, rows []Row, tags map[int64]string) (errs error) {
+func (s *Service) refreshChangedMetadata(ctx context.Context, rows []Row, tags map[int64]string) (errs error) {
 	for i := range rows {
 		r := &rows[i]
-		if it := s.cache.Get(r.ConfigKey); it != nil && it.Formal != nil && !it.Formal.About.same(aboutOf(r, tags[r.ID])) {
+		if it := s.cache.Get(r.ConfigKey); it != nil && it.Formal != nil && !it.Formal.About.equal(aboutOf(r, tags[r.ID])) {
 			errs = errors.Join(errs, s.Refresh(ctx, r.ConfigKey))
 		}
 	}
@@ -133,7 +133,7 @@ func (s *Service) redescribe(ctx context.Context, rows []Row, tags map[int64]str
 
 // matchesDigest reports whether a cached item matches its database digest. A row without an MD5
 // matches any content.
-func sameAs(it *Item, d persistence.Digest) bool {
+func matchesDigest(it *Item, d persistence.Digest) bool {
 	if it == nil {
 		return !d.Formal && len(d.Grays) == 0
 	}
@@ -143,13 +143,13 @@ func sameAs(it *Item, d persistence.Digest) bool {
 	shown := 0
 	for i := range it.grays {
 		g, ok := d.Grays[it.grays[i].Gray]
-		if !ok || g.Rule != it.grays[i].source || g.MD5 != "" && g.MD5 != it.grays[i].MD5 {
+		if !ok || g.Rule != it.grays[i].storedRule || g.MD5 != "" && g.MD5 != it.grays[i].MD5 {
 			return false
 		}
 		shown++
 	}
 	for _, g := range d.Grays {
-		if !known(g.Rule) {
+		if !isSupportedRule(g.Rule) {
 			shown++
 		}
 	}
@@ -157,12 +157,12 @@ func sameAs(it *Item, d persistence.Digest) bool {
 }
 
 // isSupportedRule reports whether this server supports a stored gray rule.
-func known(stored string) bool {
+func isSupportedRule(stored string) bool {
 	r, err := persistence.ParseGrayRule(stored)
 	if err != nil {
 		return false
 	}
-	_, ok := compile(r)
+	_, ok := compileRule(r)
 	return ok
 }
 
@@ -171,7 +171,7 @@ func known(stored string) bool {
 func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 	seen := map[Key]bool{}
 	for after := int64(0); ; {
-		rows, tags, err := s.described(ctx, after)
+		rows, tags, err := s.readPageWithTags(ctx, after)
 		if err != nil {
 			return stale, err
 		}
@@ -181,16 +181,16 @@ func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 		}
 		n, err := s.Compare(ctx, keys)
 		if err == nil {
-			err = s.redescribe(ctx, rows, tags)
+			err = s.refreshChangedMetadata(ctx, rows, tags)
 		}
 		if stale += n; err != nil {
 			return stale, err
 		}
-		if len(rows) < loadPage {
+		if len(rows) < loadPageSize {
 			break
 		}
 	}
-	rest, err := s.withoutRow(ctx, seen)
+	rest, err := s.keysWithoutFormalRow(ctx, seen)
 	if err != nil {
 		return stale, err
 	}
@@ -200,21 +200,21 @@ func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 
 // keysWithoutFormalRow returns the configs that are cached or have a gray row, but are not in
 // formal.
-func (s *Service) withoutRow(ctx context.Context, formal map[Key]bool) ([]Key, error) {
+func (s *Service) keysWithoutFormalRow(ctx context.Context, formal map[Key]bool) ([]Key, error) {
 	rest := map[Key]bool{}
 	add := func(k Key) {
 		if !formal[k] {
 			rest[k] = true
 		}
 	}
-	s.cache.each(func(e *entry) { add(e.key) })
+	s.cache.forEach(func(e *entry) { add(e.key) })
 	for after := int64(0); ; {
-		rows, err := s.db.GraySizes(ctx, after, loadPage)
+		rows, err := s.db.GraySizes(ctx, after, loadPageSize)
 		for i := range rows {
 			after = rows[i].ID
 			add(rows[i].ConfigKey)
 		}
-		if err != nil || len(rows) < loadPage {
+		if err != nil || len(rows) < loadPageSize {
 			return slices.Collect(maps.Keys(rest)), err
 		}
 	}

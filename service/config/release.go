@@ -47,10 +47,10 @@ const (
 )
 
 // isRemoval reports whether the release removed a config or a gray copy.
-func (r *Release) removes() bool { return r.Kind == releaseRemove || r.Kind == releaseGrayRemove }
+func (r *Release) isRemoval() bool { return r.Kind == releaseRemove || r.Kind == releaseGrayRemove }
 
 // extInfo is the JSON in the ext_info column of a history row. A nil field was not recorded.
-type noted struct {
+type extInfo struct {
 	Gray    string  `json:"gray_name"`
 	Note    string  `json:"note"`
 	Message string  `json:"change_message"`
@@ -63,7 +63,7 @@ type noted struct {
 	Rule    string  `json:"gray_rule"`
 }
 
-func notedIn(info *string) (n noted) {
+func parseExtInfo(info *string) (n extInfo) {
 	if info != nil {
 		_ = json.Unmarshal([]byte(*info), &n) // treat invalid JSON as empty
 	}
@@ -72,7 +72,7 @@ func notedIn(info *string) (n noted) {
 
 // approval returns the change request ID and the approver that Author.writer encoded, or empty
 // strings.
-func (n *noted) approval() (draft, approver string) {
+func (n *extInfo) approval() (draft, approver string) {
 	rest, marked := strings.CutPrefix(n.Message, approvalDraft)
 	draft, approver, approved := strings.Cut(rest, approvalBy)
 	if n.Note == "" || !marked || !approved {
@@ -82,14 +82,14 @@ func (n *noted) approval() (draft, approver string) {
 }
 
 // SchemaOf returns the schema recorded in a history row, or "".
-func SchemaOf(h *HistoryRow) string { return deref(notedIn(h.ExtInfo).Schema) }
+func SchemaOf(h *HistoryRow) string { return deref(parseExtInfo(h.ExtInfo).Schema) }
 
 // releaseName returns the version name that the console shows for a history row.
 func releaseName(nid int64) string { return "h" + strconv.FormatInt(nid, 10) }
 
 // ReleaseOf converts a history row to a Release. Fields that depend on later rows are left unset.
 func ReleaseOf(h *HistoryRow) Release {
-	n := notedIn(h.ExtInfo)
+	n := parseExtInfo(h.ExtInfo)
 	r := Release{
 		NID: strconv.FormatInt(h.NID, 10), Version: releaseName(h.NID), Namespace: service.NamespaceID(h.Tenant), Group: h.Group, DataID: h.DataID,
 		User: deref(h.SrcUser), Address: deref(h.SrcIP), AppName: h.AppName, At: h.Modified.UnixMilli(), Type: deref(n.Type), Gray: cmp.Or(deref(h.GrayName), n.Gray),
@@ -119,15 +119,15 @@ func ReleaseOf(h *HistoryRow) Release {
 //
 // rows belong to config k, newest first. newer maps each gray name to the MD5 that the closest row
 // newer than rows replaced.
-func (s *Service) link(k Key, rows []Release, newer map[string]string) {
+func (s *Service) linkReleases(k Key, rows []Release, newer map[string]string) {
 	for i := range rows {
 		r := &rows[i]
 		after, known := newer[r.Gray]
 		if !known {
 			after = s.MD5(k, r.Gray)
-			r.Current = !r.removes() && after != "" && (r.MD5 == "" || r.MD5 == after)
+			r.Current = !r.isRemoval() && after != "" && (r.MD5 == "" || r.MD5 == after)
 		}
-		if r.MD5 == "" && !r.removes() {
+		if r.MD5 == "" && !r.isRemoval() {
 			r.MD5 = after
 		}
 		if r.Kind == releaseGrayRemove {
@@ -152,7 +152,7 @@ func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total 
 	if err != nil {
 		return 0, nil, err
 	}
-	s.link(k, rows, newer)
+	s.linkReleases(k, rows, newer)
 	return p.Total, rows, nil
 }
 
@@ -166,28 +166,28 @@ func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Releas
 		rows = append(slices.Clip(rows), Release{}) // recognizing a promotion also needs the main version
 	}
 	for n > 0 && slices.ContainsFunc(rows, unknown) {
-		before := (n - 1) / knownReleases // full pages before row n
-		p, err := s.History(ctx, k, before+1, knownReleases)
+		before := (n - 1) / releaseSearchDepth // full pages before row n
+		p, err := s.History(ctx, k, before+1, releaseSearchDepth)
 		if err != nil {
 			return nil, err
 		}
-		for i := min(len(p.Items), n-before*knownReleases) - 1; i >= 0; i-- {
+		for i := min(len(p.Items), n-before*releaseSearchDepth) - 1; i >= 0; i-- {
 			if r := ReleaseOf(&p.Items[i]); unknown(r) {
 				newer[r.Gray] = r.Previous
 			}
 		}
-		n = before * knownReleases
+		n = before * releaseSearchDepth
 	}
 	return newer, nil
 }
 
 // releaseSearchDepth is the number of a config's releases that are searched for an MD5.
-const knownReleases = 200
+const releaseSearchDepth = 200
 
 // ReleaseNames maps the MD5 of each recent release of a config to its version name. If releases
 // share an MD5, the newest wins.
 func (s *Service) ReleaseNames(ctx context.Context, k Key) (map[string]string, error) {
-	_, rows, err := s.Releases(ctx, k, 1, knownReleases)
+	_, rows, err := s.Releases(ctx, k, 1, releaseSearchDepth)
 	names := map[string]string{}
 	for i := range rows {
 		if md5 := rows[i].MD5; md5 != "" && names[md5] == "" {
@@ -199,8 +199,8 @@ func (s *Service) ReleaseNames(ctx context.Context, k Key) (map[string]string, e
 
 // NewestRelease returns the version name of the latest formal release, or "" if it is unknown.
 func (s *Service) NewestRelease(ctx context.Context, k Key) (string, error) {
-	const look = 20 // the newest rows may belong to gray copies
-	p, err := s.History(ctx, k, 1, look)
+	const maxRows = 20 // the newest rows may belong to gray copies
+	p, err := s.History(ctx, k, 1, maxRows)
 	if err != nil {
 		return "", err
 	}
@@ -241,7 +241,7 @@ func (s *Service) Promoted(ctx context.Context, h *HistoryRow) (bool, error) {
 
 // Release returns a release with its content, or service.NotFound if it does not exist.
 func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, error) {
-	h, err := s.found(ctx, k, nid)
+	h, err := s.requireVersion(ctx, k, nid)
 	if err != nil {
 		return ReleaseText{}, err
 	}
@@ -280,7 +280,7 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 }
 
 // requireVersion is like Version, but returns service.NotFound instead of nil.
-func (s *Service) found(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
+func (s *Service) requireVersion(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
 	h, err := s.Version(ctx, k, nid)
 	if err == nil && h == nil {
 		err = service.Errorf(service.NotFound, "config version not found")
@@ -306,14 +306,14 @@ func (s *Service) Identity(ctx context.Context) (string, error) {
 }
 
 // maxScannedRows limits the history rows scanned for one ReleasePage.
-const maxWalked = 5000
+const maxScannedRows = 5000
 
 // FindReleases returns at most limit releases that satisfy f and match, newest first. If the scan
 // limit is reached, a short page can still have a Next cursor.
 func (s *Service) FindReleases(ctx context.Context, f HistoryFilter, limit int, match func(*HistoryRow) bool) (ReleasePage, error) {
 	out := ReleasePage{Items: []Release{}}
 	walked := 0
-	for len(out.Items) < limit && walked < maxWalked {
+	for len(out.Items) < limit && walked < maxScannedRows {
 		rows, err := s.db.HistoryPage(ctx, f, MaxHistoryPage)
 		if err != nil {
 			return out, service.Stored(err)
@@ -321,7 +321,7 @@ func (s *Service) FindReleases(ctx context.Context, f HistoryFilter, limit int, 
 		for i := range rows {
 			h := &rows[i]
 			f.Before, walked = h.NID, walked+1
-			if !s.hides(ctx, h) && match(h) {
+			if !s.isHidden(ctx, h) && match(h) {
 				out.Items = append(out.Items, ReleaseOf(h))
 			}
 			if len(out.Items) == limit {
@@ -332,7 +332,7 @@ func (s *Service) FindReleases(ctx context.Context, f HistoryFilter, limit int, 
 			break
 		}
 	}
-	if len(out.Items) == limit || walked >= maxWalked {
+	if len(out.Items) == limit || walked >= maxScannedRows {
 		out.Next = strconv.FormatInt(f.Before, 10)
 	}
 	return out, nil

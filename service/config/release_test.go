@@ -14,7 +14,7 @@ import (
 const md5A, md5B = "0cc175b9c0f1b6a831c399e269772661", "92eb5ffee6ae2fec3ad71c777531578f"
 
 // writeOutcome returns "ok" for a nil error, or the current content that a conflict error reports.
-func verdict(t *testing.T, err error) string {
+func writeOutcome(t *testing.T, err error) string {
 	t.Helper()
 	if e, ok := errors.AsType[*config.OvertakenError](err); ok {
 		return "found " + e.Now.Content
@@ -24,7 +24,7 @@ func verdict(t *testing.T, err error) string {
 }
 
 func TestPublishExpecting(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	for _, tag := range []string{"", "blue"} {
 		for _, x := range []struct{ content, expect, want string }{
 			{"x", md5A, "found "},
@@ -36,16 +36,16 @@ func TestPublishExpecting(t *testing.T) {
 			{"a", config.ExpectAny, "ok"},
 		} {
 			_, err := s.PublishExpecting(t.Context(), config.Publish{Key: app, Content: x.content, Tag: tag}, x.expect)
-			servicetest.Equal(t, fmt.Sprint(tag, x), verdict(t, err), x.want)
+			servicetest.Equal(t, fmt.Sprint(tag, x), writeOutcome(t, err), x.want)
 		}
 	}
-	servicetest.Equal(t, "stale removal", verdict(t, s.RemoveExpecting(t.Context(), app, md5B, config.Author{})), "found a")
+	servicetest.Equal(t, "stale removal", writeOutcome(t, s.RemoveExpecting(t.Context(), app, md5B, config.Author{})), "found a")
 	servicetest.Must(t, s.RemoveExpecting(t.Context(), app, md5A, config.Author{}))
 	servicetest.Equal(t, "removed", s.MD5(app, ""), "")
 }
 
 func TestPromote(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	publish(t, s, config.Publish{Key: app, Content: "a"})
 	publish(t, s, config.Publish{Key: app, Content: "b", BetaIPs: "10.1.0.1"})
 	for _, x := range []struct{ seen, expect, want, formal, gray string }{
@@ -54,14 +54,14 @@ func TestPromote(t *testing.T) {
 		{md5B, md5A, "ok", md5B, ""},
 	} {
 		_, err := s.Promote(t.Context(), app, "beta", x.seen, x.expect, config.Author{})
-		servicetest.Equal(t, "promotion", []string{verdict(t, err), s.MD5(app, ""), s.MD5(app, "beta")}, []string{x.want, x.formal, x.gray})
+		servicetest.Equal(t, "promotion", []string{writeOutcome(t, err), s.MD5(app, ""), s.MD5(app, "beta")}, []string{x.want, x.formal, x.gray})
 	}
 	_, err := s.Promote(t.Context(), app, "beta", "", config.ExpectAny, config.Author{})
 	servicetest.Refused(t, "a second promotion", err, service.NotFound)
 }
 
 func TestReleases(t *testing.T) {
-	s, ctx := centre(t), t.Context()
+	s, ctx := newService(t), t.Context()
 	publish(t, s, config.Publish{Key: app, Content: "a", Type: new("yaml")})
 	publish(t, s, config.Publish{Key: app, Content: "b"})
 	publish(t, s, config.Publish{Key: app, Content: "a"})
@@ -100,7 +100,7 @@ func TestReleases(t *testing.T) {
 }
 
 func TestReleasesAfterAGrayRow(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	for _, p := range []config.Publish{{Content: "a"}, {Content: "b"}, {Content: "gray", Tag: "blue"}, {Content: "c"}} {
 		p.Key = app
 		publish(t, s, p)
@@ -111,7 +111,7 @@ func TestReleasesAfterAGrayRow(t *testing.T) {
 }
 
 func TestRolloutReleasesReferToTheMainVersionOfTheirTime(t *testing.T) {
-	s, ctx := centre(t), t.Context()
+	s, ctx := newService(t), t.Context()
 	canary := config.Publish{Key: app, Content: "b", BetaIPs: "10.1.0.1"}
 	publish(t, s, config.Publish{Key: app, Content: "a"})
 	publish(t, s, canary)

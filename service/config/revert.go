@@ -49,7 +49,7 @@ func (s *Service) Locate(ctx context.Context, tenant string, m Made, at int64) (
 		if r.Gray != m.Gray {
 			continue
 		}
-		if r.removes() == (m.After == ExpectAbsent) && matches(m.Before, r.Previous) && (r.removes() || matches(m.After, cmp.Or(r.MD5, after))) {
+		if r.isRemoval() == (m.After == ExpectAbsent) && matches(m.Before, r.Previous) && (r.isRemoval() || matches(m.After, cmp.Or(r.MD5, after))) {
 			if nid = page.Items[i].NID; r.At <= at {
 				break
 			}
@@ -91,7 +91,7 @@ func (c *copyState) equal(o *copyState) bool {
 
 // stateOfRow returns the state that an update or a removal replaced.
 func stateOfRow(h *HistoryRow) *copyState {
-	n := notedIn(h.ExtInfo)
+	n := parseExtInfo(h.ExtInfo)
 	rule, _ := persistence.ParseGrayRule(n.Rule) // the zero value stands for a missing rule
 	return &copyState{
 		content: merge.Content{Text: h.Content, DataKey: h.EncryptedDataKey}, md5: h.MD5, app: h.AppName, rule: rule,
@@ -164,7 +164,7 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, by Author) 
 	if m.Before == ExpectAbsent {
 		return s.revertCreation(ctx, t, m.After, now, by)
 	}
-	h, err := s.replaced(ctx, t.key, m)
+	h, err := s.historyRowOf(ctx, t.key, m)
 	if err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (s *Service) revertCreation(ctx context.Context, t target, md5 string, now 
 		return revertConflict(t, "undoing its creation would delete the later edits", now.content, merge.Content{})
 	case t.gray != "":
 		return s.RemoveGray(ctx, t.key, t.gray, now.md5, by)
-	case s.keepsGrays(ctx, t.key):
+	case s.hasRemainingGrays(ctx, t.key):
 		return service.Errorf(service.Stale, "a rollout of %s/%s was started after this change; roll back the rollout first", t.key.Group, t.key.DataID)
 	}
 	return s.RemoveExactly(ctx, t.key, now.md5, by)
@@ -259,11 +259,11 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, now 
 
 // revertAttributes restores each attribute that changed from before to after and has not changed again.
 func (c *copyState) revertAttributes(before, after *copyState, m Made) {
-	was, became := before.attributes(), after.attributes()
+	old, became := before.attributes(), after.attributes()
 	for i, a := range c.attributes() {
 		edited := m.KeepDesc && a == &c.desc || m.KeepTags && a == &c.tags
-		if !edited && sameAttribute(*a, *became[i]) && !sameAttribute(*a, *was[i]) {
-			*a = *was[i]
+		if !edited && sameAttribute(*a, *became[i]) && !sameAttribute(*a, *old[i]) {
+			*a = *old[i]
 		}
 	}
 }
@@ -288,7 +288,7 @@ func (s *Service) publishState(ctx context.Context, t target, now, next *copySta
 
 // hasRemainingGrays reports whether a config has a gray copy that the change set in ctx does not
 // remove.
-func (s *Service) keepsGrays(ctx context.Context, k Key) bool {
+func (s *Service) hasRemainingGrays(ctx context.Context, k Key) bool {
 	c, _ := ctx.Value(setKey{}).(*Set)
 	it := s.cache.Get(k)
 	return it != nil && slices.ContainsFunc(it.grays, func(g gray) bool { return c == nil || !c.removes(target{k, g.Gray}) })
@@ -297,17 +297,17 @@ func (s *Service) keepsGrays(ctx context.Context, k Key) bool {
 func (c *Set) removes(t target) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.last[t] == ExpectAbsent
+	return c.plannedMD5[t] == ExpectAbsent
 }
 
 // historyRowOf returns the history row of m, which holds the state that m replaced.
-func (s *Service) replaced(ctx context.Context, k Key, m Made) (_ *HistoryRow, err error) {
+func (s *Service) historyRowOf(ctx context.Context, k Key, m Made) (_ *HistoryRow, err error) {
 	if m.NID == 0 {
 		if m.NID, err = s.Locate(ctx, k.Tenant, m, math.MaxInt64); m.NID == 0 {
 			return nil, cmp.Or(err, errNotInHistory())
 		}
 	}
-	return s.found(ctx, k, m.NID)
+	return s.requireVersion(ctx, k, m.NID)
 }
 
 func errNotInHistory() error {

@@ -54,7 +54,7 @@ func CheckBetaIPs(list string) error {
 // configs.
 func (c *Cache) Grayed() []Key {
 	var all []Key
-	c.eachGrayed(func(e *entry) { all = append(all, e.key) })
+	c.forEachGrayed(func(e *entry) { all = append(all, e.key) })
 	slices.SortFunc(all, func(a, b Key) int {
 		return cmp.Or(cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.DataID, b.DataID), cmp.Compare(a.Group, b.Group))
 	})
@@ -64,12 +64,12 @@ func (c *Cache) Grayed() []Key {
 // listenersToNotify returns the listeners to notify after e.item replaced old, and records them as
 // outdated. As in Nacos, all listeners are notified, except that a rollout with selectors skips
 // those whose content is unchanged. The caller holds the shard lock.
-func (c *Cache) wake(e *entry, was *Item) []Listener {
-	concerns := func(Listener) bool { return true }
-	if was.audience() != nil || e.item.audience() != nil {
-		concerns = func(l Listener) bool { return was.MD5(l.Viewer()) != e.item.MD5(l.Viewer()) }
+func (c *Cache) listenersToNotify(e *entry, old *Item) []Listener {
+	affected := func(Listener) bool { return true }
+	if old.audience() != nil || e.item.audience() != nil {
+		affected = func(l Listener) bool { return old.MD5(l.Viewer()) != e.item.MD5(l.Viewer()) }
 	}
-	woken, behind := e.spend(concerns)
-	c.lags.woken(e.key, was, behind)
+	woken, behind := e.markNotified(affected)
+	c.lags.recordNotified(e.key, old, behind)
 	return woken
 }

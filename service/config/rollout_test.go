@@ -21,13 +21,13 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-func gets(s *config.Service, k config.Key, list string, v config.Viewer) bool {
+func targetMatches(s *config.Service, k config.Key, list string, v config.Viewer) bool {
 	named, _ := s.Trial(k, "", list)(v)
 	return named
 }
 
-func TestTerms(t *testing.T) {
-	s := centreOn(t, embedded(t))
+func TestRolloutSelectors(t *testing.T) {
+	s := newServiceOn(t, openEmbeddedDB(t))
 	for _, c := range []struct {
 		list, ip string
 		want     bool
@@ -49,12 +49,12 @@ func TestTerms(t *testing.T) {
 		{"share:101", "10.0.0.1", false},
 	} {
 		v := config.Viewer{IP: c.ip, Labels: config.LabelsOf(map[string]string{"app_ring": "canary", "app_zone": "a"}, "")}
-		st.Equal(t, c.list+" for "+c.ip, gets(s, app, c.list, v), c.want)
+		st.Equal(t, c.list+" for "+c.ip, targetMatches(s, app, c.list, v), c.want)
 	}
 }
 
-func TestMalformedTerms(t *testing.T) {
-	s := centreOn(t, embedded(t))
+func TestMalformedRolloutTargets(t *testing.T) {
+	s := newServiceOn(t, openEmbeddedDB(t))
 	var zones, addresses []string
 	for i := range 120 {
 		zones, addresses = append(zones, "zone:"+strconv.Itoa(i)), append(addresses, "10.0.0."+strconv.Itoa(i))
@@ -77,7 +77,7 @@ func TestMalformedTerms(t *testing.T) {
 }
 
 func TestCountSelectsListenersAndKeepsEarlierOnes(t *testing.T) {
-	s := centreOn(t, embedded(t))
+	s := newServiceOn(t, openEmbeddedDB(t))
 	var listeners []config.Viewer
 	resolve := func(list string) (string, error) {
 		return s.ResolveCount(app, list, func() []config.Viewer { return listeners })
@@ -106,15 +106,15 @@ func TestCountSelectsListenersAndKeepsEarlierOnes(t *testing.T) {
 }
 
 // Nodes of different releases serve the same clients, so client ranks must never change.
-func TestShareIsFixed(t *testing.T) {
-	s := centreOn(t, embedded(t))
+func TestPercentageRanksAreStable(t *testing.T) {
+	s := newServiceOn(t, openEmbeddedDB(t))
 	for want, forms := range map[int][]string{
 		48:  {"10.0.0.1", "::ffff:10.0.0.1", "10.0.0.1:4711"},
 		100: {"2001:db8::1", "2001:DB8:0:0:0:0:0:1", "[2001:db8::1]", "2001:db8::1%eth0"},
 	} {
 		for _, ip := range forms {
 			first := 1
-			for !gets(s, st.Config("", "a"), "share:"+strconv.Itoa(first), config.Viewer{IP: ip}) {
+			for !targetMatches(s, st.Config("", "a"), "share:"+strconv.Itoa(first), config.Viewer{IP: ip}) {
 				first++
 			}
 			st.Equal(t, "the first share with "+ip, first, want)
@@ -122,9 +122,9 @@ func TestShareIsFixed(t *testing.T) {
 	}
 }
 
-func TestShareIsEvenAndMonotonic(t *testing.T) {
+func TestPercentageIsEvenAndMonotonic(t *testing.T) {
 	const clients = 4000
-	s, random := centreOn(t, embedded(t)), rand.New(rand.NewPCG(1, 2))
+	s, random := newServiceOn(t, openEmbeddedDB(t)), rand.New(rand.NewPCG(1, 2))
 	for round := range 20 {
 		k, had := st.Config("", "k"+strconv.Itoa(random.Int())), map[netip.Addr]bool{}
 		first := netip.AddrFrom4([4]byte{10, byte(random.Uint32()), 0, 0})
@@ -152,7 +152,7 @@ func TestShareIsEvenAndMonotonic(t *testing.T) {
 // testWidening changes the target of a rollout, and reads it on a newly started node.
 func testWidening(t *testing.T, db *persistence.DB) {
 	t.Helper()
-	s, ctx := centreOn(t, db), t.Context()
+	s, ctx := newServiceOn(t, db), t.Context()
 	_, err := s.Widen(ctx, config.Widening{Key: app, To: "share:1"})
 	st.Refused(t, "without a rollout", err, service.NotFound)
 	publish(t, s, config.Publish{Key: app, Content: "a"})
@@ -161,7 +161,7 @@ func testWidening(t *testing.T, db *persistence.DB) {
 	_, err = s.PublishExpecting(ctx, config.Publish{Key: app, Content: "b", BetaIPs: "10.0.0.1", BaseMD5: md5A}, config.ExpectAbsent)
 	st.Must(t, err)
 	publish(t, s, config.Publish{Key: app, Content: "later"})
-	var clients []*located
+	var clients []*addressListener
 	for _, ip := range []string{"10.0.0.1", "10.1.0.1", "10.2.0.1"} {
 		clients = append(clients, listenAt(s, ip))
 	}
@@ -174,7 +174,7 @@ func testWidening(t *testing.T, db *persistence.DB) {
 	to += strings.Repeat("v", 1024-len(to))
 	_, err = s.Widen(ctx, config.Widening{Key: app, To: to, From: "10.0.0.1", MD5: md5B})
 	st.Must(t, err)
-	other := centreOn(t, db)
+	other := newServiceOn(t, db)
 	for i, want := range []string{"b 0", "b 1", "later 0"} {
 		st.Equal(t, clients[i].ip, clients[i].state(t, other), want)
 	}
@@ -186,7 +186,7 @@ func testWidening(t *testing.T, db *persistence.DB) {
 	st.Equal(t, "running at the end", slices.Contains(other.Cache().Grayed(), app), false)
 }
 
-func TestWidening(t *testing.T) { testWidening(t, embedded(t)) }
+func TestWidening(t *testing.T) { testWidening(t, openEmbeddedDB(t)) }
 
 func TestWideningOnMySQL(t *testing.T) {
 	m := mariadb.Start(t)
@@ -206,30 +206,30 @@ func TestWideningOnMySQL(t *testing.T) {
 }
 
 // addressListener is a listener at an IP address that counts its notifications.
-type located struct {
-	ip   string
-	told atomic.Int64
+type addressListener struct {
+	ip       string
+	notified atomic.Int64
 }
 
-func (l *located) Changed(*config.Key)   { l.told.Add(1) }
-func (l *located) Viewer() config.Viewer { return config.Viewer{IP: l.ip} }
+func (l *addressListener) Changed(*config.Key)   { l.notified.Add(1) }
+func (l *addressListener) Viewer() config.Viewer { return config.Viewer{IP: l.ip} }
 
-func listenAt(s *config.Service, ip string) *located {
-	l := &located{ip: ip}
+func listenAt(s *config.Service, ip string) *addressListener {
+	l := &addressListener{ip: ip}
 	s.Cache().WatchAny(&config.Waiter{}, app, l)
 	return l
 }
 
 // state returns what the listener reads, and how often it was notified.
-func (l *located) state(t *testing.T, s *config.Service) string {
+func (l *addressListener) state(t *testing.T, s *config.Service) string {
 	t.Helper()
-	return string(read(t, s, app, l.ip, "", "").Content) + " " + strconv.FormatInt(l.told.Load(), 10)
+	return string(read(t, s, app, l.ip, "", "").Content) + " " + strconv.FormatInt(l.notified.Load(), 10)
 }
 
 // versionMetadata is instance metadata with only a "version" key.
-type version string
+type versionMetadata string
 
-func (v version) Get(key string) (string, bool) {
+func (v versionMetadata) Get(key string) (string, bool) {
 	if key != "version" {
 		return "", false
 	}
@@ -241,18 +241,18 @@ func TestRolloutFollowsInstances(t *testing.T) {
 		var instances sync.Map
 		var looks atomic.Int64
 		var changed func()
-		s := centreOn(t, embedded(t), func(o *config.Options) {
+		s := newServiceOn(t, openEmbeddedDB(t), func(o *config.Options) {
 			o.Places = config.Places{Observe: func(fn func()) { changed = fn }, Instances: func(_ string, each func(string, string, config.Metadata)) {
 				looks.Add(1)
 				for ip, v := range instances.Range {
 					address, _ := ip.(string)
-					metadata, _ := v.(version)
+					metadata, _ := v.(versionMetadata)
 					each(address, "DEFAULT", metadata)
 				}
 			}}
 		})
 		defer st.Go(t, s.FollowPlaces)()
-		instances.Store("10.0.0.1", version("2"))
+		instances.Store("10.0.0.1", versionMetadata("2"))
 		publish(t, s, config.Publish{Key: app, Content: "a"})
 		one, two := listenAt(s, "10.0.0.1"), listenAt(s, "10.0.0.2")
 		after := func(what string, d time.Duration, want string) {
@@ -263,9 +263,9 @@ func TestRolloutFollowsInstances(t *testing.T) {
 		}
 		publish(t, s, config.Publish{Key: app, Content: "b", BetaIPs: "label:version=2"})
 		after("at once", 0, "b 1, a 0")
-		instances.Store("10.0.0.2", version("2"))
+		instances.Store("10.0.0.2", versionMetadata("2"))
 		after("registered", time.Second, "b 1, b 1")
-		instances.Store("10.0.0.2", version("1"))
+		instances.Store("10.0.0.2", versionMetadata("1"))
 		after("relabelled", time.Second, "b 1, a 2")
 		instances.Delete("10.0.0.1")
 		after("restarting", 30*time.Second, "b 1, a 2")

@@ -11,7 +11,7 @@ import (
 )
 
 // TestHistoryCleanup checks the row limit and the retention period, using fake time.
-func TestHistoryGoes(t *testing.T) {
+func TestHistoryCleanup(t *testing.T) {
 	path := t.TempDir() + "/pharos.db"
 	synctest.Test(t, func(t *testing.T) {
 		db, err := persistence.Open(path)
@@ -19,7 +19,7 @@ func TestHistoryGoes(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = db.Close() }()
-		s := centreOn(t, db, func(o *config.Options) { o.HistoryKeep, o.RetentionDays = 5, 1 })
+		s := newServiceOn(t, db, func(o *config.Options) { o.HistoryKeep, o.RetentionDays = 5, 1 })
 		ctx, stop := context.WithCancel(context.Background())
 		done := make(chan error)
 		go func() { done <- s.Run(ctx) }()

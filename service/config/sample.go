@@ -13,7 +13,7 @@ func (c *Cache) EachListener(fn func(*Key, *Client)) {
 		all = all[:0]
 		s.mu.RLock()
 		for _, e := range s.watched {
-			for w := e.first; w != nil && e.item != nil; w = w.next {
+			for w := e.firstWaiter; w != nil && e.item != nil; w = w.next {
 				if f, ok := w.listener.(Follower); ok && f.Client() != nil {
 					all = append(all, listening{&e.key, f.Client()})
 				}

@@ -22,7 +22,7 @@ type RowPage = persistence.Page[persistence.ConfigInfo]
 type Search = persistence.ConfigSearch
 
 // maxPageSize limits the rows of one search page. It equals Nacos's row limit for a SQL statement.
-const maxPage = 50_000
+const maxPageSize = 50_000
 
 // maxPageBytes limits the total content size of one search page.
 const maxPageBytes = 64 << 20
@@ -47,7 +47,7 @@ func (s *Service) Gray(ctx context.Context, k Key, name string) (*GrayRow, error
 
 func checkPage(pageNo, size int) error {
 	if pageNo <= 0 || size <= 0 {
-		return bad("pageNo and pageSize must be greater than zero")
+		return badParamf("pageNo and pageSize must be greater than zero")
 	}
 	return nil
 }
@@ -61,14 +61,14 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 	if q.Blur {
 		s.fuzzy.Add(1)
 	}
-	if s.whole() {
+	if s.isCacheComplete() {
 		if q.Detail != "" && s.db.Sealed() {
 			return RowPage{}, service.Wrap(service.Unsupported, persistence.ErrSealed, persistence.ErrSealed.Error())
 		}
-		return s.find(ctx, q, pageNo, min(size, maxPage))
+		return s.searchCache(ctx, q, pageNo, min(size, maxPageSize))
 	}
 	q.Content = true
-	p, err := s.db.SearchConfigs(ctx, q, pageNo, min(size, maxPage))
+	p, err := s.db.SearchConfigs(ctx, q, pageNo, min(size, maxPageSize))
 	if errors.Is(err, persistence.ErrSealed) {
 		return p, service.Wrap(service.Unsupported, err, err.Error())
 	}
@@ -79,20 +79,20 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 // config, so its concurrency and duration are limited.
 func (s *Service) SearchContent(ctx context.Context, q Search, pageNo, size int) (p RowPage, err error) {
 	if err := checkPage(pageNo, size); err != nil {
-		return p, errBusy
+		return p, errSearchBusy
 	}
-	if err := s.search.enter(ctx); err != nil {
+	if err := s.search.acquire(ctx); err != nil {
 		return p, err
 	}
-	defer s.search.leave()
-	ctx, cancel := context.WithTimeout(ctx, s.search.wait)
+	defer s.search.release()
+	ctx, cancel := context.WithTimeout(ctx, s.search.timeout)
 	defer cancel()
 	return s.Search(ctx, q, pageNo, size)
 }
 
 // OfNamespace lists the configs of a namespace, without their content.
 func (s *Service) OfNamespace(ctx context.Context, tenant string) ([]Row, error) {
-	if s.whole() {
+	if s.isCacheComplete() {
 		found := s.Configs(&tenant)
 		rows := make([]Row, 0, len(found))
 		for _, x := range found {
@@ -104,26 +104,26 @@ func (s *Service) OfNamespace(ctx context.Context, tenant string) ([]Row, error)
 	return rows, service.Stored(err)
 }
 
-var errBusy = service.Errorf(service.Unavailable, "errCode: 503, errMsg: server limit match. ")
+var errSearchBusy = service.Errorf(service.Unavailable, "errCode: 503, errMsg: server limit match. ")
 
 // searchLimiter limits the number of running and queued content searches.
-type searchPool struct {
-	running chan struct{}
-	inside  chan struct{} // one slot per running or queued search
-	wait    time.Duration
+type searchLimiter struct {
+	running  chan struct{}
+	admitted chan struct{} // one slot per running or queued search
+	timeout  time.Duration
 }
 
-func newSearchPool(threads, queue int, wait time.Duration) *searchPool {
-	return &searchPool{make(chan struct{}, threads), make(chan struct{}, threads+queue), wait}
+func newSearchLimiter(threads, queue int, wait time.Duration) *searchLimiter {
+	return &searchLimiter{make(chan struct{}, threads), make(chan struct{}, threads+queue), wait}
 }
 
-func (p *searchPool) enter(ctx context.Context) error {
+func (p *searchLimiter) acquire(ctx context.Context) error {
 	select {
-	case p.inside <- struct{}{}:
+	case p.admitted <- struct{}{}:
 	default:
-		return errBusy
+		return errSearchBusy
 	}
-	t := time.NewTimer(p.wait)
+	t := time.NewTimer(p.timeout)
 	defer t.Stop()
 	select {
 	case p.running <- struct{}{}:
@@ -131,13 +131,13 @@ func (p *searchPool) enter(ctx context.Context) error {
 	case <-t.C:
 	case <-ctx.Done():
 	}
-	<-p.inside
-	return errBusy
+	<-p.admitted
+	return errSearchBusy
 }
 
-func (p *searchPool) leave() {
+func (p *searchLimiter) release() {
 	<-p.running
-	<-p.inside
+	<-p.admitted
 }
 
 // Health returns "UP" if all databases are reachable. Otherwise it names an unreachable database,

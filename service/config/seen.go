@@ -18,7 +18,7 @@ func SeesAll(who auth.Viewer, tenant *string) bool {
 
 // accessibleTenants returns the namespaces in which the user may be able to read some config. A
 // non-nil tenant limits the result to that namespace.
-func (c *Cache) reached(who auth.Viewer, tenant *string) []string {
+func (c *Cache) accessibleTenants(who auth.Viewer, tenant *string) []string {
 	var all []string
 	if tenant == nil {
 		all = c.Tenants()
@@ -47,7 +47,7 @@ func (c *Cache) Seen(who auth.Viewer, tenant *string, match func(Found) bool) (f
 		add(tenant)
 		return found
 	}
-	for _, t := range c.reached(who, tenant) {
+	for _, t := range c.accessibleTenants(who, tenant) {
 		add(&t)
 	}
 	return found
@@ -60,7 +60,7 @@ func (c *Cache) CountsFor(who auth.Viewer, tenant *string) (n Counts) {
 		return c.counts(tenant)
 	}
 	parts := map[string]bool{}
-	for _, t := range c.reached(who, tenant) {
+	for _, t := range c.accessibleTenants(who, tenant) {
 		if SeesAll(who, &t) {
 			more := c.counts(&t)
 			n.Total, n.Gray = n.Total+more.Total, n.Gray+more.Gray
@@ -74,7 +74,7 @@ func (c *Cache) CountsFor(who auth.Viewer, tenant *string) (n Counts) {
 			}
 		}
 	}
-	c.eachGrayed(func(e *entry) {
+	c.forEachGrayed(func(e *entry) {
 		if parts[e.key.Tenant] && who.Sees(Resource(e.key)) {
 			n.Gray++
 		}

@@ -65,22 +65,22 @@ type Options struct {
 
 // Service publishes, reads and watches configs. It is safe for concurrent use.
 type Service struct {
-	o     Options
-	db    *persistence.DB
-	cache *Cache
-	texts texts
+	o        Options
+	db       *persistence.DB
+	cache    *Cache
+	contents contentCache
 
 	journal   *Applier // if nil, sets are applied without a journal
 	finishers map[string]Finisher
-	applied   func(context.Context, *Set)
+	onApplied func(context.Context, *Set)
 	checkers  []Checker
 
-	search   *searchPool
-	archives *semaphore.Weighted // memory budget of open archives, in bytes
-	reload   chan struct{}       // asks Run to call Load; capacity 1
+	search        *searchLimiter
+	archiveMemory *semaphore.Weighted // memory budget of open archives, in bytes
+	reload        chan struct{}       // asks Run to call Load; capacity 1
 
-	loaded atomic.Bool              // the first Load has finished
-	left   []persistence.RemoveGray // found by the first Load; Run removes them
+	loaded        atomic.Bool              // the first Load has finished
+	orphanedGrays []persistence.RemoveGray // found by the first Load; Run removes them
 
 	reads, publishes, fuzzy atomic.Int64 // request counts since startup
 }
@@ -103,21 +103,21 @@ func New(o Options) *Service {
 		o.Leads, o.Elected = func() bool { return true }, func() <-chan struct{} { return nil }
 	}
 	s := &Service{o: o, db: o.DB, cache: NewCache(), reload: make(chan struct{}, 1), finishers: map[string]Finisher{}}
-	s.o.Write = s.gated(o.Write)
-	s.texts = newTexts(o.DB, cmp.Or(o.Cache, defaultCache))
-	s.cache.replaced = s.texts.replaced
-	s.cache.places.Places = o.Places
+	s.o.Write = s.gatedWriter(o.Write)
+	s.contents = newContentCache(o.DB, cmp.Or(o.Cache, defaultCacheSize))
+	s.cache.onReplace = s.contents.evictReplaced
+	s.cache.labels.Places = o.Places
 	if o.Places.Observe != nil {
-		o.Places.Observe(s.cache.places.changed)
+		o.Places.Observe(s.cache.labels.handleChange)
 	}
-	s.archives = semaphore.NewWeighted(archiveRoom)
-	s.search = newSearchPool(o.SearchThreads, o.SearchQueue, o.SearchWait)
-	o.DB.Observe(s.committed)
+	s.archiveMemory = semaphore.NewWeighted(archiveMemoryBudget)
+	s.search = newSearchLimiter(o.SearchThreads, o.SearchQueue, o.SearchWait)
+	o.DB.Observe(s.handleCommit)
 	return s
 }
 
 // defaultCacheSize is the default size of the content cache, in bytes.
-const defaultCache = 32 << 20
+const defaultCacheSize = 32 << 20
 
 // Cache returns the cache of config metadata and listeners.
 func (s *Service) Cache() *Cache { return s.cache }
@@ -129,14 +129,14 @@ func (s *Service) MaxBody() int64 { return 3*s.o.MaxContent + 1<<20 }
 
 // handleCommit applies a committed op to the cache. The database calls it in commit order, before
 // the write returns.
-func (s *Service) committed(op persistence.Op, res persistence.Result) {
+func (s *Service) handleCommit(op persistence.Op, res persistence.Result) {
 	switch o := op.(type) {
 	case persistence.PublishConfig:
 		c := s.newCopy(&o.ConfigKey, o.Content, o.MD5, o.EncryptedDataKey, deref(res.Type), "", res.Time)
-		c.About = published(&o, &res)
+		c.About = aboutAfterPublish(&o, &res)
 		s.cache.setFormal(o.ConfigKey, c)
 	case persistence.UpdateMetadata:
-		s.cache.describe(&o)
+		s.cache.updateMetadata(&o)
 	case persistence.RemoveConfig:
 		s.cache.removeFormal(o.ConfigKey)
 	case persistence.RemoveConfigs:
@@ -155,17 +155,17 @@ func (s *Service) committed(op persistence.Op, res persistence.Result) {
 // newCopy returns a Copy and caches its content, so that the next read needs no database query. It
 // copies the strings, which could otherwise keep a whole request in memory.
 func (s *Service) newCopy(k *Key, content, md5, key, typ, gray string, at time.Time) *Copy {
-	c := describedCopy(len(content), md5, key, typ, gray, at)
+	c := newCopyWithoutContent(len(content), md5, key, typ, gray, at)
 	if k.DataID == switchDataID {
 		c.switches = parseSwitches(content)
 	}
-	s.texts.put(c, content)
+	s.contents.put(c, content)
 	return c
 }
 
-func describedCopy(size int, md5, key, typ, gray string, at time.Time) *Copy {
+func newCopyWithoutContent(size int, md5, key, typ, gray string, at time.Time) *Copy {
 	return &Copy{
-		Size: size, MD5: strings.Clone(md5), EncryptedKey: strings.Clone(key), Type: word(typ), Modified: at.UnixMilli(), Gray: word(gray),
+		Size: size, MD5: strings.Clone(md5), EncryptedKey: strings.Clone(key), Type: intern(typ), Modified: at.UnixMilli(), Gray: intern(gray),
 	}
 }
 

@@ -34,9 +34,9 @@ type Set struct {
 	s    *Service
 	sink func(context.Context, *Write) error // receives the planned writes; set only by Propose
 
-	mu   sync.Mutex        // guards the following fields and, during planning, Tenant and Writes
-	last map[target]string // the MD5 of each copy after the writes planned so far
-	size int
+	mu         sync.Mutex        // guards the following fields and, during planning, Tenant and Writes
+	plannedMD5 map[target]string // the MD5 of each copy after the writes planned so far
+	size       int
 }
 
 type target struct {
@@ -85,7 +85,7 @@ func (s *Service) Finish(kind string, f Finisher) { s.finishers[kind] = f }
 
 // NewSet returns an empty change set.
 func (s *Service) NewSet(name, tenant string, by Author) *Set {
-	return &Set{s: s, Name: name, Tenant: tenant, By: by, last: map[target]string{}}
+	return &Set{s: s, Name: name, Tenant: tenant, By: by, plannedMD5: map[target]string{}}
 }
 
 type setKey struct{}
@@ -113,23 +113,23 @@ func (c *Set) Add(kind string, data any, says ...string) error {
 // A long operation continues in a new set, which bounds its memory and the size of the journal
 // entry.
 func (c *Set) Full(more int) bool {
-	const most, mostBytes = 1000, 4 << 20
-	return len(c.Writes) >= most || len(c.Writes) > 0 && c.size+more > mostBytes
+	const maxWrites, maxBytes = 1000, 4 << 20
+	return len(c.Writes) >= maxWrites || len(c.Writes) > 0 && c.size+more > maxBytes
 }
 
 // record adds op to the set as a compare-and-set. It returns the error that the database would
 // return after the writes planned so far.
 func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.Result, err error) {
-	w, want, ok := describe(op)
+	w, want, ok := writeFromOp(op)
 	if !ok {
 		return none, service.Errorf(service.Unsupported, "this operation is not supported in a change set")
 	}
-	if w.Before, err = c.s.present(ctx, w.Key, w.Gray); err != nil {
+	if w.Before, err = c.s.storedMD5(ctx, w.Key, w.Gray); err != nil {
 		return none, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w.Before = cmp.Or(c.last[target{w.Key, w.Gray}], w.Before)
+	w.Before = cmp.Or(c.plannedMD5[target{w.Key, w.Gray}], w.Before)
 	w.After = cmp.Or(w.After, w.Before)
 	switch exists := w.Before != ExpectAbsent; {
 	case !exists && w.After == ExpectAbsent:
@@ -139,7 +139,7 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	case !exists && want.present, exists && want.md5 != "" && want.md5 != w.Before:
 		return none, persistence.ErrConflict
 	}
-	if w.Op = guarded(op, w.Before); c.sink != nil {
+	if w.Op = asCompareAndSet(op, w.Before); c.sink != nil {
 		if err := c.checkPlanned(w); err != nil {
 			return none, err
 		}
@@ -148,12 +148,12 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 }
 
 func (c *Set) add(ctx context.Context, w *Write) error {
-	c.last[target{w.Key, w.Gray}] = w.After
+	c.plannedMD5[target{w.Key, w.Gray}] = w.After
 	if c.sink != nil {
 		return c.sink(ctx, w)
 	}
 	if w.Key.Tenant != c.Tenant {
-		return bad("a change set cannot span namespaces; send a separate request for each namespace")
+		return badParamf("a change set cannot span namespaces; send a separate request for each namespace")
 	}
 	c.Writes, c.size = append(c.Writes, w), c.size+len(contentOf(w.Op))
 	return nil
@@ -161,7 +161,7 @@ func (c *Set) add(ctx context.Context, w *Write) error {
 
 // storedMD5 returns the MD5 of a copy in the database, or ExpectAbsent. It ignores content errors,
 // so that a copy that cannot be decrypted can still be replaced.
-func (s *Service) present(ctx context.Context, k Key, gray string) (string, error) {
+func (s *Service) storedMD5(ctx context.Context, k Key, gray string) (string, error) {
 	if gray != "" {
 		g, err := s.db.Gray(ctx, k, gray)
 		if g == nil {
@@ -182,7 +182,7 @@ type precondition struct {
 	absent, present bool
 }
 
-func describe(op persistence.Op) (*Write, precondition, bool) {
+func writeFromOp(op persistence.Op) (*Write, precondition, bool) {
 	switch o := op.(type) {
 	case persistence.PublishConfig:
 		return &Write{Key: o.ConfigKey, After: cmp.Or(o.MD5, ExpectAny)}, precondition{o.CAS, o.InsertOnly, o.UpdateOnly}, true
@@ -200,7 +200,7 @@ func describe(op persistence.Op) (*Write, precondition, bool) {
 
 // asCompareAndSet returns op with the precondition before and the current time. The history must
 // show when the op took effect, which may be long after planning if the set was interrupted.
-func guarded(op persistence.Op, before string) persistence.Op {
+func asCompareAndSet(op persistence.Op, before string) persistence.Op {
 	md5, absent := before, before == ExpectAbsent
 	if absent || before == ExpectAny {
 		md5 = ""
@@ -243,4 +243,4 @@ func CompletedSet(ctx context.Context) *Set {
 
 // OnApplied registers fn to be called for each set that this node completes. Call it before the
 // node serves requests.
-func (s *Service) OnApplied(fn func(context.Context, *Set)) { s.applied = fn }
+func (s *Service) OnApplied(fn func(context.Context, *Set)) { s.onApplied = fn }

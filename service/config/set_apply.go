@@ -16,7 +16,7 @@ import (
 
 // maxConcurrentWrites is the number of configs written in parallel, which lets the database batch
 // their commits.
-const atOnce = 32
+const maxConcurrentWrites = 32
 
 // Applied is the result of a change set.
 type Applied struct {
@@ -37,14 +37,14 @@ func (c *Set) Apply(ctx context.Context) (*Applied, error) {
 	if IsDryRun(ctx) {
 		return &Applied{Done: len(c.Writes), Skipped: []string{}}, c.propose(ctx)
 	}
-	ctx, j := c.acting(ctx), c.s.journal
+	ctx, j := c.withAuthor(ctx), c.s.journal
 	if j == nil || len(c.Writes) <= 1 && len(c.Extras) == 0 { // a single write is already atomic
-		return c.finish(ctx, nil)
+		return c.execute(ctx, nil)
 	}
 	ctx = context.WithoutCancel(ctx)
-	e, err := j.begin(ctx, c)
+	e, err := j.addEntry(ctx, c)
 	if c.Anyway && service.Is(err, service.Unavailable) && !errors.Is(err, service.ErrUnconfirmed) { // an unconfirmed journal write could apply the set twice
-		return c.finish(ctx, nil)
+		return c.execute(ctx, nil)
 	} else if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (c *Set) propose(ctx context.Context) error {
 	}
 	for _, w := range c.Writes {
 		if _, err := record(ctx, w.Op); err != nil {
-			return refusalOf(err)
+			return translateWriteError(err)
 		}
 	}
 	if outer != nil {
@@ -74,7 +74,7 @@ func (c *Set) propose(ctx context.Context) error {
 
 // withAuthor returns a context that attributes writes to the set's author, unless ctx already has
 // an audit.Act.
-func (c *Set) acting(ctx context.Context) context.Context {
+func (c *Set) withAuthor(ctx context.Context) context.Context {
 	if audit.ActOf(ctx) != nil {
 		return ctx
 	}
@@ -83,9 +83,9 @@ func (c *Set) acting(ctx context.Context) context.Context {
 
 // execute performs the outstanding writes and extras. Several nodes may run it concurrently for the
 // same set. e is nil if the set is not journaled.
-func (c *Set) finish(ctx context.Context, e *journalEntry) (*Applied, error) {
+func (c *Set) execute(ctx context.Context, e *journalEntry) (*Applied, error) {
 	out := &Applied{Skipped: []string{}}
-	if err := c.before(ctx, out); err != nil {
+	if err := c.runBeforeHooks(ctx, out); err != nil {
 		return nil, err
 	}
 	if err := c.writeAll(Approved(ctx), e); err != nil { // each write passed the approval gate during planning
@@ -98,17 +98,17 @@ func (c *Set) finish(ctx context.Context, e *journalEntry) (*Applied, error) {
 			out.Skipped = append(out.Skipped, w.String()+": "+service.Text(w.Err))
 		}
 	}
-	if err := c.after(ctx, e, out); err != nil {
+	if err := c.runAfterHooks(ctx, e, out); err != nil {
 		return nil, err
 	}
-	if c.s.applied != nil && e == nil { // otherwise Applier.removeEntry calls it
-		c.s.applied(ctx, c)
+	if c.s.onApplied != nil && e == nil { // otherwise Applier.removeEntry calls it
+		c.s.onApplied(ctx, c)
 	}
 	return out, nil
 }
 
 // runBeforeHooks runs Finisher.Before for each extra. It fails if an extra has no Finisher.
-func (c *Set) before(ctx context.Context, out *Applied) error {
+func (c *Set) runBeforeHooks(ctx context.Context, out *Applied) error {
 	for _, x := range c.Extras {
 		f, ok := c.s.finishers[x.Kind]
 		if !ok {
@@ -125,9 +125,9 @@ func (c *Set) before(ctx context.Context, out *Applied) error {
 
 // runAfterHooks runs Finisher.After for each extra, in reverse order. It skips the hooks if another
 // node has finished the set.
-func (c *Set) after(ctx context.Context, e *journalEntry, out *Applied) error {
+func (c *Set) runAfterHooks(ctx context.Context, e *journalEntry, out *Applied) error {
 	for _, x := range slices.Backward(c.Extras) {
-		if after := c.s.finishers[x.Kind].After; after != nil && !e.ended() {
+		if after := c.s.finishers[x.Kind].After; after != nil && !e.isFinished() {
 			if err := after(ctx, x.Data, out); Transient(err) {
 				return err
 			} else if err != nil {
@@ -147,35 +147,35 @@ func (c *Set) writeAll(ctx context.Context, e *journalEntry) error {
 		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
+	g.SetLimit(maxConcurrentWrites)
 	if c.s.o.CheckQuotas { // quota checks are not atomic with the write
 		g.SetLimit(1)
 	}
 	var halted atomic.Bool
 	for _, k := range order {
-		g.Go(func() error { return c.writeInTurn(ctx, e, of[k], &halted) })
+		g.Go(func() error { return c.writeSequence(ctx, e, of[k], &halted) })
 	}
 	return g.Wait()
 }
 
 // writeSequence performs the writes of one config in order, and skips the rest after a rejection.
-func (c *Set) writeInTurn(ctx context.Context, e *journalEntry, writes []*Write, halted *atomic.Bool) error {
-	refused := halted.Load()
+func (c *Set) writeSequence(ctx context.Context, e *journalEntry, writes []*Write, halted *atomic.Bool) error {
+	rejected := halted.Load()
 	for i, w := range writes {
-		if w.Err = errFollows; !refused {
+		if w.Err = errEarlierWriteRejected; !rejected {
 			w.Err = c.write(ctx, e, w, writes[i+1:])
 		}
-		if refused = w.Err != nil; Transient(w.Err) {
+		if rejected = w.Err != nil; Transient(w.Err) {
 			return w.Err
 		}
-		if c.Halts && refused && !Overtook(w.Err) {
+		if c.Halts && rejected && !Overtook(w.Err) {
 			halted.Store(true)
 		}
 	}
 	return nil
 }
 
-var errFollows = service.Errorf(service.Stale, "skipped because an earlier change was rejected")
+var errEarlierWriteRejected = service.Errorf(service.Stale, "skipped because an earlier change was rejected")
 
 // Overtook reports whether err is a write conflict, meaning that another write changed the config
 // first.
@@ -190,7 +190,7 @@ func (c *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Wri
 	if ctx.Err() != nil {
 		return service.Stored(ctx.Err())
 	}
-	op := guarded(w.Op, w.Before)
+	op := asCompareAndSet(w.Op, w.Before)
 	switch o := op.(type) {
 	case persistence.PublishConfig:
 		o.Count, err = c.s.quotas(), c.s.checkQuotas(ctx, Publish{Key: o.ConfigKey, Content: o.Content})
@@ -199,22 +199,22 @@ func (c *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Wri
 		o.Count = c.s.quotas()
 		op = o
 	}
-	if e.ended() { // another node finished the set, and the config may have been reverted since
+	if e.isFinished() { // another node finished the set, and the config may have been reverted since
 		err = persistence.ErrConflict
 	} else if err == nil {
-		_, err = c.s.o.Write(c.s.journal.fenced(ctx, e), op)
+		_, err = c.s.o.Write(c.s.journal.withFence(ctx, e), op)
 	}
-	if err = refusalOf(err); !Overtook(err) {
+	if err = translateWriteError(err); !Overtook(err) {
 		return err
 	}
-	now, unread := c.s.present(ctx, w.Key, w.Gray)
-	if unread != nil || now == w.After || slices.ContainsFunc(later, func(l *Write) bool { return l.Gray == w.Gray && l.After == now }) {
-		return unread
+	now, readErr := c.s.storedMD5(ctx, w.Key, w.Gray)
+	if readErr != nil || now == w.After || slices.ContainsFunc(later, func(l *Write) bool { return l.Gray == w.Gray && l.After == now }) {
+		return readErr
 	}
 	return err
 }
 
-func refusalOf(err error) error {
+func translateWriteError(err error) error {
 	switch refusal, _ := errors.AsType[persistence.Refusal](err); refusal {
 	case persistence.ErrConflict, persistence.ErrExists, persistence.ErrNotFound:
 		return &OvertakenError{}

@@ -35,11 +35,11 @@ func parseSwitches(s string) *Switches {
 		value = strings.TrimSpace(value)
 		switch strings.TrimSpace(key) {
 		case "fixedDelayTime":
-			millis(value, &w.Delay)
+			parseMillis(value, &w.Delay)
 		case "MIN_LONG_POOLING_TIMEOUT":
-			millis(value, &w.MinTimeout)
+			parseMillis(value, &w.MinTimeout)
 		case "fixedPollingInertval":
-			millis(value, &w.FixedInterval)
+			parseMillis(value, &w.FixedInterval)
 		case "isFixedPolling":
 			w.Fixed = strings.EqualFold(value, "true")
 		}
@@ -48,10 +48,10 @@ func parseSwitches(s string) *Switches {
 }
 
 // maxSwitchDuration limits the durations that a switch can set, and the wait of a long poll.
-const longest = time.Hour
+const maxSwitchDuration = time.Hour
 
-func millis(s string, to *time.Duration) {
-	if n, err := strconv.Atoi(s); err == nil && n >= 0 && time.Duration(n) <= longest/time.Millisecond {
+func parseMillis(s string, to *time.Duration) {
+	if n, err := strconv.Atoi(s); err == nil && n >= 0 && time.Duration(n) <= maxSwitchDuration/time.Millisecond {
 		*to = time.Duration(n) * time.Millisecond
 	}
 }
@@ -60,12 +60,12 @@ func millis(s string, to *time.Duration) {
 func (s *Service) Switches() *Switches { return s.cache.switches.Load() }
 
 // updateSwitches applies a change of the switch config. Removing the config restores the defaults.
-func (c *Cache) turn(was, now *Item) {
+func (c *Cache) updateSwitches(old, now *Item) {
 	switch {
-	case was == now:
+	case old == now:
 	case now == nil || now.Formal == nil:
 		c.switches.Store(defaultSwitches())
-	case was == nil || was.Formal != now.Formal:
+	case old == nil || old.Formal != now.Formal:
 		c.switches.Store(cmp.Or(now.Formal.switches, defaultSwitches()))
 	}
 }
@@ -75,5 +75,5 @@ func (w *Switches) Wait(timeout time.Duration) time.Duration {
 	if w.Fixed {
 		return max(10*time.Second, w.FixedInterval)
 	}
-	return min(max(w.MinTimeout, timeout-w.Delay), longest)
+	return min(max(w.MinTimeout, timeout-w.Delay), maxSwitchDuration)
 }

@@ -26,52 +26,52 @@ type Text struct {
 }
 
 func newText(c *Copy, content string) *Text {
-	return &Text{Copy: c, Content: []byte(content), blank: blank(content)}
+	return &Text{Copy: c, Content: []byte(content), blank: isBlank(content)}
 }
 
 // Parameters of the content cache.
 const (
 	// maxReadAttempts limits how often a read is attempted while the config keeps changing.
-	textTries = 5
+	maxReadAttempts = 5
 	// contentReadTimeout limits a database read, independently of the callers' deadlines.
-	textWait = 10 * time.Second
+	contentReadTimeout = 10 * time.Second
 	// textOverhead is the estimated memory of a Text beyond its content, including Rendered, in
 	// bytes.
-	textOver = 1 << 10
+	textOverhead = 1 << 10
 )
 
 // contentCache is a size-limited cache of config content, backed by the database. Its key is the
 // immutable *Copy, so content can never be served with the MD5 of another version.
-type texts struct {
+type contentCache struct {
 	db    *persistence.DB
 	cache service.Cache[*Copy, *Text]
-	share func(context.Context, *Copy, textReader) (*Text, error) // loads and caches, sharing one read among callers
+	load  func(context.Context, *Copy, textReader) (*Text, error) // loads and caches, sharing one read among callers
 }
 
 type textReader func(context.Context, *Copy) (*Text, error)
 
-func newTexts(db *persistence.DB, most int64) texts {
+func newContentCache(db *persistence.DB, maxBytes int64) contentCache {
 	cache := otter.Must(&otter.Options[*Copy, *Text]{
-		MaximumWeight: uint64(max(most, textOver)),
-		Weigher:       func(_ *Copy, t *Text) uint32 { return uint32(len(t.Content) + len(t.packed) + textOver) }, //nolint:gosec // content is smaller than 1 GB
+		MaximumWeight: uint64(max(maxBytes, textOverhead)),
+		Weigher:       func(_ *Copy, t *Text) uint32 { return uint32(len(t.Content) + len(t.packed) + textOverhead) }, //nolint:gosec // content is smaller than 1 GB
 	})
-	return texts{db, cache, func(ctx context.Context, c *Copy, read textReader) (*Text, error) {
+	return contentCache{db, cache, func(ctx context.Context, c *Copy, read textReader) (*Text, error) {
 		return cache.Get(ctx, c, otter.LoaderFunc[*Copy, *Text](read))
 	}}
 }
 
 // put stores the content of a copy that was just written or read.
-func (t texts) put(c *Copy, content string) { t.cache.Set(c, newText(c, content)) }
+func (t contentCache) put(c *Copy, content string) { t.cache.Set(c, newText(c, content)) }
 
 // get returns the content of c. Concurrent callers share one database read. An error that satisfies
 // persistence.IsMoved means that the stored config no longer matches c.
-func (t texts) of(ctx context.Context, k Key, c *Copy) (*Text, error) {
+func (t contentCache) get(ctx context.Context, k Key, c *Copy) (*Text, error) {
 	if x, ok := t.cache.GetIfPresent(c); ok {
 		return x, nil
 	}
-	return t.share(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
+	return t.load(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
 		// Other callers may still be waiting after the first caller cancels.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), textWait)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), contentReadTimeout)
 		defer cancel()
 		content, err := t.db.Text(ctx, k, c.Gray, c.MD5)
 		if err != nil {
@@ -82,15 +82,15 @@ func (t texts) of(ctx context.Context, k Key, c *Copy) (*Text, error) {
 }
 
 // evictReplaced evicts the content of the copies that are in old but not in now.
-func (t texts) replaced(was, now *Item) {
-	if was == nil || was == now {
+func (t contentCache) evictReplaced(old, now *Item) {
+	if old == nil || old == now {
 		return
 	}
-	if was.Formal != nil && (now == nil || now.Formal != was.Formal) {
-		t.cache.Invalidate(was.Formal)
+	if old.Formal != nil && (now == nil || now.Formal != old.Formal) {
+		t.cache.Invalidate(old.Formal)
 	}
-	for i := range was.grays {
-		c := was.grays[i].Copy
+	for i := range old.grays {
+		c := old.grays[i].Copy
 		if now == nil || !slices.ContainsFunc(now.grays, func(g gray) bool { return g.Copy == c }) {
 			t.cache.Invalidate(c)
 		}
@@ -99,21 +99,21 @@ func (t texts) replaced(was, now *Item) {
 
 // readChosen returns the content of the copy that choose selects, or nil if choose returns nil. It
 // retries if the config changes during the read.
-func (s *Service) pick(ctx context.Context, k Key, choose func(*Item) *Copy) (*Text, error) {
-	for range textTries {
+func (s *Service) readChosen(ctx context.Context, k Key, choose func(*Item) *Copy) (*Text, error) {
+	for range maxReadAttempts {
 		it := s.cache.Get(k)
 		c := choose(it)
 		if c == nil {
 			return nil, nil //nolint:nilnil // nil means not found
 		}
-		t, err := s.texts.of(ctx, k, c)
+		t, err := s.contents.get(ctx, k, c)
 		if err == nil {
 			return t, nil
 		}
 		if !persistence.IsMoved(err) {
-			return nil, unread(err)
+			return nil, contentReadError(err)
 		}
-		if err := s.catchUp(ctx, k, it); err != nil {
+		if err := s.syncStaleItem(ctx, k, it); err != nil {
 			return nil, service.Stored(err)
 		}
 	}
@@ -122,7 +122,7 @@ func (s *Service) pick(ctx context.Context, k Key, choose func(*Item) *Copy) (*T
 
 // syncStaleItem brings the cache up to date after a read found that the item differs from the
 // database.
-func (s *Service) catchUp(ctx context.Context, k Key, it *Item) error {
+func (s *Service) syncStaleItem(ctx context.Context, k Key, it *Item) error {
 	if err := s.db.Notified(ctx, k); err != nil || s.cache.Get(k) != it {
 		return err
 	}
@@ -130,7 +130,7 @@ func (s *Service) catchUp(ctx context.Context, k Key, it *Item) error {
 }
 
 // contentReadError converts an error from reading content into a service error.
-func unread(err error) error {
+func contentReadError(err error) error {
 	if persistence.IsSealed(err) {
 		return service.Wrap(service.Internal, err, "failed to decrypt the config content; see the server log for details")
 	}
@@ -147,16 +147,16 @@ func (s *Service) Read(ctx context.Context, k Key, ip, tag, known string) (*Text
 // ReadAs is like Read, for a client that may have labels.
 func (s *Service) ReadAs(ctx context.Context, k Key, v Viewer, tag string) (*Text, error) {
 	s.reads.Add(1)
-	asked := !blank(tag)
-	if asked {
+	explicitTag := !isBlank(tag)
+	if explicitTag {
 		v.Tag = tag
 	}
-	t, err := s.pick(ctx, k, func(it *Item) *Copy {
+	t, err := s.readChosen(ctx, k, func(it *Item) *Copy {
 		if it == nil {
 			return nil
 		}
-		c := it.gray(v)
-		if c == nil && !asked {
+		c := it.matchingGray(v)
+		if c == nil && !explicitTag {
 			c = it.Formal
 		}
 		return c
@@ -172,8 +172,8 @@ func (s *Service) ReadAs(ctx context.Context, k Key, v Viewer, tag string) (*Tex
 func (s *Service) Packed(t *Text, pack func() []byte) []byte {
 	if t.packed == nil {
 		t = &Text{Copy: t.Copy, Content: t.Content, packed: pack(), blank: t.blank}
-		if _, kept := s.texts.cache.GetIfPresent(t.Copy); kept { // otherwise the entry was replaced or evicted
-			s.texts.cache.Set(t.Copy, t)
+		if _, kept := s.contents.cache.GetIfPresent(t.Copy); kept { // otherwise the entry was replaced or evicted
+			s.contents.cache.Set(t.Copy, t)
 		}
 	}
 	return t.packed
@@ -182,13 +182,13 @@ func (s *Service) Packed(t *Text, pack func() []byte) []byte {
 // Text returns the named copy of a config with its content, or nil if it does not exist. An empty
 // name selects the formal copy.
 func (s *Service) Text(ctx context.Context, k Key, gray string) (*Text, error) {
-	return s.pick(ctx, k, func(it *Item) *Copy { return it.named(gray) })
+	return s.readChosen(ctx, k, func(it *Item) *Copy { return it.copyNamed(gray) })
 }
 
 // Limits on one batch that EachText reads.
 const (
-	eachRows  = 128
-	eachBytes = 4 << 20
+	maxBatchRows  = 128
+	maxBatchBytes = 4 << 20
 )
 
 // EachText sorts found by ID and calls fn with the formal content of each config. It skips configs
@@ -196,9 +196,9 @@ const (
 func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
 	slices.SortFunc(found, byID)
 	for len(found) > 0 {
-		ids, size := make([]int64, 0, eachRows), 0
-		for _, x := range found[:min(len(found), eachRows)] {
-			if size += x.Item.Formal.Size; size > eachBytes && len(ids) > 0 {
+		ids, size := make([]int64, 0, maxBatchRows), 0
+		for _, x := range found[:min(len(found), maxBatchRows)] {
+			if size += x.Item.Formal.Size; size > maxBatchBytes && len(ids) > 0 {
 				break
 			}
 			ids = append(ids, x.About().ID)
@@ -208,7 +208,7 @@ func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, 
 			return service.Stored(err)
 		}
 		for _, x := range found[:len(ids)] {
-			if err := s.eachOne(ctx, x, read[x.About().ID], fn); err != nil {
+			if err := s.visitFormal(ctx, x, read[x.About().ID], fn); err != nil {
 				return err
 			}
 		}
@@ -217,17 +217,17 @@ func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, 
 	return nil
 }
 
-func (s *Service) eachOne(ctx context.Context, x Found, read persistence.Text, fn func(x Found, content []byte)) error {
+func (s *Service) visitFormal(ctx context.Context, x Found, read persistence.Text, fn func(x Found, content []byte)) error {
 	c := x.Item.Formal
 	if read.Err == nil && read.MD5 != "" && read.MD5 == c.MD5 {
 		fn(x, []byte(read.Content))
 		return nil
 	}
-	return s.visit(ctx, x, "", fn)
+	return s.visitCopy(ctx, x, "", fn)
 }
 
 // visitCopy calls fn with the content of the named copy, unless the copy is removed or unreadable.
-func (s *Service) visit(ctx context.Context, x Found, gray string, fn func(x Found, content []byte)) error {
+func (s *Service) visitCopy(ctx context.Context, x Found, gray string, fn func(x Found, content []byte)) error {
 	t, err := s.Text(ctx, *x.Key, gray)
 	switch {
 	case ctx.Err() != nil:
@@ -255,17 +255,17 @@ func (s *Service) SearchCopies(ctx context.Context, found []Found, fn func(x Fou
 	if len(found) == 0 {
 		return nil
 	}
-	if err := s.search.enter(ctx); err != nil {
+	if err := s.search.acquire(ctx); err != nil {
 		return err
 	}
-	defer s.search.leave()
+	defer s.search.release()
 	if err := s.EachText(ctx, found, func(x Found, content []byte) { fn(x, "", content) }); err != nil {
 		return err
 	}
 	for _, x := range found {
 		for i := range x.Item.grays {
 			name := x.Item.grays[i].Gray
-			if err := s.visit(ctx, x, name, func(x Found, content []byte) { fn(x, name, content) }); err != nil {
+			if err := s.visitCopy(ctx, x, name, func(x Found, content []byte) { fn(x, name, content) }); err != nil {
 				return err
 			}
 		}

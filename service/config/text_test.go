@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-func sumOf(content []byte) string {
+func md5Hex(content []byte) string {
 	sum := md5.Sum(content)
 	return hex.EncodeToString(sum[:])
 }
@@ -22,7 +22,7 @@ func sumOf(content []byte) string {
 func noCache(o *config.Options) { o.Cache = 1 }
 
 // Formal and gray content is read from the database, both before and after a restart.
-func TestTextsAreOnTheDisk(t *testing.T) {
+func TestContentIsReadFromDatabase(t *testing.T) {
 	path := t.TempDir() + "/pharos.db"
 	ring, err := seal.NewKeyring([]seal.Key{seal.KeyOf(make([]byte, 32))}, false)
 	if err != nil {
@@ -35,18 +35,18 @@ func TestTextsAreOnTheDisk(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = db.Close() }()
-			s := centreOn(t, db, noCache)
+			s := newServiceOn(t, db, noCache)
 			for i := range 20 {
 				k := config.Key{Group: "g", DataID: fmt.Sprint("d", i)}
 				publish(t, s, config.Publish{Key: k, Content: strings.Repeat("é", i+1)})
 				publish(t, s, config.Publish{Key: k, Content: strings.Repeat("blue", i+1), Tag: "blue"})
 			}
-			for _, s := range []*config.Service{s, centreOn(t, db, noCache)} {
+			for _, s := range []*config.Service{s, newServiceOn(t, db, noCache)} {
 				for i := range 20 {
 					k := config.Key{Group: "g", DataID: fmt.Sprint("d", i)}
 					for tag, want := range map[string]string{"": strings.Repeat("é", i+1), "blue": strings.Repeat("blue", i+1)} {
 						c := read(t, s, k, "", "", tag)
-						if string(c.Content) != want || c.Size != len(want) || c.MD5 != sumOf(c.Content) {
+						if string(c.Content) != want || c.Size != len(want) || c.MD5 != md5Hex(c.Content) {
 							t.Errorf("%v %q: %q of %d bytes", k, tag, c.Content, c.Size)
 						}
 					}
@@ -57,8 +57,8 @@ func TestTextsAreOnTheDisk(t *testing.T) {
 }
 
 // A read always returns content with its matching MD5, even with concurrent publishes and no cache.
-func TestReadsBesidePublishes(t *testing.T) {
-	s := centre(t, noCache)
+func TestReadsDuringPublishes(t *testing.T) {
+	s := newService(t, noCache)
 	var wg sync.WaitGroup
 	for w := range 4 {
 		k := config.Key{Group: "g", DataID: fmt.Sprint("d", w%2)}
@@ -73,7 +73,7 @@ func TestReadsBesidePublishes(t *testing.T) {
 		wg.Go(func() {
 			for range 300 {
 				c, err := s.Read(t.Context(), k, "", "", "")
-				if err != nil || c == nil || c.MD5 != sumOf(c.Content) {
+				if err != nil || c == nil || c.MD5 != md5Hex(c.Content) {
 					t.Errorf("%+v %v", c, err)
 				}
 			}
@@ -83,14 +83,14 @@ func TestReadsBesidePublishes(t *testing.T) {
 }
 
 // Concurrent reads of uncached content share one database read.
-func TestOneReadForMany(t *testing.T) {
+func TestConcurrentReadsShareOneQuery(t *testing.T) {
 	db, err := persistence.Open(t.TempDir() + "/pharos.db")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = db.Close() }()
-	publish(t, centreOn(t, db), config.Publish{Key: app, Content: strings.Repeat("x", 4<<20)})
-	s := centreOn(t, db)
+	publish(t, newServiceOn(t, db), config.Publish{Key: app, Content: strings.Repeat("x", 4<<20)})
+	s := newServiceOn(t, db)
 	got := make([]*config.Text, 50)
 	var wg sync.WaitGroup
 	for i := range got {

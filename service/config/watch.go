@@ -32,7 +32,7 @@ type Waiter struct {
 	entry      *entry // nil while not subscribed
 	next, prev *Waiter
 	listener   Listener
-	spent      bool // the long poll was notified and is about to return; guarded by shard.mu
+	notified   bool // the long poll was notified and is about to return; guarded by shard.mu
 }
 
 // Watch subscribes l to k through w. If the MD5 of l's copy differs from md5, it returns true
@@ -46,7 +46,7 @@ func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
 	if e != nil && e.item.MD5(l.Viewer()) != md5 || e == nil && md5 != "" {
 		return true
 	}
-	c.add(s, e, w, k, l)
+	c.subscribe(s, e, w, k, l)
 	return false
 }
 
@@ -55,20 +55,20 @@ func (c *Cache) WatchAny(w *Waiter, k Key, l Listener) {
 	s := c.shard(k)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c.add(s, s.entries[k], w, k, l)
+	c.subscribe(s, s.entries[k], w, k, l)
 }
 
-func (c *Cache) add(s *shard, e *entry, w *Waiter, k Key, l Listener) {
+func (c *Cache) subscribe(s *shard, e *entry, w *Waiter, k Key, l Listener) {
 	if e == nil {
-		e = s.make(k)
+		e = s.addEntry(k)
 	}
-	w.entry, w.listener, w.prev, w.next = e, l, nil, e.first
-	if e.first != nil {
-		e.first.prev = w
+	w.entry, w.listener, w.prev, w.next = e, l, nil, e.firstWaiter
+	if e.firstWaiter != nil {
+		e.firstWaiter.prev = w
 	} else {
-		e.place, s.watched = len(s.watched), append(s.watched, e)
+		e.watchedIndex, s.watched = len(s.watched), append(s.watched, e)
 	}
-	e.first = w
+	e.firstWaiter = w
 	s.clients.add(l, 1)
 }
 
@@ -88,15 +88,15 @@ func (w *Waiter) Cancel() {
 	if w.prev != nil {
 		w.prev.next = w.next
 	} else {
-		e.first = w.next
+		e.firstWaiter = w.next
 	}
 	if w.next != nil {
 		w.next.prev = w.prev
 	}
-	if e.first == nil {
+	if e.firstWaiter == nil {
 		e.shard.unwatch(e)
 	}
-	e.drop()
+	e.removeIfUnused()
 	e.shard.mu.Unlock()
 	e.shard.clients.add(w.listener, -1)
 	*w = Waiter{}
@@ -107,7 +107,7 @@ func (w *Waiter) Cancel() {
 func (s *shard) unwatch(e *entry) {
 	n := len(s.watched) - 1
 	last := s.watched[n]
-	last.place, s.watched[e.place] = e.place, last
+	last.watchedIndex, s.watched[e.watchedIndex] = e.watchedIndex, last
 	s.watched[n] = nil
 	s.watched = s.watched[:n]
 }
@@ -115,18 +115,18 @@ func (s *shard) unwatch(e *entry) {
 // markNotified returns all listeners that satisfy affected, and the subset to record as outdated.
 // The subset omits long polls that were already notified: their client may have started a new poll
 // before the old poll is canceled, and must not count twice. The caller holds the shard lock.
-func (e *entry) spend(concerns func(Listener) bool) (all, first []Listener) {
-	for w := e.first; w != nil; w = w.next {
-		if !concerns(w.listener) {
+func (e *entry) markNotified(affected func(Listener) bool) (all, first []Listener) {
+	for w := e.firstWaiter; w != nil; w = w.next {
+		if !affected(w.listener) {
 			continue
 		}
-		if all = append(all, w.listener); w.spent {
+		if all = append(all, w.listener); w.notified {
 			continue
 		}
 		first = append(first, w.listener)
 		_, follows := w.listener.(Follower)
 		_, stays := w.listener.(Holder)
-		w.spent = follows && !stays
+		w.notified = follows && !stays
 	}
 	return all, first
 }
@@ -142,7 +142,7 @@ func (c *Cache) FollowersOf(k Key) []Follower {
 		return nil
 	}
 	var out []Follower
-	for w := e.first; w != nil; w = w.next {
+	for w := e.firstWaiter; w != nil; w = w.next {
 		if f, ok := w.listener.(Follower); ok {
 			out = append(out, f)
 		}
@@ -168,7 +168,7 @@ func (c *Cache) WatchersOf(k Key) []Watched {
 	if e == nil {
 		return nil
 	}
-	return e.watched(nil, "")
+	return e.appendWatched(nil, "")
 }
 
 // WatchedBy returns the subscriptions of the clients at ip on this node. It scans all watched
@@ -179,7 +179,7 @@ func (c *Cache) WatchedBy(ip string) []Watched {
 		s := &c.shards[i]
 		s.mu.RLock()
 		for _, e := range s.watched {
-			out = e.watched(out, ip)
+			out = e.appendWatched(out, ip)
 		}
 		s.mu.RUnlock()
 	}
@@ -188,9 +188,9 @@ func (c *Cache) WatchedBy(ip string) []Watched {
 
 // appendWatched appends the subscriptions to e. If ip is not empty, it includes only clients at
 // that address.
-func (e *entry) watched(out []Watched, ip string) []Watched {
-	for w := e.first; w != nil; w = w.next {
-		if v := w.listener.Viewer(); !w.spent && (ip == "" || v.IP == ip) {
+func (e *entry) appendWatched(out []Watched, ip string) []Watched {
+	for w := e.firstWaiter; w != nil; w = w.next {
+		if v := w.listener.Viewer(); !w.notified && (ip == "" || v.IP == ip) {
 			x := Watched{Key: e.key, Viewer: v, MD5: e.item.MD5(v)}
 			if f, ok := w.listener.(Follower); ok {
 				x.Client = f.Client()

@@ -18,7 +18,7 @@ import (
 )
 
 // newService returns a loaded Service with its own database.
-func centre(tb testing.TB, change ...func(*config.Options)) *config.Service {
+func newService(tb testing.TB, change ...func(*config.Options)) *config.Service {
 	tb.Helper()
 	db, err := persistence.Open(filepath.Join(tb.TempDir(), "pharos.db"))
 	if err != nil {
@@ -29,10 +29,10 @@ func centre(tb testing.TB, change ...func(*config.Options)) *config.Service {
 			tb.Error(err)
 		}
 	})
-	return centreOn(tb, db, change...)
+	return newServiceOn(tb, db, change...)
 }
 
-func centreOn(tb testing.TB, db *persistence.DB, change ...func(*config.Options)) *config.Service {
+func newServiceOn(tb testing.TB, db *persistence.DB, change ...func(*config.Options)) *config.Service {
 	tb.Helper()
 	o := config.Options{
 		DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler),
@@ -69,22 +69,22 @@ func read(tb testing.TB, s *config.Service, k config.Key, ip, tag, known string)
 }
 
 // countingListener counts its notifications.
-type ear struct {
-	viewer config.Viewer
-	heard  atomic.Int64
-	last   atomic.Pointer[config.Key]
+type countingListener struct {
+	viewer   config.Viewer
+	notified atomic.Int64
+	last     atomic.Pointer[config.Key]
 }
 
-func (e *ear) Changed(k *config.Key) { e.last.Store(k); e.heard.Add(1) }
+func (e *countingListener) Changed(k *config.Key) { e.last.Store(k); e.notified.Add(1) }
 
-func (e *ear) Viewer() config.Viewer { return e.viewer }
+func (e *countingListener) Viewer() config.Viewer { return e.viewer }
 
 var app = config.Key{Tenant: "dev", Group: "G", DataID: "app.yaml"}
 
 func TestWatchComparesThenSubscribes(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	c := s.Cache()
-	var e ear
+	var e countingListener
 	var w config.Waiter
 	if !c.Watch(&w, app, "0cc175b9c0f1b6a831c399e269772661", &e) || w.Waiting() {
 		t.Error("a config that is not there is no change to a client that has one")
@@ -93,7 +93,7 @@ func TestWatchComparesThenSubscribes(t *testing.T) {
 		t.Error("nothing is a change to a client that has nothing")
 	}
 	publish(t, s, config.Publish{Key: app, Content: "a"})
-	if n := e.heard.Load(); n != 1 || *e.last.Load() != app {
+	if n := e.notified.Load(); n != 1 || *e.last.Load() != app {
 		t.Fatalf("heard %d times of %v", n, e.last.Load())
 	}
 	w.Cancel()
@@ -101,19 +101,19 @@ func TestWatchComparesThenSubscribes(t *testing.T) {
 		t.Error("the current digest is no change")
 	}
 	publish(t, s, config.Publish{Key: app, Content: "a"})
-	if n := e.heard.Load(); n != 1 {
+	if n := e.notified.Load(); n != 1 {
 		t.Errorf("the same content again was heard of, %d", n)
 	}
 	if err := s.Remove(context.Background(), app, "", config.Author{}); err != nil {
 		t.Fatal(err)
 	}
-	if n := e.heard.Load(); n != 2 {
+	if n := e.notified.Load(); n != 2 {
 		t.Errorf("the removal was not heard of, %d", n)
 	}
 	w.Cancel()
 	w.Cancel()
 	publish(t, s, config.Publish{Key: app, Content: "b"})
-	if n := e.heard.Load(); n != 2 {
+	if n := e.notified.Load(); n != 2 {
 		t.Errorf("heard %d times, after the end", n)
 	}
 	if got := c.WatchersOf(app); len(got) != 0 {
@@ -124,7 +124,7 @@ func TestWatchComparesThenSubscribes(t *testing.T) {
 // TestNoWakeUpIsLost races publishes with subscriptions. A client that subscribes with an old MD5
 // must always learn of the change.
 func TestNoWakeUpIsLost(t *testing.T) {
-	s := centre(t)
+	s := newService(t)
 	c := s.Cache()
 	stop := make(chan struct{})
 	var writer, readers sync.WaitGroup
@@ -146,7 +146,7 @@ func TestNoWakeUpIsLost(t *testing.T) {
 			for range 50 {
 				seen := c.Get(app).MD5(config.Viewer{})
 				heard := make(chan struct{}, 1)
-				l := &once{heard}
+				l := &channelListener{heard}
 				var w config.Waiter
 				if c.Watch(&w, app, seen, l) {
 					continue
@@ -166,23 +166,23 @@ func TestNoWakeUpIsLost(t *testing.T) {
 	writer.Wait()
 }
 
-type once struct{ heard chan struct{} }
+type channelListener struct{ notified chan struct{} }
 
-func (o *once) Changed(*config.Key) {
+func (o *channelListener) Changed(*config.Key) {
 	select {
-	case o.heard <- struct{}{}:
+	case o.notified <- struct{}{}:
 	default:
 	}
 }
 
-func (o *once) Viewer() config.Viewer { return config.Viewer{} }
+func (o *channelListener) Viewer() config.Viewer { return config.Viewer{} }
 
-func TestWhoListens(t *testing.T) {
-	s := centre(t)
+func TestListWatchers(t *testing.T) {
+	s := newService(t)
 	c := s.Cache()
 	publish(t, s, config.Publish{Key: app, Content: "formal"})
 	publish(t, s, config.Publish{Key: app, Content: "beta", BetaIPs: "10.0.0.1"})
-	one, two := &ear{viewer: config.Viewer{IP: "10.0.0.1"}}, &ear{viewer: config.Viewer{IP: "10.0.0.2"}}
+	one, two := &countingListener{viewer: config.Viewer{IP: "10.0.0.1"}}, &countingListener{viewer: config.Viewer{IP: "10.0.0.2"}}
 	waiters := make([]config.Waiter, 3)
 	c.WatchAny(&waiters[0], app, one)
 	c.WatchAny(&waiters[1], app, two)
@@ -207,7 +207,7 @@ func TestWhoListens(t *testing.T) {
 
 // BenchmarkGetFromDisk measures reads that miss the content cache.
 func BenchmarkGetFromDisk(b *testing.B) {
-	s := centre(b, noCache)
+	s := newService(b, noCache)
 	const n = 1000
 	for i := range n {
 		publish(b, s, config.Publish{Key: config.Key{Group: "g", DataID: strconv.Itoa(i)}, Content: strings.Repeat("k=v;", 256)})
@@ -226,7 +226,7 @@ func BenchmarkGetFromDisk(b *testing.B) {
 }
 
 func BenchmarkGet(b *testing.B) {
-	s := centre(b)
+	s := newService(b)
 	publish(b, s, config.Publish{Key: app, Content: "a"})
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
@@ -240,12 +240,12 @@ func BenchmarkGet(b *testing.B) {
 
 // BenchmarkWake wakes ten thousand waiters of one config.
 func BenchmarkWake(b *testing.B) {
-	s := centre(b)
+	s := newService(b)
 	c := s.Cache()
-	ears := make([]ear, 10_000)
-	waiters := make([]config.Waiter, len(ears))
-	for i := range ears {
-		c.WatchAny(&waiters[i], app, &ears[i])
+	listeners := make([]countingListener, 10_000)
+	waiters := make([]config.Waiter, len(listeners))
+	for i := range listeners {
+		c.WatchAny(&waiters[i], app, &listeners[i])
 	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
@@ -254,7 +254,7 @@ func BenchmarkWake(b *testing.B) {
 }
 
 func BenchmarkPublish(b *testing.B) {
-	s := centre(b)
+	s := newService(b)
 	var n atomic.Int64
 	b.ReportAllocs()
 	b.SetParallelism(32)
@@ -269,7 +269,7 @@ func BenchmarkPublish(b *testing.B) {
 
 // poller is a long-polling listener, which responds at the first change.
 type poller struct {
-	ear
+	countingListener
 
 	client config.Client
 }
@@ -278,8 +278,8 @@ func (p *poller) Client() *config.Client { return &p.client }
 
 // A long poll is canceled some time after its response, when its client may already be polling
 // again.
-func TestAnsweredPollIsNoSecondClient(t *testing.T) {
-	s, k := centre(t), config.Key{Group: "G", DataID: "app"}
+func TestNotifiedPollIsNotCountedTwice(t *testing.T) {
+	s, k := newService(t), config.Key{Group: "G", DataID: "app"}
 	first, second := &poller{client: config.Client{Address: "127.0.0.1:1"}}, &poller{client: config.Client{Address: "127.0.0.1:2"}}
 	var old, next config.Waiter
 	s.Cache().WatchAny(&old, k, first)
