@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The vectors are those of real servers: subject nacos, expiry 1700000000.
+// The test vectors come from real Nacos servers, with subject nacos and expiry 1700000000.
 func TestTokenVectors(t *testing.T) {
 	t.Parallel()
 	expiry := time.Unix(1700000000, 0)
@@ -55,7 +55,7 @@ func TestTokensRefused(t *testing.T) {
 		"other payload":   {part[0] + ".eyJzdWIiOiJvdGhlciIsImV4cCI6OTk5OTk5OTk5OX0." + part[2], msgSignature},
 		"other signature": {part[0] + "." + part[1] + ".AAAA" + part[2][4:], msgSignature},
 		"cut signature":   {good[:len(good)-3], msgSignature},
-		"cut in a byte":   {good[:len(good)-6], msgInvalid}, // of a last group of four there is one character
+		"cut in a byte":   {good[:len(good)-6], msgInvalid}, // leaves one character in the last Base64 group
 		"too long":        {strings.Repeat("a", maxTokenLength) + good, msgInvalid},
 	} {
 		if _, err := s.Verify(c.token); err == nil || service.CodeOf(err) != service.Unauthorized || !strings.HasPrefix(err.Error(), c.want) {
@@ -103,11 +103,11 @@ func TestRules(t *testing.T) {
 		{"*:*:*", "rw", Resource{Fixed: "nacos/admin"}, Write, false},
 		{"dev:*:*", "rw", Resource{Fixed: "nacos/admin"}, Read, false},
 		{"nacos/admin", "r", Resource{Fixed: "nacos/admin"}, Read, true},
-		// A point is a point, and a group cannot hold the rest of a resource.
+		// A dot is literal, and a group wildcard cannot span a colon.
 		{"dev:G:config/app.yaml", "r", Resource{Namespace: "dev", Group: "G", Kind: "config", Name: "appXyaml"}, Read, false},
 		{"dev:G*:config/x", "r", Resource{Namespace: "dev", Group: "G", Kind: "config", Name: "y:config/x"}, Read, false},
 		{"dev:G:naming/orders", "r", Resource{Namespace: "dev", Group: "G", Kind: "naming"}, Read, false},
-		// Secrets are shown to those alone whose permission names them.
+		// Only a permission that names the kind reveal grants it.
 		{"dev:*:*", "rw", Resource{Namespace: "dev", Group: "G", Kind: Reveal, Name: "a"}, Read, false},
 		{"*", "rw", Resource{Namespace: "dev", Group: "G", Kind: Reveal, Name: "a"}, Read, false},
 		{"*:*:*", "rw", Resource{Namespace: "dev", Group: "G", Kind: Reveal, Name: "a"}, Read, false},
@@ -154,8 +154,8 @@ func open(tb testing.TB) (*Service, *persistence.DB) {
 	return s, db
 }
 
-// Tokens die with the password, the user and a logout, and a login right after
-// works.
+// A password change, a logout and a user deletion each revoke tokens, and a login immediately
+// afterward works.
 func TestTokensDie(t *testing.T) {
 	t.Parallel()
 	s, _ := open(t)
@@ -278,8 +278,8 @@ func BenchmarkAuthorize(b *testing.B) {
 	}
 }
 
-// A wrong password takes the same time for an existing user and an unknown one: each costs one
-// hash, of the same strength. No processor computes that within the least time.
+// A wrong password takes equally long for existing and unknown users, because both cost one bcrypt
+// hash of the same strength. No processor computes that hash within minDuration.
 func TestUsersLookLikeNonUsers(t *testing.T) {
 	t.Parallel()
 	s, db := open(t)
@@ -314,7 +314,8 @@ func TestUsersLookLikeNonUsers(t *testing.T) {
 	}
 }
 
-// Nodes that share a secret sign with one key, and others with another.
+// Nodes with the same cluster secret derive the same signing key, and other clusters derive a
+// different key.
 func TestDerivedSecret(t *testing.T) {
 	t.Parallel()
 	derive := func(cluster string) *Signer {

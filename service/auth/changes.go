@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// watchInterval is how often WatchPermissions looks for a change.
+// watchInterval is how often WatchPermissions checks for a change.
 const watchInterval = 250 * time.Millisecond
 
-// fingerprintSeed seeds the fingerprints of directories, which never leave the process.
+// fingerprintSeed seeds snapshot fingerprints, which are never shared with another process.
 var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
 
-// setGeneration numbers d. The tables are reloaded periodically, so the number of the previous
-// directory is kept unless the permissions differ. previous may be nil.
+// setGeneration assigns the generation of d. The tables are reloaded periodically, so the
+// generation advances only if the permissions differ from previous, which may be nil.
 func (d *directory) setGeneration(previous *directory) {
 	d.fingerprint, d.generation = 0, 0
 	add := func(fact ...string) {
 		var key [4]string
 		copy(key[:], fact)
-		d.fingerprint += maphash.Comparable(fingerprintSeed, key) // a sum, as maps have no order
+		d.fingerprint += maphash.Comparable(fingerprintSeed, key) // a sum is independent of map order
 	}
 	for role, rules := range d.roles {
 		for i := range rules {

@@ -10,17 +10,17 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// directories has the present directory. It is made of Nacos's tables, which are read from the
-// database, and of records, which each node has in memory. A change of a record only counts; the
-// next reader makes a directory with it, so a revocation holds from the moment it is applied.
+// snapshotStore holds the current snapshot, which combines the Nacos auth tables with the in-memory
+// records of named tokens and external users. A record change only increments a counter, and the
+// next reader rebuilds the snapshot. A revocation therefore takes effect as soon as it is applied.
 type directories struct {
-	named     *doctable.Table[namedToken] // nil without records
-	outsiders *doctable.Table[outsider]   // nil without records
-	issuer    string                      // of the identity provider; "" without one
+	named     *doctable.Table[namedToken] // nil without record storage
+	outsiders *doctable.Table[outsider]   // nil without record storage
+	issuer    string                      // the identity provider's URL; empty if there is no provider
 
-	changes atomic.Uint64 // of records
+	changes atomic.Uint64 // counts record changes
 	present atomic.Pointer[directory]
-	making  sync.Mutex // guards writes to present
+	making  sync.Mutex // serializes writes to current
 }
 
 var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage")
@@ -39,22 +39,24 @@ func (x *directories) open(ctx context.Context, store doctable.Store) (err error
 	return err
 }
 
-// tokenChanged ignores a change of a known token that keeps its scope, as that is only its last use.
+// tokenChanged invalidates the snapshot, unless a known token still has the same scope. Such a
+// change updates only its last-used time.
 func (x *directories) tokenChanged(_ doctable.Key, t *namedToken) {
 	if d := x.present.Load(); t == nil || d == nil || !d.hasToken(t) {
 		x.changes.Add(1)
 	}
 }
 
-// outsiderChanged leaves out a login that changes no right, unless a directory is being made: that
-// may have read an earlier change.
+// externalUserChanged invalidates the snapshot, unless the snapshot is up to date and already
+// grants the same permissions. During a rebuild it always invalidates, because the rebuild may have
+// read an older record.
 func (x *directories) outsiderChanged(k doctable.Key, o *outsider) {
 	if d := x.present.Load(); o == nil || d == nil || d.records != x.changes.Load() || !d.shows(k.Name, o) {
 		x.changes.Add(1)
 	}
 }
 
-// Load returns the directory with all that this node knows.
+// Load returns the current snapshot, first rebuilding it if a record has changed.
 func (x *directories) Load() *directory {
 	if d := x.present.Load(); d.records == x.changes.Load() {
 		return d
@@ -67,14 +69,15 @@ func (x *directories) Load() *directory {
 	return x.present.Load()
 }
 
-// Store replaces what was read from the tables.
+// Store installs newly read table data.
 func (x *directories) Store(tables *directory) {
 	x.making.Lock()
 	defer x.making.Unlock()
 	x.make(*tables)
 }
 
-// make adds the records to a copy of the tables. x.making is held.
+// rebuild adds the current records to the table data in d, and installs the result. The caller
+// holds x.mu.
 func (x *directories) make(d directory) {
 	d.records, d.derived, d.tokens = x.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*pass{}
 	if x.named != nil {

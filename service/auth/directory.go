@@ -9,39 +9,39 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// AdminRole is the role that allows everything.
+// AdminRole is the administrator role, which grants every permission.
 const AdminRole = "ROLE_ADMIN"
 
-// directory has all users, roles and permissions at one moment. It is never changed: a
-// change makes a new one.
+// snapshot is an immutable view of all users, roles, permissions and revocations. Every change
+// creates a new snapshot.
 type directory struct {
 	users  map[string]*account
-	roles  map[string][]rule // by role; a role without permissions has an entry too
+	roles  map[string][]rule // includes roles without permissions
 	cutoff map[string]time.Time
 	ended  ended
-	admin  bool // there is a user with AdminRole
+	admin  bool // some user has AdminRole
 
-	// What records add to the tables: see directories.
-	records uint64                      // how many changes of them it includes
-	derived map[string]*account         // of named tokens, and of users who have groups
+	// The following fields are derived from records; see snapshotStore.
+	records uint64                      // the number of record changes included
+	derived map[string]*account         // accounts of named tokens and external users
 	names   map[accountID][]string      // the sorted usernames of each account at the identity provider
-	tokens  map[[sha256.Size]byte]*pass // by the hash of their secret
+	tokens  map[[sha256.Size]byte]*pass // by SHA-256 of the secret
 
 	fingerprint, generation uint64 // see setGeneration
 }
 
-// account is somebody who can have rights: a user, a group or a named token.
+// account is a principal that can have permissions: a user, a group or a named token.
 type account struct {
 	name, hash string
 	roles      []string // sorted
-	rules      [][]rule // of each role, or the scope of a token
+	rules      [][]rule // one list per role, or a token's scope
 	admin      bool
-	from       *outsider // of a user from outside
+	from       *outsider // the record of an external user; otherwise nil
 	linked     []string  // all names of an external user
-	maker      *account  // of a token, which may do only what its maker may too
+	maker      *account  // set for a token, whose permissions cannot exceed its creator's
 }
 
-// account returns the one with a name, nil if there is none.
+// account returns the account with the given name, or nil.
 func (d *directory) account(name string) *account {
 	if u := d.derived[name]; u != nil {
 		return u
@@ -49,7 +49,7 @@ func (d *directory) account(name string) *account {
 	return d.users[name]
 }
 
-// find returns the first rule of the account that fits, nil if there is none.
+// findRule returns the account's first rule that satisfies match, or nil.
 func (u *account) find(fits func(*rule) bool) *rule {
 	for _, rules := range u.rules {
 		for i := range rules {
@@ -61,7 +61,8 @@ func (u *account) find(fits func(*rule) bool) *rule {
 	return nil
 }
 
-// has reports whether the account is an administrator or has a rule that fits, and its maker too.
+// hasRule reports whether the account is an administrator or has a rule that satisfies match. For a
+// token, the same must hold for its creator. u may be nil.
 func (u *account) has(fits func(*rule) bool) bool {
 	return u != nil && (u.admin || u.find(fits) != nil) && (u.maker == nil || u.maker.has(fits))
 }
@@ -83,7 +84,7 @@ func newDirectory(users []persistence.User, roles []persistence.Role, perms []pe
 		d.roles[r.Role] = nil
 		d.admin = d.admin || r.Role == AdminRole
 		u := d.users[r.User]
-		if u == nil { // a group, or a user of a directory or a provider, has roles and no row
+		if u == nil { // groups and external users have roles but no user row
 			u = &account{name: r.User}
 			d.users[r.User] = u
 		}
@@ -103,15 +104,15 @@ func newDirectory(users []persistence.User, roles []persistence.Role, perms []pe
 	return d
 }
 
-// revoked reports whether a token was issued before the cut-off of its user or of all
-// users. Tokens carry whole seconds, so a token from the second of the cut-off is void
-// too; login avoids issuing one.
+// isRevoked reports whether a token was issued before its user's cutoff or the global cutoff.
+// Tokens have a resolution of one second, so a token from the cutoff second is also revoked. Login
+// avoids issuing such tokens.
 func (d *directory) revoked(t Token) bool {
 	return t.Issued.Unix() <= d.cutoffOf(t.User)
 }
 
-// cutoffOf returns the last second whose tokens of user are void, a negative number if
-// there is none.
+// cutoffOf returns the Unix second up to which the user's tokens are revoked, or a negative number
+// if they were never revoked.
 func (d *directory) cutoffOf(user string) int64 {
 	at := int64(-1 << 62)
 	for _, k := range []string{user, ""} {
@@ -122,7 +123,7 @@ func (d *directory) cutoffOf(user string) int64 {
 	return at
 }
 
-// decide returns whether user may do action to r, and by which rule.
+// decide returns the authorization decision for user performing action on r.
 func (d *directory) decide(user string, r Resource, action Action) Decision {
 	return d.account(user).decide(r, action)
 }
@@ -150,11 +151,11 @@ func (u *account) decide(r Resource, action Action) Decision {
 	}
 }
 
-// Decision is the answer to whether a user may do something, with the reason.
+// Decision is the result of an authorization check, with its reason.
 type Decision struct {
 	Allowed bool
 	Reason  string
-	Role    string // the role whose permission decided, if any
-	Pattern string // of that permission
-	Action  string // of that permission
+	Role    string // the role that granted access, if any
+	Pattern string // the resource pattern of the matching permission
+	Action  string // the action of the matching permission
 }

@@ -2,8 +2,8 @@ package auth
 
 import "strings"
 
-// Discovers reports whether a permission that names Discovery lets a user look up some
-// services of a namespace.
+// Discovers reports whether the user has an explicit Discovery permission to look up some service
+// in the namespace.
 func (s *Service) Discovers(user, namespace string) bool {
 	u := s.dir.Load().account(user)
 	return u != nil && u.find(func(p *rule) bool {
@@ -11,25 +11,26 @@ func (s *Service) Discovers(user, namespace string) bool {
 	}) != nil
 }
 
-// Registers notes for Governing that a user registers instances in a service.
+// Registers records that a user registered an instance of service r, for the report of
+// [Service.Governing].
 func (s *Service) Registers(user string, r Resource) {
 	r.Kind = Naming
 	if known, _ := s.governing.Load(user); s.governs(user, known) || s.Actions(user, r) == "" {
 		return
 	}
-	// The caller's texts share memory with a request's body.
+	// Copy the strings, which could otherwise keep a whole request body in memory.
 	r.Namespace, r.Group, r.Name = strings.Clone(r.Namespace), strings.Clone(r.Group), strings.Clone(r.Name)
 	s.governing.Store(strings.Clone(user), r)
 }
 
-// governs reports whether a user still has a permission on a value of s.governing.
+// canManage reports whether user still has a permission on known, a value from s.registrants.
 func (s *Service) governs(user string, known any) bool {
 	r, ok := known.(Resource)
 	return ok && s.Actions(user, r) != ""
 }
 
-// Governing returns the users who have registered instances at this node since its start, and
-// may also use the management routes of that service.
+// Governing returns the overprivileged providers: users who have registered an instance on this
+// node since startup, and who may also use the management endpoints of that service.
 func (s *Service) Governing() (users []string) {
 	for key, known := range s.governing.Range {
 		if user, ok := key.(string); ok && s.governs(user, known) {

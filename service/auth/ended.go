@@ -9,10 +9,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// ended has the sessions of the console that were ended early, as stored in the database.
-// It is never changed.
+// revokedSessions is an immutable view of the console session revocations in the database.
 type ended struct {
-	one map[string]string // the user, by id of the session
+	one map[string]string // session ID → user
 	all map[string]persistence.EndedSession
 }
 
@@ -28,7 +27,7 @@ func newEnded(rows []persistence.EndedSession) ended {
 	return e
 }
 
-// has reports whether a session is one of them.
+// contains reports whether c is revoked, either individually or with all sessions of its user.
 func (e ended) has(c *ConsoleSession) bool {
 	if user, ok := e.one[c.ID]; ok && user == c.User {
 		return true
@@ -37,8 +36,8 @@ func (e ended) has(c *ConsoleSession) bool {
 	return ok && c.ID != r.Kept && c.Issued.Unix() <= r.Before.Unix()
 }
 
-// sessionCutOf returns the last second whose sessions of user are over, a negative number
-// if there is none.
+// sessionCutoffOf returns the Unix second up to which the user's sessions are revoked, or a
+// negative number if they were never revoked.
 func (d *directory) sessionCutOf(user string) int64 {
 	cut := d.cutoffOf(user)
 	if r, ok := d.ended.all[user]; ok {
@@ -48,29 +47,31 @@ func (d *directory) sessionCutOf(user string) int64 {
 }
 
 const (
-	// maxEndedRows limits the rows for single sessions of one user. A row is removed when
+	// maxRevocationRows limits the individually revoked sessions per user. A row is removed once
 	// its session would have expired.
 	maxEndedRows = 1000
-	// endedSlack is how much longer a row is kept than any present session can last, as
-	// the clocks of nodes differ.
+	// clockSkewMargin extends the retention of a revocation beyond the session lifetime, because
+	// node clocks differ.
 	endedSlack = 5 * time.Minute
-	// closeTime limits how long a logout waits for the database.
+	// bestEffortWriteTimeout limits writes that may fail without harm to the caller: a logout, or
+	// an update of last-used times.
 	closeTime = 2 * time.Second
 )
 
-// EndSession ends a session of a user, on all nodes.
+// EndSession revokes one console session on all nodes.
 func (s *Service) EndSession(ctx context.Context, user, id string) error {
 	now := time.Now()
 	return s.endSessions(ctx, persistence.EndSession{User: user, ID: id, Expires: now.Add(s.o.Signer.valid + endedSlack), Now: now, Max: maxEndedRows})
 }
 
-// EndSessions ends all sessions of a user, on all nodes, except the one that is kept, if
-// that has not been ended itself.
+// EndSessions revokes all console sessions of a user on all nodes, except kept. If kept is already
+// revoked, it stays revoked.
 func (s *Service) EndSessions(ctx context.Context, user string, kept ConsoleSession) error {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the cutoff is computed from local data
 	now := time.Now()
 	at := now
-	// A login within the second of the last cut-off is dated to the next second.
+	// A login in the second of the last cutoff is dated to the next second, so the new cutoff must
+	// cover that second.
 	if last := s.dir.Load().sessionCutOf(user); at.Unix() <= last {
 		if last-at.Unix() > maxAhead {
 			return service.Errorf(service.TooMany, "too many logins and logouts; try again later")
@@ -91,8 +92,8 @@ func (s *Service) endSessions(ctx context.Context, op persistence.EndSession) er
 	return stored(err)
 }
 
-// CloseSession ends a session: on this node at once, and on all others that can be
-// reached. It does nothing if the session is not valid.
+// CloseSession logs out the session encoded in text. The session is revoked on this node
+// immediately, and on other nodes if the database write succeeds. An invalid session is ignored.
 func (s *Service) CloseSession(ctx context.Context, text string) {
 	c, err := s.Session(text)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// nodes opens services over one database: several nodes, or one that starts again.
-// The users can do nothing but have sessions: no password is worth its time here.
+// openNodes returns n services that share one database. The users have no valid password hash,
+// because session tests do not need the slow bcrypt step.
 func nodes(t *testing.T, n int, users ...string) []*Service {
 	t.Helper()
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
@@ -48,8 +48,8 @@ func opened(t *testing.T, s *Service, user string) (string, ConsoleSession) {
 	return text, c
 }
 
-// What one node ends is over on another one that reads the same rows, whichever
-// way it was ended, and nothing else is.
+// Each way of revoking sessions affects exactly the intended sessions, on all nodes that share the
+// database.
 func TestEndedEverywhere(t *testing.T) {
 	t.Parallel()
 	type texts struct{ user, mine, other, third, theirs string }
@@ -112,7 +112,7 @@ func TestEndedEverywhere(t *testing.T) {
 	}
 }
 
-// A session that is renewed is the same one: it ends with what ends it.
+// A renewed session has the same ID, so revoking the original also revokes it.
 func TestRenewSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := nodes(t, 2, "li")
@@ -143,7 +143,7 @@ func TestRenewSession(t *testing.T) {
 	})
 }
 
-// What cannot be written is said, and a log-out counts on its node all the same.
+// A failed revocation returns an error, but a logout still takes effect on the local node.
 func TestEndSessionRefused(t *testing.T) {
 	t.Parallel()
 	one := nodes(t, 1, "li", "wang")[0]
@@ -169,7 +169,7 @@ func TestEndSessionRefused(t *testing.T) {
 		}
 		one.o.Write = write
 	}
-	synctest.Test(t, func(t *testing.T) { // the clock stands still
+	synctest.Test(t, func(t *testing.T) { // fake time does not advance
 		one := nodes(t, 1, "li", "wang")[0]
 		refused := false
 		for range maxAhead + 5 {
@@ -181,8 +181,8 @@ func TestEndSessionRefused(t *testing.T) {
 	})
 }
 
-// What a node remembers of sessions: where from and when last, bounded for each
-// user and for all, without those that are over.
+// A node tracks the last use of each session, within per-user and total limits, and omits ended
+// sessions.
 func TestSessionsSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one := nodes(t, 1, "li", "wang")[0]
@@ -223,7 +223,7 @@ func TestSessionsSeen(t *testing.T) {
 		if got := one.SessionsSeen(&li); len(got) != 0 {
 			t.Errorf("%d are over and listed", len(got))
 		}
-		for i := range maxSeen - 1 { // beside the one that is there
+		for i := range maxSeen - 1 { // one session is already tracked
 			c := ConsoleSession{ID: strconv.Itoa(i), User: strconv.Itoa(i), Issued: time.Now(), Expires: time.Now().Add(time.Hour)}
 			one.sessions.seen[c.ID] = &SeenSession{ConsoleSession: c, Last: time.Now().Add(time.Duration(i))}
 		}

@@ -10,41 +10,41 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Failed logins are counted by user and address together, so that no client can lock out
-// another one, and clients that send the right password with every call are never slowed
+// Parameters of login throttling. Failures are counted per user and address, so that a client
+// cannot lock out clients at other addresses, and a client with the right password is not slowed
 // down.
 const (
 	guardWindow   = 5 * time.Minute
-	guardFree     = 19 // failures that cost nothing
+	guardFree     = 19 // logins are delayed once failures exceed this count
 	guardStep     = 250 * time.Millisecond
 	guardLongest  = 16 * time.Second
-	guardPairs    = 100_000 // pairs remembered; beyond that the oldest windows go
-	guardWaiting  = 256     // logins held back at once; more are refused
+	guardPairs    = 100_000 // tracked keys; see loginThrottle.evict
+	guardWaiting  = 256     // concurrently delayed logins; further logins are rejected
 	guardDoubling = 6       // 250 ms · 2^6 = 16 s
 	guardQueue    = 2 * guardLongest
 )
 
-// maxLogin limits the name of a login, in bytes. Names in the table are shorter; a
-// directory may have longer ones.
+// maxLoginNameBytes limits the username in a login. It exceeds the limit on local usernames,
+// because LDAP names can be longer.
 const maxLogin = 256
 
-// guard slows down clients that guess passwords.
+// loginThrottle slows down password guessing with an exponential delay.
 type guard struct {
 	mu       sync.Mutex // guards the following fields
 	attempts map[pair]*attempts
 	waiting  int
 }
 
-// pair is a user and an address, which are counted together. Its strings are copies, as
-// those of a request share memory with its body.
+// throttleKey is the user and address under which login failures are counted. Its strings are
+// copies, so that it does not keep a request body in memory.
 type pair struct{ user, address string }
 
-// pairOf returns the pair of a login. Different spellings that a directory treats as one
-// user, and all addresses that one machine can have in an IPv6 network, count as one.
+// newThrottleKey returns the key for a login. It ignores case and extra spaces in the username, as
+// LDAP does, and treats an IPv6 /64 network as one address.
 func pairOf(user, address string) pair {
 	user = strings.ToLower(strings.Join(strings.Fields(user), " "))
 	if a, err := netip.ParseAddr(address); err == nil && a.Unmap().Is6() {
-		const network = 64 // bits that a provider gives to one site at least
+		const network = 64 // a site gets at least a /64
 		if p, err := a.WithZone("").Prefix(network); err == nil {
 			address = p.String()
 		}
@@ -52,21 +52,21 @@ func pairOf(user, address string) pair {
 	return pair{strings.Clone(user), strings.Clone(address)}
 }
 
-// attempts has the logins of a pair. Logins in progress count as failures, so that many
-// at once do not avoid the delay; the first that succeeds releases all of them.
+// attempts tracks the logins for one key. Pending logins count as failures, so parallel guesses
+// cannot avoid the delay. The first success releases all delayed logins.
 type attempts struct {
 	failed  int
 	pending int
 	since   time.Time     // start of the window
-	next    time.Time     // the last turn that was assigned
+	next    time.Time     // when the most recently delayed login may proceed
 	right   chan struct{} // closed when a login succeeds
 }
 
 func newGuard() *guard { return &guard{attempts: map[pair]*attempts{}} }
 
-// begin delays a login as long as the failures before it require. It fails if ctx ends or
-// if too many logins wait already; a caller that cannot wait fails at once. After nil,
-// end has to be called.
+// begin delays a login according to the earlier failures. It fails if ctx is canceled or too many
+// logins are waiting. If mayWait is false, it fails instead of waiting. After a nil result, the
+// caller must call end or abandon.
 func (g *guard) begin(ctx context.Context, p pair, patient bool) error {
 	for {
 		a, d, err := g.turn(p, time.Now(), patient)
@@ -83,7 +83,7 @@ func (g *guard) begin(ctx context.Context, p pair, patient bool) error {
 	}
 }
 
-// turn counts a login in, and returns how long it has to wait, if at all.
+// reserve counts a login as pending, and returns how long it must wait.
 func (g *guard) turn(p pair, now time.Time, patient bool) (*attempts, time.Duration, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -107,7 +107,8 @@ func (g *guard) turn(p pair, now time.Time, patient bool) (*attempts, time.Durat
 	return a, at.Sub(now), nil
 }
 
-// of returns the attempts of a pair, and starts a new window if the last one is over.
+// attemptsFor returns the attempts for p, and starts a new window if the last window has expired.
+// The caller holds g.mu.
 func (g *guard) of(p pair, now time.Time) *attempts {
 	a := g.attempts[p]
 	if a == nil {
@@ -123,8 +124,8 @@ func (g *guard) of(p pair, now time.Time) *attempts {
 	return a
 }
 
-// sleep waits for the turn of a login that was counted in. It reports whether the login
-// has to call turn again, because another one of the pair has succeeded.
+// sleep waits out the delay of a reserved login. again is true if another login with the same key
+// succeeded, in which case the caller must call reserve again.
 func (g *guard) sleep(ctx context.Context, a *attempts, d time.Duration) (again bool, err error) {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -144,13 +145,13 @@ func (g *guard) sleep(ctx context.Context, a *attempts, d time.Duration) (again 
 	return again, err
 }
 
-// end counts the result of a login.
+// end records the result of a login.
 func (g *guard) end(p pair, right bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	a := g.attempts[p]
 	switch {
-	case a == nil: // forgotten meanwhile, or released by the success of another one
+	case a == nil: // evicted, or cleared by another login's success
 	case right:
 		close(a.right)
 		delete(g.attempts, p)
@@ -160,7 +161,7 @@ func (g *guard) end(p pair, right bool) {
 	}
 }
 
-// leave removes a login that gave up from the count.
+// abandon releases a pending login whose caller gave up, without counting a failure.
 func (g *guard) leave(p pair) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -169,8 +170,9 @@ func (g *guard) leave(p pair) {
 	}
 }
 
-// forget makes room: it drops windows that are over, and if there are none, all of them,
-// as this guard does not slow down an attacker with that many addresses.
+// evict removes the keys whose window has expired. If the map is still full, it clears the map,
+// because the throttle cannot slow down an attacker with that many addresses anyway. The caller
+// holds g.mu.
 func (g *guard) forget(now time.Time) {
 	for p, a := range g.attempts {
 		if now.Sub(a.since) > guardWindow && a.pending == 0 {

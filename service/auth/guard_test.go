@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// try is one login that goes wrong; it returns how long it was held back.
+// failLogin simulates a failed login and returns how long it was delayed.
 func try(t *testing.T, g *guard, p pair) time.Duration {
 	t.Helper()
 	start := time.Now()
@@ -24,8 +24,7 @@ func try(t *testing.T, g *guard, p pair) time.Duration {
 	return time.Since(start)
 }
 
-// Failures slow down the pair of user and address, from the twentieth on, and no other
-// pair.
+// After twenty failures, logins are delayed for that user and address only.
 func TestGuard(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -53,7 +52,7 @@ func TestGuard(t *testing.T) {
 	})
 }
 
-// Guessing with many connections at once is no faster.
+// Parallel guessing does not bypass the throttle.
 func TestGuardAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -66,13 +65,14 @@ func TestGuardAtOnce(t *testing.T) {
 					refused.Add(1)
 					return
 				}
-				time.Sleep(70 * time.Millisecond) // bcrypt
+				time.Sleep(70 * time.Millisecond) // simulate bcrypt
 				tried.Add(1)
 				g.end(p, false)
 			})
 		}
 		wg.Wait()
-		// The free ones, and what fits into the queue at the shortest distance.
+		// The limit is the undelayed attempts plus those that fit in the queue at the shortest
+		// delay.
 		if most := int64(guardFree + 1 + guardQueue/guardStep); tried.Load() > most || tried.Load()+refused.Load() != 1000 {
 			t.Errorf("%d guesses at once, want at most %d; %d were refused", tried.Load(), most, refused.Load())
 		}
@@ -82,8 +82,7 @@ func TestGuardAtOnce(t *testing.T) {
 	})
 }
 
-// A fleet that starts at once with the right password is let go by the first
-// of them that succeeds.
+// When many clients start together with the right password, the first success releases the rest.
 func TestGuardFleet(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -7,15 +7,15 @@ import (
 	"time"
 )
 
-// Limits of what a node remembers of programs that hold an administrator's password. An SDK logs in
-// again well within the time, unless its tokens are valid for longer.
+// Limits on tracking the applications that use an administrator's password. An SDK logs in again
+// well within adminClientTTL, unless its tokens are valid for longer.
 const (
 	maxHolders = 1000
 	holderKept = 24 * time.Hour
-	maxProgram = 60 // bytes of a User-Agent
+	maxProgram = 60
 )
 
-// holders has who has sent the password of an administrator.
+// adminClients tracks the applications that have logged in with an administrator's password.
 type holders struct {
 	mu   sync.Mutex // guards last
 	last map[holder]heldAt
@@ -25,11 +25,11 @@ type holder struct{ user, address, program string }
 
 type heldAt struct {
 	at   time.Time
-	hash string // of the password then
+	hash string // the password hash at that time
 }
 
-// NotePassword notes for Holders that a caller has sent the right password of a user. A browser, and
-// our own commands for people, are no programs.
+// NotePassword records a successful password login for the report of [Service.Holders]. It ignores
+// non-administrators, browsers and interactive Pharos commands.
 func (s *Service) NotePassword(user, address, agent string) {
 	people := []string{"Mozilla/", "pharos login", "pharos doctor", "pharos token"}
 	if !s.IsAdmin(user) || Person(user) != user || slices.ContainsFunc(people, func(p string) bool { return strings.HasPrefix(agent, p) }) {
@@ -45,12 +45,12 @@ func (s *Service) NotePassword(user, address, agent string) {
 	if h.last == nil {
 		h.last = map[holder]heldAt{}
 	}
-	// The caller's texts share memory with a request's body.
+	// Copy the strings, which could otherwise keep a whole request body in memory.
 	h.last[holder{strings.Clone(user), strings.Clone(address), strings.Clone(who.program)}] = now
 }
 
-// Holders names the programs that have lately sent this node the present password of an
-// administrator, and forgets all others.
+// Holders describes the applications that recently logged in to this node with an administrator's
+// current password. It also removes outdated entries.
 func (s *Service) Holders() (all []string) {
 	h := &s.holders
 	h.mu.Lock()

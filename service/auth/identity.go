@@ -14,23 +14,23 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// An account at the identity provider is one user, who keeps the username of the first login.
+// An account at the identity provider is one user, who retains the username of the first login.
 //
-// Records are stored by username, so an account can still have several: earlier releases created one
-// for each name that a token carried, and two nodes can admit a new account at the same time. Such
-// names are linked. They share their roles and the groups of the newest record, they count as one
-// person, and they are deleted together.
+// Records are stored by username, so an account can still have several records: earlier releases
+// created one for each name that a token carried, and two nodes can register a new account
+// concurrently. Such names are linked. They share their roles and the groups of the newest record,
+// count as one person, and are deleted together.
 
 // accountID identifies an account at an identity provider.
 type accountID struct{ issuer, subject string }
 
-// idOf returns the account of a record. Earlier releases stored no issuer; their records belong to
-// the configured one.
+// idOf returns the provider account of a record. Earlier releases stored no issuer, so their
+// records belong to the configured issuer.
 func (x *directories) idOf(o *outsider) accountID {
 	return accountID{cmp.Or(o.Issuer, x.issuer), o.Subject}
 }
 
-// addOutsiders adds all external users to d.
+// addExternalUsers adds all external users to d.
 func (x *directories) addOutsiders(d *directory) {
 	d.names = map[accountID][]string{}
 	for k, r := range x.outsiders.Records {
@@ -48,7 +48,7 @@ func (x *directories) addOutsiders(d *directory) {
 	}
 }
 
-// newest returns the most recent record among linked names, or nil if none has a record.
+// newestRecord returns the most recent record among linked names, or nil if no name has a record.
 func (x *directories) newest(names []string) (name string, _ *outsider) {
 	var best doctable.Record[outsider]
 	for _, n := range names {
@@ -98,7 +98,8 @@ func (s *Service) namesOf(who *idp.Person) []string {
 	return names
 }
 
-// usernameOf returns the name under which a person acts, given the names recorded for the person.
+// usernameOf returns the Pharos username of a person, given the names already recorded for that
+// person.
 func (s *Service) usernameOf(who *idp.Person, names []string) (string, error) {
 	claimed, err := providedName(who.Name)
 	switch newest, _ := s.dir.newest(names); {
@@ -114,12 +115,12 @@ func (s *Service) usernameOf(who *idp.Person, names []string) (string, error) {
 	return claimed, err
 }
 
-// admitPerson records a person's groups and returns the username. It needs a quorum only for a new
-// user or a change of groups. The username is also returned with an error, if it is known.
+// registerPerson records a person's groups and returns the username. It needs a quorum only for a
+// new user or a change of groups. The username is also returned with an error, if it is known.
 func (s *Service) admitPerson(ctx context.Context, who *idp.Person) (string, error) {
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
 	names := s.namesOf(who)
-	if len(names) == 0 { // another node may have admitted the person under a different name
+	if len(names) == 0 { // another node may have registered the person under a different name
 		if _, err := s.dir.outsiders.Latest(ctx, doctable.Ref{}); err != nil {
 			return "", service.Stored(err)
 		}
@@ -172,7 +173,8 @@ func revocationName(subject string) string {
 	return fmt.Sprintf("%s %.16x", oidcPrefix, sha256.Sum256([]byte(subject)))
 }
 
-// formerName returns the revocation whose time says until when a subject had a username.
+// formerNameKey returns the name of the revocation that records until when a subject had the given
+// username.
 func formerName(subject, user string) string { return revocationName(subject + "\n" + user) }
 
 // revokeSubject revokes the provider's current tokens for a user who is being deleted, whichever name
@@ -205,10 +207,11 @@ func (v Viewer) WasUser(user string, at time.Time) bool {
 	return ok && at.Unix() <= until.Unix()
 }
 
-// bearerRevoked reports whether a token of the provider was issued before its user was deleted or logged out.
+// isBearerRevoked reports whether a provider token was issued before its user was deleted or logged
+// out.
 func (s *Service) bearerRevoked(who *idp.Person, names []string) bool {
 	d := s.dir.Load()
-	user, _ := s.usernameOf(who, names) // admitPerson reports the error
+	user, _ := s.usernameOf(who, names) // registerPerson reports the error
 	return slices.ContainsFunc([]string{user, revocationName(who.Subject), revocationName(who.FormerSubject)}, func(name string) bool {
 		return d.revoked(Token{User: name, Issued: who.Issued})
 	})

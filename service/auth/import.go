@@ -10,12 +10,13 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Importer writes accounts as another server had them.
+// Importer writes users, roles and permissions that are migrated from another server.
 type Importer struct{ To *Service }
 
-// User creates a user with a password hash, or replaces the hash. Their tokens become void.
+// User creates a user with a bcrypt password hash or, if replace is set, updates the user's hash.
+// It revokes the user's login tokens.
 func (i Importer) User(ctx context.Context, name, hash string, replace bool) error {
-	const maxCost = 14 // each step doubles the time of a login
+	const maxCost = 14 // each increment doubles the time of a login
 	if cost, err := bcrypt.Cost([]byte(hash)); err != nil || cost > maxCost {
 		return service.Errorf(service.BadParam, "the password must be a bcrypt hash with a cost of at most %d; create this user manually", maxCost)
 	}
@@ -28,7 +29,7 @@ func (i Importer) User(ctx context.Context, name, hash string, replace bool) err
 	if replace {
 		return stored(i.To.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
 	}
-	if i.To.hashOf(name) == "" { // the tokens of an earlier user of this name
+	if i.To.hashOf(name) == "" { // a new user must not inherit the records of a deleted user
 		if err := i.To.forget(ctx, name); err != nil {
 			return err
 		}
@@ -39,12 +40,12 @@ func (i Importer) User(ctx context.Context, name, hash string, replace bool) err
 	return i.add(ctx, persistence.CreateUser{Name: name, Password: hash})
 }
 
-// Role gives a user a role, which may be that of administrators.
+// Role assigns a role to a user. Unlike [Service.AddRole], it accepts AdminRole.
 func (i Importer) Role(ctx context.Context, role, user string) error {
 	return i.add(ctx, persistence.AddRole{Role: role, User: user})
 }
 
-// Permission grants a permission to a role, which may have no users.
+// Permission grants a permission to a role, even if the role has no users.
 func (i Importer) Permission(ctx context.Context, role, resource, action string) error {
 	if action != "r" && action != "w" && action != "rw" {
 		return service.Errorf(service.BadParam, "action must be r, w or rw")

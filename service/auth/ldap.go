@@ -17,49 +17,49 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// ldapPrefix marks the names of users from a directory. Their roles are bound to the name
-// with the prefix, as in Nacos.
+// ldapPrefix is prepended to the names of LDAP users. As in Nacos, roles are bound to the prefixed
+// name.
 const ldapPrefix = "LDAP_"
 
-// LDAPOptions are the address of the directory and how to find users in it.
+// LDAPOptions configures the connection to an LDAP server and the lookup of users and groups.
 type LDAPOptions struct {
 	URL           string // ldap:// or ldaps://
 	BaseDN        string
-	Timeout       time.Duration // of each step
-	BindDN        string        // the account that searches
+	Timeout       time.Duration // per LDAP operation
+	BindDN        string        // the search account
 	BindPassword  string
-	Attribute     string // the attribute with the name of a user, such as uid
-	CaseSensitive bool   // false: names are lower-cased
-	CAFile        string // PEM; "" trusts what the system trusts
+	Attribute     string // the username attribute, such as uid
+	CaseSensitive bool   // if false, usernames are converted to lowercase
+	CAFile        string // PEM file; empty uses the system's CAs
 	Insecure      bool   // accept any certificate
 
-	GroupAttribute string // of a user, with the DNs of their groups, such as memberOf; "" for none
-	GroupFilter    string // finds their groups, with {dn} or {user} for the user; "" for no search
-	GroupBase      string // only groups below this DN count; "" for all
-	AdminGroup     string // the DN of the group of administrators; "" for none
+	GroupAttribute string // the user attribute that lists group DNs, such as memberOf; optional
+	GroupFilter    string // search filter for a user's groups, containing {dn} or {user}; optional
+	GroupBase      string // if set, only groups under this DN are used
+	AdminGroup     string // the DN of the administrators' group; optional
 }
 
-// LDAP authenticates users against a directory. It stores no passwords, nor anything that
-// could replace one.
+// LDAP authenticates users against an LDAP server. It stores neither user passwords nor hashes of
+// them.
 type LDAP struct {
 	o      LDAPOptions
 	groups groupRules
 	tls    *tls.Config
-	slots  chan struct{} // limits the concurrent connections
+	slots  chan struct{} // semaphore that limits concurrent connections
 }
 
-// ldapAtOnce is how many logins are checked with the directory at once.
+// maxConcurrentLDAPLogins limits the connections to the LDAP server.
 const ldapAtOnce = 32
 
 var _ Authenticator = (*LDAP)(nil)
 
-// NewLDAP returns the authenticator. It does not connect.
+// NewLDAP validates o and returns an authenticator. It does not connect to the server.
 func NewLDAP(o LDAPOptions) (*LDAP, error) {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Hostname() == "" {
 		return nil, fmt.Errorf("nacos.core.auth.ldap.url: invalid URL %q; use ldap://host:port or ldaps://host:port", o.URL)
 	}
-	l := &LDAP{o: o, slots: make(chan struct{}, ldapAtOnce), tls: &tls.Config{ServerName: u.Hostname(), InsecureSkipVerify: o.Insecure, MinVersion: tls.VersionTLS12}} //nolint:gosec // the operator's own word
+	l := &LDAP{o: o, slots: make(chan struct{}, ldapAtOnce), tls: &tls.Config{ServerName: u.Hostname(), InsecureSkipVerify: o.Insecure, MinVersion: tls.VersionTLS12}} //nolint:gosec // the operator opts in explicitly
 	if l.groups, err = parseGroupRules(&o); err != nil {
 		return nil, err
 	}
@@ -76,18 +76,18 @@ func NewLDAP(o LDAPOptions) (*LDAP, error) {
 	return l, nil
 }
 
-// nobody is a name that should not exist in any directory.
+// nonexistentUser is a name that no LDAP directory should contain.
 const nobody = "pharos-nobody-7f3a"
 
-// Authenticate implements Authenticator: it finds the user with the account of the
-// configuration, then binds as that user.
+// Authenticate implements [Authenticator]. It looks up the user with the search account, and then
+// binds as that user.
 func (l *LDAP) Authenticate(ctx context.Context, user, password string) (string, error) {
 	m, err := l.login(ctx, user, password)
 	return m.name, err
 }
 
 func (l *LDAP) login(ctx context.Context, user, password string) (member, error) {
-	if password == "" { // a bind without a password succeeds for anybody (RFC 4513 §5.1.2)
+	if password == "" { // a bind with an empty password succeeds for any name (RFC 4513 §5.1.2)
 		return member{}, service.Errorf(service.Unauthorized, msgUnknown)
 	}
 	if !l.o.CaseSensitive {
@@ -114,7 +114,7 @@ func (l *LDAP) login(ctx context.Context, user, password string) (member, error)
 	}
 	entry, err := l.find(c, user)
 	if err != nil {
-		if service.CodeOf(err) == service.Unauthorized { // so that it takes as long as for an existing user
+		if service.CodeOf(err) == service.Unauthorized { // bind anyway, so that timing does not reveal unknown users
 			_ = c.Bind("cn="+nobody+","+l.o.BaseDN, password)
 		}
 		return member{}, err
@@ -139,10 +139,10 @@ func (l *LDAP) queueTimeout() <-chan time.Time {
 	return time.After(steps * l.o.Timeout)
 }
 
-// refusesAccount reports whether a directory refused a bind because of the account, and
-// works otherwise: the password is wrong, or the account is locked, expired or disabled.
-// Result codes are those of RFC 4511 appendix A; for an inactive account 389 Directory
-// Server and FreeIPA answer 53, for one with too many failed logins 19.
+// isAccountRejection reports whether a bind failed because of the account rather than the server:
+// the password is wrong, or the account is locked, expired or disabled. See RFC 4511 appendix A.
+// 389 Directory Server and FreeIPA return code 53 for an inactive account, and 19 after too many
+// failed logins.
 func refusesAccount(err error) bool {
 	return ldap.IsErrorAnyOf(err,
 		ldap.LDAPResultInvalidCredentials,
@@ -161,7 +161,7 @@ func (l *LDAP) dial(ctx context.Context) (*ldap.Conn, error) {
 	return ldap.DialURL(l.o.URL, ldap.DialWithDialer(d), ldap.DialWithTLSConfig(l.tls))
 }
 
-// find returns the one entry with the user's name.
+// findUser returns the user's entry. It rejects a name that matches several entries.
 func (l *LDAP) find(c *ldap.Conn, user string) (*ldap.Entry, error) {
 	filter := "(" + l.o.Attribute + "=" + ldap.EscapeFilter(user) + ")"
 	wanted := []string{l.o.Attribute}
@@ -175,7 +175,7 @@ func (l *LDAP) find(c *ldap.Conn, user string) (*ldap.Entry, error) {
 		return nil, service.Errorf(service.Unauthorized, msgUnknown)
 	case err != nil && !ldap.IsErrorWithCode(err, ldap.LDAPResultSizeLimitExceeded):
 		return nil, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
-	case err != nil || len(res.Entries) != 1: // none, or several
+	case err != nil || len(res.Entries) != 1: // no match, or several
 		return nil, service.Wrap(service.Unauthorized, errors.Join(err), msgUnknown)
 	}
 	return res.Entries[0], nil

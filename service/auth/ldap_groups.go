@@ -11,18 +11,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// member is what a directory says of a user whose password is right.
+// ldapUser is a user whom LDAP has authenticated, with the user's groups.
 type member struct {
 	outsider
 
 	name string
-	// own is set if the name is spelled as the directory has it. Directories ignore case and
-	// spaces, and one person must not have their groups under many names.
+	// canonical is set if the login name is spelled as in the directory. LDAP ignores case and
+	// spaces, and a user's groups must not be stored under every variant.
 	own bool
-	err error // why the groups are not complete
+	err error // set if the group search failed
 }
 
-// groupRules are the options about groups, parsed.
+// groupRules holds the parsed group options.
 type groupRules struct {
 	base, admins *ldap.DN // nil if not set
 }
@@ -51,7 +51,8 @@ func groupFilter(pattern, dn, user string) string {
 	return strings.NewReplacer("{dn}", ldap.EscapeFilter(dn), "{user}", ldap.EscapeFilter(user)).Replace(pattern)
 }
 
-// describe returns a user with their groups. c is bound as the user.
+// resolveGroups returns the user with the groups from the entry and the group search. c is bound as
+// the user on entry, and may be rebound.
 func (l *LDAP) describe(c *ldap.Conn, user string, entry *ldap.Entry) member {
 	spelled := entry.GetEqualFoldAttributeValue(l.o.Attribute)
 	m := member{name: ldapPrefix + user, own: spelled == user || !l.o.CaseSensitive && strings.ToLower(spelled) == user}
@@ -94,8 +95,9 @@ func (l *LDAP) searchGroups(c *ldap.Conn, filter string) (all []string, _ error)
 	return all, nil
 }
 
-// second checks a password with the second authenticator, and stores the groups of LDAP. If they
-// cannot be read or stored, the login fails only if the user would keep rights that they may have lost.
+// authenticateExternal checks a password with Options.Second and, for LDAP, stores the user's
+// groups. If the groups cannot be read or stored, the login fails only if the user would otherwise
+// retain permissions that may have been withdrawn.
 func (s *Service) second(ctx context.Context, user, password string) (string, error) {
 	l, ok := s.o.Second.(*LDAP)
 	if !ok || s.dir.outsiders == nil {
@@ -112,7 +114,7 @@ func (s *Service) second(ctx context.Context, user, password string) (string, er
 		return m.name, nil
 	}
 	if !m.own {
-		m.outsider = outsider{} // the directory has changed the spelling
+		m.outsider = outsider{} // the name's spelling changed in the directory
 	}
 	if err = m.err; err == nil {
 		ctx, cancel := s.forMajority(ctx)
@@ -128,7 +130,8 @@ func (s *Service) second(ctx context.Context, user, password string) (string, er
 	return m.name, nil
 }
 
-// hasMore reports whether what is stored of a user gives them a right that o does not.
+// storedGrantsMore reports whether the user's stored record grants administrator status or a
+// group's roles that o does not.
 func (s *Service) hasMore(name string, o *outsider) bool {
 	old, d := s.dir.outsiders.Get(name), s.dir.Load()
 	return old != nil && (old.Admin && !o.Admin || slices.ContainsFunc(old.Groups, func(g string) bool {

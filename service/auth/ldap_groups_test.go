@@ -16,7 +16,8 @@ const (
 	alice  = "cn=person 0,dc=example,dc=org"
 )
 
-// withGroups starts a directory in which alice is in devs and in a group elsewhere, and bob in admins.
+// startLDAPWithGroups starts an LDAP server in which bob is in admins, and alice is in devs and in
+// a group outside ou=groups.
 func withGroups(t *testing.T) (address string, c *ldap.Conn) {
 	t.Helper()
 	address, _ = slapd(t)
@@ -76,7 +77,8 @@ func TestLDAPGroups(t *testing.T) {
 	}
 }
 
-// Without a majority a login goes on, unless it would keep the rights of a group that was left.
+// Without a quorum, a login succeeds unless the user would retain the permissions of a former
+// group.
 func TestLDAPGroupsThatCannotBeStored(t *testing.T) {
 	t.Parallel()
 	address, c := withGroups(t)

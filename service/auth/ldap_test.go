@@ -20,7 +20,7 @@ import (
 
 const directoryRoot = "secret-of-the-root"
 
-// slapd starts OpenLDAP's server with two users, on a port of loopback.
+// startSlapd starts an OpenLDAP server with test users on a loopback port.
 func slapd(t *testing.T) (address string, stop func()) {
 	t.Helper()
 	program := need.Program(t, "slapd")
@@ -53,7 +53,7 @@ overlay memberof
 	return address, func() { p.End(os.Kill) }
 }
 
-// fill adds the users once the directory answers.
+// addLDAPUsers waits for the LDAP server to accept connections, and adds the test users.
 func fill(t *testing.T, address string) {
 	t.Helper()
 	var c *ldap.Conn
@@ -138,8 +138,8 @@ func TestLDAP(t *testing.T) {
 	}
 }
 
-// Roles are bound to LDAP_ and the name. Nothing of the directory is stored here, so if
-// it is unavailable its users cannot log in, and the error says why.
+// Roles are bound to the name with the prefix LDAP_. No credentials are stored locally, so while
+// LDAP is down its users cannot log in, and the error gives the reason.
 func TestLDAPUsers(t *testing.T) {
 	t.Parallel()
 	address, stop := slapd(t)
@@ -193,8 +193,8 @@ func TestLDAPUsers(t *testing.T) {
 	}
 }
 
-// binding is an LDAP server that accepts the search account, finds one entry, and answers a
-// bind as that entry with a result code.
+// startBindServer starts a minimal LDAP server. It accepts the search account, finds one entry, and
+// responds to the user's bind with the given result code.
 func binding(t *testing.T, result byte) (address string) {
 	t.Helper()
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -208,7 +208,8 @@ func binding(t *testing.T, result byte) (address string) {
 			return
 		}
 		defer func() { _ = c.Close() }()
-		// BER as of RFC 4511: a sequence of the message's number and an operation. All are short.
+		// An RFC 4511 message in BER is a sequence of a message ID and an operation. All lengths
+		// here fit in one byte.
 		answer := func(id, op byte, body ...byte) {
 			m := append([]byte{2, 1, id, op, byte(len(body))}, body...)
 			_, _ = c.Write(append([]byte{0x30, byte(len(m))}, m...))
@@ -235,14 +236,13 @@ func binding(t *testing.T, result byte) (address string) {
 	return l.Addr().String()
 }
 
-// An account that a directory will not let in is a refused login; a directory that fails is
-// not.
+// A rejected account results in Unauthorized, and a server failure in Unavailable.
 func TestResultsOfABind(t *testing.T) {
 	t.Parallel()
 	for result, want := range map[byte]service.Code{
 		ldap.LDAPResultInvalidCredentials:          service.Unauthorized,
-		ldap.LDAPResultUnwillingToPerform:          service.Unauthorized, // 389 Directory Server, of an account that is locked
-		ldap.LDAPResultConstraintViolation:         service.Unauthorized, // and after too many failures
+		ldap.LDAPResultUnwillingToPerform:          service.Unauthorized, // 389 Directory Server: locked account
+		ldap.LDAPResultConstraintViolation:         service.Unauthorized, // 389 Directory Server: too many failures
 		ldap.LDAPResultInappropriateAuthentication: service.Unauthorized,
 		ldap.LDAPResultBusy:                        service.Unavailable,
 		ldap.LDAPResultUnavailable:                 service.Unavailable,

@@ -8,14 +8,14 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// RoleBinding is a user's role.
+// RoleBinding is the assignment of a role to a user.
 type RoleBinding struct{ Role, User string }
 
-// Grant is a permission as it is stored.
+// Grant is a stored permission of a role.
 type Grant struct{ Role, Resource, Action string }
 
-// matcher returns how a search compares names: exactly, or with a pattern in which "*" is
-// any text. A blank pattern matches all.
+// nameMatcher returns a search predicate for names. With blur, "*" in pattern is a wildcard;
+// otherwise the match is exact. An empty pattern matches every name.
 func matcher(pattern string, blur bool) func(string) bool {
 	switch {
 	case pattern == "":
@@ -27,7 +27,8 @@ func matcher(pattern string, blur bool) func(string) bool {
 	}
 }
 
-// Users lists the names of users in the table, and of those from outside who have logged in, sorted.
+// Users returns the sorted names of the matching local users and recorded external users. With
+// blur, pattern may contain wildcards.
 func (s *Service) Users(pattern string, blur bool) []string {
 	match := matcher(pattern, blur)
 	all := s.outsiderNames(match)
@@ -40,12 +41,12 @@ func (s *Service) Users(pattern string, blur bool) []string {
 	return all
 }
 
-// UsersContaining lists the names that contain text, sorted.
+// UsersContaining returns the sorted usernames that contain text.
 func (s *Service) UsersContaining(text string) []string {
 	return slices.DeleteFunc(s.Users("", false), func(n string) bool { return !strings.Contains(n, text) })
 }
 
-// Roles lists the users with their roles, sorted.
+// Roles returns the matching role bindings, sorted by role and user.
 func (s *Service) Roles(user, role string, blur bool) []RoleBinding {
 	byUser, byRole := matcher(user, blur), matcher(role, blur)
 	var all []RoleBinding
@@ -65,8 +66,8 @@ func (s *Service) Roles(user, role string, blur bool) []RoleBinding {
 	return all
 }
 
-// RolesContaining lists the roles whose name contains text, sorted: one entry
-// for each user who has it, as in Nacos.
+// RolesContaining returns the sorted role names that contain text. As in Nacos, a role appears once
+// for each of its users.
 func (s *Service) RolesContaining(text string) []string {
 	var all []string
 	for _, b := range s.Roles("", "", false) {
@@ -77,7 +78,7 @@ func (s *Service) RolesContaining(text string) []string {
 	return all
 }
 
-// Permissions lists what roles may do, sorted.
+// Permissions returns the sorted permissions of the matching roles.
 func (s *Service) Permissions(role string, blur bool) []Grant {
 	match := matcher(role, blur)
 	var all []Grant

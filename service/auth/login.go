@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Session is a login.
+// Session is the result of a login: an access token and its user.
 type Session struct {
 	User  string
 	Token string
@@ -16,8 +16,8 @@ type Session struct {
 	Admin bool
 }
 
-// Login checks a password and issues a token. address is that of the caller, for counting
-// failures. The password may be a named token, with any user.
+// Login checks a password and issues an access token. address is the caller's address, for login
+// throttling. If password is the secret of a named token, user is ignored.
 func (s *Service) Login(ctx context.Context, user, password, address string) (Session, error) {
 	if IsNamed(password) {
 		return s.loginNamed(ctx, password)
@@ -29,12 +29,11 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 	return s.issue(name)
 }
 
-// issue returns a new token of a user who has been authenticated.
+// issueToken creates an access token for an authenticated user.
 func (s *Service) issue(name string) (Session, error) {
 	d := s.dir.Load()
 	at := time.Now()
-	// A token from the second of the cut-off would be void: this one is dated to the next
-	// second.
+	// A token from the cutoff second would already be revoked, so date it to the next second.
 	if cut := d.cutoffOf(name); at.Unix() <= cut {
 		if cut-at.Unix() > maxAhead {
 			return Session{}, service.Errorf(service.TooMany, "too many logins and logouts; try again later")
@@ -48,12 +47,12 @@ func (s *Service) issue(name string) (Session, error) {
 	return Session{User: name, Token: token, TTL: s.o.Signer.valid, Admin: d.isAdmin(name)}, nil
 }
 
-// maxAhead is how far cut-offs may run ahead of the clock, in seconds: each login and
-// logout within one second moves them by one.
+// maxCutoffLeadSeconds limits how far a cutoff may run ahead of the clock. Each further logout
+// within the same second advances the cutoff by one second.
 const maxAhead = 60
 
-// Resume is a login with a token instead of a password: it returns the same token, with
-// the time that it has left.
+// Resume is a login with an existing token instead of a password. It returns the same token with
+// its remaining lifetime.
 func (s *Service) Resume(token string) (Session, error) {
 	if IsNamed(token) {
 		p, err := s.use(token)
@@ -66,20 +65,20 @@ func (s *Service) Resume(token string) (Session, error) {
 	return Session{User: t.User, Token: token, TTL: max(0, time.Until(t.Expires)).Truncate(time.Second), Admin: s.dir.Load().isAdmin(t.User)}, nil
 }
 
-// Password checks a password and returns the name under which the user has roles. It is
-// delayed after many failures.
+// Password checks a password and returns the name to which the user's roles are bound. It is
+// delayed after repeated failures.
 func (s *Service) Password(ctx context.Context, user, password, address string) (string, error) {
 	return s.password(ctx, user, password, address, true)
 }
 
-// Glance is Password for callers that are let in anyway: where Password would be delayed,
-// it refuses.
+// Glance is a password check that is never delayed: it fails where Password would wait. It is for
+// requests that are served even without valid credentials.
 func (s *Service) Glance(ctx context.Context, user, password, address string) (string, error) {
 	return s.password(ctx, user, password, address, false)
 }
 
 func (s *Service) password(ctx context.Context, user, password, address string, patient bool) (string, error) {
-	if user == "" || password == "" || len(user) > maxLogin || IsNamed(password) { // a token must not reach a directory
+	if user == "" || password == "" || len(user) > maxLogin || IsNamed(password) { // never send a named token to LDAP
 		return "", ErrAnonymous
 	}
 	version, hash := s.Version(), s.hashFor(user, password)
@@ -96,7 +95,7 @@ func (s *Service) password(ctx context.Context, user, password, address string, 
 			name, err = s.prove(ctx, user, now, password)
 		}
 	}
-	if err != nil && ctx.Err() != nil { // a caller that has left learned nothing
+	if err != nil && ctx.Err() != nil { // a canceled caller learns nothing, so this is not a failed guess
 		s.guard.leave(p)
 		return "", err
 	}
@@ -104,8 +103,9 @@ func (s *Service) password(ctx context.Context, user, password, address string, 
 	return name, err
 }
 
-// hashFor returns the hash that a login is checked with. Nacos gives each user of a directory a row
-// with one shared password, by default "nacos", which must not lead to their roles and groups.
+// loginHash returns the hash against which to check a login, or "". Nacos creates a row for each
+// LDAP user with a shared password, "nacos" by default, which must not grant that user's roles and
+// groups.
 func (s *Service) hashFor(user, password string) string {
 	if strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || s.o.Second != nil && password == "nacos") {
 		return ""
@@ -113,7 +113,7 @@ func (s *Service) hashFor(user, password string) string {
 	return s.hashOf(user)
 }
 
-// hashOf returns the hash of a user's password, "" if there is none.
+// hashOf returns the user's stored password hash, or "".
 func (s *Service) hashOf(user string) string {
 	if u := s.dir.Load().users[user]; u != nil {
 		return u.hash
@@ -121,8 +121,8 @@ func (s *Service) hashOf(user string) string {
 	return ""
 }
 
-// prove checks a password with the table, then with the second authenticator. If that one
-// fails, the error is the same for every user whose password the table does not know.
+// verifyPassword checks a password against the local hash, and then with Options.Second. If that
+// authenticator fails, the error does not reveal whether a local user exists.
 func (s *Service) prove(ctx context.Context, user, hash, password string) (string, error) {
 	ok, err := s.passwords.check(ctx, hash, password)
 	switch {

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// Limits of named tokens.
+// Limits on named tokens.
 const (
 	maxTokens       = 10_000
 	maxTokensOfUser = 1000
@@ -26,43 +26,44 @@ const (
 	longestToken    = 3650 * 24 * time.Hour
 )
 
-// tokenMark is between the maker and the name in the name under which a token acts: "ann (token ci)".
+// tokenMark separates the creator from the token name in a token's principal name, as in "ann
+// (token ci)".
 const tokenMark = " (token "
 
 var tokenName = regexp.MustCompile(`^[\p{L}\p{N}_.-]{1,40}$`)
 
-// Permission is a part of the scope of a token, written as those of roles are.
+// Permission is one element of a token's scope. It has the same syntax as a role's permission.
 type Permission struct {
 	Resource string `json:"resource"`
 	Action   string `json:"action"`
 }
 
-// NamedToken is the credential of a program. It may do what both its scope and, at that moment,
-// the rights of its maker allow.
+// NamedToken is a revocable credential for an application. It allows an action only if both its
+// scope and the current permissions of its creator (Maker) allow it.
 type NamedToken struct {
 	Name    string       `json:"name"`
 	Maker   string       `json:"username"`
-	Admin   bool         `json:"admin"` // its scope is that of an administrator
+	Admin   bool         `json:"admin"` // the token has administrator permissions instead of a scope
 	Scope   []Permission `json:"scope"`
-	Created int64        `json:"created"` // unix ms
+	Created int64        `json:"created"` // Unix milliseconds, like the following times
 	Expires int64        `json:"expires"`
-	Used    int64        `json:"lastUsed"` // 0: never
+	Used    int64        `json:"lastUsed"` // 0 if never used
 
 	// RequestedExpiry is the original expiry of a token whose Expires was shortened by the
 	// lifetime limit. It is not stored.
 	RequestedExpiry int64 `json:"requestedExpiry,omitempty"`
 }
 
-// namedToken is the record of a token, under the name as which it acts.
+// tokenRecord is a stored named token. Its key is the token's principal name.
 type namedToken struct {
 	NamedToken
 
-	Hash string `json:"hash"` // SHA-256 of the secret, which is too random to need a slow one
+	Hash string `json:"hash"` // SHA-256 of the secret, which is random enough for a fast hash
 }
 
 func actingName(maker, name string) string { return maker + tokenMark + name + ")" }
 
-// Person returns the maker of a token by the name under which it acts, and any other name as it is.
+// Person returns the creator if user is the principal name of a named token, and user otherwise.
 func Person(user string) string {
 	if i := strings.LastIndex(user, tokenMark); i > 0 && strings.HasSuffix(user, ")") {
 		return user[:i]
@@ -72,10 +73,10 @@ func Person(user string) string {
 
 var errByToken = service.Errorf(service.Forbidden, "this operation is not allowed with a named token; log in as a user")
 
-// CreateToken makes a token with the Name, Admin and Scope of t, and returns its secret, which is
-// not stored.
+// CreateToken creates a named token with the Name, Admin and Scope of t. It returns the secret,
+// which is not stored.
 func (s *Service) CreateToken(ctx context.Context, maker string, t NamedToken, valid time.Duration) (secret string, _ NamedToken, err error) {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks below use local data
 	now := time.Now()
 	t.Maker, t.Created, t.Expires, t.Used = maker, now.UnixMilli(), now.Add(valid).UnixMilli(), 0
 	t.Scope = append([]Permission{}, t.Scope...)
@@ -101,7 +102,7 @@ func (s *Service) checkMaker(t *NamedToken) error {
 	switch {
 	case s.dir.named == nil:
 		return errNoRecords
-	case Person(t.Maker) != t.Maker: // or a token could outlive itself
+	case Person(t.Maker) != t.Maker: // otherwise a token could extend its own lifetime
 		return errByToken
 	case !s.exists(s.dir.Load(), t.Maker):
 		return service.Errorf(service.Unauthorized, "you must log in to create a token")
@@ -135,7 +136,8 @@ func (t *NamedToken) check(valid time.Duration) error {
 	return nil
 }
 
-// checkScope tells the maker at once of a scope that would not work. Each call is checked anyway.
+// checkScope rejects a scope that exceeds the creator's permissions. This only gives early
+// feedback, because every request is also checked against the creator's permissions.
 func (s *Service) checkScope(t *NamedToken) error {
 	u := s.dir.Load().account(t.Maker)
 	if t.Admin && (u == nil || !u.admin) {
@@ -149,7 +151,8 @@ func (s *Service) checkScope(t *NamedToken) error {
 	return nil
 }
 
-// NamedTokens lists the tokens of a maker, or all if maker is nil, by maker and name.
+// NamedTokens returns the tokens of one creator, or all tokens if the argument is nil, sorted by
+// creator and name.
 func (s *Service) NamedTokens(maker *string) []NamedToken {
 	all, d := []NamedToken{}, s.dir.Load()
 	if s.dir.named == nil {
@@ -169,7 +172,8 @@ func (s *Service) NamedTokens(maker *string) []NamedToken {
 	return all
 }
 
-// RevokeToken removes a token. Its maker and administrators may, and so may the token itself.
+// RevokeToken deletes a named token. The caller must be its creator, an administrator or the token
+// itself.
 func (s *Service) RevokeToken(ctx context.Context, who Viewer, maker, name string) error {
 	key := actingName(maker, name)
 	switch {

@@ -10,27 +10,29 @@ import (
 	"time"
 )
 
-// The secret of a named token is a prefix, by which scanners can find it, and 130 random bits.
+// A named token's secret consists of a prefix, which secret scanners can detect, and 130 random
+// bits.
 const (
 	secretPrefix = "pharos_"
 	secretLength = 26
 )
 
-// storeUseEvery is how far the stored last use of a token may lag, so that use costs few writes.
+// lastUsedStoreInterval is how far a token's stored last-used time may lag, which keeps writes
+// rare.
 const storeUseEvery = time.Hour
 
-// IsNamed reports whether a token or a password has the form of the secret of a named token.
+// IsNamed reports whether text has the format of a named token's secret.
 func IsNamed(text string) bool {
 	rest, ok := strings.CutPrefix(text, secretPrefix)
 	return ok && len(rest) == secretLength && strings.Trim(rest, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
-// pass is a named token, prepared for calls.
+// activeToken is a named token prepared for authorizing requests.
 type pass struct {
 	*namedToken
 
 	account *account
-	used    *atomic.Int64 // unix ms of its last use at this node; directories hand it on
+	used    *atomic.Int64 // last use on this node, in Unix milliseconds; shared across snapshots
 }
 
 func (t *namedToken) hash() (h [sha256.Size]byte) {
@@ -40,13 +42,14 @@ func (t *namedToken) hash() (h [sha256.Size]byte) {
 	return h
 }
 
-// addToken makes the account of a token, unless a user who can log in has its name. before may be nil.
+// addToken adds the account of a token to d, unless a local user has the same name. before is the
+// previous snapshot, or nil.
 func (d *directory) addToken(name string, t *namedToken, before *directory) {
 	if u := d.users[name]; t == nil || u != nil && u.hash != "" || Person(t.Maker) != t.Maker {
 		return
 	}
 	maker := d.account(t.Maker)
-	if maker == nil { // who may exist without a role
+	if maker == nil { // an external creator may have no role, and thus no account
 		maker = &account{name: t.Maker}
 	}
 	p := &pass{namedToken: t, account: &account{name: name, maker: maker, admin: t.Admin && maker.admin}}
@@ -63,29 +66,29 @@ func (d *directory) addToken(name string, t *namedToken, before *directory) {
 	d.derived[name], d.tokens[t.hash()] = p.account, p
 }
 
-// hasToken reports whether d has the token, with the same scope.
+// hasToken reports whether d contains the token with the same scope.
 func (d *directory) hasToken(t *namedToken) bool {
 	known := d.tokens[t.hash()]
 	return known != nil && slices.Equal(known.Scope, t.Scope)
 }
 
-// use returns the token of a secret if it is valid, and notes its use.
+// useNamedToken returns the valid token for a secret, and updates its last-used time.
 func (s *Service) use(secret string) (*pass, error) {
-	var text [len(secretPrefix) + secretLength]byte // which saves an allocation
+	var text [len(secretPrefix) + secretLength]byte // avoids a heap allocation
 	copy(text[:], secret)
 	d, now := s.dir.Load(), time.Now().UnixMilli()
 	p := d.tokens[sha256.Sum256(text[:])]
 	if p == nil || now >= s.expiryOf(&p.NamedToken) || !s.exists(d, p.Maker) {
 		return nil, ErrExpired
 	}
-	if now-p.used.Load() >= time.Second.Milliseconds() { // or all cores would write one word
+	if now-p.used.Load() >= time.Second.Milliseconds() { // write rarely, to avoid contention between cores
 		p.used.Store(now)
 	}
 	return p, nil
 }
 
-// loginNamed is a login with a named token. The answer has that very token, so revoking it ends
-// all that came of it.
+// loginNamed logs in with a named token. It returns the secret itself as the access token, so
+// revoking the named token also invalidates every login made with it.
 func (s *Service) loginNamed(ctx context.Context, secret string) (Session, error) {
 	version := s.Version()
 	p, err := s.use(secret)
@@ -95,7 +98,7 @@ func (s *Service) loginNamed(ctx context.Context, secret string) (Session, error
 	return s.sessionOf(p, secret), err
 }
 
-// sessionOf returns the login with a named token, none if p is nil.
+// sessionOf returns the login result for a named token, or the zero Session if p is nil.
 func (s *Service) sessionOf(p *pass, secret string) Session {
 	if p == nil {
 		return Session{}
@@ -104,7 +107,8 @@ func (s *Service) sessionOf(p *pass, secret string) Session {
 	return Session{User: p.account.name, Token: secret, TTL: max(time.Second, left), Admin: p.account.admin}
 }
 
-// storeUses writes the last uses at this node to the records. What fails is left to the next time.
+// storeLastUsed writes this node's last-used times to the token records. After a failure, the next
+// call retries.
 func (s *Service) storeUses(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closeTime)
 	defer cancel()

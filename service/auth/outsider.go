@@ -15,37 +15,37 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// Prefixes of names that have roles in Nacos's tables, but no row as a user.
+// Prefixes of names that have roles in the Nacos tables, but no user row.
 const (
-	oidcPrefix  = "OIDC_"  // of a user of the provider
-	groupPrefix = "GROUP_" // of a group of the directory or the provider, whose members have its roles
+	oidcPrefix  = "OIDC_"  // a single sign-on user
+	groupPrefix = "GROUP_" // an LDAP or provider group, whose members inherit its roles
 )
 
-// Limits of users from outside: how many there may be, and the groups of one.
+// Limits on the number of external users, and on the groups per user.
 const (
 	maxOutsiders = 50_000
 	maxGroups    = 1000
 )
 
-// outsider is what a directory or a provider said of a user at their last login. It is a record
-// under the user's name, so that each node can decide about them.
+// externalUser is the record of an LDAP or single sign-on user, as of the user's last login. It is
+// stored under the username, so that every node can authorize the user.
 type outsider struct {
 	Issuer  string   `json:"issuer,omitempty"`  // "" for LDAP users and in records of earlier releases
 	Subject string   `json:"subject,omitempty"` // the account's permanent ID at the issuer
 	Groups  []string `json:"groups,omitempty"`  // sorted
 	Admin   bool     `json:"admin,omitempty"`
-	Since   int64    `json:"since,omitempty"` // unix seconds when the provider said so
+	Since   int64    `json:"since,omitempty"` // when the provider issued these claims, in Unix seconds
 
 	Login *providerLogin `json:"login,omitempty"`
 }
 
-// alike reports whether two records give the same rights.
+// samePermissions reports whether two records have the same groups and administrator status.
 func (o *outsider) alike(other *outsider) bool {
 	return o.Admin == other.Admin && slices.Equal(o.Groups, other.Groups)
 }
 
-// local reports whether a name with the provider's prefix is that of a user in the table. That does
-// not hold for LDAP, as Nacos makes a row for each of its users.
+// isLocalUser reports whether name belongs to a user with a local password. LDAP names never do,
+// because Nacos creates a placeholder row for each LDAP user.
 func (d *directory) local(name string) bool {
 	u := d.users[name]
 	return u != nil && u.hash != "" && !strings.HasPrefix(name, ldapPrefix)
@@ -66,7 +66,7 @@ func (d *directory) roleHolders(names []string, o *outsider) (all []*account) {
 	return all
 }
 
-// addOutsider adds an external user under each of the user's linked names.
+// addExternalUser adds an external user under each of the user's linked names.
 func (d *directory) addOutsider(names []string, o *outsider) {
 	if o == nil || d.local(names[0]) {
 		return
@@ -83,14 +83,14 @@ func (d *directory) addOutsider(names []string, o *outsider) {
 	}
 }
 
-// shows reports whether a user has the rights of a record. While another call stores that, it can be
-// read a moment before it counts.
+// reflectsRecord reports whether d already reflects the record o. While another request stores a
+// record, it can be readable shortly before the snapshot includes it.
 func (d *directory) shows(name string, o *outsider) bool {
 	u := d.derived[name]
 	return u != nil && u.from != nil && u.from.alike(o) && u.from.Subject == o.Subject && u.from.Issuer == o.Issuer
 }
 
-// keyName is the key of the refusals that an administrator has to resolve.
+// keySSOName is the message key of the login errors that an administrator must resolve.
 const keyName = "sso_name"
 
 // groupTooLong reports whether a group's name does not fit the roles table, so that it cannot have roles.
@@ -103,9 +103,9 @@ func usableGroups(groups []string) []string {
 	return slices.Compact(groups)
 }
 
-// admit stores what a directory or a provider has said of a user, whose name has its prefix. It
-// writes only what has changed, so a known user can log in while the cluster has no majority. What
-// was said earlier than the record changes nothing: an old token must not bring back a group.
+// storeExternalUser stores the groups that LDAP or the provider reported for name, which includes
+// its prefix. It writes only if they changed, so a known user can log in without a quorum. It
+// ignores data older than the record, so an old token cannot restore a group.
 func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 	switch o.Groups = usableGroups(o.Groups); {
 	case s.dir.outsiders == nil:
@@ -132,15 +132,15 @@ func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 	if want, err := next(known); err != nil || want == known && s.dir.Load().shows(name, cmp.Or(newest, known)) {
 		return err
 	}
-	ctx = audit.With(ctx, nil) // the timeline has the login, and nothing to undo
+	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
 	_, err := s.dir.outsiders.Change(ctx, doctable.Ref{Key: doctable.Key{Name: name}, Author: name}, func(old doctable.Record[outsider]) (*outsider, error) {
 		return next(old.Value)
 	})
 	return err
 }
 
-// forMajority limits the wait for a write that a login can do without. A server that shares its
-// users with no other needs no majority, and waits for its disk.
+// withQuorumTimeout limits the wait for a write that is optional for a login. If Options.Current is
+// nil, the write needs no quorum and gets no timeout.
 func (s *Service) forMajority(ctx context.Context) (context.Context, context.CancelFunc) {
 	if s.o.Current == nil {
 		return context.WithCancel(ctx)
@@ -148,7 +148,7 @@ func (s *Service) forMajority(ctx context.Context) (context.Context, context.Can
 	return context.WithTimeout(ctx, freshTime)
 }
 
-// folded returns what a name is to a MySQL that ignores case, accents and spaces at the end.
+// foldName normalizes a name like a MySQL collation that ignores case, accents and trailing spaces.
 func folded(name string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.Is(unicode.Mn, r) {
@@ -158,8 +158,8 @@ func folded(name string) string {
 	}, norm.NFKD.String(strings.TrimRight(name, " ")))
 }
 
-// checkLookalike refuses a new user of the provider whom a MySQL would take for another user: they
-// would share preferences and revocations, and be deleted together.
+// checkLookalike rejects a new single sign-on user whose name MySQL would consider equal to another
+// user's. The two would share preferences and revocations, and be deleted together.
 func (s *Service) checkLookalike(name string) error {
 	if !strings.HasPrefix(name, oidcPrefix) {
 		return nil
@@ -175,7 +175,8 @@ func (s *Service) checkLookalike(name string) error {
 	return nil
 }
 
-// checkLocalName refuses a local user who would get the roles of a group or of the provider's user.
+// checkLocalName rejects a local username that would inherit the roles of a group or a single
+// sign-on user.
 func (s *Service) checkLocalName(name string) error {
 	prefix, _, cut := strings.Cut(folded(name), "_")
 	if prefix += "_"; cut && (prefix == oidcPrefix && s.provider != nil || prefix == groupPrefix && s.hasGroups()) {
@@ -186,7 +187,7 @@ func (s *Service) checkLocalName(name string) error {
 
 func (s *Service) hasGroups() bool { return s.provider != nil || s.o.Second != nil }
 
-// outsiderNames returns the users from outside who have logged in, and have no row.
+// externalUserNames returns the matching external users who have a record but no local password.
 func (s *Service) outsiderNames(match func(string) bool) (all []string) {
 	d := s.dir.Load()
 	for name, u := range d.derived {
@@ -197,8 +198,8 @@ func (s *Service) outsiderNames(match func(string) bool) (all []string) {
 	return all
 }
 
-// GroupsOf returns the groups that a user from outside had at their last login, sorted; nil for
-// any other user.
+// GroupsOf returns the sorted groups of an external user as of the last login, or nil for any other
+// user.
 func (s *Service) GroupsOf(user string) []string {
 	if s.dir.outsiders == nil {
 		return nil
@@ -209,7 +210,8 @@ func (s *Service) GroupsOf(user string) []string {
 	return nil
 }
 
-// forget removes the records of a user, so that a later one of the same name does not inherit them.
+// removeUserRecords deletes a user's named tokens and external user record, so that a later user
+// with the same name does not inherit them.
 func (s *Service) forget(ctx context.Context, name string) error {
 	if s.dir.named == nil {
 		return nil
@@ -227,7 +229,8 @@ func (s *Service) forget(ctx context.Context, name string) error {
 	return s.dir.outsiders.Update(ctx, name, func(*outsider) (none *outsider, _ error) { return none, nil })
 }
 
-// exists reports whether a name is that of somebody who can log in.
+// canLogIn reports whether name is a local user or a known single sign-on user. If LDAP is enabled,
+// it also accepts every LDAP name.
 func (s *Service) exists(d *directory, name string) bool {
 	if u := d.users[name]; u != nil && u.hash != "" {
 		return true

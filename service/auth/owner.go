@@ -18,15 +18,15 @@ func (s *Service) OwnsSome(user string) bool {
 	return s.dir.Load().account(user).has(func(p *rule) bool { return p.owns })
 }
 
-// Admin reports whether the user may do everything.
+// Admin reports whether the viewer is an administrator, or login is disabled.
 func (v Viewer) Admin() bool { return v.User == nil || v.auth.IsAdmin(*v.User) }
 
-// Owns reports whether the user owns a namespace. An administrator owns all.
+// Owns reports whether the user owns a namespace. Administrators own all namespaces.
 func (v Viewer) Owns(namespace string) bool {
 	return v.Allows(Resource{Namespace: namespace, Kind: Owner}, Write)
 }
 
-// MustOwn returns a refusal unless the user owns a namespace.
+// MustOwn returns a service.Forbidden error unless the user owns the namespace.
 func (v Viewer) MustOwn(namespace string) error {
 	if v.Owns(namespace) {
 		return nil
@@ -34,9 +34,10 @@ func (v Viewer) MustOwn(namespace string) error {
 	return service.Errorf(service.Forbidden, "this operation requires an administrator or an owner of namespace %s", service.NamespaceID(namespace))
 }
 
-// MayGrant returns why the user may not give or take a permission on a resource.
+// MayGrant returns an error unless the user may grant and revoke permissions on resource.
 func (v Viewer) MayGrant(resource string) error {
-	// A Nacos on the same database reads a regular expression, in which "|" would reach outside.
+	// A Nacos server on the same database treats the resource as a regular expression, in which "|"
+	// could escape the namespace.
 	odd := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:*/@", r)
 	}
@@ -58,19 +59,19 @@ func (v Viewer) MayGrant(resource string) error {
 	return nil
 }
 
-// Owned leaves of some permissions those in the namespaces that the user owns.
+// Owned filters all, in place, to the permissions within namespaces that the user owns.
 func (v Viewer) Owned(all []Grant) []Grant {
 	return slices.DeleteFunc(all, func(g Grant) bool { return !v.ownsAll(g.Resource) })
 }
 
-// ownsAll reports whether all that a pattern matches is in namespaces of the user.
+// ownsAll reports whether pattern matches only resources in namespaces that the user owns.
 func (v Viewer) ownsAll(pattern string) bool {
 	r := reached(pattern)
 	return v.Admin() || r.Fixed == "" && v.Owns(r.Namespace)
 }
 
-// reached returns a stored pattern as a resource. A rule that matches it, with each "*" as a
-// character, matches everything that the pattern does.
+// patternAsResource parses a permission pattern as a Resource, with each "*" as a literal
+// character. A rule that matches the result also matches everything that the pattern matches.
 func reached(pattern string) Resource {
 	pattern = strings.ReplaceAll(pattern, ".*", "*")
 	parts := strings.SplitN(pattern, ":", 3)
@@ -81,9 +82,9 @@ func reached(pattern string) Resource {
 	return Resource{Namespace: parts[0], Group: parts[1], Kind: kind, Name: name}
 }
 
-// MayDismiss returns why the user may not take a role from somebody. An owner may for the roles that
-// are named after the namespace, as "shop/readers" is: any other role may stand for a team in alarms,
-// or get rights elsewhere later.
+// MayDismiss returns an error unless the user may remove members from a role. A namespace owner may
+// do so only for roles named after the namespace, such as "shop/readers". Any other role may
+// represent a team in alarms, or later gain permissions elsewhere.
 func (v Viewer) MayDismiss(role string) error {
 	if v.Admin() {
 		return nil
@@ -99,16 +100,16 @@ func (v Viewer) MayDismiss(role string) error {
 	return v.auth.CheckTeam(role)
 }
 
-// mistaken reports whether a stored name, which begins with a namespace of somebody else, is one
-// that Nacos's tables in a MySQL may not tell from the user's: they ignore case and accents.
+// isConfusable reports whether stored starts with a namespace that the user does not own, and MySQL
+// could consider it equal to own. The Nacos tables ignore case and accents.
 func (v Viewer) mistaken(stored, own, separator string) bool {
 	theirs, _, _ := strings.Cut(stored, separator)
 	mine, _, _ := strings.Cut(own, separator)
 	return strings.EqualFold(theirs, mine) && !v.Owns(theirs) && utf8.RuneCountInString(stored) == utf8.RuneCountInString(own)
 }
 
-// MayStaff returns why the user may not give somebody a role. Beyond MayDismiss, the role must have no
-// rights outside an owner's namespaces.
+// MayStaff returns an error unless the user may add members to a role. In addition to the
+// conditions of MayDismiss, the role must have no permissions outside the owner's namespaces.
 func (v Viewer) MayStaff(role string) error {
 	if err := v.MayDismiss(role); err != nil || v.Admin() {
 		return err

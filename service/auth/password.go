@@ -16,23 +16,23 @@ import (
 )
 
 const (
-	bcryptCost = 10 // Nacos's
-	// nobodysHash is compared with the passwords of users that do not exist, to take the
-	// same time. The result is ignored.
+	bcryptCost = 10 // the same as in Nacos
+	// dummyHash is checked for unknown users, so that their logins take as long as any other. The
+	// result is ignored.
 	nobodysHash = "$2a$10$g2zE6XebCrg29vugzKmaT.IC5AVnAigd3IZeqclvBYqHJ1ICj8vii"
-	// maxPassword is how much bcrypt uses; it would silently ignore the rest.
-	maxPassword = 72 // bytes
-	// A password that was right is not hashed again for a while: a client that sends it
-	// with each call would cost 70 ms each time.
+	// maxPasswordBytes is the input limit of bcrypt, which would silently ignore the rest.
+	maxPassword = 72
+	// Verified passwords are cached, because a client that sends its password with every request
+	// would otherwise cost 70 ms each time.
 	provenFor  = 5 * time.Minute
 	provenMany = 10_000
 )
 
-// passwords checks passwords against bcrypt hashes.
+// passwordChecker verifies passwords against bcrypt hashes, and caches successes.
 type passwords struct {
-	secret []byte // key for remembering right passwords; never stored
+	secret []byte // HMAC key for the cache keys; never stored
 	proven service.Cache[[sha256.Size]byte, struct{}]
-	slots  chan struct{} // limits how many are hashed at once
+	slots  chan struct{} // semaphore that limits concurrent hashing
 }
 
 func newPasswords() (*passwords, error) {
@@ -46,7 +46,7 @@ func newPasswords() (*passwords, error) {
 	return p, err
 }
 
-// right reports whether password was found to belong to hash a while ago.
+// isCached reports whether password was recently verified against hash.
 func (p *passwords) right(hash, password string) bool {
 	if hash == "" || len(password) > maxPassword {
 		return false
@@ -55,9 +55,8 @@ func (p *passwords) right(hash, password string) bool {
 	return ok
 }
 
-// check reports whether password belongs to hash. It takes the same time if hash is empty
-// or not from bcrypt, so that a caller cannot tell which users exist. ctx limits the wait
-// for a turn.
+// check reports whether password matches hash. It takes equally long for an empty or non-bcrypt
+// hash, so that timing does not reveal which users exist. ctx limits the wait for a hashing slot.
 func (p *passwords) check(ctx context.Context, hash, password string) (bool, error) {
 	select {
 	case p.slots <- struct{}{}:
@@ -66,10 +65,10 @@ func (p *passwords) check(ctx context.Context, hash, password string) (bool, err
 	}
 	defer func() { <-p.slots }()
 	against, possible := hash, len(password) <= maxPassword
-	if _, err := bcrypt.Cost([]byte(hash)); err != nil { // a hash of another kind matches nothing
+	if _, err := bcrypt.Cost([]byte(hash)); err != nil { // a non-bcrypt hash matches no password
 		against, possible = nobodysHash, false
 	}
-	if !possible { // bcrypt would ignore the rest
+	if !possible { // still hash, to take the same time
 		password = password[:min(len(password), maxPassword)]
 	}
 	err := bcrypt.CompareHashAndPassword([]byte(against), []byte(password))
@@ -80,7 +79,7 @@ func (p *passwords) check(ctx context.Context, hash, password string) (bool, err
 	return true, nil
 }
 
-// key returns a digest of a hash and a password, which reveals neither.
+// cacheKey returns an HMAC of hash and password, which reveals neither.
 func (p *passwords) key(hash, password string) (k [sha256.Size]byte) {
 	m := hmac.New(sha256.New, p.secret)
 	m.Write([]byte(hash))
@@ -90,7 +89,7 @@ func (p *passwords) key(hash, password string) (k [sha256.Size]byte) {
 	return k
 }
 
-// hashPassword returns the hash to store.
+// hashPassword returns the bcrypt hash of password.
 func hashPassword(password string) (string, error) {
 	b, err := bcrypt.GenerateFromPassword([]byte(password), bcryptCost)
 	if errors.Is(err, bcrypt.ErrPasswordTooLong) {

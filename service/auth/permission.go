@@ -38,7 +38,7 @@ func (p Permission) Namespace() (id string, ok bool) {
 
 // grantableResources are the resources outside namespaces that a permission can grant.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var grantableResources = []string{
 	"nacos/admin", "naming/switches", "/v1/core/cluster", "/v1/cs/listener", "/v1/cs/metrics", "/v1/cs/ops", "/v2/core/loader",
 }

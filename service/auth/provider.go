@@ -13,17 +13,18 @@ import (
 	"github.com/pharos-registry/pharos/service/auth/internal/idp"
 )
 
-// OIDCOptions name an identity provider, this server as its client, and the claims that matter.
+// OIDCOptions configures the identity provider, this server's client credentials, and the claims to
+// read.
 type OIDCOptions = idp.Options
 
-// everyone is the group that all users of the provider are in.
+// everyoneGroup is the implicit group of all single sign-on users.
 const everyone = "everyone"
 
-// callTime limits how long a call with a new token waits for keys and for the log. SDKs give up
-// after three seconds.
+// bearerVerifyTimeout limits how long a request with a new provider token waits for signing keys
+// and for the Raft log. SDKs time out after three seconds.
 const callTime = 2500 * time.Millisecond
 
-// FollowProvider keeps the keys of the identity provider fresh until ctx ends.
+// FollowProvider refreshes the identity provider's signing keys until ctx is canceled.
 func (s *Service) FollowProvider(ctx context.Context) error {
 	if s.provider == nil {
 		return nil
@@ -35,7 +36,7 @@ func (s *Service) FollowProvider(ctx context.Context) error {
 	return s.provider.Run(ctx)
 }
 
-// staffed reports whether any group or user of the provider has a role.
+// hasExternalRoleBindings reports whether any group or single sign-on user has a role.
 func (d *directory) staffed() bool {
 	for name, u := range d.users {
 		if u.hash == "" && (strings.HasPrefix(name, groupPrefix) || strings.HasPrefix(name, oidcPrefix)) {
@@ -45,7 +46,7 @@ func (d *directory) staffed() bool {
 	return false
 }
 
-// ofProvider reports whether a name is that of somebody whom the provider has vouched for.
+// isProviderUser reports whether name is a single sign-on user who has a record.
 func (s *Service) ofProvider(d *directory, name string) bool {
 	if s.provider == nil || !strings.HasPrefix(name, oidcPrefix) {
 		return false
@@ -54,8 +55,8 @@ func (s *Service) ofProvider(d *directory, name string) bool {
 	return u != nil && u.maker == nil
 }
 
-// providedName returns the name of the provider's user here. One that Nacos's columns cannot hold
-// ends in a digest.
+// prefixedUsername converts a provider's username to a Pharos username. A name that is too long for
+// the Nacos columns is truncated and ends in a hash.
 func providedName(theirs string) (string, error) {
 	if theirs != strings.TrimSpace(theirs) || strings.ContainsFunc(theirs, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return "", service.Errorf(service.Forbidden, "the username contains non-printable characters or leading or trailing spaces; change it at the identity provider").Keyed(keyName)
@@ -68,13 +69,14 @@ func providedName(theirs string) (string, error) {
 	return string(name), nil
 }
 
-// verify checks a token that is not remembered: one of ours, or one of the provider.
+// verifyUncached verifies a token that is not in the cache. The token may be issued by Pharos or by
+// the identity provider.
 //
-//nolint:contextcheck,nolintlint // Token has no context, so callTime limits it; contextcheck reads this line itself
+//nolint:contextcheck,nolintlint // Token has no context, so bearerVerifyTimeout applies; contextcheck reads this line itself
 func (s *Service) verify(token string) (Token, error) {
 	if s.provider == nil || header(token) != nil {
 		t, err := s.o.Signer.Verify(token)
-		if s.o.Signer.valid > longestProvided && s.ofProvider(s.dir.Load(), t.User) { // the provider is asked again, as for a session
+		if s.o.Signer.valid > longestProvided && s.ofProvider(s.dir.Load(), t.User) { // as with sessions, force a new login at the provider
 			t.Expires = t.Issued.Add(longestProvided)
 		}
 		return t, err
@@ -102,8 +104,9 @@ func (s *Service) verify(token string) (Token, error) {
 	return Token{User: user, Expires: who.Expires, Issued: who.Issued, keys: keys}, err
 }
 
-// outdated reports whether a remembered token of the provider has to be verified again, which also
-// logs why it is refused.
+// needsReverification reports whether a cached provider token must be verified again: the provider
+// removed a key, the token expired, or its user is gone. The new verification also logs the reason
+// for a rejection.
 func (s *Service) outdated(t Token, now time.Time) bool {
 	return t.keys != 0 && (t.keys != s.provider.Generation() || !t.live(now) || !s.ofProvider(s.dir.Load(), t.User))
 }

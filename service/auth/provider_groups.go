@@ -28,7 +28,7 @@ type groupClaim struct {
 	Read int64 `json:"read"` // Unix milliseconds when the provider last sent the values; 0 if never
 }
 
-// outdated reports whether the claim has been unknown for longer than a session may last.
+// isExpired reports whether the claim has been unknown for longer than a session may last.
 func (c *groupClaim) outdated() bool {
 	return c.Unknown != "" && time.Since(time.UnixMilli(c.Read)) > longestProvided
 }

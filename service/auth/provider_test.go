@@ -21,13 +21,13 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// outside is a service that keeps records, with a count of their writes.
+// recordService is a Service with record storage, which counts record writes.
 type outside struct {
 	*Service
 
 	db     *persistence.DB
 	writes atomic.Int64
-	away   atomic.Bool // records cannot be written
+	away   atomic.Bool // makes record writes fail
 }
 
 func openOutside(tb testing.TB, o Options) *outside {
@@ -62,14 +62,14 @@ func withProvider(tb testing.TB, change func(*OIDCOptions)) (*outside, *sso.Prov
 		change(o)
 	}
 	x := openOutside(tb, Options{OIDC: o})
-	wait.Eventually(tb, func() error { // the keys are known from then on
+	wait.Eventually(tb, func() error { // wait for the signing keys
 		_, _, err := x.BeginLogin(tb.Context(), "", "")
 		return err
 	})
 	return x, p
 }
 
-// accepts returns the user of a token. On a busy machine a call may run out of time, and is repeated.
+// mustAccept returns the user of a token. It retries timeouts, which can occur on a busy machine.
 func (x *outside) accepts(tb testing.TB, token string) (user string) {
 	tb.Helper()
 	var err error
@@ -119,7 +119,7 @@ func TestProviderMakesNoLocalUser(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
 	ctx := t.Context()
-	for _, name := range []string{"OIDC_li", "oidc_rené"} { // of the time before the provider
+	for _, name := range []string{"OIDC_li", "oidc_rené"} { // local users that predate single sign-on
 		if err := s.commit(ctx, persistence.CreateUser{Name: name, Password: shippedHash}); err != nil {
 			t.Fatal(err)
 		}
@@ -261,7 +261,7 @@ func TestALoginOutdatesEarlierTokens(t *testing.T) {
 	s, p := withProvider(t, nil)
 	s.accepts(t, p.Token("ann", sso.Claims{"iat": time.Now().Add(-2 * time.Minute).Unix()}))
 	kept := p.Token("ann", sso.Claims{"roles": "nacos-admin", "iat": time.Now().Add(-time.Minute).Unix()})
-	wait.True(t, "the login is stored", func() bool { // which is given up on a busy machine
+	wait.True(t, "the login is stored", func() bool { // the optional write may time out on a busy machine
 		at, ticket, _ := s.BeginLogin(t.Context(), "http://console/callback", "")
 		back, _ := url.Parse(p.LogIn(at, "ann", nil))
 		_, err := s.FinishLogin(t.Context(), Callback{Ticket: ticket, State: back.Query().Get("state"), Code: back.Query().Get("code")})
@@ -286,7 +286,7 @@ func TestTheRowThatNacosMakesForLDAPIsNoLogin(t *testing.T) {
 	}
 }
 
-// What a call with a remembered token of the provider pays, as large as those of Keycloak.
+// BenchmarkProviderToken measures a request with a cached provider token of Keycloak's size.
 func BenchmarkProviderToken(b *testing.B) {
 	s, p := withProvider(b, nil)
 	if err := errors.Join(s.AddRole(b.Context(), "r", "GROUP_devs"), s.AddPermission(b.Context(), "r", "dev:*:*", "r")); err != nil {

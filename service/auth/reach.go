@@ -2,16 +2,16 @@ package auth
 
 import "strings"
 
-// Reach is what a user may do in a namespace.
+// Reach summarizes a user's permissions in a namespace.
 type Reach struct {
-	Config string // "", "r", "w" or "rw": on all of its configs
-	Naming string // the same, on all of its services
-	Part   bool   // there are permissions on some groups or names of it
-	Reads  bool   // one of those lets the user read
-	Owner  bool   // the user owns it
+	Config string // the actions allowed on all configs: "", "r", "w" or "rw"
+	Naming string // the actions allowed on all services
+	Part   bool   // the user has permissions on only some groups or names
+	Reads  bool   // one of those partial permissions allows reading
+	Owner  bool   // the user owns the namespace
 }
 
-// Reach returns what a user may do in a namespace.
+// Reach summarizes the user's permissions in a namespace.
 func (s *Service) Reach(user, namespace string) Reach {
 	u := s.dir.Load().account(user)
 	r := Reach{
@@ -19,7 +19,7 @@ func (s *Service) Reach(user, namespace string) Reach {
 		Naming: u.actions(Resource{Namespace: namespace, Kind: Naming}),
 		Owner:  u.owns(namespace),
 	}
-	// The part that a token reaches may be cut out by its scope, or by the rights of its maker.
+	// A token's access can be partial because of its scope or because of its creator's permissions.
 	in := func(p *rule) bool { return p.parts && p.namespace.Match(namespaceOf(namespace)) }
 	reads := func(p *rule) bool { return strings.IndexByte(p.action, byte(Read)) >= 0 }
 	for by := u; by != nil && !by.admin; by = by.maker {
@@ -31,7 +31,7 @@ func (s *Service) Reach(user, namespace string) Reach {
 	return r
 }
 
-// Actions returns what a user may do to r: "", "r", "w" or "rw".
+// Actions returns the actions that the user may perform on r: "", "r", "w" or "rw".
 func (s *Service) Actions(user string, r Resource) string {
 	return s.dir.Load().account(user).actions(r)
 }
@@ -50,7 +50,7 @@ func (u *account) actions(r Resource) string {
 	}
 }
 
-// RolesOf lists the roles of a user with those of their groups, sorted.
+// RolesOf returns the user's sorted roles, including roles inherited from groups.
 func (s *Service) RolesOf(user string) []string {
 	u := s.dir.Load().account(user)
 	if u == nil {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// UserHooks let other services drop their references to a user, which are by name.
+// UserHooks let other services remove their references to a username before it can be reused.
 type UserHooks struct {
-	// Deleting runs before a user is deleted. An error keeps the user.
+	// Deleting runs before a user is deleted. An error prevents the deletion.
 	Deleting func(ctx context.Context, name string) error
 	// Creating runs before a local user is created. An error prevents the creation.
 	Creating func(ctx context.Context, name string) error

@@ -6,51 +6,52 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Action is what a caller wants to do.
+// Action is the kind of access that a request needs.
 type Action byte
 
-// The actions, as permissions spell them.
+// The actions, as spelled in permissions.
 const (
 	Read  Action = 'r'
 	Write Action = 'w'
 )
 
-// Resource is what a caller wants to act on: a config or service by its place, or one of
-// the fixed resources of the management APIs.
+// Resource is the object of an authorization check. It is either an item in a namespace, such as a
+// config or a service, or a fixed resource of the management APIs.
 type Resource struct {
-	Fixed string // such as "console/users"; the other fields are empty then
+	Fixed string // such as "console/users"; if set, the other fields are empty
 
-	Namespace string // "" is the public one
-	Group     string // "" is any
+	Namespace string // empty for the public namespace
+	Group     string // empty means all groups
 	Kind      string // Naming, Config, Lock, Reveal, Discovery or Owner
-	Name      string // of the service or the dataId; "" is any
+	Name      string // the service name or data ID; empty means all
 }
 
-// The kinds of resources that have a place.
+// Kinds of namespaced resources.
 const (
 	Naming = "naming" // services
 	Config = "config"
-	Lock   = "lock" // all are in the public namespace
+	Lock   = "lock" // locks exist only in the public namespace
 )
 
-// Reveal is the kind for the secrets of configs. Only a permission that names it grants
-// it, as in "prod:*:reveal/*": permissions on everything, which may be older than this
-// kind, do not.
+// Reveal is the kind for viewing the secrets in configs. A permission must name it explicitly, as
+// in "prod:*:reveal/*", or grant ownership. Wildcard permissions, which may predate this kind, do
+// not grant it.
 const Reveal = "reveal"
 
-// Discovery is the kind for what an SDK does with a service: it registers instances and looks
-// them up. Whatever grants Naming grants it too. A permission that names it, as in
-// "prod:*:discovery/*", grants nothing else, also where the kind is unknown.
+// Discovery is the kind for the SDK's use of a service: registering and looking up instances. Any
+// permission that grants Naming also grants Discovery. A permission such as "prod:*:discovery/*"
+// grants nothing else, even on a server that does not know this kind.
 const Discovery = "discovery"
 
-// Owner is the kind for the management of a namespace. Only the permission "prod:*:owner/*" with
-// "rw" grants it, and with it everything else in that namespace, as an owner could grant that anyway.
+// Owner is the kind for managing a namespace. Only a permission like "prod:*:owner/*" with the
+// action "rw" grants it. That permission also grants everything else in the namespace, which an
+// owner could grant anyway.
 const Owner = "owner"
 
-// consolePrefix marks the resources for administrators only.
+// consolePrefix marks the fixed resources that only administrators can access.
 const consolePrefix = "console/"
 
-// String returns the resource as Nacos writes it: namespace:group:kind/name.
+// String formats r as Nacos does: namespace:group:kind/name.
 func (r Resource) String() string {
 	if r.Fixed != "" {
 		return r.Fixed
@@ -65,7 +66,7 @@ func orAny(s string) string {
 	return s
 }
 
-// namespaceOf returns the id of a namespace in rules: the public one has three spellings.
+// canonicalNamespace maps the aliases of the public namespace, "public" and "null", to "".
 func namespaceOf(id string) string {
 	if id == "public" || id == "null" {
 		return ""
@@ -73,23 +74,22 @@ func namespaceOf(id string) string {
 	return id
 }
 
-// rule is a stored permission, prepared for matching.
+// rule is a stored permission, compiled for matching.
 type rule struct {
 	role, resource, action string // as stored
 
-	whole                  service.Pattern // for a pattern that does not have three parts
+	whole                  service.Pattern // used if hasParts is false
 	parts                  bool
-	reveals                bool // it names the kind Reveal
-	discovers              bool // it names the kind Discovery
-	owns                   bool // it makes an owner
+	reveals                bool // grants the kind Reveal
+	discovers              bool // explicitly names the kind Discovery
+	owns                   bool // grants namespace ownership
 	namespace, group, name service.Pattern
-	kind                   string // set if name is "kind/*", as most are
+	kind                   string // fast path: set if the name pattern is "kind/*"
 }
 
-// newRule reads a stored permission. In a pattern of three parts each part is matched by
-// itself: a group cannot extend over the colon. In Nacos a pattern is a regular
-// expression in which "*" stands for ".*"; here "*" and ".*" are the only wildcards, so
-// that the dot of "app.yaml" is only a dot.
+// newRule compiles a stored permission. The three parts of a pattern are matched separately, so a
+// wildcard cannot span a colon. Nacos treats a pattern as a regular expression in which "*" means
+// ".*". Here "*" and ".*" are the only wildcards, so the dot in "app.yaml" is literal.
 func newRule(role, resource, action string) rule {
 	r := rule{role: role, resource: resource, action: action}
 	p := strings.ReplaceAll(resource, ".*", "*")
@@ -121,19 +121,19 @@ func (p *rule) allows(r Resource, action Action) bool {
 	if !p.parts {
 		return p.whole.Match(r.String())
 	}
-	if r.Fixed != "" { // which belongs to no namespace
+	if r.Fixed != "" { // a fixed resource is in no namespace
 		return false
 	}
 	return p.namespace.Match(namespaceOf(r.Namespace)) && p.group.Match(orAny(r.Group)) && p.matchName(r.Kind, orAny(r.Name))
 }
 
-// partial reports whether the rule is about some groups or names of a namespace only, and
-// not about everything of a kind. A rule on secrets or discovery alone does not count.
+// isPartial reports whether the rule covers only some groups or names in a namespace. Rules for
+// Reveal or Discovery do not count.
 func (p *rule) partial() bool {
 	return p.parts && !p.reveals && !p.discovers && (!p.group.MatchesAll() || !p.name.MatchesAll() && p.kind == "")
 }
 
-// matchName matches kind/name, and joins them only for a pattern that needs it.
+// matchName matches kind/name. It avoids building that string for the common patterns.
 func (p *rule) matchName(kind, name string) bool {
 	if p.kind != "" {
 		return p.kind == kind

@@ -15,14 +15,14 @@ import (
 	"strings"
 )
 
-// secretBytes is the length of a secret that is made here: enough for HS512.
+// secretBytes is the length of a generated secret, which is enough for HS512.
 const secretBytes = 64
 
-// ErrKnownSecret is returned for a secret that was published as a default.
+// ErrKnownSecret is returned for a secret that is publicly known as a default or an example.
 var ErrKnownSecret = errors.New("the secret is publicly known")
 
-// knownSecrets returns the token secrets that were shipped or documented with Nacos:
-// anyone can sign tokens with them.
+// knownSecrets returns the token secrets that Nacos has shipped or documented. Anyone could forge
+// tokens with them.
 func knownSecrets() []string {
 	return []string{
 		"SecretKey012345678901234567890123456789012345678901234567890123456789",
@@ -33,8 +33,7 @@ func knownSecrets() []string {
 	}
 }
 
-// knownIdentities returns the server identities, key and value, that were shipped or
-// documented.
+// knownIdentities returns the server identity keys and values that have been shipped or documented.
 func knownIdentities() [][2]string {
 	return [][2]string{
 		{"serverIdentity", "security"},
@@ -47,7 +46,7 @@ func knownIdentities() [][2]string {
 	}
 }
 
-// placeholders returns what documents write in the place of a secret.
+// placeholderSecrets returns values that documentation commonly uses as example secrets.
 func placeholders() []string {
 	return []string{
 		"changeit", "changeme", "change-me", "password", "12345678", "123456789", "1234567890", "nacosnacos", "nacos-secret",
@@ -55,8 +54,7 @@ func placeholders() []string {
 	}
 }
 
-// CheckClusterSecret refuses a cluster secret that is publicly known because it was
-// shipped or documented, for whatever purpose.
+// CheckClusterSecret rejects a cluster secret that equals any publicly known secret or placeholder.
 func CheckClusterSecret(secret string) error {
 	known := append(knownSecrets(), placeholders()...)
 	for _, k := range knownIdentities() {
@@ -70,7 +68,7 @@ func CheckClusterSecret(secret string) error {
 	return nil
 }
 
-// CheckSecret refuses a token secret that is no Base64, or publicly known.
+// CheckSecret rejects a token secret that is not Base64 or is publicly known.
 func CheckSecret(secret string) error {
 	key, err := decodeSecret(secret)
 	if err != nil {
@@ -84,7 +82,8 @@ func CheckSecret(secret string) error {
 	return nil
 }
 
-// CheckIdentity refuses a server identity that is publicly known, or incomplete.
+// CheckIdentity rejects a server identity that is publicly known, or has only a key or only a
+// value.
 func CheckIdentity(key, value string) error {
 	for _, k := range knownIdentities() {
 		if strings.EqualFold(key, k[0]) && value == k[1] {
@@ -97,17 +96,17 @@ func CheckIdentity(key, value string) error {
 	return nil
 }
 
-// DerivedSecret returns the token secret of a cluster whose nodes share a secret: all of
-// them sign with the same key without a further setting (HKDF, RFC 5869).
+// DerivedSecret derives the token secret from the cluster secret with HKDF (RFC 5869), so that all
+// nodes sign with the same key without a further setting.
 func DerivedSecret(cluster string) (string, error) {
 	key, err := hkdf.Key(sha256.New, []byte(cluster), nil, "pharos token key 1", secretBytes)
 	return base64.StdEncoding.EncodeToString(key), err
 }
 
-// SecretFile returns the secret in a file of the data directory. If the file does not
-// exist, it is created with a random secret, readable for its owner only.
+// SecretFile returns the secret stored at path. If the file does not exist, SecretFile creates it
+// with a random secret and mode 0600.
 func SecretFile(path string) (string, error) {
-	b, err := os.ReadFile(path) //nolint:gosec // in the data directory, which is a setting
+	b, err := os.ReadFile(path) //nolint:gosec // the path is under the configured data directory
 	if err == nil {
 		return strings.TrimSpace(string(b)), closed(path)
 	}
@@ -120,7 +119,7 @@ func SecretFile(path string) (string, error) {
 	raw := make([]byte, secretBytes)
 	_, _ = rand.Read(raw) // never fails (crypto/rand)
 	s := base64.StdEncoding.EncodeToString(raw)
-	// The file is created in one step, and two starts at once end up with the same one.
+	// Linking a temporary file is atomic, so two concurrent startups end up with the same secret.
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".secret-*") // mode 0600
 	if err != nil {
 		return "", err
@@ -138,7 +137,7 @@ func SecretFile(path string) (string, error) {
 	return s, nil
 }
 
-// closed removes the permissions of other users on a file, if there are any.
+// restrictToOwner sets a file's mode to 0600 if it is more permissive.
 func closed(path string) error {
 	const owner = 0o600
 	info, err := os.Stat(path)
@@ -148,11 +147,12 @@ func closed(path string) error {
 	return os.Chmod(path, owner)
 }
 
-// generatedLength is the length of a generated password, in characters. Nacos uses eight,
-// which is too few.
+// generatedPasswordLength is the length of a generated password. The eight characters that Nacos
+// uses are too few.
 const generatedLength = 16
 
-// randomPassword returns a password with at least one character of each kind, as in Nacos.
+// randomPassword returns a password with at least one lowercase letter, uppercase letter, digit and
+// symbol, as in Nacos.
 func randomPassword() string {
 	kinds := []string{"abcdefghijklmnopqrstuvwxyz", "ABCDEFGHIJKLMNOPQRSTUVWXYZ", "0123456789", "!@#$%&"}
 	all := strings.Join(kinds, "")
@@ -170,8 +170,8 @@ func randomPassword() string {
 	return string(b)
 }
 
-// OneTimeCode returns the code that the log shows at the first start: about 59 bits, in a
-// form that is easy to type.
+// OneTimeCode returns a random setup code for the log at first startup. It has about 59 bits and is
+// easy to type.
 func OneTimeCode() string {
 	const digits = "abcdefghjkmnpqrstuvwxyz23456789"
 	b := make([]byte, 12)

@@ -5,26 +5,26 @@ import (
 	"time"
 )
 
-// SeenSession is a session of the console at its last use on this node.
+// SeenSession is a console session with the details of its last use on this node.
 type SeenSession struct {
 	ConsoleSession
 
-	Address string    // that it was used from
-	Agent   string    // the name that the browser sends
-	Last    time.Time // when it was used
+	Address string    // the client address
+	Agent   string    // the browser's User-Agent
+	Last    time.Time // the time of the last use
 }
 
 const (
-	// maxSeen limits the sessions that a node remembers. One that is forgotten is
-	// remembered again at its next use.
+	// maxTrackedSessions limits the sessions that a node tracks. An evicted session is tracked
+	// again on its next use.
 	maxSeen = 10_000
-	// maxSeenOfUser limits them for one user, so that the others have room.
+	// maxTrackedSessionsPerUser prevents one user from evicting all other sessions.
 	maxSeenOfUser = 200
-	// maxAgent limits the stored name of a browser, in bytes.
+	// maxAgentBytes limits the stored User-Agent of a session.
 	maxAgent = 256
 )
 
-// SeeSession remembers that a session was used.
+// SeeSession records a use of a console session.
 func (s *Service) SeeSession(c ConsoleSession, address, agent string) {
 	s.sessions.see(c, address, agent, time.Now())
 }
@@ -50,8 +50,8 @@ func (s *sessions) see(c ConsoleSession, address, agent string, now time.Time) {
 	s.seen[c.ID] = &SeenSession{ConsoleSession: c, Address: address, Agent: strings.ToValidUTF8(agent, ""), Last: now}
 }
 
-// makeRoom forgets sessions that are over and, if a limit is reached, the one that has
-// not been used for the longest time.
+// makeRoom removes expired sessions and, if a limit is reached, the least recently used session.
+// The caller holds s.mu.
 func (s *sessions) makeRoom(user string, now time.Time) {
 	var oldest, oldestOfUser *SeenSession
 	total, ofUser := 0, 0
@@ -80,8 +80,8 @@ func (s *sessions) makeRoom(user string, now time.Time) {
 	}
 }
 
-// SessionsSeen returns the sessions that are open, as far as this node knows: those of
-// one user, or all if user is nil. They have no order.
+// SessionsSeen returns the valid sessions that have been used on this node, in unspecified order. A
+// nil user means all users.
 func (s *Service) SessionsSeen(user *string) []SeenSession {
 	now := time.Now()
 	out := s.sessions.all(user)

@@ -1,5 +1,3 @@
-// Package auth identifies callers and decides what they may do: users, roles and
-// permissions in Nacos's tables, its tokens, and one decision for every route.
 package auth
 
 import (
@@ -21,14 +19,14 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// refreshEvery is how often the tables are read again: another node, or a Nacos, may
-// share the database. A change made on this node takes effect at once.
+// reloadInterval is how often the tables are reloaded, because another node or a Nacos server may
+// share the database. Changes made on this node take effect immediately.
 const refreshEvery = 15 * time.Second
 
-// tokensKept limits the verified tokens that are remembered.
+// maxCachedTokens limits the cache of verified tokens.
 const tokensKept = 20_000
 
-// Store is what auth needs of the database.
+// Store provides read access to the auth tables.
 type Store interface {
 	Users(ctx context.Context, name persistence.Match, pageNo, size int) (persistence.Page[persistence.User], error)
 	Roles(ctx context.Context, user, role persistence.Match, pageNo, size int) (persistence.Page[persistence.Role], error)
@@ -37,75 +35,75 @@ type Store interface {
 	EndedSessions(ctx context.Context) ([]persistence.EndedSession, error)
 }
 
-// The refusals of the hot paths, made once.
+// Errors for hot paths, allocated once.
 var (
-	// ErrAnonymous is for a caller without credentials, and for one with a wrong name or
-	// password: the answer does not distinguish them.
+	// ErrAnonymous is returned for missing credentials, an unknown user or a wrong password. The
+	// response does not distinguish these cases.
 	ErrAnonymous = service.Errorf(service.Unauthorized, msgUnknown)
 	ErrExpired   = service.Errorf(service.Unauthorized, msgExpired)
 	errDenied    = service.Errorf(service.Forbidden, msgDenied)
 )
 
-// everything is a page size that covers all rows of a table.
+// allRows is a page size that covers a whole table.
 const everything = 1 << 30
 
-// Writer commits an op: directly, or through the log of the cluster.
+// Writer commits an op, either directly or through the Raft log.
 type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
 
-// Authenticator checks users who are not in the table, such as those of LDAP.
+// Authenticator checks the passwords of external users, such as LDAP users.
 type Authenticator interface {
-	// Authenticate returns the name under which the user has roles. It returns
-	// a service.Unauthorized for a wrong name or password.
+	// Authenticate returns the name to which the user's roles are bound. It returns a
+	// service.Unauthorized error for a wrong name or password.
 	Authenticate(ctx context.Context, user, password string) (string, error)
 }
 
-// Options is what the service needs.
+// Options configures a Service.
 type Options struct {
 	Store  Store
 	Write  Writer
 	Signer *Signer
 	Log    *slog.Logger
-	Second Authenticator // nil uses only the table
-	// Current waits until the tables have what was written on other nodes; nil if they
-	// always have.
+	Second Authenticator // tried if the local password does not match; may be nil
+	// Current is a read barrier: it waits until the local tables include the writes made on other
+	// nodes. It is nil if no wait is ever needed.
 	Current func(ctx context.Context) error
-	// Records keeps named tokens and the groups of users. Without a DB there are none.
+	// Records stores named tokens and external users. Both are unsupported if Records.DB is nil.
 	Records doctable.Store
-	OIDC    *OIDCOptions // nil: there is no identity provider
+	OIDC    *OIDCOptions // nil disables single sign-on
 	// MaxTokenLifetime limits the lifetime of named tokens, including existing ones. Zero means ten years.
 	MaxTokenLifetime time.Duration
 }
 
-// Service is authentication and authorization.
+// Service authenticates callers and authorizes their requests. It is safe for concurrent use.
 type Service struct {
 	o         Options
 	passwords *passwords
 	guard     *guard
-	provider  *idp.Provider // nil without one
+	provider  *idp.Provider // nil without single sign-on
 	dir       directories
-	tokens    service.Cache[string, Token] // with verified signatures; expiry and cut-off are checked each time
+	tokens    service.Cache[string, Token] // verified tokens; expiry and revocation are checked on every use
 
-	known atomic.Bool // the tables were read
-	admin atomic.Bool // there has been an administrator since the start
+	known atomic.Bool // the tables have been read at least once
+	admin atomic.Bool // an administrator has existed at some time since startup
 
-	stale   chan struct{} // asks Run for a Reload; room for one
-	changes atomic.Uint64 // of the tables, that this node was notified of
-	seen    atomic.Uint64 // how many of them dir includes at least
+	stale   chan struct{} // asks Run for a Reload; capacity 1
+	changes atomic.Uint64 // counts the table changes reported by Stale
+	seen    atomic.Uint64 // the value of changes that the current snapshot includes
 
-	reloads    atomic.Uint64      // counts the reloads that have begun
-	catchUp    singleflight.Group // the reloads of Fresh
-	installing sync.Mutex         // guards installed; not held while the tables are read
-	installed  uint64             // the reload whose result is in use
-	removing   sync.Mutex         // one removal after the other, so that one administrator stays
+	reloads    atomic.Uint64      // counts the reloads that have started
+	catchUp    singleflight.Group // merges the concurrent reloads of Fresh
+	installing sync.Mutex         // guards installed; not held while reading the tables
+	installed  uint64             // the number of the reload whose result is in use
+	removing   sync.Mutex         // serializes role removals, so that one administrator remains
 	sessions   sessions
 	holders    holders
 	hooks      UserHooks
-	governing  sync.Map  // user → Resource: a service that the user has registered in, with a permission on Naming
-	warned     sync.Once // logged that the default password of Nacos 1.x is in use
+	governing  sync.Map  // user → Resource: a service that the user registered in and may also manage
+	warned     sync.Once // logs the warning about the Nacos 1.x default password
 }
 
-// New returns the service with its tables loaded. An unavailable database is no error:
-// then no user is known until it is back.
+// New creates a Service and loads the auth tables. An unavailable database is not an error, but no
+// local user can log in until a reload succeeds.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, guard: newGuard(), stale: make(chan struct{}, 1)}
 	if o.OIDC != nil {
@@ -128,7 +126,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	return s, nil
 }
 
-// Reload reads the tables.
+// Reload reads the auth tables and installs a new snapshot.
 func (s *Service) Reload(ctx context.Context) error {
 	reload, changes := s.reloads.Add(1), s.changes.Load()
 	users, err := s.o.Store.Users(ctx, persistence.Match{}, 1, everything)
@@ -155,7 +153,7 @@ func (s *Service) Reload(ctx context.Context) error {
 	d.ended = newEnded(ended)
 	s.installing.Lock()
 	defer s.installing.Unlock()
-	if reload < s.installed { // a reload that began later has seen everything that this one has
+	if reload < s.installed { // a reload that started later already installed newer data
 		return nil
 	}
 	s.installed = reload
@@ -175,10 +173,11 @@ func (s *Service) Reload(ctx context.Context) error {
 	return nil
 }
 
-// shippedHash is that of the password "nacos" in the schema of Nacos 1.x.
-const shippedHash = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu" // public, so that it can be warned of
+// shippedHash is the hash of the default password "nacos" in the Nacos 1.x schema.
+const shippedHash = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu" // publicly known; used only for warnings
 
-// Run keeps the tables fresh until ctx ends.
+// Run reloads the tables, periodically and after Stale, and stores the last-used times of named
+// tokens. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	tick := time.NewTicker(refreshEvery)
 	defer tick.Stop()
@@ -196,15 +195,15 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// Version returns the version of the tables, for Fresh.
+// Version returns the version of this node's auth data, to be passed to Fresh.
 func (s *Service) Version() uint64 { return s.seen.Load() + s.dir.changes.Load() }
 
-// freshTime limits the wait for what other nodes have written.
+// catchUpTimeout limits the wait for the writes of other nodes.
 const freshTime = time.Second
 
-// Fresh reads what other nodes have written, and reports whether the tables have changed
-// since version: then a refusal is to be decided again. If that fails, the present tables
-// are used.
+// Fresh catches up with the writes of other nodes, and reports whether the auth data has changed
+// since version. If so, the caller should reevaluate a denial. If catching up fails, Fresh returns
+// false and the current data stays in use.
 func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.o.Current == nil {
 		return false
@@ -228,32 +227,33 @@ func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	return s.Version() != version
 }
 
-// Close ends what New started.
+// Close stops the background goroutines of the caches.
 func (s *Service) Close() error {
 	s.tokens.StopAllGoroutines()
 	s.passwords.proven.StopAllGoroutines()
 	return nil
 }
 
-// Stale reports that the tables may have been changed elsewhere. It does not block: Run
-// reads them.
+// Stale notifies the service that the tables may have changed. It does not block; Run performs the
+// reload.
 func (s *Service) Stale() {
 	s.changes.Add(1)
 	select {
 	case s.stale <- struct{}{}:
-	default: // a reload is requested already
+	default: // a reload is already pending
 	}
 }
 
 // HasAdmin reports whether there is an administrator.
 func (s *Service) HasAdmin() bool { return s.dir.Load().admin }
 
-// Settled reports whether management is closed to unknown callers: from the first
-// administrator on, for as long as the server runs, even if that user is removed; and
-// while it is unknown whether there is one. An identity provider can name one at any time.
+// Settled reports whether the management APIs must deny unauthenticated callers. It is true once an
+// administrator has existed since startup, and while the tables have not been read. It is always
+// true with an identity provider, which can name an administrator at any time.
 func (s *Service) Settled() bool { return s.admin.Load() || !s.known.Load() || s.provider != nil }
 
-// Token returns the user of a token. That of a named token is a name of its own.
+// Token validates an access token and returns its user. For a named token, it returns the token's
+// principal name.
 func (s *Service) Token(token string) (string, error) {
 	if IsNamed(token) {
 		p, err := s.use(token)
@@ -282,19 +282,18 @@ func (s *Service) token(token string) (Token, error) {
 		return Token{}, ErrExpired
 	}
 	if !ok {
-		s.tokens.Set(strings.Clone(token), t) // the caller's shares memory with a request's body
+		s.tokens.Set(strings.Clone(token), t) // do not keep the request body in memory
 	}
 	return t, nil
 }
 
-// void reports whether a token is not valid although it has not expired: its user is
-// gone, or it was revoked.
+// isInvalidated reports whether a token was revoked or its user no longer exists.
 func (s *Service) void(t Token) bool {
 	d := s.dir.Load()
 	return !s.exists(d, t.User) || d.revoked(t)
 }
 
-// Authorize returns nil if user may do action to r.
+// Authorize returns nil if user may perform action on r, and a service.Forbidden error otherwise.
 func (s *Service) Authorize(user string, r Resource, action Action) error {
 	if s.dir.Load().decide(user, r, action).Allowed {
 		return nil
@@ -302,7 +301,7 @@ func (s *Service) Authorize(user string, r Resource, action Action) error {
 	return errDenied
 }
 
-// Explain returns whether user may do action to r, and why.
+// Explain is like Authorize, but returns the decision with its reason.
 func (s *Service) Explain(user string, r Resource, action Action) Decision {
 	return s.dir.Load().decide(user, r, action)
 }
@@ -315,19 +314,18 @@ func (d *directory) isAdmin(user string) bool {
 	return u != nil && u.admin
 }
 
-// commit runs an op and reads the tables again, so that the change applies to the next
-// request.
+// commit writes an op and reloads the tables, so that the change applies to the next request.
 func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 	if _, err := s.o.Write(ctx, op); err != nil {
 		return err
 	}
-	if err := s.Reload(ctx); err != nil { // it is written; the next refresh will see it
+	if err := s.Reload(ctx); err != nil { // the write succeeded, and the next reload will include it
 		s.o.Log.Warn("failed to reload users and permissions after a change; will retry", "error", err)
 	}
 	return nil
 }
 
-// stored translates an error of the database for the caller, see service.Stored.
+// translateDBError converts a database error to a service error; see service.Stored.
 func stored(err error) error {
 	if errors.Is(err, persistence.ErrNarrow) {
 		return service.Errorf(service.BadParam, "resource is too long for the database column; on PostgreSQL, run ALTER TABLE permissions ALTER resource TYPE varchar(512); "+

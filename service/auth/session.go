@@ -13,35 +13,34 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Sessions of the console. A session that a browser keeps is signed with a key of its
-// own, which is derived from that of the tokens, so every node of a cluster has it; it
-// cannot be used as a token. A session ends when it expires, when the user's tokens are
-// revoked, or when it is ended: this node remembers that at once, and all nodes by a row
-// of the database.
+// A console session is a signed value that the browser stores. Its signing key is derived from the
+// token key, so every node can verify it, but it is not valid as a token. A session ends when it
+// expires, when its user's tokens are revoked, or when it is revoked itself. A logout takes effect
+// in this node's memory immediately, and reaches other nodes through a database row.
 
-// maxSession limits what a browser may send as a session, in bytes.
+// maxSessionBytes limits the encoded session that a browser may send.
 const maxSession = 1024
 
-// ConsoleSession is a login at the console.
+// ConsoleSession is a user's login session in the console.
 type ConsoleSession struct {
 	ID      string    `json:"i"`
 	User    string    `json:"u"`
-	Issued  time.Time `json:"t"` // when it was issued
+	Issued  time.Time `json:"t"`
 	Expires time.Time `json:"e"`
 }
 
-// sessions remembers the sessions that were ended early, and those that were used.
+// sessionTracker holds this node's logged-out and recently used console sessions.
 type sessions struct {
 	mu    sync.Mutex              // guards the following fields
-	ended map[string]time.Time    // when each would have expired
-	seen  map[string]*SeenSession // by id
+	ended map[string]time.Time    // session ID → original expiry
+	seen  map[string]*SeenSession // by session ID
 }
 
-// maxEnded limits the ended sessions that are remembered. Each of them began with the
-// right password.
+// loggedOutPruneThreshold is the number of logged-out sessions at which expired entries are pruned.
+// It is not a hard limit, but each entry requires a successful login.
 const maxEnded = 100_000
 
-// end remembers that a session was ended, and forgets those that have expired.
+// markLoggedOut revokes a session on this node.
 func (s *sessions) end(c ConsoleSession, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,20 +64,20 @@ func (s *sessions) over(id string) bool {
 	return ok
 }
 
-// forSession is what sessions are sealed for.
+// purposeSession is the key derivation label for console sessions.
 const forSession = "pharos console session 1"
 
-// sum signs a text with the key of a purpose. Neither the key of the tokens nor that of another
-// purpose can be computed from it.
+// mac returns the HMAC of text under a key derived for purpose. That key reveals neither the token
+// key nor the keys of other purposes.
 func (s *Signer) sum(purpose, text string) []byte {
 	m := hmac.New(sha256.New, s.key)
-	_, _ = m.Write([]byte(purpose)) // a hash takes all
+	_, _ = m.Write([]byte(purpose)) // never fails
 	m = hmac.New(sha256.New, m.Sum(nil))
 	_, _ = m.Write([]byte(text))
 	return m.Sum(nil)
 }
 
-// sealFor returns a value as a text that its holder can read, but not change.
+// sealFor encodes and signs v. The holder can read the result, but cannot modify it.
 func (s *Signer) sealFor(purpose string, v any) (string, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -88,7 +87,8 @@ func (s *Signer) sealFor(purpose string, v any) (string, error) {
 	return body + "." + base64.RawURLEncoding.EncodeToString(s.sum(purpose, body)), nil
 }
 
-// openFor decodes a text, and reports whether it was sealed for the purpose.
+// openFor verifies that sealFor produced text for the same purpose, and decodes it. It reports
+// whether it succeeded.
 func (s *Signer) openFor(purpose, text string, into any) bool {
 	body, sum, _ := strings.Cut(text, ".")
 	got, err := base64.RawURLEncoding.DecodeString(sum)
@@ -108,15 +108,15 @@ func (s *Signer) open(text string) (c ConsoleSession, err error) {
 	return c, nil
 }
 
-// longestProvided limits a session that rests on the identity provider, which may have changed
-// its mind since.
+// maxSSOSessionTTL limits a single sign-on session, because the provider may have disabled the user
+// or changed the groups since the login.
 const longestProvided = 12 * time.Hour
 
-// OpenSession begins a session of a user who has been authenticated. The text is only for
-// that user's browser.
+// OpenSession starts a console session for an authenticated user. text is the credential, and must
+// be sent only to that user's browser.
 func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err error) {
 	at := time.Now()
-	if cut := s.dir.Load().sessionCutOf(user); at.Unix() <= cut { // as in Login
+	if cut := s.dir.Load().sessionCutOf(user); at.Unix() <= cut { // as in issueToken
 		if cut-at.Unix() > maxAhead {
 			return "", c, service.Errorf(service.TooMany, "too many logins and logouts; try again later")
 		}
@@ -131,7 +131,7 @@ func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err e
 	return text, c, err
 }
 
-// Session returns the session that a browser sends.
+// Session decodes and validates the session that a browser sent.
 func (s *Service) Session(text string) (ConsoleSession, error) {
 	c, err := s.o.Signer.open(text)
 	switch {
@@ -143,9 +143,9 @@ func (s *Service) Session(text string) (ConsoleSession, error) {
 	return c, nil
 }
 
-// RenewSession extends a session that has less than half of its time left to the full
-// time. It remains the same session, so that whatever ends it still does. The text is ""
-// if it is too early, or if the identity provider has to be asked again.
+// RenewSession extends a session to its full lifetime once less than half remains. The ID and issue
+// time stay the same, so revocations still apply. text is empty if renewal is not due, or if the
+// user must log in again at the identity provider.
 func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession, err error) {
 	now := time.Now()
 	if c.Expires.Sub(now) >= s.o.Signer.valid/2 || s.ofProvider(s.dir.Load(), c.User) {

@@ -19,7 +19,7 @@ func fixture(t *testing.T) *Service {
 	return s
 }
 
-// TestSession is the life of a login at the console.
+// TestSession follows the life cycle of a console session.
 func TestSession(t *testing.T) {
 	f := fixture(t)
 	text, c, err := f.OpenSession("li")

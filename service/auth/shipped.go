@@ -1,6 +1,6 @@
 package auth
 
-// HasShippedPassword reports whether a user has the password that Nacos 1.x ships.
+// HasShippedPassword reports whether any user still has the default password of Nacos 1.x.
 func (s *Service) HasShippedPassword() bool {
 	for _, u := range s.dir.Load().users {
 		if u.hash == shippedHash {

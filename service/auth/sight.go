@@ -2,8 +2,9 @@ package auth
 
 import "strings"
 
-// SeesIn reports whether the user may read some resources of a kind, Naming or Config, in a namespace,
-// and whether all that it has or gets. Where the permissions leave a doubt it says some, but not all: ask Sees for each.
+// SeesIn reports whether the user may read some, and whether the user may read all, present and
+// future resources of a kind (Naming or Config) in a namespace. The result is conservative: if only
+// some is true, the caller must call Sees for each resource.
 func (v Viewer) SeesIn(namespace, kind string) (some, all bool) {
 	if v.User == nil {
 		return true, true
@@ -19,7 +20,7 @@ func (v Viewer) SeesIn(namespace, kind string) (some, all bool) {
 	})
 }
 
-// showsIn is SeesIn for one rule.
+// allowsReadIn is like [Viewer.SeesIn] for a single rule.
 func (p *rule) showsIn(namespace, kind string) (some, all bool) {
 	switch {
 	case strings.IndexByte(p.action, byte(Read)) < 0:

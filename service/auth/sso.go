@@ -9,29 +9,29 @@ import (
 	"github.com/pharos-registry/pharos/service/auth/internal/idp"
 )
 
-// Logins of people at the identity provider. No node keeps one that has begun: whoever logs in
-// holds a sealed ticket, with which any node can finish it.
+// Interactive single sign-on. Nodes store no state for a login in progress. The client holds a
+// signed ticket, with which any node can finish the login.
 
-// What tickets are sealed for.
+// Key derivation labels for login tickets.
 const (
 	forBrowser = "pharos login of a browser 1"
 	forDevice  = "pharos login of a device 1"
 )
 
-// maxTicket limits a ticket, in bytes. Some providers have long device codes.
+// maxTicketBytes limits a login ticket. Some providers use long device codes.
 const maxTicket = 8 << 10
 
 var errNoProvider = service.Errorf(service.NotFound, "single sign-on is not configured on this server; log in with a password")
 
-// browserTicket is the login of a browser.
+// browserTicket is the state of a browser login in progress.
 type browserTicket struct {
 	idp.Attempt
 
 	Page string `json:"p,omitempty"`
 }
 
-// BeginLogin returns where a browser logs in, and a ticket that only this browser may hold. The
-// provider sends it on to callback; page is kept for FinishLogin.
+// BeginLogin starts a browser login. It returns the provider's authorization URL, and a ticket that
+// only this browser may hold. The provider redirects to callback, and FinishLogin returns page.
 func (s *Service) BeginLogin(ctx context.Context, callback, page string) (at, ticket string, err error) {
 	if s.provider == nil {
 		return "", "", errNoProvider
@@ -44,17 +44,17 @@ func (s *Service) BeginLogin(ctx context.Context, callback, page string) (at, ti
 	return at, ticket, err
 }
 
-// Callback is what a browser brings back from the provider.
+// Callback holds the parameters of the provider's redirect, and the browser's ticket.
 type Callback struct{ Ticket, State, Code, Error, Description string }
 
-// Arrival is a browser that has logged in at the provider.
+// Arrival is the result of a successful browser login.
 type Arrival struct {
 	User    string
-	Page    string // as given to BeginLogin
-	IDToken string // for LogoutAt
+	Page    string // as passed to BeginLogin
+	IDToken string // to be passed to LogoutAt
 }
 
-// FinishLogin returns who has logged in. With an error, User is set if it is known.
+// FinishLogin completes a browser login. On an error, User is still set if it is known.
 func (s *Service) FinishLogin(ctx context.Context, c Callback) (Arrival, error) {
 	var t browserTicket
 	switch {
@@ -73,17 +73,17 @@ func (s *Service) FinishLogin(ctx context.Context, c Callback) (Arrival, error) 
 	return Arrival{User: name, Page: t.Page, IDToken: idToken}, err
 }
 
-// arrive admits somebody who has just logged in, and returns their name here.
+// completeLogin registers a person who has just logged in interactively, and returns the username.
 func (s *Service) arrive(ctx context.Context, who *idp.Person) (string, error) {
 	if s.dir.outsiders == nil {
 		return "", errNoRecords
 	}
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks use local data
 	return s.admitPerson(ctx, who)
 }
 
-// LogoutAt returns where a browser ends its session at the provider, "" if there is no such place.
-// The provider sends it on to back.
+// LogoutAt returns the provider's logout URL, or "" if the provider has no logout endpoint. The
+// provider then redirects to back.
 func (s *Service) LogoutAt(ctx context.Context, idToken, back string) (string, error) {
 	if s.provider == nil {
 		return "", errNoProvider
@@ -91,15 +91,15 @@ func (s *Service) LogoutAt(ctx context.Context, idToken, back string) (string, e
 	return s.provider.Logout(ctx, idToken, back)
 }
 
-// DeviceLogin is the login of a command line that has begun.
+// DeviceLogin is a command-line login in progress.
 type DeviceLogin struct {
-	Ticket   string // for FinishDevice
-	URL      string // where its user logs in
-	UserCode string // which they enter or compare there
+	Ticket   string // to be passed to FinishDevice
+	URL      string // where the user logs in
+	UserCode string // the code that the user enters or confirms at URL
 	Interval time.Duration
 }
 
-// BeginDevice begins a login by the device flow.
+// BeginDevice starts a login with the OAuth device authorization flow.
 func (s *Service) BeginDevice(ctx context.Context) (DeviceLogin, error) {
 	if s.provider == nil {
 		return DeviceLogin{}, errNoProvider
@@ -112,8 +112,8 @@ func (s *Service) BeginDevice(ctx context.Context) (DeviceLogin, error) {
 	return DeviceLogin{Ticket: ticket, URL: d.URL, UserCode: d.UserCode, Interval: d.Interval}, err
 }
 
-// FinishDevice asks the provider once. Until the user has logged in there, the session is empty,
-// and slower says whether the provider wants to be asked less often.
+// FinishDevice polls the provider once. The session is empty while the login is pending, and slower
+// reports whether the provider requested a longer polling interval.
 func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, slower bool, _ error) {
 	var attempt idp.Attempt
 	switch {

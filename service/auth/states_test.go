@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// away is a database that can be away.
+// flakyStore is a database that a test can make unavailable.
 type away struct {
 	*persistence.DB
 
@@ -33,8 +33,8 @@ func (a *away) write(ctx context.Context, op persistence.Op) (persistence.Result
 	return a.Apply(ctx, op)
 }
 
-// While the users are unknown, no login succeeds and management is closed. Once they have
-// been read, an unavailable database changes nothing.
+// Until the tables have been read, no login succeeds and management requires authentication. After
+// that, logins keep working while the database is down.
 func TestDatabaseAway(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -94,8 +94,7 @@ func TestDatabaseAway(t *testing.T) {
 	}
 }
 
-// A login with a token goes on with the same one; a look that cannot wait is
-// refused where a login would be held back.
+// Resume returns the same token, and Glance fails where a login would be delayed.
 func TestResumeAndGlance(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -127,7 +126,7 @@ func TestResumeAndGlance(t *testing.T) {
 		t.Errorf("%q %v", user, err)
 	}
 	p := pairOf("bob", "192.0.2.1")
-	for range guardFree + 1 { // as many failures
+	for range guardFree + 1 { // enough failures to trigger a delay
 		if err := s.guard.begin(ctx, p, false); err != nil {
 			t.Fatal(err)
 		}
@@ -142,8 +141,7 @@ func TestResumeAndGlance(t *testing.T) {
 	}
 }
 
-// A database that has no place for cut-offs: a logout says that it did nothing,
-// and what does more goes on.
+// Without a revocation table, a logout reports an error, but other user changes succeed.
 func TestNoPlaceForCutOffs(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -178,7 +176,7 @@ func TestNoPlaceForCutOffs(t *testing.T) {
 	}
 }
 
-// A caller that leaves during the delay does not count as a failure.
+// A login that its caller cancels does not count as a failure.
 func TestGuardLeave(t *testing.T) {
 	t.Parallel()
 	g, p := newGuard(), pairOf("u", "192.0.2.1")

@@ -14,8 +14,8 @@ func (s *Service) RoleAllows(role string, r Resource, action Action) bool {
 	return slices.ContainsFunc(s.dir.Load().roles[role], func(p rule) bool { return p.allows(r, action) })
 }
 
-// CheckTeam returns why a role cannot be changed as a team. Names that differ only by case count
-// as the same, as they do in a MySQL.
+// CheckTeam returns an error if role cannot be managed as a team. As in MySQL, names that differ
+// only in case are considered equal.
 func (s *Service) CheckTeam(role string) error {
 	switch {
 	case role == "" || role != strings.TrimSpace(role) || utf8.RuneCountInString(role) > maxName:
@@ -35,9 +35,9 @@ func (s *Service) CheckTeam(role string) error {
 	return nil
 }
 
-// CheckMember returns why a user cannot be given a role, and whether it has to be created first.
-// A password says that the user is meant to be new. One that exists with this very password is
-// taken for the result of an earlier attempt.
+// CheckMember validates a new team member, and reports whether the user must be created first. A
+// password indicates a new user. An existing user with the same password is accepted as the result
+// of an earlier attempt.
 func (s *Service) CheckMember(ctx context.Context, name, password string) (create bool, err error) {
 	if password == "" {
 		if !s.mayHaveRoles(name) {

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The texts that clients know. All of them are sent with a 403.
+// Error messages that Nacos clients recognize. All are sent with HTTP status 403.
 const (
 	msgUnknown     = "user not found!"
 	msgInvalid     = "token invalid!"
@@ -20,26 +20,27 @@ const (
 	msgAlgorithm   = "unsupported signature algorithm"
 	msgSignature   = "Invalid signature"
 	msgDenied      = "authorization failed!"
-	maxTokenLength = 4096 // bytes; ours are below 300
+	maxTokenLength = 4096 // bytes; Pharos tokens are shorter than 300
 )
 
-// ErrWeakKey is returned for a signing key that is not Base64 or below 256 bits.
+// ErrWeakKey is returned for a signing key that is not Base64 or is shorter than 256 bits.
 var ErrWeakKey = errors.New("the token secret must be a Base64-encoded key of at least 32 bytes")
 
-// Signer makes and checks the tokens of this cluster.
+// Signer issues and verifies the cluster's access tokens, which are Nacos-compatible JWTs.
 type Signer struct {
 	key   []byte
 	hmac  *jwt.SigningMethodHMAC
 	valid time.Duration
 }
 
-// claims is the payload in the order in which Nacos writes it.
+// claims is the JWT payload, with fields in the same order as in Nacos.
 type claims struct {
 	Subject string `json:"sub"`
-	Expires int64  `json:"exp"` // unix seconds
+	Expires int64  `json:"exp"` // Unix seconds
 }
 
-// The rest of jwt.Claims, which Nacos's tokens do not have.
+// GetExpirationTime and the following methods implement jwt.Claims. Nacos tokens have only sub and
+// exp.
 
 func (c claims) GetExpirationTime() (*jwt.NumericDate, error) {
 	return jwt.NewNumericDate(time.Unix(c.Expires, 0)), nil
@@ -50,9 +51,9 @@ func (claims) GetIssuer() (string, error)              { return "", nil }
 func (c claims) GetSubject() (string, error)           { return c.Subject, nil }
 func (claims) GetAudience() (jwt.ClaimStrings, error)  { return nil, nil }
 
-// NewSigner returns the signer for a secret in Base64, as in the configuration. The
-// length of the secret chooses the algorithm, as in Nacos 2.x: HS256 from 256 bits, HS384
-// from 384, HS512 from 512.
+// NewSigner returns a Signer for a Base64 secret, whose tokens have the given lifetime. As in Nacos
+// 2.x, the key length selects the algorithm: HS256 from 256 bits, HS384 from 384, and HS512 from
+// 512.
 func NewSigner(secret string, valid time.Duration) (*Signer, error) {
 	key, err := decodeSecret(secret)
 	if err != nil {
@@ -72,37 +73,38 @@ func NewSigner(secret string, valid time.Duration) (*Signer, error) {
 	return s, nil
 }
 
-// decodeSecret reads Base64 as leniently as Nacos: it skips characters outside the
-// alphabet at both ends, and keeps the bytes of an incomplete last group.
+// decodeSecret decodes Base64 as leniently as Nacos. It trims invalid characters at both ends, and
+// accepts an incomplete last group.
 func decodeSecret(s string) ([]byte, error) {
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 	s = strings.TrimFunc(s, func(r rune) bool { return !strings.ContainsRune(alphabet, r) })
 	if i := strings.IndexFunc(s, func(r rune) bool { return !strings.ContainsRune(alphabet, r) }); i >= 0 {
 		return nil, fmt.Errorf("%w: character %d is not valid Base64", ErrWeakKey, i+1)
 	}
-	if len(s)%4 == 1 { // six bits are less than a byte
+	if len(s)%4 == 1 { // a single character does not complete a byte
 		s = s[:len(s)-1]
 	}
 	return base64.RawStdEncoding.DecodeString(s)
 }
 
-// Sign returns a token of user that was issued at the moment at.
+// Sign returns a token for user with the issue time at.
 func (s *Signer) Sign(user string, at time.Time) (string, error) {
 	t := jwt.NewWithClaims(s.hmac, claims{user, at.Add(s.valid).Unix()})
-	t.Header = map[string]any{"alg": s.hmac.Alg()} // clients compare it: no typ
+	t.Header = map[string]any{"alg": s.hmac.Alg()} // no typ, because clients compare the header with Nacos's
 	return t.SignedString(s.key)
 }
 
-// Token is the content of a token with a valid signature.
+// Token is the content of a verified token.
 type Token struct {
 	User    string
 	Expires time.Time
-	Issued  time.Time // computed with the present validity, as a token of ours does not contain it
+	Issued  time.Time // Pharos tokens lack this claim, so it is derived from the current lifetime
 
-	keys uint64 // the generation of the provider's keys that it was verified with; 0 for one of ours
+	keys uint64 // the provider's key generation at verification; 0 for a Pharos token
 }
 
-// header returns the algorithm of a token's header, nil for any other form than that of Nacos.
+// nacosAlgorithm returns the token's signing method if its header is exactly one that Nacos writes,
+// and nil otherwise.
 func header(token string) *jwt.SigningMethodHMAC {
 	head, _, _ := strings.Cut(token, ".")
 	switch head {
@@ -117,7 +119,7 @@ func header(token string) *jwt.SigningMethodHMAC {
 	}
 }
 
-// Verify checks a token's form and signature. It does not look at the clock.
+// Verify checks a token's format and signature, but not its expiry.
 func (s *Signer) Verify(token string) (Token, error) {
 	if len(token) > maxTokenLength || strings.Count(token, ".") != 2 {
 		return Token{}, service.Errorf(service.Unauthorized, msgInvalid)
@@ -139,6 +141,6 @@ func (s *Signer) Verify(token string) (Token, error) {
 	return Token{User: c.Subject, Expires: exp, Issued: exp.Add(-s.valid)}, nil
 }
 
-// live reports whether a token has not expired: it is valid to the end of the second of
-// its expiry.
+// isValidAt reports whether the token is unexpired at now. It stays valid through the second of its
+// expiry.
 func (t Token) live(now time.Time) bool { return t.Expires.Unix() >= now.Unix() }

@@ -13,11 +13,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// AdminName is the user that set-up makes the first administrator.
+// AdminName is the username of the first administrator, which initial setup creates.
 const AdminName = "nacos"
 
-// maxName limits the name of a user or a role, in characters: the width of Nacos's
-// columns.
+// maxNameLength is the width of the Nacos username and role columns, in characters.
 const maxName = 50
 
 // CreateUser adds a user without any role.
@@ -25,17 +24,17 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	if err := cmp.Or(checkUser(name, password), s.checkLocalName(name)); err != nil {
 		return err
 	}
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks below use local data
 	taken := service.Errorf(service.BadParam, "user '%s' already exist!", name)
-	if u := s.dir.Load().users[name]; u != nil && u.hash != "" { // whose tokens must stay valid
+	if u := s.dir.Load().users[name]; u != nil && u.hash != "" { // fail early, so that the existing user's tokens are not revoked
 		return taken
 	}
 	hash, err := hashPassword(password)
 	if err != nil {
 		return err
 	}
-	// Tokens of a removed user of this name are void already, unless the database had no
-	// cut-off then: those must not become valid again.
+	// A deleted user with this name may have tokens without a stored cutoff. They must not become
+	// valid again.
 	if err := s.revoke(ctx, name); err != nil {
 		return err
 	}
@@ -71,14 +70,14 @@ func checkUser(name, password string) error {
 	return nil
 }
 
-// ErrAdminExists is returned when there is an administrator already.
+// ErrAdminExists is returned by CreateAdmin if an administrator already exists.
 var ErrAdminExists = errors.New("an administrator already exists")
 
-// CreateAdmin creates the first administrator, with a generated password if it is blank.
-// It returns ErrAdminExists if there is one already, even if another caller was only just
-// faster.
+// CreateAdmin creates the first administrator and returns the password, which is generated if it is
+// empty. It returns ErrAdminExists if an administrator exists, including one that was created
+// concurrently.
 func (s *Service) CreateAdmin(ctx context.Context, password string) (string, error) {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks below use local data
 	if password == "" {
 		password = randomPassword()
 	}
@@ -96,22 +95,23 @@ func (s *Service) CreateAdmin(ctx context.Context, password string) (string, err
 	switch {
 	case errors.Is(err, persistence.ErrConflict):
 		return "", ErrAdminExists
-	case errors.Is(err, persistence.ErrExists): // a user of that name without the role
+	case errors.Is(err, persistence.ErrExists): // the name belongs to a user who is not an administrator
 		return "", service.Errorf(service.BadParam, "user '%s' already exist!", AdminName)
 	}
 	return password, stored(err)
 }
 
-// RemoveUser removes a user with their roles and named tokens, so that a later user of the same name does
-// not inherit them, and makes their tokens void. It is no error if there is no such user.
-// An administrator cannot be removed. A single sign-on user is removed under all linked names.
+// RemoveUser deletes a user and revokes the user's tokens. It also deletes roles and named tokens,
+// so that a later user with the same name does not inherit them. A single sign-on user is removed
+// under all linked names. A user with AdminRole cannot be removed, and a missing user is not an
+// error.
 func (s *Service) RemoveUser(ctx context.Context, name string) error {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks below use local data
 	d := s.dir.Load()
 	// The given name comes last, so that a retry after a failure still finds the linked names.
 	names := append(slices.DeleteFunc(slices.Clone(d.linkedNames(name)), func(n string) bool { return n == name }), name)
 	for _, n := range names {
-		if u := d.users[n]; u != nil && u.admin { // an administrator by a provider role may be removed
+		if u := d.users[n]; u != nil && u.admin { // does not apply to administrators by provider role
 			return service.Errorf(service.BadParam, "cannot delete admin: %s", n)
 		}
 	}
@@ -139,12 +139,12 @@ func (s *Service) removeName(ctx context.Context, name string) error {
 	return s.forget(ctx, name)
 }
 
-// ChangePassword sets a user's password and makes their tokens void.
+// ChangePassword sets a user's password, and revokes the user's login tokens and sessions.
 func (s *Service) ChangePassword(ctx context.Context, name, password string) error {
 	if err := checkUser(name, password); err != nil {
 		return err
 	}
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks below use local data
 	if u := s.dir.Load().users[name]; u == nil || u.hash == "" {
 		return service.Errorf(service.BadParam, "user %s not exist!", name)
 	}
@@ -157,16 +157,16 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 
 // setPassword revokes a user's login tokens and sessions, and stores a new password hash.
 func (s *Service) setPassword(ctx context.Context, name, hash string) error {
-	// The tokens first: if the second write fails, the caller tries again, and no old
-	// token is valid in between.
+	// Revoke first. If the second write fails, the caller retries, and no old token is valid in the
+	// meantime.
 	if err := s.revoke(ctx, name); err != nil {
 		return err
 	}
 	return stored(s.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
 }
 
-// Logout makes all tokens of a user void. It is refused with service.Unsupported if the
-// database has no table for that and its user may not create one.
+// Logout revokes all login tokens of a user. It returns service.Unsupported if the revocation table
+// is missing and the database user cannot create it.
 func (s *Service) Logout(ctx context.Context, name string) error {
 	if u := s.dir.Load().account(name); u != nil && u.maker != nil {
 		return service.Errorf(service.BadParam, "a named token cannot log out; revoke the token instead")
@@ -178,9 +178,8 @@ func (s *Service) Logout(ctx context.Context, name string) error {
 	return stored(err)
 }
 
-// revoke makes the present tokens of a user void, as a part of another change. That
-// change is made even if the database has no table for revocations, which was logged when
-// it was found.
+// revokeTokens revokes a user's login tokens as part of another change. A missing revocation table,
+// which was logged when it was detected, does not block that change.
 func (s *Service) revoke(ctx context.Context, name string) error {
 	err := s.cut(ctx, name)
 	if errors.Is(err, persistence.ErrUnsupported) {
@@ -189,26 +188,26 @@ func (s *Service) revoke(ctx context.Context, name string) error {
 	return stored(err)
 }
 
-// cut makes the present tokens of a user void.
+// advanceCutoff stores a new cutoff, which revokes all login tokens issued to the user so far.
 func (s *Service) cut(ctx context.Context, name string) error {
 	at := time.Now()
-	// A login within the second of the last cut-off is dated to the next second: this
-	// cut-off includes it.
+	// A login in the second of the last cutoff is dated to the next second, so the new cutoff must
+	// cover that second.
 	if last := s.dir.Load().cutoffOf(name); at.Unix() <= last {
 		at = time.Unix(last+1, 0)
 	}
 	return s.commit(ctx, persistence.RevokeTokens{User: name, Before: at})
 }
 
-// AddRole gives a user a role, which exists from then on.
+// AddRole assigns a role to a user, which implicitly creates the role.
 func (s *Service) AddRole(ctx context.Context, role, user string) error {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks below use local data
 	switch {
 	case role == AdminRole:
 		return service.Errorf(service.BadParam, "role '%s' is not permitted to create!", AdminRole)
 	case strings.TrimSpace(role) == "" || utf8.RuneCountInString(role) > maxName:
 		return service.Errorf(service.BadParam, "role must be 1 to %d characters long", maxName)
-	case !s.mayHaveRoles(user), Person(user) != user && s.hashOf(user) == "": // a token has a scope
+	case !s.mayHaveRoles(user), Person(user) != user && s.hashOf(user) == "": // a named token has a scope instead of roles
 		return service.Errorf(service.BadParam, "user '%s' not found!", user)
 	}
 	err := s.commit(ctx, persistence.AddRole{Role: role, User: user})
@@ -218,16 +217,16 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	return stored(err)
 }
 
-// mayHaveRoles reports whether a user is known, or could be a user or a group from outside.
+// mayHaveRoles reports whether user exists, or is a possible name of an external user or group.
 func (s *Service) mayHaveRoles(user string) bool {
 	return s.exists(s.dir.Load(), user) || s.hasGroups() && strings.HasPrefix(user, groupPrefix) ||
 		s.provider != nil && strings.HasPrefix(user, oidcPrefix) && Person(user) == user
 }
 
-// RemoveRole takes a role from a user, or from all users if user is blank. The last
-// administrator keeps theirs.
+// RemoveRole removes a role from a user, or from all users if user is empty. It does not remove the
+// last administrator.
 func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the check below uses local data
 	s.removing.Lock()
 	defer s.removing.Unlock()
 	if role == AdminRole && s.lastAdmin(user) {
@@ -245,10 +244,10 @@ func (s *Service) lastAdmin(user string) bool {
 	return true
 }
 
-// AddPermission grants a role an action on resources. It is no error if the role has it
-// already.
+// AddPermission grants a role an action on a resource pattern. An existing permission is not an
+// error.
 func (s *Service) AddPermission(ctx context.Context, role, resource, action string) error {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0) // the checks below use local data
 	if _, ok := s.dir.Load().roles[role]; !ok {
 		return service.Errorf(service.BadParam, "role %s not found!", role)
 	}
@@ -265,13 +264,13 @@ func (s *Service) AddPermission(ctx context.Context, role, resource, action stri
 	return stored(err)
 }
 
-// RemovePermission takes a permission from a role. It is no error if the role does not have it.
+// RemovePermission revokes a permission from a role. A missing permission is not an error.
 func (s *Service) RemovePermission(ctx context.Context, role, resource, action string) error {
 	return stored(s.commit(ctx, persistence.RemovePermission{Role: role, Resource: resource, Action: action}))
 }
 
-// HasPermission reports whether a role has the permission, or one on the same
-// resource for reading and writing.
+// HasPermission reports whether a role has a permission on exactly this resource, with the given
+// action or "rw".
 func (s *Service) HasPermission(role, resource, action string) bool {
 	return slices.ContainsFunc(s.dir.Load().roles[role], func(p rule) bool {
 		return p.resource == resource && (p.action == action || p.action == "rw")

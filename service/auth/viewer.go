@@ -1,29 +1,29 @@
 package auth
 
-// Viewer is a user who reads lists, on whichever node of the cluster they are made.
+// Viewer is the user on whose behalf a request is authorized and lists are filtered, on any node.
 type Viewer struct {
-	User *string // nil sees everything: no login is needed
+	User *string // nil if login is disabled, which allows everything
 	auth *Service
 }
 
-// Viewer returns the viewer for a user. User is nil if no login is needed.
+// Viewer returns the Viewer for user, which is nil if login is disabled.
 func (s *Service) Viewer(user *string) Viewer { return Viewer{user, s} }
 
 // Sees reports whether the user may read r.
 func (v Viewer) Sees(r Resource) bool { return v.Allows(r, Read) }
 
-// Allows reports whether the user may do action to r.
+// Allows reports whether the user may perform action on r.
 func (v Viewer) Allows(r Resource, action Action) bool {
 	return v.User == nil || v.auth.Authorize(*v.User, r, action) == nil
 }
 
-// The rights of a user to a resource, as the console shows them.
+// Access levels, as the console displays them.
 const (
 	ReadWrite = "rw"
 	ReadOnly  = "r"
 )
 
-// Rights returns the rights of a user who may read r.
+// Rights returns ReadWrite or ReadOnly for a resource that the user is known to be able to read.
 func (v Viewer) Rights(r Resource) string {
 	if v.Allows(r, Write) {
 		return ReadWrite
@@ -31,8 +31,8 @@ func (v Viewer) Rights(r Resource) string {
 	return ReadOnly
 }
 
-// Knows reports whether the user may know that a namespace exists: if they may do
-// something in it. The public one is no secret, and a console needs one to begin with.
+// Knows reports whether the user may learn that a namespace exists, which requires some permission
+// in it. The public namespace is always visible, because the console needs a namespace to start in.
 func (v Viewer) Knows(namespace string) bool {
 	return namespace == "" || v.User == nil || v.auth.Reach(*v.User, namespace) != (Reach{})
 }

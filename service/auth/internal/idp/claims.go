@@ -147,8 +147,8 @@ func (all sources) unverified(name string) bool {
 	})
 }
 
-// withheld returns the source which says that a claim exists but was left out, or "". Entra ID does
-// this when a user has too many groups. The URL in _claim_sources is never requested.
+// withheld returns the name of the source that marks a claim as omitted, or "". Entra ID does this
+// when a user has too many groups. The URL in _claim_sources is never requested.
 func (all sources) withheld(name string) string {
 	for _, s := range all {
 		if s.claims.object("_claim_names")[name] != nil || name == groupsClaim && s.claims.is("hasgroups", true) {

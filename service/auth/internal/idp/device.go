@@ -18,18 +18,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The server relays the device flow (RFC 8628) call by call, so a command line needs neither the
-// secret nor a client of its own, and no node keeps anything. The library cannot do that: it
-// begins without the client's secret, and polls until the end.
+// The server relays each request of the device flow (RFC 8628), so the command line needs neither
+// the client secret nor its own client, and nodes store no state. The oauth2 package does not
+// support this: it starts the flow without the client secret, and polls until the flow ends.
 
-// Device is what a command line tells its user.
+// Device holds the login instructions that the command line shows to the user.
 type Device struct {
-	URL      string // where they log in, with the code in it if the provider offers that
+	URL      string // the verification URL, including the code if the provider supports that
 	UserCode string
 	Interval time.Duration // between polls
 }
 
-// The answers to a poll that comes before the login.
+// Errors that PollDevice returns while the user has not yet logged in.
 var (
 	ErrPending  = errors.New("authorization_pending")
 	ErrSlowDown = errors.New("slow_down")
@@ -37,7 +37,7 @@ var (
 
 var errNoDevices = service.Errorf(service.BadParam, "the identity provider does not support the device authorization flow; log in to the console and create a token instead")
 
-// BeginDevice begins the login of a command line.
+// BeginDevice starts a device authorization flow.
 func (p *Provider) BeginDevice(ctx context.Context) (_ Device, a Attempt, _ error) {
 	d, err := p.within(ctx, p.o.KeysKept)
 	if err != nil {
@@ -47,7 +47,7 @@ func (p *Provider) BeginDevice(ctx context.Context) (_ Device, a Attempt, _ erro
 		return Device{}, a, errNoDevices
 	}
 	var begun oauth2.DeviceAuthResponse
-	a.Verifier = oauth2.GenerateVerifier() // Keycloak demands PKCE here too, if it does of browsers
+	a.Verifier = oauth2.GenerateVerifier() // Keycloak requires PKCE here too if it requires it for browsers
 	err = p.post(ctx, d.Device, p.deviceAuthStyles(d), &begun, url.Values{
 		"scope":          {strings.Join(p.client(d, "").Scopes, " ")},
 		"code_challenge": {oauth2.S256ChallengeFromVerifier(a.Verifier)}, "code_challenge_method": {"S256"},
@@ -64,7 +64,7 @@ func (p *Provider) BeginDevice(ctx context.Context) (_ Device, a Attempt, _ erro
 	return Device{URL: cmp.Or(begun.VerificationURIComplete, begun.VerificationURI), UserCode: begun.UserCode, Interval: time.Duration(interval) * time.Second}, a, nil
 }
 
-// PollDevice asks once who has logged in.
+// PollDevice polls the token endpoint once, and returns the person if the login is complete.
 func (p *Provider) PollDevice(ctx context.Context, a *Attempt) (Person, error) {
 	if time.Now().Unix() > a.Expires {
 		return Person{}, ErrLapsed

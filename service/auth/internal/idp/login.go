@@ -19,18 +19,19 @@ import (
 )
 
 const (
-	// noncePrefix marks the ID tokens of logins at the console.
+	// noncePrefix marks the ID tokens of console logins.
 	noncePrefix = "pharos-"
-	// loginTime is how long somebody may take at the provider.
+	// loginTimeout is how long a user may take to log in at the provider.
 	loginTime = 15 * time.Minute
 )
 
-// Attempt is a login that has begun. Whoever logs in keeps it, so that any node can finish it.
+// Attempt is the state of a login in progress. The client stores it, so that any node can finish
+// the login.
 type Attempt struct {
-	State    string `json:"s"` // of a browser; the device code of a command line
+	State    string `json:"s"` // the OAuth state parameter, or the device code
 	Verifier string `json:"v"`
 	Callback string `json:"c,omitempty"`
-	Expires  int64  `json:"e"` // unix seconds
+	Expires  int64  `json:"e"` // Unix seconds
 }
 
 func (p *Provider) client(d *published, callback string) *oauth2.Config {
@@ -48,7 +49,8 @@ func (p *Provider) client(d *published, callback string) *oauth2.Config {
 	}
 }
 
-// Begin returns where a browser logs in. The provider sends it on to callback.
+// Begin starts a browser login and returns the authorization URL. The provider then redirects to
+// callback.
 func (p *Provider) Begin(ctx context.Context, callback string) (at string, a Attempt, _ error) {
 	d, err := p.within(ctx, pause)
 	if err != nil {
@@ -61,17 +63,18 @@ func (p *Provider) Begin(ctx context.Context, callback string) (at string, a Att
 	return p.client(d, callback).AuthCodeURL(a.State, oauth2.S256ChallengeOption(a.Verifier), oidc.Nonce(a.nonce())), a, nil
 }
 
-// nonce is a hash of the verifier, as only the browser of the attempt has that.
+// nonce derives the nonce from the PKCE verifier, which only this attempt's browser holds.
 func (a *Attempt) nonce() string {
 	return noncePrefix + oauth2.S256ChallengeFromVerifier(a.Verifier+a.State)
 }
 
-// Answers reports whether the attempt still runs, and a callback with a state belongs to it.
+// Answers reports whether the attempt has not expired and matches the state parameter of a
+// callback.
 func (a *Attempt) Answers(state string) bool {
 	return time.Now().Unix() <= a.Expires && subtle.ConstantTimeCompare([]byte(state), []byte(a.State)) == 1
 }
 
-// Finish exchanges the code of a callback, and returns who has logged in, with their ID token.
+// Finish exchanges an authorization code, and returns the person and the ID token.
 func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Person, idToken string, _ error) {
 	if !p.logins.allows() {
 		return Person{}, "", errBusy
@@ -81,7 +84,7 @@ func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Perso
 		return Person{}, "", err
 	}
 	t, err := p.client(d, a.Callback).Exchange(oidc.ClientContext(ctx, p.o.HTTP), code, oauth2.VerifierOption(a.Verifier))
-	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // whose text may have all of the answer
+	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its message may include the whole response
 		return Person{}, "", p.failed(e.Response.StatusCode, e.ErrorCode, e.ErrorDescription)
 	}
 	if err != nil {
@@ -89,13 +92,13 @@ func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Perso
 	}
 	idToken, _ = t.Extra("id_token").(string)
 	who, err := p.loggedIn(ctx, idToken, t.AccessToken, a.nonce())
-	if p.o.NoNonce { // without our nonce it would pass as the token of a call, and a logout has it in a URL
+	if p.o.NoNonce { // without the nonce it would pass as a bearer token, and logout URLs expose it
 		idToken = ""
 	}
 	return who, idToken, err
 }
 
-// failed returns the error for an answer of the provider that is no success.
+// responseError returns the error for an unsuccessful response from the provider.
 func (p *Provider) failed(status int, code, description string) error {
 	if code == "" || status >= http.StatusInternalServerError {
 		return p.down(fmt.Errorf("login request returned HTTP status %d", status))
@@ -103,7 +106,8 @@ func (p *Provider) failed(status int, code, description string) error {
 	return p.Declined(code, description)
 }
 
-// loggedIn returns whom the tokens of a login are about. nonce is "" if none was sent.
+// personFromLogin verifies the tokens of a login and returns their subject. nonce is empty if the
+// login sent no nonce.
 func (p *Provider) loggedIn(ctx context.Context, idToken, accessToken, nonce string) (Person, error) {
 	id, err := p.verify(ctx, idToken, func(c claims) bool { return slices.Contains(c.list("aud"), p.o.ClientID) }, p.refuse)
 	if got := id.text("nonce"); err == nil && nonce != "" && got != nonce && (got != "" || !p.o.NoNonce) {
@@ -115,8 +119,8 @@ func (p *Provider) loggedIn(ctx context.Context, idToken, accessToken, nonce str
 	if err != nil {
 		return Person{}, err
 	}
-	// Keycloak has the roles only in the access token, where Nacos reads them. That of other
-	// providers is opaque, which is no fault.
+	// Keycloak puts roles only in the access token, where Nacos also reads them. Other providers
+	// use opaque access tokens, so a failure is not an error.
 	all := sources{{fromIDToken, id}}
 	access, err := p.verify(ctx, accessToken, p.ours, func(string, string) error { return errRefused })
 	if err == nil && accessSubject(access) == id.text("sub") {
@@ -126,8 +130,8 @@ func (p *Provider) loggedIn(ctx context.Context, idToken, accessToken, nonce str
 	return p.AddUserInfo(ctx, &who, accessToken), nil
 }
 
-// Logout returns where a browser ends its session at the provider, "" if there is no such place.
-// idToken may be "". The provider sends it on to back.
+// Logout returns the provider's logout URL, or "" if it has no logout endpoint. idToken may be
+// empty. The provider then redirects to back.
 func (p *Provider) Logout(ctx context.Context, idToken, back string) (string, error) {
 	d, err := p.within(ctx, pause)
 	if err != nil || d.Logout == "" {

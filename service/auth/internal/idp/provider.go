@@ -1,5 +1,6 @@
-// Package idp speaks OpenID Connect to one identity provider: it follows its keys, checks its
-// tokens, and takes people through its logins. It knows nothing of users and roles.
+// Package idp is an OpenID Connect client for one identity provider. It refreshes the provider's
+// signing keys, verifies its tokens, and runs the browser and device login flows. Package auth maps
+// the resulting [Person] to a user and roles.
 package idp
 
 import (
@@ -23,7 +24,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Options name the provider, this server as its client, and the claims that matter.
+// Options configures the provider, this server's client credentials, and the claims to read.
 type Options struct {
 	Issuer       string
 	ClientID     string
@@ -32,39 +33,41 @@ type Options struct {
 	NameClaim    string
 	RolesClaim   string
 	AdminRole    string
-	AnyAudience  bool          // the token of a call may be meant for somebody else
-	NoNonce      bool          // an ID token may lack the nonce
-	KeysKept     time.Duration // how often the keys are read without a cause
-	HTTP         *http.Client  // with a timeout
+	AnyAudience  bool          // accept bearer tokens for any audience
+	NoNonce      bool          // accept an ID token without a nonce
+	KeysKept     time.Duration // interval between routine key refreshes
+	HTTP         *http.Client  // must have a timeout
 }
 
 const (
-	// pause is the least time between two readings of the keys, whatever callers send.
+	// minRefreshInterval is the minimum time between two key fetches, regardless of the tokens that
+	// callers send.
 	pause = time.Second
-	// retry is when a reading that has failed is repeated.
+	// retryDelay is the wait after a failed fetch.
 	retry = 15 * time.Second
-	// maxAnswer limits an answer of the provider, in bytes.
+	// maxResponseBytes limits a response from the provider.
 	maxAnswer = 1 << 20
-	// maxKeys limits its signing keys: a token without a key id is tried with each.
+	// maxKeys limits the signing keys, because a token without a key ID is tried against every key.
 	maxKeys = 100
 )
 
-// Provider is an identity provider. Only Run reads its documents, so callers share each reading.
+// Provider is a client for an identity provider. Only Run fetches the discovery document and the
+// keys, so concurrent callers share each fetch.
 type Provider struct {
 	o   Options
 	log *slog.Logger
 
-	known      atomic.Pointer[published] // nil until the provider has answered once
+	known      atomic.Pointer[published] // nil until the first successful fetch
 	generation atomic.Uint64             // see Generation
-	next       atomic.Pointer[reading]   // the one that has not begun yet
+	next       atomic.Pointer[reading]   // the next fetch, which has not started yet
 	wanted     service.Signal
 
 	logins, devices throttle
 	userInfos       throttle // UserInfo requests for bearer tokens
-	reported        sync.Map // reason → *atomic.Int64: unix ns when it was last logged
+	reported        sync.Map // reason → *atomic.Int64: when it was last logged, in Unix nanoseconds
 }
 
-// published is what the provider says of itself.
+// discovery is the provider's discovery document, with its signing keys.
 type published struct {
 	Issuer    string   `json:"issuer"`
 	Authorize string   `json:"authorization_endpoint"`
@@ -84,7 +87,7 @@ type reading struct {
 	err  error // set before done is closed
 }
 
-// New returns the provider. It does not connect.
+// New returns a Provider. It sends no request until Run is called.
 func New(o Options, log *slog.Logger) *Provider {
 	client := *o.HTTP
 	client.Transport, o.HTTP = bounded{client.Transport}, &client
@@ -94,7 +97,7 @@ func New(o Options, log *slog.Logger) *Provider {
 	return p
 }
 
-// bounded limits the answers of a transport.
+// limitedTransport limits response bodies to maxResponseBytes.
 type bounded struct{ http.RoundTripper }
 
 func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -105,12 +108,12 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// Generation changes when the provider withdraws a key: what was verified before has to be
-// verified again. It is never 0.
+// Generation returns a nonzero number that changes when the provider removes a signing key. Tokens
+// verified under an earlier generation must be verified again.
 func (p *Provider) Generation() uint64 { return p.generation.Load() }
 
-// Run keeps the endpoints and keys fresh until ctx ends. The last ones stay in use while the
-// provider is down.
+// Run refreshes the endpoints and keys until ctx is canceled. While the provider is down, the last
+// known values stay in use.
 func (p *Provider) Run(ctx context.Context) error {
 	for {
 		r, due := p.next.Swap(&reading{done: make(chan struct{})}), p.o.KeysKept
@@ -132,7 +135,8 @@ func (p *Provider) Run(ctx context.Context) error {
 	}
 }
 
-// refresh waits for a reading that begins after the call.
+// refresh requests a fetch and waits for it. The fetch starts after the call, so its result is
+// current.
 func (p *Provider) refresh(ctx context.Context) (*published, error) {
 	r := p.next.Load()
 	p.wanted.Notify()
@@ -147,8 +151,8 @@ func (p *Provider) refresh(ctx context.Context) (*published, error) {
 	return nil, errDown
 }
 
-// within returns what the provider has said no longer ago than age. Before a browser is sent
-// there, that shows whether it would get an answer.
+// discoveryWithin returns a discovery document that is newer than age, fetching it if necessary.
+// Before a redirect, a short age also confirms that the provider is reachable.
 func (p *Provider) within(ctx context.Context, age time.Duration) (*published, error) {
 	if known := p.known.Load(); known != nil && time.Since(known.at) < age {
 		return known, nil
@@ -157,7 +161,8 @@ func (p *Provider) within(ctx context.Context, age time.Duration) (*published, e
 }
 
 func (p *Provider) read(ctx context.Context) error {
-	// Nacos takes the issuer with and without a slash at its end, so check compares it.
+	// Nacos accepts the issuer with or without a trailing slash, so discovery.check compares it
+	// instead of the library.
 	found, err := oidc.NewProvider(oidc.InsecureIssuerURLContext(oidc.ClientContext(ctx, p.o.HTTP), p.o.Issuer), p.o.Issuer)
 	if err != nil {
 		return err
@@ -199,14 +204,14 @@ func secureEndpoint(endpoint, issuer string) bool {
 }
 
 func (d *published) has(key *jose.JSONWebKey) bool {
-	want, _ := key.Thumbprint(crypto.SHA256) // of a valid key
+	want, _ := key.Thumbprint(crypto.SHA256) // cannot fail for a valid key
 	return slices.ContainsFunc(d.keys, func(k jose.JSONWebKey) bool {
 		got, _ := k.Thumbprint(crypto.SHA256)
 		return slices.Equal(got, want)
 	})
 }
 
-// readKeys returns the public keys for signatures. One of an unknown kind does not spoil the others.
+// fetchKeys returns the provider's public signing keys. It skips keys of unknown types.
 func (p *Provider) readKeys(ctx context.Context, at string) (keys []jose.JSONWebKey, _ error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, at, http.NoBody)
 	if err != nil {

@@ -9,26 +9,29 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The failures of a login. The console has a text for each key.
+// Login errors. The console has a translated message for each key.
 var (
 	errDown = service.Errorf(service.Unavailable, "the identity provider is unavailable; try again later or log in with a local password").Keyed("sso_down")
 	errBusy = service.Errorf(service.TooMany, "too many concurrent logins; try again in a moment").Keyed("sso_busy")
-	// errRefused is for what only the operator can mend.
+	// errMisconfigured is for failures that only the operator can fix.
 	errRefused = service.Errorf(service.Unauthorized, "single sign-on failed, probably because it is misconfigured; see the server log for details").Keyed("sso_refused")
 	errDenied  = service.Errorf(service.Unauthorized, "the login was denied at the identity provider").Keyed("sso_denied")
 
-	// ErrLapsed is for a login that has taken too long, was used before, or was begun elsewhere.
+	// ErrLapsed is returned for a login attempt that has expired, was already used, or was started
+	// elsewhere.
 	ErrLapsed = service.Errorf(service.Unauthorized, "this login attempt has expired or is no longer valid; log in again").Keyed("sso_lapsed")
 )
 
 const (
-	// reportEvery is how often each reason is logged: callers decide how often it occurs.
+	// logInterval rate-limits the log messages for each reason, because callers can trigger them at
+	// will.
 	reportEvery = time.Minute
-	// maxDetail limits what the log has of a stranger's text, in bytes.
+	// maxDetailBytes limits untrusted text in a log message.
 	maxDetail = 300
 )
 
-// due reports whether a reason is to be logged now. There are only a few reasons.
+// tryLog reports whether reason may be logged now, and if so starts a new logInterval. Reasons are
+// never evicted, so they must come from a small fixed set.
 func (p *Provider) due(reason string) bool {
 	v, _ := p.reported.LoadOrStore(reason, new(atomic.Int64))
 	last, now := v.(*atomic.Int64), time.Now().UnixNano()
@@ -48,7 +51,8 @@ func (p *Provider) down(err error) error {
 	return errDown
 }
 
-// refuse logs why a token is refused. Its texts begin as those of Nacos, which clients know.
+// rejectToken logs why a token is rejected and returns the error. The messages start like those of
+// Nacos, which clients recognize.
 func (p *Provider) refuse(reason, detail string) error {
 	if p.due(reason) {
 		p.log.Warn("rejected single sign-on token", "reason", reason, "detail", short(detail))
@@ -59,7 +63,7 @@ func (p *Provider) refuse(reason, detail string) error {
 	return service.Errorf(service.Unauthorized, "token invalid! wrong %s", reason)
 }
 
-// Declined returns the error for an error code of OAuth that the provider has answered.
+// Declined converts an OAuth error code from the provider to a login error.
 func (p *Provider) Declined(code, description string) error {
 	switch code {
 	case "access_denied":
@@ -78,7 +82,8 @@ func (p *Provider) Declined(code, description string) error {
 	return errRefused
 }
 
-// perSecond limits the calls of each kind that strangers can make this node send to the provider.
+// maxRequestsPerSecond limits each kind of provider request that unauthenticated callers can
+// trigger on this node.
 const perSecond = 50
 
 type throttle struct {

@@ -15,29 +15,30 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// maxToken limits a token, in bytes.
+// maxTokenBytes limits the size of a provider token.
 const maxToken = 32 << 10
 
-// algorithms are those with public keys: with any other, whoever can check a token can make one.
+// algorithms lists the accepted signature algorithms. All are asymmetric, because anyone who can
+// verify a symmetric signature can also forge one.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 }
 
-// Bearer returns whom the token of a call is about.
+// Bearer verifies a bearer token and returns its subject.
 func (p *Provider) Bearer(ctx context.Context, token string) (Person, error) {
 	c, err := p.verify(ctx, token, func(c claims) bool { return p.o.AnyAudience || p.ours(c) }, p.refuse)
 	if err != nil {
 		return Person{}, err
 	}
-	if strings.HasPrefix(c.text("nonce"), noncePrefix) { // a logout has it in a URL
+	if strings.HasPrefix(c.text("nonce"), noncePrefix) { // logout URLs expose such tokens
 		return Person{}, p.refuse("use", "the ID token of a console login cannot be used as a bearer token")
 	}
 	return p.person(sources{{fromAccessToken, c}}), nil
 }
 
-// ours reports whether a token is for this server, or was issued to its client.
+// isForThisClient reports whether this server's client is a token's audience or authorized party.
 func (p *Provider) ours(c claims) bool {
 	return slices.Contains(c.list("aud"), p.o.ClientID) || cmp.Or(c.text("azp"), c.text("client_id"), c.text("cid")) == p.o.ClientID
 }
@@ -65,13 +66,13 @@ func otherType(head *jose.Header, c claims) string {
 	return ""
 }
 
-// verify returns the claims of a valid token. What can be refused without a key is refused first,
-// so that it neither costs a signature nor has the keys read.
+// verify returns the claims of a valid token. Checks that need no key come first, so that a token
+// that fails them causes neither a signature check nor a key fetch.
 func (p *Provider) verify(ctx context.Context, token string, meant func(claims) bool, refuse func(reason, detail string) error) (claims, error) {
 	if len(token) > maxToken {
 		return nil, refuse("form", fmt.Sprintf("the token is larger than %d bytes", maxToken))
 	}
-	if strings.ContainsAny(token, "\r\n") { // Base64 ignores them, so one token could fill the cache with its spellings
+	if strings.ContainsAny(token, "\r\n") { // Base64 ignores line breaks, so variants of one token could flood the cache
 		return nil, refuse("form", "the token contains a line break")
 	}
 	jws, err := jose.ParseSignedCompact(token, algorithms)
@@ -100,7 +101,7 @@ func (p *Provider) verify(ctx context.Context, token string, meant func(claims) 
 		_, err := oidc.NewVerifier(c.text("iss"), &oidc.StaticKeySet{PublicKeys: known.keysFor(head)}, config).Verify(ctx, token)
 		return err
 	}
-	if err = signed(); err != nil { // the provider may have a new key, even under an old id
+	if err = signed(); err != nil { // the provider may have a new key, even under an old key ID
 		if known, err = p.refresh(ctx); err != nil {
 			return nil, err
 		}

@@ -1,0 +1,44 @@
+// Package auth authenticates callers and authorizes their requests.
+//
+// # Model
+//
+// Users, roles and permissions are stored in the Nacos tables. A role has permissions, each of which
+// allows actions on the resources that match a pattern (see [Resource]). Named tokens and external
+// (LDAP and single sign-on) users are stored as records. An external user inherits the roles of its
+// groups.
+//
+// A caller presents a password, a Nacos-compatible access token ([Signer]), a [NamedToken], a token
+// from the identity provider, or a [ConsoleSession]. Each resolves to a name, which
+// [Service.Authorize] evaluates against an in-memory snapshot of the tables and records.
+//
+// # Invariants
+//
+//   - A snapshot is immutable, and authorization performs no I/O. If the database is down, the last
+//     snapshot stays in use.
+//   - A change made on this node applies to the next request. The tables are also reloaded after
+//     [Service.Stale] and every 15 seconds. A caller that was denied can use [Service.Fresh] to catch
+//     up with other nodes.
+//   - Access tokens are not stored. Revoking them stores a cutoff time for the user, which is checked
+//     on every use, even if the token is cached.
+//   - A named token never has more permissions than its creator currently has.
+//   - A new local user does not inherit the login tokens or named tokens of a deleted user.
+//
+// # Locks
+//
+// Readers load the snapshot atomically, and take snapshotStore.mu only to rebuild it after a record
+// changed. The lock order is Service.roleRemovalMu, tableLoader.mu, snapshotStore.mu. Of these, only
+// roleRemovalMu is held during database access. adminClients.mu is also acquired before
+// snapshotStore.mu. No other lock is acquired under loginThrottle.mu or sessionTracker.mu.
+//
+// # Files
+//
+// Start with service.go, snapshot.go, rbac_rule.go and login.go. The file name prefixes are:
+//
+//   - snapshot: the in-memory view, and how it is loaded
+//   - login: password checks and throttling
+//   - token: access tokens, signing secrets and named tokens
+//   - session: console sessions
+//   - rbac: permissions, namespace owners and teams
+//   - user: managing users and roles, and the records of external users
+//   - ldap, oidc: external authentication; internal/idp implements the OpenID Connect protocol
+package auth
