@@ -33,15 +33,15 @@ func TestTokenVectors(t *testing.T) {
 			t.Errorf("%s: %s, %v, want %s", secret, got, err, want)
 		}
 		tok, err := s.Verify(want)
-		if err != nil || tok.User != "nacos" || !tok.Expires.Equal(expiry) || !tok.live(expiry) || tok.live(expiry.Add(time.Second)) {
+		if err != nil || tok.User != "nacos" || !tok.Expires.Equal(expiry) || !tok.isValidAt(expiry) || tok.isValidAt(expiry.Add(time.Second)) {
 			t.Errorf("%s: %+v, %v", secret, tok, err)
 		}
 	}
 }
 
-func TestTokensRefused(t *testing.T) {
+func TestInvalidTokensAreRejected(t *testing.T) {
 	t.Parallel()
-	s := signer(t)
+	s := newTestSigner(t)
 	good, err := s.Sign("nacos", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestTokensRefused(t *testing.T) {
 	}
 }
 
-func signer(tb testing.TB) *Signer {
+func newTestSigner(tb testing.TB) *Signer {
 	tb.Helper()
 	s, err := NewSigner("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", 5*time.Hour)
 	if err != nil {
@@ -126,7 +126,7 @@ func TestRules(t *testing.T) {
 }
 
 func FuzzVerify(f *testing.F) {
-	s := signer(f)
+	s := newTestSigner(f)
 	good, err := s.Sign("nacos", time.Now())
 	if err != nil {
 		f.Fatal(err)
@@ -140,14 +140,14 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-func open(tb testing.TB) (*Service, *persistence.DB) {
+func openService(tb testing.TB) (*Service, *persistence.DB) {
 	tb.Helper()
 	db, err := persistence.Open(filepath.Join(tb.TempDir(), "auth.db"))
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = db.Close() })
-	s, err := New(tb.Context(), Options{Store: db, Write: db.Apply, Signer: signer(tb), Log: slog.New(slog.DiscardHandler)})
+	s, err := New(tb.Context(), Options{Store: db, Write: db.Apply, Signer: newTestSigner(tb), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -156,9 +156,9 @@ func open(tb testing.TB) (*Service, *persistence.DB) {
 
 // A password change, a logout and a user deletion each revoke tokens, and a login immediately
 // afterward works.
-func TestTokensDie(t *testing.T) {
+func TestTokenRevocation(t *testing.T) {
 	t.Parallel()
-	s, _ := open(t)
+	s, _ := openService(t)
 	ctx := t.Context()
 	if err := s.CreateUser(ctx, "u", "first-password"); err != nil {
 		t.Fatal(err)
@@ -174,10 +174,10 @@ func TestTokensDie(t *testing.T) {
 		}
 		return l.Token
 	}
-	dead := func(token, why string) {
+	dead := func(token, cause string) {
 		t.Helper()
 		if _, err := s.Token(token); service.CodeOf(err) != service.Unauthorized {
-			t.Errorf("after %s the token is still good: %v", why, err)
+			t.Errorf("after %s the token is still good: %v", cause, err)
 		}
 	}
 	one := login("first-password")
@@ -206,12 +206,12 @@ func TestTokensDie(t *testing.T) {
 
 func TestFirstAdmin(t *testing.T) {
 	t.Parallel()
-	s, _ := open(t)
+	s, _ := openService(t)
 	if s.HasAdmin() {
 		t.Fatal("a fresh database has an administrator")
 	}
 	p, err := s.CreateAdmin(t.Context(), "")
-	if err != nil || len(p) != generatedLength {
+	if err != nil || len(p) != generatedPasswordLength {
 		t.Fatalf("%q, %v", p, err)
 	}
 	if _, err := s.CreateAdmin(t.Context(), "another"); !errors.Is(err, ErrAdminExists) {
@@ -252,7 +252,7 @@ func TestSecretFile(t *testing.T) {
 }
 
 func BenchmarkAuthorize(b *testing.B) {
-	s, _ := open(b)
+	s, _ := openService(b)
 	ctx := b.Context()
 	for _, err := range []error{
 		s.CreateUser(ctx, "u", "password"), s.AddRole(ctx, "r", "u"), s.AddPermission(ctx, "r", "other:*:*", "rw"), s.AddPermission(ctx, "r", "dev:*:naming/*", "rw"),
@@ -280,9 +280,9 @@ func BenchmarkAuthorize(b *testing.B) {
 
 // A wrong password takes equally long for existing and unknown users, because both cost one bcrypt
 // hash of the same strength. No processor computes that hash within minDuration.
-func TestUsersLookLikeNonUsers(t *testing.T) {
+func TestLoginTimingHidesUnknownUsers(t *testing.T) {
 	t.Parallel()
-	s, db := open(t)
+	s, db := openService(t)
 	ctx := t.Context()
 	if err := s.CreateUser(ctx, "u", "password-of-u"); err != nil {
 		t.Fatal(err)
@@ -293,23 +293,23 @@ func TestUsersLookLikeNonUsers(t *testing.T) {
 	if err := s.Reload(ctx); err != nil {
 		t.Fatal(err)
 	}
-	for _, hash := range []string{s.hashOf("u"), nobodysHash} {
+	for _, hash := range []string{s.hashOf("u"), dummyHash} {
 		if cost, err := bcrypt.Cost([]byte(hash)); cost != bcryptCost {
 			t.Errorf("%s has the cost %d: %v", hash, cost, err)
 		}
 	}
-	const least = 10 * time.Millisecond
+	const minDuration = 10 * time.Millisecond
 	for _, user := range []string{"u", "nobody", "foreign"} {
 		start := time.Now()
 		_, err := s.Login(ctx, user, "wrong", "192.0.2.1")
 		if service.CodeOf(err) != service.Unauthorized || err.Error() != msgUnknown {
 			t.Errorf("%s: %v", user, err)
 		}
-		if took := time.Since(start); took < least {
+		if took := time.Since(start); took < minDuration {
 			t.Errorf("%s is refused after %v, so without a hash", user, took)
 		}
 	}
-	if _, err := s.Login(ctx, "u", strings.Repeat("x", maxPassword)+"y", ""); service.CodeOf(err) != service.Unauthorized {
+	if _, err := s.Login(ctx, "u", strings.Repeat("x", maxPasswordBytes)+"y", ""); service.CodeOf(err) != service.Unauthorized {
 		t.Errorf("a very long password: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
 
 // setGeneration assigns the generation of d. The tables are reloaded periodically, so the
 // generation advances only if the permissions differ from previous, which may be nil.
-func (d *directory) setGeneration(previous *directory) {
+func (d *snapshot) setGeneration(previous *snapshot) {
 	d.fingerprint, d.generation = 0, 0
 	add := func(fact ...string) {
 		var key [4]string
@@ -60,7 +60,7 @@ func (s *Service) WatchPermissions(ctx context.Context, changed func()) error {
 			return nil
 		case <-tick.C:
 		}
-		if now := s.dir.Load().generation; now != seen {
+		if now := s.snapshots.Load().generation; now != seen {
 			seen = now
 			changed()
 		}
@@ -72,11 +72,11 @@ func (v Viewer) Generation() uint64 {
 	if v.User == nil {
 		return 0
 	}
-	return v.auth.dir.Load().generation
+	return v.auth.snapshots.Load().generation
 }
 
 // Exists reports whether name is a user who can log in, or a named token.
 func (s *Service) Exists(name string) bool {
-	d := s.dir.Load()
-	return d.derived[name] != nil || s.exists(d, name)
+	d := s.snapshots.Load()
+	return d.derived[name] != nil || s.canLogIn(d, name)
 }

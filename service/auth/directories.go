@@ -13,36 +13,36 @@ import (
 // snapshotStore holds the current snapshot, which combines the Nacos auth tables with the in-memory
 // records of named tokens and external users. A record change only increments a counter, and the
 // next reader rebuilds the snapshot. A revocation therefore takes effect as soon as it is applied.
-type directories struct {
-	named     *doctable.Table[namedToken] // nil without record storage
-	outsiders *doctable.Table[outsider]   // nil without record storage
-	issuer    string                      // the identity provider's URL; empty if there is no provider
+type snapshotStore struct {
+	namedTokens   *doctable.Table[tokenRecord]  // nil without record storage
+	externalUsers *doctable.Table[externalUser] // nil without record storage
+	issuer        string                        // the identity provider's URL; empty if there is no provider
 
 	changes atomic.Uint64 // counts record changes
-	present atomic.Pointer[directory]
-	making  sync.Mutex // serializes writes to current
+	current atomic.Pointer[snapshot]
+	mu      sync.Mutex // serializes writes to current
 }
 
 var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage")
 
-func (x *directories) open(ctx context.Context, store doctable.Store) (err error) {
+func (x *snapshotStore) open(ctx context.Context, store doctable.Store) (err error) {
 	if store.DB == nil {
 		return nil
 	}
 	tokens := doctable.Kind{Name: "token", Plural: "tokens", Total: maxTokens, Secret: true, Resource: "console/users"}
-	x.named, err = doctable.Open(ctx, store, tokens, doctable.Hooks[namedToken]{Changed: x.tokenChanged})
+	x.namedTokens, err = doctable.Open(ctx, store, tokens, doctable.Hooks[tokenRecord]{Changed: x.tokenChanged})
 	if err != nil {
 		return err
 	}
-	people := doctable.Kind{Name: "identity", Plural: "LDAP and single sign-on users", Total: maxOutsiders, Resource: "console/users"}
-	x.outsiders, err = doctable.Open(ctx, store, people, doctable.Hooks[outsider]{Changed: x.outsiderChanged})
+	people := doctable.Kind{Name: "identity", Plural: "LDAP and single sign-on users", Total: maxExternalUsers, Resource: "console/users"}
+	x.externalUsers, err = doctable.Open(ctx, store, people, doctable.Hooks[externalUser]{Changed: x.externalUserChanged})
 	return err
 }
 
 // tokenChanged invalidates the snapshot, unless a known token still has the same scope. Such a
 // change updates only its last-used time.
-func (x *directories) tokenChanged(_ doctable.Key, t *namedToken) {
-	if d := x.present.Load(); t == nil || d == nil || !d.hasToken(t) {
+func (x *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
+	if d := x.current.Load(); t == nil || d == nil || !d.hasToken(t) {
 		x.changes.Add(1)
 	}
 }
@@ -50,42 +50,42 @@ func (x *directories) tokenChanged(_ doctable.Key, t *namedToken) {
 // externalUserChanged invalidates the snapshot, unless the snapshot is up to date and already
 // grants the same permissions. During a rebuild it always invalidates, because the rebuild may have
 // read an older record.
-func (x *directories) outsiderChanged(k doctable.Key, o *outsider) {
-	if d := x.present.Load(); o == nil || d == nil || d.records != x.changes.Load() || !d.shows(k.Name, o) {
+func (x *snapshotStore) externalUserChanged(k doctable.Key, o *externalUser) {
+	if d := x.current.Load(); o == nil || d == nil || d.recordVersion != x.changes.Load() || !d.reflectsRecord(k.Name, o) {
 		x.changes.Add(1)
 	}
 }
 
 // Load returns the current snapshot, first rebuilding it if a record has changed.
-func (x *directories) Load() *directory {
-	if d := x.present.Load(); d.records == x.changes.Load() {
+func (x *snapshotStore) Load() *snapshot {
+	if d := x.current.Load(); d.recordVersion == x.changes.Load() {
 		return d
 	}
-	x.making.Lock()
-	defer x.making.Unlock()
-	if d := x.present.Load(); d.records != x.changes.Load() {
-		x.make(*d)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if d := x.current.Load(); d.recordVersion != x.changes.Load() {
+		x.rebuild(*d)
 	}
-	return x.present.Load()
+	return x.current.Load()
 }
 
 // Store installs newly read table data.
-func (x *directories) Store(tables *directory) {
-	x.making.Lock()
-	defer x.making.Unlock()
-	x.make(*tables)
+func (x *snapshotStore) Store(tables *snapshot) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.rebuild(*tables)
 }
 
 // rebuild adds the current records to the table data in d, and installs the result. The caller
 // holds x.mu.
-func (x *directories) make(d directory) {
-	d.records, d.derived, d.tokens = x.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*pass{}
-	if x.named != nil {
-		x.addOutsiders(&d)
-		for k, r := range x.named.Records {
-			d.addToken(k.Name, r.Value, x.present.Load())
+func (x *snapshotStore) rebuild(d snapshot) {
+	d.recordVersion, d.derived, d.tokens = x.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*activeToken{}
+	if x.namedTokens != nil {
+		x.addExternalUsers(&d)
+		for k, r := range x.namedTokens.Records {
+			d.addToken(k.Name, r.Value, x.current.Load())
 		}
 	}
-	d.setGeneration(x.present.Load())
-	x.present.Store(&d)
+	d.setGeneration(x.current.Load())
+	x.current.Store(&d)
 }

@@ -14,18 +14,18 @@ const AdminRole = "ROLE_ADMIN"
 
 // snapshot is an immutable view of all users, roles, permissions and revocations. Every change
 // creates a new snapshot.
-type directory struct {
-	users  map[string]*account
-	roles  map[string][]rule // includes roles without permissions
-	cutoff map[string]time.Time
-	ended  ended
-	admin  bool // some user has AdminRole
+type snapshot struct {
+	users           map[string]*account
+	roles           map[string][]rule // includes roles without permissions
+	cutoff          map[string]time.Time
+	revokedSessions revokedSessions
+	hasAdmin        bool // some user has AdminRole
 
 	// The following fields are derived from records; see snapshotStore.
-	records uint64                      // the number of record changes included
-	derived map[string]*account         // accounts of named tokens and external users
-	names   map[accountID][]string      // the sorted usernames of each account at the identity provider
-	tokens  map[[sha256.Size]byte]*pass // by SHA-256 of the secret
+	recordVersion uint64                             // the number of record changes included
+	derived       map[string]*account                // accounts of named tokens and external users
+	names         map[accountID][]string             // the sorted usernames of each account at the identity provider
+	tokens        map[[sha256.Size]byte]*activeToken // by SHA-256 of the secret
 
 	fingerprint, generation uint64 // see setGeneration
 }
@@ -36,13 +36,13 @@ type account struct {
 	roles      []string // sorted
 	rules      [][]rule // one list per role, or a token's scope
 	admin      bool
-	from       *outsider // the record of an external user; otherwise nil
-	linked     []string  // all names of an external user
-	maker      *account  // set for a token, whose permissions cannot exceed its creator's
+	external   *externalUser // the record of an external user; otherwise nil
+	linked     []string      // all names of an external user
+	creator    *account      // set for a token, whose permissions cannot exceed its creator's
 }
 
 // account returns the account with the given name, or nil.
-func (d *directory) account(name string) *account {
+func (d *snapshot) account(name string) *account {
 	if u := d.derived[name]; u != nil {
 		return u
 	}
@@ -50,10 +50,10 @@ func (d *directory) account(name string) *account {
 }
 
 // findRule returns the account's first rule that satisfies match, or nil.
-func (u *account) find(fits func(*rule) bool) *rule {
+func (u *account) findRule(match func(*rule) bool) *rule {
 	for _, rules := range u.rules {
 		for i := range rules {
-			if fits(&rules[i]) {
+			if match(&rules[i]) {
 				return &rules[i]
 			}
 		}
@@ -63,11 +63,11 @@ func (u *account) find(fits func(*rule) bool) *rule {
 
 // hasRule reports whether the account is an administrator or has a rule that satisfies match. For a
 // token, the same must hold for its creator. u may be nil.
-func (u *account) has(fits func(*rule) bool) bool {
-	return u != nil && (u.admin || u.find(fits) != nil) && (u.maker == nil || u.maker.has(fits))
+func (u *account) hasRule(match func(*rule) bool) bool {
+	return u != nil && (u.admin || u.findRule(match) != nil) && (u.creator == nil || u.creator.hasRule(match))
 }
 
-func (d *directory) rulesOf(roles []string) [][]rule {
+func (d *snapshot) rulesOf(roles []string) [][]rule {
 	rules := make([][]rule, len(roles))
 	for i, role := range roles {
 		rules[i] = d.roles[role]
@@ -75,14 +75,14 @@ func (d *directory) rulesOf(roles []string) [][]rule {
 	return rules
 }
 
-func newDirectory(users []persistence.User, roles []persistence.Role, perms []persistence.Permission, cuts []persistence.Revocation) *directory {
-	d := &directory{users: map[string]*account{}, roles: map[string][]rule{}, cutoff: map[string]time.Time{}}
+func newSnapshot(users []persistence.User, roles []persistence.Role, perms []persistence.Permission, revocations []persistence.Revocation) *snapshot {
+	d := &snapshot{users: map[string]*account{}, roles: map[string][]rule{}, cutoff: map[string]time.Time{}}
 	for _, u := range users {
 		d.users[u.Name] = &account{name: u.Name, hash: u.Password}
 	}
 	for _, r := range roles {
 		d.roles[r.Role] = nil
-		d.admin = d.admin || r.Role == AdminRole
+		d.hasAdmin = d.hasAdmin || r.Role == AdminRole
 		u := d.users[r.User]
 		if u == nil { // groups and external users have roles but no user row
 			u = &account{name: r.User}
@@ -98,7 +98,7 @@ func newDirectory(users []persistence.User, roles []persistence.Role, perms []pe
 		slices.Sort(u.roles)
 		u.rules = d.rulesOf(u.roles)
 	}
-	for _, c := range cuts {
+	for _, c := range revocations {
 		d.cutoff[c.User] = c.Before
 	}
 	return d
@@ -107,13 +107,13 @@ func newDirectory(users []persistence.User, roles []persistence.Role, perms []pe
 // isRevoked reports whether a token was issued before its user's cutoff or the global cutoff.
 // Tokens have a resolution of one second, so a token from the cutoff second is also revoked. Login
 // avoids issuing such tokens.
-func (d *directory) revoked(t Token) bool {
+func (d *snapshot) isRevoked(t Token) bool {
 	return t.Issued.Unix() <= d.cutoffOf(t.User)
 }
 
 // cutoffOf returns the Unix second up to which the user's tokens are revoked, or a negative number
 // if they were never revoked.
-func (d *directory) cutoffOf(user string) int64 {
+func (d *snapshot) cutoffOf(user string) int64 {
 	at := int64(-1 << 62)
 	for _, k := range []string{user, ""} {
 		if c, ok := d.cutoff[k]; ok {
@@ -124,7 +124,7 @@ func (d *directory) cutoffOf(user string) int64 {
 }
 
 // decide returns the authorization decision for user performing action on r.
-func (d *directory) decide(user string, r Resource, action Action) Decision {
+func (d *snapshot) decide(user string, r Resource, action Action) Decision {
 	return d.account(user).decide(r, action)
 }
 
@@ -138,13 +138,13 @@ func (u *account) decide(r Resource, action Action) Decision {
 		return Decision{Reason: "the user has no role"}
 	case strings.HasPrefix(r.Fixed, consolePrefix):
 		return Decision{Reason: "this operation requires an administrator"}
-	case u.maker != nil && !u.maker.decide(r, action).Allowed:
+	case u.creator != nil && !u.creator.decide(r, action).Allowed:
 		return Decision{Reason: "the token's creator does not have this permission"}
 	}
-	switch p := u.find(func(p *rule) bool { return p.allows(r, action) }); {
+	switch p := u.findRule(func(p *rule) bool { return p.allows(r, action) }); {
 	case p != nil:
 		return Decision{Allowed: true, Reason: "one of the user's roles has a matching permission", Role: p.role, Pattern: p.resource, Action: p.action}
-	case u.maker != nil:
+	case u.creator != nil:
 		return Decision{Reason: "the token's scope does not include this permission"}
 	default:
 		return Decision{Reason: "none of the user's roles has a matching permission"}

@@ -5,9 +5,9 @@ import "strings"
 // Discovers reports whether the user has an explicit Discovery permission to look up some service
 // in the namespace.
 func (s *Service) Discovers(user, namespace string) bool {
-	u := s.dir.Load().account(user)
-	return u != nil && u.find(func(p *rule) bool {
-		return p.discovers && strings.IndexByte(p.action, byte(Read)) >= 0 && p.namespace.Match(namespaceOf(namespace))
+	u := s.snapshots.Load().account(user)
+	return u != nil && u.findRule(func(p *rule) bool {
+		return p.discovers && strings.IndexByte(p.action, byte(Read)) >= 0 && p.namespace.Match(canonicalNamespace(namespace))
 	}) != nil
 }
 
@@ -15,16 +15,16 @@ func (s *Service) Discovers(user, namespace string) bool {
 // [Service.Governing].
 func (s *Service) Registers(user string, r Resource) {
 	r.Kind = Naming
-	if known, _ := s.governing.Load(user); s.governs(user, known) || s.Actions(user, r) == "" {
+	if known, _ := s.registrants.Load(user); s.canManage(user, known) || s.Actions(user, r) == "" {
 		return
 	}
 	// Copy the strings, which could otherwise keep a whole request body in memory.
 	r.Namespace, r.Group, r.Name = strings.Clone(r.Namespace), strings.Clone(r.Group), strings.Clone(r.Name)
-	s.governing.Store(strings.Clone(user), r)
+	s.registrants.Store(strings.Clone(user), r)
 }
 
 // canManage reports whether user still has a permission on known, a value from s.registrants.
-func (s *Service) governs(user string, known any) bool {
+func (s *Service) canManage(user string, known any) bool {
 	r, ok := known.(Resource)
 	return ok && s.Actions(user, r) != ""
 }
@@ -32,8 +32,8 @@ func (s *Service) governs(user string, known any) bool {
 // Governing returns the overprivileged providers: users who have registered an instance on this
 // node since startup, and who may also use the management endpoints of that service.
 func (s *Service) Governing() (users []string) {
-	for key, known := range s.governing.Range {
-		if user, ok := key.(string); ok && s.governs(user, known) {
+	for key, known := range s.registrants.Range {
+		if user, ok := key.(string); ok && s.canManage(user, known) {
 			users = append(users, user)
 		}
 	}

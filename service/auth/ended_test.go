@@ -17,7 +17,7 @@ import (
 
 // openNodes returns n services that share one database. The users have no valid password hash,
 // because session tests do not need the slow bcrypt step.
-func nodes(t *testing.T, n int, users ...string) []*Service {
+func openNodes(t *testing.T, n int, users ...string) []*Service {
 	t.Helper()
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
 	if err != nil {
@@ -31,7 +31,7 @@ func nodes(t *testing.T, n int, users ...string) []*Service {
 	}
 	out := make([]*Service, n)
 	for i := range out {
-		if out[i], err = New(t.Context(), Options{Store: db, Write: db.Apply, Signer: signer(t), Log: slog.New(slog.DiscardHandler)}); err != nil {
+		if out[i], err = New(t.Context(), Options{Store: db, Write: db.Apply, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)}); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = out[i].Close() })
@@ -39,7 +39,7 @@ func nodes(t *testing.T, n int, users ...string) []*Service {
 	return out
 }
 
-func opened(t *testing.T, s *Service, user string) (string, ConsoleSession) {
+func mustOpenSession(t *testing.T, s *Service, user string) (string, ConsoleSession) {
 	t.Helper()
 	text, c, err := s.OpenSession(user)
 	if err != nil {
@@ -50,10 +50,10 @@ func opened(t *testing.T, s *Service, user string) (string, ConsoleSession) {
 
 // Each way of revoking sessions affects exactly the intended sessions, on all nodes that share the
 // database.
-func TestEndedEverywhere(t *testing.T) {
+func TestSessionRevocationReachesAllNodes(t *testing.T) {
 	t.Parallel()
 	type texts struct{ user, mine, other, third, theirs string }
-	all := nodes(t, 2, "wang", "u0", "u1", "u2", "u3", "u4", "u5")
+	all := openNodes(t, 2, "wang", "u0", "u1", "u2", "u3", "u4", "u5")
 	one, two := all[0], all[1]
 	free := 0
 	for name, x := range map[string]struct {
@@ -84,10 +84,10 @@ func TestEndedEverywhere(t *testing.T) {
 			w := texts{user: "u" + strconv.Itoa(free)}
 			free++
 			var mine, other ConsoleSession
-			w.mine, mine = opened(t, one, w.user)
-			w.other, other = opened(t, two, w.user)
-			w.third, _ = opened(t, one, w.user)
-			w.theirs, _ = opened(t, one, "wang")
+			w.mine, mine = mustOpenSession(t, one, w.user)
+			w.other, other = mustOpenSession(t, two, w.user)
+			w.third, _ = mustOpenSession(t, one, w.user)
+			w.theirs, _ = mustOpenSession(t, one, "wang")
 			if err := x.end(one, w, mine, other); err != nil {
 				t.Fatal(err)
 			}
@@ -102,7 +102,7 @@ func TestEndedEverywhere(t *testing.T) {
 						t.Errorf("%s on %s: %v, want it over: %v", which, node, err, over)
 					}
 				}
-				if text, _ := opened(t, s, w.user); text != "" {
+				if text, _ := mustOpenSession(t, s, w.user); text != "" {
 					if _, err := s.Session(text); err != nil {
 						t.Errorf("who logs in behind it, on %s: %v", node, err)
 					}
@@ -115,10 +115,10 @@ func TestEndedEverywhere(t *testing.T) {
 // A renewed session has the same ID, so revoking the original also revokes it.
 func TestRenewSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all := nodes(t, 2, "li")
+		all := openNodes(t, 2, "li")
 		one, two := all[0], all[1]
-		text, c := opened(t, one, "li")
-		valid := one.o.Signer.valid
+		text, c := mustOpenSession(t, one, "li")
+		valid := one.o.Signer.ttl
 		if again, _, err := one.RenewSession(c); err != nil || again != "" {
 			t.Errorf("renewed at once: %q %v", again, err)
 		}
@@ -144,16 +144,16 @@ func TestRenewSession(t *testing.T) {
 }
 
 // A failed revocation returns an error, but a logout still takes effect on the local node.
-func TestEndSessionRefused(t *testing.T) {
+func TestSessionRevocationWriteFailure(t *testing.T) {
 	t.Parallel()
-	one := nodes(t, 1, "li", "wang")[0]
+	one := openNodes(t, 1, "li", "wang")[0]
 	for cause, code := range map[error]service.Code{
 		persistence.ErrUnsupported: service.Unsupported, persistence.ErrTooMany: service.TooMany, persistence.ErrUnavailable: service.Unavailable,
 		persistence.ErrValue: service.BadParam, errors.New("what"): service.Internal,
 	} {
 		write := one.o.Write
 		one.o.Write = func(context.Context, persistence.Op) (persistence.Result, error) { return persistence.Result{}, cause }
-		text, c := opened(t, one, "li")
+		text, c := mustOpenSession(t, one, "li")
 		if err := one.EndSession(t.Context(), "li", c.ID); service.CodeOf(err) != code {
 			t.Errorf("%v: one: %v", cause, err)
 		}
@@ -170,9 +170,9 @@ func TestEndSessionRefused(t *testing.T) {
 		one.o.Write = write
 	}
 	synctest.Test(t, func(t *testing.T) { // fake time does not advance
-		one := nodes(t, 1, "li", "wang")[0]
+		one := openNodes(t, 1, "li", "wang")[0]
 		refused := false
-		for range maxAhead + 5 {
+		for range maxCutoffLeadSeconds + 5 {
 			refused = service.Is(one.EndSessions(t.Context(), "li", ConsoleSession{}), service.TooMany)
 		}
 		if !refused {
@@ -185,9 +185,9 @@ func TestEndSessionRefused(t *testing.T) {
 // sessions.
 func TestSessionsSeen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one := nodes(t, 1, "li", "wang")[0]
-		_, mine := opened(t, one, "li")
-		_, theirs := opened(t, one, "wang")
+		one := openNodes(t, 1, "li", "wang")[0]
+		_, mine := mustOpenSession(t, one, "li")
+		_, theirs := mustOpenSession(t, one, "wang")
 		one.SeeSession(mine, "192.0.2.1", "first")
 		one.SeeSession(theirs, "192.0.2.2", "browser \xff")
 		time.Sleep(time.Minute)
@@ -206,7 +206,7 @@ func TestSessionsSeen(t *testing.T) {
 		if got := one.SessionsSeen(nil); len(got) != 1 || got[0].User != "wang" || got[0].Agent != "browser " {
 			t.Errorf("behind the end of one: %+v", got)
 		}
-		for i := range maxSeenOfUser + 10 {
+		for i := range maxTrackedSessionsPerUser + 10 {
 			time.Sleep(time.Millisecond)
 			one.SeeSession(ConsoleSession{ID: fmt.Sprint("li", i), User: "li", Issued: time.Now(), Expires: time.Now().Add(time.Hour)}, "", "")
 		}
@@ -216,21 +216,21 @@ func TestSessionsSeen(t *testing.T) {
 				t.Errorf("%s was not used for longest and is remembered", x.ID)
 			}
 		}
-		if len(got) != maxSeenOfUser || len(one.SessionsSeen(nil)) != maxSeenOfUser+1 {
+		if len(got) != maxTrackedSessionsPerUser || len(one.SessionsSeen(nil)) != maxTrackedSessionsPerUser+1 {
 			t.Errorf("%d of one user, %d of all", len(got), len(one.SessionsSeen(nil)))
 		}
 		time.Sleep(time.Hour)
 		if got := one.SessionsSeen(&li); len(got) != 0 {
 			t.Errorf("%d are over and listed", len(got))
 		}
-		for i := range maxSeen - 1 { // one session is already tracked
+		for i := range maxTrackedSessions - 1 { // one session is already tracked
 			c := ConsoleSession{ID: strconv.Itoa(i), User: strconv.Itoa(i), Issued: time.Now(), Expires: time.Now().Add(time.Hour)}
 			one.sessions.seen[c.ID] = &SeenSession{ConsoleSession: c, Last: time.Now().Add(time.Duration(i))}
 		}
 		for i := range 3 {
 			one.SeeSession(ConsoleSession{ID: fmt.Sprint("new", i), User: strconv.Itoa(i), Issued: time.Now(), Expires: time.Now().Add(time.Hour)}, "", "")
 		}
-		if n := len(one.sessions.seen); n != maxSeen {
+		if n := len(one.sessions.seen); n != maxTrackedSessions {
 			t.Errorf("%d sessions are remembered", n)
 		}
 		if one.sessions.seen["5"] == nil || one.sessions.seen["new2"] == nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // failLogin simulates a failed login and returns how long it was delayed.
-func try(t *testing.T, g *guard, p pair) time.Duration {
+func failLogin(t *testing.T, g *loginThrottle, p throttleKey) time.Duration {
 	t.Helper()
 	start := time.Now()
 	if err := g.begin(context.Background(), p, true); err != nil {
@@ -25,38 +25,38 @@ func try(t *testing.T, g *guard, p pair) time.Duration {
 }
 
 // After twenty failures, logins are delayed for that user and address only.
-func TestGuard(t *testing.T) {
+func TestThrottleDelaysFailedLogins(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g, p := newGuard(), pairOf("u", "192.0.2.1")
-		for range guardFree + 1 {
-			if d := try(t, g, p); d != 0 {
+		g, p := newLoginThrottle(), newThrottleKey("u", "192.0.2.1")
+		for range maxFreeFailures + 1 {
+			if d := failLogin(t, g, p); d != 0 {
 				t.Fatalf("held back for %v after a few failures", d)
 			}
 		}
-		for _, want := range []time.Duration{guardStep, 2 * guardStep, 4 * guardStep} {
-			if d := try(t, g, p); d != want {
+		for _, want := range []time.Duration{minLoginDelay, 2 * minLoginDelay, 4 * minLoginDelay} {
+			if d := failLogin(t, g, p); d != want {
 				t.Errorf("held back for %v, want %v", d, want)
 			}
 		}
-		if d := try(t, g, pairOf("u", "192.0.2.2")); d != 0 {
+		if d := failLogin(t, g, newThrottleKey("u", "192.0.2.2")); d != 0 {
 			t.Errorf("another address is held back for %v", d)
 		}
 		if err := g.begin(context.Background(), p, false); service.CodeOf(err) != service.TooMany {
 			t.Errorf("a caller that cannot wait: %v", err)
 		}
-		time.Sleep(guardWindow + time.Second)
-		if d := try(t, g, p); d != 0 {
+		time.Sleep(failureWindow + time.Second)
+		if d := failLogin(t, g, p); d != 0 {
 			t.Errorf("held back for %v when the window is over", d)
 		}
 	})
 }
 
 // Parallel guessing does not bypass the throttle.
-func TestGuardAtOnce(t *testing.T) {
+func TestThrottleLimitsParallelGuesses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g, p := newGuard(), pairOf("u", "192.0.2.1")
+		g, p := newLoginThrottle(), newThrottleKey("u", "192.0.2.1")
 		var tried, refused atomic.Int64
 		var wg sync.WaitGroup
 		for range 1000 {
@@ -73,8 +73,8 @@ func TestGuardAtOnce(t *testing.T) {
 		wg.Wait()
 		// The limit is the undelayed attempts plus those that fit in the queue at the shortest
 		// delay.
-		if most := int64(guardFree + 1 + guardQueue/guardStep); tried.Load() > most || tried.Load()+refused.Load() != 1000 {
-			t.Errorf("%d guesses at once, want at most %d; %d were refused", tried.Load(), most, refused.Load())
+		if limit := int64(maxFreeFailures + 1 + maxQueueDelay/minLoginDelay); tried.Load() > limit || tried.Load()+refused.Load() != 1000 {
+			t.Errorf("%d guesses at once, want at most %d; %d were refused", tried.Load(), limit, refused.Load())
 		}
 		if g.waiting != 0 || g.attempts[p].pending != 0 {
 			t.Errorf("%d wait and %d are under way when all is over", g.waiting, g.attempts[p].pending)
@@ -83,10 +83,10 @@ func TestGuardAtOnce(t *testing.T) {
 }
 
 // When many clients start together with the right password, the first success releases the rest.
-func TestGuardFleet(t *testing.T) {
+func TestThrottleReleasesOnSuccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g, p := newGuard(), pairOf("u", "192.0.2.1")
+		g, p := newLoginThrottle(), newThrottleKey("u", "192.0.2.1")
 		start := time.Now()
 		var wg sync.WaitGroup
 		for range 100 {
@@ -106,7 +106,7 @@ func TestGuardFleet(t *testing.T) {
 	})
 }
 
-func TestPairs(t *testing.T) {
+func TestThrottleKeys(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		user, address string
@@ -118,29 +118,29 @@ func TestPairs(t *testing.T) {
 		{"bob", "192.0.2.2", false},
 		{"bobby", "192.0.2.1", false},
 	} {
-		if got := pairOf(c.user, c.address) == pairOf("bob", "192.0.2.1"); got != c.same {
+		if got := newThrottleKey(c.user, c.address) == newThrottleKey("bob", "192.0.2.1"); got != c.same {
 			t.Errorf("%q from %s: the same pair %v, want %v", c.user, c.address, got, c.same)
 		}
 	}
-	if pairOf("u", "2001:db8::1") != pairOf("u", "2001:db8::ffff:1") || pairOf("u", "2001:db8::1") == pairOf("u", "2001:db8:0:1::1") {
+	if newThrottleKey("u", "2001:db8::1") != newThrottleKey("u", "2001:db8::ffff:1") || newThrottleKey("u", "2001:db8::1") == newThrottleKey("u", "2001:db8:0:1::1") {
 		t.Error("addresses of one site in IPv6 should count as one, and of two as two")
 	}
 }
 
-func TestGuardForgets(t *testing.T) {
+func TestThrottleEvictsKeys(t *testing.T) {
 	t.Parallel()
-	g := newGuard()
-	for i := range guardPairs + 10 {
-		p := pairOf(strconv.Itoa(i), "192.0.2.1")
+	g := newLoginThrottle()
+	for i := range maxThrottleKeys + 10 {
+		p := newThrottleKey(strconv.Itoa(i), "192.0.2.1")
 		if err := g.begin(t.Context(), p, true); err != nil {
 			t.Fatal(err)
 		}
 		g.end(p, false)
 	}
-	if n := len(g.attempts); n > guardPairs {
-		t.Errorf("%d pairs are kept, want at most %d", n, guardPairs)
+	if n := len(g.attempts); n > maxThrottleKeys {
+		t.Errorf("%d pairs are kept, want at most %d", n, maxThrottleKeys)
 	}
-	if _, err := (&Service{}).Password(t.Context(), strings.Repeat("x", maxLogin+1), "p", ""); service.CodeOf(err) != service.Unauthorized {
+	if _, err := (&Service{}).Password(t.Context(), strings.Repeat("x", maxLoginNameBytes+1), "p", ""); service.CodeOf(err) != service.Unauthorized {
 		t.Errorf("a very long name: %v", err)
 	}
 }

@@ -26,16 +26,16 @@ type accountID struct{ issuer, subject string }
 
 // idOf returns the provider account of a record. Earlier releases stored no issuer, so their
 // records belong to the configured issuer.
-func (x *directories) idOf(o *outsider) accountID {
+func (x *snapshotStore) idOf(o *externalUser) accountID {
 	return accountID{cmp.Or(o.Issuer, x.issuer), o.Subject}
 }
 
 // addExternalUsers adds all external users to d.
-func (x *directories) addOutsiders(d *directory) {
+func (x *snapshotStore) addExternalUsers(d *snapshot) {
 	d.names = map[accountID][]string{}
-	for k, r := range x.outsiders.Records {
-		if r.Value == nil || r.Value.Subject == "" || d.local(k.Name) {
-			d.addOutsider([]string{k.Name}, r.Value)
+	for k, r := range x.externalUsers.Records {
+		if r.Value == nil || r.Value.Subject == "" || d.isLocalUser(k.Name) {
+			d.addExternalUser([]string{k.Name}, r.Value)
 			continue
 		}
 		id := x.idOf(r.Value)
@@ -43,16 +43,16 @@ func (x *directories) addOutsiders(d *directory) {
 	}
 	for _, names := range d.names {
 		slices.Sort(names)
-		_, newest := x.newest(names)
-		d.addOutsider(names, newest)
+		_, newest := x.newestRecord(names)
+		d.addExternalUser(names, newest)
 	}
 }
 
 // newestRecord returns the most recent record among linked names, or nil if no name has a record.
-func (x *directories) newest(names []string) (name string, _ *outsider) {
-	var best doctable.Record[outsider]
+func (x *snapshotStore) newestRecord(names []string) (name string, _ *externalUser) {
+	var best doctable.Record[externalUser]
 	for _, n := range names {
-		r := x.outsiders.Read(doctable.Key{Name: n})
+		r := x.externalUsers.Read(doctable.Key{Name: n})
 		if r.Value != nil && (best.Value == nil || cmp.Or(cmp.Compare(r.Value.Since, best.Value.Since), cmp.Compare(r.Modified, best.Modified)) > 0) {
 			name, best = n, r
 		}
@@ -61,7 +61,7 @@ func (x *directories) newest(names []string) (name string, _ *outsider) {
 }
 
 // linkedNames returns all names of a user, including the given one. The caller must not modify them.
-func (d *directory) linkedNames(user string) []string {
+func (d *snapshot) linkedNames(user string) []string {
 	if u := d.derived[user]; u != nil && u.linked != nil {
 		return u.linked
 	}
@@ -69,29 +69,29 @@ func (d *directory) linkedNames(user string) []string {
 }
 
 // samePerson reports whether two usernames belong to one user.
-func (d *directory) samePerson(a, b string) bool {
+func (d *snapshot) samePerson(a, b string) bool {
 	u := d.derived[a]
 	return a == b || u != nil && slices.Contains(u.linked, b)
 }
 
 // SamePerson reports whether the viewer and user are one person. A named token counts as its creator.
 func (v Viewer) SamePerson(user string) bool {
-	return v.User != nil && v.auth != nil && v.auth.dir.Load().samePerson(Person(*v.User), Person(user))
+	return v.User != nil && v.auth != nil && v.auth.snapshots.Load().samePerson(Person(*v.User), Person(user))
 }
 
 // namesOf returns the usernames that are recorded for a person.
 func (s *Service) namesOf(who *idp.Person) []string {
-	d := s.dir.Load()
-	names := slices.Clone(d.names[accountID{s.dir.issuer, who.Subject}])
-	for _, name := range d.names[accountID{s.dir.issuer, who.FormerSubject}] {
-		if o := s.dir.outsiders.Get(name); o != nil && o.Issuer == "" { // written by an earlier release
+	d := s.snapshots.Load()
+	names := slices.Clone(d.names[accountID{s.snapshots.issuer, who.Subject}])
+	for _, name := range d.names[accountID{s.snapshots.issuer, who.FormerSubject}] {
+		if o := s.snapshots.externalUsers.Get(name); o != nil && o.Issuer == "" { // written by an earlier release
 			names = append(names, name)
 		}
 	}
 	// A subject from another issuer may be a different person. If the name matches too, the provider
 	// has only moved to a new URL.
-	if claimed, err := providedName(who.Name); err == nil && len(names) == 0 && !d.local(claimed) {
-		if o := s.dir.outsiders.Get(claimed); o != nil && o.Subject == who.Subject {
+	if claimed, err := prefixedUsername(who.Name); err == nil && len(names) == 0 && !d.isLocalUser(claimed) {
+		if o := s.snapshots.externalUsers.Get(claimed); o != nil && o.Subject == who.Subject {
 			return d.linkedNames(claimed)
 		}
 	}
@@ -101,14 +101,14 @@ func (s *Service) namesOf(who *idp.Person) []string {
 // usernameOf returns the Pharos username of a person, given the names already recorded for that
 // person.
 func (s *Service) usernameOf(who *idp.Person, names []string) (string, error) {
-	claimed, err := providedName(who.Name)
-	switch newest, _ := s.dir.newest(names); {
+	claimed, err := prefixedUsername(who.Name)
+	switch newest, _ := s.snapshots.newestRecord(names); {
 	case slices.Contains(names, claimed):
 		return claimed, nil
 	case newest != "":
 		return newest, nil
 	case who.Name == "":
-		return "", service.Errorf(service.Forbidden, "the account has no name other than an unverified email address; verify the address at the identity provider").Keyed(keyName)
+		return "", service.Errorf(service.Forbidden, "the account has no name other than an unverified email address; verify the address at the identity provider").Keyed(keySSOName)
 	case who.Unnamed() && who.UserInfoDown: // the user would keep the subject as a name forever
 		return "", service.Errorf(service.Unavailable, "the username is unknown because the UserInfo request failed; try again later").Keyed("sso_down")
 	}
@@ -117,11 +117,11 @@ func (s *Service) usernameOf(who *idp.Person, names []string) (string, error) {
 
 // registerPerson records a person's groups and returns the username. It needs a quorum only for a
 // new user or a change of groups. The username is also returned with an error, if it is known.
-func (s *Service) admitPerson(ctx context.Context, who *idp.Person) (string, error) {
+func (s *Service) registerPerson(ctx context.Context, who *idp.Person) (string, error) {
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
 	names := s.namesOf(who)
 	if len(names) == 0 { // another node may have registered the person under a different name
-		if _, err := s.dir.outsiders.Latest(ctx, doctable.Ref{}); err != nil {
+		if _, err := s.snapshots.externalUsers.Latest(ctx, doctable.Ref{}); err != nil {
 			return "", service.Stored(err)
 		}
 		names = s.namesOf(who)
@@ -135,9 +135,9 @@ func (s *Service) admitPerson(ctx context.Context, who *idp.Person) (string, err
 	} else if err := s.relink(ctx, names, who.Subject); err != nil {
 		return name, err
 	}
-	_, old := s.dir.newest(names)
+	_, old := s.snapshots.newestRecord(names)
 	next := s.recordFor(who, old)
-	if err := s.admit(ctx, name, next); err != nil {
+	if err := s.storeExternalUser(ctx, name, next); err != nil {
 		return name, err
 	}
 	s.saveLogin(ctx, name, &next)
@@ -146,13 +146,13 @@ func (s *Service) admitPerson(ctx context.Context, who *idp.Person) (string, err
 
 // relink moves records with a former subject or issuer to the person's current account.
 func (s *Service) relink(ctx context.Context, names []string, subject string) error {
-	id := accountID{s.dir.issuer, subject}
+	id := accountID{s.snapshots.issuer, subject}
 	for _, name := range names {
-		seen := s.dir.outsiders.Get(name)
-		if seen == nil || s.dir.idOf(seen) == id {
+		seen := s.snapshots.externalUsers.Get(name)
+		if seen == nil || s.snapshots.idOf(seen) == id {
 			continue
 		}
-		err := s.dir.outsiders.Update(ctx, name, func(old *outsider) (*outsider, error) {
+		err := s.snapshots.externalUsers.Update(ctx, name, func(old *externalUser) (*externalUser, error) {
 			if old == nil || old.Subject != seen.Subject {
 				return old, nil
 			}
@@ -175,21 +175,21 @@ func revocationName(subject string) string {
 
 // formerNameKey returns the name of the revocation that records until when a subject had the given
 // username.
-func formerName(subject, user string) string { return revocationName(subject + "\n" + user) }
+func formerNameKey(subject, user string) string { return revocationName(subject + "\n" + user) }
 
 // revokeSubject revokes the provider's current tokens for a user who is being deleted, whichever name
 // they carry. Otherwise a token with a newer name would recreate the user.
 func (s *Service) revokeSubject(ctx context.Context, user string) error {
-	u := s.dir.Load().derived[user]
-	if u == nil || u.from == nil || u.from.Subject == "" {
+	u := s.snapshots.Load().derived[user]
+	if u == nil || u.external == nil || u.external.Subject == "" {
 		return nil
 	}
 	for _, name := range u.linked {
-		if err := s.revoke(ctx, formerName(u.from.Subject, name)); err != nil {
+		if err := s.revokeTokens(ctx, formerNameKey(u.external.Subject, name)); err != nil {
 			return err
 		}
 	}
-	return s.revoke(ctx, revocationName(u.from.Subject))
+	return s.revokeTokens(ctx, revocationName(u.external.Subject))
 }
 
 // WasUser reports whether the viewer's account at the identity provider had a username at the given
@@ -198,21 +198,21 @@ func (v Viewer) WasUser(user string, at time.Time) bool {
 	if v.User == nil || v.auth == nil {
 		return false
 	}
-	d := v.auth.dir.Load()
+	d := v.auth.snapshots.Load()
 	u := d.derived[Person(*v.User)]
-	if u == nil || u.from == nil {
+	if u == nil || u.external == nil {
 		return false
 	}
-	until, ok := d.cutoff[formerName(u.from.Subject, Person(user))]
+	until, ok := d.cutoff[formerNameKey(u.external.Subject, Person(user))]
 	return ok && at.Unix() <= until.Unix()
 }
 
 // isBearerRevoked reports whether a provider token was issued before its user was deleted or logged
 // out.
-func (s *Service) bearerRevoked(who *idp.Person, names []string) bool {
-	d := s.dir.Load()
+func (s *Service) isBearerRevoked(who *idp.Person, names []string) bool {
+	d := s.snapshots.Load()
 	user, _ := s.usernameOf(who, names) // registerPerson reports the error
 	return slices.ContainsFunc([]string{user, revocationName(who.Subject), revocationName(who.FormerSubject)}, func(name string) bool {
-		return d.revoked(Token{User: name, Issued: who.Issued})
+		return d.isRevoked(Token{User: name, Issued: who.Issued})
 	})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // logIn performs a browser login with the given ID token claims.
-func (x *outside) logIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) (string, error) {
+func (x *recordService) logIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) (string, error) {
 	tb.Helper()
 	at, ticket, err := x.BeginLogin(tb.Context(), "http://console/callback", "")
 	if err != nil {
@@ -25,7 +25,7 @@ func (x *outside) logIn(tb testing.TB, p *sso.Provider, user string, c sso.Claim
 	return who.User, err
 }
 
-func (x *outside) mustLogIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) string {
+func (x *recordService) mustLogIn(tb testing.TB, p *sso.Provider, user string, c sso.Claims) string {
 	tb.Helper()
 	name, err := x.logIn(tb, p, user, c)
 	if err != nil {
@@ -35,7 +35,7 @@ func (x *outside) mustLogIn(tb testing.TB, p *sso.Provider, user string, c sso.C
 }
 
 // withDevs returns a service in which the group devs may read the namespace dev.
-func withDevs(t *testing.T) (*outside, *sso.Provider) {
+func withDevs(t *testing.T) (*recordService, *sso.Provider) {
 	t.Helper()
 	s, p := withProvider(t, nil)
 	if err := errors.Join(s.AddRole(t.Context(), "r", "GROUP_devs"), s.AddPermission(t.Context(), "r", "dev:*:*", "r")); err != nil {
@@ -44,7 +44,7 @@ func withDevs(t *testing.T) (*outside, *sso.Provider) {
 	return s, p
 }
 
-func (x *outside) readsDev(user string) bool {
+func (x *recordService) readsDev(user string) bool {
 	return x.Authorize(user, Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}, Read) == nil
 }
 
@@ -124,7 +124,7 @@ func TestClaimPaths(t *testing.T) {
 		"nested": {"https://example.com/app": c{"roles": list("nacos-admin")}},
 	} {
 		claims["profile"] = c{"login": user + "-login"}
-		if name := s.accepts(t, p.Token(user, claims)); name != "OIDC_"+user+"-login" || !s.IsAdmin(name) {
+		if name := s.mustAccept(t, p.Token(user, claims)); name != "OIDC_"+user+"-login" || !s.IsAdmin(name) {
 			t.Errorf("%s: got %s, administrator: %t", user, name, s.IsAdmin(name))
 		}
 	}
@@ -142,7 +142,7 @@ func TestTokenTypes(t *testing.T) {
 		{"tokenType": "access-token"},
 		{"token_use": "access"},
 	} {
-		s.accepts(t, p.Token("ann", c))
+		s.mustAccept(t, p.Token("ann", c))
 	}
 	for _, c := range []sso.Claims{
 		{sso.HeaderType: "logout+jwt"},
@@ -166,16 +166,16 @@ func TestSubjectIsOneUser(t *testing.T) {
 	s, p := withDevs(t)
 	ann := s.mustLogIn(t, p, "ann", sso.Claims{"sub": "17", "groups": list("devs")})
 	secret, _, err := s.CreateToken(t.Context(), ann, NamedToken{Name: "ci", Scope: []Permission{{"dev:*:*", "r"}}}, time.Hour)
-	if err != nil || !s.readsDev(s.accepts(t, secret)) {
+	if err != nil || !s.readsDev(s.mustAccept(t, secret)) {
 		t.Fatalf("the named token cannot read: %v", err)
 	}
-	s.accepts(t, p.Token("bob", nil))
+	s.mustAccept(t, p.Token("bob", nil))
 	for _, name := range []string{"ann.lee", "", "bob"} {
-		if got := s.accepts(t, p.Token(name, sso.Claims{"sub": "17"})); got != ann {
+		if got := s.mustAccept(t, p.Token(name, sso.Claims{"sub": "17"})); got != ann {
 			t.Errorf("with the name %q she is %s", name, got)
 		}
 	}
-	if s.readsDev(s.accepts(t, secret)) {
+	if s.readsDev(s.mustAccept(t, secret)) {
 		t.Error("the named token keeps a group that she has left")
 	}
 	unused := p.Token("ann.lee", sso.Claims{"sub": "17", "groups": list("devs")})
@@ -193,12 +193,12 @@ func TestSubjectOfAnotherIssuer(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
 	for name, subject := range map[string]string{"OIDC_ann": "1", "OIDC_bob": "2"} {
-		if err := s.admit(t.Context(), name, outsider{Issuer: "https://old.example", Subject: subject}); err != nil {
+		if err := s.storeExternalUser(t.Context(), name, externalUser{Issuer: "https://old.example", Subject: subject}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, c := range []struct{ name, subject, want string }{{"eve", "1", "OIDC_eve"}, {"bob", "2", "OIDC_bob"}, {"robert", "2", "OIDC_bob"}} {
-		if got := s.accepts(t, p.Token(c.name, sso.Claims{"sub": c.subject})); got != c.want {
+		if got := s.mustAccept(t, p.Token(c.name, sso.Claims{"sub": c.subject})); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
@@ -210,18 +210,18 @@ func TestOktaAccessToken(t *testing.T) {
 	info := sso.Claims{"sub": "00u17", "preferred_username": "ann@example.com", "groups": list("devs")}
 	token := p.Token("", sso.Claims{"sub": "ann@example.com", "uid": "00u17", "cid": sso.Client, "scp": list("openid"), sso.UserInfo: info})
 	for range 10 {
-		if user := s.accepts(t, token); user != "OIDC_ann@example.com" || !s.readsDev(user) {
+		if user := s.mustAccept(t, token); user != "OIDC_ann@example.com" || !s.readsDev(user) {
 			t.Fatalf("got %s in %v", user, s.GroupsOf(user))
 		}
 	}
-	s.accepts(t, p.Token("program", sso.Claims{"scope": "openid", "groups": list("devs")}))
+	s.mustAccept(t, p.Token("program", sso.Claims{"scope": "openid", "groups": list("devs")}))
 	if n := p.UserInfoReads.Load(); n != 1 {
 		t.Errorf("got %d UserInfo requests, want 1", n)
 	}
 	ann := s.mustLogIn(t, p, "ann@example.com", sso.Claims{"sub": "00u17", "groups": list("devs")})
 	// UserInfo rejects an access token without the scope openid.
 	renamed := p.Token("", sso.Claims{"sub": "lee@example.com", "uid": "00u17", "cid": sso.Client, sso.UserInfo: http.StatusForbidden})
-	if user := s.accepts(t, renamed); user != ann || !s.readsDev(ann) {
+	if user := s.mustAccept(t, renamed); user != ann || !s.readsDev(ann) {
 		t.Errorf("got %s in %v", user, s.GroupsOf(user))
 	}
 }
@@ -237,7 +237,7 @@ func TestUnknownGroups(t *testing.T) {
 		"nameless":  {c{"roles": list("devs")}, c{"roles": list(c{"id": 1})}},
 		"userinfo":  {c{sso.UserInfo: c{"groups": list("devs")}}, c{sso.UserInfo: http.StatusBadGateway}},
 	} {
-		for age, denied := range map[time.Duration]bool{time.Hour: false, longestProvided + time.Hour: true} {
+		for age, denied := range map[time.Duration]bool{time.Hour: false, maxSSOSessionTTL + time.Hour: true} {
 			user := name + age.String()
 			if info, ok := with.known[sso.UserInfo].(c); ok {
 				info["sub"] = "id of " + user
@@ -261,7 +261,7 @@ func TestKnownClaimsApplyWhileOthersAreUnknown(t *testing.T) {
 	s, p := withDevs(t)
 	ann := s.mustLogIn(t, p, "ann", sso.Claims{"roles": list("nacos-admin"), "groups": list("devs")})
 	s.mustLogIn(t, p, "ann", sso.Claims{"hasgroups": true, sso.UserInfo: http.StatusBadGateway})
-	if groups := s.GroupsOf(ann); s.IsAdmin(ann) || !slices.Equal(groups, []string{"devs", everyone}) {
+	if groups := s.GroupsOf(ann); s.IsAdmin(ann) || !slices.Equal(groups, []string{"devs", everyoneGroup}) {
 		t.Errorf("got %v, administrator: %t", groups, s.IsAdmin(ann))
 	}
 	if name, err := s.logIn(t, p, "", sso.Claims{"sub": "18", sso.UserInfo: http.StatusBadGateway}); !service.Is(err, service.Unavailable) {

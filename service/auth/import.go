@@ -23,26 +23,26 @@ func (i Importer) User(ctx context.Context, name, hash string, replace bool) err
 	if err := checkUser(name, hash); err != nil {
 		return err
 	}
-	if err := i.To.revoke(ctx, name); err != nil {
+	if err := i.To.revokeTokens(ctx, name); err != nil {
 		return err
 	}
 	if replace {
-		return stored(i.To.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
+		return translateDBError(i.To.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
 	}
 	if i.To.hashOf(name) == "" { // a new user must not inherit the records of a deleted user
-		if err := i.To.forget(ctx, name); err != nil {
+		if err := i.To.removeUserRecords(ctx, name); err != nil {
 			return err
 		}
 		if err := runHook(ctx, i.To.hooks.Creating, name); err != nil {
 			return err
 		}
 	}
-	return i.add(ctx, persistence.CreateUser{Name: name, Password: hash})
+	return i.commitIfAbsent(ctx, persistence.CreateUser{Name: name, Password: hash})
 }
 
 // Role assigns a role to a user. Unlike [Service.AddRole], it accepts AdminRole.
 func (i Importer) Role(ctx context.Context, role, user string) error {
-	return i.add(ctx, persistence.AddRole{Role: role, User: user})
+	return i.commitIfAbsent(ctx, persistence.AddRole{Role: role, User: user})
 }
 
 // Permission grants a permission to a role, even if the role has no users.
@@ -50,12 +50,12 @@ func (i Importer) Permission(ctx context.Context, role, resource, action string)
 	if action != "r" && action != "w" && action != "rw" {
 		return service.Errorf(service.BadParam, "action must be r, w or rw")
 	}
-	return i.add(ctx, persistence.AddPermission{Role: role, Resource: resource, Action: action})
+	return i.commitIfAbsent(ctx, persistence.AddPermission{Role: role, Resource: resource, Action: action})
 }
 
-func (i Importer) add(ctx context.Context, op persistence.Op) error {
+func (i Importer) commitIfAbsent(ctx context.Context, op persistence.Op) error {
 	if err := i.To.commit(ctx, op); !errors.Is(err, persistence.ErrExists) {
-		return stored(err)
+		return translateDBError(err)
 	}
 	return nil
 }

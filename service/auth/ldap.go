@@ -49,7 +49,7 @@ type LDAP struct {
 }
 
 // maxConcurrentLDAPLogins limits the connections to the LDAP server.
-const ldapAtOnce = 32
+const maxConcurrentLDAPLogins = 32
 
 var _ Authenticator = (*LDAP)(nil)
 
@@ -59,7 +59,7 @@ func NewLDAP(o LDAPOptions) (*LDAP, error) {
 	if err != nil || u.Hostname() == "" {
 		return nil, fmt.Errorf("nacos.core.auth.ldap.url: invalid URL %q; use ldap://host:port or ldaps://host:port", o.URL)
 	}
-	l := &LDAP{o: o, slots: make(chan struct{}, ldapAtOnce), tls: &tls.Config{ServerName: u.Hostname(), InsecureSkipVerify: o.Insecure, MinVersion: tls.VersionTLS12}} //nolint:gosec // the operator opts in explicitly
+	l := &LDAP{o: o, slots: make(chan struct{}, maxConcurrentLDAPLogins), tls: &tls.Config{ServerName: u.Hostname(), InsecureSkipVerify: o.Insecure, MinVersion: tls.VersionTLS12}} //nolint:gosec // the operator opts in explicitly
 	if l.groups, err = parseGroupRules(&o); err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func NewLDAP(o LDAPOptions) (*LDAP, error) {
 }
 
 // nonexistentUser is a name that no LDAP directory should contain.
-const nobody = "pharos-nobody-7f3a"
+const nonexistentUser = "pharos-nobody-7f3a"
 
 // Authenticate implements [Authenticator]. It looks up the user with the search account, and then
 // binds as that user.
@@ -86,9 +86,9 @@ func (l *LDAP) Authenticate(ctx context.Context, user, password string) (string,
 	return m.name, err
 }
 
-func (l *LDAP) login(ctx context.Context, user, password string) (member, error) {
+func (l *LDAP) login(ctx context.Context, user, password string) (ldapUser, error) {
 	if password == "" { // a bind with an empty password succeeds for any name (RFC 4513 §5.1.2)
-		return member{}, service.Errorf(service.Unauthorized, msgUnknown)
+		return ldapUser{}, service.Errorf(service.Unauthorized, msgUnknown)
 	}
 	if !l.o.CaseSensitive {
 		user = strings.ToLower(user)
@@ -97,35 +97,35 @@ func (l *LDAP) login(ctx context.Context, user, password string) (member, error)
 	case l.slots <- struct{}{}:
 		defer func() { <-l.slots }()
 	case <-ctx.Done():
-		return member{}, service.Wrap(service.Unavailable, ctx.Err(), "the login request was canceled or timed out while it was queued")
+		return ldapUser{}, service.Wrap(service.Unavailable, ctx.Err(), "the login request was canceled or timed out while it was queued")
 	case <-l.queueTimeout():
-		return member{}, service.Errorf(service.Unavailable, "too many logins are waiting for the LDAP server; try again")
+		return ldapUser{}, service.Errorf(service.Unavailable, "too many logins are waiting for the LDAP server; try again")
 	}
 	c, err := l.dial(ctx)
 	if err != nil {
-		return member{}, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
+		return ldapUser{}, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
 	}
 	defer func() { _ = c.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	c.SetTimeout(l.o.Timeout)
 	if err := c.Bind(l.o.BindDN, l.o.BindPassword); err != nil {
-		return member{}, service.Wrap(service.Unavailable, err, "failed to bind to the LDAP server with the search account; check nacos.core.auth.ldap.userDn and nacos.core.auth.ldap.password")
+		return ldapUser{}, service.Wrap(service.Unavailable, err, "failed to bind to the LDAP server with the search account; check nacos.core.auth.ldap.userDn and nacos.core.auth.ldap.password")
 	}
-	entry, err := l.find(c, user)
+	entry, err := l.findUser(c, user)
 	if err != nil {
 		if service.CodeOf(err) == service.Unauthorized { // bind anyway, so that timing does not reveal unknown users
-			_ = c.Bind("cn="+nobody+","+l.o.BaseDN, password)
+			_ = c.Bind("cn="+nonexistentUser+","+l.o.BaseDN, password)
 		}
-		return member{}, err
+		return ldapUser{}, err
 	}
 	switch err := c.Bind(entry.DN, password); {
 	case err == nil:
-		return l.describe(c, user, entry), nil
-	case refusesAccount(err):
-		return member{}, service.Wrap(service.Unauthorized, err, msgUnknown)
+		return l.resolveGroups(c, user, entry), nil
+	case isAccountRejection(err):
+		return ldapUser{}, service.Wrap(service.Unauthorized, err, msgUnknown)
 	default:
-		return member{}, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
+		return ldapUser{}, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
 	}
 }
 
@@ -143,7 +143,7 @@ func (l *LDAP) queueTimeout() <-chan time.Time {
 // the password is wrong, or the account is locked, expired or disabled. See RFC 4511 appendix A.
 // 389 Directory Server and FreeIPA return code 53 for an inactive account, and 19 after too many
 // failed logins.
-func refusesAccount(err error) bool {
+func isAccountRejection(err error) bool {
 	return ldap.IsErrorAnyOf(err,
 		ldap.LDAPResultInvalidCredentials,
 		ldap.LDAPResultConstraintViolation,
@@ -162,7 +162,7 @@ func (l *LDAP) dial(ctx context.Context) (*ldap.Conn, error) {
 }
 
 // findUser returns the user's entry. It rejects a name that matches several entries.
-func (l *LDAP) find(c *ldap.Conn, user string) (*ldap.Entry, error) {
+func (l *LDAP) findUser(c *ldap.Conn, user string) (*ldap.Entry, error) {
 	filter := "(" + l.o.Attribute + "=" + ldap.EscapeFilter(user) + ")"
 	wanted := []string{l.o.Attribute}
 	if l.o.GroupAttribute != "" {

@@ -12,14 +12,14 @@ import (
 )
 
 // ldapUser is a user whom LDAP has authenticated, with the user's groups.
-type member struct {
-	outsider
+type ldapUser struct {
+	externalUser
 
 	name string
 	// canonical is set if the login name is spelled as in the directory. LDAP ignores case and
 	// spaces, and a user's groups must not be stored under every variant.
-	own bool
-	err error // set if the group search failed
+	canonical bool
+	err       error // set if the group search failed
 }
 
 // groupRules holds the parsed group options.
@@ -53,13 +53,13 @@ func groupFilter(pattern, dn, user string) string {
 
 // resolveGroups returns the user with the groups from the entry and the group search. c is bound as
 // the user on entry, and may be rebound.
-func (l *LDAP) describe(c *ldap.Conn, user string, entry *ldap.Entry) member {
-	spelled := entry.GetEqualFoldAttributeValue(l.o.Attribute)
-	m := member{name: ldapPrefix + user, own: spelled == user || !l.o.CaseSensitive && strings.ToLower(spelled) == user}
+func (l *LDAP) resolveGroups(c *ldap.Conn, user string, entry *ldap.Entry) ldapUser {
+	storedName := entry.GetEqualFoldAttributeValue(l.o.Attribute)
+	m := ldapUser{name: ldapPrefix + user, canonical: storedName == user || !l.o.CaseSensitive && strings.ToLower(storedName) == user}
 	groups := entry.GetEqualFoldAttributeValues(l.o.GroupAttribute)
-	if m.own && l.o.GroupFilter != "" {
+	if m.canonical && l.o.GroupFilter != "" {
 		var found []string
-		found, m.err = l.searchGroups(c, groupFilter(l.o.GroupFilter, entry.DN, spelled))
+		found, m.err = l.searchGroups(c, groupFilter(l.o.GroupFilter, entry.DN, storedName))
 		groups = append(groups, found...)
 	}
 	for _, text := range groups {
@@ -98,9 +98,9 @@ func (l *LDAP) searchGroups(c *ldap.Conn, filter string) (all []string, _ error)
 // authenticateExternal checks a password with Options.Second and, for LDAP, stores the user's
 // groups. If the groups cannot be read or stored, the login fails only if the user would otherwise
 // retain permissions that may have been withdrawn.
-func (s *Service) second(ctx context.Context, user, password string) (string, error) {
+func (s *Service) authenticateExternal(ctx context.Context, user, password string) (string, error) {
 	l, ok := s.o.Second.(*LDAP)
-	if !ok || s.dir.outsiders == nil {
+	if !ok || s.snapshots.externalUsers == nil {
 		return s.o.Second.Authenticate(ctx, user, password)
 	}
 	m, err := l.login(ctx, user, password)
@@ -110,18 +110,18 @@ func (s *Service) second(ctx context.Context, user, password string) (string, er
 	if Person(m.name) != m.name {
 		return "", ErrAnonymous
 	}
-	if s.dir.outsiders.Get(m.name) == nil && (!m.own || m.err == nil && m.alike(&outsider{})) { // there is nothing to store
+	if s.snapshots.externalUsers.Get(m.name) == nil && (!m.canonical || m.err == nil && m.samePermissions(&externalUser{})) { // there is nothing to store
 		return m.name, nil
 	}
-	if !m.own {
-		m.outsider = outsider{} // the name's spelling changed in the directory
+	if !m.canonical {
+		m.externalUser = externalUser{} // the name's spelling changed in the directory
 	}
 	if err = m.err; err == nil {
-		ctx, cancel := s.forMajority(ctx)
+		ctx, cancel := s.withQuorumTimeout(ctx)
 		defer cancel()
-		err = s.admit(ctx, m.name, m.outsider)
+		err = s.storeExternalUser(ctx, m.name, m.externalUser)
 	}
-	if err != nil && s.hasMore(m.name, &m.outsider) {
+	if err != nil && s.storedGrantsMore(m.name, &m.externalUser) {
 		return "", service.Wrap(service.Unavailable, err, "failed to read or store the user's LDAP groups; try again")
 	}
 	if err != nil {
@@ -132,8 +132,8 @@ func (s *Service) second(ctx context.Context, user, password string) (string, er
 
 // storedGrantsMore reports whether the user's stored record grants administrator status or a
 // group's roles that o does not.
-func (s *Service) hasMore(name string, o *outsider) bool {
-	old, d := s.dir.outsiders.Get(name), s.dir.Load()
+func (s *Service) storedGrantsMore(name string, o *externalUser) bool {
+	old, d := s.snapshots.externalUsers.Get(name), s.snapshots.Load()
 	return old != nil && (old.Admin && !o.Admin || slices.ContainsFunc(old.Groups, func(g string) bool {
 		return d.users[groupPrefix+g] != nil && !slices.Contains(o.Groups, g)
 	}))

@@ -18,9 +18,9 @@ const (
 
 // startLDAPWithGroups starts an LDAP server in which bob is in admins, and alice is in devs and in
 // a group outside ou=groups.
-func withGroups(t *testing.T) (address string, c *ldap.Conn) {
+func startLDAPWithGroups(t *testing.T) (address string, c *ldap.Conn) {
 	t.Helper()
-	address, _ = slapd(t)
+	address, _ = startSlapd(t)
 	c, err := ldap.DialURL("ldap://" + address)
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func withGroups(t *testing.T) (address string, c *ldap.Conn) {
 	t.Cleanup(func() { _ = c.Close() })
 	unit := ldap.NewAddRequest("ou=groups,dc=example,dc=org", nil)
 	unit.Attribute("objectClass", []string{"organizationalUnit"})
-	err = errors.Join(c.Bind("cn=admin,dc=example,dc=org", directoryRoot), c.Add(unit))
+	err = errors.Join(c.Bind("cn=admin,dc=example,dc=org", ldapRootPassword), c.Add(unit))
 	for group, member := range map[string]string{devs: alice, "cn=admins,dc=example,dc=org": alice, admins: "cn=person 1,dc=example,dc=org"} {
 		r := ldap.NewAddRequest(group, nil)
 		r.Attribute("objectClass", []string{"groupOfNames"})
@@ -43,7 +43,7 @@ func withGroups(t *testing.T) (address string, c *ldap.Conn) {
 
 func TestLDAPGroups(t *testing.T) {
 	t.Parallel()
-	address, _ := withGroups(t)
+	address, _ := startLDAPWithGroups(t)
 	search := func(o *LDAPOptions) { o.GroupAttribute, o.GroupFilter = "", "(member={dn})" }
 	for name, c := range map[string]struct {
 		change       func(*LDAPOptions)
@@ -60,7 +60,7 @@ func TestLDAPGroups(t *testing.T) {
 		"a search that fails":     {func(o *LDAPOptions) { search(o); o.GroupBase = "ou=gone,dc=example,dc=org" }, "alice", "", false},
 		"a base with nobody's DN": {func(o *LDAPOptions) { o.GroupBase = "dc=other" }, "alice", "", false},
 	} {
-		s := openOutside(t, Options{Second: ldapAt(t, address, func(o *LDAPOptions) {
+		s := openRecordService(t, Options{Second: newTestLDAP(t, address, func(o *LDAPOptions) {
 			o.GroupAttribute, o.AdminGroup = "memberOf", admins
 			c.change(o)
 		})})
@@ -81,15 +81,15 @@ func TestLDAPGroups(t *testing.T) {
 // group.
 func TestLDAPGroupsThatCannotBeStored(t *testing.T) {
 	t.Parallel()
-	address, c := withGroups(t)
-	s := openOutside(t, Options{Second: ldapAt(t, address, func(o *LDAPOptions) { o.GroupAttribute = "memberOf" })})
+	address, c := startLDAPWithGroups(t)
+	s := openRecordService(t, Options{Second: newTestLDAP(t, address, func(o *LDAPOptions) { o.GroupAttribute = "memberOf" })})
 	ctx := t.Context()
 	if err := errors.Join(s.AddRole(ctx, "r", "GROUP_devs"), s.AddPermission(ctx, "r", "dev:*:*", "r")); err != nil {
 		t.Fatal(err)
 	}
 	expect := func(away, in, reads bool) {
 		t.Helper()
-		s.away.Store(away)
+		s.failWrites.Store(away)
 		l, err := s.Login(ctx, "alice", "alice-password", "")
 		may := s.Authorize(l.User, Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}, Read) == nil
 		if in != (err == nil) || !in && !service.Is(err, service.Unavailable) || may != reads {

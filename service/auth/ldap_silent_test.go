@@ -44,7 +44,7 @@ func TestLDAPQueueHasADeadline(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for range ldapAtOnce {
+		for range maxConcurrentLDAPLogins {
 			l.slots <- struct{}{}
 		}
 		start := time.Now()

@@ -18,10 +18,10 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-const directoryRoot = "secret-of-the-root"
+const ldapRootPassword = "secret-of-the-root"
 
 // startSlapd starts an OpenLDAP server with test users on a loopback port.
-func slapd(t *testing.T) (address string, stop func()) {
+func startSlapd(t *testing.T) (address string, stop func()) {
 	t.Helper()
 	program := need.Program(t, "slapd")
 	dir := t.TempDir()
@@ -42,19 +42,19 @@ rootdn "cn=admin,dc=example,dc=org"
 rootpw %[2]s
 directory %[1]s/data
 overlay memberof
-`, dir, directoryRoot)
+`, dir, ldapRootPassword)
 	path := filepath.Join(dir, "slapd.conf")
 	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	address = "127.0.0.1:" + strconv.Itoa(server.FreePort(t))
 	p := server.Spawn(t, dir, program, "-d", "0", "-f", path, "-h", "ldap://"+address)
-	fill(t, address)
+	addLDAPUsers(t, address)
 	return address, func() { p.End(os.Kill) }
 }
 
 // addLDAPUsers waits for the LDAP server to accept connections, and adds the test users.
-func fill(t *testing.T, address string) {
+func addLDAPUsers(t *testing.T, address string) {
 	t.Helper()
 	var c *ldap.Conn
 	wait.Eventually(t, func() (err error) {
@@ -62,7 +62,7 @@ func fill(t *testing.T, address string) {
 		return err
 	})
 	defer func() { _ = c.Close() }()
-	if err := c.Bind("cn=admin,dc=example,dc=org", directoryRoot); err != nil {
+	if err := c.Bind("cn=admin,dc=example,dc=org", ldapRootPassword); err != nil {
 		t.Fatal(err)
 	}
 	root := ldap.NewAddRequest("dc=example,dc=org", nil)
@@ -84,11 +84,11 @@ func fill(t *testing.T, address string) {
 	}
 }
 
-func ldapAt(t *testing.T, address string, change func(*LDAPOptions)) *LDAP {
+func newTestLDAP(t *testing.T, address string, change func(*LDAPOptions)) *LDAP {
 	t.Helper()
 	o := LDAPOptions{
 		URL: "ldap://" + address, BaseDN: "dc=example,dc=org", Timeout: wait.Limit,
-		BindDN: "cn=admin,dc=example,dc=org", BindPassword: directoryRoot, Attribute: "uid", CaseSensitive: true,
+		BindDN: "cn=admin,dc=example,dc=org", BindPassword: ldapRootPassword, Attribute: "uid", CaseSensitive: true,
 	}
 	if change != nil {
 		change(&o)
@@ -102,9 +102,9 @@ func ldapAt(t *testing.T, address string, change func(*LDAPOptions)) *LDAP {
 
 func TestLDAP(t *testing.T) {
 	t.Parallel()
-	address, _ := slapd(t)
-	l := ldapAt(t, address, nil)
-	lower := ldapAt(t, address, func(o *LDAPOptions) { o.CaseSensitive = false })
+	address, _ := startSlapd(t)
+	l := newTestLDAP(t, address, nil)
+	lower := newTestLDAP(t, address, func(o *LDAPOptions) { o.CaseSensitive = false })
 	for name, c := range map[string]struct {
 		by             *LDAP
 		user, password string
@@ -122,7 +122,7 @@ func TestLDAP(t *testing.T) {
 		"a filter of its own":         {l, "x)(|(uid=alice)", "alice-password", ""},
 		"a null byte":                 {l, "alice\x00", "alice-password", ""},
 		"two with one name":           {l, "twin", "twin-password", ""},
-		"the account that searches":   {l, "admin", directoryRoot, ""},
+		"the account that searches":   {l, "admin", ldapRootPassword, ""},
 		"lower-cased":                 {lower, "ALICE", "alice-password", "LDAP_alice"},
 		"as typed":                    {l, "Alice", "alice-password", "LDAP_Alice"},
 		"a password is never lowered": {lower, "alice", "ALICE-PASSWORD", ""},
@@ -132,7 +132,7 @@ func TestLDAP(t *testing.T) {
 			t.Errorf("%s: %q, %v, want %q", name, got, err, c.want)
 		}
 	}
-	wrong := ldapAt(t, address, func(o *LDAPOptions) { o.BindPassword = "wrong" })
+	wrong := newTestLDAP(t, address, func(o *LDAPOptions) { o.BindPassword = "wrong" })
 	if _, err := wrong.Authenticate(t.Context(), "alice", "alice-password"); service.CodeOf(err) != service.Unavailable {
 		t.Errorf("with a wrong password of the account that searches: %v", err)
 	}
@@ -142,9 +142,9 @@ func TestLDAP(t *testing.T) {
 // LDAP is down its users cannot log in, and the error gives the reason.
 func TestLDAPUsers(t *testing.T) {
 	t.Parallel()
-	address, stop := slapd(t)
-	_, db := open(t)
-	s, err := New(t.Context(), Options{Store: db, Write: db.Apply, Signer: signer(t), Log: slog.New(slog.DiscardHandler), Second: ldapAt(t, address, nil)})
+	address, stop := startSlapd(t)
+	_, db := openService(t)
+	s, err := New(t.Context(), Options{Store: db, Write: db.Apply, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler), Second: newTestLDAP(t, address, nil)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +195,7 @@ func TestLDAPUsers(t *testing.T) {
 
 // startBindServer starts a minimal LDAP server. It accepts the search account, finds one entry, and
 // responds to the user's bind with the given result code.
-func binding(t *testing.T, result byte) (address string) {
+func startBindServer(t *testing.T, result byte) (address string) {
 	t.Helper()
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -210,7 +210,7 @@ func binding(t *testing.T, result byte) (address string) {
 		defer func() { _ = c.Close() }()
 		// An RFC 4511 message in BER is a sequence of a message ID and an operation. All lengths
 		// here fit in one byte.
-		answer := func(id, op byte, body ...byte) {
+		respond := func(id, op byte, body ...byte) {
 			m := append([]byte{2, 1, id, op, byte(len(body))}, body...)
 			_, _ = c.Write(append([]byte{0x30, byte(len(m))}, m...))
 		}
@@ -226,10 +226,10 @@ func binding(t *testing.T, result byte) (address string) {
 				if binds++; binds > 1 {
 					code = result
 				}
-				answer(id, 0x61, 10, 1, code, 4, 0, 4, 0)
+				respond(id, 0x61, 10, 1, code, 4, 0, 4, 0)
 			case 0x63: // search
-				answer(id, 0x64, 4, 4, 'c', 'n', '=', 'a', 0x30, 0)
-				answer(id, 0x65, 10, 1, 0, 4, 0, 4, 0)
+				respond(id, 0x64, 4, 4, 'c', 'n', '=', 'a', 0x30, 0)
+				respond(id, 0x65, 10, 1, 0, 4, 0, 4, 0)
 			}
 		}
 	}()
@@ -237,7 +237,7 @@ func binding(t *testing.T, result byte) (address string) {
 }
 
 // A rejected account results in Unauthorized, and a server failure in Unavailable.
-func TestResultsOfABind(t *testing.T) {
+func TestLDAPBindResultCodes(t *testing.T) {
 	t.Parallel()
 	for result, want := range map[byte]service.Code{
 		ldap.LDAPResultInvalidCredentials:          service.Unauthorized,
@@ -248,11 +248,11 @@ func TestResultsOfABind(t *testing.T) {
 		ldap.LDAPResultUnavailable:                 service.Unavailable,
 		ldap.LDAPResultOperationsError:             service.Unavailable,
 	} {
-		if _, err := ldapAt(t, binding(t, result), nil).Authenticate(t.Context(), "a", "password"); service.CodeOf(err) != want {
+		if _, err := newTestLDAP(t, startBindServer(t, result), nil).Authenticate(t.Context(), "a", "password"); service.CodeOf(err) != want {
 			t.Errorf("result %d: %v", result, err)
 		}
 	}
-	if user, err := ldapAt(t, binding(t, ldap.LDAPResultSuccess), nil).Authenticate(t.Context(), "a", "password"); user != "LDAP_a" {
+	if user, err := newTestLDAP(t, startBindServer(t, ldap.LDAPResultSuccess), nil).Authenticate(t.Context(), "a", "password"); user != "LDAP_a" {
 		t.Errorf("%q %v", user, err)
 	}
 }

@@ -13,7 +13,7 @@ const defaultTokenLifetime = 90 * 24 * time.Hour
 
 // MaxTokenLifetime returns the longest time for which a named token is valid after its creation.
 func (s *Service) MaxTokenLifetime() time.Duration {
-	return min(cmp.Or(s.o.MaxTokenLifetime, longestToken), longestToken)
+	return min(cmp.Or(s.o.MaxTokenLifetime, maxNamedTokenTTL), maxNamedTokenTTL)
 }
 
 // DefaultTokenLifetime returns the lifetime of a named token whose creator does not choose one.
@@ -38,7 +38,7 @@ func (s *Service) withEffectiveExpiry(t NamedToken) NamedToken {
 // checkLifetime rejects a lifetime that exceeds the configured limit.
 func (s *Service) checkLifetime(lifetime time.Duration) error {
 	limit := s.MaxTokenLifetime()
-	if lifetime <= limit || limit == longestToken { // NamedToken.check reports the built-in limit
+	if lifetime <= limit || limit == maxNamedTokenTTL { // NamedToken.check reports the built-in limit
 		return nil
 	}
 	return service.Errorf(service.BadParam, "token lifetime %s exceeds the limit of %s; request a shorter lifetime or raise pharos.auth.token.max-lifetime",

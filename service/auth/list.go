@@ -16,7 +16,7 @@ type Grant struct{ Role, Resource, Action string }
 
 // nameMatcher returns a search predicate for names. With blur, "*" in pattern is a wildcard;
 // otherwise the match is exact. An empty pattern matches every name.
-func matcher(pattern string, blur bool) func(string) bool {
+func nameMatcher(pattern string, blur bool) func(string) bool {
 	switch {
 	case pattern == "":
 		return func(string) bool { return true }
@@ -30,9 +30,9 @@ func matcher(pattern string, blur bool) func(string) bool {
 // Users returns the sorted names of the matching local users and recorded external users. With
 // blur, pattern may contain wildcards.
 func (s *Service) Users(pattern string, blur bool) []string {
-	match := matcher(pattern, blur)
-	all := s.outsiderNames(match)
-	for name, u := range s.dir.Load().users {
+	match := nameMatcher(pattern, blur)
+	all := s.externalUserNames(match)
+	for name, u := range s.snapshots.Load().users {
 		if u.hash != "" && match(name) {
 			all = append(all, name)
 		}
@@ -48,9 +48,9 @@ func (s *Service) UsersContaining(text string) []string {
 
 // Roles returns the matching role bindings, sorted by role and user.
 func (s *Service) Roles(user, role string, blur bool) []RoleBinding {
-	byUser, byRole := matcher(user, blur), matcher(role, blur)
+	byUser, byRole := nameMatcher(user, blur), nameMatcher(role, blur)
 	var all []RoleBinding
-	for name, u := range s.dir.Load().users {
+	for name, u := range s.snapshots.Load().users {
 		if !byUser(name) {
 			continue
 		}
@@ -80,9 +80,9 @@ func (s *Service) RolesContaining(text string) []string {
 
 // Permissions returns the sorted permissions of the matching roles.
 func (s *Service) Permissions(role string, blur bool) []Grant {
-	match := matcher(role, blur)
+	match := nameMatcher(role, blur)
 	var all []Grant
-	for name, rules := range s.dir.Load().roles {
+	for name, rules := range s.snapshots.Load().roles {
 		if !match(name) {
 			continue
 		}

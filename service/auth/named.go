@@ -19,18 +19,18 @@ import (
 
 // Limits on named tokens.
 const (
-	maxTokens       = 10_000
-	maxTokensOfUser = 1000
-	maxScope        = 100 // permissions
-	maxResource     = 512 // bytes, as in Nacos's table
-	longestToken    = 3650 * 24 * time.Hour
+	maxTokens        = 10_000
+	maxTokensPerUser = 1000
+	maxScope         = 100 // permissions
+	maxResourceBytes = 512 // bytes, as in Nacos's table
+	maxNamedTokenTTL = 3650 * 24 * time.Hour
 )
 
 // tokenMark separates the creator from the token name in a token's principal name, as in "ann
 // (token ci)".
 const tokenMark = " (token "
 
-var tokenName = regexp.MustCompile(`^[\p{L}\p{N}_.-]{1,40}$`)
+var tokenNamePattern = regexp.MustCompile(`^[\p{L}\p{N}_.-]{1,40}$`)
 
 // Permission is one element of a token's scope. It has the same syntax as a role's permission.
 type Permission struct {
@@ -55,13 +55,13 @@ type NamedToken struct {
 }
 
 // tokenRecord is a stored named token. Its key is the token's principal name.
-type namedToken struct {
+type tokenRecord struct {
 	NamedToken
 
 	Hash string `json:"hash"` // SHA-256 of the secret, which is random enough for a fast hash
 }
 
-func actingName(maker, name string) string { return maker + tokenMark + name + ")" }
+func principalName(creator, name string) string { return creator + tokenMark + name + ")" }
 
 // Person returns the creator if user is the principal name of a named token, and user otherwise.
 func Person(user string) string {
@@ -71,26 +71,26 @@ func Person(user string) string {
 	return user
 }
 
-var errByToken = service.Errorf(service.Forbidden, "this operation is not allowed with a named token; log in as a user")
+var errNotAllowedWithToken = service.Errorf(service.Forbidden, "this operation is not allowed with a named token; log in as a user")
 
 // CreateToken creates a named token with the Name, Admin and Scope of t. It returns the secret,
 // which is not stored.
-func (s *Service) CreateToken(ctx context.Context, maker string, t NamedToken, valid time.Duration) (secret string, _ NamedToken, err error) {
+func (s *Service) CreateToken(ctx context.Context, creator string, t NamedToken, lifetime time.Duration) (secret string, _ NamedToken, err error) {
 	s.Fresh(ctx, 0) // the checks below use local data
 	now := time.Now()
-	t.Maker, t.Created, t.Expires, t.Used = maker, now.UnixMilli(), now.Add(valid).UnixMilli(), 0
+	t.Maker, t.Created, t.Expires, t.Used = creator, now.UnixMilli(), now.Add(lifetime).UnixMilli(), 0
 	t.Scope = append([]Permission{}, t.Scope...)
-	if err := cmp.Or(s.checkMaker(&t), s.checkLifetime(valid), t.check(valid), s.checkScope(&t)); err != nil {
+	if err := cmp.Or(s.checkCreator(&t), s.checkLifetime(lifetime), t.check(lifetime), s.checkScope(&t)); err != nil {
 		return "", t, err
 	}
 	secret = secretPrefix + rand.Text()[:secretLength]
 	hash := sha256.Sum256([]byte(secret))
-	ref := doctable.Ref{Key: doctable.Key{Name: actingName(maker, t.Name)}, Author: maker}
-	_, err = s.dir.named.Change(ctx, ref, func(old doctable.Record[namedToken]) (*namedToken, error) {
+	ref := doctable.Ref{Key: doctable.Key{Name: principalName(creator, t.Name)}, Author: creator}
+	_, err = s.snapshots.namedTokens.Change(ctx, ref, func(old doctable.Record[tokenRecord]) (*tokenRecord, error) {
 		if old.Value != nil || s.hashOf(ref.Key.Name) != "" {
 			return nil, service.Errorf(service.Conflict, "you already have a token named %s; revoke it or choose another name", t.Name)
 		}
-		return &namedToken{t, hex.EncodeToString(hash[:])}, nil
+		return &tokenRecord{t, hex.EncodeToString(hash[:])}, nil
 	})
 	if err != nil {
 		return "", t, err
@@ -98,26 +98,26 @@ func (s *Service) CreateToken(ctx context.Context, maker string, t NamedToken, v
 	return secret, t, nil
 }
 
-func (s *Service) checkMaker(t *NamedToken) error {
+func (s *Service) checkCreator(t *NamedToken) error {
 	switch {
-	case s.dir.named == nil:
+	case s.snapshots.namedTokens == nil:
 		return errNoRecords
 	case Person(t.Maker) != t.Maker: // otherwise a token could extend its own lifetime
-		return errByToken
-	case !s.exists(s.dir.Load(), t.Maker):
+		return errNotAllowedWithToken
+	case !s.canLogIn(s.snapshots.Load(), t.Maker):
 		return service.Errorf(service.Unauthorized, "you must log in to create a token")
-	case len(s.NamedTokens(&t.Maker)) >= maxTokensOfUser:
-		return service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke a token first", maxTokensOfUser)
+	case len(s.NamedTokens(&t.Maker)) >= maxTokensPerUser:
+		return service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke a token first", maxTokensPerUser)
 	}
 	return nil
 }
 
-func (t *NamedToken) check(valid time.Duration) error {
+func (t *NamedToken) check(lifetime time.Duration) error {
 	switch {
-	case !tokenName.MatchString(t.Name):
+	case !tokenNamePattern.MatchString(t.Name):
 		return service.Errorf(service.BadParam, "the token name must consist of 1 to 40 letters, digits, underscores, dots or hyphens")
-	case valid < time.Second || valid > longestToken:
-		return service.Errorf(service.BadParam, "the token lifetime must be between 1 second and %.0f days", longestToken.Hours()/24)
+	case lifetime < time.Second || lifetime > maxNamedTokenTTL:
+		return service.Errorf(service.BadParam, "the token lifetime must be between 1 second and %.0f days", maxNamedTokenTTL.Hours()/24)
 	case t.Admin == (len(t.Scope) > 0):
 		return service.Errorf(service.BadParam, "a token must have either a scope or administrator permissions, but not both")
 	case len(t.Scope) > maxScope:
@@ -127,8 +127,8 @@ func (t *NamedToken) check(valid time.Duration) error {
 		switch r := p.Resource; {
 		case p.Action != "r" && p.Action != "w" && p.Action != ReadWrite:
 			return service.Errorf(service.BadParam, "action must be r, w or rw")
-		case r == "" || len(r) > maxResource || !utf8.ValidString(r) || strings.ContainsFunc(r, unicode.IsControl):
-			return service.Errorf(service.BadParam, "resource must be a single line of 1 to %d bytes, such as shop:*:config/*", maxResource)
+		case r == "" || len(r) > maxResourceBytes || !utf8.ValidString(r) || strings.ContainsFunc(r, unicode.IsControl):
+			return service.Errorf(service.BadParam, "resource must be a single line of 1 to %d bytes, such as shop:*:config/*", maxResourceBytes)
 		case strings.HasPrefix(r, consolePrefix):
 			return service.Errorf(service.BadParam, "resource %s cannot be part of a scope; it requires a token with administrator permissions", r)
 		}
@@ -139,12 +139,12 @@ func (t *NamedToken) check(valid time.Duration) error {
 // checkScope rejects a scope that exceeds the creator's permissions. This only gives early
 // feedback, because every request is also checked against the creator's permissions.
 func (s *Service) checkScope(t *NamedToken) error {
-	u := s.dir.Load().account(t.Maker)
+	u := s.snapshots.Load().account(t.Maker)
 	if t.Admin && (u == nil || !u.admin) {
 		return service.Errorf(service.Forbidden, "only an administrator can create a token with administrator permissions")
 	}
 	for _, p := range t.Scope {
-		if !strings.Contains(u.actions(reached(p.Resource)), p.Action) {
+		if !strings.Contains(u.actions(patternAsResource(p.Resource)), p.Action) {
 			return service.Errorf(service.Forbidden, "a token's scope cannot exceed your own permissions: you do not have permission %q on everything that matches %s", p.Action, p.Resource)
 		}
 	}
@@ -153,18 +153,18 @@ func (s *Service) checkScope(t *NamedToken) error {
 
 // NamedTokens returns the tokens of one creator, or all tokens if the argument is nil, sorted by
 // creator and name.
-func (s *Service) NamedTokens(maker *string) []NamedToken {
-	all, d := []NamedToken{}, s.dir.Load()
-	if s.dir.named == nil {
+func (s *Service) NamedTokens(creator *string) []NamedToken {
+	all, d := []NamedToken{}, s.snapshots.Load()
+	if s.snapshots.namedTokens == nil {
 		return all
 	}
-	for _, r := range s.dir.named.Records {
-		if r.Value == nil || maker != nil && !d.samePerson(*maker, r.Value.Maker) {
+	for _, r := range s.snapshots.namedTokens.Records {
+		if r.Value == nil || creator != nil && !d.samePerson(*creator, r.Value.Maker) {
 			continue
 		}
 		t := s.withEffectiveExpiry(r.Value.NamedToken)
 		if p := d.tokens[r.Value.hash()]; p != nil {
-			t.Used = max(t.Used, p.used.Load())
+			t.Used = max(t.Used, p.lastUsed.Load())
 		}
 		all = append(all, t)
 	}
@@ -174,17 +174,17 @@ func (s *Service) NamedTokens(maker *string) []NamedToken {
 
 // RevokeToken deletes a named token. The caller must be its creator, an administrator or the token
 // itself.
-func (s *Service) RevokeToken(ctx context.Context, who Viewer, maker, name string) error {
-	key := actingName(maker, name)
+func (s *Service) RevokeToken(ctx context.Context, who Viewer, creator, name string) error {
+	key := principalName(creator, name)
 	switch {
-	case s.dir.named == nil:
+	case s.snapshots.namedTokens == nil:
 		return errNoRecords
-	case !who.Admin() && !s.dir.Load().samePerson(*who.User, maker) && *who.User != key:
+	case !who.Admin() && !s.snapshots.Load().samePerson(*who.User, creator) && *who.User != key:
 		return service.Errorf(service.Forbidden, "only the token's creator or an administrator can revoke it")
 	}
-	return s.dir.named.Update(ctx, key, func(old *namedToken) (none *namedToken, _ error) {
-		if old == nil || old.Maker != maker {
-			return old, service.Errorf(service.NotFound, "user %s has no token named %s", maker, name)
+	return s.snapshots.namedTokens.Update(ctx, key, func(old *tokenRecord) (none *tokenRecord, _ error) {
+		if old == nil || old.Maker != creator {
+			return old, service.Errorf(service.NotFound, "user %s has no token named %s", creator, name)
 		}
 		return none, nil
 	})

@@ -19,7 +19,7 @@ const (
 
 // lastUsedStoreInterval is how far a token's stored last-used time may lag, which keeps writes
 // rare.
-const storeUseEvery = time.Hour
+const lastUsedStoreInterval = time.Hour
 
 // IsNamed reports whether text has the format of a named token's secret.
 func IsNamed(text string) bool {
@@ -28,14 +28,14 @@ func IsNamed(text string) bool {
 }
 
 // activeToken is a named token prepared for authorizing requests.
-type pass struct {
-	*namedToken
+type activeToken struct {
+	*tokenRecord
 
-	account *account
-	used    *atomic.Int64 // last use on this node, in Unix milliseconds; shared across snapshots
+	account  *account
+	lastUsed *atomic.Int64 // last use on this node, in Unix milliseconds; shared across snapshots
 }
 
-func (t *namedToken) hash() (h [sha256.Size]byte) {
+func (t *tokenRecord) hash() (h [sha256.Size]byte) {
 	if b, err := hex.DecodeString(t.Hash); err == nil {
 		copy(h[:], b)
 	}
@@ -44,45 +44,45 @@ func (t *namedToken) hash() (h [sha256.Size]byte) {
 
 // addToken adds the account of a token to d, unless a local user has the same name. before is the
 // previous snapshot, or nil.
-func (d *directory) addToken(name string, t *namedToken, before *directory) {
+func (d *snapshot) addToken(name string, t *tokenRecord, before *snapshot) {
 	if u := d.users[name]; t == nil || u != nil && u.hash != "" || Person(t.Maker) != t.Maker {
 		return
 	}
-	maker := d.account(t.Maker)
-	if maker == nil { // an external creator may have no role, and thus no account
-		maker = &account{name: t.Maker}
+	creator := d.account(t.Maker)
+	if creator == nil { // an external creator may have no role, and thus no account
+		creator = &account{name: t.Maker}
 	}
-	p := &pass{namedToken: t, account: &account{name: name, maker: maker, admin: t.Admin && maker.admin}}
+	p := &activeToken{tokenRecord: t, account: &account{name: name, creator: creator, admin: t.Admin && creator.admin}}
 	if before != nil && before.hasToken(t) {
 		known := before.tokens[t.hash()]
-		p.used, p.account.rules = known.used, known.account.rules
+		p.lastUsed, p.account.rules = known.lastUsed, known.account.rules
 	} else {
 		scope := make([]rule, len(t.Scope))
 		for i, x := range t.Scope {
 			scope[i] = newRule("", x.Resource, x.Action)
 		}
-		p.used, p.account.rules = new(atomic.Int64), [][]rule{scope}
+		p.lastUsed, p.account.rules = new(atomic.Int64), [][]rule{scope}
 	}
 	d.derived[name], d.tokens[t.hash()] = p.account, p
 }
 
 // hasToken reports whether d contains the token with the same scope.
-func (d *directory) hasToken(t *namedToken) bool {
+func (d *snapshot) hasToken(t *tokenRecord) bool {
 	known := d.tokens[t.hash()]
 	return known != nil && slices.Equal(known.Scope, t.Scope)
 }
 
 // useNamedToken returns the valid token for a secret, and updates its last-used time.
-func (s *Service) use(secret string) (*pass, error) {
+func (s *Service) useNamedToken(secret string) (*activeToken, error) {
 	var text [len(secretPrefix) + secretLength]byte // avoids a heap allocation
 	copy(text[:], secret)
-	d, now := s.dir.Load(), time.Now().UnixMilli()
+	d, now := s.snapshots.Load(), time.Now().UnixMilli()
 	p := d.tokens[sha256.Sum256(text[:])]
-	if p == nil || now >= s.expiryOf(&p.NamedToken) || !s.exists(d, p.Maker) {
+	if p == nil || now >= s.expiryOf(&p.NamedToken) || !s.canLogIn(d, p.Maker) {
 		return nil, ErrExpired
 	}
-	if now-p.used.Load() >= time.Second.Milliseconds() { // write rarely, to avoid contention between cores
-		p.used.Store(now)
+	if now-p.lastUsed.Load() >= time.Second.Milliseconds() { // write rarely, to avoid contention between cores
+		p.lastUsed.Store(now)
 	}
 	return p, nil
 }
@@ -91,36 +91,36 @@ func (s *Service) use(secret string) (*pass, error) {
 // revoking the named token also invalidates every login made with it.
 func (s *Service) loginNamed(ctx context.Context, secret string) (Session, error) {
 	version := s.Version()
-	p, err := s.use(secret)
+	p, err := s.useNamedToken(secret)
 	if err != nil && s.Fresh(ctx, version) {
-		p, err = s.use(secret)
+		p, err = s.useNamedToken(secret)
 	}
 	return s.sessionOf(p, secret), err
 }
 
 // sessionOf returns the login result for a named token, or the zero Session if p is nil.
-func (s *Service) sessionOf(p *pass, secret string) Session {
+func (s *Service) sessionOf(p *activeToken, secret string) Session {
 	if p == nil {
 		return Session{}
 	}
-	left := min(s.o.Signer.valid, time.Until(time.UnixMilli(s.expiryOf(&p.NamedToken)))).Truncate(time.Second)
-	return Session{User: p.account.name, Token: secret, TTL: max(time.Second, left), Admin: p.account.admin}
+	remaining := min(s.o.Signer.ttl, time.Until(time.UnixMilli(s.expiryOf(&p.NamedToken)))).Truncate(time.Second)
+	return Session{User: p.account.name, Token: secret, TTL: max(time.Second, remaining), Admin: p.account.admin}
 }
 
 // storeLastUsed writes this node's last-used times to the token records. After a failure, the next
 // call retries.
-func (s *Service) storeUses(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, closeTime)
+func (s *Service) storeLastUsed(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, bestEffortWriteTimeout)
 	defer cancel()
-	for _, p := range s.dir.Load().tokens {
-		used := p.used.Load()
-		due := func(t *namedToken) bool {
-			return t != nil && t.Hash == p.Hash && used-t.Used >= storeUseEvery.Milliseconds()
+	for _, p := range s.snapshots.Load().tokens {
+		used := p.lastUsed.Load()
+		due := func(t *tokenRecord) bool {
+			return t != nil && t.Hash == p.Hash && used-t.Used >= lastUsedStoreInterval.Milliseconds()
 		}
-		if !due(s.dir.named.Get(p.account.name)) {
+		if !due(s.snapshots.namedTokens.Get(p.account.name)) {
 			continue
 		}
-		err := s.dir.named.Update(ctx, p.account.name, func(old *namedToken) (*namedToken, error) {
+		err := s.snapshots.namedTokens.Update(ctx, p.account.name, func(old *tokenRecord) (*tokenRecord, error) {
 			if !due(old) {
 				return old, nil
 			}

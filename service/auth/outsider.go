@@ -23,13 +23,13 @@ const (
 
 // Limits on the number of external users, and on the groups per user.
 const (
-	maxOutsiders = 50_000
-	maxGroups    = 1000
+	maxExternalUsers = 50_000
+	maxGroups        = 1000
 )
 
 // externalUser is the record of an LDAP or single sign-on user, as of the user's last login. It is
 // stored under the username, so that every node can authorize the user.
-type outsider struct {
+type externalUser struct {
 	Issuer  string   `json:"issuer,omitempty"`  // "" for LDAP users and in records of earlier releases
 	Subject string   `json:"subject,omitempty"` // the account's permanent ID at the issuer
 	Groups  []string `json:"groups,omitempty"`  // sorted
@@ -40,19 +40,19 @@ type outsider struct {
 }
 
 // samePermissions reports whether two records have the same groups and administrator status.
-func (o *outsider) alike(other *outsider) bool {
+func (o *externalUser) samePermissions(other *externalUser) bool {
 	return o.Admin == other.Admin && slices.Equal(o.Groups, other.Groups)
 }
 
 // isLocalUser reports whether name belongs to a user with a local password. LDAP names never do,
 // because Nacos creates a placeholder row for each LDAP user.
-func (d *directory) local(name string) bool {
+func (d *snapshot) isLocalUser(name string) bool {
 	u := d.users[name]
 	return u != nil && u.hash != "" && !strings.HasPrefix(name, ldapPrefix)
 }
 
 // roleHolders returns the users and groups whose roles an external user has.
-func (d *directory) roleHolders(names []string, o *outsider) (all []*account) {
+func (d *snapshot) roleHolders(names []string, o *externalUser) (all []*account) {
 	for _, name := range names {
 		if own := d.users[name]; own != nil {
 			all = append(all, own)
@@ -67,11 +67,11 @@ func (d *directory) roleHolders(names []string, o *outsider) (all []*account) {
 }
 
 // addExternalUser adds an external user under each of the user's linked names.
-func (d *directory) addOutsider(names []string, o *outsider) {
-	if o == nil || d.local(names[0]) {
+func (d *snapshot) addExternalUser(names []string, o *externalUser) {
+	if o == nil || d.isLocalUser(names[0]) {
 		return
 	}
-	u := account{admin: o.Admin, from: o, linked: names}
+	u := account{admin: o.Admin, external: o, linked: names}
 	for _, holder := range d.roleHolders(names, o) {
 		u.roles, u.admin = append(u.roles, holder.roles...), u.admin || holder.admin
 	}
@@ -85,16 +85,18 @@ func (d *directory) addOutsider(names []string, o *outsider) {
 
 // reflectsRecord reports whether d already reflects the record o. While another request stores a
 // record, it can be readable shortly before the snapshot includes it.
-func (d *directory) shows(name string, o *outsider) bool {
+func (d *snapshot) reflectsRecord(name string, o *externalUser) bool {
 	u := d.derived[name]
-	return u != nil && u.from != nil && u.from.alike(o) && u.from.Subject == o.Subject && u.from.Issuer == o.Issuer
+	return u != nil && u.external != nil && u.external.samePermissions(o) && u.external.Subject == o.Subject && u.external.Issuer == o.Issuer
 }
 
 // keySSOName is the message key of the login errors that an administrator must resolve.
-const keyName = "sso_name"
+const keySSOName = "sso_name"
 
 // groupTooLong reports whether a group's name does not fit the roles table, so that it cannot have roles.
-func groupTooLong(group string) bool { return utf8.RuneCountInString(groupPrefix+group) > maxName }
+func groupTooLong(group string) bool {
+	return utf8.RuneCountInString(groupPrefix+group) > maxNameLength
+}
 
 // usableGroups returns a sorted copy of groups without duplicates and without names that are too long.
 func usableGroups(groups []string) []string {
@@ -106,34 +108,34 @@ func usableGroups(groups []string) []string {
 // storeExternalUser stores the groups that LDAP or the provider reported for name, which includes
 // its prefix. It writes only if they changed, so a known user can log in without a quorum. It
 // ignores data older than the record, so an old token cannot restore a group.
-func (s *Service) admit(ctx context.Context, name string, o outsider) error {
+func (s *Service) storeExternalUser(ctx context.Context, name string, o externalUser) error {
 	switch o.Groups = usableGroups(o.Groups); {
-	case s.dir.outsiders == nil:
+	case s.snapshots.externalUsers == nil:
 		return errNoRecords
-	case s.dir.Load().local(name) || Person(name) != name:
-		return service.Errorf(service.Forbidden, "username %s is already used by a local user or a token; contact an administrator", name).Keyed(keyName)
+	case s.snapshots.Load().isLocalUser(name) || Person(name) != name:
+		return service.Errorf(service.Forbidden, "username %s is already used by a local user or a token; contact an administrator", name).Keyed(keySSOName)
 	case len(o.Groups) > maxGroups:
-		return service.Errorf(service.Forbidden, "user %s is in more than %d groups; configure LDAP or the identity provider to send only the groups that Pharos needs", name, maxGroups).Keyed(keyName)
+		return service.Errorf(service.Forbidden, "user %s is in more than %d groups; configure LDAP or the identity provider to send only the groups that Pharos needs", name, maxGroups).Keyed(keySSOName)
 	}
-	next := func(old *outsider) (*outsider, error) {
-		_, newest := s.dir.newest(s.dir.Load().linkedNames(name))
+	next := func(old *externalUser) (*externalUser, error) {
+		_, newest := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
 		switch newest = cmp.Or(newest, old); {
 		case old == nil:
 			return &o, s.checkLookalike(name)
 		case old.Subject != o.Subject:
-			return nil, service.Errorf(service.Forbidden, "username %s belongs to a different account that logged in earlier; an administrator must delete that user first", name).Keyed(keyName)
-		case o.Since < newest.Since, newest.alike(&o):
+			return nil, service.Errorf(service.Forbidden, "username %s belongs to a different account that logged in earlier; an administrator must delete that user first", name).Keyed(keySSOName)
+		case o.Since < newest.Since, newest.samePermissions(&o):
 			return old, nil
 		}
 		return &o, nil
 	}
-	known := s.dir.outsiders.Get(name)
-	_, newest := s.dir.newest(s.dir.Load().linkedNames(name))
-	if want, err := next(known); err != nil || want == known && s.dir.Load().shows(name, cmp.Or(newest, known)) {
+	known := s.snapshots.externalUsers.Get(name)
+	_, newest := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
+	if want, err := next(known); err != nil || want == known && s.snapshots.Load().reflectsRecord(name, cmp.Or(newest, known)) {
 		return err
 	}
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
-	_, err := s.dir.outsiders.Change(ctx, doctable.Ref{Key: doctable.Key{Name: name}, Author: name}, func(old doctable.Record[outsider]) (*outsider, error) {
+	_, err := s.snapshots.externalUsers.Change(ctx, doctable.Ref{Key: doctable.Key{Name: name}, Author: name}, func(old doctable.Record[externalUser]) (*externalUser, error) {
 		return next(old.Value)
 	})
 	return err
@@ -141,15 +143,15 @@ func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 
 // withQuorumTimeout limits the wait for a write that is optional for a login. If Options.Current is
 // nil, the write needs no quorum and gets no timeout.
-func (s *Service) forMajority(ctx context.Context) (context.Context, context.CancelFunc) {
+func (s *Service) withQuorumTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if s.o.Current == nil {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, freshTime)
+	return context.WithTimeout(ctx, catchUpTimeout)
 }
 
 // foldName normalizes a name like a MySQL collation that ignores case, accents and trailing spaces.
-func folded(name string) string {
+func foldName(name string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.Is(unicode.Mn, r) {
 			return -1
@@ -164,11 +166,11 @@ func (s *Service) checkLookalike(name string) error {
 	if !strings.HasPrefix(name, oidcPrefix) {
 		return nil
 	}
-	d, want := s.dir.Load(), folded(name)
+	d, want := s.snapshots.Load(), foldName(name)
 	for _, accounts := range []map[string]*account{d.users, d.derived} {
 		for other, u := range accounts {
-			if other != name && (u.hash != "" || d.derived[other] != nil) && folded(other) == want {
-				return service.Errorf(service.Forbidden, "username %s is too similar to the existing username %s; contact an administrator", name, other).Keyed(keyName)
+			if other != name && (u.hash != "" || d.derived[other] != nil) && foldName(other) == want {
+				return service.Errorf(service.Forbidden, "username %s is too similar to the existing username %s; contact an administrator", name, other).Keyed(keySSOName)
 			}
 		}
 	}
@@ -178,20 +180,20 @@ func (s *Service) checkLookalike(name string) error {
 // checkLocalName rejects a local username that would inherit the roles of a group or a single
 // sign-on user.
 func (s *Service) checkLocalName(name string) error {
-	prefix, _, cut := strings.Cut(folded(name), "_")
-	if prefix += "_"; cut && (prefix == oidcPrefix && s.provider != nil || prefix == groupPrefix && s.hasGroups()) {
+	prefix, _, cutoff := strings.Cut(foldName(name), "_")
+	if prefix += "_"; cutoff && (prefix == oidcPrefix && s.provider != nil || prefix == groupPrefix && s.supportsGroups()) {
 		return service.Errorf(service.BadParam, "the prefix %s is reserved for external users and groups; assign a role to this name without creating a user, or choose another name", prefix)
 	}
 	return nil
 }
 
-func (s *Service) hasGroups() bool { return s.provider != nil || s.o.Second != nil }
+func (s *Service) supportsGroups() bool { return s.provider != nil || s.o.Second != nil }
 
 // externalUserNames returns the matching external users who have a record but no local password.
-func (s *Service) outsiderNames(match func(string) bool) (all []string) {
-	d := s.dir.Load()
+func (s *Service) externalUserNames(match func(string) bool) (all []string) {
+	d := s.snapshots.Load()
 	for name, u := range d.derived {
-		if row := d.users[name]; u.maker == nil && (row == nil || row.hash == "") && match(name) {
+		if row := d.users[name]; u.creator == nil && (row == nil || row.hash == "") && match(name) {
 			all = append(all, name)
 		}
 	}
@@ -201,10 +203,10 @@ func (s *Service) outsiderNames(match func(string) bool) (all []string) {
 // GroupsOf returns the sorted groups of an external user as of the last login, or nil for any other
 // user.
 func (s *Service) GroupsOf(user string) []string {
-	if s.dir.outsiders == nil {
+	if s.snapshots.externalUsers == nil {
 		return nil
 	}
-	if _, o := s.dir.newest(s.dir.Load().linkedNames(user)); o != nil {
+	if _, o := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(user)); o != nil {
 		return append([]string{}, o.Groups...)
 	}
 	return nil
@@ -212,28 +214,28 @@ func (s *Service) GroupsOf(user string) []string {
 
 // removeUserRecords deletes a user's named tokens and external user record, so that a later user
 // with the same name does not inherit them.
-func (s *Service) forget(ctx context.Context, name string) error {
-	if s.dir.named == nil {
+func (s *Service) removeUserRecords(ctx context.Context, name string) error {
+	if s.snapshots.namedTokens == nil {
 		return nil
 	}
-	for k, r := range s.dir.named.Records {
+	for k, r := range s.snapshots.namedTokens.Records {
 		if r.Value != nil && r.Value.Maker == name {
-			if err := s.dir.named.Remove(ctx, k.Name); err != nil && !service.Is(err, service.NotFound) {
+			if err := s.snapshots.namedTokens.Remove(ctx, k.Name); err != nil && !service.Is(err, service.NotFound) {
 				return err
 			}
 		}
 	}
-	if s.dir.outsiders.Get(name) == nil {
+	if s.snapshots.externalUsers.Get(name) == nil {
 		return nil
 	}
-	return s.dir.outsiders.Update(ctx, name, func(*outsider) (none *outsider, _ error) { return none, nil })
+	return s.snapshots.externalUsers.Update(ctx, name, func(*externalUser) (none *externalUser, _ error) { return none, nil })
 }
 
 // canLogIn reports whether name is a local user or a known single sign-on user. If LDAP is enabled,
 // it also accepts every LDAP name.
-func (s *Service) exists(d *directory, name string) bool {
+func (s *Service) canLogIn(d *snapshot, name string) bool {
 	if u := d.users[name]; u != nil && u.hash != "" {
 		return true
 	}
-	return s.o.Second != nil && strings.HasPrefix(name, ldapPrefix) || s.ofProvider(d, name)
+	return s.o.Second != nil && strings.HasPrefix(name, ldapPrefix) || s.isProviderUser(d, name)
 }

@@ -15,7 +15,7 @@ func (u *account) owns(namespace string) bool {
 
 // OwnsSome reports whether a user owns any namespace.
 func (s *Service) OwnsSome(user string) bool {
-	return s.dir.Load().account(user).has(func(p *rule) bool { return p.owns })
+	return s.snapshots.Load().account(user).hasRule(func(p *rule) bool { return p.owns })
 }
 
 // Admin reports whether the viewer is an administrator, or login is disabled.
@@ -38,21 +38,21 @@ func (v Viewer) MustOwn(namespace string) error {
 func (v Viewer) MayGrant(resource string) error {
 	// A Nacos server on the same database treats the resource as a regular expression, in which "|"
 	// could escape the namespace.
-	odd := func(r rune) bool {
+	disallowed := func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:*/@", r)
 	}
-	switch r := reached(resource); {
+	switch r := patternAsResource(resource); {
 	case v.Admin():
 		return nil
 	case r.Fixed != "":
 		return service.Errorf(service.Forbidden, "a namespace owner can grant permissions only within a namespace; write the resource as namespace:group:kind/name")
-	case strings.ContainsFunc(resource, odd):
+	case strings.ContainsFunc(resource, disallowed):
 		return service.Errorf(service.Forbidden, "a namespace owner can use only letters, digits and the characters _ - . : * / @ in a resource")
 	case !v.Owns(r.Namespace):
 		return v.MustOwn(r.Namespace)
 	}
-	for _, rules := range v.auth.dir.Load().roles {
-		if slices.ContainsFunc(rules, func(p rule) bool { return v.mistaken(p.resource, resource, ":") }) {
+	for _, rules := range v.auth.snapshots.Load().roles {
+		if slices.ContainsFunc(rules, func(p rule) bool { return v.isConfusable(p.resource, resource, ":") }) {
 			return service.Errorf(service.Forbidden, "the resource differs only in case from an existing permission on a namespace that you do not own; contact an administrator")
 		}
 	}
@@ -66,17 +66,17 @@ func (v Viewer) Owned(all []Grant) []Grant {
 
 // ownsAll reports whether pattern matches only resources in namespaces that the user owns.
 func (v Viewer) ownsAll(pattern string) bool {
-	r := reached(pattern)
+	r := patternAsResource(pattern)
 	return v.Admin() || r.Fixed == "" && v.Owns(r.Namespace)
 }
 
 // patternAsResource parses a permission pattern as a Resource, with each "*" as a literal
 // character. A rule that matches the result also matches everything that the pattern matches.
-func reached(pattern string) Resource {
+func patternAsResource(pattern string) Resource {
 	pattern = strings.ReplaceAll(pattern, ".*", "*")
 	parts := strings.SplitN(pattern, ":", 3)
 	if len(parts) < 3 {
-		return Resource{Fixed: orAny(pattern)}
+		return Resource{Fixed: orWildcard(pattern)}
 	}
 	kind, name, _ := strings.Cut(parts[2], "/")
 	return Resource{Namespace: parts[0], Group: parts[1], Kind: kind, Name: name}
@@ -92,8 +92,8 @@ func (v Viewer) MayDismiss(role string) error {
 	if namespace, _, named := strings.Cut(role, "/"); !named || namespace == "" || !v.Owns(namespace) {
 		return service.Errorf(service.Forbidden, "a namespace owner can manage a team's members only if the team name starts with the namespace ID and a slash, such as shop/readers")
 	}
-	for other := range v.auth.dir.Load().roles {
-		if other != role && v.mistaken(other, role, "/") {
+	for other := range v.auth.snapshots.Load().roles {
+		if other != role && v.isConfusable(other, role, "/") {
 			return service.Errorf(service.Forbidden, "team name %s is too similar to %s, so the database might treat them as the same team; choose another name", role, other)
 		}
 	}
@@ -102,10 +102,10 @@ func (v Viewer) MayDismiss(role string) error {
 
 // isConfusable reports whether stored starts with a namespace that the user does not own, and MySQL
 // could consider it equal to own. The Nacos tables ignore case and accents.
-func (v Viewer) mistaken(stored, own, separator string) bool {
-	theirs, _, _ := strings.Cut(stored, separator)
-	mine, _, _ := strings.Cut(own, separator)
-	return strings.EqualFold(theirs, mine) && !v.Owns(theirs) && utf8.RuneCountInString(stored) == utf8.RuneCountInString(own)
+func (v Viewer) isConfusable(stored, own, separator string) bool {
+	storedNamespace, _, _ := strings.Cut(stored, separator)
+	ownNamespace, _, _ := strings.Cut(own, separator)
+	return strings.EqualFold(storedNamespace, ownNamespace) && !v.Owns(storedNamespace) && utf8.RuneCountInString(stored) == utf8.RuneCountInString(own)
 }
 
 // MayStaff returns an error unless the user may add members to a role. In addition to the
@@ -114,7 +114,7 @@ func (v Viewer) MayStaff(role string) error {
 	if err := v.MayDismiss(role); err != nil || v.Admin() {
 		return err
 	}
-	if slices.ContainsFunc(v.auth.dir.Load().roles[role], func(p rule) bool { return !v.ownsAll(p.resource) }) {
+	if slices.ContainsFunc(v.auth.snapshots.Load().roles[role], func(p rule) bool { return !v.ownsAll(p.resource) }) {
 		return service.Errorf(service.Forbidden, "team %s has permissions outside the namespaces that you own; contact an administrator", role)
 	}
 	return nil

@@ -19,68 +19,68 @@ const (
 	bcryptCost = 10 // the same as in Nacos
 	// dummyHash is checked for unknown users, so that their logins take as long as any other. The
 	// result is ignored.
-	nobodysHash = "$2a$10$g2zE6XebCrg29vugzKmaT.IC5AVnAigd3IZeqclvBYqHJ1ICj8vii"
+	dummyHash = "$2a$10$g2zE6XebCrg29vugzKmaT.IC5AVnAigd3IZeqclvBYqHJ1ICj8vii"
 	// maxPasswordBytes is the input limit of bcrypt, which would silently ignore the rest.
-	maxPassword = 72
+	maxPasswordBytes = 72
 	// Verified passwords are cached, because a client that sends its password with every request
 	// would otherwise cost 70 ms each time.
-	provenFor  = 5 * time.Minute
-	provenMany = 10_000
+	passwordCacheTTL   = 5 * time.Minute
+	maxCachedPasswords = 10_000
 )
 
 // passwordChecker verifies passwords against bcrypt hashes, and caches successes.
-type passwords struct {
-	secret []byte // HMAC key for the cache keys; never stored
-	proven service.Cache[[sha256.Size]byte, struct{}]
-	slots  chan struct{} // semaphore that limits concurrent hashing
+type passwordChecker struct {
+	secret   []byte // HMAC key for the cache keys; never stored
+	verified service.Cache[[sha256.Size]byte, struct{}]
+	slots    chan struct{} // semaphore that limits concurrent hashing
 }
 
-func newPasswords() (*passwords, error) {
-	p := &passwords{secret: make([]byte, sha256.Size), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+func newPasswordChecker() (*passwordChecker, error) {
+	p := &passwordChecker{secret: make([]byte, sha256.Size), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	_, _ = rand.Read(p.secret) // never fails (crypto/rand)
 	var err error
-	p.proven, err = otter.New(&otter.Options[[sha256.Size]byte, struct{}]{
-		MaximumSize:      provenMany,
-		ExpiryCalculator: otter.ExpiryWriting[[sha256.Size]byte, struct{}](provenFor),
+	p.verified, err = otter.New(&otter.Options[[sha256.Size]byte, struct{}]{
+		MaximumSize:      maxCachedPasswords,
+		ExpiryCalculator: otter.ExpiryWriting[[sha256.Size]byte, struct{}](passwordCacheTTL),
 	})
 	return p, err
 }
 
 // isCached reports whether password was recently verified against hash.
-func (p *passwords) right(hash, password string) bool {
-	if hash == "" || len(password) > maxPassword {
+func (p *passwordChecker) isCached(hash, password string) bool {
+	if hash == "" || len(password) > maxPasswordBytes {
 		return false
 	}
-	_, ok := p.proven.GetIfPresent(p.key(hash, password))
+	_, ok := p.verified.GetIfPresent(p.cacheKey(hash, password))
 	return ok
 }
 
 // check reports whether password matches hash. It takes equally long for an empty or non-bcrypt
 // hash, so that timing does not reveal which users exist. ctx limits the wait for a hashing slot.
-func (p *passwords) check(ctx context.Context, hash, password string) (bool, error) {
+func (p *passwordChecker) check(ctx context.Context, hash, password string) (bool, error) {
 	select {
 	case p.slots <- struct{}{}:
 	case <-ctx.Done():
 		return false, service.Wrap(service.Unavailable, ctx.Err(), "the login request was canceled or timed out while it was queued")
 	}
 	defer func() { <-p.slots }()
-	against, possible := hash, len(password) <= maxPassword
+	against, possible := hash, len(password) <= maxPasswordBytes
 	if _, err := bcrypt.Cost([]byte(hash)); err != nil { // a non-bcrypt hash matches no password
-		against, possible = nobodysHash, false
+		against, possible = dummyHash, false
 	}
 	if !possible { // still hash, to take the same time
-		password = password[:min(len(password), maxPassword)]
+		password = password[:min(len(password), maxPasswordBytes)]
 	}
 	err := bcrypt.CompareHashAndPassword([]byte(against), []byte(password))
 	if err != nil || !possible {
 		return false, nil
 	}
-	p.proven.Set(p.key(hash, password), struct{}{})
+	p.verified.Set(p.cacheKey(hash, password), struct{}{})
 	return true, nil
 }
 
 // cacheKey returns an HMAC of hash and password, which reveals neither.
-func (p *passwords) key(hash, password string) (k [sha256.Size]byte) {
+func (p *passwordChecker) cacheKey(hash, password string) (k [sha256.Size]byte) {
 	m := hmac.New(sha256.New, p.secret)
 	m.Write([]byte(hash))
 	m.Write([]byte{0})
@@ -93,7 +93,7 @@ func (p *passwords) key(hash, password string) (k [sha256.Size]byte) {
 func hashPassword(password string) (string, error) {
 	b, err := bcrypt.GenerateFromPassword([]byte(password), bcryptCost)
 	if errors.Is(err, bcrypt.ErrPasswordTooLong) {
-		return "", service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPassword)
+		return "", service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPasswordBytes)
 	}
 	return string(b), err
 }

@@ -32,8 +32,8 @@ func (t *NamedToken) Warnings() (warnings []string) {
 // Namespace returns the namespace part of the permission's resource, which may contain wildcards.
 // It reports false if the resource does not have the form namespace:group:kind/name.
 func (p Permission) Namespace() (id string, ok bool) {
-	r := reached(p.Resource)
-	return service.NamespaceID(namespaceOf(r.Namespace)), r.Fixed == ""
+	r := patternAsResource(p.Resource)
+	return service.NamespaceID(canonicalNamespace(r.Namespace)), r.Fixed == ""
 }
 
 // grantableResources are the resources outside namespaces that a permission can grant.
@@ -88,7 +88,7 @@ func kindNeverMatches(namespace, group, pattern, action string) string {
 			return reasonRegexp
 		case kind == Reveal && !strings.ContainsRune(action, rune(Read)):
 			return "the kind reveal requires the action r"
-		case kind == Lock && !service.NewPattern(namespaceOf(namespace)).Match(""):
+		case kind == Lock && !service.NewPattern(canonicalNamespace(namespace)).Match(""):
 			return "locks exist only in the public namespace"
 		}
 	default: // a wildcard can stand for these kinds only
@@ -112,7 +112,7 @@ func wholeNeverMatches(pattern string) string {
 		return "console/ resources are restricted to administrators"
 	case strings.ContainsAny(prefix, regexpSyntax):
 		return reasonRegexp
-	case !wildcard, strings.Contains(namespace, "/"), complete && namespaceOf(namespace) != namespace:
+	case !wildcard, strings.Contains(namespace, "/"), complete && canonicalNamespace(namespace) != namespace:
 		return reasonForm
 	}
 	return ""
@@ -129,7 +129,7 @@ type Denial struct {
 // supplied the resource's name. Otherwise the name may come from another team's data, such as
 // a config selected by ID, so the result includes it only if the user can read the resource.
 func (s *Service) DescribeDenial(user string, r Resource, action Action, requested bool) Denial {
-	u := s.dir.Load().account(user)
+	u := s.snapshots.Load().account(user)
 	d, visible := Denial{Action: string(action)}, r
 	if r.Kind == Reveal {
 		visible.Kind = Config
@@ -144,13 +144,13 @@ func (s *Service) DescribeDenial(user string, r Resource, action Action, request
 	case r.Kind == Owner:
 		d.Action = ReadWrite
 	}
-	if d.Resource = r.String(); r.Fixed == "" && namespaceOf(r.Namespace) == "" {
+	if d.Resource = r.String(); r.Fixed == "" && canonicalNamespace(r.Namespace) == "" {
 		d.Resource = service.PublicNamespace + d.Resource
 	}
 	d.Message = fmt.Sprintf("Missing permission %q on %.250q.", d.Action, d.Resource)
 	switch {
-	case u == nil || u.maker == nil:
-	case u.maker.decide(r, action).Allowed:
+	case u == nil || u.creator == nil:
+	case u.creator.decide(r, action).Allowed:
 		d.Message += " The token's scope does not include it."
 	default:
 		d.Message += " The token's creator does not have it."

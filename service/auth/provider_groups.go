@@ -29,12 +29,12 @@ type groupClaim struct {
 }
 
 // isExpired reports whether the claim has been unknown for longer than a session may last.
-func (c *groupClaim) outdated() bool {
-	return c.Unknown != "" && time.Since(time.UnixMilli(c.Read)) > longestProvided
+func (c *groupClaim) isExpired() bool {
+	return c.Unknown != "" && time.Since(time.UnixMilli(c.Read)) > maxSSOSessionTTL
 }
 
 // groupClaims returns the stored claims. o may be nil.
-func (o *outsider) groupClaims() []groupClaim {
+func (o *externalUser) groupClaims() []groupClaim {
 	if o == nil || o.Login == nil {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (o *outsider) groupClaims() []groupClaim {
 }
 
 // lastKnown returns the stored values of a claim that is now unknown. o may be nil.
-func (o *outsider) lastKnown(name string, current []idp.GroupClaim) (last groupClaim) {
+func (o *externalUser) lastKnown(name string, current []idp.GroupClaim) (last groupClaim) {
 	for _, c := range o.groupClaims() {
 		if c.Name == name {
 			return c
@@ -52,14 +52,14 @@ func (o *outsider) lastKnown(name string, current []idp.GroupClaim) (last groupC
 	if only := len(current) == 1; o != nil && o.Login == nil && (only || name == "groups") {
 		last.Admin, last.Read = o.Admin && only, time.Unix(o.Since, 0).UnixMilli()
 		last.Values = slices.DeleteFunc(slices.Clone(o.Groups), func(group string) bool {
-			return group == everyone || slices.ContainsFunc(current, func(c idp.GroupClaim) bool { return slices.Contains(c.Values, group) })
+			return group == everyoneGroup || slices.ContainsFunc(current, func(c idp.GroupClaim) bool { return slices.Contains(c.Values, group) })
 		})
 	}
 	return last
 }
 
 // grantsRoles reports whether a claim gives its user any role.
-func (d *directory) grantsRoles(c *groupClaim) bool {
+func (d *snapshot) grantsRoles(c *groupClaim) bool {
 	return c.Admin || slices.ContainsFunc(c.Values, func(group string) bool { return d.users[groupPrefix+group] != nil })
 }
 
@@ -67,7 +67,7 @@ func (d *directory) grantsRoles(c *groupClaim) bool {
 const maxReportedName = 256
 
 // recordFor returns the record to store for a person. old is the current record, or nil.
-func (s *Service) recordFor(who *idp.Person, old *outsider) outsider {
+func (s *Service) recordFor(who *idp.Person, old *externalUser) externalUser {
 	issued := time.Unix(min(who.Issued.Unix(), time.Now().Unix()), 0)
 	name := []rune(who.Name)
 	login := &providerLogin{
@@ -80,13 +80,13 @@ func (s *Service) recordFor(who *idp.Person, old *outsider) outsider {
 			current = append(current, idp.GroupClaim{Name: c.Name, Source: c.Source, Unknown: "the claim is not in the token and could not be read from UserInfo"})
 		}
 	}
-	next := outsider{Issuer: s.dir.issuer, Subject: who.Subject, Groups: []string{everyone}, Since: issued.Unix(), Login: login}
+	next := externalUser{Issuer: s.snapshots.issuer, Subject: who.Subject, Groups: []string{everyoneGroup}, Since: issued.Unix(), Login: login}
 	for _, sent := range current {
 		c := groupClaim{sent, login.Time}
 		if c.Unknown != "" {
 			last := old.lastKnown(c.Name, current)
 			c.Values, c.Admin, c.Read = last.Values, last.Admin, last.Read
-			if c.outdated() && !s.dir.Load().grantsRoles(&c) {
+			if c.isExpired() && !s.snapshots.Load().grantsRoles(&c) {
 				c.Values = nil
 			}
 		}
@@ -105,24 +105,24 @@ func (s *Service) recordFor(who *idp.Person, old *outsider) outsider {
 // administrator can inspect the claims. A bearer token is stored only if its group claims differ,
 // or hourly if they come from UserInfo, so that an outage finds them recently confirmed. The login
 // succeeds even if there is no quorum.
-func (s *Service) saveLogin(ctx context.Context, name string, next *outsider) {
+func (s *Service) saveLogin(ctx context.Context, name string, next *externalUser) {
 	due := func() bool {
-		_, old := s.dir.newest(s.dir.Load().linkedNames(name))
-		if old == nil || old.Subject != next.Subject || old.Since > next.Since || !old.alike(next) {
+		_, old := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
+		if old == nil || old.Subject != next.Subject || old.Since > next.Since || !old.samePermissions(next) {
 			return false
 		}
 		same := old.Login != nil && slices.EqualFunc(old.Login.GroupClaims, next.Login.GroupClaims, func(a, b groupClaim) bool {
 			return a.Name == b.Name && a.Unknown == b.Unknown && slices.Equal(a.Values, b.Values) &&
-				(!b.FromUserInfo() || b.Read-a.Read < storeUseEvery.Milliseconds())
+				(!b.FromUserInfo() || b.Read-a.Read < lastUsedStoreInterval.Milliseconds())
 		})
 		return !same || !next.Login.Bearer && (old.Since < next.Since || old.Login.Bearer || old.Login.Name != next.Login.Name)
 	}
 	if !due() {
 		return
 	}
-	ctx, cancel := s.forMajority(ctx)
+	ctx, cancel := s.withQuorumTimeout(ctx)
 	defer cancel()
-	err := s.dir.outsiders.Update(ctx, name, func(old *outsider) (*outsider, error) {
+	err := s.snapshots.externalUsers.Update(ctx, name, func(old *externalUser) (*externalUser, error) {
 		if old == nil || !due() {
 			return old, nil
 		}
@@ -135,9 +135,9 @@ func (s *Service) saveLogin(ctx context.Context, name string, next *outsider) {
 
 // checkUnknownGroups logs the group claims that could not be read. It denies access if the user would
 // otherwise keep roles that the provider has not confirmed for longer than a session may last.
-func (s *Service) checkUnknownGroups(name string, who *idp.Person, o *outsider) (err error) {
-	d := s.dir.Load()
-	if _, stored := s.dir.newest(d.linkedNames(name)); stored != nil && stored.Since > o.Since {
+func (s *Service) checkUnknownGroups(name string, who *idp.Person, o *externalUser) (err error) {
+	d := s.snapshots.Load()
+	if _, stored := s.snapshots.newestRecord(d.linkedNames(name)); stored != nil && stored.Since > o.Since {
 		o = stored // an older token does not change the groups
 	}
 	for _, c := range o.groupClaims() {
@@ -147,7 +147,7 @@ func (s *Service) checkUnknownGroups(name string, who *idp.Person, o *outsider) 
 		if who.Login || s.provider.ShouldLog("groups") {
 			s.o.Log.Warn("groups of single sign-on user are unknown; keeping the last known groups", "user", name, "claim", c.Name, "reason", c.Unknown)
 		}
-		if c.outdated() && d.grantsRoles(&c) {
+		if c.isExpired() && d.grantsRoles(&c) {
 			code := service.Forbidden
 			if who.UserInfoDown {
 				code = service.Unavailable
@@ -178,18 +178,18 @@ type roleSource struct {
 // ExplainLogin reports which claims a user's last login carried and where each role comes from.
 func (s *Service) ExplainLogin(ctx context.Context, user string) (LoginReport, error) {
 	s.Fresh(ctx, 0) // the login may have reached another node
-	d := s.dir.Load()
+	d := s.snapshots.Load()
 	names := d.linkedNames(user)
-	var o *outsider
-	if s.ofProvider(d, user) {
-		_, o = s.dir.newest(names)
+	var o *externalUser
+	if s.isProviderUser(d, user) {
+		_, o = s.snapshots.newestRecord(names)
 	}
 	if o == nil {
 		return LoginReport{}, service.Errorf(service.NotFound, "user %q has not logged in with single sign-on", user)
 	}
 	report := LoginReport{
 		User: user, OtherNames: slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == user }),
-		Issuer: s.dir.idOf(o).issuer, Subject: o.Subject, Admin: d.isAdmin(user), AdminRole: s.o.OIDC.AdminRole, Roles: []roleSource{}, Login: o.Login,
+		Issuer: s.snapshots.idOf(o).issuer, Subject: o.Subject, Admin: d.isAdmin(user), AdminRole: s.o.OIDC.AdminRole, Roles: []roleSource{}, Login: o.Login,
 	}
 	for _, holder := range d.roleHolders(names, o) {
 		for _, role := range holder.roles {

@@ -22,21 +22,21 @@ import (
 )
 
 // recordService is a Service with record storage, which counts record writes.
-type outside struct {
+type recordService struct {
 	*Service
 
-	db     *persistence.DB
-	writes atomic.Int64
-	away   atomic.Bool // makes record writes fail
+	db         *persistence.DB
+	writes     atomic.Int64
+	failWrites atomic.Bool // makes record writes fail
 }
 
-func openOutside(tb testing.TB, o Options) *outside {
+func openRecordService(tb testing.TB, o Options) *recordService {
 	tb.Helper()
-	x := &outside{}
-	_, x.db = open(tb)
-	o.Store, o.Write, o.Signer, o.Log = x.db, x.db.Apply, signer(tb), slog.New(slog.DiscardHandler)
+	x := &recordService{}
+	_, x.db = openService(tb)
+	o.Store, o.Write, o.Signer, o.Log = x.db, x.db.Apply, newTestSigner(tb), slog.New(slog.DiscardHandler)
 	o.Records = doctable.Store{DB: x.db, Log: o.Log, Registry: &doctable.Registry{}, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		if x.writes.Add(1); x.away.Load() {
+		if x.writes.Add(1); x.failWrites.Load() {
 			return persistence.Result{}, service.Errorf(service.Unavailable, "no leader")
 		}
 		return x.db.Apply(ctx, op)
@@ -51,7 +51,7 @@ func openOutside(tb testing.TB, o Options) *outside {
 	return x
 }
 
-func withProvider(tb testing.TB, change func(*OIDCOptions)) (*outside, *sso.Provider) {
+func withProvider(tb testing.TB, change func(*OIDCOptions)) (*recordService, *sso.Provider) {
 	tb.Helper()
 	p := sso.Start(tb)
 	o := &OIDCOptions{
@@ -61,7 +61,7 @@ func withProvider(tb testing.TB, change func(*OIDCOptions)) (*outside, *sso.Prov
 	if change != nil {
 		change(o)
 	}
-	x := openOutside(tb, Options{OIDC: o})
+	x := openRecordService(tb, Options{OIDC: o})
 	wait.Eventually(tb, func() error { // wait for the signing keys
 		_, _, err := x.BeginLogin(tb.Context(), "", "")
 		return err
@@ -70,7 +70,7 @@ func withProvider(tb testing.TB, change func(*OIDCOptions)) (*outside, *sso.Prov
 }
 
 // mustAccept returns the user of a token. It retries timeouts, which can occur on a busy machine.
-func (x *outside) accepts(tb testing.TB, token string) (user string) {
+func (x *recordService) mustAccept(tb testing.TB, token string) (user string) {
 	tb.Helper()
 	var err error
 	wait.True(tb, "a verdict", func() bool {
@@ -83,7 +83,7 @@ func (x *outside) accepts(tb testing.TB, token string) (user string) {
 	return user
 }
 
-func TestClaimsOfTheProvider(t *testing.T) {
+func TestProviderClaims(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
 	admin, long := []string{"nacos-admin"}, strings.Repeat("é", 46)
@@ -104,18 +104,18 @@ func TestClaimsOfTheProvider(t *testing.T) {
 		"groups": {sso.Claims{"groups": admin}, "OIDC_groups", "everyone nacos-admin", true},
 		"behind": {sso.Claims{"roles": []string{}, "groups": admin}, "OIDC_behind", "everyone nacos-admin", false},
 	} {
-		name := s.accepts(t, p.Token(user, c.claims))
+		name := s.mustAccept(t, p.Token(user, c.claims))
 		if groups := strings.Join(s.GroupsOf(name), " "); name != c.name || groups != c.groups || s.IsAdmin(name) != c.admin {
 			t.Errorf("%s: %s in %s, administrator: %t", user, name, groups, s.IsAdmin(name))
 		}
 	}
-	first, second := s.accepts(t, p.Token(long+"1", nil)), s.accepts(t, p.Token(long+"2", nil))
+	first, second := s.mustAccept(t, p.Token(long+"1", nil)), s.mustAccept(t, p.Token(long+"2", nil))
 	if err := errors.Join(s.AddRole(t.Context(), "r", first), s.Logout(t.Context(), second)); err != nil || first == second {
 		t.Errorf("long names become %s and %s: %v", first, second, err)
 	}
 }
 
-func TestProviderMakesNoLocalUser(t *testing.T) {
+func TestProviderAndLocalNamesCannotCollide(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
 	ctx := t.Context()
@@ -124,7 +124,7 @@ func TestProviderMakesNoLocalUser(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.accepts(t, p.Token("ann", nil))
+	s.mustAccept(t, p.Token("ann", nil))
 	for name, subject := range map[string]string{"li": "1", "LI": "2", "Rene": "3", "ann": "4", "Ann": "5", "ann ": "6", "a\u200bnn": "7", "ann (token ci)": "8"} {
 		if user, err := s.Token(p.Token(name, sso.Claims{"sub": subject})); !service.Is(err, service.Forbidden) {
 			t.Errorf("%q is %q: %v", name, user, err)
@@ -140,7 +140,7 @@ func TestProviderMakesNoLocalUser(t *testing.T) {
 	}
 }
 
-func TestNewestGroupsHold(t *testing.T) {
+func TestNewestGroupsWin(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
 	ctx, dev := t.Context(), Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}
@@ -149,20 +149,20 @@ func TestNewestGroupsHold(t *testing.T) {
 	}
 	before := sso.Claims{"groups": []string{"devs"}, "iat": time.Now().Add(-time.Minute).Unix()}
 	old, unseen, fresh := p.Token("ann", before), p.Token("ann", before), p.Token("ann", nil)
-	if err := s.Authorize(s.accepts(t, old), dev, Read); err != nil {
+	if err := s.Authorize(s.mustAccept(t, old), dev, Read); err != nil {
 		t.Fatalf("by her group: %v", err)
 	}
 	for _, token := range slices.Repeat([]string{fresh, old, unseen, p.Token("ann", nil)}, 3) {
-		if s.Authorize(s.accepts(t, token), dev, Read) == nil {
+		if s.Authorize(s.mustAccept(t, token), dev, Read) == nil {
 			t.Error("she has the rights of a group that she has left")
 		}
 	}
 	if n := s.writes.Load(); n != 2 {
 		t.Errorf("%d writes for one change of groups", n)
 	}
-	s.away.Store(true)
-	s.accepts(t, p.Token("ann", nil))
-	s.away.Store(false)
+	s.failWrites.Store(true)
+	s.mustAccept(t, p.Token("ann", nil))
+	s.failWrites.Store(false)
 
 	if err := s.RemoveUser(ctx, "OIDC_ann"); err != nil {
 		t.Fatal(err)
@@ -170,17 +170,17 @@ func TestNewestGroupsHold(t *testing.T) {
 	if _, err := s.Token(fresh); !errors.Is(err, ErrExpired) || len(s.Users("", false)) > 0 {
 		t.Errorf("the token of a deleted user: %v, with the users %v", err, s.Users("", false))
 	}
-	s.accepts(t, p.Token("ann", sso.Claims{"sub": "her successor", "iat": time.Now().Unix() + 2}))
+	s.mustAccept(t, p.Token("ann", sso.Claims{"sub": "her successor", "iat": time.Now().Unix() + 2}))
 }
 
 func TestKeysRotate(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
 	old := p.Token("ann", nil)
-	s.accepts(t, old)
+	s.mustAccept(t, old)
 	key := p.Rotate()
-	s.accepts(t, p.Token("ann", nil))
-	s.accepts(t, old)
+	s.mustAccept(t, p.Token("ann", nil))
+	s.mustAccept(t, old)
 
 	p.Withdraw()
 	began, reads := time.Now(), p.KeyReads.Load()
@@ -195,7 +195,7 @@ func TestKeysRotate(t *testing.T) {
 		})
 	}
 	callers.Wait()
-	if n, most := p.KeyReads.Load()-reads, int64(time.Since(began).Seconds())+1; n > most {
+	if n, limit := p.KeyReads.Load()-reads, int64(time.Since(began).Seconds())+1; n > limit {
 		t.Errorf("the keys were read %d times, more than once a second", n)
 	}
 	wait.True(t, "the refusal of a remembered token whose key is gone", func() bool {
@@ -208,13 +208,13 @@ func TestKeysRotate(t *testing.T) {
 	if _, err := s.Token(p.Sign(jose.SigningKey{Algorithm: jose.RS256, Key: key}, "ann", nil)); !service.Is(err, service.Unavailable) {
 		t.Errorf("a new key while the provider is down: %v", err)
 	}
-	s.accepts(t, p.Token("bob", nil))
+	s.mustAccept(t, p.Token("bob", nil))
 }
 
 func TestLenientSettings(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, func(o *OIDCOptions) { o.AnyAudience, o.NoNonce = true, true })
-	s.accepts(t, p.Token("ann", sso.Claims{"aud": "wiki"}))
+	s.mustAccept(t, p.Token("ann", sso.Claims{"aud": "wiki"}))
 	for name, c := range map[string]struct {
 		claims sso.Claims
 		works  bool
@@ -237,18 +237,18 @@ func TestLenientSettings(t *testing.T) {
 	}
 }
 
-func TestProviderIsAskedAgain(t *testing.T) {
+func TestSSOSessionLifetimeIsLimited(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
-	s.o.Signer.valid = 1000 * time.Hour
-	_, c, err := s.OpenSession(s.accepts(t, p.Token("ann", nil)))
-	if err != nil || c.Expires.Sub(c.Issued) != longestProvided {
+	s.o.Signer.ttl = 1000 * time.Hour
+	_, c, err := s.OpenSession(s.mustAccept(t, p.Token("ann", nil)))
+	if err != nil || c.Expires.Sub(c.Issued) != maxSSOSessionTTL {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	if text, _, err := s.RenewSession(c); text != "" || err != nil {
 		t.Errorf("the session is extended: %v", err)
 	}
-	for age, works := range map[time.Duration]bool{longestProvided - time.Hour: true, longestProvided + time.Hour: false} {
+	for age, works := range map[time.Duration]bool{maxSSOSessionTTL - time.Hour: true, maxSSOSessionTTL + time.Hour: false} {
 		token, _ := s.o.Signer.Sign("OIDC_ann", time.Now().Add(-age))
 		if _, err := s.Token(token); works != (err == nil) {
 			t.Errorf("the token of a command line after %v: %v", age, err)
@@ -259,15 +259,15 @@ func TestProviderIsAskedAgain(t *testing.T) {
 func TestALoginOutdatesEarlierTokens(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
-	s.accepts(t, p.Token("ann", sso.Claims{"iat": time.Now().Add(-2 * time.Minute).Unix()}))
+	s.mustAccept(t, p.Token("ann", sso.Claims{"iat": time.Now().Add(-2 * time.Minute).Unix()}))
 	kept := p.Token("ann", sso.Claims{"roles": "nacos-admin", "iat": time.Now().Add(-time.Minute).Unix()})
 	wait.True(t, "the login is stored", func() bool { // the optional write may time out on a busy machine
 		at, ticket, _ := s.BeginLogin(t.Context(), "http://console/callback", "")
 		back, _ := url.Parse(p.LogIn(at, "ann", nil))
 		_, err := s.FinishLogin(t.Context(), Callback{Ticket: ticket, State: back.Query().Get("state"), Code: back.Query().Get("code")})
-		return err == nil && s.dir.outsiders.Get("OIDC_ann").Since > time.Now().Add(-time.Minute).Unix()
+		return err == nil && s.snapshots.externalUsers.Get("OIDC_ann").Since > time.Now().Add(-time.Minute).Unix()
 	})
-	if s.IsAdmin(s.accepts(t, kept)) {
+	if s.IsAdmin(s.mustAccept(t, kept)) {
 		t.Error("a token from before her login has made her an administrator")
 	}
 	if _, err := s.Token(kept + "\n"); !service.Is(err, service.Unauthorized) {
@@ -275,10 +275,10 @@ func TestALoginOutdatesEarlierTokens(t *testing.T) {
 	}
 }
 
-func TestTheRowThatNacosMakesForLDAPIsNoLogin(t *testing.T) {
+func TestLDAPPlaceholderPasswordIsRejected(t *testing.T) {
 	t.Parallel()
-	s := openOutside(t, Options{})
-	if err := errors.Join(s.commit(t.Context(), persistence.CreateUser{Name: "LDAP_ann", Password: shippedHash}), s.admit(t.Context(), "LDAP_ann", outsider{Admin: true})); err != nil {
+	s := openRecordService(t, Options{})
+	if err := errors.Join(s.commit(t.Context(), persistence.CreateUser{Name: "LDAP_ann", Password: shippedHash}), s.storeExternalUser(t.Context(), "LDAP_ann", externalUser{Admin: true})); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Login(t.Context(), "LDAP_ann", "nacos", ""); !service.Is(err, service.Unauthorized) {
@@ -293,7 +293,7 @@ func BenchmarkProviderToken(b *testing.B) {
 		b.Fatal(err)
 	}
 	token := p.Token("ann", sso.Claims{"groups": []string{"devs"}, "more": strings.Repeat("x", 600)})
-	s.accepts(b, token)
+	s.mustAccept(b, token)
 	b.ReportAllocs()
 	for b.Loop() {
 		if user, err := s.Token(token); err != nil || s.Authorize(user, Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}, Read) != nil {

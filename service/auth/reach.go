@@ -13,27 +13,27 @@ type Reach struct {
 
 // Reach summarizes the user's permissions in a namespace.
 func (s *Service) Reach(user, namespace string) Reach {
-	u := s.dir.Load().account(user)
+	u := s.snapshots.Load().account(user)
 	r := Reach{
 		Config: u.actions(Resource{Namespace: namespace, Kind: Config}),
 		Naming: u.actions(Resource{Namespace: namespace, Kind: Naming}),
 		Owner:  u.owns(namespace),
 	}
 	// A token's access can be partial because of its scope or because of its creator's permissions.
-	in := func(p *rule) bool { return p.parts && p.namespace.Match(namespaceOf(namespace)) }
+	in := func(p *rule) bool { return p.hasParts && p.namespace.Match(canonicalNamespace(namespace)) }
 	reads := func(p *rule) bool { return strings.IndexByte(p.action, byte(Read)) >= 0 }
-	for by := u; by != nil && !by.admin; by = by.maker {
-		r.Part = r.Part || by.find(func(p *rule) bool { return p.partial() && in(p) }) != nil
-		r.Reads = r.Reads || by.find(func(p *rule) bool { return p.partial() && in(p) && reads(p) }) != nil
+	for principal := u; principal != nil && !principal.admin; principal = principal.creator {
+		r.Part = r.Part || principal.findRule(func(p *rule) bool { return p.isPartial() && in(p) }) != nil
+		r.Reads = r.Reads || principal.findRule(func(p *rule) bool { return p.isPartial() && in(p) && reads(p) }) != nil
 	}
-	r.Part = r.Part && u.has(func(p *rule) bool { return !p.parts || in(p) })
-	r.Reads = r.Reads && u.has(func(p *rule) bool { return (!p.parts || in(p)) && reads(p) })
+	r.Part = r.Part && u.hasRule(func(p *rule) bool { return !p.hasParts || in(p) })
+	r.Reads = r.Reads && u.hasRule(func(p *rule) bool { return (!p.hasParts || in(p)) && reads(p) })
 	return r
 }
 
 // Actions returns the actions that the user may perform on r: "", "r", "w" or "rw".
 func (s *Service) Actions(user string, r Resource) string {
-	return s.dir.Load().account(user).actions(r)
+	return s.snapshots.Load().account(user).actions(r)
 }
 
 func (u *account) actions(r Resource) string {
@@ -52,7 +52,7 @@ func (u *account) actions(r Resource) string {
 
 // RolesOf returns the user's sorted roles, including roles inherited from groups.
 func (s *Service) RolesOf(user string) []string {
-	u := s.dir.Load().account(user)
+	u := s.snapshots.Load().account(user)
 	if u == nil {
 		return nil
 	}

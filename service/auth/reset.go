@@ -47,7 +47,7 @@ func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, er
 // idempotent. It returns a service.Conflict if the password has changed since the reset was prepared.
 func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 	if err := s.Reload(ctx); err != nil {
-		return stored(err)
+		return translateDBError(err)
 	}
 	switch current := s.hashOf(r.User); {
 	case current == "" || current != r.Hash && digestOf(current) != r.Replaces:
@@ -61,7 +61,7 @@ func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 // localAdmins returns the sorted names of the administrators who log in with a stored password.
 // It omits LDAP users, for whom Nacos stores a placeholder password.
 func (s *Service) localAdmins() (names []string) {
-	for name, u := range s.dir.Load().users {
+	for name, u := range s.snapshots.Load().users {
 		if u.admin && u.hash != "" && !strings.HasPrefix(name, ldapPrefix) {
 			names = append(names, name)
 		}

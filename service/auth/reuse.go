@@ -29,12 +29,12 @@ func runHook(ctx context.Context, hook func(context.Context, string) error, name
 // of external users and groups have no user row by design, and the last administrator role stays.
 func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 	external := slices.ContainsFunc([]string{ldapPrefix, oidcPrefix, groupPrefix}, func(p string) bool { return strings.HasPrefix(name, p) })
-	u := s.dir.Load().users[name]
+	u := s.snapshots.Load().users[name]
 	if external || u == nil || u.hash != "" {
 		return nil
 	}
 	for _, role := range u.roles {
-		if role == AdminRole && s.lastAdmin(name) {
+		if role == AdminRole && s.isLastAdmin(name) {
 			continue
 		}
 		if err := s.RemoveRole(ctx, role, name); err != nil {
@@ -48,13 +48,13 @@ func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 // inNamespace reports whether a resource pattern names exactly this namespace. The IDs "public"
 // and "null" stand for the default namespace in patterns, so no pattern names a namespace with them.
 func inNamespace(pattern, id string) bool {
-	return namespaceOf(id) != "" && strings.HasPrefix(pattern, id+":")
+	return canonicalNamespace(id) != "" && strings.HasPrefix(pattern, id+":")
 }
 
 // NamespaceGrants returns the permissions that name a namespace, and reports whether one of them
 // makes an owner. Patterns that match several namespaces are not included.
 func (s *Service) NamespaceGrants(id string) (grants []Grant, owned bool) {
-	for _, rules := range s.dir.Load().roles {
+	for _, rules := range s.snapshots.Load().roles {
 		for i := range rules {
 			if p := &rules[i]; inNamespace(p.resource, id) {
 				grants, owned = append(grants, Grant{p.role, p.resource, p.action}), owned || p.owns
@@ -75,7 +75,7 @@ func (s *Service) RemoveNamespaceScopes(ctx context.Context, id string, createdB
 		if !affected(&t) {
 			continue
 		}
-		err := s.dir.named.Update(ctx, actingName(t.Maker, t.Name), func(old *namedToken) (*namedToken, error) {
+		err := s.snapshots.namedTokens.Update(ctx, principalName(t.Maker, t.Name), func(old *tokenRecord) (*tokenRecord, error) {
 			if old == nil || !affected(&old.NamedToken) {
 				return old, nil
 			}

@@ -56,10 +56,10 @@ func (r Resource) String() string {
 	if r.Fixed != "" {
 		return r.Fixed
 	}
-	return namespaceOf(r.Namespace) + ":" + orAny(r.Group) + ":" + r.Kind + "/" + orAny(r.Name)
+	return canonicalNamespace(r.Namespace) + ":" + orWildcard(r.Group) + ":" + r.Kind + "/" + orWildcard(r.Name)
 }
 
-func orAny(s string) string {
+func orWildcard(s string) string {
 	if s == "" {
 		return "*"
 	}
@@ -67,7 +67,7 @@ func orAny(s string) string {
 }
 
 // canonicalNamespace maps the aliases of the public namespace, "public" and "null", to "".
-func namespaceOf(id string) string {
+func canonicalNamespace(id string) string {
 	if id == "public" || id == "null" {
 		return ""
 	}
@@ -79,7 +79,7 @@ type rule struct {
 	role, resource, action string // as stored
 
 	whole                  service.Pattern // used if hasParts is false
-	parts                  bool
+	hasParts               bool
 	reveals                bool // grants the kind Reveal
 	discovers              bool // explicitly names the kind Discovery
 	owns                   bool // grants namespace ownership
@@ -98,8 +98,8 @@ func newRule(role, resource, action string) rule {
 	if r.owns = group == "*" && name == Owner+"/*" && action == ReadWrite; r.owns {
 		name = "*"
 	}
-	if r.parts = ok && ok2; r.parts {
-		r.namespace, r.group, r.name = service.NewPattern(namespaceOf(ns)), service.NewPattern(group), service.NewPattern(name)
+	if r.hasParts = ok && ok2; r.hasParts {
+		r.namespace, r.group, r.name = service.NewPattern(canonicalNamespace(ns)), service.NewPattern(group), service.NewPattern(name)
 		if kind, rest, _ := strings.Cut(name, "/"); rest == "*" && !strings.Contains(kind, "*") {
 			r.kind = kind
 		}
@@ -118,19 +118,19 @@ func (p *rule) allows(r Resource, action Action) bool {
 	if r.Kind == Discovery && !p.discovers {
 		r.Kind = Naming
 	}
-	if !p.parts {
+	if !p.hasParts {
 		return p.whole.Match(r.String())
 	}
 	if r.Fixed != "" { // a fixed resource is in no namespace
 		return false
 	}
-	return p.namespace.Match(namespaceOf(r.Namespace)) && p.group.Match(orAny(r.Group)) && p.matchName(r.Kind, orAny(r.Name))
+	return p.namespace.Match(canonicalNamespace(r.Namespace)) && p.group.Match(orWildcard(r.Group)) && p.matchName(r.Kind, orWildcard(r.Name))
 }
 
 // isPartial reports whether the rule covers only some groups or names in a namespace. Rules for
 // Reveal or Discovery do not count.
-func (p *rule) partial() bool {
-	return p.parts && !p.reveals && !p.discovers && (!p.group.MatchesAll() || !p.name.MatchesAll() && p.kind == "")
+func (p *rule) isPartial() bool {
+	return p.hasParts && !p.reveals && !p.discovers && (!p.group.MatchesAll() || !p.name.MatchesAll() && p.kind == "")
 }
 
 // matchName matches kind/name. It avoids building that string for the common patterns.

@@ -47,7 +47,7 @@ func knownIdentities() [][2]string {
 }
 
 // placeholderSecrets returns values that documentation commonly uses as example secrets.
-func placeholders() []string {
+func placeholderSecrets() []string {
 	return []string{
 		"changeit", "changeme", "change-me", "password", "12345678", "123456789", "1234567890", "nacosnacos", "nacos-secret",
 		"pharos-secret", "pharos-cluster-secret", "cluster-secret", "mysecret", "my-secret", "your-secret", "secretkey", "secret-key",
@@ -56,7 +56,7 @@ func placeholders() []string {
 
 // CheckClusterSecret rejects a cluster secret that equals any publicly known secret or placeholder.
 func CheckClusterSecret(secret string) error {
-	known := append(knownSecrets(), placeholders()...)
+	known := append(knownSecrets(), placeholderSecrets()...)
 	for _, k := range knownIdentities() {
 		known = append(known, k[1])
 	}
@@ -108,7 +108,7 @@ func DerivedSecret(cluster string) (string, error) {
 func SecretFile(path string) (string, error) {
 	b, err := os.ReadFile(path) //nolint:gosec // the path is under the configured data directory
 	if err == nil {
-		return strings.TrimSpace(string(b)), closed(path)
+		return strings.TrimSpace(string(b)), restrictToOwner(path)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return "", err
@@ -138,7 +138,7 @@ func SecretFile(path string) (string, error) {
 }
 
 // restrictToOwner sets a file's mode to 0600 if it is more permissive.
-func closed(path string) error {
+func restrictToOwner(path string) error {
 	const owner = 0o600
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm()&^owner == 0 {
@@ -149,22 +149,22 @@ func closed(path string) error {
 
 // generatedPasswordLength is the length of a generated password. The eight characters that Nacos
 // uses are too few.
-const generatedLength = 16
+const generatedPasswordLength = 16
 
 // randomPassword returns a password with at least one lowercase letter, uppercase letter, digit and
 // symbol, as in Nacos.
 func randomPassword() string {
 	kinds := []string{"abcdefghijklmnopqrstuvwxyz", "ABCDEFGHIJKLMNOPQRSTUVWXYZ", "0123456789", "!@#$%&"}
 	all := strings.Join(kinds, "")
-	b := make([]byte, 0, generatedLength)
+	b := make([]byte, 0, generatedPasswordLength)
 	for _, k := range kinds {
-		b = append(b, k[below(len(k))])
+		b = append(b, k[randomIntn(len(k))])
 	}
 	for len(b) < cap(b) {
-		b = append(b, all[below(len(all))])
+		b = append(b, all[randomIntn(len(all))])
 	}
 	for i := len(b) - 1; i > 0; i-- {
-		j := below(i + 1)
+		j := randomIntn(i + 1)
 		b[i], b[j] = b[j], b[i]
 	}
 	return string(b)
@@ -176,12 +176,12 @@ func OneTimeCode() string {
 	const digits = "abcdefghjkmnpqrstuvwxyz23456789"
 	b := make([]byte, 12)
 	for i := range b {
-		b[i] = digits[below(len(digits))]
+		b[i] = digits[randomIntn(len(digits))]
 	}
 	return string(b[:4]) + "-" + string(b[4:8]) + "-" + string(b[8:])
 }
 
-func below(n int) int {
+func randomIntn(n int) int {
 	i, err := rand.Int(rand.Reader, big.NewInt(int64(n)))
 	if err != nil { // crypto/rand does not fail
 		return 0

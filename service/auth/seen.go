@@ -17,20 +17,20 @@ type SeenSession struct {
 const (
 	// maxTrackedSessions limits the sessions that a node tracks. An evicted session is tracked
 	// again on its next use.
-	maxSeen = 10_000
+	maxTrackedSessions = 10_000
 	// maxTrackedSessionsPerUser prevents one user from evicting all other sessions.
-	maxSeenOfUser = 200
+	maxTrackedSessionsPerUser = 200
 	// maxAgentBytes limits the stored User-Agent of a session.
-	maxAgent = 256
+	maxAgentBytes = 256
 )
 
 // SeeSession records a use of a console session.
 func (s *Service) SeeSession(c ConsoleSession, address, agent string) {
-	s.sessions.see(c, address, agent, time.Now())
+	s.sessions.recordUse(c, address, agent, time.Now())
 }
 
-func (s *sessions) see(c ConsoleSession, address, agent string, now time.Time) {
-	agent = agent[:min(len(agent), maxAgent)]
+func (s *sessionTracker) recordUse(c ConsoleSession, address, agent string, now time.Time) {
+	agent = agent[:min(len(agent), maxAgentBytes)]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if known := s.seen[c.ID]; known != nil {
@@ -52,7 +52,7 @@ func (s *sessions) see(c ConsoleSession, address, agent string, now time.Time) {
 
 // makeRoom removes expired sessions and, if a limit is reached, the least recently used session.
 // The caller holds s.mu.
-func (s *sessions) makeRoom(user string, now time.Time) {
+func (s *sessionTracker) makeRoom(user string, now time.Time) {
 	var oldest, oldestOfUser *SeenSession
 	total, ofUser := 0, 0
 	for id, x := range s.seen {
@@ -73,9 +73,9 @@ func (s *sessions) makeRoom(user string, now time.Time) {
 		}
 	}
 	switch {
-	case ofUser >= maxSeenOfUser:
+	case ofUser >= maxTrackedSessionsPerUser:
 		delete(s.seen, oldestOfUser.ID)
-	case total >= maxSeen:
+	case total >= maxTrackedSessions:
 		delete(s.seen, oldest.ID)
 	}
 }
@@ -84,18 +84,18 @@ func (s *sessions) makeRoom(user string, now time.Time) {
 // nil user means all users.
 func (s *Service) SessionsSeen(user *string) []SeenSession {
 	now := time.Now()
-	out := s.sessions.all(user)
+	out := s.sessions.list(user)
 	live := out[:0]
-	d := s.dir.Load()
+	d := s.snapshots.Load()
 	for _, x := range out {
-		if now.Before(x.Expires) && !s.sessions.over(x.ID) && !d.ended.has(&x.ConsoleSession) && !s.void(Token{User: x.User, Expires: x.Expires, Issued: x.Issued}) {
+		if now.Before(x.Expires) && !s.sessions.isLoggedOut(x.ID) && !d.revokedSessions.contains(&x.ConsoleSession) && !s.isInvalidated(Token{User: x.User, Expires: x.Expires, Issued: x.Issued}) {
 			live = append(live, x)
 		}
 	}
 	return live
 }
 
-func (s *sessions) all(user *string) []SeenSession {
+func (s *sessionTracker) list(user *string) []SeenSession {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var out []SeenSession

@@ -21,10 +21,10 @@ import (
 
 // reloadInterval is how often the tables are reloaded, because another node or a Nacos server may
 // share the database. Changes made on this node take effect immediately.
-const refreshEvery = 15 * time.Second
+const reloadInterval = 15 * time.Second
 
 // maxCachedTokens limits the cache of verified tokens.
-const tokensKept = 20_000
+const maxCachedTokens = 20_000
 
 // Store provides read access to the auth tables.
 type Store interface {
@@ -45,7 +45,7 @@ var (
 )
 
 // allRows is a page size that covers a whole table.
-const everything = 1 << 30
+const allRows = 1 << 30
 
 // Writer commits an op, either directly or through the Raft log.
 type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
@@ -77,49 +77,49 @@ type Options struct {
 // Service authenticates callers and authorizes their requests. It is safe for concurrent use.
 type Service struct {
 	o         Options
-	passwords *passwords
-	guard     *guard
+	passwords *passwordChecker
+	throttle  *loginThrottle
 	provider  *idp.Provider // nil without single sign-on
-	dir       directories
+	snapshots snapshotStore
 	tokens    service.Cache[string, Token] // verified tokens; expiry and revocation are checked on every use
 
-	known atomic.Bool // the tables have been read at least once
-	admin atomic.Bool // an administrator has existed at some time since startup
+	loaded   atomic.Bool // the tables have been read at least once
+	hadAdmin atomic.Bool // an administrator has existed at some time since startup
 
-	stale   chan struct{} // asks Run for a Reload; capacity 1
-	changes atomic.Uint64 // counts the table changes reported by Stale
-	seen    atomic.Uint64 // the value of changes that the current snapshot includes
+	stale         chan struct{} // asks Run for a Reload; capacity 1
+	changes       atomic.Uint64 // counts the table changes reported by Stale
+	loadedChanges atomic.Uint64 // the value of changes that the current snapshot includes
 
-	reloads    atomic.Uint64      // counts the reloads that have started
-	catchUp    singleflight.Group // merges the concurrent reloads of Fresh
-	installing sync.Mutex         // guards installed; not held while reading the tables
-	installed  uint64             // the number of the reload whose result is in use
-	removing   sync.Mutex         // serializes role removals, so that one administrator remains
-	sessions   sessions
-	holders    holders
-	hooks      UserHooks
-	governing  sync.Map  // user → Resource: a service that the user registered in and may also manage
-	warned     sync.Once // logs the warning about the Nacos 1.x default password
+	reloads             atomic.Uint64      // counts the reloads that have started
+	catchUp             singleflight.Group // merges the concurrent reloads of Fresh
+	installing          sync.Mutex         // guards installed; not held while reading the tables
+	installed           uint64             // the number of the reload whose result is in use
+	roleRemovalMu       sync.Mutex         // serializes role removals, so that one administrator remains
+	sessions            sessionTracker
+	adminClients        adminClients
+	hooks               UserHooks
+	registrants         sync.Map  // user → Resource: a service that the user registered in and may also manage
+	warnDefaultPassword sync.Once // logs the warning about the Nacos 1.x default password
 }
 
 // New creates a Service and loads the auth tables. An unavailable database is not an error, but no
 // local user can log in until a reload succeeds.
 func New(ctx context.Context, o Options) (*Service, error) {
-	s := &Service{o: o, guard: newGuard(), stale: make(chan struct{}, 1)}
+	s := &Service{o: o, throttle: newLoginThrottle(), stale: make(chan struct{}, 1)}
 	if o.OIDC != nil {
-		s.provider, s.dir.issuer = idp.New(*o.OIDC, o.Log), strings.TrimSuffix(o.OIDC.Issuer, "/")
+		s.provider, s.snapshots.issuer = idp.New(*o.OIDC, o.Log), strings.TrimSuffix(o.OIDC.Issuer, "/")
 	}
 	var err error
-	if s.passwords, err = newPasswords(); err != nil {
+	if s.passwords, err = newPasswordChecker(); err != nil {
 		return nil, err
 	}
-	if s.tokens, err = otter.New(&otter.Options[string, Token]{MaximumSize: tokensKept}); err != nil {
+	if s.tokens, err = otter.New(&otter.Options[string, Token]{MaximumSize: maxCachedTokens}); err != nil {
 		return nil, err
 	}
-	if err := s.dir.open(ctx, o.Records); err != nil {
+	if err := s.snapshots.open(ctx, o.Records); err != nil {
 		return nil, err
 	}
-	s.dir.Store(newDirectory(nil, nil, nil, nil))
+	s.snapshots.Store(newSnapshot(nil, nil, nil, nil))
 	if err := s.Reload(ctx); err != nil {
 		o.Log.Warn("failed to load users and permissions; will retry", "error", err)
 	}
@@ -129,19 +129,19 @@ func New(ctx context.Context, o Options) (*Service, error) {
 // Reload reads the auth tables and installs a new snapshot.
 func (s *Service) Reload(ctx context.Context) error {
 	reload, changes := s.reloads.Add(1), s.changes.Load()
-	users, err := s.o.Store.Users(ctx, persistence.Match{}, 1, everything)
+	users, err := s.o.Store.Users(ctx, persistence.Match{}, 1, allRows)
 	if err != nil {
 		return err
 	}
-	roles, err := s.o.Store.Roles(ctx, persistence.Match{}, persistence.Match{}, 1, everything)
+	roles, err := s.o.Store.Roles(ctx, persistence.Match{}, persistence.Match{}, 1, allRows)
 	if err != nil {
 		return err
 	}
-	perms, err := s.o.Store.Permissions(ctx, persistence.Match{}, 1, everything)
+	perms, err := s.o.Store.Permissions(ctx, persistence.Match{}, 1, allRows)
 	if err != nil {
 		return err
 	}
-	cuts, err := s.o.Store.Revocations(ctx)
+	revocations, err := s.o.Store.Revocations(ctx)
 	if err != nil {
 		return err
 	}
@@ -149,23 +149,23 @@ func (s *Service) Reload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d := newDirectory(users.Items, roles.Items, perms.Items, cuts)
-	d.ended = newEnded(ended)
+	d := newSnapshot(users.Items, roles.Items, perms.Items, revocations)
+	d.revokedSessions = newRevokedSessions(ended)
 	s.installing.Lock()
 	defer s.installing.Unlock()
 	if reload < s.installed { // a reload that started later already installed newer data
 		return nil
 	}
 	s.installed = reload
-	s.dir.Store(d)
-	s.seen.Store(changes)
-	if d.admin {
-		s.admin.Store(true)
+	s.snapshots.Store(d)
+	s.loadedChanges.Store(changes)
+	if d.hasAdmin {
+		s.hadAdmin.Store(true)
 	}
-	s.known.Store(true)
+	s.loaded.Store(true)
 	for _, u := range d.users {
 		if u.hash == shippedHash {
-			s.warned.Do(func() {
+			s.warnDefaultPassword.Do(func() {
 				s.o.Log.Warn("user still has the publicly known default password of Nacos 1.x; change it", "user", u.name)
 			})
 		}
@@ -179,14 +179,14 @@ const shippedHash = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvU
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
 // tokens. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
-	tick := time.NewTicker(refreshEvery)
+	tick := time.NewTicker(reloadInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			s.storeUses(ctx)
+			s.storeLastUsed(ctx)
 		case <-s.stale:
 		}
 		if err := s.Reload(ctx); err != nil && ctx.Err() == nil {
@@ -196,10 +196,10 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // Version returns the version of this node's auth data, to be passed to Fresh.
-func (s *Service) Version() uint64 { return s.seen.Load() + s.dir.changes.Load() }
+func (s *Service) Version() uint64 { return s.loadedChanges.Load() + s.snapshots.changes.Load() }
 
 // catchUpTimeout limits the wait for the writes of other nodes.
-const freshTime = time.Second
+const catchUpTimeout = time.Second
 
 // Fresh catches up with the writes of other nodes, and reports whether the auth data has changed
 // since version. If so, the caller should reevaluate a denial. If catching up fails, Fresh returns
@@ -208,15 +208,15 @@ func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.o.Current == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, freshTime)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	if s.o.Current(ctx) != nil {
 		return false
 	}
-	if changes := s.changes.Load(); changes != s.seen.Load() {
+	if changes := s.changes.Load(); changes != s.loadedChanges.Load() {
 		// Many denied requests can arrive together, and one reload serves them all.
 		_, err, _ := s.catchUp.Do(strconv.FormatUint(changes, 10), func() (any, error) {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freshTime)
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
 			defer cancel()
 			return nil, s.Reload(ctx)
 		})
@@ -230,7 +230,7 @@ func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 // Close stops the background goroutines of the caches.
 func (s *Service) Close() error {
 	s.tokens.StopAllGoroutines()
-	s.passwords.proven.StopAllGoroutines()
+	s.passwords.verified.StopAllGoroutines()
 	return nil
 }
 
@@ -245,40 +245,40 @@ func (s *Service) Stale() {
 }
 
 // HasAdmin reports whether there is an administrator.
-func (s *Service) HasAdmin() bool { return s.dir.Load().admin }
+func (s *Service) HasAdmin() bool { return s.snapshots.Load().hasAdmin }
 
 // Settled reports whether the management APIs must deny unauthenticated callers. It is true once an
 // administrator has existed since startup, and while the tables have not been read. It is always
 // true with an identity provider, which can name an administrator at any time.
-func (s *Service) Settled() bool { return s.admin.Load() || !s.known.Load() || s.provider != nil }
+func (s *Service) Settled() bool { return s.hadAdmin.Load() || !s.loaded.Load() || s.provider != nil }
 
 // Token validates an access token and returns its user. For a named token, it returns the token's
 // principal name.
 func (s *Service) Token(token string) (string, error) {
 	if IsNamed(token) {
-		p, err := s.use(token)
+		p, err := s.useNamedToken(token)
 		if err != nil {
 			return "", err
 		}
 		return p.account.name, nil
 	}
-	t, err := s.token(token)
+	t, err := s.validateToken(token)
 	return t.User, err
 }
 
-func (s *Service) token(token string) (Token, error) {
+func (s *Service) validateToken(token string) (Token, error) {
 	now := time.Now()
 	t, ok := s.tokens.GetIfPresent(token)
-	if ok = ok && !s.outdated(t, now); !ok {
+	if ok = ok && !s.needsReverification(t, now); !ok {
 		var err error
-		if t, err = s.verify(token); err != nil {
+		if t, err = s.verifyUncached(token); err != nil {
 			return Token{}, err
 		}
 	}
 	switch {
-	case !t.live(now):
+	case !t.isValidAt(now):
 		return Token{}, ErrExpired
-	case s.void(t):
+	case s.isInvalidated(t):
 		return Token{}, ErrExpired
 	}
 	if !ok {
@@ -288,14 +288,14 @@ func (s *Service) token(token string) (Token, error) {
 }
 
 // isInvalidated reports whether a token was revoked or its user no longer exists.
-func (s *Service) void(t Token) bool {
-	d := s.dir.Load()
-	return !s.exists(d, t.User) || d.revoked(t)
+func (s *Service) isInvalidated(t Token) bool {
+	d := s.snapshots.Load()
+	return !s.canLogIn(d, t.User) || d.isRevoked(t)
 }
 
 // Authorize returns nil if user may perform action on r, and a service.Forbidden error otherwise.
 func (s *Service) Authorize(user string, r Resource, action Action) error {
-	if s.dir.Load().decide(user, r, action).Allowed {
+	if s.snapshots.Load().decide(user, r, action).Allowed {
 		return nil
 	}
 	return errDenied
@@ -303,13 +303,13 @@ func (s *Service) Authorize(user string, r Resource, action Action) error {
 
 // Explain is like Authorize, but returns the decision with its reason.
 func (s *Service) Explain(user string, r Resource, action Action) Decision {
-	return s.dir.Load().decide(user, r, action)
+	return s.snapshots.Load().decide(user, r, action)
 }
 
 // IsAdmin reports whether user is an administrator.
-func (s *Service) IsAdmin(user string) bool { return s.dir.Load().isAdmin(user) }
+func (s *Service) IsAdmin(user string) bool { return s.snapshots.Load().isAdmin(user) }
 
-func (d *directory) isAdmin(user string) bool {
+func (d *snapshot) isAdmin(user string) bool {
 	u := d.account(user)
 	return u != nil && u.admin
 }
@@ -326,7 +326,7 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 }
 
 // translateDBError converts a database error to a service error; see service.Stored.
-func stored(err error) error {
+func translateDBError(err error) error {
 	if errors.Is(err, persistence.ErrNarrow) {
 		return service.Errorf(service.BadParam, "resource is too long for the database column; on PostgreSQL, run ALTER TABLE permissions ALTER resource TYPE varchar(512); "+
 			"on MySQL, run ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL")

@@ -19,7 +19,7 @@ import (
 // in this node's memory immediately, and reaches other nodes through a database row.
 
 // maxSessionBytes limits the encoded session that a browser may send.
-const maxSession = 1024
+const maxSessionBytes = 1024
 
 // ConsoleSession is a user's login session in the console.
 type ConsoleSession struct {
@@ -30,46 +30,46 @@ type ConsoleSession struct {
 }
 
 // sessionTracker holds this node's logged-out and recently used console sessions.
-type sessions struct {
-	mu    sync.Mutex              // guards the following fields
-	ended map[string]time.Time    // session ID → original expiry
-	seen  map[string]*SeenSession // by session ID
+type sessionTracker struct {
+	mu        sync.Mutex              // guards the following fields
+	loggedOut map[string]time.Time    // session ID → original expiry
+	seen      map[string]*SeenSession // by session ID
 }
 
 // loggedOutPruneThreshold is the number of logged-out sessions at which expired entries are pruned.
 // It is not a hard limit, but each entry requires a successful login.
-const maxEnded = 100_000
+const loggedOutPruneThreshold = 100_000
 
 // markLoggedOut revokes a session on this node.
-func (s *sessions) end(c ConsoleSession, now time.Time) {
+func (s *sessionTracker) markLoggedOut(c ConsoleSession, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ended == nil {
-		s.ended = map[string]time.Time{}
+	if s.loggedOut == nil {
+		s.loggedOut = map[string]time.Time{}
 	}
-	if len(s.ended) >= maxEnded {
-		for id, until := range s.ended {
+	if len(s.loggedOut) >= loggedOutPruneThreshold {
+		for id, until := range s.loggedOut {
 			if until.Before(now) {
-				delete(s.ended, id)
+				delete(s.loggedOut, id)
 			}
 		}
 	}
-	s.ended[c.ID] = c.Expires
+	s.loggedOut[c.ID] = c.Expires
 }
 
-func (s *sessions) over(id string) bool {
+func (s *sessionTracker) isLoggedOut(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_, ok := s.ended[id]
+	_, ok := s.loggedOut[id]
 	return ok
 }
 
 // purposeSession is the key derivation label for console sessions.
-const forSession = "pharos console session 1"
+const purposeSession = "pharos console session 1"
 
 // mac returns the HMAC of text under a key derived for purpose. That key reveals neither the token
 // key nor the keys of other purposes.
-func (s *Signer) sum(purpose, text string) []byte {
+func (s *Signer) mac(purpose, text string) []byte {
 	m := hmac.New(sha256.New, s.key)
 	_, _ = m.Write([]byte(purpose)) // never fails
 	m = hmac.New(sha256.New, m.Sum(nil))
@@ -84,7 +84,7 @@ func (s *Signer) sealFor(purpose string, v any) (string, error) {
 		return "", err
 	}
 	body := base64.RawURLEncoding.EncodeToString(b)
-	return body + "." + base64.RawURLEncoding.EncodeToString(s.sum(purpose, body)), nil
+	return body + "." + base64.RawURLEncoding.EncodeToString(s.mac(purpose, body)), nil
 }
 
 // openFor verifies that sealFor produced text for the same purpose, and decodes it. It reports
@@ -92,17 +92,17 @@ func (s *Signer) sealFor(purpose string, v any) (string, error) {
 func (s *Signer) openFor(purpose, text string, into any) bool {
 	body, sum, _ := strings.Cut(text, ".")
 	got, err := base64.RawURLEncoding.DecodeString(sum)
-	if err != nil || !hmac.Equal(got, s.sum(purpose, body)) {
+	if err != nil || !hmac.Equal(got, s.mac(purpose, body)) {
 		return false
 	}
 	b, err := base64.RawURLEncoding.DecodeString(body)
 	return err == nil && json.Unmarshal(b, into) == nil
 }
 
-func (s *Signer) seal(c ConsoleSession) (string, error) { return s.sealFor(forSession, c) }
+func (s *Signer) sealSession(c ConsoleSession) (string, error) { return s.sealFor(purposeSession, c) }
 
-func (s *Signer) open(text string) (c ConsoleSession, err error) {
-	if len(text) > maxSession || !s.openFor(forSession, text, &c) {
+func (s *Signer) openSession(text string) (c ConsoleSession, err error) {
+	if len(text) > maxSessionBytes || !s.openFor(purposeSession, text, &c) {
 		return ConsoleSession{}, service.Errorf(service.Unauthorized, msgInvalid)
 	}
 	return c, nil
@@ -110,34 +110,34 @@ func (s *Signer) open(text string) (c ConsoleSession, err error) {
 
 // maxSSOSessionTTL limits a single sign-on session, because the provider may have disabled the user
 // or changed the groups since the login.
-const longestProvided = 12 * time.Hour
+const maxSSOSessionTTL = 12 * time.Hour
 
 // OpenSession starts a console session for an authenticated user. text is the credential, and must
 // be sent only to that user's browser.
 func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err error) {
 	at := time.Now()
-	if cut := s.dir.Load().sessionCutOf(user); at.Unix() <= cut { // as in issueToken
-		if cut-at.Unix() > maxAhead {
+	if cutoff := s.snapshots.Load().sessionCutoffOf(user); at.Unix() <= cutoff { // as in issueToken
+		if cutoff-at.Unix() > maxCutoffLeadSeconds {
 			return "", c, service.Errorf(service.TooMany, "too many logins and logouts; try again later")
 		}
-		at = time.Unix(cut+1, 0)
+		at = time.Unix(cutoff+1, 0)
 	}
-	valid := s.o.Signer.valid
-	if s.ofProvider(s.dir.Load(), user) {
-		valid = min(valid, longestProvided)
+	lifetime := s.o.Signer.ttl
+	if s.isProviderUser(s.snapshots.Load(), user) {
+		lifetime = min(lifetime, maxSSOSessionTTL)
 	}
-	c = ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), Expires: at.Add(valid).Truncate(time.Second)}
-	text, err = s.o.Signer.seal(c)
+	c = ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), Expires: at.Add(lifetime).Truncate(time.Second)}
+	text, err = s.o.Signer.sealSession(c)
 	return text, c, err
 }
 
 // Session decodes and validates the session that a browser sent.
 func (s *Service) Session(text string) (ConsoleSession, error) {
-	c, err := s.o.Signer.open(text)
+	c, err := s.o.Signer.openSession(text)
 	switch {
 	case err != nil:
 		return ConsoleSession{}, err
-	case !time.Now().Before(c.Expires), s.sessions.over(c.ID), s.dir.Load().ended.has(&c), s.void(Token{User: c.User, Expires: c.Expires, Issued: c.Issued}):
+	case !time.Now().Before(c.Expires), s.sessions.isLoggedOut(c.ID), s.snapshots.Load().revokedSessions.contains(&c), s.isInvalidated(Token{User: c.User, Expires: c.Expires, Issued: c.Issued}):
 		return ConsoleSession{}, ErrExpired
 	}
 	return c, nil
@@ -148,10 +148,10 @@ func (s *Service) Session(text string) (ConsoleSession, error) {
 // user must log in again at the identity provider.
 func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession, err error) {
 	now := time.Now()
-	if c.Expires.Sub(now) >= s.o.Signer.valid/2 || s.ofProvider(s.dir.Load(), c.User) {
+	if c.Expires.Sub(now) >= s.o.Signer.ttl/2 || s.isProviderUser(s.snapshots.Load(), c.User) {
 		return "", c, nil
 	}
-	c.Expires = now.Add(s.o.Signer.valid).Truncate(time.Second)
-	text, err = s.o.Signer.seal(c)
+	c.Expires = now.Add(s.o.Signer.ttl).Truncate(time.Second)
+	text, err = s.o.Signer.sealSession(c)
 	return text, c, err
 }

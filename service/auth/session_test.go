@@ -10,9 +10,9 @@ import (
 
 const password = "Some-pw-1"
 
-func fixture(t *testing.T) *Service {
+func serviceWithUser(t *testing.T) *Service {
 	t.Helper()
-	s, _ := open(t)
+	s, _ := openService(t)
 	if err := s.CreateUser(t.Context(), "li", password); err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func fixture(t *testing.T) *Service {
 
 // TestSession follows the life cycle of a console session.
 func TestSession(t *testing.T) {
-	f := fixture(t)
+	f := serviceWithUser(t)
 	text, c, err := f.OpenSession("li")
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestSession(t *testing.T) {
 }
 
 func TestSessionForged(t *testing.T) {
-	f := fixture(t)
+	f := serviceWithUser(t)
 	text, _, err := f.OpenSession("li")
 	if err != nil {
 		t.Fatal(err)
@@ -82,10 +82,10 @@ func TestSessionForged(t *testing.T) {
 }
 
 func TestSessionExpires(t *testing.T) {
-	f := fixture(t)
+	f := serviceWithUser(t)
 	now := time.Now().Truncate(time.Second)
 	for after, live := range map[time.Duration]bool{time.Minute: true, -time.Second: false} {
-		text, err := f.o.Signer.seal(ConsoleSession{ID: "x", User: "li", Issued: now.Add(time.Second), Expires: now.Add(after)})
+		text, err := f.o.Signer.sealSession(ConsoleSession{ID: "x", User: "li", Issued: now.Add(time.Second), Expires: now.Add(after)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +96,7 @@ func TestSessionExpires(t *testing.T) {
 }
 
 func TestReach(t *testing.T) {
-	f := fixture(t)
+	f := serviceWithUser(t)
 	if err := f.AddRole(t.Context(), "dev", "li"); err != nil {
 		t.Fatal(err)
 	}

@@ -9,25 +9,25 @@ func (v Viewer) SeesIn(namespace, kind string) (some, all bool) {
 	if v.User == nil {
 		return true, true
 	}
-	u := v.auth.dir.Load().account(*v.User)
-	some = u.has(func(p *rule) bool {
-		may, _ := p.showsIn(namespace, kind)
+	u := v.auth.snapshots.Load().account(*v.User)
+	some = u.hasRule(func(p *rule) bool {
+		may, _ := p.allowsReadIn(namespace, kind)
 		return may
 	})
-	return some, some && u.has(func(p *rule) bool {
-		_, must := p.showsIn(namespace, kind)
+	return some, some && u.hasRule(func(p *rule) bool {
+		_, must := p.allowsReadIn(namespace, kind)
 		return must
 	})
 }
 
 // allowsReadIn is like [Viewer.SeesIn] for a single rule.
-func (p *rule) showsIn(namespace, kind string) (some, all bool) {
+func (p *rule) allowsReadIn(namespace, kind string) (some, all bool) {
 	switch {
 	case strings.IndexByte(p.action, byte(Read)) < 0:
 		return false, false
-	case !p.parts:
+	case !p.hasParts:
 		return true, p.whole.MatchesAll()
-	case !p.namespace.Match(namespaceOf(namespace)), p.kind != "" && p.kind != kind:
+	case !p.namespace.Match(canonicalNamespace(namespace)), p.kind != "" && p.kind != kind:
 		return false, false
 	default:
 		return true, p.group.MatchesAll() && (p.kind == Naming || p.name.MatchesAll())

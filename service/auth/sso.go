@@ -14,12 +14,12 @@ import (
 
 // Key derivation labels for login tickets.
 const (
-	forBrowser = "pharos login of a browser 1"
-	forDevice  = "pharos login of a device 1"
+	purposeBrowserLogin = "pharos login of a browser 1"
+	purposeDeviceLogin  = "pharos login of a device 1"
 )
 
 // maxTicketBytes limits a login ticket. Some providers use long device codes.
-const maxTicket = 8 << 10
+const maxTicketBytes = 8 << 10
 
 var errNoProvider = service.Errorf(service.NotFound, "single sign-on is not configured on this server; log in with a password")
 
@@ -40,7 +40,7 @@ func (s *Service) BeginLogin(ctx context.Context, callback, page string) (at, ti
 	if at, t.Attempt, err = s.provider.Begin(ctx, callback); err != nil {
 		return "", "", err
 	}
-	ticket, err = s.o.Signer.sealFor(forBrowser, t)
+	ticket, err = s.o.Signer.sealFor(purposeBrowserLogin, t)
 	return at, ticket, err
 }
 
@@ -60,7 +60,7 @@ func (s *Service) FinishLogin(ctx context.Context, c Callback) (Arrival, error) 
 	switch {
 	case s.provider == nil:
 		return Arrival{}, errNoProvider
-	case len(c.Ticket) > maxTicket || !s.o.Signer.openFor(forBrowser, c.Ticket, &t) || !t.Answers(c.State):
+	case len(c.Ticket) > maxTicketBytes || !s.o.Signer.openFor(purposeBrowserLogin, c.Ticket, &t) || !t.Answers(c.State):
 		return Arrival{}, idp.ErrLapsed
 	case c.Error != "":
 		return Arrival{}, s.provider.Declined(c.Error, c.Description)
@@ -69,17 +69,17 @@ func (s *Service) FinishLogin(ctx context.Context, c Callback) (Arrival, error) 
 	if err != nil {
 		return Arrival{}, err
 	}
-	name, err := s.arrive(ctx, &who)
+	name, err := s.completeLogin(ctx, &who)
 	return Arrival{User: name, Page: t.Page, IDToken: idToken}, err
 }
 
 // completeLogin registers a person who has just logged in interactively, and returns the username.
-func (s *Service) arrive(ctx context.Context, who *idp.Person) (string, error) {
-	if s.dir.outsiders == nil {
+func (s *Service) completeLogin(ctx context.Context, who *idp.Person) (string, error) {
+	if s.snapshots.externalUsers == nil {
 		return "", errNoRecords
 	}
 	s.Fresh(ctx, 0) // the checks use local data
-	return s.admitPerson(ctx, who)
+	return s.registerPerson(ctx, who)
 }
 
 // LogoutAt returns the provider's logout URL, or "" if the provider has no logout endpoint. The
@@ -108,7 +108,7 @@ func (s *Service) BeginDevice(ctx context.Context) (DeviceLogin, error) {
 	if err != nil {
 		return DeviceLogin{}, err
 	}
-	ticket, err := s.o.Signer.sealFor(forDevice, attempt)
+	ticket, err := s.o.Signer.sealFor(purposeDeviceLogin, attempt)
 	return DeviceLogin{Ticket: ticket, URL: d.URL, UserCode: d.UserCode, Interval: d.Interval}, err
 }
 
@@ -119,7 +119,7 @@ func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, s
 	switch {
 	case s.provider == nil:
 		return Session{}, false, errNoProvider
-	case len(ticket) > maxTicket || !s.o.Signer.openFor(forDevice, ticket, &attempt):
+	case len(ticket) > maxTicketBytes || !s.o.Signer.openFor(purposeDeviceLogin, ticket, &attempt):
 		return Session{}, false, idp.ErrLapsed
 	}
 	who, err := s.provider.PollDevice(ctx, &attempt)
@@ -129,11 +129,11 @@ func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, s
 	if err != nil {
 		return Session{}, false, err
 	}
-	name, err := s.arrive(ctx, &who)
+	name, err := s.completeLogin(ctx, &who)
 	if err != nil {
 		return Session{}, false, err
 	}
-	session, err := s.issue(name)
-	session.TTL = min(session.TTL, longestProvided)
+	session, err := s.issueToken(name)
+	session.TTL = min(session.TTL, maxSSOSessionTTL)
 	return session, false, err
 }

@@ -13,21 +13,21 @@ import (
 )
 
 // flakyStore is a database that a test can make unavailable.
-type away struct {
+type flakyStore struct {
 	*persistence.DB
 
-	gone atomic.Bool
+	down atomic.Bool
 }
 
-func (a *away) Users(ctx context.Context, m persistence.Match, no, size int) (persistence.Page[persistence.User], error) {
-	if a.gone.Load() {
+func (a *flakyStore) Users(ctx context.Context, m persistence.Match, no, size int) (persistence.Page[persistence.User], error) {
+	if a.down.Load() {
 		return persistence.Page[persistence.User]{}, persistence.ErrUnavailable
 	}
 	return a.DB.Users(ctx, m, no, size)
 }
 
-func (a *away) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-	if a.gone.Load() {
+func (a *flakyStore) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	if a.down.Load() {
 		return persistence.Result{}, persistence.ErrUnavailable
 	}
 	return a.Apply(ctx, op)
@@ -35,7 +35,7 @@ func (a *away) write(ctx context.Context, op persistence.Op) (persistence.Result
 
 // Until the tables have been read, no login succeeds and management requires authentication. After
 // that, logins keep working while the database is down.
-func TestDatabaseAway(t *testing.T) {
+func TestDatabaseUnavailable(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
@@ -43,9 +43,9 @@ func TestDatabaseAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
-	store := &away{DB: db}
-	store.gone.Store(true)
-	s, err := New(ctx, Options{Store: store, Write: store.write, Signer: signer(t), Log: slog.New(slog.DiscardHandler)})
+	store := &flakyStore{DB: db}
+	store.down.Store(true)
+	s, err := New(ctx, Options{Store: store, Write: store.write, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestDatabaseAway(t *testing.T) {
 	if _, err := s.Login(ctx, "u", "p", ""); service.CodeOf(err) != service.Unauthorized {
 		t.Errorf("login: %v", err)
 	}
-	store.gone.Store(false)
+	store.down.Store(false)
 	if err := s.Reload(ctx); err != nil || s.Settled() {
 		t.Errorf("of known users, without an administrator: settled %v, %v", s.Settled(), err)
 	}
@@ -67,7 +67,7 @@ func TestDatabaseAway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store.gone.Store(true)
+	store.down.Store(true)
 	if err := s.Reload(ctx); err == nil {
 		t.Error("a reload from nowhere")
 	}
@@ -103,7 +103,7 @@ func TestResumeAndGlance(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
-	s, err := New(ctx, Options{Store: db, Write: db.Apply, Signer: signer(t), Log: slog.New(slog.DiscardHandler)})
+	s, err := New(ctx, Options{Store: db, Write: db.Apply, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,12 +125,12 @@ func TestResumeAndGlance(t *testing.T) {
 	if user, err := s.Glance(ctx, "ann", "secret", "192.0.2.1"); err != nil || user != "ann" {
 		t.Errorf("%q %v", user, err)
 	}
-	p := pairOf("bob", "192.0.2.1")
-	for range guardFree + 1 { // enough failures to trigger a delay
-		if err := s.guard.begin(ctx, p, false); err != nil {
+	p := newThrottleKey("bob", "192.0.2.1")
+	for range maxFreeFailures + 1 { // enough failures to trigger a delay
+		if err := s.throttle.begin(ctx, p, false); err != nil {
 			t.Fatal(err)
 		}
-		s.guard.end(p, false)
+		s.throttle.end(p, false)
 	}
 	if _, err := s.Glance(ctx, "bob", "guess", "192.0.2.1"); service.CodeOf(err) != service.TooMany {
 		t.Errorf("a look after many failures: %v", err)
@@ -142,7 +142,7 @@ func TestResumeAndGlance(t *testing.T) {
 }
 
 // Without a revocation table, a logout reports an error, but other user changes succeed.
-func TestNoPlaceForCutOffs(t *testing.T) {
+func TestMissingRevocationTable(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
@@ -156,7 +156,7 @@ func TestNoPlaceForCutOffs(t *testing.T) {
 		}
 		return db.Apply(ctx, op)
 	}
-	s, err := New(ctx, Options{Store: db, Write: write, Signer: signer(t), Log: slog.New(slog.DiscardHandler)})
+	s, err := New(ctx, Options{Store: db, Write: write, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,20 +177,20 @@ func TestNoPlaceForCutOffs(t *testing.T) {
 }
 
 // A login that its caller cancels does not count as a failure.
-func TestGuardLeave(t *testing.T) {
+func TestThrottleIgnoresCanceledLogins(t *testing.T) {
 	t.Parallel()
-	g, p := newGuard(), pairOf("u", "192.0.2.1")
-	for range 3 * guardFree {
+	g, p := newLoginThrottle(), newThrottleKey("u", "192.0.2.1")
+	for range 3 * maxFreeFailures {
 		if err := g.begin(t.Context(), p, true); err != nil {
 			t.Fatal(err)
 		}
-		g.leave(p)
+		g.abandon(p)
 	}
 	if a := g.attempts[p]; a.failed != 0 || a.pending != 0 {
 		t.Errorf("%+v", a)
 	}
 	ctx, leave := context.WithCancel(t.Context())
-	for range guardFree + 1 {
+	for range maxFreeFailures + 1 {
 		_ = g.begin(t.Context(), p, true)
 		g.end(p, false)
 	}

@@ -11,19 +11,19 @@ import (
 
 // RoleAllows reports whether the permissions of a role grant action on r.
 func (s *Service) RoleAllows(role string, r Resource, action Action) bool {
-	return slices.ContainsFunc(s.dir.Load().roles[role], func(p rule) bool { return p.allows(r, action) })
+	return slices.ContainsFunc(s.snapshots.Load().roles[role], func(p rule) bool { return p.allows(r, action) })
 }
 
 // CheckTeam returns an error if role cannot be managed as a team. As in MySQL, names that differ
 // only in case are considered equal.
 func (s *Service) CheckTeam(role string) error {
 	switch {
-	case role == "" || role != strings.TrimSpace(role) || utf8.RuneCountInString(role) > maxName:
-		return service.Errorf(service.BadParam, "team name must be 1 to %d characters long and must not start or end with a space", maxName)
+	case role == "" || role != strings.TrimSpace(role) || utf8.RuneCountInString(role) > maxNameLength:
+		return service.Errorf(service.BadParam, "team name must be 1 to %d characters long and must not start or end with a space", maxNameLength)
 	case strings.EqualFold(role, AdminRole):
 		return service.Errorf(service.BadParam, "%s is the administrator role and cannot be managed as a team", AdminRole)
 	}
-	roles := s.dir.Load().roles
+	roles := s.snapshots.Load().roles
 	if _, exists := roles[role]; exists {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (s *Service) CheckMember(ctx context.Context, name, password string) (creat
 	if name == AdminName {
 		return false, service.Errorf(service.BadParam, "username %s is reserved for the first administrator; choose another name", AdminName)
 	}
-	u := s.dir.Load().users[name]
+	u := s.snapshots.Load().users[name]
 	if u == nil || u.hash == "" {
 		return true, s.checkLocalName(name)
 	}
@@ -74,8 +74,8 @@ func (v Viewer) InGroup(name string) bool {
 	if !ok || v.User == nil {
 		return false
 	}
-	u := v.auth.dir.Load().account(*v.User)
-	return u != nil && u.from != nil && slices.Contains(u.from.Groups, group)
+	u := v.auth.snapshots.Load().account(*v.User)
+	return u != nil && u.external != nil && slices.Contains(u.external.Groups, group)
 }
 
 // NamesOnlyTeam reports whether name is the name of a team, and not also that of a user or group.
@@ -83,6 +83,6 @@ func (v Viewer) NamesOnlyTeam(name string) bool {
 	if v.auth == nil {
 		return false
 	}
-	_, isTeam := v.auth.dir.Load().roles[name]
+	_, isTeam := v.auth.snapshots.Load().roles[name]
 	return isTeam && !v.auth.mayHaveRoles(name)
 }

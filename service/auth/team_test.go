@@ -12,8 +12,8 @@ func TestMembershipThroughGroups(t *testing.T) {
 	if err := s.AddRole(t.Context(), "reviewers", "GROUP_leads"); err != nil {
 		t.Fatal(err)
 	}
-	member := s.Viewer(new(s.accepts(t, p.Token("ann", sso.Claims{"groups": []string{"leads", "roleless"}}))))
-	other := s.Viewer(new(s.accepts(t, p.Token("bob", sso.Claims{"groups": []string{"devs"}}))))
+	member := s.Viewer(new(s.mustAccept(t, p.Token("ann", sso.Claims{"groups": []string{"leads", "roleless"}}))))
+	other := s.Viewer(new(s.mustAccept(t, p.Token("bob", sso.Claims{"groups": []string{"devs"}}))))
 	if !member.InGroup("GROUP_leads") || !member.InGroup("GROUP_roleless") || !member.HasRole("reviewers") {
 		t.Error("a member is not recognized")
 	}

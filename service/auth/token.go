@@ -28,9 +28,9 @@ var ErrWeakKey = errors.New("the token secret must be a Base64-encoded key of at
 
 // Signer issues and verifies the cluster's access tokens, which are Nacos-compatible JWTs.
 type Signer struct {
-	key   []byte
-	hmac  *jwt.SigningMethodHMAC
-	valid time.Duration
+	key  []byte
+	hmac *jwt.SigningMethodHMAC
+	ttl  time.Duration
 }
 
 // claims is the JWT payload, with fields in the same order as in Nacos.
@@ -54,12 +54,12 @@ func (claims) GetAudience() (jwt.ClaimStrings, error)  { return nil, nil }
 // NewSigner returns a Signer for a Base64 secret, whose tokens have the given lifetime. As in Nacos
 // 2.x, the key length selects the algorithm: HS256 from 256 bits, HS384 from 384, and HS512 from
 // 512.
-func NewSigner(secret string, valid time.Duration) (*Signer, error) {
+func NewSigner(secret string, lifetime time.Duration) (*Signer, error) {
 	key, err := decodeSecret(secret)
 	if err != nil {
 		return nil, err
 	}
-	s := &Signer{key: key, valid: valid}
+	s := &Signer{key: key, ttl: lifetime}
 	switch bits := len(key) * 8; {
 	case bits < 256:
 		return nil, fmt.Errorf("%w: the key has only %d bits", ErrWeakKey, bits)
@@ -89,7 +89,7 @@ func decodeSecret(s string) ([]byte, error) {
 
 // Sign returns a token for user with the issue time at.
 func (s *Signer) Sign(user string, at time.Time) (string, error) {
-	t := jwt.NewWithClaims(s.hmac, claims{user, at.Add(s.valid).Unix()})
+	t := jwt.NewWithClaims(s.hmac, claims{user, at.Add(s.ttl).Unix()})
 	t.Header = map[string]any{"alg": s.hmac.Alg()} // no typ, because clients compare the header with Nacos's
 	return t.SignedString(s.key)
 }
@@ -100,12 +100,12 @@ type Token struct {
 	Expires time.Time
 	Issued  time.Time // Pharos tokens lack this claim, so it is derived from the current lifetime
 
-	keys uint64 // the provider's key generation at verification; 0 for a Pharos token
+	keyGeneration uint64 // the provider's key generation at verification; 0 for a Pharos token
 }
 
 // nacosAlgorithm returns the token's signing method if its header is exactly one that Nacos writes,
 // and nil otherwise.
-func header(token string) *jwt.SigningMethodHMAC {
+func nacosAlgorithm(token string) *jwt.SigningMethodHMAC {
 	head, _, _ := strings.Cut(token, ".")
 	switch head {
 	case "eyJhbGciOiJIUzI1NiJ9":
@@ -124,7 +124,7 @@ func (s *Signer) Verify(token string) (Token, error) {
 	if len(token) > maxTokenLength || strings.Count(token, ".") != 2 {
 		return Token{}, service.Errorf(service.Unauthorized, msgInvalid)
 	}
-	m := header(token)
+	m := nacosAlgorithm(token)
 	if m == nil {
 		return Token{}, service.Errorf(service.Unauthorized, msgAlgorithm)
 	}
@@ -138,9 +138,9 @@ func (s *Signer) Verify(token string) (Token, error) {
 		return Token{}, service.Wrap(service.Unauthorized, err, msgInvalid)
 	}
 	exp := time.Unix(c.Expires, 0)
-	return Token{User: c.Subject, Expires: exp, Issued: exp.Add(-s.valid)}, nil
+	return Token{User: c.Subject, Expires: exp, Issued: exp.Add(-s.ttl)}, nil
 }
 
 // isValidAt reports whether the token is unexpired at now. It stays valid through the second of its
 // expiry.
-func (t Token) live(now time.Time) bool { return t.Expires.Unix() >= now.Unix() }
+func (t Token) isValidAt(now time.Time) bool { return t.Expires.Unix() >= now.Unix() }

@@ -17,7 +17,7 @@ import (
 const AdminName = "nacos"
 
 // maxNameLength is the width of the Nacos username and role columns, in characters.
-const maxName = 50
+const maxNameLength = 50
 
 // CreateUser adds a user without any role.
 func (s *Service) CreateUser(ctx context.Context, name, password string) error {
@@ -26,7 +26,7 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
 	taken := service.Errorf(service.BadParam, "user '%s' already exist!", name)
-	if u := s.dir.Load().users[name]; u != nil && u.hash != "" { // fail early, so that the existing user's tokens are not revoked
+	if u := s.snapshots.Load().users[name]; u != nil && u.hash != "" { // fail early, so that the existing user's tokens are not revoked
 		return taken
 	}
 	hash, err := hashPassword(password)
@@ -35,10 +35,10 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	}
 	// A deleted user with this name may have tokens without a stored cutoff. They must not become
 	// valid again.
-	if err := s.revoke(ctx, name); err != nil {
+	if err := s.revokeTokens(ctx, name); err != nil {
 		return err
 	}
-	if err := s.forget(ctx, name); err != nil {
+	if err := s.removeUserRecords(ctx, name); err != nil {
 		return err
 	}
 	if err := s.removeOrphanedRoles(ctx, name); err != nil {
@@ -51,21 +51,21 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	if errors.Is(err, persistence.ErrExists) {
 		return taken
 	}
-	return stored(err)
+	return translateDBError(err)
 }
 
 func checkUser(name, password string) error {
 	switch {
 	case strings.TrimSpace(name) == "":
 		return service.Errorf(service.BadParam, "username is blank")
-	case utf8.RuneCountInString(name) > maxName:
-		return service.Errorf(service.BadParam, "username is limited to %d characters", maxName)
+	case utf8.RuneCountInString(name) > maxNameLength:
+		return service.Errorf(service.BadParam, "username is limited to %d characters", maxNameLength)
 	case IsNamed(password):
 		return service.Errorf(service.BadParam, "the password must not have the same format as a named token; choose another password")
 	case password == "":
 		return service.Errorf(service.BadParam, "password is blank")
-	case len(password) > maxPassword:
-		return service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPassword)
+	case len(password) > maxPasswordBytes:
+		return service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPasswordBytes)
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (s *Service) CreateAdmin(ctx context.Context, password string) (string, err
 	case errors.Is(err, persistence.ErrExists): // the name belongs to a user who is not an administrator
 		return "", service.Errorf(service.BadParam, "user '%s' already exist!", AdminName)
 	}
-	return password, stored(err)
+	return password, translateDBError(err)
 }
 
 // RemoveUser deletes a user and revokes the user's tokens. It also deletes roles and named tokens,
@@ -107,7 +107,7 @@ func (s *Service) CreateAdmin(ctx context.Context, password string) (string, err
 // error.
 func (s *Service) RemoveUser(ctx context.Context, name string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
-	d := s.dir.Load()
+	d := s.snapshots.Load()
 	// The given name comes last, so that a retry after a failure still finds the linked names.
 	names := append(slices.DeleteFunc(slices.Clone(d.linkedNames(name)), func(n string) bool { return n == name }), name)
 	for _, n := range names {
@@ -130,13 +130,13 @@ func (s *Service) removeName(ctx context.Context, name string) error {
 	if err := runHook(ctx, s.hooks.Deleting, name); err != nil {
 		return err
 	}
-	if err := s.revoke(ctx, name); err != nil {
+	if err := s.revokeTokens(ctx, name); err != nil {
 		return err
 	}
 	if err := s.commit(ctx, persistence.RemoveUser{Name: name, Roles: true}); err != nil {
-		return stored(err)
+		return translateDBError(err)
 	}
-	return s.forget(ctx, name)
+	return s.removeUserRecords(ctx, name)
 }
 
 // ChangePassword sets a user's password, and revokes the user's login tokens and sessions.
@@ -145,7 +145,7 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 		return err
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
-	if u := s.dir.Load().users[name]; u == nil || u.hash == "" {
+	if u := s.snapshots.Load().users[name]; u == nil || u.hash == "" {
 		return service.Errorf(service.BadParam, "user %s not exist!", name)
 	}
 	hash, err := hashPassword(password)
@@ -159,41 +159,41 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 func (s *Service) setPassword(ctx context.Context, name, hash string) error {
 	// Revoke first. If the second write fails, the caller retries, and no old token is valid in the
 	// meantime.
-	if err := s.revoke(ctx, name); err != nil {
+	if err := s.revokeTokens(ctx, name); err != nil {
 		return err
 	}
-	return stored(s.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
+	return translateDBError(s.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
 }
 
 // Logout revokes all login tokens of a user. It returns service.Unsupported if the revocation table
 // is missing and the database user cannot create it.
 func (s *Service) Logout(ctx context.Context, name string) error {
-	if u := s.dir.Load().account(name); u != nil && u.maker != nil {
+	if u := s.snapshots.Load().account(name); u != nil && u.creator != nil {
 		return service.Errorf(service.BadParam, "a named token cannot log out; revoke the token instead")
 	}
-	err := s.cut(ctx, name)
+	err := s.advanceCutoff(ctx, name)
 	if errors.Is(err, persistence.ErrUnsupported) {
 		return service.Errorf(service.Unsupported, "cannot revoke access tokens: a required table is missing and the database user does not have permission to create it")
 	}
-	return stored(err)
+	return translateDBError(err)
 }
 
 // revokeTokens revokes a user's login tokens as part of another change. A missing revocation table,
 // which was logged when it was detected, does not block that change.
-func (s *Service) revoke(ctx context.Context, name string) error {
-	err := s.cut(ctx, name)
+func (s *Service) revokeTokens(ctx context.Context, name string) error {
+	err := s.advanceCutoff(ctx, name)
 	if errors.Is(err, persistence.ErrUnsupported) {
 		return nil
 	}
-	return stored(err)
+	return translateDBError(err)
 }
 
 // advanceCutoff stores a new cutoff, which revokes all login tokens issued to the user so far.
-func (s *Service) cut(ctx context.Context, name string) error {
+func (s *Service) advanceCutoff(ctx context.Context, name string) error {
 	at := time.Now()
 	// A login in the second of the last cutoff is dated to the next second, so the new cutoff must
 	// cover that second.
-	if last := s.dir.Load().cutoffOf(name); at.Unix() <= last {
+	if last := s.snapshots.Load().cutoffOf(name); at.Unix() <= last {
 		at = time.Unix(last+1, 0)
 	}
 	return s.commit(ctx, persistence.RevokeTokens{User: name, Before: at})
@@ -205,8 +205,8 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	switch {
 	case role == AdminRole:
 		return service.Errorf(service.BadParam, "role '%s' is not permitted to create!", AdminRole)
-	case strings.TrimSpace(role) == "" || utf8.RuneCountInString(role) > maxName:
-		return service.Errorf(service.BadParam, "role must be 1 to %d characters long", maxName)
+	case strings.TrimSpace(role) == "" || utf8.RuneCountInString(role) > maxNameLength:
+		return service.Errorf(service.BadParam, "role must be 1 to %d characters long", maxNameLength)
 	case !s.mayHaveRoles(user), Person(user) != user && s.hashOf(user) == "": // a named token has a scope instead of roles
 		return service.Errorf(service.BadParam, "user '%s' not found!", user)
 	}
@@ -214,12 +214,12 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	if errors.Is(err, persistence.ErrExists) {
 		return service.Errorf(service.BadParam, "user '%s' already bound to the role '%s'!", user, role)
 	}
-	return stored(err)
+	return translateDBError(err)
 }
 
 // mayHaveRoles reports whether user exists, or is a possible name of an external user or group.
 func (s *Service) mayHaveRoles(user string) bool {
-	return s.exists(s.dir.Load(), user) || s.hasGroups() && strings.HasPrefix(user, groupPrefix) ||
+	return s.canLogIn(s.snapshots.Load(), user) || s.supportsGroups() && strings.HasPrefix(user, groupPrefix) ||
 		s.provider != nil && strings.HasPrefix(user, oidcPrefix) && Person(user) == user
 }
 
@@ -227,16 +227,16 @@ func (s *Service) mayHaveRoles(user string) bool {
 // last administrator.
 func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the check below uses local data
-	s.removing.Lock()
-	defer s.removing.Unlock()
-	if role == AdminRole && s.lastAdmin(user) {
+	s.roleRemovalMu.Lock()
+	defer s.roleRemovalMu.Unlock()
+	if role == AdminRole && s.isLastAdmin(user) {
 		return service.Errorf(service.BadParam, "the last administrator cannot be removed")
 	}
-	return stored(s.commit(ctx, persistence.RemoveRole{Role: role, User: user}))
+	return translateDBError(s.commit(ctx, persistence.RemoveRole{Role: role, User: user}))
 }
 
-func (s *Service) lastAdmin(user string) bool {
-	for name, u := range s.dir.Load().users {
+func (s *Service) isLastAdmin(user string) bool {
+	for name, u := range s.snapshots.Load().users {
 		if u.admin && user != "" && name != user {
 			return false
 		}
@@ -248,7 +248,7 @@ func (s *Service) lastAdmin(user string) bool {
 // error.
 func (s *Service) AddPermission(ctx context.Context, role, resource, action string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
-	if _, ok := s.dir.Load().roles[role]; !ok {
+	if _, ok := s.snapshots.Load().roles[role]; !ok {
 		return service.Errorf(service.BadParam, "role %s not found!", role)
 	}
 	if strings.TrimSpace(resource) == "" {
@@ -261,18 +261,18 @@ func (s *Service) AddPermission(ctx context.Context, role, resource, action stri
 	if errors.Is(err, persistence.ErrExists) {
 		return nil
 	}
-	return stored(err)
+	return translateDBError(err)
 }
 
 // RemovePermission revokes a permission from a role. A missing permission is not an error.
 func (s *Service) RemovePermission(ctx context.Context, role, resource, action string) error {
-	return stored(s.commit(ctx, persistence.RemovePermission{Role: role, Resource: resource, Action: action}))
+	return translateDBError(s.commit(ctx, persistence.RemovePermission{Role: role, Resource: resource, Action: action}))
 }
 
 // HasPermission reports whether a role has a permission on exactly this resource, with the given
 // action or "rw".
 func (s *Service) HasPermission(role, resource, action string) bool {
-	return slices.ContainsFunc(s.dir.Load().roles[role], func(p rule) bool {
+	return slices.ContainsFunc(s.snapshots.Load().roles[role], func(p rule) bool {
 		return p.resource == resource && (p.action == action || p.action == "rw")
 	})
 }

@@ -35,21 +35,21 @@ var (
 	ErrSlowDown = errors.New("slow_down")
 )
 
-var errNoDevices = service.Errorf(service.BadParam, "the identity provider does not support the device authorization flow; log in to the console and create a token instead")
+var errNoDeviceFlow = service.Errorf(service.BadParam, "the identity provider does not support the device authorization flow; log in to the console and create a token instead")
 
 // BeginDevice starts a device authorization flow.
 func (p *Provider) BeginDevice(ctx context.Context) (_ Device, a Attempt, _ error) {
-	d, err := p.within(ctx, p.o.KeysKept)
+	d, err := p.discoveryWithin(ctx, p.o.KeysKept)
 	if err != nil {
 		return Device{}, a, err
 	}
 	if d.Device == "" {
-		return Device{}, a, errNoDevices
+		return Device{}, a, errNoDeviceFlow
 	}
 	var begun oauth2.DeviceAuthResponse
 	a.Verifier = oauth2.GenerateVerifier() // Keycloak requires PKCE here too if it requires it for browsers
 	err = p.post(ctx, d.Device, p.deviceAuthStyles(d), &begun, url.Values{
-		"scope":          {strings.Join(p.client(d, "").Scopes, " ")},
+		"scope":          {strings.Join(p.oauthConfig(d, "").Scopes, " ")},
 		"code_challenge": {oauth2.S256ChallengeFromVerifier(a.Verifier)}, "code_challenge_method": {"S256"},
 	})
 	if err != nil {
@@ -58,9 +58,9 @@ func (p *Provider) BeginDevice(ctx context.Context) (_ Device, a Attempt, _ erro
 	if begun.DeviceCode == "" || begun.VerificationURI == "" {
 		return Device{}, a, p.Declined("no device_code", "the device authorization response is missing device_code or verification_uri")
 	}
-	a.State, a.Expires = begun.DeviceCode, time.Now().Add(loginTime).Unix()
-	const usual, longest = 5, 60 // seconds
-	interval := min(cmp.Or(max(begun.Interval, 0), usual), longest)
+	a.State, a.Expires = begun.DeviceCode, time.Now().Add(loginTimeout).Unix()
+	const defaultInterval, maxInterval = 5, 60 // seconds
+	interval := min(cmp.Or(max(begun.Interval, 0), defaultInterval), maxInterval)
 	return Device{URL: cmp.Or(begun.VerificationURIComplete, begun.VerificationURI), UserCode: begun.UserCode, Interval: time.Duration(interval) * time.Second}, a, nil
 }
 
@@ -69,7 +69,7 @@ func (p *Provider) PollDevice(ctx context.Context, a *Attempt) (Person, error) {
 	if time.Now().Unix() > a.Expires {
 		return Person{}, ErrLapsed
 	}
-	d, err := p.within(ctx, p.o.KeysKept)
+	d, err := p.discoveryWithin(ctx, p.o.KeysKept)
 	if err != nil {
 		return Person{}, err
 	}
@@ -77,21 +77,21 @@ func (p *Provider) PollDevice(ctx context.Context, a *Attempt) (Person, error) {
 		ID     string `json:"id_token"`
 		Access string `json:"access_token"`
 	}
-	err = p.post(ctx, d.Token, []oauth2.AuthStyle{p.client(d, "").Endpoint.AuthStyle}, &tokens, url.Values{
+	err = p.post(ctx, d.Token, []oauth2.AuthStyle{p.oauthConfig(d, "").Endpoint.AuthStyle}, &tokens, url.Values{
 		"grant_type": {"urn:ietf:params:oauth:grant-type:device_code"}, "device_code": {a.State}, "code_verifier": {a.Verifier},
 	})
 	if err != nil {
 		return Person{}, err
 	}
-	return p.loggedIn(ctx, tokens.ID, tokens.Access, "")
+	return p.personFromLogin(ctx, tokens.ID, tokens.Access, "")
 }
 
 // deviceAuthStyles returns the ways to send the client secret to the device authorization
 // endpoint, in the order to try them. Providers publish their methods only for the token endpoint.
 // Dex lists both, but accepts a secret in the header here and then fails the login in the browser,
 // so the form comes first. Providers that allow each client only one method reject the wrong one.
-func (p *Provider) deviceAuthStyles(d *published) []oauth2.AuthStyle {
-	style := p.client(d, "").Endpoint.AuthStyle
+func (p *Provider) deviceAuthStyles(d *discovery) []oauth2.AuthStyle {
+	style := p.oauthConfig(d, "").Endpoint.AuthStyle
 	if style == oauth2.AuthStyleInHeader && slices.Contains(d.Methods, "client_secret_post") {
 		return []oauth2.AuthStyle{oauth2.AuthStyleInParams, style}
 	}
@@ -101,12 +101,12 @@ func (p *Provider) deviceAuthStyles(d *published) []oauth2.AuthStyle {
 // post sends a form as the client and decodes the response. If the provider rejects the client's
 // credentials, post tries the next of styles.
 func (p *Provider) post(ctx context.Context, endpoint string, styles []oauth2.AuthStyle, into any, form url.Values) error {
-	if !p.devices.allows() {
+	if !p.deviceLimit.allow() {
 		return errBusy
 	}
 	status, body, err := p.sendForm(ctx, endpoint, styles[0], maps.Clone(form)) //nolint:gosec // styles is never empty
 	if err != nil {
-		return p.down(err)
+		return p.reportDown(err)
 	}
 	var failure struct {
 		Code        string `json:"error"`
@@ -121,7 +121,7 @@ func (p *Provider) post(ctx context.Context, endpoint string, styles []oauth2.Au
 	case failure.Code == ErrSlowDown.Error():
 		return ErrSlowDown
 	case failure.Code != "" || status != http.StatusOK || json.Unmarshal(body, into) != nil:
-		return p.failed(status, failure.Code, failure.Description)
+		return p.responseError(status, failure.Code, failure.Description)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func TestBeginDeviceClientAuthentication(t *testing.T) {
 			}))
 			defer server.Close()
 			p := New(Options{ClientID: "pharos", ClientSecret: "s3cret", KeysKept: time.Hour, HTTP: server.Client()}, slog.New(slog.DiscardHandler))
-			p.known.Store(&published{Device: server.URL, Methods: c.published, at: time.Now()})
+			p.discovery.Store(&discovery{Device: server.URL, Methods: c.published, fetchedAt: time.Now()})
 
 			if _, _, err := p.BeginDevice(t.Context()); (err != nil) != (c.accepted == nil) {
 				t.Errorf("BeginDevice() error = %v with accepted methods %v", err, c.accepted)

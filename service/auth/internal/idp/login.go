@@ -22,7 +22,7 @@ const (
 	// noncePrefix marks the ID tokens of console logins.
 	noncePrefix = "pharos-"
 	// loginTimeout is how long a user may take to log in at the provider.
-	loginTime = 15 * time.Minute
+	loginTimeout = 15 * time.Minute
 )
 
 // Attempt is the state of a login in progress. The client stores it, so that any node can finish
@@ -34,7 +34,7 @@ type Attempt struct {
 	Expires  int64  `json:"e"` // Unix seconds
 }
 
-func (p *Provider) client(d *published, callback string) *oauth2.Config {
+func (p *Provider) oauthConfig(d *discovery, callback string) *oauth2.Config {
 	style := oauth2.AuthStyleInHeader
 	if p.o.ClientSecret == "" || slices.Contains(d.Methods, "client_secret_post") && !slices.Contains(d.Methods, "client_secret_basic") {
 		style = oauth2.AuthStyleInParams
@@ -52,15 +52,15 @@ func (p *Provider) client(d *published, callback string) *oauth2.Config {
 // Begin starts a browser login and returns the authorization URL. The provider then redirects to
 // callback.
 func (p *Provider) Begin(ctx context.Context, callback string) (at string, a Attempt, _ error) {
-	d, err := p.within(ctx, pause)
+	d, err := p.discoveryWithin(ctx, minRefreshInterval)
 	if err != nil {
 		return "", a, err
 	}
 	if d.Authorize == "" {
 		return "", a, p.Declined("no authorization_endpoint", "the provider does not support browser login")
 	}
-	a = Attempt{State: rand.Text(), Verifier: oauth2.GenerateVerifier(), Callback: callback, Expires: time.Now().Add(loginTime).Unix()}
-	return p.client(d, callback).AuthCodeURL(a.State, oauth2.S256ChallengeOption(a.Verifier), oidc.Nonce(a.nonce())), a, nil
+	a = Attempt{State: rand.Text(), Verifier: oauth2.GenerateVerifier(), Callback: callback, Expires: time.Now().Add(loginTimeout).Unix()}
+	return p.oauthConfig(d, callback).AuthCodeURL(a.State, oauth2.S256ChallengeOption(a.Verifier), oidc.Nonce(a.nonce())), a, nil
 }
 
 // nonce derives the nonce from the PKCE verifier, which only this attempt's browser holds.
@@ -76,22 +76,22 @@ func (a *Attempt) Answers(state string) bool {
 
 // Finish exchanges an authorization code, and returns the person and the ID token.
 func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Person, idToken string, _ error) {
-	if !p.logins.allows() {
+	if !p.loginLimit.allow() {
 		return Person{}, "", errBusy
 	}
-	d, err := p.within(ctx, p.o.KeysKept)
+	d, err := p.discoveryWithin(ctx, p.o.KeysKept)
 	if err != nil {
 		return Person{}, "", err
 	}
-	t, err := p.client(d, a.Callback).Exchange(oidc.ClientContext(ctx, p.o.HTTP), code, oauth2.VerifierOption(a.Verifier))
+	t, err := p.oauthConfig(d, a.Callback).Exchange(oidc.ClientContext(ctx, p.o.HTTP), code, oauth2.VerifierOption(a.Verifier))
 	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its message may include the whole response
-		return Person{}, "", p.failed(e.Response.StatusCode, e.ErrorCode, e.ErrorDescription)
+		return Person{}, "", p.responseError(e.Response.StatusCode, e.ErrorCode, e.ErrorDescription)
 	}
 	if err != nil {
-		return Person{}, "", p.down(err)
+		return Person{}, "", p.reportDown(err)
 	}
 	idToken, _ = t.Extra("id_token").(string)
-	who, err := p.loggedIn(ctx, idToken, t.AccessToken, a.nonce())
+	who, err := p.personFromLogin(ctx, idToken, t.AccessToken, a.nonce())
 	if p.o.NoNonce { // without the nonce it would pass as a bearer token, and logout URLs expose it
 		idToken = ""
 	}
@@ -99,22 +99,22 @@ func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Perso
 }
 
 // responseError returns the error for an unsuccessful response from the provider.
-func (p *Provider) failed(status int, code, description string) error {
+func (p *Provider) responseError(status int, code, description string) error {
 	if code == "" || status >= http.StatusInternalServerError {
-		return p.down(fmt.Errorf("login request returned HTTP status %d", status))
+		return p.reportDown(fmt.Errorf("login request returned HTTP status %d", status))
 	}
 	return p.Declined(code, description)
 }
 
 // personFromLogin verifies the tokens of a login and returns their subject. nonce is empty if the
 // login sent no nonce.
-func (p *Provider) loggedIn(ctx context.Context, idToken, accessToken, nonce string) (Person, error) {
-	id, err := p.verify(ctx, idToken, func(c claims) bool { return slices.Contains(c.list("aud"), p.o.ClientID) }, p.refuse)
+func (p *Provider) personFromLogin(ctx context.Context, idToken, accessToken, nonce string) (Person, error) {
+	id, err := p.verify(ctx, idToken, func(c claims) bool { return slices.Contains(c.list("aud"), p.o.ClientID) }, p.rejectToken)
 	if got := id.text("nonce"); err == nil && nonce != "" && got != nonce && (got != "" || !p.o.NoNonce) {
-		err = p.refuse("nonce", "the ID token's nonce does not match this login attempt")
+		err = p.rejectToken("nonce", "the ID token's nonce does not match this login attempt")
 	}
 	if service.Is(err, service.Unauthorized) {
-		return Person{}, errRefused
+		return Person{}, errMisconfigured
 	}
 	if err != nil {
 		return Person{}, err
@@ -122,18 +122,18 @@ func (p *Provider) loggedIn(ctx context.Context, idToken, accessToken, nonce str
 	// Keycloak puts roles only in the access token, where Nacos also reads them. Other providers
 	// use opaque access tokens, so a failure is not an error.
 	all := sources{{fromIDToken, id}}
-	access, err := p.verify(ctx, accessToken, p.ours, func(string, string) error { return errRefused })
+	access, err := p.verify(ctx, accessToken, p.isForThisClient, func(string, string) error { return errMisconfigured })
 	if err == nil && accessSubject(access) == id.text("sub") {
 		all = append(all, source{fromAccessToken, access})
 	}
-	who := p.person(all)
+	who := p.personFromClaims(all)
 	return p.AddUserInfo(ctx, &who, accessToken), nil
 }
 
 // Logout returns the provider's logout URL, or "" if it has no logout endpoint. idToken may be
 // empty. The provider then redirects to back.
 func (p *Provider) Logout(ctx context.Context, idToken, back string) (string, error) {
-	d, err := p.within(ctx, pause)
+	d, err := p.discoveryWithin(ctx, minRefreshInterval)
 	if err != nil || d.Logout == "" {
 		return "", err
 	}

@@ -78,8 +78,8 @@ func accessSubject(c claims) string {
 	return c.text("sub")
 }
 
-// person interprets claims. The first source is the ID token of a login, or a bearer token.
-func (p *Provider) person(all sources) Person {
+// personFromClaims interprets claims. The first source is the ID token of a login, or a bearer token.
+func (p *Provider) personFromClaims(all sources) Person {
 	first := all[0].claims
 	who := Person{
 		Subject: first.text("sub"), Issued: first.time("iat"), Expires: first.time("exp"), Login: all[0].name == fromIDToken,

@@ -42,11 +42,11 @@ type Options struct {
 const (
 	// minRefreshInterval is the minimum time between two key fetches, regardless of the tokens that
 	// callers send.
-	pause = time.Second
+	minRefreshInterval = time.Second
 	// retryDelay is the wait after a failed fetch.
-	retry = 15 * time.Second
+	retryDelay = 15 * time.Second
 	// maxResponseBytes limits a response from the provider.
-	maxAnswer = 1 << 20
+	maxResponseBytes = 1 << 20
 	// maxKeys limits the signing keys, because a token without a key ID is tried against every key.
 	maxKeys = 100
 )
@@ -57,18 +57,18 @@ type Provider struct {
 	o   Options
 	log *slog.Logger
 
-	known      atomic.Pointer[published] // nil until the first successful fetch
-	generation atomic.Uint64             // see Generation
-	next       atomic.Pointer[reading]   // the next fetch, which has not started yet
-	wanted     service.Signal
+	discovery        atomic.Pointer[discovery]   // nil until the first successful fetch
+	generation       atomic.Uint64               // see Generation
+	nextFetch        atomic.Pointer[fetchResult] // the next fetch, which has not started yet
+	refreshRequested service.Signal
 
-	logins, devices throttle
-	userInfos       throttle // UserInfo requests for bearer tokens
-	reported        sync.Map // reason → *atomic.Int64: when it was last logged, in Unix nanoseconds
+	loginLimit, deviceLimit rateLimiter
+	userInfoLimit           rateLimiter // UserInfo requests for bearer tokens
+	lastLogged              sync.Map    // reason → *atomic.Int64: when it was last logged, in Unix nanoseconds
 }
 
 // discovery is the provider's discovery document, with its signing keys.
-type published struct {
+type discovery struct {
 	Issuer    string   `json:"issuer"`
 	Authorize string   `json:"authorization_endpoint"`
 	Token     string   `json:"token_endpoint"`
@@ -78,11 +78,11 @@ type published struct {
 	KeysAt    string   `json:"jwks_uri"`
 	Methods   []string `json:"token_endpoint_auth_methods_supported"`
 
-	keys []jose.JSONWebKey
-	at   time.Time
+	keys      []jose.JSONWebKey
+	fetchedAt time.Time
 }
 
-type reading struct {
+type fetchResult struct {
 	done chan struct{}
 	err  error // set before done is closed
 }
@@ -90,20 +90,20 @@ type reading struct {
 // New returns a Provider. It sends no request until Run is called.
 func New(o Options, log *slog.Logger) *Provider {
 	client := *o.HTTP
-	client.Transport, o.HTTP = bounded{client.Transport}, &client
-	p := &Provider{o: o, log: log, wanted: make(service.Signal, 1)}
+	client.Transport, o.HTTP = limitedTransport{client.Transport}, &client
+	p := &Provider{o: o, log: log, refreshRequested: make(service.Signal, 1)}
 	p.generation.Store(1)
-	p.next.Store(&reading{done: make(chan struct{})})
+	p.nextFetch.Store(&fetchResult{done: make(chan struct{})})
 	return p
 }
 
 // limitedTransport limits response bodies to maxResponseBytes.
-type bounded struct{ http.RoundTripper }
+type limitedTransport struct{ http.RoundTripper }
 
-func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := b.RoundTripper.RoundTrip(r)
 	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes)
 	}
 	return resp, err
 }
@@ -116,36 +116,36 @@ func (p *Provider) Generation() uint64 { return p.generation.Load() }
 // known values stay in use.
 func (p *Provider) Run(ctx context.Context) error {
 	for {
-		r, due := p.next.Swap(&reading{done: make(chan struct{})}), p.o.KeysKept
-		if err := p.read(ctx); err != nil && ctx.Err() == nil {
-			r.err, due = p.down(err), min(due, retry)
+		r, due := p.nextFetch.Swap(&fetchResult{done: make(chan struct{})}), p.o.KeysKept
+		if err := p.fetchDiscovery(ctx); err != nil && ctx.Err() == nil {
+			r.err, due = p.reportDown(err), min(due, retryDelay)
 		}
 		close(r.done)
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(pause):
+		case <-time.After(minRefreshInterval):
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-p.wanted:
-		case <-time.After(due - pause):
+		case <-p.refreshRequested:
+		case <-time.After(due - minRefreshInterval):
 		}
 	}
 }
 
 // refresh requests a fetch and waits for it. The fetch starts after the call, so its result is
 // current.
-func (p *Provider) refresh(ctx context.Context) (*published, error) {
-	r := p.next.Load()
-	p.wanted.Notify()
+func (p *Provider) refresh(ctx context.Context) (*discovery, error) {
+	r := p.nextFetch.Load()
+	p.refreshRequested.Notify()
 	select {
 	case <-ctx.Done():
 		return nil, errDown
 	case <-r.done:
 	}
-	if known := p.known.Load(); r.err == nil && known != nil {
+	if known := p.discovery.Load(); r.err == nil && known != nil {
 		return known, nil
 	}
 	return nil, errDown
@@ -153,30 +153,30 @@ func (p *Provider) refresh(ctx context.Context) (*published, error) {
 
 // discoveryWithin returns a discovery document that is newer than age, fetching it if necessary.
 // Before a redirect, a short age also confirms that the provider is reachable.
-func (p *Provider) within(ctx context.Context, age time.Duration) (*published, error) {
-	if known := p.known.Load(); known != nil && time.Since(known.at) < age {
+func (p *Provider) discoveryWithin(ctx context.Context, age time.Duration) (*discovery, error) {
+	if known := p.discovery.Load(); known != nil && time.Since(known.fetchedAt) < age {
 		return known, nil
 	}
 	return p.refresh(ctx)
 }
 
-func (p *Provider) read(ctx context.Context) error {
+func (p *Provider) fetchDiscovery(ctx context.Context) error {
 	// Nacos accepts the issuer with or without a trailing slash, so discovery.check compares it
 	// instead of the library.
 	found, err := oidc.NewProvider(oidc.InsecureIssuerURLContext(oidc.ClientContext(ctx, p.o.HTTP), p.o.Issuer), p.o.Issuer)
 	if err != nil {
 		return err
 	}
-	next := &published{}
+	next := &discovery{}
 	if err := errors.Join(found.Claims(next), next.check(p.o.Issuer)); err != nil {
 		return err
 	}
-	if next.keys, err = p.readKeys(ctx, next.KeysAt); err != nil {
+	if next.keys, err = p.fetchKeys(ctx, next.KeysAt); err != nil {
 		return err
 	}
-	next.at = time.Now()
-	before := p.known.Swap(next)
-	if before != nil && slices.ContainsFunc(before.keys, func(k jose.JSONWebKey) bool { return !next.has(&k) }) {
+	next.fetchedAt = time.Now()
+	before := p.discovery.Swap(next)
+	if before != nil && slices.ContainsFunc(before.keys, func(k jose.JSONWebKey) bool { return !next.hasKey(&k) }) {
 		p.generation.Add(1)
 		p.log.Info("identity provider removed a signing key; tokens signed with that key are now rejected")
 	}
@@ -185,7 +185,7 @@ func (p *Provider) read(ctx context.Context) error {
 
 func sameIssuer(a, b string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/") }
 
-func (d *published) check(issuer string) error {
+func (d *discovery) check(issuer string) error {
 	if !sameIssuer(d.Issuer, issuer) {
 		return fmt.Errorf("issuer mismatch: the provider reports %q; set issuer-uri to that value", d.Issuer)
 	}
@@ -203,7 +203,7 @@ func secureEndpoint(endpoint, issuer string) bool {
 	return err == nil && (u.Scheme == "https" || u.Scheme == "http" && !strings.HasPrefix(issuer, "https:"))
 }
 
-func (d *published) has(key *jose.JSONWebKey) bool {
+func (d *discovery) hasKey(key *jose.JSONWebKey) bool {
 	want, _ := key.Thumbprint(crypto.SHA256) // cannot fail for a valid key
 	return slices.ContainsFunc(d.keys, func(k jose.JSONWebKey) bool {
 		got, _ := k.Thumbprint(crypto.SHA256)
@@ -212,7 +212,7 @@ func (d *published) has(key *jose.JSONWebKey) bool {
 }
 
 // fetchKeys returns the provider's public signing keys. It skips keys of unknown types.
-func (p *Provider) readKeys(ctx context.Context, at string) (keys []jose.JSONWebKey, _ error) {
+func (p *Provider) fetchKeys(ctx context.Context, at string) (keys []jose.JSONWebKey, _ error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, at, http.NoBody)
 	if err != nil {
 		return nil, err

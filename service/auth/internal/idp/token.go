@@ -16,7 +16,7 @@ import (
 )
 
 // maxTokenBytes limits the size of a provider token.
-const maxToken = 32 << 10
+const maxTokenBytes = 32 << 10
 
 // algorithms lists the accepted signature algorithms. All are asymmetric, because anyone who can
 // verify a symmetric signature can also forge one.
@@ -28,18 +28,18 @@ var algorithms = []jose.SignatureAlgorithm{
 
 // Bearer verifies a bearer token and returns its subject.
 func (p *Provider) Bearer(ctx context.Context, token string) (Person, error) {
-	c, err := p.verify(ctx, token, func(c claims) bool { return p.o.AnyAudience || p.ours(c) }, p.refuse)
+	c, err := p.verify(ctx, token, func(c claims) bool { return p.o.AnyAudience || p.isForThisClient(c) }, p.rejectToken)
 	if err != nil {
 		return Person{}, err
 	}
 	if strings.HasPrefix(c.text("nonce"), noncePrefix) { // logout URLs expose such tokens
-		return Person{}, p.refuse("use", "the ID token of a console login cannot be used as a bearer token")
+		return Person{}, p.rejectToken("use", "the ID token of a console login cannot be used as a bearer token")
 	}
-	return p.person(sources{{fromAccessToken, c}}), nil
+	return p.personFromClaims(sources{{fromAccessToken, c}}), nil
 }
 
 // isForThisClient reports whether this server's client is a token's audience or authorized party.
-func (p *Provider) ours(c claims) bool {
+func (p *Provider) isForThisClient(c claims) bool {
 	return slices.Contains(c.list("aud"), p.o.ClientID) || cmp.Or(c.text("azp"), c.text("client_id"), c.text("cid")) == p.o.ClientID
 }
 
@@ -68,59 +68,59 @@ func otherType(head *jose.Header, c claims) string {
 
 // verify returns the claims of a valid token. Checks that need no key come first, so that a token
 // that fails them causes neither a signature check nor a key fetch.
-func (p *Provider) verify(ctx context.Context, token string, meant func(claims) bool, refuse func(reason, detail string) error) (claims, error) {
-	if len(token) > maxToken {
-		return nil, refuse("form", fmt.Sprintf("the token is larger than %d bytes", maxToken))
+func (p *Provider) verify(ctx context.Context, token string, audienceOK func(claims) bool, reject func(reason, detail string) error) (claims, error) {
+	if len(token) > maxTokenBytes {
+		return nil, reject("form", fmt.Sprintf("the token is larger than %d bytes", maxTokenBytes))
 	}
 	if strings.ContainsAny(token, "\r\n") { // Base64 ignores line breaks, so variants of one token could flood the cache
-		return nil, refuse("form", "the token contains a line break")
+		return nil, reject("form", "the token contains a line break")
 	}
 	jws, err := jose.ParseSignedCompact(token, algorithms)
 	if e, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
-		return nil, refuse("algorithm", fmt.Sprintf("unsupported signature algorithm %q; a public-key algorithm is required", e.Got))
+		return nil, reject("algorithm", fmt.Sprintf("unsupported signature algorithm %q; a public-key algorithm is required", e.Got))
 	}
 	var c claims
 	if err != nil || json.Unmarshal(jws.UnsafePayloadWithoutVerification(), &c) != nil {
-		return nil, refuse("form", "the token is not a signed JWT")
+		return nil, reject("form", "the token is not a signed JWT")
 	}
-	head, known := &jws.Signatures[0].Header, p.known.Load()
+	head, known := &jws.Signatures[0].Header, p.discovery.Load()
 	switch kind := otherType(head, c); {
 	case !sameIssuer(c.text("iss"), p.o.Issuer):
-		return nil, refuse("issuer", fmt.Sprintf("expected issuer %q, got %q", p.o.Issuer, c.text("iss")))
-	case !meant(c):
-		return nil, refuse("audience", fmt.Sprintf("expected audience %q, got %q (issued to client %q)", p.o.ClientID, c.list("aud"), c.text("azp")))
+		return nil, reject("issuer", fmt.Sprintf("expected issuer %q, got %q", p.o.Issuer, c.text("iss")))
+	case !audienceOK(c):
+		return nil, reject("audience", fmt.Sprintf("expected audience %q, got %q (issued to client %q)", p.o.ClientID, c.list("aud"), c.text("azp")))
 	case kind != "":
-		return nil, refuse("type", fmt.Sprintf("a token of type %q is not an access token or an ID token", kind))
+		return nil, reject("type", fmt.Sprintf("a token of type %q is not an access token or an ID token", kind))
 	case c.text("sub") == "" || c.time("iat").IsZero() || c.time("exp").IsZero():
-		return nil, refuse("claims", "the token must have the claims sub, iat and exp")
+		return nil, reject("claims", "the token must have the claims sub, iat and exp")
 	case c.time("exp").Before(time.Now()):
-		return nil, refuse("expired", "the token expired at "+c.time("exp").UTC().Format(time.RFC3339))
+		return nil, reject("expired", "the token expired at "+c.time("exp").UTC().Format(time.RFC3339))
 	}
-	signed := func() error {
+	checkSignature := func() error {
 		config := &oidc.Config{SkipClientIDCheck: true, SupportedSigningAlgs: []string{head.Algorithm}}
 		_, err := oidc.NewVerifier(c.text("iss"), &oidc.StaticKeySet{PublicKeys: known.keysFor(head)}, config).Verify(ctx, token)
 		return err
 	}
-	if err = signed(); err != nil { // the provider may have a new key, even under an old key ID
+	if err = checkSignature(); err != nil { // the provider may have a new key, even under an old key ID
 		if known, err = p.refresh(ctx); err != nil {
 			return nil, err
 		}
-		err = signed()
+		err = checkSignature()
 	}
 	switch {
 	case err == nil:
 		return c, nil
 	case len(known.keysFor(head)) == 0:
-		return nil, refuse("key", fmt.Sprintf("the provider has no signing key %q for algorithm %s", head.KeyID, head.Algorithm))
+		return nil, reject("key", fmt.Sprintf("the provider has no signing key %q for algorithm %s", head.KeyID, head.Algorithm))
 	case c.time("nbf").After(time.Now()):
-		return nil, refuse("time", "the token is not valid yet; check that the clocks of this server and the provider are synchronized")
+		return nil, reject("time", "the token is not valid yet; check that the clocks of this server and the provider are synchronized")
 	default:
-		return nil, refuse("signature", err.Error())
+		return nil, reject("signature", err.Error())
 	}
 }
 
 // keysFor returns the keys that may have signed a token. d may be nil.
-func (d *published) keysFor(head *jose.Header) (keys []crypto.PublicKey) {
+func (d *discovery) keysFor(head *jose.Header) (keys []crypto.PublicKey) {
 	if d == nil {
 		return nil
 	}

@@ -23,7 +23,7 @@ const (
 // AddUserInfo returns who with the claims from the provider's UserInfo endpoint, if it has one.
 // A failure is logged and recorded in the result, and the claims from the tokens still apply.
 func (p *Provider) AddUserInfo(ctx context.Context, who *Person, accessToken string) Person {
-	d := p.known.Load()
+	d := p.discovery.Load()
 	if d == nil || d.UserInfo == "" {
 		complete := *who
 		complete.userInfoRead = true
@@ -34,25 +34,25 @@ func (p *Provider) AddUserInfo(ctx context.Context, who *Person, accessToken str
 		err = errors.New("the response is for a different subject")
 	}
 	if err == nil {
-		complete := p.person(append(slices.Clone(who.sources), source{fromUserInfo, info}))
+		complete := p.personFromClaims(append(slices.Clone(who.sources), source{fromUserInfo, info}))
 		complete.userInfoRead = true
 		return complete
 	}
-	if p.due("userinfo") {
-		p.log.Warn("failed to query UserInfo; names and groups that only it provides are unknown", "subject", short(who.Subject), "error", short(err.Error()))
+	if p.tryLog("userinfo") {
+		p.log.Warn("failed to query UserInfo; names and groups that only it provides are unknown", "subject", truncateDetail(who.Subject), "error", truncateDetail(err.Error()))
 	}
 	partial := *who
-	partial.UserInfoDown, partial.Warnings = temporary, append(slices.Clone(who.Warnings), "the UserInfo request failed: "+short(err.Error()))
+	partial.UserInfoDown, partial.Warnings = temporary, append(slices.Clone(who.Warnings), "the UserInfo request failed: "+truncateDetail(err.Error()))
 	return partial
 }
 
 // fetchUserInfo requests the claims. Its errors never quote the response, which may echo the token.
-func (p *Provider) fetchUserInfo(ctx context.Context, d *published, accessToken string, login bool) (info claims, temporary bool, _ error) {
+func (p *Provider) fetchUserInfo(ctx context.Context, d *discovery, accessToken string, login bool) (info claims, temporary bool, _ error) {
 	timeout := bearerUserInfoTimeout
 	if login {
 		timeout = loginUserInfoTimeout
-	} else if !p.userInfos.allows() {
-		return nil, true, fmt.Errorf("this node is limited to %d requests per second", perSecond)
+	} else if !p.userInfoLimit.allow() {
+		return nil, true, fmt.Errorf("this node is limited to %d requests per second", maxRequestsPerSecond)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -86,7 +86,7 @@ func (p *Provider) fetchUserInfo(ctx context.Context, d *published, accessToken 
 }
 
 // signedPayload returns the payload of a JWT that the provider signed, or nil.
-func (d *published) signedPayload(token string) []byte {
+func (d *discovery) signedPayload(token string) []byte {
 	jws, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
 		return nil
