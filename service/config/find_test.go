@@ -242,7 +242,7 @@ func FuzzPattern(f *testing.F) {
 }
 
 // serviceWithConfigs returns a service with n configs in one namespace.
-func batchPublisher(b *testing.B, n int) *config.Service {
+func serviceWithConfigs(b *testing.B, n int) *config.Service {
 	b.Helper()
 	s := newService(b, func(o *config.Options) { o.CountUsage = false })
 	body := strings.Repeat("key: value\n", 50)
@@ -256,7 +256,7 @@ func batchPublisher(b *testing.B, n int) *config.Service {
 }
 
 func BenchmarkSearch(b *testing.B) {
-	s := batchPublisher(b, 12_000)
+	s := serviceWithConfigs(b, 12_000)
 	for name, q := range map[string]config.Search{
 		"all": {}, "blur": {Blur: true, DataID: "*0119*"}, "application": {AppName: "app-3"}, "tag": {Tags: []string{"core"}}, "content": {Detail: "lacking"},
 	} {
