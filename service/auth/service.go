@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/maypok86/otter/v2"
-	"golang.org/x/sync/singleflight"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
@@ -43,9 +40,6 @@ var (
 	ErrExpired   = service.Errorf(service.Unauthorized, msgExpired)
 	errDenied    = service.Errorf(service.Forbidden, msgDenied)
 )
-
-// allRows is a page size that covers a whole table.
-const allRows = 1 << 30
 
 // Writer commits an op, either directly or through the Raft log.
 type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
@@ -83,29 +77,20 @@ type Service struct {
 	snapshots snapshotStore
 	tokens    service.Cache[string, Token] // verified tokens; expiry and revocation are checked on every use
 
-	loaded   atomic.Bool // the tables have been read at least once
-	hadAdmin atomic.Bool // an administrator has existed at some time since startup
+	tables tableLoader
 
-	stale         chan struct{} // asks Run for a Reload; capacity 1
-	changes       atomic.Uint64 // counts the table changes reported by Stale
-	loadedChanges atomic.Uint64 // the value of changes that the current snapshot includes
-
-	reloads             atomic.Uint64      // counts the reloads that have started
-	catchUp             singleflight.Group // merges the concurrent reloads of Fresh
-	installing          sync.Mutex         // guards installed; not held while reading the tables
-	installed           uint64             // the number of the reload whose result is in use
-	roleRemovalMu       sync.Mutex         // serializes role removals, so that one administrator remains
-	sessions            sessionTracker
-	adminClients        adminClients
-	hooks               UserHooks
-	registrants         sync.Map  // user → Resource: a service that the user registered in and may also manage
-	warnDefaultPassword sync.Once // logs the warning about the Nacos 1.x default password
+	roleRemovalMu sync.Mutex // serializes role removals, so that one administrator remains
+	sessions      sessionTracker
+	adminClients  adminClients
+	hooks         UserHooks
+	registrants   sync.Map // user → Resource: a service that the user registered in and may also manage
 }
 
 // New creates a Service and loads the auth tables. An unavailable database is not an error, but no
 // local user can log in until a reload succeeds.
 func New(ctx context.Context, o Options) (*Service, error) {
-	s := &Service{o: o, throttle: newLoginThrottle(), stale: make(chan struct{}, 1)}
+	s := &Service{o: o, throttle: newLoginThrottle()}
+	s.tables = tableLoader{store: o.Store, log: o.Log, snapshots: &s.snapshots, stale: make(service.Signal, 1)}
 	if o.OIDC != nil {
 		s.provider, s.snapshots.issuer = idp.New(*o.OIDC, o.Log), strings.TrimSuffix(o.OIDC.Issuer, "/")
 	}
@@ -128,53 +113,8 @@ func New(ctx context.Context, o Options) (*Service, error) {
 
 // Reload reads the auth tables and installs a new snapshot.
 func (s *Service) Reload(ctx context.Context) error {
-	reload, changes := s.reloads.Add(1), s.changes.Load()
-	users, err := s.o.Store.Users(ctx, persistence.Match{}, 1, allRows)
-	if err != nil {
-		return err
-	}
-	roles, err := s.o.Store.Roles(ctx, persistence.Match{}, persistence.Match{}, 1, allRows)
-	if err != nil {
-		return err
-	}
-	perms, err := s.o.Store.Permissions(ctx, persistence.Match{}, 1, allRows)
-	if err != nil {
-		return err
-	}
-	revocations, err := s.o.Store.Revocations(ctx)
-	if err != nil {
-		return err
-	}
-	ended, err := s.o.Store.EndedSessions(ctx)
-	if err != nil {
-		return err
-	}
-	d := newSnapshot(users.Items, roles.Items, perms.Items, revocations)
-	d.revokedSessions = newRevokedSessions(ended)
-	s.installing.Lock()
-	defer s.installing.Unlock()
-	if reload < s.installed { // a reload that started later already installed newer data
-		return nil
-	}
-	s.installed = reload
-	s.snapshots.Store(d)
-	s.loadedChanges.Store(changes)
-	if d.hasAdmin {
-		s.hadAdmin.Store(true)
-	}
-	s.loaded.Store(true)
-	for _, u := range d.users {
-		if u.hash == shippedHash {
-			s.warnDefaultPassword.Do(func() {
-				s.o.Log.Warn("user still has the publicly known default password of Nacos 1.x; change it", "user", u.name)
-			})
-		}
-	}
-	return nil
+	return s.tables.reload(ctx)
 }
-
-// shippedHash is the hash of the default password "nacos" in the Nacos 1.x schema.
-const shippedHash = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu" // publicly known; used only for warnings
 
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
 // tokens. It returns when ctx is canceled.
@@ -187,7 +127,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			s.storeLastUsed(ctx)
-		case <-s.stale:
+		case <-s.tables.stale:
 		}
 		if err := s.Reload(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("failed to reload users and permissions; using cached data", "error", err)
@@ -196,7 +136,7 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // Version returns the version of this node's auth data, to be passed to Fresh.
-func (s *Service) Version() uint64 { return s.loadedChanges.Load() + s.snapshots.changes.Load() }
+func (s *Service) Version() uint64 { return s.tables.loadedChanges.Load() + s.snapshots.changes.Load() }
 
 // catchUpTimeout limits the wait for the writes of other nodes.
 const catchUpTimeout = time.Second
@@ -213,16 +153,8 @@ func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.o.Current(ctx) != nil {
 		return false
 	}
-	if changes := s.changes.Load(); changes != s.loadedChanges.Load() {
-		// Many denied requests can arrive together, and one reload serves them all.
-		_, err, _ := s.catchUp.Do(strconv.FormatUint(changes, 10), func() (any, error) {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
-			defer cancel()
-			return nil, s.Reload(ctx)
-		})
-		if err != nil {
-			return false
-		}
+	if s.tables.reloadIfStale(ctx) != nil {
+		return false
 	}
 	return s.Version() != version
 }
@@ -236,13 +168,7 @@ func (s *Service) Close() error {
 
 // Stale notifies the service that the tables may have changed. It does not block; Run performs the
 // reload.
-func (s *Service) Stale() {
-	s.changes.Add(1)
-	select {
-	case s.stale <- struct{}{}:
-	default: // a reload is already pending
-	}
-}
+func (s *Service) Stale() { s.tables.markStale() }
 
 // HasAdmin reports whether there is an administrator.
 func (s *Service) HasAdmin() bool { return s.snapshots.Load().hasAdmin }
@@ -250,7 +176,9 @@ func (s *Service) HasAdmin() bool { return s.snapshots.Load().hasAdmin }
 // Settled reports whether the management APIs must deny unauthenticated callers. It is true once an
 // administrator has existed since startup, and while the tables have not been read. It is always
 // true with an identity provider, which can name an administrator at any time.
-func (s *Service) Settled() bool { return s.hadAdmin.Load() || !s.loaded.Load() || s.provider != nil }
+func (s *Service) Settled() bool {
+	return s.tables.hadAdmin.Load() || !s.tables.loaded.Load() || s.provider != nil
+}
 
 // Token validates an access token and returns its user. For a named token, it returns the token's
 // principal name.

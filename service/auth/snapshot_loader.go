@@ -1,0 +1,112 @@
+package auth
+
+import (
+	"context"
+	"log/slog"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// allRows is a page size that covers a whole table.
+const allRows = 1 << 30
+
+// tableLoader reads the auth tables into snapshots. Reloads may run concurrently, and a reload never
+// replaces the result of one that started later.
+type tableLoader struct {
+	store     Store
+	log       *slog.Logger
+	snapshots *snapshotStore
+
+	loaded   atomic.Bool // the tables have been read at least once
+	hadAdmin atomic.Bool // an administrator has existed at some time since startup
+
+	stale         service.Signal // asks Service.Run for a reload
+	changes       atomic.Uint64  // counts the calls to markStale
+	loadedChanges atomic.Uint64  // the value of changes that the current snapshot includes
+
+	reloads             atomic.Uint64      // counts the reloads that have started
+	catchUp             singleflight.Group // merges concurrent calls to reloadIfStale
+	warnDefaultPassword sync.Once          // logs the warning about the Nacos 1.x default password
+
+	mu        sync.Mutex // guards installed; not held while reading the tables
+	installed uint64     // the number of the reload whose result is in use
+}
+
+// reload reads all auth tables and installs the result.
+func (l *tableLoader) reload(ctx context.Context) error {
+	reload, changes := l.reloads.Add(1), l.changes.Load()
+	users, err := l.store.Users(ctx, persistence.Match{}, 1, allRows)
+	if err != nil {
+		return err
+	}
+	roles, err := l.store.Roles(ctx, persistence.Match{}, persistence.Match{}, 1, allRows)
+	if err != nil {
+		return err
+	}
+	perms, err := l.store.Permissions(ctx, persistence.Match{}, 1, allRows)
+	if err != nil {
+		return err
+	}
+	revocations, err := l.store.Revocations(ctx)
+	if err != nil {
+		return err
+	}
+	ended, err := l.store.EndedSessions(ctx)
+	if err != nil {
+		return err
+	}
+	d := newSnapshot(users.Items, roles.Items, perms.Items, revocations)
+	d.revokedSessions = newRevokedSessions(ended)
+	l.install(d, reload, changes)
+	return nil
+}
+
+// install makes d the current snapshot. changes is the value of l.changes when the reload started.
+func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if reload < l.installed { // a reload that started later already installed newer data
+		return
+	}
+	l.installed = reload
+	l.snapshots.Store(d)
+	l.loadedChanges.Store(changes)
+	if d.hasAdmin {
+		l.hadAdmin.Store(true)
+	}
+	l.loaded.Store(true)
+	for _, u := range d.users {
+		if u.hash == shippedHash {
+			l.warnDefaultPassword.Do(func() {
+				l.log.Warn("user still has the publicly known default password of Nacos 1.x; change it", "user", u.name)
+			})
+		}
+	}
+}
+
+// markStale records that the tables may have changed, and requests a background reload.
+func (l *tableLoader) markStale() {
+	l.changes.Add(1)
+	l.stale.Notify()
+}
+
+// reloadIfStale reloads the tables if the snapshot lacks a reported change. Many denied requests can
+// arrive together, so concurrent callers share one reload.
+func (l *tableLoader) reloadIfStale(ctx context.Context) error {
+	changes := l.changes.Load()
+	if changes == l.loadedChanges.Load() {
+		return nil
+	}
+	_, err, _ := l.catchUp.Do(strconv.FormatUint(changes, 10), func() (any, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
+		defer cancel()
+		return nil, l.reload(ctx)
+	})
+	return err
+}
