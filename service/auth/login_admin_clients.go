@@ -35,8 +35,11 @@ func (s *Service) NotePassword(user, address, agent string) {
 	if !s.IsAdmin(user) || Person(user) != user || slices.ContainsFunc(interactiveAgents, func(p string) bool { return strings.HasPrefix(agent, p) }) {
 		return
 	}
-	who, now := adminClient{user, address, agent[:min(len(agent), maxAdminClientAgentBytes)]}, adminLogin{time.Now(), s.hashOf(user)}
-	h := &s.adminClients
+	s.adminClients.record(adminClient{user, address, agent[:min(len(agent), maxAdminClientAgentBytes)]}, adminLogin{time.Now(), s.hashOf(user)})
+}
+
+// record stores a login. It skips a repeat within a minute, and new clients once the map is full.
+func (h *adminClients) record(who adminClient, now adminLogin) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if last, known := h.last[who]; known && last.hash == now.hash && now.at.Sub(last.at) < time.Minute || !known && len(h.last) >= maxAdminClients {
@@ -46,17 +49,23 @@ func (s *Service) NotePassword(user, address, agent string) {
 		h.last = map[adminClient]adminLogin{}
 	}
 	// Copy the strings, which could otherwise keep a whole request body in memory.
-	h.last[adminClient{strings.Clone(user), strings.Clone(address), strings.Clone(who.agent)}] = now
+	h.last[adminClient{strings.Clone(who.user), strings.Clone(who.address), strings.Clone(who.agent)}] = now
 }
 
 // Holders describes the applications that recently logged in to this node with an administrator's
 // current password. It also removes outdated entries.
 func (s *Service) Holders() (all []string) {
-	h := &s.adminClients
+	return s.adminClients.list(func(who adminClient, last adminLogin) bool {
+		return time.Since(last.at) > max(adminClientTTL, s.o.Signer.ttl) || last.hash != s.hashOf(who.user) || !s.IsAdmin(who.user)
+	})
+}
+
+// list removes the outdated entries and describes the rest. It calls outdated with h.mu held.
+func (h *adminClients) list(outdated func(adminClient, adminLogin) bool) (all []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for who, last := range h.last {
-		if time.Since(last.at) > max(adminClientTTL, s.o.Signer.ttl) || last.hash != s.hashOf(who.user) || !s.IsAdmin(who.user) {
+		if outdated(who, last) {
 			delete(h.last, who)
 			continue
 		}
