@@ -3,6 +3,7 @@ package config
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -11,6 +12,30 @@ import (
 
 // loadPageSize is the number of rows read per query in a full scan.
 const loadPageSize = 1000
+
+// loadState tracks the full loads of the cache.
+type loadState struct {
+	requested service.Signal // asks Run to call Load
+	done      atomic.Bool    // the first Load has finished
+	// orphans holds the removals of orphaned gray copies. It needs no lock: only the first Load adds
+	// to it, and Run drains it afterward.
+	orphans []persistence.RemoveGray
+}
+
+func (l *loadState) addOrphan(r *persistence.Gray) {
+	l.orphans = append(l.orphans, persistence.RemoveGray{ConfigKey: r.ConfigKey, Name: r.Name})
+}
+
+// drainOrphans calls remove for each orphan, and clears the list unless a call fails.
+func (l *loadState) drainOrphans(remove func(persistence.RemoveGray) error) error {
+	for _, op := range l.orphans {
+		if err := remove(op); err != nil {
+			return err
+		}
+	}
+	l.orphans = nil
+	return nil
+}
 
 // Load fills the cache with the metadata of all configs in the database. Writes that commit during
 // the load take precedence over the loaded rows.
@@ -28,7 +53,7 @@ func (s *Service) Load(ctx context.Context) error {
 			s.cache.compareAndSwap(k, it, nil)
 		}
 	}
-	s.loaded.Store(true)
+	s.loads.done.Store(true)
 	return nil
 }
 
@@ -117,31 +142,30 @@ func (s *Service) loadGray(ctx context.Context, r *persistence.Gray, before map[
 // records it for deletion. Earlier releases left such rows behind. Only the first Load checks for
 // them.
 func (s *Service) recordIfOrphaned(ctx context.Context, r *persistence.Gray) (bool, error) {
-	if s.loaded.Load() {
+	if s.loads.done.Load() {
 		return false, nil
 	}
 	at, err := s.db.RemovedAt(ctx, r.ConfigKey)
 	if err != nil || !at.After(r.Modified) {
 		return false, err
 	}
-	s.orphanedGrays = append(s.orphanedGrays, persistence.RemoveGray{ConfigKey: r.ConfigKey, Name: r.Name})
+	s.loads.addOrphan(r)
 	return true, nil
 }
 
 // removeOrphanedGrays deletes the orphaned gray copies that Load found, unless they have been
 // published again.
 func (s *Service) removeOrphanedGrays(ctx context.Context) error {
-	for _, op := range s.orphanedGrays {
+	return s.loads.drainOrphans(func(op persistence.RemoveGray) error {
 		if s.Copy(op.ConfigKey, op.Name) != nil {
-			continue
+			return nil
 		}
 		op.Time = time.Now()
 		if _, err := s.o.Write(Approved(ctx), op); ignoreNotFound(err) != nil {
 			return err
 		}
-	}
-	s.orphanedGrays = nil
-	return nil
+		return nil
+	})
 }
 
 // grayFromSummary is like grayFromRow, for a row that was read without content.
@@ -212,9 +236,4 @@ func (s *Service) Current(ctx context.Context, k Key) error {
 }
 
 // Reload requests a Load in the background.
-func (s *Service) Reload() {
-	select {
-	case s.reload <- struct{}{}:
-	default: // a reload is already pending
-	}
-}
+func (s *Service) Reload() { s.loads.requested.Notify() }

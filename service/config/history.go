@@ -148,7 +148,7 @@ func (s *Service) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-s.reload:
+		case <-s.loads.requested:
 		}
 		if err := s.Load(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.Warn("failed to reload configs", "error", err)

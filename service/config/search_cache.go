@@ -175,4 +175,4 @@ func byID(a, b Found) int { return cmp.Compare(a.About().ID, b.About().ID) }
 
 // isCacheComplete reports whether the cache lists everything in the database: it has been loaded,
 // and no other program writes to the database.
-func (s *Service) isCacheComplete() bool { return !s.o.Shared && s.loaded.Load() }
+func (s *Service) isCacheComplete() bool { return !s.o.Shared && s.loads.done.Load() }

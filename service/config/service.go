@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
 )
 
 // Writer commits one op, either directly to the database or through the Raft log.
@@ -77,10 +78,8 @@ type Service struct {
 
 	search        *searchLimiter
 	archiveMemory *semaphore.Weighted // memory budget of open archives, in bytes
-	reload        chan struct{}       // asks Run to call Load; capacity 1
 
-	loaded        atomic.Bool              // the first Load has finished
-	orphanedGrays []persistence.RemoveGray // found by the first Load; Run removes them
+	loads loadState
 
 	reads, publishes, fuzzy atomic.Int64 // request counts since startup
 }
@@ -102,7 +101,7 @@ func New(o Options) *Service {
 	if o.Leads == nil {
 		o.Leads, o.Elected = func() bool { return true }, func() <-chan struct{} { return nil }
 	}
-	s := &Service{o: o, db: o.DB, cache: NewCache(), reload: make(chan struct{}, 1), finishers: map[string]Finisher{}}
+	s := &Service{o: o, db: o.DB, cache: NewCache(), loads: loadState{requested: make(service.Signal, 1)}, finishers: map[string]Finisher{}}
 	s.o.Write = s.gatedWriter(o.Write)
 	s.contents = newContentCache(o.DB, cmp.Or(o.Cache, defaultCacheSize))
 	s.cache.onReplace = s.contents.evictReplaced
