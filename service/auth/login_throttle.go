@@ -31,7 +31,7 @@ const maxLoginNameBytes = 256
 // loginThrottle slows down password guessing with an exponential delay.
 type loginThrottle struct {
 	mu       sync.Mutex // guards the following fields
-	attempts map[throttleKey]*attempts
+	attempts map[throttleKey]*loginAttempts
 	waiting  int
 }
 
@@ -52,17 +52,19 @@ func newThrottleKey(user, address string) throttleKey {
 	return throttleKey{strings.Clone(user), strings.Clone(address)}
 }
 
-// attempts tracks the logins for one key. Pending logins count as failures, so parallel guesses
+// loginAttempts tracks the logins for one key. Pending logins count as failures, so parallel guesses
 // cannot avoid the delay. The first success releases all delayed logins.
-type attempts struct {
-	failed    int
-	pending   int
-	since     time.Time     // start of the window
-	next      time.Time     // when the most recently delayed login may proceed
-	succeeded chan struct{} // closed when a login succeeds
+type loginAttempts struct {
+	failed      int
+	pending     int
+	windowStart time.Time
+	next        time.Time     // when the most recently delayed login may proceed
+	succeeded   chan struct{} // closed when a login succeeds
 }
 
-func newLoginThrottle() *loginThrottle { return &loginThrottle{attempts: map[throttleKey]*attempts{}} }
+func newLoginThrottle() *loginThrottle {
+	return &loginThrottle{attempts: map[throttleKey]*loginAttempts{}}
+}
 
 // begin delays a login according to the earlier failures. It fails if ctx is canceled or too many
 // logins are waiting. If mayWait is false, it fails instead of waiting. After a nil result, the
@@ -84,7 +86,7 @@ func (g *loginThrottle) begin(ctx context.Context, p throttleKey, mayWait bool) 
 }
 
 // reserve counts a login as pending, and returns how long it must wait.
-func (g *loginThrottle) reserve(p throttleKey, now time.Time, mayWait bool) (*attempts, time.Duration, error) {
+func (g *loginThrottle) reserve(p throttleKey, now time.Time, mayWait bool) (*loginAttempts, time.Duration, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	a := g.attemptsFor(p, now)
@@ -109,24 +111,24 @@ func (g *loginThrottle) reserve(p throttleKey, now time.Time, mayWait bool) (*at
 
 // attemptsFor returns the attempts for p, and starts a new window if the last window has expired.
 // The caller holds g.mu.
-func (g *loginThrottle) attemptsFor(p throttleKey, now time.Time) *attempts {
+func (g *loginThrottle) attemptsFor(p throttleKey, now time.Time) *loginAttempts {
 	a := g.attempts[p]
 	if a == nil {
 		if len(g.attempts) >= maxThrottleKeys {
 			g.evict(now)
 		}
-		a = &attempts{since: now, succeeded: make(chan struct{})}
+		a = &loginAttempts{windowStart: now, succeeded: make(chan struct{})}
 		g.attempts[p] = a
 	}
-	if now.Sub(a.since) > failureWindow {
-		a.failed, a.since = 0, now
+	if now.Sub(a.windowStart) > failureWindow {
+		a.failed, a.windowStart = 0, now
 	}
 	return a
 }
 
 // sleep waits out the delay of a reserved login. again is true if another login with the same key
 // succeeded, in which case the caller must call reserve again.
-func (g *loginThrottle) sleep(ctx context.Context, a *attempts, d time.Duration) (again bool, err error) {
+func (g *loginThrottle) sleep(ctx context.Context, a *loginAttempts, d time.Duration) (again bool, err error) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -175,7 +177,7 @@ func (g *loginThrottle) abandon(p throttleKey) {
 // holds g.mu.
 func (g *loginThrottle) evict(now time.Time) {
 	for p, a := range g.attempts {
-		if now.Sub(a.since) > failureWindow && a.pending == 0 {
+		if now.Sub(a.windowStart) > failureWindow && a.pending == 0 {
 			delete(g.attempts, p)
 		}
 	}

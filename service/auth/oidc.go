@@ -51,7 +51,7 @@ func (s *Service) isProviderUser(d *snapshot, name string) bool {
 	if s.provider == nil || !strings.HasPrefix(name, oidcPrefix) {
 		return false
 	}
-	u := d.derived[name]
+	u := d.recordAccounts[name]
 	return u != nil && u.creator == nil
 }
 
@@ -91,7 +91,7 @@ func (s *Service) verifyUncached(token string) (Token, error) {
 	if s.snapshots.externalUsers == nil {
 		return Token{}, errNoRecords
 	}
-	names := s.namesOf(&who)
+	names := s.recordedNames(&who)
 	if s.isBearerRevoked(&who, names) { // the token must not recreate a deleted user
 		return Token{}, ErrExpired
 	}

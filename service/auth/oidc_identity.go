@@ -32,16 +32,16 @@ func (x *snapshotStore) idOf(o *externalUser) accountID {
 
 // addExternalUsers adds all external users to d.
 func (x *snapshotStore) addExternalUsers(d *snapshot) {
-	d.names = map[accountID][]string{}
+	d.namesByAccount = map[accountID][]string{}
 	for k, r := range x.externalUsers.Records {
 		if r.Value == nil || r.Value.Subject == "" || d.isLocalUser(k.Name) {
 			d.addExternalUser([]string{k.Name}, r.Value)
 			continue
 		}
 		id := x.idOf(r.Value)
-		d.names[id] = append(d.names[id], k.Name)
+		d.namesByAccount[id] = append(d.namesByAccount[id], k.Name)
 	}
-	for _, names := range d.names {
+	for _, names := range d.namesByAccount {
 		slices.Sort(names)
 		_, newest := x.newestRecord(names)
 		d.addExternalUser(names, newest)
@@ -62,16 +62,16 @@ func (x *snapshotStore) newestRecord(names []string) (name string, _ *externalUs
 
 // linkedNames returns all names of a user, including the given one. The caller must not modify them.
 func (d *snapshot) linkedNames(user string) []string {
-	if u := d.derived[user]; u != nil && u.linked != nil {
-		return u.linked
+	if u := d.recordAccounts[user]; u != nil && u.linkedNames != nil {
+		return u.linkedNames
 	}
 	return []string{user}
 }
 
 // samePerson reports whether two usernames belong to one user.
 func (d *snapshot) samePerson(a, b string) bool {
-	u := d.derived[a]
-	return a == b || u != nil && slices.Contains(u.linked, b)
+	u := d.recordAccounts[a]
+	return a == b || u != nil && slices.Contains(u.linkedNames, b)
 }
 
 // SamePerson reports whether the viewer and user are one person. A named token counts as its creator.
@@ -79,11 +79,11 @@ func (v Viewer) SamePerson(user string) bool {
 	return v.User != nil && v.auth != nil && v.auth.snapshots.Load().samePerson(Person(*v.User), Person(user))
 }
 
-// namesOf returns the usernames that are recorded for a person.
-func (s *Service) namesOf(who *idp.Person) []string {
+// recordedNames returns the usernames that are recorded for a person.
+func (s *Service) recordedNames(who *idp.Person) []string {
 	d := s.snapshots.Load()
-	names := slices.Clone(d.names[accountID{s.snapshots.issuer, who.Subject}])
-	for _, name := range d.names[accountID{s.snapshots.issuer, who.FormerSubject}] {
+	names := slices.Clone(d.namesByAccount[accountID{s.snapshots.issuer, who.Subject}])
+	for _, name := range d.namesByAccount[accountID{s.snapshots.issuer, who.FormerSubject}] {
 		if o := s.snapshots.externalUsers.Get(name); o != nil && o.Issuer == "" { // written by an earlier release
 			names = append(names, name)
 		}
@@ -119,12 +119,12 @@ func (s *Service) usernameOf(who *idp.Person, names []string) (string, error) {
 // new user or a change of groups. The username is also returned with an error, if it is known.
 func (s *Service) registerPerson(ctx context.Context, who *idp.Person) (string, error) {
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
-	names := s.namesOf(who)
+	names := s.recordedNames(who)
 	if len(names) == 0 { // another node may have registered the person under a different name
 		if _, err := s.snapshots.externalUsers.Latest(ctx, doctable.Ref{}); err != nil {
 			return "", service.Stored(err)
 		}
-		names = s.namesOf(who)
+		names = s.recordedNames(who)
 	}
 	name, err := s.usernameOf(who, names)
 	if err != nil {
@@ -132,7 +132,7 @@ func (s *Service) registerPerson(ctx context.Context, who *idp.Person) (string, 
 	}
 	if len(names) == 0 {
 		names = []string{name}
-	} else if err := s.relink(ctx, names, who.Subject); err != nil {
+	} else if err := s.relinkSubject(ctx, names, who.Subject); err != nil {
 		return name, err
 	}
 	_, old := s.snapshots.newestRecord(names)
@@ -144,8 +144,8 @@ func (s *Service) registerPerson(ctx context.Context, who *idp.Person) (string, 
 	return name, s.checkUnknownGroups(name, who, &next)
 }
 
-// relink moves records with a former subject or issuer to the person's current account.
-func (s *Service) relink(ctx context.Context, names []string, subject string) error {
+// relinkSubject moves records with a former subject or issuer to the person's current account.
+func (s *Service) relinkSubject(ctx context.Context, names []string, subject string) error {
 	id := accountID{s.snapshots.issuer, subject}
 	for _, name := range names {
 		seen := s.snapshots.externalUsers.Get(name)
@@ -180,11 +180,11 @@ func formerNameKey(subject, user string) string { return revocationName(subject 
 // revokeSubject revokes the provider's current tokens for a user who is being deleted, whichever name
 // they carry. Otherwise a token with a newer name would recreate the user.
 func (s *Service) revokeSubject(ctx context.Context, user string) error {
-	u := s.snapshots.Load().derived[user]
+	u := s.snapshots.Load().recordAccounts[user]
 	if u == nil || u.external == nil || u.external.Subject == "" {
 		return nil
 	}
-	for _, name := range u.linked {
+	for _, name := range u.linkedNames {
 		if err := s.revokeTokens(ctx, formerNameKey(u.external.Subject, name)); err != nil {
 			return err
 		}
@@ -199,11 +199,11 @@ func (v Viewer) WasUser(user string, at time.Time) bool {
 		return false
 	}
 	d := v.auth.snapshots.Load()
-	u := d.derived[Person(*v.User)]
+	u := d.recordAccounts[Person(*v.User)]
 	if u == nil || u.external == nil {
 		return false
 	}
-	until, ok := d.cutoff[formerNameKey(u.external.Subject, Person(user))]
+	until, ok := d.cutoffs[formerNameKey(u.external.Subject, Person(user))]
 	return ok && at.Unix() <= until.Unix()
 }
 

@@ -101,7 +101,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	if s.tokens, err = otter.New(&otter.Options[string, Token]{MaximumSize: maxCachedTokens}); err != nil {
 		return nil, err
 	}
-	if err := s.snapshots.open(ctx, o.Records); err != nil {
+	if err := s.snapshots.openTables(ctx, o.Records); err != nil {
 		return nil, err
 	}
 	s.snapshots.Store(newSnapshot(nil, nil, nil, nil))

@@ -17,33 +17,33 @@ const AdminRole = "ROLE_ADMIN"
 type snapshot struct {
 	users           map[string]*account
 	roles           map[string][]rule // includes roles without permissions
-	cutoff          map[string]time.Time
+	cutoffs         map[string]time.Time
 	revokedSessions revokedSessions
 	hasAdmin        bool // some user has AdminRole
 
 	// The following fields are derived from records; see snapshotStore.
-	recordVersion uint64                             // the number of record changes included
-	derived       map[string]*account                // accounts of named tokens and external users
-	names         map[accountID][]string             // the sorted usernames of each account at the identity provider
-	tokens        map[[sha256.Size]byte]*activeToken // by SHA-256 of the secret
+	recordVersion  uint64                             // the number of record changes included
+	recordAccounts map[string]*account                // accounts of named tokens and external users
+	namesByAccount map[accountID][]string             // the sorted usernames of each account at the identity provider
+	tokens         map[[sha256.Size]byte]*activeToken // by SHA-256 of the secret
 
 	fingerprint, generation uint64 // see setGeneration
 }
 
 // account is a principal that can have permissions: a user, a group or a named token.
 type account struct {
-	name, hash string
-	roles      []string // sorted
-	rules      [][]rule // one list per role, or a token's scope
-	admin      bool
-	external   *externalUser // the record of an external user; otherwise nil
-	linked     []string      // all names of an external user
-	creator    *account      // set for a token, whose permissions cannot exceed its creator's
+	name, hash  string
+	roles       []string // sorted
+	rules       [][]rule // one list per role, or a token's scope
+	admin       bool
+	external    *externalUser // the record of an external user; otherwise nil
+	linkedNames []string      // all names of an external user
+	creator     *account      // set for a token, whose permissions cannot exceed its creator's
 }
 
 // account returns the account with the given name, or nil.
 func (d *snapshot) account(name string) *account {
-	if u := d.derived[name]; u != nil {
+	if u := d.recordAccounts[name]; u != nil {
 		return u
 	}
 	return d.users[name]
@@ -76,7 +76,7 @@ func (d *snapshot) rulesOf(roles []string) [][]rule {
 }
 
 func newSnapshot(users []persistence.User, roles []persistence.Role, perms []persistence.Permission, revocations []persistence.Revocation) *snapshot {
-	d := &snapshot{users: map[string]*account{}, roles: map[string][]rule{}, cutoff: map[string]time.Time{}}
+	d := &snapshot{users: map[string]*account{}, roles: map[string][]rule{}, cutoffs: map[string]time.Time{}}
 	for _, u := range users {
 		d.users[u.Name] = &account{name: u.Name, hash: u.Password}
 	}
@@ -99,7 +99,7 @@ func newSnapshot(users []persistence.User, roles []persistence.Role, perms []per
 		u.rules = d.rulesOf(u.roles)
 	}
 	for _, c := range revocations {
-		d.cutoff[c.User] = c.Before
+		d.cutoffs[c.User] = c.Before
 	}
 	return d
 }
@@ -116,7 +116,7 @@ func (d *snapshot) isRevoked(t Token) bool {
 func (d *snapshot) cutoffOf(user string) int64 {
 	at := int64(-1 << 62)
 	for _, k := range []string{user, ""} {
-		if c, ok := d.cutoff[k]; ok {
+		if c, ok := d.cutoffs[k]; ok {
 			at = max(at, c.Unix())
 		}
 	}

@@ -26,7 +26,7 @@ func (d *snapshot) setGeneration(previous *snapshot) {
 			add("permission", role, rules[i].resource, rules[i].action)
 		}
 	}
-	for _, accounts := range []map[string]*account{d.users, d.derived} {
+	for _, accounts := range []map[string]*account{d.users, d.recordAccounts} {
 		for name, u := range accounts {
 			for _, role := range u.roles {
 				add("role", name, role)
@@ -78,5 +78,5 @@ func (v Viewer) Generation() uint64 {
 // Exists reports whether name is a user who can log in, or a named token.
 func (s *Service) Exists(name string) bool {
 	d := s.snapshots.Load()
-	return d.derived[name] != nil || s.canLogIn(d, name)
+	return d.recordAccounts[name] != nil || s.canLogIn(d, name)
 }

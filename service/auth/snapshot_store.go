@@ -25,7 +25,7 @@ type snapshotStore struct {
 
 var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage")
 
-func (x *snapshotStore) open(ctx context.Context, store doctable.Store) (err error) {
+func (x *snapshotStore) openTables(ctx context.Context, store doctable.Store) (err error) {
 	if store.DB == nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (x *snapshotStore) Store(tables *snapshot) {
 // rebuild adds the current records to the table data in d, and installs the result. The caller
 // holds x.mu.
 func (x *snapshotStore) rebuild(d snapshot) {
-	d.recordVersion, d.derived, d.tokens = x.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*activeToken{}
+	d.recordVersion, d.recordAccounts, d.tokens = x.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*activeToken{}
 	if x.namedTokens != nil {
 		x.addExternalUsers(&d)
 		for k, r := range x.namedTokens.Records {

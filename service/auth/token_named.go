@@ -19,16 +19,16 @@ import (
 
 // Limits on named tokens.
 const (
-	maxTokens        = 10_000
-	maxTokensPerUser = 1000
-	maxScope         = 100 // permissions
-	maxResourceBytes = 512 // bytes, as in Nacos's table
-	maxNamedTokenTTL = 3650 * 24 * time.Hour
+	maxTokens           = 10_000
+	maxTokensPerUser    = 1000
+	maxScopePermissions = 100
+	maxResourceBytes    = 512 // bytes, as in Nacos's table
+	maxNamedTokenTTL    = 3650 * 24 * time.Hour
 )
 
-// tokenMark separates the creator from the token name in a token's principal name, as in "ann
+// tokenSeparator separates the creator from the token name in a token's principal name, as in "ann
 // (token ci)".
-const tokenMark = " (token "
+const tokenSeparator = " (token "
 
 var tokenNamePattern = regexp.MustCompile(`^[\p{L}\p{N}_.-]{1,40}$`)
 
@@ -61,11 +61,11 @@ type tokenRecord struct {
 	Hash string `json:"hash"` // SHA-256 of the secret, which is random enough for a fast hash
 }
 
-func principalName(creator, name string) string { return creator + tokenMark + name + ")" }
+func principalName(creator, name string) string { return creator + tokenSeparator + name + ")" }
 
 // Person returns the creator if user is the principal name of a named token, and user otherwise.
 func Person(user string) string {
-	if i := strings.LastIndex(user, tokenMark); i > 0 && strings.HasSuffix(user, ")") {
+	if i := strings.LastIndex(user, tokenSeparator); i > 0 && strings.HasSuffix(user, ")") {
 		return user[:i]
 	}
 	return user
@@ -120,8 +120,8 @@ func (t *NamedToken) check(lifetime time.Duration) error {
 		return service.Errorf(service.BadParam, "the token lifetime must be between 1 second and %.0f days", maxNamedTokenTTL.Hours()/24)
 	case t.Admin == (len(t.Scope) > 0):
 		return service.Errorf(service.BadParam, "a token must have either a scope or administrator permissions, but not both")
-	case len(t.Scope) > maxScope:
-		return service.Errorf(service.TooLarge, "a token's scope is limited to %d permissions; use the wildcard * to combine them", maxScope)
+	case len(t.Scope) > maxScopePermissions:
+		return service.Errorf(service.TooLarge, "a token's scope is limited to %d permissions; use the wildcard * to combine them", maxScopePermissions)
 	}
 	for _, p := range t.Scope {
 		switch r := p.Resource; {

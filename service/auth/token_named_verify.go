@@ -63,7 +63,7 @@ func (d *snapshot) addToken(name string, t *tokenRecord, before *snapshot) {
 		}
 		p.lastUsed, p.account.rules = new(atomic.Int64), [][]rule{scope}
 	}
-	d.derived[name], d.tokens[t.hash()] = p.account, p
+	d.recordAccounts[name], d.tokens[t.hash()] = p.account, p
 }
 
 // hasToken reports whether d contains the token with the same scope.

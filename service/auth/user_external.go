@@ -71,7 +71,7 @@ func (d *snapshot) addExternalUser(names []string, o *externalUser) {
 	if o == nil || d.isLocalUser(names[0]) {
 		return
 	}
-	u := account{admin: o.Admin, external: o, linked: names}
+	u := account{admin: o.Admin, external: o, linkedNames: names}
 	for _, holder := range d.roleHolders(names, o) {
 		u.roles, u.admin = append(u.roles, holder.roles...), u.admin || holder.admin
 	}
@@ -79,14 +79,14 @@ func (d *snapshot) addExternalUser(names []string, o *externalUser) {
 	u.roles = slices.Compact(u.roles)
 	u.rules = d.rulesOf(u.roles)
 	for _, u.name = range names {
-		d.derived[u.name] = new(u)
+		d.recordAccounts[u.name] = new(u)
 	}
 }
 
 // reflectsRecord reports whether d already reflects the record o. While another request stores a
 // record, it can be readable shortly before the snapshot includes it.
 func (d *snapshot) reflectsRecord(name string, o *externalUser) bool {
-	u := d.derived[name]
+	u := d.recordAccounts[name]
 	return u != nil && u.external != nil && u.external.samePermissions(o) && u.external.Subject == o.Subject && u.external.Issuer == o.Issuer
 }
 
@@ -167,9 +167,9 @@ func (s *Service) checkLookalike(name string) error {
 		return nil
 	}
 	d, want := s.snapshots.Load(), foldName(name)
-	for _, accounts := range []map[string]*account{d.users, d.derived} {
+	for _, accounts := range []map[string]*account{d.users, d.recordAccounts} {
 		for other, u := range accounts {
-			if other != name && (u.hash != "" || d.derived[other] != nil) && foldName(other) == want {
+			if other != name && (u.hash != "" || d.recordAccounts[other] != nil) && foldName(other) == want {
 				return service.Errorf(service.Forbidden, "username %s is too similar to the existing username %s; contact an administrator", name, other).Keyed(keySSOName)
 			}
 		}
@@ -192,7 +192,7 @@ func (s *Service) supportsGroups() bool { return s.provider != nil || s.o.Second
 // externalUserNames returns the matching external users who have a record but no local password.
 func (s *Service) externalUserNames(match func(string) bool) (all []string) {
 	d := s.snapshots.Load()
-	for name, u := range d.derived {
+	for name, u := range d.recordAccounts {
 		if row := d.users[name]; u.creator == nil && (row == nil || row.hash == "") && match(name) {
 			all = append(all, name)
 		}

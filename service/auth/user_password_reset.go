@@ -40,7 +40,7 @@ func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, er
 		return PasswordReset{}, err
 	}
 	hash, err := hashPassword(password)
-	return PasswordReset{User: user, Hash: hash, Replaces: digestOf(s.hashOf(user))}, err
+	return PasswordReset{User: user, Hash: hash, Replaces: sha256Hex(s.hashOf(user))}, err
 }
 
 // ResetPassword applies a reset and ends the user's sessions, as ChangePassword does. It is
@@ -50,7 +50,7 @@ func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 		return translateDBError(err)
 	}
 	switch current := s.hashOf(r.User); {
-	case current == "" || current != r.Hash && digestOf(current) != r.Replaces:
+	case current == "" || current != r.Hash && sha256Hex(current) != r.Replaces:
 		return service.Errorf(service.Conflict, "user %s was changed or deleted after the reset was prepared", r.User)
 	case current == r.Hash:
 		return nil
@@ -70,7 +70,7 @@ func (s *Service) localAdmins() (names []string) {
 	return names
 }
 
-func digestOf(hash string) string {
+func sha256Hex(hash string) string {
 	sum := sha256.Sum256([]byte(hash))
 	return hex.EncodeToString(sum[:])
 }

@@ -173,7 +173,7 @@ func (c *Cache) updateIndexes(e *entry, old *Item) {
 	if e.shard.onDigest != nil {
 		e.shard.onDigest(e.key, old.digest(), e.item.digest())
 	}
-	if old.audience() != e.item.audience() {
+	if old.selectors() != e.item.selectors() {
 		c.labels.requestRescan()
 	}
 }
@@ -210,7 +210,7 @@ func (c *Cache) removeFormal(k Key) {
 }
 
 // setGray adds or replaces a gray copy.
-func (c *Cache) setGray(k Key, g gray) {
+func (c *Cache) setGray(k Key, g grayEntry) {
 	c.update(k, func(it *Item) (*Item, bool) {
 		old, oldRule := it.grayNamed(g.Gray)
 		same := old != nil && old.MD5 == g.MD5 && oldRule == g.storedRule

@@ -91,7 +91,7 @@ func (t contentCache) evictReplaced(old, now *Item) {
 	}
 	for i := range old.grays {
 		c := old.grays[i].Copy
-		if now == nil || !slices.ContainsFunc(now.grays, func(g gray) bool { return g.Copy == c }) {
+		if now == nil || !slices.ContainsFunc(now.grays, func(g grayEntry) bool { return g.Copy == c }) {
 			t.cache.Invalidate(c)
 		}
 	}

@@ -169,14 +169,14 @@ func (s *Service) removeOrphanedGrays(ctx context.Context) error {
 }
 
 // grayFromSummary is like grayFromRow, for a row that was read without content.
-func (s *Service) grayFromSummary(ctx context.Context, r *persistence.Gray) (gray, bool, error) {
+func (s *Service) grayFromSummary(ctx context.Context, r *persistence.Gray) (grayEntry, bool, error) {
 	if r.MD5 != "" {
 		match, ok := s.ruleFromRow(r)
-		return gray{match, r.Rule, newCopyWithoutContent(r.Size, r.MD5, r.EncryptedDataKey, "", r.Name, r.Modified)}, ok, nil
+		return grayEntry{match, r.Rule, newCopyWithoutContent(r.Size, r.MD5, r.EncryptedDataKey, "", r.Name, r.Modified)}, ok, nil
 	}
 	full, err := s.db.Gray(ctx, r.ConfigKey, r.Name)
 	if err != nil || full == nil {
-		return gray{}, false, err
+		return grayEntry{}, false, err
 	}
 	g, ok := s.grayFromRow(full)
 	return g, ok, nil
@@ -200,28 +200,28 @@ func (s *Service) copyFromRow(r *persistence.ConfigInfo, tags string) *Copy {
 
 // grayFromRow builds a gray copy from a full row. It reports false if the content is unreadable or
 // the rule is unsupported.
-func (s *Service) grayFromRow(r *persistence.Gray) (gray, bool) {
+func (s *Service) grayFromRow(r *persistence.Gray) (grayEntry, bool) {
 	if r.Err != nil {
 		s.o.Log.Error("failed to read rollout version of config", "data_id", r.DataID, "group", r.Group, "namespace", r.Tenant, "gray", r.Name, "error", r.Err)
-		return gray{}, false
+		return grayEntry{}, false
 	}
 	match, ok := s.ruleFromRow(r)
 	if !ok {
-		return gray{}, false
+		return grayEntry{}, false
 	}
 	md5 := r.MD5
 	if md5 == "" {
 		md5 = Digest(r.Content)
 	}
-	return gray{match, r.Rule, s.newCopy(&r.ConfigKey, r.Content, md5, r.EncryptedDataKey, "", r.Name, r.Modified)}, true
+	return grayEntry{match, r.Rule, s.newCopy(&r.ConfigKey, r.Content, md5, r.EncryptedDataKey, "", r.Name, r.Modified)}, true
 }
 
-func (s *Service) ruleFromRow(r *persistence.Gray) (rule, bool) {
+func (s *Service) ruleFromRow(r *persistence.Gray) (compiledRule, bool) {
 	parsed, err := persistence.ParseGrayRule(r.Rule)
 	match, ok := s.compileFor(r.ConfigKey, parsed)
 	if err != nil || !ok {
 		s.o.Log.Warn("ignoring config rollout with an unsupported gray rule", "data_id", r.DataID, "group", r.Group, "namespace", r.Tenant, "rule", r.Rule)
-		return rule{}, false
+		return compiledRule{}, false
 	}
 	return match, true
 }

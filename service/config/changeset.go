@@ -34,12 +34,12 @@ type Set struct {
 	s    *Service
 	sink func(context.Context, *Write) error // receives the planned writes; set only by Propose
 
-	mu         sync.Mutex        // guards the following fields and, during planning, Tenant and Writes
-	plannedMD5 map[target]string // the MD5 of each copy after the writes planned so far
+	mu         sync.Mutex         // guards the following fields and, during planning, Tenant and Writes
+	plannedMD5 map[copyRef]string // the MD5 of each copy after the writes planned so far
 	size       int
 }
 
-type target struct {
+type copyRef struct {
 	key  Key
 	gray string
 }
@@ -85,7 +85,7 @@ func (s *Service) Finish(kind string, f Finisher) { s.finishers[kind] = f }
 
 // NewSet returns an empty change set.
 func (s *Service) NewSet(name, tenant string, by Author) *Set {
-	return &Set{s: s, Name: name, Tenant: tenant, By: by, plannedMD5: map[target]string{}}
+	return &Set{s: s, Name: name, Tenant: tenant, By: by, plannedMD5: map[copyRef]string{}}
 }
 
 type setKey struct{}
@@ -129,7 +129,7 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	w.Before = cmp.Or(c.plannedMD5[target{w.Key, w.Gray}], w.Before)
+	w.Before = cmp.Or(c.plannedMD5[copyRef{w.Key, w.Gray}], w.Before)
 	w.After = cmp.Or(w.After, w.Before)
 	switch exists := w.Before != ExpectAbsent; {
 	case !exists && w.After == ExpectAbsent:
@@ -148,7 +148,7 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 }
 
 func (c *Set) add(ctx context.Context, w *Write) error {
-	c.plannedMD5[target{w.Key, w.Gray}] = w.After
+	c.plannedMD5[copyRef{w.Key, w.Gray}] = w.After
 	if c.sink != nil {
 		return c.sink(ctx, w)
 	}

@@ -35,7 +35,7 @@ func Transient(err error) bool {
 // run's recorder.
 func (c *Set) Apply(ctx context.Context) (*Applied, error) {
 	if IsDryRun(ctx) {
-		return &Applied{Done: len(c.Writes), Skipped: []string{}}, c.propose(ctx)
+		return &Applied{Done: len(c.Writes), Skipped: []string{}}, c.recordDryRun(ctx)
 	}
 	ctx, j := c.withAuthor(ctx), c.s.journal
 	if j == nil || len(c.Writes) <= 1 && len(c.Extras) == 0 { // a single write is already atomic
@@ -48,14 +48,14 @@ func (c *Set) Apply(ctx context.Context) (*Applied, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	out, err := j.complete(ctx, e, c)
+	out, err := j.completeEntry(ctx, e, c)
 	if Transient(err) {
 		err = service.Wrap(service.Unavailable, errors.Join(err, service.ErrUnconfirmed), "the changes were accepted but are not fully applied yet; the server will complete them as soon as it can write again")
 	}
 	return out, err
 }
 
-func (c *Set) propose(ctx context.Context) error {
+func (c *Set) recordDryRun(ctx context.Context) error {
 	outer, _ := ctx.Value(setKey{}).(*Set)
 	record, ok := ctx.Value(dryRunKey{}).(Writer)
 	if !ok {

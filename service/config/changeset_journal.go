@@ -154,7 +154,7 @@ func (a *Applier) addEntry(ctx context.Context, c *Set) (_ *journalEntry, err er
 	if err := a.checkUnlocked(ctx, c.Tenant, c.extraLocks()); err != nil {
 		return nil, err
 	}
-	body, err := a.encode(c)
+	body, err := a.encodeSet(c)
 	if err != nil {
 		return nil, err
 	}
@@ -164,9 +164,9 @@ func (a *Applier) addEntry(ctx context.Context, c *Set) (_ *journalEntry, err er
 	return e, service.Stored(err)
 }
 
-// complete executes a set and removes it from the journal. After a transient error, the set stays
+// completeEntry executes a set and removes it from the journal. After a transient error, the set stays
 // in the journal for a retry.
-func (a *Applier) complete(ctx context.Context, e *journalEntry, c *Set) (*Applied, error) {
+func (a *Applier) completeEntry(ctx context.Context, e *journalEntry, c *Set) (*Applied, error) {
 	defer a.inProgress.Delete(e.key)
 	out, err := c.execute(ctx, e)
 	if Transient(err) {
@@ -190,8 +190,8 @@ func (a *Applier) removeEntry(ctx context.Context, e *journalEntry, c *Set, comp
 	return service.Stored(err)
 }
 
-// encode compresses a set, and seals it if contents are encrypted at rest.
-func (a *Applier) encode(c *Set) (_ string, err error) {
+// encodeSet compresses a set, and seals it if contents are encrypted at rest.
+func (a *Applier) encodeSet(c *Set) (_ string, err error) {
 	for _, w := range c.Writes {
 		if w.Stored, err = persistence.Marshal(w.Op); err != nil {
 			return "", err
@@ -244,7 +244,7 @@ func (a *Applier) Run(ctx context.Context) error {
 				a.pending.Store(true)
 			}
 			for i := range open {
-				if err := a.resume(ctx, &open[i]); err != nil {
+				if err := a.resumeEntry(ctx, &open[i]); err != nil {
 					all, failed[open[i].Key] = errors.Join(all, err), err
 				}
 			}
@@ -254,7 +254,7 @@ func (a *Applier) Run(ctx context.Context) error {
 	})
 }
 
-func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
+func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) error {
 	const legacyGracePeriod = 5 * time.Second // for a node of an earlier release, which cannot be queried
 	const followerDelay = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
@@ -278,7 +278,7 @@ func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
 	if now, err := a.readDocument(ctx, d.Kind, d.Key); err != nil || now.Revision != d.Revision {
 		return err
 	}
-	c, err := a.decode(ctx, d)
+	c, err := a.decodeSet(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -295,7 +295,7 @@ func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
 	return a.removeEntry(ctx, e, c, err == nil)
 }
 
-func (a *Applier) decode(ctx context.Context, d *persistence.Document) (*Set, error) {
+func (a *Applier) decodeSet(ctx context.Context, d *persistence.Document) (*Set, error) {
 	b, err := a.documentJSON(d)
 	if err != nil {
 		return nil, err

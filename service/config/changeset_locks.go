@@ -52,7 +52,7 @@ func (a *Applier) checkUnlocked(ctx context.Context, tenant string, locks []stri
 		if !ok {
 			continue
 		}
-		if c, err := a.decode(ctx, &open[i]); err != nil || wanted(lock) || slices.ContainsFunc(c.extraLocks(), wanted) {
+		if c, err := a.decodeSet(ctx, &open[i]); err != nil || wanted(lock) || slices.ContainsFunc(c.extraLocks(), wanted) {
 			return a.blockedBy(&open[i])
 		}
 	}

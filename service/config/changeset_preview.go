@@ -31,7 +31,7 @@ func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 	if !ok { // no client receives a copy whose rule is unknown
 		return it
 	}
-	return it.withGray(gray{compiled, rule, &Copy{MD5: md5, Gray: name}})
+	return it.withGray(grayEntry{compiled, rule, &Copy{MD5: md5, Gray: name}})
 }
 
 // checkPlanned applies the limits that the database would apply to a planned write, so that a dry run
@@ -46,7 +46,7 @@ func (c *Set) checkPlanned(w *Write) error {
 	}
 	rollouts := 0
 	for _, g := range c.s.cache.Get(w.Key).Grays() {
-		if c.plannedMD5[target{w.Key, g.Name}] != ExpectAbsent {
+		if c.plannedMD5[copyRef{w.Key, g.Name}] != ExpectAbsent {
 			rollouts++
 		}
 	}

@@ -54,10 +54,10 @@ func (s *Service) Export(ctx context.Context, e Export, may Permit) (*Exported, 
 // the metadata. If shown is nil, content is written unchanged.
 func (x *Exported) WriteTo(ctx context.Context, w io.Writer, v2 bool, shown Shown) error {
 	z := zip.NewWriter(w)
-	name, describe := metaV1, writeMetadataV1
+	name, describe := metadataFileV1, writeMetadataV1
 	var meta strings.Builder
 	if v2 {
-		name, describe = metaV2, writeMetadataV2
+		name, describe = metadataFileV2, writeMetadataV2
 		meta.WriteString("metadata:\n")
 	}
 	headerLen := meta.Len()

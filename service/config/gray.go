@@ -18,10 +18,10 @@ type Viewer struct {
 // GrayRule decides which clients read a gray copy.
 type GrayRule = persistence.GrayRule
 
-// rule is a GrayRule compiled for matching.
-type rule struct {
+// compiledRule is a GrayRule compiled for matching.
+type compiledRule struct {
 	beta      []string
-	selectors *audience // the selectors in beta; nil if there are none
+	selectors *selectorSet // the selectors in beta; nil if there are none
 	tag       string
 	labels    labelRule
 	priority  int64
@@ -29,34 +29,34 @@ type rule struct {
 
 // compileRule compiles r. It reports false for an invalid or unknown rule, whose copy no client
 // receives.
-func compileRule(r persistence.GrayRule) (rule, bool) {
+func compileRule(r persistence.GrayRule) (compiledRule, bool) {
 	switch r.Type {
 	case "beta":
-		return rule{beta: strings.Split(r.Expr, ","), priority: r.Priority}, true
+		return compiledRule{beta: strings.Split(r.Expr, ","), priority: r.Priority}, true
 	case "tag":
-		return rule{tag: r.Expr, priority: r.Priority}, true
+		return compiledRule{tag: r.Expr, priority: r.Priority}, true
 	case "tagv2":
 		labels, ok := parseLabelRule(r.Version, r.Expr)
-		return rule{labels: labels, priority: r.Priority}, ok
+		return compiledRule{labels: labels, priority: r.Priority}, ok
 	default:
-		return rule{}, false
+		return compiledRule{}, false
 	}
 }
 
 // Limits on the name of a gray copy (the column width, in characters) and on its rule (in bytes).
 const (
-	maxGrayName = 50
-	maxGrayRule = 4096
+	maxGrayNameLength = 50
+	maxGrayRuleBytes  = 4096
 )
 
 // checkGray validates the name and rule of a gray copy. Clients recognize beta and tag copies by
 // name, so those two kinds must use their conventional names.
 func checkGray(name string, r GrayRule) error {
-	if name == "" || !isValidName(name) || utf16Length(name) > maxGrayName {
-		return badParamf("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayName)
+	if name == "" || !isValidName(name) || utf16Length(name) > maxGrayNameLength {
+		return badParamf("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayNameLength)
 	}
-	if len(r.Expr)+len(r.Version) > maxGrayRule {
-		return badParamf("grayRuleExp and grayVersion are limited to %d bytes in total", maxGrayRule)
+	if len(r.Expr)+len(r.Version) > maxGrayRuleBytes {
+		return badParamf("grayRuleExp and grayVersion are limited to %d bytes in total", maxGrayRuleBytes)
 	}
 	if _, ok := compileRule(r); !ok {
 		return badParamf("invalid gray rule: grayType must be beta, tag or tagv2; for tagv2, grayVersion 1.0.0 accepts one expression such as key=a,b and 1.1.0 accepts several joined by && or ||")
@@ -70,7 +70,7 @@ func checkGray(name string, r GrayRule) error {
 
 // matches reports whether the rule selects the client. As in Nacos, addresses and tags are compared
 // exactly, without trimming.
-func (r *rule) matches(v Viewer) bool {
+func (r *compiledRule) matches(v Viewer) bool {
 	if r.labels != nil {
 		return r.labels.matches(v)
 	}
@@ -87,11 +87,11 @@ func (s *Service) Trial(k Key, tag, betaIPs string) func(Viewer) (named, sees bo
 	name := GrayName(tag, betaIPs)
 	stored := persistence.TagRule(strings.TrimSpace(tag))
 	if name == persistence.BetaName {
-		tidy, _ := checkAudience(betaIPs) // normalize as PublishExpecting does
+		tidy, _ := normalizeTargetList(betaIPs) // normalize as PublishExpecting does
 		stored = persistence.BetaRule(cmp.Or(tidy, betaIPs))
 	}
 	r, _ := s.compileFor(k, stored) // beta and tag rules always compile
-	it := s.cache.Get(k).withGray(gray{r, stored.String(), &Copy{Gray: name}})
+	it := s.cache.Get(k).withGray(grayEntry{r, stored.String(), &Copy{Gray: name}})
 	return func(v Viewer) (named, sees bool) {
 		c := it.matchingGray(v)
 		return r.matches(v), c != nil && c.Gray == name

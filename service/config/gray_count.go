@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	countPrefix = "count:"
-	maxCount    = 100 // so that the addresses fit into maxGrayRule
+	countPrefix      = "count:"
+	maxCanaryClients = 100 // so that the addresses fit into maxGrayRuleBytes
 )
 
 var (
@@ -49,9 +49,9 @@ func (s *Service) ResolveCount(k Key, list string, listeners func() []Viewer) (s
 		return list, nil
 	}
 	n, err := strconv.Atoi(strings.TrimPrefix(items[0], countPrefix))
-	if len(items) > 1 || err != nil || n < 1 || n > maxCount {
-		return "", badTarget("target_count", list, maxCount,
-			"invalid rollout target %.80q; use count:N by itself, with N from 1 to %d, or use share:PERCENT", list, maxCount)
+	if len(items) > 1 || err != nil || n < 1 || n > maxCanaryClients {
+		return "", badTarget("target_count", list, maxCanaryClients,
+			"invalid rollout target %.80q; use count:N by itself, with N from 1 to %d, or use share:PERCENT", list, maxCanaryClients)
 	}
 	addresses := s.rankClients(k, listeners())
 	switch {
@@ -67,7 +67,7 @@ func (s *Service) ResolveCount(k Key, list string, listeners func() []Viewer) (s
 
 // rankClients returns the distinct addresses of listeners in the order in which a rollout reaches them.
 func (s *Service) rankClients(k Key, listeners []Viewer) (addresses []string) {
-	it, order := s.cache.Get(k), audience{seed: seedOf(k)}
+	it, order := s.cache.Get(k), selectorSet{seed: seedOf(k)}
 	ranks := map[string]uint64{}
 	for _, v := range listeners {
 		if checkClientAddress(v.IP) != nil {

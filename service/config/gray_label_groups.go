@@ -191,7 +191,7 @@ func (c *Cache) refreshLabelGroups() (lingers bool) {
 func (c *Cache) collectLabelGroups() map[*labelGroup]bool {
 	all, used := map[*labelGroup]bool{}, map[labelGroupKey]*labelGroup{}
 	for _, k := range c.Grayed() {
-		if a := c.Get(k).audience(); a != nil {
+		if a := c.Get(k).selectors(); a != nil {
 			for _, p := range a.groups {
 				all[p], used[p.labelGroupKey] = true, p
 			}
@@ -226,7 +226,7 @@ func (c *Cache) notifyRelabeled(k Key, former map[*labelGroup]*addressSet) {
 // withAddresses returns a copy of the item in which the given label groups have other addresses. It
 // returns the item itself if it uses none of those groups.
 func (it *Item) withAddresses(at map[*labelGroup]*addressSet) *Item {
-	a := it.audience()
+	a := it.selectors()
 	if a == nil || !slices.ContainsFunc(a.groups, func(p *labelGroup) bool { return at[p] != nil }) {
 		return it
 	}
@@ -239,6 +239,6 @@ func (it *Item) withAddresses(at map[*labelGroup]*addressSet) *Item {
 		}
 	}
 	n := &Item{Formal: it.Formal, grays: slices.Clone(it.grays)}
-	n.grays[slices.IndexFunc(n.grays, func(g gray) bool { return g.selectors == a })].selectors = &other
+	n.grays[slices.IndexFunc(n.grays, func(g grayEntry) bool { return g.selectors == a })].selectors = &other
 	return n
 }

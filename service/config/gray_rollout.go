@@ -22,7 +22,7 @@ type Widening struct {
 // Widen changes which clients receive the beta copy, without changing its content or Base. It
 // returns an [OvertakenError] if a precondition fails.
 func (s *Service) Widen(ctx context.Context, w Widening) (*Published, error) {
-	to, err := checkAudience(w.To)
+	to, err := normalizeTargetList(w.To)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func (s *Service) Widen(ctx context.Context, w Widening) (*Published, error) {
 
 // CheckBetaIPs returns an error if a rollout target list has a malformed selector or address.
 func CheckBetaIPs(list string) error {
-	_, err := checkAudience(list)
+	_, err := normalizeTargetList(list)
 	return err
 }
 
@@ -66,7 +66,7 @@ func (c *Cache) Grayed() []Key {
 // those whose content is unchanged. The caller holds the shard lock.
 func (c *Cache) listenersToNotify(e *entry, old *Item) []Listener {
 	affected := func(Listener) bool { return true }
-	if old.audience() != nil || e.item.audience() != nil {
+	if old.selectors() != nil || e.item.selectors() != nil {
 		affected = func(l Listener) bool { return old.MD5(l.Viewer()) != e.item.MD5(l.Viewer()) }
 	}
 	woken, behind := e.markNotified(affected)

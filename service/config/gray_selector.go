@@ -16,10 +16,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// audience holds the selectors (share:, net:, label: and zone:) in the address list of a beta copy.
+// selectorSet holds the selectors (share:, net:, label: and zone:) in the address list of a beta copy.
 // No client address equals a selector, so a server that does not support selectors serves those
 // clients the formal copy.
-type audience struct {
+type selectorSet struct {
 	share  uint64 // selected fraction, out of fullShare
 	seed   uint64 // derived from the config key, so each config has different canary clients
 	nets   []netip.Prefix
@@ -47,16 +47,16 @@ func badTarget(reason, target string, limit int, format string, args ...any) err
 		Keyed("invalid", "reason", reason, "target", fmt.Sprintf("%.80s", target), "limit", strconv.Itoa(limit))
 }
 
-// parseAudience returns the selectors in an address list, or nil if there are none. It ignores
+// parseSelectors returns the selectors in an address list, or nil if there are none. It ignores
 // malformed items, because the Nacos endpoints accept any list.
-func parseAudience(list string) *audience {
+func parseSelectors(list string) *selectorSet {
 	if len(list) > maxTargetListBytes || !strings.Contains(list, ":") {
 		return nil
 	}
-	a, found := &audience{}, false
+	a, found := &selectorSet{}, false
 	for item := range strings.SplitSeq(list, ",") {
-		term, err := a.add(strings.TrimSpace(item))
-		found = found || term && err == nil
+		isSelector, err := a.add(strings.TrimSpace(item))
+		found = found || isSelector && err == nil
 	}
 	if !found {
 		return nil
@@ -64,23 +64,23 @@ func parseAudience(list string) *audience {
 	return a
 }
 
-// checkAudience validates an address list and returns it without empty or duplicate items.
-func checkAudience(list string) (string, error) {
-	var a audience
+// normalizeTargetList validates an address list and returns it without empty or duplicate items.
+func normalizeTargetList(list string) (string, error) {
+	var a selectorSet
 	var items []string
 	seen, terms := map[string]bool{}, false
 	for item := range strings.SplitSeq(list, ",") {
 		if item = strings.TrimSpace(item); item == "" || seen[item] {
 			continue
 		}
-		term, err := a.add(item)
-		if err == nil && !term {
+		isSelector, err := a.add(item)
+		if err == nil && !isSelector {
 			err = checkClientAddress(item)
 		}
 		if err != nil {
 			return "", err
 		}
-		items, seen[item], terms = append(items, item), true, terms || term
+		items, seen[item], terms = append(items, item), true, terms || isSelector
 	}
 	list = strings.Join(items, ",")
 	switch {
@@ -95,7 +95,7 @@ func checkAudience(list string) (string, error) {
 }
 
 // add parses one item of an address list and reports whether it is a selector.
-func (a *audience) add(item string) (term bool, _ error) {
+func (a *selectorSet) add(item string) (isSelector bool, _ error) {
 	switch kind, arg, _ := strings.Cut(item, ":"); {
 	case kind == item && !strings.ContainsAny(item, "/=%"): // an IPv4 address or a host name
 		return false, nil
@@ -115,7 +115,7 @@ func (a *audience) add(item string) (term bool, _ error) {
 		"invalid rollout target %.80q; use an IP address, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR", item)
 }
 
-func (a *audience) addShare(item, arg string) error {
+func (a *selectorSet) addShare(item, arg string) error {
 	percent, err := strconv.ParseFloat(arg, 64)
 	_, decimals, _ := strings.Cut(arg, ".")
 	if err != nil || strings.Trim(arg, "0123456789.") != "" || len(decimals) > 2 || percent <= 0 || percent > 100 {
@@ -126,7 +126,7 @@ func (a *audience) addShare(item, arg string) error {
 	return nil
 }
 
-func (a *audience) addLabel(item string, l label, example string) error {
+func (a *selectorSet) addLabel(item string, l label, example string) error {
 	both := l.key + l.value
 	switch {
 	case strings.Contains(both, "，"):
@@ -143,7 +143,7 @@ func (a *audience) addLabel(item string, l label, example string) error {
 	return nil
 }
 
-func (a *audience) addNet(item, arg string) error {
+func (a *selectorSet) addNet(item, arg string) error {
 	const mappedBits = 96
 	p, err := netip.ParsePrefix(arg)
 	if err != nil {
@@ -169,7 +169,7 @@ func canonicalAddress(s string) netip.Addr {
 }
 
 // matches reports whether any selector matches the client.
-func (a *audience) matches(v Viewer) bool {
+func (a *selectorSet) matches(v Viewer) bool {
 	ip := canonicalAddress(v.IP)
 	if a.share > 0 && a.rank(ip, v.IP) < a.share || slices.ContainsFunc(a.nets, func(p netip.Prefix) bool { return p.Contains(ip) }) {
 		return true
@@ -179,7 +179,7 @@ func (a *audience) matches(v Viewer) bool {
 
 // rank maps a client to a number below fullShare. A share selects the clients ranked below it.
 // Nodes of all releases must agree on ranks, so this function must never change.
-func (a *audience) rank(ip netip.Addr, name string) uint64 {
+func (a *selectorSet) rank(ip netip.Addr, name string) uint64 {
 	switch {
 	case ip.IsValid():
 		b := ip.As16()
@@ -213,12 +213,12 @@ func hashOf(s string) uint64 {
 func seedOf(k Key) uint64 { return hashOf(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID) }
 
 // compileFor is like compileRule, but also resolves the selectors of a beta rule for config k.
-func (s *Service) compileFor(k Key, stored GrayRule) (rule, bool) {
+func (s *Service) compileFor(k Key, stored GrayRule) (compiledRule, bool) {
 	r, ok := compileRule(stored)
 	if r.beta == nil {
 		return r, ok
 	}
-	if r.selectors = parseAudience(strings.Clone(stored.Expr)); r.selectors != nil {
+	if r.selectors = parseSelectors(strings.Clone(stored.Expr)); r.selectors != nil {
 		r.selectors.seed = seedOf(k)
 		for _, l := range r.selectors.labels {
 			r.selectors.groups = append(r.selectors.groups, s.cache.labels.groupFor(labelGroupKey{intern(k.Tenant), l}))
@@ -227,8 +227,8 @@ func (s *Service) compileFor(k Key, stored GrayRule) (rule, bool) {
 	return r, ok
 }
 
-// audience returns the selectors of the item's beta copy, or nil if there are none.
-func (it *Item) audience() *audience {
+// selectors returns the selectors of the item's beta copy, or nil if there are none.
+func (it *Item) selectors() *selectorSet {
 	if it == nil {
 		return nil
 	}

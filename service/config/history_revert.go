@@ -101,7 +101,7 @@ func stateOfRow(h *HistoryRow) *copyState {
 }
 
 // storedState returns the state of t in the database, or nil if t does not exist.
-func (s *Service) storedState(ctx context.Context, t target) (*copyState, error) {
+func (s *Service) storedState(ctx context.Context, t copyRef) (*copyState, error) {
 	if t.gray != "" {
 		g, err := s.Gray(ctx, t.key, t.gray)
 		if g == nil || err != nil {
@@ -121,7 +121,7 @@ func (s *Service) storedState(ctx context.Context, t target) (*copyState, error)
 }
 
 // plannedState returns the state after the reverts that the change set of ctx already contains.
-func (s *Service) plannedState(ctx context.Context, t target) (*copyState, error) {
+func (s *Service) plannedState(ctx context.Context, t copyRef) (*copyState, error) {
 	switch o := lastPlanned(ctx, t).(type) {
 	case nil:
 		return s.storedState(ctx, t)
@@ -137,7 +137,7 @@ func (s *Service) plannedState(ctx context.Context, t target) (*copyState, error
 }
 
 // lastPlanned returns the last op on t in the change set of ctx, or nil.
-func lastPlanned(ctx context.Context, t target) persistence.Op {
+func lastPlanned(ctx context.Context, t copyRef) persistence.Op {
 	c, ok := ctx.Value(setKey{}).(*Set)
 	if !ok {
 		return nil
@@ -156,7 +156,7 @@ func lastPlanned(ctx context.Context, t target) persistence.Op {
 // target, and writes nothing if the change is already undone. If a later change conflicts, it
 // returns service.Conflict.
 func (s *Service) Revert(ctx context.Context, tenant string, m Made, by Author) error {
-	t := target{Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, m.Gray}
+	t := copyRef{Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, m.Gray}
 	now, err := s.plannedState(ctx, t)
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, by Author) 
 	return s.publishState(ctx, t, now, next, by)
 }
 
-func (s *Service) revertCreation(ctx context.Context, t target, md5 string, now *copyState, by Author) error {
+func (s *Service) revertCreation(ctx context.Context, t copyRef, md5 string, now *copyState, by Author) error {
 	switch {
 	case now == nil:
 		return nil
@@ -199,7 +199,7 @@ func (s *Service) revertCreation(ctx context.Context, t target, md5 string, now 
 	return s.RemoveExactly(ctx, t.key, now.md5, by)
 }
 
-func revertConflict(t target, reason string, current, restored merge.Content) error {
+func revertConflict(t copyRef, reason string, current, restored merge.Content) error {
 	if merge.Encrypted(t.key.DataID, current, restored) {
 		return conflictError(&merge.ConflictError{Reason: reason})
 	}
@@ -211,7 +211,7 @@ func conflictError(c *merge.ConflictError) error {
 }
 
 // stateAfter returns the state that the update h produced, or nil if it is unknown.
-func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t target) (*copyState, error) {
+func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t copyRef) (*copyState, error) {
 	stored, err := s.storedState(ctx, t) // read first: a publish in between then adds the next row
 	if err != nil {
 		return nil, err
@@ -225,7 +225,7 @@ func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t target) (*cop
 
 // revertedState returns the result of undoing the update h on the current state, now.
 func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, now *copyState) (*copyState, error) {
-	t := target{h.ConfigKey, m.Gray}
+	t := copyRef{h.ConfigKey, m.Gray}
 	after, err := s.stateAfter(ctx, h, t)
 	if after == nil || err != nil {
 		return nil, cmp.Or(err, errNotInHistory())
@@ -269,7 +269,7 @@ func (c *copyState) revertAttributes(before, after *copyState, m Made) {
 }
 
 // publishState replaces the state now, which may be nil, by next.
-func (s *Service) publishState(ctx context.Context, t target, now, next *copyState, by Author) error {
+func (s *Service) publishState(ctx context.Context, t copyRef, now, next *copyState, by Author) error {
 	p := Publish{Key: t.key, Content: next.content.Text, EncryptedKey: next.content.DataKey, AppName: &next.app, Absent: now == nil, By: by}
 	if now != nil {
 		p.CASMD5, p.Present = now.md5, true
@@ -291,10 +291,10 @@ func (s *Service) publishState(ctx context.Context, t target, now, next *copySta
 func (s *Service) hasRemainingGrays(ctx context.Context, k Key) bool {
 	c, _ := ctx.Value(setKey{}).(*Set)
 	it := s.cache.Get(k)
-	return it != nil && slices.ContainsFunc(it.grays, func(g gray) bool { return c == nil || !c.removes(target{k, g.Gray}) })
+	return it != nil && slices.ContainsFunc(it.grays, func(g grayEntry) bool { return c == nil || !c.removes(copyRef{k, g.Gray}) })
 }
 
-func (c *Set) removes(t target) bool {
+func (c *Set) removes(t copyRef) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.plannedMD5[t] == ExpectAbsent

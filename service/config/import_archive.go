@@ -145,7 +145,7 @@ func (a *archive) read(entries []zipEntry) (err error) {
 		return err
 	}
 	for _, e := range entries {
-		if metaName == "" && (e.name == metaV1 || e.name == metaV2) {
+		if metaName == "" && (e.name == metadataFileV1 || e.name == metadataFileV2) {
 			if meta, err = readEntry(e.file, maxMetadataBytes); err != nil {
 				return err
 			}
@@ -162,7 +162,7 @@ func (a *archive) read(entries []zipEntry) (err error) {
 		}
 		items = append(items, archivedConfig{group: group, dataID: id, file: e.file})
 	}
-	if metaName == metaV2 {
+	if metaName == metadataFileV2 {
 		err = a.applyMetadataV2(items, meta)
 	} else {
 		err = a.applyMetadataV1(items, meta)
@@ -183,7 +183,7 @@ func (a *archive) checkLimits(files []*zip.File) (memory int64, err error) {
 	for _, f := range files {
 		size := f.UncompressedSize64
 		switch base := path.Base(strings.ReplaceAll(f.Name, `\`, "/")); {
-		case base == metaV1, base == metaV2:
+		case base == metadataFileV1, base == metadataFileV2:
 			meta = max(meta, size)
 		case size > uint64(a.maxBytes) && (ignores || isStray(base)): //nolint:gosec // the limit is positive
 			largest = uint64(a.maxBytes) //nolint:gosec // the entry is either skipped or rejected on extraction
@@ -246,7 +246,7 @@ func enclosingFolder(entries []zipEntry) string {
 			return ""
 		case strings.Contains(rest, "/"):
 			deep = true
-		case rest == metaV1, rest == metaV2, rest == stray.IgnoreFile:
+		case rest == metadataFileV1, rest == metadataFileV2, rest == stray.IgnoreFile:
 			meta = true
 		case !isStray(rest):
 			shallow = true

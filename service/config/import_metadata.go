@@ -12,8 +12,8 @@ import (
 // Names of an archive's metadata file in the v1 format, in which Nacos stores only application
 // names, and in the v2 format. Pharos adds fields to both formats in ways that Nacos ignores.
 const (
-	metaV1 = ".meta.yml"
-	metaV2 = ".metadata.yml"
+	metadataFileV1 = ".meta.yml"
+	metadataFileV2 = ".metadata.yml"
 )
 
 var errMetadata = errors.New("invalid archive metadata")

@@ -39,11 +39,11 @@ func (c *Copy) Tag() string {
 // Item is an immutable snapshot of a config's formal and gray copies.
 type Item struct {
 	Formal *Copy // nil if there are only gray copies
-	grays  []gray
+	grays  []grayEntry
 }
 
-type gray struct {
-	rule
+type grayEntry struct {
+	compiledRule
 	storedRule string // the rule as stored
 	*Copy
 }
@@ -141,17 +141,17 @@ func (c *Copy) withType(t string) *Copy {
 }
 
 // withGray returns a new item in which g is added, or replaces the gray copy with the same name.
-func (it *Item) withGray(g gray) *Item {
+func (it *Item) withGray(g grayEntry) *Item {
 	n := &Item{}
 	if it != nil {
 		n.Formal = it.Formal
-		n.grays = slices.DeleteFunc(slices.Clone(it.grays), func(x gray) bool { return x.Gray == g.Gray })
+		n.grays = slices.DeleteFunc(slices.Clone(it.grays), func(x grayEntry) bool { return x.Gray == g.Gray })
 	}
 	if n.Formal != nil {
 		g.Type = n.Formal.Type
 	}
 	n.grays = append(n.grays, g)
-	slices.SortFunc(n.grays, func(a, b gray) int {
+	slices.SortFunc(n.grays, func(a, b grayEntry) int {
 		return cmp.Or(cmp.Compare(b.priority, a.priority), cmp.Compare(a.Gray, b.Gray))
 	})
 	return n
@@ -163,7 +163,7 @@ func (it *Item) withoutGray(name string) *Item {
 		return nil
 	}
 	n := &Item{Formal: it.Formal}
-	n.grays = slices.DeleteFunc(slices.Clone(it.grays), func(x gray) bool { return x.Gray == name })
+	n.grays = slices.DeleteFunc(slices.Clone(it.grays), func(x grayEntry) bool { return x.Gray == name })
 	if n.Formal == nil && len(n.grays) == 0 {
 		return nil
 	}
@@ -189,6 +189,6 @@ func sameContent(a, b *Item) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return slices.EqualFunc(a.grays, b.grays, func(x, y gray) bool { return x.Gray == y.Gray && x.MD5 == y.MD5 && x.storedRule == y.storedRule }) &&
+	return slices.EqualFunc(a.grays, b.grays, func(x, y grayEntry) bool { return x.Gray == y.Gray && x.MD5 == y.MD5 && x.storedRule == y.storedRule }) &&
 		(a.Formal == nil) == (b.Formal == nil) && (a.Formal == nil || a.Formal.MD5 == b.Formal.MD5)
 }

@@ -117,7 +117,7 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 // prepareGray validates the publish of a gray copy and fills in its defaults. formal may be nil.
 func (s *Service) prepareGray(ctx context.Context, p *Publish, formal *Row) (err error) {
 	if !isBlank(p.BetaIPs) {
-		if p.BetaIPs, err = checkAudience(p.BetaIPs); err != nil {
+		if p.BetaIPs, err = normalizeTargetList(p.BetaIPs); err != nil {
 			return err
 		}
 	}

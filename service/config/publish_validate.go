@@ -11,18 +11,18 @@ import (
 
 // Limits on a publish, from Nacos's ParamUtils. Lengths are in characters.
 const (
-	maxTag       = 16
-	maxTags      = 5
-	maxConfigTag = 64
-	maxDesc      = 128
-	maxUse       = 32
-	maxEffect    = 32
-	maxSchema    = 32_768
-	maxTenant    = 128
-	maxDataID    = 255
-	maxGroup     = 128
-	maxAppName   = 128
-	defaultType  = "text"
+	maxTagLength       = 16
+	maxTags            = 5
+	maxConfigTagLength = 64
+	maxDescLength      = 128
+	maxUseLength       = 32
+	maxEffectLength    = 32
+	maxSchemaLength    = 32_768
+	maxTenantLength    = 128
+	maxDataIDLength    = 255
+	maxGroupLength     = 128
+	maxAppNameLength   = 128
+	defaultType        = "text"
 )
 
 // knownTypes is the set of valid config types. Any other type is stored as text.
@@ -91,8 +91,8 @@ func CheckKey(k Key) error {
 	switch {
 	case !isValidName(k.Tenant):
 		return badParamf("invalid tenant")
-	case len(k.Tenant) > maxTenant && utf16Length(k.Tenant) > maxTenant:
-		return badParamf("too long tenant, over %d", maxTenant)
+	case len(k.Tenant) > maxTenantLength && utf16Length(k.Tenant) > maxTenantLength:
+		return badParamf("too long tenant, over %d", maxTenantLength)
 	case isBlank(k.DataID) || !isValidName(strings.TrimSpace(k.DataID)):
 		return badParamf("invalid dataId : %s", k.DataID)
 	case isBlank(k.Group) || !isValidName(k.Group):
@@ -107,10 +107,10 @@ func checkKeyAndContent(k Key, content string, maxContent int64) error {
 		return err
 	}
 	switch {
-	case len(k.DataID) > maxDataID && utf8.RuneCountInString(k.DataID) > maxDataID:
-		return badParamf("too long dataId, over %d", maxDataID)
-	case len(k.Group) > maxGroup && utf8.RuneCountInString(k.Group) > maxGroup:
-		return badParamf("too long group, over %d", maxGroup)
+	case len(k.DataID) > maxDataIDLength && utf8.RuneCountInString(k.DataID) > maxDataIDLength:
+		return badParamf("too long dataId, over %d", maxDataIDLength)
+	case len(k.Group) > maxGroupLength && utf8.RuneCountInString(k.Group) > maxGroupLength:
+		return badParamf("too long group, over %d", maxGroupLength)
 	}
 	return checkContent(content, maxContent)
 }
@@ -122,8 +122,8 @@ func CheckTag(tag string) error {
 		return nil
 	case !isValidName(strings.TrimSpace(tag)):
 		return badParamf("invalid tag : %s", tag)
-	case utf16Length(tag) > maxTag:
-		return badParamf("too long tag, over %d", maxTag)
+	case utf16Length(tag) > maxTagLength:
+		return badParamf("too long tag, over %d", maxTagLength)
 	}
 	return nil
 }
@@ -141,8 +141,8 @@ func checkContent(s string, limit int64) error {
 	return nil
 }
 
-// maxMessage limits the change message of a publish, in code points, as in Nacos 3.3.
-const maxMessage = 512
+// maxMessageLength limits the change message of a publish, in code points, as in Nacos 3.3.
+const maxMessageLength = 512
 
 // check validates p. It checks the fields in the same order as Nacos.
 func (p *Publish) check(maxContent int64) error {
@@ -152,8 +152,8 @@ func (p *Publish) check(maxContent int64) error {
 	if err := CheckTag(p.Tag); err != nil {
 		return err
 	}
-	if m := p.By.Message; !utf8.ValidString(m) || utf8.RuneCountInString(m) > maxMessage {
-		return badParamf("changeMessage must be valid UTF-8 and is limited to %d characters", maxMessage)
+	if m := p.By.Message; !utf8.ValidString(m) || utf8.RuneCountInString(m) > maxMessageLength {
+		return badParamf("changeMessage must be valid UTF-8 and is limited to %d characters", maxMessageLength)
 	}
 	return p.CheckAbout()
 }
@@ -166,8 +166,8 @@ func (p *Publish) CheckAbout() error {
 			return badParamf("too much config_tags, over %d", maxTags)
 		}
 		for _, t := range tags {
-			if utf16Length(t) > maxConfigTag {
-				return badParamf("too long tag, over %d", maxConfigTag)
+			if utf16Length(t) > maxConfigTagLength {
+				return badParamf("too long tag, over %d", maxConfigTagLength)
 			}
 		}
 	}
@@ -176,12 +176,12 @@ func (p *Publish) CheckAbout() error {
 		value *string
 		limit int
 	}{
-		{"appName", p.AppName, maxAppName},
-		{"config_tags", p.Tags, maxSchema},
-		{"desc", p.Desc, maxDesc},
-		{"use", p.Use, maxUse},
-		{"effect", p.Effect, maxEffect},
-		{"schema", p.Schema, maxSchema},
+		{"appName", p.AppName, maxAppNameLength},
+		{"config_tags", p.Tags, maxSchemaLength},
+		{"desc", p.Desc, maxDescLength},
+		{"use", p.Use, maxUseLength},
+		{"effect", p.Effect, maxEffectLength},
+		{"schema", p.Schema, maxSchemaLength},
 	} {
 		switch {
 		case f.value == nil:

@@ -59,7 +59,7 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 		return RowPage{}, service.Wrap(service.BadParam, err, "serialize page error, dataId="+q.DataID+", group="+q.Group)
 	}
 	if q.Blur {
-		s.fuzzy.Add(1)
+		s.fuzzySearches.Add(1)
 	}
 	if s.isCacheComplete() {
 		if q.Detail != "" && s.db.Sealed() {

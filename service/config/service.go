@@ -81,7 +81,7 @@ type Service struct {
 
 	loads loadState
 
-	reads, publishes, fuzzy atomic.Int64 // request counts since startup
+	reads, publishes, fuzzySearches atomic.Int64 // request counts since startup
 }
 
 // Asked holds this node's config request counts since startup.
@@ -93,7 +93,7 @@ type Asked struct {
 
 // Asked returns this node's request counts.
 func (s *Service) Asked() Asked {
-	return Asked{Reads: s.reads.Load(), Publishes: s.publishes.Load(), Fuzzy: s.fuzzy.Load()}
+	return Asked{Reads: s.reads.Load(), Publishes: s.publishes.Load(), Fuzzy: s.fuzzySearches.Load()}
 }
 
 // New returns a Service that observes the commits of o.DB. Call Load to fill its cache.
@@ -144,7 +144,7 @@ func (s *Service) handleCommit(op persistence.Op, res persistence.Result) {
 		}
 	case persistence.PublishGray:
 		if r, ok := s.compileFor(o.ConfigKey, o.Rule); ok {
-			s.cache.setGray(o.ConfigKey, gray{r, o.Rule.String(), s.newCopy(&o.ConfigKey, o.Content, o.MD5, o.EncryptedDataKey, "", o.Name, res.Time)})
+			s.cache.setGray(o.ConfigKey, grayEntry{r, o.Rule.String(), s.newCopy(&o.ConfigKey, o.Content, o.MD5, o.EncryptedDataKey, "", o.Name, res.Time)})
 		}
 	case persistence.RemoveGray:
 		s.cache.removeGray(o.ConfigKey, o.Name)
