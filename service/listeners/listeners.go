@@ -51,7 +51,7 @@ const (
 type Service struct {
 	configs *config.Service
 	peers   *peers.Nodes
-	namer   func(auth.Viewer) func(ip, app string) string // may be nil
+	namer   *func(auth.Viewer) func(ip, app string) string // may be nil; a pointer, because Service must stay comparable
 }
 
 // New returns the service of a node. It registers answers for the other nodes, so call it
@@ -70,14 +70,14 @@ func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
 }
 
 // UseNamer sets the source of client names, usage.Service.Namer. Call it before the node serves.
-func (s *Service) UseNamer(namer func(auth.Viewer) func(ip, app string) string) { s.namer = namer }
+func (s *Service) UseNamer(namer func(auth.Viewer) func(ip, app string) string) { s.namer = &namer }
 
 // SetNames sets the name of each line's client.
 func (s *Service) SetNames(lines []Line, who auth.Viewer) {
 	if s.namer == nil {
 		return
 	}
-	name := s.namer(who)
+	name := (*s.namer)(who)
 	for i := range lines {
 		lines[i].Name = name(lines[i].IP, lines[i].App)
 	}
