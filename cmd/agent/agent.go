@@ -1,5 +1,5 @@
-// Package agent runs beside programs that have no SDK: it registers them while their checks
-// pass, keeps their configs in files, and resolves names for them.
+// Package agent implements a sidecar for applications that have no Nacos SDK. It registers them
+// while their health checks pass, syncs their configs to files, and serves DNS for service lookups.
 package agent
 
 import (
@@ -18,17 +18,18 @@ import (
 	"github.com/pharos-registry/pharos/service/upstream"
 )
 
-// Options are what Run needs beside the file.
+// Options holds the settings for Run that do not come from the configuration file.
 type Options struct {
-	Password string // of the user, unless the file has a passwordFile
+	Password string // used unless the file sets passwordFile
 	Log      *slog.Logger
-	Dial     func(ctx context.Context, network, address string) (net.Conn, error) // to the servers; nil is TCP
+	Dial     func(ctx context.Context, network, address string) (net.Conn, error) // dials the servers; nil means TCP
 }
 
-// retry is the wait after a call of the servers has failed.
+// retryDelay is the wait after a failed server request.
 const retry = time.Second
 
-// Run works until ctx ends, and then deregisters its instances. It starts without the servers.
+// Run runs the agent until ctx is canceled, then deregisters its instances. It starts even if no
+// server is reachable.
 func Run(ctx context.Context, f *File, o Options) error {
 	servers, err := newServers(ctx, f, o)
 	if err != nil {
@@ -74,7 +75,8 @@ func Run(ctx context.Context, f *File, o Options) error {
 
 func (f *File) hasState() bool { return f.DNS != nil || len(f.Configs) > 0 }
 
-// dnsServer returns a server for the cache, with the limits that Pharos has by default.
+// newDNSServer returns a DNS server backed by the cache, with the default limits of a Pharos
+// server.
 func dnsServer(d *DNS, names *cache, log *slog.Logger) *dns.Server {
 	def := settings.Default().DNS
 	unlimited, _ := egress.Parse(def.Unlimited) // defaults are valid
@@ -85,7 +87,7 @@ func dnsServer(d *DNS, names *cache, log *slog.Logger) *dns.Server {
 	})
 }
 
-// pause waits, and reports whether ctx still lasts.
+// sleep waits for d or until ctx is canceled, and reports whether ctx is still active.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -94,15 +96,16 @@ func pause(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// trouble logs the failure of a repeated task when it begins, once a minute, and when it ends.
+// failureLogger logs a recurring task's first failure, further failures at most once a minute, and
+// its recovery.
 type trouble struct {
 	log    *slog.Logger
-	logged time.Time // zero while the task works
+	logged time.Time // time of the last warning; zero while the task succeeds
 }
 
 func newTrouble(log *slog.Logger, task string) *trouble { return &trouble{log: log.With("task", task)} }
 
-// note takes the outcome of one try, and reports whether it worked.
+// record logs the outcome of one attempt if needed, and reports whether err is nil.
 func (t *trouble) note(ctx context.Context, err error) bool {
 	switch {
 	case ctx.Err() != nil:

@@ -74,7 +74,7 @@ func TestOnlyOwnCertificatesGoUnverified(t *testing.T) {
 	}
 }
 
-// What a command has started can write to the output that it has inherited, after the command's end.
+// A background process can still write to its inherited output after the command exits.
 func TestDaemonOutlivesItsCommand(t *testing.T) {
 	need.Process(t)
 	need.Program(t, "sh")
@@ -88,8 +88,8 @@ func TestDaemonOutlivesItsCommand(t *testing.T) {
 	})
 }
 
-// A name resolves through an hour without servers, and until its providers have had the time to
-// come back to a server that has lost them.
+// A name keeps resolving through an hour-long outage, and through the grace period after a server
+// restarts without its data.
 func TestCacheThroughAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lab, log := nodetest.Cluster(t, 1), slog.New(slog.NewTextHandler(t.Output(), nil))

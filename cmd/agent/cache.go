@@ -20,17 +20,17 @@ import (
 )
 
 const (
-	inUseFor     = 10 * time.Minute // after a question, a service is polled at the rate of the file
-	idleRefresh  = 30 * time.Second // of the other services that are kept, and of the names
-	staleAfter   = time.Second      // how long a question waits for a newer list than the one that is there
-	returnWithin = 30 * time.Second // how long instances have to come back to servers that have lost them
+	inUseFor     = 10 * time.Minute // a service is polled every DNS.Refresh for this long after a query
+	idleRefresh  = 30 * time.Second // poll interval for other cached services and the name list
+	staleAfter   = time.Second      // how long a query waits before it gets stale instances
+	returnWithin = 30 * time.Second // how long empty instance lists are ignored after an outage
 )
 
-// cache is the resolve.Source of the agent. It has the names of all services of its groups, and
-// the instances of those that were asked for or are preloaded. Nothing in it expires.
+// cache is the agent's resolve.Source. It holds the names of all services in the configured groups,
+// and the instances of queried or preloaded services. Entries never expire.
 type cache struct {
 	set       *DNS
-	groups    []naming.Key // without a service
+	groups    []naming.Key // Service is empty in these keys
 	path      string
 	servers   *servers
 	directory *resolve.Directory
@@ -40,11 +40,11 @@ type cache struct {
 	mu       sync.Mutex // guards the following fields, and all entries
 	services map[naming.Key]*entry
 	names    poll
-	failed   time.Time // the last call that no server answered
+	failed   time.Time // when a request last failed on all servers
 	unsaved  bool
 }
 
-// entry is a service.
+// cacheEntry is the cached state of one service.
 type entry struct {
 	poll
 
@@ -53,13 +53,13 @@ type entry struct {
 	asked time.Time
 }
 
-// poll is the state of something that is fetched again and again.
+// pollState tracks a periodically fetched resource.
 type poll struct {
-	ended   time.Time // the last fetch
-	err     error     // of that
+	ended   time.Time // when the last fetch ended
+	err     error     // result of the last fetch
 	running bool
-	wanted  chan struct{} // closed when the next fetch ends; nil if no question waits
-	since   time.Time     // when it was wanted
+	wanted  chan struct{} // closed when the next fetch ends; nil if no query is waiting
+	since   time.Time     // when the first waiting query arrived
 }
 
 func newCache(f *File, s *servers, log *slog.Logger) *cache {
@@ -83,7 +83,8 @@ func newCache(f *File, s *servers, log *slog.Logger) *cache {
 
 var errNoAnswer = errors.New("name is not cached and the agent failed to fetch it from the servers; see the agent log")
 
-// want asks for a fetch, and returns the error that lets a question wait for it. c.mu is held.
+// requestFetch schedules a fetch and returns a resolve.PendingError that a query can wait on. c.mu
+// must be held.
 func (c *cache) want(p *poll) error {
 	if p.wanted == nil {
 		p.wanted, p.since = make(chan struct{}), time.Now()
@@ -118,7 +119,8 @@ func (c *cache) View(k naming.Key) (*naming.View, error) {
 	}
 }
 
-// Complete implements resolve.Source: an unknown name makes the cache read the names again.
+// Complete implements resolve.Source. A query for an unknown name refetches the name list if that
+// is older than DNS.Refresh.
 func (c *cache) Complete() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +134,7 @@ func (c *cache) Complete() error {
 	}
 }
 
-// put stores the instances of a service. c.mu is held.
+// put stores a service's instances. c.mu must be held.
 func (c *cache) put(k naming.Key, e *entry, hosts []client.Instance) {
 	slices.SortFunc(hosts, func(a, b client.Instance) int { return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port)) })
 	if e.view != nil && reflect.DeepEqual(hosts, e.hosts) {
@@ -141,7 +143,7 @@ func (c *cache) put(k naming.Key, e *entry, hosts []client.Instance) {
 	v := &naming.View{Key: k, Exists: true}
 	for _, h := range hosts {
 		v.Instances = append(v.Instances, &naming.Instance{
-			IP: h.IP, Port: uint16(h.Port), Cluster: h.Cluster, Weight: h.Weight, //nolint:gosec // servers bound ports
+			IP: h.IP, Port: uint16(h.Port), Cluster: h.Cluster, Weight: h.Weight, //nolint:gosec // the servers validate ports
 			Healthy: h.Healthy, Enabled: h.Enabled, Metadata: naming.MetadataOf(h.Metadata),
 		})
 	}
@@ -149,7 +151,7 @@ func (c *cache) put(k naming.Key, e *entry, hosts []client.Instance) {
 	c.directory.Put(k, v.Instances)
 }
 
-// add adds the name of a service. c.mu is held.
+// add returns a service's entry, creating it if necessary. c.mu must be held.
 func (c *cache) add(k naming.Key) *entry {
 	if c.services[k] == nil {
 		c.services[k], c.unsaved = &entry{}, true
@@ -158,11 +160,11 @@ func (c *cache) add(k naming.Key) *entry {
 	return c.services[k]
 }
 
-// saved is a service in the cache's file.
+// savedService is a service in the cache file.
 type saved struct {
 	naming.Key
 
-	Hosts []client.Instance // nil: not known
+	Hosts []client.Instance // nil if never fetched
 }
 
 func (c *cache) load() error {

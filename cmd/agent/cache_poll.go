@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	fetchers  = 8 // calls at once
+	fetchers  = 8 // per priority class
 	saveEvery = time.Second
 )
 
 var errSlow = errors.New("timed out waiting for the servers")
 
-// run keeps the cache up to date, and on disk, until ctx ends.
+// run refreshes the cache and saves it to disk until ctx is canceled.
 func (c *cache) run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
@@ -30,7 +30,8 @@ func (c *cache) run(ctx context.Context) {
 			saves.note(ctx, c.save())
 		}
 	})
-	// Questions do not queue behind the polls that nothing waits for.
+	// Fetches that a query is waiting for have their own semaphore, so they never queue behind
+	// background polls.
 	rooms := map[bool]chan struct{}{true: make(chan struct{}, fetchers), false: make(chan struct{}, fetchers)}
 	polls := newTrouble(c.log, "fetch services")
 	tick := time.NewTicker(min(c.set.Refresh, staleAfter) / 4)
@@ -54,13 +55,14 @@ func (c *cache) run(ctx context.Context) {
 	}
 }
 
-// job is a fetch that is due.
+// fetchJob is a fetch that is due.
 type job struct {
 	wanted bool
 	fetch  func(context.Context)
 }
 
-// due returns the fetches to start, and the error of any that last failed.
+// dueFetches returns the fetches to start, and the error of a resource whose last fetch failed, if
+// any.
 func (c *cache) due() (jobs []job, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -94,7 +96,7 @@ func (c *cache) due() (jobs []job, failure error) {
 	return jobs, failure
 }
 
-// start reports whether a fetch is to start now.
+// tryStart marks the poll as running and returns true if a fetch is due.
 func (p *poll) start(now time.Time, every time.Duration) bool {
 	if p.running || p.wanted == nil && now.Sub(p.ended) < every {
 		return false
@@ -103,7 +105,7 @@ func (p *poll) start(now time.Time, every time.Duration) bool {
 	return true
 }
 
-// release lets the questions go on that wait.
+// release records err and wakes the waiting queries.
 func (p *poll) release(err error) {
 	if p.err = err; p.wanted != nil {
 		close(p.wanted)
@@ -111,7 +113,7 @@ func (p *poll) release(err error) {
 	}
 }
 
-// end notes the end of a fetch. c.mu is held.
+// finishFetch records the result of a fetch. c.mu must be held.
 func (c *cache) end(p *poll, err error) {
 	p.running, p.ended = false, time.Now()
 	p.release(err)
@@ -159,7 +161,8 @@ func (c *cache) fetchInstances(ctx context.Context, k naming.Key, e *entry) {
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// A Nacos that has just restarted lists nothing until the providers are back.
+	// A restarted Nacos server lists no instances until providers register again, so ignore empty
+	// lists shortly after an outage.
 	if c.end(&e.poll, err); err == nil && (len(hosts) > 0 || e.view == nil || time.Since(c.failed) > returnWithin) {
 		c.put(k, e, hosts)
 	}

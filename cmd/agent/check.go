@@ -21,7 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// run checks once. instance is the host:port that is registered, dir where commands run.
+// run performs the check once. instance is the registered host:port, and dir is the working
+// directory for commands.
 func (c *Check) run(ctx context.Context, instance, dir string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -44,14 +45,15 @@ func (c *Check) run(ctx context.Context, instance, dir string) error {
 	return conn.Close()
 }
 
-// checkHTTP passes for a status below 400, as a probe of Kubernetes does. It follows no redirect.
+// checkHTTP passes if the status is below 400, like a Kubernetes probe. It does not follow
+// redirects.
 func checkHTTP(ctx context.Context, url, instance string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return err
 	}
 	req.Header.Set("User-Agent", "pharos-agent")
-	trust := &tls.Config{InsecureSkipVerify: isOwn(req.URL.Hostname(), instance)} //nolint:gosec // see isOwn
+	trust := &tls.Config{InsecureSkipVerify: isOwn(req.URL.Hostname(), instance)} //nolint:gosec // see isOwnHost
 	c := http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: trust},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -66,8 +68,8 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 	return nil
 }
 
-// isOwn reports whether a host is this machine or the IP address of the instance. A certificate
-// is made out to the public name, so it cannot be verified there.
+// isOwnHost reports whether host is this machine or the instance's IP address. Certificates are
+// issued for public names, so they cannot be verified for such a host.
 func isOwn(host, instance string) bool {
 	own, _ := netip.ParseAddrPort(instance)
 	ip, err := netip.ParseAddr(host)
@@ -76,7 +78,7 @@ func isOwn(host, instance string) bool {
 
 // processState returns the name of a process, and whether it is a zombie or stopped (proc(5)).
 func processState(statFile string) (name string, halted bool) {
-	b, _ := os.ReadFile(statFile) //nolint:gosec // below /proc; a process that has ended has no name
+	b, _ := os.ReadFile(statFile) //nolint:gosec // under /proc; an exited process yields no name
 	_, rest, _ := strings.Cut(string(b), "(")
 	end := strings.LastIndex(rest, ") ")
 	if end < 0 {
@@ -86,7 +88,7 @@ func processState(statFile string) (name string, halted bool) {
 }
 
 func checkProcess(name string) error {
-	const kept = 15 // bytes of a name in the kernel
+	const kept = 15 // the kernel truncates process names to this length
 	files, _ := filepath.Glob("/proc/[0-9]*/stat")
 	if len(files) == 0 {
 		return errors.New("process checks require /proc, which this system does not have; use pidFile instead")
@@ -114,17 +116,17 @@ func checkPIDFile(ctx context.Context, path string) error {
 		return err
 	}
 	defer func() { _ = p.Release() }()
-	// Other errors, such as that it is another user's, mean that it exists.
+	// Other signal errors, such as permission denied, mean that the process exists.
 	if _, halted := processState(fmt.Sprintf("/proc/%d/stat", pid)); halted || errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone) {
 		return fmt.Errorf("process %d is not running", pid)
 	}
 	return nil
 }
 
-// execute runs a command without a shell, and leaves running what that has started. Its error has
-// the start of the output.
+// execute runs a command without a shell and leaves its background processes running. The returned
+// error includes the start of the output.
 func execute(ctx context.Context, command []string, dir string) error {
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...) //nolint:gosec // the operator's own
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...) //nolint:gosec // configured by the operator
 	cmd.Dir = dir
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, "PHAROS_PASSWORD=") })
 	health.OwnGroup(cmd)

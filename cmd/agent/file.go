@@ -29,8 +29,8 @@ type File struct {
 	Configs      []Config  `yaml:"configs"`
 	DNS          *DNS      `yaml:"dns"`
 
-	dir    string          // of the file: paths are relative to it, and commands run there
-	doubts textfile.Faults // what a start only warns of
+	dir    string          // base for relative paths; working directory for commands
+	doubts textfile.Faults // problems that do not prevent startup
 }
 
 // Service is an instance to register.
@@ -44,10 +44,11 @@ type Service struct {
 	Metadata map[string]string `yaml:"metadata"`
 	Check    Check             `yaml:"check"`
 
-	noAddress bool // IP is none, so callers must not be given it
+	noAddress bool // IP is invalid, so the instance is not registered
 }
 
-// Check is one of six kinds of checks; with none it connects to the instance.
+// Check is a health check of one of six kinds. If no kind is set, it opens a TCP connection to the
+// instance.
 type Check struct {
 	TCP      string        `yaml:"tcp"`
 	Ping     string        `yaml:"ping"`
@@ -57,10 +58,10 @@ type Check struct {
 	PIDFile  string        `yaml:"pidFile"`
 	Interval time.Duration `yaml:"interval"`
 	Timeout  time.Duration `yaml:"timeout"`
-	Failures int           `yaml:"failures"` // in a row, that deregister the instance
+	Failures int           `yaml:"failures"` // consecutive failures before deregistration
 }
 
-// Config is a config to keep in a file.
+// Config is a config to sync to a file.
 type Config struct {
 	DataID string   `yaml:"dataId"`
 	Group  string   `yaml:"group"`
@@ -69,10 +70,10 @@ type Config struct {
 	Verify []string `yaml:"verify"`
 	Reload []string `yaml:"reload"`
 
-	mode os.FileMode // 0: as the file has it
+	mode os.FileMode // 0 preserves the file's mode
 }
 
-// DNS is the agent's DNS server.
+// DNS configures the agent's DNS server.
 type DNS struct {
 	Listen  string        `yaml:"listen"`
 	Suffix  string        `yaml:"suffix"`
@@ -94,11 +95,11 @@ const (
 	leastInterval = 100 * time.Millisecond
 )
 
-// Load is Read without a password and without an end.
+// Load calls Read with a background context and no password.
 func Load(path string) (*File, error) { return Read(context.Background(), path, "") }
 
-// Read reads a file, and checks all that a start needs without calling a server. password is that
-// of Options. If the agent cannot start, the error has all faults, each with its line.
+// Read reads and validates an agent configuration file without contacting a server. password is
+// Options.Password. If the agent cannot start, the error lists every problem with its line number.
 func Read(ctx context.Context, path, password string) (*File, error) {
 	text, err := textfile.Read(ctx, path, maxFile)
 	if err != nil {
@@ -116,11 +117,11 @@ func Read(ctx context.Context, path, password string) (*File, error) {
 	return r.result()
 }
 
-// Doubts returns the faults of a file that Read has let pass, or nil. Run warns of them, as the
-// rest of the file may be of use.
+// Doubts returns the warnings that Read found, or nil. Run logs them and continues, because the
+// rest of the file may be usable.
 func (f *File) Doubts() error { return f.doubts.Err() }
 
-// reading collects the faults of one file.
+// fileParser parses one configuration file and collects its errors and warnings.
 type reading struct {
 	name   string
 	file   *File
@@ -128,30 +129,30 @@ type reading struct {
 
 	root           *yaml.Node
 	faults, doubts textfile.Faults
-	unexpanded     map[*yaml.Node]bool // values whose fault is a variable
-	partly         bool                // some values could not be decoded, and so seem to be missing
+	unexpanded     map[*yaml.Node]bool // values with a variable that failed to expand
+	partly         bool                // some values failed to decode and therefore appear missing
 }
 
-// refuse notes a fault that prevents the start.
+// errorf records an error that prevents startup.
 func (r *reading) refuse(n *yaml.Node, format string, args ...any) {
 	r.faults = append(r.faults, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
 }
 
-// miss refuses the file for what it lacks.
+// reportMissing records an error for a missing value, unless a decoding failure may be the cause.
 func (r *reading) miss(n *yaml.Node, cause string) {
 	if !r.partly {
 		r.refuse(n, "%s", cause)
 	}
 }
 
-// doubt notes a fault with which the agent starts.
+// warnf records a problem that does not prevent startup.
 func (r *reading) doubt(n *yaml.Node, format string, args ...any) {
 	if !r.unexpanded[n] {
 		r.doubts = append(r.doubts, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
 	}
 }
 
-// parse fills in the file. It returns an error only if the text cannot be read at all.
+// parse decodes text into r.file. It returns an error only if the text cannot be parsed at all.
 func (r *reading) parse(ctx context.Context, text string) error {
 	top, err := r.document(ctx, text)
 	if err != nil {
@@ -174,11 +175,12 @@ func (r *reading) result() (*File, error) {
 	if len(r.faults) > 0 {
 		return nil, slices.Concat(r.doubts, r.faults).Err()
 	}
-	r.file.doubts, _ = errors.AsType[textfile.Faults](r.doubts.Err()) // in order, and each once
+	r.file.doubts, _ = errors.AsType[textfile.Faults](r.doubts.Err()) // sorted and deduplicated
 	return r.file, nil
 }
 
-// at returns the value of a key, for its line. Without that key it returns n.
+// fieldNode returns the value node of key, or n if the key is absent. Callers use it for line
+// numbers.
 func at(n *yaml.Node, key string) *yaml.Node {
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == key {
@@ -188,7 +190,7 @@ func at(n *yaml.Node, key string) *yaml.Node {
 	return n
 }
 
-// item returns an item of the list under a key, for its line.
+// itemNode returns the node of item i in the list under key, or the closest enclosing node.
 func item(n *yaml.Node, key string, i int) *yaml.Node {
 	if n = at(n, key); n.Kind == yaml.SequenceNode && i < len(n.Content) {
 		return n.Content[i]

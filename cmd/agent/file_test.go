@@ -15,7 +15,7 @@ import (
 
 const oneServer = "servers: [127.0.0.1:8848]\n"
 
-// parse reads a text without a look at this machine.
+// parse parses a configuration without checking it against this machine.
 func parse(t *testing.T, text, dir string) (*File, error) {
 	t.Helper()
 	r := &reading{file: &File{dir: dir}, lookup: func(name string) (string, bool) {
@@ -124,7 +124,7 @@ func save(t *testing.T, dir, name, text string) string {
 	return filepath.Join(dir, name)
 }
 
-// These faults are all listed at once, and none makes Read refuse the file.
+// All of these problems are reported together as warnings, and Read still succeeds.
 func TestDoubts(t *testing.T) {
 	lines := [][2]string{
 		{"servers:"},

@@ -15,8 +15,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// inspect compares the file with this machine. It leaves nothing behind. All that it finds are
-// doubts, as a program or a directory may be there by the time that it is needed.
+// inspect checks the configuration against this machine and leaves no files behind. It reports only
+// warnings, because a missing program or directory may exist by the time it is needed.
 func (r *reading) inspect(ctx context.Context, password string) {
 	f := r.file
 	if _, err := f.password(ctx, password); err != nil && f.PasswordFile != "" {
@@ -84,7 +84,8 @@ func (r *reading) inspectPath(n *yaml.Node, path string) {
 	}
 }
 
-// writable tries to make a file in a directory, or in the nearest one above it that exists.
+// checkWritable tries to create a file in dir or, if dir does not exist, in its nearest existing
+// ancestor.
 func writable(dir string) error {
 	for filepath.Dir(dir) != dir {
 		if _, err := os.Lstat(dir); err == nil {
@@ -99,7 +100,8 @@ func writable(dir string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// inspectDNS does not mind a port that is in use: the agent that is to be restarted has it.
+// inspectDNS checks the listen address and forwarders. A port in use is not a problem, because the
+// agent that is about to be restarted may hold it.
 func (r *reading) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 	address := d.Listen
 	if strings.HasPrefix(address, ":") {
@@ -107,7 +109,7 @@ func (r *reading) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 	}
 	own, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return // a name would have to be looked up
+		return // a host name would require a lookup
 	}
 	const privileged = 1024
 	if err := bind(ctx, netip.AddrPortFrom(own.Addr(), 0)); err != nil {

@@ -16,38 +16,38 @@ import (
 )
 
 const (
-	commandTime = time.Minute     // for a command that verifies or reloads
-	inTurnFor   = time.Second     // the files of a round are written in their order, as a verify may need an earlier one
-	gatherFor   = 5 * time.Second // a reload waits for another of its files that is being verified
+	commandTime = time.Minute     // limits a verify or reload command
+	inTurnFor   = time.Second     // files are written in order for this long, as a verify may need an earlier file
+	gatherFor   = 5 * time.Second // how long a reload waits for another of its files to be verified
 )
 
-// keeper writes the files and runs their reloads. Each write and each reload is a goroutine, so
-// that one that hangs holds back no other. All state belongs to the goroutine of run.
+// fileSyncer writes config files and runs their reload commands. Each write and reload has its own
+// goroutine, so a hung command blocks nothing else. Only the run goroutine accesses the state.
 type keeper struct {
 	file    *File
 	log     *slog.Logger
 	files   []*keptFile
 	reloads []*reload
 	rounds  chan map[client.ConfigKey][]byte
-	ended   chan func() // what a write or a reload leaves to be noted
-	jobs    int         // writes and reloads that run
+	ended   chan func() // state updates from finished writes and reloads
+	jobs    int         // number of running writes and reloads
 }
 
-// keptFile is the file of a config.
+// syncedFile is the sync state of one config file.
 type keptFile struct {
 	*Config
 
-	reload  *reload   // nil without a command
-	next    []byte    // the content to write; nil if there is none
-	writing time.Time // since when; zero while no write runs
+	reload  *reload   // nil if there is no reload command
+	next    []byte    // content waiting to be written, or nil
+	writing time.Time // start of the running write; zero if idle
 }
 
-// reload is a command with the files that share it. It runs once at a time.
+// reload is a reload command and the files that share it. At most one run is active at a time.
 type reload struct {
 	command []string
 	files   []*keptFile
-	// mark is the file whose existence says that the command has yet to succeed. It is written
-	// before the config, so that a crash in between loses no reload.
+	// mark is the path of a marker file that exists until the command succeeds. It is created
+	// before the config file is replaced, so a crash in between does not lose the reload.
 	mark                         string
 	marked, due, running, failed bool
 }
@@ -72,7 +72,8 @@ func newKeeper(f *File, log *slog.Logger) *keeper {
 	return k
 }
 
-// offer begins a round, in the place of one that has not begun. Only one goroutine calls it.
+// offer queues a sync round, replacing a queued round that has not started. Only one goroutine may
+// call it.
 func (k *keeper) offer(contents map[client.ConfigKey][]byte) {
 	select {
 	case <-k.rounds:
@@ -81,7 +82,8 @@ func (k *keeper) offer(contents map[client.ConfigKey][]byte) {
 	k.rounds <- contents
 }
 
-// run works until ctx ends and what has begun is done: a reload is not cut off half way.
+// run syncs files until ctx is canceled and all started jobs have finished. A reload is never
+// interrupted by cancellation.
 func (k *keeper) run(ctx context.Context) {
 	lasting := context.WithoutCancel(ctx)
 	var again <-chan time.Time
@@ -111,7 +113,8 @@ func (k *keeper) begin(contents map[client.ConfigKey][]byte) {
 	}
 }
 
-// start runs a job beside the others. The function that it returns may change the state.
+// start runs job in a new goroutine. The function that job returns runs on the run goroutine and
+// may modify the state.
 func (k *keeper) start(job func() (note func())) {
 	k.jobs++
 	go func() {
@@ -123,7 +126,7 @@ func (k *keeper) start(job func() (note func())) {
 	}()
 }
 
-// writeAll starts the writes that are due: one after the other at first, and then all that are left.
+// writeAll starts the pending writes, sequentially for orderedWriteWindow and then concurrently.
 func (k *keeper) writeAll(ctx context.Context) {
 	turns, cancel := context.WithTimeout(ctx, inTurnFor)
 	defer cancel()
@@ -161,7 +164,7 @@ func (k *keeper) startWrite(ctx context.Context, f *keptFile) {
 	})
 }
 
-// reloadAll starts the reloads that are due, and reports whether one still waits for a file.
+// reloadAll starts the due reloads and reports whether any is still waiting for a file.
 func (k *keeper) reloadAll(ctx context.Context) (waits bool) {
 	for _, r := range k.reloads {
 		writes := slices.ContainsFunc(r.files, func(f *keptFile) bool { return !f.writing.IsZero() })
@@ -171,7 +174,7 @@ func (k *keeper) reloadAll(ctx context.Context) (waits bool) {
 			waits = true
 		case r.due:
 			k.startReload(ctx, r)
-		case r.marked && !r.failed && !writes: // a write that runs may have set the mark anew
+		case r.marked && !r.failed && !writes: // a running write may have recreated the marker
 			r.marked = false
 			if err := os.Remove(r.mark); err != nil && !errors.Is(err, os.ErrNotExist) {
 				k.log.Warn("failed to remove reload marker; the reload command will run again at next startup", "error", err)
@@ -210,8 +213,9 @@ func (k *keeper) write(ctx context.Context, f *keptFile, content []byte) (replac
 	return err == nil, err
 }
 
-// verify lets the command see the new file with the extension of the real one, as checkers go by
-// that. It has it no longer than needed, as a program may read all files with that extension.
+// verify runs the verify command on the candidate file. Validators rely on the extension, so the
+// candidate gets the real one, but only while the command runs: an application may load every file
+// with that extension.
 func (k *keeper) verify(ctx context.Context, c *Config, candidate string) error {
 	if len(c.Verify) == 0 {
 		return nil

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// emptyEvery is how often the output of a daemon is discarded.
+// truncateInterval is how often a daemon's output is discarded.
 const emptyEvery = 5 * time.Second
 
-// output is where a command writes to: a file without a name. A pipe would end a daemon that has
-// inherited it, as soon as the agent stops reading or is restarted.
+// commandOutput captures a command's output in an unlinked file. A pipe would kill a daemon that
+// inherited it as soon as the agent stopped reading or restarted.
 type output struct{ ours, theirs *os.File }
 
-// newOutput returns nil if neither the directory for temporary files nor dir takes a file.
+// newCommandOutput returns nil if it cannot create a file in the temporary directory or in dir.
 func newOutput(dir string) *output {
 	const pattern = ".pharos-agent-*"
 	ours, err := os.CreateTemp("", pattern)
@@ -23,7 +23,7 @@ func newOutput(dir string) *output {
 		}
 	}
 	theirs, err := os.OpenFile(ours.Name(), os.O_WRONLY|os.O_APPEND, 0)
-	_ = os.Remove(ours.Name()) // Windows refuses; see release
+	_ = os.Remove(ours.Name()) // fails on Windows; see release
 	if err != nil {
 		_ = ours.Close()
 		return nil
@@ -32,7 +32,7 @@ func newOutput(dir string) *output {
 	return &output{ours, theirs}
 }
 
-// head returns the start of what was written. o may be nil.
+// head returns the first 1024 bytes of the output. o may be nil.
 func (o *output) head() string {
 	if o == nil {
 		return "command output was not captured; set TMPDIR to a directory that the agent can write to"
@@ -42,7 +42,7 @@ func (o *output) head() string {
 	return strings.TrimSpace(string(b[:n]))
 }
 
-// release closes the file, and until then keeps it small for as long as a daemon has it.
+// release closes the file once no daemon has it open, and truncates it periodically until then.
 func (o *output) release() {
 	_ = o.theirs.Close()
 	go func() {

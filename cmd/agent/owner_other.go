@@ -4,5 +4,5 @@ package agent
 
 import "os"
 
-// keepOwner does nothing: a file inherits the permissions of its directory here.
+// preserveOwner does nothing, because files on these systems inherit their directory's permissions.
 func keepOwner(string, os.FileInfo) {}

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// keepOwner gives a file the group and the owner of old, as far as this user may.
+// preserveOwner gives a file the owner and group of old, if this user is permitted to.
 func keepOwner(path string, old os.FileInfo) {
 	if s, ok := old.Sys().(*syscall.Stat_t); ok {
 		_ = os.Lchown(path, -1, int(s.Gid))

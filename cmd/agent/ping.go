@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 )
 
-// checkPing passes if the host answers, within the outbound rule that a server has by default.
+// checkPing passes if host replies to a ping. The server's default outbound rules apply.
 func checkPing(ctx context.Context, host string) error {
 	def := settings.Default().Outbound
 	rule, err := egress.New(def.Allow, def.Deny)
@@ -22,8 +22,8 @@ func checkPing(ctx context.Context, host string) error {
 	return health.Echo(ctx, rule, host).Err
 }
 
-// isHost reports whether text is an IP address or a name, without a port. YAML reads
-// "ping: true" as a text too, which is not meant as a name.
+// isHost reports whether text is an IP address or host name without a port. It rejects "true" and
+// "false", because YAML also decodes "ping: true" into a string.
 func isHost(text string) bool {
 	if _, err := netip.ParseAddr(text); err == nil {
 		return true

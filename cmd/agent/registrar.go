@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// registrar keeps one instance registered while its check passes. Checks and calls have a
-// goroutine each, so that a slow check delays no beat.
+// registrar keeps one instance registered while its health check passes. Checks and server requests
+// run on separate goroutines, so a slow check never delays a heartbeat.
 type registrar struct {
 	key      client.ServiceKey
 	instance client.Instance
@@ -28,11 +28,11 @@ type registrar struct {
 	state   registration
 }
 
-// registration is what the servers have of an instance.
+// registrationState is whether the servers have the instance.
 type registration int
 
 const (
-	unknown registration = iota // at the start, as an earlier agent may have left it, and after a failed call
+	unknown registration = iota // at startup (a previous agent may have registered it) and after a failed request
 	present
 	absent
 )
@@ -56,7 +56,8 @@ func (r *registrar) run(ctx context.Context) {
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	checks.Go(func() { r.watch(ctx) })
-	// A call is not cut off: a registration that arrived late could overtake the deregistration.
+	// Requests are not canceled, because a delayed registration could arrive after the
+	// deregistration.
 	lasting := context.WithoutCancel(ctx)
 	var due <-chan time.Time
 	for ctx.Err() == nil {
@@ -77,7 +78,7 @@ func (r *registrar) run(ctx context.Context) {
 	}
 }
 
-// watch runs the check until ctx ends.
+// runChecks runs the health check periodically until ctx is canceled.
 func (r *registrar) watch(ctx context.Context) {
 	for failures, first := 0, true; ; first = false {
 		err := r.check.run(ctx, health.Address(r.instance.IP, r.instance.Port), r.dir)
@@ -100,7 +101,8 @@ func (r *registrar) watch(ctx context.Context) {
 	}
 }
 
-// report registers, beats or deregisters, and returns when the next beat is due.
+// report registers, renews or deregisters the instance, and returns the delay until the next
+// heartbeat.
 func (r *registrar) report(ctx context.Context, healthy bool) (next time.Duration, err error) {
 	const usual = naming.DefaultInterval * time.Millisecond
 	if !healthy && r.state == absent {
@@ -123,5 +125,5 @@ func (r *registrar) report(ctx context.Context, healthy bool) (next time.Duratio
 		}
 		return err
 	})
-	return min(max(next, retry/2), usual), err // the first beat learns the interval
+	return min(max(next, retry/2), usual), err // the interval is unknown until the first heartbeat
 }

@@ -13,20 +13,20 @@ import (
 )
 
 const (
-	contentTime = 15 * time.Second       // for a config to arrive: it may have megabytes
-	roundPause  = 200 * time.Millisecond // between two rounds, however fast configs change
-	leastPoll   = time.Second            // a server that has no change holds a long poll for longer
+	contentTime = 15 * time.Second       // limits a config download, which may be megabytes
+	roundPause  = 200 * time.Millisecond // minimum time between sync rounds
+	leastPoll   = time.Second            // a working server holds an idle long poll longer than this
 )
 
 var errNotHeld = errors.New("server closed the long poll immediately without reporting a change")
 
-// renderer follows the configs. Each round tells the keeper what the servers last said, so what
-// has failed is tried again with the next long poll.
+// configWatcher long-polls the configs. Each round passes all current content to the fileSyncer, so
+// failed writes are retried after the next long poll.
 type renderer struct {
 	file     *File
 	servers  *servers
 	log      *slog.Logger
-	contents map[client.ConfigKey][]byte // nil: the config does not exist
+	contents map[client.ConfigKey][]byte // a nil value means that the config does not exist
 }
 
 func newRenderer(f *File, s *servers, log *slog.Logger) *renderer {
@@ -55,8 +55,8 @@ func (r *renderer) run(ctx context.Context, files *keeper) {
 	}
 }
 
-// fetch reads the configs that are not known, and reports whether it got any. One that fails does
-// not hold back the others.
+// fetch downloads the configs missing from r.contents and reports whether it got any. A failure
+// does not stop the remaining downloads.
 func (r *renderer) fetch(ctx context.Context) (fetched bool, failed error) {
 	for i := range r.file.Configs {
 		k := r.file.key(&r.file.Configs[i])
@@ -79,7 +79,7 @@ func (r *renderer) fetch(ctx context.Context) (fetched bool, failed error) {
 	return fetched, failed
 }
 
-// listen waits for changes, and forgets the configs that have changed.
+// listen waits for changes and removes the changed configs from r.contents.
 func (r *renderer) listen(ctx context.Context, briefly bool) error {
 	if len(r.contents) == 0 {
 		return nil
@@ -112,4 +112,4 @@ func (r *renderer) listen(ctx context.Context, briefly bool) error {
 	return err
 }
 
-func digest(b []byte) string { return fmt.Sprintf("%x", md5.Sum(b)) } //nolint:gosec // as above
+func digest(b []byte) string { return fmt.Sprintf("%x", md5.Sum(b)) } //nolint:gosec // the protocol identifies content by MD5

@@ -8,9 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
-// replace gives a file a new content in one step: readers, and a crash, find the old or the new
-// one. The file keeps its owner, and its mode unless one is given; a new one gets 0600. A
-// symbolic link is followed. accept, unless it is nil, sees the new file first and may refuse it.
+// replaceFile replaces a file atomically, following symbolic links. It preserves the owner and, if
+// mode is 0, the mode; a new file defaults to 0600. If accept is not nil, it is called with the
+// temporary file and may reject it.
 func replace(path string, content []byte, mode os.FileMode, accept func(candidate string) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

@@ -21,13 +21,14 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// callTime is how long one server has for a call, as with the SDKs.
+// requestTimeout limits a request to one server. It matches the Nacos SDKs.
 const callTime = 3 * time.Second
 
-// loginPause is the least time between two logins at one server.
+// minLoginInterval is the minimum time between two logins at one server.
 const loginPause = 5 * time.Second
 
-// servers calls one server for as long as it answers, then the next.
+// serverPool sends requests to one server and fails over to the next when that server stops
+// responding.
 type servers struct {
 	file    *File
 	http    *http.Client
@@ -37,15 +38,15 @@ type servers struct {
 	ip      atomic.Pointer[string]
 }
 
-// endpoint is one of the servers.
+// endpoint is one server in the pool.
 type endpoint struct {
 	client.SDK
 
-	name   string       // its URL without a password
-	warned atomic.Int64 // when the log last said that it is passed over, in Unix seconds
+	name   string       // URL with the password redacted
+	warned atomic.Int64 // time of the last failover warning, in Unix seconds
 }
 
-// password returns that of the passwordFile, else the given one.
+// password returns the content of PasswordFile if that is set, and given otherwise.
 func (f *File) password(ctx context.Context, given string) (string, error) {
 	if f.PasswordFile != "" {
 		text, err := textfile.Read(ctx, f.PasswordFile, maxFile)
@@ -60,7 +61,7 @@ func (f *File) password(ctx context.Context, given string) (string, error) {
 	return given, nil
 }
 
-// trust returns the settings of TLS for the servers.
+// tlsConfig returns the TLS configuration for server connections.
 func (f *File) trust(ctx context.Context) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CAFile == "" {
@@ -86,28 +87,28 @@ func newServers(ctx context.Context, f *File, o Options) (*servers, error) {
 	if o.Dial == nil {
 		t.DialContext = (&net.Dialer{Timeout: callTime}).DialContext
 	}
-	// A redirect leads to some login page, which must not end up in a config file.
+	// A redirect may lead to a login page, which must not end up in a config file.
 	s := &servers{file: f, log: o.Log, http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return errors.New("server responded with a redirect; list the redirect target in servers instead")
 	}}}
 	for _, address := range f.Servers {
 		user := f.User
-		if user == "" && auth.IsNamed(password) { // which needs none
+		if user == "" && auth.IsNamed(password) { // a named token needs no user name
 			user = "token"
 		}
 		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: "pharos agent", HTTP: s.http, LoginV1: true, LoginPause: loginPause})
 		if err != nil {
 			return nil, err
 		}
-		u, _ := url.Parse(address) // New has checked it
+		u, _ := url.Parse(address) // validated by client.New
 		s.all = append(s.all, &endpoint{SDK: c.SDK(), name: u.Redacted()})
 	}
 	s.current.Store(rand.Int64N(int64(len(s.all)))) //nolint:gosec // spreads agents over the servers
 	return s, nil
 }
 
-// call runs do with each server in turn until one answers. A refusal may be that of a proxy, so
-// it stands only if no other server does better.
+// call runs do against each server in turn until one succeeds. A rejection may come from a proxy,
+// so it is returned only if all other servers fail too.
 func (s *servers) call(ctx context.Context, limit time.Duration, do func(context.Context, client.SDK) error) error {
 	first, n := s.current.Load(), int64(len(s.all))
 	var failures []error
@@ -126,14 +127,15 @@ func (s *servers) call(ctx context.Context, limit time.Duration, do func(context
 		case refusal(err) != nil:
 			refused = cmp.Or(refused, refusal(err))
 		default:
-			s.current.CompareAndSwap(at, (at+1)%n) // other calls need not wait for it
+			s.current.CompareAndSwap(at, (at+1)%n) // concurrent requests skip this server
 		}
 		failures = append(failures, fmt.Errorf("%s: %w", s.all[at].name, err))
 	}
 	return cmp.Or(refused, errors.Join(failures...))
 }
 
-// refusal returns err with advice if it says that the call itself is wrong, else nil.
+// rejectionError returns err if it is a 400 or 403 response, adding a hint for 403. Otherwise it
+// returns nil.
 func refusal(err error) error {
 	switch e, ok := errors.AsType[*client.Error](err); {
 	case ok && e.Status == http.StatusForbidden:
@@ -144,8 +146,8 @@ func refusal(err error) error {
 	return nil
 }
 
-// passOver leaves the servers that have failed, from first on, for the one that has answered. The
-// log names each at most once a minute.
+// failOver switches to the server that responded after the given failures, which start at index
+// first. It logs each failed server at most once a minute.
 func (s *servers) passOver(first int64, failures []error) {
 	n, now := int64(len(s.all)), time.Now()
 	next := (first + int64(len(failures))) % n
@@ -158,8 +160,8 @@ func (s *servers) passOver(first int64, failures []error) {
 	}
 }
 
-// ownIP returns the address of this host: that of the file, else the one from which it reaches
-// the servers. Connecting a UDP socket only asks the routing table.
+// ownIP returns the configured IP address or, if unset, the local address used to reach the
+// servers. Connecting a UDP socket only consults the routing table.
 func (s *servers) ownIP(ctx context.Context) (ip string, err error) {
 	if s.file.IP != "" {
 		return s.file.IP, nil
@@ -168,7 +170,7 @@ func (s *servers) ownIP(ctx context.Context) (ip string, err error) {
 		return *known, nil
 	}
 	for _, server := range s.file.Servers {
-		u, _ := url.Parse(server) // Load has checked it
+		u, _ := url.Parse(server) // validated by Load
 		var c net.Conn
 		if c, err = (&net.Dialer{Timeout: callTime}).DialContext(ctx, "udp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))); err == nil {
 			ip, _, _ = net.SplitHostPort(c.LocalAddr().String())

@@ -17,7 +17,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// proxy gives one answer to all requests for the host "proxy".
+// proxy returns a fixed response to all requests for the host "proxy".
 type proxy struct {
 	status int
 	body   string

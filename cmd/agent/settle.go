@@ -22,7 +22,7 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// settle fills in the defaults and checks the values.
+// validate applies the defaults and checks the values.
 func (r *reading) settle() {
 	f := r.file
 	f.Namespace = cmp.Or(f.Namespace, naming.DefaultNamespace)
@@ -37,7 +37,7 @@ func (r *reading) settle() {
 	for i := range f.Configs {
 		r.settleConfig(item(r.root, "configs", i), i)
 	}
-	if f.DNS == nil && at(r.root, "dns") != r.root { // "dns:" alone
+	if f.DNS == nil && at(r.root, "dns") != r.root { // an empty "dns:" section
 		f.DNS = &DNS{}
 	}
 	switch {
@@ -76,8 +76,8 @@ func isHostPort(address string) bool {
 }
 
 var (
-	// hostName allows "_", as containers have it. Its last label is no number, so that a mistyped
-	// IP address does not pass for a name.
+	// hostName allows "_", which container names use. The last label must not be numeric, so that a
+	// mistyped IP address is not accepted as a name.
 	hostName    = regexp.MustCompile(`^(\w[\w-]{0,62}\.)*(\d[\d-]*)?[A-Za-z_][\w-]*\.?$`)
 	clusterName = regexp.MustCompile(`^[0-9A-Za-z-]{1,64}$`)
 )
@@ -124,7 +124,7 @@ func (r *reading) settleServers() {
 		r.miss(at(r.root, "servers"), expected)
 	}
 	for i, s := range r.file.Servers {
-		if isHostPort(s) { // as SDKs take it
+		if isHostPort(s) { // the address format of the SDKs
 			s = "http://" + s + "/nacos"
 		}
 		r.file.Servers[i] = s

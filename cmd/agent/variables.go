@@ -11,18 +11,20 @@ import (
 )
 
 var (
-	// variable matches the escape, a variable with its name and default, or a "${" that begins none.
+	// variablePattern matches the escape "$${", a variable with an optional default, or a malformed
+	// "${".
 	variable = regexp.MustCompile(`\$\$\{|\$\{(?:([A-Za-z_]\w*)(:-[^{}]*)?\})?`)
-	// bare matches a variable of which only the braces keep YAML from reading it as a plain text.
+	// plainVariablePattern matches a variable that would be a valid plain YAML scalar except for
+	// its braces.
 	bare   = regexp.MustCompile(`\$\{(\w+(?::-[^{}\[\],\s]*)?)\}`)
 	number = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
 )
 
-// These characters of private use stand for the braces of a variable while YAML is parsed.
+// These private-use characters replace a variable's braces during YAML parsing.
 const opening, closing = "\ue000", "\ue001"
 
-// document parses a text. YAML allows no braces in a plain text within [] or {}, but people write
-// [${SERVER}], so a text that fails is parsed again with those hidden.
+// parseDocument parses YAML. Plain scalars inside [] or {} cannot contain braces, but users write
+// [${SERVER}], so after a failure it retries with the braces replaced.
 func (r *reading) document(ctx context.Context, text string) (*yaml.Node, error) {
 	top, err := textfile.Document(ctx, r.name, text)
 	if err != nil && bare.MatchString(text) {
@@ -40,8 +42,9 @@ func showBraces(n *yaml.Node) {
 	}
 }
 
-// expand returns a copy of the value of a key with its variables replaced, and without the empty
-// items of lists. It is a copy because a command and a value may share a text through an alias.
+// expand returns a copy of n, the value of key, with variables substituted and null list items
+// removed. It copies because an alias may share a node between a command, which is not expanded,
+// and another value.
 func (r *reading) expand(n *yaml.Node, key string) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -54,8 +57,8 @@ func (r *reading) expand(n *yaml.Node, key string) *yaml.Node {
 			continue
 		case n.Kind == yaml.SequenceNode:
 			child = r.expand(child, key)
-		case i%2 == 0: // a key stays as it is
-		case key == "metadata" || n.Content[i-1].Value == "<<": // the user's own keys mean nothing here
+		case i%2 == 0: // keys are not expanded
+		case key == "metadata" || n.Content[i-1].Value == "<<": // user-defined keys have no special meaning
 			child = r.expand(child, key)
 		default:
 			child = r.expand(child, n.Content[i-1].Value)
@@ -68,8 +71,8 @@ func (r *reading) expand(n *yaml.Node, key string) *yaml.Node {
 	return &out
 }
 
-// substitute replaces the variables of one value. The result is a text, unless its key takes a
-// number. What cannot be replaced stays as it is written.
+// substitute expands the variables in one scalar. The result is a string unless key expects a
+// number. Variables that cannot be expanded are left as written.
 func (r *reading) substitute(n *yaml.Node, key string) {
 	if key == "command" || key == "verify" || key == "reload" {
 		return
@@ -99,7 +102,7 @@ func (r *reading) valueOf(n *yaml.Node, written string) string {
 	switch {
 	case hasFallback && value == "":
 		return fallback
-	case value == "": // which would silently choose a default, such as the public namespace
+	case value == "": // an empty value would silently select a default, such as the public namespace
 		r.doubt(n, "environment variable %[1]s is unset or empty; set it, add a default with ${%[1]s:-default}, or write $${%[1]s} for the literal text", name)
 		return written
 	}

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// Backups are the calls for backups and the time machine. Large data needs a longer timeout
-// than the default.
+// Backups provides the backup and point-in-time restore calls. Large data sets need a longer
+// timeout than the default.
 type Backups struct{ c *Client }
 
-// Backups returns the calls for backups and the time machine.
+// Backups returns the backup and point-in-time restore API.
 func (o Operations) Backups() Backups { return Backups(o) }
 
-// Backup is a backup in the store of the server.
+// Backup describes a backup stored by the server.
 type Backup struct {
 	Name      string    `json:"name"`
 	Size      int64     `json:"size"`
@@ -33,7 +33,7 @@ type BackupManifest struct {
 	Version string           `json:"version"`
 	Node    string           `json:"node"`
 	SHA256  string           `json:"sha256"`
-	Rows    map[string]int64 `json:"rows"` // by table
+	Rows    map[string]int64 `json:"rows"` // row count by table
 }
 
 // List returns the stored backups, newest first.
@@ -42,7 +42,7 @@ func (b Backups) List(ctx context.Context) ([]Backup, error) {
 	return out.Backups, err
 }
 
-// Create makes and stores a backup.
+// Create creates a backup and stores it on the server.
 func (b Backups) Create(ctx context.Context) (Backup, error) {
 	return Do[Backup](ctx, b.c, http.MethodPost, extPath+"/backups", nil)
 }
@@ -57,7 +57,7 @@ func (b Backups) Verify(ctx context.Context, name string) (BackupManifest, error
 	return Do[BackupManifest](ctx, b.c, http.MethodGet, extPath+"/backups/verify", url.Values{"backup": {name}})
 }
 
-// Save streams a stored backup to w, or without a name a new one.
+// Save streams the named stored backup to w. If name is empty, it streams a new backup.
 func (b Backups) Save(ctx context.Context, w io.Writer, name string) error {
 	_, err := b.c.do(ctx, &request{method: http.MethodGet, path: extPath + "/backups/file", params: url.Values{"backup": {name}}, into: w})
 	if errors.Is(err, io.ErrUnexpectedEOF) {
@@ -66,12 +66,12 @@ func (b Backups) Save(ctx context.Context, w io.Writer, name string) error {
 	return err
 }
 
-// Past names an earlier state of a namespace, by a backup or by a time.
+// Past identifies an earlier state of a namespace, by backup name or by time.
 type Past struct {
 	Namespace   string
 	Backup      string
 	At          time.Time
-	Group, Name string // of configs and services; "" is all
+	Group, Name string // config and service filter; empty matches all
 }
 
 func (p Past) params() url.Values {
@@ -82,7 +82,7 @@ func (p Past) params() url.Values {
 	return v
 }
 
-// PastEntry is an item that a namespace had or has.
+// PastEntry is an item that exists in the earlier state, the current state, or both.
 type PastEntry struct {
 	Kind  string `json:"kind"`
 	Group string `json:"groupName"`
@@ -91,7 +91,8 @@ type PastEntry struct {
 	Since string `json:"since"` // same, changed, deleted, added or unknown
 }
 
-// View compares the past with the present. The digest is for Restore.
+// View compares an earlier state with the current state. Pass the digest to Restore to detect later
+// changes.
 func (b Backups) View(ctx context.Context, p Past) (_ []PastEntry, digest string, _ error) {
 	out, err := Do[struct {
 		Entries []PastEntry
@@ -100,7 +101,7 @@ func (b Backups) View(ctx context.Context, p Past) (_ []PastEntry, digest string
 	return out.Entries, out.Digest, err
 }
 
-// Content returns that of the config with the group and name of p.
+// Content returns the earlier content of the config named by p.Group and p.Name.
 func (b Backups) Content(ctx context.Context, p Past) (string, error) {
 	out, err := Do[struct{ Past *struct{ Content string } }](ctx, b.c, http.MethodGet, extPath+"/timemachine/item", p.params())
 	if err != nil {
@@ -112,8 +113,8 @@ func (b Backups) Content(ctx context.Context, p Past) (string, error) {
 	return out.Past.Content, nil
 }
 
-// Restore takes a namespace back, unless a digest is given and no longer that of its View.
-// With prune it deletes what was added since.
+// Restore returns a namespace to an earlier state. A non-empty digest must still match the result
+// of View. If prune is true, items added since then are deleted.
 func (b Backups) Restore(ctx context.Context, p Past, digest string, prune bool, consent Consent) (skipped []string, _ error) {
 	v := p.params()
 	v.Set("expect", digest)

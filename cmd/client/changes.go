@@ -12,16 +12,17 @@ import (
 	"time"
 )
 
-// Absent is the digest of a config that does not exist.
+// Absent is the expected MD5 to pass for a config that must not exist.
 const Absent = "absent"
 
-// Consent is what the policy of a namespace may ask of a write.
+// Consent holds the write options, including the confirmation and note that a namespace policy may
+// require.
 type Consent struct {
-	Confirm string // the id of the namespace
-	Note    string // for the history
-	Draft   bool   // submits the write for review; the call then returns a *DraftedError
+	Confirm string // the namespace ID, as confirmation
+	Note    string // recorded in the change history
+	Draft   bool   // submit a change request; the call returns a *DraftedError
 
-	Unchecked bool // Apply publishes contents in which the server finds faults
+	Unchecked bool // makes Apply publish content that fails validation
 
 	// DryRun previews the write instead of applying it; the call then returns a *DryRunError.
 	// It takes precedence over Draft.
@@ -39,7 +40,7 @@ func (c Consent) with(params url.Values) url.Values {
 	return params
 }
 
-// ReplaceConfig writes a config that has the digest expect, else it returns ErrConflict.
+// ReplaceConfig publishes a config if its current MD5 is expect. Otherwise it returns ErrConflict.
 func (c *Client) ReplaceConfig(ctx context.Context, p Config, expect string, consent Consent) error {
 	params := consent.with(p.params())
 	params.Set("content", p.Content)
@@ -50,24 +51,25 @@ func (c *Client) ReplaceConfig(ctx context.Context, p Config, expect string, con
 	return c.write(ctx, http.MethodPost, extPath+"/config/publish", params)
 }
 
-// Change publishes or removes a config that has the digest Expect.
+// Change publishes or removes a config whose current MD5 is Expect.
 type Change struct {
 	Group   string `json:"groupName"`
 	DataID  string `json:"dataId"`
 	Expect  string `json:"expect"`
 	Content string `json:"content,omitempty"`
-	Type    string `json:"type,omitempty"` // of a new config
+	Type    string `json:"type,omitempty"` // used only for a new config
 	Remove  bool   `json:"remove,omitempty"`
 }
 
-// Apply has the server check all changes, then make them, whatever becomes of the caller. It
-// describes those that were refused after the check.
+// Apply has the server validate all changes and then apply them, even if the caller disconnects. It
+// returns descriptions of the changes that were rejected after validation.
 func (c *Client) Apply(ctx context.Context, namespace string, changes []Change, consent Consent) (skipped []string, err error) {
 	return c.sendChanges(ctx, "/config/apply", namespace, changes, consent)
 }
 
-// Check returns the refusal that Apply would get, but for that of a review, and writes nothing.
-// A server that has no such check refuses nothing.
+// Check validates changes without writing them. It returns the error that Apply would return,
+// except that it ignores required approval. It returns nil if the server does not support
+// validation.
 func (c *Client) Check(ctx context.Context, namespace string, changes []Change, unchecked bool) error {
 	_, err := c.sendChanges(ctx, "/config/apply/check", namespace, changes, Consent{Unchecked: unchecked})
 	if e, ok := errors.AsType[*Error](err); ok && e.Key == "" && (e.Status == http.StatusNotFound || e.Status == http.StatusNotImplemented) {
@@ -86,7 +88,8 @@ func (c *Client) sendChanges(ctx context.Context, path, namespace string, change
 	return out.Skipped, err
 }
 
-// ExportConfigs returns the configs of a group, "" is all, as a zip file in the format of Nacos.
+// ExportConfigs returns a group's configs as a zip file in Nacos format. An empty group exports all
+// groups.
 func (c *Client) ExportConfigs(ctx context.Context, namespace, group string) ([]byte, error) {
 	return c.Download(ctx, configPath+"/export2", url.Values{"namespaceId": {namespace}, "groupName": {group}})
 }
@@ -97,16 +100,18 @@ type Imported struct {
 	Skipped      int `json:"skipCount"`
 	Unrecognized int `json:"unrecognizedCount"`
 
-	// LeftOut names what Unrecognized counts. It is a pointer so that results can be compared.
+	// LeftOut lists the files counted by Unrecognized. It is a pointer so that Imported stays
+	// comparable.
 	LeftOut *[]LeftOut `json:"unrecognizedData,omitempty"`
 }
 
-// LeftOut is a file of an archive that is not imported.
+// LeftOut is an archive entry that was not imported.
 type LeftOut struct {
 	Name string `json:"itemName"` // may be followed by the reason
 }
 
-// ImportConfigs publishes the configs of a zip file. It skips or overwrites those that exist.
+// ImportConfigs publishes the configs in a zip file. Existing configs are skipped unless overwrite
+// is true.
 func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte, overwrite bool, consent Consent) (Imported, error) {
 	params := consent.with(url.Values{"namespaceId": {namespace}, "policy": {"SKIP"}})
 	if overwrite {
@@ -118,7 +123,7 @@ func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte
 	return upload[Imported](ctx, c, request{path: extPath + "/config/import", params: params, progress: true}, zip)
 }
 
-// upload posts a file.
+// upload posts file as a multipart form and decodes the response data into a T.
 func upload[T any](ctx context.Context, c *Client, r request, file []byte) (out T, err error) {
 	var body bytes.Buffer
 	w := multipart.NewWriter(&body)
@@ -133,14 +138,14 @@ func upload[T any](ctx context.Context, c *Client, r request, file []byte) (out 
 	return call[T](ctx, c, r)
 }
 
-// Cursor is a position in the events of a node.
+// Cursor is a position in a node's event stream.
 type Cursor struct {
 	Epoch string `json:"epoch"`
 	Seq   uint64 `json:"seq"`
 }
 
-// Await returns as soon as a topic has an event after the cursor, or after wait. It returns at
-// once for a cursor that the node does not know, such as the zero one.
+// Await blocks until topic has an event after the cursor, or until wait elapses. It returns
+// immediately if the node does not recognize the cursor, as with the zero Cursor.
 func (c *Client) Await(ctx context.Context, topic string, after Cursor, wait time.Duration) (Cursor, error) {
 	return Do[Cursor](ctx, c, http.MethodGet, extPath+"/changes", url.Values{
 		"topics": {topic}, "epoch": {after.Epoch}, "seq": {strconv.FormatUint(after.Seq, 10)}, "wait": {strconv.Itoa(int(wait.Seconds()))},

@@ -1,5 +1,10 @@
-// Package client is a Go client of the v3 API, for the command line and for tests, and of
-// the calls that the agent makes as an SDK. It imports nothing of the server.
+// Package client is a Go client for the Pharos v3 HTTP API and for the v1 endpoints that
+// applications use (see [SDK]). The command line, the agent and the tests use it. It imports no
+// server package.
+//
+// Create a [Client] with [New]. Error responses are returned as an [*Error], which errors.Is
+// matches against [ErrNotFound], [ErrConflict], [ErrDenied] and [ErrUnavailable]. Use [Do] for an
+// endpoint that has no method.
 package client
 
 import (
@@ -18,18 +23,18 @@ import (
 	"time"
 )
 
-// Options say which server a Client calls, and as whom.
+// Options configures the server address and credentials of a Client.
 type Options struct {
 	Server   string // such as http://127.0.0.1:8848/nacos
-	User     string // "" calls without a login
+	User     string // if empty, the client does not log in
 	Password string
-	Token    string       // of an earlier login; used if there is no User
-	Program  string       // the User-Agent of its logins, by which the doctor names it; may be ""
-	LoginV1  bool         // logs in as servers before Nacos 3 expect it
-	HTTP     *http.Client // nil is one with a timeout of Timeout
+	Token    string       // existing access token; used if User is empty
+	Program  string       // optional login User-Agent, shown by the doctor
+	LoginV1  bool         // use the v1 login endpoint, as required before Nacos 3
+	HTTP     *http.Client // if nil, a client with the default Timeout is used
 
-	// LoginPause is how long the outcome of a login stands, so that a program that repeats
-	// refused calls does not keep the server hashing its password.
+	// LoginPause is how long a login result is reused, so that an application that retries denied
+	// requests does not make the server hash its password each time.
 	LoginPause time.Duration
 
 	// Fallbacks is a comma-separated list of the URLs of other nodes in the same cluster as Server.
@@ -42,10 +47,10 @@ type Options struct {
 	ErrorKeys bool
 }
 
-// Timeout is how long a call may take unless Options.HTTP says otherwise.
+// Timeout is the request timeout when Options.HTTP is nil.
 const Timeout = 30 * time.Second
 
-// Client calls one server or cluster. Several goroutines may use it.
+// Client sends requests to one server or cluster. It is safe for concurrent use.
 type Client struct {
 	o    Options
 	http *http.Client
@@ -56,8 +61,8 @@ type Client struct {
 	pending *pendingLogin // nil unless a login is in progress
 	token   string
 	expires time.Time
-	judged  time.Time // when the server last accepted or refused a login
-	refusal error     // of that
+	judged  time.Time // when the server last accepted or denied a login
+	refusal error     // error of that login; nil if it was accepted
 }
 
 // New returns a client. It does not connect.
@@ -76,7 +81,7 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// The reasons of a refusal that a caller can act on.
+// Error categories that callers can test for with errors.Is.
 var (
 	ErrNotFound    = errors.New("not found")
 	ErrConflict    = errors.New("modified by another user")
@@ -84,14 +89,14 @@ var (
 	ErrUnavailable = errors.New("unavailable")
 )
 
-// Error is a refusal of the server.
+// Error is an error response from the server.
 type Error struct {
-	Status int    // of HTTP
-	Code   int    // Nacos's number, 0 if there is none
-	Msg    string // what the server says
-	Key    string // the kind of refusal, on the routes that Nacos does not have
+	Status int    // HTTP status code
+	Code   int    // Nacos error code, or 0
+	Msg    string // the server's error message
+	Key    string // error identifier; set by Pharos-only endpoints
 
-	params *map[string]any // of Key; a pointer, so that errors stay comparable
+	params *map[string]any // parameters of Key; a pointer keeps Error comparable
 }
 
 // Param returns a parameter of the error's Key, or "" if the error has no such parameter.
@@ -102,7 +107,7 @@ func (e *Error) Param(name string) string {
 	return fmt.Sprint((*e.params)[name])
 }
 
-// Error returns the text of the server.
+// Error returns the server's message, or the HTTP status if there is no message.
 func (e *Error) Error() string {
 	if e.Msg == "" {
 		return "server responded with HTTP status " + strconv.Itoa(e.Status)
@@ -110,7 +115,7 @@ func (e *Error) Error() string {
 	return e.Msg
 }
 
-// Unwrap returns the reason, if it is one of the errors of this package.
+// Unwrap returns the sentinel error that matches the status or code, or nil.
 func (e *Error) Unwrap() error {
 	const conflict, serviceExists, noService, noNamespace, namespaceExists = 20005, 21007, 21008, 22001, 22002
 	switch {
@@ -126,54 +131,55 @@ func (e *Error) Unwrap() error {
 	return nil
 }
 
-// maxAnswer limits an answer, in bytes: a list of configs with their contents is the largest.
+// maxResponseBytes limits a response body. The largest responses are config lists that include
+// content.
 const maxAnswer = 256 << 20
 
-// request is one call.
+// request describes one API request.
 type request struct {
 	method, path string
 	params       url.Values
 	header       http.Header
 	body         []byte    // if not nil, params go into the query
-	into         io.Writer // if not nil, it gets a successful answer
-	progress     bool      // the answer is the last of several lines
+	into         io.Writer // if not nil, receives the body of a successful response
+	progress     bool      // the response has progress lines before the result line
 
-	answered *http.Header // if not nil, it gets the header of the answer
+	answered *http.Header // if not nil, receives the response header
 	failure  *[]byte      // if not nil, it receives the body of an error response
 
 	repeatable bool // not a GET, but safe to send again
-	streamed   bool // a response was copied to into, so the request cannot be repeated
+	streamed   bool // output was written, so the request cannot be retried
 }
 
-// Do calls a route that has no method here, such as "/v3/admin/core/state", and decodes the
-// data of its answer into a T.
+// Do calls an endpoint, such as "/v3/admin/core/state", and decodes the response's data field into
+// a T. Use it for endpoints that have no dedicated method.
 func Do[T any](ctx context.Context, c *Client, method, path string, params url.Values) (T, error) {
 	return call[T](ctx, c, request{method: method, path: path, params: params})
 }
 
-// Download returns the answer of a route that serves a file.
+// Download returns the response body of an endpoint that serves a file.
 func (c *Client) Download(ctx context.Context, path string, params url.Values) ([]byte, error) {
 	return c.do(ctx, &request{method: http.MethodGet, path: path, params: params})
 }
 
-// extPath is where the routes are that Nacos does not have.
+// extPath is the path prefix of the Pharos-only endpoints.
 const extPath = "/v3/console/ext"
 
-// answer is the envelope of the v3 API.
+// responseEnvelope is the JSON wrapper of every v3 API response.
 type answer struct {
 	Code    int             `json:"code"`
 	Message string          `json:"message"`
 	Data    json.RawMessage `json:"data"`
-	Error   any             `json:"error"` // an object with a key, or Spring's text
+	Error   any             `json:"error"` // an object with a key, or Spring's error string
 }
 
-// write makes a request whose answer has nothing of interest.
+// write sends a request and discards the response data.
 func (c *Client) write(ctx context.Context, method, path string, params url.Values) error {
 	_, err := Do[any](ctx, c, method, path, params)
 	return err
 }
 
-// unansweredError is a request without an answer. Its text leaves out the route and the query.
+// noResponseError reports a request that got no response. Its message omits the path and query.
 type unansweredError struct {
 	host  string
 	cause *url.Error
@@ -190,7 +196,7 @@ func hasErrorKeys(path string) bool {
 	return strings.HasPrefix(path, configPath) || strings.HasPrefix(path, draftPath) || strings.HasPrefix(path, "/v3/admin/governance/")
 }
 
-// call makes a request and decodes the data of its answer into a T.
+// call sends a request and decodes the response's data field into a T.
 func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	if r.params.Has(dryRunParam) {
 		return out, dryRun(ctx, c, r)
@@ -223,8 +229,8 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	return out, nil
 }
 
-// do makes a request, and repeats it once with a new login if the server does not accept the
-// old one any more.
+// do sends an authenticated request. After a 401 or 403 response, it logs in again and retries
+// once.
 func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 	for again := false; ; again = true {
 		token, err := c.login(ctx, again)
@@ -303,7 +309,7 @@ func refusal(resp *http.Response, b []byte) *Error {
 		if params, ok := about["params"].(map[string]any); ok {
 			e.params = &params
 		}
-	} else if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") { // a page of some proxy says nothing
+	} else if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") { // ignore HTML error pages from proxies
 		e.Msg = strings.TrimSpace(string(b))
 	}
 	// Nacos endpoints name the missing permission only in this header.
@@ -313,7 +319,8 @@ func refusal(resp *http.Response, b []byte) *Error {
 	return e
 }
 
-// textOf returns data if it is a text, else message. Nacos has the reason in either.
+// errorMessage returns data if it is a non-empty JSON string, and message otherwise. Nacos puts the
+// reason in either field.
 func textOf(data json.RawMessage, message string) string {
 	var s string
 	if json.Unmarshal(data, &s) == nil && s != "" {
@@ -322,16 +329,16 @@ func textOf(data json.RawMessage, message string) string {
 	return message
 }
 
-// page is a page of a list.
+// page is one page of a paginated list.
 type page[T any] struct {
 	Pages int `json:"pagesAvailable"`
 	Items []T `json:"pageItems"`
 }
 
-// pageSize is how many rows one call returns; the API allows no more.
+// pageSize is the largest page size that the API allows.
 const pageSize = 500
 
-// all returns all rows of a list.
+// listAll fetches every page of a list and returns the items.
 func all[T any](ctx context.Context, c *Client, path string, params url.Values) ([]T, error) {
 	out := []T{}
 	for no := 1; ; no++ {

@@ -9,9 +9,9 @@ import (
 
 const configPath = "/v3/console/cs/config"
 
-// ConfigKey names a config.
+// ConfigKey identifies a config.
 type ConfigKey struct {
-	Namespace string `json:"namespaceId"` // "" is the public one
+	Namespace string `json:"namespaceId"` // empty means the public namespace
 	Group     string `json:"groupName"`
 	DataID    string `json:"dataId"`
 }
@@ -20,7 +20,7 @@ func (k ConfigKey) params() url.Values {
 	return url.Values{"namespaceId": {k.Namespace}, "groupName": {k.Group}, "dataId": {k.DataID}}
 }
 
-// Config is a config. In a list it has no content, description, tags or time.
+// Config is a config with its metadata. List results omit Content, Desc, Tags and Modified.
 type Config struct {
 	ConfigKey
 
@@ -29,13 +29,13 @@ type Config struct {
 	Type     string `json:"type"` // such as yaml
 	App      string `json:"appName"`
 	Desc     string `json:"desc"`
-	Tags     string `json:"configTags"` // joined by commas
-	Modified int64  `json:"modifyTime"` // unix ms
+	Tags     string `json:"configTags"` // comma-separated
+	Modified int64  `json:"modifyTime"` // Unix milliseconds
 
-	DataKey string `json:"encryptedDataKey,omitempty"` // of a content that a client has encrypted
+	DataKey string `json:"encryptedDataKey,omitempty"` // set for client-encrypted content
 }
 
-// Config reads a config. It returns ErrNotFound if there is none.
+// Config reads a config. It returns ErrNotFound if the config does not exist.
 func (c *Client) Config(ctx context.Context, k ConfigKey) (*Config, error) {
 	found, err := call[*Config](ctx, c, request{method: http.MethodGet, path: configPath, params: k.params()})
 	if err == nil && found == nil {
@@ -44,16 +44,17 @@ func (c *Client) Config(ctx context.Context, k ConfigKey) (*Config, error) {
 	return found, err
 }
 
-// Configs lists the configs of a namespace whose names match: "*" in them is any text, and
-// "" any name.
+// Configs lists the configs in a namespace whose group and data ID match the given patterns. "*"
+// matches any substring, and an empty pattern matches every name.
 func (c *Client) Configs(ctx context.Context, names ConfigKey) ([]Config, error) {
 	params := names.params()
 	params.Set("search", "blur")
 	return all[Config](ctx, c, configPath+"/list", params)
 }
 
-// PublishConfig writes a config. If md5 is not "", the config must have that digest; "0" asks that there is none.
-// A type, application, description or tags that are "" stay as they are.
+// PublishConfig creates or updates a config. A non-empty md5 must match the current content; "0"
+// requires that the config does not exist. Empty Type, App, Desc and Tags fields leave the stored
+// values unchanged.
 func (c *Client) PublishConfig(ctx context.Context, p Config, md5 string) error {
 	params := p.params()
 	params.Set("content", p.Content)
@@ -70,7 +71,7 @@ func (c *Client) PublishConfig(ctx context.Context, p Config, md5 string) error 
 	return err
 }
 
-// RemoveConfig removes a config. It is no error if there is none.
+// RemoveConfig removes a config. Removing a missing config is not an error.
 func (c *Client) RemoveConfig(ctx context.Context, k ConfigKey) error {
 	_, err := call[bool](ctx, c, request{method: http.MethodDelete, path: configPath, params: k.params()})
 	return err

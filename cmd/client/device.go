@@ -10,15 +10,16 @@ import (
 
 const devicePath = "/v1/auth/oidc/device"
 
-// Login is a user with a token for [Options].
+// Login is the result of a login. Its Token can be used in [Options].
 type Login struct {
 	User    string
 	Token   string
 	Expires time.Time
 }
 
-// LoginAtProvider logs in at the server's identity provider, by the device flow. It has tell show
-// the user where to do that and with which code, and waits until they have, or until it lapses.
+// LoginAtProvider logs in at the server's identity provider with the OAuth device flow. It calls
+// prompt with the verification URL and user code, then polls until the user has logged in or the
+// code expires.
 func (u Users) LoginAtProvider(ctx context.Context, tell func(address, code string)) (Login, error) {
 	begun, err := Do[struct {
 		DeviceCode, UserCode, URL string
@@ -28,7 +29,7 @@ func (u Users) LoginAtProvider(ctx context.Context, tell func(address, code stri
 		return Login{}, err
 	}
 	tell(begun.URL, begun.UserCode)
-	const slower, patience = 5 * time.Second, 3 // RFC 8628 §3.5; failures in a row
+	const slower, patience = 5 * time.Second, 3 // RFC 8628 §3.5; consecutive failures
 	interval := time.Duration(max(1, begun.Interval)) * time.Second
 	for failures := 0; ; {
 		select {

@@ -7,37 +7,37 @@ import (
 	"strconv"
 )
 
-// Diagnosis is what the doctor of a server finds.
+// Diagnosis is the result of the server's diagnostic checks.
 type Diagnosis struct {
-	At       int64    `json:"at"`       // unix ms
-	Examined []string `json:"examined"` // nodes
-	Skipped  []string `json:"skipped"`  // checks
+	At       int64    `json:"at"`       // Unix milliseconds
+	Examined []string `json:"examined"` // nodes that were checked
+	Skipped  []string `json:"skipped"`  // checks that did not run
 	Findings []Fault  `json:"findings"`
 }
 
-// Fault is a finding of the doctor.
+// Fault is a diagnostic finding. Cure is the suggested fix.
 type Fault struct {
 	Check    string            `json:"check"`
 	Severity string            `json:"severity"`       // error, warning or note
-	Node     string            `json:"node,omitempty"` // "" is the whole cluster
+	Node     string            `json:"node,omitempty"` // empty for a cluster-wide finding
 	Text     string            `json:"text"`
 	Cure     string            `json:"cure"`
 	Params   map[string]string `json:"params"`
 
-	Condition string `json:"condition,omitempty"` // of the alarm that it is, or that it explains
-	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that it repeats
+	Condition string `json:"condition,omitempty"` // type of the alarm that it reports or explains
+	Alarm     string `json:"alarm,omitempty"`     // type of the firing alarm that it duplicates
 }
 
-// Operations are the calls for troubleshooting and maintenance.
+// Operations provides the troubleshooting and maintenance calls.
 type Operations struct{ c *Client }
 
-// Operations returns the calls for troubleshooting and maintenance.
+// Operations returns the troubleshooting and maintenance API.
 func (c *Client) Operations() Operations { return Operations{c} }
 
-// HTTP returns what makes the requests, for probes with the same TLS settings.
+// HTTP returns the underlying HTTP client, for probes that need the same TLS settings.
 func (o Operations) HTTP() *http.Client { return o.c.http }
 
-// Doctor has the server examine all nodes.
+// Doctor runs the diagnostic checks on all nodes.
 func (o Operations) Doctor(ctx context.Context) (Diagnosis, error) {
 	return call[Diagnosis](ctx, o.c, request{method: http.MethodGet, path: "/v3/admin/core/doctor"})
 }
@@ -47,26 +47,27 @@ func (o Operations) Bundle(ctx context.Context) ([]byte, error) {
 	return o.c.do(ctx, &request{method: http.MethodGet, path: "/v3/admin/core/bundle"})
 }
 
-// DrainStatus is how far a node is drained.
+// DrainStatus is the progress of draining a node.
 type DrainStatus struct {
 	Node        string `json:"node"`
 	Draining    bool   `json:"draining"`
 	Leader      bool   `json:"leader"`
-	Connections int    `json:"connections"` // of SDKs over gRPC
+	Connections int    `json:"connections"` // gRPC connections from SDKs
 	Done        bool   `json:"done"`
 }
 
-// Drain begins to drain a node. Without force it fails if no majority would be left.
+// Drain starts draining a node. Unless force is true, it fails if the remaining nodes would not
+// form a quorum.
 func (o Operations) Drain(ctx context.Context, node string, force bool) (DrainStatus, error) {
 	return o.drain(ctx, http.MethodPut, url.Values{"node": {node}, "force": {strconv.FormatBool(force)}})
 }
 
-// DrainStatus returns that of a node.
+// DrainStatus returns a node's drain progress.
 func (o Operations) DrainStatus(ctx context.Context, node string) (DrainStatus, error) {
 	return o.drain(ctx, http.MethodGet, url.Values{"node": {node}})
 }
 
-// Undrain puts a node back into traffic.
+// Undrain lets a drained node accept traffic again.
 func (o Operations) Undrain(ctx context.Context, node string) (DrainStatus, error) {
 	return o.drain(ctx, http.MethodDelete, url.Values{"node": {node}})
 }
@@ -75,22 +76,23 @@ func (o Operations) drain(ctx context.Context, method string, params url.Values)
 	return call[DrainStatus](ctx, o.c, request{method: method, path: "/v3/admin/core/drain", params: params})
 }
 
-// Question asks what a client gets of a service or a config. Only Group and Name are required.
+// Question describes a client's service or config lookup, for ExplainInstances and ExplainConfig.
+// Only Group and Name are required.
 type Question struct {
 	Namespace, Group, Name string
 	ClientIP, ClientUser   string
 
-	// Of a service.
+	// These fields apply to service lookups.
 	Instance    string // ip:port
 	Clusters    string
 	HealthyOnly bool
 
-	// Of a config.
+	// These fields apply to config lookups.
 	MD5, Tag string
 	Labels   string // key=value, separated by commas
 }
 
-// Explanation is the answer to a Question.
+// Explanation is the step-by-step evaluation of a Question.
 type Explanation struct {
 	Gets    bool   `json:"gets"`
 	Summary string `json:"summary"`
@@ -102,14 +104,14 @@ type Explanation struct {
 	} `json:"steps"`
 }
 
-// ExplainInstances says which instances a client gets, and why.
+// ExplainInstances reports which instances a client receives, and why.
 func (o Operations) ExplainInstances(ctx context.Context, q *Question) (Explanation, error) {
 	return o.explain(ctx, "ns", q, url.Values{
 		"serviceName": {q.Name}, "instance": {q.Instance}, "clusters": {q.Clusters}, "healthyOnly": {strconv.FormatBool(q.HealthyOnly)},
 	})
 }
 
-// ExplainConfig says which version of a config a client gets, and why.
+// ExplainConfig reports which config version a client receives, and why.
 func (o Operations) ExplainConfig(ctx context.Context, q *Question) (Explanation, error) {
 	return o.explain(ctx, "cs", q, url.Values{"dataId": {q.Name}, "md5": {q.MD5}, "tag": {q.Tag}, "labels": {q.Labels}})
 }

@@ -9,14 +9,14 @@ import (
 
 const dnsPath = "/v3/admin/dns"
 
-// DNS makes the calls about managed zones.
+// DNS provides the calls for managed DNS zones.
 type DNS struct{ c *Client }
 
-// DNS returns the calls about managed zones.
+// DNS returns the managed DNS zone API.
 func (c *Client) DNS() DNS { return DNS{c} }
 
-// Zone is a managed zone. A write that is given one with a Serial returns ErrConflict if the
-// zone has changed since.
+// Zone is a managed DNS zone. If Serial is set, a write returns ErrConflict when the zone has
+// changed since that serial.
 type Zone struct {
 	Name     string   `json:"name"`
 	TTL      int      `json:"ttl"`
@@ -25,14 +25,14 @@ type Zone struct {
 	Serial   uint64   `json:"serial"`
 	Count    int      `json:"recordCount"`
 	Failing  int      `json:"failingCount"`
-	Records  []Record `json:"records,omitempty"` // not in a list
+	Records  []Record `json:"records,omitempty"` // omitted from list results
 }
 
 func (z Zone) params() url.Values {
 	return url.Values{"zone": {z.Name}, "serial": {strconv.FormatUint(z.Serial, 10)}}
 }
 
-// Record is a record of a zone.
+// Record is a DNS record in a managed zone.
 type Record struct {
 	ID       string   `json:"id"`
 	Name     string   `json:"name"`
@@ -65,22 +65,22 @@ func (d DNS) Remove(ctx context.Context, z Zone) error {
 	return d.c.write(ctx, http.MethodDelete, dnsPath+"/zone", z.params())
 }
 
-// Export returns a zone file.
+// Export returns the named zone in zone file format.
 func (d DNS) Export(ctx context.Context, name string) ([]byte, error) {
 	return d.c.Download(ctx, dnsPath+"/zone/export", url.Values{"zone": {name}})
 }
 
-// ZoneImport is a zone file and what to do with it.
+// ZoneImport holds the content of a zone file and the import options.
 type ZoneImport struct {
 	File    string
-	Replace bool // removes the records that it lacks
+	Replace bool // remove records that are not in the file
 	DryRun  bool
 
-	FileName        string // what messages call the file
-	SkipUnsupported bool   // leaves out the records that a zone cannot have
+	FileName        string // file name to use in messages
+	SkipUnsupported bool   // skip unsupported records
 }
 
-// ZoneChanges counts the records of an import.
+// ZoneChanges counts the records of an import by outcome.
 type ZoneChanges struct {
 	Added     int `json:"added"`
 	Changed   int `json:"changed"`
@@ -88,25 +88,25 @@ type ZoneChanges struct {
 	Unchanged int `json:"unchanged"`
 }
 
-// ZoneReport says what an import has done, or would do.
+// ZoneReport is the result of an import or of its dry run.
 type ZoneReport struct {
 	ZoneChanges
 
-	Created  bool     `json:"created,omitempty"`  // there was no such zone
-	Near     string   `json:"near,omitempty"`     // of a created zone: another one that may have been meant
-	Skipped  []string `json:"skipped,omitempty"`  // each with its line and cause
-	Warnings []string `json:"warnings,omitempty"` // about records that are taken, and may not do what they did
-	Before   []string `json:"before,omitempty"`   // of a dry run: the records that would go or change
-	After    []string `json:"after,omitempty"`    // and those that would come, or what they would change to
+	Created  bool     `json:"created,omitempty"`  // the zone did not exist
+	Near     string   `json:"near,omitempty"`     // if Created, a similar zone that may have been meant
+	Skipped  []string `json:"skipped,omitempty"`  // skipped records, with line and reason
+	Warnings []string `json:"warnings,omitempty"` // imported records that may behave differently
+	Before   []string `json:"before,omitempty"`   // dry run: records to be removed or changed
+	After    []string `json:"after,omitempty"`    // dry run: added records and new values
 }
 
-// Import is ImportFile for those who need only the counts.
+// Import is like ImportFile but returns only the counts.
 func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (ZoneChanges, error) {
 	r, err := d.ImportFile(ctx, z, in)
 	return r.ZoneChanges, err
 }
 
-// ImportFile stores all records of a zone file, or none. It creates the zone if there is none.
+// ImportFile imports a zone file atomically, creating the zone if necessary.
 func (d DNS) ImportFile(ctx context.Context, z Zone, in ZoneImport) (ZoneReport, error) {
 	params := z.params()
 	params.Set("replace", strconv.FormatBool(in.Replace))
@@ -116,7 +116,7 @@ func (d DNS) ImportFile(ctx context.Context, z Zone, in ZoneImport) (ZoneReport,
 	return upload[ZoneReport](ctx, d.c, request{path: dnsPath + "/zone/import", params: params}, []byte(in.File))
 }
 
-// PutRecord changes some fields of a record, or adds one if id is "".
+// PutRecord updates the given fields of a record, or adds a record if id is empty.
 func (d DNS) PutRecord(ctx context.Context, z Zone, id string, fields map[string]string) error {
 	params, method := z.params(), http.MethodPost
 	for name, v := range fields {

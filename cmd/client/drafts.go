@@ -11,31 +11,32 @@ import (
 
 const (
 	draftPath    = "/v3/admin/cs/draft"
-	proposeParam = "propose" // marks a request for propose; it is not sent
+	proposeParam = "propose" // marks a request for submitChangeRequest; not sent
 )
 
-// Draft is a change of configs that waits, or has waited, for a review.
+// Draft is a change request: config changes that are awaiting approval or have been closed.
 type Draft struct {
 	ID        string        `json:"draftId"`
 	Namespace string        `json:"namespaceId"`
 	State     string        `json:"state"`
 	Author    string        `json:"author"`
 	Note      string        `json:"note"`
-	Created   int64         `json:"created"` // unix ms
+	Created   int64         `json:"created"` // Unix milliseconds
 	Reviewer  string        `json:"reviewer,omitempty"`
 	Comment   string        `json:"comment,omitempty"`
 	Problem   string        `json:"problem,omitempty"`
-	Configs   []DraftChange `json:"configs"`           // only their names
-	Changes   []DraftChange `json:"changes,omitempty"` // from Get, as Stale
-	Also      []string      `json:"also,omitempty"`    // what it changes besides configs
+	Configs   []DraftChange `json:"configs"`           // names only, without content
+	Changes   []DraftChange `json:"changes,omitempty"` // set only by Get, like Stale
+	Also      []string      `json:"also,omitempty"`    // changes other than to configs
 	Stale     []string      `json:"stale,omitempty"`
-	Gray      []string      `json:"gray,omitempty"` // running gray releases of its configs, which it does not name
+	Gray      []string      `json:"gray,omitempty"` // active rollouts of its configs that it does not include
 
 	Preview     json.RawMessage `json:"preview,omitempty"` // what approval would do; from Get, on Pharos 0.4.0 or later
 	CanResubmit bool            `json:"canResubmit,omitempty"`
 }
 
-// DraftChange replaces a config or a gray copy. A zero version is its absence.
+// DraftChange is a change to one config or canary version. A zero Before or After means that it
+// does not exist on that side.
 type DraftChange struct {
 	Group         string       `json:"groupName"`
 	DataID        string       `json:"dataId"`
@@ -45,16 +46,17 @@ type DraftChange struct {
 	SecretsDiffer bool         `json:"secretsDiffer,omitempty"`
 }
 
-// DraftVersion is one side of a change.
+// DraftVersion is the state of a config before or after a change.
 type DraftVersion struct {
 	Content    string            `json:"content"`
 	Attributes map[string]string `json:"attributes"`
 }
 
-// DraftedError is the outcome of a write with Consent.Draft: it is submitted, and not made.
+// DraftedError is returned by a write with [Consent.Draft]. The write was submitted as a change
+// request and has not been applied.
 type DraftedError struct{ Draft Draft }
 
-// Error names the draft.
+// Error returns a message with the change request ID.
 func (e *DraftedError) Error() string {
 	return "change request " + e.Draft.ID + " is waiting for approval"
 }
@@ -69,30 +71,30 @@ func propose(ctx context.Context, c *Client, r request) error {
 	return &DraftedError{d}
 }
 
-// ReviewPolicy makes the configs of a namespace change only through approved drafts.
+// ReviewPolicy requires approval for config changes in a namespace.
 type ReviewPolicy struct {
 	Namespace string   `json:"namespaceId"`
 	Approvers []string `json:"approvers,omitempty"`
 	Exempt    []string `json:"exempt,omitempty"`
 }
 
-// Drafts has the calls on drafts.
+// Drafts provides the change request calls.
 type Drafts struct{ c *Client }
 
-// Drafts returns the calls on drafts.
+// Drafts returns the change request API.
 func (c *Client) Drafts() Drafts { return Drafts{c} }
 
-// List returns the drafts of a namespace, the newest first.
+// List returns a namespace's change requests, newest first.
 func (d Drafts) List(ctx context.Context, namespace string, closedToo bool) ([]Draft, error) {
 	return all[Draft](ctx, d.c, draftPath+"/list", url.Values{"namespaceId": {namespace}, "closed": {strconv.FormatBool(closedToo)}})
 }
 
-// Get returns a draft with its changes.
+// Get returns a change request with its changes.
 func (d Drafts) Get(ctx context.Context, id string) (Draft, error) {
 	return Do[Draft](ctx, d.c, http.MethodGet, draftPath, url.Values{"draftId": {id}})
 }
 
-// Decide closes a draft. verb is approve, reject or withdraw.
+// Decide closes a change request. verb is "approve", "reject" or "withdraw".
 func (d Drafts) Decide(ctx context.Context, id, verb, comment string) (Draft, error) {
 	return Do[Draft](ctx, d.c, http.MethodPost, draftPath+"/"+verb, url.Values{"draftId": {id}, "note": {comment}})
 }
@@ -113,19 +115,19 @@ func (d Drafts) Resubmit(ctx context.Context, id string, contents map[string]str
 	return Do[Draft](ctx, d.c, http.MethodPost, draftPath+"/resubmit", params)
 }
 
-// Policies lists the namespaces that need reviews.
+// Policies lists the approval policies of all namespaces that have one.
 func (d Drafts) Policies(ctx context.Context) ([]ReviewPolicy, error) {
 	return Do[[]ReviewPolicy](ctx, d.c, http.MethodGet, draftPath+"/policy/list", nil)
 }
 
-// Require sets a policy.
+// Require sets a namespace's approval policy.
 func (d Drafts) Require(ctx context.Context, p ReviewPolicy) error {
 	return d.c.write(ctx, http.MethodPut, draftPath+"/policy", url.Values{
 		"namespaceId": {p.Namespace}, "approvers": {strings.Join(p.Approvers, ",")}, "exempt": {strings.Join(p.Exempt, ",")},
 	})
 }
 
-// Lift removes a policy.
+// Lift removes a namespace's approval policy.
 func (d Drafts) Lift(ctx context.Context, namespace string) error {
 	return d.c.write(ctx, http.MethodDelete, draftPath+"/policy", url.Values{"namespaceId": {namespace}})
 }

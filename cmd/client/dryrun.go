@@ -13,7 +13,7 @@ type DryRunError struct {
 	Preview json.RawMessage // the server's description of what the write would do
 }
 
-// Error says that nothing was written.
+// Error returns a message stating that nothing was written.
 func (*DryRunError) Error() string { return "dry run: nothing was written" }
 
 // dryRun sends a write to its dry-run endpoint. That endpoint has its own path, so a server

@@ -19,7 +19,7 @@ const (
 	probeTimeout = 2 * time.Second
 )
 
-// cluster has the nodes that a client can use.
+// cluster holds the node URLs and tracks which node is in use.
 type cluster struct {
 	nodes    []string     // Options.Server and Options.Fallbacks
 	current  atomic.Int64 // index of the node in use

@@ -11,33 +11,34 @@ import (
 	"time"
 )
 
-// Version is what an entry of the history has made of its config.
+// Version is the state of a config after a history entry.
 type Version struct {
 	TimelineEntry
 
 	Name    string `json:"version"`  // such as h12, as the console shows it
-	Gray    string `json:"grayName"` // "" unless it is one of a gray copy
+	Gray    string `json:"grayName"` // rollout name; empty for the main version
 	MD5     string `json:"md5"`      // "" for a removal
 	Current bool   `json:"current"`
 
-	Content     string `json:"content,omitempty"`  // not in a list
-	Previous    string `json:"previous,omitempty"` // the content that it replaced; not in a list
+	Content     string `json:"content,omitempty"`  // omitted from list results
+	Previous    string `json:"previous,omitempty"` // the replaced content; omitted from list results
 	PreviousMD5 string `json:"previousMd5"`
 }
 
-// Versions lists the versions of a config, the newest first.
+// Versions lists a config's versions, newest first.
 func (t Timeline) Versions(ctx context.Context, group, dataID string) ([]Version, error) {
 	return all[Version](ctx, t.Client, extPath+"/config/versions", t.params(group, dataID))
 }
 
-// Version reads the version of an entry, with its contents.
+// Version returns the version created by a history entry, including its content.
 func (t Timeline) Version(ctx context.Context, e TimelineEntry) (Version, error) {
 	params := t.params(e.Group, e.DataID)
 	params.Set("nid", e.NID)
 	return Do[Version](ctx, t.Client, http.MethodGet, extPath+"/config/version", params)
 }
 
-// Restore publishes again what an entry has published or removed, if the config has the digest expect.
+// Restore republishes the content that a history entry published or removed, if the config's
+// current MD5 is expect.
 func (t Timeline) Restore(ctx context.Context, e TimelineEntry, expect string, consent Consent) error {
 	params := consent.with(ConfigKey{t.Namespace, e.Group, e.DataID}.params())
 	params.Set("nid", e.NID)
@@ -45,16 +46,16 @@ func (t Timeline) Restore(ctx context.Context, e TimelineEntry, expect string, c
 	return t.Client.write(ctx, http.MethodPost, extPath+"/config/restore", params)
 }
 
-// Event is a change that a person or a job has made.
+// Event is a change history entry: a change made by a user or a job.
 type Event struct {
 	ID      string `json:"id"`
-	At      int64  `json:"at"` // unix ms
+	At      int64  `json:"at"` // Unix milliseconds
 	Subject struct {
 		Kind      string `json:"kind"`
 		Namespace string `json:"namespaceId,omitempty"`
 		Group     string `json:"groupName,omitempty"`
 		Name      string `json:"name"`
-		Part      string `json:"part,omitempty"` // such as a gray copy, or an instance as cluster/ip:port
+		Part      string `json:"part,omitempty"` // such as a rollout name or cluster/ip:port
 	} `json:"subject"`
 	Action string `json:"action"` // create, update, delete or call
 
@@ -67,30 +68,30 @@ type Event struct {
 
 	Before   json.RawMessage `json:"before,omitempty"`
 	After    json.RawMessage `json:"after,omitempty"`
-	Count    int             `json:"count,omitempty"` // of the configs of a change set
+	Count    int             `json:"count,omitempty"` // number of configs in a change set
 	Undoable bool            `json:"undoable"`
 }
 
-// EventQuery chooses events. A zero field chooses all.
+// EventQuery filters events. A zero field matches all events.
 type EventQuery struct {
 	Since          time.Time
-	Kinds, Without []string // of subjects
+	Kinds, Without []string // subject kinds to include and exclude
 	Group, Name    string
 	User           string
 }
 
-// EventPage is a part of the events.
+// EventPage is one page of events.
 type EventPage struct {
 	Items   []Event
-	Lacking string // why the changes of configs are missing
+	Lacking string // if set, the reason that config changes are missing
 	Nodes   []struct {
 		Address string
-		OK      bool // if not, its events may be missing
+		OK      bool // if false, this node's events may be missing
 	}
 }
 
-// Events yields the events that the user may see, the newest first. Without a Namespace they are
-// those of all namespaces and of the server. An error is the last thing that it yields.
+// Events yields the pages of events visible to the user, newest first. If t.Namespace is empty, it
+// includes all namespaces and server-wide events. Iteration stops after an error.
 func (t Timeline) Events(ctx context.Context, q *EventQuery) iter.Seq2[EventPage, error] {
 	type part struct {
 		EventPage
@@ -115,7 +116,8 @@ func (t Timeline) Events(ctx context.Context, q *EventQuery) iter.Seq2[EventPage
 	}
 }
 
-// Undo takes events back, of any namespace. It describes what was refused after the check.
+// Undo reverts the events with the given IDs, in any namespace. It returns descriptions of the
+// changes that were rejected after validation.
 func (t Timeline) Undo(ctx context.Context, ids []string, consent Consent) (skipped []string, _ error) {
 	out, err := Do[struct{ Skipped []string }](ctx, t.Client, http.MethodPost, extPath+"/timeline/undo", consent.with(url.Values{"ids": {strings.Join(ids, ",")}}))
 	return out.Skipped, err

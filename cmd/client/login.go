@@ -10,10 +10,11 @@ import (
 	"time"
 )
 
-// renewBefore is how long before its end a token is replaced.
+// tokenRenewalWindow is how long before its expiry a token is renewed.
 const renewBefore = 30 * time.Second
 
-// Token logs in if it has to, and returns the token for [Options] and when that expires.
+// Token logs in if necessary and returns the access token, usable in [Options], and its expiry
+// time.
 func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
 	token, err := c.login(ctx, false)
 	c.mu.Lock()
@@ -21,7 +22,8 @@ func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
 	return token, c.expires, err
 }
 
-// login returns a valid token, or without a user that of the options.
+// login returns a valid token, or Options.Token if no user is configured. If renew is true, it
+// ignores the cached token unless Options.LoginPause applies.
 func (c *Client) login(ctx context.Context, again bool) (string, error) {
 	if c.o.User == "" {
 		return c.o.Token, nil
@@ -51,11 +53,11 @@ type pendingLogin struct {
 	done      chan struct{} // closed when the other fields are set; nil if they are set already
 	token     string
 	err       error
-	abandoned bool // the context of the call that made the request has ended
+	abandoned bool // the initiating call's context was canceled
 }
 
-// joinLogin returns the last result if it is still valid, and otherwise the login to wait for.
-// If leads is true, the caller must call finishLogin.
+// joinLogin returns the last result if it is still valid, and otherwise the login to wait for. If
+// initiator is true, the caller must call finishLogin.
 func (c *Client) joinLogin(again bool) (p *pendingLogin, leads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

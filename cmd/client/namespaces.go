@@ -8,7 +8,7 @@ import (
 
 const namespacePath = "/v3/console/core/namespace"
 
-// Namespace is a namespace.
+// Namespace describes a namespace. Configs is its config count.
 type Namespace struct {
 	ID      string `json:"namespace"`
 	Name    string `json:"namespaceShowName"`
@@ -16,12 +16,12 @@ type Namespace struct {
 	Configs int64  `json:"configCount"`
 }
 
-// Namespaces lists the namespaces that the user may know of.
+// Namespaces lists the namespaces visible to the user.
 func (c *Client) Namespaces(ctx context.Context) ([]Namespace, error) {
 	return call[[]Namespace](ctx, c, request{method: http.MethodGet, path: namespacePath + "/list"})
 }
 
-// Namespace reads a namespace. It returns ErrNotFound if there is none.
+// Namespace reads a namespace. It returns ErrNotFound if the namespace does not exist.
 func (c *Client) Namespace(ctx context.Context, id string) (Namespace, error) {
 	return call[Namespace](ctx, c, request{method: http.MethodGet, path: namespacePath, params: url.Values{"namespaceId": {id}}})
 }

@@ -9,15 +9,15 @@ import (
 
 type progressKey struct{}
 
-// WithProgress returns a context in which ImportConfigs tells how far the server is.
+// WithProgress returns a context that makes ImportConfigs call report with the server's progress.
 func WithProgress(ctx context.Context, tell func(done, of int)) context.Context {
 	return context.WithValue(ctx, progressKey{}, progressLines(tell))
 }
 
-// progressLines passes on the counts that come before an answer.
+// progressWriter is an io.Writer that parses a response's progress lines and reports their counts.
 type progressLines func(done, of int)
 
-// Write ignores a line that arrives in two parts, as the next one follows soon.
+// Write ignores a line that is split across two writes, because another line follows shortly.
 func (tell progressLines) Write(b []byte) (int, error) {
 	for line := range bytes.Lines(b) {
 		var n struct{ Done, Of int }
@@ -28,7 +28,7 @@ func (tell progressLines) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// watched returns a body that reports its lines of progress while it is read.
+// trackProgress wraps body so that reading it reports progress to the callback in ctx, if any.
 func (r *request) watched(ctx context.Context, body io.Reader) io.Reader {
 	if tell, ok := ctx.Value(progressKey{}).(progressLines); ok && r.progress {
 		return io.TeeReader(body, tell)

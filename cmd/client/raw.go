@@ -7,7 +7,7 @@ import (
 	"net/url"
 )
 
-// Raw calls a route of any version of the API and returns its answer as it is.
+// Raw calls an endpoint of any API version and returns the undecoded response body.
 func Raw(ctx context.Context, c *Client, method, path string, params url.Values, header http.Header) ([]byte, error) {
 	return c.do(ctx, &request{method: method, path: path, params: params, header: header})
 }

@@ -11,10 +11,10 @@ import (
 
 const (
 	splitPath = "/v3/admin/governance/split"
-	beta      = "beta" // the gray release that is a config's rollout
+	beta      = "beta" // Nacos gray name used for a config rollout
 )
 
-// ServiceRollout says who has which share of the calls of a service.
+// ServiceRollout describes how a service's traffic is divided among its instances.
 type ServiceRollout struct {
 	Group    string `json:"groupName"`
 	Service  string `json:"serviceName"`
@@ -28,7 +28,7 @@ type ServiceRollout struct {
 			Target float64 `json:"target"`
 		} `json:"rise,omitzero"`
 		Stopped struct {
-			Reason string `json:"reason,omitempty"` // why the guard has acted
+			Reason string `json:"reason,omitempty"` // why the guard stopped the rollout
 		} `json:"stopped,omitzero"`
 	} `json:"split,omitzero"`
 	Instances []InstanceShare `json:"instances,omitempty"`
@@ -43,7 +43,7 @@ type ServiceRollout struct {
 	Warnings []Warning `json:"warnings,omitempty"`
 }
 
-// InstanceShare is an instance with its percentage of the calls.
+// InstanceShare is an instance with its percentage of the traffic.
 type InstanceShare struct {
 	IP     string  `json:"ip"`
 	Port   int     `json:"port"`
@@ -51,13 +51,14 @@ type InstanceShare struct {
 	Share  float64 `json:"share"`
 }
 
-// SplitChange starts or changes the rollout of a service. A text that is "" stays as it is.
+// SplitChange starts or updates a service rollout. Empty string fields leave the current values
+// unchanged.
 type SplitChange struct {
 	Instances, Guard string
 	Share            float64
-	Seconds          int   // over which the share rises
-	Force            bool  // accepts Instances that match nothing yet
-	Revision         int64 // that the rollout must still have
+	Seconds          int   // ramp-up duration
+	Force            bool  // accept an Instances selector that matches nothing yet
+	Revision         int64 // expected current revision
 }
 
 func (x SplitChange) with(params url.Values) url.Values {
@@ -73,21 +74,22 @@ func (x SplitChange) with(params url.Values) url.Values {
 	return params
 }
 
-// ConfigRollout is new content of a config for some of its listeners.
+// ConfigRollout is a canary release of new config content to some of the config's listeners.
 type ConfigRollout struct {
 	ConfigKey
 
 	Name    string            `json:"name"`      // "" if the config has no rollout
-	To      []string          `json:"addresses"` // addresses and terms
+	To      []string          `json:"addresses"` // client addresses and match terms
 	MD5     string            `json:"md5"`
-	Total   int               `json:"total"` // listeners, of which Chosen are served it and Have hold it
+	Total   int               `json:"total"` // all listeners; Chosen are selected, Have hold the content
 	Chosen  int               `json:"chosen"`
 	Have    int               `json:"have"`
 	Clients []RolloutListener `json:"clients,omitempty"`
-	Partial bool              `json:"partial,omitempty"` // Clients is cut off, or a node has not answered
+	Partial bool              `json:"partial,omitempty"` // Clients is truncated, or a node did not respond
 }
 
-// RolloutListener is a listener with the gray releases that it is served and holds; "" is the main version.
+// RolloutListener is a config listener. Gets names the rollout that it should receive, and Has the
+// rollout that it currently holds. An empty name means the main version.
 type RolloutListener struct {
 	IP   string `json:"ip"`
 	App  string `json:"app"`
@@ -95,7 +97,7 @@ type RolloutListener struct {
 	Has  string `json:"has"`
 }
 
-// gathered is what all nodes say about the listeners of configs.
+// listenerReport is the config listener data collected from all nodes.
 type gathered struct {
 	Rollouts         []ConfigRollout
 	Clients, Matched []RolloutListener
@@ -112,24 +114,24 @@ func (g gathered) betas() []ConfigRollout {
 	return slices.DeleteFunc(g.Rollouts, func(x ConfigRollout) bool { return x.Name != beta })
 }
 
-// Rollouts has the calls on the rollouts of services and configs.
+// Rollouts provides the service and config rollout calls.
 type Rollouts struct{ c *Client }
 
-// Rollouts returns the calls on rollouts.
+// Rollouts returns the rollout API.
 func (c *Client) Rollouts() Rollouts { return Rollouts{c} }
 
-// Services lists the rollouts of the services of a namespace, without instances and callers.
+// Services lists a namespace's service rollouts, omitting instances and callers.
 func (r Rollouts) Services(ctx context.Context, namespace string) ([]ServiceRollout, error) {
 	list, err := all[ServiceRollout](ctx, r.c, splitPath+"/list", url.Values{"namespaceId": {namespace}})
 	return slices.DeleteFunc(list, func(x ServiceRollout) bool { return x.Split.Instances == "" }), err
 }
 
-// Service returns the shares of a service, also without a rollout.
+// Service returns a service's traffic distribution, even if it has no rollout.
 func (r Rollouts) Service(ctx context.Context, k ServiceKey) (ServiceRollout, error) {
 	return Do[ServiceRollout](ctx, r.c, http.MethodGet, splitPath, k.params())
 }
 
-// PreviewService returns the shares that a change leads to.
+// PreviewService returns the traffic distribution that a change would produce.
 func (r Rollouts) PreviewService(ctx context.Context, k ServiceKey, x SplitChange) (ServiceRollout, error) {
 	return Do[ServiceRollout](ctx, r.c, http.MethodGet, splitPath+"/preview", x.with(k.params()))
 }
@@ -139,7 +141,8 @@ func (r Rollouts) SetService(ctx context.Context, k ServiceKey, x SplitChange, c
 	return r.c.write(ctx, http.MethodPut, splitPath, consent.with(x.with(k.params())))
 }
 
-// StopService stops the rollout of a service. verb is hold, back or end; only end needs force.
+// StopService stops a service rollout. verb is "hold" (pause), "back" (roll back) or "end". force
+// applies only to "end".
 func (r Rollouts) StopService(ctx context.Context, k ServiceKey, verb string, force bool, consent Consent) error {
 	params := consent.with(k.params())
 	if verb != "end" {
@@ -157,17 +160,18 @@ func (r Rollouts) EndServiceSafely(ctx context.Context, k ServiceKey, consent Co
 	return r.c.write(ctx, http.MethodDelete, splitPath, params)
 }
 
-// Configs lists the rollouts of the configs of a namespace, without their clients. partial is
-// set if the list is cut off, or a node has not answered.
+// Configs lists a namespace's config rollouts, omitting their clients. partial is true if the list
+// is truncated or a node did not respond.
 func (r Rollouts) Configs(ctx context.Context, namespace string) (list []ConfigRollout, partial bool, err error) {
-	if namespace == "" { // which here would be all
+	if namespace == "" { // this endpoint treats "" as all namespaces
 		namespace = "public"
 	}
 	g, err := Do[gathered](ctx, r.c, http.MethodGet, extPath+"/config/rollouts", url.Values{"namespaceId": {namespace}})
 	return g.betas(), g.partial(), err
 }
 
-// Config returns the listeners of a config, also without a rollout.
+// Config returns a config's rollout and listeners. The listeners are returned even if there is no
+// rollout.
 func (r Rollouts) Config(ctx context.Context, k ConfigKey) (ConfigRollout, error) {
 	g, err := Do[gathered](ctx, r.c, http.MethodGet, extPath+"/config/rollout", k.params())
 	x := append(g.betas(), ConfigRollout{ConfigKey: k, To: []string{}, Total: len(g.Clients)})[0]
@@ -175,7 +179,8 @@ func (r Rollouts) Config(ctx context.Context, k ConfigKey) (ConfigRollout, error
 	return x, err
 }
 
-// PreviewConfig returns a rollout to a list, with just the clients that it would choose.
+// PreviewConfig previews a rollout to the given targets. The result lists only the matching
+// clients.
 func (r Rollouts) PreviewConfig(ctx context.Context, k ConfigKey, to []string) (ConfigRollout, error) {
 	params := toParams(k, to)
 	params.Set("kind", "ip")
@@ -189,7 +194,8 @@ func toParams(k ConfigKey, to []string) url.Values {
 	return params
 }
 
-// StartConfig gives content to some clients of a config that is still base and has no rollout.
+// StartConfig starts a rollout of content to the given targets. The config must still equal base
+// and have no rollout.
 func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string, to []string, consent Consent) error {
 	params := consent.with(toParams(base.ConfigKey, to))
 	params.Set("content", content)
@@ -198,7 +204,8 @@ func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string,
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/publish", params)
 }
 
-// WidenConfig replaces the list of a rollout that is still as it was read.
+// WidenConfig replaces a rollout's targets, provided that the rollout has not changed since it was
+// read.
 func (r Rollouts) WidenConfig(ctx context.Context, read ConfigRollout, to []string, consent Consent) error {
 	params := consent.with(toParams(read.ConfigKey, to))
 	params.Set("expectGray", read.MD5)
@@ -206,7 +213,8 @@ func (r Rollouts) WidenConfig(ctx context.Context, read ConfigRollout, to []stri
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/gray/widen", params)
 }
 
-// PromoteConfig makes a rollout the main version, if both are still as they were read.
+// PromoteConfig makes a rollout's content the main version, provided that neither has changed since
+// it was read.
 func (r Rollouts) PromoteConfig(ctx context.Context, base *Config, read ConfigRollout, consent Consent) error {
 	params := consent.with(read.params())
 	params.Set("name", beta)

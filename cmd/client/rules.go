@@ -9,17 +9,17 @@ import (
 
 const rulePath = "/v3/admin/governance/rule"
 
-// Rules makes the calls about traffic rules.
+// Rules provides the traffic rule calls.
 type Rules struct{ c *Client }
 
-// Rules returns the calls about traffic rules.
+// Rules returns the traffic rule API.
 func (c *Client) Rules() Rules { return Rules{c} }
 
-// RuleKey names the config that holds a rule.
+// RuleKey identifies the config that stores a rule.
 type RuleKey struct {
 	ConfigKey
 
-	Kind string // "" if the name tells it
+	Kind string // may be empty if the data ID implies the kind
 }
 
 func (k RuleKey) expecting(md5 string) url.Values {
@@ -29,7 +29,7 @@ func (k RuleKey) expecting(md5 string) url.Values {
 	return params
 }
 
-// ListedRule is a rule in a list.
+// ListedRule is the rule summary returned by [Rules.List].
 type ListedRule struct {
 	DataID   string `json:"dataId"`
 	Group    string `json:"groupName"`
@@ -38,15 +38,15 @@ type ListedRule struct {
 	Problems int    `json:"problems"`
 }
 
-// Rule is a config, read as rules.
+// Rule is a config parsed as a traffic rule.
 type Rule struct {
 	MD5        string // Absent if there is no config
 	Value      json.RawMessage
-	Unreadable string // why there is no Value
+	Unreadable string // why the config could not be parsed into Value
 	Problems   []struct{ Path, Message string }
 }
 
-// List lists the rules of a namespace whose names contain a text.
+// List lists the rules in a namespace whose names contain text.
 func (r Rules) List(ctx context.Context, namespace, text string) ([]ListedRule, error) {
 	return all[ListedRule](ctx, r.c, rulePath+"/list", url.Values{"namespaceId": {namespace}, "q": {text}})
 }
@@ -56,7 +56,8 @@ func (r Rules) Get(ctx context.Context, k RuleKey) (Rule, error) {
 	return Do[Rule](ctx, r.c, http.MethodGet, rulePath, k.expecting(""))
 }
 
-// Preview checks a value, or the inputs of a preset, and returns the rule that would result.
+// Preview validates a rule value, or the inputs of a preset, and returns the resulting rule without
+// storing it.
 func (r Rules) Preview(ctx context.Context, k RuleKey, value json.RawMessage, preset string) (Rule, error) {
 	params := k.expecting("")
 	params.Set("content", string(value))
@@ -64,14 +65,14 @@ func (r Rules) Preview(ctx context.Context, k RuleKey, value json.RawMessage, pr
 	return Do[Rule](ctx, r.c, http.MethodPost, rulePath+"/preview", params)
 }
 
-// Publish replaces a rule that has the digest expect.
+// Publish replaces a rule if its current MD5 is expect.
 func (r Rules) Publish(ctx context.Context, k RuleKey, value json.RawMessage, expect string, consent Consent) error {
 	params := consent.with(k.expecting(expect))
 	params.Set("content", string(value))
 	return r.c.write(ctx, http.MethodPost, rulePath, params)
 }
 
-// Remove removes a rule that has the digest expect.
+// Remove removes a rule if its current MD5 is expect.
 func (r Rules) Remove(ctx context.Context, k RuleKey, expect string, consent Consent) error {
 	return r.c.write(ctx, http.MethodDelete, rulePath, consent.with(k.expecting(expect)))
 }

@@ -12,25 +12,28 @@ import (
 	"time"
 )
 
-// SDK makes the calls that an application makes. They are those of the v1 API, which Nacos has
-// up to 3.1, and need the permissions of an SDK.
+// SDK provides the calls that applications make. They use the v1 API, which Nacos supports up to
+// 3.1, and require the same permissions as a Nacos SDK.
 type SDK struct{ c *Client }
 
-// SDK returns the calls of an application.
+// SDK returns the application API.
 func (c *Client) SDK() SDK { return SDK{c} }
 
-// errForeign is what something else has answered in the place of a server.
+// errUnexpectedResponse reports a response from something other than Pharos or Nacos, such as a
+// proxy.
 var errForeign = errors.New("the response is not from a Pharos or Nacos server; check the address, its context path (/nacos) and any proxy")
 
-// foreign returns errForeign for a request.
+// unexpectedResponse wraps errUnexpectedResponse with the request and a description of the
+// response.
 func foreign(r *request, got string) error {
 	return fmt.Errorf("%s %s returned %s: %w", r.method, r.path, got, errForeign)
 }
 
-// call makes a request, and decodes its answer into out unless that is nil.
+// call sends a request and, unless out is nil, decodes the JSON response into out.
 func (s SDK) call(ctx context.Context, r request, out any) ([]byte, error) {
 	b, err := s.c.do(ctx, &r)
-	// On these routes a server has the status 404 only for a missing config, and then says so.
+	// On these endpoints, a real server returns 404 only for a missing config, with a recognizable
+	// code or message.
 	const noResource = 20004
 	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
 		if r.path != contentPath || e.Code != noResource && !strings.Contains(e.Msg, "config data not exist") {
@@ -46,10 +49,10 @@ func (s SDK) call(ctx context.Context, r request, out any) ([]byte, error) {
 	return b, nil
 }
 
-// contentPath is where a config is read.
+// contentPath is the v1 endpoint for reading a config.
 const contentPath = "/v1/cs/configs"
 
-// confirm makes a request that a server answers with "ok".
+// callExpectingOK sends a request whose response body must be "ok".
 func (s SDK) confirm(ctx context.Context, r request) error {
 	b, err := s.call(ctx, r, nil)
 	if err == nil && strings.TrimSpace(string(b)) != "ok" {
@@ -66,7 +69,8 @@ func instanceParams(k ServiceKey, in Instance) url.Values {
 	return p
 }
 
-// Register registers a healthy, enabled and ephemeral instance, which lives on its beats.
+// Register registers a healthy, enabled, ephemeral instance. Call Beat periodically to keep it
+// registered.
 func (s SDK) Register(ctx context.Context, k ServiceKey, in Instance) error {
 	p := instanceParams(k, in)
 	p.Set("weight", strconv.FormatFloat(in.Weight, 'f', -1, 64))
@@ -80,18 +84,18 @@ func (s SDK) Register(ctx context.Context, k ServiceKey, in Instance) error {
 	return s.confirm(ctx, request{method: http.MethodPost, path: "/v1/ns/instance", params: p})
 }
 
-// Deregister removes an ephemeral instance. It is no error if there is none.
+// Deregister removes an ephemeral instance. Removing a missing instance is not an error.
 func (s SDK) Deregister(ctx context.Context, k ServiceKey, in Instance) error {
 	return s.confirm(ctx, request{method: http.MethodDelete, path: "/v1/ns/instance", params: instanceParams(k, in)})
 }
 
-// Beat renews an instance and returns when the server expects the next beat. It returns
-// ErrNotFound if the instance has to be registered again.
+// Beat sends a heartbeat for an instance and returns the server's heartbeat interval. It returns
+// ErrNotFound if the instance must be registered again.
 func (s SDK) Beat(ctx context.Context, k ServiceKey, in Instance) (time.Duration, error) {
 	const renewed, unknownInstance = 10200, 20404
 	var a struct {
 		Code     int   `json:"code"`
-		Interval int64 `json:"clientBeatInterval"` // ms
+		Interval int64 `json:"clientBeatInterval"` // milliseconds
 	}
 	r := request{method: http.MethodPut, path: "/v1/ns/instance/beat", params: instanceParams(k, in)}
 	_, err := s.call(ctx, r, &a)
@@ -103,8 +107,8 @@ func (s SDK) Beat(ctx context.Context, k ServiceKey, in Instance) (time.Duration
 	return time.Duration(a.Interval) * time.Millisecond, err
 }
 
-// Instances lists the enabled instances that a consumer at an address gets. All are healthy once
-// the protection threshold is reached.
+// Instances lists the enabled instances that a caller with the IP address consumer receives. Once
+// the protection threshold is reached, all instances are reported as healthy.
 func (s SDK) Instances(ctx context.Context, k ServiceKey, consumer string) ([]Instance, error) {
 	p := k.params()
 	p.Set("clientIP", consumer)
@@ -132,7 +136,7 @@ func (s SDK) ServiceNames(ctx context.Context, namespace, group string) ([]strin
 	return a.Names, err
 }
 
-// tenant returns the namespace as v1 has it: Nacos 2 takes "public" for another one.
+// tenant returns the v1 tenant parameter. Nacos 2 treats "public" as a namespace distinct from "".
 func (k ConfigKey) tenant() string {
 	if k.Namespace == "public" {
 		return ""
@@ -140,14 +144,15 @@ func (k ConfigKey) tenant() string {
 	return k.Namespace
 }
 
-// Content reads a config, its gray release if that is for this client. It returns ErrNotFound if
-// there is none.
+// Content returns a config's content, or its canary content if a rollout selects this client. It
+// returns ErrNotFound if the config does not exist.
 func (s SDK) Content(ctx context.Context, k ConfigKey) ([]byte, error) {
 	p := url.Values{"dataId": {k.DataID}, "group": {k.Group}, "tenant": {k.tenant()}}
 	var header http.Header
 	r := request{method: http.MethodGet, path: contentPath, params: p, answered: &header}
 	b, err := s.call(ctx, r, nil)
-	// A config may be any text but an empty one, so only the header tells it from a proxy's page.
+	// Any non-empty body is a valid config, so only the headers distinguish a config from a proxy's
+	// page.
 	if err == nil && (len(b) == 0 || header.Get("Content-MD5") == "" && header.Get("Config-Type") == "") {
 		return nil, foreign(&r, "an empty body or no Content-MD5 or Config-Type header")
 	}
@@ -157,8 +162,9 @@ func (s SDK) Content(ctx context.Context, k ConfigKey) ([]byte, error) {
 // LongPoll is how long Listen waits for a change.
 const LongPoll = 25 * time.Second
 
-// Listen returns as soon as some configs of one namespace have another MD5 than known, "" for a
-// missing one, or with none after LongPoll.
+// Listen long-polls for config changes. known maps configs in one namespace to their last seen MD5,
+// or to "" if they are missing. Listen returns the configs whose MD5 differs, or an empty list
+// after LongPoll.
 func (s SDK) Listen(ctx context.Context, known map[ConfigKey]string) (changed []ConfigKey, err error) {
 	const field, line = "\x02", "\x01"
 	var list strings.Builder
@@ -167,7 +173,7 @@ func (s SDK) Listen(ctx context.Context, known map[ConfigKey]string) (changed []
 		list.WriteString(k.DataID + field + k.Group + field + md5)
 		if k.tenant() != "" {
 			list.WriteString(field + k.tenant())
-			p.Set("tenant", k.tenant()) // Nacos authorizes by it
+			p.Set("tenant", k.tenant()) // Nacos authorizes the request by this parameter
 		}
 		list.WriteString(line)
 	}

@@ -18,10 +18,10 @@ const (
 	instancePath = "/v3/console/ns/instance"
 )
 
-// ServiceKey names a service.
+// ServiceKey identifies a service.
 type ServiceKey struct {
-	Namespace string // "" is the public one
-	Group     string // "" is DEFAULT_GROUP
+	Namespace string // empty means the public namespace
+	Group     string // empty means DEFAULT_GROUP
 	Name      string
 }
 
@@ -29,7 +29,7 @@ func (k ServiceKey) params() url.Values {
 	return url.Values{"namespaceId": {k.Namespace}, "groupName": {k.Group}, "serviceName": {k.Name}}
 }
 
-// Service is a service in a list.
+// Service is the service summary returned by [Client.Services].
 type Service struct {
 	Name      string `json:"name"`
 	Group     string `json:"groupName"`
@@ -38,7 +38,8 @@ type Service struct {
 	Healthy   int    `json:"healthyInstanceCount"`
 }
 
-// Services lists the services of a namespace whose names contain those of like.
+// Services lists the services in like.Namespace whose group and name contain like.Group and
+// like.Name.
 func (c *Client) Services(ctx context.Context, like ServiceKey) ([]Service, error) {
 	return all[Service](ctx, c, servicePath+"/list", url.Values{
 		"namespaceId": {like.Namespace}, "groupNameParam": {regexp.QuoteMeta(like.Group)}, "serviceNameParam": {regexp.QuoteMeta(like.Name)},
@@ -57,8 +58,8 @@ type Instance struct {
 	Metadata  map[string]string `json:"metadata"`
 }
 
-// Instances lists the instances of a service in a cluster, "" is all clusters. It returns
-// ErrNotFound if there is no such service, or the named cluster has no instances.
+// Instances lists a service's instances in a cluster, or in all clusters if cluster is empty. It
+// returns ErrNotFound if the service does not exist or the named cluster has no instances.
 func (c *Client) Instances(ctx context.Context, k ServiceKey, cluster string) ([]Instance, error) {
 	if cluster != "" {
 		return c.instancesIn(ctx, k, cluster)
@@ -73,7 +74,7 @@ func (c *Client) Instances(ctx context.Context, k ServiceKey, cluster string) ([
 	out := []Instance{}
 	for _, name := range slices.Sorted(maps.Keys(d.Clusters)) {
 		rows, err := c.instancesIn(ctx, k, name)
-		if err != nil && !errors.Is(err, ErrNotFound) { // it may be empty by now
+		if err != nil && !errors.Is(err, ErrNotFound) { // the cluster may have become empty
 			return nil, err
 		}
 		out = append(out, rows...)
@@ -87,15 +88,15 @@ func (c *Client) instancesIn(ctx context.Context, k ServiceKey, cluster string) 
 	return all[Instance](ctx, c, instancePath+"/list", params)
 }
 
-// InstanceChange is what is set for an instance. What is nil stays as it is.
+// InstanceChange is a partial update of an instance. Nil fields are left unchanged.
 type InstanceChange struct {
 	Enabled  *bool
 	Weight   *float64
 	Metadata *map[string]string
 }
 
-// SetInstance changes an instance, as Instances has returned it. It sends only what changes,
-// so that it does not undo a concurrent change; that needs a Pharos server, which keeps the rest.
+// SetInstance updates an instance returned by Instances. It sends only the changed fields, to avoid
+// undoing a concurrent update. This requires a Pharos server, which preserves the other fields.
 func (c *Client) SetInstance(ctx context.Context, k ServiceKey, in Instance, change InstanceChange) error {
 	if change == (InstanceChange{}) {
 		return nil // an update without values would reset all of them
@@ -128,22 +129,22 @@ func (c *Client) AddInstance(ctx context.Context, k ServiceKey, in Instance) err
 	return c.write(ctx, http.MethodPost, "/v3/admin/ns/instance", params)
 }
 
-// RemoveInstance removes an instance, as Instances has returned it.
+// RemoveInstance removes an instance returned by Instances.
 func (c *Client) RemoveInstance(ctx context.Context, k ServiceKey, in Instance) error {
 	params := instanceParams(k, in)
 	params.Set("ephemeral", strconv.FormatBool(in.Ephemeral))
 	return c.write(ctx, http.MethodDelete, instancePath, params)
 }
 
-// ServiceSpec has the settings of a service.
+// ServiceSpec holds a service's settings.
 type ServiceSpec struct {
-	Ephemeral bool              `json:"ephemeral" yaml:"ephemeral"` // fixed when it is created
+	Ephemeral bool              `json:"ephemeral" yaml:"ephemeral"` // cannot change after creation
 	Threshold float64           `json:"protectThreshold" yaml:"protectThreshold"`
 	Metadata  map[string]string `json:"metadata" yaml:"metadata"`
 	Selector  Selector          `json:"selector" yaml:"selector"`
 }
 
-// Selector chooses the instances that a consumer gets.
+// Selector filters the instances that a caller receives.
 type Selector struct {
 	Type       string `json:"type"` // none or label
 	Expression string `json:"expression,omitempty"`
@@ -176,6 +177,6 @@ func jsonOf(m map[string]string) string {
 	if m == nil {
 		return "{}"
 	}
-	b, _ := json.Marshal(m) // texts cannot fail
+	b, _ := json.Marshal(m) // marshaling strings cannot fail
 	return string(b)
 }

@@ -7,18 +7,19 @@ import (
 	"net/url"
 )
 
-// Setup says whether a server waits for its first administrator.
+// Setup reports whether a server still needs its first administrator.
 type Setup struct {
 	Needed bool `json:"setupNeeded"`
-	Here   bool `json:"setupHere"` // the caller needs no code to create one
+	Here   bool `json:"setupHere"` // this caller needs no setup code
 
-	System string `json:"system"` // who knows users beside the local ones: nacos, ldap or oidc
+	System string `json:"system"` // authentication system: nacos, ldap or oidc
 }
 
-// Provider reports whether the server has an identity provider. It needs no local administrator then.
+// Provider reports whether the server uses an OIDC identity provider, in which case it needs no
+// local administrator.
 func (s Setup) Provider() bool { return s.System == "oidc" }
 
-// Setup asks without a login, as there may be nobody who could log in.
+// Setup returns the server's setup state. It does not log in, because no user may exist yet.
 func (u Users) Setup(ctx context.Context) (Setup, error) {
 	var out struct{ Data struct{ Auth Setup } }
 	b, err := u.c.send(ctx, &request{method: http.MethodGet, path: extPath + "/capabilities"}, "")
@@ -28,9 +29,9 @@ func (u Users) Setup(ctx context.Context) (Setup, error) {
 	return out.Data.Auth, err
 }
 
-// CreateAdmin creates the first administrator, nacos. The password must not be empty. code is the
-// one in the server's log, which a caller on another machine needs. If there is an administrator
-// already, it changes nothing, and the next login tells whether the password is theirs.
+// CreateAdmin creates the first administrator, "nacos". The password must not be empty. Callers on
+// another machine must pass the setup code from the server's log. If an administrator already
+// exists, CreateAdmin changes nothing, does not check the password, and returns false.
 func (u Users) CreateAdmin(ctx context.Context, password, code string) (created bool, _ error) {
 	var out answer
 	b, err := u.c.send(ctx, &request{method: http.MethodPost, path: userPath + "/admin", params: url.Values{"password": {password}, "code": {code}}}, "")

@@ -8,28 +8,28 @@ import (
 	"strconv"
 )
 
-// Timeline reads the history of a namespace.
+// Timeline provides access to a namespace's change history.
 type Timeline struct {
 	Client    *Client
 	Namespace string
-	Masked    bool // also hides the secrets that the user may see, if the server masks any
+	Masked    bool // if the server masks secrets, also mask those the user may see
 }
 
-// TimelineEntry is something that was done to a config.
+// TimelineEntry is one operation in the config history.
 type TimelineEntry struct {
 	ConfigKey
 
 	NID  string `json:"nid"`
 	Kind string `json:"kind"` // create, publish, remove, gray or gray_remove
 	User string `json:"user"`
-	At   int64  `json:"at"` // unix ms
+	At   int64  `json:"at"` // Unix milliseconds
 	Note string `json:"note"`
 
-	Draft    string `json:"draftId,omitempty"`  // if it has passed a review
-	Approver string `json:"approver,omitempty"` // of that draft
+	Draft    string `json:"draftId,omitempty"`  // ID of the approved change request, if any
+	Approver string `json:"approver,omitempty"` // user who approved the change request
 }
 
-// Entries yields the history, the newest first. An error is the last thing that it yields.
+// Entries yields the config history, newest first. Iteration stops after an error.
 func (t Timeline) Entries(ctx context.Context) iter.Seq2[TimelineEntry, error] {
 	type part struct {
 		Items []TimelineEntry
@@ -54,7 +54,8 @@ func (t Timeline) Entries(ctx context.Context) iter.Seq2[TimelineEntry, error] {
 	}
 }
 
-// Store returns the identity of the store that has the history, "" if the server tells none.
+// Store returns the ID of the data store that holds the history, or "" if the server does not
+// report it.
 func (t Timeline) Store(ctx context.Context) (string, error) {
 	params := url.Values{"namespaceId": {t.Namespace}, "limit": {"1"}, "withStore": {"true"}}
 	out, err := Do[struct{ Store string }](ctx, t.Client, http.MethodGet, extPath+"/releases", params)
@@ -67,7 +68,8 @@ func (t Timeline) params(group, dataID string) url.Values {
 	return params
 }
 
-// Content returns what an entry has published, "" for a removal or if that is no longer known.
+// Content returns the content that an entry published. It returns "" for a removal or if the
+// content is no longer available.
 func (t Timeline) Content(ctx context.Context, e TimelineEntry) (string, error) {
 	params := t.params(e.Group, e.DataID)
 	params.Set("nid", e.NID)
@@ -75,7 +77,7 @@ func (t Timeline) Content(ctx context.Context, e TimelineEntry) (string, error) 
 	return out.Content, err
 }
 
-// Current returns a config as it is now, the zero value if there is none.
+// Current returns the current config, or the zero Config if it does not exist.
 func (t Timeline) Current(ctx context.Context, group, dataID string) (Config, error) {
 	return Do[Config](ctx, t.Client, http.MethodGet, configPath, t.params(group, dataID))
 }

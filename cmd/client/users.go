@@ -13,13 +13,13 @@ const (
 	permissionPath = "/v3/auth/permission"
 )
 
-// Users makes the calls about users, roles and permissions.
+// Users provides the user, role and permission calls.
 type Users struct{ c *Client }
 
-// Users returns the calls about users.
+// Users returns the user, role and permission API.
 func (c *Client) Users() Users { return Users{c} }
 
-// User is a user.
+// User is a user account with its roles.
 type User struct {
 	Name  string   `json:"username"`
 	Roles []string `json:"roles"`
@@ -48,7 +48,7 @@ func (u Users) Create(ctx context.Context, name, password string) error {
 	return u.c.write(ctx, http.MethodPost, userPath, url.Values{"username": {name}, "password": {password}})
 }
 
-// SetPassword changes a password, which ends the user's tokens.
+// SetPassword changes a user's password, which revokes the user's tokens.
 func (u Users) SetPassword(ctx context.Context, name, password string) error {
 	return u.c.write(ctx, http.MethodPut, userPath, url.Values{"username": {name}, "newPassword": {password}})
 }
@@ -58,24 +58,24 @@ func (u Users) Remove(ctx context.Context, name string) error {
 	return u.c.write(ctx, http.MethodDelete, userPath, url.Values{"username": {name}})
 }
 
-// Logout ends all tokens of the caller.
+// Logout revokes all of the caller's tokens.
 func (u Users) Logout(ctx context.Context) error {
 	return u.c.write(ctx, http.MethodPost, userPath+"/logout", nil)
 }
 
-// SetRole gives a user a role, or takes it away.
+// SetRole assigns a role to a user if has is true, and removes it otherwise.
 func (u Users) SetRole(ctx context.Context, name, role string, has bool) error {
 	return u.c.write(ctx, addOrRemove(has), rolePath, url.Values{"username": {name}, "role": {role}})
 }
 
-// Permission allows a role an action on a resource.
+// Permission allows a role to perform an action on a resource.
 type Permission struct {
 	Role     string `json:"role"`
 	Resource string `json:"resource"` // such as dev:*:*
 	Action   string `json:"action"`   // r, w or rw
 }
 
-// Permissions lists the permissions of a role, "" is all.
+// Permissions lists a role's permissions, or all permissions if role is empty.
 func (u Users) Permissions(ctx context.Context, role string) ([]Permission, error) {
 	return all[Permission](ctx, u.c, permissionPath+"/list", url.Values{"role": {role}})
 }

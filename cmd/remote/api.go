@@ -15,15 +15,15 @@ import (
 	"github.com/pharos-registry/pharos/service/link"
 )
 
-// api calls a server in its dialect.
+// api sends requests using the API version that the server supports.
 type api struct {
 	c      *client.Client
-	v3     bool // else v1
-	rust   bool // r-nacos, which has a part of v1
+	v3     bool // false means v1
+	rust   bool // r-nacos, which implements a subset of v1
 	pharos bool
 }
 
-// either returns the path or name that the dialect has.
+// byVersion returns v1 or v3, depending on the server's API version.
 func (a *api) either(v1, v3 string) string {
 	if a.v3 {
 		return v3
@@ -36,9 +36,10 @@ func (a *api) call(ctx context.Context, method, path string, p url.Values, h htt
 	return b, classified(err)
 }
 
-// classified marks the errors that concern the whole server.
+// classifyError truncates long messages, and wraps the error with link.ErrDown if the server is
+// unreachable or unavailable.
 func classified(err error) error {
-	const most = 300 // Nacos answers with stack traces
+	const most = 300 // Nacos responses include stack traces
 	e, answered := errors.AsType[*client.Error](err)
 	if answered && len(e.Msg) > most {
 		err = &client.Error{Status: e.Status, Code: e.Code, Msg: strings.ToValidUTF8(e.Msg[:most], "")}
@@ -54,22 +55,22 @@ func noRoute(err error) bool {
 	return ok && (e.Status == http.StatusNotFound || e.Status == http.StatusGone || e.Status == http.StatusNotImplemented)
 }
 
-// missing reports whether the server itself has said that something does not exist; the 404 of
-// a proxy does not count. For services and clusters Nacos has only a text.
+// isNotFound reports whether the server itself, rather than a proxy, reported a missing resource.
+// For services and clusters, Nacos indicates this only in the message.
 func missing(err error) bool {
 	const noResource, noService = 20004, 21008
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && (e.Code == noResource || e.Code == noService || strings.Contains(e.Msg, " is not found!"))
 }
 
-// unwrapped returns the data of an answer that has an envelope, and other answers as they are.
+// unwrapEnvelope returns the data field of an enveloped response, and any other response unchanged.
 func unwrapped(b []byte) ([]byte, error) {
 	var e struct {
 		Code    *int
 		Message string
 		Data    json.RawMessage
 	}
-	if _ = json.Unmarshal(b, &e); e.Code == nil { // lists and plain texts have none
+	if _ = json.Unmarshal(b, &e); e.Code == nil { // arrays and plain text have no envelope
 		return b, nil
 	}
 	if *e.Code != 0 && *e.Code != http.StatusOK {
@@ -94,7 +95,8 @@ func get[T any](ctx context.Context, a *api, path string, p url.Values) (out T, 
 	return out, nil
 }
 
-// write makes a call that the server has to confirm: Nacos refuses some with the status 200.
+// write sends a request and requires "true" or "ok" in the response, because Nacos rejects some
+// writes with status 200.
 func (a *api) write(ctx context.Context, method, path string, p url.Values, h http.Header) error {
 	b, err := a.call(ctx, method, path, p, h)
 	if err == nil {
@@ -111,7 +113,7 @@ type page[T any] struct {
 	PageItems  []T
 }
 
-// pages returns a whole list. It starts again if the list changes between two pages.
+// listAll fetches every page of a list. It starts over if the total count changes between pages.
 func pages[T any](ctx context.Context, a *api, path string, p url.Values) ([]T, error) {
 	const size, attempts = 500, 3
 	var all []T

@@ -17,17 +17,17 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// readCSV reads a file that Derby has exported, with so many columns.
+// readCSV reads a Derby export file that has the given number of columns.
 func readCSV(name string, columns int) ([][]string, error) {
 	if info, err := os.Stat(name); err == nil && info.Size() > maxExport {
 		return nil, errExportSize
 	}
-	b, err := os.ReadFile(name) //nolint:gosec // the user names it
+	b, err := os.ReadFile(name) //nolint:gosec // the user supplies the path
 	if err != nil || !utf8.Valid(b) {
 		return nil, cmp.Or(err, errors.New("file is not valid UTF-8; export it again as UTF-8"))
 	}
-	// The reader drops a CR before an LF, which changes a content: within quotes, hide it
-	// as a byte that UTF-8 never has.
+	// csv.Reader drops a CR before an LF, which would alter config content. Temporarily replace
+	// quoted CRs with 0xff, which never occurs in UTF-8.
 	quoted := false
 	for i, c := range b {
 		if quoted = quoted != (c == '"'); quoted && c == '\r' {
@@ -45,7 +45,7 @@ func readCSV(name string, columns int) ([][]string, error) {
 	return rows, err
 }
 
-// tableRow is a row by the names of its columns.
+// tableRow maps column names to values.
 type tableRow map[string]string
 
 func (r tableRow) key() transfer.Key {

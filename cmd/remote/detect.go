@@ -12,12 +12,13 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// useDatabase ends the limits of an API that its database does not have.
+// useDatabaseHint is the suffix of the API limitations that do not apply when reading from the
+// database.
 const useDatabase = " (use --from-db to include them)"
 
 const undeclared = "services and instances in namespaces that were never created, unless --namespace lists those namespaces"
 
-// detect fills in a side by the routes that its server has.
+// detect identifies the server's product and version by probing its endpoints, and fills in side.
 func detect(ctx context.Context, a *api, side *link.Side) error {
 	type state struct {
 		Version  string
@@ -46,7 +47,7 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 		side.Source, side.Put, side.Product, side.Pharos, a.pharos = p, p.Put, "Pharos", true, true
 		side.Identity = p.identity
 		side.Limits = []string{"DNS zones, policies and other Pharos-only data (use a backup to copy them, or --records for catalog entries, intentions and objectives)"}
-		if _, old := p.listing(ctx, "records", &p.records); !noRoute(old) { // a release that does not list them has none to carry
+		if _, old := p.listing(ctx, "records", &p.records); !noRoute(old) { // older releases have no such records to migrate
 			side.Kinds = append(side.Kinds, transfer.Governing)
 		}
 		return err
@@ -79,7 +80,7 @@ func detectRust(ctx context.Context, a *api, side *link.Side) error {
 		return err
 	}
 	a.rust = true
-	side.Product, side.Beat = "r-nacos", 3*time.Second // it ignores the time-outs of an instance
+	side.Product, side.Beat = "r-nacos", 3*time.Second // r-nacos ignores per-instance timeouts
 	side.Kinds = []transfer.Kind{transfer.Namespace, transfer.Config}
 	side.Lacks = []string{"namespaceDesc", "type", "appName", "desc", "config_tags", "use", "effect", "schema"}
 	side.Limits = []string{"config history, types and descriptions; users; service settings; and persistent instances: the r-nacos API does not fully expose them", undeclared}

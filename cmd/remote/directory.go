@@ -16,12 +16,13 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// maxExport limits a table, or the contents of all archives, in bytes: they are held in memory.
+// maxExportBytes limits the size of one table, or the total uncompressed size of all archives,
+// because they are held in memory.
 const maxExport = 1 << 30
 
 var errExportSize = errors.New("export is larger than 1 GB; migrate it in parts, or migrate from the running server")
 
-// export is the records of a directory.
+// export holds the records read from an export directory.
 type export struct {
 	records map[transfer.Key]transfer.Record
 	history map[transfer.Key][]*transfer.Version // newest first
@@ -60,7 +61,7 @@ func (e *export) readZip(name, namespace string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = z.Close() }() // it was only read
+	defer func() { _ = z.Close() }() // read-only
 	for _, f := range z.File {
 		if e.size += int(min(f.UncompressedSize64, maxExport)); e.size >= maxExport {
 			return errExportSize

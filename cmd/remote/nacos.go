@@ -12,12 +12,12 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// nacos is a server with only the API of Nacos.
+// nacos reads from and writes to a server that has only the Nacos API.
 type nacos struct {
 	*api
 
 	registry *registry
-	since25  bool // a publish can carry a data key, and a tag release is deleted by its name
+	since25  bool // 2.5 or later: publish accepts a data key, and tag releases are deleted by name
 }
 
 type namespaceRow struct {
@@ -25,10 +25,11 @@ type namespaceRow struct {
 	NamespaceDesc                *string
 }
 
-// declared lists the namespaces. A record lacks the description if the list does not show it.
+// listNamespaces returns the created namespaces by ID. A record has no description if the list
+// response omits it.
 func (n *nacos) declared(ctx context.Context) (map[string]transfer.Record, error) {
 	rows, err := get[[]namespaceRow](ctx, n.api, n.either("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
-	if len(rows) == 0 { // the public one is always there
+	if len(rows) == 0 { // the public namespace always exists
 		return nil, cmp.Or(err, errEmpty)
 	}
 	all := map[string]transfer.Record{}
@@ -44,7 +45,8 @@ func (n *nacos) declared(ctx context.Context) (map[string]transfer.Record, error
 	return all, err
 }
 
-// namespace reads one. Up to Nacos 2.1.0 only its own page has the description.
+// namespace reads one namespace. Up to Nacos 2.1.0, only the detail endpoint returns the
+// description.
 func (n *nacos) namespace(ctx context.Context, id string) (transfer.Record, error) {
 	all, err := n.declared(ctx)
 	r := all[id]
@@ -132,7 +134,7 @@ func (n *nacos) Put(ctx context.Context, c transfer.Change) error {
 	return n.write(ctx, method, n.either("/v1/console/namespaces", "/v3/admin/core/namespace"), p, nil)
 }
 
-// account is a row of users, roles or permissions.
+// account is a row of the users, roles or permissions table.
 type account struct{ Username, Password, Role, Resource, Action string }
 
 func (a account) key(kind transfer.Kind) transfer.Key {
@@ -153,7 +155,8 @@ func (a account) record(kind transfer.Kind) transfer.Record {
 	return transfer.Record{}
 }
 
-// accounts lists rows among which is that of a key, or all of its kind if it has no names.
+// accounts returns a set of rows that includes the row for k, or all rows of k.Kind if k has no
+// names.
 func (n *nacos) accounts(ctx context.Context, k transfer.Key) ([]account, error) {
 	p := url.Values{"search": {"accurate"}, "role": {k.Group}}
 	if k.Kind != transfer.Permission {

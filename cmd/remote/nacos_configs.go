@@ -40,7 +40,8 @@ func (n *nacos) search(ctx context.Context, k transfer.Key) ([]configRow, error)
 	return pages[configRow](ctx, n.api, n.either(configsV1, configsV3+"/list"), with(n.params(k), map[string]string{"search": "accurate"}))
 }
 
-// configs lists each config and its possible beta release, of which Nacos has no list.
+// configs lists each config together with a possible beta release, because Nacos cannot list beta
+// releases.
 func (n *nacos) configs(ctx context.Context, namespaces []string) (all []transfer.Entry, _ error) {
 	for _, id := range namespaces {
 		rows, err := n.search(ctx, transfer.Key{Namespace: id})
@@ -66,7 +67,7 @@ func (n *nacos) row(ctx context.Context, k transfer.Key) (r *configRow, err erro
 		r, err = get[*configRow](ctx, n.api, n.either(configsV1, configsV3+"/beta"), with(n.params(k), map[string]string{"beta": "true"}))
 	default:
 		r, err = get[*configRow](ctx, n.api, n.either(configsV1, configsV3), with(n.params(k), map[string]string{"show": "all"}))
-		if !n.v3 && errors.Is(err, errEmpty) { // its way to say that there is none
+		if !n.v3 && errors.Is(err, errEmpty) { // v1 returns an empty body for a missing config
 			err = nil
 		}
 	}
@@ -110,7 +111,7 @@ func (n *nacos) publish(ctx context.Context, c transfer.Change) error {
 	switch rule, _ := persistence.ParseGrayRule(c.Record["rule"]); {
 	case c.Key.Kind == transfer.Config:
 		h.Set("Casmd5", c.Expect)
-	case strings.TrimSpace(rule.Expr) == "": // it would be published to all
+	case strings.TrimSpace(rule.Expr) == "": // Nacos would publish it to all clients
 		return errLabels
 	case rule.Type == "beta":
 		h.Set("Betaips", rule.Expr)
@@ -143,7 +144,7 @@ func (n *nacos) remove(ctx context.Context, k transfer.Key) error {
 	return n.write(ctx, http.MethodDelete, path, p, nil)
 }
 
-// historyRow is a version in any version of the API.
+// historyRow is a config history entry in any API version.
 type historyRow struct {
 	ID                                                      json.Number
 	Content, EncryptedDataKey, AppName, OpType, PublishType string
@@ -174,7 +175,8 @@ func (n *nacos) History(ctx context.Context, k transfer.Key) ([]transfer.Version
 	})
 }
 
-// parseTime reads the times of all versions of Nacos, and of Derby, which are local.
+// parseTime parses the time formats of all Nacos versions and of Derby. Times without a zone are
+// local.
 func parseTime(s string) (t time.Time, err error) {
 	if ms, err := strconv.ParseInt(s, 10, 64); err == nil {
 		return time.UnixMilli(ms), nil

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// keepUnseen puts back the use, effect and schema that the publish p has erased at a Nacos 3. Its
-// API shows them only afterwards, in the history of the version that was replaced.
+// restoreHiddenFields restores the use, effect and schema fields that the publish request p erased
+// on a Nacos 3 server. Its API exposes them only in the history entry of the replaced version.
 func (n *nacos) keepUnseen(ctx context.Context, c transfer.Change, p url.Values) error {
 	was, err := n.replaced(ctx, c)
 	erased := false
@@ -31,7 +31,8 @@ func (n *nacos) keepUnseen(ctx context.Context, c transfer.Change, p url.Values)
 	return nil
 }
 
-// replaced returns the further fields of the version that c has just replaced, nil if the history lacks it.
+// replacedFields returns the extended fields of the version that c just replaced, or nil if the
+// history does not have it.
 func (n *nacos) replaced(ctx context.Context, c transfer.Change) (fields map[string]any, _ error) {
 	const path, recent = "/v3/admin/cs/history", "10"
 	list, err := get[page[historyRow]](ctx, n.api, path+"/list", with(n.params(c.Key), map[string]string{"pageNo": "1", "pageSize": recent}))

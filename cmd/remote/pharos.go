@@ -14,7 +14,7 @@ import (
 
 const transferPath = "/v3/admin/core/transfer/"
 
-// pharos is a server with the routes of controller/migration.
+// pharos reads from and writes to a Pharos server through the endpoints of controller/migration.
 type pharos struct {
 	*api
 
@@ -31,7 +31,7 @@ func (p *pharos) Namespaces(ctx context.Context) ([]string, error) {
 }
 
 func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
-	services, err := p.registry.list(ctx, namespaces, kinds) // first, so that the identity is not older than they are
+	services, err := p.registry.list(ctx, namespaces, kinds) // first, so that the store identity is at least as recent
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,8 @@ func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer
 	return append(services, rest...), err
 }
 
-// listing downloads one only if it has changed since the last time.
+// listing returns the entries at path, downloading them only if they differ from the cached
+// listing.
 func (p *pharos) listing(ctx context.Context, path string, kept *atomic.Pointer[transfer.Listing]) ([]transfer.Entry, error) {
 	last := cmp.Or(kept.Load(), &transfer.Listing{})
 	l, err := get[transfer.Listing](ctx, p.api, transferPath+path, url.Values{"sum": {last.Sum}})

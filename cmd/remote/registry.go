@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// registry reads instances from the catalog, which unlike the lists for consumers is not
-// changed by selectors and protection thresholds.
+// registry reads instances from the catalog endpoints, which, unlike client lookups, are not
+// affected by selectors and protection thresholds.
 type registry struct {
 	*api
 
@@ -74,7 +74,7 @@ func (r *registry) hosts(ctx context.Context, k transfer.Key) (all []host, err e
 	return all, err
 }
 
-// catalog has the services of a namespace with their instances.
+// catalog maps the services of a namespace to their instances.
 type catalog map[transfer.Key][]host
 
 func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, err error) {
@@ -85,7 +85,7 @@ func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, er
 	var rows []row
 	p := url.Values{"namespaceId": {service.NamespaceID(namespace)}, "withInstances": {"true"}}
 	switch {
-	case namespace == service.NamespaceID(""): // only configs can be apart from those of ""
+	case namespace == service.NamespaceID(""): // "public" is distinct from "" only for configs
 	case r.rust:
 		return r.catalogRust(ctx, namespace, p)
 	case r.v3:
@@ -110,8 +110,8 @@ func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, er
 	return all, r.addKinds(ctx, namespace, all)
 }
 
-// addKinds finds out which hosts are ephemeral. v1 says that only cluster by cluster, so it is
-// asked for new hosts alone.
+// resolveEphemeral sets the Ephemeral field of each host. The v1 API reports it only per cluster,
+// so it is queried only for new hosts.
 func (r *registry) addKinds(ctx context.Context, namespace string, all catalog) error {
 	stored, _ := r.kinds.Load(namespace)
 	old, _ := stored.(map[transfer.Key]bool)
@@ -180,7 +180,8 @@ func (r *registry) count(ctx context.Context) (int, error) {
 
 const instanceV1 = "/v1/ns/instance"
 
-// instance writes an instance. The routes for clients keep mirrors out of the audit log.
+// writeInstance writes an instance. Ephemeral instances use the client endpoints, which keeps
+// mirrored instances out of the audit log.
 func (r *registry) instance(ctx context.Context, method string, k transfer.Key, fields transfer.Record) error {
 	path := "/v3/admin/ns/instance"
 	if k.Kind == transfer.Ephemeral {
@@ -193,14 +194,15 @@ func (r *registry) Register(ctx context.Context, in link.Instance) error {
 	return r.instance(ctx, http.MethodPost, in.Key, (&host{Weight: in.Weight, Enabled: true, Metadata: in.Metadata}).record())
 }
 
-// Deregister sends the mark, with which Pharos removes nothing but a mirror.
+// Deregister includes the origin metadata, so that Pharos removes the instance only if it is a
+// mirrored copy.
 func (r *registry) Deregister(ctx context.Context, in link.Instance) error {
 	mark := map[string]string{naming.MetaOrigin: in.Metadata[naming.MetaOrigin]}
 	return r.instance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})
 }
 
 func (r *registry) Renew(ctx context.Context, in link.Instance) error {
-	if r.rust || r.pharos { // a beat would register a lost mirror without its mark; see also naming.MetaOrigin
+	if r.rust || r.pharos { // a heartbeat would recreate a lost instance without naming.MetaOrigin
 		return r.Register(ctx, in)
 	}
 	_, err := r.call(ctx, r.either(http.MethodPut, http.MethodPost), r.either(instanceV1+"/beat", "/v3/client/ns/instance"),

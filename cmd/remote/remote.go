@@ -1,5 +1,5 @@
-// Package remote opens the sides of a link: a running Nacos, r-nacos or Pharos, the database of
-// one, or a directory of exports.
+// Package remote opens the source or target of a migration or replication link: a running Nacos,
+// r-nacos or Pharos server, a server's database, or an export directory.
 package remote
 
 import (
@@ -25,16 +25,16 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// Endpoint says where a side is.
+// Endpoint holds the address and credentials of a link's source or target.
 type Endpoint struct {
-	Name    string `yaml:"name"`   // "" is its host and port
+	Name    string `yaml:"name"`   // defaults to host:port
 	Address string `yaml:"server"` // a URL, a JDBC URL or a directory
 	User    string `yaml:"user"`
 	CA      string `yaml:"ca"`
 
 	Password, Token string        `yaml:"-"`
-	Database        jdbc.Source   `yaml:"-"` // of a server, to read from instead of its API
-	Timeout         time.Duration `yaml:"-"` // until an answer begins
+	Database        jdbc.Source   `yaml:"-"` // if set, read from the server's database instead of its API
+	Timeout         time.Duration `yaml:"-"` // response header timeout
 }
 
 // IsServer reports whether e is a running server.
@@ -44,7 +44,8 @@ func (e Endpoint) IsServer() bool {
 
 const noServices = "services and instances: they can only be read from a running server"
 
-// Open finds out what a side is. It stays open until ctx ends.
+// Open connects to an endpoint and detects its product and capabilities. The side stays open until
+// ctx is canceled.
 func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
 	switch {
 	case strings.HasPrefix(e.Address, "jdbc:"):
@@ -78,21 +79,22 @@ func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
 	if err != nil {
 		return nil, err
 	}
-	context.AfterFunc(ctx, func() { _ = db.Close() }) // it was only read
+	context.AfterFunc(ctx, func() { _ = db.Close() }) // read-only
 	return &link.Side{
 		Source: transfer.Rows{DB: db}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: db.Product(),
 		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: []string{noServices},
 	}, nil
 }
 
-// backed reads from a server's database what that has, and the rest from the server.
+// databaseBackedSource reads services and instances from the server, and everything else from its
+// database.
 type backed struct {
 	link.Source
 
 	server link.Source
 }
 
-// Namespaces does not fail with the database, so that instances are still mirrored; List does.
+// Namespaces ignores database errors so that instances are still mirrored. List reports them.
 func (b backed) Namespaces(ctx context.Context) ([]string, error) {
 	stored, _ := b.Source.Namespaces(ctx)
 	declared, err := b.server.Namespaces(ctx)
@@ -137,7 +139,7 @@ func openServer(ctx context.Context, e Endpoint) (*link.Side, error) {
 	return side, nil
 }
 
-// connect returns a client that logs in as the server expects it.
+// connect returns a client that uses the login endpoint that the server supports.
 func connect(ctx context.Context, e Endpoint) (*client.Client, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.MaxIdleConnsPerHost, t.ResponseHeaderTimeout, t.DialContext = 16, e.Timeout, (&net.Dialer{Timeout: e.Timeout / 2}).DialContext

@@ -22,12 +22,13 @@ func object[T any](m map[string]T) string {
 	return transfer.JSON(m)
 }
 
-// record leaves out the health, which is part of it only where the server does not check it.
+// record omits the health status, which is recorded only for clusters without a health check.
 func (h *host) record() transfer.Record {
 	return transfer.Record{"weight": number(h.Weight), "enabled": strconv.FormatBool(h.Enabled), "metadata": object(h.Metadata)}
 }
 
-// list lists the persistent instances, and the settings that there may be.
+// list returns the persistent instances, and keys for the service and cluster settings that may
+// exist.
 func (r *registry) list(ctx context.Context, namespaces []string, kinds []transfer.Kind) (out []transfer.Entry, _ error) {
 	if !slices.Contains(kinds, transfer.Persistent) {
 		return nil, nil
@@ -53,7 +54,7 @@ type serviceSettings struct {
 	Selector         struct{ Type, Expression string }
 }
 
-// record returns nil for the defaults.
+// record returns nil if all settings have their default values.
 func (s *serviceSettings) record() transfer.Record {
 	r := transfer.Record{"protectThreshold": number(s.ProtectThreshold), "metadata": object(s.Metadata)}
 	if s.Selector.Expression != "" {
@@ -64,7 +65,7 @@ func (s *serviceSettings) record() transfer.Record {
 	return r
 }
 
-// clusterSettings has the names of v1 and of v3.
+// clusterSettings has the field names of both v1 and v3.
 type clusterSettings struct {
 	Name                                     string
 	HealthChecker                            map[string]any
@@ -73,7 +74,7 @@ type clusterSettings struct {
 	UseIPPort4Check, UseInstancePortForCheck bool
 }
 
-// record returns nil for the defaults.
+// record returns nil if all settings have their default values.
 func (c *clusterSettings) record() transfer.Record {
 	if c == nil {
 		return nil
@@ -103,7 +104,7 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 		serviceSettings
 
 		ClusterMap map[string]*clusterSettings
-		Service    serviceSettings // of v1, as the next
+		Service    serviceSettings // v1 only, like Clusters
 		Clusters   []clusterSettings
 	}](ctx, r.api, r.either("/v1/ns/catalog/service", serviceV3), r.params(k))
 	if missing(err) {
@@ -120,15 +121,15 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 	return a.ClusterMap[k.Part].record(), err
 }
 
-// persistent returns the record of an instance. In a cluster without a check its health is what
-// somebody has set.
+// persistentRecord returns the record of a persistent instance. In a cluster without a health
+// check, the health status is set manually, so the record includes it.
 func (r *registry) persistent(ctx context.Context, k transfer.Key, h *host) (transfer.Record, error) {
 	cluster, err := r.get(ctx, k.As(transfer.Cluster, h.ClusterName))
 	if err != nil {
 		return nil, err
 	}
 	var checker struct{ Type string }
-	_ = json.Unmarshal([]byte(cluster["healthChecker"]), &checker) // the default one has no record
+	_ = json.Unmarshal([]byte(cluster["healthChecker"]), &checker) // the default checker has no record
 	out := h.record()
 	if checker.Type == "NONE" {
 		out["healthy"] = strconv.FormatBool(h.Healthy || h.Valid)
@@ -140,7 +141,7 @@ func (r *registry) putPersistent(ctx context.Context, c transfer.Change) error {
 	if err := r.instance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
 		return err
 	}
-	// An operator's values would hide the registered ones.
+	// Also update the instance, because operator overrides would mask the registered values.
 	if err := r.instance(ctx, http.MethodPut, c.Key, c.Record); err != nil || c.Record["healthy"] == "" {
 		return err
 	}
@@ -148,7 +149,7 @@ func (r *registry) putPersistent(ctx context.Context, c transfer.Change) error {
 	return r.write(ctx, http.MethodPut, r.either("/v1/ns/health/instance", "/v3/admin/ns/health/instance"), p, nil)
 }
 
-// put writes a persistent instance, or to a Pharos a setting.
+// put writes a persistent instance or, on Pharos, service or cluster settings.
 func (r *registry) put(ctx context.Context, c transfer.Change) error {
 	switch {
 	case c.Key.Kind.IsSetting():
