@@ -26,18 +26,18 @@ type Options struct {
 }
 
 // retryDelay is the wait after a failed server request.
-const retry = time.Second
+const retryDelay = time.Second
 
 // Run runs the agent until ctx is canceled, then deregisters its instances. It starts even if no
 // server is reachable.
 func Run(ctx context.Context, f *File, o Options) error {
-	servers, err := newServers(ctx, f, o)
+	servers, err := newServerPool(ctx, f, o)
 	if err != nil {
 		return err
 	}
 	defer servers.http.CloseIdleConnections()
-	for _, doubt := range f.doubts {
-		o.Log.Warn("problem in agent configuration file; starting anyway", "fault", doubt.Error())
+	for _, warning := range f.warnings {
+		o.Log.Warn("problem in agent configuration file; starting anyway", "fault", warning.Error())
 	}
 	if f.hasState() {
 		if err := os.MkdirAll(f.StateDir, 0o700); err != nil {
@@ -48,7 +48,7 @@ func Run(ctx context.Context, f *File, o Options) error {
 	defer work.Wait()
 	if f.DNS != nil {
 		names := newCache(f, servers, o.Log)
-		server := dnsServer(f.DNS, names, o.Log)
+		server := newDNSServer(f.DNS, names, o.Log)
 		sockets, err := server.Listen(ctx, f.DNS.Listen)
 		if err != nil {
 			return fmt.Errorf("dns: %w", err)
@@ -58,16 +58,16 @@ func Run(ctx context.Context, f *File, o Options) error {
 		work.Go(func() { _ = server.Serve(ctx, sockets) }) // only closing can fail
 	}
 	for i := range f.Services {
-		if s := &f.Services[i]; s.noAddress {
+		if s := &f.Services[i]; s.invalidIP {
 			o.Log.Error("skipping service registration: ip is not a valid address", "service", s.Name)
 		} else {
 			work.Go(func() { newRegistrar(f, s, servers, o.Log).run(ctx) })
 		}
 	}
 	if len(f.Configs) > 0 {
-		files := newKeeper(f, o.Log)
+		files := newFileSyncer(f, o.Log)
 		work.Go(func() { files.run(ctx) })
-		work.Go(func() { newRenderer(f, servers, o.Log).run(ctx, files) })
+		work.Go(func() { newConfigWatcher(f, servers, o.Log).run(ctx, files) })
 	}
 	o.Log.Info("agent started", "services", len(f.Services), "configs", len(f.Configs))
 	return nil
@@ -77,7 +77,7 @@ func (f *File) hasState() bool { return f.DNS != nil || len(f.Configs) > 0 }
 
 // newDNSServer returns a DNS server backed by the cache, with the default limits of a Pharos
 // server.
-func dnsServer(d *DNS, names *cache, log *slog.Logger) *dns.Server {
+func newDNSServer(d *DNS, names *cache, log *slog.Logger) *dns.Server {
 	def := settings.Default().DNS
 	unlimited, _ := egress.Parse(def.Unlimited) // defaults are valid
 	return dns.New(dns.Options{
@@ -88,7 +88,7 @@ func dnsServer(d *DNS, names *cache, log *slog.Logger) *dns.Server {
 }
 
 // sleep waits for d or until ctx is canceled, and reports whether ctx is still active.
-func pause(ctx context.Context, d time.Duration) bool {
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
@@ -98,15 +98,17 @@ func pause(ctx context.Context, d time.Duration) bool {
 
 // failureLogger logs a recurring task's first failure, further failures at most once a minute, and
 // its recovery.
-type trouble struct {
+type failureLogger struct {
 	log    *slog.Logger
 	logged time.Time // time of the last warning; zero while the task succeeds
 }
 
-func newTrouble(log *slog.Logger, task string) *trouble { return &trouble{log: log.With("task", task)} }
+func newFailureLogger(log *slog.Logger, task string) *failureLogger {
+	return &failureLogger{log: log.With("task", task)}
+}
 
 // record logs the outcome of one attempt if needed, and reports whether err is nil.
-func (t *trouble) note(ctx context.Context, err error) bool {
+func (t *failureLogger) record(ctx context.Context, err error) bool {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil && time.Since(t.logged) >= time.Minute:

@@ -56,8 +56,8 @@ func TestChecks(t *testing.T) {
 		{PIDFile: pidFile(-1)}:               "does not contain a valid process ID",
 		{Command: []string{"true"}}:          "<nil>",
 
-		{Command: []string{"sh", "-c", "echo full; exit 3"}}:                "exit status 3: full",
-		{Command: []string{"sh", "-c", "sleep 99"}, Timeout: leastInterval}: "deadline exceeded",
+		{Command: []string{"sh", "-c", "echo full; exit 3"}}:              "exit status 3: full",
+		{Command: []string{"sh", "-c", "sleep 99"}, Timeout: minInterval}: "deadline exceeded",
 	} {
 		if c.Timeout == 0 {
 			c.Timeout = wait.Limit
@@ -68,9 +68,9 @@ func TestChecks(t *testing.T) {
 	}
 }
 
-func TestOnlyOwnCertificatesGoUnverified(t *testing.T) {
+func TestTLSVerificationSkippedOnlyForOwnHost(t *testing.T) {
 	for host, want := range map[string]bool{"localhost": true, "::1": true, "10.0.0.7": true, "10.0.0.8": false, "web.example": false} {
-		st.Equal(t, host, isOwn(host, "10.0.0.7:443"), want)
+		st.Equal(t, host, isOwnHost(host, "10.0.0.7:443"), want)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestCacheThroughAnOutage(t *testing.T) {
 		node := lab.Nodes[0]
 		f, err := parse(t, "servers: ["+node.Addr()+"]\nip: 10.9.0.1\ndns:", t.TempDir())
 		st.Must(t, err)
-		servers, err := newServers(t.Context(), f, Options{Dial: dialer(lab), Log: log})
+		servers, err := newServerPool(t.Context(), f, Options{Dial: dialer(lab), Log: log})
 		st.Must(t, err)
 		c := newCache(f, servers, log)
 		var work sync.WaitGroup
@@ -113,7 +113,7 @@ func TestCacheThroughAnOutage(t *testing.T) {
 					continue
 				}
 				st.Equal(t, "code", a.Rcode, rcode)
-				st.Equal(t, "in time", time.Since(asked) < 2*staleAfter, true)
+				st.Equal(t, "in time", time.Since(asked) < 2*staleWaitTimeout, true)
 				return
 			}
 		}
@@ -126,8 +126,8 @@ func TestCacheThroughAnOutage(t *testing.T) {
 		st.Must(t, os.RemoveAll(node.Dir()))
 		node.Start()
 		node.Ready()
-		after(returnWithin/2, dns.RcodeSuccess)
-		after(returnWithin, dns.RcodeNameError)
+		after(outageGracePeriod/2, dns.RcodeSuccess)
+		after(outageGracePeriod, dns.RcodeNameError)
 	})
 }
 
@@ -137,22 +137,22 @@ func dialer(lab *nodetest.Lab) func(context.Context, string, string) (net.Conn, 
 	}
 }
 
-func TestRefusedLoginIsNotRepeatedAtOnce(t *testing.T) {
+func TestDeniedLoginIsNotRetriedImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lab := nodetest.Cluster(t, 1)
 		node := lab.Nodes[0]
-		servers, err := newServers(t.Context(), &File{Servers: []string{"http://" + node.Addr() + "/nacos"}, User: "ann"}, Options{Password: "wrong", Dial: dialer(lab)})
+		servers, err := newServerPool(t.Context(), &File{Servers: []string{"http://" + node.Addr() + "/nacos"}, User: "ann"}, Options{Password: "wrong", Dial: dialer(lab)})
 		st.Must(t, err)
-		refused := func() bool {
-			_, err := servers.all[0].ServiceNames(t.Context(), "", "")
+		rejected := func() bool {
+			_, err := servers.endpoints[0].ServiceNames(t.Context(), "", "")
 			_, ok := errors.AsType[*client.Error](err)
 			return ok
 		}
-		st.Equal(t, "refused", refused(), true)
+		st.Equal(t, "refused", rejected(), true)
 		servers.http.CloseIdleConnections()
 		servers.http.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
-		st.Equal(t, "refused without a call", refused(), true)
-		time.Sleep(loginPause)
-		st.Equal(t, "refused without a call after the pause", refused(), false)
+		st.Equal(t, "refused without a call", rejected(), true)
+		time.Sleep(minLoginInterval)
+		st.Equal(t, "refused without a call after the pause", rejected(), false)
 	})
 }

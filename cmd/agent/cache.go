@@ -20,52 +20,52 @@ import (
 )
 
 const (
-	inUseFor     = 10 * time.Minute // a service is polled every DNS.Refresh for this long after a query
-	idleRefresh  = 30 * time.Second // poll interval for other cached services and the name list
-	staleAfter   = time.Second      // how long a query waits before it gets stale instances
-	returnWithin = 30 * time.Second // how long empty instance lists are ignored after an outage
+	activeWindow        = 10 * time.Minute // a service is polled every DNS.Refresh for this long after a query
+	idleRefreshInterval = 30 * time.Second // poll interval for other cached services and the name list
+	staleWaitTimeout    = time.Second      // how long a query waits before it gets stale instances
+	outageGracePeriod   = 30 * time.Second // how long empty instance lists are ignored after an outage
 )
 
 // cache is the agent's resolve.Source. It holds the names of all services in the configured groups,
 // and the instances of queried or preloaded services. Entries never expire.
 type cache struct {
-	set       *DNS
+	settings  *DNS
 	groups    []naming.Key // Service is empty in these keys
 	path      string
-	servers   *servers
+	servers   *serverPool
 	directory *resolve.Directory
 	log       *slog.Logger
 	wake      chan struct{}
 
-	mu       sync.Mutex // guards the following fields, and all entries
-	services map[naming.Key]*entry
-	names    poll
-	failed   time.Time // when a request last failed on all servers
-	unsaved  bool
+	mu         sync.Mutex // guards the following fields, and all entries
+	services   map[naming.Key]*cacheEntry
+	names      pollState
+	lastOutage time.Time // when a request last failed on all servers
+	dirty      bool
 }
 
 // cacheEntry is the cached state of one service.
-type entry struct {
-	poll
+type cacheEntry struct {
+	pollState
 
-	hosts []client.Instance
-	view  *naming.View // nil until the instances are known
-	asked time.Time
+	hosts     []client.Instance
+	view      *naming.View // nil until the instances are known
+	lastQuery time.Time
 }
 
 // pollState tracks a periodically fetched resource.
-type poll struct {
-	ended   time.Time // when the last fetch ended
-	err     error     // result of the last fetch
-	running bool
-	wanted  chan struct{} // closed when the next fetch ends; nil if no query is waiting
-	since   time.Time     // when the first waiting query arrived
+type pollState struct {
+	lastFetch    time.Time // when the last fetch ended
+	err          error     // result of the last fetch
+	running      bool
+	done         chan struct{} // closed when the next fetch ends; nil if no query is waiting
+	waitingSince time.Time     // when the first waiting query arrived
 }
 
-func newCache(f *File, s *servers, log *slog.Logger) *cache {
+func newCache(f *File, s *serverPool, log *slog.Logger) *cache {
 	c := &cache{
-		set: f.DNS, path: filepath.Join(f.StateDir, "services.json"), servers: s, log: log,
-		wake: make(chan struct{}, 1), services: map[naming.Key]*entry{},
+		settings: f.DNS, path: filepath.Join(f.StateDir, "services.json"), servers: s, log: log,
+		wake: make(chan struct{}, 1), services: map[naming.Key]*cacheEntry{},
 	}
 	for _, g := range f.DNS.Groups {
 		namespace, group, ok := strings.Cut(g, "/")
@@ -81,19 +81,19 @@ func newCache(f *File, s *servers, log *slog.Logger) *cache {
 	return c
 }
 
-var errNoAnswer = errors.New("name is not cached and the agent failed to fetch it from the servers; see the agent log")
+var errFetchFailed = errors.New("name is not cached and the agent failed to fetch it from the servers; see the agent log")
 
 // requestFetch schedules a fetch and returns a resolve.PendingError that a query can wait on. c.mu
 // must be held.
-func (c *cache) want(p *poll) error {
-	if p.wanted == nil {
-		p.wanted, p.since = make(chan struct{}), time.Now()
-		c.nudge()
+func (c *cache) requestFetch(p *pollState) error {
+	if p.done == nil {
+		p.done, p.waitingSince = make(chan struct{}), time.Now()
+		c.wakePoller()
 	}
-	return &resolve.PendingError{Done: p.wanted}
+	return &resolve.PendingError{Done: p.done}
 }
 
-func (c *cache) nudge() {
+func (c *cache) wakePoller() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -108,12 +108,12 @@ func (c *cache) View(k naming.Key) (*naming.View, error) {
 	if e == nil {
 		return &naming.View{Key: k}, nil
 	}
-	e.asked = time.Now()
+	e.lastQuery = time.Now()
 	switch {
 	case e.view == nil && e.err != nil:
-		return nil, errNoAnswer
-	case e.view == nil, e.err == nil && time.Since(e.ended) > c.set.Refresh+staleAfter:
-		return nil, c.want(&e.poll)
+		return nil, errFetchFailed
+	case e.view == nil, e.err == nil && time.Since(e.lastFetch) > c.settings.Refresh+staleWaitTimeout:
+		return nil, c.requestFetch(&e.pollState)
 	default:
 		return e.view, nil
 	}
@@ -126,16 +126,16 @@ func (c *cache) Complete() error {
 	defer c.mu.Unlock()
 	switch {
 	case c.names.err != nil:
-		return errNoAnswer
-	case time.Since(c.names.ended) > c.set.Refresh:
-		return c.want(&c.names)
+		return errFetchFailed
+	case time.Since(c.names.lastFetch) > c.settings.Refresh:
+		return c.requestFetch(&c.names)
 	default:
 		return nil
 	}
 }
 
 // put stores a service's instances. c.mu must be held.
-func (c *cache) put(k naming.Key, e *entry, hosts []client.Instance) {
+func (c *cache) put(k naming.Key, e *cacheEntry, hosts []client.Instance) {
 	slices.SortFunc(hosts, func(a, b client.Instance) int { return cmp.Or(cmp.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port)) })
 	if e.view != nil && reflect.DeepEqual(hosts, e.hosts) {
 		return
@@ -147,21 +147,21 @@ func (c *cache) put(k naming.Key, e *entry, hosts []client.Instance) {
 			Healthy: h.Healthy, Enabled: h.Enabled, Metadata: naming.MetadataOf(h.Metadata),
 		})
 	}
-	e.hosts, e.view, c.unsaved = hosts, v, true
+	e.hosts, e.view, c.dirty = hosts, v, true
 	c.directory.Put(k, v.Instances)
 }
 
 // add returns a service's entry, creating it if necessary. c.mu must be held.
-func (c *cache) add(k naming.Key) *entry {
+func (c *cache) add(k naming.Key) *cacheEntry {
 	if c.services[k] == nil {
-		c.services[k], c.unsaved = &entry{}, true
+		c.services[k], c.dirty = &cacheEntry{}, true
 		c.directory.Put(k, nil)
 	}
 	return c.services[k]
 }
 
 // savedService is a service in the cache file.
-type saved struct {
+type savedService struct {
 	naming.Key
 
 	Hosts []client.Instance // nil if never fetched
@@ -172,7 +172,7 @@ func (c *cache) load() error {
 	if err != nil {
 		return err
 	}
-	var all []saved
+	var all []savedService
 	if err := json.Unmarshal(b, &all); err != nil {
 		return err
 	}
@@ -190,22 +190,22 @@ func (c *cache) load() error {
 // save writes the cache if it has changed.
 func (c *cache) save() error {
 	c.mu.Lock()
-	if !c.unsaved {
+	if !c.dirty {
 		c.mu.Unlock()
 		return nil
 	}
-	all := make([]saved, 0, len(c.services))
+	all := make([]savedService, 0, len(c.services))
 	for k, e := range c.services {
-		all = append(all, saved{k, e.hosts})
+		all = append(all, savedService{k, e.hosts})
 	}
-	c.unsaved = false
+	c.dirty = false
 	c.mu.Unlock()
 	b, err := json.Marshal(all)
 	if err == nil {
-		err = replace(c.path, b, 0, nil)
+		err = replaceFile(c.path, b, 0, nil)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.unsaved = c.unsaved || err != nil
+	c.dirty = c.dirty || err != nil
 	return err
 }

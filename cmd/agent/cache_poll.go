@@ -13,37 +13,37 @@ import (
 )
 
 const (
-	fetchers  = 8 // per priority class
-	saveEvery = time.Second
+	maxConcurrentFetches = 8 // per priority class
+	saveInterval         = time.Second
 )
 
-var errSlow = errors.New("timed out waiting for the servers")
+var errFetchTimeout = errors.New("timed out waiting for the servers")
 
 // run refreshes the cache and saves it to disk until ctx is canceled.
 func (c *cache) run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() {
-		saves := newTrouble(c.log, "save DNS cache")
-		for lasts := true; lasts; {
-			lasts = pause(ctx, saveEvery)
-			saves.note(ctx, c.save())
+		saves := newFailureLogger(c.log, "save DNS cache")
+		for active := true; active; {
+			active = sleep(ctx, saveInterval)
+			saves.record(ctx, c.save())
 		}
 	})
 	// Fetches that a query is waiting for have their own semaphore, so they never queue behind
 	// background polls.
-	rooms := map[bool]chan struct{}{true: make(chan struct{}, fetchers), false: make(chan struct{}, fetchers)}
-	polls := newTrouble(c.log, "fetch services")
-	tick := time.NewTicker(min(c.set.Refresh, staleAfter) / 4)
+	semaphores := map[bool]chan struct{}{true: make(chan struct{}, maxConcurrentFetches), false: make(chan struct{}, maxConcurrentFetches)}
+	polls := newFailureLogger(c.log, "fetch services")
+	tick := time.NewTicker(min(c.settings.Refresh, staleWaitTimeout) / 4)
 	defer tick.Stop()
 	for {
-		jobs, err := c.due()
-		polls.note(ctx, err)
+		jobs, err := c.dueFetches()
+		polls.record(ctx, err)
 		for _, j := range jobs {
 			work.Go(func() {
-				rooms[j.wanted] <- struct{}{}
+				semaphores[j.urgent] <- struct{}{}
 				j.fetch(ctx)
-				<-rooms[j.wanted]
+				<-semaphores[j.urgent]
 			})
 		}
 		select {
@@ -56,49 +56,49 @@ func (c *cache) run(ctx context.Context) {
 }
 
 // fetchJob is a fetch that is due.
-type job struct {
-	wanted bool
+type fetchJob struct {
+	urgent bool
 	fetch  func(context.Context)
 }
 
 // dueFetches returns the fetches to start, and the error of a resource whose last fetch failed, if
 // any.
-func (c *cache) due() (jobs []job, failure error) {
+func (c *cache) dueFetches() (jobs []fetchJob, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, every := time.Now(), idleRefresh
+	now, interval := time.Now(), idleRefreshInterval
 	if failure = c.names.err; failure != nil {
-		every = c.set.Refresh
+		interval = c.settings.Refresh
 	}
-	if c.names.start(now, every) {
-		jobs = append(jobs, job{true, c.fetchNames})
+	if c.names.tryStart(now, interval) {
+		jobs = append(jobs, fetchJob{true, c.fetchNames})
 	}
-	all := slices.Contains(c.set.Preload, "*")
+	all := slices.Contains(c.settings.Preload, "*")
 	for k, e := range c.services {
 		switch {
-		case now.Sub(e.asked) < inUseFor:
-			every = c.set.Refresh
-		case e.view != nil || e.err != nil || all || slices.Contains(c.set.Preload, k.Service):
-			every = max(idleRefresh, c.set.Refresh)
+		case now.Sub(e.lastQuery) < activeWindow:
+			interval = c.settings.Refresh
+		case e.view != nil || e.err != nil || all || slices.Contains(c.settings.Preload, k.Service):
+			interval = max(idleRefreshInterval, c.settings.Refresh)
 		default:
 			continue
 		}
-		if e.view != nil && e.wanted != nil && now.Sub(e.since) >= staleAfter {
-			e.release(errSlow)
+		if e.view != nil && e.done != nil && now.Sub(e.waitingSince) >= staleWaitTimeout {
+			e.release(errFetchTimeout)
 		}
 		if failure == nil {
 			failure = e.err
 		}
-		if e.start(now, every) {
-			jobs = append(jobs, job{e.wanted != nil, func(ctx context.Context) { c.fetchInstances(ctx, k, e) }})
+		if e.tryStart(now, interval) {
+			jobs = append(jobs, fetchJob{e.done != nil, func(ctx context.Context) { c.fetchInstances(ctx, k, e) }})
 		}
 	}
 	return jobs, failure
 }
 
 // tryStart marks the poll as running and returns true if a fetch is due.
-func (p *poll) start(now time.Time, every time.Duration) bool {
-	if p.running || p.wanted == nil && now.Sub(p.ended) < every {
+func (p *pollState) tryStart(now time.Time, interval time.Duration) bool {
+	if p.running || p.done == nil && now.Sub(p.lastFetch) < interval {
 		return false
 	}
 	p.running = true
@@ -106,25 +106,25 @@ func (p *poll) start(now time.Time, every time.Duration) bool {
 }
 
 // release records err and wakes the waiting queries.
-func (p *poll) release(err error) {
-	if p.err = err; p.wanted != nil {
-		close(p.wanted)
-		p.wanted = nil
+func (p *pollState) release(err error) {
+	if p.err = err; p.done != nil {
+		close(p.done)
+		p.done = nil
 	}
 }
 
 // finishFetch records the result of a fetch. c.mu must be held.
-func (c *cache) end(p *poll, err error) {
-	p.running, p.ended = false, time.Now()
+func (c *cache) finishFetch(p *pollState, err error) {
+	p.running, p.lastFetch = false, time.Now()
 	p.release(err)
-	if e, refused := errors.AsType[*client.Error](err); err != nil && (!refused || e.Status >= http.StatusInternalServerError) {
-		c.failed = p.ended
+	if e, rejected := errors.AsType[*client.Error](err); err != nil && (!rejected || e.Status >= http.StatusInternalServerError) {
+		c.lastOutage = p.lastFetch
 	}
 }
 
 func (c *cache) fetchNames(ctx context.Context) {
 	listed := map[naming.Key]bool{}
-	err := c.servers.call(ctx, callTime, func(ctx context.Context, sdk client.SDK) error {
+	err := c.servers.call(ctx, requestTimeout, func(ctx context.Context, sdk client.SDK) error {
 		for _, k := range c.groups {
 			names, err := sdk.ServiceNames(ctx, k.Namespace, k.Group)
 			if err != nil {
@@ -138,7 +138,7 @@ func (c *cache) fetchNames(ctx context.Context) {
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer c.end(&c.names, err)
+	defer c.finishFetch(&c.names, err)
 	for k := range listed {
 		c.add(k)
 	}
@@ -147,15 +147,15 @@ func (c *cache) fetchNames(ctx context.Context) {
 			e.release(nil)
 			delete(c.services, k)
 			c.directory.Remove(k)
-			c.unsaved = true
+			c.dirty = true
 		}
 	}
 }
 
-func (c *cache) fetchInstances(ctx context.Context, k naming.Key, e *entry) {
+func (c *cache) fetchInstances(ctx context.Context, k naming.Key, e *cacheEntry) {
 	var hosts []client.Instance
 	own, _ := c.servers.ownIP(ctx) // only selectors need it
-	err := c.servers.call(ctx, callTime, func(ctx context.Context, sdk client.SDK) (err error) {
+	err := c.servers.call(ctx, requestTimeout, func(ctx context.Context, sdk client.SDK) (err error) {
 		hosts, err = sdk.Instances(ctx, client.ServiceKey{Namespace: k.Namespace, Group: k.Group, Name: k.Service}, own)
 		return err
 	})
@@ -163,7 +163,7 @@ func (c *cache) fetchInstances(ctx context.Context, k naming.Key, e *entry) {
 	defer c.mu.Unlock()
 	// A restarted Nacos server lists no instances until providers register again, so ignore empty
 	// lists shortly after an outage.
-	if c.end(&e.poll, err); err == nil && (len(hosts) > 0 || e.view == nil || time.Since(c.failed) > returnWithin) {
+	if c.finishFetch(&e.pollState, err); err == nil && (len(hosts) > 0 || e.view == nil || time.Since(c.lastOutage) > outageGracePeriod) {
 		c.put(k, e, hosts)
 	}
 }

@@ -53,7 +53,7 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 		return err
 	}
 	req.Header.Set("User-Agent", "pharos-agent")
-	trust := &tls.Config{InsecureSkipVerify: isOwn(req.URL.Hostname(), instance)} //nolint:gosec // see isOwnHost
+	trust := &tls.Config{InsecureSkipVerify: isOwnHost(req.URL.Hostname(), instance)} //nolint:gosec // see isOwnHost
 	c := http.Client{
 		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: trust},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -70,7 +70,7 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 
 // isOwnHost reports whether host is this machine or the instance's IP address. Certificates are
 // issued for public names, so they cannot be verified for such a host.
-func isOwn(host, instance string) bool {
+func isOwnHost(host, instance string) bool {
 	own, _ := netip.ParseAddrPort(instance)
 	ip, err := netip.ParseAddr(host)
 	return strings.EqualFold(host, "localhost") || err == nil && (ip.IsLoopback() || ip.IsUnspecified() || ip == own.Addr())
@@ -88,13 +88,13 @@ func processState(statFile string) (name string, halted bool) {
 }
 
 func checkProcess(name string) error {
-	const kept = 15 // the kernel truncates process names to this length
+	const maxNameLen = 15 // the kernel truncates process names to this length
 	files, _ := filepath.Glob("/proc/[0-9]*/stat")
 	if len(files) == 0 {
 		return errors.New("process checks require /proc, which this system does not have; use pidFile instead")
 	}
 	for _, file := range files {
-		if found, halted := processState(file); found == name[:min(len(name), kept)] && !halted {
+		if found, halted := processState(file); found == name[:min(len(name), maxNameLen)] && !halted {
 			return nil
 		}
 	}
@@ -102,7 +102,7 @@ func checkProcess(name string) error {
 }
 
 func checkPIDFile(ctx context.Context, path string) error {
-	text, err := textfile.Read(ctx, path, maxFile)
+	text, err := textfile.Read(ctx, path, maxFileBytes)
 	if err != nil {
 		return err
 	}
@@ -130,10 +130,10 @@ func execute(ctx context.Context, command []string, dir string) error {
 	cmd.Dir = dir
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, "PHAROS_PASSWORD=") })
 	health.OwnGroup(cmd)
-	out := newOutput(dir)
+	out := newCommandOutput(dir)
 	if out != nil {
 		defer out.release()
-		cmd.Stdout, cmd.Stderr = out.theirs, out.theirs
+		cmd.Stdout, cmd.Stderr = out.writer, out.writer
 	}
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: %w: %s", command[0], cmp.Or(ctx.Err(), err), out.head())

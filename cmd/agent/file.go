@@ -29,8 +29,8 @@ type File struct {
 	Configs      []Config  `yaml:"configs"`
 	DNS          *DNS      `yaml:"dns"`
 
-	dir    string          // base for relative paths; working directory for commands
-	doubts textfile.Faults // problems that do not prevent startup
+	dir      string          // base for relative paths; working directory for commands
+	warnings textfile.Faults // problems that do not prevent startup
 }
 
 // Service is an instance to register.
@@ -44,7 +44,7 @@ type Service struct {
 	Metadata map[string]string `yaml:"metadata"`
 	Check    Check             `yaml:"check"`
 
-	noAddress bool // IP is invalid, so the instance is not registered
+	invalidIP bool // IP is invalid, so the instance is not registered
 }
 
 // Check is a health check of one of six kinds. If no kind is set, it opens a TCP connection to the
@@ -91,8 +91,8 @@ type DNS struct {
 }
 
 const (
-	maxFile       = 1 << 20 // bytes
-	leastInterval = 100 * time.Millisecond
+	maxFileBytes = 1 << 20 // bytes
+	minInterval  = 100 * time.Millisecond
 )
 
 // Load calls Read with a background context and no password.
@@ -101,7 +101,7 @@ func Load(path string) (*File, error) { return Read(context.Background(), path, 
 // Read reads and validates an agent configuration file without contacting a server. password is
 // Options.Password. If the agent cannot start, the error lists every problem with its line number.
 func Read(ctx context.Context, path, password string) (*File, error) {
-	text, err := textfile.Read(ctx, path, maxFile)
+	text, err := textfile.Read(ctx, path, maxFileBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func Read(ctx context.Context, path, password string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reading{name: path, file: &File{dir: dir}, lookup: os.LookupEnv}
+	r := &fileParser{name: path, file: &File{dir: dir}, lookup: os.LookupEnv}
 	if err := r.parse(ctx, text); err != nil {
 		return nil, err
 	}
@@ -119,42 +119,42 @@ func Read(ctx context.Context, path, password string) (*File, error) {
 
 // Doubts returns the warnings that Read found, or nil. Run logs them and continues, because the
 // rest of the file may be usable.
-func (f *File) Doubts() error { return f.doubts.Err() }
+func (f *File) Doubts() error { return f.warnings.Err() }
 
 // fileParser parses one configuration file and collects its errors and warnings.
-type reading struct {
+type fileParser struct {
 	name   string
 	file   *File
 	lookup func(variable string) (string, bool)
 
 	root           *yaml.Node
-	faults, doubts textfile.Faults
+	errs, warnings textfile.Faults
 	unexpanded     map[*yaml.Node]bool // values with a variable that failed to expand
-	partly         bool                // some values failed to decode and therefore appear missing
+	decodeFailed   bool                // some values failed to decode and therefore appear missing
 }
 
 // errorf records an error that prevents startup.
-func (r *reading) refuse(n *yaml.Node, format string, args ...any) {
-	r.faults = append(r.faults, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
+func (r *fileParser) errorf(n *yaml.Node, format string, args ...any) {
+	r.errs = append(r.errs, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
 }
 
 // reportMissing records an error for a missing value, unless a decoding failure may be the cause.
-func (r *reading) miss(n *yaml.Node, cause string) {
-	if !r.partly {
-		r.refuse(n, "%s", cause)
+func (r *fileParser) reportMissing(n *yaml.Node, cause string) {
+	if !r.decodeFailed {
+		r.errorf(n, "%s", cause)
 	}
 }
 
 // warnf records a problem that does not prevent startup.
-func (r *reading) doubt(n *yaml.Node, format string, args ...any) {
+func (r *fileParser) warnf(n *yaml.Node, format string, args ...any) {
 	if !r.unexpanded[n] {
-		r.doubts = append(r.doubts, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
+		r.warnings = append(r.warnings, textfile.Fault{File: r.name, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})
 	}
 }
 
 // parse decodes text into r.file. It returns an error only if the text cannot be parsed at all.
-func (r *reading) parse(ctx context.Context, text string) error {
-	top, err := r.document(ctx, text)
+func (r *fileParser) parse(ctx context.Context, text string) error {
+	top, err := r.parseDocument(ctx, text)
 	if err != nil {
 		return err
 	}
@@ -165,23 +165,23 @@ func (r *reading) parse(ctx context.Context, text string) error {
 		if !ok {
 			return err
 		}
-		r.faults, r.partly = append(r.faults, faults...), true
+		r.errs, r.decodeFailed = append(r.errs, faults...), true
 	}
-	r.settle()
+	r.validate()
 	return nil
 }
 
-func (r *reading) result() (*File, error) {
-	if len(r.faults) > 0 {
-		return nil, slices.Concat(r.doubts, r.faults).Err()
+func (r *fileParser) result() (*File, error) {
+	if len(r.errs) > 0 {
+		return nil, slices.Concat(r.warnings, r.errs).Err()
 	}
-	r.file.doubts, _ = errors.AsType[textfile.Faults](r.doubts.Err()) // sorted and deduplicated
+	r.file.warnings, _ = errors.AsType[textfile.Faults](r.warnings.Err()) // sorted and deduplicated
 	return r.file, nil
 }
 
 // fieldNode returns the value node of key, or n if the key is absent. Callers use it for line
 // numbers.
-func at(n *yaml.Node, key string) *yaml.Node {
+func fieldNode(n *yaml.Node, key string) *yaml.Node {
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == key {
 			return n.Content[i+1]
@@ -191,8 +191,8 @@ func at(n *yaml.Node, key string) *yaml.Node {
 }
 
 // itemNode returns the node of item i in the list under key, or the closest enclosing node.
-func item(n *yaml.Node, key string, i int) *yaml.Node {
-	if n = at(n, key); n.Kind == yaml.SequenceNode && i < len(n.Content) {
+func itemNode(n *yaml.Node, key string, i int) *yaml.Node {
+	if n = fieldNode(n, key); n.Kind == yaml.SequenceNode && i < len(n.Content) {
 		return n.Content[i]
 	}
 	return n

@@ -18,7 +18,7 @@ const oneServer = "servers: [127.0.0.1:8848]\n"
 // parse parses a configuration without checking it against this machine.
 func parse(t *testing.T, text, dir string) (*File, error) {
 	t.Helper()
-	r := &reading{file: &File{dir: dir}, lookup: func(name string) (string, bool) {
+	r := &fileParser{file: &File{dir: dir}, lookup: func(name string) (string, bool) {
 		v, ok := map[string]string{"IP": "10.0.0.7", "PORT": "0443", "EMPTY": "", "ODD": "a: [b, ${IP}] #\n- c", "NULL": "null"}[name]
 		return v, ok
 	}}
@@ -28,14 +28,14 @@ func parse(t *testing.T, text, dir string) (*File, error) {
 	return r.result()
 }
 
-func says(t *testing.T, what string, got any, want string) {
+func assertContains(t *testing.T, what string, got any, want string) {
 	t.Helper()
 	if !strings.Contains(fmt.Sprint(got), want) {
 		t.Errorf("%q: %v, want %s", what, got, want)
 	}
 }
 
-var refused = map[string]string{
+var invalidFiles = map[string]string{
 	"":                                     "nothing to do",
 	"service: []":                          "line 2: unknown key service",
 	"services:\n\t- name: a":               "line 3",
@@ -59,15 +59,15 @@ var refused = map[string]string{
 	"services: [{name: a, check: {ping: true}}]":                      "ping must be a host",
 }
 
-func TestRefusedFiles(t *testing.T) {
-	for text, want := range refused {
+func TestInvalidFiles(t *testing.T) {
+	for text, want := range invalidFiles {
 		_, err := parse(t, oneServer+text, "/")
-		says(t, text, err, want)
+		assertContains(t, text, err, want)
 	}
 }
 
 func FuzzFile(f *testing.F) {
-	for text := range refused {
+	for text := range invalidFiles {
 		f.Add(oneServer + text)
 	}
 	f.Add("servers: [a:1]\nconfigs: [~]\n<<: {services: [~, &s {name: a, port: 1}, {<<: *s, port: 2}]}")
@@ -77,7 +77,7 @@ func FuzzFile(f *testing.F) {
 			return
 		}
 		for _, s := range file.Services {
-			if len(file.Servers) == 0 || s.Port == 0 && s.Check.Ping == "" || s.Weight == nil || s.Check.Interval < leastInterval {
+			if len(file.Servers) == 0 || s.Port == 0 && s.Check.Ping == "" || s.Weight == nil || s.Check.Interval < minInterval {
 				t.Errorf("accepted %+v", s)
 			}
 		}
@@ -125,7 +125,7 @@ func save(t *testing.T, dir, name, text string) string {
 }
 
 // All of these problems are reported together as warnings, and Read still succeeds.
-func TestDoubts(t *testing.T) {
+func TestWarnings(t *testing.T) {
 	lines := [][2]string{
 		{"servers:"},
 		{"- http://127.0.0.1:8848", "no context path"},
@@ -160,14 +160,14 @@ func TestDoubts(t *testing.T) {
 	f, err := Load(save(t, dir, "agent.yaml", text.String()))
 	st.Must(t, err)
 	found := map[int][]string{}
-	for _, d := range f.doubts {
+	for _, d := range f.warnings {
 		found[d.Line] = append(found[d.Line], d.Cause)
 	}
 	for i, l := range lines {
-		says(t, l[0], found[i+1], l[1])
+		assertContains(t, l[0], found[i+1], l[1])
 		st.Equal(t, "faults of "+l[0], len(found[i+1]), min(len(l[1]), 1))
 	}
-	st.Equal(t, "left out", fmt.Sprint(f.Services[1].noAddress, f.Services[2].noAddress, f.Services[3].noAddress), "false true true")
+	st.Equal(t, "left out", fmt.Sprint(f.Services[1].invalidIP, f.Services[2].invalidIP, f.Services[3].invalidIP), "false true true")
 	st.Equal(t, "kept", f.Services[5].Metadata["password"], "pa${ss")
 	left, err := os.ReadDir(dir)
 	st.Must(t, err)
@@ -175,11 +175,11 @@ func TestDoubts(t *testing.T) {
 
 	_, err = Load(save(t, dir, "agent.yaml", text.String()+"nonsense: 1\npasswordFile: none"))
 	for _, want := range []string{"agent.yaml:2: URL for", "agent.yaml:25: unknown key", "agent.yaml:26: passwordFile"} {
-		says(t, "beside a refusal", err, want)
+		assertContains(t, "beside a refusal", err, want)
 	}
 }
 
-func TestWaysOfSaving(t *testing.T) {
+func TestFileEncodings(t *testing.T) {
 	const clean = "servers: [a:1]\nservices:\n  - name: web\n    port: 80\n    metadata: {city: 杭州}\n"
 	wide := []byte{0xff, 0xfe}
 	for _, unit := range utf16.Encode([]rune(clean)) {
@@ -201,7 +201,7 @@ func TestWaysOfSaving(t *testing.T) {
 		strings.ReplaceAll(clean, "  - ", "\t- "):           "agent.yaml:3: ",
 	} {
 		if got, err := Load(save(t, dir, "agent.yaml", text)); fault != "" {
-			says(t, text, err, fault)
+			assertContains(t, text, err, fault)
 		} else if !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: %+v, %v", text, got, err)
 		}

@@ -17,36 +17,36 @@ import (
 
 // inspect checks the configuration against this machine and leaves no files behind. It reports only
 // warnings, because a missing program or directory may exist by the time it is needed.
-func (r *reading) inspect(ctx context.Context, password string) {
+func (r *fileParser) inspect(ctx context.Context, password string) {
 	f := r.file
 	if _, err := f.password(ctx, password); err != nil && f.PasswordFile != "" {
-		r.doubt(at(r.root, "passwordFile"), "%v", err)
+		r.warnf(fieldNode(r.root, "passwordFile"), "%v", err)
 	} else if err != nil {
-		r.doubt(at(r.root, "user"), "%v", err)
+		r.warnf(fieldNode(r.root, "user"), "%v", err)
 	}
-	if _, err := f.trust(ctx); err != nil {
-		r.doubt(at(r.root, "caFile"), "%v", err)
+	if _, err := f.tlsConfig(ctx); err != nil {
+		r.warnf(fieldNode(r.root, "caFile"), "%v", err)
 	}
 	if f.hasState() {
-		if err := writable(f.StateDir); err != nil {
-			r.doubt(at(r.root, "stateDir"), "%v; set stateDir to a directory that the agent can write to", err)
+		if err := checkWritable(f.StateDir); err != nil {
+			r.warnf(fieldNode(r.root, "stateDir"), "%v; set stateDir to a directory that the agent can write to", err)
 		}
 	}
 	for i := range f.Services {
-		r.inspectCommand(at(at(item(r.root, "services", i), "check"), "command"), f.Services[i].Check.Command)
+		r.inspectCommand(fieldNode(fieldNode(itemNode(r.root, "services", i), "check"), "command"), f.Services[i].Check.Command)
 	}
 	for i := range f.Configs {
-		c, n := &f.Configs[i], item(r.root, "configs", i)
-		r.inspectPath(at(n, "path"), c.Path)
-		r.inspectCommand(at(n, "verify"), c.Verify)
-		r.inspectCommand(at(n, "reload"), c.Reload)
+		c, n := &f.Configs[i], itemNode(r.root, "configs", i)
+		r.inspectPath(fieldNode(n, "path"), c.Path)
+		r.inspectCommand(fieldNode(n, "verify"), c.Verify)
+		r.inspectCommand(fieldNode(n, "reload"), c.Reload)
 	}
 	if f.DNS != nil {
-		r.inspectDNS(ctx, at(r.root, "dns"), f.DNS)
+		r.inspectDNS(ctx, fieldNode(r.root, "dns"), f.DNS)
 	}
 }
 
-func (r *reading) inspectCommand(n *yaml.Node, command []string) {
+func (r *fileParser) inspectCommand(n *yaml.Node, command []string) {
 	if len(command) == 0 || command[0] == "%s" { // verify may run the new file itself
 		return
 	}
@@ -57,11 +57,11 @@ func (r *reading) inspectCommand(n *yaml.Node, command []string) {
 	switch _, err := exec.LookPath(program); {
 	case err == nil:
 	case strings.ContainsAny(command[0], " \t"):
-		r.doubt(n, "commands run without a shell, so each argument must be a separate list item: use [%s, ...] or [sh, -c, \"...\"]", firstWord(command[0]))
+		r.warnf(n, "commands run without a shell, so each argument must be a separate list item: use [%s, ...] or [sh, -c, \"...\"]", firstWord(command[0]))
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, fs.ErrNotExist):
-		r.doubt(n, "executable %q not found; install it or specify its full path", command[0])
+		r.warnf(n, "executable %q not found; install it or specify its full path", command[0])
 	default:
-		r.doubt(n, "cannot execute %q: %v", command[0], errors.Unwrap(err))
+		r.warnf(n, "cannot execute %q: %v", command[0], errors.Unwrap(err))
 	}
 }
 
@@ -70,7 +70,7 @@ func firstWord(text string) string {
 	return word
 }
 
-func (r *reading) inspectPath(n *yaml.Node, path string) {
+func (r *fileParser) inspectPath(n *yaml.Node, path string) {
 	if path == "" {
 		return
 	}
@@ -78,15 +78,15 @@ func (r *reading) inspectPath(n *yaml.Node, path string) {
 		path = target
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		r.doubt(n, "%s is a directory; path must include the file name", path)
-	} else if err := writable(filepath.Dir(path)); err != nil {
-		r.doubt(n, "%v; the agent needs write access to this directory to update %s", err, filepath.Base(path))
+		r.warnf(n, "%s is a directory; path must include the file name", path)
+	} else if err := checkWritable(filepath.Dir(path)); err != nil {
+		r.warnf(n, "%v; the agent needs write access to this directory to update %s", err, filepath.Base(path))
 	}
 }
 
 // checkWritable tries to create a file in dir or, if dir does not exist, in its nearest existing
 // ancestor.
-func writable(dir string) error {
+func checkWritable(dir string) error {
 	for filepath.Dir(dir) != dir {
 		if _, err := os.Lstat(dir); err == nil {
 			break
@@ -102,7 +102,7 @@ func writable(dir string) error {
 
 // inspectDNS checks the listen address and forwarders. A port in use is not a problem, because the
 // agent that is about to be restarted may hold it.
-func (r *reading) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
+func (r *fileParser) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 	address := d.Listen
 	if strings.HasPrefix(address, ":") {
 		address = "0.0.0.0" + address
@@ -112,21 +112,21 @@ func (r *reading) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 		return // a host name would require a lookup
 	}
 	const privileged = 1024
-	if err := bind(ctx, netip.AddrPortFrom(own.Addr(), 0)); err != nil {
-		r.doubt(at(n, "listen"), "cannot listen on %s, which must be an address of this host: %v", own.Addr(), err)
-	} else if own.Port() < privileged && errors.Is(bind(ctx, own), fs.ErrPermission) {
-		r.doubt(at(n, "listen"), "permission denied to listen on port %d; grant CAP_NET_BIND_SERVICE or use port %d or higher", own.Port(), privileged)
+	if err := tryListen(ctx, netip.AddrPortFrom(own.Addr(), 0)); err != nil {
+		r.warnf(fieldNode(n, "listen"), "cannot listen on %s, which must be an address of this host: %v", own.Addr(), err)
+	} else if own.Port() < privileged && errors.Is(tryListen(ctx, own), fs.ErrPermission) {
+		r.warnf(fieldNode(n, "listen"), "permission denied to listen on port %d; grant CAP_NET_BIND_SERVICE or use port %d or higher", own.Port(), privileged)
 	}
 	for _, servers := range d.rules {
 		for _, server := range servers {
 			if to, _ := netip.ParseAddrPort(server); to == own || to.Port() == own.Port() && own.Addr().IsUnspecified() && to.Addr().IsLoopback() {
-				r.doubt(at(n, "forward"), "%s is the agent's own address; forward to a different DNS server", server)
+				r.warnf(fieldNode(n, "forward"), "%s is the agent's own address; forward to a different DNS server", server)
 			}
 		}
 	}
 }
 
-func bind(ctx context.Context, address netip.AddrPort) error {
+func tryListen(ctx context.Context, address netip.AddrPort) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address.String())
 	if err != nil {
 		return err

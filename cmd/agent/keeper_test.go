@@ -25,7 +25,7 @@ configs:
   - {dataId: c, path: c.json, verify: [sh, -c, 'case %s in */.*.json) test -s %s;; *) false;; esac'], reload: [cp, c.json, loaded]}
 `, dir)
 	st.Must(t, err)
-	k := newKeeper(f, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	k := newFileSyncer(f, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	var work sync.WaitGroup
 	work.Go(func() { k.run(t.Context()) })
 	t.Cleanup(work.Wait)

@@ -7,49 +7,49 @@ import (
 )
 
 // truncateInterval is how often a daemon's output is discarded.
-const emptyEvery = 5 * time.Second
+const truncateInterval = 5 * time.Second
 
 // commandOutput captures a command's output in an unlinked file. A pipe would kill a daemon that
 // inherited it as soon as the agent stopped reading or restarted.
-type output struct{ ours, theirs *os.File }
+type commandOutput struct{ reader, writer *os.File }
 
 // newCommandOutput returns nil if it cannot create a file in the temporary directory or in dir.
-func newOutput(dir string) *output {
+func newCommandOutput(dir string) *commandOutput {
 	const pattern = ".pharos-agent-*"
-	ours, err := os.CreateTemp("", pattern)
+	reader, err := os.CreateTemp("", pattern)
 	if err != nil {
-		if ours, err = os.CreateTemp(dir, pattern); err != nil {
+		if reader, err = os.CreateTemp(dir, pattern); err != nil {
 			return nil
 		}
 	}
-	theirs, err := os.OpenFile(ours.Name(), os.O_WRONLY|os.O_APPEND, 0)
-	_ = os.Remove(ours.Name()) // fails on Windows; see release
+	writer, err := os.OpenFile(reader.Name(), os.O_WRONLY|os.O_APPEND, 0)
+	_ = os.Remove(reader.Name()) // fails on Windows; see release
 	if err != nil {
-		_ = ours.Close()
+		_ = reader.Close()
 		return nil
 	}
-	tryLock(theirs) // the lock lasts while any process has this file open
-	return &output{ours, theirs}
+	tryLock(writer) // the lock lasts while any process has this file open
+	return &commandOutput{reader, writer}
 }
 
 // head returns the first 1024 bytes of the output. o may be nil.
-func (o *output) head() string {
+func (o *commandOutput) head() string {
 	if o == nil {
 		return "command output was not captured; set TMPDIR to a directory that the agent can write to"
 	}
 	var b [1024]byte
-	n, _ := o.ours.ReadAt(b[:], 0)
+	n, _ := o.reader.ReadAt(b[:], 0)
 	return strings.TrimSpace(string(b[:n]))
 }
 
 // release closes the file once no daemon has it open, and truncates it periodically until then.
-func (o *output) release() {
-	_ = o.theirs.Close()
+func (o *commandOutput) release() {
+	_ = o.writer.Close()
 	go func() {
-		for !tryLock(o.ours) && o.ours.Truncate(0) == nil {
-			time.Sleep(emptyEvery)
+		for !tryLock(o.reader) && o.reader.Truncate(0) == nil {
+			time.Sleep(truncateInterval)
 		}
-		_ = o.ours.Close()
-		_ = os.Remove(o.ours.Name())
+		_ = o.reader.Close()
+		_ = os.Remove(o.reader.Name())
 	}()
 }

@@ -5,4 +5,4 @@ package agent
 import "os"
 
 // preserveOwner does nothing, because files on these systems inherit their directory's permissions.
-func keepOwner(string, os.FileInfo) {}
+func preserveOwner(string, os.FileInfo) {}

@@ -20,24 +20,24 @@ type registrar struct {
 	instance client.Instance
 	check    *Check
 	dir      string
-	servers  *servers
+	servers  *serverPool
 	log      *slog.Logger
 
 	healthy atomic.Bool
 	changed chan struct{}
-	state   registration
+	state   registrationState
 }
 
 // registrationState is whether the servers have the instance.
-type registration int
+type registrationState int
 
 const (
-	unknown registration = iota // at startup (a previous agent may have registered it) and after a failed request
-	present
-	absent
+	stateUnknown registrationState = iota // at startup (a previous agent may have registered it) and after a failed request
+	stateRegistered
+	stateDeregistered
 )
 
-func newRegistrar(f *File, s *Service, servers *servers, log *slog.Logger) *registrar {
+func newRegistrar(f *File, s *Service, servers *serverPool, log *slog.Logger) *registrar {
 	return &registrar{
 		key:      client.ServiceKey{Namespace: f.Namespace, Group: s.Group, Name: s.Name},
 		instance: client.Instance{IP: s.IP, Port: int(s.Port), Cluster: s.Cluster, Weight: *s.Weight, Metadata: s.Metadata},
@@ -46,19 +46,19 @@ func newRegistrar(f *File, s *Service, servers *servers, log *slog.Logger) *regi
 }
 
 func (r *registrar) run(ctx context.Context) {
-	calls := newTrouble(r.log, "register instance")
+	calls := newFailureLogger(r.log, "register instance")
 	for r.instance.IP == "" {
 		var err error
-		if r.instance.IP, err = r.servers.ownIP(ctx); !calls.note(ctx, err) && !pause(ctx, retry) {
+		if r.instance.IP, err = r.servers.ownIP(ctx); !calls.record(ctx, err) && !sleep(ctx, retryDelay) {
 			return
 		}
 	}
 	var checks sync.WaitGroup
 	defer checks.Wait()
-	checks.Go(func() { r.watch(ctx) })
+	checks.Go(func() { r.runChecks(ctx) })
 	// Requests are not canceled, because a delayed registration could arrive after the
 	// deregistration.
-	lasting := context.WithoutCancel(ctx)
+	uncanceled := context.WithoutCancel(ctx)
 	var due <-chan time.Time
 	for ctx.Err() == nil {
 		select {
@@ -67,26 +67,26 @@ func (r *registrar) run(ctx context.Context) {
 		case <-r.changed:
 		case <-due:
 		}
-		next, err := r.report(lasting, r.healthy.Load())
-		if !calls.note(ctx, err) {
-			next = retry
+		next, err := r.report(uncanceled, r.healthy.Load())
+		if !calls.record(ctx, err) {
+			next = retryDelay
 		}
 		due = time.After(next)
 	}
-	if _, err := r.report(lasting, false); err != nil {
+	if _, err := r.report(uncanceled, false); err != nil {
 		r.log.Warn("failed to deregister instance; the servers will remove it when its heartbeat times out", "error", err)
 	}
 }
 
 // runChecks runs the health check periodically until ctx is canceled.
-func (r *registrar) watch(ctx context.Context) {
+func (r *registrar) runChecks(ctx context.Context) {
 	for failures, first := 0, true; ; first = false {
 		err := r.check.run(ctx, health.Address(r.instance.IP, r.instance.Port), r.dir)
 		if failures++; err == nil {
 			failures = 0
 		}
-		was := r.healthy.Load()
-		if now := err == nil || was && failures < r.check.Failures; ctx.Err() == nil && (now != was || first) {
+		previous := r.healthy.Load()
+		if now := err == nil || previous && failures < r.check.Failures; ctx.Err() == nil && (now != previous || first) {
 			if r.healthy.Store(now); !now {
 				r.log.Warn("health check failed", "reason", err)
 			}
@@ -95,7 +95,7 @@ func (r *registrar) watch(ctx context.Context) {
 			default:
 			}
 		}
-		if !pause(ctx, r.check.Interval) {
+		if !sleep(ctx, r.check.Interval) {
 			return
 		}
 	}
@@ -104,26 +104,26 @@ func (r *registrar) watch(ctx context.Context) {
 // report registers, renews or deregisters the instance, and returns the delay until the next
 // heartbeat.
 func (r *registrar) report(ctx context.Context, healthy bool) (next time.Duration, err error) {
-	const usual = naming.DefaultInterval * time.Millisecond
-	if !healthy && r.state == absent {
-		return usual, nil
+	const defaultInterval = naming.DefaultInterval * time.Millisecond
+	if !healthy && r.state == stateDeregistered {
+		return defaultInterval, nil
 	}
-	err = r.servers.call(ctx, callTime, func(ctx context.Context, sdk client.SDK) (err error) {
-		if healthy && r.state == present {
+	err = r.servers.call(ctx, requestTimeout, func(ctx context.Context, sdk client.SDK) (err error) {
+		if healthy && r.state == stateRegistered {
 			if next, err = sdk.Beat(ctx, r.key, r.instance); !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
 		}
-		if r.state = unknown; !healthy {
+		if r.state = stateUnknown; !healthy {
 			if err = sdk.Deregister(ctx, r.key, r.instance); err == nil {
-				r.state = absent
+				r.state = stateDeregistered
 				r.log.Info("instance deregistered", "ip", r.instance.IP)
 			}
 		} else if err = sdk.Register(ctx, r.key, r.instance); err == nil {
-			r.state = present
+			r.state = stateRegistered
 			r.log.Info("instance registered", "ip", r.instance.IP)
 		}
 		return err
 	})
-	return min(max(next, retry/2), usual), err // the interval is unknown until the first heartbeat
+	return min(max(next, retryDelay/2), defaultInterval), err // the interval is unknown until the first heartbeat
 }

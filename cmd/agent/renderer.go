@@ -13,58 +13,58 @@ import (
 )
 
 const (
-	contentTime = 15 * time.Second       // limits a config download, which may be megabytes
-	roundPause  = 200 * time.Millisecond // minimum time between sync rounds
-	leastPoll   = time.Second            // a working server holds an idle long poll longer than this
+	downloadTimeout  = 15 * time.Second       // limits a config download, which may be megabytes
+	minRoundInterval = 200 * time.Millisecond // minimum time between sync rounds
+	minPollDuration  = time.Second            // a working server holds an idle long poll longer than this
 )
 
-var errNotHeld = errors.New("server closed the long poll immediately without reporting a change")
+var errPollClosedEarly = errors.New("server closed the long poll immediately without reporting a change")
 
 // configWatcher long-polls the configs. Each round passes all current content to the fileSyncer, so
 // failed writes are retried after the next long poll.
-type renderer struct {
+type configWatcher struct {
 	file     *File
-	servers  *servers
+	servers  *serverPool
 	log      *slog.Logger
 	contents map[client.ConfigKey][]byte // a nil value means that the config does not exist
 }
 
-func newRenderer(f *File, s *servers, log *slog.Logger) *renderer {
-	return &renderer{file: f, servers: s, log: log, contents: map[client.ConfigKey][]byte{}}
+func newConfigWatcher(f *File, s *serverPool, log *slog.Logger) *configWatcher {
+	return &configWatcher{file: f, servers: s, log: log, contents: map[client.ConfigKey][]byte{}}
 }
 
 func (f *File) key(c *Config) client.ConfigKey {
 	return client.ConfigKey{Namespace: f.Namespace, Group: c.Group, DataID: c.DataID}
 }
 
-func (r *renderer) run(ctx context.Context, files *keeper) {
-	reads, polls := newTrouble(r.log, "fetch configs"), newTrouble(r.log, "listen for config changes")
+func (r *configWatcher) run(ctx context.Context, files *fileSyncer) {
+	reads, polls := newFailureLogger(r.log, "fetch configs"), newFailureLogger(r.log, "listen for config changes")
 	var applied time.Time
-	for wait := time.Duration(0); pause(ctx, wait); {
+	for wait := time.Duration(0); sleep(ctx, wait); {
 		fetched, err := r.fetch(ctx)
 		if fetched || time.Since(applied) > client.LongPoll/2 {
 			files.offer(maps.Clone(r.contents))
 			applied = time.Now()
 		}
-		if wait = roundPause; !reads.note(ctx, err) {
-			wait = retry
+		if wait = minRoundInterval; !reads.record(ctx, err) {
+			wait = retryDelay
 		}
-		if !polls.note(ctx, r.listen(ctx, err != nil)) {
-			wait = retry
+		if !polls.record(ctx, r.listen(ctx, err != nil)) {
+			wait = retryDelay
 		}
 	}
 }
 
 // fetch downloads the configs missing from r.contents and reports whether it got any. A failure
 // does not stop the remaining downloads.
-func (r *renderer) fetch(ctx context.Context) (fetched bool, failed error) {
+func (r *configWatcher) fetch(ctx context.Context) (fetched bool, failed error) {
 	for i := range r.file.Configs {
 		k := r.file.key(&r.file.Configs[i])
 		if _, known := r.contents[k]; known {
 			continue
 		}
 		var content []byte
-		err := r.servers.call(ctx, contentTime, func(ctx context.Context, sdk client.SDK) (err error) {
+		err := r.servers.call(ctx, downloadTimeout, func(ctx context.Context, sdk client.SDK) (err error) {
 			content, err = sdk.Content(ctx, k)
 			return err
 		})
@@ -80,26 +80,26 @@ func (r *renderer) fetch(ctx context.Context) (fetched bool, failed error) {
 }
 
 // listen waits for changes and removes the changed configs from r.contents.
-func (r *renderer) listen(ctx context.Context, briefly bool) error {
+func (r *configWatcher) listen(ctx context.Context, briefly bool) error {
 	if len(r.contents) == 0 {
 		return nil
 	}
 	known := map[client.ConfigKey]string{}
 	for k, content := range r.contents {
 		if known[k] = ""; content != nil {
-			known[k] = digest(content)
+			known[k] = md5Hex(content)
 		}
 	}
 	if briefly {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, callTime)
+		ctx, cancel = context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 	}
-	err := r.servers.call(ctx, client.LongPoll+callTime, func(ctx context.Context, sdk client.SDK) error {
+	err := r.servers.call(ctx, client.LongPoll+requestTimeout, func(ctx context.Context, sdk client.SDK) error {
 		began := time.Now()
 		changed, err := sdk.Listen(ctx, known)
-		if err == nil && len(changed) == 0 && time.Since(began) < leastPoll {
-			return errNotHeld
+		if err == nil && len(changed) == 0 && time.Since(began) < minPollDuration {
+			return errPollClosedEarly
 		}
 		for _, k := range changed {
 			delete(r.contents, k)
@@ -112,4 +112,4 @@ func (r *renderer) listen(ctx context.Context, briefly bool) error {
 	return err
 }
 
-func digest(b []byte) string { return fmt.Sprintf("%x", md5.Sum(b)) } //nolint:gosec // the protocol identifies content by MD5
+func md5Hex(b []byte) string { return fmt.Sprintf("%x", md5.Sum(b)) } //nolint:gosec // the protocol identifies content by MD5

@@ -11,7 +11,7 @@ import (
 // replaceFile replaces a file atomically, following symbolic links. It preserves the owner and, if
 // mode is 0, the mode; a new file defaults to 0600. If accept is not nil, it is called with the
 // temporary file and may reject it.
-func replace(path string, content []byte, mode os.FileMode, accept func(candidate string) error) error {
+func replaceFile(path string, content []byte, mode os.FileMode, accept func(candidate string) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -21,7 +21,7 @@ func replace(path string, content []byte, mode os.FileMode, accept func(candidat
 	return atomicfile.WriteIf(path, content, func(candidate string) error {
 		if old, err := os.Stat(path); err == nil {
 			mode = cmp.Or(mode, old.Mode().Perm())
-			keepOwner(candidate, old)
+			preserveOwner(candidate, old)
 		}
 		if err := os.Chmod(candidate, cmp.Or(mode, 0o600)); err != nil || accept == nil {
 			return err

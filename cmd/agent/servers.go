@@ -22,20 +22,20 @@ import (
 )
 
 // requestTimeout limits a request to one server. It matches the Nacos SDKs.
-const callTime = 3 * time.Second
+const requestTimeout = 3 * time.Second
 
 // minLoginInterval is the minimum time between two logins at one server.
-const loginPause = 5 * time.Second
+const minLoginInterval = 5 * time.Second
 
 // serverPool sends requests to one server and fails over to the next when that server stops
 // responding.
-type servers struct {
-	file    *File
-	http    *http.Client
-	log     *slog.Logger
-	all     []*endpoint
-	current atomic.Int64
-	ip      atomic.Pointer[string]
+type serverPool struct {
+	file      *File
+	http      *http.Client
+	log       *slog.Logger
+	endpoints []*endpoint
+	current   atomic.Int64
+	ip        atomic.Pointer[string]
 }
 
 // endpoint is one server in the pool.
@@ -49,7 +49,7 @@ type endpoint struct {
 // password returns the content of PasswordFile if that is set, and given otherwise.
 func (f *File) password(ctx context.Context, given string) (string, error) {
 	if f.PasswordFile != "" {
-		text, err := textfile.Read(ctx, f.PasswordFile, maxFile)
+		text, err := textfile.Read(ctx, f.PasswordFile, maxFileBytes)
 		if err != nil {
 			return "", fmt.Errorf("passwordFile: %w", err)
 		}
@@ -62,33 +62,33 @@ func (f *File) password(ctx context.Context, given string) (string, error) {
 }
 
 // tlsConfig returns the TLS configuration for server connections.
-func (f *File) trust(ctx context.Context) (*tls.Config, error) {
+func (f *File) tlsConfig(ctx context.Context) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if f.CAFile == "" {
 		return c, nil
 	}
 	c.RootCAs = x509.NewCertPool()
-	if text, err := textfile.Read(ctx, f.CAFile, maxFile); err != nil || !c.RootCAs.AppendCertsFromPEM([]byte(text)) {
+	if text, err := textfile.Read(ctx, f.CAFile, maxFileBytes); err != nil || !c.RootCAs.AppendCertsFromPEM([]byte(text)) {
 		return nil, fmt.Errorf("caFile: %w", cmp.Or(err, errors.New("no PEM certificate found")))
 	}
 	return c, nil
 }
 
-func newServers(ctx context.Context, f *File, o Options) (*servers, error) {
+func newServerPool(ctx context.Context, f *File, o Options) (*serverPool, error) {
 	password, noPassword := f.password(ctx, o.Password)
-	trust, noTrust := f.trust(ctx)
+	trust, noTrust := f.tlsConfig(ctx)
 	if err := errors.Join(noPassword, noTrust); err != nil {
 		return nil, err
 	}
 	t := &http.Transport{
-		DialContext: o.Dial, MaxIdleConnsPerHost: fetchers, IdleConnTimeout: 15 * time.Second,
-		TLSClientConfig: trust, TLSHandshakeTimeout: callTime,
+		DialContext: o.Dial, MaxIdleConnsPerHost: maxConcurrentFetches, IdleConnTimeout: 15 * time.Second,
+		TLSClientConfig: trust, TLSHandshakeTimeout: requestTimeout,
 	}
 	if o.Dial == nil {
-		t.DialContext = (&net.Dialer{Timeout: callTime}).DialContext
+		t.DialContext = (&net.Dialer{Timeout: requestTimeout}).DialContext
 	}
 	// A redirect may lead to a login page, which must not end up in a config file.
-	s := &servers{file: f, log: o.Log, http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
+	s := &serverPool{file: f, log: o.Log, http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return errors.New("server responded with a redirect; list the redirect target in servers instead")
 	}}}
 	for _, address := range f.Servers {
@@ -96,47 +96,47 @@ func newServers(ctx context.Context, f *File, o Options) (*servers, error) {
 		if user == "" && auth.IsNamed(password) { // a named token needs no user name
 			user = "token"
 		}
-		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: "pharos agent", HTTP: s.http, LoginV1: true, LoginPause: loginPause})
+		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: "pharos agent", HTTP: s.http, LoginV1: true, LoginPause: minLoginInterval})
 		if err != nil {
 			return nil, err
 		}
 		u, _ := url.Parse(address) // validated by client.New
-		s.all = append(s.all, &endpoint{SDK: c.SDK(), name: u.Redacted()})
+		s.endpoints = append(s.endpoints, &endpoint{SDK: c.SDK(), name: u.Redacted()})
 	}
-	s.current.Store(rand.Int64N(int64(len(s.all)))) //nolint:gosec // spreads agents over the servers
+	s.current.Store(rand.Int64N(int64(len(s.endpoints)))) //nolint:gosec // spreads agents over the servers
 	return s, nil
 }
 
 // call runs do against each server in turn until one succeeds. A rejection may come from a proxy,
 // so it is returned only if all other servers fail too.
-func (s *servers) call(ctx context.Context, limit time.Duration, do func(context.Context, client.SDK) error) error {
-	first, n := s.current.Load(), int64(len(s.all))
+func (s *serverPool) call(ctx context.Context, limit time.Duration, do func(context.Context, client.SDK) error) error {
+	first, n := s.current.Load(), int64(len(s.endpoints))
 	var failures []error
-	var refused error
+	var rejected error
 	for i := range n {
 		at := (first + i) % n
 		limited, cancel := context.WithTimeout(ctx, limit)
-		err := do(limited, s.all[at].SDK)
+		err := do(limited, s.endpoints[at].SDK)
 		cancel()
 		switch {
 		case ctx.Err() != nil:
 			return err
 		case err == nil || errors.Is(err, client.ErrNotFound):
-			s.passOver(first, failures)
+			s.failOver(first, failures)
 			return err
-		case refusal(err) != nil:
-			refused = cmp.Or(refused, refusal(err))
+		case rejectionError(err) != nil:
+			rejected = cmp.Or(rejected, rejectionError(err))
 		default:
 			s.current.CompareAndSwap(at, (at+1)%n) // concurrent requests skip this server
 		}
-		failures = append(failures, fmt.Errorf("%s: %w", s.all[at].name, err))
+		failures = append(failures, fmt.Errorf("%s: %w", s.endpoints[at].name, err))
 	}
-	return cmp.Or(refused, errors.Join(failures...))
+	return cmp.Or(rejected, errors.Join(failures...))
 }
 
 // rejectionError returns err if it is a 400 or 403 response, adding a hint for 403. Otherwise it
 // returns nil.
-func refusal(err error) error {
+func rejectionError(err error) error {
 	switch e, ok := errors.AsType[*client.Error](err); {
 	case ok && e.Status == http.StatusForbidden:
 		return fmt.Errorf("%w (check the agent's user name, password and permissions)", err)
@@ -148,21 +148,21 @@ func refusal(err error) error {
 
 // failOver switches to the server that responded after the given failures, which start at index
 // first. It logs each failed server at most once a minute.
-func (s *servers) passOver(first int64, failures []error) {
-	n, now := int64(len(s.all)), time.Now()
+func (s *serverPool) failOver(first int64, failures []error) {
+	n, now := int64(len(s.endpoints)), time.Now()
 	next := (first + int64(len(failures))) % n
 	for i, err := range failures {
-		failed := s.all[(first+int64(i))%n]
+		failed := s.endpoints[(first+int64(i))%n]
 		s.current.Store(next)
 		if last := failed.warned.Load(); now.Sub(time.Unix(last, 0)) >= time.Minute && failed.warned.CompareAndSwap(last, now.Unix()) {
-			s.log.Warn("server request failed; switching to the next server", "error", err, "next", s.all[next].name)
+			s.log.Warn("server request failed; switching to the next server", "error", err, "next", s.endpoints[next].name)
 		}
 	}
 }
 
 // ownIP returns the configured IP address or, if unset, the local address used to reach the
 // servers. Connecting a UDP socket only consults the routing table.
-func (s *servers) ownIP(ctx context.Context) (ip string, err error) {
+func (s *serverPool) ownIP(ctx context.Context) (ip string, err error) {
 	if s.file.IP != "" {
 		return s.file.IP, nil
 	}
@@ -172,7 +172,7 @@ func (s *servers) ownIP(ctx context.Context) (ip string, err error) {
 	for _, server := range s.file.Servers {
 		u, _ := url.Parse(server) // validated by Load
 		var c net.Conn
-		if c, err = (&net.Dialer{Timeout: callTime}).DialContext(ctx, "udp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))); err == nil {
+		if c, err = (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "udp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))); err == nil {
 			ip, _, _ = net.SplitHostPort(c.LocalAddr().String())
 			s.ip.Store(new(ip))
 			return ip, c.Close()

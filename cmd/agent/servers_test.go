@@ -31,7 +31,7 @@ func (p proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: p.status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(p.body))}, nil
 }
 
-func TestFailOverFromWhatIsNoAnswer(t *testing.T) {
+func TestFailoverOnProxyResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lab := nodetest.Cluster(t, 1)
 		node := lab.Nodes[0]
@@ -48,7 +48,7 @@ func TestFailOverFromWhatIsNoAnswer(t *testing.T) {
 		} {
 			var logged bytes.Buffer
 			log := slog.New(slog.NewTextHandler(&logged, nil))
-			s, err := newServers(t.Context(), f, Options{Dial: dialer(lab), Log: log})
+			s, err := newServerPool(t.Context(), f, Options{Dial: dialer(lab), Log: log})
 			st.Must(t, err)
 			direct := s.http.Transport.(*http.Transport)
 			t.Cleanup(direct.CloseIdleConnections)
@@ -66,21 +66,21 @@ func TestFailOverFromWhatIsNoAnswer(t *testing.T) {
 				_, err = instance.report(t.Context(), what != "deregistration")
 				passes(what, err)
 			}
-			configs, key := newRenderer(f, s, log), f.key(&f.Configs[0])
+			configs, key := newConfigWatcher(f, s, log), f.key(&f.Configs[0])
 			_, err = configs.fetch(t.Context())
 			passes("content", err)
 			st.Equal(t, "content", string(configs.contents[key]), "<html>mine</html>")
 			passes("long poll", configs.listen(t.Context(), false))
-			passes("names", s.call(t.Context(), callTime, func(ctx context.Context, sdk client.SDK) error {
+			passes("names", s.call(t.Context(), requestTimeout, func(ctx context.Context, sdk client.SDK) error {
 				_, err := sdk.ServiceNames(ctx, "public", "EMPTY")
 				return err
 			}))
 			st.Equal(t, "warnings", strings.Count(logged.String(), "switching to the next server"), 1)
 
 			key.DataID = "none"
-			_, err = s.all[0].Content(t.Context(), key)
+			_, err = s.endpoints[0].Content(t.Context(), key)
 			st.Equal(t, "missing by the proxy", errors.Is(err, client.ErrNotFound), false)
-			_, err = s.all[1].Content(t.Context(), key)
+			_, err = s.endpoints[1].Content(t.Context(), key)
 			st.Equal(t, "missing by the server", errors.Is(err, client.ErrNotFound), true)
 		}
 	})

@@ -13,39 +13,39 @@ import (
 var (
 	// variablePattern matches the escape "$${", a variable with an optional default, or a malformed
 	// "${".
-	variable = regexp.MustCompile(`\$\$\{|\$\{(?:([A-Za-z_]\w*)(:-[^{}]*)?\})?`)
+	variablePattern = regexp.MustCompile(`\$\$\{|\$\{(?:([A-Za-z_]\w*)(:-[^{}]*)?\})?`)
 	// plainVariablePattern matches a variable that would be a valid plain YAML scalar except for
 	// its braces.
-	bare   = regexp.MustCompile(`\$\{(\w+(?::-[^{}\[\],\s]*)?)\}`)
-	number = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
+	plainVariablePattern = regexp.MustCompile(`\$\{(\w+(?::-[^{}\[\],\s]*)?)\}`)
+	numberPattern        = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
 )
 
 // These private-use characters replace a variable's braces during YAML parsing.
-const opening, closing = "\ue000", "\ue001"
+const openBracePlaceholder, closeBracePlaceholder = "\ue000", "\ue001"
 
 // parseDocument parses YAML. Plain scalars inside [] or {} cannot contain braces, but users write
 // [${SERVER}], so after a failure it retries with the braces replaced.
-func (r *reading) document(ctx context.Context, text string) (*yaml.Node, error) {
+func (r *fileParser) parseDocument(ctx context.Context, text string) (*yaml.Node, error) {
 	top, err := textfile.Document(ctx, r.name, text)
-	if err != nil && bare.MatchString(text) {
-		if top, err = textfile.Document(ctx, r.name, bare.ReplaceAllString(text, "$$"+opening+"${1}"+closing)); err == nil {
-			showBraces(top)
+	if err != nil && plainVariablePattern.MatchString(text) {
+		if top, err = textfile.Document(ctx, r.name, plainVariablePattern.ReplaceAllString(text, "$$"+openBracePlaceholder+"${1}"+closeBracePlaceholder)); err == nil {
+			restoreBraces(top)
 		}
 	}
 	return top, err
 }
 
-func showBraces(n *yaml.Node) {
-	n.Value = strings.ReplaceAll(strings.ReplaceAll(n.Value, opening, "{"), closing, "}")
+func restoreBraces(n *yaml.Node) {
+	n.Value = strings.ReplaceAll(strings.ReplaceAll(n.Value, openBracePlaceholder, "{"), closeBracePlaceholder, "}")
 	for _, child := range n.Content {
-		showBraces(child)
+		restoreBraces(child)
 	}
 }
 
 // expand returns a copy of n, the value of key, with variables substituted and null list items
 // removed. It copies because an alias may share a node between a command, which is not expanded,
 // and another value.
-func (r *reading) expand(n *yaml.Node, key string) *yaml.Node {
+func (r *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
@@ -73,28 +73,28 @@ func (r *reading) expand(n *yaml.Node, key string) *yaml.Node {
 
 // substitute expands the variables in one scalar. The result is a string unless key expects a
 // number. Variables that cannot be expanded are left as written.
-func (r *reading) substitute(n *yaml.Node, key string) {
+func (r *fileParser) substitute(n *yaml.Node, key string) {
 	if key == "command" || key == "verify" || key == "reload" {
 		return
 	}
-	before := len(r.doubts)
-	n.Value = variable.ReplaceAllStringFunc(n.Value, func(written string) string { return r.valueOf(n, written) })
-	n.Tag, n.Style, r.unexpanded[n] = "!!str", yaml.DoubleQuotedStyle, len(r.doubts) > before
+	before := len(r.warnings)
+	n.Value = variablePattern.ReplaceAllStringFunc(n.Value, func(written string) string { return r.expandVariable(n, written) })
+	n.Tag, n.Style, r.unexpanded[n] = "!!str", yaml.DoubleQuotedStyle, len(r.warnings) > before
 	switch key {
 	case "port", "weight", "failures", "ttl", "answers":
-		if number.MatchString(n.Value) {
+		if numberPattern.MatchString(n.Value) {
 			n.Tag, n.Style = "", 0
 			n.Tag = n.ShortTag()
 		}
 	}
 }
 
-func (r *reading) valueOf(n *yaml.Node, written string) string {
+func (r *fileParser) expandVariable(n *yaml.Node, written string) string {
 	switch written {
 	case "$${":
 		return "${"
 	case "${":
-		r.doubt(n, "invalid variable reference; use ${NAME} or ${NAME:-default}, or write $${ for a literal ${")
+		r.warnf(n, "invalid variable reference; use ${NAME} or ${NAME:-default}, or write $${ for a literal ${")
 		return written
 	}
 	name, fallback, hasFallback := strings.Cut(written[len("${"):len(written)-1], ":-")
@@ -103,7 +103,7 @@ func (r *reading) valueOf(n *yaml.Node, written string) string {
 	case hasFallback && value == "":
 		return fallback
 	case value == "": // an empty value would silently select a default, such as the public namespace
-		r.doubt(n, "environment variable %[1]s is unset or empty; set it, add a default with ${%[1]s:-default}, or write $${%[1]s} for the literal text", name)
+		r.warnf(n, "environment variable %[1]s is unset or empty; set it, add a default with ${%[1]s:-default}, or write $${%[1]s} for the literal text", name)
 		return written
 	}
 	return value

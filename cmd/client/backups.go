@@ -59,7 +59,7 @@ func (b Backups) Verify(ctx context.Context, name string) (BackupManifest, error
 
 // Save streams the named stored backup to w. If name is empty, it streams a new backup.
 func (b Backups) Save(ctx context.Context, w io.Writer, name string) error {
-	_, err := b.c.do(ctx, &request{method: http.MethodGet, path: extPath + "/backups/file", params: url.Values{"backup": {name}}, into: w})
+	_, err := b.c.do(ctx, &request{method: http.MethodGet, path: extPath + "/backups/file", params: url.Values{"backup": {name}}, output: w})
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.Join(ErrUnavailable, errors.New("the download was interrupted"))
 	}
@@ -119,6 +119,6 @@ func (b Backups) Restore(ctx context.Context, p Past, digest string, prune bool,
 	v := p.params()
 	v.Set("expect", digest)
 	v.Set("prune", strconv.FormatBool(prune))
-	out, err := Do[struct{ Skipped []string }](ctx, b.c, http.MethodPost, extPath+"/timemachine/restore", consent.with(v))
+	out, err := Do[struct{ Skipped []string }](ctx, b.c, http.MethodPost, extPath+"/timemachine/restore", consent.addTo(v))
 	return out.Skipped, err
 }

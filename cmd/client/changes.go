@@ -29,7 +29,7 @@ type Consent struct {
 	DryRun bool
 }
 
-func (c Consent) with(params url.Values) url.Values {
+func (c Consent) addTo(params url.Values) url.Values {
 	params.Set("confirm", c.Confirm)
 	params.Set("note", c.Note)
 	if c.DryRun {
@@ -42,7 +42,7 @@ func (c Consent) with(params url.Values) url.Values {
 
 // ReplaceConfig publishes a config if its current MD5 is expect. Otherwise it returns ErrConflict.
 func (c *Client) ReplaceConfig(ctx context.Context, p Config, expect string, consent Consent) error {
-	params := consent.with(p.params())
+	params := consent.addTo(p.params())
 	params.Set("content", p.Content)
 	params.Set("expect", expect)
 	if p.Type != "" {
@@ -83,7 +83,7 @@ func (c *Client) sendChanges(ctx context.Context, path, namespace string, change
 	if err != nil {
 		return nil, err
 	}
-	params := consent.with(url.Values{"namespaceId": {namespace}, "content": {string(b)}, "skipCheck": {strconv.FormatBool(consent.Unchecked)}})
+	params := consent.addTo(url.Values{"namespaceId": {namespace}, "content": {string(b)}, "skipCheck": {strconv.FormatBool(consent.Unchecked)}})
 	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, params)
 	return out.Skipped, err
 }
@@ -113,7 +113,7 @@ type LeftOut struct {
 // ImportConfigs publishes the configs in a zip file. Existing configs are skipped unless overwrite
 // is true.
 func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte, overwrite bool, consent Consent) (Imported, error) {
-	params := consent.with(url.Values{"namespaceId": {namespace}, "policy": {"SKIP"}})
+	params := consent.addTo(url.Values{"namespaceId": {namespace}, "policy": {"SKIP"}})
 	if overwrite {
 		params.Set("policy", "OVERWRITE")
 	}

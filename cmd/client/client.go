@@ -52,22 +52,22 @@ const Timeout = 30 * time.Second
 
 // Client sends requests to one server or cluster. It is safe for concurrent use.
 type Client struct {
-	o    Options
+	opts Options
 	http *http.Client
 
 	cluster *cluster
 
-	mu      sync.Mutex    // guards the following fields
-	pending *pendingLogin // nil unless a login is in progress
-	token   string
-	expires time.Time
-	judged  time.Time // when the server last accepted or denied a login
-	refusal error     // error of that login; nil if it was accepted
+	mu        sync.Mutex    // guards the following fields
+	pending   *pendingLogin // nil unless a login is in progress
+	token     string
+	expires   time.Time
+	lastLogin time.Time // when the server last accepted or denied a login
+	loginErr  error     // error of that login; nil if it was accepted
 }
 
 // New returns a client. It does not connect.
 func New(o Options) (*Client, error) {
-	c := &Client{o: o, http: o.HTTP, cluster: new(cluster)}
+	c := &Client{opts: o, http: o.HTTP, cluster: new(cluster)}
 	for _, node := range append([]string{o.Server}, strings.FieldsFunc(o.Fallbacks, func(r rune) bool { return r == ',' })...) {
 		u, err := url.Parse(node)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -133,7 +133,7 @@ func (e *Error) Unwrap() error {
 
 // maxResponseBytes limits a response body. The largest responses are config lists that include
 // content.
-const maxAnswer = 256 << 20
+const maxResponseBytes = 256 << 20
 
 // request describes one API request.
 type request struct {
@@ -141,13 +141,13 @@ type request struct {
 	params       url.Values
 	header       http.Header
 	body         []byte    // if not nil, params go into the query
-	into         io.Writer // if not nil, receives the body of a successful response
+	output       io.Writer // if not nil, receives the body of a successful response
 	progress     bool      // the response has progress lines before the result line
 
-	answered *http.Header // if not nil, receives the response header
-	failure  *[]byte      // if not nil, it receives the body of an error response
+	responseHeader *http.Header // if not nil, receives the response header
+	errorBody      *[]byte      // if not nil, it receives the body of an error response
 
-	repeatable bool // not a GET, but safe to send again
+	idempotent bool // not a GET, but safe to send again
 	streamed   bool // output was written, so the request cannot be retried
 }
 
@@ -166,7 +166,7 @@ func (c *Client) Download(ctx context.Context, path string, params url.Values) (
 const extPath = "/v3/console/ext"
 
 // responseEnvelope is the JSON wrapper of every v3 API response.
-type answer struct {
+type responseEnvelope struct {
 	Code    int             `json:"code"`
 	Message string          `json:"message"`
 	Data    json.RawMessage `json:"data"`
@@ -180,15 +180,15 @@ func (c *Client) write(ctx context.Context, method, path string, params url.Valu
 }
 
 // noResponseError reports a request that got no response. Its message omits the path and query.
-type unansweredError struct {
+type noResponseError struct {
 	host  string
 	cause *url.Error
 }
 
-func (e unansweredError) Error() string {
+func (e noResponseError) Error() string {
 	return "no response from " + e.host + ": " + e.cause.Err.Error()
 }
-func (e unansweredError) Unwrap() error { return e.cause }
+func (e noResponseError) Unwrap() error { return e.cause }
 
 // hasErrorKeys reports whether Options.ErrorKeys applies to a path. Other endpoints are left out
 // because requesting a key also changes some of their HTTP statuses.
@@ -202,9 +202,9 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 		return out, dryRun(ctx, c, r)
 	}
 	if r.params.Has(proposeParam) {
-		return out, propose(ctx, c, r)
+		return out, submitChangeRequest(ctx, c, r)
 	}
-	if c.o.ErrorKeys && r.method != http.MethodGet && hasErrorKeys(r.path) {
+	if c.opts.ErrorKeys && r.method != http.MethodGet && hasErrorKeys(r.path) {
 		header := http.Header{"X-Console": {"1"}}
 		maps.Copy(header, r.header)
 		r.header = header
@@ -216,12 +216,12 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	if r.progress {
 		body = body[bytes.LastIndexByte(bytes.TrimSpace(body), '\n')+1:]
 	}
-	var envelope answer
+	var envelope responseEnvelope
 	if err := json.Unmarshal(body, &envelope); err != nil {
 		return out, fmt.Errorf("%s %s: the response is not in the v3 API format: %w", r.method, r.path, err)
 	}
 	if envelope.Code != 0 && envelope.Code != http.StatusOK {
-		return out, &Error{Status: http.StatusOK, Code: envelope.Code, Msg: textOf(envelope.Data, envelope.Message)}
+		return out, &Error{Status: http.StatusOK, Code: envelope.Code, Msg: errorMessage(envelope.Data, envelope.Message)}
 	}
 	if err := json.Unmarshal(envelope.Data, &out); err != nil {
 		return out, fmt.Errorf("%s %s: invalid response data: %w", r.method, r.path, err)
@@ -232,14 +232,14 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 // do sends an authenticated request. After a 401 or 403 response, it logs in again and retries
 // once.
 func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
-	for again := false; ; again = true {
-		token, err := c.login(ctx, again)
+	for renew := false; ; renew = true {
+		token, err := c.login(ctx, renew)
 		if err != nil {
 			return nil, err
 		}
 		body, err := c.send(ctx, r, token)
 		e, ok := errors.AsType[*Error](err)
-		if !ok || again || c.o.User == "" || e.Status != http.StatusForbidden && e.Status != http.StatusUnauthorized {
+		if !ok || renew || c.opts.User == "" || e.Status != http.StatusForbidden && e.Status != http.StatusUnauthorized {
 			return body, err
 		}
 	}
@@ -273,40 +273,40 @@ func (c *Client) sendTo(ctx context.Context, node string, r *request, token stri
 	}
 	resp, err := c.http.Do(req)
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		return nil, unansweredError{req.URL.Host, e}
+		return nil, noResponseError{req.URL.Host, e}
 	} else if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
-	if r.answered != nil {
-		*r.answered = resp.Header
+	if r.responseHeader != nil {
+		*r.responseHeader = resp.Header
 	}
-	if r.into != nil && resp.StatusCode == http.StatusOK {
+	if r.output != nil && resp.StatusCode == http.StatusOK {
 		r.streamed = true
-		_, err = io.Copy(r.into, resp.Body)
+		_, err = io.Copy(r.output, resp.Body)
 		return nil, err
 	}
-	b, err := io.ReadAll(r.watched(ctx, io.LimitReader(resp.Body, maxAnswer)))
+	b, err := io.ReadAll(r.trackProgress(ctx, io.LimitReader(resp.Body, maxResponseBytes)))
 	if err != nil {
 		return nil, fmt.Errorf("%w: the response was interrupted: %w", ErrUnavailable, err)
 	}
 	if resp.StatusCode < http.StatusBadRequest {
 		return b, nil
 	}
-	if r.failure != nil {
-		*r.failure = b
+	if r.errorBody != nil {
+		*r.errorBody = b
 	}
-	return nil, refusal(resp, b)
+	return nil, parseErrorResponse(resp, b)
 }
 
-func refusal(resp *http.Response, b []byte) *Error {
+func parseErrorResponse(resp *http.Response, b []byte) *Error {
 	e := &Error{Status: resp.StatusCode}
-	var envelope answer
+	var envelope responseEnvelope
 	if json.Unmarshal(b, &envelope) == nil {
-		e.Code, e.Msg = envelope.Code, textOf(envelope.Data, envelope.Message)
-		about, _ := envelope.Error.(map[string]any)
-		e.Key, _ = about["key"].(string)
-		if params, ok := about["params"].(map[string]any); ok {
+		e.Code, e.Msg = envelope.Code, errorMessage(envelope.Data, envelope.Message)
+		details, _ := envelope.Error.(map[string]any)
+		e.Key, _ = details["key"].(string)
+		if params, ok := details["params"].(map[string]any); ok {
 			e.params = &params
 		}
 	} else if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") { // ignore HTML error pages from proxies
@@ -321,7 +321,7 @@ func refusal(resp *http.Response, b []byte) *Error {
 
 // errorMessage returns data if it is a non-empty JSON string, and message otherwise. Nacos puts the
 // reason in either field.
-func textOf(data json.RawMessage, message string) string {
+func errorMessage(data json.RawMessage, message string) string {
 	var s string
 	if json.Unmarshal(data, &s) == nil && s != "" {
 		return s
@@ -339,7 +339,7 @@ type page[T any] struct {
 const pageSize = 500
 
 // listAll fetches every page of a list and returns the items.
-func all[T any](ctx context.Context, c *Client, path string, params url.Values) ([]T, error) {
+func listAll[T any](ctx context.Context, c *Client, path string, params url.Values) ([]T, error) {
 	out := []T{}
 	for no := 1; ; no++ {
 		params.Set("pageNo", strconv.Itoa(no))

@@ -49,7 +49,7 @@ func (c *Client) Config(ctx context.Context, k ConfigKey) (*Config, error) {
 func (c *Client) Configs(ctx context.Context, names ConfigKey) ([]Config, error) {
 	params := names.params()
 	params.Set("search", "blur")
-	return all[Config](ctx, c, configPath+"/list", params)
+	return listAll[Config](ctx, c, configPath+"/list", params)
 }
 
 // PublishConfig creates or updates a config. A non-empty md5 must match the current content; "0"

@@ -20,17 +20,17 @@ type Login struct {
 // LoginAtProvider logs in at the server's identity provider with the OAuth device flow. It calls
 // prompt with the verification URL and user code, then polls until the user has logged in or the
 // code expires.
-func (u Users) LoginAtProvider(ctx context.Context, tell func(address, code string)) (Login, error) {
-	begun, err := Do[struct {
+func (u Users) LoginAtProvider(ctx context.Context, report func(address, code string)) (Login, error) {
+	grant, err := Do[struct {
 		DeviceCode, UserCode, URL string
 		Interval                  int64 // seconds
 	}](ctx, u.c, http.MethodPost, devicePath, nil)
 	if err != nil {
 		return Login{}, err
 	}
-	tell(begun.URL, begun.UserCode)
-	const slower, patience = 5 * time.Second, 3 // RFC 8628 §3.5; consecutive failures
-	interval := time.Duration(max(1, begun.Interval)) * time.Second
+	report(grant.URL, grant.UserCode)
+	const slowDownStep, maxFailures = 5 * time.Second, 3 // RFC 8628 §3.5; consecutive failures
+	interval := time.Duration(max(1, grant.Interval)) * time.Second
 	for failures := 0; ; {
 		select {
 		case <-ctx.Done():
@@ -41,17 +41,17 @@ func (u Users) LoginAtProvider(ctx context.Context, tell func(address, code stri
 			AccessToken, Username string
 			TokenTTL              int64 // seconds
 			SlowDown              bool
-		}](ctx, u.c, http.MethodPost, devicePath+"/token", url.Values{"deviceCode": {begun.DeviceCode}})
+		}](ctx, u.c, http.MethodPost, devicePath+"/token", url.Values{"deviceCode": {grant.DeviceCode}})
 		if failures++; err == nil {
 			failures = 0
 		}
 		switch {
-		case err != nil && (failures == patience || !errors.Is(err, ErrUnavailable)):
+		case err != nil && (failures == maxFailures || !errors.Is(err, ErrUnavailable)):
 			return Login{}, err
 		case polled.AccessToken != "":
 			return Login{polled.Username, polled.AccessToken, time.Now().Add(time.Duration(polled.TokenTTL) * time.Second)}, nil
 		case polled.SlowDown:
-			interval += slower
+			interval += slowDownStep
 		}
 	}
 }

@@ -61,7 +61,7 @@ func (e *DraftedError) Error() string {
 	return "change request " + e.Draft.ID + " is waiting for approval"
 }
 
-func propose(ctx context.Context, c *Client, r request) error {
+func submitChangeRequest(ctx context.Context, c *Client, r request) error {
 	r.params.Del(proposeParam)
 	r.path += "/propose"
 	d, err := call[Draft](ctx, c, r)
@@ -85,8 +85,8 @@ type Drafts struct{ c *Client }
 func (c *Client) Drafts() Drafts { return Drafts{c} }
 
 // List returns a namespace's change requests, newest first.
-func (d Drafts) List(ctx context.Context, namespace string, closedToo bool) ([]Draft, error) {
-	return all[Draft](ctx, d.c, draftPath+"/list", url.Values{"namespaceId": {namespace}, "closed": {strconv.FormatBool(closedToo)}})
+func (d Drafts) List(ctx context.Context, namespace string, includeClosed bool) ([]Draft, error) {
+	return listAll[Draft](ctx, d.c, draftPath+"/list", url.Values{"namespaceId": {namespace}, "closed": {strconv.FormatBool(includeClosed)}})
 }
 
 // Get returns a change request with its changes.
@@ -103,7 +103,7 @@ func (d Drafts) Decide(ctx context.Context, id, verb, comment string) (Draft, er
 // content. contents replaces the merged content of some configs; its keys are "GROUP/NAME", or
 // "GROUP/NAME grayName" for a rollout. A merge conflict in any other config returns ErrConflict.
 func (d Drafts) Resubmit(ctx context.Context, id string, contents map[string]string, consent Consent) (Draft, error) {
-	params := consent.with(url.Values{"draftId": {id}})
+	params := consent.addTo(url.Values{"draftId": {id}})
 	params.Del(proposeParam)
 	if len(contents) > 0 {
 		b, err := json.Marshal(contents)

@@ -22,7 +22,7 @@ func dryRun(ctx context.Context, c *Client, r request) error {
 	r.params.Del(dryRunParam)
 	r.params.Set("masked", "true") // previews end up in logs, and must not count as a request to see secrets
 	r.path += "/dry-run"
-	r.repeatable = true
+	r.idempotent = true
 	preview, err := call[json.RawMessage](ctx, c, r)
 	if err != nil {
 		return err

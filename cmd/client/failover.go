@@ -70,12 +70,12 @@ func (c *Client) send(ctx context.Context, r *request, token string) ([]byte, er
 		at := (first + i) % n
 		connected.Store(true) // assume so with a transport that reports nothing
 		b, err := c.sendTo(traced, c.cluster.nodes[at], r, token)
-		_, noResponse := errors.AsType[unansweredError](err)
-		if ctx.Err() != nil || r.streamed || !noResponse && !nodeUnavailable(err) {
+		_, noResponse := errors.AsType[noResponseError](err)
+		if ctx.Err() != nil || r.streamed || !noResponse && !isNodeUnavailable(err) {
 			return b, err
 		}
 		c.cluster.current.CompareAndSwap(at, (at+1)%n)
-		if r.method != http.MethodGet && !r.repeatable && connected.Load() {
+		if r.method != http.MethodGet && !r.idempotent && connected.Load() {
 			if noResponse {
 				err = fmt.Errorf("%w; the request may have taken effect, so it was not sent to another node", err)
 			}
@@ -86,8 +86,8 @@ func (c *Client) send(ctx context.Context, r *request, token string) ([]byte, er
 	return nil, errors.Join(failures...)
 }
 
-// nodeUnavailable reports whether another node might succeed. A rate limit is not a node failure.
-func nodeUnavailable(err error) bool {
+// isNodeUnavailable reports whether another node might succeed. A rate limit is not a node failure.
+func isNodeUnavailable(err error) bool {
 	e, responded := errors.AsType[*Error](err)
 	return errors.Is(err, ErrUnavailable) && (!responded || e.Status != http.StatusTooManyRequests)
 }

@@ -27,7 +27,7 @@ type Version struct {
 
 // Versions lists a config's versions, newest first.
 func (t Timeline) Versions(ctx context.Context, group, dataID string) ([]Version, error) {
-	return all[Version](ctx, t.Client, extPath+"/config/versions", t.params(group, dataID))
+	return listAll[Version](ctx, t.Client, extPath+"/config/versions", t.params(group, dataID))
 }
 
 // Version returns the version created by a history entry, including its content.
@@ -40,7 +40,7 @@ func (t Timeline) Version(ctx context.Context, e TimelineEntry) (Version, error)
 // Restore republishes the content that a history entry published or removed, if the config's
 // current MD5 is expect.
 func (t Timeline) Restore(ctx context.Context, e TimelineEntry, expect string, consent Consent) error {
-	params := consent.with(ConfigKey{t.Namespace, e.Group, e.DataID}.params())
+	params := consent.addTo(ConfigKey{t.Namespace, e.Group, e.DataID}.params())
 	params.Set("nid", e.NID)
 	params.Set("expect", expect)
 	return t.Client.write(ctx, http.MethodPost, extPath+"/config/restore", params)
@@ -119,6 +119,6 @@ func (t Timeline) Events(ctx context.Context, q *EventQuery) iter.Seq2[EventPage
 // Undo reverts the events with the given IDs, in any namespace. It returns descriptions of the
 // changes that were rejected after validation.
 func (t Timeline) Undo(ctx context.Context, ids []string, consent Consent) (skipped []string, _ error) {
-	out, err := Do[struct{ Skipped []string }](ctx, t.Client, http.MethodPost, extPath+"/timeline/undo", consent.with(url.Values{"ids": {strings.Join(ids, ",")}}))
+	out, err := Do[struct{ Skipped []string }](ctx, t.Client, http.MethodPost, extPath+"/timeline/undo", consent.addTo(url.Values{"ids": {strings.Join(ids, ",")}}))
 	return out.Skipped, err
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // tokenRenewalWindow is how long before its expiry a token is renewed.
-const renewBefore = 30 * time.Second
+const tokenRenewalWindow = 30 * time.Second
 
 // Token logs in if necessary and returns the access token, usable in [Options], and its expiry
 // time.
@@ -24,22 +24,22 @@ func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
 
 // login returns a valid token, or Options.Token if no user is configured. If renew is true, it
 // ignores the cached token unless Options.LoginPause applies.
-func (c *Client) login(ctx context.Context, again bool) (string, error) {
-	if c.o.User == "" {
-		return c.o.Token, nil
+func (c *Client) login(ctx context.Context, renew bool) (string, error) {
+	if c.opts.User == "" {
+		return c.opts.Token, nil
 	}
 	for {
-		p, leads := c.joinLogin(again)
-		if leads {
+		p, initiator := c.joinLogin(renew)
+		if initiator {
 			c.finishLogin(ctx, p)
 		}
-		if leads || p.done == nil {
+		if initiator || p.done == nil {
 			return p.token, p.err
 		}
 		select {
 		case <-p.done:
 		case <-ctx.Done():
-			return "", fmt.Errorf("login as %s failed: %w", c.o.User, ctx.Err())
+			return "", fmt.Errorf("login as %s failed: %w", c.opts.User, ctx.Err())
 		}
 		if !p.abandoned {
 			return p.token, p.err
@@ -58,16 +58,16 @@ type pendingLogin struct {
 
 // joinLogin returns the last result if it is still valid, and otherwise the login to wait for. If
 // initiator is true, the caller must call finishLogin.
-func (c *Client) joinLogin(again bool) (p *pendingLogin, leads bool) {
+func (c *Client) joinLogin(renew bool) (p *pendingLogin, initiator bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.pending != nil:
 		return c.pending, false
-	case !again && c.token != "" && time.Until(c.expires) > renewBefore:
+	case !renew && c.token != "" && time.Until(c.expires) > tokenRenewalWindow:
 		return &pendingLogin{token: c.token}, false
-	case time.Since(c.judged) < c.o.LoginPause:
-		return &pendingLogin{token: c.token, err: c.refusal}, false
+	case time.Since(c.lastLogin) < c.opts.LoginPause:
+		return &pendingLogin{token: c.token, err: c.loginErr}, false
 	}
 	c.pending = &pendingLogin{done: make(chan struct{})}
 	return c.pending, true
@@ -78,9 +78,9 @@ func (c *Client) finishLogin(ctx context.Context, p *pendingLogin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e, ok := errors.AsType[*Error](err); ok && e.Status < http.StatusInternalServerError {
-		c.judged, c.refusal = time.Now(), err
+		c.lastLogin, c.loginErr = time.Now(), err
 	} else if err == nil {
-		c.judged, c.refusal = time.Now(), nil
+		c.lastLogin, c.loginErr = time.Now(), nil
 		c.token, c.expires = token, time.Now().Add(ttl)
 	}
 	c.pending, p.token, p.err, p.abandoned = nil, token, err, err != nil && ctx.Err() != nil
@@ -89,24 +89,24 @@ func (c *Client) finishLogin(ctx context.Context, p *pendingLogin) {
 
 func (c *Client) requestToken(ctx context.Context) (token string, ttl time.Duration, _ error) {
 	path := "/v3/auth/user/login"
-	if c.o.LoginV1 {
+	if c.opts.LoginV1 {
 		path = "/v1/auth/users/login"
 	}
-	r := request{method: http.MethodPost, path: path, params: url.Values{"username": {c.o.User}, "password": {c.o.Password}}}
-	r.repeatable = true
-	if c.o.Program != "" {
-		r.header = http.Header{"User-Agent": {c.o.Program}}
+	r := request{method: http.MethodPost, path: path, params: url.Values{"username": {c.opts.User}, "password": {c.opts.Password}}}
+	r.idempotent = true
+	if c.opts.Program != "" {
+		r.header = http.Header{"User-Agent": {c.opts.Program}}
 	}
 	b, err := c.send(ctx, &r, "")
 	if err != nil {
-		return "", 0, fmt.Errorf("login as %s failed: %w", c.o.User, err)
+		return "", 0, fmt.Errorf("login as %s failed: %w", c.opts.User, err)
 	}
 	var s struct {
 		Token string `json:"accessToken"`
 		TTL   int64  `json:"tokenTtl"` // seconds
 	}
 	if err := json.Unmarshal(b, &s); err != nil || s.Token == "" {
-		return "", 0, fmt.Errorf("login as %s failed: the response contains no token", c.o.User)
+		return "", 0, fmt.Errorf("login as %s failed: the response contains no token", c.opts.User)
 	}
 	return s.Token, time.Duration(s.TTL) * time.Second, nil
 }

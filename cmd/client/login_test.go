@@ -12,16 +12,16 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-type unresponsive struct{}
+type unresponsiveTransport struct{}
 
-func (unresponsive) RoundTrip(r *http.Request) (*http.Response, error) {
+func (unresponsiveTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	<-r.Context().Done()
 	return nil, r.Context().Err()
 }
 
 func TestCallsShareALoginAtAnUnresponsiveServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, err := client.New(client.Options{Server: "http://127.0.0.1:1", User: "ann", Password: "secret", HTTP: &http.Client{Transport: unresponsive{}, Timeout: time.Minute}})
+		c, err := client.New(client.Options{Server: "http://127.0.0.1:1", User: "ann", Password: "secret", HTTP: &http.Client{Transport: unresponsiveTransport{}, Timeout: time.Minute}})
 		if err != nil {
 			t.Fatal(err)
 		}

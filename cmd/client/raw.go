@@ -19,7 +19,7 @@ func Request(ctx context.Context, c *Client, method, path string, query url.Valu
 	if body == nil {
 		body = []byte{} // keeps the query out of the body
 	}
-	b, err := c.do(ctx, &request{method: method, path: path, params: query, header: header, body: body, failure: &failure})
+	b, err := c.do(ctx, &request{method: method, path: path, params: query, header: header, body: body, errorBody: &failure})
 	if _, responded := errors.AsType[*Error](err); responded {
 		return failure, err
 	}

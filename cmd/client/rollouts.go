@@ -11,7 +11,7 @@ import (
 
 const (
 	splitPath = "/v3/admin/governance/split"
-	beta      = "beta" // Nacos gray name used for a config rollout
+	betaName  = "beta" // Nacos gray name used for a config rollout
 )
 
 // ServiceRollout describes how a service's traffic is divided among its instances.
@@ -61,7 +61,7 @@ type SplitChange struct {
 	Revision         int64 // expected current revision
 }
 
-func (x SplitChange) with(params url.Values) url.Values {
+func (x SplitChange) addTo(params url.Values) url.Values {
 	for name, v := range map[string]string{"instances": x.Instances, "guard": x.Guard} {
 		if v != "" {
 			params.Set(name, v)
@@ -98,7 +98,7 @@ type RolloutListener struct {
 }
 
 // listenerReport is the config listener data collected from all nodes.
-type gathered struct {
+type listenerReport struct {
 	Rollouts         []ConfigRollout
 	Clients, Matched []RolloutListener
 	Count, Total     int
@@ -106,12 +106,12 @@ type gathered struct {
 	Nodes            []struct{ OK bool }
 }
 
-func (g gathered) partial() bool {
+func (g listenerReport) isPartial() bool {
 	return g.Truncated || slices.Contains(g.Nodes, struct{ OK bool }{})
 }
 
-func (g gathered) betas() []ConfigRollout {
-	return slices.DeleteFunc(g.Rollouts, func(x ConfigRollout) bool { return x.Name != beta })
+func (g listenerReport) betaRollouts() []ConfigRollout {
+	return slices.DeleteFunc(g.Rollouts, func(x ConfigRollout) bool { return x.Name != betaName })
 }
 
 // Rollouts provides the service and config rollout calls.
@@ -122,7 +122,7 @@ func (c *Client) Rollouts() Rollouts { return Rollouts{c} }
 
 // Services lists a namespace's service rollouts, omitting instances and callers.
 func (r Rollouts) Services(ctx context.Context, namespace string) ([]ServiceRollout, error) {
-	list, err := all[ServiceRollout](ctx, r.c, splitPath+"/list", url.Values{"namespaceId": {namespace}})
+	list, err := listAll[ServiceRollout](ctx, r.c, splitPath+"/list", url.Values{"namespaceId": {namespace}})
 	return slices.DeleteFunc(list, func(x ServiceRollout) bool { return x.Split.Instances == "" }), err
 }
 
@@ -133,18 +133,18 @@ func (r Rollouts) Service(ctx context.Context, k ServiceKey) (ServiceRollout, er
 
 // PreviewService returns the traffic distribution that a change would produce.
 func (r Rollouts) PreviewService(ctx context.Context, k ServiceKey, x SplitChange) (ServiceRollout, error) {
-	return Do[ServiceRollout](ctx, r.c, http.MethodGet, splitPath+"/preview", x.with(k.params()))
+	return Do[ServiceRollout](ctx, r.c, http.MethodGet, splitPath+"/preview", x.addTo(k.params()))
 }
 
 // SetService starts or changes the rollout of a service.
 func (r Rollouts) SetService(ctx context.Context, k ServiceKey, x SplitChange, consent Consent) error {
-	return r.c.write(ctx, http.MethodPut, splitPath, consent.with(x.with(k.params())))
+	return r.c.write(ctx, http.MethodPut, splitPath, consent.addTo(x.addTo(k.params())))
 }
 
 // StopService stops a service rollout. verb is "hold" (pause), "back" (roll back) or "end". force
 // applies only to "end".
 func (r Rollouts) StopService(ctx context.Context, k ServiceKey, verb string, force bool, consent Consent) error {
-	params := consent.with(k.params())
+	params := consent.addTo(k.params())
 	if verb != "end" {
 		return r.c.write(ctx, http.MethodPost, splitPath+"/"+verb, params)
 	}
@@ -155,7 +155,7 @@ func (r Rollouts) StopService(ctx context.Context, k ServiceKey, verb string, fo
 // EndServiceSafely ends the rollout of a service, unless instances that were rolled back would get
 // traffic again. Servers before Pharos 0.4.0 do not check this; use a dry run to detect them.
 func (r Rollouts) EndServiceSafely(ctx context.Context, k ServiceKey, consent Consent) error {
-	params := consent.with(k.params())
+	params := consent.addTo(k.params())
 	params.Set("safe", "true")
 	return r.c.write(ctx, http.MethodDelete, splitPath, params)
 }
@@ -166,29 +166,29 @@ func (r Rollouts) Configs(ctx context.Context, namespace string) (list []ConfigR
 	if namespace == "" { // this endpoint treats "" as all namespaces
 		namespace = "public"
 	}
-	g, err := Do[gathered](ctx, r.c, http.MethodGet, extPath+"/config/rollouts", url.Values{"namespaceId": {namespace}})
-	return g.betas(), g.partial(), err
+	g, err := Do[listenerReport](ctx, r.c, http.MethodGet, extPath+"/config/rollouts", url.Values{"namespaceId": {namespace}})
+	return g.betaRollouts(), g.isPartial(), err
 }
 
 // Config returns a config's rollout and listeners. The listeners are returned even if there is no
 // rollout.
 func (r Rollouts) Config(ctx context.Context, k ConfigKey) (ConfigRollout, error) {
-	g, err := Do[gathered](ctx, r.c, http.MethodGet, extPath+"/config/rollout", k.params())
-	x := append(g.betas(), ConfigRollout{ConfigKey: k, To: []string{}, Total: len(g.Clients)})[0]
-	x.Clients, x.Partial = g.Clients, g.partial()
+	g, err := Do[listenerReport](ctx, r.c, http.MethodGet, extPath+"/config/rollout", k.params())
+	x := append(g.betaRollouts(), ConfigRollout{ConfigKey: k, To: []string{}, Total: len(g.Clients)})[0]
+	x.Clients, x.Partial = g.Clients, g.isPartial()
 	return x, err
 }
 
 // PreviewConfig previews a rollout to the given targets. The result lists only the matching
 // clients.
 func (r Rollouts) PreviewConfig(ctx context.Context, k ConfigKey, to []string) (ConfigRollout, error) {
-	params := toParams(k, to)
+	params := targetParams(k, to)
 	params.Set("kind", "ip")
-	g, err := Do[gathered](ctx, r.c, http.MethodPost, extPath+"/config/gray/preview", params)
-	return ConfigRollout{ConfigKey: k, Name: beta, To: to, Total: g.Total, Chosen: g.Count, Clients: g.Matched, Partial: g.partial()}, err
+	g, err := Do[listenerReport](ctx, r.c, http.MethodPost, extPath+"/config/gray/preview", params)
+	return ConfigRollout{ConfigKey: k, Name: betaName, To: to, Total: g.Total, Chosen: g.Count, Clients: g.Matched, Partial: g.isPartial()}, err
 }
 
-func toParams(k ConfigKey, to []string) url.Values {
+func targetParams(k ConfigKey, to []string) url.Values {
 	params := k.params()
 	params.Set("betaIps", strings.Join(to, ","))
 	return params
@@ -197,7 +197,7 @@ func toParams(k ConfigKey, to []string) url.Values {
 // StartConfig starts a rollout of content to the given targets. The config must still equal base
 // and have no rollout.
 func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string, to []string, consent Consent) error {
-	params := consent.with(toParams(base.ConfigKey, to))
+	params := consent.addTo(targetParams(base.ConfigKey, to))
 	params.Set("content", content)
 	params.Set("expect", Absent)
 	params.Set("baseMd5", base.MD5)
@@ -207,7 +207,7 @@ func (r Rollouts) StartConfig(ctx context.Context, base *Config, content string,
 // WidenConfig replaces a rollout's targets, provided that the rollout has not changed since it was
 // read.
 func (r Rollouts) WidenConfig(ctx context.Context, read ConfigRollout, to []string, consent Consent) error {
-	params := consent.with(toParams(read.ConfigKey, to))
+	params := consent.addTo(targetParams(read.ConfigKey, to))
 	params.Set("expectGray", read.MD5)
 	params.Set("expectBetaIps", strings.Join(read.To, ","))
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/gray/widen", params)
@@ -216,8 +216,8 @@ func (r Rollouts) WidenConfig(ctx context.Context, read ConfigRollout, to []stri
 // PromoteConfig makes a rollout's content the main version, provided that neither has changed since
 // it was read.
 func (r Rollouts) PromoteConfig(ctx context.Context, base *Config, read ConfigRollout, consent Consent) error {
-	params := consent.with(read.params())
-	params.Set("name", beta)
+	params := consent.addTo(read.params())
+	params.Set("name", betaName)
 	params.Set("expect", base.MD5)
 	params.Set("expectGray", read.MD5)
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/gray/promote", params)
@@ -225,7 +225,7 @@ func (r Rollouts) PromoteConfig(ctx context.Context, base *Config, read ConfigRo
 
 // RollBackConfig removes the rollout of a config.
 func (r Rollouts) RollBackConfig(ctx context.Context, k ConfigKey, consent Consent) error {
-	params := consent.with(k.params())
-	params.Set("name", beta)
+	params := consent.addTo(k.params())
+	params.Set("name", betaName)
 	return r.c.write(ctx, http.MethodDelete, extPath+"/config/gray", params)
 }

@@ -22,7 +22,7 @@ type RuleKey struct {
 	Kind string // may be empty if the data ID implies the kind
 }
 
-func (k RuleKey) expecting(md5 string) url.Values {
+func (k RuleKey) paramsWithMD5(md5 string) url.Values {
 	params := k.params()
 	params.Set("kind", k.Kind)
 	params.Set("expect", md5)
@@ -48,18 +48,18 @@ type Rule struct {
 
 // List lists the rules in a namespace whose names contain text.
 func (r Rules) List(ctx context.Context, namespace, text string) ([]ListedRule, error) {
-	return all[ListedRule](ctx, r.c, rulePath+"/list", url.Values{"namespaceId": {namespace}, "q": {text}})
+	return listAll[ListedRule](ctx, r.c, rulePath+"/list", url.Values{"namespaceId": {namespace}, "q": {text}})
 }
 
 // Get reads a rule.
 func (r Rules) Get(ctx context.Context, k RuleKey) (Rule, error) {
-	return Do[Rule](ctx, r.c, http.MethodGet, rulePath, k.expecting(""))
+	return Do[Rule](ctx, r.c, http.MethodGet, rulePath, k.paramsWithMD5(""))
 }
 
 // Preview validates a rule value, or the inputs of a preset, and returns the resulting rule without
 // storing it.
 func (r Rules) Preview(ctx context.Context, k RuleKey, value json.RawMessage, preset string) (Rule, error) {
-	params := k.expecting("")
+	params := k.paramsWithMD5("")
 	params.Set("content", string(value))
 	params.Set("preset", preset)
 	return Do[Rule](ctx, r.c, http.MethodPost, rulePath+"/preview", params)
@@ -67,12 +67,12 @@ func (r Rules) Preview(ctx context.Context, k RuleKey, value json.RawMessage, pr
 
 // Publish replaces a rule if its current MD5 is expect.
 func (r Rules) Publish(ctx context.Context, k RuleKey, value json.RawMessage, expect string, consent Consent) error {
-	params := consent.with(k.expecting(expect))
+	params := consent.addTo(k.paramsWithMD5(expect))
 	params.Set("content", string(value))
 	return r.c.write(ctx, http.MethodPost, rulePath, params)
 }
 
 // Remove removes a rule if its current MD5 is expect.
 func (r Rules) Remove(ctx context.Context, k RuleKey, expect string, consent Consent) error {
-	return r.c.write(ctx, http.MethodDelete, rulePath, consent.with(k.expecting(expect)))
+	return r.c.write(ctx, http.MethodDelete, rulePath, consent.addTo(k.paramsWithMD5(expect)))
 }

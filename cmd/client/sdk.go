@@ -21,12 +21,12 @@ func (c *Client) SDK() SDK { return SDK{c} }
 
 // errUnexpectedResponse reports a response from something other than Pharos or Nacos, such as a
 // proxy.
-var errForeign = errors.New("the response is not from a Pharos or Nacos server; check the address, its context path (/nacos) and any proxy")
+var errUnexpectedResponse = errors.New("the response is not from a Pharos or Nacos server; check the address, its context path (/nacos) and any proxy")
 
 // unexpectedResponse wraps errUnexpectedResponse with the request and a description of the
 // response.
-func foreign(r *request, got string) error {
-	return fmt.Errorf("%s %s returned %s: %w", r.method, r.path, got, errForeign)
+func unexpectedResponse(r *request, got string) error {
+	return fmt.Errorf("%s %s returned %s: %w", r.method, r.path, got, errUnexpectedResponse)
 }
 
 // call sends a request and, unless out is nil, decodes the JSON response into out.
@@ -37,14 +37,14 @@ func (s SDK) call(ctx context.Context, r request, out any) ([]byte, error) {
 	const noResource = 20004
 	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
 		if r.path != contentPath || e.Code != noResource && !strings.Contains(e.Msg, "config data not exist") {
-			return nil, foreign(&r, "HTTP status 404")
+			return nil, unexpectedResponse(&r, "HTTP status 404")
 		}
 	}
 	if err != nil || out == nil {
 		return b, err
 	}
 	if json.Unmarshal(b, out) != nil {
-		return nil, foreign(&r, "invalid JSON")
+		return nil, unexpectedResponse(&r, "invalid JSON")
 	}
 	return b, nil
 }
@@ -53,10 +53,10 @@ func (s SDK) call(ctx context.Context, r request, out any) ([]byte, error) {
 const contentPath = "/v1/cs/configs"
 
 // callExpectingOK sends a request whose response body must be "ok".
-func (s SDK) confirm(ctx context.Context, r request) error {
+func (s SDK) callExpectingOK(ctx context.Context, r request) error {
 	b, err := s.call(ctx, r, nil)
 	if err == nil && strings.TrimSpace(string(b)) != "ok" {
-		return foreign(&r, "a body other than \"ok\"")
+		return unexpectedResponse(&r, "a body other than \"ok\"")
 	}
 	return err
 }
@@ -81,12 +81,12 @@ func (s SDK) Register(ctx context.Context, k ServiceKey, in Instance) error {
 		}
 		p.Set("metadata", string(b))
 	}
-	return s.confirm(ctx, request{method: http.MethodPost, path: "/v1/ns/instance", params: p})
+	return s.callExpectingOK(ctx, request{method: http.MethodPost, path: "/v1/ns/instance", params: p})
 }
 
 // Deregister removes an ephemeral instance. Removing a missing instance is not an error.
 func (s SDK) Deregister(ctx context.Context, k ServiceKey, in Instance) error {
-	return s.confirm(ctx, request{method: http.MethodDelete, path: "/v1/ns/instance", params: instanceParams(k, in)})
+	return s.callExpectingOK(ctx, request{method: http.MethodDelete, path: "/v1/ns/instance", params: instanceParams(k, in)})
 }
 
 // Beat sends a heartbeat for an instance and returns the server's heartbeat interval. It returns
@@ -102,7 +102,7 @@ func (s SDK) Beat(ctx context.Context, k ServiceKey, in Instance) (time.Duration
 	if a.Code == unknownInstance {
 		err = ErrNotFound
 	} else if err == nil && a.Code != renewed && a.Interval == 0 {
-		err = foreign(&r, "no heartbeat interval")
+		err = unexpectedResponse(&r, "no heartbeat interval")
 	}
 	return time.Duration(a.Interval) * time.Millisecond, err
 }
@@ -131,7 +131,7 @@ func (s SDK) ServiceNames(ctx context.Context, namespace, group string) ([]strin
 	r := request{method: http.MethodGet, path: "/v1/ns/service/list", params: p}
 	_, err := s.call(ctx, r, &a)
 	if err == nil && a.Names == nil {
-		err = foreign(&r, "no service list")
+		err = unexpectedResponse(&r, "no service list")
 	}
 	return a.Names, err
 }
@@ -149,12 +149,12 @@ func (k ConfigKey) tenant() string {
 func (s SDK) Content(ctx context.Context, k ConfigKey) ([]byte, error) {
 	p := url.Values{"dataId": {k.DataID}, "group": {k.Group}, "tenant": {k.tenant()}}
 	var header http.Header
-	r := request{method: http.MethodGet, path: contentPath, params: p, answered: &header}
+	r := request{method: http.MethodGet, path: contentPath, params: p, responseHeader: &header}
 	b, err := s.call(ctx, r, nil)
 	// Any non-empty body is a valid config, so only the headers distinguish a config from a proxy's
 	// page.
 	if err == nil && (len(b) == 0 || header.Get("Content-MD5") == "" && header.Get("Config-Type") == "") {
-		return nil, foreign(&r, "an empty body or no Content-MD5 or Config-Type header")
+		return nil, unexpectedResponse(&r, "an empty body or no Content-MD5 or Config-Type header")
 	}
 	return b, err
 }
@@ -193,7 +193,7 @@ func (s SDK) Listen(ctx context.Context, known map[ConfigKey]string) (changed []
 		}
 	}
 	if err != nil || text != "" && len(changed) == 0 {
-		return nil, foreign(&r, "no config list")
+		return nil, unexpectedResponse(&r, "no config list")
 	}
 	return changed, nil
 }

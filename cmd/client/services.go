@@ -41,7 +41,7 @@ type Service struct {
 // Services lists the services in like.Namespace whose group and name contain like.Group and
 // like.Name.
 func (c *Client) Services(ctx context.Context, like ServiceKey) ([]Service, error) {
-	return all[Service](ctx, c, servicePath+"/list", url.Values{
+	return listAll[Service](ctx, c, servicePath+"/list", url.Values{
 		"namespaceId": {like.Namespace}, "groupNameParam": {regexp.QuoteMeta(like.Group)}, "serviceNameParam": {regexp.QuoteMeta(like.Name)},
 	})
 }
@@ -62,7 +62,7 @@ type Instance struct {
 // returns ErrNotFound if the service does not exist or the named cluster has no instances.
 func (c *Client) Instances(ctx context.Context, k ServiceKey, cluster string) ([]Instance, error) {
 	if cluster != "" {
-		return c.instancesIn(ctx, k, cluster)
+		return c.clusterInstances(ctx, k, cluster)
 	}
 	type detail struct {
 		Clusters map[string]struct{} `json:"clusterMap"`
@@ -73,7 +73,7 @@ func (c *Client) Instances(ctx context.Context, k ServiceKey, cluster string) ([
 	}
 	out := []Instance{}
 	for _, name := range slices.Sorted(maps.Keys(d.Clusters)) {
-		rows, err := c.instancesIn(ctx, k, name)
+		rows, err := c.clusterInstances(ctx, k, name)
 		if err != nil && !errors.Is(err, ErrNotFound) { // the cluster may have become empty
 			return nil, err
 		}
@@ -82,10 +82,10 @@ func (c *Client) Instances(ctx context.Context, k ServiceKey, cluster string) ([
 	return out, nil
 }
 
-func (c *Client) instancesIn(ctx context.Context, k ServiceKey, cluster string) ([]Instance, error) {
+func (c *Client) clusterInstances(ctx context.Context, k ServiceKey, cluster string) ([]Instance, error) {
 	params := k.params()
 	params.Set("clusterName", cluster)
-	return all[Instance](ctx, c, instancePath+"/list", params)
+	return listAll[Instance](ctx, c, instancePath+"/list", params)
 }
 
 // InstanceChange is a partial update of an instance. Nil fields are left unchanged.
@@ -110,7 +110,7 @@ func (c *Client) SetInstance(ctx context.Context, k ServiceKey, in Instance, cha
 		params.Set("enabled", strconv.FormatBool(*change.Enabled))
 	}
 	if change.Metadata != nil {
-		params.Set("metadata", jsonOf(*change.Metadata))
+		params.Set("metadata", encodeStringMap(*change.Metadata))
 	}
 	if change.Weight != nil {
 		params.Set("weight", strconv.FormatFloat(*change.Weight, 'g', -1, 64))
@@ -125,7 +125,7 @@ func (c *Client) AddInstance(ctx context.Context, k ServiceKey, in Instance) err
 	params.Set("ephemeral", "false")
 	params.Set("enabled", strconv.FormatBool(in.Enabled))
 	params.Set("weight", strconv.FormatFloat(in.Weight, 'g', -1, 64))
-	params.Set("metadata", jsonOf(in.Metadata))
+	params.Set("metadata", encodeStringMap(in.Metadata))
 	return c.write(ctx, http.MethodPost, "/v3/admin/ns/instance", params)
 }
 
@@ -163,8 +163,8 @@ func (c *Client) PutService(ctx context.Context, k ServiceKey, s ServiceSpec, cr
 	}
 	params.Set("ephemeral", strconv.FormatBool(s.Ephemeral))
 	params.Set("protectThreshold", strconv.FormatFloat(s.Threshold, 'g', -1, 64))
-	params.Set("metadata", jsonOf(s.Metadata))
-	params.Set("selector", jsonOf(map[string]string{"type": cmp.Or(s.Selector.Type, "none"), "expression": s.Selector.Expression}))
+	params.Set("metadata", encodeStringMap(s.Metadata))
+	params.Set("selector", encodeStringMap(map[string]string{"type": cmp.Or(s.Selector.Type, "none"), "expression": s.Selector.Expression}))
 	return c.write(ctx, method, servicePath, params)
 }
 
@@ -173,7 +173,7 @@ func (c *Client) RemoveService(ctx context.Context, k ServiceKey) error {
 	return c.write(ctx, http.MethodDelete, servicePath, k.params())
 }
 
-func jsonOf(m map[string]string) string {
+func encodeStringMap(m map[string]string) string {
 	if m == nil {
 		return "{}"
 	}

@@ -33,7 +33,7 @@ func (u Users) Setup(ctx context.Context) (Setup, error) {
 // another machine must pass the setup code from the server's log. If an administrator already
 // exists, CreateAdmin changes nothing, does not check the password, and returns false.
 func (u Users) CreateAdmin(ctx context.Context, password, code string) (created bool, _ error) {
-	var out answer
+	var out responseEnvelope
 	b, err := u.c.send(ctx, &request{method: http.MethodPost, path: userPath + "/admin", params: url.Values{"password": {password}, "code": {code}}}, "")
 	if err == nil {
 		err = json.Unmarshal(b, &out)

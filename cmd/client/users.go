@@ -27,11 +27,11 @@ type User struct {
 
 // List lists the users with their roles.
 func (u Users) List(ctx context.Context) ([]User, error) {
-	users, err := all[User](ctx, u.c, userPath+"/list", url.Values{})
+	users, err := listAll[User](ctx, u.c, userPath+"/list", url.Values{})
 	if err != nil {
 		return nil, err
 	}
-	bindings, err := all[struct{ Role, Username string }](ctx, u.c, rolePath+"/list", url.Values{})
+	bindings, err := listAll[struct{ Role, Username string }](ctx, u.c, rolePath+"/list", url.Values{})
 	roles := map[string][]string{}
 	for _, b := range bindings {
 		roles[b.Username] = append(roles[b.Username], b.Role)
@@ -65,7 +65,7 @@ func (u Users) Logout(ctx context.Context) error {
 
 // SetRole assigns a role to a user if has is true, and removes it otherwise.
 func (u Users) SetRole(ctx context.Context, name, role string, has bool) error {
-	return u.c.write(ctx, addOrRemove(has), rolePath, url.Values{"username": {name}, "role": {role}})
+	return u.c.write(ctx, addOrRemoveMethod(has), rolePath, url.Values{"username": {name}, "role": {role}})
 }
 
 // Permission allows a role to perform an action on a resource.
@@ -77,12 +77,12 @@ type Permission struct {
 
 // Permissions lists a role's permissions, or all permissions if role is empty.
 func (u Users) Permissions(ctx context.Context, role string) ([]Permission, error) {
-	return all[Permission](ctx, u.c, permissionPath+"/list", url.Values{"role": {role}})
+	return listAll[Permission](ctx, u.c, permissionPath+"/list", url.Values{"role": {role}})
 }
 
 // SetPermission grants or revokes a permission.
 func (u Users) SetPermission(ctx context.Context, p Permission, has bool) error {
-	return u.c.write(ctx, addOrRemove(has), permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
+	return u.c.write(ctx, addOrRemoveMethod(has), permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
 }
 
 // Grant grants a permission, and returns the server's warnings about it, such as that it can never match.
@@ -90,7 +90,7 @@ func (u Users) Grant(ctx context.Context, p Permission) (warnings []string, err 
 	var header http.Header
 	_, err = call[any](ctx, u.c, request{
 		method: http.MethodPost, path: permissionPath, params: url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}},
-		header: http.Header{"X-Console": {"1"}}, answered: &header,
+		header: http.Header{"X-Console": {"1"}}, responseHeader: &header,
 	})
 	for _, w := range header.Values("Pharos-Warning") {
 		warnings = append(warnings, unescapeHeader(w))
@@ -98,7 +98,7 @@ func (u Users) Grant(ctx context.Context, p Permission) (warnings []string, err 
 	return warnings, err
 }
 
-func addOrRemove(add bool) string {
+func addOrRemoveMethod(add bool) string {
 	if add {
 		return http.MethodPost
 	}

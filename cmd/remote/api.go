@@ -19,12 +19,12 @@ import (
 type api struct {
 	c      *client.Client
 	v3     bool // false means v1
-	rust   bool // r-nacos, which implements a subset of v1
+	rnacos bool // r-nacos, which implements a subset of v1
 	pharos bool
 }
 
 // byVersion returns v1 or v3, depending on the server's API version.
-func (a *api) either(v1, v3 string) string {
+func (a *api) byVersion(v1, v3 string) string {
 	if a.v3 {
 		return v3
 	}
@@ -33,38 +33,38 @@ func (a *api) either(v1, v3 string) string {
 
 func (a *api) call(ctx context.Context, method, path string, p url.Values, h http.Header) ([]byte, error) {
 	b, err := client.Raw(ctx, a.c, method, path, p, h)
-	return b, classified(err)
+	return b, classifyError(err)
 }
 
 // classifyError truncates long messages, and wraps the error with link.ErrDown if the server is
 // unreachable or unavailable.
-func classified(err error) error {
-	const most = 300 // Nacos responses include stack traces
-	e, answered := errors.AsType[*client.Error](err)
-	if answered && len(e.Msg) > most {
-		err = &client.Error{Status: e.Status, Code: e.Code, Msg: strings.ToValidUTF8(e.Msg[:most], "")}
+func classifyError(err error) error {
+	const maxMessageLen = 300 // Nacos responses include stack traces
+	e, responded := errors.AsType[*client.Error](err)
+	if responded && len(e.Msg) > maxMessageLen {
+		err = &client.Error{Status: e.Status, Code: e.Code, Msg: strings.ToValidUTF8(e.Msg[:maxMessageLen], "")}
 	}
-	if err != nil && (!answered || errors.Is(err, client.ErrUnavailable)) {
+	if err != nil && (!responded || errors.Is(err, client.ErrUnavailable)) {
 		return fmt.Errorf("%w: %w", link.ErrDown, err)
 	}
 	return err
 }
 
-func noRoute(err error) bool {
+func isNoEndpoint(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && (e.Status == http.StatusNotFound || e.Status == http.StatusGone || e.Status == http.StatusNotImplemented)
 }
 
 // isNotFound reports whether the server itself, rather than a proxy, reported a missing resource.
 // For services and clusters, Nacos indicates this only in the message.
-func missing(err error) bool {
+func isNotFound(err error) bool {
 	const noResource, noService = 20004, 21008
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && (e.Code == noResource || e.Code == noService || strings.Contains(e.Msg, " is not found!"))
 }
 
 // unwrapEnvelope returns the data field of an enveloped response, and any other response unchanged.
-func unwrapped(b []byte) ([]byte, error) {
+func unwrapEnvelope(b []byte) ([]byte, error) {
 	var e struct {
 		Code    *int
 		Message string
@@ -79,14 +79,14 @@ func unwrapped(b []byte) ([]byte, error) {
 	return e.Data, nil
 }
 
-var errEmpty = errors.New("empty response")
+var errEmptyResponse = errors.New("empty response")
 
 func get[T any](ctx context.Context, a *api, path string, p url.Values) (out T, _ error) {
 	b, err := a.call(ctx, http.MethodGet, path, p, nil)
 	if err != nil || len(b) == 0 {
-		return out, cmp.Or(err, errEmpty)
+		return out, cmp.Or(err, errEmptyResponse)
 	}
-	if b, err = unwrapped(b); err != nil {
+	if b, err = unwrapEnvelope(b); err != nil {
 		return out, err
 	}
 	if err := json.Unmarshal(b, &out); err != nil {
@@ -100,7 +100,7 @@ func get[T any](ctx context.Context, a *api, path string, p url.Values) (out T, 
 func (a *api) write(ctx context.Context, method, path string, p url.Values, h http.Header) error {
 	b, err := a.call(ctx, method, path, p, h)
 	if err == nil {
-		b, err = unwrapped(b)
+		b, err = unwrapEnvelope(b)
 	}
 	if text := strings.Trim(string(b), "\"\n"); err == nil && text != "true" && text != "ok" {
 		return fmt.Errorf("server did not confirm the write (%s %s)", method, path)
@@ -114,7 +114,7 @@ type page[T any] struct {
 }
 
 // listAll fetches every page of a list. It starts over if the total count changes between pages.
-func pages[T any](ctx context.Context, a *api, path string, p url.Values) ([]T, error) {
+func listAll[T any](ctx context.Context, a *api, path string, p url.Values) ([]T, error) {
 	const size, attempts = 500, 3
 	var all []T
 	p.Set("pageSize", strconv.Itoa(size))
@@ -136,7 +136,7 @@ func pages[T any](ctx context.Context, a *api, path string, p url.Values) ([]T, 
 	return nil, fmt.Errorf("list from %s is incomplete or kept changing while it was being read", path)
 }
 
-func with(p url.Values, fields map[string]string) url.Values {
+func setParams(p url.Values, fields map[string]string) url.Values {
 	for name, v := range fields {
 		p.Set(name, v)
 	}

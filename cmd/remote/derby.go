@@ -19,8 +19,8 @@ import (
 
 // readCSV reads a Derby export file that has the given number of columns.
 func readCSV(name string, columns int) ([][]string, error) {
-	if info, err := os.Stat(name); err == nil && info.Size() > maxExport {
-		return nil, errExportSize
+	if info, err := os.Stat(name); err == nil && info.Size() > maxExportBytes {
+		return nil, errExportTooLarge
 	}
 	b, err := os.ReadFile(name) //nolint:gosec // the user supplies the path
 	if err != nil || !utf8.Valid(b) {

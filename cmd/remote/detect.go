@@ -14,9 +14,9 @@ import (
 
 // useDatabaseHint is the suffix of the API limitations that do not apply when reading from the
 // database.
-const useDatabase = " (use --from-db to include them)"
+const useDatabaseHint = " (use --from-db to include them)"
 
-const undeclared = "services and instances in namespaces that were never created, unless --namespace lists those namespaces"
+const undeclaredNamespacesLimit = "services and instances in namespaces that were never created, unless --namespace lists those namespaces"
 
 // detect identifies the server's product and version by probing its endpoints, and fills in side.
 func detect(ctx context.Context, a *api, side *link.Side) error {
@@ -27,12 +27,12 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 	n := &nacos{api: a, registry: &registry{api: a}}
 	side.Source, side.Put, side.Registry, a.v3 = n, n.Put, n.registry, true
 	s, err := get[state](ctx, a, "/v3/admin/core/state", nil)
-	if noRoute(err) {
+	if isNoEndpoint(err) {
 		a.v3 = false
 		s, err = get[state](ctx, a, "/v1/console/server/state", nil)
 	}
-	if noRoute(err) {
-		return detectRust(ctx, a, side)
+	if isNoEndpoint(err) {
+		return detectRNacos(ctx, a, side)
 	} else if err != nil {
 		return err
 	}
@@ -43,20 +43,20 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsConfig)
 	}
 	p := &pharos{api: a, registry: n.registry}
-	if _, err := p.Namespaces(ctx); !noRoute(err) {
+	if _, err := p.Namespaces(ctx); !isNoEndpoint(err) {
 		side.Source, side.Put, side.Product, side.Pharos, a.pharos = p, p.Put, "Pharos", true, true
 		side.Identity = p.identity
 		side.Limits = []string{"DNS zones, policies and other Pharos-only data (use a backup to copy them, or --records for catalog entries, intentions and objectives)"}
-		if _, old := p.listing(ctx, "records", &p.records); !noRoute(old) { // older releases have no such records to migrate
+		if _, old := p.listing(ctx, "records", &p.records); !isNoEndpoint(old) { // older releases have no such records to migrate
 			side.Kinds = append(side.Kinds, transfer.Governing)
 		}
 		return err
 	}
 	side.Product, side.BetaOnly, n.since25 = "Nacos "+s.Version, true, a.v3 || strings.HasPrefix(s.Version, "2.5")
-	side.Limits = []string{"config rollouts (Nacos gray releases) other than beta releases" + useDatabase, "configs in namespaces that were never created and that --namespace does not list" + useDatabase}
+	side.Limits = []string{"config rollouts (Nacos gray releases) other than beta releases" + useDatabaseHint, "configs in namespaces that were never created and that --namespace does not list" + useDatabaseHint}
 	side.NoTOML = slices.ContainsFunc([]string{"1.", "2.0.", "2.1.", "2.2."}, func(old string) bool { return strings.HasPrefix(s.Version, old) })
 	if side.Registry != nil {
-		side.Count, side.Limits = n.registry.count, append(side.Limits, undeclared)
+		side.Count, side.Limits = n.registry.count, append(side.Limits, undeclaredNamespacesLimit)
 	}
 	if a.v3 {
 		side.Lacks = []string{"use", "effect", "schema"}
@@ -68,21 +68,21 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 	}
 	if err != nil || len(users) > 0 && !slices.ContainsFunc(users, func(u account) bool { return strings.HasPrefix(u.Password, "$2") }) {
 		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsAccount)
-		side.Limits = append(side.Limits, "users, roles and permissions: the server does not return password hashes to this user"+useDatabase)
+		side.Limits = append(side.Limits, "users, roles and permissions: the server does not return password hashes to this user"+useDatabaseHint)
 	}
 	return nil
 }
 
-func detectRust(ctx context.Context, a *api, side *link.Side) error {
-	if _, err := a.call(ctx, http.MethodGet, "/health", nil, nil); noRoute(err) {
+func detectRNacos(ctx context.Context, a *api, side *link.Side) error {
+	if _, err := a.call(ctx, http.MethodGet, "/health", nil, nil); isNoEndpoint(err) {
 		return errors.New("not a Nacos, r-nacos or Pharos server; check that the address uses the client port and includes the context path, such as /nacos")
 	} else if err != nil {
 		return err
 	}
-	a.rust = true
+	a.rnacos = true
 	side.Product, side.Beat = "r-nacos", 3*time.Second // r-nacos ignores per-instance timeouts
 	side.Kinds = []transfer.Kind{transfer.Namespace, transfer.Config}
 	side.Lacks = []string{"namespaceDesc", "type", "appName", "desc", "config_tags", "use", "effect", "schema"}
-	side.Limits = []string{"config history, types and descriptions; users; service settings; and persistent instances: the r-nacos API does not fully expose them", undeclared}
+	side.Limits = []string{"config history, types and descriptions; users; service settings; and persistent instances: the r-nacos API does not fully expose them", undeclaredNamespacesLimit}
 	return nil
 }

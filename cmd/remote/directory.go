@@ -18,9 +18,9 @@ import (
 
 // maxExportBytes limits the size of one table, or the total uncompressed size of all archives,
 // because they are held in memory.
-const maxExport = 1 << 30
+const maxExportBytes = 1 << 30
 
-var errExportSize = errors.New("export is larger than 1 GB; migrate it in parts, or migrate from the running server")
+var errExportTooLarge = errors.New("export is larger than 1 GB; migrate it in parts, or migrate from the running server")
 
 // export holds the records read from an export directory.
 type export struct {
@@ -31,7 +31,7 @@ type export struct {
 
 func openDirectory(dir string) (*link.Side, error) {
 	e := &export{records: map[transfer.Key]transfer.Record{}, history: map[transfer.Key][]*transfer.Version{}}
-	side := &link.Side{Source: e, Name: "export", Partial: true, Limits: []string{noServices}}
+	side := &link.Side{Source: e, Name: "export", Partial: true, Limits: []string{noServicesLimit}}
 	if _, err := os.Stat(filepath.Join(dir, "columns.csv")); err == nil {
 		side.Product, side.Kinds = "Derby tables", slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming)
 		return side, e.readDerby(dir)
@@ -63,11 +63,11 @@ func (e *export) readZip(name, namespace string) error {
 	}
 	defer func() { _ = z.Close() }() // read-only
 	for _, f := range z.File {
-		if e.size += int(min(f.UncompressedSize64, maxExport)); e.size >= maxExport {
-			return errExportSize
+		if e.size += int(min(f.UncompressedSize64, maxExportBytes)); e.size >= maxExportBytes {
+			return errExportTooLarge
 		}
 	}
-	all, err := config.ReadArchive(&z.Reader, namespace, maxExport)
+	all, err := config.ReadArchive(&z.Reader, namespace, maxExportBytes)
 	for _, p := range all {
 		k, text := transfer.ConfigKey(p.Key), transfer.Text
 		r := transfer.Record{

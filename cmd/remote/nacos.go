@@ -27,10 +27,10 @@ type namespaceRow struct {
 
 // listNamespaces returns the created namespaces by ID. A record has no description if the list
 // response omits it.
-func (n *nacos) declared(ctx context.Context) (map[string]transfer.Record, error) {
-	rows, err := get[[]namespaceRow](ctx, n.api, n.either("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
+func (n *nacos) listNamespaces(ctx context.Context) (map[string]transfer.Record, error) {
+	rows, err := get[[]namespaceRow](ctx, n.api, n.byVersion("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
 	if len(rows) == 0 { // the public namespace always exists
-		return nil, cmp.Or(err, errEmpty)
+		return nil, cmp.Or(err, errEmptyResponse)
 	}
 	all := map[string]transfer.Record{}
 	for _, r := range rows {
@@ -48,9 +48,9 @@ func (n *nacos) declared(ctx context.Context) (map[string]transfer.Record, error
 // namespace reads one namespace. Up to Nacos 2.1.0, only the detail endpoint returns the
 // description.
 func (n *nacos) namespace(ctx context.Context, id string) (transfer.Record, error) {
-	all, err := n.declared(ctx)
+	all, err := n.listNamespaces(ctx)
 	r := all[id]
-	if _, shown := r["namespaceDesc"]; r == nil || shown || n.v3 || n.rust {
+	if _, shown := r["namespaceDesc"]; r == nil || shown || n.v3 || n.rnacos {
 		return r, err
 	}
 	row, err := get[namespaceRow](ctx, n.api, "/v1/console/namespaces", url.Values{"show": {"all"}, "namespaceId": {id}})
@@ -59,7 +59,7 @@ func (n *nacos) namespace(ctx context.Context, id string) (transfer.Record, erro
 }
 
 func (n *nacos) Namespaces(ctx context.Context) (ids []string, _ error) {
-	all, err := n.declared(ctx)
+	all, err := n.listNamespaces(ctx)
 	for id := range all {
 		ids = append(ids, id)
 	}
@@ -76,7 +76,7 @@ func (n *nacos) List(ctx context.Context, namespaces []string, kinds []transfer.
 			more, err = n.configs(ctx, namespaces)
 		case kind == transfer.Namespace:
 			var declared map[string]transfer.Record
-			declared, err = n.declared(ctx)
+			declared, err = n.listNamespaces(ctx)
 			for id, r := range declared {
 				more = append(more, transfer.Entry{Key: transfer.Key{Kind: kind, Namespace: id}, Stamp: r.Digest()})
 			}
@@ -119,19 +119,19 @@ func (n *nacos) Put(ctx context.Context, c transfer.Change) error {
 	case k.IsAccount():
 		return errors.New("the Nacos API does not accept password hashes")
 	}
-	method, p := http.MethodPut, with(url.Values{}, c.Record)
+	method, p := http.MethodPut, setParams(url.Values{}, c.Record)
 	switch {
 	case c.Record == nil:
 		method = http.MethodDelete
 		p.Set("namespaceId", c.Key.Namespace)
 	case c.Expect == "":
 		method = http.MethodPost
-		p.Set(n.either("customNamespaceId", "namespaceId"), c.Key.Namespace)
+		p.Set(n.byVersion("customNamespaceId", "namespaceId"), c.Key.Namespace)
 	default:
-		p.Set(n.either("namespace", "namespaceId"), c.Key.Namespace)
+		p.Set(n.byVersion("namespace", "namespaceId"), c.Key.Namespace)
 		p.Set("namespaceShowName", c.Record["namespaceName"])
 	}
-	return n.write(ctx, method, n.either("/v1/console/namespaces", "/v3/admin/core/namespace"), p, nil)
+	return n.write(ctx, method, n.byVersion("/v1/console/namespaces", "/v3/admin/core/namespace"), p, nil)
 }
 
 // account is a row of the users, roles or permissions table.
@@ -162,5 +162,5 @@ func (n *nacos) accounts(ctx context.Context, k transfer.Key) ([]account, error)
 	if k.Kind != transfer.Permission {
 		p.Set("username", cmp.Or(k.Part, k.Name))
 	}
-	return pages[account](ctx, n.api, n.either("/v1/auth/"+string(k.Kind)+"s", "/v3/auth/"+string(k.Kind)+"/list"), p)
+	return listAll[account](ctx, n.api, n.byVersion("/v1/auth/"+string(k.Kind)+"s", "/v3/auth/"+string(k.Kind)+"/list"), p)
 }

@@ -30,14 +30,14 @@ func (n *nacos) params(k transfer.Key) url.Values {
 		return url.Values{"namespaceId": {service.NamespaceID(k.Namespace)}, "groupName": {k.Group}, "dataId": {k.Name}}
 	}
 	p := url.Values{"tenant": {k.Namespace}, "group": {k.Group}, "dataId": {k.Name}}
-	if n.rust && k.Name == "" {
+	if n.rnacos && k.Name == "" {
 		return url.Values{"tenant": {k.Namespace}}
 	}
 	return p
 }
 
 func (n *nacos) search(ctx context.Context, k transfer.Key) ([]configRow, error) {
-	return pages[configRow](ctx, n.api, n.either(configsV1, configsV3+"/list"), with(n.params(k), map[string]string{"search": "accurate"}))
+	return listAll[configRow](ctx, n.api, n.byVersion(configsV1, configsV3+"/list"), setParams(n.params(k), map[string]string{"search": "accurate"}))
 }
 
 // configs lists each config together with a possible beta release, because Nacos cannot list beta
@@ -56,29 +56,29 @@ func (n *nacos) configs(ctx context.Context, namespaces []string) (all []transfe
 	return all, nil
 }
 
-func (n *nacos) row(ctx context.Context, k transfer.Key) (r *configRow, err error) {
+func (n *nacos) fetchConfigRow(ctx context.Context, k transfer.Key) (r *configRow, err error) {
 	switch {
-	case n.rust:
+	case n.rnacos:
 		var rows []configRow
 		if rows, err = n.search(ctx, k); len(rows) > 0 {
 			r = &rows[0]
 		}
 	case k.Kind == transfer.Gray:
-		r, err = get[*configRow](ctx, n.api, n.either(configsV1, configsV3+"/beta"), with(n.params(k), map[string]string{"beta": "true"}))
+		r, err = get[*configRow](ctx, n.api, n.byVersion(configsV1, configsV3+"/beta"), setParams(n.params(k), map[string]string{"beta": "true"}))
 	default:
-		r, err = get[*configRow](ctx, n.api, n.either(configsV1, configsV3), with(n.params(k), map[string]string{"show": "all"}))
-		if !n.v3 && errors.Is(err, errEmpty) { // v1 returns an empty body for a missing config
+		r, err = get[*configRow](ctx, n.api, n.byVersion(configsV1, configsV3), setParams(n.params(k), map[string]string{"show": "all"}))
+		if !n.v3 && errors.Is(err, errEmptyResponse) { // v1 returns an empty body for a missing config
 			err = nil
 		}
 	}
-	if missing(err) {
+	if isNotFound(err) {
 		err = nil
 	}
 	return r, err
 }
 
 func (n *nacos) config(ctx context.Context, k transfer.Key) (transfer.Record, error) {
-	r, err := n.row(ctx, k)
+	r, err := n.fetchConfigRow(ctx, k)
 	if r == nil || err != nil {
 		return nil, err
 	}
@@ -99,43 +99,43 @@ func (n *nacos) config(ctx context.Context, k transfer.Key) (transfer.Record, er
 	return out, nil
 }
 
-var errLabels = errors.New("only beta and tag rollouts can be written to Nacos")
+var errUnsupportedRollout = errors.New("only beta and tag rollouts can be written to Nacos")
 
 func (n *nacos) publish(ctx context.Context, c transfer.Change) error {
 	if c.Record["encryptedDataKey"] != "" && !n.since25 {
 		return errors.New("the API of this Nacos version may drop the data key of an encrypted config; publish this config with an SDK instead")
 	}
-	p, h := with(n.params(c.Key), c.Record), http.Header{}
-	p.Set(n.either("src_user", "srcUser"), "from "+c.Origin)
+	p, h := setParams(n.params(c.Key), c.Record), http.Header{}
+	p.Set(n.byVersion("src_user", "srcUser"), "from "+c.Origin)
 	p.Set("configTags", c.Record["config_tags"])
 	switch rule, _ := persistence.ParseGrayRule(c.Record["rule"]); {
 	case c.Key.Kind == transfer.Config:
 		h.Set("Casmd5", c.Expect)
 	case strings.TrimSpace(rule.Expr) == "": // Nacos would publish it to all clients
-		return errLabels
+		return errUnsupportedRollout
 	case rule.Type == "beta":
 		h.Set("Betaips", rule.Expr)
 	case rule.Type == "tag":
 		p.Set("tag", rule.Expr)
 	default:
-		return errLabels
+		return errUnsupportedRollout
 	}
-	err := n.write(ctx, http.MethodPost, n.either(configsV1, configsV3), p, h)
+	err := n.write(ctx, http.MethodPost, n.byVersion(configsV1, configsV3), p, h)
 	if err == nil && n.v3 && c.Key.Kind == transfer.Config && c.Expect != "" {
-		return n.keepUnseen(ctx, c, p)
+		return n.restoreHiddenFields(ctx, c, p)
 	}
 	return err
 }
 
 func (n *nacos) remove(ctx context.Context, k transfer.Key) error {
-	p, path := n.params(k), n.either(configsV1, configsV3)
+	p, path := n.params(k), n.byVersion(configsV1, configsV3)
 	switch tag, tagged := strings.CutPrefix(k.Part, persistence.TagPrefix); {
 	case k.Kind == transfer.Config:
 	case k.Part == persistence.BetaName:
-		path = n.either(path, path+"/beta")
+		path = n.byVersion(path, path+"/beta")
 		p.Set("beta", "true")
 	case !tagged || tag == "":
-		return errLabels
+		return errUnsupportedRollout
 	case n.since25:
 		p.Set("tag", k.Part)
 	default:
@@ -153,17 +153,17 @@ type historyRow struct {
 }
 
 func (n *nacos) History(ctx context.Context, k transfer.Key) ([]transfer.Version, error) {
-	if n.rust {
+	if n.rnacos {
 		return nil, nil
 	}
-	path := n.either("/v1/cs/history", "/v3/admin/cs/history")
-	list, err := get[page[historyRow]](ctx, n.api, n.either(path, path+"/list"),
-		with(n.params(k), map[string]string{"search": "accurate", "pageNo": "1", "pageSize": strconv.Itoa(transfer.MaxVersions)}))
+	path := n.byVersion("/v1/cs/history", "/v3/admin/cs/history")
+	list, err := get[page[historyRow]](ctx, n.api, n.byVersion(path, path+"/list"),
+		setParams(n.params(k), map[string]string{"search": "accurate", "pageNo": "1", "pageSize": strconv.Itoa(transfer.MaxVersions)}))
 	if err != nil {
 		return nil, err
 	}
 	return transfer.Newest(list.PageItems, func(listed historyRow) (*transfer.Version, error) {
-		r, err := get[historyRow](ctx, n.api, path, with(n.params(k), map[string]string{"nid": listed.ID.String()}))
+		r, err := get[historyRow](ctx, n.api, path, setParams(n.params(k), map[string]string{"nid": listed.ID.String()}))
 		if err != nil {
 			return nil, err
 		}

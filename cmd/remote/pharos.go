@@ -48,8 +48,8 @@ func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer
 
 // listing returns the entries at path, downloading them only if they differ from the cached
 // listing.
-func (p *pharos) listing(ctx context.Context, path string, kept *atomic.Pointer[transfer.Listing]) ([]transfer.Entry, error) {
-	last := cmp.Or(kept.Load(), &transfer.Listing{})
+func (p *pharos) listing(ctx context.Context, path string, cached *atomic.Pointer[transfer.Listing]) ([]transfer.Entry, error) {
+	last := cmp.Or(cached.Load(), &transfer.Listing{})
 	l, err := get[transfer.Listing](ctx, p.api, transferPath+path, url.Values{"sum": {last.Sum}})
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (p *pharos) listing(ctx context.Context, path string, kept *atomic.Pointer[
 	if l.Sum == last.Sum {
 		l.Entries = last.Entries
 	}
-	kept.Store(&l)
+	cached.Store(&l)
 	return l.Entries, nil
 }
 
@@ -83,5 +83,5 @@ func (p *pharos) Put(ctx context.Context, c transfer.Change) error {
 	} else if c.Key.Kind.IsAccount() {
 		path = "account"
 	}
-	return p.write(ctx, http.MethodPost, transferPath+path, with(keyParams(c.Key), map[string]string{"content": transfer.JSON(c)}), nil)
+	return p.write(ctx, http.MethodPost, transferPath+path, setParams(keyParams(c.Key), map[string]string{"content": transfer.JSON(c)}), nil)
 }

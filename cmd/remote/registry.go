@@ -21,7 +21,7 @@ import (
 type registry struct {
 	*api
 
-	kinds sync.Map // namespace → map[transfer.Key]bool: which hosts of the last v1 listing are ephemeral
+	ephemeralByNamespace sync.Map // namespace → map[transfer.Key]bool: which hosts of the last v1 listing are ephemeral
 }
 
 type host struct {
@@ -44,17 +44,17 @@ func serviceParams(k transfer.Key) url.Values {
 	cluster, address, _ := strings.Cut(k.Part, "/")
 	p := url.Values{"namespaceId": {service.NamespaceID(k.Namespace)}, "groupName": {k.Group}, "serviceName": {k.Name}, "clusterName": {cluster}}
 	if ip, port, err := net.SplitHostPort(address); err == nil {
-		with(p, map[string]string{"ip": ip, "port": port, "ephemeral": strconv.FormatBool(k.Kind == transfer.Ephemeral)})
+		setParams(p, map[string]string{"ip": ip, "port": port, "ephemeral": strconv.FormatBool(k.Kind == transfer.Ephemeral)})
 	}
 	return p
 }
 
 func (r *registry) params(k transfer.Key) url.Values {
-	return with(serviceParams(k), map[string]string{"serviceName": r.either(k.Group+"@@"+k.Name, k.Name)})
+	return setParams(serviceParams(k), map[string]string{"serviceName": r.byVersion(k.Group+"@@"+k.Name, k.Name)})
 }
 
-func onePage(p url.Values) url.Values {
-	return with(p, map[string]string{"pageNo": "1", "pageSize": "1000000"})
+func singlePageParams(p url.Values) url.Values {
+	return setParams(p, map[string]string{"pageNo": "1", "pageSize": "1000000"})
 }
 
 // hosts lists the instances in the cluster of a key.
@@ -63,13 +63,13 @@ func (r *registry) hosts(ctx context.Context, k transfer.Key) (all []host, err e
 		all, err = get[[]host](ctx, r.api, "/v3/admin/ns/instance/list", r.params(k))
 	} else {
 		var a struct{ List []host }
-		a, err = get[struct{ List []host }](ctx, r.api, "/v1/ns/catalog/instances", onePage(r.params(k)))
+		a, err = get[struct{ List []host }](ctx, r.api, "/v1/ns/catalog/instances", singlePageParams(r.params(k)))
 		all = a.List
 	}
-	if missing(err) {
+	if isNotFound(err) {
 		return nil, nil
 	} else if all == nil {
-		return nil, cmp.Or(err, errEmpty)
+		return nil, cmp.Or(err, errEmptyResponse)
 	}
 	return all, err
 }
@@ -86,12 +86,12 @@ func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, er
 	p := url.Values{"namespaceId": {service.NamespaceID(namespace)}, "withInstances": {"true"}}
 	switch {
 	case namespace == service.NamespaceID(""): // "public" is distinct from "" only for configs
-	case r.rust:
-		return r.catalogRust(ctx, namespace, p)
+	case r.rnacos:
+		return r.catalogRNacos(ctx, namespace, p)
 	case r.v3:
-		rows, err = pages[row](ctx, r.api, "/v3/admin/ns/service/list", p)
+		rows, err = listAll[row](ctx, r.api, "/v3/admin/ns/service/list", p)
 	default:
-		rows, err = get[[]row](ctx, r.api, "/v1/ns/catalog/services", onePage(p))
+		rows, err = get[[]row](ctx, r.api, "/v1/ns/catalog/services", singlePageParams(p))
 	}
 	all := catalog{}
 	for _, s := range rows {
@@ -107,13 +107,13 @@ func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, er
 	if err != nil || r.v3 {
 		return all, err
 	}
-	return all, r.addKinds(ctx, namespace, all)
+	return all, r.resolveEphemeral(ctx, namespace, all)
 }
 
 // resolveEphemeral sets the Ephemeral field of each host. The v1 API reports it only per cluster,
 // so it is queried only for new hosts.
-func (r *registry) addKinds(ctx context.Context, namespace string, all catalog) error {
-	stored, _ := r.kinds.Load(namespace)
+func (r *registry) resolveEphemeral(ctx context.Context, namespace string, all catalog) error {
+	stored, _ := r.ephemeralByNamespace.Load(namespace)
 	old, _ := stored.(map[transfer.Key]bool)
 	now := map[transfer.Key]bool{}
 	for k, hosts := range all {
@@ -122,7 +122,7 @@ func (r *registry) addKinds(ctx context.Context, namespace string, all catalog) 
 			at := h.key(k).As("", h.key(k).Part)
 			if ephemeral, ok := old[at]; ok {
 				now[at] = ephemeral
-			} else if err := r.learnKinds(ctx, at, now); err != nil {
+			} else if err := r.fetchEphemeral(ctx, at, now); err != nil {
 				return err
 			}
 			if ephemeral, ok := now[at]; ok {
@@ -131,11 +131,11 @@ func (r *registry) addKinds(ctx context.Context, namespace string, all catalog) 
 			}
 		}
 	}
-	r.kinds.Store(namespace, now)
+	r.ephemeralByNamespace.Store(namespace, now)
 	return nil
 }
 
-func (r *registry) learnKinds(ctx context.Context, at transfer.Key, ephemeral map[transfer.Key]bool) error {
+func (r *registry) fetchEphemeral(ctx context.Context, at transfer.Key, ephemeral map[transfer.Key]bool) error {
 	if _, known := ephemeral[at]; known {
 		return nil
 	}
@@ -146,11 +146,11 @@ func (r *registry) learnKinds(ctx context.Context, at transfer.Key, ephemeral ma
 	return err
 }
 
-func (r *registry) catalogRust(ctx context.Context, namespace string, p url.Values) (catalog, error) {
+func (r *registry) catalogRNacos(ctx context.Context, namespace string, p url.Values) (catalog, error) {
 	type row struct{ Name, GroupName string }
-	a, err := get[struct{ ServiceList []row }](ctx, r.api, "/v1/ns/catalog/services", onePage(p))
+	a, err := get[struct{ ServiceList []row }](ctx, r.api, "/v1/ns/catalog/services", singlePageParams(p))
 	if err != nil || a.ServiceList == nil {
-		return nil, cmp.Or(err, errEmpty)
+		return nil, cmp.Or(err, errEmptyResponse)
 	}
 	all := catalog{}
 	for _, s := range a.ServiceList {
@@ -174,7 +174,7 @@ func (r *registry) Instances(ctx context.Context, namespace string) (out []link.
 
 // count returns how many instances the server has in all namespaces.
 func (r *registry) count(ctx context.Context) (int, error) {
-	a, err := get[struct{ InstanceCount int }](ctx, r.api, r.either("/v1/ns/operator/metrics", "/v3/admin/ns/ops/metrics"), url.Values{"onlyStatus": {"false"}})
+	a, err := get[struct{ InstanceCount int }](ctx, r.api, r.byVersion("/v1/ns/operator/metrics", "/v3/admin/ns/ops/metrics"), url.Values{"onlyStatus": {"false"}})
 	return a.InstanceCount, err
 }
 
@@ -182,30 +182,30 @@ const instanceV1 = "/v1/ns/instance"
 
 // writeInstance writes an instance. Ephemeral instances use the client endpoints, which keeps
 // mirrored instances out of the audit log.
-func (r *registry) instance(ctx context.Context, method string, k transfer.Key, fields transfer.Record) error {
+func (r *registry) writeInstance(ctx context.Context, method string, k transfer.Key, fields transfer.Record) error {
 	path := "/v3/admin/ns/instance"
 	if k.Kind == transfer.Ephemeral {
 		path = "/v3/client/ns/instance"
 	}
-	return r.write(ctx, method, r.either(instanceV1, path), with(r.params(k), fields), nil)
+	return r.write(ctx, method, r.byVersion(instanceV1, path), setParams(r.params(k), fields), nil)
 }
 
 func (r *registry) Register(ctx context.Context, in link.Instance) error {
-	return r.instance(ctx, http.MethodPost, in.Key, (&host{Weight: in.Weight, Enabled: true, Metadata: in.Metadata}).record())
+	return r.writeInstance(ctx, http.MethodPost, in.Key, (&host{Weight: in.Weight, Enabled: true, Metadata: in.Metadata}).record())
 }
 
 // Deregister includes the origin metadata, so that Pharos removes the instance only if it is a
 // mirrored copy.
 func (r *registry) Deregister(ctx context.Context, in link.Instance) error {
 	mark := map[string]string{naming.MetaOrigin: in.Metadata[naming.MetaOrigin]}
-	return r.instance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})
+	return r.writeInstance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})
 }
 
 func (r *registry) Renew(ctx context.Context, in link.Instance) error {
-	if r.rust || r.pharos { // a heartbeat would recreate a lost instance without naming.MetaOrigin
+	if r.rnacos || r.pharos { // a heartbeat would recreate a lost instance without naming.MetaOrigin
 		return r.Register(ctx, in)
 	}
-	_, err := r.call(ctx, r.either(http.MethodPut, http.MethodPost), r.either(instanceV1+"/beat", "/v3/client/ns/instance"),
-		with(r.params(in.Key), map[string]string{"heartBeat": "true"}), nil)
+	_, err := r.call(ctx, r.byVersion(http.MethodPut, http.MethodPost), r.byVersion(instanceV1+"/beat", "/v3/client/ns/instance"),
+		setParams(r.params(in.Key), map[string]string{"heartBeat": "true"}), nil)
 	return err
 }

@@ -42,7 +42,7 @@ func (e Endpoint) IsServer() bool {
 	return strings.HasPrefix(e.Address, "http://") || strings.HasPrefix(e.Address, "https://")
 }
 
-const noServices = "services and instances: they can only be read from a running server"
+const noServicesLimit = "services and instances: they can only be read from a running server"
 
 // Open connects to an endpoint and detects its product and capabilities. The side stays open until
 // ctx is canceled.
@@ -62,9 +62,9 @@ func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
 	if err != nil {
 		return nil, err
 	}
-	side.Source, side.Product = backed{db.Source, side.Source}, side.Product+" backed by "+db.Product
+	side.Source, side.Product = databaseBackedSource{db.Source, side.Source}, side.Product+" backed by "+db.Product
 	side.Kinds, side.BetaOnly, side.Pharos = slices.Concat(side.Kinds, db.Kinds), false, false
-	side.Limits = slices.DeleteFunc(side.Limits, func(s string) bool { return strings.HasSuffix(s, useDatabase) })
+	side.Limits = slices.DeleteFunc(side.Limits, func(s string) bool { return strings.HasSuffix(s, useDatabaseHint) })
 	return side, nil
 }
 
@@ -82,26 +82,26 @@ func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
 	context.AfterFunc(ctx, func() { _ = db.Close() }) // read-only
 	return &link.Side{
 		Source: transfer.Rows{DB: db}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: db.Product(),
-		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: []string{noServices},
+		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: []string{noServicesLimit},
 	}, nil
 }
 
 // databaseBackedSource reads services and instances from the server, and everything else from its
 // database.
-type backed struct {
+type databaseBackedSource struct {
 	link.Source
 
 	server link.Source
 }
 
 // Namespaces ignores database errors so that instances are still mirrored. List reports them.
-func (b backed) Namespaces(ctx context.Context) ([]string, error) {
+func (b databaseBackedSource) Namespaces(ctx context.Context) ([]string, error) {
 	stored, _ := b.Source.Namespaces(ctx)
 	declared, err := b.server.Namespaces(ctx)
 	return append(stored, declared...), err
 }
 
-func (b backed) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+func (b databaseBackedSource) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
 	stored, err := b.Source.List(ctx, namespaces, kinds)
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (b backed) List(ctx context.Context, namespaces []string, kinds []transfer.
 	return append(rest, stored...), err
 }
 
-func (b backed) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+func (b databaseBackedSource) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
 	if k.Kind.IsNaming() {
 		return b.server.Get(ctx, k)
 	}
@@ -164,9 +164,9 @@ func connect(ctx context.Context, e Endpoint) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err = c.Token(ctx); noRoute(err) {
+	if _, _, err = c.Token(ctx); isNoEndpoint(err) {
 		o.LoginV1 = false
 		return client.New(o)
 	}
-	return c, classified(err)
+	return c, classifyError(err)
 }

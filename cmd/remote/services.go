@@ -13,9 +13,9 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-func number(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
+func formatFloat(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 
-func object[T any](m map[string]T) string {
+func encodeMap[T any](m map[string]T) string {
 	if len(m) == 0 {
 		return ""
 	}
@@ -24,7 +24,7 @@ func object[T any](m map[string]T) string {
 
 // record omits the health status, which is recorded only for clusters without a health check.
 func (h *host) record() transfer.Record {
-	return transfer.Record{"weight": number(h.Weight), "enabled": strconv.FormatBool(h.Enabled), "metadata": object(h.Metadata)}
+	return transfer.Record{"weight": formatFloat(h.Weight), "enabled": strconv.FormatBool(h.Enabled), "metadata": encodeMap(h.Metadata)}
 }
 
 // list returns the persistent instances, and keys for the service and cluster settings that may
@@ -56,9 +56,9 @@ type serviceSettings struct {
 
 // record returns nil if all settings have their default values.
 func (s *serviceSettings) record() transfer.Record {
-	r := transfer.Record{"protectThreshold": number(s.ProtectThreshold), "metadata": object(s.Metadata)}
+	r := transfer.Record{"protectThreshold": formatFloat(s.ProtectThreshold), "metadata": encodeMap(s.Metadata)}
 	if s.Selector.Expression != "" {
-		r["selector"] = object(map[string]string{"type": s.Selector.Type, "expression": s.Selector.Expression})
+		r["selector"] = encodeMap(map[string]string{"type": s.Selector.Type, "expression": s.Selector.Expression})
 	} else if s.ProtectThreshold == 0 && len(s.Metadata) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (c *clusterSettings) record() transfer.Record {
 	}
 	maps.DeleteFunc(c.HealthChecker, func(_ string, v any) bool { return v == nil || v == "" })
 	return transfer.Record{
-		"healthChecker": object(c.HealthChecker), "metadata": object(c.Metadata),
+		"healthChecker": encodeMap(c.HealthChecker), "metadata": encodeMap(c.Metadata),
 		"checkPort": strconv.Itoa(max(c.DefaultCheckPort, c.HealthyCheckPort)), "useInstancePort4Check": strconv.FormatBool(own),
 	}
 }
@@ -96,7 +96,7 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 	if k.Kind == transfer.Persistent {
 		hosts, err := r.hosts(ctx, k)
 		if i := slices.IndexFunc(hosts, func(h host) bool { return h.key(k) == k }); i >= 0 {
-			return r.persistent(ctx, k, &hosts[i])
+			return r.persistentRecord(ctx, k, &hosts[i])
 		}
 		return nil, err
 	}
@@ -106,8 +106,8 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 		ClusterMap map[string]*clusterSettings
 		Service    serviceSettings // v1 only, like Clusters
 		Clusters   []clusterSettings
-	}](ctx, r.api, r.either("/v1/ns/catalog/service", serviceV3), r.params(k))
-	if missing(err) {
+	}](ctx, r.api, r.byVersion("/v1/ns/catalog/service", serviceV3), r.params(k))
+	if isNotFound(err) {
 		err = nil
 	}
 	switch i := slices.IndexFunc(a.Clusters, func(c clusterSettings) bool { return c.Name == k.Part }); {
@@ -123,7 +123,7 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 
 // persistentRecord returns the record of a persistent instance. In a cluster without a health
 // check, the health status is set manually, so the record includes it.
-func (r *registry) persistent(ctx context.Context, k transfer.Key, h *host) (transfer.Record, error) {
+func (r *registry) persistentRecord(ctx context.Context, k transfer.Key, h *host) (transfer.Record, error) {
 	cluster, err := r.get(ctx, k.As(transfer.Cluster, h.ClusterName))
 	if err != nil {
 		return nil, err
@@ -138,15 +138,15 @@ func (r *registry) persistent(ctx context.Context, k transfer.Key, h *host) (tra
 }
 
 func (r *registry) putPersistent(ctx context.Context, c transfer.Change) error {
-	if err := r.instance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
+	if err := r.writeInstance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
 		return err
 	}
 	// Also update the instance, because operator overrides would mask the registered values.
-	if err := r.instance(ctx, http.MethodPut, c.Key, c.Record); err != nil || c.Record["healthy"] == "" {
+	if err := r.writeInstance(ctx, http.MethodPut, c.Key, c.Record); err != nil || c.Record["healthy"] == "" {
 		return err
 	}
-	p := with(r.params(c.Key), map[string]string{"healthy": c.Record["healthy"]})
-	return r.write(ctx, http.MethodPut, r.either("/v1/ns/health/instance", "/v3/admin/ns/health/instance"), p, nil)
+	p := setParams(r.params(c.Key), map[string]string{"healthy": c.Record["healthy"]})
+	return r.write(ctx, http.MethodPut, r.byVersion("/v1/ns/health/instance", "/v3/admin/ns/health/instance"), p, nil)
 }
 
 // put writes a persistent instance or, on Pharos, service or cluster settings.
@@ -154,12 +154,12 @@ func (r *registry) put(ctx context.Context, c transfer.Change) error {
 	switch {
 	case c.Key.Kind.IsSetting():
 	case c.Record == nil:
-		return r.instance(ctx, http.MethodDelete, c.Key, nil)
+		return r.writeInstance(ctx, http.MethodDelete, c.Key, nil)
 	default:
 		return r.putPersistent(ctx, c)
 	}
 	if err := r.write(ctx, http.MethodPost, serviceV3, r.params(c.Key), nil); err != nil && !errors.Is(err, client.ErrConflict) {
 		return err
 	}
-	return r.write(ctx, http.MethodPut, "/v3/admin/ns/"+string(c.Key.Kind), with(r.params(c.Key), c.Record), nil)
+	return r.write(ctx, http.MethodPut, "/v3/admin/ns/"+string(c.Key.Kind), setParams(r.params(c.Key), c.Record), nil)
 }
