@@ -48,7 +48,7 @@ func findAlarms(ctx context.Context, c *Call, resolved bool) (all []alarm.View, 
 	}
 }
 
-// listAlarms ignores the namespace of the profile, which would hide the alarms about nodes.
+// listAlarms ignores the profile's namespace, because filtering by it would hide node alarms.
 func listAlarms(ctx context.Context, c *Call) error {
 	rows, err := findAlarms(ctx, c, Flag[bool](c, "resolved"))
 	if c.given("namespace") && !Flag[bool](c, allNamespaces) {
@@ -89,7 +89,7 @@ func addSilence(ctx context.Context, c *Call) error {
 		return err
 	}
 	if namespace != "" {
-		firing, _ := findAlarms(ctx, c, false) // only for the note
+		firing, _ := findAlarms(ctx, c, false) // best effort; only used for the warning
 		if slices.ContainsFunc(firing, func(a alarm.View) bool {
 			return !a.Silenced && a.Subject.Namespace == "" && (name == "" || name == a.Subject.Name) && (condition == "" || condition == a.Condition)
 		}) {

@@ -28,8 +28,8 @@ func applyFlags(f *flag.FlagSet) {
 	checkFlag(f)
 }
 
-// fetch reads the wanted configs of a namespace and of --group, by their paths. The others are
-// returned without contents.
+// fetchConfigs lists a namespace's configs, filtered by --group and keyed by GROUP/NAME. It
+// downloads content only for the configs that wanted selects.
 func fetch(ctx context.Context, c *Call, namespace string, wanted func(*client.Config) bool) (map[string]*client.Config, error) {
 	rows, err := c.Client.Configs(ctx, client.ConfigKey{Namespace: namespace, Group: c.Group})
 	if err != nil {
@@ -39,7 +39,7 @@ func fetch(ctx context.Context, c *Call, namespace string, wanted func(*client.C
 	g.SetLimit(parallel)
 	out := map[string]*client.Config{}
 	for _, row := range counted(c, "Read", rows) {
-		if c.Group != "" && row.Group != c.Group { // the list takes it for a pattern
+		if c.Group != "" && row.Group != c.Group { // the API treats the group as a pattern
 			continue
 		}
 		if out[pathOf(row.ConfigKey)] = &row; wanted(&row) {
@@ -65,10 +65,10 @@ func readNamespace(ctx context.Context, c *Call, namespace string) (tree, error)
 }
 
 func digest(content string) string {
-	return fmt.Sprintf("%x", md5.Sum([]byte(content))) //nolint:gosec // as above
+	return fmt.Sprintf("%x", md5.Sum([]byte(content))) //nolint:gosec // the API identifies content by MD5
 }
 
-// plan is what makes a namespace equal to a tree.
+// applyPlan lists the changes that make a namespace match a file tree.
 type plan struct {
 	Steps     []step `json:"changes"`
 	Unchanged int    `json:"unchanged"`
@@ -76,7 +76,7 @@ type plan struct {
 
 	Preview *service.Preview `json:"preview,omitempty"`
 
-	spared int // those of them that --prune keeps too
+	spared int // the subset of Kept that --prune also preserves
 }
 
 func (p *plan) keep(spared bool) {
@@ -101,7 +101,7 @@ func newPlan(ctx context.Context, c *Call, want tree, spares func(name string) b
 	prune := Flag[bool](c, "prune")
 	differs := func(x *client.Config) bool {
 		if content, ok := want[pathOf(x.ConfigKey)]; ok {
-			return digest(content) != x.MD5 && content != x.Content // the latter if secrets are masked in both
+			return digest(content) != x.MD5 && content != x.Content // content may match if secrets are masked in both
 		}
 		return prune && !spares(pathOf(x.ConfigKey))
 	}
@@ -134,7 +134,7 @@ func newPlan(ctx context.Context, c *Call, want tree, spares func(name string) b
 	return p, nil
 }
 
-// pathsOf returns the keys that either map has, sorted.
+// sortedKeys returns the sorted union of the keys of a and b.
 func pathsOf[A, B any](a map[string]A, b map[string]B) []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(all)
@@ -165,7 +165,8 @@ func (p *plan) summary() string {
 	return b.String()
 }
 
-// print prints the plan, with the server's preview instead of the steps if a person reviews it.
+// print prints the plan. For interactive review, it shows the server's preview instead of the
+// steps.
 func (p *plan) print(c *Call) error {
 	if isReviewed(c) && hasAllDiffs(p.Preview) {
 		return c.Printf("%s%s", formatPreview(c, p.Preview), p.summary())
@@ -174,7 +175,8 @@ func (p *plan) print(c *Call) error {
 	return c.Print(p, func() error { return c.Printf("%s", p) })
 }
 
-// planTree returns the plan for the tree that the arguments name, or all faults of that tree.
+// planTree returns the plan for the file tree named by the arguments, or all errors found in that
+// tree.
 func planTree(ctx context.Context, c *Call) (*plan, error) {
 	source, err := readTree(ctx, c)
 	if err != nil {

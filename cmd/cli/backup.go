@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/backup"
 )
 
-// stallUsage describes --timeout for the commands whose requests may take any total time.
+// stallUsage is the --timeout help text for commands whose requests have no total time limit.
 const stallUsage = "abort a request that makes no progress for this long"
 
 func backupCommands() []*Command {
@@ -86,7 +86,7 @@ func saveBackup(ctx context.Context, c *Call) error {
 	var m backup.Manifest
 	err := backup.WriteFile(file, func(f *os.File) (err error) {
 		if err = backupsOf(c).Save(ctx, io.MultiWriter(f, c.tally("Downloaded")), Flag[string](c, "from")); err == nil {
-			m, err = checkBackup(ctx, f.Name(), filepath.Dir(file)) // a container may have no other writable place
+			m, err = checkBackup(ctx, f.Name(), filepath.Dir(file)) // a container may have no other writable directory
 		}
 		return err
 	})
@@ -120,7 +120,7 @@ func pastOf(c *Call) (p client.Past, err error) {
 		p.Group = cmp.Or(p.Group, defaultGroup)
 	}
 	switch at := Flag[string](c, "at"); {
-	case len(c.Args) > 0 && p.Name == "": // an unset variable of a script must not select everything
+	case len(c.Args) > 0 && p.Name == "": // an unset script variable must not select everything
 		err = Usagef("NAME must not be empty; omit it to select the whole namespace")
 	case at == "" && p.Backup == "" && strings.EqualFold(filepath.Ext(c.Arg(0)), ".zip"):
 		err = Usagef(notStored, c.Arg(0))
@@ -132,12 +132,12 @@ func pastOf(c *Call) (p client.Past, err error) {
 	return p, err
 }
 
-// notStored says how to get on with a backup that is a file.
+// notStoredFormat explains how to use a backup that is a local file.
 const notStored = "%s is not a stored backup; copy the file to the server's backup location (pharos.backup.target, by default the backups folder in the data directory) " +
 	"and pass its name to --from, or restore a whole server from the file with \"pharos storage restore\""
 
-// viewPast compares the past with the present. A service may have a slash in its name, so the name
-// is taken for GROUP/NAME only if nothing has it as it is.
+// viewRestorePoint compares a restore point with the current state. A service name may contain a
+// slash, so the name is parsed as GROUP/NAME only if nothing matches it literally.
 func viewPast(ctx context.Context, c *Call, p *client.Past) (all []client.PastEntry, seen string, err error) {
 	all, seen, err = backupsOf(c).View(ctx, *p)
 	if group, name, unfit := splitName(c, p.Name); len(all) == 0 && unfit == nil && name != p.Name {
@@ -145,7 +145,7 @@ func viewPast(ctx context.Context, c *Call, p *client.Past) (all []client.PastEn
 		all, seen, err = backupsOf(c).View(ctx, *p)
 	}
 	if errors.Is(err, client.ErrNotFound) {
-		spaces, _ := c.Client.Namespaces(ctx) // only for the hint
+		spaces, _ := c.Client.Namespaces(ctx) // best effort; only used for the hint
 		if hint := meantID(spaces, c.Namespace); hint != "" && !slices.ContainsFunc(spaces, func(n client.Namespace) bool { return n.ID == c.Namespace }) {
 			err = fmt.Errorf("%w; %s", err, hint)
 		}
@@ -153,7 +153,8 @@ func viewPast(ctx context.Context, c *Call, p *client.Past) (all []client.PastEn
 	return all, seen, withFileHint(ctx, c, err)
 }
 
-// withFileHint explains the refusal of a --from that is a file here, but is not in the store.
+// withFileHint replaces err with an explanation if --from names a local file that is not a stored
+// backup.
 func withFileHint(ctx context.Context, c *Call, err error) error {
 	name := Flag[string](c, "from")
 	if _, absent := os.Stat(name); err == nil || absent != nil {

@@ -13,28 +13,28 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// commandTree has all bindings, each behind its parent.
+// commandTree lists all bindings, each after its parent.
 type commandTree []*binding
 
-// binding is the command of cobra for a row, or for a noun.
+// binding connects a Command, or a command group such as "config", to its cobra command.
 type binding struct {
 	*cobra.Command
 
-	row     *Command // without Run for a noun
+	row     *Command // Run is nil for a command group
 	process Process
-	call    *Call          // nil until a command line may mean this command
-	shared  *pflag.FlagSet // the flags of all commands for a server, which the help lists apart
+	call    *Call          // nil until the command line may match this command
+	shared  *pflag.FlagSet // global flags, listed separately in the help
 	chosen  bool
 }
 
 func (t commandTree) root() *binding { return t[0] }
 
-// onlyLeads reports whether a word behind a command can only be another command.
+// isGroup reports whether b accepts only subcommands, not arguments.
 func (b *binding) onlyLeads() bool { return b.row.Run == nil || b.row.Name == "" }
 
 func newCommandTree(p Process, own []*Command) commandTree {
 	if runtime.GOOS == "windows" {
-		cobra.MousetrapHelpText = "" // a double click starts the server
+		cobra.MousetrapHelpText = "" // let a double click start the server
 	}
 	top := &Command{Local: true}
 	if i := slices.IndexFunc(own, func(cmd *Command) bool { return cmd.Name == "" }); i >= 0 {
@@ -64,7 +64,7 @@ func newCommandTree(p Process, own []*Command) commandTree {
 	return t
 }
 
-// add puts a command below its noun, which it adds if that is new.
+// add adds a command under its command group, creating the group if necessary.
 func (t *commandTree) add(row *Command, p Process) *binding {
 	parent, b := t.root(), newBinding(row, p)
 	if noun, _, isVerb := strings.Cut(row.Name, " "); !isVerb {
@@ -96,7 +96,8 @@ func newBinding(row *Command, p Process) *binding {
 	return b
 }
 
-// bindFlags gives cobra the flags of the call. The root has the shared ones too, as they may stand before a noun.
+// bindFlags creates the Call and registers its flags with cobra. The root also gets the global
+// flags, because they may precede the command name.
 func (b *binding) bindFlags() {
 	if b.call != nil {
 		return
@@ -126,7 +127,7 @@ func (b *binding) bindFlags() {
 	b.Flags().BoolP("help", "h", false, "show help for this command")
 }
 
-// flagValue sets a flag through its set, which so learns that it was given.
+// flagValue sets a flag through its flag.FlagSet, so that the set records the flag as given.
 type flagValue struct {
 	pflag.Value
 
@@ -136,7 +137,7 @@ type flagValue struct {
 
 func (v flagValue) Set(text string) error { return v.set.Set(v.name, text) }
 
-// Type is what the help calls a value that the flag's own text does not name.
+// Type returns the value placeholder shown in the help if the usage string does not name one.
 func (v flagValue) Type() string {
 	if name := v.Value.Type(); name == strings.ToLower(name) {
 		return name
@@ -144,20 +145,20 @@ func (v flagValue) Type() string {
 	return "value"
 }
 
-// take checks what is left of a command line once cobra has read the flags.
+// setArgs validates and stores the positional arguments after cobra has parsed the flags.
 func (b *binding) take(args []string) (err error) {
 	if b.row.Run == nil {
 		return Usagef("missing command for %q; %s", b.CommandPath(), b.allowed())
 	}
 	b.shared.VisitAll(func(f *pflag.Flag) {
-		if b.row.Local && b.Flags().Changed(f.Name) { // the root, which must not start a server by mistake
+		if b.row.Local && b.Flags().Changed(f.Name) { // the root command must not start a server by mistake
 			err = Usagef("--%s requires a command, such as \"pharos config list\"; run \"pharos help\" to list commands", f.Name)
 		}
 	})
 	return cmp.Or(err, b.row.take(b.call, args))
 }
 
-// allowed says which commands there are below a binding.
+// subcommandHint returns a hint that lists the subcommands of b.
 func (b *binding) allowed() string {
 	if !b.HasParent() {
 		return `run "pharos help" to list commands`

@@ -13,10 +13,11 @@ import (
 	"golang.org/x/term"
 )
 
-// busyAfter is how long a command may be silent before the terminal shows that it works.
+// progressDelay is how long a command may produce no output before a progress line appears.
 const busyAfter = time.Second
 
-// showProgress keeps a line on the terminal while a command works in silence, until done is called.
+// showProgress displays a progress line on the terminal whenever the command is silent, until done
+// is called.
 func (cmd *Command) showProgress(ctx context.Context, c *Call) (_ context.Context, done func()) {
 	if f, ok := c.Stderr.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) || cmd.waitsByDesign(c) {
 		return ctx, func() {}
@@ -24,7 +25,8 @@ func (cmd *Command) showProgress(ctx context.Context, c *Call) (_ context.Contex
 	return startBusyLine(ctx, c)
 }
 
-// waitsByDesign reports whether a command follows changes, or leaves the terminal to the user.
+// waitsByDesign reports whether a command watches for changes or waits for user input, and so needs
+// no progress line.
 func (cmd *Command) waitsByDesign(c *Call) bool {
 	switch cmd.verb() {
 	case "watch", "edit":
@@ -38,14 +40,15 @@ func (cmd *Command) waitsByDesign(c *Call) bool {
 	return c.isOn("follow") || typed && slices.Contains(c.Args, "-")
 }
 
-// busyLine is the line of progress. All output goes through it, so that the line is erased first.
+// progressLine is the "Working" indicator. All output passes through it, so that it can be erased
+// first.
 type busyLine struct {
 	terminal io.Writer
 
-	mu     sync.Mutex // also orders the writes
-	since  time.Time  // of the silence
-	width  int        // of the line that is shown
-	midway io.Writer  // has written a part of a line, such as a question
+	mu     sync.Mutex // also serializes writes
+	since  time.Time  // time of the last output
+	width  int        // width of the displayed line; 0 if erased
+	midway io.Writer  // the writer with an unfinished line, such as a prompt
 }
 
 func startBusyLine(ctx context.Context, c *Call) (_ context.Context, done func()) {
@@ -92,7 +95,8 @@ func (l *busyLine) erase() {
 	}
 }
 
-// answered notes a request: the user has ended the line of a question, if there was one.
+// onRequest is called for each HTTP request. A request implies that the user has completed any
+// prompt line.
 func (l *busyLine) answered() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

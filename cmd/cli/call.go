@@ -15,19 +15,19 @@ const (
 	defaultGroup  = "DEFAULT_GROUP"
 )
 
-// Call is one run of a command.
+// Call is one invocation of a command.
 type Call struct {
 	Process
 
-	Client    *client.Client // has not connected yet
-	Server    string         // its address, or the comma-separated addresses of its nodes
-	Namespace string         // "" is the public one
-	Group     string         // "" if none is given
-	Args      []string       // those that are not flags
+	Client    *client.Client // connects on first use
+	Server    string         // server address, or comma-separated node addresses
+	Namespace string         // empty means the public namespace
+	Group     string         // empty if not specified
+	Args      []string       // positional arguments
 
 	command *Command
 	flags   *flag.FlagSet
-	warned  map[string]bool // the warnings that were shown
+	warned  map[string]bool // warnings already shown
 }
 
 // Flag returns the value of a flag that the command has declared with the type T.
@@ -35,7 +35,7 @@ func Flag[T any](c *Call, name string) T {
 	return c.flags.Lookup(name).Value.(flag.Getter).Get().(T)
 }
 
-// Arg returns an argument, "" if it was left out.
+// Arg returns the positional argument at index i, or "" if it was omitted.
 func (c *Call) Arg(i int) string {
 	if i < len(c.Args) {
 		return c.Args[i]
@@ -43,9 +43,9 @@ func (c *Call) Arg(i int) string {
 	return ""
 }
 
-// sharedFlags are those that all commands for a server have.
+// globalFlags are the flags of every command that contacts a server.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var sharedFlags = []string{"server", "user", "profile", "ca", "timeout", "namespace", "group", "o"}
 
 func (cmd *Command) newCall(p Process) *Call {
@@ -70,7 +70,7 @@ func (cmd *Command) newCall(p Process) *Call {
 
 const fileFlag = "file"
 
-// fileArg returns the last argument if it is a file or a directory.
+// fileArg returns the name of the last argument if it is a file or directory, and "" otherwise.
 func (cmd *Command) fileArg() string {
 	last := strings.Trim(cmd.Args[strings.LastIndexByte(cmd.Args, ' ')+1:], "[]")
 	if strings.HasPrefix(last, "FILE") || strings.HasPrefix(last, "DIR") {
@@ -79,7 +79,7 @@ func (cmd *Command) fileArg() string {
 	return ""
 }
 
-// take gives a call its arguments, and checks them.
+// setArgs stores the positional arguments in c, and validates them and the output format.
 func (cmd *Command) take(c *Call, args []string) error {
 	misplaced := false
 	if c.Args = args; c.given(fileFlag) {
@@ -101,7 +101,7 @@ func (cmd *Command) take(c *Call, args []string) error {
 	return nil
 }
 
-// help returns the command line that explains a command.
+// helpCommand returns the command line that shows the help for cmd.
 func (cmd *Command) help() string { return strings.TrimSpace("pharos help " + cmd.Name) }
 
 func (cmd *Command) run(ctx context.Context, c *Call) error {
@@ -115,10 +115,11 @@ func (cmd *Command) run(ctx context.Context, c *Call) error {
 	return drafted(c, cmd.Run(ctx, c))
 }
 
-// isOn reports whether the command has a switch, and that is on.
+// isOn reports whether a boolean flag was given and is true. The command need not declare the flag.
 func (c *Call) isOn(name string) bool { return c.given(name) && Flag[bool](c, name) }
 
-// Printf prints text for people. Texts of users go through [Printable] first.
+// Printf prints human-readable text to standard output. Pass user-supplied strings through
+// [Printable] first.
 func (c *Call) Printf(format string, args ...any) error {
 	_, err := fmt.Fprintf(c.Stdout, format, args...)
 	return err

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The kinds of subjects in the timeline: those of a namespace, and those of the server.
+// The change history subject kinds, for namespaces and for the server.
 const (
 	namespaceKinds = "config,change set,description,draft,service,instance,health,cluster,card,intentions,split,plans,objective,silence," +
 		"namespace,protection,reviewed namespace"
@@ -36,17 +36,18 @@ func changeCommands() []*Command {
 	}
 }
 
-// toldEvent is an event with its words for people.
+// describedEvent is an event with a human-readable description.
 type toldEvent struct {
 	client.Event
 
 	Sentence string `json:"sentence"`
 }
 
-// changeQuery returns what the flags choose, and the namespace, "" for all and the server.
+// changeQuery builds the event query from the flags. An empty namespace selects all namespaces and
+// server-wide events.
 func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 	q = &client.EventQuery{Kinds: service.Items(Flag[string](c, "kind")), Group: c.Group, Name: c.Arg(0), User: Flag[string](c, "by")}
-	if group, name, ok := strings.Cut(q.Name, "/"); ok && q.Group == "" { // with --group, a service may have a slash
+	if group, name, ok := strings.Cut(q.Name, "/"); ok && q.Group == "" { // with --group, the slash is part of a service name
 		q.Group, q.Name = group, name
 	}
 	if len(q.Kinds) == 0 {
@@ -63,7 +64,7 @@ func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 
 func isServerKind(kind string) bool { return slices.Contains(service.Items(serverKinds), kind) }
 
-// findChanges reads pages until it has more than --limit.
+// findChanges reads pages of events until it has more than --limit.
 func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace string) (all []toldEvent, _ error) {
 	limit, gaps := Flag[uint](c, "limit"), map[string]bool{}
 	for page, err := range (client.Timeline{Client: c.Client, Namespace: namespace}).Events(ctx, q) {
@@ -83,7 +84,8 @@ func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace s
 	return newest(c, all), nil
 }
 
-// noteGaps says once what may be missing from the list.
+// warnAboutGaps warns about events that may be missing from a page. warned suppresses repeated
+// warnings.
 func noteGaps(c *Call, page *client.EventPage, said map[string]bool) {
 	once := func(format, what string) {
 		if !said[what] {
@@ -156,7 +158,7 @@ func printUndoConflict(c *Call, e *client.Error) {
 	_, _ = io.WriteString(c.Stderr, "<<<<<<< current\n"+lines("current")+"=======\n"+lines("restored")+">>>>>>> after the undo\n")
 }
 
-// sentence says who has done what.
+// describeEvent returns a sentence that states who made which change.
 func sentence(e *client.Event) string {
 	who := "an anonymous user"
 	switch {
@@ -198,13 +200,13 @@ func deed(e *client.Event) string {
 		return "created " + thing(e)
 	case gone:
 		return "deleted " + thing(e)
-	case x.Kind == "config": // its states are only digests
+	case x.Kind == "config": // the before and after states are only digests
 		return "changed " + thing(e)
 	}
 	return "changed " + thing(e) + changedFields(e.Before, e.After)
 }
 
-// thing names the subject of an event.
+// describeSubject returns a noun phrase for an event's subject.
 func thing(e *client.Event) string {
 	x := &e.Subject
 	name := cmp.Or(x.Name, x.Namespace)
@@ -238,7 +240,8 @@ func thing(e *client.Event) string {
 	return "the " + x.Kind + " " + name
 }
 
-// changedFields names the first fields in which two states differ, with their values if those are short.
+// changedFields lists up to four fields that differ between two JSON objects, with their values if
+// they are short.
 func changedFields(before, after json.RawMessage) string {
 	const mostFields, longestValue = 4, 30
 	var was, now map[string]json.RawMessage

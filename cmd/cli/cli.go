@@ -1,8 +1,8 @@
-// Package cli has the tree of the commands of pharos, and those that call a running server through its API.
+// Package cli implements the pharos command tree and the commands that call a running server's API.
 //
-// A command is a row of the table in commands.go. It gets a [Call] with its arguments, flags
-// and client, prints with [Call.Print] or [Table], and returns an error, which [ExitCode]
-// turns into the exit status. The tree of cobra, with its help and completion, is built from the table.
+// Each command is a [Command] listed in commands.go. It receives a [Call] with its arguments, flags
+// and client, prints with [Call.Print] or [Table], and returns an error, which [ExitCode] maps to
+// the exit status. The cobra commands, help and shell completion are generated from this list.
 package cli
 
 import (
@@ -13,14 +13,14 @@ import (
 	"strings"
 )
 
-// Process is what a command sees of its process.
+// Process is a command's environment and standard streams.
 type Process struct {
 	Env            []string
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 }
 
-// Getenv returns a variable, "" if it is not set.
+// Getenv returns the value of an environment variable, or "" if it is not set.
 func (p Process) Getenv(key string) string {
 	for _, kv := range slices.Backward(p.Env) {
 		if v, ok := strings.CutPrefix(kv, key+"="); ok {
@@ -30,19 +30,19 @@ func (p Process) Getenv(key string) string {
 	return ""
 }
 
-// Command is a command. All but the local ones have the flags --server, --user, --profile, --ca,
-// --timeout, --namespace, --group and --output, which [Flag] knows as "o".
+// Command defines a CLI command. Unless it is Local, it has the global flags --server, --user,
+// --profile, --ca, --timeout, --namespace, --group and --output. [Flag] looks up --output as "o".
 type Command struct {
 	Name    string // one word, or a noun and a verb
-	Args    string // such as "NAME [FILE]" or "NAME..."; also says how many are allowed
+	Args    string // such as "NAME [FILE]" or "NAME..."; sets the allowed count
 	Summary string
-	Flags   func(*flag.FlagSet) // declares further flags; may be nil
-	Offline bool                // gets no client
+	Flags   func(*flag.FlagSet) // declares additional flags; may be nil
+	Offline bool                // no client is created before Run
 	Run     func(context.Context, *Call) error
 
-	Local   bool   // calls no server, and has no flags for one
-	Former  string // an earlier name, which goes on working
-	Example string // command lines for the help; those of this package are in examples.go
+	Local   bool   // contacts no server and has no global flags
+	Former  string // previous name, which is still accepted
+	Example string // help examples; this package's are in examples.go
 }
 
 func (cmd *Command) usage() string {
@@ -52,7 +52,7 @@ func (cmd *Command) usage() string {
 // verb returns the last word of the command's name.
 func (cmd *Command) verb() string { return cmd.Name[strings.LastIndexByte(cmd.Name, ' ')+1:] }
 
-// lists reports whether the command supports -o name.
+// isList reports whether the command prints a list and so supports -o name.
 func (cmd *Command) lists() bool {
 	return slices.Contains([]string{"list", "changes", "presets", "policies", "silences"}, cmd.verb())
 }
@@ -63,13 +63,13 @@ func (cmd *Command) accepts(n int) bool {
 	return n >= all-strings.Count(cmd.Args, "[") && (n <= all || strings.Contains(cmd.Args, "..."))
 }
 
-// Execute runs a command line. own are further commands; the one without a name runs if the
-// line names none.
+// Execute runs a command line. extra lists additional commands; an entry with an empty Name runs if
+// the command line names no command.
 func Execute(ctx context.Context, args []string, p Process, own ...*Command) error {
 	if len(args) > 0 && asksForCompletion(args[0]) {
 		return complete(ctx, args, p, own)
 	}
-	cmd, c, err := parse(args, p, own) // the tree is garbage by the time that a server runs
+	cmd, c, err := parse(args, p, own) // lets the command tree be freed before a server runs
 	switch {
 	case cmd == nil:
 		return err
@@ -79,9 +79,9 @@ func Execute(ctx context.Context, args []string, p Process, own ...*Command) err
 	return withHint(cmd.run(ctx, c))
 }
 
-// Has reports whether some command begins with a word.
+// Has reports whether word is the first word of a command name.
 //
-// Deprecated: [Execute] refuses the other words.
+// Deprecated: Use [Execute], which rejects unknown commands.
 func Has(word string) bool {
 	return slices.ContainsFunc(commands(), func(cmd *Command) bool { return spells(strings.Fields(cmd.Name)[:1], word) })
 }
@@ -96,11 +96,11 @@ func Run(ctx context.Context, args []string, p Process) error { return Execute(c
 // Deprecated: Use [Execute] with "help".
 func Help() string {
 	var b strings.Builder
-	_, _, _ = parse([]string{"help"}, Process{Stdout: &b}, nil) // to memory
+	_, _, _ = parse([]string{"help"}, Process{Stdout: &b}, nil) // writing to memory cannot fail
 	return b.String()
 }
 
-// Complete returns what the last word may become. others are the names of further commands.
+// Complete returns the completions of the last word. others lists additional command names.
 //
 // Deprecated: Use [Execute] with "__complete".
 func Complete(ctx context.Context, words, others []string, p Process) []string {

@@ -30,9 +30,10 @@ func commands() []*Command {
 	))
 }
 
-// groups are the headings of the help, with their first words. The last takes all others.
+// helpGroups lists the help sections and their top-level commands. The last section holds all
+// remaining commands.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var groups = []struct{ title, words string }{
 	{"Run a server or an agent", "serve settings preflight ready agent"},
 	{"Configs and services", "config service instance namespace rule dns"},
@@ -52,9 +53,9 @@ func groupOf(word string) string {
 	return groups[len(groups)-1].title
 }
 
-// nouns are the summaries of the words that have verbs.
+// groupSummaries holds the help summary of each command group.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var nouns = map[string]string{
 	"alarm":          "List and silence alarms",
 	"receiver":       "Manage the destinations of alarm notifications",
@@ -76,17 +77,17 @@ var nouns = map[string]string{
 	"user":           "Manage users, roles and permissions",
 }
 
-// shorthands are the letters of flags.
+// shorthands maps flag names to their one-letter forms.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var shorthands = map[string]string{
 	"namespace": "n", "group": "g", "output": "o", "yes": "y", fileFlag: "f", "all-namespaces": "A", "function": "f",
 	"method": "X", "raw-field": "f", "field": "F", "header": "H",
 }
 
-// aliases are other words for a noun or verb, by the full name of the command.
+// aliases maps a full command name to the aliases of its last word.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var aliases = map[string][]string{
 	"change-request":  {"cr", "draft"},
 	"rollout promote": {"all"},
@@ -95,9 +96,9 @@ var aliases = map[string][]string{
 	"rollout set":     {"widen"},
 }
 
-// synonyms are what other programs call a command, for "did you mean".
+// synonyms lists the names that other tools use for a command, for "did you mean" suggestions.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var synonyms = map[string][]string{
 	"serve":     {"start", "run"},
 	"list":      {"ls"},

@@ -15,14 +15,15 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 )
 
-// The scripts of earlier releases call "pharos __complete" and take each line for a candidate.
-// Those of cobra read descriptions and a directive too, so they ask by another name.
+// Completion scripts from earlier releases call "pharos __complete" and treat each line as a
+// candidate. Cobra's scripts also expect descriptions and a directive, so they use a different
+// command name.
 const (
 	askPlain     = cobra.ShellCompRequestCmd
 	askDescribed = "__suggest"
 )
 
-// bashWords replaces the function of cobra's script that needs the package bash-completion.
+// bashInitFunc replaces the function in cobra's script that depends on the bash-completion package.
 const bashWords = `
 __pharos_init_completion() {
     local line=${COMP_LINE:0:COMP_POINT}
@@ -52,14 +53,15 @@ func completionCommands() []*Command {
 	}
 }
 
-// completeWithin is how long a shell waits for names from the server.
+// completionTimeout limits how long completion waits for names from the server.
 const completeWithin = 5 * time.Second
 
 func asksForCompletion(word string) bool {
 	return word == askPlain || word == askDescribed || word == cobra.ShellCompNoDescRequestCmd
 }
 
-// complete answers a script: args are the name by which it asks, and the words up to the cursor.
+// complete handles a request from a completion script. args holds the request command, followed by
+// the words up to the cursor.
 func complete(ctx context.Context, args []string, p Process, own []*Command) error {
 	switch args[0] {
 	case askPlain:
@@ -71,18 +73,18 @@ func complete(ctx context.Context, args []string, p Process, own []*Command) err
 	return suggest(ctx, args[0], args[1:], p, own)
 }
 
-// candidates returns what the last word may become.
+// completionCandidates returns the completions of the last word.
 func candidates(ctx context.Context, words []string, p Process, own []*Command) []string {
 	var out strings.Builder
 	if p.Stdout = &out; suggest(ctx, cobra.ShellCompNoDescRequestCmd, words, p, own) != nil {
 		return nil
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	found := slices.Compact(slices.Sorted(slices.Values(lines[:len(lines)-1]))) // the last is the directive
+	found := slices.Compact(slices.Sorted(slices.Values(lines[:len(lines)-1]))) // the last line is the directive
 	return slices.DeleteFunc(found, func(s string) bool { return !strings.HasPrefix(s, words[len(words)-1]) })
 }
 
-// suggest has cobra answer one of its requests for completion.
+// runCompletion has cobra handle a completion request.
 func suggest(ctx context.Context, request string, words []string, p Process, own []*Command) error {
 	if len(words) == 0 {
 		return Usagef("missing argument WORD (usage: pharos %s WORD...)", request)
@@ -91,7 +93,7 @@ func suggest(ctx context.Context, request string, words []string, p Process, own
 	defer cancel()
 	t := newCommandTree(p, own)
 	m := t.locate(words[:len(words)-1], false)
-	if m.onlyLeads() && !m.open { // cobra would offer no commands behind a flag
+	if m.onlyLeads() && !m.open { // cobra offers no subcommands after a flag
 		m.rest = m.words
 	}
 	m.offerNames(ctx)
@@ -99,7 +101,7 @@ func suggest(ctx context.Context, request string, words []string, p Process, own
 	return t.root().ExecuteContext(ctx)
 }
 
-// offerNames lets a command complete its flags and arguments.
+// registerCompletions enables completion of the command's flag values and arguments.
 func (b *binding) offerNames(ctx context.Context) {
 	offer := func(what, begun string) ([]string, cobra.ShellCompDirective) {
 		names := namesOf(ctx, b.call, what)
@@ -113,7 +115,7 @@ func (b *binding) offerNames(ctx context.Context) {
 		f.Hidden = false
 		_ = b.RegisterFlagCompletionFunc(f.Name, func(_ *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
 			return offer("-"+f.Name, begun)
-		}) // the flag exists, and has no function yet
+		}) // cannot fail: the flag exists and is not yet registered
 	})
 	b.ValidArgsFunction = func(_ *cobra.Command, given []string, begun string) ([]string, cobra.ShellCompDirective) {
 		args := strings.Fields(b.row.Args)
@@ -129,7 +131,8 @@ func (b *binding) offerNames(ctx context.Context) {
 	}
 }
 
-// namesOf returns the values of a flag or an argument. A shell has no use for errors.
+// completionValues returns the possible values of a flag or argument. It ignores errors, which a
+// shell cannot use.
 func namesOf(ctx context.Context, c *Call, what string) []string {
 	switch what {
 	case "-output":

@@ -44,12 +44,12 @@ func configCommands() []*Command {
 	}
 }
 
-// configTypes are the types that a server knows. It takes any other for text.
+// configTypes lists the config types that a server recognizes. It treats any other type as text.
 const configTypes = "yaml, properties, json, xml, html, toml, text"
 
 func isType(name string) bool { return slices.Contains(strings.Split(configTypes, ", "), name) }
 
-// typeOf returns the type that a name suggests.
+// inferType returns the config type implied by a name's extension.
 func typeOf(name string) string {
 	switch ext := strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")); {
 	case ext == "yml":
@@ -75,7 +75,7 @@ func findConfigs(ctx context.Context, c *Call) ([]client.Config, error) {
 	}
 	rows, err := c.Client.Configs(ctx, k)
 	if err == nil && k != containing && c.command.verb() == "list" {
-		if more, _ := c.Client.Configs(ctx, containing); len(more) > len(rows) { // only for the note
+		if more, _ := c.Client.Configs(ctx, containing); len(more) > len(rows) { // best effort; only used for the note
 			c.Notef("Note: with -o %s, NAME must match exactly, which omits %s; use '%s' to match substrings.", format, countOf(int64(len(more)-len(rows)), "config"), containing.DataID)
 		}
 	}
@@ -136,7 +136,7 @@ func setConfig(ctx context.Context, c *Call) error {
 	}
 	next := client.Config{ConfigKey: configKey(c, c.Args[0]), Content: text, Type: kind}
 	if md5 != "" {
-		_, err = c.Client.Config(ctx, next.ConfigKey) // the server would create a missing one
+		_, err = c.Client.Config(ctx, next.ConfigKey) // the server would create a missing config
 	} else if kind == "" {
 		next.Type, err = typeIfNew(ctx, c, next.ConfigKey)
 	}
@@ -169,7 +169,8 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 	return c.confirm(err, "config %q published", next.DataID)
 }
 
-// typeIfNew returns the type that the name of a config suggests, or "" if it may have one already.
+// typeIfNew returns the inferred type of a config that does not exist yet, or "" if the config may
+// already have a type.
 func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error) {
 	if _, _, err := c.Client.Token(ctx); err != nil || typeOf(k.DataID) == "text" {
 		return "", err
@@ -177,14 +178,15 @@ func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error)
 	switch _, err := c.Client.Config(ctx, k); {
 	case errors.Is(err, client.ErrNotFound):
 		return typeOf(k.DataID), nil
-	case errors.Is(err, client.ErrDenied): // the user may be allowed to write all the same
+	case errors.Is(err, client.ErrDenied): // the user may still have write permission
 		return "", nil
 	default:
 		return "", err
 	}
 }
 
-// consents reports whether a write has something that the routes of the SDKs do not take.
+// needsExtendedAPI reports whether the flags set write options that the Nacos endpoints do not
+// accept.
 func consents(c *Call) bool {
 	given := consent(c)
 	return given.Draft || given.Note != "" || given.Confirm != ""
@@ -199,7 +201,7 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 		}
 		k := client.ConfigKey{Namespace: c.Namespace, Group: cmp.Or(group, defaultGroup), DataID: name}
 		now, err := c.Client.Config(ctx, k)
-		if err != nil { // else a typing error would look like a success
+		if err != nil { // otherwise a typo would look like success
 			return err
 		}
 		if change := (client.Change{Group: k.Group, DataID: name, Expect: now.MD5, Remove: true}); !slices.Contains(changes, change) {

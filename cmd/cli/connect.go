@@ -20,22 +20,22 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// parallel is how many requests a command has in flight.
+// maxConcurrentRequests limits the requests that a command has in flight.
 const parallel = 8
 
 // failoverDialTimeout limits a connection attempt if there is another node to try.
 const failoverDialTimeout = 5 * time.Second
 
-// Connect makes the client of an offline command. It calls server, or for "" the one that flags,
-// variables and profiles choose.
+// Connect creates the client for an Offline command. If server is empty, the flags, environment and
+// profiles select the server.
 func (c *Call) Connect(server string) error {
 	if server != "" {
-		_ = c.flags.Set("server", server) // any text is taken
+		_ = c.flags.Set("server", server) // a string flag accepts any value
 	}
 	return c.connect()
 }
 
-// connect makes the client.
+// connect creates c.Client.
 func (c *Call) connect() error {
 	p, err := c.target()
 	if err != nil {
@@ -44,7 +44,7 @@ func (c *Call) connect() error {
 	return dial(c, p, c.Getenv("PHAROS_PASSWORD"))
 }
 
-// target returns the server that flags, variables and profiles choose.
+// target returns the connection settings selected by the flags, environment and profiles.
 func (c *Call) target() (profile, error) {
 	all, err := loadProfiles(c.Process)
 	if err != nil {
@@ -57,9 +57,9 @@ func (c *Call) target() (profile, error) {
 	return resolve(c, all.Profiles[cmp.Or(name, all.Current)], name != ""), nil
 }
 
-// resolve returns whom to call, and as whom. Flags come first, then a profile that was named or
-// else the variables, then the current profile. A profile, which may be nil, applies only if it lists
-// every selected node, so that its token is never sent to another server.
+// resolveProfile returns the server and credentials to use. Flags take precedence, then an
+// explicitly named profile or else the environment, then the current profile. saved may be nil. It
+// applies only if it lists every selected node, so that its token is never sent to another server.
 func resolve(c *Call, saved *profile, named bool) profile {
 	named = named && saved != nil
 	setting := func(name, def string) string {
@@ -80,7 +80,7 @@ func resolve(c *Call, saved *profile, named bool) profile {
 	if user := setting("user", p.User); user != p.User {
 		p.User, p.Token = user, ""
 	}
-	if password := c.Getenv("PHAROS_PASSWORD"); !named && (c.Getenv("PHAROS_USER") != "" && password != "" || auth.IsNamed(password)) { // they outlast a saved login
+	if password := c.Getenv("PHAROS_PASSWORD"); !named && (c.Getenv("PHAROS_USER") != "" && password != "" || auth.IsNamed(password)) { // these credentials outlast a saved token
 		p.Token = ""
 	}
 	p.Namespace, p.CA = setting("namespace", p.Namespace), setting("ca", p.CA)
@@ -119,7 +119,8 @@ func knownURL(address string, known []string, secure bool) string {
 	return serverURL(address, "", secure)
 }
 
-// serverURL completes HOST:PORT. That of the known server is this server, so that it keeps its TLS.
+// serverURL expands HOST:PORT to a URL. If the address matches the known server, it returns that
+// URL, which preserves its TLS setting.
 func serverURL(server, known string, secure bool) string {
 	server = strings.TrimRight(server, "/")
 	host, path, _ := strings.Cut(server, "/")
@@ -154,9 +155,9 @@ func dial(c *Call, p profile, password string) (err error) {
 	if c.flags.Lookup("timeout").Usage == stallUsage && o.HTTP.Timeout > 0 {
 		o.HTTP = &http.Client{Transport: egress.LimitStalls(transport, o.HTTP.Timeout)}
 	}
-	if p.Token == "" && password != "" { // an empty one would count as a failed login
+	if p.Token == "" && password != "" { // an empty password would count as a failed login
 		o.User, o.Password, o.Program = p.User, password, c.flags.Name()
-		if auth.IsNamed(password) { // which needs no user
+		if auth.IsNamed(password) { // a named token needs no user name
 			o.User = cmp.Or(o.User, "token")
 		}
 	}

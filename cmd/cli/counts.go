@@ -7,11 +7,11 @@ import (
 
 const (
 	firstCount = time.Second
-	slowCounts = 10 * time.Second // the pauses between lines grow up to this
-	fewItems   = 10               // with fewer, a count says little
+	slowCounts = 10 * time.Second // the interval between progress lines grows up to this
+	fewItems   = 10               // progress is not shown for fewer items
 )
 
-// tally tells on standard error how far a piece of work is, once it takes long.
+// progressCounter prints the progress of a long-running operation to standard error.
 type tally struct {
 	c           *Call
 	verb        string
@@ -19,7 +19,7 @@ type tally struct {
 	bytes       int64
 }
 
-// tally begins to count. verb is what is done with each item, such as "Imported".
+// newProgress starts a progress counter. verb describes the work on each item, such as "Imported".
 func (c *Call) tally(verb string) *tally {
 	now := time.Now()
 	return &tally{c: c, verb: verb, begun: now, next: now.Add(firstCount)}
@@ -48,7 +48,7 @@ func (p *tally) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// counted is slices.All for a loop whose progress is told.
+// withProgress is like slices.All but reports the loop's progress.
 func counted[T any](c *Call, verb string, all []T) iter.Seq2[int, T] {
 	return func(yield func(int, T) bool) {
 		p := c.tally(verb)

@@ -85,7 +85,7 @@ func runDoctor(ctx context.Context, c *Call) error {
 	}), Verdict(r.Findings))
 }
 
-// PrintFindings prints those of the doctor for people.
+// PrintFindings prints diagnostic findings in human-readable form.
 func PrintFindings(w io.Writer, all doctor.Findings) error {
 	var b strings.Builder
 	for _, f := range all {
@@ -96,7 +96,7 @@ func PrintFindings(w io.Writer, all doctor.Findings) error {
 	return err
 }
 
-// Verdict returns [ErrFindings] if the doctor has more than notes.
+// Verdict returns [ErrFindings] if any finding is more severe than a note.
 func Verdict(all doctor.Findings) error {
 	if slices.ContainsFunc(all, func(f doctor.Finding) bool { return f.Severity != doctor.Note }) {
 		return ErrFindings
@@ -123,7 +123,7 @@ func explainBy(ctx context.Context, c *Call, q *client.Question, ask func(contex
 	}
 	err = c.Print(e, func() error {
 		w := tabwriter.NewWriter(c.Stdout, 0, 0, 2, ' ', 0)
-		_, _ = fmt.Fprintln(w, Printable(e.Summary)) // the error comes with Flush
+		_, _ = fmt.Fprintln(w, Printable(e.Summary)) // Flush reports write errors
 		for _, s := range e.Steps {
 			_, _ = fmt.Fprintf(w, "  %s\t%s\t%s\n", Printable(s.Outcome), Printable(s.Subject), Printable(s.Text))
 		}
@@ -137,7 +137,7 @@ func explainBy(ctx context.Context, c *Call, q *client.Question, ask func(contex
 
 func drainNode(ctx context.Context, c *Call) error {
 	ops, node := c.Client.Operations(), c.Arg(0)
-	if node == "" { // an unset variable of a script must not drain whichever node answers
+	if node == "" { // an unset script variable must not drain whichever node responds
 		return Usagef("the node address must not be empty; specify it as HOST:PORT")
 	}
 	if Flag[bool](c, "undo") {
@@ -189,7 +189,7 @@ func writeBundle(ctx context.Context, c *Call) error {
 		_, err = c.Stdout.Write(zip)
 		return err
 	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) //nolint:gosec // the user names it
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) //nolint:gosec // the user supplies the path
 	if err != nil {
 		return err
 	}

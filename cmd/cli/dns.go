@@ -67,7 +67,7 @@ func listRecords(ctx context.Context, c *Call) error {
 
 func openZone(ctx context.Context, c *Call) (*document, error) {
 	dns := c.Client.DNS()
-	z, err := dns.Zone(ctx, c.Args[0]) // first, so that its serial is not newer than the file
+	z, err := dns.Zone(ctx, c.Args[0]) // read first, so that the serial is not newer than the file
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +87,8 @@ func skipUnsupportedFlag(f *flag.FlagSet) {
 	f.Bool("skip-unsupported", false, "skip and report unsupported records instead of failing")
 }
 
-// listZoneFaults prints the faults of a refused zone file, a line each, and returns the refusal
-// with only its last line, which sums them up.
+// printZoneErrors prints the errors of a rejected zone file, one per line. It returns err reduced
+// to its last line, which is a summary.
 func listZoneFaults(c *Call, err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok || e.Status != http.StatusBadRequest {
@@ -105,7 +105,7 @@ func listZoneFaults(c *Call, err error) error {
 	return e
 }
 
-// sendZone imports the file of a command, and prints what the server says of its lines.
+// sendZone imports the command's zone file and prints the skipped records and warnings.
 func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.ZoneReport, err error) {
 	if in.File, err = readFile(ctx, c, c.Args[1]); err != nil {
 		return r, err
@@ -123,7 +123,8 @@ func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.Zon
 	return r, listZoneFaults(c, err)
 }
 
-// diffZone lets the server decide which records differ: one zone has many spellings.
+// diffZone has the server compare the records, because different zone files can describe the same
+// zone.
 func diffZone(ctx context.Context, c *Call, d *document) error {
 	in := client.ZoneImport{Replace: true, DryRun: true}
 	r, err := sendZone(ctx, c, &in)
@@ -132,7 +133,7 @@ func diffZone(ctx context.Context, c *Call, d *document) error {
 	}
 	text := func(lines []string) string { return strings.Join(append(lines, ""), "\n") }
 	before, after := text(r.Before), text(r.After)
-	if before == after && r.Added+r.Changed+r.Removed > 0 { // an older server only counts
+	if before == after && r.Added+r.Changed+r.Removed > 0 { // older servers return only counts
 		before, after = d.text, in.File
 	}
 	return reportDiff(c, unified(c.Args[0], before, after))
@@ -163,7 +164,8 @@ func importZone(ctx context.Context, c *Call) error {
 	})
 }
 
-// inFull returns a name that ends in its zone with the final dot, and others as they are.
+// qualifyName appends the final dot to a name that ends in the zone name. Other names are returned
+// unchanged.
 func inFull(z client.Zone, name string) string {
 	if strings.HasSuffix("."+strings.ToLower(name), "."+z.Name) {
 		return name + "."
@@ -171,7 +173,7 @@ func inFull(z client.Zone, name string) string {
 	return name
 }
 
-// absolute returns the full name of a record as the server shows it.
+// absoluteName returns a record's fully qualified name.
 func absolute(z client.Zone, name string) string {
 	switch {
 	case name == "@":
@@ -183,7 +185,8 @@ func absolute(z client.Zone, name string) string {
 	}
 }
 
-// matching returns the records with a name and, as far as they are given, a type and a value.
+// matchingRecords returns the records that match words: a name, optionally followed by a type and a
+// value.
 func matching(z client.Zone, words []string) []client.Record {
 	name := absolute(z, inFull(z, strings.TrimSuffix(words[0], ".")))
 	return slices.DeleteFunc(slices.Clone(z.Records), func(r client.Record) bool {

@@ -19,37 +19,37 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// document is something on the server, at one moment, as a text that people can change.
+// document is an editable text snapshot of a server resource.
 type document struct {
-	text    string // of a missing one: what an editor starts with
-	value   any    // what -o prints
-	suffix  string // of its file, for the editor's highlighting
-	subject string // names it in confirmations
-	missing error  // why it cannot be read; it can be written all the same
+	text    string // for a missing resource, the editor's initial content
+	value   any    // printed by -o
+	suffix  string // file extension, for syntax highlighting
+	subject string // name used in confirmations
+	missing error  // set if the resource does not exist; writing creates it
 
-	// parse checks a new text, and returns it as the server would show it.
+	// parse validates new text and returns it as the server would format it.
 	parse func(ctx context.Context, text string) (string, error)
-	// take stands for parse in a document that is YAML or JSON.
+	// parseStructured replaces parse for a YAML or JSON document.
 	take func(ctx context.Context, from source) (string, error)
-	// write stores what either has returned, unless the document has changed since it was read.
+	// write stores the result of parsing, unless the resource has changed since it was read.
 	write func(ctx context.Context, text string) error
 	// preview returns the server's preview of write, or nil. The field is nil for documents without previews.
 	preview func(ctx context.Context, text string) (*service.Preview, error)
 }
 
-// source is YAML or JSON from a file, with the lines that it has there.
+// sourceFile is a parsed YAML or JSON file with line numbers.
 type source struct {
 	file string
 	docs []*yaml.Node // at least one
-	json []byte       // the strict form of a whole file that is JSON
+	json []byte       // normalized content if the whole file is JSON
 }
 
-// fault returns a fault at a path in the first document.
+// errorAt returns an error located at path in the first document.
 func (s source) fault(cause string, path ...string) textfile.Fault {
 	return textfile.Fault{File: s.file, Line: textfile.Line(s.docs[0], path...), Cause: cause}
 }
 
-// single refuses a second document.
+// checkSingleDocument returns an error if the file has more than one document.
 func (s source) single() error {
 	if len(s.docs) == 1 {
 		return nil
@@ -73,7 +73,7 @@ func parseSource(ctx context.Context, name, file string) (source, error) {
 	return s, err
 }
 
-// parseText checks the text of a file, and returns it as the server would show it.
+// parseText validates a file's text and returns it as the server would format it.
 func (d *document) parseText(ctx context.Context, name, text string) (string, error) {
 	if d.take == nil {
 		return d.parse(ctx, text)
@@ -85,7 +85,7 @@ func (d *document) parseText(ctx context.Context, name, text string) (string, er
 	return d.take(ctx, from)
 }
 
-// stored returns the text that the server has.
+// stored returns the text stored on the server, or "" if the resource does not exist.
 func (d *document) stored() string {
 	if d.missing != nil {
 		return ""
@@ -93,7 +93,7 @@ func (d *document) stored() string {
 	return d.text
 }
 
-// store writes the document and confirms the write.
+// store writes the document and prints a confirmation.
 func (d *document) store(ctx context.Context, c *Call, text string) error {
 	if d.missing != nil {
 		return c.confirm(d.write(ctx, text), "%s created", d.subject)
@@ -101,12 +101,13 @@ func (d *document) store(ctx context.Context, c *Call, text string) error {
 	return c.confirm(d.write(ctx, text), "%s updated", d.subject)
 }
 
-// noun derives the verbs that all kinds of documents share.
+// resourceKind generates the get, set, diff, edit, export and import commands for one kind of
+// resource.
 type noun struct {
 	name       string
-	label      string // in confirmations, if it differs from name
-	args       string // those that name a document
-	what       string // in summaries
+	label      string // used in confirmations if it differs from name
+	args       string // the arguments that identify a resource
+	what       string // used in help summaries
 	flags      func(*flag.FlagSet)
 	writeFlags func(*flag.FlagSet)
 	open       func(context.Context, *Call) (*document, error)
@@ -167,7 +168,8 @@ func (d *document) parseFile(ctx context.Context, c *Call, name string) (string,
 	return d.parseText(ctx, name, text)
 }
 
-// edit keeps the file if its changes do not reach the server.
+// edit opens a document in an editor and saves it. If saving fails, the edited temporary file is
+// kept.
 func edit(ctx context.Context, c *Call, d *document) error {
 	f, err := os.CreateTemp("", "pharos-*"+d.suffix)
 	if err != nil {
@@ -212,7 +214,8 @@ func save(ctx context.Context, c *Call, d *document, name, text string) (err err
 	return d.store(ctx, c, text)
 }
 
-// runEditor lets the shell read the editor's command, as Git does, so that it may have arguments.
+// runEditor runs the editor through the shell, as Git does, so that the editor setting may include
+// arguments.
 func runEditor(ctx context.Context, c *Call, file string) error {
 	editor := strings.TrimSpace(cmp.Or(c.Getenv("VISUAL"), c.Getenv("EDITOR")))
 	args := []string{"sh", "-c", cmp.Or(editor, "vi") + ` "$1"`, "sh", file}
@@ -227,12 +230,12 @@ func runEditor(ctx context.Context, c *Call, file string) error {
 	return nil
 }
 
-// unified returns a unified diff, "" for equal texts.
+// unifiedDiff returns a unified diff, or "" if the texts are equal.
 func unified(name, before, after string) string {
 	return udiff.Unified("a/"+name, "b/"+name, before, after)
 }
 
-// visible spells out the characters that a terminal would obey or hide.
+// escapeControls escapes the characters that a terminal would interpret or hide.
 func visible(text string) string {
 	var b strings.Builder
 	for _, r := range text {

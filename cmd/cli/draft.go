@@ -39,13 +39,15 @@ func draftCommands() []*Command {
 	}
 }
 
-// proposalFlags are for commands that write with one request.
+// changeRequestFlags declares consentFlags and --draft, for commands that write with a single
+// request.
 func proposalFlags(f *flag.FlagSet) {
 	consentFlags(f)
 	f.Bool("draft", false, "submit a change request instead of applying the change")
 }
 
-// drafted prints the draft that a write has become. It returns any other error.
+// reportChangeRequest prints the change request if err is a *client.DraftedError. It returns any
+// other error unchanged.
 func drafted(c *Call, err error) error {
 	e, ok := errors.AsType[*client.DraftedError](err)
 	if !ok {

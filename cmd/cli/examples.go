@@ -1,8 +1,8 @@
 package cli
 
-// examples are the command lines in the help of each command and noun.
+// examples holds the help examples of each command and command group.
 //
-//nolint:gochecknoglobals,gosec // a table, whose passwords are words of commands
+//nolint:gochecknoglobals,gosec // read-only table; "password" is only a command name
 var examples = map[string]string{
 	"login":          "pharos login prod --server https://nacos.example.com/nacos --user ann\npharos login prod --server 10.0.0.1:8848,10.0.0.2:8848,10.0.0.3:8848 --user ann",
 	"whoami":         "pharos whoami\npharos whoami --profile prod -o json",

@@ -19,13 +19,13 @@ const (
 	ExitFailure     = 1 // any other failure
 	ExitUsage       = 2 // wrong arguments or flags
 	ExitNotFound    = 3
-	ExitConflict    = 4 // changed by somebody else, or exists already
-	ExitDenied      = 5 // no login, or no permission
-	ExitUnavailable = 6 // no answer, or no leader; worth another try
-	ExitFindings    = 7 // the command worked, and has printed differences or problems
+	ExitConflict    = 4 // modified concurrently, or already exists
+	ExitDenied      = 5 // not logged in, or permission denied
+	ExitUnavailable = 6 // no response or no leader; a retry may succeed
+	ExitFindings    = 7 // the command succeeded and reported differences or problems
 )
 
-// ErrFindings ends a command with [ExitFindings] and without a message.
+// ErrFindings makes a command exit with [ExitFindings] and no error message.
 var ErrFindings = errors.New("differences or problems were found")
 
 type exitError struct {
@@ -96,14 +96,15 @@ func rewordUnknownUser(err error) error {
 
 func needsReview(e *client.Error) bool { return e.Key == "review_required" }
 
-// notLoggedIn reports whether the server rejected a request because it has no valid credentials.
+// isNotLoggedIn reports whether the server rejected a request because it has no valid credentials.
 // Nacos endpoints return no key, but their messages are part of the Nacos API and never change.
 func notLoggedIn(e *client.Error) bool {
 	return e.Key == "login" || e.Status == http.StatusUnauthorized || e.Msg == unknownUser ||
 		e.Status == http.StatusForbidden && (strings.HasPrefix(e.Msg, "token invalid!") || strings.HasPrefix(e.Msg, "token expired!"))
 }
 
-// noEndpoint reports whether a response is a 404 for the path itself, not for a config or service.
+// isNoEndpoint reports whether a response is a 404 for the path itself, not for a config or
+// service.
 func noEndpoint(e *client.Error) bool { return e.Status == http.StatusNotFound && e.Code == 0 }
 
 // flagFor returns the flag that overrides a rejection, or "", and the hint that names it.
@@ -148,7 +149,7 @@ func unusedLogin(c *Call) string {
 	return name
 }
 
-// explained adds the hints that depend on the command, or on the state of the server.
+// withCommandHint adds the hints that depend on the command or on the server's state.
 func explained(ctx context.Context, c *Call, err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok {
@@ -167,7 +168,7 @@ func explained(ctx context.Context, c *Call, err error) error {
 	case needsReview(e), !errors.Is(e, client.ErrDenied), c.Client == nil:
 		return err
 	}
-	state, _ := c.Client.Users().Setup(ctx) // if it does not tell, the refusal stands as it is
+	state, _ := c.Client.Users().Setup(ctx) // on failure, the original error is reported
 	switch state.Needed = state.Needed && !state.Provider(); {
 	case state.Needed && (e.Msg == unknownUser || e.Key == "login" || e.Status == http.StatusUnauthorized):
 		return Exitf(ExitDenied, "%s", noAdmin(c))
@@ -182,7 +183,7 @@ func explained(ctx context.Context, c *Call, err error) error {
 	return err
 }
 
-// withHint adds what to do to the refusals whose texts mislead.
+// withHint adds a suggested fix to errors whose messages are unclear.
 func withHint(err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	untrusted, _ := errors.AsType[*tls.CertificateVerificationError](err)

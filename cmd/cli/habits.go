@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// withHabits returns the commands with what holds for all of them: days in durations, GROUP/NAME,
-// the refusal of a mistyped namespace, and hints that fit the command. It returns copies, so that
-// a command that runs another one, as watch does, goes through this only once.
+// withCommonBehavior adds the behavior that all commands share: days in durations, GROUP/NAME
+// arguments, rejection of unknown namespaces, and error hints. It returns copies, so that a command
+// that runs another, as watch does, applies this behavior only once.
 func withHabits(all []*Command) []*Command {
 	return mapped(all, func(plain *Command) *Command {
 		cmd := *plain
@@ -36,7 +36,8 @@ func withHabits(all []*Command) []*Command {
 	})
 }
 
-// destructive reports whether a command can delete or overwrite data, end access, or stop traffic.
+// isDestructive reports whether a command can delete or overwrite data, revoke access, or stop
+// traffic.
 func (cmd *Command) destructive() bool {
 	return slices.Contains(strings.Fields("delete set import password revoke logout reject withdraw lift undo promote pause end "+
 		"disable weight drain silence unsilence mirror migrate replicate api"), cmd.verb())
@@ -54,9 +55,9 @@ func AcceptYes(f *flag.FlagSet) {
 func needsNamespace(command string) bool {
 	switch command {
 	case "config list", "service list", "rule list", "rollout list", "service export", "rule export", "config history", "config rollback":
-		return false // they check it if they find nothing
+		return false // checked only if the result is empty
 	case "config set", "config apply", "config mirror":
-		return false // they have checks of their own
+		return false // these commands do their own checks
 	case "rule presets":
 		return false
 	case "change-request submit":
@@ -66,8 +67,8 @@ func needsNamespace(command string) bool {
 	return slices.Contains([]string{"config", "service", "instance", "rule", "rollout", "explain"}, noun)
 }
 
-// takeGroup moves the group of a first argument GROUP/NAME to where --group is kept, if that
-// argument names a config.
+// extractGroup splits a first argument of the form GROUP/NAME into c.Group and the name, if that
+// argument identifies a config.
 func takeGroup(c *Call, command string) error {
 	prefix := ""
 	switch command {
@@ -90,7 +91,7 @@ func takeGroup(c *Call, command string) error {
 	return err
 }
 
-// splitName reads the name of a config, which may be GROUP/NAME. Neither part can have a slash.
+// splitName parses a config name of the form NAME or GROUP/NAME. Neither part may contain a slash.
 func splitName(c *Call, arg string) (group, name string, _ error) {
 	group, name, ok := strings.Cut(arg, "/")
 	switch {
@@ -104,13 +105,13 @@ func splitName(c *Call, arg string) (group, name string, _ error) {
 	return group, name, nil
 }
 
-// leadingDays finds the days with which a duration begins.
+// leadingDays matches a duration that starts with a number of days.
 var leadingDays = regexp.MustCompile(`^([-+]?)(\d*\.?\d+)d(\d.*)?$`)
 
 // parseDuration is time.ParseDuration with the unit d, which is 24 hours.
 func parseDuration(s string) (time.Duration, error) {
 	if m := leadingDays.FindStringSubmatch(s); m != nil {
-		n, _ := strconv.ParseFloat(m[2], 64) // what is too large is refused below
+		n, _ := strconv.ParseFloat(m[2], 64) // ParseDuration rejects an overflow below
 		s = m[1] + decimal(n*24) + "h" + m[3]
 	}
 	d, err := time.ParseDuration(s)
@@ -120,7 +121,7 @@ func parseDuration(s string) (time.Duration, error) {
 	return d, nil
 }
 
-// durationValue is a flag for a duration that also takes days.
+// durationValue is a duration flag that also accepts days.
 type durationValue struct{ flag.Getter }
 
 func (v durationValue) Set(s string) error {
@@ -131,7 +132,7 @@ func (v durationValue) Set(s string) error {
 	return v.Getter.Set(d.String())
 }
 
-// String is also called on the zero value, by the help.
+// String must work on the zero value, which the help output uses.
 func (v durationValue) String() string {
 	if v.Getter == nil {
 		return time.Duration(0).String()
@@ -149,7 +150,7 @@ func allowDays(f *flag.FlagSet) {
 	})
 }
 
-// parseMoment reads the value of a flag that is a time, or how long ago that was.
+// parseTimeFlag parses a flag value that is either a time or an age, such as 90m.
 func parseMoment(name, s string) (time.Time, error) {
 	if ago, err := parseDuration(s); err == nil {
 		return time.Now().Add(-ago.Abs()), nil

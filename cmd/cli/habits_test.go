@@ -58,7 +58,7 @@ func TestCounts(t *testing.T) {
 	})
 }
 
-// literals returns the texts in the code below some folders of the repository, with their places.
+// literals returns the string literals in the given repository directories, with their positions.
 func literals(t *testing.T, dirs ...string) map[string]string {
 	t.Helper()
 	found, files := map[string]string{}, token.NewFileSet()
@@ -87,10 +87,10 @@ func literals(t *testing.T, dirs ...string) map[string]string {
 	return found
 }
 
-// vocabulary is what a message may name.
+// vocabulary holds the commands and flags that a message may mention.
 type vocabulary struct {
 	flags map[string][]string // by command
-	local map[string]string   // the texts of the commands that run without a server, among them their names and flags
+	local map[string]string   // string literals of the local commands, including names and flags
 }
 
 func (v vocabulary) isLocal(name string) bool { return v.local[name] != "" }
@@ -104,7 +104,7 @@ func (v vocabulary) hasFlag(name string) bool {
 	return v.isLocal(name) || v.isLocal("--"+name)
 }
 
-// hasCommand reports whether two words begin a command, and whether that has the flag behind them, if there is one.
+// hasCommand reports whether first and second name a command that has the given flag, if any.
 func (v vocabulary) hasCommand(first, second, option string) bool {
 	name := strings.TrimSpace(first + " " + second)
 	for _, command := range []string{name, first} {
@@ -113,7 +113,7 @@ func (v vocabulary) hasCommand(first, second, option string) bool {
 		}
 	}
 	for command := range v.flags {
-		if strings.HasPrefix(command, first+" ") { // a noun needs one of its verbs, or none
+		if strings.HasPrefix(command, first+" ") { // a command group may be followed only by a subcommand
 			return second == ""
 		}
 	}
@@ -132,7 +132,7 @@ func TestMessagesNameWhatExists(t *testing.T) {
 	}
 	command := regexp.MustCompile("(?:^|[ \"`(])pharos ([a-z][a-z-]*)(?: ([a-z][a-z-]*))?(?: --([a-z-]+))?")
 	option := regexp.MustCompile("[ `(]--([a-z][a-z-]*)")
-	others := regexp.MustCompile(`^pharos (is|serves|console session|token key)|--data-urlencode|--no-paginate|\b(git|curl|complete|compadd|commandline) `) // no messages, or other programs
+	others := regexp.MustCompile(`^pharos (is|serves|console session|token key)|--data-urlencode|--no-paginate|\b(git|curl|complete|compadd|commandline) `) // not messages, or about other programs
 	for text, place := range literals(t, "cmd", "service", "controller", "middleware") {
 		if others.MatchString(text) {
 			continue

@@ -18,7 +18,7 @@ func limitFlag(f *flag.FlagSet) {
 	f.Uint("limit", 50, "maximum `number` of entries to show, newest first; 0 shows all")
 }
 
-// newest cuts a list down to --limit.
+// applyLimit truncates a list to --limit entries.
 func newest[T any](c *Call, all []T) []T {
 	limit := Flag[uint](c, "limit")
 	if limit == 0 || uint(len(all)) <= limit {
@@ -34,7 +34,7 @@ func historyOf(c *Call) client.Timeline {
 	return client.Timeline{Client: c.Client, Namespace: c.Namespace}
 }
 
-// versionsOf lists the versions of the config in the first argument, which may have been deleted.
+// listVersions lists the versions of the config in the first argument, which may have been deleted.
 func versionsOf(ctx context.Context, c *Call) ([]client.Version, error) {
 	k := configKey(c, c.Args[0])
 	all, err := historyOf(c).Versions(ctx, k.Group, k.DataID)
@@ -44,7 +44,7 @@ func versionsOf(ctx context.Context, c *Call) ([]client.Version, error) {
 	return all, err
 }
 
-// namedVersion reads the version that is h12, or 12.
+// namedVersion reads the version with the given name, such as "h12" or "12".
 func namedVersion(ctx context.Context, c *Call, all []client.Version, name string) (client.Version, error) {
 	i := slices.IndexFunc(all, func(v client.Version) bool { return v.Name == name || v.NID == name })
 	if i < 0 {
@@ -76,7 +76,7 @@ func changeOf(v *client.Version) string {
 	return cmp.Or(words[v.Kind], v.Kind)
 }
 
-// versionText returns what a version has published or, if it is a removal, removed.
+// versionText returns the content that a version published or, for a removal, the removed content.
 func versionText(v *client.Version) (content, md5 string, err error) {
 	switch {
 	case strings.HasSuffix(v.Kind, "remove"):
@@ -125,7 +125,8 @@ func showDiffs(ctx context.Context, c *Call, all []client.Version) error {
 	return c.Print(rows, func() error { return c.Printf("%s", visible(text.String())) })
 }
 
-// rollbackTarget reads the named version, or else the last one that differs from the config.
+// rollbackTarget reads the named version or, by default, the latest version that differs from the
+// current content.
 func rollbackTarget(ctx context.Context, c *Call, all []client.Version, md5 string) (client.Version, error) {
 	if len(c.Args) > 1 {
 		return namedVersion(ctx, c, all, c.Args[1])
@@ -146,13 +147,13 @@ func rollbackTarget(ctx context.Context, c *Call, all []client.Version, md5 stri
 // noteRollout points to "rollout undo" if a rollback finds nothing to do while the config has a rollout.
 func noteRollout(ctx context.Context, c *Call) {
 	k := configKey(c, c.Args[0])
-	if x, _ := c.Client.Rollouts().Config(ctx, k); x.Name != "" { // only for the note
+	if x, _ := c.Client.Rollouts().Config(ctx, k); x.Name != "" { // best effort; only used for the note
 		c.Notef("This config has a rollout. %s", undoRolloutHint(service.Subject{Namespace: k.Namespace, Group: k.Group, Name: k.DataID}))
 	}
 }
 
 func rollBack(ctx context.Context, c *Call) error {
-	now, err := c.Client.Config(ctx, configKey(c, c.Args[0])) // first, so that a change during the rest is a conflict
+	now, err := c.Client.Config(ctx, configKey(c, c.Args[0])) // read first, so that a concurrent change causes a conflict
 	if errors.Is(err, client.ErrNotFound) {
 		now = &client.Config{MD5: client.Absent}
 	} else if err != nil {
@@ -182,7 +183,7 @@ func rollBack(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	if content == now.Content && (p == nil || !isReviewed(c)) { // a printed preview says this itself
+	if content == now.Content && (p == nil || !isReviewed(c)) { // a printed preview includes this note
 		c.Notef(hiddenSecrets)
 	}
 	if err := printBeforePrompt(c, p, unified(pathOf(v.ConfigKey), now.Content, content)); err != nil {

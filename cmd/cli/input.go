@@ -19,12 +19,13 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// maxInput limits a file, and all files of a tree together, in bytes.
+// maxInputBytes limits the size of an input file, and the total size of a file tree.
 const maxInput = 256 << 20
 
 var errTooLarge = fmt.Errorf("input is limited to %d MiB", maxInput>>20)
 
-// interruptible stops waiting for a read when ctx ends. The read itself ends with the process.
+// readWithContext runs read and returns early if ctx is canceled. The abandoned read continues
+// until the process exits.
 func interruptible(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
 	var b []byte
 	done := make(chan error, 1)
@@ -46,7 +47,7 @@ func readFile(ctx context.Context, c *Call, name string) (string, error) {
 	b, err := interruptible(ctx, func() ([]byte, error) {
 		from := c.Stdin
 		if name != "-" {
-			f, err := os.Open(name) //nolint:gosec // the file that the user names; opening a pipe waits
+			f, err := os.Open(name) //nolint:gosec // user-supplied path; opening a pipe may block
 			if err != nil {
 				return nil, err
 			}
@@ -61,7 +62,7 @@ func readFile(ctx context.Context, c *Call, name string) (string, error) {
 	return string(b), err
 }
 
-// fileName returns what messages call the file of readFile.
+// fileName returns the name to use in messages for a file argument.
 func fileName(name string) string {
 	if name == "-" {
 		return "stdin"
@@ -69,7 +70,8 @@ func fileName(name string) string {
 	return name
 }
 
-// Report returns an error as the process prints it: in one line, or in a line for each fault of a file.
+// Report formats an error for standard error: on one line, or on one line per problem if it lists
+// several problems in a file.
 func Report(err error) string {
 	text := err.Error()
 	if faults, _ := errors.AsType[textfile.Faults](err); len(faults) < 2 {
@@ -78,7 +80,7 @@ func Report(err error) string {
 	return "pharos: " + strings.Join(mapped(strings.Split(text, "\n"), Printable), "\npharos: ") + "\n"
 }
 
-// checkContent refuses what the server would refuse, or store as other bytes.
+// checkContent rejects config content that the server would reject or alter.
 func checkContent(text string) error {
 	switch {
 	case strings.TrimSpace(text) == "":
@@ -99,13 +101,13 @@ func readLine(ctx context.Context, c *Call) (string, error) {
 	return string(b), err
 }
 
-// terminal returns the descriptor of the standard input if that is a terminal.
+// stdinTerminal returns the descriptor of standard input and whether it is a terminal.
 func terminal(c *Call) (int, bool) {
 	f, ok := c.Stdin.(*os.File)
 	return int(f.Fd()), ok && term.IsTerminal(int(f.Fd()))
 }
 
-// readPassword asks at the terminal, without an echo, or reads a line of the standard input.
+// readPassword prompts without echo on a terminal, and otherwise reads a line from standard input.
 func readPassword(ctx context.Context, c *Call, prompt string) (string, error) {
 	fd, ok := terminal(c)
 	if !ok {
@@ -127,7 +129,8 @@ func readPassword(ctx context.Context, c *Call, prompt string) (string, error) {
 
 func yesFlag(f *flag.FlagSet) { f.Bool("yes", false, "skip the confirmation prompt") }
 
-// approve asks the user, unless --yes is given.
+// promptToConfirm prompts for confirmation unless --yes is given. It returns an error if the user
+// declines.
 func approve(ctx context.Context, c *Call, question string) error {
 	if Flag[bool](c, "yes") {
 		return nil
@@ -159,10 +162,10 @@ func checkFlag(f *flag.FlagSet) {
 
 func unchecked(c *Call) bool { return c.given("skip-check") && Flag[bool](c, "skip-check") }
 
-// contentFault is the key of a refusal that --skip-check overrules.
+// invalidContentKey is the key of the validation error that --skip-check overrides.
 const contentFault = "invalid_content"
 
-// withSkipHint names the flag that overrules the server's check of contents.
+// withSkipHint mentions --skip-check if err is a content validation error.
 func withSkipHint(err error) error {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == contentFault {
 		return fmt.Errorf("%w (--skip-check)", err)
@@ -170,7 +173,8 @@ func withSkipHint(err error) error {
 	return err
 }
 
-// checkOne returns the faults that the server finds in a content. Any other refusal is left to the write.
+// validateOnServer returns the server's validation errors for a config's content. Other errors are
+// left for the write to report.
 func checkOne(ctx context.Context, c *Call, x *client.Config) error {
 	change := client.Change{Group: x.Group, DataID: x.DataID, Expect: "any", Content: x.Content, Type: x.Type}
 	if unchecked(c) {
@@ -192,7 +196,7 @@ func warnAboutContent(c *Call, changes ...client.Change) {
 	}
 }
 
-// allOf joins declarations of flags, which may be nil.
+// combineFlags merges flag declaration functions, ignoring nil entries.
 func allOf(all ...func(*flag.FlagSet)) func(*flag.FlagSet) {
 	return func(f *flag.FlagSet) {
 		for _, declare := range all {

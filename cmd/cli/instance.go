@@ -119,7 +119,7 @@ func openInstance(ctx context.Context, c *Call) (*document, error) {
 }
 
 func override(ctx context.Context, c *Call, old, next instanceSpec) error {
-	var change client.InstanceChange // only what differs, as it overrides the client from then on
+	var change client.InstanceChange // only changed fields, since each becomes a lasting override
 	if next.Enabled != old.Enabled {
 		change.Enabled = &next.Enabled
 	}

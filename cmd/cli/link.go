@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// run opens the link and compares, copies or follows.
+// run opens the link, then compares, copies or continuously syncs its sides.
 func (s *linkSpec) run(ctx context.Context, c *Call) (err error) {
 	s.MaxDeletions = cmp.Or(Flag[int](c, "max-deletions"), s.MaxDeletions)
 	if err := s.Settle(); err != nil {
@@ -106,7 +106,8 @@ func linkReport(s link.Status, from, to string) string {
 	return b.String()
 }
 
-// followLink runs a link until ctx ends, and serves its status if there is an address.
+// followLink runs a link until ctx is canceled. If address is set, it also serves the link's status
+// and metrics.
 func followLink(ctx context.Context, l *link.Link, address string) error {
 	if address != "" {
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
@@ -117,7 +118,7 @@ func followLink(ctx context.Context, l *link.Link, address string) error {
 		serve := func(path, contentType string, render func(link.Status) string) {
 			mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Content-Type", contentType)
-				_, _ = w.Write([]byte(render(l.Status()))) // the caller has left
+				_, _ = w.Write([]byte(render(l.Status()))) // fails only if the client disconnected
 			})
 		}
 		serve("/status", "application/json", func(s link.Status) string { return transfer.JSON(s) + "\n" })

@@ -14,7 +14,7 @@ const allNamespaces = "all-namespaces"
 
 func allNamespacesFlag(f *flag.FlagSet) { f.Bool(allNamespaces, false, "list across all namespaces") }
 
-// placed is a row with its namespace.
+// namespacedRow is a list row with its namespace.
 type placed[T any] struct {
 	namespace string
 	row       T
@@ -33,8 +33,8 @@ func (p placed[T]) MarshalJSON() ([]byte, error) {
 	return json.Marshal(fields)
 }
 
-// printList prints what find has in the namespace or, with --all-namespaces, in each declared one
-// that the user may read.
+// printList prints the results of find for the selected namespace or, with --all-namespaces, for
+// every created namespace that the user may read.
 func printList[T any](ctx context.Context, c *Call, find func(context.Context, *Call) ([]T, error), titles string, columns func(T) []any) error {
 	if !flagOr[bool](c, allNamespaces) {
 		rows, err := find(ctx, c)

@@ -42,7 +42,8 @@ func migrationCommands() []*Command {
 	}
 }
 
-// linkSpec describes a link, as the file of pharos replicate does.
+// linkSpec describes a migration or replication link. It is also the file format of pharos
+// replicate.
 type linkSpec struct {
 	link.Rules `yaml:",inline"`
 
@@ -52,7 +53,7 @@ type linkSpec struct {
 	Listen  string          `yaml:"listen"`
 	Timeout time.Duration   `yaml:"timeout"`
 
-	patient bool // waits for a side that is down at the start
+	patient bool // wait for a side that is down at startup
 }
 
 func migrate(ctx context.Context, c *Call) error {
@@ -128,7 +129,7 @@ func replicate(ctx context.Context, c *Call) error {
 	return s.run(ctx, c)
 }
 
-// decode reads the file of pharos replicate, and returns all its faults.
+// decode parses a pharos replicate file and returns all of its errors.
 func (s *linkSpec) decode(ctx context.Context, name, file string) error {
 	text, err := textfile.Text(name, []byte(file))
 	if err != nil {

@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// mirrorOverlap is how many known publishes end the search for new ones. One would not do: in
-	// MySQL a row may become visible after rows with higher ids.
+	// mirrorOverlap is how many already committed history entries end the search for new ones. One
+	// is not enough, because in MySQL a row may become visible after rows with higher IDs.
 	mirrorOverlap  = 100
-	mirrorAttempts = 5 // of a round that others overtake
+	mirrorAttempts = 5 // attempts at a sync round that hits conflicts
 )
 
 func mirrorFlags(f *flag.FlagSet) {
@@ -34,21 +34,21 @@ func mirrorFlags(f *flag.FlagSet) {
 	checkFlag(f)
 }
 
-// mirror keeps a branch equal to a namespace.
+// gitMirror keeps a Git branch in sync with a namespace.
 type mirror struct {
 	c        *Call
 	branch   *branch
 	timeline client.Timeline
 	configs  map[string]client.Config // as last read, by path
-	skipped  map[string]bool          // the paths that were named as left out
-	refusal  string                   // why the last round has not published what was pushed
+	skipped  map[string]bool          // paths already reported as skipped
+	refusal  string                   // why the last round did not publish the pushed changes
 }
 
 func runMirror(ctx context.Context, c *Call) error {
 	switch {
 	case c.Group != "":
 		return Usagef("--group is not supported, because all groups in the namespace are mirrored")
-	case c.Getenv("GIT_DIR") != "": // as in a hook
+	case c.Getenv("GIT_DIR") != "": // set inside Git hooks, for example
 		return Usagef("GIT_DIR must not be set, because the mirror uses its own temporary repository")
 	case strings.ContainsAny(Flag[string](c, "mail-domain"), "<>@ \n"):
 		return Usagef("--mail-domain must be a domain name, such as example.com")
@@ -79,7 +79,8 @@ func runMirror(ctx context.Context, c *Call) error {
 	return err
 }
 
-// follow outlasts any failure but that of the first round, which is likely a wrong argument.
+// follow syncs continuously. It retries after failures, except in the first round, where the likely
+// cause is a wrong argument.
 func (m *mirror) follow(ctx context.Context) error {
 	var cursor client.Cursor
 	topic, failure := "configs/"+url.PathEscape(m.branch.namespace), ""
@@ -105,7 +106,8 @@ func (m *mirror) follow(ctx context.Context) error {
 	}
 }
 
-// errPublished ends a round that has published: the next one commits that from the history.
+// errPublished ends a round that published pushed changes. The next round commits them from the
+// config history.
 var errPublished = Exitf(ExitConflict, "the branch keeps receiving new commits during the sync; try again")
 
 func (m *mirror) sync(ctx context.Context) (err error) {
@@ -117,8 +119,8 @@ func (m *mirror) sync(ctx context.Context) (err error) {
 	return err
 }
 
-// round reads the branch, the configs and the history, in this order: whatever changes in between
-// is in the history, which takes precedence.
+// syncRound reads the branch, the configs and the history, in that order. Any change made in
+// between appears in the history, which takes precedence.
 func (m *mirror) round(ctx context.Context) error {
 	b := m.branch
 	if err := namespaceExists(ctx, m.c, m.c.Namespace); err != nil {
@@ -164,7 +166,7 @@ func (m *mirror) tellOnce(name, note string) {
 	m.skipped[name] = true
 }
 
-// tellSkipped names the files that others have pushed, and that are left alone.
+// reportSkipped reports the pushed files that the mirror ignores.
 func (m *mirror) tellSkipped() {
 	for _, name := range m.branch.passed {
 		at, why := m.branch.at.why(name)
@@ -177,8 +179,8 @@ func (m *mirror) tellSkipped() {
 	}
 }
 
-// checkFilters stops a round that would commit a plain text where Git expects a filtered one, as
-// of an encrypted file. The files that the branch has were checked when it was read.
+// checkFilters fails if the round would commit plain text to a path that has a Git filter, such as
+// for encryption. Files already on the branch were checked when it was read.
 func (m *mirror) checkFilters(ctx context.Context, pending []client.TimelineEntry) error {
 	b := m.branch
 	if !b.at.attributes {
@@ -192,7 +194,8 @@ func (m *mirror) checkFilters(ctx context.Context, pending []client.TimelineEntr
 	return err
 }
 
-// readServer reads the configs and the pending publishes, all from one store.
+// readServer reads the configs and the pending history entries, and fails if the server's data
+// store changed in between.
 func (m *mirror) readServer(ctx context.Context) (pending []client.TimelineEntry, err error) {
 	if m.branch.source, err = m.timeline.Store(ctx); err != nil {
 		return nil, err
@@ -210,9 +213,9 @@ func (m *mirror) readServer(ctx context.Context) (pending []client.TimelineEntry
 	return pending, err
 }
 
-// checkLoss stops a round that would delete files whose configs the server may have lost: it has
-// another store, or none of them, and its history has no removal. Nothing is committed then, so
-// every later round stops too.
+// checkLoss fails if the round would delete files because the server may have lost data: the store
+// ID changed or all configs are missing, and the history records no removal. Nothing is committed,
+// so later rounds fail too.
 func (m *mirror) checkLoss(pending []client.TimelineEntry) error {
 	const few, shortestCommit = 2, 7
 	b, last := m.branch, lastOf(pending)
@@ -229,8 +232,8 @@ func (m *mirror) checkLoss(pending []client.TimelineEntry) error {
 		"publish them with \"pharos config apply\", or delete them with --accept-loss %.12s", len(lost), lost[0], b.tip)
 }
 
-// readConfigs reads the contents that are not at hand. It also asks for each file that the list
-// lacks, as pages may miss a row while others are deleted.
+// readConfigs downloads the content that is not cached. It also requests every file missing from
+// the list, because pagination can skip a row during concurrent deletions.
 func (m *mirror) readConfigs(ctx context.Context) error {
 	listed, err := fetch(ctx, m.c, m.c.Namespace, func(*client.Config) bool { return false })
 	if err != nil {
@@ -260,10 +263,11 @@ func (m *mirror) readConfigs(ctx context.Context) error {
 	return nil
 }
 
-// publishID has the time too, as numbers repeat after a restore from a backup.
+// publishID identifies a history entry. It includes the time, because entry numbers repeat after a
+// restore from backup.
 func publishID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
 
-// pending returns the publishes and removals without a commit, the oldest first.
+// pending returns the history entries that have no commit yet, oldest first.
 func (m *mirror) pending(ctx context.Context) (all []client.TimelineEntry, _ error) {
 	known := 0
 	for e, err := range m.timeline.Entries(ctx) {
@@ -283,7 +287,7 @@ func (m *mirror) pending(ctx context.Context) (all []client.TimelineEntry, _ err
 	return all, nil
 }
 
-// lastOf returns the last entry of each path.
+// latestByPath returns the last entry for each path.
 func lastOf(pending []client.TimelineEntry) map[string]*client.TimelineEntry {
 	last := map[string]*client.TimelineEntry{}
 	for i := range pending {
@@ -292,8 +296,8 @@ func lastOf(pending []client.TimelineEntry) map[string]*client.TimelineEntry {
 	return last
 }
 
-// reconcile commits the differences that no pending publish explains: pushes that were refused,
-// and changes whose history has expired.
+// reconcile commits the differences that no pending history entry explains: rejected pushes, and
+// changes whose history has expired.
 func (m *mirror) reconcile(ctx context.Context, pending []client.TimelineEntry) error {
 	b, last, files := m.branch, lastOf(pending), tree{}
 	for _, name := range pathsOf(m.configs, b.files) {
@@ -309,7 +313,7 @@ func (m *mirror) reconcile(ctx context.Context, pending []client.TimelineEntry) 
 		}
 	}
 	named := b.mine != "" && (b.source == "" || b.source == b.store)
-	if len(files) == 0 && (named || len(pending) > 0) { // else the branch needs a trailer
+	if len(files) == 0 && (named || len(pending) > 0) { // otherwise commit anyway, to record a trailer
 		return nil
 	}
 	message := "Sync with namespace " + b.namespace

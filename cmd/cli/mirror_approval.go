@@ -6,8 +6,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-// approvalOf returns the words for a reviewed publish in the last line of its commit, which no
-// note can forge. They end with a space.
+// approvalTrailer returns the trailer fields for an approved change, with a trailing space, or "".
+// They go in the last line of the commit message, which a note cannot forge.
 func approvalOf(e *client.TimelineEntry) string {
 	if e.Approver == "" {
 		return ""

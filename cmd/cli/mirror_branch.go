@@ -16,43 +16,44 @@ import (
 
 const (
 	mirrorCommitter = "Pharos <mirror@pharos.invalid>"
-	mirrorTrailer   = "Pharos-Mirror:" // then the namespace, the store and, for publishes, their ids
-	mirrorStore     = "store="         // precedes the identity of the server's store
+	mirrorTrailer   = "Pharos-Mirror:" // followed by the namespace, store ID and history entry IDs
+	mirrorStore     = "store="         // precedes the ID of the server's data store
 	mirrorRef       = "refs/mirror/work"
 	gitTimeout      = 10 * time.Minute
-	gitStall        = 2 * time.Minute // for which a transfer over HTTP may make no progress
+	gitStall        = 2 * time.Minute // how long an HTTP transfer may make no progress
 	maxImportScript = 16 << 20
 )
 
-// branch is a branch of a remote repository, seen through a scratch one. The mirror's only
-// durable state is in the trailers of its commits, and a push is a compare-and-set: so it may be
-// killed at any time, or run twice.
+// gitBranch is a remote branch, accessed through a temporary repository. The mirror's only durable
+// state is in its commit trailers, and a push is a compare-and-set, so the mirror may be killed at
+// any time or run concurrently.
 type branch struct {
 	dir, remote, ref, namespace string
 
-	stall time.Duration // replaces gitStall in tests
+	stall time.Duration // overrides gitStallTimeout in tests
 
-	tip    string          // "" if there is no such branch yet
-	mine   string          // the mirror's last commit; "" if there is none
-	store  string          // that the mirror's commits have last named
-	source string          // the store that new commits name
-	at     *treeSource     // what was found at tip
-	passed []string        // the files that others have pushed since mine, and that are left alone
-	files  tree            // at tip
-	base   tree            // at mine
-	have   map[string]bool // the publishes that have a commit
+	tip    string          // empty if the branch does not exist yet
+	mine   string          // the mirror's last commit, or ""
+	store  string          // store ID most recently recorded in a trailer
+	source string          // store ID to record in new commits
+	at     *treeSource     // result of reading the tree at tip
+	passed []string        // ignored files pushed since lastMirrorCommit
+	files  tree            // files at tip
+	base   tree            // files at lastMirrorCommit
+	have   map[string]bool // history entries that have a commit
 	head   string          // the parent of the script's first commit
-	script strings.Builder // for git fast-import
+	script strings.Builder // input for git fast-import
 }
 
-// mirrored reports whether a path is GROUP/NAME and can be a file. The mirror ignores all others.
+// isMirrorPath reports whether a path has the form GROUP/NAME and is a valid file name. The mirror
+// ignores all other paths.
 func mirrored(name string) bool {
 	return strings.Count(name, "/") == 1 && !hidden(name) && !strings.ContainsFunc(name, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/_-.:", r)
 	})
 }
 
-// takes reports whether a path is mirrored, and is neither stray nor ignored at the tip.
+// includes reports whether a path is a mirror path that the ignore rules at the tip do not exclude.
 func (b *branch) takes(name string) bool {
 	_, why := b.at.why(name)
 	return why == "" && mirrored(name)
@@ -106,8 +107,8 @@ func (b *branch) fetch(ctx context.Context) error {
 	return err
 }
 
-// read reads the files at the tip and at the mirror's last commit. What the tip ignores is in
-// neither, so that ignoring a file is no deletion.
+// read reads the files at the tip and at the mirror's last commit. Files ignored at the tip are
+// omitted from both, so that ignoring a file does not count as deleting it.
 func (b *branch) read(ctx context.Context, tip string) error {
 	b.at.mirror = true
 	if err := b.at.readGit(ctx, b.dir, tip); err != nil || len(b.at.faults) > 0 {
@@ -130,7 +131,8 @@ func (b *branch) read(ctx context.Context, tip string) error {
 	return nil
 }
 
-// readLog looks only at the last line of a message, which no user's note can be.
+// readLog reads the mirror's state from its commit trailers. It uses only the last line of each
+// message, which a user's note can never be.
 func (b *branch) readLog(ctx context.Context, tip string) error {
 	log, err := b.git(ctx, "log", "-z", "--topo-order", "--fixed-strings", "--committer="+mirrorCommitter, "--format=%H%n%B", tip, "--")
 	for entry := range strings.SplitSeq(log, "\x00") {
@@ -153,7 +155,7 @@ func (b *branch) readLog(ctx context.Context, tip string) error {
 	return err
 }
 
-// commit adds a commit that writes files, and deletes those without content.
+// commit queues a commit that writes files. An empty content deletes the file.
 func (b *branch) commit(ctx context.Context, author string, at time.Time, message, id string, files tree) error {
 	first := b.script.Len() == 0
 	if b.source != "" {
@@ -189,7 +191,7 @@ func (b *branch) flush(ctx context.Context) error {
 	return err
 }
 
-// push fails with ExitConflict if somebody else has pushed since fetch.
+// push pushes the new commits. It fails with ExitConflict if the branch has moved since fetch.
 func (b *branch) push(ctx context.Context) error {
 	if err := b.flush(ctx); err != nil || b.head == b.tip {
 		return err
@@ -203,7 +205,7 @@ func (b *branch) push(ctx context.Context) error {
 	return err
 }
 
-// gitIdent returns a user as the author of a commit.
+// gitAuthor formats a user name as a Git commit author.
 func gitIdent(user, domain string) string {
 	words := strings.FieldsFunc(user, func(r rune) bool { return r == '<' || r == '>' || unicode.IsSpace(r) || unicode.IsControl(r) })
 	name := cmp.Or(strings.Join(words, " "), "anonymous")

@@ -11,12 +11,12 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-// mirrorBacklog is the number of publishes above which a round shows its progress and joins commits.
-// Git stores the whole listing of a group with each commit, so a commit for each publish of a large
-// apply or restore would cost the square of its size.
+// mirrorBacklog is the number of pending changes above which a round shows progress and batches
+// commits. Git stores a group's full listing with each commit, so one commit per change would make
+// a large apply or restore quadratic.
 const mirrorBacklog = 500
 
-// commitPending commits the publishes, the oldest first.
+// commitPending commits the pending history entries, oldest first.
 func (m *mirror) commitPending(ctx context.Context, pending []client.TimelineEntry) error {
 	tell := m.progress("Committing config changes", len(pending))
 	for done := 0; done < len(pending); {
@@ -31,7 +31,7 @@ func (m *mirror) commitPending(ctx context.Context, pending []client.TimelineEnt
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
-			if done++; content != "" || e.Kind == "remove" { // else it has just expired
+			if done++; content != "" || e.Kind == "remove" { // otherwise the entry has just expired
 				files[pathOf(e.ConfigKey)] = content
 			}
 		}
@@ -45,8 +45,8 @@ func (m *mirror) commitPending(ctx context.Context, pending []client.TimelineEnt
 	return nil
 }
 
-// firstAct returns the first publishes that can share a commit: they have one author, note and
-// approval, lie within a minute, and none of them hides the content of another.
+// nextBatch returns the leading entries that can share a commit. They have the same author, note
+// and approval, are within a minute of the first, and change distinct configs.
 func firstAct(pending []client.TimelineEntry) []client.TimelineEntry {
 	first, seen := pending[0], map[client.ConfigKey]bool{}
 	for i, e := range pending {
@@ -69,7 +69,7 @@ func (m *mirror) commitAct(ctx context.Context, act []client.TimelineEntry, file
 	return m.branch.commit(ctx, author, time.UnixMilli(last.At), cmp.Or(last.Note, subject), approvalOf(&last)+ids, files)
 }
 
-// progress returns a function that says how far a large piece of work is, at most once a second.
+// progress returns a function that reports the progress of a large operation at most once a second.
 func (m *mirror) progress(what string, total int) func(done int) {
 	told := time.Now()
 	return func(done int) {

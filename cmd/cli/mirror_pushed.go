@@ -13,12 +13,12 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// gitMark precedes the commit in the note of a publish that came from Git.
+// gitNotePrefix precedes the commit ID in the note of a change published from Git.
 const gitMark = " (Git "
 
-// takePushed publishes what others have pushed since the mirror's last commit, all of it or
-// none, and then returns errPublished. The mirror's own commits are never published, so there is
-// no loop.
+// publishPushed publishes all changes pushed since the mirror's last commit and returns
+// errPublished, or publishes none and returns the reason. The mirror's own commits are never
+// published, which prevents loops.
 func (m *mirror) takePushed(ctx context.Context, pending []client.TimelineEntry) (refusal string, _ error) {
 	b := m.branch
 	if b.mine == b.tip {
@@ -37,7 +37,7 @@ func (m *mirror) takePushed(ctx context.Context, pending []client.TimelineEntry)
 	for _, name := range pathsOf(m.configs, b.base) {
 		now, want, base := m.configs[name], b.files[name], b.base[name]
 		ours := last[name] != nil && cameFrom(last[name].Note, commits)
-		if ours { // published by a round that could not push afterwards
+		if ours { // published by an earlier round that then failed to push
 			base = now.Content
 		}
 		if want == base || want == now.Content || digest(want) == now.MD5 {
@@ -54,7 +54,7 @@ func (m *mirror) takePushed(ctx context.Context, pending []client.TimelineEntry)
 	return m.publish(ctx, changes)
 }
 
-// mayAdopt keeps a mirror that is pointed at the wrong repository from deleting its files.
+// checkAdoption prevents a mirror that targets the wrong repository from deleting its files.
 func (m *mirror) mayAdopt() error {
 	for _, name := range pathsOf(m.branch.files, tree{}) {
 		if m.configs[name].Content == "" {
@@ -65,12 +65,12 @@ func (m *mirror) mayAdopt() error {
 	return nil
 }
 
-// cameFrom reports whether the note of a publish names one of the commits.
+// noteNamesCommit reports whether a change's note refers to one of the commits.
 func cameFrom(note, commits string) bool {
 	return slices.ContainsFunc(strings.Fields(commits), func(id string) bool { return strings.Contains(note, fmt.Sprintf("%s%.12s ", gitMark, id)) })
 }
 
-// objection returns why a pushed file is not published, nil if it is.
+// checkPublishable returns the reason that a pushed file cannot be published, or nil.
 func (m *mirror) objection(name string, conflict bool) error {
 	switch content, exists := m.branch.files[name]; {
 	case !Flag[bool](m.c, "two-way"):
@@ -96,7 +96,7 @@ func (m *mirror) publish(ctx context.Context, changes []client.Change) (refusal 
 	author, subject, _ := strings.Cut(strings.ToValidUTF8(about, "?"), "\n")
 	note := fmt.Sprintf("%.300s%s%.12s by %.100s)", cmp.Or(subject, "Commit"), gitMark, m.branch.tip, author)
 	skipped, err := m.c.Client.Apply(ctx, m.c.Namespace, changes, client.Consent{Confirm: Flag[string](m.c, "confirm"), Note: note, Unchecked: unchecked(m.c)})
-	// Only a fault of the files reverts them. After any other failure they wait for the next round.
+	// Only errors in the files cause a revert. After any other failure, the next round tries again.
 	e, refused := errors.AsType[*client.Error](err)
 	switch {
 	case refused && slices.Contains([]string{"invalid", contentFault, "masked", "too_large", "review_required"}, e.Key):

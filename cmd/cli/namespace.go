@@ -44,7 +44,8 @@ func listNamespaces(ctx context.Context, c *Call) error {
 	return Table(c, rows, "ID\tNAME\tCONFIGS\tDESCRIPTION", func(n client.Namespace) []any { return []any{n.ID, n.Name, n.Configs, n.Desc} })
 }
 
-// meantID returns a hint if a text is the name of a namespace, which people often give for its id, else "".
+// namespaceIDHint returns a hint if text is a namespace's display name, which users often pass
+// instead of its ID. Otherwise it returns "".
 func meantID(all []client.Namespace, text string) string {
 	var ids []string
 	for _, n := range all {
@@ -58,8 +59,8 @@ func meantID(all []client.Namespace, text string) string {
 	return "use the namespace ID instead of its name: " + strings.Join(ids, " or ")
 }
 
-// namespaceExists keeps a mistyped namespace from looking like an empty one. It uses the list,
-// which needs no permission on namespaces.
+// namespaceExists returns an error for an unknown namespace, so that a typo does not look like an
+// empty namespace. It uses the namespace list, which requires no namespace permission.
 func namespaceExists(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
@@ -71,8 +72,9 @@ func namespaceExists(ctx context.Context, c *Call, id string) error {
 	return err
 }
 
-// namespaceInUse is namespaceExists for commands that also work in a namespace that clients have
-// filled without declaring it. Whoever may not look is left to the command's own refusal.
+// namespaceInUse is like namespaceExists but also accepts a namespace that has data without having
+// been created. If the user lacks permission to check, it returns nil and the command reports the
+// denial.
 func namespaceInUse(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
@@ -86,7 +88,8 @@ func namespaceInUse(ctx context.Context, c *Call, id string) error {
 	} else if !errors.Is(missing, client.ErrNotFound) {
 		return missing
 	}
-	// If the user may read only one of the two, or the server has only one, the other counts as empty.
+	// Configs or services count as absent if the user may not read them or the server does not
+	// provide them.
 	configs, noConfigs := c.Client.Configs(ctx, client.ConfigKey{Namespace: id})
 	if len(configs) > 0 {
 		return nil
@@ -101,8 +104,8 @@ func namespaceInUse(ctx context.Context, c *Call, id string) error {
 	return missing
 }
 
-// listed returns the result of a list in the namespace, or an error if it is empty because
-// there is no such namespace.
+// checkEmptyList passes a list result through, but returns an error if the list is empty because
+// the namespace does not exist.
 func listed[T any](ctx context.Context, c *Call, rows []T, err error) ([]T, error) {
 	if err == nil && len(rows) == 0 && !flagOr[bool](c, allNamespaces) {
 		err = namespaceInUse(ctx, c, c.Namespace)
@@ -160,7 +163,7 @@ func diffNamespaces(ctx context.Context, c *Call) (err error) {
 	return reportDiff(c, strings.Join(diffs, ""))
 }
 
-// deleteNamespace refuses the ids for which the server would do nothing and report success.
+// deleteNamespace rejects the IDs for which the server would do nothing and report success.
 func deleteNamespace(ctx context.Context, c *Call) error {
 	if isPublic(c.Args[0]) {
 		return errors.New("the public namespace cannot be deleted")

@@ -116,8 +116,8 @@ func hasAllDiffs(p *service.Preview) bool {
 	return p != nil && len(p.Effects) > 0 && !slices.ContainsFunc(p.Effects, func(e service.Effect) bool { return e.Truncated })
 }
 
-// isReviewed reports whether a person reads the command's output before anything is written. If
-// not, standard output keeps the format that scripts rely on.
+// isInteractiveReview reports whether a person reads the command's output before anything is
+// written. If not, standard output keeps the format that scripts rely on.
 func isReviewed(c *Call) bool {
 	return Flag[string](c, "o") == "" && (c.isOn("dry-run") || !c.isOn("yes"))
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-// Print prints v, by its JSON tags, in the format of -o. Without -o it calls human, or prints
-// YAML if that is nil.
+// Print prints v in the format selected by -o, using its JSON tags. Without -o, it calls human, or
+// prints YAML if human is nil.
 func (c *Call) Print(v any, human func() error) error {
 	switch format := Flag[string](c, "o"); {
 	case format == "json":
@@ -32,10 +32,10 @@ func (c *Call) Print(v any, human func() error) error {
 	return c.Printf("%s", text)
 }
 
-// Table prints rows under titles, which tabs separate, or in the format of -o.
+// Table prints rows as a table under the tab-separated titles, or in the format selected by -o.
 func Table[T any](c *Call, rows []T, titles string, columns func(T) []any) error {
 	if rows == nil {
-		rows = []T{} // not null
+		rows = []T{} // encode as [], not null
 	}
 	if Flag[string](c, "o") == "name" {
 		var names strings.Builder
@@ -46,7 +46,7 @@ func Table[T any](c *Call, rows []T, titles string, columns func(T) []any) error
 	}
 	return c.Print(rows, func() error {
 		w := tabwriter.NewWriter(c.Stdout, 0, 0, 2, ' ', 0)
-		_, _ = fmt.Fprintln(w, titles) // the error comes with Flush
+		_, _ = fmt.Fprintln(w, titles) // Flush reports write errors
 		for _, row := range rows {
 			var cells []string
 			for _, cell := range columns(row) {
@@ -75,7 +75,7 @@ func rowName(row, firstColumn any) string {
 	return fmt.Sprint(firstColumn)
 }
 
-// countOf returns a number with its noun, such as "1 config" or "2 configs".
+// pluralize returns a count with its noun, such as "1 config" or "2 configs".
 func countOf(n int64, noun string) string {
 	if n != 1 {
 		noun += "s"
@@ -83,8 +83,8 @@ func countOf(n int64, noun string) string {
 	return fmt.Sprint(n, " ", noun)
 }
 
-// Printable returns a text of users in one line, without control characters, which a terminal
-// would obey.
+// Printable replaces control characters with spaces, so that user-supplied text prints safely on
+// one terminal line.
 func Printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
@@ -94,7 +94,7 @@ func Printable(s string) string {
 	}, s)
 }
 
-// toYAML returns v with the names and the order that its JSON has.
+// toYAML encodes v as YAML with the field names and order of its JSON encoding.
 func toYAML(v any) (string, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -131,7 +131,7 @@ func yamlNode(d *json.Decoder) (*yaml.Node, error) {
 			n.Kind = yaml.MappingNode
 		}
 	case string:
-		if strings.IndexFunc(t, unicode.IsSpace) == 0 { // as a block, it would not be read back as it is
+		if strings.IndexFunc(t, unicode.IsSpace) == 0 { // a block scalar would not round-trip
 			return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: t}, nil
 		}
 		return n, n.Encode(t)

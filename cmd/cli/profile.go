@@ -45,13 +45,13 @@ type profile struct {
 
 func (p *profile) nodes() []string { return strings.Split(p.Server, ",") }
 
-// profiles is the file of profiles.
+// profileFile is the content of profiles.yaml.
 type profiles struct {
 	Current  string              `json:"current"`
 	Profiles map[string]*profile `json:"profiles"`
 }
 
-// profilesPath returns "" for a process without a home.
+// profilesPath returns the path of the profile file, or "" if there is no home or config directory.
 func profilesPath(p Process) string {
 	dir := cmp.Or(p.Getenv("XDG_CONFIG_HOME"), p.Getenv("APPDATA"))
 	if dir == "" && p.Getenv("HOME") == "" {
@@ -60,14 +60,14 @@ func profilesPath(p Process) string {
 	return filepath.Join(cmp.Or(dir, filepath.Join(p.Getenv("HOME"), ".config")), "pharos", "profiles.yaml")
 }
 
-// loadProfiles reads a small file of our own.
+// loadProfiles reads the profile file. A missing or inaccessible file yields no profiles.
 //
-//nolint:contextcheck,nolintlint // the read is over before anybody could interrupt it; contextcheck reads this line itself
+//nolint:contextcheck,nolintlint // the read is too short to need cancellation; contextcheck reads this line itself
 func loadProfiles(p Process) (*profiles, error) {
 	const limit = 1 << 20
 	ctx, file, all := context.Background(), profilesPath(p), &profiles{}
 	text, err := textfile.Read(ctx, file, limit)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.ENOTDIR) { // as with the homes of system users
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.ENOTDIR) { // common for the home directories of system users
 		return nil, err
 	}
 	top, err := textfile.Document(ctx, file, cmp.Or(strings.TrimRight(text, " \t\r\n"), "{}"))
@@ -92,8 +92,8 @@ func noProfile(name string) error {
 	return Usagef("profile %q not found; run \"pharos profile list\" to list profiles, or \"pharos login\" to create one", name)
 }
 
-// changing returns a command that changes one profile and saves the file. change returns the
-// confirmation to print once the file is saved.
+// profileUpdater returns a Run function that modifies one profile and saves the file. change
+// returns the confirmation to print once the file is saved.
 func changing(change func(ctx context.Context, c *Call, all *profiles, name string) (string, error)) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		file := profilesPath(c.Process)
@@ -140,7 +140,7 @@ func loginTarget(c *Call, old *profile, name string) (profile, error) {
 	case !slices.ContainsFunc(p.nodes(), saved):
 		return p, nil
 	case !named && !slices.ContainsFunc(p.nodes(), func(node string) bool { return !saved(node) }):
-		p.Server = old.Server // only naming the profile removes nodes from it
+		p.Server = old.Server // nodes are removed only if the profile is named explicitly
 		return p, nil
 	}
 	extended := *old
@@ -169,7 +169,7 @@ func authenticate(ctx context.Context, c *Call, p *profile) (err error) {
 	if err = cmp.Or(err, dial(c, *p, password)); err != nil {
 		return err
 	}
-	if _, err := c.Client.Namespaces(ctx); err != nil { // also tells whether a server needs a user
+	if _, err := c.Client.Namespaces(ctx); err != nil { // also detects whether the server requires a login
 		return err
 	}
 	token, expires, err := c.Client.Token(ctx)

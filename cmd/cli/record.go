@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// decode reads YAML that we have written ourselves.
+// decodeYAML decodes YAML that this package generated.
 func decode(ctx context.Context, text string, into any) error {
 	n, err := textfile.Document(ctx, "", text)
 	if err != nil {
@@ -23,7 +23,7 @@ func decode(ctx context.Context, text string, into any) error {
 	return textfile.Decode("", n, into)
 }
 
-// faultsOf returns the faults of a file that an error consists of, if any.
+// faultsOf returns the file errors contained in err, if any.
 func faultsOf(err error) textfile.Faults {
 	if f, ok := errors.AsType[textfile.Fault](err); ok {
 		return textfile.Faults{f}
@@ -32,15 +32,15 @@ func faultsOf(err error) textfile.Faults {
 	return all
 }
 
-// overlay returns a struct with the fields that a file names replaced. Decoding into the struct
-// would merge maps, so that no key could be removed.
+// overlay returns base with the fields present in the file replaced. Decoding directly into base
+// would merge maps, making it impossible to remove a key.
 func overlay[T any](base T, from source) (T, textfile.Faults) {
 	var given T
 	var named map[string]any
 	if err := from.single(); err != nil {
 		return base, faultsOf(err)
 	}
-	if _ = textfile.Decode("", from.docs[0], &named); named == nil && from.docs[0].ShortTag() != "!!null" { // its faults come again below
+	if _ = textfile.Decode("", from.docs[0], &named); named == nil && from.docs[0].ShortTag() != "!!null" { // its errors are reported by the next Decode
 		return base, textfile.Faults{from.fault("expected a mapping of keys to values, in the format that the get command prints")}
 	}
 	faults := faultsOf(textfile.Decode(from.file, from.docs[0], &given))
@@ -48,7 +48,7 @@ func overlay[T any](base T, from source) (T, textfile.Faults) {
 		key := field.Tag.Get("yaml")
 		if v, ok := named[key]; !ok {
 			continue
-		} else if v == nil && (value.Kind() == reflect.Bool || value.CanFloat()) { // a weight of 0 must be meant
+		} else if v == nil && (value.Kind() == reflect.Bool || value.CanFloat()) { // a zero weight must be explicit
 			faults = append(faults, from.fault(key+" has no value", key))
 		}
 		reflect.ValueOf(&base).Elem().FieldByIndex(field.Index).Set(value)
@@ -56,15 +56,16 @@ func overlay[T any](base T, from source) (T, textfile.Faults) {
 	return base, faults
 }
 
-// record is a struct on the server for which the API has no compare-and-set.
+// structResource is a server resource whose API has no compare-and-set.
 type record[T any] struct {
-	fresh T // the defaults of a new one
+	fresh T // initial values of a new resource
 	read  func(context.Context) (T, error)
-	write func(ctx context.Context, old *T, next T) error // old is nil for a new one
-	check func(next T) (key, cause string)                // may be nil; returns no cause for a good one
+	write func(ctx context.Context, old *T, next T) error // old is nil for a new resource
+	check func(next T) (key, cause string)                // may be nil; an empty cause means valid
 }
 
-// open returns the record as a document, whose write reads it again and compares.
+// open returns the resource as a document. Its write function rereads the resource to detect
+// concurrent changes.
 func (r record[T]) open(ctx context.Context) (*document, error) {
 	now, err := r.read(ctx)
 	d, old := &document{value: now, suffix: ".yaml"}, &now
@@ -100,15 +101,15 @@ func (r record[T]) open(ctx context.Context) (*document, error) {
 	return d, err
 }
 
-// item is a document in an export.
+// exportItem is one resource in an export file.
 type item[T any] struct {
 	Name  string `json:"name"`
 	Group string `json:"group,omitempty"`
-	Kind  string `json:"kind,omitempty"` // of a rule
+	Kind  string `json:"kind,omitempty"` // rules only
 	Spec  T      `json:"spec"`
 }
 
-// openNamed opens a document other than that of the arguments.
+// openNamed opens the named document instead of the one in the command's arguments.
 func (n noun) openNamed(ctx context.Context, c Call, name, group, kind string) (*document, error) {
 	if err := c.flags.Set("kind", kind); err != nil && kind != "" {
 		return nil, fmt.Errorf("kind is not a valid field for a %s", n.name)
@@ -117,7 +118,7 @@ func (n noun) openNamed(ctx context.Context, c Call, name, group, kind string) (
 	return n.open(ctx, &c)
 }
 
-// export returns the verb that prints the documents that list names.
+// export returns the export command, which prints the resources returned by list.
 func (n noun) export(list func(context.Context, *Call) ([]item[any], error)) *Command {
 	return &Command{Name: n.name + " export", Summary: "Print all " + n.name + "s in the format that import reads", Flags: n.flags, Run: func(ctx context.Context, c *Call) error {
 		all, err := list(ctx, c)
@@ -145,15 +146,15 @@ func (n noun) importAll() *Command {
 	}
 }
 
-// pending is an item of an import that changes its document.
+// pendingImport is an import item that changes its resource.
 type pending struct {
 	*document
 
 	next string
-	at   textfile.Fault // its place, with its name for the cause
+	at   textfile.Fault // the item's position; Cause holds its name
 }
 
-// runImport parses all items before it writes one.
+// runImport parses all items before it writes any.
 func (n noun) runImport(ctx context.Context, c *Call) error {
 	text, err := readFile(ctx, c, c.Args[0])
 	if err != nil {
@@ -179,7 +180,7 @@ func (n noun) runImport(ctx context.Context, c *Call) error {
 	})
 }
 
-// parseItems returns the items that change something, or the faults of all.
+// parseItems returns the items that change something, and the errors of all items.
 func (n noun) parseItems(ctx context.Context, c *Call, from source) (changes []pending, err error) {
 	if err := from.single(); err != nil {
 		return nil, err
@@ -208,7 +209,8 @@ func (n noun) parseItems(ctx context.Context, c *Call, from source) (changes []p
 	return changes, faults.Err()
 }
 
-// parseItem returns faults for what is wrong with the item, and other errors for what would stop the next one too.
+// parseItem returns a file error if the item is invalid. Any other error would also affect the
+// following items.
 func (n noun) parseItem(ctx context.Context, c *Call, it *item[yaml.Node], at textfile.Fault) (p pending, err error) {
 	switch p.at = at; {
 	case it.Name == "" || it.Spec.IsZero():

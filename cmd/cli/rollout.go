@@ -16,7 +16,8 @@ const (
 	everything = 100 // percent
 )
 
-// rolloutAct is a verb for one kind. It gets the name without the kind.
+// rolloutHandler implements a rollout command for services or for configs. name excludes the kind
+// prefix.
 type rolloutAct func(ctx context.Context, c *Call, name string) error
 
 func rolloutCommands() []*Command {
@@ -51,7 +52,7 @@ func rolloutCommands() []*Command {
 
 func isRolloutCommand(name string) bool { return strings.HasPrefix(name, "rollout ") }
 
-// stateName returns the word that people see for the API's name of a rollout state.
+// stateName returns the display name of an API rollout state.
 func stateName(state string) string {
 	return cmp.Or(map[string]string{"held": "paused", "back": "rolled back", "all": "promoted"}[state], state)
 }
@@ -85,7 +86,8 @@ func onlyServices(context.Context, *Call, string) error {
 	return Usagef("this command applies only to services; a config rollout does not advance until you run \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"")
 }
 
-// flagOr returns the value of a flag that not all verbs have.
+// flagOrZero returns a flag's value if it was given, and the zero value otherwise. The command need
+// not declare the flag.
 func flagOr[T any](c *Call, name string) (value T) {
 	if c.given(name) {
 		return Flag[T](c, name)
@@ -97,7 +99,7 @@ func noRolloutError(c *Call) error {
 	return Exitf(ExitNotFound, "%s has no rollout; run \"pharos rollout list\" to list rollouts, or \"pharos rollout start\" to start one", c.Args[0])
 }
 
-// confirmRollout confirms a change to a rollout.
+// confirmRollout prints the confirmation of a rollout change.
 func confirmRollout(c *Call) {
 	outcomes := map[string]string{"start": "started", "set": "updated", "pause": "paused", "promote": "promoted", "undo": "rolled back", "end": "ended"}
 	c.Notef("rollout %q %s", c.Args[0], outcomes[c.command.verb()])
@@ -105,7 +107,8 @@ func confirmRollout(c *Call) {
 
 func decimal(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
-// report prints v in the format of -o, or else lines, and a table if it has rows.
+// printReport prints v in the format selected by -o. Without -o, it prints lines, followed by a
+// table if there are rows.
 func report[T any](c *Call, v any, lines []string, rows []T, titles string, columns func(T) []any) error {
 	return c.Print(v, func() error {
 		if err := c.Printf("%s\n", strings.Join(mapped(lines, Printable), "\n")); err != nil || len(rows) == 0 {

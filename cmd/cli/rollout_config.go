@@ -36,7 +36,7 @@ func runningRollout(ctx context.Context, c *Call, name string) (client.ConfigRol
 
 func configStatus(ctx context.Context, c *Call, name string) error {
 	x, err := c.Client.Rollouts().Config(ctx, configKey(c, name))
-	if err == nil && x.Name == "" { // else a typing error would look like a finished rollout
+	if err == nil && x.Name == "" { // otherwise a typo would look like a finished rollout
 		_, err = c.Client.Config(ctx, configKey(c, name))
 	}
 	if err != nil {
@@ -45,7 +45,7 @@ func configStatus(ctx context.Context, c *Call, name string) error {
 	return printConfig(c, x)
 }
 
-// showConfig prints the result of a write that has returned err.
+// showConfigRollout prints the rollout status after a write, or returns the write's error err.
 func showConfig(ctx context.Context, c *Call, name string, err error) error {
 	if err != nil {
 		return err
@@ -108,7 +108,8 @@ func previewConfig(ctx context.Context, c *Call, name string, to []string, write
 	return cmp.Or(err, appendPreview(c, p))
 }
 
-// audience adds the items of the flags to a list. A share replaces the one before.
+// canaryTargets adds the targets given by the flags to old. A new percentage replaces the previous
+// one.
 func audience(c *Call, old []string) ([]string, error) {
 	more := strings.Split(Flag[string](c, "to"), ",")
 	if c.given("share") {

@@ -28,7 +28,8 @@ func serviceStatus(ctx context.Context, c *Call, name string) error {
 	return printService(c, name, x, nil)
 }
 
-// printService prints the status of a rollout. For a dry run, p is the preview that follows it.
+// printServiceRollout prints the status of a rollout. For a dry run, p is the preview that follows
+// it.
 func printService(c *Call, name string, x client.ServiceRollout, p *service.Preview) error {
 	s, lines := x.Split, []string{c.Args[0] + " has no rollout"}
 	if s.Instances != "" {
@@ -76,7 +77,7 @@ func startService(ctx context.Context, c *Call, name string) error {
 	if err != nil {
 		return err
 	}
-	// A script that runs again must not send calls back to the old version.
+	// Rerunning a script must not send traffic back to the old version.
 	if now.State != "none" && now.State != "back" && (now.State != "all" || now.Split.Instances == to) {
 		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0], decimal(now.Split.Share), now.Split.Instances)
 	}
@@ -94,7 +95,8 @@ func promoteService(ctx context.Context, c *Call, name string) error {
 	return moveShare(ctx, c, name, everything)
 }
 
-// moveShare does not let the next line of a script overrule the guard, or whoever has rolled back.
+// changeShare changes the canary percentage. It requires --force after a guard action or rollback,
+// so that a script does not silently override either.
 func moveShare(ctx context.Context, c *Call, name string, share float64) error {
 	now, err := c.Client.Rollouts().Service(ctx, splitKey(c, name))
 	switch {
@@ -163,7 +165,7 @@ func stopService(verb string) rolloutAct {
 	}
 }
 
-// showService prints the result of a successful write.
+// showServiceRollout prints the rollout status after a successful write.
 func showService(ctx context.Context, c *Call, name string) error {
 	confirmRollout(c)
 	x, err := c.Client.Rollouts().Service(ctx, splitKey(c, name))

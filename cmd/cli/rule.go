@@ -17,7 +17,7 @@ func ruleCommands() []*Command {
 		f.String("kind", "", "rule `kind`, if it cannot be inferred from the name")
 	}}
 	presets, many := n, n
-	many.writeFlags = consentFlags // an import is a request for each rule
+	many.writeFlags = consentFlags // no --draft: an import sends one request per rule
 	presets.flags = allOf(n.flags, func(f *flag.FlagSet) {
 		f.String("preset", "", "build the rule from the preset with this `name`; FILE contains the preset's inputs")
 	})
@@ -46,8 +46,8 @@ func listRules(ctx context.Context, c *Call) error {
 	})
 }
 
-// readRule finds the group of a rule if none is given. There is no default: in a group that its
-// client does not read, a rule would silently have no effect.
+// readRule reads a rule, looking up its group if none is given. There is no default group, because
+// a rule in a group that its client does not read would silently have no effect.
 func readRule(ctx context.Context, c *Call) (k client.RuleKey, r client.Rule, err error) {
 	k = client.RuleKey{ConfigKey: configKey(c, c.Args[0]), Kind: Flag[string](c, "kind")}
 	if c.Group == "" {

@@ -11,7 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// meshList returns a mesh rule as Dubbo reads it, a document for each entry, as the list that the API takes.
+// meshRuleAsList converts a mesh rule from Dubbo's format, one YAML document per entry, to the list
+// that the API expects.
 func meshList(from source) source {
 	if top := from.docs[0]; top.Kind == yaml.MappingNode {
 		return source{file: from.file, docs: []*yaml.Node{{Kind: yaml.SequenceNode, Line: top.Line, Content: from.docs}}}
@@ -19,7 +20,8 @@ func meshList(from source) source {
 	return from
 }
 
-// previewRule has the server judge a file, and returns its problems as faults with their lines.
+// previewRule has the server validate a rule file, and returns its problems with their line
+// numbers.
 func previewRule(from source, preview func(json.RawMessage) (client.Rule, error)) (r client.Rule, err error) {
 	if err := from.single(); err != nil {
 		return r, err
@@ -49,8 +51,8 @@ func previewRule(from source, preview func(json.RawMessage) (client.Rule, error)
 	return r, faults.Err()
 }
 
-// flagWord is yes, no, on or off without quotes. Java reads them as booleans; they stay texts
-// unless the server objects, as only it knows where a rule has flags.
+// ambiguousBool is an unquoted yes, no, on or off, which Java reads as a boolean. It is sent as a
+// string unless the server rejects that, because only the server knows which fields are booleans.
 type flagWord struct {
 	text   string
 	isFlag bool
@@ -63,7 +65,8 @@ func (w *flagWord) MarshalJSON() ([]byte, error) {
 	return json.Marshal(w.text)
 }
 
-// makeFlag reports whether it has turned a flagWord at the path into a boolean.
+// convertToBool marks the ambiguousBool at path as a boolean and reports whether that changed
+// anything.
 func makeFlag(v any, path []string) bool {
 	for _, name := range path {
 		list, _ := v.([]any)
@@ -82,7 +85,8 @@ func makeFlag(v any, path []string) bool {
 	return true
 }
 
-// literal returns a value of YAML whose numbers and dates keep their spelling: version 1.10 is not 1.1.
+// literalValue converts a YAML node, preserving the spelling of numbers and dates: version 1.10
+// must not become 1.1.
 func literal(file string, n *yaml.Node, faults *textfile.Faults) any {
 	switch tag, lower := n.ShortTag(), strings.ToLower(n.Value); {
 	case n.Alias != nil:

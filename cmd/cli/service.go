@@ -41,7 +41,8 @@ func listServices(ctx context.Context, c *Call) error {
 
 func openService(ctx context.Context, c *Call) (*document, error) {
 	return record[client.ServiceSpec]{
-		// Ephemeral, as the instances of SDKs are, which a persistent service refuses.
+		// Default to ephemeral, because a persistent service rejects the ephemeral instances that
+		// SDKs register.
 		fresh: client.ServiceSpec{Ephemeral: true, Metadata: map[string]string{}, Selector: client.Selector{Type: "none"}},
 		read:  func(ctx context.Context) (client.ServiceSpec, error) { return c.Client.Service(ctx, serviceKey(c)) },
 		write: func(ctx context.Context, old *client.ServiceSpec, next client.ServiceSpec) error {

@@ -28,15 +28,15 @@ func noAdmin(c *Call) string {
 	return "the server has no administrator yet; create one with \"pharos login --create-admin" + server + "\""
 }
 
-// ask returns the answer to a question at the terminal.
+// promptLine prints a prompt and returns the line that the user enters.
 func ask(ctx context.Context, c *Call, question string) (string, error) {
 	_, _ = io.WriteString(c.Stderr, Printable(question)+" ")
 	answer, err := readLine(ctx, c)
 	return strings.TrimSpace(answer), err
 }
 
-// setUp creates the first administrator if the server has none and the user wants it, and makes
-// that the user of the profile. It returns the password for the login, "" if it is not known yet.
+// setUpAdmin creates the first administrator if the server has none and the user agrees, and sets
+// it as the profile's user. It returns the login password, or "" if that is not known yet.
 func setUp(ctx context.Context, c *Call, p *profile) (password string, err error) {
 	password, wanted := c.Getenv("PHAROS_PASSWORD"), Flag[bool](c, "create-admin")
 	if cmp.Or(p.User, firstAdmin) != firstAdmin {
@@ -49,7 +49,7 @@ func setUp(ctx context.Context, c *Call, p *profile) (password string, err error
 		return "", err
 	}
 	state, err := c.Client.Users().Setup(ctx)
-	if err != nil && (wanted || ExitCode(err) == ExitUnavailable) { // any other server is left to the login
+	if err != nil && (wanted || ExitCode(err) == ExitUnavailable) { // the login reports any other failure
 		return "", err
 	}
 	if state.Needed && !wanted {
@@ -68,7 +68,7 @@ func setUp(ctx context.Context, c *Call, p *profile) (password string, err error
 
 func offerAdmin(ctx context.Context, c *Call, p *profile) (bool, error) {
 	if _, typed := terminal(c); !typed {
-		if p.User == "" { // else the refusal of the login says it
+		if p.User == "" { // otherwise the login error includes this note
 			c.Notef("Note: %s", noAdmin(c))
 		}
 		return false, nil
@@ -90,7 +90,7 @@ func createAdmin(ctx context.Context, c *Call, state client.Setup, password stri
 	if password == "" {
 		password, err = c.ReadNewPassword(ctx)
 	}
-	if strings.TrimSpace(password) == "" || err != nil { // for an empty one, the server would make up its own
+	if strings.TrimSpace(password) == "" || err != nil { // the server would generate a password for an empty one
 		return "", cmp.Or(err, Usagef("the password cannot be empty"))
 	}
 	created, err := c.Client.Users().CreateAdmin(ctx, password, code)

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// parse reads a command line. It returns no command if it has printed a help.
+// parse parses a command line. It returns a nil command if it printed help.
 func parse(args []string, p Process, own []*Command) (*Command, *Call, error) {
-	if len(args) > 0 && args[0] == "" { // a script's empty variable
+	if len(args) > 0 && args[0] == "" { // an empty script variable
 		args = args[1:]
 	}
 	t := newCommandTree(p, own)
@@ -29,22 +29,23 @@ func parse(args []string, p Process, own []*Command) (*Command, *Call, error) {
 	return t[i].row, t[i].call, nil
 }
 
-// match is a command line as one binding reads it, up to "--" or a flag that the binding lacks.
+// match is a command line as parsed for one binding, up to "--" or the first flag that the binding
+// does not have.
 type match struct {
 	*binding
 
-	rest  []string // all but the name, with flags as cobra spells them
-	words []string // those of them that are neither flags nor their values
-	flags int      // how many were read
-	help  bool     // one of them asks for the help
-	alien bool     // the next is none of this binding
-	open  bool     // the last lacks its value
+	rest  []string // arguments after the name, with flags in cobra's syntax
+	words []string // the positional arguments in rest
+	flags int      // number of flags parsed
+	help  bool     // a help flag was given
+	alien bool     // parsing stopped at an unknown flag
+	open  bool     // the last flag has no value
 }
 
 func (m *match) args() []string { return append(strings.Fields(m.row.Name), m.rest...) }
 
-// locate returns the binding with the longest name that a command line has. Cobra's own search
-// cannot tell a flag's value from a word unless the flag is declared above the word.
+// locate returns the match for the longest command name in args. Cobra's own search cannot tell a
+// flag value from a command name unless a parent command declares the flag.
 func (t commandTree) locate(args []string, finished bool) (best *match) {
 	longest := -1
 	for _, b := range t {
@@ -65,17 +66,18 @@ func (t commandTree) locate(args []string, finished bool) (best *match) {
 	return best
 }
 
-// isMeant reports whether a line is for the command that had a name which another has now.
+// selectsFormerName reports whether a command line is meant for a renamed command whose former name
+// now belongs to another command.
 func (m *match) isMeant(finished bool) bool {
 	return !m.help && (m.flags > 0 || finished && !m.alien) && m.row.accepts(len(m.words))
 }
 
-// spells reports whether arg is the last word of a command name, or an alias of that word.
+// matchesWord reports whether arg is the last word of a command name, or an alias of that word.
 func spells(name []string, arg string) bool {
 	return arg == name[len(name)-1] || slices.Contains(aliases[strings.Join(name, " ")], arg)
 }
 
-// read returns nil unless the first words of a command line are name.
+// matchArgs parses args for b. It returns nil unless the first positional arguments are name.
 func (b *binding) read(name, args []string) *match {
 	for i := range name {
 		if !slices.ContainsFunc(args, func(arg string) bool { return spells(name[:i+1], arg) }) {
@@ -103,11 +105,12 @@ func (b *binding) read(name, args []string) *match {
 	return m
 }
 
-// readFlag takes the flag that args begin with, and returns what follows it. Any flag may have one
-// dash or two. So letters are not joined to their values, or -note would be the namespace "ote".
+// readFlag consumes the flag at the start of args and returns the remaining arguments. Any flag may
+// have one or two dashes. A shorthand therefore cannot be joined to its value, or -note would
+// select the namespace "ote".
 func (m *match) readFlag(args []string) []string {
 	arg, args := strings.TrimPrefix(args[0][1:], "-"), args[1:]
-	if arg == "ojson" || arg == "oyaml" || arg == "oname" { // a habit from kubectl that cannot be misread
+	if arg == "ojson" || arg == "oyaml" || arg == "oname" { // kubectl-style forms that are unambiguous
 		arg = "o=" + arg[1:]
 	}
 	name, _, hasValue := strings.Cut(arg, "=")

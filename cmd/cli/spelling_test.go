@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// reading returns how a command line is understood: the command, its arguments and the flags that were given.
+// describeParse returns the command, arguments and flags that a command line parses to.
 func reading(args ...string) string {
 	var out strings.Builder
 	cmd, c, err := parse(args, Process{Stdout: &out}, nil)
@@ -172,7 +172,7 @@ func TestBusyLine(t *testing.T) {
 			t.Helper()
 			time.Sleep(d)
 			synctest.Wait()
-			line.mu.Lock() // orders this reading before the next drawing
+			line.mu.Lock() // orders this read before the next draw
 			defer line.mu.Unlock()
 			if screen.String() != want {
 				t.Errorf("%q, want %q", &screen, want)

@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// wantsProvider reports whether a login goes to the server's identity provider: if it has one,
-// unless a local user is meant.
+// shouldUseSSO reports whether to log in at the identity provider: with --sso, or if the server has
+// a provider and no local user is specified.
 func wantsProvider(ctx context.Context, c *Call, p *profile) (bool, error) {
 	local := Flag[bool](c, "create-admin") || p.User != "" && !strings.HasPrefix(p.User, "OIDC_") || auth.IsNamed(c.Getenv("PHAROS_PASSWORD"))
 	if Flag[bool](c, "sso") {
@@ -24,7 +24,7 @@ func wantsProvider(ctx context.Context, c *Call, p *profile) (bool, error) {
 	if err := dial(c, *p, ""); err != nil {
 		return false, err
 	}
-	state, _ := c.Client.Users().Setup(ctx) // a server that does not tell is left to the login
+	state, _ := c.Client.Users().Setup(ctx) // the login reports any failure
 	return state.Provider() || Flag[bool](c, "sso"), nil
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-const tokenPath = "/v3/console/ext/token" //nolint:gosec // a route
+const tokenPath = "/v3/console/ext/token" //nolint:gosec // an endpoint path, not a credential
 
 const defaultTokenLifetime = 90 * 24 * time.Hour
 

@@ -11,16 +11,16 @@ import (
 	"github.com/pharos-registry/pharos/service/stray"
 )
 
-// tree has contents by their paths, which for configs are GROUP/NAME.
+// fileTree maps paths to file content. A config's path is GROUP/NAME.
 type tree map[string]string
 
 func pathOf(k client.ConfigKey) string { return k.Group + "/" + k.DataID }
 
-// hidden reports whether a part of a path begins with a dot, as .git does.
+// isHidden reports whether any element of a path starts with a dot, like .git.
 func hidden(name string) bool { return strings.Contains("/"+name, "/.") }
 
-// write creates a directory with all files or not at all, as apply --prune would take a
-// missing file for a deletion.
+// write creates a directory atomically, because apply --prune would treat a missing file as a
+// deletion.
 func (t tree) write(dir string) error {
 	dir = filepath.Clean(dir)
 	if _, err := os.Lstat(dir); err == nil {
@@ -47,7 +47,8 @@ func (t tree) write(dir string) error {
 	return os.Rename(temp, dir)
 }
 
-// keepStrays writes an ignore file that makes apply take the configs whose names look stray.
+// writeIgnoreFile writes an ignore file that makes apply include the configs whose names it would
+// skip by default.
 func (t tree) keepStrays(dir string) error {
 	var lines []byte
 	for _, name := range pathsOf(t, tree{}) {

@@ -15,11 +15,11 @@ import (
 	"github.com/pharos-registry/pharos/service/stray"
 )
 
-// maxTreeDepth ends the search for files in a directory that is too deep, which links can make endless.
+// maxTreeDepth limits directory traversal, which symbolic links could make endless.
 const maxTreeDepth = 16
 
-// readDir reads the files of a directory. A link out of it is refused: in a repository of
-// others it could publish the user's own files.
+// readDir reads the files in a directory. It rejects links that point outside it, because in an
+// untrusted repository they could publish the user's own files.
 func (s *treeSource) readDir(ctx context.Context, dir string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -27,7 +27,7 @@ func (s *treeSource) readDir(ctx context.Context, dir string) error {
 	}
 	defer func() { _ = root.Close() }()
 	files := root.FS()
-	if s.readIgnoreFile(files); len(s.faults) > 0 { // without it, nobody knows which files count
+	if s.readIgnoreFile(files); len(s.faults) > 0 { // the ignore file determines which files to read
 		return s.faults.Err()
 	}
 	if err := s.addDir(ctx, files, ""); err != nil {
@@ -54,7 +54,8 @@ func (s *treeSource) readIgnoreFile(files fs.FS) {
 	}
 }
 
-// addDir reads a directory, "" for the top. It returns only the errors that end all reading.
+// addDir reads a directory, or the root if dir is "". It returns only fatal errors and records the
+// others.
 func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error {
 	entries, err := fs.ReadDir(files, path.Clean(dir))
 	if s.failed(cmp.Or(dir, "."), err) {
@@ -68,7 +69,7 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 		if err := s.add(ctx, files, dir+e.Name()); err != nil {
 			return err
 		}
-		if depth > 1 && len(s.faults) > known { // one fault stands for all that is too deep
+		if depth > 1 && len(s.faults) > known { // report a too deeply nested directory only once
 			break
 		}
 	}
@@ -105,8 +106,8 @@ func (s *treeSource) add(ctx context.Context, files fs.FS, name string) error {
 	return nil
 }
 
-// findMissing asks Git which submodules and files are not checked out in the tree's top, "", or in
-// the directory of a group.
+// findMissing uses Git to find the submodules and files that are not checked out in a group's
+// directory, or in the root if group is "".
 func (s *treeSource) findMissing(ctx context.Context, top, group string) {
 	dir := filepath.Join(top, group)
 	repository := repositoryOf(dir)
@@ -114,11 +115,11 @@ func (s *treeSource) findMissing(ctx context.Context, top, group string) {
 		return
 	}
 	listing, err := git(ctx, dir, "", "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--stage")
-	if _, dense := os.Stat(filepath.Join(repository, "info", "sparse-checkout")); err != nil && (dense == nil || errors.Is(dense, syscall.ENOTDIR)) { // .git of a linked worktree is a file
+	if _, dense := os.Stat(filepath.Join(repository, "info", "sparse-checkout")); err != nil && (dense == nil || errors.Is(dense, syscall.ENOTDIR)) { // in a linked worktree, .git is a file
 		s.missing[group] = "the checkout may be sparse, and Git cannot list it (" + err.Error() + ")"
 	}
 	for entry := range strings.SplitSeq(listing, "\x00") {
-		about, name, _ := strings.Cut(entry, "\t") // about is the status, the mode and more
+		about, name, _ := strings.Cut(entry, "\t") // meta holds the status, mode and other fields
 		name = group + name
 		switch submodule := strings.Contains(about, " 160000 "); {
 		case submodule && present(top, name+"/.git") && s.missing[name+"/"] == "":
@@ -154,7 +155,7 @@ func present(dir, name string) bool {
 	return err == nil
 }
 
-// repositoryOf returns the .git in or above a directory, "" if there is none.
+// findGitDir returns the path of the .git entry in dir or an ancestor, or "" if there is none.
 func repositoryOf(dir string) string {
 	dir, err := filepath.Abs(dir)
 	if err == nil {

@@ -36,14 +36,14 @@ func listGit(ctx context.Context, dir, revision string) (all []gitEntry, _ error
 		if f[1] == "commit" {
 			name += "/"
 		}
-		size, _ := strconv.Atoi(f[3]) // a submodule has none
+		size, _ := strconv.Atoi(f[3]) // submodules have no size
 		all = append(all, gitEntry{name, f[2], size, strings.HasPrefix(f[0], "100")})
 	}
 	return all, err
 }
 
-// readGit reads the files below dir as they are in a revision. Unlike git archive, the plumbing
-// applies no attributes that drop or rewrite files.
+// readGit reads the files under dir at a revision. It uses plumbing commands because git archive
+// applies attributes that drop or rewrite files.
 func (s *treeSource) readGit(ctx context.Context, dir, revision string) error {
 	all, err := listGit(ctx, dir, revision)
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *treeSource) readGitIgnoreFile(ctx context.Context, dir string, all []gi
 	return err
 }
 
-// takes reports whether an entry is to be read, and records why not.
+// includeEntry reports whether to read an entry and, if not, records the reason.
 func (s *treeSource) takes(e gitEntry) bool {
 	s.attributes = s.attributes || path.Base(e.name) == ".gitattributes"
 	switch {
@@ -115,8 +115,9 @@ func readBlobs(ctx context.Context, dir string, all []gitEntry) (tree, error) {
 	return t, nil
 }
 
-// behindFilters returns a fault for each path that has a filter in a revision. The revision goes
-// into an index of its own, as Git before 2.40 reads attributes from no commit.
+// findFilteredPaths returns an error for each path that has a Git filter at a revision. It loads
+// the revision into a temporary index, because Git before 2.40 cannot read attributes from a
+// commit.
 func behindFilters(ctx context.Context, dir, revision string, names []string) (faults textfile.Faults, _ error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -152,9 +153,9 @@ func git(ctx context.Context, dir, stdin string, args ...string) (string, error)
 }
 
 func gitWith(ctx context.Context, env []string, dir, stdin string, args []string) (string, error) {
-	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...) //nolint:gosec // on the user's repository
+	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...) //nolint:gosec // runs on the user's repository
 	cmd.Stdin, cmd.Env = strings.NewReader(stdin), append(cmd.Environ(), env...)
-	cmd.WaitDelay = time.Minute // for an ssh that outlives git
+	cmd.WaitDelay = time.Minute // an ssh child process may outlive git
 	out, err := cmd.Output()
 	if e, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("git: %s", cmp.Or(strings.TrimSpace(string(e.Stderr)), e.Error()))

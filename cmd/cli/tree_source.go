@@ -16,18 +16,19 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// treeSource is what was found in a directory or a commit. Paths of directories end with a slash.
+// treeSource holds the files and errors found in a directory or commit. Directory paths end with a
+// slash.
 type treeSource struct {
-	group  string // the only one that is read; "" is all
-	mirror bool   // only GROUP/NAME is a config, and any other file is left alone
+	group  string // the only group to read; empty means all
+	mirror bool   // only GROUP/NAME paths are configs; other files are ignored
 
 	files   tree
 	filter  stray.Filter
-	skipped map[string]string // why, by path
-	missing map[string]string // why a path seems not to be checked out; the path "" is any
-	unread  map[string]string // the objects of a commit that were skipped, by path
+	skipped map[string]string // skip reason by path
+	missing map[string]string // why a path seems not to be checked out; "" applies to all paths
+	unread  map[string]string // Git object IDs of skipped files, by path
 	faults  textfile.Faults
-	size    int64 // of files
+	size    int64 // total bytes in files
 
 	attributes bool // the commit has a .gitattributes
 }
@@ -36,7 +37,8 @@ func newTreeSource(group string) *treeSource {
 	return &treeSource{group: group, files: tree{}, skipped: map[string]string{}, missing: map[string]string{}, unread: map[string]string{}}
 }
 
-// why returns why a path is left out and the part of it that is the cause, or "" twice.
+// skipReason returns the path prefix that causes name to be skipped, and the reason. Both are empty
+// if name is included.
 func (s *treeSource) why(name string) (at, why string) {
 	if at, why = s.filter.Why(name); why != "" {
 		return at, why
@@ -50,13 +52,13 @@ func (s *treeSource) why(name string) (at, why string) {
 	return "", ""
 }
 
-// outside reports whether a path is in the directory of another group than the one that is read.
+// isOutsideGroup reports whether a path belongs to a group other than s.group.
 func (s *treeSource) outside(name string) bool {
 	group, _, below := strings.Cut(name, "/")
 	return below && s.group != "" && group != s.group
 }
 
-// skips reports whether a path is left out, and records why.
+// skip reports whether a path is excluded, and records the reason.
 func (s *treeSource) skips(name string) bool {
 	if s.outside(name) {
 		return true
@@ -68,7 +70,8 @@ func (s *treeSource) skips(name string) bool {
 	return why != ""
 }
 
-// housekeeping reports whether a path is one that nobody takes for a config, and needs no mention.
+// isMetadataFile reports whether a path is the ignore file or Git metadata, which are skipped
+// without a message.
 func housekeeping(name string) bool {
 	return name == stray.IgnoreFile || strings.HasPrefix(path.Base(name), ".git")
 }
@@ -77,9 +80,9 @@ func (s *treeSource) fault(name, cause string) {
 	s.faults = append(s.faults, textfile.Fault{File: name, Cause: cause})
 }
 
-// failed records an error about a file, and reports whether there is one.
+// recordError records err for a file and reports whether err is non-nil.
 func (s *treeSource) failed(name string, err error) bool {
-	if e, ok := errors.AsType[*fs.PathError](err); ok { // its text has the system call
+	if e, ok := errors.AsType[*fs.PathError](err); ok { // drop the system call name from the message
 		err = e.Err
 	}
 	s.faults = append(s.faults, faultsAbout(name, err)...)
@@ -96,7 +99,8 @@ func faultsAbout(name string, err error) textfile.Faults {
 	return textfile.Faults{{File: name, Cause: err.Error()}}
 }
 
-// tooDeep records a fault of the topmost directory that is too deep, if a file is in one.
+// checkTooDeep reports whether a path is nested too deeply, and if so records an error for the
+// topmost offending directory.
 func (s *treeSource) tooDeep(name string) bool {
 	parts := strings.SplitAfterN(name, "/", 3)
 	if len(parts) == 3 {
@@ -105,7 +109,8 @@ func (s *treeSource) tooDeep(name string) bool {
 	return len(parts) == 3
 }
 
-// checkTreeFile refuses a file that cannot be published byte for byte, or only stands for its content.
+// checkTreeFile rejects a file that cannot be published byte for byte, or that is a Git LFS
+// pointer.
 func checkTreeFile(name, content string) error {
 	if strings.HasPrefix(content, "version https://git-lfs.github.com/spec/") && strings.Contains(content, "\noid sha256:") {
 		return textfile.Fault{File: name, Line: 1, Cause: "the file is a Git LFS pointer; run \"git lfs pull\", then apply the checkout"}
@@ -114,12 +119,12 @@ func checkTreeFile(name, content string) error {
 		if _, err := textfile.Text(name, []byte(content)); err != nil {
 			return err
 		}
-		return textfile.Fault{File: name, Line: 1, Cause: "the file " + textfile.NotUTF8([]byte(content))} // a config is not recoded
+		return textfile.Fault{File: name, Line: 1, Cause: "the file " + textfile.NotUTF8([]byte(content))} // config content is never transcoded
 	}
 	return checkContent(content)
 }
 
-// configs returns the configs that the sound files stand for, and records the faults of the others.
+// configs returns the valid files keyed by GROUP/NAME, and records errors for the others.
 func (s *treeSource) configs() tree {
 	out := tree{}
 	for file, content := range s.files {
@@ -136,7 +141,7 @@ func (s *treeSource) configs() tree {
 	return out
 }
 
-// places returns the paths at which the file of a config may be.
+// candidatePaths returns the paths where a config's file may be.
 func (s *treeSource) places(name string) []string {
 	if group, dataID, _ := strings.Cut(name, "/"); group == cmp.Or(s.group, defaultGroup) {
 		return []string{name, dataID}
@@ -144,7 +149,8 @@ func (s *treeSource) places(name string) []string {
 	return []string{name}
 }
 
-// spares reports whether a file of a config would be left out, so that its absence says nothing.
+// isIgnored reports whether a config's file would be skipped, in which case its absence does not
+// imply a deletion.
 func (s *treeSource) spares(name string) bool {
 	return slices.ContainsFunc(s.places(name), func(place string) bool {
 		_, why := s.why(place)
@@ -152,7 +158,8 @@ func (s *treeSource) spares(name string) bool {
 	})
 }
 
-// mayDelete records a fault if the file of a config may only be missing from the checkout.
+// checkDeletion records an error if a config's file may be absent only because it is not checked
+// out.
 func (s *treeSource) mayDelete(name string) {
 	for _, place := range append(s.places(name), path.Dir(name)+"/", "") {
 		if why, ok := s.missing[place]; ok {
@@ -163,7 +170,7 @@ func (s *treeSource) mayDelete(name string) {
 	}
 }
 
-// tell names what was skipped.
+// reportSkipped prints the skipped paths with their reasons.
 func (s *treeSource) tell(c *Call) {
 	all := maps.Clone(s.skipped)
 	maps.Copy(all, s.missing)

@@ -46,7 +46,7 @@ func findUser(ctx context.Context, c *Call) (userSpec, error) {
 			return userSpec{u.Roles}, err
 		}
 	}
-	// Not ErrNotFound, for which set would create one: a user needs a password.
+	// Do not return ErrNotFound, which would make set create the user without a password.
 	return userSpec{}, cmp.Or(err, Exitf(ExitNotFound, "user %q not found; run \"pharos user list\" to list users, or \"pharos user create\" to create one", c.Args[0]))
 }
 
@@ -127,7 +127,7 @@ func printWarnings(c *Call, warnings []string) {
 	}
 }
 
-// revoke refuses a permission that the role lacks: a typing error must not look like a success.
+// revoke fails if the role lacks the permission, so that a typo does not look like success.
 func revoke(ctx context.Context, c *Call) error {
 	p := permissionOf(c)
 	if has, err := c.Client.Users().Permissions(ctx, p.Role); !slices.Contains(has, p) {

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	pollEvery = time.Second      // also limits the rate if each answer comes from another node
-	longPoll  = 10 * time.Second // bounds the delay of a change without an event
+	pollEvery = time.Second      // also limits the rate if responses alternate between nodes
+	longPoll  = 10 * time.Second // bounds the delay of a change that emits no event
 )
 
-// watching returns the verb that follows the output of one, or without an argument that of all,
-// which may be nil. kind is that of the server's events; with "" it polls.
+// watchCommand returns a command that follows the output of one or, without an argument, of all,
+// which may be nil. kind is the server event kind to wait for; if it is empty, the command polls.
 func watching(kind string, one, all *Command) *Command {
 	cmd := &Command{Name: strings.Fields(one.Name)[0] + " watch", Args: one.Args, Summary: "Watch the output of \"" + one.Name + "\""}
 	if all != nil {
@@ -50,7 +50,7 @@ type watcher struct {
 	topic  string
 	cursor client.Cursor
 	last   string
-	states uint // that were printed
+	states uint // number of states printed
 }
 
 func (w *watcher) run(ctx context.Context) error {
@@ -75,7 +75,8 @@ func (w *watcher) run(ctx context.Context) error {
 	}
 }
 
-// look takes the cursor before it reads, so that no change falls between the two.
+// poll waits for a change and prints the new state. It advances the cursor before reading, so that
+// no change is missed.
 func (w *watcher) look(ctx context.Context) (err error) {
 	if w.topic != "" {
 		if w.cursor, err = w.c.Client.Await(ctx, w.topic, w.cursor, min(longPoll, Flag[time.Duration](w.c, "timeout")/2)); err != nil {
@@ -86,7 +87,7 @@ func (w *watcher) look(ctx context.Context) (err error) {
 	captured := *w.c
 	captured.Stdout = &out
 	if err = w.of.Run(ctx, &captured); err != nil && ExitCode(withHint(err)) != ExitNotFound {
-		w.cursor = client.Cursor{} // its event is used up: the next look must not wait for another
+		w.cursor = client.Cursor{} // the event was consumed, so the next poll must not wait
 		return err
 	}
 	if w.states > 0 && out.String() == w.last {

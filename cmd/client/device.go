@@ -20,7 +20,7 @@ type Login struct {
 // LoginAtProvider logs in at the server's identity provider with the OAuth device flow. It calls
 // prompt with the verification URL and user code, then polls until the user has logged in or the
 // code expires.
-func (u Users) LoginAtProvider(ctx context.Context, report func(address, code string)) (Login, error) {
+func (u Users) LoginAtProvider(ctx context.Context, prompt func(address, code string)) (Login, error) {
 	grant, err := Do[struct {
 		DeviceCode, UserCode, URL string
 		Interval                  int64 // seconds
@@ -28,7 +28,7 @@ func (u Users) LoginAtProvider(ctx context.Context, report func(address, code st
 	if err != nil {
 		return Login{}, err
 	}
-	report(grant.URL, grant.UserCode)
+	prompt(grant.URL, grant.UserCode)
 	const slowDownStep, maxFailures = 5 * time.Second, 3 // RFC 8628 §3.5; consecutive failures
 	interval := time.Duration(max(1, grant.Interval)) * time.Second
 	for failures := 0; ; {
