@@ -53,7 +53,7 @@ func listAlarms(ctx context.Context, c *Call) error {
 	rows, err := findAlarms(ctx, c, Flag[bool](c, "resolved"))
 	if c.given("namespace") && !Flag[bool](c, allNamespaces) {
 		rows = slices.DeleteFunc(rows, func(a alarm.View) bool { return a.Subject.Namespace != cmp.Or(c.Namespace, publicNamespace) })
-		rows, err = listed(ctx, c, rows, err)
+		rows, err = checkEmptyList(ctx, c, rows, err)
 	}
 	if err != nil {
 		return err

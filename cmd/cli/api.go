@@ -132,7 +132,7 @@ func printResponse(c *Call, body []byte) error {
 		return c.Print(json.RawMessage(body), nil)
 	}
 	out := c.Stdout
-	if w, ok := out.(busyWriter); ok {
+	if w, ok := out.(progressWriter); ok {
 		out = w.to
 	}
 	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) && len(body) > 0 && !bytes.HasSuffix(body, []byte("\n")) {

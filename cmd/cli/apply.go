@@ -24,21 +24,21 @@ func applyFlags(f *flag.FlagSet) {
 	f.Bool("prune", false, "delete configs that have no matching file")
 	f.Bool("dry-run", false, "print and validate the plan without applying it; exit code 7 if there are changes")
 	yesFlag(f)
-	proposalFlags(f)
+	changeRequestFlags(f)
 	checkFlag(f)
 }
 
 // fetchConfigs lists a namespace's configs, filtered by --group and keyed by GROUP/NAME. It
 // downloads content only for the configs that wanted selects.
-func fetch(ctx context.Context, c *Call, namespace string, wanted func(*client.Config) bool) (map[string]*client.Config, error) {
+func fetchConfigs(ctx context.Context, c *Call, namespace string, wanted func(*client.Config) bool) (map[string]*client.Config, error) {
 	rows, err := c.Client.Configs(ctx, client.ConfigKey{Namespace: namespace, Group: c.Group})
 	if err != nil {
 		return nil, err
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(parallel)
+	g.SetLimit(maxConcurrentRequests)
 	out := map[string]*client.Config{}
-	for _, row := range counted(c, "Read", rows) {
+	for _, row := range withProgress(c, "Read", rows) {
 		if c.Group != "" && row.Group != c.Group { // the API treats the group as a pattern
 			continue
 		}
@@ -55,41 +55,41 @@ func fetch(ctx context.Context, c *Call, namespace string, wanted func(*client.C
 	return out, g.Wait()
 }
 
-func readNamespace(ctx context.Context, c *Call, namespace string) (tree, error) {
-	all, err := fetch(ctx, c, namespace, func(*client.Config) bool { return true })
-	t := tree{}
+func readNamespace(ctx context.Context, c *Call, namespace string) (fileTree, error) {
+	all, err := fetchConfigs(ctx, c, namespace, func(*client.Config) bool { return true })
+	t := fileTree{}
 	for name, x := range all {
 		t[name] = x.Content
 	}
 	return t, err
 }
 
-func digest(content string) string {
+func md5Hex(content string) string {
 	return fmt.Sprintf("%x", md5.Sum([]byte(content))) //nolint:gosec // the API identifies content by MD5
 }
 
 // applyPlan lists the changes that make a namespace match a file tree.
-type plan struct {
-	Steps     []step `json:"changes"`
-	Unchanged int    `json:"unchanged"`
-	Kept      int    `json:"kept"` // configs without a file that are not deleted
+type applyPlan struct {
+	Steps     []planStep `json:"changes"`
+	Unchanged int        `json:"unchanged"`
+	Kept      int        `json:"kept"` // configs without a file that are not deleted
 
 	Preview *service.Preview `json:"preview,omitempty"`
 
-	spared int // the subset of Kept that --prune also preserves
+	ignored int // the subset of Kept that --prune also preserves
 }
 
-func (p *plan) keep(spared bool) {
-	if p.Kept++; spared {
-		p.spared++
+func (p *applyPlan) keep(ignored bool) {
+	if p.Kept++; ignored {
+		p.ignored++
 	}
 }
 
-func (p *plan) changes() []client.Change {
-	return mapped(p.Steps, func(s step) client.Change { return s.change })
+func (p *applyPlan) changes() []client.Change {
+	return mapSlice(p.Steps, func(s planStep) client.Change { return s.change })
 }
 
-type step struct {
+type planStep struct {
 	Action string `json:"action"` // create, update or delete
 	Path   string `json:"path"`
 	Diff   string `json:"diff"`
@@ -97,37 +97,37 @@ type step struct {
 	change client.Change
 }
 
-func newPlan(ctx context.Context, c *Call, want tree, spares func(name string) bool) (*plan, error) {
+func newPlan(ctx context.Context, c *Call, want fileTree, isIgnored func(name string) bool) (*applyPlan, error) {
 	prune := Flag[bool](c, "prune")
 	differs := func(x *client.Config) bool {
 		if content, ok := want[pathOf(x.ConfigKey)]; ok {
-			return digest(content) != x.MD5 && content != x.Content // content may match if secrets are masked in both
+			return md5Hex(content) != x.MD5 && content != x.Content // content may match if secrets are masked in both
 		}
-		return prune && !spares(pathOf(x.ConfigKey))
+		return prune && !isIgnored(pathOf(x.ConfigKey))
 	}
-	have, err := fetch(ctx, c, c.Namespace, differs)
+	have, err := fetchConfigs(ctx, c, c.Namespace, differs)
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{Steps: []step{}}
-	for _, name := range pathsOf(have, want) {
-		s := step{Path: name, change: client.Change{Content: want[name]}}
+	p := &applyPlan{Steps: []planStep{}}
+	for _, name := range sortedKeys(have, want) {
+		s := planStep{Path: name, change: client.Change{Content: want[name]}}
 		s.change.Group, s.change.DataID, _ = strings.Cut(name, "/")
 		now := cmp.Or(have[name], &client.Config{MD5: client.Absent})
 		switch {
 		case have[name] == nil:
-			s.Action, s.change.Type = "create", typeOf(name)
+			s.Action, s.change.Type = "create", inferType(name)
 		case differs(now) && want[name] == "":
 			s.Action, s.change.Remove = "delete", true
 		case differs(now):
 			s.Action = "update"
 		case want[name] == "":
-			p.keep(spares(name))
+			p.keep(isIgnored(name))
 		default:
 			p.Unchanged++
 		}
 		if s.Action != "" {
-			s.Diff, s.change.Expect = unified(name, now.Content, want[name]), now.MD5
+			s.Diff, s.change.Expect = unifiedDiff(name, now.Content, want[name]), now.MD5
 			p.Steps = append(p.Steps, s)
 		}
 	}
@@ -135,40 +135,40 @@ func newPlan(ctx context.Context, c *Call, want tree, spares func(name string) b
 }
 
 // sortedKeys returns the sorted union of the keys of a and b.
-func pathsOf[A, B any](a map[string]A, b map[string]B) []string {
+func sortedKeys[A, B any](a map[string]A, b map[string]B) []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-func (p *plan) String() string {
+func (p *applyPlan) String() string {
 	var b strings.Builder
 	for _, s := range p.Steps {
 		fmt.Fprintf(&b, "%s %s\n%s", s.Action, s.Path, s.Diff)
 	}
-	return visible(b.String()) + p.summary()
+	return escapeControls(b.String()) + p.summary()
 }
 
-func (p *plan) summary() string {
+func (p *applyPlan) summary() string {
 	var b strings.Builder
 	n := map[string]int{}
 	for _, s := range p.Steps {
 		n[s.Action]++
 	}
 	fmt.Fprintf(&b, "Plan: %d to create, %d to update, %d to delete, %d unchanged.\n", n["create"], n["update"], n["delete"], p.Unchanged)
-	if p.Kept > p.spared {
-		fmt.Fprintf(&b, "Not deleted: %d without a matching file (add --prune to delete).\n", p.Kept-p.spared)
+	if p.Kept > p.ignored {
+		fmt.Fprintf(&b, "Not deleted: %d without a matching file (add --prune to delete).\n", p.Kept-p.ignored)
 	}
-	if p.spared > 0 {
-		fmt.Fprintf(&b, "Skipped: %d named like an ignored, hidden or temporary file.\n", p.spared)
+	if p.ignored > 0 {
+		fmt.Fprintf(&b, "Skipped: %d named like an ignored, hidden or temporary file.\n", p.ignored)
 	}
 	return b.String()
 }
 
 // print prints the plan. For interactive review, it shows the server's preview instead of the
 // steps.
-func (p *plan) print(c *Call) error {
-	if isReviewed(c) && hasAllDiffs(p.Preview) {
+func (p *applyPlan) print(c *Call) error {
+	if isInteractiveReview(c) && hasAllDiffs(p.Preview) {
 		return c.Printf("%s%s", formatPreview(c, p.Preview), p.summary())
 	}
 	defer noteWarnings(c, p.Preview)
@@ -177,7 +177,7 @@ func (p *plan) print(c *Call) error {
 
 // planTree returns the plan for the file tree named by the arguments, or all errors found in that
 // tree.
-func planTree(ctx context.Context, c *Call) (*plan, error) {
+func planTree(ctx context.Context, c *Call) (*applyPlan, error) {
 	source, err := readTree(ctx, c)
 	if err != nil {
 		return nil, err
@@ -186,23 +186,23 @@ func planTree(ctx context.Context, c *Call) (*plan, error) {
 	if err := namespaceExists(ctx, c, c.Namespace); err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
-	p, err := newPlan(ctx, c, want, source.spares)
+	p, err := newPlan(ctx, c, want, source.isIgnored)
 	if err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
-	var sound []client.Change
+	var valid []client.Change
 	for _, s := range p.Steps {
 		switch {
 		case s.change.Remove:
-			source.mayDelete(s.Path)
+			source.checkDeletion(s.Path)
 		case config.CheckKey(config.Key{Group: s.change.Group, DataID: s.change.DataID}) != nil:
-			source.fault(s.Path, "invalid config name (only letters, digits and the characters _ - . : are allowed); rename the file, or add it to "+stray.IgnoreFile)
+			source.addError(s.Path, "invalid config name (only letters, digits and the characters _ - . : are allowed); rename the file, or add it to "+stray.IgnoreFile)
 		default:
-			sound = append(sound, s.change)
+			valid = append(valid, s.change)
 		}
 	}
-	if err = source.faults.Err(); err != nil && len(sound) > 0 {
-		if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, sound, unchecked(c))); ok && (e.Key == contentFault || e.Key == "invalid") {
+	if err = source.faults.Err(); err != nil && len(valid) > 0 {
+		if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, valid, skipsValidation(c))); ok && (e.Key == invalidContentKey || e.Key == "invalid") {
 			err = errors.Join(err, withSkipHint(e))
 		}
 	}
@@ -223,7 +223,7 @@ func apply(ctx context.Context, c *Call) error {
 		return err
 	})
 	if p.Preview == nil && err == nil { // a preview includes this check
-		err = c.Client.Check(ctx, c.Namespace, changes, unchecked(c))
+		err = c.Client.Check(ctx, c.Namespace, changes, skipsValidation(c))
 	}
 	if err = cmp.Or(p.print(c), withSkipHint(err)); err != nil {
 		return err
@@ -232,10 +232,10 @@ func apply(ctx context.Context, c *Call) error {
 	if Flag[bool](c, "dry-run") {
 		return ErrFindings
 	}
-	if err := approve(ctx, c, "Apply to namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
+	if err := promptToConfirm(ctx, c, "Apply to namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	skipped, err := c.Client.Apply(ctx, c.Namespace, changes, consent(c))
+	skipped, err := c.Client.Apply(ctx, c.Namespace, changes, writeOptions(c))
 	switch {
 	case ExitCode(err) == ExitUnavailable, err != nil && ctx.Err() != nil:
 		c.Notef("The outcome is unknown: the server applies either all changes or none. Run the command with --dry-run to check.")

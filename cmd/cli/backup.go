@@ -26,8 +26,8 @@ func backupCommands() []*Command {
 		timeout.DefValue, timeout.Usage = backup.Timeout.String(), stallUsage
 		_ = timeout.Value.Set(timeout.DefValue)
 	}
-	from := allOf(slow, func(f *flag.FlagSet) { f.String("from", "", "`name` of a backup stored on the server") })
-	past := allOf(from, func(f *flag.FlagSet) {
+	from := combineFlags(slow, func(f *flag.FlagSet) { f.String("from", "", "`name` of a backup stored on the server") })
+	past := combineFlags(from, func(f *flag.FlagSet) {
 		f.String("at", "", "point in `time` in the config history: 2006-01-02T15:04:05Z, '2006-01-02 15:04' (local time), or an age such as 90m or 2d")
 	})
 	return []*Command{
@@ -38,10 +38,10 @@ func backupCommands() []*Command {
 		{Name: "backup delete", Args: "BACKUP", Summary: "Delete a stored backup", Run: func(ctx context.Context, c *Call) error {
 			return c.confirm(backupsOf(c).Delete(ctx, c.Arg(0)), "backup %q deleted", c.Arg(0))
 		}},
-		{Name: "backup show", Args: "[NAME]", Summary: "Show a namespace or config as it was in a backup or at an earlier time", Flags: past, Run: showPast},
+		{Name: "backup show", Args: "[NAME]", Summary: "Show a namespace or config as it was in a backup or at an earlier time", Flags: past, Run: showRestorePoint},
 		{
-			Name: "backup restore", Args: "[NAME]", Summary: "Restore a namespace, config or service from a backup or to an earlier time", Run: restorePast,
-			Flags: allOf(past, yesFlag, proposalFlags, func(f *flag.FlagSet) {
+			Name: "backup restore", Args: "[NAME]", Summary: "Restore a namespace, config or service from a backup or to an earlier time", Run: restoreBackup,
+			Flags: combineFlags(past, yesFlag, changeRequestFlags, func(f *flag.FlagSet) {
 				f.Bool("prune", false, "also delete items that were created after the restore point")
 				f.Bool("dry-run", false, "print the changes without restoring; exit code 7 if there are changes")
 			}),
@@ -85,7 +85,7 @@ func saveBackup(ctx context.Context, c *Call) error {
 	}
 	var m backup.Manifest
 	err := backup.WriteFile(file, func(f *os.File) (err error) {
-		if err = backupsOf(c).Save(ctx, io.MultiWriter(f, c.tally("Downloaded")), Flag[string](c, "from")); err == nil {
+		if err = backupsOf(c).Save(ctx, io.MultiWriter(f, c.newProgress("Downloaded")), Flag[string](c, "from")); err == nil {
 			m, err = checkBackup(ctx, f.Name(), filepath.Dir(file)) // a container may have no other writable directory
 		}
 		return err
@@ -114,7 +114,7 @@ func verifyBackup(ctx context.Context, c *Call) (err error) {
 	return c.Print(m, func() error { return c.Printf("Intact: %s\n", &m) })
 }
 
-func pastOf(c *Call) (p client.Past, err error) {
+func parseRestorePoint(c *Call) (p client.Past, err error) {
 	p = client.Past{Namespace: c.Namespace, Backup: Flag[string](c, "from"), Group: c.Group, Name: c.Arg(0)}
 	if p.Name != "" {
 		p.Group = cmp.Or(p.Group, defaultGroup)
@@ -123,30 +123,30 @@ func pastOf(c *Call) (p client.Past, err error) {
 	case len(c.Args) > 0 && p.Name == "": // an unset script variable must not select everything
 		err = Usagef("NAME must not be empty; omit it to select the whole namespace")
 	case at == "" && p.Backup == "" && strings.EqualFold(filepath.Ext(c.Arg(0)), ".zip"):
-		err = Usagef(notStored, c.Arg(0))
+		err = Usagef(notStoredFormat, c.Arg(0))
 	case (at == "") == (p.Backup == ""):
 		err = Usagef("specify either --from BACKUP or --at TIME, but not both")
 	case at != "":
-		p.At, err = parseMoment("at", at)
+		p.At, err = parseTimeFlag("at", at)
 	}
 	return p, err
 }
 
 // notStoredFormat explains how to use a backup that is a local file.
-const notStored = "%s is not a stored backup; copy the file to the server's backup location (pharos.backup.target, by default the backups folder in the data directory) " +
+const notStoredFormat = "%s is not a stored backup; copy the file to the server's backup location (pharos.backup.target, by default the backups folder in the data directory) " +
 	"and pass its name to --from, or restore a whole server from the file with \"pharos storage restore\""
 
 // viewRestorePoint compares a restore point with the current state. A service name may contain a
 // slash, so the name is parsed as GROUP/NAME only if nothing matches it literally.
-func viewPast(ctx context.Context, c *Call, p *client.Past) (all []client.PastEntry, seen string, err error) {
+func viewRestorePoint(ctx context.Context, c *Call, p *client.Past) (all []client.PastEntry, seen string, err error) {
 	all, seen, err = backupsOf(c).View(ctx, *p)
-	if group, name, unfit := splitName(c, p.Name); len(all) == 0 && unfit == nil && name != p.Name {
+	if group, name, splitErr := splitName(c, p.Name); len(all) == 0 && splitErr == nil && name != p.Name {
 		p.Group, p.Name = group, name
 		all, seen, err = backupsOf(c).View(ctx, *p)
 	}
 	if errors.Is(err, client.ErrNotFound) {
-		spaces, _ := c.Client.Namespaces(ctx) // best effort; only used for the hint
-		if hint := meantID(spaces, c.Namespace); hint != "" && !slices.ContainsFunc(spaces, func(n client.Namespace) bool { return n.ID == c.Namespace }) {
+		namespaces, _ := c.Client.Namespaces(ctx) // best effort; only used for the hint
+		if hint := namespaceIDHint(namespaces, c.Namespace); hint != "" && !slices.ContainsFunc(namespaces, func(n client.Namespace) bool { return n.ID == c.Namespace }) {
 			err = fmt.Errorf("%w; %s", err, hint)
 		}
 	}
@@ -157,23 +157,23 @@ func viewPast(ctx context.Context, c *Call, p *client.Past) (all []client.PastEn
 // backup.
 func withFileHint(ctx context.Context, c *Call, err error) error {
 	name := Flag[string](c, "from")
-	if _, absent := os.Stat(name); err == nil || absent != nil {
+	if _, statErr := os.Stat(name); err == nil || statErr != nil {
 		return err
 	}
-	if all, unlisted := backupsOf(c).List(ctx); unlisted != nil || slices.ContainsFunc(all, func(b client.Backup) bool { return b.Name == name }) {
+	if all, listErr := backupsOf(c).List(ctx); listErr != nil || slices.ContainsFunc(all, func(b client.Backup) bool { return b.Name == name }) {
 		return err
 	}
-	return Exitf(ExitCode(err), notStored, name)
+	return Exitf(ExitCode(err), notStoredFormat, name)
 }
 
-func printPast(c *Call, all []client.PastEntry) error {
+func printRestoreEntries(c *Call, all []client.PastEntry) error {
 	return Table(c, all, "KIND\tGROUP\tNAME\tSINCE THEN", func(e client.PastEntry) []any {
 		return []any{e.Kind, e.Group, strings.TrimSpace(e.Name + " " + e.Part), e.Since}
 	})
 }
 
-func showPast(ctx context.Context, c *Call) error {
-	p, err := pastOf(c)
+func showRestorePoint(ctx context.Context, c *Call) error {
+	p, err := parseRestorePoint(c)
 	if err != nil {
 		return err
 	}
@@ -184,19 +184,19 @@ func showPast(ctx context.Context, c *Call) error {
 		}
 		return c.Print(map[string]string{"content": content}, func() error { return c.Printf("%s", content) })
 	}
-	all, _, err := viewPast(ctx, c, &p)
+	all, _, err := viewRestorePoint(ctx, c, &p)
 	if err != nil {
 		return err
 	}
-	return printPast(c, all)
+	return printRestoreEntries(c, all)
 }
 
-func restorePast(ctx context.Context, c *Call) error {
-	p, err := pastOf(c)
+func restoreBackup(ctx context.Context, c *Call) error {
+	p, err := parseRestorePoint(c)
 	if err != nil {
 		return err
 	}
-	all, seen, err := viewPast(ctx, c, &p)
+	all, seen, err := viewRestorePoint(ctx, c, &p)
 	if err != nil {
 		return err
 	}
@@ -211,7 +211,7 @@ func restorePast(ctx context.Context, c *Call) error {
 	if len(all) == 0 {
 		return c.Print(all, func() error { return c.Printf("Nothing to restore.\n") })
 	}
-	if err := printPast(c, all); err != nil {
+	if err := printRestoreEntries(c, all); err != nil {
 		return err
 	}
 	return confirmRestore(ctx, c, func(given client.Consent) error {
@@ -229,10 +229,10 @@ func confirmRestore(ctx context.Context, c *Call, write writeFunc) error {
 	if err = cmp.Or(err, appendPreview(c, p)); err != nil || Flag[bool](c, "dry-run") {
 		return cmp.Or(err, ErrFindings)
 	}
-	if err := approve(ctx, c, "Restore these items in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
+	if err := promptToConfirm(ctx, c, "Restore these items in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	switch err = write(consent(c)); {
+	switch err = write(writeOptions(c)); {
 	case ExitCode(err) == ExitUnavailable, err != nil && ctx.Err() != nil:
 		c.Notef("The outcome is unknown: the server applies either all changes or none. Run the command with --dry-run to check.")
 	case err == nil:

@@ -20,43 +20,43 @@ type commandTree []*binding
 type binding struct {
 	*cobra.Command
 
-	row     *Command // Run is nil for a command group
+	def     *Command // Run is nil for a command group
 	process Process
 	call    *Call          // nil until the command line may match this command
-	shared  *pflag.FlagSet // global flags, listed separately in the help
+	global  *pflag.FlagSet // global flags, listed separately in the help
 	chosen  bool
 }
 
 func (t commandTree) root() *binding { return t[0] }
 
 // isGroup reports whether b accepts only subcommands, not arguments.
-func (b *binding) onlyLeads() bool { return b.row.Run == nil || b.row.Name == "" }
+func (b *binding) isGroup() bool { return b.def.Run == nil || b.def.Name == "" }
 
-func newCommandTree(p Process, own []*Command) commandTree {
+func newCommandTree(p Process, extra []*Command) commandTree {
 	if runtime.GOOS == "windows" {
 		cobra.MousetrapHelpText = "" // let a double click start the server
 	}
 	top := &Command{Local: true}
-	if i := slices.IndexFunc(own, func(cmd *Command) bool { return cmd.Name == "" }); i >= 0 {
-		top = own[i]
+	if i := slices.IndexFunc(extra, func(cmd *Command) bool { return cmd.Name == "" }); i >= 0 {
+		top = extra[i]
 	}
 	t := commandTree{newBinding(top, p)}
 	root := t.root()
 	root.SilenceErrors, root.SilenceUsage, root.CompletionOptions.DisableDefaultCmd = true, true, true
 	root.SetOut(p.Stdout)
 	root.SetErr(io.Discard) // the caller prints the error
-	for _, g := range groups {
+	for _, g := range helpGroups {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title + ":"})
 	}
-	root.SetHelpCommandGroupID(groupOf("help"))
+	root.SetHelpCommandGroupID(helpGroupOf("help"))
 	plain := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		plain(cmd, args)
-		if i := slices.IndexFunc(t, func(b *binding) bool { return b.Command == cmd }); i >= 0 && !t[i].row.Local && !t[i].onlyLeads() {
-			cmd.Print("\nGlobal Flags:\n" + t[i].shared.FlagUsages())
+		if i := slices.IndexFunc(t, func(b *binding) bool { return b.Command == cmd }); i >= 0 && !t[i].def.Local && !t[i].isGroup() {
+			cmd.Print("\nGlobal Flags:\n" + t[i].global.FlagUsages())
 		}
 	})
-	for _, row := range slices.Concat(own, commands()) {
+	for _, row := range slices.Concat(extra, commands()) {
 		if row != top {
 			t.add(row, p)
 		}
@@ -68,11 +68,11 @@ func newCommandTree(p Process, own []*Command) commandTree {
 func (t *commandTree) add(row *Command, p Process) *binding {
 	parent, b := t.root(), newBinding(row, p)
 	if noun, _, isVerb := strings.Cut(row.Name, " "); !isVerb {
-		b.GroupID = groupOf(noun)
-	} else if i := slices.IndexFunc(*t, func(b *binding) bool { return b.row.Name == noun }); i >= 0 {
+		b.GroupID = helpGroupOf(noun)
+	} else if i := slices.IndexFunc(*t, func(b *binding) bool { return b.def.Name == noun }); i >= 0 {
 		parent = (*t)[i]
 	} else {
-		parent = t.add(&Command{Name: noun, Summary: nouns[noun]}, p)
+		parent = t.add(&Command{Name: noun, Summary: groupSummaries[noun]}, p)
 	}
 	parent.AddCommand(b.Command)
 	*t = append(*t, b)
@@ -81,7 +81,7 @@ func (t *commandTree) add(row *Command, p Process) *binding {
 
 func newBinding(row *Command, p Process) *binding {
 	word := cmp.Or(row.verb(), "pharos")
-	b := &binding{row: row, process: p, Command: &cobra.Command{
+	b := &binding{def: row, process: p, Command: &cobra.Command{
 		Use: strings.TrimSpace(word + " " + row.Args), Short: row.Summary, Args: cobra.ArbitraryArgs,
 		Aliases: aliases[row.Name],
 	}}
@@ -90,9 +90,9 @@ func newBinding(row *Command, p Process) *binding {
 	}
 	b.RunE = func(_ *cobra.Command, args []string) error {
 		b.chosen = true
-		return b.take(args)
+		return b.setArgs(args)
 	}
-	b.SetFlagErrorFunc(b.wrongFlag)
+	b.SetFlagErrorFunc(b.flagError)
 	return b
 }
 
@@ -102,7 +102,7 @@ func (b *binding) bindFlags() {
 	if b.call != nil {
 		return
 	}
-	b.call, b.shared = b.row.newCall(b.process), pflag.NewFlagSet("", pflag.ContinueOnError)
+	b.call, b.global = b.def.newCall(b.process), pflag.NewFlagSet("", pflag.ContinueOnError)
 	set := b.call.flags
 	set.VisitAll(func(f *flag.Flag) {
 		bound := pflag.PFlagFromGoFlag(f)
@@ -114,12 +114,12 @@ func (b *binding) bindFlags() {
 			bound.DefValue = "0"
 		}
 		bound.Shorthand = cmp.Or(shorthands[bound.Name], bound.Shorthand)
-		if slices.Contains(sharedFlags, f.Name) {
-			if b.row.Local && b.row.Name != "" {
+		if slices.Contains(globalFlags, f.Name) {
+			if b.def.Local && b.def.Name != "" {
 				return
 			}
 			listed := *bound
-			b.shared.AddFlag(&listed)
+			b.global.AddFlag(&listed)
 			bound.Hidden = true
 		}
 		b.Flags().AddFlag(bound)
@@ -146,34 +146,34 @@ func (v flagValue) Type() string {
 }
 
 // setArgs validates and stores the positional arguments after cobra has parsed the flags.
-func (b *binding) take(args []string) (err error) {
-	if b.row.Run == nil {
-		return Usagef("missing command for %q; %s", b.CommandPath(), b.allowed())
+func (b *binding) setArgs(args []string) (err error) {
+	if b.def.Run == nil {
+		return Usagef("missing command for %q; %s", b.CommandPath(), b.subcommandHint())
 	}
-	b.shared.VisitAll(func(f *pflag.Flag) {
-		if b.row.Local && b.Flags().Changed(f.Name) { // the root command must not start a server by mistake
+	b.global.VisitAll(func(f *pflag.Flag) {
+		if b.def.Local && b.Flags().Changed(f.Name) { // the root command must not start a server by mistake
 			err = Usagef("--%s requires a command, such as \"pharos config list\"; run \"pharos help\" to list commands", f.Name)
 		}
 	})
-	return cmp.Or(err, b.row.take(b.call, args))
+	return cmp.Or(err, b.def.setArgs(b.call, args))
 }
 
 // subcommandHint returns a hint that lists the subcommands of b.
-func (b *binding) allowed() string {
+func (b *binding) subcommandHint() string {
 	if !b.HasParent() {
 		return `run "pharos help" to list commands`
 	}
-	return "available commands: " + strings.Join(mapped(b.Commands(), (*cobra.Command).Name), ", ")
+	return "available commands: " + strings.Join(mapSlice(b.Commands(), (*cobra.Command).Name), ", ")
 }
 
-func (b *binding) wrongWord(word string) error {
-	if meant := suggestCommand(word, b.Commands()); meant != "" {
-		return Usagef("unknown command %q for %q; did you mean %q?", word, b.CommandPath(), meant)
+func (b *binding) unknownCommandError(word string) error {
+	if suggestion := suggestCommand(word, b.Commands()); suggestion != "" {
+		return Usagef("unknown command %q for %q; did you mean %q?", word, b.CommandPath(), suggestion)
 	}
-	return Usagef("unknown command %q for %q; %s", word, b.CommandPath(), b.allowed())
+	return Usagef("unknown command %q for %q; %s", word, b.CommandPath(), b.subcommandHint())
 }
 
-func (b *binding) wrongFlag(_ *cobra.Command, err error) error {
+func (b *binding) flagError(_ *cobra.Command, err error) error {
 	if e, ok := errors.AsType[*pflag.NotExistError](err); ok && len(e.GetSpecifiedName()) > 1 {
 		var near []string
 		b.Flags().VisitAll(func(f *pflag.Flag) {
@@ -185,5 +185,5 @@ func (b *binding) wrongFlag(_ *cobra.Command, err error) error {
 			return Usagef("%w; did you mean --%s?", err, near[0])
 		}
 	}
-	return Usagef("%w; run %q for usage", err, b.row.help())
+	return Usagef("%w; run %q for usage", err, b.def.helpCommand())
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // progressDelay is how long a command may produce no output before a progress line appears.
-const busyAfter = time.Second
+const progressDelay = time.Second
 
 // showProgress displays a progress line on the terminal whenever the command is silent, until done
 // is called.
@@ -22,7 +22,7 @@ func (cmd *Command) showProgress(ctx context.Context, c *Call) (_ context.Contex
 	if f, ok := c.Stderr.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) || cmd.waitsByDesign(c) {
 		return ctx, func() {}
 	}
-	return startBusyLine(ctx, c)
+	return startProgressLine(ctx, c)
 }
 
 // waitsByDesign reports whether a command watches for changes or waits for user input, and so needs
@@ -36,28 +36,28 @@ func (cmd *Command) waitsByDesign(c *Call) bool {
 	case "replicate":
 		return !c.isOn("check")
 	}
-	_, typed := terminal(c)
-	return c.isOn("follow") || typed && slices.Contains(c.Args, "-")
+	_, interactive := stdinTerminal(c)
+	return c.isOn("follow") || interactive && slices.Contains(c.Args, "-")
 }
 
 // progressLine is the "Working" indicator. All output passes through it, so that it can be erased
 // first.
-type busyLine struct {
+type progressLine struct {
 	terminal io.Writer
 
-	mu     sync.Mutex // also serializes writes
-	since  time.Time  // time of the last output
-	width  int        // width of the displayed line; 0 if erased
-	midway io.Writer  // the writer with an unfinished line, such as a prompt
+	mu          sync.Mutex // also serializes writes
+	lastOutput  time.Time  // time of the last output
+	width       int        // width of the displayed line; 0 if erased
+	partialLine io.Writer  // the writer with an unfinished line, such as a prompt
 }
 
-func startBusyLine(ctx context.Context, c *Call) (_ context.Context, done func()) {
-	l, before := &busyLine{terminal: c.Stderr, since: time.Now()}, c.Process
-	c.Stdout, c.Stderr = busyWriter{c.Stdout, l}, busyWriter{c.Stderr, l}
+func startProgressLine(ctx context.Context, c *Call) (_ context.Context, done func()) {
+	l, before := &progressLine{terminal: c.Stderr, lastOutput: time.Now()}, c.Process
+	c.Stdout, c.Stderr = progressWriter{c.Stdout, l}, progressWriter{c.Stderr, l}
 	running, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		tick := time.NewTicker(busyAfter / 4)
+		tick := time.NewTicker(progressDelay / 4)
 		defer tick.Stop()
 		for {
 			select {
@@ -68,7 +68,7 @@ func startBusyLine(ctx context.Context, c *Call) (_ context.Context, done func()
 			}
 		}
 	})
-	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { l.answered() }}), func() {
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { l.onRequest() }}), func() {
 		stop()
 		wg.Wait()
 		l.mu.Lock()
@@ -78,17 +78,17 @@ func startBusyLine(ctx context.Context, c *Call) (_ context.Context, done func()
 	}
 }
 
-func (l *busyLine) draw() {
+func (l *progressLine) draw() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if silent := time.Since(l.since); silent >= busyAfter && l.midway == nil {
+	if silent := time.Since(l.lastOutput); silent >= progressDelay && l.partialLine == nil {
 		text := "Working, " + silent.Truncate(time.Second).String() + " "
 		_, _ = io.WriteString(l.terminal, "\r"+text+strings.Repeat(" ", max(l.width-len(text), 0)))
 		l.width = max(l.width, len(text))
 	}
 }
 
-func (l *busyLine) erase() {
+func (l *progressLine) erase() {
 	if l.width > 0 {
 		_, _ = io.WriteString(l.terminal, "\r"+strings.Repeat(" ", l.width)+"\r")
 		l.width = 0
@@ -97,20 +97,20 @@ func (l *busyLine) erase() {
 
 // onRequest is called for each HTTP request. A request implies that the user has completed any
 // prompt line.
-func (l *busyLine) answered() {
+func (l *progressLine) onRequest() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.midway == l.terminal {
-		l.midway, l.since = nil, time.Now()
+	if l.partialLine == l.terminal {
+		l.partialLine, l.lastOutput = nil, time.Now()
 	}
 }
 
-type busyWriter struct {
+type progressWriter struct {
 	to   io.Writer
-	line *busyLine
+	line *progressLine
 }
 
-func (w busyWriter) Write(b []byte) (int, error) {
+func (w progressWriter) Write(b []byte) (int, error) {
 	l := w.line
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,8 +119,8 @@ func (w busyWriter) Write(b []byte) (int, error) {
 	}
 	l.erase()
 	n, err := w.to.Write(b)
-	if l.since, l.midway = time.Now(), w.to; b[len(b)-1] == '\n' {
-		l.midway = nil
+	if l.lastOutput, l.partialLine = time.Now(), w.to; b[len(b)-1] == '\n' {
+		l.partialLine = nil
 	}
 	return n, err
 }

@@ -46,7 +46,7 @@ func (c *Call) Arg(i int) string {
 // globalFlags are the flags of every command that contacts a server.
 //
 //nolint:gochecknoglobals // read-only table
-var sharedFlags = []string{"server", "user", "profile", "ca", "timeout", "namespace", "group", "o"}
+var globalFlags = []string{"server", "user", "profile", "ca", "timeout", "namespace", "group", "o"}
 
 func (cmd *Command) newCall(p Process) *Call {
 	f := flag.NewFlagSet(strings.TrimSpace("pharos "+cmd.Name), flag.ContinueOnError)
@@ -80,7 +80,7 @@ func (cmd *Command) fileArg() string {
 }
 
 // setArgs stores the positional arguments in c, and validates them and the output format.
-func (cmd *Command) take(c *Call, args []string) error {
+func (cmd *Command) setArgs(c *Call, args []string) error {
 	misplaced := false
 	if c.Args = args; c.given(fileFlag) {
 		c.Args = append(c.Args, Flag[string](c, fileFlag))
@@ -93,7 +93,7 @@ func (cmd *Command) take(c *Call, args []string) error {
 	case misplaced || !fits:
 		missing := names[len(args)]
 		return Usagef("missing argument %s (usage: %s)", strings.Trim(missing, "[]."), cmd.usage())
-	case format == "name" && !cmd.lists():
+	case format == "name" && !cmd.isList():
 		return Usagef("-o name is supported only by list commands; use json or yaml")
 	case !slices.Contains([]string{"", "json", "yaml", "name"}, format):
 		return Usagef("-o must be json, yaml or name, not %q", format)
@@ -102,7 +102,7 @@ func (cmd *Command) take(c *Call, args []string) error {
 }
 
 // helpCommand returns the command line that shows the help for cmd.
-func (cmd *Command) help() string { return strings.TrimSpace("pharos help " + cmd.Name) }
+func (cmd *Command) helpCommand() string { return strings.TrimSpace("pharos help " + cmd.Name) }
 
 func (cmd *Command) run(ctx context.Context, c *Call) error {
 	if !cmd.Offline {
@@ -112,7 +112,7 @@ func (cmd *Command) run(ctx context.Context, c *Call) error {
 	}
 	ctx, done := cmd.showProgress(ctx, c)
 	defer done()
-	return drafted(c, cmd.Run(ctx, c))
+	return reportChangeRequest(c, cmd.Run(ctx, c))
 }
 
 // isOn reports whether a boolean flag was given and is true. The command need not declare the flag.

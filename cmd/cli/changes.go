@@ -26,18 +26,18 @@ func changeCommands() []*Command {
 	return []*Command{
 		{
 			Name: "changes", Args: "[NAME]", Summary: "Show the change history of a namespace, config or service", Run: listChanges,
-			Flags: allOf(allNamespacesFlag, limitFlag, func(f *flag.FlagSet) {
+			Flags: combineFlags(allNamespacesFlag, limitFlag, func(f *flag.FlagSet) {
 				f.String("since", "", "show only changes after this `time`: '2006-01-02 15:04', or an age such as 2h or 2d")
 				f.String("kind", "", "show only these comma-separated `kinds`, such as config,instance,zone")
 				f.String("by", "", "show only changes made by this `user`")
 			}),
 		},
-		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges, Flags: allOf(proposalFlags, dryRunFlag)},
+		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges, Flags: combineFlags(changeRequestFlags, dryRunFlag)},
 	}
 }
 
 // describedEvent is an event with a human-readable description.
-type toldEvent struct {
+type describedEvent struct {
 	client.Event
 
 	Sentence string `json:"sentence"`
@@ -54,7 +54,7 @@ func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 		q.Without = []string{"login"}
 	}
 	if since := Flag[string](c, "since"); since != "" {
-		q.Since, err = parseMoment("since", since)
+		q.Since, err = parseTimeFlag("since", since)
 	}
 	if !Flag[bool](c, allNamespaces) && !slices.ContainsFunc(q.Kinds, isServerKind) {
 		namespace = cmp.Or(c.Namespace, publicNamespace)
@@ -65,31 +65,31 @@ func changeQuery(c *Call) (q *client.EventQuery, namespace string, err error) {
 func isServerKind(kind string) bool { return slices.Contains(service.Items(serverKinds), kind) }
 
 // findChanges reads pages of events until it has more than --limit.
-func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace string) (all []toldEvent, _ error) {
+func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace string) (all []describedEvent, _ error) {
 	limit, gaps := Flag[uint](c, "limit"), map[string]bool{}
 	for page, err := range (client.Timeline{Client: c.Client, Namespace: namespace}).Events(ctx, q) {
 		if err != nil {
 			return nil, err
 		}
-		noteGaps(c, &page, gaps)
+		warnAboutGaps(c, &page, gaps)
 		for _, e := range page.Items {
 			if in := e.Subject.Namespace; in == "" || in == cmp.Or(c.Namespace, publicNamespace) || Flag[bool](c, allNamespaces) {
-				all = append(all, toldEvent{e, sentence(&e)})
+				all = append(all, describedEvent{e, describeEvent(&e)})
 			}
 		}
 		if limit > 0 && uint(len(all)) > limit {
 			break
 		}
 	}
-	return newest(c, all), nil
+	return applyLimit(c, all), nil
 }
 
 // warnAboutGaps warns about events that may be missing from a page. warned suppresses repeated
 // warnings.
-func noteGaps(c *Call, page *client.EventPage, said map[string]bool) {
+func warnAboutGaps(c *Call, page *client.EventPage, warned map[string]bool) {
 	once := func(format, what string) {
-		if !said[what] {
-			said[what] = true
+		if !warned[what] {
+			warned[what] = true
 			c.Notef(format, what)
 		}
 	}
@@ -109,21 +109,21 @@ func listChanges(ctx context.Context, c *Call) error {
 		return err
 	}
 	rows, err := findChanges(ctx, c, q, namespace)
-	if rows, err = listed(ctx, c, rows, err); err != nil {
+	if rows, err = checkEmptyList(ctx, c, rows, err); err != nil {
 		return err
 	}
 	kinds := service.Items(namespaceKinds + "," + serverKinds)
 	for _, kind := range q.Kinds { // a newer server may have more kinds
-		if !slices.Contains(kinds, kind) && !slices.ContainsFunc(rows, func(x toldEvent) bool { return x.Subject.Kind == kind }) {
+		if !slices.Contains(kinds, kind) && !slices.ContainsFunc(rows, func(x describedEvent) bool { return x.Subject.Kind == kind }) {
 			return Usagef("--kind must be one of %s, not %q", strings.Join(kinds, ", "), kind)
 		}
 	}
 	if Flag[bool](c, allNamespaces) {
-		return Table(c, rows, "ID\tTIME\tNAMESPACE\tCHANGE", func(x toldEvent) []any {
+		return Table(c, rows, "ID\tTIME\tNAMESPACE\tCHANGE", func(x describedEvent) []any {
 			return []any{x.ID, localTime(x.At), cmp.Or(x.Subject.Namespace, "-"), x.Sentence}
 		})
 	}
-	return Table(c, rows, "ID\tTIME\tCHANGE", func(x toldEvent) []any { return []any{x.ID, localTime(x.At), x.Sentence} })
+	return Table(c, rows, "ID\tTIME\tCHANGE", func(x describedEvent) []any { return []any{x.ID, localTime(x.At), x.Sentence} })
 }
 
 func undoChanges(ctx context.Context, c *Call) (err error) {
@@ -152,14 +152,14 @@ func printUndoConflict(c *Call, e *client.Error) {
 		if text != "" && !strings.HasSuffix(text, "\n") {
 			text += "\n"
 		}
-		return visible(text)
+		return escapeControls(text)
 	}
 	c.Notef("Conflict in %s at line %s:", e.Param("subject"), e.Param("line"))
 	_, _ = io.WriteString(c.Stderr, "<<<<<<< current\n"+lines("current")+"=======\n"+lines("restored")+">>>>>>> after the undo\n")
 }
 
 // describeEvent returns a sentence that states who made which change.
-func sentence(e *client.Event) string {
+func describeEvent(e *client.Event) string {
 	who := "an anonymous user"
 	switch {
 	case e.User != "":
@@ -169,7 +169,7 @@ func sentence(e *client.Event) string {
 	case e.Job != "":
 		who = "the server"
 	}
-	text := who + " " + deed(e)
+	text := who + " " + describeAction(e)
 	if e.Approver != "" {
 		text += ", approved by " + e.Approver
 	}
@@ -179,15 +179,15 @@ func sentence(e *client.Event) string {
 	return text
 }
 
-func deed(e *client.Event) string {
+func describeAction(e *client.Event) string {
 	x, gone := &e.Subject, e.Action == "delete"
 	switch {
 	case x.Kind == "login":
 		return "logged in or out"
 	case e.Action == "call":
-		return "called " + e.Call + " for " + thing(e)
+		return "called " + e.Call + " for " + describeSubject(e)
 	case x.Kind == "change set":
-		return fmt.Sprintf("changed %s in one %s", countOf(int64(e.Count), "config"), x.Name)
+		return fmt.Sprintf("changed %s in one %s", pluralize(int64(e.Count), "config"), x.Name)
 	case x.Kind == "role" && gone && x.Part != "":
 		return "removed role " + x.Name + " from " + x.Part
 	case x.Kind == "role" && x.Part != "":
@@ -197,17 +197,17 @@ func deed(e *client.Event) string {
 	case x.Kind == "permission":
 		return "granted " + x.Part + " on " + x.Name + " to role " + x.Group
 	case e.Action == "create":
-		return "created " + thing(e)
+		return "created " + describeSubject(e)
 	case gone:
-		return "deleted " + thing(e)
+		return "deleted " + describeSubject(e)
 	case x.Kind == "config": // the before and after states are only digests
-		return "changed " + thing(e)
+		return "changed " + describeSubject(e)
 	}
-	return "changed " + thing(e) + changedFields(e.Before, e.After)
+	return "changed " + describeSubject(e) + changedFields(e.Before, e.After)
 }
 
 // describeSubject returns a noun phrase for an event's subject.
-func thing(e *client.Event) string {
+func describeSubject(e *client.Event) string {
 	x := &e.Subject
 	name := cmp.Or(x.Name, x.Namespace)
 	if x.Group != "" {
@@ -243,23 +243,23 @@ func thing(e *client.Event) string {
 // changedFields lists up to four fields that differ between two JSON objects, with their values if
 // they are short.
 func changedFields(before, after json.RawMessage) string {
-	const mostFields, longestValue = 4, 30
-	var was, now map[string]json.RawMessage
-	if json.Unmarshal(before, &was) != nil || json.Unmarshal(after, &now) != nil {
+	const maxFields, maxValueLen = 4, 30
+	var previous, now map[string]json.RawMessage
+	if json.Unmarshal(before, &previous) != nil || json.Unmarshal(after, &now) != nil {
 		return ""
 	}
 	var fields []string
-	for _, name := range pathsOf(was, now) {
-		switch from, to := cmp.Or(string(was[name]), "none"), cmp.Or(string(now[name]), "none"); {
+	for _, name := range sortedKeys(previous, now) {
+		switch from, to := cmp.Or(string(previous[name]), "none"), cmp.Or(string(now[name]), "none"); {
 		case from == to:
-		case max(len(from), len(to)) > longestValue:
+		case max(len(from), len(to)) > maxValueLen:
 			fields = append(fields, name)
 		default:
 			fields = append(fields, name+" from "+from+" to "+to)
 		}
 	}
-	if len(fields) > mostFields {
-		fields = append(fields[:mostFields], "...")
+	if len(fields) > maxFields {
+		fields = append(fields[:maxFields], "...")
 	} else if len(fields) == 0 {
 		return ""
 	}

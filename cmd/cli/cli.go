@@ -53,7 +53,7 @@ func (cmd *Command) usage() string {
 func (cmd *Command) verb() string { return cmd.Name[strings.LastIndexByte(cmd.Name, ' ')+1:] }
 
 // isList reports whether the command prints a list and so supports -o name.
-func (cmd *Command) lists() bool {
+func (cmd *Command) isList() bool {
 	return slices.Contains([]string{"list", "changes", "presets", "policies", "silences"}, cmd.verb())
 }
 
@@ -65,11 +65,11 @@ func (cmd *Command) accepts(n int) bool {
 
 // Execute runs a command line. extra lists additional commands; an entry with an empty Name runs if
 // the command line names no command.
-func Execute(ctx context.Context, args []string, p Process, own ...*Command) error {
-	if len(args) > 0 && asksForCompletion(args[0]) {
-		return complete(ctx, args, p, own)
+func Execute(ctx context.Context, args []string, p Process, extra ...*Command) error {
+	if len(args) > 0 && isCompletionRequest(args[0]) {
+		return complete(ctx, args, p, extra)
 	}
-	cmd, c, err := parse(args, p, own) // lets the command tree be freed before a server runs
+	cmd, c, err := parse(args, p, extra) // lets the command tree be freed before a server runs
 	switch {
 	case cmd == nil:
 		return err
@@ -83,7 +83,7 @@ func Execute(ctx context.Context, args []string, p Process, own ...*Command) err
 //
 // Deprecated: Use [Execute], which rejects unknown commands.
 func Has(word string) bool {
-	return slices.ContainsFunc(commands(), func(cmd *Command) bool { return spells(strings.Fields(cmd.Name)[:1], word) })
+	return slices.ContainsFunc(commands(), func(cmd *Command) bool { return matchesWord(strings.Fields(cmd.Name)[:1], word) })
 }
 
 // Run runs the command in args.
@@ -104,5 +104,5 @@ func Help() string {
 //
 // Deprecated: Use [Execute] with "__complete".
 func Complete(ctx context.Context, words, others []string, p Process) []string {
-	return candidates(ctx, words, p, mapped(others, func(name string) *Command { return &Command{Name: name, Local: true} }))
+	return completionCandidates(ctx, words, p, mapSlice(others, func(name string) *Command { return &Command{Name: name, Local: true} }))
 }

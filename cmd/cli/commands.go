@@ -7,7 +7,7 @@ import (
 
 // commands returns the commands of this package.
 func commands() []*Command {
-	return withHabits(slices.Concat(
+	return withCommonBehavior(slices.Concat(
 		profileCommands(),
 		completionCommands(),
 		configCommands(),
@@ -34,7 +34,7 @@ func commands() []*Command {
 // remaining commands.
 //
 //nolint:gochecknoglobals // read-only table
-var groups = []struct{ title, words string }{
+var helpGroups = []struct{ title, words string }{
 	{"Run a server or an agent", "serve settings preflight ready agent"},
 	{"Configs and services", "config service instance namespace rule dns"},
 	{"Changes", "changes change-request rollout"},
@@ -44,19 +44,19 @@ var groups = []struct{ title, words string }{
 	{"Other commands", ""},
 }
 
-func groupOf(word string) string {
-	for _, g := range groups {
+func helpGroupOf(word string) string {
+	for _, g := range helpGroups {
 		if slices.Contains(strings.Fields(g.words), word) {
 			return g.title
 		}
 	}
-	return groups[len(groups)-1].title
+	return helpGroups[len(helpGroups)-1].title
 }
 
 // groupSummaries holds the help summary of each command group.
 //
 //nolint:gochecknoglobals // read-only table
-var nouns = map[string]string{
+var groupSummaries = map[string]string{
 	"alarm":          "List and silence alarms",
 	"receiver":       "Manage the destinations of alarm notifications",
 	"backup":         "Create, verify and restore backups",

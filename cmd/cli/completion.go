@@ -19,12 +19,12 @@ import (
 // candidate. Cobra's scripts also expect descriptions and a directive, so they use a different
 // command name.
 const (
-	askPlain     = cobra.ShellCompRequestCmd
-	askDescribed = "__suggest"
+	plainCompletionCmd     = cobra.ShellCompRequestCmd
+	describedCompletionCmd = "__suggest"
 )
 
 // bashInitFunc replaces the function in cobra's script that depends on the bash-completion package.
-const bashWords = `
+const bashInitFunc = `
 __pharos_init_completion() {
     local line=${COMP_LINE:0:COMP_POINT}
     COMPREPLY=()
@@ -42,11 +42,11 @@ func completionCommands() []*Command {
 			if err := write(&cobra.Command{Use: "pharos"}, &script); err != nil {
 				return err
 			}
-			return c.Printf("%s%s", strings.ReplaceAll(script.String(), " "+askPlain+" ", " "+askDescribed+" "), end)
+			return c.Printf("%s%s", strings.ReplaceAll(script.String(), " "+plainCompletionCmd+" ", " "+describedCompletionCmd+" "), end)
 		}}
 	}
 	return []*Command{
-		shell("bash", bashWords, func(root *cobra.Command, w io.Writer) error { return root.GenBashCompletionV2(w, true) }),
+		shell("bash", bashInitFunc, func(root *cobra.Command, w io.Writer) error { return root.GenBashCompletionV2(w, true) }),
 		shell("zsh", "", (*cobra.Command).GenZshCompletion),
 		shell("fish", "", func(root *cobra.Command, w io.Writer) error { return root.GenFishCompletion(w, true) }),
 		shell("powershell", "", (*cobra.Command).GenPowerShellCompletionWithDesc),
@@ -54,29 +54,29 @@ func completionCommands() []*Command {
 }
 
 // completionTimeout limits how long completion waits for names from the server.
-const completeWithin = 5 * time.Second
+const completionTimeout = 5 * time.Second
 
-func asksForCompletion(word string) bool {
-	return word == askPlain || word == askDescribed || word == cobra.ShellCompNoDescRequestCmd
+func isCompletionRequest(word string) bool {
+	return word == plainCompletionCmd || word == describedCompletionCmd || word == cobra.ShellCompNoDescRequestCmd
 }
 
 // complete handles a request from a completion script. args holds the request command, followed by
 // the words up to the cursor.
-func complete(ctx context.Context, args []string, p Process, own []*Command) error {
+func complete(ctx context.Context, args []string, p Process, extra []*Command) error {
 	switch args[0] {
-	case askPlain:
-		_, err := io.WriteString(p.Stdout, strings.Join(append(candidates(ctx, args[1:], p, own), ""), "\n"))
+	case plainCompletionCmd:
+		_, err := io.WriteString(p.Stdout, strings.Join(append(completionCandidates(ctx, args[1:], p, extra), ""), "\n"))
 		return err
-	case askDescribed:
-		return suggest(ctx, cobra.ShellCompRequestCmd, args[1:], p, own)
+	case describedCompletionCmd:
+		return runCompletion(ctx, cobra.ShellCompRequestCmd, args[1:], p, extra)
 	}
-	return suggest(ctx, args[0], args[1:], p, own)
+	return runCompletion(ctx, args[0], args[1:], p, extra)
 }
 
 // completionCandidates returns the completions of the last word.
-func candidates(ctx context.Context, words []string, p Process, own []*Command) []string {
+func completionCandidates(ctx context.Context, words []string, p Process, extra []*Command) []string {
 	var out strings.Builder
-	if p.Stdout = &out; suggest(ctx, cobra.ShellCompNoDescRequestCmd, words, p, own) != nil {
+	if p.Stdout = &out; runCompletion(ctx, cobra.ShellCompNoDescRequestCmd, words, p, extra) != nil {
 		return nil
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
@@ -85,55 +85,55 @@ func candidates(ctx context.Context, words []string, p Process, own []*Command) 
 }
 
 // runCompletion has cobra handle a completion request.
-func suggest(ctx context.Context, request string, words []string, p Process, own []*Command) error {
+func runCompletion(ctx context.Context, request string, words []string, p Process, extra []*Command) error {
 	if len(words) == 0 {
 		return Usagef("missing argument WORD (usage: pharos %s WORD...)", request)
 	}
-	ctx, cancel := context.WithTimeout(ctx, completeWithin)
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	t := newCommandTree(p, own)
+	t := newCommandTree(p, extra)
 	m := t.locate(words[:len(words)-1], false)
-	if m.onlyLeads() && !m.open { // cobra offers no subcommands after a flag
+	if m.isGroup() && !m.missingValue { // cobra offers no subcommands after a flag
 		m.rest = m.words
 	}
-	m.offerNames(ctx)
+	m.registerCompletions(ctx)
 	t.root().SetArgs(slices.Concat([]string{request}, m.args(), words[len(words)-1:]))
 	return t.root().ExecuteContext(ctx)
 }
 
 // registerCompletions enables completion of the command's flag values and arguments.
-func (b *binding) offerNames(ctx context.Context) {
-	offer := func(what, begun string) ([]string, cobra.ShellCompDirective) {
-		names := namesOf(ctx, b.call, what)
+func (b *binding) registerCompletions(ctx context.Context) {
+	offer := func(what, prefix string) ([]string, cobra.ShellCompDirective) {
+		names := completionValues(ctx, b.call, what)
 		if len(names) == 0 {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		names = slices.DeleteFunc(names, func(s string) bool { return !strings.HasPrefix(s, begun) || s != Printable(s) })
+		names = slices.DeleteFunc(names, func(s string) bool { return !strings.HasPrefix(s, prefix) || s != Printable(s) })
 		return slices.Compact(slices.Sorted(slices.Values(names))), cobra.ShellCompDirectiveNoFileComp
 	}
 	b.Flags().VisitAll(func(f *pflag.Flag) {
 		f.Hidden = false
-		_ = b.RegisterFlagCompletionFunc(f.Name, func(_ *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-			return offer("-"+f.Name, begun)
+		_ = b.RegisterFlagCompletionFunc(f.Name, func(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+			return offer("-"+f.Name, prefix)
 		}) // cannot fail: the flag exists and is not yet registered
 	})
-	b.ValidArgsFunction = func(_ *cobra.Command, given []string, begun string) ([]string, cobra.ShellCompDirective) {
-		args := strings.Fields(b.row.Args)
-		if len(given) >= len(args) && !strings.Contains(b.row.Args, "...") {
+	b.ValidArgsFunction = func(_ *cobra.Command, given []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		args := strings.Fields(b.def.Args)
+		if len(given) >= len(args) && !strings.Contains(b.def.Args, "...") {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		b.call.Args = given
 		what := strings.Trim(args[min(len(given), len(args)-1)], "[].")
 		if what == "NAME" || what == "ID" {
-			what = strings.Fields(b.row.Name)[0] + " " + what
+			what = strings.Fields(b.def.Name)[0] + " " + what
 		}
-		return offer(what, begun)
+		return offer(what, prefix)
 	}
 }
 
 // completionValues returns the possible values of a flag or argument. It ignores errors, which a
 // shell cannot use.
-func namesOf(ctx context.Context, c *Call, what string) []string {
+func completionValues(ctx context.Context, c *Call, what string) []string {
 	switch what {
 	case "-output":
 		return []string{"json", "name", "yaml"}
@@ -153,30 +153,30 @@ func namesOf(ctx context.Context, c *Call, what string) []string {
 	switch what {
 	case "-namespace", "namespace ID":
 		all, _ := c.Client.Namespaces(ctx)
-		return mapped(all, func(n client.Namespace) string { return n.ID })
+		return mapSlice(all, func(n client.Namespace) string { return n.ID })
 	case "config NAME":
 		all, _ := c.Client.Configs(ctx, configKey(c, ""))
-		return mapped(all, func(x client.Config) string { return x.DataID })
+		return mapSlice(all, func(x client.Config) string { return x.DataID })
 	case "service NAME", "SERVICE":
 		all, _ := c.Client.Services(ctx, serviceKey(c))
-		return mapped(all, func(s client.Service) string { return s.Name })
+		return mapSlice(all, func(s client.Service) string { return s.Name })
 	case "KIND/NAME":
 		return rolloutNames(ctx, c)
 	case "IP:PORT":
 		all, _ := c.Client.Instances(ctx, serviceKey(c), "")
-		return mapped(all, addressOf)
+		return mapSlice(all, addressOf)
 	case "user NAME":
 		all, _ := c.Client.Users().List(ctx)
-		return mapped(all, func(u client.User) string { return u.Name })
+		return mapSlice(all, func(u client.User) string { return u.Name })
 	case "rule NAME":
 		all, _ := findRules(ctx, c)
-		return mapped(all, func(r client.ListedRule) string { return r.DataID })
+		return mapSlice(all, func(r client.ListedRule) string { return r.DataID })
 	case "receiver NAME":
 		all, _ := findReceivers(ctx, c)
-		return mapped(all, func(r alarm.ReceiverView) string { return r.Name })
+		return mapSlice(all, func(r alarm.ReceiverView) string { return r.Name })
 	case "ZONE":
 		all, _ := c.Client.DNS().Zones(ctx)
-		return mapped(all, func(z client.Zone) string { return z.Name })
+		return mapSlice(all, func(z client.Zone) string { return z.Name })
 	}
 	return nil
 }

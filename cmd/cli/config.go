@@ -16,7 +16,7 @@ import (
 )
 
 func configCommands() []*Command {
-	n := noun{name: "config", args: "NAME", what: "a config", writeFlags: allOf(proposalFlags, checkFlag), open: openConfig}
+	n := resourceKind{name: "config", args: "NAME", description: "a config", writeFlags: combineFlags(changeRequestFlags, checkFlag), open: openConfig}
 	list := &Command{Name: "config list", Args: "[NAME]", Summary: "List configs, optionally filtered by name (* is a wildcard)", Flags: allNamespacesFlag, Run: listConfigs}
 	return []*Command{
 		list, n.get(),
@@ -25,18 +25,18 @@ func configCommands() []*Command {
 			f.String("md5", "", "publish only if the current content has this MD5 `digest`")
 			checkFlag(f)
 			dryRunFlag(f)
-			proposalFlags(f)
+			changeRequestFlags(f)
 		}},
 		n.edit(), n.diff(),
-		{Name: "config delete", Args: "NAME...", Summary: "Delete configs", Run: deleteConfigs, Flags: allOf(proposalFlags, dryRunFlag)},
+		{Name: "config delete", Args: "NAME...", Summary: "Delete configs", Run: deleteConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag)},
 		{
 			Name: "config history", Args: "NAME [VERSION]", Summary: "List the versions of a config, or print one version", Run: showHistory,
-			Flags: allOf(limitFlag, func(f *flag.FlagSet) { f.Bool("diff", false, "show the diff of each version") }),
+			Flags: combineFlags(limitFlag, func(f *flag.FlagSet) { f.Bool("diff", false, "show the diff of each version") }),
 		},
-		{Name: "config rollback", Args: "NAME [VERSION]", Summary: "Roll back a config to the previous version, or to VERSION", Run: rollBack, Flags: allOf(yesFlag, proposalFlags, dryRunFlag)},
-		watching("config", n.get(), list),
+		{Name: "config rollback", Args: "NAME [VERSION]", Summary: "Roll back a config to the previous version, or to VERSION", Run: rollBack, Flags: combineFlags(yesFlag, changeRequestFlags, dryRunFlag)},
+		watchCommand("config", n.get(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "Export configs to a new directory or a ZIP archive", Run: exportConfigs},
-		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: allOf(proposalFlags, dryRunFlag, func(f *flag.FlagSet) {
+		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
 		})},
 		{Name: "config apply", Args: "DIR", Summary: "Update the configs of a namespace to match a directory or Git revision", Run: apply, Flags: applyFlags},
@@ -47,14 +47,14 @@ func configCommands() []*Command {
 // configTypes lists the config types that a server recognizes. It treats any other type as text.
 const configTypes = "yaml, properties, json, xml, html, toml, text"
 
-func isType(name string) bool { return slices.Contains(strings.Split(configTypes, ", "), name) }
+func isConfigType(name string) bool { return slices.Contains(strings.Split(configTypes, ", "), name) }
 
 // inferType returns the config type implied by a name's extension.
-func typeOf(name string) string {
+func inferType(name string) string {
 	switch ext := strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")); {
 	case ext == "yml":
 		return "yaml"
-	case isType(ext):
+	case isConfigType(ext):
 		return ext
 	}
 	return "text"
@@ -76,13 +76,13 @@ func findConfigs(ctx context.Context, c *Call) ([]client.Config, error) {
 	rows, err := c.Client.Configs(ctx, k)
 	if err == nil && k != containing && c.command.verb() == "list" {
 		if more, _ := c.Client.Configs(ctx, containing); len(more) > len(rows) { // best effort; only used for the note
-			c.Notef("Note: with -o %s, NAME must match exactly, which omits %s; use '%s' to match substrings.", format, countOf(int64(len(more)-len(rows)), "config"), containing.DataID)
+			c.Notef("Note: with -o %s, NAME must match exactly, which omits %s; use '%s' to match substrings.", format, pluralize(int64(len(more)-len(rows)), "config"), containing.DataID)
 		}
 	}
 	slices.SortFunc(rows, func(a, b client.Config) int {
 		return cmp.Or(strings.Compare(a.DataID, b.DataID), strings.Compare(a.Group, b.Group))
 	})
-	return listed(ctx, c, rows, err)
+	return checkEmptyList(ctx, c, rows, err)
 }
 
 func listConfigs(ctx context.Context, c *Call) error {
@@ -93,7 +93,7 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 	next := client.Config{ConfigKey: configKey(c, c.Args[0])}
 	now, err := c.Client.Config(ctx, next.ConfigKey)
 	if errors.Is(err, client.ErrNotFound) {
-		now, next.Type = &client.Config{MD5: client.Absent}, typeOf(next.DataID)
+		now, next.Type = &client.Config{MD5: client.Absent}, inferType(next.DataID)
 	} else if err != nil {
 		return nil, err
 	}
@@ -102,18 +102,18 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 		return func(given client.Consent) error { return c.Client.ReplaceConfig(ctx, next, now.MD5, given) }
 	}
 	return &document{
-		text: now.Content, value: now, missing: err, suffix: "." + typeOf(cmp.Or(path.Ext(next.DataID), "."+now.Type)),
+		text: now.Content, value: now, missing: err, suffix: "." + inferType(cmp.Or(path.Ext(next.DataID), "."+now.Type)),
 		parse: func(ctx context.Context, text string) (string, error) {
 			if err := checkContent(text); err != nil || c.flags.Lookup("skip-check") == nil { // diff writes nothing
 				return text, err
 			}
-			return text, checkOne(ctx, c, &client.Config{ConfigKey: next.ConfigKey, Content: text})
+			return text, validateOnServer(ctx, c, &client.Config{ConfigKey: next.ConfigKey, Content: text})
 		},
 		write: func(ctx context.Context, text string) error {
 			if now.DataKey != "" {
 				return errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
 			}
-			return publish(ctx, text)(consent(c))
+			return publish(ctx, text)(writeOptions(c))
 		},
 		preview: func(ctx context.Context, text string) (*service.Preview, error) {
 			return optionalPreview(ctx, c, publish(ctx, text))
@@ -123,16 +123,16 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 
 func setConfig(ctx context.Context, c *Call) error {
 	kind, md5 := Flag[string](c, "type"), Flag[string](c, "md5")
-	if kind != "" && !isType(kind) {
+	if kind != "" && !isConfigType(kind) {
 		return Usagef("--type must be one of %s, not %q", configTypes, kind)
 	}
 	text, err := readFile(ctx, c, c.Args[1])
 	if err = cmp.Or(err, checkContent(text)); err != nil {
 		return err
 	}
-	stray := namespaceInUse(ctx, c, c.Namespace)
-	if stray != nil && (!errors.Is(stray, client.ErrNotFound) || md5 != "") {
-		return stray
+	namespaceErr := namespaceInUse(ctx, c, c.Namespace)
+	if namespaceErr != nil && (!errors.Is(namespaceErr, client.ErrNotFound) || md5 != "") {
+		return namespaceErr
 	}
 	next := client.Config{ConfigKey: configKey(c, c.Args[0]), Content: text, Type: kind}
 	if md5 != "" {
@@ -143,11 +143,11 @@ func setConfig(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	if err := checkOne(ctx, c, &next); err != nil {
+	if err := validateOnServer(ctx, c, &next); err != nil {
 		return err
 	}
-	if stray != nil {
-		c.Notef("Warning: %v", stray)
+	if namespaceErr != nil {
+		c.Notef("Warning: %v", namespaceErr)
 	}
 	return publishConfig(ctx, c, next, md5)
 }
@@ -161,8 +161,8 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 	if err != nil {
 		return err
 	}
-	if consents(c) {
-		err = write(consent(c))
+	if needsExtendedAPI(c) {
+		err = write(writeOptions(c))
 	} else {
 		err = c.Client.PublishConfig(ctx, next, md5)
 	}
@@ -172,12 +172,12 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 // typeIfNew returns the inferred type of a config that does not exist yet, or "" if the config may
 // already have a type.
 func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error) {
-	if _, _, err := c.Client.Token(ctx); err != nil || typeOf(k.DataID) == "text" {
+	if _, _, err := c.Client.Token(ctx); err != nil || inferType(k.DataID) == "text" {
 		return "", err
 	}
 	switch _, err := c.Client.Config(ctx, k); {
 	case errors.Is(err, client.ErrNotFound):
-		return typeOf(k.DataID), nil
+		return inferType(k.DataID), nil
 	case errors.Is(err, client.ErrDenied): // the user may still have write permission
 		return "", nil
 	default:
@@ -187,8 +187,8 @@ func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error)
 
 // needsExtendedAPI reports whether the flags set write options that the Nacos endpoints do not
 // accept.
-func consents(c *Call) bool {
-	given := consent(c)
+func needsExtendedAPI(c *Call) bool {
+	given := writeOptions(c)
 	return given.Draft || given.Note != "" || given.Confirm != ""
 }
 
@@ -231,14 +231,14 @@ func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write 
 	if err := warnAbout(ctx, c, write); err != nil {
 		return err
 	}
-	subject := countOf(int64(len(changes)), "config")
+	subject := pluralize(int64(len(changes)), "config")
 	if len(changes) == 1 {
 		subject = fmt.Sprintf("config %q", changes[0].DataID)
 	}
-	if consents(c) {
-		return c.confirm(write(consent(c)), "%s deleted", subject)
+	if needsExtendedAPI(c) {
+		return c.confirm(write(writeOptions(c)), "%s deleted", subject)
 	}
-	for _, x := range counted(c, "Deleted", changes) {
+	for _, x := range withProgress(c, "Deleted", changes) {
 		if err := c.Client.RemoveConfig(ctx, client.ConfigKey{Namespace: c.Namespace, Group: x.Group, DataID: x.DataID}); err != nil {
 			return err
 		}
@@ -274,7 +274,7 @@ func importConfigs(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	ctx = client.WithProgress(ctx, c.tally("Imported").tell)
+	ctx = client.WithProgress(ctx, c.newProgress("Imported").report)
 	var n client.Imported
 	write := func(given client.Consent) (err error) {
 		n, err = c.Client.ImportConfigs(ctx, c.Namespace, []byte(zip), Flag[bool](c, "overwrite"), given)
@@ -284,7 +284,7 @@ func importConfigs(ctx context.Context, c *Call) error {
 		return runDryRun(c, write)
 	}
 	err = warnAndWrite(ctx, c, write)
-	if c.confirm(err, "%s imported", countOf(int64(n.Written), "config")) != nil {
+	if c.confirm(err, "%s imported", pluralize(int64(n.Written), "config")) != nil {
 		return err
 	}
 	return c.Print(n, func() error {

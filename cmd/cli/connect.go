@@ -21,7 +21,7 @@ import (
 )
 
 // maxConcurrentRequests limits the requests that a command has in flight.
-const parallel = 8
+const maxConcurrentRequests = 8
 
 // failoverDialTimeout limits a connection attempt if there is another node to try.
 const failoverDialTimeout = 5 * time.Second
@@ -52,15 +52,15 @@ func (c *Call) target() (profile, error) {
 	}
 	name := Flag[string](c, "profile")
 	if name != "" && all.Profiles[name] == nil {
-		return profile{}, noProfile(name)
+		return profile{}, profileNotFound(name)
 	}
-	return resolve(c, all.Profiles[cmp.Or(name, all.Current)], name != ""), nil
+	return resolveProfile(c, all.Profiles[cmp.Or(name, all.Current)], name != ""), nil
 }
 
 // resolveProfile returns the server and credentials to use. Flags take precedence, then an
 // explicitly named profile or else the environment, then the current profile. saved may be nil. It
 // applies only if it lists every selected node, so that its token is never sent to another server.
-func resolve(c *Call, saved *profile, named bool) profile {
+func resolveProfile(c *Call, saved *profile, named bool) profile {
 	named = named && saved != nil
 	setting := func(name, def string) string {
 		switch {
@@ -139,7 +139,7 @@ func serverURL(server, known string, secure bool) string {
 
 func dial(c *Call, p profile, password string) (err error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConnsPerHost = parallel
+	transport.MaxIdleConnsPerHost = maxConcurrentRequests
 	if p.CA != "" {
 		roots := x509.NewCertPool()
 		if pem, err := os.ReadFile(p.CA); !roots.AppendCertsFromPEM(pem) {

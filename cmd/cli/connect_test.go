@@ -29,7 +29,7 @@ func TestResolve(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := resolve(c, &saved, c.given("profile")); got != x.want {
+		if got := resolveProfile(c, &saved, c.given("profile")); got != x.want {
 			t.Errorf("%s %s: %+v", x.env, x.flags, got)
 		}
 	}
@@ -50,7 +50,7 @@ func TestResolveNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := resolve(call, &saved, false); got != want {
+		if got := resolveProfile(call, &saved, false); got != want {
 			t.Errorf("--server %s: got %+v, want %+v", servers, got, want)
 		}
 	}

@@ -147,15 +147,15 @@ func drainNode(ctx context.Context, c *Call) error {
 		}
 		return c.Print(st, func() error { return c.Printf("%s accepts clients again.\n", node) })
 	}
-	end, said := time.After(Flag[time.Duration](c, "wait")), 0
+	end, reported := time.After(Flag[time.Duration](c, "wait")), 0
 	st, err := ops.Drain(ctx, node, Flag[bool](c, "force"))
 	for err = c.confirm(err, "drain of node %q started", node); err == nil && !st.Done; st, err = ops.DrainStatus(ctx, node) {
 		if !st.Draining {
 			return Exitf(ExitConflict, "%s is no longer draining: the drain was canceled, or the node restarted", node)
 		}
-		if st.Connections != said {
-			said = st.Connections
-			c.Notef("connections remaining: %d", said)
+		if st.Connections != reported {
+			reported = st.Connections
+			c.Notef("connections remaining: %d", reported)
 		}
 		select {
 		case <-ctx.Done():
@@ -172,11 +172,11 @@ func drainNode(ctx context.Context, c *Call) error {
 }
 
 func unfinishedDrain(st client.DrainStatus) error {
-	why := fmt.Sprintf("has %d connections (these clients may have no other server address)", st.Connections)
+	reason := fmt.Sprintf("has %d connections (these clients may have no other server address)", st.Connections)
 	if st.Leader {
-		why = "holds the leadership, because no other node has taken over"
+		reason = "holds the leadership, because no other node has taken over"
 	}
-	return fmt.Errorf("timed out: %s still %s; the node continues to drain until it restarts or you run this command with --undo", st.Node, why)
+	return fmt.Errorf("timed out: %s still %s; the node continues to drain until it restarts or you run this command with --undo", st.Node, reason)
 }
 
 func writeBundle(ctx context.Context, c *Call) error {

@@ -14,7 +14,7 @@ import (
 )
 
 func dnsCommands() []*Command {
-	n := noun{name: "dns", label: "zone", args: "ZONE", what: "a zone file", open: openZone}
+	n := resourceKind{name: "dns", label: "zone", args: "ZONE", description: "a zone file", open: openZone}
 	list := &Command{Name: "dns list", Summary: "List managed zones", Run: listZones}
 	get := &Command{Name: "dns get", Args: "ZONE", Summary: "List the records of a zone", Run: listRecords}
 	export := n.get()
@@ -32,9 +32,9 @@ func dnsCommands() []*Command {
 			f.String("check", "", "health `check`: tcp:PORT or http:PORT/PATH")
 		}},
 		n.edit(),
-		n.verb("diff", " FILE", "Compare the records of a zone with %s", skipUnsupportedFlag, diffZone),
+		n.newCommand("diff", " FILE", "Compare the records of a zone with %s", skipUnsupportedFlag, diffZone),
 		{Name: "dns delete", Args: "ZONE [NAME] [TYPE] [VALUE]", Summary: "Delete records, or a whole zone", Flags: yesFlag, Run: deleteRecords},
-		watching("", get, list), export,
+		watchCommand("", get, list), export,
 		{Name: "dns import", Args: "ZONE FILE", Summary: "Import a zone file atomically", Run: importZone, Flags: func(f *flag.FlagSet) {
 			f.Bool("prune", false, "delete records that are not in the file")
 			f.Bool("dry-run", false, "count the changes without applying them")
@@ -74,7 +74,7 @@ func openZone(ctx context.Context, c *Call) (*document, error) {
 	file, err := dns.Export(ctx, z.Name)
 	store := func(ctx context.Context, text string, dry bool) error {
 		_, err := dns.Import(ctx, z, client.ZoneImport{File: text, Replace: true, DryRun: dry})
-		return listZoneFaults(c, err)
+		return printZoneErrors(c, err)
 	}
 	return &document{
 		text: string(file), value: z, suffix: ".zone",
@@ -89,7 +89,7 @@ func skipUnsupportedFlag(f *flag.FlagSet) {
 
 // printZoneErrors prints the errors of a rejected zone file, one per line. It returns err reduced
 // to its last line, which is a summary.
-func listZoneFaults(c *Call, err error) error {
+func printZoneErrors(c *Call, err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok || e.Status != http.StatusBadRequest {
 		return err
@@ -120,7 +120,7 @@ func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.Zon
 	for _, line := range r.Warnings {
 		c.Notef("warning: %s", line)
 	}
-	return r, listZoneFaults(c, err)
+	return r, printZoneErrors(c, err)
 }
 
 // diffZone has the server compare the records, because different zone files can describe the same
@@ -136,7 +136,7 @@ func diffZone(ctx context.Context, c *Call, d *document) error {
 	if before == after && r.Added+r.Changed+r.Removed > 0 { // older servers return only counts
 		before, after = d.text, in.File
 	}
-	return reportDiff(c, unified(c.Args[0], before, after))
+	return reportDiff(c, unifiedDiff(c.Args[0], before, after))
 }
 
 func importZone(ctx context.Context, c *Call) error {
@@ -166,7 +166,7 @@ func importZone(ctx context.Context, c *Call) error {
 
 // qualifyName appends the final dot to a name that ends in the zone name. Other names are returned
 // unchanged.
-func inFull(z client.Zone, name string) string {
+func qualifyName(z client.Zone, name string) string {
 	if strings.HasSuffix("."+strings.ToLower(name), "."+z.Name) {
 		return name + "."
 	}
@@ -174,7 +174,7 @@ func inFull(z client.Zone, name string) string {
 }
 
 // absoluteName returns a record's fully qualified name.
-func absolute(z client.Zone, name string) string {
+func absoluteName(z client.Zone, name string) string {
 	switch {
 	case name == "@":
 		return z.Name + "."
@@ -187,10 +187,10 @@ func absolute(z client.Zone, name string) string {
 
 // matchingRecords returns the records that match words: a name, optionally followed by a type and a
 // value.
-func matching(z client.Zone, words []string) []client.Record {
-	name := absolute(z, inFull(z, strings.TrimSuffix(words[0], ".")))
+func matchingRecords(z client.Zone, words []string) []client.Record {
+	name := absoluteName(z, qualifyName(z, strings.TrimSuffix(words[0], ".")))
 	return slices.DeleteFunc(slices.Clone(z.Records), func(r client.Record) bool {
-		return !strings.EqualFold(absolute(z, r.Name), name) || len(words) > 1 && !strings.EqualFold(r.Type, words[1]) ||
+		return !strings.EqualFold(absoluteName(z, r.Name), name) || len(words) > 1 && !strings.EqualFold(r.Type, words[1]) ||
 			len(words) > 2 && !slices.Contains([]string{words[2], words[2] + ".", `"` + words[2] + `"`}, r.Value)
 	})
 }
@@ -200,14 +200,14 @@ func setRecord(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	fields := map[string]string{"name": inFull(z, c.Args[1]), "type": c.Args[2], "value": c.Args[3]}
+	fields := map[string]string{"name": qualifyName(z, c.Args[1]), "type": c.Args[2], "value": c.Args[3]}
 	for _, name := range []string{"ttl", "weight", "networks", "check"} {
 		if c.given(name) {
 			fields[name] = Flag[string](c, name)
 		}
 	}
-	found := matching(z, c.Args[1:3])
-	same := matching(z, c.Args[1:])
+	found := matchingRecords(z, c.Args[1:3])
+	same := matchingRecords(z, c.Args[1:])
 	switch {
 	case len(found) == 0 || Flag[bool](c, "add"):
 		return c.confirm(c.Client.DNS().PutRecord(ctx, z, "", fields), "record %q created in zone %q", c.Args[1], z.Name)
@@ -225,12 +225,12 @@ func deleteRecords(ctx context.Context, c *Call) error {
 		return err
 	}
 	if len(c.Args) == 1 {
-		if err := approve(ctx, c, "Delete zone "+z.Name+" and all its records?"); err != nil {
+		if err := promptToConfirm(ctx, c, "Delete zone "+z.Name+" and all its records?"); err != nil {
 			return err
 		}
 		return c.confirm(c.Client.DNS().Remove(ctx, z), "zone %q deleted", z.Name)
 	}
-	found := matching(z, c.Args[1:])
+	found := matchingRecords(z, c.Args[1:])
 	if len(found) == 0 {
 		return Exitf(ExitNotFound, "record not found; run \"pharos dns get %s\" to list the records", z.Name)
 	}
@@ -239,6 +239,6 @@ func deleteRecords(ctx context.Context, c *Call) error {
 			return err
 		}
 	}
-	c.Notef("%s deleted from zone %q", countOf(int64(len(found)), "record"), z.Name)
+	c.Notef("%s deleted from zone %q", pluralize(int64(len(found)), "record"), z.Name)
 	return nil
 }

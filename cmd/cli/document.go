@@ -30,7 +30,7 @@ type document struct {
 	// parse validates new text and returns it as the server would format it.
 	parse func(ctx context.Context, text string) (string, error)
 	// parseStructured replaces parse for a YAML or JSON document.
-	take func(ctx context.Context, from source) (string, error)
+	parseStructured func(ctx context.Context, from sourceFile) (string, error)
 	// write stores the result of parsing, unless the resource has changed since it was read.
 	write func(ctx context.Context, text string) error
 	// preview returns the server's preview of write, or nil. The field is nil for documents without previews.
@@ -38,27 +38,27 @@ type document struct {
 }
 
 // sourceFile is a parsed YAML or JSON file with line numbers.
-type source struct {
+type sourceFile struct {
 	file string
 	docs []*yaml.Node // at least one
 	json []byte       // normalized content if the whole file is JSON
 }
 
 // errorAt returns an error located at path in the first document.
-func (s source) fault(cause string, path ...string) textfile.Fault {
+func (s sourceFile) errorAt(cause string, path ...string) textfile.Fault {
 	return textfile.Fault{File: s.file, Line: textfile.Line(s.docs[0], path...), Cause: cause}
 }
 
 // checkSingleDocument returns an error if the file has more than one document.
-func (s source) single() error {
+func (s sourceFile) checkSingleDocument() error {
 	if len(s.docs) == 1 {
 		return nil
 	}
 	return textfile.Fault{File: s.file, Line: s.docs[1].Line, Cause: "a second YAML document starts here; the file must contain only one"}
 }
 
-func parseSource(ctx context.Context, name, file string) (source, error) {
-	s := source{file: fileName(name)}
+func parseSource(ctx context.Context, name, file string) (sourceFile, error) {
+	s := sourceFile{file: fileName(name)}
 	text, err := textfile.Text(s.file, []byte(file))
 	if err != nil {
 		return s, err
@@ -75,14 +75,14 @@ func parseSource(ctx context.Context, name, file string) (source, error) {
 
 // parseText validates a file's text and returns it as the server would format it.
 func (d *document) parseText(ctx context.Context, name, text string) (string, error) {
-	if d.take == nil {
+	if d.parseStructured == nil {
 		return d.parse(ctx, text)
 	}
 	from, err := parseSource(ctx, name, text)
 	if err != nil {
 		return "", err
 	}
-	return d.take(ctx, from)
+	return d.parseStructured(ctx, from)
 }
 
 // stored returns the text stored on the server, or "" if the resource does not exist.
@@ -103,19 +103,19 @@ func (d *document) store(ctx context.Context, c *Call, text string) error {
 
 // resourceKind generates the get, set, diff, edit, export and import commands for one kind of
 // resource.
-type noun struct {
-	name       string
-	label      string // used in confirmations if it differs from name
-	args       string // the arguments that identify a resource
-	what       string // used in help summaries
-	flags      func(*flag.FlagSet)
-	writeFlags func(*flag.FlagSet)
-	open       func(context.Context, *Call) (*document, error)
+type resourceKind struct {
+	name        string
+	label       string // used in confirmations if it differs from name
+	args        string // the arguments that identify a resource
+	description string // used in help summaries
+	flags       func(*flag.FlagSet)
+	writeFlags  func(*flag.FlagSet)
+	open        func(context.Context, *Call) (*document, error)
 }
 
-func (n noun) verb(name, args, summary string, flags func(*flag.FlagSet), run func(context.Context, *Call, *document) error) *Command {
+func (n resourceKind) newCommand(name, args, summary string, flags func(*flag.FlagSet), run func(context.Context, *Call, *document) error) *Command {
 	return &Command{
-		Name: n.name + " " + name, Args: n.args + args, Summary: fmt.Sprintf(summary, n.what), Flags: allOf(n.flags, flags),
+		Name: n.name + " " + name, Args: n.args + args, Summary: fmt.Sprintf(summary, n.description), Flags: combineFlags(n.flags, flags),
 		Run: func(ctx context.Context, c *Call) error {
 			d, err := n.open(ctx, c)
 			if err != nil {
@@ -127,8 +127,8 @@ func (n noun) verb(name, args, summary string, flags func(*flag.FlagSet), run fu
 	}
 }
 
-func (n noun) get() *Command {
-	return n.verb("get", "", "Print %s", nil, func(_ context.Context, c *Call, d *document) error {
+func (n resourceKind) get() *Command {
+	return n.newCommand("get", "", "Print %s", nil, func(_ context.Context, c *Call, d *document) error {
 		if d.missing != nil {
 			return d.missing
 		}
@@ -136,8 +136,8 @@ func (n noun) get() *Command {
 	})
 }
 
-func (n noun) set() *Command {
-	return n.verb("set", " FILE", "Set %s from a YAML or JSON file", n.writeFlags, func(ctx context.Context, c *Call, d *document) error {
+func (n resourceKind) set() *Command {
+	return n.newCommand("set", " FILE", "Set %s from a YAML or JSON file", n.writeFlags, func(ctx context.Context, c *Call, d *document) error {
 		text, err := d.parseFile(ctx, c, c.Args[len(c.Args)-1])
 		if err != nil || text == d.stored() {
 			return c.confirm(err, "%s unchanged", d.subject)
@@ -146,18 +146,18 @@ func (n noun) set() *Command {
 	})
 }
 
-func (n noun) diff() *Command {
-	return n.verb("diff", " FILE", "Compare %s with a file", nil, func(ctx context.Context, c *Call, d *document) error {
+func (n resourceKind) diff() *Command {
+	return n.newCommand("diff", " FILE", "Compare %s with a file", nil, func(ctx context.Context, c *Call, d *document) error {
 		text, err := d.parseFile(ctx, c, c.Args[len(c.Args)-1])
 		if err != nil {
 			return err
 		}
-		return reportDiff(c, unified(c.Args[0], d.stored(), text))
+		return reportDiff(c, unifiedDiff(c.Args[0], d.stored(), text))
 	})
 }
 
-func (n noun) edit() *Command {
-	return n.verb("edit", "", "Edit %s in $EDITOR", allOf(yesFlag, n.writeFlags), edit)
+func (n resourceKind) edit() *Command {
+	return n.newCommand("edit", "", "Edit %s in $EDITOR", combineFlags(yesFlag, n.writeFlags), edit)
 }
 
 func (d *document) parseFile(ctx context.Context, c *Call, name string) (string, error) {
@@ -181,7 +181,7 @@ func edit(ctx context.Context, c *Call, d *document) error {
 	}
 	text, unread := readFile(context.WithoutCancel(ctx), c, f.Name())
 	if err = cmp.Or(err, unread); err == nil {
-		err = drafted(c, save(ctx, c, d, f.Name(), text))
+		err = reportChangeRequest(c, save(ctx, c, d, f.Name(), text))
 	}
 	if err != nil && text != d.text {
 		return fmt.Errorf("%w\nyour edits are saved in %s", err, f.Name())
@@ -205,10 +205,10 @@ func save(ctx context.Context, c *Call, d *document, name, text string) (err err
 			return err
 		}
 	}
-	if err := printBeforePrompt(c, p, unified(c.Args[0], d.stored(), text)); err != nil {
+	if err := printBeforePrompt(c, p, unifiedDiff(c.Args[0], d.stored(), text)); err != nil {
 		return err
 	}
-	if err := approve(ctx, c, "Save these changes to "+c.Server+"?"); err != nil {
+	if err := promptToConfirm(ctx, c, "Save these changes to "+c.Server+"?"); err != nil {
 		return err
 	}
 	return d.store(ctx, c, text)
@@ -231,12 +231,12 @@ func runEditor(ctx context.Context, c *Call, file string) error {
 }
 
 // unifiedDiff returns a unified diff, or "" if the texts are equal.
-func unified(name, before, after string) string {
+func unifiedDiff(name, before, after string) string {
 	return udiff.Unified("a/"+name, "b/"+name, before, after)
 }
 
 // escapeControls escapes the characters that a terminal would interpret or hide.
-func visible(text string) string {
+func escapeControls(text string) string {
 	var b strings.Builder
 	for _, r := range text {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' || r == '\ufeff' || unicode.Is(unicode.Bidi_Control, r) {
@@ -249,7 +249,7 @@ func visible(text string) string {
 }
 
 func printDiff(c *Call, diff string) error {
-	return c.Print(map[string]string{"diff": diff}, func() error { return c.Printf("%s", visible(diff)) })
+	return c.Print(map[string]string{"diff": diff}, func() error { return c.Printf("%s", escapeControls(diff)) })
 }
 
 // reportDiff prints a diff, and returns ErrFindings unless it is empty.

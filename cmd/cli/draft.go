@@ -16,39 +16,39 @@ import (
 func draftCommands() []*Command {
 	comment := func(f *flag.FlagSet) { f.String("note", "", "`text` that explains the decision") }
 	return []*Command{
-		{Name: "change-request list", Summary: "List change requests that are waiting for approval", Run: listDrafts, Flags: allOf(allNamespacesFlag, func(f *flag.FlagSet) {
+		{Name: "change-request list", Summary: "List change requests that are waiting for approval", Run: listDrafts, Flags: combineFlags(allNamespacesFlag, func(f *flag.FlagSet) {
 			f.Bool("all", false, "include closed change requests")
 		})},
 		{Name: "change-request get", Args: "ID", Summary: "Show a change request and its diffs", Run: getDraft},
-		{Name: "change-request submit", Args: "NAME [FILE]", Summary: "Submit a config change for approval", Run: submitDraft, Flags: allOf(consentFlags, checkFlag, func(f *flag.FlagSet) {
+		{Name: "change-request submit", Args: "NAME [FILE]", Summary: "Submit a config change for approval", Run: submitDraft, Flags: combineFlags(consentFlags, checkFlag, func(f *flag.FlagSet) {
 			f.Bool("delete", false, "request deletion of the config")
 		})},
 		{
-			Name: "change-request resubmit", Args: "ID [NAME=FILE...]", Run: resubmitDraft, Flags: allOf(consentFlags, AcceptYes),
+			Name: "change-request resubmit", Args: "ID [NAME=FILE...]", Run: resubmitDraft, Flags: combineFlags(consentFlags, AcceptYes),
 			Summary: "Submit a closed change request again, optionally with edited content for its configs",
 		},
-		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveDraft, Flags: allOf(comment, yesFlag)},
-		{Name: "change-request reject", Args: "ID", Summary: "Reject another user's change request", Run: deciding("reject", "rejected"), Flags: comment},
-		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: deciding("withdraw", "withdrawn"), Flags: comment},
-		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval for config changes in a namespace", Run: requireReview, Flags: func(f *flag.FlagSet) {
+		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveDraft, Flags: combineFlags(comment, yesFlag)},
+		{Name: "change-request reject", Args: "ID", Summary: "Reject another user's change request", Run: decisionHandler("reject", "rejected"), Flags: comment},
+		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: decisionHandler("withdraw", "withdrawn"), Flags: comment},
+		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval for config changes in a namespace", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
 			f.String("approvers", "", "comma-separated `names` of the users, groups (GROUP_name) and teams (team:name) that can approve (default: everyone with write permission)")
 			f.String("exempt", "", "comma-separated GROUP/NAME `patterns` of configs that need no approval; the keyword dubbo exempts Dubbo metadata")
 		}},
-		{Name: "change-request lift", Args: "NAMESPACE", Summary: "Stop requiring approval in a namespace", Run: liftReview},
-		{Name: "change-request policies", Summary: "List the namespaces that require approval", Run: listReviewPolicies},
+		{Name: "change-request lift", Args: "NAMESPACE", Summary: "Stop requiring approval in a namespace", Run: removeApprovalPolicy},
+		{Name: "change-request policies", Summary: "List the namespaces that require approval", Run: listApprovalPolicies},
 	}
 }
 
 // changeRequestFlags declares consentFlags and --draft, for commands that write with a single
 // request.
-func proposalFlags(f *flag.FlagSet) {
+func changeRequestFlags(f *flag.FlagSet) {
 	consentFlags(f)
 	f.Bool("draft", false, "submit a change request instead of applying the change")
 }
 
 // reportChangeRequest prints the change request if err is a *client.DraftedError. It returns any
 // other error unchanged.
-func drafted(c *Call, err error) error {
+func reportChangeRequest(c *Call, err error) error {
 	e, ok := errors.AsType[*client.DraftedError](err)
 	if !ok {
 		return err
@@ -59,7 +59,7 @@ func drafted(c *Call, err error) error {
 
 func submitDraft(ctx context.Context, c *Call) error {
 	k := configKey(c, c.Args[0])
-	change := client.Change{Group: k.Group, DataID: k.DataID, Expect: client.Absent, Type: typeOf(k.DataID), Remove: Flag[bool](c, "delete")}
+	change := client.Change{Group: k.Group, DataID: k.DataID, Expect: client.Absent, Type: inferType(k.DataID), Remove: Flag[bool](c, "delete")}
 	if change.Remove == (len(c.Args) > 1) {
 		return Usagef("specify either FILE or --delete, but not both")
 	}
@@ -102,13 +102,13 @@ func resubmitDraft(ctx context.Context, c *Call) error {
 			return err
 		}
 	}
-	d, err := c.Client.Drafts().Resubmit(ctx, old.ID, contents, consent(c))
+	d, err := c.Client.Drafts().Resubmit(ctx, old.ID, contents, writeOptions(c))
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "resubmit_conflict" {
 		return fmt.Errorf("%w (save the merged content in a file, and add the argument %q)", err, e.Param("subject")+"=FILE")
 	} else if err != nil {
 		return err
 	}
-	return drafted(c, &client.DraftedError{Draft: d})
+	return reportChangeRequest(c, &client.DraftedError{Draft: d})
 }
 
 // contentKey returns the key by which the server identifies a config of a change request. The name
@@ -117,7 +117,7 @@ func contentKey(c *Call, d *client.Draft, name string) (string, error) {
 	if !strings.Contains(name, "/") {
 		name = cmp.Or(c.Group, defaultGroup) + "/" + name
 	}
-	keys := mapped(d.Configs, func(x client.DraftChange) string { return strings.TrimSpace(x.Group + "/" + x.DataID + " " + x.Gray) })
+	keys := mapSlice(d.Configs, func(x client.DraftChange) string { return strings.TrimSpace(x.Group + "/" + x.DataID + " " + x.Gray) })
 	if slices.Contains(keys, name) {
 		return name, nil
 	}
@@ -130,7 +130,7 @@ func contentKey(c *Call, d *client.Draft, name string) (string, error) {
 func listDrafts(ctx context.Context, c *Call) error {
 	find := func(ctx context.Context, c *Call) ([]client.Draft, error) {
 		rows, err := c.Client.Drafts().List(ctx, c.Namespace, Flag[bool](c, "all"))
-		return listed(ctx, c, rows, err)
+		return checkEmptyList(ctx, c, rows, err)
 	}
 	return printList(ctx, c, find, "ID\tSTATE\tAUTHOR\tCONFIGS\tNOTE", func(d client.Draft) []any { return []any{d.ID, d.State, d.Author, len(d.Configs), d.Note} })
 }
@@ -152,7 +152,7 @@ func draftPreview(d *client.Draft) *service.Preview {
 
 // submittedEffects returns the changes of a change request as they were submitted.
 func submittedEffects(d *client.Draft) []service.Effect {
-	return mapped(d.Changes, func(x client.DraftChange) service.Effect {
+	return mapSlice(d.Changes, func(x client.DraftChange) service.Effect {
 		e := service.Effect{
 			Subject: service.Subject{Kind: configKind, Namespace: d.Namespace, Group: x.Group, Name: x.DataID},
 			Action:  "update", Part: x.Gray, Before: &x.Before.Content, After: &x.After.Content, SecretsDiffer: x.SecretsDiffer,
@@ -162,9 +162,9 @@ func submittedEffects(d *client.Draft) []service.Effect {
 		} else if x.After.Content == "" {
 			e.Action = "delete"
 		}
-		for _, key := range pathsOf(x.Before.Attributes, x.After.Attributes) {
-			if was, now := x.Before.Attributes[key], x.After.Attributes[key]; was != now {
-				e.Attributes = append(e.Attributes, service.AttributeChange{Name: key, Before: was, After: now})
+		for _, key := range sortedKeys(x.Before.Attributes, x.After.Attributes) {
+			if previous, now := x.Before.Attributes[key], x.After.Attributes[key]; previous != now {
+				e.Attributes = append(e.Attributes, service.AttributeChange{Name: key, Before: previous, After: now})
 			}
 		}
 		return e
@@ -195,10 +195,10 @@ func describeDraft(c *Call, d *client.Draft) string {
 			fmt.Fprintf(&b, "%s: %s\n", line[0], Printable(line[1]))
 		}
 	}
-	for _, says := range d.Also {
-		fmt.Fprintf(&b, "%s\n", Printable(says))
+	for _, description := range d.Also {
+		fmt.Fprintf(&b, "%s\n", Printable(description))
 	}
-	return visible(b.String()) + formatEffects(c, p.Effects)
+	return escapeControls(b.String()) + formatEffects(c, p.Effects)
 }
 
 func approveDraft(ctx context.Context, c *Call) error {
@@ -211,13 +211,13 @@ func approveDraft(ctx context.Context, c *Call) error {
 	} else if errors.Is(err, client.ErrDenied) { // the approval must not repeat a failed login
 		return err
 	}
-	if err := approve(ctx, c, "Approve and publish on "+c.Server+"?"); err != nil {
+	if err := promptToConfirm(ctx, c, "Approve and publish on "+c.Server+"?"); err != nil {
 		return err
 	}
-	return deciding("approve", "approved")(ctx, c)
+	return decisionHandler("approve", "approved")(ctx, c)
 }
 
-func deciding(verb, outcome string) func(context.Context, *Call) error {
+func decisionHandler(verb, outcome string) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		d, err := c.Client.Drafts().Decide(ctx, c.Args[0], verb, Flag[string](c, "note"))
 		if err != nil {
@@ -230,7 +230,7 @@ func deciding(verb, outcome string) func(context.Context, *Call) error {
 	}
 }
 
-func liftReview(ctx context.Context, c *Call) error {
+func removeApprovalPolicy(ctx context.Context, c *Call) error {
 	all, err := c.Client.Drafts().Policies(ctx)
 	if err == nil && !slices.ContainsFunc(all, func(p client.ReviewPolicy) bool { return p.Namespace == c.Args[0] }) {
 		err = namespaceInUse(ctx, c, c.Args[0])
@@ -241,7 +241,7 @@ func liftReview(ctx context.Context, c *Call) error {
 	return c.confirm(c.Client.Drafts().Lift(ctx, c.Args[0]), "namespace %q no longer requires approval", c.Args[0])
 }
 
-func requireReview(ctx context.Context, c *Call) error {
+func setApprovalPolicy(ctx context.Context, c *Call) error {
 	if err := namespaceExists(ctx, c, c.Args[0]); err != nil {
 		return err
 	}
@@ -251,7 +251,7 @@ func requireReview(ctx context.Context, c *Call) error {
 	return c.confirm(err, "namespace %q now requires approval", c.Args[0])
 }
 
-func listReviewPolicies(ctx context.Context, c *Call) error {
+func listApprovalPolicies(ctx context.Context, c *Call) error {
 	rows, err := c.Client.Drafts().Policies(ctx)
 	if err != nil {
 		return err

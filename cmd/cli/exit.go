@@ -49,7 +49,7 @@ func ExitCode(err error) int {
 	if e, ok := errors.AsType[exitError](err); ok {
 		return e.code
 	}
-	request, unanswered := errors.AsType[*url.Error](err)
+	request, noResponse := errors.AsType[*url.Error](err)
 	switch {
 	case err == nil:
 		return 0
@@ -61,7 +61,7 @@ func ExitCode(err error) int {
 		return ExitConflict
 	case errors.Is(err, client.ErrDenied):
 		return ExitDenied
-	case errors.Is(err, client.ErrUnavailable), unanswered && request.Op != "parse" && !errors.Is(err, context.Canceled):
+	case errors.Is(err, client.ErrUnavailable), noResponse && request.Op != "parse" && !errors.Is(err, context.Canceled):
 		return ExitUnavailable
 	}
 	return ExitFailure
@@ -94,18 +94,18 @@ func rewordUnknownUser(err error) error {
 	return rewordedError{err, unknownUser, "not logged in, or wrong user name or password"}
 }
 
-func needsReview(e *client.Error) bool { return e.Key == "review_required" }
+func needsApproval(e *client.Error) bool { return e.Key == "review_required" }
 
 // isNotLoggedIn reports whether the server rejected a request because it has no valid credentials.
 // Nacos endpoints return no key, but their messages are part of the Nacos API and never change.
-func notLoggedIn(e *client.Error) bool {
+func isNotLoggedIn(e *client.Error) bool {
 	return e.Key == "login" || e.Status == http.StatusUnauthorized || e.Msg == unknownUser ||
 		e.Status == http.StatusForbidden && (strings.HasPrefix(e.Msg, "token invalid!") || strings.HasPrefix(e.Msg, "token expired!"))
 }
 
 // isNoEndpoint reports whether a response is a 404 for the path itself, not for a config or
 // service.
-func noEndpoint(e *client.Error) bool { return e.Status == http.StatusNotFound && e.Code == 0 }
+func isNoEndpoint(e *client.Error) bool { return e.Status == http.StatusNotFound && e.Code == 0 }
 
 // flagFor returns the flag that overrides a rejection, or "", and the hint that names it.
 func flagFor(e *client.Error) (name, hint string) {
@@ -150,7 +150,7 @@ func unusedLogin(c *Call) string {
 }
 
 // withCommandHint adds the hints that depend on the command or on the server's state.
-func explained(ctx context.Context, c *Call, err error) error {
+func withCommandHint(ctx context.Context, c *Call, err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok {
 		return err
@@ -159,24 +159,24 @@ func explained(ctx context.Context, c *Call, err error) error {
 	switch name, _ := flagFor(e); {
 	case name != "" && !has(name):
 		return hintedError{err}
-	case needsReview(e) && has("draft"):
+	case needsApproval(e) && has("draft"):
 		return hintedError{fmt.Errorf("%w (add --draft)", err)}
 	case e.Status == http.StatusBadRequest && unknownPreset(ctx, c):
 		return fmt.Errorf(`preset %q not found; run "pharos rule presets" to list them`, Flag[string](c, "preset"))
-	case noEndpoint(e) && c.Client != nil:
+	case isNoEndpoint(e) && c.Client != nil:
 		return explainNoEndpoint(ctx, c, err)
-	case needsReview(e), !errors.Is(e, client.ErrDenied), c.Client == nil:
+	case needsApproval(e), !errors.Is(e, client.ErrDenied), c.Client == nil:
 		return err
 	}
 	state, _ := c.Client.Users().Setup(ctx) // on failure, the original error is reported
 	switch state.Needed = state.Needed && !state.Provider(); {
 	case state.Needed && (e.Msg == unknownUser || e.Key == "login" || e.Status == http.StatusUnauthorized):
-		return Exitf(ExitDenied, "%s", noAdmin(c))
+		return Exitf(ExitDenied, "%s", noAdminMessage(c))
 	case state.Needed:
-		return hintedError{fmt.Errorf("%w (%s)", err, noAdmin(c))}
+		return hintedError{fmt.Errorf("%w (%s)", err, noAdminMessage(c))}
 	case has("by") && c.given("user"):
 		return hintedError{fmt.Errorf("%w (--user sets the login user; to filter changes by author, use --by)", rewordUnknownUser(err))}
-	case notLoggedIn(e) && unusedLogin(c) != "":
+	case isNotLoggedIn(e) && unusedLogin(c) != "":
 		return hintedError{Exitf(ExitDenied, `not logged in to %s: the token of profile %q is sent only to the nodes that it lists; `+
 			`if this is the same cluster, run "pharos login %[2]s --server" with all node addresses, separated by commas`, c.Server, unusedLogin(c))}
 	}
@@ -194,15 +194,15 @@ func withHint(err error) error {
 		return Exitf(ExitFailure, "%w (use --ca to trust the certificate)", err)
 	case hint != "":
 		return fmt.Errorf("%w (%s)", err, hint)
-	case ok && needsReview(e):
+	case ok && needsApproval(e):
 		return fmt.Errorf(`%w (use "pharos change-request submit")`, err)
 	case ok && e.Msg == unknownUser:
 		return fmt.Errorf(`%w (run "pharos login", or check PHAROS_USER and PHAROS_PASSWORD)`, rewordUnknownUser(err))
-	case ok && notLoggedIn(e):
+	case ok && isNotLoggedIn(e):
 		return fmt.Errorf(`%w (run "pharos login")`, err)
 	case ok && e.Msg == nacosConflict:
 		return rewordedError{err, nacosConflict, "conflict: another user modified the item after it was read"}
-	case ok && noEndpoint(e):
+	case ok && isNoEndpoint(e):
 		return Exitf(ExitFailure, "%w (check the context path in the server address; the default is /nacos)", err)
 	}
 	return err

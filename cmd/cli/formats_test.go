@@ -9,11 +9,11 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-func TestYAMLKeepsTexts(t *testing.T) {
+func TestYAMLPreservesStrings(t *testing.T) {
 	for _, text := range []string{"", "no", "1.10", "null", "<<", "2030-01-01", "\n a\n", "\ta\nb", "a\r\nb\r\n", "a: 1\n\n", "配置\x1b", "\ufeffa\n"} {
 		out, err := toYAML([]map[string]string{{"k": text}})
 		var back []map[string]any
-		if err != nil || decode(t.Context(), out, &back) != nil || back[0]["k"] != text {
+		if err != nil || decodeYAML(t.Context(), out, &back) != nil || back[0]["k"] != text {
 			t.Errorf("%q is written as %q: %v", text, out, err)
 		}
 	}

@@ -15,22 +15,22 @@ import (
 // withCommonBehavior adds the behavior that all commands share: days in durations, GROUP/NAME
 // arguments, rejection of unknown namespaces, and error hints. It returns copies, so that a command
 // that runs another, as watch does, applies this behavior only once.
-func withHabits(all []*Command) []*Command {
-	return mapped(all, func(plain *Command) *Command {
+func withCommonBehavior(all []*Command) []*Command {
+	return mapSlice(all, func(plain *Command) *Command {
 		cmd := *plain
-		cmd.Flags = allOf(plain.Flags, allowDays)
-		if plain.destructive() {
-			cmd.Flags = allOf(cmd.Flags, AcceptYes)
+		cmd.Flags = combineFlags(plain.Flags, allowDays)
+		if plain.isDestructive() {
+			cmd.Flags = combineFlags(cmd.Flags, AcceptYes)
 		}
 		cmd.Run = func(ctx context.Context, c *Call) error {
-			err := takeGroup(c, plain.Name)
-			if err == nil && needsNamespace(plain.Name) && !flagOr[bool](c, allNamespaces) {
+			err := extractGroup(c, plain.Name)
+			if err == nil && needsNamespace(plain.Name) && !flagOrZero[bool](c, allNamespaces) {
 				err = namespaceInUse(ctx, c, c.Namespace)
 			}
 			if err == nil {
 				err = plain.Run(ctx, c)
 			}
-			return explained(ctx, c, err)
+			return withCommandHint(ctx, c, err)
 		}
 		return &cmd
 	})
@@ -38,7 +38,7 @@ func withHabits(all []*Command) []*Command {
 
 // isDestructive reports whether a command can delete or overwrite data, revoke access, or stop
 // traffic.
-func (cmd *Command) destructive() bool {
+func (cmd *Command) isDestructive() bool {
 	return slices.Contains(strings.Fields("delete set import password revoke logout reject withdraw lift undo promote pause end "+
 		"disable weight drain silence unsilence mirror migrate replicate api"), cmd.verb())
 }
@@ -69,13 +69,13 @@ func needsNamespace(command string) bool {
 
 // extractGroup splits a first argument of the form GROUP/NAME into c.Group and the name, if that
 // argument identifies a config.
-func takeGroup(c *Call, command string) error {
+func extractGroup(c *Call, command string) error {
 	prefix := ""
 	switch command {
 	case "config list", "config get", "config set", "config edit", "config diff", "config watch", "config history", "config rollback",
 		"rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 	default:
-		if prefix = ofConfig; !isRolloutCommand(command) {
+		if prefix = configPrefix; !isRolloutCommand(command) {
 			return nil
 		}
 	}
@@ -112,7 +112,7 @@ var leadingDays = regexp.MustCompile(`^([-+]?)(\d*\.?\d+)d(\d.*)?$`)
 func parseDuration(s string) (time.Duration, error) {
 	if m := leadingDays.FindStringSubmatch(s); m != nil {
 		n, _ := strconv.ParseFloat(m[2], 64) // ParseDuration rejects an overflow below
-		s = m[1] + decimal(n*24) + "h" + m[3]
+		s = m[1] + formatFloat(n*24) + "h" + m[3]
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil {
@@ -151,7 +151,7 @@ func allowDays(f *flag.FlagSet) {
 }
 
 // parseTimeFlag parses a flag value that is either a time or an age, such as 90m.
-func parseMoment(name, s string) (time.Time, error) {
+func parseTimeFlag(name, s string) (time.Time, error) {
 	if ago, err := parseDuration(s); err == nil {
 		return time.Now().Add(-ago.Abs()), nil
 	}

@@ -36,20 +36,20 @@ func TestDaysInDurations(t *testing.T) {
 	}
 }
 
-func TestCounts(t *testing.T) {
+func TestProgressCounter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		c := &Call{Process: Process{Stderr: &out}}
-		for range counted(c, "Few", make([]int, 3)) {
+		for range withProgress(c, "Few", make([]int, 3)) {
 			time.Sleep(time.Minute)
 		}
-		for range counted(c, "Quick", make([]int, 90)) {
+		for range withProgress(c, "Quick", make([]int, 90)) {
 			time.Sleep(10 * time.Millisecond)
 		}
-		for range counted(c, "Slow", make([]int, 50)) {
+		for range withProgress(c, "Slow", make([]int, 50)) {
 			time.Sleep(100 * time.Millisecond)
 		}
-		p := c.tally("Got")
+		p := c.newProgress("Got")
 		time.Sleep(time.Second)
 		_, _ = p.Write(make([]byte, 3<<20))
 		if want := "Slow 10 of 50 ...\nSlow 20 of 50 ...\nSlow 40 of 50 ...\nGot 3 MiB ...\n"; out.String() != want {
@@ -125,7 +125,7 @@ func (v vocabulary) hasCommand(first, second, option string) bool {
 	return false
 }
 
-func TestMessagesNameWhatExists(t *testing.T) {
+func TestMessagesMentionExistingCommands(t *testing.T) {
 	v := vocabulary{map[string][]string{"help": nil}, literals(t, "cmd/pharos", "cmd/settings")}
 	for _, cmd := range commands() {
 		cmd.newCall(Process{}).flags.VisitAll(func(f *flag.Flag) { v.flags[cmd.Name] = append(v.flags[cmd.Name], f.Name) })

@@ -19,7 +19,7 @@ func limitFlag(f *flag.FlagSet) {
 }
 
 // applyLimit truncates a list to --limit entries.
-func newest[T any](c *Call, all []T) []T {
+func applyLimit[T any](c *Call, all []T) []T {
 	limit := Flag[uint](c, "limit")
 	if limit == 0 || uint(len(all)) <= limit {
 		return all
@@ -35,10 +35,10 @@ func historyOf(c *Call) client.Timeline {
 }
 
 // listVersions lists the versions of the config in the first argument, which may have been deleted.
-func versionsOf(ctx context.Context, c *Call) ([]client.Version, error) {
+func listVersions(ctx context.Context, c *Call) ([]client.Version, error) {
 	k := configKey(c, c.Args[0])
 	all, err := historyOf(c).Versions(ctx, k.Group, k.DataID)
-	if all, err = listed(ctx, c, all, err); err == nil && len(all) == 0 {
+	if all, err = checkEmptyList(ctx, c, all, err); err == nil && len(all) == 0 {
 		_, err = c.Client.Config(ctx, k) // its history may have expired
 	}
 	return all, err
@@ -54,21 +54,21 @@ func namedVersion(ctx context.Context, c *Call, all []client.Version, name strin
 }
 
 func showHistory(ctx context.Context, c *Call) error {
-	all, err := versionsOf(ctx, c)
+	all, err := listVersions(ctx, c)
 	switch {
 	case err != nil:
 		return err
 	case len(c.Args) > 1:
 		return showVersion(ctx, c, all)
 	case Flag[bool](c, "diff"):
-		return showDiffs(ctx, c, newest(c, all))
+		return showDiffs(ctx, c, applyLimit(c, all))
 	}
-	return Table(c, newest(c, all), "VERSION\tTIME\tUSER\tCHANGE\tNOTE", func(v client.Version) []any {
-		return []any{v.Name, localTime(v.At), cmp.Or(v.User, "-"), changeOf(&v), cmp.Or(v.Note, "-")}
+	return Table(c, applyLimit(c, all), "VERSION\tTIME\tUSER\tCHANGE\tNOTE", func(v client.Version) []any {
+		return []any{v.Name, localTime(v.At), cmp.Or(v.User, "-"), changeLabel(&v), cmp.Or(v.Note, "-")}
 	})
 }
 
-func changeOf(v *client.Version) string {
+func changeLabel(v *client.Version) string {
 	words := map[string]string{"create": "created", "publish": "changed", "remove": "deleted", "gray": "rollout", "gray_remove": "rollout ended"}
 	if v.Current && v.Gray == "" {
 		return cmp.Or(words[v.Kind], v.Kind) + " (current)"
@@ -97,7 +97,7 @@ func showVersion(ctx context.Context, c *Call, all []client.Version) error {
 		return err
 	}
 	if Flag[bool](c, "diff") {
-		return printDiff(c, unified(pathOf(v.ConfigKey), v.Previous, v.Content))
+		return printDiff(c, unifiedDiff(pathOf(v.ConfigKey), v.Previous, v.Content))
 	}
 	return c.Print(v, func() error { return c.Printf("%s", content) })
 }
@@ -110,19 +110,19 @@ func showDiffs(ctx context.Context, c *Call, all []client.Version) error {
 	}
 	var text strings.Builder
 	rows := make([]row, len(all))
-	for i, v := range counted(c, "Read", all) {
+	for i, v := range withProgress(c, "Read", all) {
 		full, err := historyOf(c).Version(ctx, v.TimelineEntry)
 		if err != nil {
 			return err
 		}
 		rows[i].Version = v
 		if _, _, lost := versionText(&full); lost == nil {
-			rows[i].Diff = unified(pathOf(v.ConfigKey), full.Previous, full.Content)
+			rows[i].Diff = unifiedDiff(pathOf(v.ConfigKey), full.Previous, full.Content)
 		}
-		head := strings.Join([]string{v.Name, localTime(v.At), cmp.Or(v.User, "-"), changeOf(&v), v.Note}, "  ")
+		head := strings.Join([]string{v.Name, localTime(v.At), cmp.Or(v.User, "-"), changeLabel(&v), v.Note}, "  ")
 		fmt.Fprintf(&text, "# %s\n%s", strings.TrimSpace(Printable(head)), rows[i].Diff)
 	}
-	return c.Print(rows, func() error { return c.Printf("%s", visible(text.String())) })
+	return c.Print(rows, func() error { return c.Printf("%s", escapeControls(text.String())) })
 }
 
 // rollbackTarget reads the named version or, by default, the latest version that differs from the
@@ -159,7 +159,7 @@ func rollBack(ctx context.Context, c *Call) error {
 	} else if err != nil {
 		return err
 	}
-	all, err := versionsOf(ctx, c)
+	all, err := listVersions(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -183,14 +183,14 @@ func rollBack(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	if content == now.Content && (p == nil || !isReviewed(c)) { // a printed preview includes this note
+	if content == now.Content && (p == nil || !isInteractiveReview(c)) { // a printed preview includes this note
 		c.Notef(hiddenSecrets)
 	}
-	if err := printBeforePrompt(c, p, unified(pathOf(v.ConfigKey), now.Content, content)); err != nil {
+	if err := printBeforePrompt(c, p, unifiedDiff(pathOf(v.ConfigKey), now.Content, content)); err != nil {
 		return err
 	}
-	if err := approve(ctx, c, "Roll back to "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
+	if err := promptToConfirm(ctx, c, "Roll back to "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	return c.confirm(write(consent(c)), "Rolled back to %s.", v.Name)
+	return c.confirm(write(writeOptions(c)), "Rolled back to %s.", v.Name)
 }

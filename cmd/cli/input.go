@@ -20,13 +20,13 @@ import (
 )
 
 // maxInputBytes limits the size of an input file, and the total size of a file tree.
-const maxInput = 256 << 20
+const maxInputBytes = 256 << 20
 
-var errTooLarge = fmt.Errorf("input is limited to %d MiB", maxInput>>20)
+var errTooLarge = fmt.Errorf("input is limited to %d MiB", maxInputBytes>>20)
 
 // readWithContext runs read and returns early if ctx is canceled. The abandoned read continues
 // until the process exits.
-func interruptible(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
+func readWithContext(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
 	var b []byte
 	done := make(chan error, 1)
 	go func() {
@@ -44,7 +44,7 @@ func interruptible(ctx context.Context, read func() ([]byte, error)) ([]byte, er
 
 // readFile reads a file, or the standard input for "-".
 func readFile(ctx context.Context, c *Call, name string) (string, error) {
-	b, err := interruptible(ctx, func() ([]byte, error) {
+	b, err := readWithContext(ctx, func() ([]byte, error) {
 		from := c.Stdin
 		if name != "-" {
 			f, err := os.Open(name) //nolint:gosec // user-supplied path; opening a pipe may block
@@ -54,9 +54,9 @@ func readFile(ctx context.Context, c *Call, name string) (string, error) {
 			defer func() { _ = f.Close() }()
 			from = f
 		}
-		return io.ReadAll(io.LimitReader(from, maxInput+1))
+		return io.ReadAll(io.LimitReader(from, maxInputBytes+1))
 	})
-	if len(b) > maxInput {
+	if len(b) > maxInputBytes {
 		return "", errTooLarge
 	}
 	return string(b), err
@@ -77,7 +77,7 @@ func Report(err error) string {
 	if faults, _ := errors.AsType[textfile.Faults](err); len(faults) < 2 {
 		text = strings.ReplaceAll(text, "\n", "; ")
 	}
-	return "pharos: " + strings.Join(mapped(strings.Split(text, "\n"), Printable), "\npharos: ") + "\n"
+	return "pharos: " + strings.Join(mapSlice(strings.Split(text, "\n"), Printable), "\npharos: ") + "\n"
 }
 
 // checkContent rejects config content that the server would reject or alter.
@@ -93,7 +93,7 @@ func checkContent(text string) error {
 }
 
 func readLine(ctx context.Context, c *Call) (string, error) {
-	b, err := interruptible(ctx, func() ([]byte, error) {
+	b, err := readWithContext(ctx, func() ([]byte, error) {
 		lines := bufio.NewScanner(c.Stdin)
 		lines.Scan()
 		return lines.Bytes(), lines.Err()
@@ -102,14 +102,14 @@ func readLine(ctx context.Context, c *Call) (string, error) {
 }
 
 // stdinTerminal returns the descriptor of standard input and whether it is a terminal.
-func terminal(c *Call) (int, bool) {
+func stdinTerminal(c *Call) (int, bool) {
 	f, ok := c.Stdin.(*os.File)
 	return int(f.Fd()), ok && term.IsTerminal(int(f.Fd()))
 }
 
 // readPassword prompts without echo on a terminal, and otherwise reads a line from standard input.
 func readPassword(ctx context.Context, c *Call, prompt string) (string, error) {
-	fd, ok := terminal(c)
+	fd, ok := stdinTerminal(c)
 	if !ok {
 		line, err := readLine(ctx, c)
 		if line == "" {
@@ -122,7 +122,7 @@ func readPassword(ctx context.Context, c *Call, prompt string) (string, error) {
 		return "", err
 	}
 	_, _ = io.WriteString(c.Stderr, prompt+": ")
-	b, err := interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
+	b, err := readWithContext(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
 	c.Notef("")
 	return string(b), errors.Join(err, term.Restore(fd, state))
 }
@@ -131,13 +131,13 @@ func yesFlag(f *flag.FlagSet) { f.Bool("yes", false, "skip the confirmation prom
 
 // promptToConfirm prompts for confirmation unless --yes is given. It returns an error if the user
 // declines.
-func approve(ctx context.Context, c *Call, question string) error {
+func promptToConfirm(ctx context.Context, c *Call, question string) error {
 	if Flag[bool](c, "yes") {
 		return nil
 	}
 	_, _ = io.WriteString(c.Stderr, Printable(question)+" [y/N] ")
 	answer, err := readLine(ctx, c)
-	if _, echoed := terminal(c); !echoed {
+	if _, echoed := stdinTerminal(c); !echoed {
 		c.Notef("")
 	}
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer == "y" || answer == "yes" {
@@ -151,23 +151,23 @@ func consentFlags(f *flag.FlagSet) {
 	f.String("note", "", "`text` to record in the change history")
 }
 
-func consent(c *Call) client.Consent {
+func writeOptions(c *Call) client.Consent {
 	draft := c.given("draft") && Flag[bool](c, "draft")
-	return client.Consent{Confirm: Flag[string](c, "confirm"), Note: Flag[string](c, "note"), Draft: draft, Unchecked: unchecked(c)}
+	return client.Consent{Confirm: Flag[string](c, "confirm"), Note: Flag[string](c, "note"), Draft: draft, Unchecked: skipsValidation(c)}
 }
 
 func checkFlag(f *flag.FlagSet) {
 	f.Bool("skip-check", false, "publish even if the content fails validation")
 }
 
-func unchecked(c *Call) bool { return c.given("skip-check") && Flag[bool](c, "skip-check") }
+func skipsValidation(c *Call) bool { return c.given("skip-check") && Flag[bool](c, "skip-check") }
 
 // invalidContentKey is the key of the validation error that --skip-check overrides.
-const contentFault = "invalid_content"
+const invalidContentKey = "invalid_content"
 
 // withSkipHint mentions --skip-check if err is a content validation error.
 func withSkipHint(err error) error {
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == contentFault {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == invalidContentKey {
 		return fmt.Errorf("%w (--skip-check)", err)
 	}
 	return err
@@ -175,12 +175,12 @@ func withSkipHint(err error) error {
 
 // validateOnServer returns the server's validation errors for a config's content. Other errors are
 // left for the write to report.
-func checkOne(ctx context.Context, c *Call, x *client.Config) error {
+func validateOnServer(ctx context.Context, c *Call, x *client.Config) error {
 	change := client.Change{Group: x.Group, DataID: x.DataID, Expect: "any", Content: x.Content, Type: x.Type}
-	if unchecked(c) {
+	if skipsValidation(c) {
 		return nil
 	}
-	if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, []client.Change{change}, false)); ok && e.Key == contentFault {
+	if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, []client.Change{change}, false)); ok && e.Key == invalidContentKey {
 		return withSkipHint(e)
 	}
 	warnAboutContent(c, change)
@@ -197,7 +197,7 @@ func warnAboutContent(c *Call, changes ...client.Change) {
 }
 
 // combineFlags merges flag declaration functions, ignoring nil entries.
-func allOf(all ...func(*flag.FlagSet)) func(*flag.FlagSet) {
+func combineFlags(all ...func(*flag.FlagSet)) func(*flag.FlagSet) {
 	return func(f *flag.FlagSet) {
 		for _, declare := range all {
 			if declare != nil {

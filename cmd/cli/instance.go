@@ -17,7 +17,7 @@ func instanceCommands() []*Command {
 	cluster := func(f *flag.FlagSet) {
 		f.String("cluster", "", "cluster `name` of the instance (default: all clusters)")
 	}
-	n := noun{name: "instance", args: "SERVICE IP:PORT", what: "an instance's settings", flags: cluster, open: openInstance}
+	n := resourceKind{name: "instance", args: "SERVICE IP:PORT", description: "an instance's settings", flags: cluster, open: openInstance}
 	list := &Command{Name: "instance list", Args: "SERVICE", Summary: "List the instances of a service", Flags: cluster, Run: listInstances}
 	enabled := func(on bool, outcome string) func(context.Context, *Call) error {
 		return func(ctx context.Context, c *Call) error {
@@ -27,10 +27,10 @@ func instanceCommands() []*Command {
 	return []*Command{
 		list, n.get(), n.set(), n.edit(), n.diff(),
 		{Name: "instance delete", Args: n.args, Summary: "Deregister an instance", Flags: cluster, Run: deleteInstance},
-		watching("service", list, nil),
+		watchCommand("service", list, nil),
 		{Name: "instance enable", Args: n.args, Summary: "Enable an instance, so that it receives traffic", Flags: cluster, Run: enabled(true, "enabled")},
 		{Name: "instance disable", Args: n.args, Summary: "Disable an instance, so that it receives no traffic", Flags: cluster, Run: enabled(false, "disabled")},
-		{Name: "instance weight", Args: n.args + " WEIGHT", Summary: "Set the traffic weight of an instance", Flags: cluster, Run: weighInstance},
+		{Name: "instance weight", Args: n.args + " WEIGHT", Summary: "Set the traffic weight of an instance", Flags: cluster, Run: setInstanceWeight},
 	}
 }
 
@@ -70,12 +70,12 @@ func changeInstance(ctx context.Context, c *Call, change client.InstanceChange) 
 	return c.Client.SetInstance(ctx, serviceKey(c), in, change)
 }
 
-func weighInstance(ctx context.Context, c *Call) error {
+func setInstanceWeight(ctx context.Context, c *Call) error {
 	w, err := strconv.ParseFloat(c.Args[2], 64)
 	if err != nil {
 		return Usagef("WEIGHT must be a number, not %q", c.Args[2])
 	}
-	return c.confirm(changeInstance(ctx, c, client.InstanceChange{Weight: &w}), "instance %q weight set to %s", c.Args[1], decimal(w))
+	return c.confirm(changeInstance(ctx, c, client.InstanceChange{Weight: &w}), "instance %q weight set to %s", c.Args[1], formatFloat(w))
 }
 
 func deleteInstance(ctx context.Context, c *Call) error {
@@ -101,8 +101,8 @@ func openInstance(ctx context.Context, c *Call) (*document, error) {
 	if err != nil {
 		return nil, Usagef("invalid instance address %q; use IP:PORT", c.Args[1])
 	}
-	return record[instanceSpec]{
-		fresh: instanceSpec{Enabled: true, Weight: 1, Metadata: map[string]string{}},
+	return structResource[instanceSpec]{
+		defaults: instanceSpec{Enabled: true, Weight: 1, Metadata: map[string]string{}},
 		read: func(ctx context.Context) (instanceSpec, error) {
 			in, err := findInstance(ctx, c)
 			return instanceSpec{in.Enabled, in.Weight, in.Metadata}, err
@@ -113,12 +113,12 @@ func openInstance(ctx context.Context, c *Call) (*document, error) {
 					IP: host, Port: port, Cluster: Flag[string](c, "cluster"), Enabled: next.Enabled, Weight: next.Weight, Metadata: next.Metadata,
 				})
 			}
-			return override(ctx, c, *old, next)
+			return overrideInstance(ctx, c, *old, next)
 		},
 	}.open(ctx)
 }
 
-func override(ctx context.Context, c *Call, old, next instanceSpec) error {
+func overrideInstance(ctx context.Context, c *Call, old, next instanceSpec) error {
 	var change client.InstanceChange // only changed fields, since each becomes a lasting override
 	if next.Enabled != old.Enabled {
 		change.Enabled = &next.Enabled

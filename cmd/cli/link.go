@@ -65,7 +65,7 @@ func (s *linkSpec) open(ctx context.Context, c *Call, e remote.Endpoint) (*link.
 	e.Timeout = s.Timeout
 	for first := true; ; first = false {
 		side, err := remote.Open(ctx, e)
-		if !s.patient || !errors.Is(err, link.ErrDown) {
+		if !s.waitForPeers || !errors.Is(err, link.ErrDown) {
 			return side, err
 		} else if first {
 			c.Notef("waiting for %v", err)

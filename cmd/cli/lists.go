@@ -15,13 +15,13 @@ const allNamespaces = "all-namespaces"
 func allNamespacesFlag(f *flag.FlagSet) { f.Bool(allNamespaces, false, "list across all namespaces") }
 
 // namespacedRow is a list row with its namespace.
-type placed[T any] struct {
+type namespacedRow[T any] struct {
 	namespace string
 	row       T
 }
 
 // MarshalJSON returns the fields of the row, and namespaceId.
-func (p placed[T]) MarshalJSON() ([]byte, error) {
+func (p namespacedRow[T]) MarshalJSON() ([]byte, error) {
 	var fields map[string]json.RawMessage
 	b, err := json.Marshal(p.row)
 	if err = cmp.Or(err, json.Unmarshal(b, &fields)); err != nil {
@@ -36,33 +36,33 @@ func (p placed[T]) MarshalJSON() ([]byte, error) {
 // printList prints the results of find for the selected namespace or, with --all-namespaces, for
 // every created namespace that the user may read.
 func printList[T any](ctx context.Context, c *Call, find func(context.Context, *Call) ([]T, error), titles string, columns func(T) []any) error {
-	if !flagOr[bool](c, allNamespaces) {
+	if !flagOrZero[bool](c, allNamespaces) {
 		rows, err := find(ctx, c)
 		if err != nil {
 			return err
 		}
 		return Table(c, rows, titles, columns)
 	}
-	spaces, err := c.Client.Namespaces(ctx)
+	namespaces, err := c.Client.Namespaces(ctx)
 	if err != nil {
 		return err
 	}
-	var all []placed[T]
+	var all []namespacedRow[T]
 	denied := 0
-	for _, n := range counted(c, "Listed", spaces) {
+	for _, n := range withProgress(c, "Listed", namespaces) {
 		in := *c
 		in.Namespace = cmp.Or(n.ID, publicNamespace)
 		rows, err := find(ctx, &in)
 		if errors.Is(err, client.ErrDenied) {
 			denied++
 		}
-		if err != nil && (!errors.Is(err, client.ErrDenied) || denied == len(spaces)) {
+		if err != nil && (!errors.Is(err, client.ErrDenied) || denied == len(namespaces)) {
 			return err
 		}
-		all = append(all, mapped(rows, func(row T) placed[T] { return placed[T]{in.Namespace, row} })...)
+		all = append(all, mapSlice(rows, func(row T) namespacedRow[T] { return namespacedRow[T]{in.Namespace, row} })...)
 	}
 	if Flag[string](c, "o") == "name" {
-		return Table(c, mapped(all, func(p placed[T]) T { return p.row }), titles, columns)
+		return Table(c, mapSlice(all, func(p namespacedRow[T]) T { return p.row }), titles, columns)
 	}
-	return Table(c, all, "NAMESPACE\t"+titles, func(p placed[T]) []any { return append([]any{p.namespace}, columns(p.row)...) })
+	return Table(c, all, "NAMESPACE\t"+titles, func(p namespacedRow[T]) []any { return append([]any{p.namespace}, columns(p.row)...) })
 }

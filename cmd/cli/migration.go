@@ -53,7 +53,7 @@ type linkSpec struct {
 	Listen  string          `yaml:"listen"`
 	Timeout time.Duration   `yaml:"timeout"`
 
-	patient bool // wait for a side that is down at startup
+	waitForPeers bool // wait for a side that is down at startup
 }
 
 func migrate(ctx context.Context, c *Call) error {
@@ -110,7 +110,7 @@ func replicate(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	s := linkSpec{Rules: link.Defaults(), Timeout: 5 * time.Second, State: strings.TrimSuffix(filepath.Base(name), ".yaml") + ".db", patient: !Flag[bool](c, "check")}
+	s := linkSpec{Rules: link.Defaults(), Timeout: 5 * time.Second, State: strings.TrimSuffix(filepath.Base(name), ".yaml") + ".db", waitForPeers: !Flag[bool](c, "check")}
 	if err := s.decode(ctx, fileName(name), text); err != nil {
 		return cmp.Or(context.Cause(ctx), Usagef("%w\nsee docs/reference/migration-file.md for the file format", err))
 	}

@@ -35,13 +35,13 @@ func mirrorFlags(f *flag.FlagSet) {
 }
 
 // gitMirror keeps a Git branch in sync with a namespace.
-type mirror struct {
-	c        *Call
-	branch   *branch
-	timeline client.Timeline
-	configs  map[string]client.Config // as last read, by path
-	skipped  map[string]bool          // paths already reported as skipped
-	refusal  string                   // why the last round did not publish the pushed changes
+type gitMirror struct {
+	c         *Call
+	branch    *gitBranch
+	timeline  client.Timeline
+	configs   map[string]client.Config // as last read, by path
+	skipped   map[string]bool          // paths already reported as skipped
+	rejection string                   // why the last round did not publish the pushed changes
 }
 
 func runMirror(ctx context.Context, c *Call) error {
@@ -58,8 +58,8 @@ func runMirror(ctx context.Context, c *Call) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	b := &branch{at: newTreeSource(""), dir: dir, remote: c.Args[0], ref: "refs/heads/" + Flag[string](c, "branch"), namespace: cmp.Or(c.Namespace, publicNamespace)}
-	if _, absent := os.Stat(b.remote); absent == nil {
+	b := &gitBranch{tipTree: newTreeSource(""), dir: dir, remote: c.Args[0], ref: "refs/heads/" + Flag[string](c, "branch"), namespace: cmp.Or(c.Namespace, publicNamespace)}
+	if _, statErr := os.Stat(b.remote); statErr == nil {
 		b.remote, err = filepath.Abs(b.remote)
 	}
 	if _, failed := b.git(ctx, "init", "--quiet", "--template="); cmp.Or(err, failed) != nil {
@@ -68,12 +68,12 @@ func runMirror(ctx context.Context, c *Call) error {
 	if _, err := b.git(ctx, "check-ref-format", b.ref); err != nil {
 		return Usagef("--branch must be a valid Git branch name, such as main")
 	}
-	m := &mirror{c: c, branch: b, skipped: map[string]bool{}}
+	m := &gitMirror{c: c, branch: b, skipped: map[string]bool{}}
 	m.timeline = client.Timeline{Client: c.Client, Namespace: b.namespace, Masked: !Flag[bool](c, "secrets")}
 	if !Flag[bool](c, "once") {
 		return m.follow(ctx)
 	}
-	if err = m.sync(ctx); err == nil && m.refusal != "" {
+	if err = m.sync(ctx); err == nil && m.rejection != "" {
 		return ErrFindings
 	}
 	return err
@@ -81,12 +81,12 @@ func runMirror(ctx context.Context, c *Call) error {
 
 // follow syncs continuously. It retries after failures, except in the first round, where the likely
 // cause is a wrong argument.
-func (m *mirror) follow(ctx context.Context) error {
+func (m *gitMirror) follow(ctx context.Context) error {
 	var cursor client.Cursor
 	topic, failure := "configs/"+url.PathEscape(m.branch.namespace), ""
-	for tick, first := time.Tick(pollEvery), true; ; first = false {
+	for tick, first := time.Tick(pollInterval), true; ; first = false {
 		var err error
-		if cursor, err = m.c.Client.Await(ctx, topic, cursor, min(longPoll, Flag[time.Duration](m.c, "timeout")/2)); err == nil {
+		if cursor, err = m.c.Client.Await(ctx, topic, cursor, min(longPollTimeout, Flag[time.Duration](m.c, "timeout")/2)); err == nil {
 			err = m.sync(ctx)
 		}
 		switch {
@@ -110,9 +110,9 @@ func (m *mirror) follow(ctx context.Context) error {
 // config history.
 var errPublished = Exitf(ExitConflict, "the branch keeps receiving new commits during the sync; try again")
 
-func (m *mirror) sync(ctx context.Context) (err error) {
+func (m *gitMirror) sync(ctx context.Context) (err error) {
 	for range mirrorAttempts {
-		if err = m.round(ctx); ExitCode(err) != ExitConflict {
+		if err = m.syncRound(ctx); ExitCode(err) != ExitConflict {
 			break
 		}
 	}
@@ -121,7 +121,7 @@ func (m *mirror) sync(ctx context.Context) (err error) {
 
 // syncRound reads the branch, the configs and the history, in that order. Any change made in
 // between appears in the history, which takes precedence.
-func (m *mirror) round(ctx context.Context) error {
+func (m *gitMirror) syncRound(ctx context.Context) error {
 	b := m.branch
 	if err := namespaceExists(ctx, m.c, m.c.Namespace); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (m *mirror) round(ctx context.Context) error {
 	if err := b.fetch(ctx); err != nil {
 		return err
 	}
-	m.tellSkipped()
+	m.reportSkipped()
 	pending, err := m.readServer(ctx)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (m *mirror) round(ctx context.Context) error {
 	if err := m.checkFilters(ctx, pending); err != nil {
 		return err
 	}
-	if m.refusal, err = m.takePushed(ctx, pending); err != nil {
+	if m.rejection, err = m.publishPushed(ctx, pending); err != nil {
 		return err
 	}
 	if err = m.reconcile(ctx, pending); err == nil {
@@ -152,14 +152,14 @@ func (m *mirror) round(ctx context.Context) error {
 	if err != nil || b.head == b.tip {
 		return err
 	}
-	if m.refusal != "" {
-		m.c.Notef("Reverted the pushed changes: %s", m.refusal)
+	if m.rejection != "" {
+		m.c.Notef("Reverted the pushed changes: %s", m.rejection)
 	}
 	m.c.Notef("Pushed %.12s; new config changes: %d.", b.head, len(pending))
 	return nil
 }
 
-func (m *mirror) tellOnce(name, note string) {
+func (m *gitMirror) noteOnce(name, note string) {
 	if !m.skipped[name] {
 		m.c.Notef("%s", note)
 	}
@@ -167,27 +167,27 @@ func (m *mirror) tellOnce(name, note string) {
 }
 
 // reportSkipped reports the pushed files that the mirror ignores.
-func (m *mirror) tellSkipped() {
-	for _, name := range m.branch.passed {
-		at, why := m.branch.at.why(name)
-		if why == "" {
-			at, why = name, "the path is not a valid GROUP/NAME"
+func (m *gitMirror) reportSkipped() {
+	for _, name := range m.branch.ignored {
+		at, reason := m.branch.tipTree.skipReason(name)
+		if reason == "" {
+			at, reason = name, "the path is not a valid GROUP/NAME"
 		}
-		if !housekeeping(at) {
-			m.tellOnce(at, "Skipped "+at+": "+why+".")
+		if !isMetadataFile(at) {
+			m.noteOnce(at, "Skipped "+at+": "+reason+".")
 		}
 	}
 }
 
 // checkFilters fails if the round would commit plain text to a path that has a Git filter, such as
 // for encryption. Files already on the branch were checked when it was read.
-func (m *mirror) checkFilters(ctx context.Context, pending []client.TimelineEntry) error {
+func (m *gitMirror) checkFilters(ctx context.Context, pending []client.TimelineEntry) error {
 	b := m.branch
-	if !b.at.attributes {
+	if !b.tipTree.attributes {
 		return nil
 	}
-	names := slices.DeleteFunc(pathsOf(m.configs, lastOf(pending)), func(name string) bool { return b.files[name] != "" })
-	faults, err := behindFilters(ctx, b.dir, b.tip, names)
+	names := slices.DeleteFunc(sortedKeys(m.configs, latestByPath(pending)), func(name string) bool { return b.files[name] != "" })
+	faults, err := findFilteredPaths(ctx, b.dir, b.tip, names)
 	if len(faults) > 0 {
 		return faults
 	}
@@ -196,8 +196,8 @@ func (m *mirror) checkFilters(ctx context.Context, pending []client.TimelineEntr
 
 // readServer reads the configs and the pending history entries, and fails if the server's data
 // store changed in between.
-func (m *mirror) readServer(ctx context.Context) (pending []client.TimelineEntry, err error) {
-	if m.branch.source, err = m.timeline.Store(ctx); err != nil {
+func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEntry, err error) {
+	if m.branch.serverStore, err = m.timeline.Store(ctx); err != nil {
 		return nil, err
 	}
 	if err := m.readConfigs(ctx); err != nil {
@@ -207,7 +207,7 @@ func (m *mirror) readServer(ctx context.Context) (pending []client.TimelineEntry
 		return nil, err
 	}
 	after, err := m.timeline.Store(ctx)
-	if err == nil && after != m.branch.source {
+	if err == nil && after != m.branch.serverStore {
 		err = Exitf(ExitConflict, "the server switched to a different database during the sync; try again")
 	}
 	return pending, err
@@ -216,16 +216,16 @@ func (m *mirror) readServer(ctx context.Context) (pending []client.TimelineEntry
 // checkLoss fails if the round would delete files because the server may have lost data: the store
 // ID changed or all configs are missing, and the history records no removal. Nothing is committed,
 // so later rounds fail too.
-func (m *mirror) checkLoss(pending []client.TimelineEntry) error {
+func (m *gitMirror) checkLoss(pending []client.TimelineEntry) error {
 	const few, shortestCommit = 2, 7
-	b, last := m.branch, lastOf(pending)
-	lost := slices.DeleteFunc(pathsOf(b.base, tree{}), func(name string) bool {
+	b, last := m.branch, latestByPath(pending)
+	lost := slices.DeleteFunc(sortedKeys(b.base, fileTree{}), func(name string) bool {
 		return m.configs[name].Content != "" || b.files[name] == "" || last[name] != nil
 	})
-	known := b.store != "" && b.source != ""
-	suspect := known && b.store != b.source || len(lost) == len(b.base) && (!known || len(lost) > few)
+	known := b.committedStore != "" && b.serverStore != ""
+	suspect := known && b.committedStore != b.serverStore || len(lost) == len(b.base) && (!known || len(lost) > few)
 	accepted := Flag[string](m.c, "accept-loss")
-	if b.mine == "" || len(lost) == 0 || !suspect || len(accepted) >= shortestCommit && strings.HasPrefix(b.tip, accepted) {
+	if b.lastMirrorCommit == "" || len(lost) == 0 || !suspect || len(accepted) >= shortestCommit && strings.HasPrefix(b.tip, accepted) {
 		return nil
 	}
 	return fmt.Errorf("mirroring stopped because the server seems to have lost data: %d of the branch's files, such as %s, have no config; "+
@@ -234,23 +234,23 @@ func (m *mirror) checkLoss(pending []client.TimelineEntry) error {
 
 // readConfigs downloads the content that is not cached. It also requests every file missing from
 // the list, because pagination can skip a row during concurrent deletions.
-func (m *mirror) readConfigs(ctx context.Context) error {
-	listed, err := fetch(ctx, m.c, m.c.Namespace, func(*client.Config) bool { return false })
+func (m *gitMirror) readConfigs(ctx context.Context) error {
+	listed, err := fetchConfigs(ctx, m.c, m.c.Namespace, func(*client.Config) bool { return false })
 	if err != nil {
 		return err
 	}
 	now := map[string]client.Config{}
-	names := pathsOf(listed, m.branch.files)
-	tell := m.progress("Reading configs", len(names))
+	names := sortedKeys(listed, m.branch.files)
+	report := m.progress("Reading configs", len(names))
 	for i, name := range names {
-		tell(i)
+		report(i)
 		group, dataID, _ := strings.Cut(name, "/")
 		switch row, known := listed[name], m.configs[name]; {
-		case !mirrored(name):
-			m.tellOnce(name, "Skipped "+name+": the config name is not a valid file name.")
-		case !m.branch.takes(name):
-			_, why := m.branch.at.why(name)
-			m.tellOnce(name, "Skipped "+name+": "+why+".")
+		case !isMirrorPath(name):
+			m.noteOnce(name, "Skipped "+name+": the config name is not a valid file name.")
+		case !m.branch.includes(name):
+			_, reason := m.branch.tipTree.skipReason(name)
+			m.noteOnce(name, "Skipped "+name+": "+reason+".")
 		case row != nil && known.MD5 != "" && row.MD5 == known.MD5 && known.Content == m.branch.files[name]:
 			now[name] = known
 		default:
@@ -268,15 +268,15 @@ func (m *mirror) readConfigs(ctx context.Context) error {
 func publishID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
 
 // pending returns the history entries that have no commit yet, oldest first.
-func (m *mirror) pending(ctx context.Context) (all []client.TimelineEntry, _ error) {
+func (m *gitMirror) pending(ctx context.Context) (all []client.TimelineEntry, _ error) {
 	known := 0
 	for e, err := range m.timeline.Entries(ctx) {
 		switch {
 		case err != nil:
 			return nil, err
-		case m.branch.have[publishID(e)]:
+		case m.branch.committed[publishID(e)]:
 			known++
-		case !strings.HasPrefix(e.Kind, "gray") && m.branch.takes(pathOf(e.ConfigKey)):
+		case !strings.HasPrefix(e.Kind, "gray") && m.branch.includes(pathOf(e.ConfigKey)):
 			all = append(all, e)
 		}
 		if known == mirrorOverlap {
@@ -288,7 +288,7 @@ func (m *mirror) pending(ctx context.Context) (all []client.TimelineEntry, _ err
 }
 
 // latestByPath returns the last entry for each path.
-func lastOf(pending []client.TimelineEntry) map[string]*client.TimelineEntry {
+func latestByPath(pending []client.TimelineEntry) map[string]*client.TimelineEntry {
 	last := map[string]*client.TimelineEntry{}
 	for i := range pending {
 		last[pathOf(pending[i].ConfigKey)] = &pending[i]
@@ -298,12 +298,12 @@ func lastOf(pending []client.TimelineEntry) map[string]*client.TimelineEntry {
 
 // reconcile commits the differences that no pending history entry explains: rejected pushes, and
 // changes whose history has expired.
-func (m *mirror) reconcile(ctx context.Context, pending []client.TimelineEntry) error {
-	b, last, files := m.branch, lastOf(pending), tree{}
-	for _, name := range pathsOf(m.configs, b.files) {
+func (m *gitMirror) reconcile(ctx context.Context, pending []client.TimelineEntry) error {
+	b, last, files := m.branch, latestByPath(pending), fileTree{}
+	for _, name := range sortedKeys(m.configs, b.files) {
 		want := m.configs[name].Content
 		if last[name] != nil {
-			if m.refusal == "" {
+			if m.rejection == "" {
 				continue
 			}
 			want = b.base[name]
@@ -312,13 +312,13 @@ func (m *mirror) reconcile(ctx context.Context, pending []client.TimelineEntry) 
 			files[name] = want
 		}
 	}
-	named := b.mine != "" && (b.source == "" || b.source == b.store)
+	named := b.lastMirrorCommit != "" && (b.serverStore == "" || b.serverStore == b.committedStore)
 	if len(files) == 0 && (named || len(pending) > 0) { // otherwise commit anyway, to record a trailer
 		return nil
 	}
 	message := "Sync with namespace " + b.namespace
-	if m.refusal != "" {
-		message = "Revert unpublished changes\n\n" + m.refusal
+	if m.rejection != "" {
+		message = "Revert unpublished changes\n\n" + m.rejection
 	}
 	return b.commit(ctx, mirrorCommitter, time.Now(), message, "", files)
 }

@@ -8,7 +8,7 @@ import (
 
 // approvalTrailer returns the trailer fields for an approved change, with a trailing space, or "".
 // They go in the last line of the commit message, which a note cannot forge.
-func approvalOf(e *client.TimelineEntry) string {
+func approvalTrailer(e *client.TimelineEntry) string {
 	if e.Approver == "" {
 		return ""
 	}

@@ -17,16 +17,16 @@ import (
 const mirrorBacklog = 500
 
 // commitPending commits the pending history entries, oldest first.
-func (m *mirror) commitPending(ctx context.Context, pending []client.TimelineEntry) error {
-	tell := m.progress("Committing config changes", len(pending))
+func (m *gitMirror) commitPending(ctx context.Context, pending []client.TimelineEntry) error {
+	report := m.progress("Committing config changes", len(pending))
 	for done := 0; done < len(pending); {
-		act := pending[done : done+1]
+		batch := pending[done : done+1]
 		if len(pending) > mirrorBacklog {
-			act = firstAct(pending[done:])
+			batch = nextBatch(pending[done:])
 		}
-		files := tree{}
-		for _, e := range act {
-			tell(done)
+		files := fileTree{}
+		for _, e := range batch {
+			report(done)
 			content, err := m.timeline.Content(ctx, e)
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
 				return err
@@ -35,7 +35,7 @@ func (m *mirror) commitPending(ctx context.Context, pending []client.TimelineEnt
 				files[pathOf(e.ConfigKey)] = content
 			}
 		}
-		if err := m.commitAct(ctx, act, files); err != nil {
+		if err := m.commitBatch(ctx, batch, files); err != nil {
 			return err
 		}
 	}
@@ -47,7 +47,7 @@ func (m *mirror) commitPending(ctx context.Context, pending []client.TimelineEnt
 
 // nextBatch returns the leading entries that can share a commit. They have the same author, note
 // and approval, are within a minute of the first, and change distinct configs.
-func firstAct(pending []client.TimelineEntry) []client.TimelineEntry {
+func nextBatch(pending []client.TimelineEntry) []client.TimelineEntry {
 	first, seen := pending[0], map[client.ConfigKey]bool{}
 	for i, e := range pending {
 		alike := e.User == first.User && e.Note == first.Note && e.Draft == first.Draft && e.Approver == first.Approver
@@ -59,22 +59,22 @@ func firstAct(pending []client.TimelineEntry) []client.TimelineEntry {
 	return pending
 }
 
-func (m *mirror) commitAct(ctx context.Context, act []client.TimelineEntry, files tree) error {
-	last := act[len(act)-1]
+func (m *gitMirror) commitBatch(ctx context.Context, batch []client.TimelineEntry, files fileTree) error {
+	last := batch[len(batch)-1]
 	subject := map[string]string{"create": "Create ", "publish": "Update ", "remove": "Delete "}[last.Kind] + pathOf(last.ConfigKey)
-	if len(act) > 1 {
-		subject = fmt.Sprintf("Change %d configs", len(act))
+	if len(batch) > 1 {
+		subject = fmt.Sprintf("Change %d configs", len(batch))
 	}
-	author, ids := gitIdent(last.User, Flag[string](m.c, "mail-domain")), strings.Join(mapped(act, publishID), " ")
-	return m.branch.commit(ctx, author, time.UnixMilli(last.At), cmp.Or(last.Note, subject), approvalOf(&last)+ids, files)
+	author, ids := gitAuthor(last.User, Flag[string](m.c, "mail-domain")), strings.Join(mapSlice(batch, publishID), " ")
+	return m.branch.commit(ctx, author, time.UnixMilli(last.At), cmp.Or(last.Note, subject), approvalTrailer(&last)+ids, files)
 }
 
 // progress returns a function that reports the progress of a large operation at most once a second.
-func (m *mirror) progress(what string, total int) func(done int) {
-	told := time.Now()
+func (m *gitMirror) progress(what string, total int) func(done int) {
+	lastReport := time.Now()
 	return func(done int) {
-		if total > mirrorBacklog && time.Since(told) >= time.Second {
-			told = time.Now()
+		if total > mirrorBacklog && time.Since(lastReport) >= time.Second {
+			lastReport = time.Now()
 			m.c.Notef("%s: %d of %d.", what, done, total)
 		}
 	}

@@ -15,7 +15,7 @@ func TestUnresponsiveGitServer(t *testing.T) {
 	need.Long(t) // curl measures the speed over several seconds
 	silent.EachHTTP(t, func(t *testing.T, address string) {
 		t.Helper()
-		b := &branch{dir: t.TempDir(), remote: "http://" + address + "/configs.git", ref: "refs/heads/main", stall: time.Second}
+		b := &gitBranch{dir: t.TempDir(), remote: "http://" + address + "/configs.git", ref: "refs/heads/main", stall: time.Second}
 		result := make(chan error, 1)
 		go func() {
 			_, err := b.remoteTip(t.Context())

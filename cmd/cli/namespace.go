@@ -15,7 +15,7 @@ import (
 const publicNamespace = "public"
 
 func namespaceCommands() []*Command {
-	n := noun{name: "namespace", args: "ID", what: "a namespace's name and description", open: openNamespace}
+	n := resourceKind{name: "namespace", args: "ID", description: "a namespace's name and description", open: openNamespace}
 	return []*Command{
 		{Name: "namespace list", Summary: "List namespaces", Run: listNamespaces},
 		n.get(),
@@ -25,10 +25,10 @@ func namespaceCommands() []*Command {
 		n.set(), n.edit(),
 		{Name: "namespace diff", Args: "ID ID", Summary: "Compare the configs of two namespaces", Run: diffNamespaces},
 		{Name: "namespace delete", Args: "ID", Summary: "Delete an empty namespace", Run: deleteNamespace},
-		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
+		n.export(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
 			all, err := c.Client.Namespaces(ctx)
 			all = slices.DeleteFunc(all, func(x client.Namespace) bool { return isPublic(x.ID) })
-			return mapped(all, func(x client.Namespace) item[any] { return item[any]{Name: x.ID} }), err
+			return mapSlice(all, func(x client.Namespace) exportItem[any] { return exportItem[any]{Name: x.ID} }), err
 		}),
 		n.importAll(),
 	}
@@ -46,7 +46,7 @@ func listNamespaces(ctx context.Context, c *Call) error {
 
 // namespaceIDHint returns a hint if text is a namespace's display name, which users often pass
 // instead of its ID. Otherwise it returns "".
-func meantID(all []client.Namespace, text string) string {
+func namespaceIDHint(all []client.Namespace, text string) string {
 	var ids []string
 	for _, n := range all {
 		if n.ID != text && (strings.EqualFold(n.Name, text) || strings.EqualFold(n.ID, text)) {
@@ -67,7 +67,7 @@ func namespaceExists(ctx context.Context, c *Call, id string) error {
 	}
 	all, err := c.Client.Namespaces(ctx)
 	if err == nil && !slices.ContainsFunc(all, func(n client.Namespace) bool { return n.ID == id }) {
-		err = fmt.Errorf("namespace %q %w; %s", id, client.ErrNotFound, cmp.Or(meantID(all, id), "run \"pharos namespace list\" to list namespaces"))
+		err = fmt.Errorf("namespace %q %w; %s", id, client.ErrNotFound, cmp.Or(namespaceIDHint(all, id), "run \"pharos namespace list\" to list namespaces"))
 	}
 	return err
 }
@@ -106,8 +106,8 @@ func namespaceInUse(ctx context.Context, c *Call, id string) error {
 
 // checkEmptyList passes a list result through, but returns an error if the list is empty because
 // the namespace does not exist.
-func listed[T any](ctx context.Context, c *Call, rows []T, err error) ([]T, error) {
-	if err == nil && len(rows) == 0 && !flagOr[bool](c, allNamespaces) {
+func checkEmptyList[T any](ctx context.Context, c *Call, rows []T, err error) ([]T, error) {
+	if err == nil && len(rows) == 0 && !flagOrZero[bool](c, allNamespaces) {
 		err = namespaceInUse(ctx, c, c.Namespace)
 	}
 	return rows, err
@@ -120,8 +120,8 @@ type namespaceSpec struct {
 
 func openNamespace(ctx context.Context, c *Call) (*document, error) {
 	id := c.Args[0]
-	return record[namespaceSpec]{
-		fresh: namespaceSpec{Name: id},
+	return structResource[namespaceSpec]{
+		defaults: namespaceSpec{Name: id},
 		read: func(ctx context.Context) (namespaceSpec, error) {
 			n, err := c.Client.Namespace(ctx, id)
 			return namespaceSpec{n.Name, n.Desc}, err
@@ -152,14 +152,14 @@ func createNamespace(ctx context.Context, c *Call) error {
 }
 
 func diffNamespaces(ctx context.Context, c *Call) (err error) {
-	sides := make([]tree, len(c.Args))
+	sides := make([]fileTree, len(c.Args))
 	for i, id := range c.Args {
 		sides[i], err = readNamespace(ctx, c, id)
 		if err = cmp.Or(err, namespaceInUse(ctx, c, id)); err != nil {
 			return err
 		}
 	}
-	diffs := mapped(pathsOf(sides[0], sides[1]), func(name string) string { return unified(name, sides[0][name], sides[1][name]) })
+	diffs := mapSlice(sortedKeys(sides[0], sides[1]), func(name string) string { return unifiedDiff(name, sides[0][name], sides[1][name]) })
 	return reportDiff(c, strings.Join(diffs, ""))
 }
 

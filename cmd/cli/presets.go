@@ -29,7 +29,7 @@ func findPresets(ctx context.Context, c *Call) ([]listedPreset, error) {
 
 // unknownPreset reports whether --preset names a preset that the server does not have.
 func unknownPreset(ctx context.Context, c *Call) bool {
-	name := flagOr[string](c, "preset")
+	name := flagOrZero[string](c, "preset")
 	if name == "" {
 		return false
 	}
@@ -43,6 +43,6 @@ func listPresets(ctx context.Context, c *Call) error {
 		return err
 	}
 	return Table(c, all, "NAME\tKIND\tINPUTS", func(p listedPreset) []any {
-		return []any{p.ID, p.Kind, strings.Join(mapped(p.Inputs.Fields, func(in presetInput) string { return in.Name }), ", ")}
+		return []any{p.ID, p.Kind, strings.Join(mapSlice(p.Inputs.Fields, func(in presetInput) string { return in.Name }), ", ")}
 	})
 }

@@ -26,13 +26,13 @@ func dryRunFlag(f *flag.FlagSet) {
 
 // fetchPreview runs a write as a dry run. It returns errNoPreview if the server has no dry runs.
 func fetchPreview(c *Call, write writeFunc) (*service.Preview, error) {
-	given := consent(c)
+	given := writeOptions(c)
 	given.DryRun = true
 	err := write(given)
 	if result, ok := errors.AsType[*client.DryRunError](err); ok {
 		return decodePreview(result.Preview)
 	}
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "" && (noEndpoint(e) || e.Status == http.StatusNotImplemented) {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "" && (isNoEndpoint(e) || e.Status == http.StatusNotImplemented) {
 		return nil, errNoPreview
 	}
 	return nil, err
@@ -95,7 +95,7 @@ func warnAndWrite(ctx context.Context, c *Call, write writeFunc) error {
 	if err := warnAbout(ctx, c, write); err != nil {
 		return err
 	}
-	return write(consent(c))
+	return write(writeOptions(c))
 }
 
 // previewAndWrite is like warnAndWrite, but writes only if the dry run succeeds. It is for options
@@ -108,7 +108,7 @@ func previewAndWrite(c *Call, option string, write writeFunc) error {
 		return err
 	}
 	noteWarnings(c, p)
-	return write(consent(c))
+	return write(writeOptions(c))
 }
 
 // hasAllDiffs reports whether a preview has effects, and the content of each one.
@@ -118,14 +118,14 @@ func hasAllDiffs(p *service.Preview) bool {
 
 // isInteractiveReview reports whether a person reads the command's output before anything is
 // written. If not, standard output keeps the format that scripts rely on.
-func isReviewed(c *Call) bool {
+func isInteractiveReview(c *Call) bool {
 	return Flag[string](c, "o") == "" && (c.isOn("dry-run") || !c.isOn("yes"))
 }
 
 // printBeforePrompt shows the change that a prompt is about to confirm. It prints diff instead of the
 // preview for scripts, and if the server provided no preview.
 func printBeforePrompt(c *Call, p *service.Preview, diff string) error {
-	if isReviewed(c) && hasAllDiffs(p) {
+	if isInteractiveReview(c) && hasAllDiffs(p) {
 		return c.Printf("%s", formatPreview(c, p))
 	}
 	defer noteWarnings(c, p)
@@ -135,7 +135,7 @@ func printBeforePrompt(c *Call, p *service.Preview, diff string) error {
 // appendPreview prints a preview after a command's own output. For scripts, it prints only the
 // warnings, to standard error.
 func appendPreview(c *Call, p *service.Preview) error {
-	if p != nil && isReviewed(c) {
+	if p != nil && isInteractiveReview(c) {
 		return c.Printf("\n%s", formatPreview(c, p))
 	}
 	noteWarnings(c, p)

@@ -24,7 +24,7 @@ func formatPreview(c *Call, p *service.Preview) string {
 	if len(p.Effects) == 0 {
 		text += "No changes.\n"
 	}
-	return visible(text) + formatEffects(c, p.Effects)
+	return escapeControls(text) + formatEffects(c, p.Effects)
 }
 
 func formatEffects(c *Call, effects []service.Effect) string {
@@ -34,12 +34,12 @@ func formatEffects(c *Call, effects []service.Effect) string {
 		for _, line := range effectSummary(e) {
 			fmt.Fprintln(&b, Printable(line))
 		}
-		b.WriteString(unified(Printable(subjectName(e.Subject)), *cmp.Or(e.Before, new(string)), *cmp.Or(e.After, new(string))))
+		b.WriteString(unifiedDiff(Printable(subjectName(e.Subject)), *cmp.Or(e.Before, new(string)), *cmp.Or(e.After, new(string))))
 		for _, line := range warningLines(c, e.Subject, e.Warnings) {
 			fmt.Fprintln(&b, Printable(line))
 		}
 	}
-	return visible(b.String())
+	return escapeControls(b.String())
 }
 
 func subjectName(s service.Subject) string {
@@ -72,7 +72,7 @@ func effectSummary(e *service.Effect) []string {
 		}
 		lines = append(lines, line)
 	}
-	percent := func(x float64) string { return decimal(math.Round(x*100)/100) + "%" }
+	percent := func(x float64) string { return formatFloat(math.Round(x*100)/100) + "%" }
 	for _, t := range e.Traffic {
 		if t.Canary {
 			t.Name += " (canary)"
@@ -141,7 +141,7 @@ func warningHint(c *Call, s service.Subject, w service.Warning) string {
 }
 
 func undoRolloutHint(s service.Subject) string {
-	return fmt.Sprintf(`To return the rollout's clients to the main version, run "pharos rollout undo %s%s".`, ofConfig, commandTarget(s))
+	return fmt.Sprintf(`To return the rollout's clients to the main version, run "pharos rollout undo %s%s".`, configPrefix, commandTarget(s))
 }
 
 // commandTarget returns the arguments that select a config on a command line. The namespace is

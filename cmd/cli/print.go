@@ -68,15 +68,15 @@ func rowName(row, firstColumn any) string {
 	case client.ListedRule:
 		return qualified(x.Group, x.DataID)
 	case listedRollout:
-		if name, ok := strings.CutPrefix(x.Name, ofConfig); ok {
-			return ofConfig + qualified(x.Group, name)
+		if name, ok := strings.CutPrefix(x.Name, configPrefix); ok {
+			return configPrefix + qualified(x.Group, name)
 		}
 	}
 	return fmt.Sprint(firstColumn)
 }
 
 // pluralize returns a count with its noun, such as "1 config" or "2 configs".
-func countOf(n int64, noun string) string {
+func pluralize(n int64, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}

@@ -22,14 +22,14 @@ import (
 
 func profileCommands() []*Command {
 	return []*Command{
-		{Name: "login", Args: "[PROFILE]", Summary: "Log in and save the server addresses and token as the current profile", Offline: true, Run: changing(login), Flags: setupFlags},
-		{Name: "logout", Args: "[PROFILE]", Summary: "Remove the saved token from a profile", Offline: true, Run: changing(logout), Flags: func(f *flag.FlagSet) {
+		{Name: "login", Args: "[PROFILE]", Summary: "Log in and save the server addresses and token as the current profile", Offline: true, Run: profileUpdater(login), Flags: setupFlags},
+		{Name: "logout", Args: "[PROFILE]", Summary: "Remove the saved token from a profile", Offline: true, Run: profileUpdater(logout), Flags: func(f *flag.FlagSet) {
 			f.Bool("everywhere", false, "also revoke all of the user's tokens and sessions on the server")
 		}},
 		{Name: "whoami", Summary: "Show the current user, roles, server and namespace", Run: whoami},
 		{Name: "profile list", Summary: "List profiles", Offline: true, Run: listProfiles},
-		{Name: "profile use", Args: "PROFILE", Summary: "Switch to a profile; --namespace sets its default namespace", Offline: true, Run: changing(useProfile)},
-		{Name: "profile delete", Args: "PROFILE", Summary: "Delete a profile", Offline: true, Run: changing(deleteProfile)},
+		{Name: "profile use", Args: "PROFILE", Summary: "Switch to a profile; --namespace sets its default namespace", Offline: true, Run: profileUpdater(useProfile)},
+		{Name: "profile delete", Args: "PROFILE", Summary: "Delete a profile", Offline: true, Run: profileUpdater(deleteProfile)},
 	}
 }
 
@@ -46,7 +46,7 @@ type profile struct {
 func (p *profile) nodes() []string { return strings.Split(p.Server, ",") }
 
 // profileFile is the content of profiles.yaml.
-type profiles struct {
+type profileFile struct {
 	Current  string              `json:"current"`
 	Profiles map[string]*profile `json:"profiles"`
 }
@@ -63,9 +63,9 @@ func profilesPath(p Process) string {
 // loadProfiles reads the profile file. A missing or inaccessible file yields no profiles.
 //
 //nolint:contextcheck,nolintlint // the read is too short to need cancellation; contextcheck reads this line itself
-func loadProfiles(p Process) (*profiles, error) {
+func loadProfiles(p Process) (*profileFile, error) {
 	const limit = 1 << 20
-	ctx, file, all := context.Background(), profilesPath(p), &profiles{}
+	ctx, file, all := context.Background(), profilesPath(p), &profileFile{}
 	text, err := textfile.Read(ctx, file, limit)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.ENOTDIR) { // common for the home directories of system users
 		return nil, err
@@ -88,13 +88,13 @@ func loadProfiles(p Process) (*profiles, error) {
 	return all, faults.Err()
 }
 
-func noProfile(name string) error {
+func profileNotFound(name string) error {
 	return Usagef("profile %q not found; run \"pharos profile list\" to list profiles, or \"pharos login\" to create one", name)
 }
 
 // profileUpdater returns a Run function that modifies one profile and saves the file. change
 // returns the confirmation to print once the file is saved.
-func changing(change func(ctx context.Context, c *Call, all *profiles, name string) (string, error)) func(context.Context, *Call) error {
+func profileUpdater(change func(ctx context.Context, c *Call, all *profileFile, name string) (string, error)) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		file := profilesPath(c.Process)
 		all, err := loadProfiles(c.Process)
@@ -113,7 +113,7 @@ func changing(change func(ctx context.Context, c *Call, all *profiles, name stri
 	}
 }
 
-func login(ctx context.Context, c *Call, all *profiles, name string) (string, error) {
+func login(ctx context.Context, c *Call, all *profileFile, name string) (string, error) {
 	p, err := loginTarget(c, all.Profiles[name], name)
 	if err == nil {
 		err = authenticate(ctx, c, &p)
@@ -129,7 +129,7 @@ func login(ctx context.Context, c *Call, all *profiles, name string) (string, er
 // that overlaps the saved list is the same cluster, so it keeps the user, namespace and CA.
 func loginTarget(c *Call, old *profile, name string) (profile, error) {
 	named := cmp.Or(c.Arg(0), Flag[string](c, "profile")) != ""
-	p := resolve(c, old, named)
+	p := resolveProfile(c, old, named)
 	if old == nil {
 		return p, nil
 	}
@@ -145,7 +145,7 @@ func loginTarget(c *Call, old *profile, name string) (profile, error) {
 	}
 	extended := *old
 	extended.Server = p.Server
-	return resolve(c, &extended, named), nil
+	return resolveProfile(c, &extended, named), nil
 }
 
 // authenticate logs in, and stores the user and the token in p.
@@ -156,13 +156,13 @@ func authenticate(ctx context.Context, c *Call, p *profile) (err error) {
 			return err
 		}
 	}
-	switch sso, err := wantsProvider(ctx, c, p); {
+	switch sso, err := shouldUseSSO(ctx, c, p); {
 	case err != nil:
 		return err
 	case sso:
 		return loginAtProvider(ctx, c, p)
 	}
-	password, err := setUp(ctx, c, p)
+	password, err := setUpAdmin(ctx, c, p)
 	if err == nil && p.User != "" && password == "" {
 		password, err = readPassword(ctx, c, "Password for "+p.User+" at "+p.Server)
 	}
@@ -182,10 +182,10 @@ func authenticate(ctx context.Context, c *Call, p *profile) (err error) {
 	return err
 }
 
-func logout(ctx context.Context, c *Call, all *profiles, name string) (_ string, err error) {
+func logout(ctx context.Context, c *Call, all *profileFile, name string) (_ string, err error) {
 	p := all.Profiles[name]
 	if p == nil {
-		return "", noProfile(name)
+		return "", profileNotFound(name)
 	}
 	if Flag[bool](c, "everywhere") {
 		if err = dial(c, *p, ""); err == nil {
@@ -196,18 +196,18 @@ func logout(ctx context.Context, c *Call, all *profiles, name string) (_ string,
 	return fmt.Sprintf("logged out of profile %q", name), err
 }
 
-func useProfile(_ context.Context, c *Call, all *profiles, name string) (string, error) {
+func useProfile(_ context.Context, c *Call, all *profileFile, name string) (string, error) {
 	p := all.Profiles[name]
 	if p == nil {
-		return "", noProfile(name)
+		return "", profileNotFound(name)
 	}
 	all.Current, p.Namespace = name, cmp.Or(c.Namespace, p.Namespace)
 	return fmt.Sprintf("switched to profile %q (namespace %q)", name, cmp.Or(p.Namespace, publicNamespace)), nil
 }
 
-func deleteProfile(_ context.Context, _ *Call, all *profiles, name string) (string, error) {
+func deleteProfile(_ context.Context, _ *Call, all *profileFile, name string) (string, error) {
 	if all.Profiles[name] == nil {
-		return "", noProfile(name)
+		return "", profileNotFound(name)
 	}
 	if delete(all.Profiles, name); all.Current == name {
 		all.Current = ""
@@ -225,7 +225,7 @@ func listProfiles(_ context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	rows := mapped(slices.Sorted(maps.Keys(all.Profiles)), func(name string) row {
+	rows := mapSlice(slices.Sorted(maps.Keys(all.Profiles)), func(name string) row {
 		r := row{name, name == all.Current, *all.Profiles[name]}
 		r.Token = ""
 		return r

@@ -15,7 +15,7 @@ import (
 )
 
 // decodeYAML decodes YAML that this package generated.
-func decode(ctx context.Context, text string, into any) error {
+func decodeYAML(ctx context.Context, text string, into any) error {
 	n, err := textfile.Document(ctx, "", text)
 	if err != nil {
 		return err
@@ -34,14 +34,14 @@ func faultsOf(err error) textfile.Faults {
 
 // overlay returns base with the fields present in the file replaced. Decoding directly into base
 // would merge maps, making it impossible to remove a key.
-func overlay[T any](base T, from source) (T, textfile.Faults) {
+func overlay[T any](base T, from sourceFile) (T, textfile.Faults) {
 	var given T
 	var named map[string]any
-	if err := from.single(); err != nil {
+	if err := from.checkSingleDocument(); err != nil {
 		return base, faultsOf(err)
 	}
 	if _ = textfile.Decode("", from.docs[0], &named); named == nil && from.docs[0].ShortTag() != "!!null" { // its errors are reported by the next Decode
-		return base, textfile.Faults{from.fault("expected a mapping of keys to values, in the format that the get command prints")}
+		return base, textfile.Faults{from.errorAt("expected a mapping of keys to values, in the format that the get command prints")}
 	}
 	faults := faultsOf(textfile.Decode(from.file, from.docs[0], &given))
 	for field, value := range reflect.ValueOf(given).Fields() {
@@ -49,7 +49,7 @@ func overlay[T any](base T, from source) (T, textfile.Faults) {
 		if v, ok := named[key]; !ok {
 			continue
 		} else if v == nil && (value.Kind() == reflect.Bool || value.CanFloat()) { // a zero weight must be explicit
-			faults = append(faults, from.fault(key+" has no value", key))
+			faults = append(faults, from.errorAt(key+" has no value", key))
 		}
 		reflect.ValueOf(&base).Elem().FieldByIndex(field.Index).Set(value)
 	}
@@ -57,28 +57,28 @@ func overlay[T any](base T, from source) (T, textfile.Faults) {
 }
 
 // structResource is a server resource whose API has no compare-and-set.
-type record[T any] struct {
-	fresh T // initial values of a new resource
-	read  func(context.Context) (T, error)
-	write func(ctx context.Context, old *T, next T) error // old is nil for a new resource
-	check func(next T) (key, cause string)                // may be nil; an empty cause means valid
+type structResource[T any] struct {
+	defaults T // initial values of a new resource
+	read     func(context.Context) (T, error)
+	write    func(ctx context.Context, old *T, next T) error // old is nil for a new resource
+	check    func(next T) (key, cause string)                // may be nil; an empty cause means valid
 }
 
 // open returns the resource as a document. Its write function rereads the resource to detect
 // concurrent changes.
-func (r record[T]) open(ctx context.Context) (*document, error) {
+func (r structResource[T]) open(ctx context.Context) (*document, error) {
 	now, err := r.read(ctx)
 	d, old := &document{value: now, suffix: ".yaml"}, &now
 	if errors.Is(err, client.ErrNotFound) {
-		d.missing, now, old = err, r.fresh, nil
+		d.missing, now, old = err, r.defaults, nil
 	} else if err != nil {
 		return nil, err
 	}
-	d.take = func(_ context.Context, from source) (string, error) {
+	d.parseStructured = func(_ context.Context, from sourceFile) (string, error) {
 		next, faults := overlay(now, from)
 		if r.check != nil {
 			if key, cause := r.check(next); cause != "" {
-				faults = append(faults, from.fault(cause, key))
+				faults = append(faults, from.errorAt(cause, key))
 			}
 		}
 		if err := faults.Err(); err != nil {
@@ -89,7 +89,7 @@ func (r record[T]) open(ctx context.Context) (*document, error) {
 	d.write = func(ctx context.Context, text string) error {
 		var next T
 		again, err := r.open(ctx)
-		if err = cmp.Or(err, decode(ctx, text, &next)); err != nil {
+		if err = cmp.Or(err, decodeYAML(ctx, text, &next)); err != nil {
 			return err
 		}
 		if again.stored() != d.stored() {
@@ -102,7 +102,7 @@ func (r record[T]) open(ctx context.Context) (*document, error) {
 }
 
 // exportItem is one resource in an export file.
-type item[T any] struct {
+type exportItem[T any] struct {
 	Name  string `json:"name"`
 	Group string `json:"group,omitempty"`
 	Kind  string `json:"kind,omitempty"` // rules only
@@ -110,7 +110,7 @@ type item[T any] struct {
 }
 
 // openNamed opens the named document instead of the one in the command's arguments.
-func (n noun) openNamed(ctx context.Context, c Call, name, group, kind string) (*document, error) {
+func (n resourceKind) openNamed(ctx context.Context, c Call, name, group, kind string) (*document, error) {
 	if err := c.flags.Set("kind", kind); err != nil && kind != "" {
 		return nil, fmt.Errorf("kind is not a valid field for a %s", n.name)
 	}
@@ -119,14 +119,14 @@ func (n noun) openNamed(ctx context.Context, c Call, name, group, kind string) (
 }
 
 // export returns the export command, which prints the resources returned by list.
-func (n noun) export(list func(context.Context, *Call) ([]item[any], error)) *Command {
+func (n resourceKind) export(list func(context.Context, *Call) ([]exportItem[any], error)) *Command {
 	return &Command{Name: n.name + " export", Summary: "Print all " + n.name + "s in the format that import reads", Flags: n.flags, Run: func(ctx context.Context, c *Call) error {
 		all, err := list(ctx, c)
 		if err != nil {
 			return err
 		}
-		out := []item[any]{}
-		for _, it := range counted(c, "Read", all) {
+		out := []exportItem[any]{}
+		for _, it := range withProgress(c, "Read", all) {
 			d, err := n.openNamed(ctx, *c, it.Name, it.Group, it.Kind)
 			if err != nil {
 				return err
@@ -139,15 +139,15 @@ func (n noun) export(list func(context.Context, *Call) ([]item[any], error)) *Co
 	}}
 }
 
-func (n noun) importAll() *Command {
+func (n resourceKind) importAll() *Command {
 	return &Command{
 		Name: n.name + " import", Args: "FILE", Summary: "Create or update " + n.name + "s from an exported file",
-		Flags: allOf(n.flags, n.writeFlags), Run: n.runImport,
+		Flags: combineFlags(n.flags, n.writeFlags), Run: n.runImport,
 	}
 }
 
 // pendingImport is an import item that changes its resource.
-type pending struct {
+type pendingImport struct {
 	*document
 
 	next string
@@ -155,7 +155,7 @@ type pending struct {
 }
 
 // runImport parses all items before it writes any.
-func (n noun) runImport(ctx context.Context, c *Call) error {
+func (n resourceKind) runImport(ctx context.Context, c *Call) error {
 	text, err := readFile(ctx, c, c.Args[0])
 	if err != nil {
 		return err
@@ -168,12 +168,12 @@ func (n noun) runImport(ctx context.Context, c *Call) error {
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was written", err)
 	}
-	for _, p := range counted(c, "Imported", changes) {
+	for _, p := range withProgress(c, "Imported", changes) {
 		if err := p.write(ctx, p.next); err != nil {
 			return fmt.Errorf("%s: %w; the preceding items were imported", p.at.Error(), err)
 		}
 	}
-	c.Notef("%s imported", countOf(int64(len(changes)), n.name))
+	c.Notef("%s imported", pluralize(int64(len(changes)), n.name))
 	written, unchanged := len(changes), len(from.docs[0].Content)-len(changes)
 	return c.Print(map[string]int{"written": written, "unchanged": unchanged}, func() error {
 		return c.Printf("%d written, %d unchanged\n", written, unchanged)
@@ -181,15 +181,15 @@ func (n noun) runImport(ctx context.Context, c *Call) error {
 }
 
 // parseItems returns the items that change something, and the errors of all items.
-func (n noun) parseItems(ctx context.Context, c *Call, from source) (changes []pending, err error) {
-	if err := from.single(); err != nil {
+func (n resourceKind) parseItems(ctx context.Context, c *Call, from sourceFile) (changes []pendingImport, err error) {
+	if err := from.checkSingleDocument(); err != nil {
 		return nil, err
 	} else if from.docs[0].Kind != yaml.SequenceNode {
-		return nil, from.fault("expected a list of items with name and spec, in the format that \"pharos " + n.name + " export\" prints")
+		return nil, from.errorAt("expected a list of items with name and spec, in the format that \"pharos " + n.name + " export\" prints")
 	}
-	var items []item[yaml.Node]
+	var items []exportItem[yaml.Node]
 	faults, lines := faultsOf(textfile.Decode(from.file, from.docs[0], &items)), map[[2]string]int{}
-	for i := range counted(c, "Checked", items) {
+	for i := range withProgress(c, "Checked", items) {
 		it := &items[i]
 		at := textfile.Fault{File: from.file, Line: from.docs[0].Content[i].Line, Cause: n.name + " " + it.Name}
 		p, err := n.parseItem(ctx, c, it, at)
@@ -211,7 +211,7 @@ func (n noun) parseItems(ctx context.Context, c *Call, from source) (changes []p
 
 // parseItem returns a file error if the item is invalid. Any other error would also affect the
 // following items.
-func (n noun) parseItem(ctx context.Context, c *Call, it *item[yaml.Node], at textfile.Fault) (p pending, err error) {
+func (n resourceKind) parseItem(ctx context.Context, c *Call, it *exportItem[yaml.Node], at textfile.Fault) (p pendingImport, err error) {
 	switch p.at = at; {
 	case it.Name == "" || it.Spec.IsZero():
 		at.Cause = "each item requires name and spec"
@@ -221,7 +221,7 @@ func (n noun) parseItem(ctx context.Context, c *Call, it *item[yaml.Node], at te
 		return p, at
 	}
 	if p.document, err = n.openNamed(ctx, *c, it.Name, it.Group, it.Kind); err == nil {
-		p.next, err = p.take(ctx, source{file: at.File, docs: []*yaml.Node{&it.Spec}})
+		p.next, err = p.parseStructured(ctx, sourceFile{file: at.File, docs: []*yaml.Node{&it.Spec}})
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest && ExitCode(err) == ExitFailure {
 		at.Cause += ": " + err.Error()
@@ -230,7 +230,7 @@ func (n noun) parseItem(ctx context.Context, c *Call, it *item[yaml.Node], at te
 	return p, err
 }
 
-func mapped[T, V any](all []T, f func(T) V) []V {
+func mapSlice[T, V any](all []T, f func(T) V) []V {
 	out := make([]V, len(all))
 	for i, x := range all {
 		out[i] = f(x)

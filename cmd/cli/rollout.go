@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	ofService  = "service/"
-	ofConfig   = "config/"
-	everything = 100 // percent
+	servicePrefix = "service/"
+	configPrefix  = "config/"
+	fullPercent   = 100 // percent
 )
 
 // rolloutHandler implements a rollout command for services or for configs. name excludes the kind
 // prefix.
-type rolloutAct func(ctx context.Context, c *Call, name string) error
+type rolloutHandler func(ctx context.Context, c *Call, name string) error
 
 func rolloutCommands() []*Command {
 	force := func(f *flag.FlagSet) {
@@ -28,10 +28,10 @@ func rolloutCommands() []*Command {
 	safe := func(f *flag.FlagSet) {
 		f.Bool("safe", false, "fail if instances that were rolled back would get traffic again")
 	}
-	moves := allOf(proposalFlags, force, dryRun, func(f *flag.FlagSet) {
+	moves := combineFlags(changeRequestFlags, force, dryRun, func(f *flag.FlagSet) {
 		f.Duration("over", 0, "services only: increase the percentage gradually over this period")
 	})
-	aims := allOf(moves, func(f *flag.FlagSet) {
+	aims := combineFlags(moves, func(f *flag.FlagSet) {
 		f.Float64("share", 0, "`percentage` of a service's calls or a config's clients that get the new version")
 		f.Uint("clients", 0, "configs only: `number` of current listeners that get the new version")
 		f.String("to", "", "`list` that selects the canary instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP)")
@@ -41,12 +41,12 @@ func rolloutCommands() []*Command {
 	return []*Command{
 		{Name: "rollout list", Summary: "List service and config rollouts", Flags: allNamespacesFlag, Run: listRollouts},
 		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Run: byKind(serviceStatus, configStatus)},
-		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: allOf(aims, checkFlag), Run: byKind(startService, startConfig)},
-		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: aims, Run: byKind(widenService, widenConfig)},
-		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: allOf(consentFlags, dryRun), Run: byKind(stopService("hold"), onlyServices)},
+		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: combineFlags(aims, checkFlag), Run: byKind(startService, startConfig)},
+		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: aims, Run: byKind(updateServiceRollout, updateConfigRollout)},
+		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: byKind(stopService("hold"), onlyServices)},
 		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: moves, Run: byKind(promoteService, promoteConfig)},
-		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: allOf(proposalFlags, dryRun), Run: byKind(stopService("back"), rollBackConfig)},
-		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: allOf(consentFlags, force, safe, dryRun), Run: byKind(stopService("end"), onlyServices)},
+		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: combineFlags(changeRequestFlags, dryRun), Run: byKind(stopService("back"), rollBackConfig)},
+		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: byKind(stopService("end"), onlyServices)},
 	}
 }
 
@@ -57,16 +57,16 @@ func stateName(state string) string {
 	return cmp.Or(map[string]string{"held": "paused", "back": "rolled back", "all": "promoted"}[state], state)
 }
 
-func byKind(service, config rolloutAct) func(context.Context, *Call) error {
+func byKind(service, config rolloutHandler) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
-		if name, ok := strings.CutPrefix(c.Args[0], ofService); ok && name != "" {
-			if err := refuseFlags(c, "configs", "draft", "skip-check", "clients"); err != nil {
+		if name, ok := strings.CutPrefix(c.Args[0], servicePrefix); ok && name != "" {
+			if err := rejectFlags(c, "configs", "draft", "skip-check", "clients"); err != nil {
 				return err
 			}
 			return service(ctx, c, name)
 		}
-		if name, ok := strings.CutPrefix(c.Args[0], ofConfig); ok && name != "" {
-			if err := refuseFlags(c, "services", "over", "guard", "force"); err != nil {
+		if name, ok := strings.CutPrefix(c.Args[0], configPrefix); ok && name != "" {
+			if err := rejectFlags(c, "services", "over", "guard", "force"); err != nil {
 				return err
 			}
 			return config(ctx, c, name)
@@ -75,7 +75,7 @@ func byKind(service, config rolloutAct) func(context.Context, *Call) error {
 	}
 }
 
-func refuseFlags(c *Call, owners string, names ...string) error {
+func rejectFlags(c *Call, owners string, names ...string) error {
 	if i := slices.IndexFunc(names, c.given); i >= 0 {
 		return Usagef("--%s applies only to rollouts of %s", names[i], owners)
 	}
@@ -88,7 +88,7 @@ func onlyServices(context.Context, *Call, string) error {
 
 // flagOrZero returns a flag's value if it was given, and the zero value otherwise. The command need
 // not declare the flag.
-func flagOr[T any](c *Call, name string) (value T) {
+func flagOrZero[T any](c *Call, name string) (value T) {
 	if c.given(name) {
 		return Flag[T](c, name)
 	}
@@ -105,13 +105,13 @@ func confirmRollout(c *Call) {
 	c.Notef("rollout %q %s", c.Args[0], outcomes[c.command.verb()])
 }
 
-func decimal(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
+func formatFloat(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
 // printReport prints v in the format selected by -o. Without -o, it prints lines, followed by a
 // table if there are rows.
-func report[T any](c *Call, v any, lines []string, rows []T, titles string, columns func(T) []any) error {
+func printReport[T any](c *Call, v any, lines []string, rows []T, titles string, columns func(T) []any) error {
 	return c.Print(v, func() error {
-		if err := c.Printf("%s\n", strings.Join(mapped(lines, Printable), "\n")); err != nil || len(rows) == 0 {
+		if err := c.Printf("%s\n", strings.Join(mapSlice(lines, Printable), "\n")); err != nil || len(rows) == 0 {
 			return err
 		}
 		return Table(c, rows, titles, columns)
@@ -141,18 +141,18 @@ func findRollouts(ctx context.Context, c *Call) ([]listedRollout, error) {
 	}
 	var rows []listedRollout
 	for _, x := range services {
-		rows = append(rows, listedRollout{ofService + x.Service, x.Group, x.Split.Instances, x.State, decimal(x.Split.Share) + "% of calls"})
+		rows = append(rows, listedRollout{servicePrefix + x.Service, x.Group, x.Split.Instances, x.State, formatFloat(x.Split.Share) + "% of calls"})
 	}
 	for _, x := range configs {
-		rows = append(rows, listedRollout{ofConfig + x.DataID, x.Group, strings.Join(x.To, ","), "steady", fmt.Sprintf("%d of %d listeners", x.Have, x.Total)})
+		rows = append(rows, listedRollout{configPrefix + x.DataID, x.Group, strings.Join(x.To, ","), "steady", fmt.Sprintf("%d of %d listeners", x.Have, x.Total)})
 	}
-	return listed(ctx, c, slices.DeleteFunc(rows, func(r listedRollout) bool { return c.Group != "" && r.Group != c.Group }), nil)
+	return checkEmptyList(ctx, c, slices.DeleteFunc(rows, func(r listedRollout) bool { return c.Group != "" && r.Group != c.Group }), nil)
 }
 
 // rolloutNames returns the services and configs, for completion.
 func rolloutNames(ctx context.Context, c *Call) []string {
 	return slices.Concat(
-		mapped(namesOf(ctx, c, "SERVICE"), func(name string) string { return ofService + name }),
-		mapped(namesOf(ctx, c, "config NAME"), func(name string) string { return ofConfig + name }),
+		mapSlice(completionValues(ctx, c, "SERVICE"), func(name string) string { return servicePrefix + name }),
+		mapSlice(completionValues(ctx, c, "config NAME"), func(name string) string { return configPrefix + name }),
 	)
 }

@@ -42,11 +42,11 @@ func configStatus(ctx context.Context, c *Call, name string) error {
 	if err != nil {
 		return err
 	}
-	return printConfig(c, x)
+	return printConfigRollout(c, x)
 }
 
 // showConfigRollout prints the rollout status after a write, or returns the write's error err.
-func showConfig(ctx context.Context, c *Call, name string, err error) error {
+func showConfigRollout(ctx context.Context, c *Call, name string, err error) error {
 	if err != nil {
 		return err
 	}
@@ -55,10 +55,10 @@ func showConfig(ctx context.Context, c *Call, name string, err error) error {
 	if err != nil {
 		return fmt.Errorf("the change was applied, but reading the rollout status failed: %w", err)
 	}
-	return printConfig(c, x)
+	return printConfigRollout(c, x)
 }
 
-func printConfig(c *Call, x client.ConfigRollout) error {
+func printConfigRollout(c *Call, x client.ConfigRollout) error {
 	line := c.Args[0] + " has no rollout"
 	if x.Name != "" {
 		line = fmt.Sprintf("%s: to %s (%d of %d listeners selected, %d updated)", c.Args[0], strings.Join(x.To, ","), x.Chosen, x.Total, x.Have)
@@ -66,7 +66,7 @@ func printConfig(c *Call, x client.ConfigRollout) error {
 	if x.Partial {
 		c.Notef(partialNote)
 	}
-	return report(c, x, []string{line}, x.Clients, "CLIENT\tAPP\tGETS\tHAS", func(l client.RolloutListener) []any {
+	return printReport(c, x, []string{line}, x.Clients, "CLIENT\tAPP\tGETS\tHAS", func(l client.RolloutListener) []any {
 		return []any{l.IP, cmp.Or(l.App, "-"), cmp.Or(l.Gets, "main"), cmp.Or(l.Has, "main")}
 	})
 }
@@ -80,9 +80,9 @@ func stepConfig(ctx context.Context, c *Call, name string, to []string, write wr
 	case dryRun:
 		return previewConfig(ctx, c, name, to, write)
 	case byCount: // an older server would store the count as an address
-		return showConfig(ctx, c, name, previewAndWrite(c, "--clients", write))
+		return showConfigRollout(ctx, c, name, previewAndWrite(c, "--clients", write))
 	}
-	return showConfig(ctx, c, name, warnAndWrite(ctx, c, write))
+	return showConfigRollout(ctx, c, name, warnAndWrite(ctx, c, write))
 }
 
 // previewConfig prints the clients that a rollout would select, followed by the preview.
@@ -104,16 +104,16 @@ func previewConfig(ctx context.Context, c *Call, name string, to []string, write
 
 		Preview *service.Preview `json:"preview,omitempty"`
 	}{x, p}
-	err = report(c, result, []string{line}, x.Clients, "CLIENT\tAPP", func(l client.RolloutListener) []any { return []any{l.IP, cmp.Or(l.App, "-")} })
+	err = printReport(c, result, []string{line}, x.Clients, "CLIENT\tAPP", func(l client.RolloutListener) []any { return []any{l.IP, cmp.Or(l.App, "-")} })
 	return cmp.Or(err, appendPreview(c, p))
 }
 
 // canaryTargets adds the targets given by the flags to old. A new percentage replaces the previous
 // one.
-func audience(c *Call, old []string) ([]string, error) {
+func canaryTargets(c *Call, old []string) ([]string, error) {
 	more := strings.Split(Flag[string](c, "to"), ",")
 	if c.given("share") {
-		more = append(more, shareTerm+decimal(Flag[float64](c, "share")))
+		more = append(more, shareTerm+formatFloat(Flag[float64](c, "share")))
 	}
 	if c.given("clients") {
 		n := Flag[uint](c, "clients")
@@ -122,7 +122,7 @@ func audience(c *Call, old []string) ([]string, error) {
 		}
 		more = append(more, fmt.Sprint(countTerm, n))
 	}
-	if more = slices.DeleteFunc(mapped(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 {
+	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 {
 		return nil, Usagef("select the canary clients with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
 	}
 	to := slices.Clone(old)
@@ -135,7 +135,7 @@ func audience(c *Call, old []string) ([]string, error) {
 }
 
 func startConfig(ctx context.Context, c *Call, name string) error {
-	to, err := audience(c, nil)
+	to, err := canaryTargets(c, nil)
 	if err != nil {
 		return err
 	} else if len(c.Args) == 1 {
@@ -156,7 +156,7 @@ func startConfig(ctx context.Context, c *Call, name string) error {
 	case base.DataKey != "":
 		return errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
 	}
-	if err := checkOne(ctx, c, &client.Config{ConfigKey: configKey(c, name), Content: text}); err != nil {
+	if err := validateOnServer(ctx, c, &client.Config{ConfigKey: configKey(c, name), Content: text}); err != nil {
 		return err
 	}
 	return stepConfig(ctx, c, name, to, func(given client.Consent) error {
@@ -164,9 +164,9 @@ func startConfig(ctx context.Context, c *Call, name string) error {
 	})
 }
 
-func widenConfig(ctx context.Context, c *Call, name string) error {
+func updateConfigRollout(ctx context.Context, c *Call, name string) error {
 	now, err := runningRollout(ctx, c, name)
-	to, usage := audience(c, now.To)
+	to, usage := canaryTargets(c, now.To)
 	if err = cmp.Or(usage, err); err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func promoteConfig(ctx context.Context, c *Call, name string) error {
 	case now.Name == "":
 		return noRolloutError(c)
 	}
-	return stepConfig(ctx, c, name, []string{shareTerm + decimal(everything)}, func(given client.Consent) error {
+	return stepConfig(ctx, c, name, []string{shareTerm + formatFloat(fullPercent)}, func(given client.Consent) error {
 		return c.Client.Rollouts().PromoteConfig(ctx, base, now, given)
 	})
 }
@@ -195,5 +195,5 @@ func rollBackConfig(ctx context.Context, c *Call, name string) error {
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	return showConfig(ctx, c, name, warnAndWrite(ctx, c, write))
+	return showConfigRollout(ctx, c, name, warnAndWrite(ctx, c, write))
 }

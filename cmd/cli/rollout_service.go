@@ -13,32 +13,32 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-func splitKey(c *Call, name string) client.ServiceKey {
+func rolloutServiceKey(c *Call, name string) client.ServiceKey {
 	return client.ServiceKey{Namespace: c.Namespace, Group: cmp.Or(c.Group, defaultGroup), Name: name}
 }
 
 func serviceStatus(ctx context.Context, c *Call, name string) error {
-	x, err := c.Client.Rollouts().Service(ctx, splitKey(c, name))
+	x, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	if err != nil {
 		return err
 	}
 	if x.Split.Instances == "" && len(x.Instances) == 0 {
 		return Exitf(ExitNotFound, "%s has no rollout and no instances; run \"pharos service list\" to check the name", c.Args[0])
 	}
-	return printService(c, name, x, nil)
+	return printServiceRollout(c, name, x, nil)
 }
 
 // printServiceRollout prints the status of a rollout. For a dry run, p is the preview that follows
 // it.
-func printService(c *Call, name string, x client.ServiceRollout, p *service.Preview) error {
+func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *service.Preview) error {
 	s, lines := x.Split, []string{c.Args[0] + " has no rollout"}
 	if s.Instances != "" {
 		state := stateName(x.State)
 		if s.Rise.Target > 0 {
-			state += " to " + decimal(s.Rise.Target) + "%"
+			state += " to " + formatFloat(s.Rise.Target) + "%"
 		}
 		guard := cmp.Or(map[string]string{"back": "roll back", "hold": "pause"}[s.Guard], s.Guard, "none")
-		lines[0] = fmt.Sprintf("%s: %s%% to %s (%s, guard: %s)", c.Args[0], decimal(s.Share), s.Instances, state, guard)
+		lines[0] = fmt.Sprintf("%s: %s%% to %s (%s, guard: %s)", c.Args[0], formatFloat(s.Share), s.Instances, state, guard)
 	}
 	if s.Stopped.Reason != "" {
 		lines = append(lines, "Stopped by the guard: "+s.Stopped.Reason)
@@ -59,12 +59,12 @@ func printService(c *Call, name string, x client.ServiceRollout, p *service.Prev
 
 		Preview *service.Preview `json:"preview,omitempty"`
 	}{x, p}
-	err := report(c, result, lines, x.Instances, "INSTANCE\tCANARY\tSHARE", func(in client.InstanceShare) []any {
-		return []any{net.JoinHostPort(in.IP, strconv.Itoa(in.Port)), in.Chosen, decimal(in.Share) + "%"}
+	err := printReport(c, result, lines, x.Instances, "INSTANCE\tCANARY\tSHARE", func(in client.InstanceShare) []any {
+		return []any{net.JoinHostPort(in.IP, strconv.Itoa(in.Port)), in.Chosen, formatFloat(in.Share) + "%"}
 	})
 	err = cmp.Or(err, appendPreview(c, p))
-	warnings := mapped(x.Warnings, func(w client.Warning) service.Warning { return service.Warning(w) })
-	noteWarningsOf(c, service.Subject{Group: splitKey(c, name).Group, Name: name}, warnings)
+	warnings := mapSlice(x.Warnings, func(w client.Warning) service.Warning { return service.Warning(w) })
+	noteWarningsOf(c, service.Subject{Group: rolloutServiceKey(c, name).Group, Name: name}, warnings)
 	return err
 }
 
@@ -73,32 +73,32 @@ func startService(ctx context.Context, c *Call, name string) error {
 	if to == "" || !c.given("share") || len(c.Args) > 1 {
 		return Usagef("a service rollout requires --to and --share and accepts no FILE, for example --to version=2 --share 10")
 	}
-	now, err := c.Client.Rollouts().Service(ctx, splitKey(c, name))
+	now, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	if err != nil {
 		return err
 	}
 	// Rerunning a script must not send traffic back to the old version.
 	if now.State != "none" && now.State != "back" && (now.State != "all" || now.Split.Instances == to) {
-		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0], decimal(now.Split.Share), now.Split.Instances)
+		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout undo\"", c.Args[0], formatFloat(now.Split.Share), now.Split.Instances)
 	}
 	return setShare(ctx, c, name, now, Flag[float64](c, "share"))
 }
 
-func widenService(ctx context.Context, c *Call, name string) error {
+func updateServiceRollout(ctx context.Context, c *Call, name string) error {
 	if c.given("to") || !c.given("share") {
 		return Usagef("for a service, this command requires --share and does not accept --to; to select other instances, use \"pharos rollout start\"")
 	}
-	return moveShare(ctx, c, name, Flag[float64](c, "share"))
+	return changeShare(ctx, c, name, Flag[float64](c, "share"))
 }
 
 func promoteService(ctx context.Context, c *Call, name string) error {
-	return moveShare(ctx, c, name, everything)
+	return changeShare(ctx, c, name, fullPercent)
 }
 
 // changeShare changes the canary percentage. It requires --force after a guard action or rollback,
 // so that a script does not silently override either.
-func moveShare(ctx context.Context, c *Call, name string, share float64) error {
-	now, err := c.Client.Rollouts().Service(ctx, splitKey(c, name))
+func changeShare(ctx context.Context, c *Call, name string, share float64) error {
+	now, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	switch {
 	case err != nil:
 		return err
@@ -114,8 +114,8 @@ func moveShare(ctx context.Context, c *Call, name string, share float64) error {
 }
 
 func setShare(ctx context.Context, c *Call, name string, now client.ServiceRollout, share float64) error {
-	k, change := splitKey(c, name), client.SplitChange{
-		Instances: flagOr[string](c, "to"), Guard: flagOr[string](c, "guard"), Share: share,
+	k, change := rolloutServiceKey(c, name), client.SplitChange{
+		Instances: flagOrZero[string](c, "to"), Guard: flagOrZero[string](c, "guard"), Share: share,
 		Seconds: int(math.Ceil(Flag[time.Duration](c, "over").Seconds())), Force: Flag[bool](c, "force"), Revision: now.Revision,
 	}
 	write := func(given client.Consent) error { return c.Client.Rollouts().SetService(ctx, k, change, given) }
@@ -130,23 +130,23 @@ func setShare(ctx context.Context, c *Call, name string, now client.ServiceRollo
 		}
 		x.Callers = now.Callers
 		c.Notef(dryRunNote)
-		return printService(c, name, x, p)
+		return printServiceRollout(c, name, x, p)
 	}
 	if err := warnAndWrite(ctx, c, write); err != nil {
 		return err
 	}
-	return showService(ctx, c, name)
+	return showServiceRollout(ctx, c, name)
 }
 
 // stopService returns the step that pauses (hold), rolls back (back) or ends (end) a rollout.
-func stopService(verb string) rolloutAct {
+func stopService(verb string) rolloutHandler {
 	return func(ctx context.Context, c *Call, name string) (err error) {
 		safe := c.isOn("safe") && !c.isOn("force")
 		write := func(given client.Consent) error {
 			if safe {
-				return c.Client.Rollouts().EndServiceSafely(ctx, splitKey(c, name), given)
+				return c.Client.Rollouts().EndServiceSafely(ctx, rolloutServiceKey(c, name), given)
 			}
-			return c.Client.Rollouts().StopService(ctx, splitKey(c, name), verb, c.isOn("force"), given)
+			return c.Client.Rollouts().StopService(ctx, rolloutServiceKey(c, name), verb, c.isOn("force"), given)
 		}
 		switch {
 		case c.isOn("dry-run"):
@@ -161,16 +161,16 @@ func stopService(verb string) rolloutAct {
 		} else if err != nil || c.isOn("dry-run") {
 			return err
 		}
-		return showService(ctx, c, name)
+		return showServiceRollout(ctx, c, name)
 	}
 }
 
 // showServiceRollout prints the rollout status after a successful write.
-func showService(ctx context.Context, c *Call, name string) error {
+func showServiceRollout(ctx context.Context, c *Call, name string) error {
 	confirmRollout(c)
-	x, err := c.Client.Rollouts().Service(ctx, splitKey(c, name))
+	x, err := c.Client.Rollouts().Service(ctx, rolloutServiceKey(c, name))
 	if err != nil {
 		return fmt.Errorf("the change was applied, but reading the rollout status failed: %w", err)
 	}
-	return printService(c, name, x, nil)
+	return printServiceRollout(c, name, x, nil)
 }

@@ -13,22 +13,24 @@ import (
 )
 
 func ruleCommands() []*Command {
-	n := noun{name: "rule", args: "NAME", what: "a traffic rule", writeFlags: proposalFlags, open: openRule, flags: func(f *flag.FlagSet) {
+	n := resourceKind{name: "rule", args: "NAME", description: "a traffic rule", writeFlags: changeRequestFlags, open: openRule, flags: func(f *flag.FlagSet) {
 		f.String("kind", "", "rule `kind`, if it cannot be inferred from the name")
 	}}
 	presets, many := n, n
 	many.writeFlags = consentFlags // no --draft: an import sends one request per rule
-	presets.flags = allOf(n.flags, func(f *flag.FlagSet) {
+	presets.flags = combineFlags(n.flags, func(f *flag.FlagSet) {
 		f.String("preset", "", "build the rule from the preset with this `name`; FILE contains the preset's inputs")
 	})
 	list := &Command{Name: "rule list", Args: "[NAME]", Summary: "List traffic rules, optionally filtered by name", Flags: allNamespacesFlag, Run: listRules}
 	return []*Command{
 		list, n.get(), presets.set(), n.edit(), presets.diff(),
-		{Name: "rule delete", Args: "NAME", Summary: "Delete a traffic rule", Flags: allOf(n.flags, proposalFlags), Run: deleteRule},
-		watching("config", n.get(), list),
-		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
+		{Name: "rule delete", Args: "NAME", Summary: "Delete a traffic rule", Flags: combineFlags(n.flags, changeRequestFlags), Run: deleteRule},
+		watchCommand("config", n.get(), list),
+		n.export(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
 			all, err := findRules(ctx, c)
-			return mapped(all, func(r client.ListedRule) item[any] { return item[any]{Name: r.DataID, Group: r.Group, Kind: r.Kind} }), err
+			return mapSlice(all, func(r client.ListedRule) exportItem[any] {
+				return exportItem[any]{Name: r.DataID, Group: r.Group, Kind: r.Kind}
+			}), err
 		}),
 		many.importAll(),
 		{Name: "rule presets", Summary: "List rule presets and their inputs", Run: listPresets},
@@ -37,7 +39,7 @@ func ruleCommands() []*Command {
 
 func findRules(ctx context.Context, c *Call) ([]client.ListedRule, error) {
 	all, err := c.Client.Rules().List(ctx, c.Namespace, c.Arg(0))
-	return listed(ctx, c, slices.DeleteFunc(all, func(r client.ListedRule) bool { return c.Group != "" && r.Group != c.Group }), err)
+	return checkEmptyList(ctx, c, slices.DeleteFunc(all, func(r client.ListedRule) bool { return c.Group != "" && r.Group != c.Group }), err)
 }
 
 func listRules(ctx context.Context, c *Call) error {
@@ -87,9 +89,9 @@ func openRule(ctx context.Context, c *Call) (*document, error) {
 	text, err := toYAML(now.Value)
 	return &document{
 		text: text, value: now.Value, suffix: ".yaml", missing: missingRule(k, now),
-		take: func(ctx context.Context, from source) (_ string, err error) {
+		parseStructured: func(ctx context.Context, from sourceFile) (_ string, err error) {
 			if strings.HasSuffix(k.DataID, ".MESHAPPRULE") {
-				from = meshList(from)
+				from = meshRuleAsList(from)
 			}
 			next, err = previewRule(from, func(value json.RawMessage) (client.Rule, error) {
 				return c.Client.Rules().Preview(ctx, k, value, preset)
@@ -100,7 +102,7 @@ func openRule(ctx context.Context, c *Call) (*document, error) {
 			return toYAML(next.Value)
 		},
 		write: func(ctx context.Context, _ string) error {
-			return c.Client.Rules().Publish(ctx, k, next.Value, now.MD5, consent(c))
+			return c.Client.Rules().Publish(ctx, k, next.Value, now.MD5, writeOptions(c))
 		},
 	}, err
 }
@@ -110,5 +112,5 @@ func deleteRule(ctx context.Context, c *Call) error {
 	if err = cmp.Or(err, missingRule(k, now)); err != nil {
 		return err
 	}
-	return c.confirm(c.Client.Rules().Remove(ctx, k, now.MD5, consent(c)), "rule %q deleted", k.DataID)
+	return c.confirm(c.Client.Rules().Remove(ctx, k, now.MD5, writeOptions(c)), "rule %q deleted", k.DataID)
 }

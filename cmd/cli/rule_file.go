@@ -13,23 +13,23 @@ import (
 
 // meshRuleAsList converts a mesh rule from Dubbo's format, one YAML document per entry, to the list
 // that the API expects.
-func meshList(from source) source {
+func meshRuleAsList(from sourceFile) sourceFile {
 	if top := from.docs[0]; top.Kind == yaml.MappingNode {
-		return source{file: from.file, docs: []*yaml.Node{{Kind: yaml.SequenceNode, Line: top.Line, Content: from.docs}}}
+		return sourceFile{file: from.file, docs: []*yaml.Node{{Kind: yaml.SequenceNode, Line: top.Line, Content: from.docs}}}
 	}
 	return from
 }
 
 // previewRule has the server validate a rule file, and returns its problems with their line
 // numbers.
-func previewRule(from source, preview func(json.RawMessage) (client.Rule, error)) (r client.Rule, err error) {
-	if err := from.single(); err != nil {
+func previewRule(from sourceFile, preview func(json.RawMessage) (client.Rule, error)) (r client.Rule, err error) {
+	if err := from.checkSingleDocument(); err != nil {
 		return r, err
 	}
 	var faults textfile.Faults
 	var value any = json.RawMessage(from.json)
 	if from.json == nil {
-		value = literal(from.file, from.docs[0], &faults)
+		value = literalValue(from.file, from.docs[0], &faults)
 	}
 	for again := len(faults) == 0; again; {
 		content, err := json.Marshal(value)
@@ -45,7 +45,7 @@ func previewRule(from source, preview func(json.RawMessage) (client.Rule, error)
 			if p.Path == "" {
 				cause = "the rule " + p.Message
 			}
-			again, faults = makeFlag(value, path) || again, append(faults, from.fault(cause, path...))
+			again, faults = convertToBool(value, path) || again, append(faults, from.errorAt(cause, path...))
 		}
 	}
 	return r, faults.Err()
@@ -53,13 +53,13 @@ func previewRule(from source, preview func(json.RawMessage) (client.Rule, error)
 
 // ambiguousBool is an unquoted yes, no, on or off, which Java reads as a boolean. It is sent as a
 // string unless the server rejects that, because only the server knows which fields are booleans.
-type flagWord struct {
+type ambiguousBool struct {
 	text   string
-	isFlag bool
+	isBool bool
 }
 
-func (w *flagWord) MarshalJSON() ([]byte, error) {
-	if w.isFlag {
+func (w *ambiguousBool) MarshalJSON() ([]byte, error) {
+	if w.isBool {
 		return json.Marshal(strings.EqualFold(w.text, "yes") || strings.EqualFold(w.text, "on"))
 	}
 	return json.Marshal(w.text)
@@ -67,7 +67,7 @@ func (w *flagWord) MarshalJSON() ([]byte, error) {
 
 // convertToBool marks the ambiguousBool at path as a boolean and reports whether that changed
 // anything.
-func makeFlag(v any, path []string) bool {
+func convertToBool(v any, path []string) bool {
 	for _, name := range path {
 		list, _ := v.([]any)
 		members, _ := v.(map[string]any)
@@ -77,32 +77,32 @@ func makeFlag(v any, path []string) bool {
 			v = members[name]
 		}
 	}
-	w, ok := v.(*flagWord)
-	if !ok || w.isFlag {
+	w, ok := v.(*ambiguousBool)
+	if !ok || w.isBool {
 		return false
 	}
-	w.isFlag = true
+	w.isBool = true
 	return true
 }
 
 // literalValue converts a YAML node, preserving the spelling of numbers and dates: version 1.10
 // must not become 1.1.
-func literal(file string, n *yaml.Node, faults *textfile.Faults) any {
+func literalValue(file string, n *yaml.Node, faults *textfile.Faults) any {
 	switch tag, lower := n.ShortTag(), strings.ToLower(n.Value); {
 	case n.Alias != nil:
-		return literal(file, n.Alias, faults)
+		return literalValue(file, n.Alias, faults)
 	case n.Kind == yaml.MappingNode:
 		var members map[string]*yaml.Node
 		*faults = append(*faults, faultsOf(textfile.Decode(file, n, &members))...)
 		out := map[string]any{}
 		for key, member := range members {
 			if out[key] = nil; member != nil {
-				out[key] = literal(file, member, faults)
+				out[key] = literalValue(file, member, faults)
 			}
 		}
 		return out
 	case n.Kind == yaml.SequenceNode:
-		return mapped(n.Content, func(c *yaml.Node) any { return literal(file, c, faults) })
+		return mapSlice(n.Content, func(c *yaml.Node) any { return literalValue(file, c, faults) })
 	case tag == "!!null":
 		return nil
 	case tag == "!!bool":
@@ -110,7 +110,7 @@ func literal(file string, n *yaml.Node, faults *textfile.Faults) any {
 	case (tag == "!!int" || tag == "!!float") && json.Valid([]byte(n.Value)):
 		return json.Number(n.Value)
 	case n.Style == 0 && (lower == "yes" || lower == "no" || lower == "on" || lower == "off"):
-		return &flagWord{text: n.Value}
+		return &ambiguousBool{text: n.Value}
 	}
 	return n.Value
 }

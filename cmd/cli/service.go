@@ -8,17 +8,17 @@ import (
 )
 
 func serviceCommands() []*Command {
-	n := noun{name: "service", args: "NAME", what: "a service's settings", open: openService}
+	n := resourceKind{name: "service", args: "NAME", description: "a service's settings", open: openService}
 	list := &Command{Name: "service list", Args: "[NAME]", Summary: "List services, optionally filtered by name", Flags: allNamespacesFlag, Run: listServices}
 	return []*Command{
 		list, n.get(), n.set(), n.edit(), n.diff(),
 		{Name: "service delete", Args: "NAME", Summary: "Delete a service that has no instances", Run: func(ctx context.Context, c *Call) error {
 			return c.confirm(c.Client.RemoveService(ctx, serviceKey(c)), "service %q deleted", c.Args[0])
 		}},
-		watching("service", list, nil),
-		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
+		watchCommand("service", list, nil),
+		n.export(func(ctx context.Context, c *Call) ([]exportItem[any], error) {
 			all, err := findServices(ctx, c)
-			return mapped(all, func(s client.Service) item[any] { return item[any]{Name: s.Name, Group: s.Group} }), err
+			return mapSlice(all, func(s client.Service) exportItem[any] { return exportItem[any]{Name: s.Name, Group: s.Group} }), err
 		}),
 		n.importAll(),
 	}
@@ -30,7 +30,7 @@ func serviceKey(c *Call) client.ServiceKey {
 
 func findServices(ctx context.Context, c *Call) ([]client.Service, error) {
 	all, err := c.Client.Services(ctx, serviceKey(c))
-	return listed(ctx, c, all, err)
+	return checkEmptyList(ctx, c, all, err)
 }
 
 func listServices(ctx context.Context, c *Call) error {
@@ -40,11 +40,11 @@ func listServices(ctx context.Context, c *Call) error {
 }
 
 func openService(ctx context.Context, c *Call) (*document, error) {
-	return record[client.ServiceSpec]{
+	return structResource[client.ServiceSpec]{
 		// Default to ephemeral, because a persistent service rejects the ephemeral instances that
 		// SDKs register.
-		fresh: client.ServiceSpec{Ephemeral: true, Metadata: map[string]string{}, Selector: client.Selector{Type: "none"}},
-		read:  func(ctx context.Context) (client.ServiceSpec, error) { return c.Client.Service(ctx, serviceKey(c)) },
+		defaults: client.ServiceSpec{Ephemeral: true, Metadata: map[string]string{}, Selector: client.Selector{Type: "none"}},
+		read:     func(ctx context.Context) (client.ServiceSpec, error) { return c.Client.Service(ctx, serviceKey(c)) },
 		write: func(ctx context.Context, old *client.ServiceSpec, next client.ServiceSpec) error {
 			if old != nil && old.Ephemeral != next.Ephemeral {
 				return errors.New("ephemeral cannot be changed on an existing service; delete the service and create it again")

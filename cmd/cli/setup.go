@@ -20,7 +20,7 @@ func setupFlags(f *flag.FlagSet) {
 	f.String("code", "", "one-time `code` from the server log, required to create the administrator from another machine")
 }
 
-func noAdmin(c *Call) string {
+func noAdminMessage(c *Call) string {
 	server := ""
 	if c.given("server") {
 		server = " --server " + c.Server
@@ -29,7 +29,7 @@ func noAdmin(c *Call) string {
 }
 
 // promptLine prints a prompt and returns the line that the user enters.
-func ask(ctx context.Context, c *Call, question string) (string, error) {
+func promptLine(ctx context.Context, c *Call, question string) (string, error) {
 	_, _ = io.WriteString(c.Stderr, Printable(question)+" ")
 	answer, err := readLine(ctx, c)
 	return strings.TrimSpace(answer), err
@@ -37,7 +37,7 @@ func ask(ctx context.Context, c *Call, question string) (string, error) {
 
 // setUpAdmin creates the first administrator if the server has none and the user agrees, and sets
 // it as the profile's user. It returns the login password, or "" if that is not known yet.
-func setUp(ctx context.Context, c *Call, p *profile) (password string, err error) {
+func setUpAdmin(ctx context.Context, c *Call, p *profile) (password string, err error) {
 	password, wanted := c.Getenv("PHAROS_PASSWORD"), Flag[bool](c, "create-admin")
 	if cmp.Or(p.User, firstAdmin) != firstAdmin {
 		if wanted {
@@ -67,23 +67,23 @@ func setUp(ctx context.Context, c *Call, p *profile) (password string, err error
 }
 
 func offerAdmin(ctx context.Context, c *Call, p *profile) (bool, error) {
-	if _, typed := terminal(c); !typed {
+	if _, interactive := stdinTerminal(c); !interactive {
 		if p.User == "" { // otherwise the login error includes this note
-			c.Notef("Note: %s", noAdmin(c))
+			c.Notef("Note: %s", noAdminMessage(c))
 		}
 		return false, nil
 	}
-	answer, err := ask(ctx, c, c.Server+" has no administrator yet. Create "+firstAdmin+" now? Managing the server will then require a login. [y/N]")
+	answer, err := promptLine(ctx, c, c.Server+" has no administrator yet. Create "+firstAdmin+" now? Managing the server will then require a login. [y/N]")
 	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes"), err
 }
 
 func createAdmin(ctx context.Context, c *Call, state client.Setup, password string) (_ string, err error) {
 	code := Flag[string](c, "code")
 	if !state.Here && code == "" {
-		if _, typed := terminal(c); !typed {
+		if _, interactive := stdinTerminal(c); !interactive {
 			return "", Exitf(ExitDenied, "creating the administrator from another machine requires --code with the one-time code from the server log")
 		}
-		if code, err = ask(ctx, c, "One-time code from the server log:"); err != nil {
+		if code, err = promptLine(ctx, c, "One-time code from the server log:"); err != nil {
 			return "", err
 		}
 	}

@@ -8,17 +8,17 @@ import (
 )
 
 // parse parses a command line. It returns a nil command if it printed help.
-func parse(args []string, p Process, own []*Command) (*Command, *Call, error) {
+func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) {
 	if len(args) > 0 && args[0] == "" { // an empty script variable
 		args = args[1:]
 	}
-	t := newCommandTree(p, own)
+	t := newCommandTree(p, extra)
 	m := t.locate(args, true)
-	for m.onlyLeads() && len(m.words) > 0 {
+	for m.isGroup() && len(m.words) > 0 {
 		if m.words[0] != "help" {
-			return nil, nil, m.wrongWord(m.words[0])
+			return nil, nil, m.unknownCommandError(m.words[0])
 		}
-		m = t.locate(slices.Concat(strings.Fields(m.row.Name), m.words[1:], []string{"--help"}), true)
+		m = t.locate(slices.Concat(strings.Fields(m.def.Name), m.words[1:], []string{"--help"}), true)
 	}
 	t.root().SetArgs(m.args())
 	err := t.root().Execute()
@@ -26,7 +26,7 @@ func parse(args []string, p Process, own []*Command) (*Command, *Call, error) {
 	if err != nil || i < 0 {
 		return nil, nil, err
 	}
-	return t[i].row, t[i].call, nil
+	return t[i].def, t[i].call, nil
 }
 
 // match is a command line as parsed for one binding, up to "--" or the first flag that the binding
@@ -34,32 +34,32 @@ func parse(args []string, p Process, own []*Command) (*Command, *Call, error) {
 type match struct {
 	*binding
 
-	rest  []string // arguments after the name, with flags in cobra's syntax
-	words []string // the positional arguments in rest
-	flags int      // number of flags parsed
-	help  bool     // a help flag was given
-	alien bool     // parsing stopped at an unknown flag
-	open  bool     // the last flag has no value
+	rest         []string // arguments after the name, with flags in cobra's syntax
+	words        []string // the positional arguments in rest
+	flags        int      // number of flags parsed
+	help         bool     // a help flag was given
+	unknownFlag  bool     // parsing stopped at an unknown flag
+	missingValue bool     // the last flag has no value
 }
 
-func (m *match) args() []string { return append(strings.Fields(m.row.Name), m.rest...) }
+func (m *match) args() []string { return append(strings.Fields(m.def.Name), m.rest...) }
 
 // locate returns the match for the longest command name in args. Cobra's own search cannot tell a
 // flag value from a command name unless a parent command declares the flag.
 func (t commandTree) locate(args []string, finished bool) (best *match) {
 	longest := -1
 	for _, b := range t {
-		name := strings.Fields(b.row.Name)
-		if m := b.read(name, args); m != nil && len(name) > longest {
+		name := strings.Fields(b.def.Name)
+		if m := b.matchArgs(name, args); m != nil && len(name) > longest {
 			best, longest = m, len(name)
 		}
 	}
 	for _, b := range t {
-		name := strings.Fields(b.row.Former)
+		name := strings.Fields(b.def.Former)
 		if len(name) == 0 || len(name) < longest {
 			continue
 		}
-		if m := b.read(name, args); m != nil && (len(name) > longest || m.isMeant(finished)) {
+		if m := b.matchArgs(name, args); m != nil && (len(name) > longest || m.selectsFormerName(finished)) {
 			return m
 		}
 	}
@@ -68,31 +68,31 @@ func (t commandTree) locate(args []string, finished bool) (best *match) {
 
 // selectsFormerName reports whether a command line is meant for a renamed command whose former name
 // now belongs to another command.
-func (m *match) isMeant(finished bool) bool {
-	return !m.help && (m.flags > 0 || finished && !m.alien) && m.row.accepts(len(m.words))
+func (m *match) selectsFormerName(finished bool) bool {
+	return !m.help && (m.flags > 0 || finished && !m.unknownFlag) && m.def.accepts(len(m.words))
 }
 
 // matchesWord reports whether arg is the last word of a command name, or an alias of that word.
-func spells(name []string, arg string) bool {
+func matchesWord(name []string, arg string) bool {
 	return arg == name[len(name)-1] || slices.Contains(aliases[strings.Join(name, " ")], arg)
 }
 
 // matchArgs parses args for b. It returns nil unless the first positional arguments are name.
-func (b *binding) read(name, args []string) *match {
+func (b *binding) matchArgs(name, args []string) *match {
 	for i := range name {
-		if !slices.ContainsFunc(args, func(arg string) bool { return spells(name[:i+1], arg) }) {
+		if !slices.ContainsFunc(args, func(arg string) bool { return matchesWord(name[:i+1], arg) }) {
 			return nil
 		}
 	}
 	b.bindFlags()
 	m, found := &match{binding: b}, 0
-	for len(args) > 0 && args[0] != "--" && !m.alien {
+	for len(args) > 0 && args[0] != "--" && !m.unknownFlag {
 		switch arg := args[0]; {
 		case len(arg) > 1 && arg[0] == '-':
 			args = m.readFlag(args)
 		case found == len(name):
 			m.words, m.rest, args = append(m.words, arg), append(m.rest, arg), args[1:]
-		case spells(name[:found+1], arg):
+		case matchesWord(name[:found+1], arg):
 			found, args = found+1, args[1:]
 		default:
 			return nil
@@ -115,7 +115,7 @@ func (m *match) readFlag(args []string) []string {
 	}
 	name, _, hasValue := strings.Cut(arg, "=")
 	f := m.lookup(name)
-	if m.alien = f == nil; m.alien {
+	if m.unknownFlag = f == nil; m.unknownFlag {
 		m.rest = append(m.rest, "--"[:min(max(len(name), 1), 2)]+arg)
 		return args
 	}
@@ -125,7 +125,7 @@ func (m *match) readFlag(args []string) []string {
 	if hasValue || f.NoOptDefVal != "" {
 		return args
 	}
-	if m.open = len(args) == 0; m.open {
+	if m.missingValue = len(args) == 0; m.missingValue {
 		return nil
 	}
 	m.rest = append(m.rest, args[0])

@@ -14,7 +14,7 @@ import (
 )
 
 // describeParse returns the command, arguments and flags that a command line parses to.
-func reading(args ...string) string {
+func describeParse(args ...string) string {
 	var out strings.Builder
 	cmd, c, err := parse(args, Process{Stdout: &out}, nil)
 	switch {
@@ -51,7 +51,7 @@ func TestSpellingsOf66254ba(t *testing.T) {
 				apart = append(apart, strings.Split(dashes+strings.TrimSuffix(f, "=true"), "=")...)
 			}
 			for _, line := range [][]string{slices.Concat(name, args, joined), slices.Concat(name, apart, []string{"--"}, args), slices.Concat(apart, name, args)} {
-				if got := reading(line...); got != want {
+				if got := describeParse(line...); got != want {
 					t.Errorf("%s\nis   %s\nwant %s", line, got, want)
 				}
 			}
@@ -112,7 +112,7 @@ func TestSpellings(t *testing.T) {
 		"config get a ---n x":                "2 bad flag syntax",
 		"instance weight a 10.0.0.1:80 -1.5": "2 unknown flag",
 	} {
-		if got := reading(strings.Fields(line)...); got != want && (strings.Contains(want, "[\"") || !strings.Contains(got, want)) {
+		if got := describeParse(strings.Fields(line)...); got != want && (strings.Contains(want, "[\"") || !strings.Contains(got, want)) {
 			t.Errorf("%s\nis   %s\nwant %s", line, got, want)
 		}
 	}
@@ -127,8 +127,8 @@ func TestSuggestionsNeverHaveTheOppositeEffect(t *testing.T) {
 		"rollout rollback": `"undo"?`, "rollout abort": `"undo"?`, "rollout udno": `"undo"?`, "rollout bak": `"undo"?`, "logoff": `"logout"?`,
 		"config del": `"delete"?`, "config hist": `"history"?`, "configs": `"config"?`, "drafts": `"change-request"?`, "alerts": `"alarm"?`,
 	} {
-		got := reading(strings.Fields(line)...)
-		if _, meant, _ := strings.Cut(got, "did you mean "); !strings.HasPrefix(got, "2 unknown ") || meant != want {
+		got := describeParse(strings.Fields(line)...)
+		if _, suggestion, _ := strings.Cut(got, "did you mean "); !strings.HasPrefix(got, "2 unknown ") || suggestion != want {
 			t.Errorf("%s: %s; want the suggestion %s", line, got, want)
 		}
 	}
@@ -146,28 +146,28 @@ func TestDestructiveCommandsAcceptYes(t *testing.T) {
 	}
 }
 
-func TestEveryCommandHasExamplesThatItTakes(t *testing.T) {
+func TestEveryCommandHasValidExamples(t *testing.T) {
 	call, word := regexp.MustCompile(`pharos ([^|>)#]+)`), regexp.MustCompile(`'[^']*'|\S+`)
 	for _, b := range newCommandTree(Process{}, nil)[1:] {
-		name := b.row.Name
-		if help := reading(strings.Fields(name + " -h")...); b.Short == "" || !strings.Contains(help, "Examples:") {
+		name := b.def.Name
+		if help := describeParse(strings.Fields(name + " -h")...); b.Short == "" || !strings.Contains(help, "Examples:") {
 			t.Errorf("%s needs a summary, and a line in examples.go:\n%s", name, help)
 		}
 		for line := range strings.Lines(b.Example) {
 			args := word.FindAllString(call.FindStringSubmatch(line)[1], -1)
-			if got := reading(args...); !strings.HasPrefix(got, name+" ") {
+			if got := describeParse(args...); !strings.HasPrefix(got, name+" ") {
 				t.Errorf("%s: %s is %s", name, line, got)
 			}
 		}
 	}
 }
 
-func TestBusyLine(t *testing.T) {
+func TestProgressLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var screen strings.Builder
 		c := &Call{Process: Process{Stdout: io.Discard, Stderr: &screen}}
-		_, done := startBusyLine(t.Context(), c)
-		line := c.Stderr.(busyWriter).line
+		_, done := startProgressLine(t.Context(), c)
+		line := c.Stderr.(progressWriter).line
 		after := func(d time.Duration, want string) {
 			t.Helper()
 			time.Sleep(d)
@@ -184,10 +184,10 @@ func TestBusyLine(t *testing.T) {
 		after(100*time.Millisecond, shown)
 		_, _ = io.WriteString(c.Stderr, "Apply? ")
 		after(time.Minute, erased+"Apply? ")
-		line.answered()
+		line.onRequest()
 		after(time.Second, shown)
 		_ = c.Printf("a content without an end of line")
-		line.answered()
+		line.onRequest()
 		after(time.Minute, erased)
 		_ = c.Printf("\n")
 		after(time.Second, shown)

@@ -10,7 +10,7 @@ import (
 
 // shouldUseSSO reports whether to log in at the identity provider: with --sso, or if the server has
 // a provider and no local user is specified.
-func wantsProvider(ctx context.Context, c *Call, p *profile) (bool, error) {
+func shouldUseSSO(ctx context.Context, c *Call, p *profile) (bool, error) {
 	local := Flag[bool](c, "create-admin") || p.User != "" && !strings.HasPrefix(p.User, "OIDC_") || auth.IsNamed(c.Getenv("PHAROS_PASSWORD"))
 	if Flag[bool](c, "sso") {
 		if c.given("user") || Flag[bool](c, "create-admin") {

@@ -12,16 +12,16 @@ import (
 )
 
 // fileTree maps paths to file content. A config's path is GROUP/NAME.
-type tree map[string]string
+type fileTree map[string]string
 
 func pathOf(k client.ConfigKey) string { return k.Group + "/" + k.DataID }
 
 // isHidden reports whether any element of a path starts with a dot, like .git.
-func hidden(name string) bool { return strings.Contains("/"+name, "/.") }
+func isHidden(name string) bool { return strings.Contains("/"+name, "/.") }
 
 // write creates a directory atomically, because apply --prune would treat a missing file as a
 // deletion.
-func (t tree) write(dir string) error {
+func (t fileTree) write(dir string) error {
 	dir = filepath.Clean(dir)
 	if _, err := os.Lstat(dir); err == nil {
 		return Exitf(ExitConflict, "%s already exists; specify a new directory", dir)
@@ -34,14 +34,14 @@ func (t tree) write(dir string) error {
 	for name, content := range t {
 		local, err := filepath.Localize(name)
 		file := filepath.Join(temp, local)
-		if _, absent := os.Lstat(file); err != nil || hidden(name) || absent == nil { // names may differ only in case
+		if _, statErr := os.Lstat(file); err != nil || isHidden(name) || statErr == nil { // names may differ only in case
 			return fmt.Errorf("config %s cannot be saved under its name as a file; export to a .zip archive instead", name)
 		}
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(content), 0o600)); err != nil {
 			return err
 		}
 	}
-	if err := t.keepStrays(temp); err != nil {
+	if err := t.writeIgnoreFile(temp); err != nil {
 		return err
 	}
 	return os.Rename(temp, dir)
@@ -49,10 +49,10 @@ func (t tree) write(dir string) error {
 
 // writeIgnoreFile writes an ignore file that makes apply include the configs whose names it would
 // skip by default.
-func (t tree) keepStrays(dir string) error {
+func (t fileTree) writeIgnoreFile(dir string) error {
 	var lines []byte
-	for _, name := range pathsOf(t, tree{}) {
-		if at, why := (stray.Filter{}).Why(name); why != "" {
+	for _, name := range sortedKeys(t, fileTree{}) {
+		if at, reason := (stray.Filter{}).Why(name); reason != "" {
 			lines = fmt.Appendf(lines, "!/%s\n", at)
 		}
 	}

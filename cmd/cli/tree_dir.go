@@ -42,15 +42,15 @@ func (s *treeSource) readIgnoreFile(files fs.FS) {
 		return
 	}
 	switch info, err := fs.Stat(files, stray.IgnoreFile); {
-	case s.failed(stray.IgnoreFile, err):
-	case !info.Mode().IsRegular() || info.Size() > maxInput:
-		s.fault(stray.IgnoreFile, "not a regular file, or too large")
+	case s.recordError(stray.IgnoreFile, err):
+	case !info.Mode().IsRegular() || info.Size() > maxInputBytes:
+		s.addError(stray.IgnoreFile, "not a regular file, or too large")
 	default:
 		b, err := fs.ReadFile(files, stray.IgnoreFile)
 		if err == nil {
 			s.filter, err = stray.Parse(b)
 		}
-		s.failed(stray.IgnoreFile, err)
+		s.recordError(stray.IgnoreFile, err)
 	}
 }
 
@@ -58,7 +58,7 @@ func (s *treeSource) readIgnoreFile(files fs.FS) {
 // others.
 func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error {
 	entries, err := fs.ReadDir(files, path.Clean(dir))
-	if s.failed(cmp.Or(dir, "."), err) {
+	if s.recordError(cmp.Or(dir, "."), err) {
 		return nil
 	}
 	depth, known := strings.Count(dir, "/"), len(s.faults)
@@ -79,28 +79,28 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 func (s *treeSource) add(ctx context.Context, files fs.FS, name string) error {
 	info, err := fs.Stat(files, name)
 	if err == nil && info.IsDir() {
-		if name += "/"; s.skips(name) || strings.Count(name, "/") > maxTreeDepth && s.tooDeep(name) {
+		if name += "/"; s.skip(name) || strings.Count(name, "/") > maxTreeDepth && s.checkTooDeep(name) {
 			return nil
 		}
 		return s.addDir(ctx, files, name)
 	}
 	switch {
-	case s.skips(name), s.tooDeep(name):
+	case s.skip(name), s.checkTooDeep(name):
 		return nil
 	case err != nil:
 		if _, notLink := fs.ReadLink(files, name); notLink == nil {
 			err = errors.New("the symbolic link is broken or points outside the directory; replace it with a copy, or add it to " + stray.IgnoreFile)
 		}
-		s.failed(name, err)
+		s.recordError(name, err)
 		return nil
 	case !info.Mode().IsRegular():
-		s.fault(name, "not a regular file; remove it, or add it to "+stray.IgnoreFile)
+		s.addError(name, "not a regular file; remove it, or add it to "+stray.IgnoreFile)
 		return nil
 	}
-	if s.size += info.Size(); s.size > maxInput {
+	if s.size += info.Size(); s.size > maxInputBytes {
 		return errTooLarge
 	}
-	if b, err := fs.ReadFile(files, name); !s.failed(name, err) {
+	if b, err := fs.ReadFile(files, name); !s.recordError(name, err) {
 		s.files[name] = string(b)
 	}
 	return nil
@@ -110,59 +110,59 @@ func (s *treeSource) add(ctx context.Context, files fs.FS, name string) error {
 // directory, or in the root if group is "".
 func (s *treeSource) findMissing(ctx context.Context, top, group string) {
 	dir := filepath.Join(top, group)
-	repository := repositoryOf(dir)
+	repository := findGitDir(dir)
 	if repository == "" {
 		return
 	}
 	listing, err := git(ctx, dir, "", "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--stage")
-	if _, dense := os.Stat(filepath.Join(repository, "info", "sparse-checkout")); err != nil && (dense == nil || errors.Is(dense, syscall.ENOTDIR)) { // in a linked worktree, .git is a file
+	if _, sparseErr := os.Stat(filepath.Join(repository, "info", "sparse-checkout")); err != nil && (sparseErr == nil || errors.Is(sparseErr, syscall.ENOTDIR)) { // in a linked worktree, .git is a file
 		s.missing[group] = "the checkout may be sparse, and Git cannot list it (" + err.Error() + ")"
 	}
 	for entry := range strings.SplitSeq(listing, "\x00") {
-		about, name, _ := strings.Cut(entry, "\t") // meta holds the status, mode and other fields
+		meta, name, _ := strings.Cut(entry, "\t") // meta holds the status, mode and other fields
 		name = group + name
-		switch submodule := strings.Contains(about, " 160000 "); {
-		case submodule && present(top, name+"/.git") && s.missing[name+"/"] == "":
-			if group == "" && !s.skips(name+"/") {
+		switch submodule := strings.Contains(meta, " 160000 "); {
+		case submodule && pathExists(top, name+"/.git") && s.missing[name+"/"] == "":
+			if group == "" && !s.skip(name+"/") {
 				s.findMissing(ctx, top, name+"/")
 			}
-		case submodule && (s.missing[name+"/"] != "" || !present(top, name)):
-			s.miss(name+"/", "the submodule is not checked out")
-		case strings.HasPrefix(about, "S ") && !present(top, name):
-			s.missSparse(top, name)
+		case submodule && (s.missing[name+"/"] != "" || !pathExists(top, name)):
+			s.markMissing(name+"/", "the submodule is not checked out")
+		case strings.HasPrefix(meta, "S ") && !pathExists(top, name):
+			s.markSparse(top, name)
 		}
 	}
 }
 
-func (s *treeSource) missSparse(top, name string) {
+func (s *treeSource) markSparse(top, name string) {
 	if name == stray.IgnoreFile {
-		s.fault(name, "the file is excluded from the sparse checkout; check it out, or use --git")
+		s.addError(name, "the file is excluded from the sparse checkout; check it out, or use --git")
 	}
-	if group, _, below := strings.Cut(name, "/"); below && !present(top, group) {
+	if group, _, below := strings.Cut(name, "/"); below && !pathExists(top, group) {
 		name = group + "/"
 	}
-	s.miss(name, "the path is excluded from the sparse checkout")
+	s.markMissing(name, "the path is excluded from the sparse checkout")
 }
 
-func (s *treeSource) miss(name, why string) {
-	if !s.skips(name) {
-		s.missing[name] = why
+func (s *treeSource) markMissing(name, reason string) {
+	if !s.skip(name) {
+		s.missing[name] = reason
 	}
 }
 
-func present(dir, name string) bool {
+func pathExists(dir, name string) bool {
 	_, err := os.Lstat(filepath.Join(dir, name))
 	return err == nil
 }
 
 // findGitDir returns the path of the .git entry in dir or an ancestor, or "" if there is none.
-func repositoryOf(dir string) string {
+func findGitDir(dir string) string {
 	dir, err := filepath.Abs(dir)
 	if err == nil {
 		dir, err = filepath.EvalSymlinks(dir)
 	}
 	for last := ""; err == nil && dir != last; last, dir = dir, filepath.Dir(dir) {
-		if present(dir, ".git") {
+		if pathExists(dir, ".git") {
 			return filepath.Join(dir, ".git")
 		}
 	}

@@ -28,8 +28,8 @@ type gitEntry struct {
 func listGit(ctx context.Context, dir, revision string) (all []gitEntry, _ error) {
 	listing, err := git(ctx, dir, "", "ls-tree", "-r", "-l", "-z", "--end-of-options", revision)
 	for entry := range strings.SplitSeq(listing, "\x00") {
-		about, name, _ := strings.Cut(entry, "\t")
-		f := strings.Fields(about) // mode, type, object, size
+		meta, name, _ := strings.Cut(entry, "\t")
+		f := strings.Fields(meta) // mode, type, object, size
 		if len(f) != 4 {
 			continue
 		}
@@ -52,13 +52,13 @@ func (s *treeSource) readGit(ctx context.Context, dir, revision string) error {
 	if err := s.readGitIgnoreFile(ctx, dir, all); err != nil {
 		return err
 	}
-	if all = slices.DeleteFunc(all, func(e gitEntry) bool { return !s.takes(e) }); s.size > maxInput {
+	if all = slices.DeleteFunc(all, func(e gitEntry) bool { return !s.includeEntry(e) }); s.size > maxInputBytes {
 		return errTooLarge
 	}
 	if s.files, err = readBlobs(ctx, dir, all); err != nil || s.mirror && !s.attributes {
 		return err
 	}
-	faults, err := behindFilters(ctx, dir, revision, pathsOf(s.files, tree{}))
+	faults, err := findFilteredPaths(ctx, dir, revision, sortedKeys(s.files, fileTree{}))
 	for _, f := range faults {
 		delete(s.files, f.File)
 	}
@@ -71,7 +71,7 @@ func (s *treeSource) readGitIgnoreFile(ctx context.Context, dir string, all []gi
 	if i < 0 {
 		return nil
 	}
-	if !all[i].regular || all[i].size > maxInput {
+	if !all[i].regular || all[i].size > maxInputBytes {
 		return textfile.Faults{{File: stray.IgnoreFile, Cause: "not a regular file, or too large"}}
 	}
 	t, err := readBlobs(ctx, dir, all[i:i+1])
@@ -82,29 +82,29 @@ func (s *treeSource) readGitIgnoreFile(ctx context.Context, dir string, all []gi
 }
 
 // includeEntry reports whether to read an entry and, if not, records the reason.
-func (s *treeSource) takes(e gitEntry) bool {
+func (s *treeSource) includeEntry(e gitEntry) bool {
 	s.attributes = s.attributes || path.Base(e.name) == ".gitattributes"
 	switch {
-	case s.skips(e.name), s.mirror && e.regular && !mirrored(e.name):
+	case s.skip(e.name), s.mirror && e.regular && !isMirrorPath(e.name):
 		s.unread[e.name] = e.object
 	case !e.regular && s.mirror:
-		s.fault(e.name, "symbolic links and submodules cannot be mirrored; remove it, or add it to "+stray.IgnoreFile)
+		s.addError(e.name, "symbolic links and submodules cannot be mirrored; remove it, or add it to "+stray.IgnoreFile)
 	case !e.regular:
-		s.fault(e.name, "symbolic links and submodules cannot be read with --git; apply a checkout instead, or add it to "+stray.IgnoreFile)
-	case !s.tooDeep(e.name):
+		s.addError(e.name, "symbolic links and submodules cannot be read with --git; apply a checkout instead, or add it to "+stray.IgnoreFile)
+	case !s.checkTooDeep(e.name):
 		s.size += int64(e.size)
 		return true
 	}
 	return false
 }
 
-func readBlobs(ctx context.Context, dir string, all []gitEntry) (tree, error) {
-	objects := mapped(all, func(e gitEntry) string { return e.object })
+func readBlobs(ctx context.Context, dir string, all []gitEntry) (fileTree, error) {
+	objects := mapSlice(all, func(e gitEntry) string { return e.object })
 	blobs, err := git(ctx, dir, strings.Join(objects, "\n"), "cat-file", "--batch=%(objectname)")
 	if err != nil {
 		return nil, err
 	}
-	t := tree{}
+	t := fileTree{}
 	for _, e := range all {
 		rest, ok := strings.CutPrefix(blobs, e.object+"\n")
 		if !ok || len(rest) <= e.size {
@@ -118,7 +118,7 @@ func readBlobs(ctx context.Context, dir string, all []gitEntry) (tree, error) {
 // findFilteredPaths returns an error for each path that has a Git filter at a revision. It loads
 // the revision into a temporary index, because Git before 2.40 cannot read attributes from a
 // commit.
-func behindFilters(ctx context.Context, dir, revision string, names []string) (faults textfile.Faults, _ error) {
+func findFilteredPaths(ctx context.Context, dir, revision string, names []string) (faults textfile.Faults, _ error) {
 	if len(names) == 0 {
 		return nil, nil
 	}

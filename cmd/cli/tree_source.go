@@ -22,7 +22,7 @@ type treeSource struct {
 	group  string // the only group to read; empty means all
 	mirror bool   // only GROUP/NAME paths are configs; other files are ignored
 
-	files   tree
+	files   fileTree
 	filter  stray.Filter
 	skipped map[string]string // skip reason by path
 	missing map[string]string // why a path seems not to be checked out; "" applies to all paths
@@ -34,14 +34,14 @@ type treeSource struct {
 }
 
 func newTreeSource(group string) *treeSource {
-	return &treeSource{group: group, files: tree{}, skipped: map[string]string{}, missing: map[string]string{}, unread: map[string]string{}}
+	return &treeSource{group: group, files: fileTree{}, skipped: map[string]string{}, missing: map[string]string{}, unread: map[string]string{}}
 }
 
 // skipReason returns the path prefix that causes name to be skipped, and the reason. Both are empty
 // if name is included.
-func (s *treeSource) why(name string) (at, why string) {
-	if at, why = s.filter.Why(name); why != "" {
-		return at, why
+func (s *treeSource) skipReason(name string) (at, reason string) {
+	if at, reason = s.filter.Why(name); reason != "" {
+		return at, reason
 	}
 	end := 0
 	for part := range strings.SplitAfterSeq(name, "/") {
@@ -53,43 +53,43 @@ func (s *treeSource) why(name string) (at, why string) {
 }
 
 // isOutsideGroup reports whether a path belongs to a group other than s.group.
-func (s *treeSource) outside(name string) bool {
+func (s *treeSource) isOutsideGroup(name string) bool {
 	group, _, below := strings.Cut(name, "/")
 	return below && s.group != "" && group != s.group
 }
 
 // skip reports whether a path is excluded, and records the reason.
-func (s *treeSource) skips(name string) bool {
-	if s.outside(name) {
+func (s *treeSource) skip(name string) bool {
+	if s.isOutsideGroup(name) {
 		return true
 	}
-	at, why := s.why(name)
-	if why != "" && !housekeeping(at) {
-		s.skipped[at] = why
+	at, reason := s.skipReason(name)
+	if reason != "" && !isMetadataFile(at) {
+		s.skipped[at] = reason
 	}
-	return why != ""
+	return reason != ""
 }
 
 // isMetadataFile reports whether a path is the ignore file or Git metadata, which are skipped
 // without a message.
-func housekeeping(name string) bool {
+func isMetadataFile(name string) bool {
 	return name == stray.IgnoreFile || strings.HasPrefix(path.Base(name), ".git")
 }
 
-func (s *treeSource) fault(name, cause string) {
+func (s *treeSource) addError(name, cause string) {
 	s.faults = append(s.faults, textfile.Fault{File: name, Cause: cause})
 }
 
 // recordError records err for a file and reports whether err is non-nil.
-func (s *treeSource) failed(name string, err error) bool {
+func (s *treeSource) recordError(name string, err error) bool {
 	if e, ok := errors.AsType[*fs.PathError](err); ok { // drop the system call name from the message
 		err = e.Err
 	}
-	s.faults = append(s.faults, faultsAbout(name, err)...)
+	s.faults = append(s.faults, fileErrors(name, err)...)
 	return err != nil
 }
 
-func faultsAbout(name string, err error) textfile.Faults {
+func fileErrors(name string, err error) textfile.Faults {
 	if all, ok := errors.AsType[textfile.Faults](err); ok || err == nil {
 		return all
 	}
@@ -101,10 +101,10 @@ func faultsAbout(name string, err error) textfile.Faults {
 
 // checkTooDeep reports whether a path is nested too deeply, and if so records an error for the
 // topmost offending directory.
-func (s *treeSource) tooDeep(name string) bool {
+func (s *treeSource) checkTooDeep(name string) bool {
 	parts := strings.SplitAfterN(name, "/", 3)
 	if len(parts) == 3 {
-		s.fault(parts[0]+parts[1], "files are nested too deeply (a config path is GROUP/NAME or NAME); move them, or add the directory to "+stray.IgnoreFile)
+		s.addError(parts[0]+parts[1], "files are nested too deeply (a config path is GROUP/NAME or NAME); move them, or add the directory to "+stray.IgnoreFile)
 	}
 	return len(parts) == 3
 }
@@ -125,16 +125,16 @@ func checkTreeFile(name, content string) error {
 }
 
 // configs returns the valid files keyed by GROUP/NAME, and records errors for the others.
-func (s *treeSource) configs() tree {
-	out := tree{}
+func (s *treeSource) configs() fileTree {
+	out := fileTree{}
 	for file, content := range s.files {
 		name := file
 		if !strings.Contains(file, "/") {
 			name = cmp.Or(s.group, defaultGroup) + "/" + file
 		}
 		if _, twice := s.files[name]; twice && name != file {
-			s.fault(file, "this file and "+name+" define the same config; remove one of them")
-		} else if !s.failed(file, checkTreeFile(file, content)) {
+			s.addError(file, "this file and "+name+" define the same config; remove one of them")
+		} else if !s.recordError(file, checkTreeFile(file, content)) {
 			out[name] = content
 		}
 	}
@@ -142,7 +142,7 @@ func (s *treeSource) configs() tree {
 }
 
 // candidatePaths returns the paths where a config's file may be.
-func (s *treeSource) places(name string) []string {
+func (s *treeSource) candidatePaths(name string) []string {
 	if group, dataID, _ := strings.Cut(name, "/"); group == cmp.Or(s.group, defaultGroup) {
 		return []string{name, dataID}
 	}
@@ -151,19 +151,19 @@ func (s *treeSource) places(name string) []string {
 
 // isIgnored reports whether a config's file would be skipped, in which case its absence does not
 // imply a deletion.
-func (s *treeSource) spares(name string) bool {
-	return slices.ContainsFunc(s.places(name), func(place string) bool {
-		_, why := s.why(place)
-		return why != ""
+func (s *treeSource) isIgnored(name string) bool {
+	return slices.ContainsFunc(s.candidatePaths(name), func(place string) bool {
+		_, reason := s.skipReason(place)
+		return reason != ""
 	})
 }
 
 // checkDeletion records an error if a config's file may be absent only because it is not checked
 // out.
-func (s *treeSource) mayDelete(name string) {
-	for _, place := range append(s.places(name), path.Dir(name)+"/", "") {
-		if why, ok := s.missing[place]; ok {
-			s.fault(cmp.Or(place, "."), why+", so --prune could delete configs whose files are only missing from this checkout; "+
+func (s *treeSource) checkDeletion(name string) {
+	for _, place := range append(s.candidatePaths(name), path.Dir(name)+"/", "") {
+		if reason, ok := s.missing[place]; ok {
+			s.addError(cmp.Or(place, "."), reason+", so --prune could delete configs whose files are only missing from this checkout; "+
 				"check out the path, or add it to "+stray.IgnoreFile+"; to delete the configs, remove the path with git rm or rmdir")
 			return
 		}
@@ -171,7 +171,7 @@ func (s *treeSource) mayDelete(name string) {
 }
 
 // reportSkipped prints the skipped paths with their reasons.
-func (s *treeSource) tell(c *Call) {
+func (s *treeSource) reportSkipped(c *Call) {
 	all := maps.Clone(s.skipped)
 	maps.Copy(all, s.missing)
 	delete(all, "")
@@ -190,7 +190,7 @@ func readTree(ctx context.Context, c *Call) (s *treeSource, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.tell(c); len(s.files) == 0 && len(s.faults) == 0 { // with --prune, a wrong path would empty the namespace
+	if s.reportSkipped(c); len(s.files) == 0 && len(s.faults) == 0 { // with --prune, a wrong path would empty the namespace
 		return nil, fmt.Errorf("no config files found in %s", c.Args[0])
 	}
 	return s, nil

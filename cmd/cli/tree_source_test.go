@@ -8,9 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
-func TestTreeFaultsComeAtOnce(t *testing.T) {
+func TestAllTreeErrorsAreReported(t *testing.T) {
 	s := newTreeSource("")
-	s.files = tree{
+	s.files = fileTree{
 		"a": "1", "DEFAULT_GROUP/a": "\ufeff2\r\n", "G/wide": "\xff\xfea\x00", "G/gbk": "a\n\xc5\xe4\xd6\xc3", "G/blank": "\n",
 		"G/lfs": "version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 1\n",
 	}
@@ -27,18 +27,18 @@ func TestTreeFaultsComeAtOnce(t *testing.T) {
 }
 
 func TestExportStaysInItsDirectory(t *testing.T) {
-	if err := (tree{"../a": "1"}).write(t.TempDir() + "/out"); err == nil {
+	if err := (fileTree{"../a": "1"}).write(t.TempDir() + "/out"); err == nil {
 		t.Error("a config of the group .. was exported")
 	}
 }
 
-func TestFirstAct(t *testing.T) {
+func TestNextBatch(t *testing.T) {
 	a, b := client.ConfigKey{DataID: "a"}, client.ConfigKey{DataID: "b"}
 	for next, want := range map[client.TimelineEntry]int{
 		{ConfigKey: b, At: 900}: 2, {ConfigKey: a}: 1, {ConfigKey: b, User: "ann"}: 1, {ConfigKey: b, Note: "why"}: 1,
 		{ConfigKey: b, Approver: "ann"}: 1, {ConfigKey: b, At: 61_000}: 1,
 	} {
-		if got := len(firstAct([]client.TimelineEntry{{ConfigKey: a}, next})); got != want {
+		if got := len(nextBatch([]client.TimelineEntry{{ConfigKey: a}, next})); got != want {
 			t.Errorf("%+v: %d publishes", next, got)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func userCommands() []*Command {
-	n := noun{name: "user", args: "NAME", what: "a user's roles", open: openUser}
+	n := resourceKind{name: "user", args: "NAME", description: "a user's roles", open: openUser}
 	return []*Command{
 		{Name: "user list", Summary: "List users and their roles", Run: listUsers},
 		n.get(),
@@ -51,7 +51,7 @@ func findUser(ctx context.Context, c *Call) (userSpec, error) {
 }
 
 func openUser(ctx context.Context, c *Call) (*document, error) {
-	d, err := record[userSpec]{
+	d, err := structResource[userSpec]{
 		read: func(ctx context.Context) (userSpec, error) { return findUser(ctx, c) },
 		write: func(ctx context.Context, old *userSpec, next userSpec) error {
 			for _, role := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Roles, next.Roles)))) {
@@ -80,7 +80,7 @@ func deleteUser(ctx context.Context, c *Call) error {
 // ReadNewPassword reads a password from standard input. On a terminal it prompts twice, without echo.
 func (c *Call) ReadNewPassword(ctx context.Context) (string, error) {
 	password, err := readPassword(ctx, c, "New password")
-	if _, typed := terminal(c); typed && err == nil {
+	if _, interactive := stdinTerminal(c); interactive && err == nil {
 		if again, err := readPassword(ctx, c, "Repeat password"); err != nil || again != password {
 			return "", cmp.Or(err, errors.New("the passwords do not match"))
 		}

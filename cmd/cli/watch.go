@@ -14,26 +14,26 @@ import (
 )
 
 const (
-	pollEvery = time.Second      // also limits the rate if responses alternate between nodes
-	longPoll  = 10 * time.Second // bounds the delay of a change that emits no event
+	pollInterval    = time.Second      // also limits the rate if responses alternate between nodes
+	longPollTimeout = 10 * time.Second // bounds the delay of a change that emits no event
 )
 
 // watchCommand returns a command that follows the output of one or, without an argument, of all,
 // which may be nil. kind is the server event kind to wait for; if it is empty, the command polls.
-func watching(kind string, one, all *Command) *Command {
+func watchCommand(kind string, one, all *Command) *Command {
 	cmd := &Command{Name: strings.Fields(one.Name)[0] + " watch", Args: one.Args, Summary: "Watch the output of \"" + one.Name + "\""}
 	if all != nil {
 		cmd.Args, cmd.Summary = "["+one.Args+"]", cmd.Summary+" or \""+all.Name+"\""
 	}
-	cmd.Flags = allOf(one.Flags, func(f *flag.FlagSet) {
+	cmd.Flags = combineFlags(one.Flags, func(f *flag.FlagSet) {
 		f.Uint("count", 0, "exit after this `number` of updates, including the initial state")
 	})
 	cmd.Run = func(ctx context.Context, c *Call) error {
-		w := watcher{c: c, of: one}
+		w := watcher{c: c, command: one}
 		if len(c.Args) == 0 {
-			w.of = cmp.Or(all, one)
+			w.command = cmp.Or(all, one)
 		}
-		if kind != "" && !flagOr[bool](c, allNamespaces) {
+		if kind != "" && !flagOrZero[bool](c, allNamespaces) {
 			w.topic = kind + "/" + url.PathEscape(cmp.Or(c.Namespace, publicNamespace)) + "/*"
 		}
 		if err := w.run(ctx); ctx.Err() == nil {
@@ -45,19 +45,19 @@ func watching(kind string, one, all *Command) *Command {
 }
 
 type watcher struct {
-	c      *Call
-	of     *Command
-	topic  string
-	cursor client.Cursor
-	last   string
-	states uint // number of states printed
+	c       *Call
+	command *Command
+	topic   string
+	cursor  client.Cursor
+	last    string
+	states  uint // number of states printed
 }
 
 func (w *watcher) run(ctx context.Context) error {
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for lost := false; ; {
-		err := w.look(ctx)
+		err := w.poll(ctx)
 		if err != nil && (w.states == 0 || ctx.Err() != nil || ExitCode(err) != ExitUnavailable) {
 			return err
 		}
@@ -77,16 +77,16 @@ func (w *watcher) run(ctx context.Context) error {
 
 // poll waits for a change and prints the new state. It advances the cursor before reading, so that
 // no change is missed.
-func (w *watcher) look(ctx context.Context) (err error) {
+func (w *watcher) poll(ctx context.Context) (err error) {
 	if w.topic != "" {
-		if w.cursor, err = w.c.Client.Await(ctx, w.topic, w.cursor, min(longPoll, Flag[time.Duration](w.c, "timeout")/2)); err != nil {
+		if w.cursor, err = w.c.Client.Await(ctx, w.topic, w.cursor, min(longPollTimeout, Flag[time.Duration](w.c, "timeout")/2)); err != nil {
 			return err
 		}
 	}
 	var out strings.Builder
 	captured := *w.c
 	captured.Stdout = &out
-	if err = w.of.Run(ctx, &captured); err != nil && ExitCode(withHint(err)) != ExitNotFound {
+	if err = w.command.Run(ctx, &captured); err != nil && ExitCode(withHint(err)) != ExitNotFound {
 		w.cursor = client.Cursor{} // the event was consumed, so the next poll must not wait
 		return err
 	}
@@ -113,7 +113,7 @@ func (w *watcher) print(state string) error {
 	case format == "yaml":
 		return w.c.Printf("---\n%s", cmp.Or(state, "null\n"))
 	case w.states == 0:
-		return w.c.Printf("%s\n", visible(strings.TrimSuffix(state, "\n")))
+		return w.c.Printf("%s\n", escapeControls(strings.TrimSuffix(state, "\n")))
 	}
-	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), visible(unified(cmp.Or(w.c.Arg(0), "list"), w.last, state)))
+	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), escapeControls(unifiedDiff(cmp.Or(w.c.Arg(0), "list"), w.last, state)))
 }
