@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// openAccessLog opens the log of requests, if it is enabled.
+// openAccessLog opens the HTTP access log, if it is enabled.
 func (n *Node) openAccessLog() error {
 	set := n.set.Log
 	if !set.Access {
@@ -24,7 +24,7 @@ func (n *Node) openAccessLog() error {
 	n.access = middleware.NewAccessLog(f)
 	n.loops = append(n.loops, n.access.Run)
 	n.closers = append(n.closers, func() error {
-		n.access.Flush() // requests that were answered while the server was draining
+		n.access.Flush() // includes requests that completed during shutdown
 		return f.Close()
 	})
 	return nil

@@ -13,10 +13,9 @@ import (
 
 const loopback = "127.0.0.1"
 
-// selfAddress returns the address or name by which other nodes know this one, chosen as
-// in Nacos: the configured one, else the host's name if that is preferred, else the last
-// matching IPv4 address of the first interface that is up and not loopback, else the
-// loopback address.
+// detectAddress returns this node's address or host name. As in Nacos, it uses the first of these
+// that applies: the configured address, the host name if preferred, the last matching IPv4 address
+// of the first usable interface, and the loopback address.
 func selfAddress(c settings.Cluster) (string, error) {
 	if c.SelfIP != "" {
 		return c.SelfIP, nil
@@ -38,12 +37,12 @@ func selfAddress(c settings.Cluster) (string, error) {
 	}
 	all, err := net.Interfaces()
 	if err != nil {
-		return loopback, nil //nolint:nilerr // a machine that does not tell is as one without a network
+		return loopback, nil //nolint:nilerr // treat the machine as having no network
 	}
 	fits := func(ip netip.Addr) bool {
 		return (!c.SiteLocal || ip.IsPrivate()) && (len(preferred) == 0 || preferred.match(ip.String()))
 	}
-	for _, i := range all { // in the order of their index
+	for _, i := range all { // ordered by interface index
 		if i.Flags&net.FlagUp == 0 || i.Flags&net.FlagLoopback != 0 || ignored.match(i.Name) {
 			continue
 		}
@@ -58,7 +57,7 @@ func selfAddress(c settings.Cluster) (string, error) {
 	return loopback, nil
 }
 
-// lastIPv4 returns the last matching IPv4 address, "" if there is none.
+// lastIPv4 returns the last non-loopback IPv4 address that matches, or "" if none does.
 func lastIPv4(addrs []net.Addr, fits func(netip.Addr) bool) (last string) {
 	for _, a := range addrs {
 		n, ok := a.(*net.IPNet)
@@ -73,7 +72,8 @@ func lastIPv4(addrs []net.Addr, fits func(netip.Addr) bool) (last string) {
 	return last
 }
 
-// choices has patterns and prefixes, one of which must match.
+// patternList matches a string if any entry matches it, either as a regular expression or as a
+// literal prefix.
 type choices []choice
 
 type choice struct {

@@ -29,7 +29,7 @@ import (
 	"github.com/pharos-registry/pharos/service/team"
 )
 
-// openAPI builds the HTTP interface, for clients and for requests that other nodes forward.
+// openAPI builds the HTTP API, which serves both clients and requests forwarded by other nodes.
 func (n *Node) openAPI() (err error) {
 	if err = n.openAccessLog(); err != nil {
 		return err
@@ -152,8 +152,8 @@ func (n *Node) operationsRoutes() [][]middleware.Route {
 	}
 }
 
-// readyFor returns why clients should not use a module of this node yet, nil if they may.
-// Service discovery does not need a leader.
+// checkModuleReady returns an error if module m cannot serve clients yet. Service discovery does
+// not require a Raft leader.
 func (n *Node) readyFor(m middleware.Module) error {
 	if m != middleware.Naming {
 		return n.configsReady()

@@ -23,7 +23,6 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// openAuth builds authentication and the guard of the routes.
 func (n *base) openAuth(ctx context.Context) error {
 	a := n.set.Auth
 	secret, err := n.tokenSecret()
@@ -63,14 +62,15 @@ func (n *base) openAuth(ctx context.Context) error {
 		Auth: n.auth, Client: mode(a.Client()), Management: mode(a.AdminAPI()), Console: new(mode(a.ConsoleAPI())),
 		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: n.log, Reg: n.reg,
 	})
-	if err := n.openAudit(); err != nil || n.raft != nil { // in a cluster the administrator is created once the log runs: see bringUp
+	if err := n.openAudit(); err != nil || n.raft != nil { // a cluster node does the rest in Node.becomeReady
 		return err
 	}
 	n.applyPendingReset(ctx)
 	return n.firstAdmin(ctx)
 }
 
-// warnOfShortenedTokens logs how many named tokens would be valid for longer without the lifetime limit.
+// warnOfShortenedTokens logs how many named tokens expire early because of the maximum token
+// lifetime.
 func (n *base) warnOfShortenedTokens() {
 	now, shortened, expired := time.Now().UnixMilli(), 0, 0
 	for _, t := range n.auth.NamedTokens(nil) {
@@ -102,7 +102,7 @@ func openAuditLog(set *settings.Settings) (*audit.Log, error) {
 	return l, nil
 }
 
-// directory returns the second authenticator, nil if there is none.
+// newLDAPAuthenticator returns the LDAP authenticator, or nil if LDAP is not enabled.
 func (n *base) directory() (auth.Authenticator, error) {
 	l := n.set.Auth.LDAP
 	if n.set.Auth.SystemType != "ldap" {
@@ -115,11 +115,11 @@ func (n *base) directory() (auth.Authenticator, error) {
 	})
 }
 
-// providerTime limits each call to the identity provider, as in Nacos.
+// oidcTimeout limits each request to the identity provider, as in Nacos.
 const providerTime = 5 * time.Second
 
-// providerOf returns the identity provider. The rule for outgoing connections holds for it, as
-// the provider names its endpoints itself.
+// oidcOptions converts the OIDC settings. Requests are subject to the egress rule, because the
+// identity provider supplies its own endpoint URLs.
 func providerOf(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
 	roots, err := egress.Roots(o.CAFile)
 	if err != nil {
@@ -134,9 +134,9 @@ func providerOf(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
 	}, nil
 }
 
-// tokenSecret returns the configured secret, else the one that all nodes derive from the
-// cluster's secret, else the one in the data directory, which is created at the first
-// start.
+// tokenSecret returns the key that signs tokens. It prefers the configured key, then a key derived
+// from the cluster secret, and then a key file in the data directory, which is created on first
+// use.
 func (n *base) tokenSecret() (string, error) {
 	if s := n.set.Auth.TokenSecret; s != "" {
 		return s, auth.CheckSecret(s)
@@ -147,7 +147,7 @@ func (n *base) tokenSecret() (string, error) {
 		if shared, err = clusterSecret(n.set); err != nil {
 			return "", err
 		}
-		if shared == "" { // the nodes trust each other by certificates
+		if shared == "" { // the nodes use mutual TLS instead of a secret
 			return "", errors.New("all nodes of a cluster must sign tokens with the same key: " +
 				"set nacos.core.auth.plugin.nacos.token.secret.key or pharos.cluster.secret to the same value on every node")
 		}
@@ -169,9 +169,9 @@ func mode(m settings.AuthMode) middleware.Mode {
 	}
 }
 
-// firstAdmin creates the first administrator with the configured password, or makes the
-// code with which one can be created from another machine. Credentials need one even if
-// authorization is off.
+// bootstrapAdmin creates the first administrator with the configured password. Without a password,
+// it generates the one-time code that lets a remote caller create the administrator. It runs even
+// if authorization is off, because credentials require an administrator.
 func (n *base) firstAdmin(ctx context.Context) error {
 	if n.auth.HasAdmin() {
 		n.logIgnoredPassword()
@@ -183,11 +183,11 @@ func (n *base) firstAdmin(ctx context.Context) error {
 			n.log.Info("created the first administrator from pharos.auth.admin.password", "user", auth.AdminName)
 			return nil
 		case errors.Is(err, auth.ErrAdminExists):
-			n.logIgnoredPassword() // another node was faster
+			n.logIgnoredPassword() // another node created the administrator first
 			return nil
 		case n.set.Auth.Client() != settings.AuthOff:
 			return fmt.Errorf("pharos.auth.admin.password: %w", err)
-		default: // clients are served without one
+		default: // clients do not need an administrator
 			n.log.Warn("failed to create the administrator from pharos.auth.admin.password", "error", err)
 		}
 	}
@@ -206,7 +206,7 @@ func hasAccessCondition(n *base, condition string) bool {
 	return slices.Contains(alarm.AccessConditions(n.auth, n.set.Auth.Client() == settings.AuthEnforce), condition)
 }
 
-// examineAuth reports who is let in without a login.
+// checkOpenAccess adds a finding for each API that accepts unauthenticated callers.
 func (n *base) examineAuth(found *doctor.Findings) {
 	a := n.set.Auth
 	if hasAccessCondition(n, alarm.AuthOpen) {
@@ -224,7 +224,8 @@ func (n *base) examineAuth(found *doctor.Findings) {
 	}
 }
 
-// announceCode logs the code, once the server can accept it.
+// logSetupCode logs the one-time setup code, if any. Call it when the server is ready to accept the
+// code.
 func (n *base) announceCode() {
 	if n.code != "" {
 		n.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code",
@@ -232,8 +233,8 @@ func (n *base) announceCode() {
 	}
 }
 
-// mayStart reports whether a caller may create the first administrator: one on this
-// machine without a proxy in between, or one that has the code from the log.
+// canCreateAdmin reports whether the caller may create the first administrator. The caller must
+// either present the setup code or connect from this machine without a proxy.
 func (n *base) mayStart(q *middleware.Request) bool {
 	if c := q.Params.Get("code"); n.code != "" && subtle.ConstantTimeCompare([]byte(c), []byte(n.code)) == 1 {
 		return true
@@ -241,12 +242,12 @@ func (n *base) mayStart(q *middleware.Request) bool {
 	return q.Local()
 }
 
-// lookAgain is how often, at most, users and permissions are read again because a caller
-// was refused.
+// userRefreshInterval is the minimum time between reloads of users and permissions that denied
+// requests trigger.
 const lookAgain = 250 * time.Millisecond
 
-// confirmUsers returns what auth calls before it refuses a caller: another node may have
-// just created the user.
+// userReadBarrier returns the function that the auth service calls before it denies a request, in
+// case another node has just created the user.
 func (n *base) confirmUsers() func(context.Context) error {
 	if !n.rows.Shared() {
 		return n.confirm(n.rows)
@@ -255,16 +256,17 @@ func (n *base) confirmUsers() func(context.Context) error {
 	return func(ctx context.Context) error {
 		now, was := time.Now().UnixNano(), last.Load()
 		if now-was >= int64(lookAgain) && last.CompareAndSwap(was, now) {
-			n.auth.Stale() // it will be read
+			n.auth.Stale() // forces a reload
 			ctx, cancel := context.WithTimeout(ctx, lookAgain)
 			defer cancel()
-			_ = n.current(ctx) // tokens and groups are in the log; without a leader the tables still count
+			_ = n.current(ctx) // syncs tokens and groups; on failure, the SQL tables still apply
 		}
 		return nil
 	}
 }
 
-// followAccounts keeps users and permissions in step with what other nodes write to the log.
+// watchAccounts refreshes the cached users and permissions when a Raft entry or snapshot changes
+// them.
 func (n *base) followAccounts() {
 	if n.raft == nil || n.rows != n.db {
 		return

@@ -21,18 +21,19 @@ import (
 )
 
 const (
-	raftDir = "raft" // in the data directory: the log and its snapshots
+	raftDir = "raft" // subdirectory for the Raft log and snapshots
 
-	leaveNotice = 2 * time.Second // for announcing to the others that this node leaves
+	leaveNotice = 2 * time.Second // limits the handover and leave announcement
 
-	// voteTime is how long a node that could serve clients waits for its vote.
+	// voterTimeout limits how long a starting node waits to become a Raft voter.
 	voteTime = 15 * time.Second
 
-	// reloadTime limits the reading of all rows after a snapshot has replaced them.
+	// reloadTimeout limits one attempt to reload all services after a snapshot is restored.
 	reloadTime = time.Minute
 )
 
-// The reasons why a node of a cluster is not ready, in their order.
+// Reasons why a cluster node is not ready. clusterPart.notReady points to these variables, so the
+// code compares their addresses.
 var (
 	errCatchingUp = errors.New("this node has not caught up with the cluster's Raft log yet")
 	errLoading    = errors.New("this node is still loading service instances from the other nodes")
@@ -41,10 +42,9 @@ var (
 	errStopping   = errors.New("this server is shutting down")
 )
 
-// openCluster builds the additional parts of a member of a cluster: its id, its peer, the
-// membership and the replicated log. On a standalone server all of them stay nil.
-//
-// Parts that call other nodes register their calls between here and Run.
+// openMember creates the node ID, the peer transport, the membership and the Raft log. On a
+// standalone server they all stay nil. Other parts must register their peer handlers before
+// Node.Run starts the transport.
 func (n *storagePart) openCluster(ctx context.Context) error {
 	if n.set.Cluster.Standalone {
 		return n.alone()
@@ -82,12 +82,12 @@ func (n *storagePart) openCluster(ctx context.Context) error {
 		return err
 	}
 	n.notReady.Store(&errCatchingUp)
-	n.followSnapshots() //nolint:contextcheck // a reload outlives the start
+	n.followSnapshots() //nolint:contextcheck // reloads continue after startup
 	return n.openLog(ctx, len(join) > 0)
 }
 
-// alone refuses the data directory of a member of a cluster: the writes of a standalone
-// server would not be in the log.
+// openStandalone determines the address of a standalone server. It rejects the data directory of a
+// cluster member, because standalone writes would bypass the Raft log.
 func (n *storagePart) alone() (err error) {
 	dir := filepath.Join(n.set.Data.Dir, raftDir)
 	member, err := raftlog.HasLog(dir)
@@ -102,8 +102,9 @@ func (n *storagePart) alone() (err error) {
 	return err
 }
 
-// followSnapshots has the parts read their data again when a snapshot has replaced the database.
-// The log waits for that, so their memory is as new as the rows when the snapshot counts as applied.
+// reloadOnSnapshot runs the reload hooks whenever a snapshot replaces the database, and retries
+// until they succeed. Raft waits for the hooks, so in-memory state is current by the time the
+// snapshot counts as applied.
 func (n *storagePart) followSnapshots() {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.stopReloads = cancel
@@ -136,7 +137,7 @@ func (n *storagePart) reload(ctx context.Context) error {
 	return nil
 }
 
-// meta returns the description of this node for the others.
+// memberMeta returns the metadata that this node advertises to other members.
 func (n *storagePart) meta() cluster.Meta {
 	m := cluster.Meta{Version: n.version, LogVersion: persistence.LogVersion, GRPCPort: n.set.Server.GRPCPort(), Extra: map[string]string{}}
 	if n.set.Cluster.Learner {
@@ -145,10 +146,11 @@ func (n *storagePart) meta() cluster.Meta {
 	return m
 }
 
-// leads reports whether this node does the tasks that only one node may do.
+// isLeader reports whether this node runs leader-only tasks. A standalone server always does.
 func (n *storagePart) leads() bool { return n.raft == nil || n.raft.Leads() }
 
-// elected returns a channel that is closed when the leader may have changed.
+// leaderChanged returns a channel that is closed when the leader may have changed. The channel is
+// nil on a standalone server.
 func (n *storagePart) elected() (changed <-chan struct{}) {
 	if n.raft != nil {
 		_, _, changed = n.raft.Leader()
@@ -156,7 +158,7 @@ func (n *storagePart) elected() (changed <-chan struct{}) {
 	return changed
 }
 
-// operations returns what operators can query and change of the cluster, nil on a
+// adminOptions returns the cluster components that the operator endpoints use, or nil on a
 // standalone server.
 func (n *storagePart) operations() *ops.Cluster {
 	if n.raft == nil {
@@ -174,21 +176,22 @@ func (n *storagePart) operations() *ops.Cluster {
 	}
 }
 
-// configsReady returns why clients should not use the configs of this node yet, nil if they may.
-// Those in an external database do not need the log, so a node that finds no leader does not wait for one.
+// checkConfigsReady returns an error if this node cannot serve configs yet. Configs in an external
+// database do not depend on Raft, so a node that found no leader at startup serves them anyway.
 func (n *storagePart) configsReady() error {
 	err := n.serving()
 	if n.rows != n.db && n.cutOff.Load() && (errors.Is(err, errCatchingUp) || errors.Is(err, errLoading)) {
 		return nil
 	}
-	if errors.Is(err, raftlog.ErrAgain) && !n.evacuating.Load() { // its disk is full, and perhaps every node's
+	if errors.Is(err, raftlog.ErrAgain) && !n.evacuating.Load() { // the disk is full, possibly on every node
 		return nil
 	}
 	return err
 }
 
-// knowsPolicies refuses a write to an external database that a review policy may forbid. Policies are in the
-// log, and one may have been set while this node was down.
+// checkPoliciesLoaded rejects writes to an external database until this node has caught up with the
+// Raft log. Approval policies are stored in the log, and a policy may have been added while this
+// node was down.
 func (n *storagePart) knowsPolicies() error {
 	if n.raft == nil || n.rows == n.db || n.synced.Load() {
 		return nil
@@ -197,9 +200,9 @@ func (n *storagePart) knowsPolicies() error {
 		"this node has not reached a quorum since startup, so it cannot determine which changes require approval; nothing was written; start the other nodes")
 }
 
-// awaitVote waits until this node counts for the majority, as an operator who sees that
-// it is ready may remove another one. The wait is limited, because the node can serve
-// clients without a vote.
+// awaitVoter waits until this node counts toward the quorum, because an operator may remove another
+// node as soon as this node reports ready. The wait is limited, because a nonvoter can still serve
+// clients.
 func (n *storagePart) awaitVote(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, voteTime)
 	defer cancel()
@@ -208,8 +211,8 @@ func (n *storagePart) awaitVote(ctx context.Context) {
 	}
 }
 
-// caughtUp reports whether this node's rows include all that the cluster had written at
-// the time of the call.
+// catchUp waits until this node has applied every write committed before the call, and reports
+// whether it succeeded.
 func (n *storagePart) caughtUp(ctx context.Context) bool {
 	err := n.raft.Read(ctx)
 	if err != nil && ctx.Err() == nil {
@@ -218,7 +221,7 @@ func (n *storagePart) caughtUp(ctx context.Context) bool {
 	return err == nil
 }
 
-// ready returns why clients should not use the node yet, nil if they may.
+// checkReady returns the reason why this node cannot serve clients, or nil if it can.
 func (n *storagePart) ready() error {
 	if n.raft == nil {
 		return nil
@@ -235,7 +238,8 @@ func (n *storagePart) ready() error {
 	return n.raft.Failure()
 }
 
-// serving is ready, but also fails while this node sends its clients to healthier nodes.
+// checkServing is like checkReady, but also fails while this node is moving its clients to
+// healthier nodes.
 func (n *storagePart) serving() error {
 	err := n.ready()
 	if err == nil && n.evacuating.Load() {
@@ -244,8 +248,8 @@ func (n *storagePart) serving() error {
 	return err
 }
 
-// peers returns the peer addresses of the other members, also of those that have not
-// answered recently, as they may answer again at any time.
+// peerAddresses returns the peer addresses of all other members. It includes unresponsive members,
+// which may recover at any time.
 func (n *storagePart) peers() []string {
 	v := n.members.View()
 	var all []string
@@ -257,7 +261,7 @@ func (n *storagePart) peers() []string {
 	return all
 }
 
-// memberStates returns all nodes, as this one sees them.
+// memberStates returns this node's view of every member, including itself.
 func (n *storagePart) memberStates() []nodes.State {
 	v := n.members.View()
 	out := make([]nodes.State, 0, len(v.Members))
@@ -275,7 +279,7 @@ func (n *storagePart) memberStates() []nodes.State {
 	return out
 }
 
-// leadership returns the leader of the log.
+// leadership returns the current Raft leader and term for the console.
 func (n *storagePart) leadership() live.Leadership {
 	addr, term, changed := n.raft.Leader()
 	l := live.Leadership{Term: term, All: n.rows == n.db, Changed: changed}

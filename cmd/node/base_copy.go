@@ -17,13 +17,15 @@ import (
 
 const (
 	copyEvery = 200 * time.Millisecond
-	copyRetry = time.Second // after a round that failed
+	copyRetry = time.Second // after a failed attempt
 	copyLast  = 2 * time.Second
 
-	// newMark is in a new data directory until the external database was asked for a copy.
+	// newDirMarker is a file that marks a new data directory until the external database has been
+	// checked for a recovery copy.
 	newMark = "begin.pending"
 
-	// atRisk is what only the embedded database has, unless it is copied.
+	// embeddedOnlyData lists, for messages, the data that is lost with the data directory if there
+	// is no recovery copy.
 	atRisk = "approval policies, change requests, intentions, alarm receivers, DNS zones, persistent instances and locks"
 )
 
@@ -57,8 +59,9 @@ func (n *storagePart) openCopy(ctx context.Context) error {
 	return os.Remove(mark)
 }
 
-// markNew notes that the directory of a standalone server is new, as its first start may fail.
-// One that has run before never begins from the copy, which may be that of a stopped neighbour.
+// markNewDir marks the data directory of a standalone server as new, so that it is still treated as
+// new if the first startup fails. A directory that has been used is never restored from the
+// recovery copy, which may belong to another stopped server.
 func (n *storagePart) markNew() error {
 	if n.used || !n.set.Cluster.Standalone {
 		return nil
@@ -66,7 +69,8 @@ func (n *storagePart) markNew() error {
 	return atomicfile.Write(filepath.Join(n.set.Data.Dir, newMark), nil)
 }
 
-// seed gives a cluster that this node is about to found the data of the copy.
+// seedCluster restores the recovery copy before this node bootstraps a new cluster. It retries
+// while the external database is unavailable, and does nothing if c is nil.
 func (n *storagePart) seed(ctx context.Context) error {
 	if n.copier == nil {
 		return nil
@@ -108,7 +112,8 @@ func (c *copier) run(ctx context.Context) error {
 	return err
 }
 
-// showAlive gives signs of life while the cluster has no leader to give them, until ctx ends.
+// heartbeat marks the recovery copy as in use once per second while the cluster has no leader to do
+// so. It runs until ctx is canceled.
 func (c *copier) showAlive(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -127,14 +132,15 @@ func (c *copier) showAlive(ctx context.Context) error {
 	}
 }
 
-// keep copies until the leadership ends.
+// copyWhileLeader updates the recovery copy repeatedly until ctx is canceled, which happens when
+// leadership is lost.
 func (c *copier) keep(ctx context.Context) error {
 	defer c.problem.Store(nil)
 	err := c.n.current(ctx)
 	for c.leading = err == nil; c.leading && ctx.Err() == nil; {
 		start := time.Now()
 		c.round(ctx)
-		pause := max(copyEvery, min(time.Since(start), copyRetry)) // a large database does not take a whole core
+		pause := max(copyEvery, min(time.Since(start), copyRetry)) // limits CPU use for a large database
 		if c.problem.Load() != nil {
 			pause = copyRetry
 		}
@@ -146,7 +152,7 @@ func (c *copier) keep(ctx context.Context) error {
 	return err
 }
 
-// close copies what the last requests of a standalone server wrote.
+// close copies the final writes of a standalone server and releases the recovery copy.
 func (c *copier) close() error {
 	if !c.leading {
 		return nil

@@ -10,8 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 )
 
-// refuseFormer stops a first start that would have other data or other logins than the Nacos
-// before it. It runs before anything is written, so that the next try is a first start again.
+// checkNacosSettings fails the first startup if this server would use different data or credentials
+// than the Nacos server that it replaces. It runs before anything is written, so the next attempt
+// is again a first startup.
 func refuseFormer(l *settings.Loaded) error {
 	if l == nil || len(l.Former) == 0 || exists(filepath.Join(l.Settings.Data.Dir, databaseFile)) {
 		return nil
@@ -23,7 +24,8 @@ func refuseFormer(l *settings.Loaded) error {
 	return fmt.Errorf("the settings do not match the Nacos server that this server replaces: %s", strings.Join(all, "; "))
 }
 
-// warnOfFormer logs what the doctor says about the former installation.
+// warnOfNacosDifferences logs the findings of checkNacosDifferences, and warns about Nacos data
+// files that Pharos ignores.
 func (n *storagePart) warnOfFormer(ctx context.Context) {
 	var found doctor.Findings
 	n.examineFormer(ctx, "", &found)
@@ -37,7 +39,8 @@ func (n *storagePart) warnOfFormer(ctx context.Context) {
 	}
 }
 
-// examineFormer finds where this server differs from the Nacos whose place or database it has.
+// checkNacosDifferences adds a finding for each difference from the Nacos server that this server
+// replaces or shares a database with.
 func (n *storagePart) examineFormer(ctx context.Context, self string, found *doctor.Findings) {
 	if n.loaded != nil {
 		addSigns(n.loaded, self, found)
@@ -46,7 +49,7 @@ func (n *storagePart) examineFormer(ctx context.Context, self string, found *doc
 	defer cancel()
 	d, err := n.rows.Doubts(ctx)
 	if err != nil {
-		return // database_down reports it
+		return // the database_down check reports this error
 	}
 	if d.Mistaken {
 		found.Add("layout_mistaken", "")

@@ -9,7 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// identify returns the identity of a database, "" while an older member keeps it from getting one.
+// databaseID returns the unique ID of db. It returns "" while a member that runs an older version
+// prevents an ID from being assigned.
 func (n *base) identify(ctx context.Context, db *persistence.DB) (string, error) {
 	id, err := db.Identity(ctx, n.writer(db))
 	if errors.Is(err, raftlog.ErrOldMember) {
@@ -18,8 +19,8 @@ func (n *base) identify(ctx context.Context, db *persistence.DB) (string, error)
 	return id, service.Stored(err)
 }
 
-// identifyGeneration returns an identity that a restore changes, for those who would else take
-// what is newer than the backup for deleted.
+// generationID returns an ID of db that changes when a backup is restored. Callers use it to avoid
+// mistaking data that is newer than the backup for deleted data.
 func (n *base) identifyGeneration(ctx context.Context, db *persistence.DB) (string, error) {
 	id, err := n.identify(ctx, db)
 	if id == "" || err != nil {
@@ -40,7 +41,8 @@ func (n *base) identifyGenerations(ctx context.Context) (id persistence.Identity
 	return id, err
 }
 
-// identifyStores leaves the generation out, so that backups go on rotating after a restore.
+// databaseIDs returns the IDs of both databases. It omits the generations, so that backup rotation
+// continues after a restore.
 func (n *base) identifyStores(ctx context.Context) (id persistence.Identity, err error) {
 	if id.Embedded, err = n.identify(ctx, n.db); err == nil {
 		id.Rows, err = n.identify(ctx, n.rows)
@@ -48,7 +50,8 @@ func (n *base) identifyStores(ctx context.Context) (id persistence.Identity, err
 	return id, err
 }
 
-// recordRetention tells the time machine by which rule history is pruned.
+// recordRetention stores the retention policy of the config history, which point-in-time restore
+// needs to know.
 func (n *base) recordRetention(ctx context.Context) error {
 	return n.db.RecordRetention(ctx, n.writer(n.db), persistence.Retention{Days: n.set.Config.RetentionDays, Keep: n.set.Config.HistoryVersions})
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// leaderTime is how long a write or a read waits for a leader. SDKs give up after three
-// seconds, and then do not know whether they wrote; if they learn in time that they did
-// not, they use another server.
+// leaderTimeout limits how long a read or write waits for a Raft leader. It is shorter than the
+// SDKs' 3-second timeout, so that a client gets a definite failure and tries another server instead
+// of being unsure whether its write succeeded.
 const leaderTime = 2500 * time.Millisecond
 
-// snapshotEvery returns how often to check whether a snapshot is due. Nacos takes one at
-// each interval; here the number of writes decides, so the default of Nacos is replaced
-// by the log's own interval.
+// snapshotCheckInterval returns how often to check whether a snapshot is due. Nacos takes a
+// snapshot at every interval, but Pharos decides by the number of writes. The Nacos default
+// therefore maps to 0, which selects the raftlog default.
 func snapshotEvery(said time.Duration) time.Duration {
 	if said == settings.Default().Cluster.Raft.SnapshotInterval {
 		return 0
@@ -31,7 +31,8 @@ func snapshotEvery(said time.Duration) time.Duration {
 	return said
 }
 
-// openLog builds the replicated log over the embedded database.
+// openRaft creates the Raft log, with the embedded database as its state machine. Raft calls seed
+// before this node bootstraps a new cluster.
 func (n *storagePart) openLog(ctx context.Context, joining bool) error {
 	rows := persistence.NewLog(n.db)
 	dir := filepath.Join(n.set.Data.Dir, raftDir)
@@ -45,15 +46,16 @@ func (n *storagePart) openLog(ctx context.Context, joining bool) error {
 		Logger: n.log, OwnData: own, Joining: joining, Follows: n.set.Cluster.Pods && !firstPod(), Learner: n.set.Cluster.Learner,
 		Seed:           n.seed,
 		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return n.db.SinceSealed(data) },
-		Fatal:          func(error) {}, // Run returns the error
+		Fatal:          func(error) {}, // raftlog.Node.Run returns the same error
 		SnapshotEvery:  snapshotEvery(r.SnapshotInterval),
 		ProposeTimeout: r.ApplyTimeout, LeaderTimeout: min(r.ApplyTimeout, leaderTime), ElectionTimeout: r.ElectionTimeout,
 	})
 	return err
 }
 
-// ownData reports whether the embedded database has rows that are in no log of a cluster.
-// If the log was removed, the index in the database means nothing any more.
+// detachLocalData reports whether the embedded database has data that no Raft log covers. If the
+// node has no log, it also clears the database's applied index, which referred to a log that was
+// removed.
 func (n *storagePart) ownData(ctx context.Context, rows persistence.Log, dir string) (bool, error) {
 	if member, err := raftlog.HasLog(dir); err != nil || member {
 		return false, err
@@ -71,7 +73,7 @@ func (n *storagePart) ownData(ctx context.Context, rows persistence.Log, dir str
 	return !blank, err
 }
 
-// applier makes the embedded database the state of the log.
+// stateMachine adapts the embedded database to raftlog.Applier.
 type applier struct{ rows persistence.Log }
 
 var _ raftlog.Applier = applier{}
@@ -91,7 +93,7 @@ func (a applier) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) 
 		entries[i] = persistence.Entry{Index: c.Index, Data: c.Data}
 	}
 	out = make([]raftlog.Answer, len(all))
-	for i, answer := range a.rows.ApplyBatch(entries) { // it panics if this node cannot follow, which the log treats as an error
+	for i, answer := range a.rows.ApplyBatch(entries) { // panics if an entry cannot be applied, which Raft treats as an error
 		var refusal persistence.Refusal
 		errors.As(answer.Err, &refusal)
 		body, err := json.Marshal(answer)
@@ -112,8 +114,9 @@ func (a applier) Snapshot() (io.ReadCloser, error) { return a.rows.Snapshot() }
 // Restore implements raftlog.Applier.
 func (a applier) Restore(r io.Reader) error { return a.rows.Restore(r) }
 
-// writer returns how durable writes to db are made: through the log if db is its state,
-// else by db itself.
+// writer returns the function that performs durable writes to db. On a cluster node, writes to the
+// embedded database go through Raft; all other writes are applied directly. The function rejects
+// dry runs and oversized fields.
 func (n *storagePart) writer(db *persistence.DB) func(context.Context, persistence.Op) (persistence.Result, error) {
 	write := n.replicate
 	if n.raft == nil || db != n.db {
@@ -134,8 +137,8 @@ func (n *storagePart) writer(db *persistence.DB) func(context.Context, persisten
 	}
 }
 
-// replicate commits op through the log and returns its answer once this node has applied
-// it, so that callers read their own writes here.
+// replicate commits op through Raft. It returns the result after this node has applied op, which
+// gives callers read-your-writes consistency.
 func (n *storagePart) replicate(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 	if err := checkKindKnown(ctx, n.members.View(), n.peer, op); err != nil {
 		return persistence.Result{}, err
@@ -152,7 +155,7 @@ func (n *storagePart) replicate(ctx context.Context, op persistence.Op) (persist
 		return persistence.Result{}, unwritten(err)
 	}
 	var answer persistence.Answer
-	if err := json.Unmarshal(a.Body, &answer); err != nil { // no answer: the rows had the entry already before it was answered
+	if err := json.Unmarshal(a.Body, &answer); err != nil { // no result: the database already contained the entry
 		return persistence.Result{}, unwritten(errors.Join(raftlog.ErrUnknown, err))
 	}
 	return answer.Result, answer.Err
@@ -184,7 +187,7 @@ func propose(ctx context.Context, raft *raftlog.Node, since int, plain []byte) (
 	return a, err
 }
 
-// unwritten returns the caller's error for a write that was not answered.
+// toWriteError converts the error of a failed or unconfirmed Raft proposal to a service error.
 func unwritten(err error) error {
 	switch {
 	case errors.Is(err, raftlog.ErrTooLarge):
@@ -198,7 +201,8 @@ func unwritten(err error) error {
 	}
 }
 
-// confirm returns current if the rows of db come from the log, else nil.
+// readBarrier returns clusterPart.awaitCurrent if Raft replicates db. Otherwise reads need no
+// barrier, and it returns nil.
 func (n *storagePart) confirm(db *persistence.DB) func(context.Context) error {
 	if n.raft == nil || db != n.db {
 		return nil
@@ -206,8 +210,8 @@ func (n *storagePart) confirm(db *persistence.DB) func(context.Context) error {
 	return n.current
 }
 
-// current waits until this node's rows have every write that any node of the cluster
-// answered before the call.
+// awaitCurrent is a read barrier: it waits until this node has applied every write that any node
+// acknowledged before the call.
 func (n *storagePart) current(ctx context.Context) error {
 	if n.raft == nil || persistence.Applying(ctx) {
 		return nil

@@ -12,13 +12,13 @@ import (
 	"github.com/pharos-registry/pharos/service/drain"
 )
 
-// podLoads is how often the pods are looked up, a second apart, before the start fails:
-// the name of a new service may take half a minute to resolve.
+// maxPodLookups is the number of DNS lookups for the pods, one per second, before startup fails.
+// The name of a new Kubernetes service may take 30 seconds to resolve.
 const podLoads = 60
 
-// settlePods keeps a server standalone that was standalone before, if only the variables
-// of Nacos's Helm chart say that it is in a cluster: earlier versions did not read them,
-// and the data that each pod has stored since then stays its own.
+// preserveStandaloneMode keeps a server with existing standalone data in standalone mode if only
+// the environment variables of the Nacos Helm chart select cluster mode. Earlier versions ignored
+// those variables, so each pod may have its own data.
 func (n *storagePart) settlePods(ctx context.Context) error {
 	c := &n.set.Cluster
 	if !c.Pods || c.Standalone || len(c.MemberList) > 0 || c.ConfFile != "" {
@@ -29,7 +29,7 @@ func (n *storagePart) settlePods(ctx context.Context) error {
 	}
 	alone := n.set
 	alone.Cluster.Standalone = true
-	db, release, err := OpenEmbedded(alone, n.log) //nolint:contextcheck // a file is opened as a whole
+	db, release, err := OpenEmbedded(alone, n.log) //nolint:contextcheck // opening a local file is not cancelable
 	if err != nil {
 		return err
 	}
@@ -48,9 +48,9 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// firstPod reports whether this is the pod of a StatefulSet that may begin a cluster,
-// number 0. Pods appear in the name service one after the other, so two of them could
-// each conclude that they are alone.
+// isFirstPod reports whether this is pod 0 of a StatefulSet, the only pod that may bootstrap a
+// cluster. Pods appear in DNS one at a time, so two pods could otherwise each conclude that they
+// are alone.
 func firstPod() bool {
 	name, err := os.Hostname()
 	if err != nil {
@@ -60,8 +60,8 @@ func firstPod() bool {
 	return err != nil || number == 0
 }
 
-// seeUncreated records whether so many members do not exist yet that there can be no
-// majority, and logs that once.
+// checkMissingPods records whether too few members exist to form a quorum, and logs when that
+// becomes true.
 func (n *storagePart) seeUncreated(ctx context.Context) {
 	there, all := n.members.Existing(ctx)
 	if was := n.uncreated.Swap(there <= all/2); !was && n.uncreated.Load() {
@@ -70,9 +70,9 @@ func (n *storagePart) seeUncreated(ctx context.Context) {
 	}
 }
 
-// probed returns the result for probes of readiness. Kubernetes creates the next pod of a
-// StatefulSet only when this one is ready, so a node that waits for members that do not
-// exist reports that it is. Clients still get 503 from it.
+// readinessProbe returns the result for readiness probes. Kubernetes creates the next pod of a
+// StatefulSet only after this pod is ready, so the probe passes while the node waits for members
+// that do not exist yet. Clients still get status 503.
 func (n *storagePart) probed() error {
 	if n.drained.Load() {
 		return drain.ErrDrained

@@ -16,14 +16,14 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// databaseFile is the embedded database, in the data directory.
+// databaseFile is the name of the embedded database in the data directory.
 const databaseFile = "pharos.db"
 
-// mirrorFile is the copy of an external database, in the data directory.
+// readCacheFile is the name of the external database's local read cache in the data directory.
 const mirrorFile = "mysql-copy.db"
 
-// OpenEmbedded locks the data directory for this process and opens the database in it.
-// release closes the database and releases the directory.
+// OpenEmbedded locks the data directory and opens its embedded database. The release function
+// closes the database and unlocks the directory.
 func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, release func() error, err error) {
 	held, err := openDataDir(set.Data.Dir)
 	if err != nil {
@@ -61,9 +61,9 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 	return db, func() error { return errors.Join(db.Close(), held.Close()) }, nil
 }
 
-// reclaim restores the rows of a server whose data directory has characters that earlier
-// versions treated as the end of the path. A member of a cluster has its rows in the log,
-// and the other file may belong to another member.
+// recoverMisplacedDatabase recovers a database that an earlier version stored outside the data
+// directory because a special character truncated the path. It skips cluster members: their data is
+// in the Raft log, and the misplaced file may belong to another member.
 func reclaim(dir, path string, log *slog.Logger) error {
 	if member, err := raftlog.HasLog(filepath.Join(dir, raftDir)); err != nil || member {
 		return err
@@ -77,8 +77,8 @@ func reclaim(dir, path string, log *slog.Logger) error {
 	return err
 }
 
-// openRows opens the database of configs, namespaces and users: an external database if one is
-// configured, else that of the data directory.
+// openMainDB opens the external database, if one is configured. Otherwise the embedded database is
+// also the main database.
 func (n *storagePart) openRows(ctx context.Context) error {
 	set := n.set.Storage
 	n.rows = n.db
@@ -108,12 +108,13 @@ func (n *storagePart) openRows(ctx context.Context) error {
 	return n.warnLeftBehind(ctx)
 }
 
-// MySQL has been renamed.
+// MySQL is the former name of External.
 //
 // Deprecated: use [External].
 func MySQL(all settings.Settings) (persistence.ExternalOptions, error) { return External(all) }
 
-// External returns the options for the configured external database, without a logger and a mirror.
+// External returns the options for the configured external database. The Log and Mirror (read
+// cache) fields are left unset.
 func External(all settings.Settings) (persistence.ExternalOptions, error) {
 	set := all.Storage
 	keys, err := Keys(all.Config)
@@ -130,8 +131,8 @@ func External(all settings.Settings) (persistence.ExternalOptions, error) {
 	return o, err
 }
 
-// Keys returns the keys that seal content at rest. If only old ones are configured,
-// nothing new is sealed.
+// Keys returns the keyring that encrypts content at rest. If only old keys are configured, the
+// keyring decrypts existing content but does not encrypt new content.
 func Keys(set settings.Config) (*seal.Keyring, error) {
 	var keys []seal.Key
 	for _, text := range append([]string{set.EncryptionKey}, set.EncryptionOldKeys...) {
@@ -151,8 +152,8 @@ func Keys(set settings.Config) (*seal.Keyring, error) {
 	return ring, nil
 }
 
-// reseal is the task that, once after a start, stores contents in the way of the present
-// keys.
+// reencrypt rewrites stored content with the current encryption settings. It runs once after
+// startup, and only logs failures.
 func (n *storagePart) reseal(ctx context.Context) error {
 	done, err := n.rows.Reseal(ctx)
 	if err != nil && ctx.Err() == nil {
@@ -166,14 +167,15 @@ func (n *storagePart) reseal(ctx context.Context) error {
 	return nil
 }
 
-// leftBehind counts the rows of the embedded database that are not used, and were never moved
-// to an external database, by this node or by another one.
+// countUnmigrated counts the rows in the embedded database that are unused because an external
+// database is configured. The counts are zero if any node has migrated those rows.
 func (n *storagePart) leftBehind(ctx context.Context) (none persistence.Contents, err error) {
 	left, err := n.db.Contents(ctx)
 	if err != nil || left.Empty() {
 		return none, err
 	}
-	// This leaves a note in the file, which answers also while the external database is away.
+	// MovedTo records its result in the embedded database, so MovedAt works even while the external
+	// database is unreachable.
 	if _, err := persistence.MovedTo(ctx, n.db, n.rows); err != nil {
 		n.log.Debug("failed to check whether embedded data was migrated to the external database", "error", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/tracing"
 )
 
-// openTelemetry sets up the slow log and OpenTelemetry, as far as they are on.
+// openTelemetry sets up the slow request log and OpenTelemetry, if they are enabled.
 func (n *storagePart) openTelemetry(ctx context.Context) {
 	n.observer.Slow = slowlog.New(n.set.Log.Slow, n.log)
 	sdk := telemetry.Open(ctx, telemetry.Options{Version: n.version, Port: n.set.Server.Port, Metrics: n.reg, Egress: n.egress, Log: n.log})
@@ -21,7 +21,7 @@ func (n *storagePart) openTelemetry(ctx context.Context) {
 	}
 }
 
-// peerTracer keeps a nil pointer from becoming an interface that is not nil.
+// peerTracer converts t to an interface, mapping a nil pointer to a nil interface.
 func peerTracer(t *tracing.Tracer) peer.Tracer {
 	if t == nil {
 		return nil
@@ -31,7 +31,7 @@ func peerTracer(t *tracing.Tracer) peer.Tracer {
 
 type opWriter = func(context.Context, persistence.Op) (persistence.Result, error)
 
-// tracedWriter returns write inside a span that is named for the op.
+// tracedWriter wraps write in a trace span that is named after the op's type.
 func tracedWriter(t *tracing.Tracer, write opWriter) opWriter {
 	if t == nil {
 		return write

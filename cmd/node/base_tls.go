@@ -25,26 +25,26 @@ import (
 )
 
 const (
-	// certChecked is how often the files of the certificate are checked: a renewed one is
-	// used without a restart.
+	// certCheckInterval is how often the certificate files are checked for changes, so that a
+	// renewal needs no restart.
 	certChecked = 10 * time.Second
-	// certValid is how long a generated certificate is valid. It is replaced in its last
-	// month.
+	// certTTL is the lifetime of a self-signed certificate, which is renewed within certRenewWindow
+	// of its expiry.
 	certValid = 398 * 24 * time.Hour
 	certRenew = 30 * 24 * time.Hour
 )
 
-// certificate is the server's own, read again when its files change.
+// certReloader holds the server's TLS certificate and reloads it when its files change.
 type certificate struct {
 	certFile, keyFile string
-	own               func() error // renews the files before they expire; nil if they belong to the operator
+	own               func() error // nil if the operator provides the files
 	log               *slog.Logger
 	now               atomic.Pointer[tls.Certificate]
-	read              time.Time // the newer modification time of the two files
+	read              time.Time // latest modification time of the loaded files
 }
 
-// openTLS makes the TLS settings of the listeners with TLS, and adds the loop that
-// watches the files.
+// open builds the TLS configurations of the client ports and registers the loop that reloads the
+// certificate.
 func (n *base) openTLS() error {
 	t := n.set.TLS
 	if !t.Enabled && !t.GRPC {
@@ -82,7 +82,8 @@ func (n *base) grpcAllowsPlaintext() bool {
 	return n.rpcTLS != nil && n.set.TLS.AlsoPlain && !n.set.TLS.ClientCert
 }
 
-// clientCertificates makes clients show certificates, if that is enabled.
+// configureClientAuth enables verification of client certificates in cfg if a client CA is
+// configured.
 func clientCertificates(cfg *tls.Config, t settings.TLS) error {
 	if t.ClientCA == "" {
 		if t.ClientCert {
@@ -119,7 +120,7 @@ func (c *certificate) load() error {
 	return nil
 }
 
-// changed returns the newer modification time of the two files.
+// latestModTime returns the later modification time of the certificate file and the key file.
 func (c *certificate) changed() (at time.Time, err error) {
 	for _, f := range []string{c.certFile, c.keyFile} {
 		info, err := os.Stat(f)
@@ -133,8 +134,8 @@ func (c *certificate) changed() (at time.Time, err error) {
 	return at, nil
 }
 
-// follow reads the files again when they change, until ctx ends. While they do not match
-// each other, the previous certificate stays in use.
+// run renews a self-signed certificate and reloads changed files until ctx is canceled. If the
+// certificate and key do not match, the previous certificate stays in use.
 func (c *certificate) follow(ctx context.Context) error {
 	tick := time.NewTicker(certChecked)
 	defer tick.Stop()
@@ -164,8 +165,8 @@ func (c *certificate) follow(ctx context.Context) error {
 	}
 }
 
-// ownCertificate makes a self-signed certificate for the names of this machine, unless
-// there is one that stays valid for a while.
+// ensureSelfSigned writes a self-signed certificate for this machine's names and addresses, unless
+// the existing certificate is valid beyond certRenewWindow.
 func ownCertificate(certFile, keyFile, self string, now time.Time) error {
 	old, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err == nil && old.Leaf != nil && now.Add(certRenew).Before(old.Leaf.NotAfter) {
@@ -173,7 +174,7 @@ func ownCertificate(certFile, keyFile, self string, now time.Time) error {
 	}
 	if err != nil && errors.Is(err, fs.ErrPermission) {
 		return err
-	} // else there is none, or a crash has left only one of the two files
+	} // otherwise the pair is expiring, missing, or incomplete after a crash
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
@@ -197,7 +198,7 @@ func ownCertificate(certFile, keyFile, self string, now time.Time) error {
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certValid),
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		DNSNames: names, IPAddresses: ips,
-		BasicConstraintsValid: true, IsCA: true, // so that clients can trust this very file
+		BasicConstraintsValid: true, IsCA: true, // lets clients use this file as their CA
 	}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
 	if err != nil {

@@ -11,22 +11,23 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Every release stores records of any kind, but ignores the kinds that it does not know. A node
-// that ignores a split lists the wrong instances, and one that ignores a token denies its holder.
+// Every release stores records of any kind, but ignores unknown kinds. That is unsafe for some
+// kinds: a node that ignores a service rollout ("split") returns the wrong instances, and a node
+// that ignores a token denies its holder.
 
-// gatedKinds has the kinds of records that cannot be created until every member understands them,
-// each with the first LogVersion at which all builds do.
-var gatedKinds = map[string]int{"split": 6, "token": 6} //nolint:gochecknoglobals // a table
+// gatedKinds lists the record kinds that cannot be created until every member supports them. Each
+// value is the first LogVersion at which all builds support the kind.
+var gatedKinds = map[string]int{"split": 6, "token": 6} //nolint:gochecknoglobals // read-only table
 
-// Releases 66254ba and 9ade551c both have LogVersion 5. Only 9ade551c has splits and tokens, and
-// only it serves this call.
+// Releases 66254ba and 9ade551c both have LogVersion 5, but only 9ade551c supports service rollouts
+// and tokens. Calling a peer method that 66254ba lacks distinguishes the two.
 const (
 	sharedVersion  = 5
 	callOf9ade551c = "console.applying"
 )
 
-// checkKindKnown returns an error if op creates a record of a kind that some member does not
-// understand. Changes and removals of existing records are always allowed.
+// checkKindSupported returns an error if op creates a record of a kind that some member does not
+// support. Updates and deletions of existing records are always allowed.
 func checkKindKnown(ctx context.Context, v *cluster.View, p *peer.Node, op persistence.Op) error {
 	put, ok := op.(persistence.PutDocument)
 	if !ok || put.Revision != 0 || gatedKinds[put.Kind] == 0 {
@@ -40,7 +41,7 @@ func checkKindKnown(ctx context.Context, v *cluster.View, p *peer.Node, op persi
 			_, err := peer.Call[string, bool](ctx, p, m.PeerAddr(), callOf9ade551c, "")
 			return err != nil
 		}
-		return m.Meta.LogVersion != 0 && m.Meta.LogVersion < gatedKinds[put.Kind] // the log checks members of unknown version
+		return m.Meta.LogVersion != 0 && m.Meta.LogVersion < gatedKinds[put.Kind] // raftlog checks members of unknown version
 	})
 	if old < 0 {
 		return nil

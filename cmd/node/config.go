@@ -71,17 +71,18 @@ func (n *configPart) loadConfigs(ctx context.Context, places config.Places) erro
 	if n.rows == n.db && n.raft != nil {
 		n.reloads = append(n.reloads, n.config.Load)
 	} else {
-		n.rows.ObserveRestore(n.config.Reload) // as after an external database was unavailable
+		n.rows.ObserveRestore(n.config.Reload) // for example, after an external database outage
 	}
 	return n.config.Load(ctx)
 }
 
-// admit is the gate before each direct change of a config.
+// checkDirectWrite returns an error if a change to config k requires, or might require, approval.
 func (n *configPart) admit(k persistence.ConfigKey) error {
 	return cmp.Or(n.knowsPolicies(), n.gate.Admit(k))
 }
 
-// configIfOn returns the configs and their listeners, nil if the function mode switches them off.
+// servicesIfEnabled returns the config and listener services, or nils if the function mode disables
+// configs.
 func (n *configPart) configIfOn() (*config.Service, *listeners.Service) {
 	if !n.set.Server.HasConfig() {
 		return nil, nil

@@ -2,8 +2,8 @@ package node
 
 import "github.com/pharos-registry/pharos/service/shared"
 
-// openShared follows a database that other programs write to as well: the other nodes of
-// the cluster, or a Nacos. An embedded one is written only through its log.
+// watchSharedDatabase registers the loop that picks up changes made to an external database by
+// other nodes or by Nacos. An embedded database has no other writers.
 func (n *configPart) openShared() {
 	if !n.rows.Shared() {
 		return

@@ -13,18 +13,18 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// errHeld is returned by lock for a file that another process has locked.
+// errLocked is returned by lockFile if another process holds the lock.
 var errHeld = errors.New("locked by another process")
 
-// openDataDir creates the data directory and locks it for this process: two servers with
-// the same one would overwrite each other's data. The lock ends with the process, however
-// that ends; the file stays.
+// openDataDir creates and locks the data directory, so that two servers cannot overwrite each
+// other's data. The operating system releases the lock when the process exits, even after a crash.
+// The lock file is never removed.
 func openDataDir(dir string) (io.Closer, error) {
 	const hint = "set --data to a directory that the current user can write to"
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("failed to create the data directory: %w; %s", err, hint)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, "pharos.lock"), os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the directory is a setting
+	f, err := os.OpenFile(filepath.Join(dir, "pharos.lock"), os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the operator configures the directory
 	if err != nil {
 		return nil, fmt.Errorf("the data directory is not writable: %w; %s", err, hint)
 	}
@@ -44,13 +44,13 @@ func openDataDir(dir string) (io.Closer, error) {
 	return f, nil
 }
 
-// tempDir is the folder for temporary files in the data directory. Its name is specific
-// enough for a directory that is shared with other programs.
+// tempDir is the subdirectory of the data directory for temporary files. The name is distinctive
+// because other programs may share the data directory.
 const tempDir = "pharos.tmp"
 
-// UseTemp makes this process keep all temporary files below the data directory: on a
-// system with a read-only root there may be no other writable place, and SQLite needs one
-// for large writes. It is for programs, not for tests that run several nodes.
+// UseTemp redirects this process's temporary files to the data directory. On a read-only root file
+// system there may be no other writable location, and SQLite needs one for large writes. UseTemp
+// changes the environment, so tests that run several nodes must not call it.
 func UseTemp(set settings.Settings) error {
 	dir, err := filepath.Abs(filepath.Join(set.Data.Dir, tempDir))
 	for _, name := range []string{"TMPDIR", "TMP", "SQLITE_TMPDIR"} {
@@ -59,14 +59,14 @@ func UseTemp(set settings.Settings) error {
 	return err
 }
 
-// emptyTemp creates the folder for temporary files, and removes what a killed process has
-// left there.
+// resetTempDir recreates the temporary directory, removing any files that a killed process left
+// behind.
 func emptyTemp(dir string) error {
 	dir = filepath.Join(dir, tempDir)
 	return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700))
 }
 
-// sign writes the process id, for the error of a process that finds the directory locked.
+// writePID stores the process ID in the lock file, for describeLockHolder.
 func sign(f *os.File) error {
 	if err := f.Truncate(0); err != nil {
 		return err
@@ -75,9 +75,9 @@ func sign(f *os.File) error {
 	return err
 }
 
-// holder returns the process that has signed.
+// describeLockHolder names the process that holds the lock file, for error messages.
 func holder(f *os.File) string {
-	const most = 20 // digits of any process id
+	const most = 20 // enough for any process ID
 	b := make([]byte, most)
 	n, err := f.ReadAt(b, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -90,19 +90,19 @@ func holder(f *os.File) string {
 	return "process " + strconv.Itoa(pid)
 }
 
-// private creates a file for this user alone, if it does not exist: the database has
-// password hashes.
+// createPrivateFile creates path with mode 0600 if it does not exist. Databases need this mode
+// because they contain password hashes.
 func private(path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the directory is a setting
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the operator configures the directory
 	if err != nil {
 		return err
 	}
 	return f.Close()
 }
 
-// withdraw removes the permissions of other users on a database's further files, which
-// SQLite creates according to the umask. It does not open them, as closing them would
-// release the locks on them.
+// restrictPermissions sets mode 0600 on a database and its WAL and shared-memory files, which
+// SQLite creates according to the umask. It does not open the files, because closing them would
+// release SQLite's locks.
 func withdraw(path string) error {
 	for _, p := range []string{path, path + "-wal", path + "-shm"} {
 		if err := os.Chmod(p, 0o600); err != nil && !errors.Is(err, fs.ErrNotExist) {

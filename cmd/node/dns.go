@@ -51,7 +51,8 @@ func newDNS(ctx context.Context, names *namingPart) (n *dnsPart, err error) {
 
 func (n *dnsPart) openResolver(scheme resolve.Scheme) (err error) {
 	set := n.set.DNS
-	// DNS has no login, so by default it shows no more namespaces than HTTP does without one.
+	// DNS has no authentication, so by default it exposes no more namespaces than HTTP exposes to
+	// unauthenticated callers.
 	all := slices.Contains(set.Namespaces, "*") || len(set.Namespaces) == 0 && n.set.Auth.Client() != settings.AuthEnforce
 	directory := resolve.NewDirectory(scheme)
 	source := resolve.Follow(n.naming, directory, func(namespace string) bool {
@@ -81,7 +82,7 @@ func (n *dnsPart) openResolver(scheme resolve.Scheme) (err error) {
 	return nil
 }
 
-// listenDNS opens the DNS port, if that is on, and adds the loop that serves it.
+// listen opens the DNS port, if DNS is enabled, and registers the loop that serves it.
 func (n *dnsPart) listenDNS(ctx context.Context) error {
 	if n.dns == nil {
 		return nil
@@ -97,13 +98,14 @@ func (n *dnsPart) listenDNS(ctx context.Context) error {
 	n.log.Info("DNS server started", "address", sockets.Addr(), "suffix", set.Suffix, "clients", set.Allow, "forwarding", set.Forward)
 	n.loops = append(n.loops, func(ctx context.Context) error { return n.dns.Serve(ctx, sockets) })
 	n.closers = append(n.closers, func() error {
-		_ = sockets.Close() // for a start that fails later; else they are closed already
+		_ = sockets.Close() // already closed unless startup failed
 		return nil
 	})
 	return nil
 }
 
-// nameServers returns the addresses of the nodes that are known by one.
+// nameServers returns the IP addresses of the live nodes. It omits nodes that are identified by a
+// host name.
 func (n *dnsPart) nameServers() (all []netip.Addr) {
 	nodes := []string{n.ops.Address()}
 	if n.members != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// The files in the data directory with what this node has seen.
+// Files in the data directory that persist this node's own observations.
 const (
 	usageFile  = "usage.bin"
 	slaFile    = "sla.bin"
@@ -64,7 +64,7 @@ func newGovernance(ctx context.Context, names *namingPart, configs *configPart) 
 	return n, n.openAlarms(ctx)
 }
 
-// openSteering builds the traffic plans, the splits and the editor of intentions.
+// openTrafficControl builds the intention service and the service rollouts.
 func (n *governancePart) openSteering(ctx context.Context) (err error) {
 	var clientRules *rules.Service
 	if n.set.Server.HasConfig() {
@@ -72,14 +72,15 @@ func (n *governancePart) openSteering(ctx context.Context) (err error) {
 	}
 	n.policies = intention.New(n.intentions, n.naming, clientRules, n.others)
 	store := n.store()
-	store.Current = n.confirmNaming() // a plan needs the latest instances too
+	store.Current = n.confirmNaming() // rollouts also need the latest instances
 	n.plans, err = rollout.New(ctx, rollout.Options{
 		Store: servicedoc.Store(store), Naming: n.naming, Hub: n.hub, Peers: n.others, Leads: n.leads, Elected: n.elected, Alarms: n.serviceAlarms,
 	})
 	return err
 }
 
-// serviceAlarms returns the alarms that say that a service is unwell.
+// serviceAlarms returns the alarms about unhealthy services, for rollout guards. It omits notes and
+// alarms about rollouts themselves.
 func (n *governancePart) serviceAlarms() (all []rollout.Alarm) {
 	for _, a := range n.alarms.List(false, "", auth.Viewer{}) {
 		aboutRollout := a.Condition == alarm.PlanHeld || a.Condition == alarm.RolloutStopped || a.Condition == alarm.RolloutWithholds

@@ -26,7 +26,7 @@ import (
 	"github.com/pharos-registry/pharos/service/review"
 )
 
-// openAlarms builds the judge of conditions, and what sends its messages.
+// openAlarms builds the alarm service and registers its sources and metrics.
 func (n *governancePart) openAlarms(ctx context.Context) error {
 	sender, err := n.alarmSender()
 	if err != nil {
@@ -70,7 +70,8 @@ func (n *governancePart) consoleURL() string {
 	return cmp.Or(n.set.Alarms.Console, own.String())
 }
 
-// changedBy names the first configs of a draft.
+// summarizeTargets returns the names of the first few configs in a change request, or its ID if it
+// has none.
 func changedBy(d *review.Draft) string {
 	const most = 3
 	var names []string
@@ -83,7 +84,8 @@ func changedBy(d *review.Draft) string {
 	return cmp.Or(strings.Join(names, ", "), d.ID)
 }
 
-// waiting finds the plans and the drafts that wait for a person.
+// findPendingActions reports the held rollout plans and the change requests that are waiting for a
+// user.
 func (n *governancePart) waiting() (all []alarm.Finding) {
 	for k, p := range n.plans.Held {
 		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
@@ -98,8 +100,8 @@ func (n *governancePart) waiting() (all []alarm.Finding) {
 	return all
 }
 
-// rolloutProblems finds the service rollouts that keep most instances idle, and the rollouts that their
-// guards have paused or rolled back.
+// findRolloutProblems reports service rollouts that keep most instances idle, and rollouts that a
+// guard has paused or rolled back.
 func (n *governancePart) rolloutProblems() (all []alarm.Finding) {
 	n.plans.Withholding(func(k naming.Key, serving, idle int) {
 		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
@@ -113,11 +115,12 @@ func (n *governancePart) rolloutProblems() (all []alarm.Finding) {
 	return all
 }
 
-// stuckChangeSets finds the namespaces in which a change set has been incomplete for a minute.
+// findStuckChangeSets reports the namespaces in which a change set has been incomplete for at least
+// a minute.
 func (n *governancePart) stuckChangeSets() (all []alarm.Finding) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	oldest, _ := n.applier.Unfinished(ctx) // the other nodes report the same journal
+	oldest, _ := n.applier.Unfinished(ctx) // on failure, other nodes still report the same journal
 	for id, set := range oldest {
 		if time.Since(set.Accepted) >= time.Minute {
 			f := alarm.Found("change_set_stuck", service.Subject{Kind: "namespace", Namespace: id, Name: id}, "error", set.Reason)
@@ -128,7 +131,8 @@ func (n *governancePart) stuckChangeSets() (all []alarm.Finding) {
 	return all
 }
 
-// firingAlarms is the metric of the conditions. All nodes have the same values.
+// alarmCollector exports the number of firing alarms per condition. All nodes report the same
+// values.
 type firingAlarms struct {
 	alarms *alarm.Service
 	desc   *prometheus.Desc
@@ -166,8 +170,8 @@ func failingReceivers(alarms *alarm.Service) []alarm.ReceiverView {
 
 func majority(v *cluster.View) bool { return 2*(len(v.Peers())+1) > len(v.Members) }
 
-// certificatesInUse returns a function for the chains that the node shows to clients and to other
-// nodes. Only the first may be replaced while it runs.
+// certificateSource returns a function that lists the certificate chains that this node presents to
+// clients and to peers. Only the client-facing chain can change at run time.
 func (n *governancePart) certificatesInUse() func() []*x509.Certificate {
 	var toPeers []*x509.Certificate
 	if t := n.set.Cluster.TLS; n.peer != nil && t.CertFile != "" {

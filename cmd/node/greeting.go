@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// url returns the address of the API under one of this server's names.
+// baseURL returns the URL of the HTTP API at the given host.
 func (n *Node) url(host string) string {
 	scheme := "http://"
 	if n.tls != nil {
@@ -17,7 +17,7 @@ func (n *Node) url(host string) string {
 	return scheme + net.JoinHostPort(host, strconv.Itoa(n.set.Server.Port)) + n.set.Server.ContextPath
 }
 
-// greet tells the person at the terminal where to go from here.
+// printBanner prints the server's addresses and next steps to the terminal, if there is one.
 func (n *Node) greet() {
 	if n.terminal == nil {
 		return
@@ -47,5 +47,5 @@ func (n *Node) greet() {
 	case n.code != "":
 		lines = append(lines, "There is no administrator yet. Create one in the console. From another machine, you also need the code "+n.code+".")
 	}
-	_, _ = fmt.Fprintf(n.terminal, "\n%s\n\n", strings.Join(append(lines, "Press Ctrl-C to stop."), "\n")) // the log has the same facts
+	_, _ = fmt.Fprintf(n.terminal, "\n%s\n\n", strings.Join(append(lines, "Press Ctrl-C to stop."), "\n")) // the log has the same information
 }

@@ -12,15 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
-// idFile has the id by which the other nodes of a cluster know this one, whatever its
-// address is. A copy of a data directory has the same id, so a node with it is not
-// admitted beside the first.
+// idFile stores the ID that identifies this node in a cluster, independent of its address. A copied
+// data directory has the same ID, so the cluster does not admit it alongside the original.
 const idFile = "node.id"
 
-// nodeID returns the id in a data directory, and creates it if there is none.
+// loadOrCreateNodeID returns the node ID stored in dir, generating it on first use.
 func nodeID(dir string) (string, error) {
 	path := filepath.Join(dir, idFile)
-	b, err := os.ReadFile(path) //nolint:gosec // in the data directory, which is a setting
+	b, err := os.ReadFile(path) //nolint:gosec // the operator configures the directory
 	if err == nil {
 		id := strings.TrimSpace(string(b))
 		if id == "" || len(id) > 64 || strings.ContainsAny(id, " \t\n\"\\") {

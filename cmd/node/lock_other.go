@@ -4,11 +4,11 @@ package node
 
 import "os"
 
-// lockFile does nothing: the database's own lock has to suffice.
+// lockFile does nothing on this platform, which relies on the database's own lock.
 func lockFile(*os.File) error { return nil }
 
-// openFiles returns a number of files that any system allows.
+// maxOpenFiles returns a conservative limit on open files.
 func openFiles() int { return 8192 }
 
-// ownerOf returns root: files have no owner by number here.
+// ownerOf always returns root, because this platform has no numeric file owners.
 func ownerOf(os.FileInfo) owner { return owner{} }

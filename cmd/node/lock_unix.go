@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// lockFile locks f for this process, or returns errHeld if another one has it. It succeeds on
-// a file system without locks, as some network ones are.
+// lockFile takes an exclusive lock on f, or returns errLocked if another process holds it. It
+// succeeds on file systems that do not support locks, such as some network file systems.
 func lockFile(f *os.File) error {
 	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	switch {
@@ -22,14 +22,14 @@ func lockFile(f *os.File) error {
 	}
 }
 
-// openFiles returns how many files the process may have open.
+// maxOpenFiles returns the process's limit on open files.
 func openFiles() int {
 	const usual = 1024
 	var r syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r); err != nil {
 		return usual
 	}
-	const most = 1 << 30 // "unlimited" is larger than an int may be
+	const most = 1 << 30 // "unlimited" would overflow an int
 	return int(min(r.Cur, most))
 }
 

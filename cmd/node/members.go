@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	rosterFile = "members.json" // in the data directory: the members that joined or left while the cluster ran
+	rosterFile = "members.json" // records the members that joined or left at run time
 	lookTime   = 3 * time.Second
 )
 
 var errNoMembers = errors.New("cluster mode requires a member list: set nacos.member.list or NACOS_SERVERS, create a cluster.conf file, " +
 	"set pharos.cluster.dns, or pass the address of an existing node with --join")
 
-// source returns where the settings look up members, and the members that are asked for
-// admission.
+// memberSource returns the configured source of the member list, and the addresses of the nodes
+// through which to join.
 func source(set settings.Settings) (cluster.Source, []string, error) {
 	c, port := set.Cluster, set.Server.Port
 	join, err := cluster.ParseList(strings.Join(c.Join, ","), port)
@@ -53,14 +53,14 @@ func source(set settings.Settings) (cluster.Source, []string, error) {
 	case len(join) > 0:
 		return cluster.Static(nil), join, nil
 	}
-	if _, err := os.Stat(filepath.Join(set.Data.Dir, rosterFile)); err == nil { // it knows the others from an earlier run
+	if _, err := os.Stat(filepath.Join(set.Data.Dir, rosterFile)); err == nil { // the members are known from an earlier run
 		return cluster.Static(nil), nil, nil
 	}
 	return nil, nil, errNoMembers
 }
 
-// firstLoads returns how often the members are looked up before the start fails, 0 for
-// the default.
+// maxInitialLookups returns the number of attempts to load the member list before startup fails.
+// Zero selects the default.
 func firstLoads(c settings.Cluster) int {
 	switch {
 	case c.Lookup == "address-server":
@@ -90,13 +90,13 @@ func addressServer(set settings.Settings) (cluster.Source, error) {
 	}
 	a := set.Cluster.Address
 	client := rule.Client(egress.ClientOptions{Connect: lookTime, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})
-	client.CheckRedirect = nil // redirects are followed, and the address of each is checked
+	client.CheckRedirect = nil // follow redirects; the egress rule checks each address
 	return &cluster.AddressServer{URL: "http://" + net.JoinHostPort(a.Domain, strconv.Itoa(a.Port)) + a.URL, Port: set.Server.Port, Client: client}, nil
 }
 
-// ownAddress returns the address or name by which the other members know this node: the
-// configured one, else the listed member that is this machine with this node's port, else
-// the address that it listens on, else the result of selfAddress.
+// advertisedAddress returns the address or host name that identifies this node to other members. It
+// uses the first of these that applies: the configured address, the member list entry for this
+// machine and port, the bind address, and the result of detectAddress.
 func ownAddress(ctx context.Context, set settings.Settings, src cluster.Source, join []string) (string, error) {
 	if set.Cluster.SelfIP != "" {
 		return set.Cluster.SelfIP, nil
@@ -104,7 +104,7 @@ func ownAddress(ctx context.Context, set settings.Settings, src cluster.Source, 
 	ctx, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
 	list, err := src.Load(ctx)
-	if err != nil { // it is read again when the node runs, which logs the error
+	if err != nil { // the membership retries later and logs the error
 		list = nil
 	}
 	here := newMachine()
@@ -120,7 +120,7 @@ func ownAddress(ctx context.Context, set settings.Settings, src cluster.Source, 
 	if all := slices.Concat(list, join); len(all) > 0 && !slices.ContainsFunc(all, func(m string) bool { return !onLoopback(m) }) {
 		return loopback, nil // all members are on this machine
 	}
-	if _, resolved := src.(cluster.DNS); resolved { // the others know this node by its address, too
+	if _, resolved := src.(cluster.DNS); resolved { // DNS discovery identifies members by IP address
 		set.Cluster.PreferHost = false
 	}
 	return selfAddress(set.Cluster)
@@ -128,11 +128,11 @@ func ownAddress(ctx context.Context, set settings.Settings, src cluster.Source, 
 
 func onLoopback(member string) bool {
 	host, _, err := net.SplitHostPort(member)
-	ip, _ := netip.ParseAddr(host) // the zero Addr for a name, which is no loopback address
+	ip, _ := netip.ParseAddr(host) // a host name yields the zero Addr, which is not loopback
 	return err == nil && (strings.EqualFold(host, "localhost") || ip.Unmap().IsLoopback())
 }
 
-// machine has the names and addresses of this machine.
+// localMachine holds the host name and IP addresses of this machine.
 type machine struct {
 	name string
 	ips  map[netip.Addr]bool
@@ -140,7 +140,7 @@ type machine struct {
 
 func newMachine() machine {
 	m := machine{ips: map[netip.Addr]bool{}}
-	m.name, _ = os.Hostname() // a machine without a name still has addresses
+	m.name, _ = os.Hostname() // without a name, the addresses still match
 	all, err := net.InterfaceAddrs()
 	if err != nil {
 		return m
@@ -155,8 +155,8 @@ func newMachine() machine {
 	return m
 }
 
-// is reports whether host is this machine: one of its addresses, its name, or a name that
-// resolves to one of its addresses.
+// matches reports whether host refers to this machine: by address, by host name, or by a name that
+// resolves to a local address.
 func (m machine) is(ctx context.Context, host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.IsLoopback() || m.ips[ip.Unmap()]

@@ -9,7 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 )
 
-// observe registers the metrics of the process and its parts.
+// registerMetrics registers the collectors for the Go runtime, the process, the services and the
+// cluster.
 func (n *Node) observe() {
 	n.reg.MustRegister(
 		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(collectors.GoRuntimeMetricsRule{Matcher: regexp.MustCompile(`^/gc/heap/live:bytes$`)})),
@@ -21,8 +22,8 @@ func (n *Node) observe() {
 	}
 }
 
-// monitor collects the figures of the services, once per scrape: under Pharos's own
-// names, and under those that dashboards for Nacos use.
+// serviceCollector reads service statistics on each scrape. It exports them under both the Pharos
+// metric names and the names that Nacos dashboards use.
 type monitor struct {
 	n *Node
 
@@ -79,7 +80,7 @@ func (m *monitor) Collect(ch chan<- prometheus.Metric) {
 	put(m.nacos, float64(asked.Reads), "config", "getConfig")
 	put(m.nacos, float64(asked.Publishes), "config", "publish")
 	put(m.nacos, float64(asked.Fuzzy), "config", "fuzzySearch")
-	// Queues between a write and its answer, which Pharos does not have.
+	// Pharos has no equivalent of these Nacos task queues, so they are always empty.
 	for _, name := range []string{"notifyTask", "notifyClientTask", "dumpTask"} {
 		put(m.nacos, 0, "config", name)
 	}

@@ -8,8 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// clusterMonitor collects what a member of a cluster knows of the others and of the log,
-// once per scrape.
+// clusterCollector reads membership and Raft statistics on each scrape.
 type clusterMonitor struct {
 	n *Node
 

@@ -56,7 +56,7 @@ func newNaming(ctx context.Context, b *base) (n *namingPart, err error) {
 	return n, n.openDistro()
 }
 
-// namingIfOn returns the registry, nil if the function mode switches it off.
+// serviceIfEnabled returns the naming service, or nil if the function mode disables it.
 func (n *namingPart) namingIfOn() *naming.Service {
 	if !n.set.Server.HasNaming() {
 		return nil
@@ -70,13 +70,13 @@ func (n *namingPart) servicesIn(namespace string) int {
 	return n.naming.Sum(naming.Scope{Namespace: namespace}).Kept
 }
 
-// openRegistry builds service discovery from the database.
+// openRegistry builds the naming service and loads its persistent data.
 func (n *namingPart) openRegistry() (err error) {
 	set := n.set.Naming
 	n.pulse = conn.NewPulse()
 	if n.peer == nil {
 		n.loops = append(n.loops, n.pulse.Run)
-	} else { // forwarded requests need it until the last one has ended
+	} else { // forwarded requests use it until the last one completes
 		n.lasting = append(n.lasting, n.pulse.Run)
 	}
 	n.naming, err = naming.New(naming.Options{
@@ -95,8 +95,8 @@ func (n *namingPart) openRegistry() (err error) {
 	return nil
 }
 
-// worker returns the part of generated ids that distinguishes this node: the configured
-// one, else, as in Nacos, the last bits of its address, or those of the hash of a host
+// snowflakeWorkerID returns the worker ID for generated instance IDs. A negative configured value
+// selects a default: the low bits of the node's IP address, as in Nacos, or of a hash of its host
 // name.
 func worker(said int, self string) int {
 	if said >= 0 {
@@ -111,8 +111,8 @@ func worker(said int, self string) int {
 	return int(h.Sum32()) & naming.MaxWorker
 }
 
-// openLabels builds what knows the labels of addresses, nil if the operator names no
-// source.
+// openLabels returns the function that looks up the CMDB labels of an address, or nil if no CMDB is
+// configured.
 func (n *namingPart) openLabels() naming.Labels {
 	labels := cmdb.New(cmdb.Options{
 		File: n.set.Naming.CMDBFile, URL: n.set.Naming.CMDBURL, Interval: n.set.Naming.CMDBInterval, Log: n.log,

@@ -17,9 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 )
 
-// openDistro shares ephemeral instances with the other nodes of the cluster: it builds
-// what replicates them, and what forwards a write to its owner. A standalone server has
-// neither.
+// openDistro builds the replication of ephemeral instances and the middleware that forwards writes
+// to their owners. It does nothing on a standalone server.
 func (n *namingPart) openDistro() error {
 	if n.peer == nil {
 		return nil
@@ -45,12 +44,12 @@ func (n *namingPart) openDistro() error {
 		if err == nil {
 			err = n.syncer.WarmUp(ctx)
 		}
-		if err == nil { // else this node is stopping
+		if err == nil { // an error means that the node is shutting down
 			close(warm)
 		}
 		return nil
 	})
-	n.loops = append(n.loops, func(ctx context.Context) error { // until then the file has the instances of the last run
+	n.loops = append(n.loops, func(ctx context.Context) error { // do not overwrite the checkpoint before the initial load
 		select {
 		case <-warm:
 			return n.memory.Run(ctx)
@@ -70,9 +69,9 @@ func (n *namingPart) openDistro() error {
 	return nil
 }
 
-// namingReady returns the function that reports whether instances may be queried: this
-// node has the ephemeral ones of the others, and rows of durable ones, even if not the
-// latest. It needs no leader, so that a node without one still serves discovery.
+// newReadinessCheck returns a function that reports whether instances can be queried. That requires
+// the initial load of ephemeral instances and some persistent data, even if it is stale. No leader
+// is required, so discovery works without a quorum.
 func (n *namingPart) namingReady() func() bool {
 	var was atomic.Bool
 	return func() bool {
@@ -91,9 +90,8 @@ func (n *namingPart) namingReady() func() bool {
 	}
 }
 
-// confirmNaming returns the function that waits until this node has what others have
-// answered before: rows, and instances of the nodes that can be reached. Nil: it always
-// has.
+// readBarrier returns a function that waits until this node has all acknowledged Raft writes and
+// the ephemeral instances of all reachable nodes. It returns nil on a standalone server.
 func (n *namingPart) confirmNaming() func(context.Context) error {
 	if n.raft == nil {
 		return nil
@@ -104,8 +102,8 @@ func (n *namingPart) confirmNaming() func(context.Context) error {
 	}
 }
 
-// joined waits until this node was admitted to its cluster: if only an address to join
-// was configured, it does not know the members before.
+// awaitJoin waits until a node started with --join has been admitted. Before that, the node does
+// not know the other members.
 func (n *storagePart) joined(ctx context.Context) error {
 	if len(n.set.Cluster.Join) == 0 {
 		return nil
@@ -114,7 +112,7 @@ func (n *storagePart) joined(ctx context.Context) error {
 	return err
 }
 
-// owner returns the node that owns a client, by its address.
+// ownerAddress returns the address of the node that owns the client with the given Distro tag.
 func (n *namingPart) owner(tag string) string {
 	if n.members == nil || !n.naming.Switches().Distro {
 		return n.ops.Address()
@@ -122,7 +120,7 @@ func (n *namingPart) owner(tag string) string {
 	return distro.Owner(n.members.View(), tag)
 }
 
-// observeDistro registers the metrics of the replication between nodes.
+// registerDistroMetrics registers the metrics for Distro replication.
 func (n *namingPart) observeDistro() {
 	counter := func(name, help string, value func(distro.Stats) uint64) {
 		n.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
@@ -153,7 +151,7 @@ func (n *namingPart) observeDistro() {
 	}, func() float64 { return float64(n.syncer.Stats().Tombs) }))
 }
 
-// nodeState returns the state of this node's log and replicas.
+// nodeState returns this node's Raft and Distro status.
 func (n *namingPart) nodeState() nodes.State {
 	var s nodes.State
 	if n.raft != nil {
@@ -171,8 +169,8 @@ func (n *namingPart) nodeState() nodes.State {
 	return s
 }
 
-// raftState converts the state of the log. It counts Raft's own entries as applied: a
-// node that has handled everything that is committed is not behind.
+// toRaftState converts Raft statistics for the API. Raft's internal entries count as applied, so a
+// node that has processed every committed entry shows no lag.
 func raftState(r raftlog.Stats) *nodes.Raft {
 	s := &nodes.Raft{
 		Role: r.State, Term: r.Term, Commit: r.Commit, Applied: r.Handled, Last: r.Last, Snapshot: r.Snapshot, Contact: r.LastContact.Milliseconds(),

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// openHealth builds what checks persistent instances.
+// openHealthChecks builds the scheduler that probes persistent instances.
 func (n *namingPart) openHealth() error {
 	probes, err := n.probes()
 	if err != nil {
@@ -43,13 +43,14 @@ func (n *namingPart) openHealth() error {
 	})
 	n.naming.Observe(func(clientID string, keys []naming.Key) {
 		if clientID != "" && !strings.HasSuffix(clientID, "#false") {
-			return // an instance that sends beats is not checked
+			return // ephemeral instances are not probed
 		}
 		for _, k := range keys {
 			checks.Changed(health.Key(k))
 		}
 	})
-	// The health check of a cluster is in a row that subscribers do not see.
+	// A change to a cluster's health check settings is invisible to subscribers, so the observer
+	// above does not report it.
 	n.db.Observe(func(op persistence.Op, _ persistence.Result) {
 		switch op := op.(type) {
 		case persistence.PutCluster:
@@ -68,8 +69,8 @@ func (n *namingPart) openHealth() error {
 	return nil
 }
 
-// checks reports whether this node checks an address. The nodes share the addresses as
-// they share the clients that send beats.
+// ownsHealthCheck reports whether this node probes the given address. Addresses are distributed by
+// the same hash as clients that send heartbeats.
 func (n *namingPart) checks(ip string, port uint16) bool {
 	if n.members == nil {
 		return true
@@ -82,7 +83,7 @@ func serviceOf(k persistence.ServiceKey) health.Key {
 	return health.Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name}
 }
 
-// probes returns the checks of all types, by type.
+// newProbes returns the probe for each health check type.
 func (n *namingPart) probes() (map[string]health.Probe, error) {
 	probes := health.Probes(n.egress)
 	probes[health.GRPC] = probe.New(n.egress)
@@ -102,7 +103,7 @@ func (n *namingPart) probes() (map[string]health.Probe, error) {
 	return probes, nil
 }
 
-// checkedServices calls yield with each service that has persistent instances.
+// checkedServices yields each service that has persistent instances.
 func (n *namingPart) checkedServices(yield func(health.Key) bool) {
 	last := health.Key{}
 	for t := range n.naming.Targets {
@@ -114,7 +115,7 @@ func (n *namingPart) checkedServices(yield func(health.Key) bool) {
 	}
 }
 
-// checkTargets returns the persistent instances of a service.
+// healthTargets returns the health check targets for the persistent instances of a service.
 func (n *namingPart) checkTargets(k health.Key) []health.Target {
 	v := n.naming.View(naming.Key(k))
 	if v.Ephemeral {

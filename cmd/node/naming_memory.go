@@ -6,10 +6,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// memoryFile is the file with the ephemeral instances of the last run, in the data directory.
+// checkpointFile is the checkpoint of ephemeral instances in the data directory.
 const memoryFile = "instances.bin"
 
-// openMemory keeps the instances over a restart of the server.
+// openCheckpoint opens the checkpoint that preserves ephemeral instances across restarts. A
+// standalone server loads it immediately, and a cluster node loads it through Distro.
 func (n *namingPart) openMemory() {
 	n.memory = n.naming.Remember(filepath.Join(n.set.Data.Dir, memoryFile), n.used)
 	n.closers = append(n.closers, n.memory.Close)

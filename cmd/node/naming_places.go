@@ -5,7 +5,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// places tells rollouts of configs what the registry and the CMDB know of addresses.
+// rolloutPlaces gives config rollouts access to the instances and CMDB labels of client addresses.
 func (n *namingPart) places() config.Places {
 	p := config.Places{Instances: n.eachInstance, Observe: func(changed func()) {
 		n.naming.Observe(func(string, []naming.Key) { changed() })

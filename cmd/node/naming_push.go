@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// openPush builds what notifies subscribers, and feeds it with changes.
+// openPush builds the hub that notifies subscribers, and connects it to registry changes.
 func (n *namingPart) openPush() {
 	n.pushes = &push.Stats{}
 	server := udp.New(n.pushes, n.egress, n.log)
@@ -25,7 +25,7 @@ func (n *namingPart) openPush() {
 		Subscribers: n.subscribers,
 		Followed:    func(t push.Topic) bool { return n.naming.Followed(naming.Key(t)) },
 		Render:      n.renderPush,
-		Empty:       func(body []byte) bool { return bytes.Contains(body, []byte(`"hosts":[]`)) }, // quotes inside texts are escaped
+		Empty:       func(body []byte) bool { return bytes.Contains(body, []byte(`"hosts":[]`)) }, // cannot match inside a JSON string, where quotes are escaped
 		Peer:        server.Peer,
 		Enabled:     func() bool { return n.naming.Switches().Push },
 		Notified:    func(t push.Topic, took time.Duration) { n.timings.Notified(naming.Key(t), took) },
@@ -42,14 +42,14 @@ func (n *namingPart) openPush() {
 	n.observePush()
 }
 
-// serveUDP pushes to 1.x SDKs until ctx ends. If the system grants no socket, the server
-// works without: those SDKs poll.
+// serveUDP serves pushes to 1.x SDKs until ctx is canceled. Failure to open the socket is not
+// fatal, because those SDKs also poll.
 func (n *namingPart) serveUDP(ctx context.Context, server *udp.Server) error {
-	if _, tcp := n.network.(peer.TCP); !tcp { // the network in memory has no datagrams
+	if _, tcp := n.network.(peer.TCP); !tcp { // the in-memory test network has no UDP
 		<-ctx.Done()
 		return nil
 	}
-	// The address is without brackets, which an IPv6 address may have.
+	// Remove the brackets that may enclose an IPv6 address.
 	conn, err := udp.Listen(ctx, strings.Trim(n.set.Server.Bind, "[]"))
 	if err != nil {
 		n.log.Warn("failed to open UDP push socket; 1.x clients will see changes only when they poll", "error", err)
@@ -61,7 +61,7 @@ func (n *namingPart) serveUDP(ctx context.Context, server *udp.Server) error {
 
 func (n *namingPart) subscribers(t push.Topic, into []push.Subscriber) []push.Subscriber {
 	if n.naming.Known(naming.Key(t)) != nil {
-		return into // they are notified once the instances are known
+		return into // subscribers are notified once the instances are loaded
 	}
 	covered := n.intentions.Covers(naming.Key(t))
 	n.naming.Followers(naming.Key(t), func(f naming.Follower) {
@@ -90,7 +90,7 @@ func (n *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (k
 	return "", body
 }
 
-// observePush registers the counters of pushes.
+// registerPushMetrics registers the push counters.
 func (n *namingPart) observePush() {
 	counter := func(name, help string, value func(push.Counts) float64) {
 		n.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},

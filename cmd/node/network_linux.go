@@ -2,14 +2,14 @@ package node
 
 import "syscall"
 
-// networkFS returns the name of the network file system that dir is on, "" if it is on
-// none or that is unknown. The numbers are those of statfs(2).
+// networkFSType returns the type of the network file system that contains dir, or "" if dir is
+// local or its type is unknown. The magic numbers are from statfs(2).
 func networkFS(dir string) string {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {
 		return ""
 	}
-	return networkType(uint32(s.Type)) //nolint:gosec // the field has another size on each architecture, the numbers have 32 bits
+	return networkType(uint32(s.Type)) //nolint:gosec // the field's size varies, but magic numbers have 32 bits
 }
 
 func networkType(magic uint32) string {

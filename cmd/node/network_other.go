@@ -2,5 +2,5 @@
 
 package node
 
-// networkFS is implemented for Linux only.
+// networkFSType always returns "", because detection is implemented only for Linux.
 func networkFS(string) string { return "" }

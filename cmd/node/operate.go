@@ -18,20 +18,20 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// Operator calls the nodes of a cluster from outside, with their own credentials. It is
-// not a member.
+// Operator is an administrative client for a cluster's peer ports. It authenticates with the nodes'
+// own credentials, but is not a member.
 type Operator struct {
 	io.Closer
 
 	peer  *peer.Node
-	first []string // members that may answer
+	first []string // addresses of the members to contact first
 }
 
-// NewOperator finds the members as a node with these settings would, or else asks the
-// node on this machine at the configured port.
+// NewOperator discovers the members in the same way as a node with the given settings. If no
+// members are configured, it uses the node on this machine at the configured port.
 func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) {
 	src, join, err := source(set)
-	if errors.Is(err, errNoMembers) { // then the one on this machine
+	if errors.Is(err, errNoMembers) { // fall back to the local node
 		src, err = cluster.Static{net.JoinHostPort(loopback, strconv.Itoa(set.Server.Port))}, nil
 	}
 	if err != nil {
@@ -61,12 +61,12 @@ func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) 
 	return &Operator{Closer: p, peer: p, first: slices.Concat(listed, join, known)}, nil
 }
 
-// Survey asks every member for its status.
+// Survey returns the status of every member.
 func (o *Operator) Survey(ctx context.Context) ([]ops.Node, error) {
 	return ops.Survey(ctx, o.peer, o.first)
 }
 
-// Remove makes another member remove one from the cluster.
+// Remove requests that a reachable member remove the member at addr from the cluster.
 func (o *Operator) Remove(ctx context.Context, addr string) error {
 	all, err := o.Survey(ctx)
 	if err != nil {
@@ -86,8 +86,8 @@ func (o *Operator) Remove(ctx context.Context, addr string) error {
 	return ops.Remove(ctx, o.peer, others, addr)
 }
 
-// Rescue makes the stopped node of a data directory a cluster of its own, after the
-// majority of the old one was lost for good.
+// Rescue recovers from a permanent loss of quorum by turning a stopped node into a single-node
+// cluster.
 type Rescue struct {
 	id, addr    string
 	dir         string // the data directory
@@ -97,7 +97,7 @@ type Rescue struct {
 	release     func() error
 }
 
-// NewRescue locks the data directory, which no other process may use.
+// NewRescue locks the data directory and opens its database. The node must be stopped.
 func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*Rescue, error) {
 	r := &Rescue{dir: set.Data.Dir, log: log}
 	var err error
@@ -114,7 +114,7 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	}
 	r.addr = net.JoinHostPort(self, strconv.Itoa(set.Server.Port))
 	set.Cluster.Standalone = false
-	db, release, err := OpenEmbedded(set, log) //nolint:contextcheck // a file is opened as a whole
+	db, release, err := OpenEmbedded(set, log) //nolint:contextcheck // opening a local file is not cancelable
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	return r, nil
 }
 
-// with calls fn with a peer that only calls, and the options of a log on it.
+// withPeer calls fn with a temporary outbound-only peer and the Raft options that use it.
 func (r *Rescue) with(fn func(*peer.Node, raftlog.Options) error) error {
 	p, err := peer.New(peer.Options{Self: peer.Ident{ID: r.id, Member: r.addr}, Credentials: r.credentials, Logger: r.log})
 	if err != nil {
@@ -144,7 +144,7 @@ func (r *Rescue) with(fn func(*peer.Node, raftlog.Options) error) error {
 	return errors.Join(err, p.Close())
 }
 
-// Inspect returns what the node's log has.
+// Inspect returns the state of the node's Raft log.
 func (r *Rescue) Inspect() (found raftlog.Survivor, err error) {
 	err = r.with(func(_ *peer.Node, o raftlog.Options) error {
 		n, err := raftlog.New(o)
@@ -156,11 +156,11 @@ func (r *Rescue) Inspect() (found raftlog.Survivor, err error) {
 	return found, err
 }
 
-// ID returns the node's id in the log.
+// ID returns the node's Raft server ID.
 func (r *Rescue) ID() string { return r.id }
 
-// Answers reports whether something answers at a peer address, even slowly: a process
-// that hangs is not lost.
+// Answers reports whether the peer at addr is reachable. A slow or hung process counts as
+// reachable, because it is not permanently lost.
 func (r *Rescue) Answers(ctx context.Context, addr string) (yes bool) {
 	err := r.with(func(p *peer.Node, _ raftlog.Options) error {
 		yes = answers(ctx, p, addr)
@@ -178,7 +178,8 @@ func answers(ctx context.Context, p *peer.Node, addr string) bool {
 	return err == nil || peer.CodeOf(err) != peer.Unreachable
 }
 
-// Run makes the node the only voter. index repeats what Inspect has returned.
+// Run makes the node the only voter. As a confirmation, index must be the last index that Inspect
+// returned.
 func (r *Rescue) Run(ctx context.Context, index uint64) error {
 	return r.with(func(p *peer.Node, o raftlog.Options) error {
 		return raftlog.Recover(raftlog.Recovery{
@@ -187,5 +188,5 @@ func (r *Rescue) Run(ctx context.Context, index uint64) error {
 	})
 }
 
-// Close releases the data directory.
+// Close closes the database and unlocks the data directory.
 func (r *Rescue) Close() error { return r.release() }

@@ -44,7 +44,7 @@ type operationsPart struct {
 	timeline  *timeline.Service
 }
 
-// modules are the services that the function mode leaves on; the others are nil.
+// enabledServices holds the services that the function mode can disable. A disabled service is nil.
 type modules struct {
 	config    *config.Service
 	listeners *listeners.Service
@@ -86,14 +86,15 @@ func newOperations(below *governancePart, names *dnsPart, clients *rpc.Server, l
 	return n, nil
 }
 
-// guardDeletedNames keeps a new namespace or user from inheriting what a deleted one of the same name had.
+// guardDeletedNames prevents a new namespace or user from inheriting the history or approvals of a
+// deleted one with the same name.
 func (n *operationsPart) guardDeletedNames() {
 	n.spaces.TrackDeletions(n.tombstones, n.timeline.NamespaceDeleted)
 	n.naming.HideHappeningsBefore(func(id string) int64 { return n.tombstones.HistoryStart(id).Time })
 	n.auth.SetUserHooks(auth.UserHooks{
 		Deleting: func(ctx context.Context, name string) error { return n.gate.RetireApprover(ctx, name, time.Time{}) },
 		Creating: func(ctx context.Context, name string) error {
-			if deleted := n.timeline.UserDeleted(name); !deleted.IsZero() { // possibly by an earlier release
+			if deleted := n.timeline.UserDeleted(name); !deleted.IsZero() { // possibly deleted by an earlier release
 				return n.gate.RetireApprover(ctx, name, deleted)
 			}
 			return nil

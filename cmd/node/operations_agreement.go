@@ -12,14 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The kinds of data on which nodes have to agree.
+// Kinds of data that the consistency check compares.
 const (
 	kindConfig = "config"
 	kindNaming = "naming"
 )
 
-// pullEvery is how often all instances of a member are loaded at most, if the regular
-// digests did not make the nodes agree.
+// minPullInterval is the minimum time between full instance loads from one member. A full load
+// repairs differences that Distro's anti-entropy did not.
 const pullEvery = time.Minute
 
 // openAgreement compares this node with the others of its cluster. A standalone server
@@ -58,8 +58,8 @@ func (n *operationsPart) openAgreement() {
 	n.observeAgreement()
 }
 
-// repairConfigs reads configs that differ from another node's again from this node's
-// database: that of the cluster, or the one that the log feeds.
+// repairConfigs reloads the given configs, which differ from another node's, from the main database
+// into the cache.
 func (n *operationsPart) repairConfigs(ctx context.Context, _ string, keys []string) (int, error) {
 	all := make([]config.Key, 0, len(keys))
 	for _, s := range keys {
@@ -70,8 +70,8 @@ func (n *operationsPart) repairConfigs(ctx context.Context, _ string, keys []str
 	return n.config.Compare(ctx, all)
 }
 
-// repairNaming loads all ephemeral instances from a member that differs. Persistent ones
-// come with the log.
+// newNamingRepair returns a rate-limited function that loads all ephemeral instances from a member
+// whose data differs. Persistent instances need no repair, because Raft replicates them.
 func (n *operationsPart) repairNaming() func(context.Context, string, []string) (int, error) {
 	var mu sync.Mutex // guards last
 	last := map[string]time.Time{}
@@ -90,7 +90,7 @@ func (n *operationsPart) repairNaming() func(context.Context, string, []string) 
 	}
 }
 
-// observeAgreement registers the metrics of the comparison.
+// registerMetrics registers the metrics of the consistency check.
 func (n *operationsPart) observeAgreement() {
 	for _, kind := range []string{kindConfig, kindNaming} {
 		labels := prometheus.Labels{"kind": kind}

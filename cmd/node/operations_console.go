@@ -66,8 +66,8 @@ func (n *operationsPart) watch() {
 	}
 }
 
-// topicsOf returns what a write to the embedded database changes without an event of the
-// registry, which reports instances but not the records of services.
+// topicsChangedBy returns the console topics that op affects by changing a service or cluster
+// definition. The registry's observers report only instance changes.
 func topicsOf(op persistence.Op) []live.Topic {
 	var k persistence.ServiceKey
 	switch o := op.(type) {
@@ -87,7 +87,7 @@ func serviceTopics(namespace, group, name string) []live.Topic {
 	return []live.Topic{{Kind: live.Service, Namespace: namespace, Group: group, Name: name}, {Kind: live.Services, Namespace: namespace}}
 }
 
-// timelineFile has the events of the timeline, in the data directory.
+// timelineFile stores the change history in the data directory.
 const timelineFile = "timeline.bin"
 
 func (n *operationsPart) openTimeline(managed *zones.Service) {
@@ -97,7 +97,7 @@ func (n *operationsPart) openTimeline(managed *zones.Service) {
 		Config: n.config, Naming: n.naming, Zones: managed, Namespaces: n.spaces, Auth: n.auth, Intentions: n.policies, Rollouts: n.plans,
 		Changed: func(e *timeline.Event) {
 			n.monitor.Events.Changed(live.Topic{Kind: live.Changes})
-			if x := e.Subject; x.Kind == "instance" { // for its activity
+			if x := e.Subject; x.Kind == "instance" { // refresh the service's activity list
 				n.monitor.Events.Changed(serviceTopics(x.Namespace, x.Group, x.Name)...)
 			}
 		},

@@ -26,12 +26,12 @@ import (
 	"github.com/pharos-registry/pharos/service/explain"
 )
 
-// openDiagnosis builds the doctor, explanations, drains and bundles.
+// buildDiagnosis builds the doctor and the services for explanations, drains and support bundles.
 func (n *operationsPart) openDiagnosis(clients *rpc.Server) {
 	self := n.ops.Address()
 	p := &vitals{n: n, self: self}
 	if t := n.set.Cluster.TLS; n.peer != nil && t.CertFile != "" {
-		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // trust has just read them
+		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // peerCredentials has already validated the files
 		p.peerCert = pair.Leaf
 	}
 	p.observe()
@@ -57,7 +57,8 @@ func (n *operationsPart) openDiagnosis(clients *rpc.Server) {
 	n.diagnosis = d
 }
 
-// sharedSettings returns those that make nodes answer differently if they differ.
+// clusterWideSettings returns the settings that must be equal on all nodes for them to respond
+// consistently. Secrets are hashed.
 func sharedSettings(set *settings.Settings) map[string]string {
 	digest := func(secret string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(secret))) }
 	return map[string]string{
@@ -71,7 +72,7 @@ func sharedSettings(set *settings.Settings) map[string]string {
 	}
 }
 
-// machineOf returns what a server with these settings needs of its machine, but for certificates.
+// describeMachine returns the input for the doctor's machine checks, without certificates.
 func machineOf(set *settings.Settings, node, dir string) *doctor.Machine {
 	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: networkFS(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
 	if runtime.GOOS != "windows" {
@@ -88,7 +89,7 @@ type vitals struct {
 }
 
 func (p *vitals) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if _, tcp := p.n.network.(peer.TCP); !tcp { // the network in memory
+	if _, tcp := p.n.network.(peer.TCP); !tcp { // the in-memory test network
 		return p.n.network.Dial(ctx, address)
 	}
 	return p.n.egress.Dialer(lookTime).DialContext(ctx, network, address)
@@ -104,7 +105,8 @@ func (p *vitals) certificates() (all []doctor.Certificate) {
 	return all
 }
 
-// watch finds the conditions of this node. The alarms ask it in each round, and the doctor at once.
+// checkAlarmConditions runs the checks that can raise an alarm about this node. The alarm service
+// calls it on every evaluation, and the doctor on request.
 func (p *vitals) watch(ctx context.Context) (found doctor.Findings) {
 	n := p.n
 	found.Disk(machineOf(&n.set, p.self, n.set.Data.Dir))
@@ -130,12 +132,12 @@ func (p *vitals) examineDatabase(ctx context.Context, found *doctor.Findings) {
 	}
 }
 
-// examine finds all that this node knows of itself.
+// checkAll runs all of the doctor's local checks.
 func (p *vitals) examine(ctx context.Context) doctor.Findings {
 	n, found := p.n, p.watch(ctx)
 	m := machineOf(&n.set, p.self, n.set.Data.Dir)
 	m.Certificates = p.certificates()
-	m.MinFree = 0 // watch has it
+	m.MinFree = 0 // checkAlarmConditions has checked the disk
 	found.Machine(m)
 	p.examineData(ctx, &found)
 	n.examineFormer(ctx, p.self, &found)
@@ -165,9 +167,9 @@ func (p *vitals) examine(ctx context.Context) doctor.Findings {
 	return found
 }
 
-// examineAuditLog reports the audit log files in which an earlier release recorded passwords.
+// checkAuditLog reports the audit log files in which an earlier release recorded passwords.
 func (p *vitals) examineAuditLog(ctx context.Context, found *doctor.Findings) {
-	const timeout = 5 * time.Second // the next run continues with the files that are left
+	const timeout = 5 * time.Second // the next run continues with the remaining files
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	files, err := p.n.audit.FilesWithPasswords(ctx)
@@ -178,7 +180,7 @@ func (p *vitals) examineAuditLog(ctx context.Context, found *doctor.Findings) {
 	}
 }
 
-// overdue is the age from which a difference between nodes should have been repaired.
+// divergenceGracePeriod is how long a difference between nodes may last before it is reported.
 const overdue = 30 * time.Second
 
 func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
@@ -200,12 +202,12 @@ func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
 	}
 }
 
-// within reports whether a target of backups is a directory or lies below it.
+// isWithinDir reports whether a backup target is dir or is under dir.
 func within(dir, target string) bool {
 	if strings.HasPrefix(target, "s3://") {
 		return false
 	}
-	dir, _ = filepath.Abs(dir) // without a working directory, Rel fails
+	dir, _ = filepath.Abs(dir) // on error, Rel fails below
 	target, _ = filepath.Abs(target)
 	rel, err := filepath.Rel(dir, target)
 	return err == nil && filepath.IsLocal(rel)
@@ -232,7 +234,7 @@ func (p *vitals) settings() (text string, secrets []string) {
 	}
 	var b strings.Builder
 	p.n.loaded.Each(func(s settings.Shown) {
-		if strings.Contains(s.Value, "://") { // a JDBC URL may have spaces, at which Scrub would stop
+		if strings.Contains(s.Value, "://") { // remove characters that would stop Scrub partway through a JDBC URL
 			s.Value = strings.NewReplacer(" ", "", "\t", "", `"`, "", `\`, "").Replace(s.Value)
 		}
 		fmt.Fprintf(&b, "%s = %s (%s)\n", s.Key, s.Value, s.Source)

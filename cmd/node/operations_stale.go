@@ -14,7 +14,8 @@ var (
 	errNoDatabase = errors.New("this node cannot reach the external database")
 )
 
-// stale returns why this node may be missing writes that other nodes have acknowledged.
+// checkStale returns the reason why this node may be missing writes that other nodes have
+// acknowledged, or nil.
 func (n *operationsPart) stale() error {
 	if n.raft == nil {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 )
 
-// observe registers the metrics that alerts need of what the doctor checks.
+// registerMetrics exports the results of local checks as metrics for Prometheus alerts.
 func (p *vitals) observe() {
 	n := p.n
 	gauge := func(name, help string, labels prometheus.Labels, value func() float64) {

@@ -12,9 +12,9 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// HandOver is for a command that works on the data directory of a stopped server. If root runs it
-// on the directory of another user, the function that it returns gives that user what the command
-// has made: the server could not open it otherwise. Call that last, also after a failure.
+// HandOver restores file ownership after an offline command. If root runs the command on another
+// user's data directory, the returned function transfers the new files to that user, so that the
+// server can open them. Call HandOver first and the returned function last, even after a failure.
 func HandOver(set *settings.Settings) func() error {
 	dir := set.Data.Dir
 	info, err := os.Stat(dir)
@@ -23,7 +23,7 @@ func HandOver(set *settings.Settings) func() error {
 	}
 	to := ownerOf(info)
 	newLogs := slices.DeleteFunc([]string{set.Log.File, set.Auth.Audit.File}, func(file string) bool { return file == "" || exists(file) })
-	// The directory may be shared with other programs, whose files keep their owner.
+	// Other programs may share the directory. Their files keep their owner.
 	others, _ := fs.Glob(os.DirFS(dir), "*")
 	others = slices.DeleteFunc(others, func(name string) bool {
 		return strings.HasPrefix(name, "pharos.") || slices.Contains([]string{raftDir, idFile, rosterFile, restoreMark}, name)
@@ -42,14 +42,14 @@ func HandOver(set *settings.Settings) func() error {
 	}
 }
 
-// owner is whom a file belongs to.
+// fileOwner describes the ownership of a file.
 type owner struct {
 	uid, gid int
-	linked   bool // the file has further names
+	linked   bool // the file has more than one hard link
 }
 
-// give changes the owner of what is root's in and below the chosen entries of a directory. It
-// follows no links, and leaves a file that also has a name elsewhere.
+// chownRootFiles transfers root-owned files to this owner. It walks the top-level entries of dir
+// that include accepts. It does not follow symbolic links, and skips files with several hard links.
 func (to owner) give(dir string, chosen func(name string) bool) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 )
 
-// Preflight finds what would keep a server with these settings from starting, or from working.
-// It leaves the data as it is.
+// Preflight reports problems that would prevent a server with the given settings from starting or
+// working. It does not modify any data.
 func Preflight(ctx context.Context, l *settings.Loaded) doctor.Findings {
 	p := preflight{set: l.Settings}
 	if len(l.Ignored) > 0 {
@@ -40,7 +40,8 @@ type preflight struct {
 	found doctor.Findings
 }
 
-// refused adds an error that a start would end with, and reports whether there is one.
+// addStartupError adds a finding for err, which would abort startup, and reports whether err is
+// non-nil.
 func (p *preflight) refused(err error) bool {
 	if err != nil {
 		p.found.Add("settings_invalid", "", "error", err.Error())
@@ -50,7 +51,7 @@ func (p *preflight) refused(err error) bool {
 
 func (p *preflight) machine() {
 	dir := p.set.Data.Dir
-	for !exists(dir) && filepath.Dir(dir) != dir { // a start would create it there
+	for !exists(dir) && filepath.Dir(dir) != dir { // use the nearest existing ancestor
 		dir = filepath.Dir(dir)
 	}
 	m := machineOf(&p.set, "", dir)
@@ -63,7 +64,8 @@ func (p *preflight) machine() {
 	p.found.Machine(m)
 }
 
-// running reports whether a process has locked the data directory.
+// checkDataDirLocked reports whether another process has locked the data directory, and adds a
+// finding if so.
 func (p *preflight) running() bool {
 	f, err := os.Open(filepath.Join(p.set.Data.Dir, "pharos.lock"))
 	if err != nil {
@@ -142,7 +144,7 @@ func (p *preflight) cluster(ctx context.Context) {
 	p.refused(err)
 	p.found.Addresses(members)
 	for _, m := range slices.Concat(members, join) {
-		host, _, _ := net.SplitHostPort(m) // the source has checked it
+		host, _, _ := net.SplitHostPort(m) // the member source has validated the address
 		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
 			p.found.Add("member_name", m, "from", "this machine")
 		}

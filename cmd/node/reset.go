@@ -24,7 +24,7 @@ const (
 	// pendingResetFile, in the data directory, holds a password reset that the node applies at its next startup.
 	pendingResetFile = "pharos.password-reset"
 	resetCommand     = "pharos storage reset-password"
-	// resetAttempts limits how often a starting node tries to commit a pending reset.
+	// maxResetAttempts limits how often a starting node tries to commit a pending reset.
 	resetAttempts = 10
 )
 

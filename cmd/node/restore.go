@@ -12,11 +12,12 @@ import (
 	"github.com/pharos-registry/pharos/service/backup"
 )
 
-// restoreMark is in the data directory, with the checksum of the backup, while only one of the
-// external and the embedded database may have been restored.
+// restoreMarker is a file in the data directory that exists while a restore may have filled only
+// one of the two databases. It contains the backup's checksum.
 const restoreMark = "restore.pending"
 
-// unfinishedRestore keeps a server from starting with half of its data.
+// checkNoPendingRestore returns an error if a restore into dir was interrupted, so that a server
+// does not start with partial data.
 func unfinishedRestore(dir string) error {
 	if exists(filepath.Join(dir, restoreMark)) {
 		return fmt.Errorf("a restore into %s did not finish; run the same \"pharos storage restore\" command again", dir)
@@ -24,15 +25,16 @@ func unfinishedRestore(dir string) error {
 	return nil
 }
 
-// Restore fills the data directory of a new server, and its external database, from a backup.
+// Restore restores a backup into the data directory and the external database of a new server.
 type Restore struct {
 	Settings    *settings.Settings
-	From        string // a file, or the name of a backup in the store of the settings
-	KeepMySQL   bool   // restore only what is not in the external database, of either kind
-	WithoutKeys bool   // accept contents that cannot be decrypted
+	From        string // a file path, or a backup name in the configured store
+	KeepMySQL   bool   // leave the external database (MySQL or PostgreSQL) unchanged
+	WithoutKeys bool   // accept content that cannot be decrypted
 }
 
-// Run restores. It overwrites no data, and can be repeated after an interruption.
+// Run performs the restore. It never overwrites existing data, and can be repeated after an
+// interruption.
 func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 	dir := r.Settings.Data.Dir
 	held, err := openDataDir(dir)
@@ -109,7 +111,7 @@ func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 		return err
 	}
 	mark := filepath.Join(r.Settings.Data.Dir, restoreMark)
-	begun, _ := os.ReadFile(mark) //nolint:gosec // the directory is a setting
+	begun, _ := os.ReadFile(mark) //nolint:gosec // the operator configures the directory
 	empty := false
 	err = a.Image.Load(ctx, to, string(begun) == a.Manifest.SHA256, func() error {
 		empty = true

@@ -17,11 +17,11 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// leaveTime is how long clients of gRPC have to connect to another server when this one
-// stops. They do so at once, unless they know no other server.
+// grpcLeaveTimeout is how long gRPC clients get to reconnect elsewhere during shutdown. Clients
+// reconnect immediately unless they know no other server.
 const leaveTime = 2 * time.Second
 
-// openRPC builds the gRPC interface. It serves SDKs as the HTTP interface does.
+// open builds the gRPC server and its handlers.
 func (n *Node) openRPC() error {
 	set := n.set.GRPC
 	o := rpc.Options{
@@ -61,7 +61,8 @@ func (n *Node) openRPC() error {
 	return nil
 }
 
-// reauthorizeSubscribers makes subscriptions, listeners and fuzzy watches follow changes of permissions.
+// reauthorizeSubscribers rechecks subscriptions, listeners and fuzzy watches whenever permissions
+// change.
 func (n *Node) reauthorizeSubscribers(watches rpc.Fuzzy) {
 	if !n.guard.EnforcesClients() {
 		return
@@ -77,9 +78,9 @@ func (n *Node) reauthorizeSubscribers(watches rpc.Fuzzy) {
 	})
 }
 
-// openFuzzy builds the fuzzy watches.
+// openFuzzyWatches builds the watches that match configs and services by pattern.
 func (n *Node) openFuzzy() rpc.Fuzzy {
-	const serviceBatch = 10 // Nacos has no setting for it
+	const serviceBatch = 10 // not configurable in Nacos
 	c, s := n.set.Config, n.set.Naming
 	f := rpc.Fuzzy{
 		Configs:  fuzzy.Configs(n.config.Cache(), fuzzy.Limits{Patterns: c.FuzzyPatterns, Matches: c.FuzzyMatches, Batch: c.PushBatch}),
@@ -90,7 +91,7 @@ func (n *Node) openFuzzy() rpc.Fuzzy {
 	return f
 }
 
-// openLocks builds the locks. They are in the embedded database, also beside an external database.
+// openLocks builds the distributed lock service. Locks are always stored in the embedded database.
 func (n *Node) openLocks() rpc.Locks {
 	set := n.set.Locks
 	s := lock.New(lock.Options{DB: n.db, Write: n.writer(n.db), Leads: n.leads, Elected: n.elected, Log: n.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max})
@@ -98,12 +99,12 @@ func (n *Node) openLocks() rpc.Locks {
 	return rpc.Locks{Service: s}
 }
 
-// listenRPC opens the port of gRPC.
+// listenRPC opens the gRPC port.
 func (n *Node) listenRPC(ctx context.Context) (net.Listener, error) {
 	l, err := n.network.Listen(ctx, net.JoinHostPort(n.set.Server.Bind, strconv.Itoa(n.set.Server.GRPCPort())))
 	if err != nil {
 		return nil, fmt.Errorf("failed to open the gRPC port (HTTP port + 1000): %w; %s", err, cure(err))
 	}
-	l, _ = n.budget.Limit(l, "") // HTTP/2 allows no answer before its first bytes: clients try the next server
+	l, _ = n.budget.Limit(l, "") // no rejection message in HTTP/2; clients try the next server
 	return l, nil
 }

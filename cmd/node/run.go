@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// Run serves until ctx ends, then lets requests in progress end. The first loop that
-// fails ends all of them.
+// Run serves until ctx is canceled, and then waits for in-flight requests. If a background loop
+// fails, Run shuts down and returns its error.
 func (n *Node) Run(ctx context.Context) error {
 	l, err := n.listen(ctx)
 	if err != nil {
@@ -49,8 +49,8 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(err, n.stopCluster(c))
 }
 
-// lastingLoops has the loops that run from before the first request until after the last one.
-// They are ended in reverse order, one after the other.
+// loopStack runs the loops that must start before the first request and outlive the last. It stops
+// them one at a time, in reverse order.
 type lastingLoops struct {
 	failed chan error
 	stops  []func()
@@ -59,12 +59,12 @@ type lastingLoops struct {
 func (c *lastingLoops) start(ctx context.Context, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
-	go func() { // ended by stop
+	go func() { // exits when stop cancels ctx
 		defer close(done)
 		if err := run(ctx); err != nil {
 			select {
 			case c.failed <- err:
-			default: // another one has ended before
+			default: // another loop failed first
 			}
 		}
 	}()
@@ -77,8 +77,9 @@ func (c *lastingLoops) stop() {
 	}
 }
 
-// startCluster starts this node's part in its cluster. The goroutines in g end first,
-// then those that stopCluster ends. It does nothing on a standalone server.
+// startCluster starts the peer transport, the membership, Raft and the cluster loops on stack, and
+// the goroutines that make the node ready and announce its departure in g. It does nothing on a
+// standalone server.
 func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, c *lastingLoops) error {
 	if n.peer == nil {
 		return nil
@@ -108,9 +109,8 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, c *lastingLo
 	return nil
 }
 
-// leave hands over this node's records and announces to the others that it leaves,
-// while requests in progress are still answered. New ones are forwarded to the other
-// nodes.
+// leave hands over this node's ephemeral instances and announces its departure. In-flight requests
+// still complete, and new requests are forwarded to other nodes.
 func (n *Node) leave(ctx context.Context) {
 	n.notReady.Store(&errStopping)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveNotice)
@@ -121,8 +121,8 @@ func (n *Node) leave(ctx context.Context) {
 	n.members.Leave(ctx)
 }
 
-// stopCluster ends what requests depend on, after the last one: first what feeds the log,
-// then the log, and the peer last.
+// stop stops the cluster loops, then Raft, the membership and the peer transport. Call it after the
+// last request has completed.
 func (n *Node) stopCluster(c *lastingLoops) error {
 	if n.raft != nil {
 		n.stopReloads()
@@ -136,8 +136,8 @@ func (n *Node) stopCluster(c *lastingLoops) error {
 	}
 }
 
-// bringUp makes this node ready: it waits until the log has caught up with what the
-// cluster had written, then for the data that is not in the log.
+// becomeReady waits until this node has caught up with the Raft log and completed the initial load
+// of ephemeral instances, and then marks it as ready.
 func (n *Node) bringUp(ctx context.Context) error {
 	for !n.caughtUp(ctx) {
 		n.cutOff.Store(true)
@@ -166,7 +166,7 @@ func (n *Node) bringUp(ctx context.Context) error {
 			return err
 		}
 	}
-	if !n.notReady.CompareAndSwap(&errLoading, nil) { // it is stopping already
+	if !n.notReady.CompareAndSwap(&errLoading, nil) { // shutdown has begun
 		return nil
 	}
 	n.members.SetState(cluster.Up)

@@ -21,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
-// listen opens the HTTP port.
+// listenHTTP opens the HTTP port.
 func (n *Node) listen(ctx context.Context) (net.Listener, error) {
 	l, err := n.network.Listen(ctx, net.JoinHostPort(n.set.Server.Bind, strconv.Itoa(n.set.Server.Port)))
 	if err != nil {
@@ -35,7 +35,7 @@ func (n *Node) listen(ctx context.Context) (net.Listener, error) {
 	return n.secure(l), nil
 }
 
-// secure adds TLS to a listener, if that is enabled.
+// wrapListener adds TLS to an HTTP listener, if TLS is enabled.
 func (n *Node) secure(l net.Listener) net.Listener {
 	if n.tls == nil {
 		return l
@@ -43,7 +43,7 @@ func (n *Node) secure(l net.Listener) net.Listener {
 	return tls.NewListener(l, n.tls)
 }
 
-// cure returns what to do if a port cannot be opened.
+// listenErrorHint suggests a fix for a failure to open a port.
 func cure(err error) string {
 	switch {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
@@ -55,8 +55,8 @@ func cure(err error) string {
 	}
 }
 
-// connections returns the limit of open connections of all ports together: the configured
-// one, else what the limit of open files leaves after the database, logs and peers.
+// maxConnections returns the limit on open connections across all ports. It defaults to the open
+// file limit minus a reserve for databases, logs and peers.
 func connections(l settings.Limits) int {
 	const reserve, least = 512, 64
 	if l.MaxConnections > 0 {
@@ -65,7 +65,7 @@ func connections(l settings.Limits) int {
 	return max(openFiles()-reserve, least)
 }
 
-// serve answers HTTP on l until ctx ends, then drains.
+// serveHTTP serves h on l until ctx is canceled, and then shuts down gracefully.
 func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
 	limits := n.set.Limits
 	srv := &http.Server{
@@ -81,7 +81,7 @@ func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h h
 		},
 		ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
 	}
-	for _, l := range []net.Listener{l, n.lot.Listener(srv)} { // the second one has the connections of answered long polls
+	for _, l := range []net.Listener{l, n.lot.Listener(srv)} { // the second listener returns connections from completed long polls
 		g.Go(func() error {
 			if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 				return err
@@ -91,7 +91,7 @@ func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h h
 	}
 	g.Go(func() error {
 		<-ctx.Done()
-		if err := n.lot.Close(); err != nil { // first, so that parked long polls are still answered
+		if err := n.lot.Close(); err != nil { // first, so that parked long polls get a response
 			n.log.Warn("failed to close long polls", "error", err)
 		}
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), limits.Drain)
@@ -104,7 +104,7 @@ func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h h
 	})
 }
 
-// logged adds the access log, if there is one.
+// withAccessLog wraps h with the access log, if it is enabled.
 func (n *Node) logged(h http.Handler) http.Handler {
 	if n.access == nil {
 		return h
@@ -112,8 +112,8 @@ func (n *Node) logged(h http.Handler) http.Handler {
 	return n.access.WrapRoutes(h, n.api.SafeParams)
 }
 
-// listenConsole opens the additional port of the console. It has no offset, so with
-// several servers on one machine it is often in use, which does not prevent the start.
+// listenConsole opens the separate console port, or returns nil. The port is not an offset from the
+// HTTP port, so servers on the same machine often conflict. A failure is therefore only logged.
 func (n *Node) listenConsole(ctx context.Context) net.Listener {
 	port := n.set.Console.Port
 	if port == 0 || port == n.set.Server.Port {
@@ -129,8 +129,9 @@ func (n *Node) listenConsole(ctx context.Context) net.Listener {
 	return n.secure(l)
 }
 
-// onConsolePort maps the paths of the console's own port, which Nacos 3 has below the
-// root, to those of the API. Management obeys the console's login there, and secrets are hidden.
+// consolePortHandler maps paths on the console port, which Nacos 3 serves under the root, to API
+// paths. On that port, management endpoints use the console's authentication mode, and secrets are
+// masked.
 func (n *Node) onConsolePort(h http.Handler) http.Handler {
 	from, to := n.set.Console.ContextPath, n.set.Server.ContextPath
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -144,13 +145,14 @@ func (n *Node) onConsolePort(h http.Handler) http.Handler {
 	})
 }
 
-// below reports whether path is prefix or below it.
+// hasPathPrefix reports whether path equals prefix or is under it.
 func below(path, prefix string) bool {
 	rest, found := strings.CutPrefix(path, prefix)
 	return found && (rest == "" || rest[0] == '/')
 }
 
-// off returns the module that the function mode switches off.
+// disabledModule returns the module that the function mode disables, or middleware.Core if all
+// modules are enabled.
 func off(s settings.Server) middleware.Module {
 	switch {
 	case !s.HasNaming():
@@ -162,7 +164,7 @@ func off(s settings.Server) middleware.Module {
 	}
 }
 
-// announce logs in one line what is served where, and what is off.
+// logStarted logs the server's addresses and modes in one line.
 func (n *Node) announce(console net.Listener) {
 	s := n.set
 	said := []any{

@@ -11,12 +11,12 @@ import (
 	"github.com/pharos-registry/pharos/ui"
 )
 
-// openSite reads the console: that of the binary, or a directory instead. It returns nil
-// if none is to be served.
+// openSite loads the console's static files from the configured directory or from the binary. It
+// returns nil if the console is disabled or was not built in.
 func (n *Node) openSite() (controller.Site, error) {
 	c := n.set.Console
 	if !c.UI {
-		return nil, nil //nolint:nilnil // none
+		return nil, nil //nolint:nilnil // nil means no console
 	}
 	if c.Dir != "" {
 		d, err := site.OpenDir(c.Dir)
@@ -29,7 +29,7 @@ func (n *Node) openSite() (controller.Site, error) {
 	files := ui.Files()
 	if files == nil {
 		n.log.Info("this binary was built without the console")
-		return nil, nil //nolint:nilnil // none
+		return nil, nil //nolint:nilnil // nil means no console
 	}
 	s, err := site.New(files)
 	if err != nil {
@@ -38,7 +38,7 @@ func (n *Node) openSite() (controller.Site, error) {
 	return s, nil
 }
 
-// about returns what the console shows of the server and needs before anybody logs in.
+// consoleAbout returns the server information that the console needs before a user logs in.
 func (n *Node) about() console.About {
 	s := n.set
 	a := console.About{

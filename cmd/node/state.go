@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// mode returns the mode of this server for operators.
+// mode returns the name of the server's mode, standalone or cluster.
 func (n *storagePart) mode() string {
 	if n.set.Cluster.Standalone {
 		return settings.ModeStandalone
@@ -17,7 +17,8 @@ func (n *storagePart) mode() string {
 	return settings.ModeCluster
 }
 
-// state returns the values of server/state: texts, or null if not set.
+// serverState returns the response of the Nacos server/state endpoint. A nil value is encoded as
+// null.
 func (n *base) state() map[string]*string {
 	set, c := n.set, n.set.Config
 	client, off := set.Auth.Client(), set.Auth.Management() == settings.AuthOff
@@ -56,7 +57,7 @@ func (n *base) state() map[string]*string {
 	return m
 }
 
-// settingsOf returns the settings of the server.
+// describeSettings groups the effective settings by section for the API.
 func settingsOf(l *settings.Loaded) system.Settings {
 	var v system.Settings
 	l.Each(func(s settings.Shown) {
@@ -70,7 +71,7 @@ func settingsOf(l *settings.Loaded) system.Settings {
 	return v
 }
 
-// setUp returns what the server shows of how it was set up.
+// setupInfo returns the data sources for the endpoints that show the server's state and settings.
 func (n *Node) setUp() system.SetUp {
 	s := system.SetUp{State: n.state, ConfDir: filepath.Join(n.set.Data.Dir, "conf")}
 	if n.loaded != nil {

@@ -19,8 +19,8 @@ var (
 		"set PHAROS_CLUSTER_SECRET to the secret that the nodes already use, or pass a node's settings with --config")
 )
 
-// clusterSecret returns the secret that the nodes of a cluster share: the configured one,
-// else the server identity of a Nacos set-up, "" if there is neither.
+// clusterSecret returns the secret that cluster nodes share. It falls back to the Nacos server
+// identity, and returns "" if neither is configured.
 func clusterSecret(set settings.Settings) (string, error) {
 	if s := set.Cluster.Secret; s != "" {
 		if err := auth.CheckClusterSecret(s); err != nil {
@@ -44,8 +44,8 @@ func clusterSecret(set settings.Settings) (string, error) {
 	return key + "\n" + value, nil
 }
 
-// trust returns the credentials with which the nodes of a cluster trust each other:
-// certificates if they are configured, else the secret.
+// peerCredentials returns the credentials with which nodes authenticate each other: certificates if
+// they are configured, and otherwise the cluster secret.
 func trust(set settings.Settings) (peer.Credentials, error) {
 	if t := set.Cluster.TLS; t.Enabled || t.CertFile != "" {
 		return certificates(t)
