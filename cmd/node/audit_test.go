@@ -18,7 +18,7 @@ import (
 // send makes a call with a body as the user who.
 func (g guarded) send(t *testing.T, who, method, path, contentType string, body []byte) *httptest.ResponseRecorder {
 	t.Helper()
-	r := httptest.NewRequestWithContext(context.Background(), method, g.set.Server.ContextPath+path, bytes.NewReader(body))
+	r := httptest.NewRequestWithContext(context.Background(), method, g.env.set.Server.ContextPath+path, bytes.NewReader(body))
 	r.Header.Set("Content-Type", contentType)
 	r.Header.Set("Authorization", "Bearer "+g.tokens[who])
 	w := httptest.NewRecorder()
@@ -29,7 +29,7 @@ func (g guarded) send(t *testing.T, who, method, path, contentType string, body 
 // audited is the newest record about a path.
 func (g guarded) audited(t *testing.T, path string) audit.Record {
 	t.Helper()
-	found, err := g.audit.Find(audit.Query{Contains: path, Limit: 1})
+	found, err := g.auth.audit.Find(audit.Query{Contains: path, Limit: 1})
 	if err != nil || len(found) == 0 {
 		t.Fatalf("%s is not in the audit log: %v", path, err)
 	}

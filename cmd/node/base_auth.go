@@ -23,8 +23,25 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-func (n *base) openAuth(ctx context.Context) error {
-	a := n.set.Auth
+// authPart holds authentication, authorization and the audit log.
+type authPart struct {
+	env     *env
+	store   *dataStore
+	cluster *clusterPart
+
+	auth  *auth.Service
+	guard *middleware.Guard
+	audit *audit.Log
+	code  string // one-time code that lets a remote caller create the first administrator
+}
+
+func newAuth(ctx context.Context, e *env, store *dataStore, c *clusterPart) (*authPart, error) {
+	n := &authPart{env: e, store: store, cluster: c}
+	return n, n.openAuth(ctx)
+}
+
+func (n *authPart) openAuth(ctx context.Context) error {
+	a := n.env.set.Auth
 	secret, err := n.tokenSecret()
 	if err != nil {
 		return err
@@ -40,10 +57,10 @@ func (n *base) openAuth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o := auth.Options{Store: n.rows, Write: n.writer(n.rows), Signer: signer, Log: n.log, Second: second, Current: n.confirmUsers(), Records: n.store()}
+	o := auth.Options{Store: n.store.rows, Write: n.store.writer(n.store.rows), Signer: signer, Log: n.env.log, Second: second, Current: n.confirmUsers(), Records: n.store.recordStore()}
 	o.MaxTokenLifetime = a.MaxTokenLifetime
 	if a.SystemType == "oidc" {
-		if o.OIDC, err = providerOf(&a.OIDC, n.egress); err != nil {
+		if o.OIDC, err = providerOf(&a.OIDC, n.env.egress); err != nil {
 			return err
 		}
 	}
@@ -51,18 +68,18 @@ func (n *base) openAuth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.closers = append(n.closers, n.auth.Close)
-	n.loops = append(n.loops, n.auth.Run)
+	n.env.closers = append(n.env.closers, n.auth.Close)
+	n.env.loops = append(n.env.loops, n.auth.Run)
 	if o.OIDC != nil {
-		n.loops = append(n.loops, n.auth.FollowProvider)
+		n.env.loops = append(n.env.loops, n.auth.FollowProvider)
 	}
 	n.followAccounts()
 	n.warnOfShortenedTokens()
 	n.guard = middleware.NewGuard(middleware.GuardOptions{
 		Auth: n.auth, Client: mode(a.Client()), Management: mode(a.AdminAPI()), Console: new(mode(a.ConsoleAPI())),
-		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: n.log, Reg: n.reg,
+		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: n.env.log, Reg: n.env.reg,
 	})
-	if err := n.openAudit(); err != nil || n.raft != nil { // a cluster node does the rest in Node.becomeReady
+	if err := n.openAudit(); err != nil || n.cluster.raft != nil { // a cluster node does the rest in Node.becomeReady
 		return err
 	}
 	n.applyPendingReset(ctx)
@@ -71,7 +88,7 @@ func (n *base) openAuth(ctx context.Context) error {
 
 // warnOfShortenedTokens logs how many named tokens expire early because of the maximum token
 // lifetime.
-func (n *base) warnOfShortenedTokens() {
+func (n *authPart) warnOfShortenedTokens() {
 	now, shortened, expired := time.Now().UnixMilli(), 0, 0
 	for _, t := range n.auth.NamedTokens(nil) {
 		if t.RequestedExpiry > now {
@@ -82,13 +99,13 @@ func (n *base) warnOfShortenedTokens() {
 		}
 	}
 	if shortened > 0 {
-		n.log.Warn("pharos.auth.token.max-lifetime shortens the lifetime of existing tokens; see pharos token list", "tokens", shortened, "expired", expired)
+		n.env.log.Warn("pharos.auth.token.max-lifetime shortens the lifetime of existing tokens; see pharos token list", "tokens", shortened, "expired", expired)
 	}
 }
 
-func (n *base) openAudit() (err error) {
-	if n.audit, err = openAuditLog(&n.set); err == nil {
-		n.closers = append(n.closers, n.audit.Close)
+func (n *authPart) openAudit() (err error) {
+	if n.audit, err = openAuditLog(&n.env.set); err == nil {
+		n.env.closers = append(n.env.closers, n.audit.Close)
 	}
 	return err
 }
@@ -103,9 +120,9 @@ func openAuditLog(set *settings.Settings) (*audit.Log, error) {
 }
 
 // newLDAPAuthenticator returns the LDAP authenticator, or nil if LDAP is not enabled.
-func (n *base) directory() (auth.Authenticator, error) {
-	l := n.set.Auth.LDAP
-	if n.set.Auth.SystemType != "ldap" {
+func (n *authPart) directory() (auth.Authenticator, error) {
+	l := n.env.set.Auth.LDAP
+	if n.env.set.Auth.SystemType != "ldap" {
 		return nil, nil
 	}
 	return auth.NewLDAP(auth.LDAPOptions{
@@ -137,14 +154,14 @@ func providerOf(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
 // tokenSecret returns the key that signs tokens. It prefers the configured key, then a key derived
 // from the cluster secret, and then a key file in the data directory, which is created on first
 // use.
-func (n *base) tokenSecret() (string, error) {
-	if s := n.set.Auth.TokenSecret; s != "" {
+func (n *authPart) tokenSecret() (string, error) {
+	if s := n.env.set.Auth.TokenSecret; s != "" {
 		return s, auth.CheckSecret(s)
 	}
-	shared := n.set.Cluster.Secret
-	if n.raft != nil {
+	shared := n.env.set.Cluster.Secret
+	if n.cluster.raft != nil {
 		var err error
-		if shared, err = clusterSecret(n.set); err != nil {
+		if shared, err = clusterSecret(n.env.set); err != nil {
 			return "", err
 		}
 		if shared == "" { // the nodes use mutual TLS instead of a secret
@@ -155,7 +172,7 @@ func (n *base) tokenSecret() (string, error) {
 	if shared != "" {
 		return auth.DerivedSecret(shared)
 	}
-	return auth.SecretFile(filepath.Join(n.set.Data.Dir, "secrets", "token.key"))
+	return auth.SecretFile(filepath.Join(n.env.set.Data.Dir, "secrets", "token.key"))
 }
 
 func mode(m settings.AuthMode) middleware.Mode {
@@ -172,23 +189,23 @@ func mode(m settings.AuthMode) middleware.Mode {
 // bootstrapAdmin creates the first administrator with the configured password. Without a password,
 // it generates the one-time code that lets a remote caller create the administrator. It runs even
 // if authorization is off, because credentials require an administrator.
-func (n *base) firstAdmin(ctx context.Context) error {
+func (n *authPart) firstAdmin(ctx context.Context) error {
 	if n.auth.HasAdmin() {
 		n.logIgnoredPassword()
 		return nil
 	}
-	if p := n.set.Auth.AdminPassword; p != "" {
+	if p := n.env.set.Auth.AdminPassword; p != "" {
 		switch _, err := n.auth.CreateAdmin(ctx, p); {
 		case err == nil:
-			n.log.Info("created the first administrator from pharos.auth.admin.password", "user", auth.AdminName)
+			n.env.log.Info("created the first administrator from pharos.auth.admin.password", "user", auth.AdminName)
 			return nil
 		case errors.Is(err, auth.ErrAdminExists):
 			n.logIgnoredPassword() // another node created the administrator first
 			return nil
-		case n.set.Auth.Client() != settings.AuthOff:
+		case n.env.set.Auth.Client() != settings.AuthOff:
 			return fmt.Errorf("pharos.auth.admin.password: %w", err)
 		default: // clients do not need an administrator
-			n.log.Warn("failed to create the administrator from pharos.auth.admin.password", "error", err)
+			n.env.log.Warn("failed to create the administrator from pharos.auth.admin.password", "error", err)
 		}
 	}
 	n.code = auth.OneTimeCode()
@@ -196,20 +213,20 @@ func (n *base) firstAdmin(ctx context.Context) error {
 }
 
 // logIgnoredPassword tells an operator who sets pharos.auth.admin.password to regain access that it has no effect.
-func (n *base) logIgnoredPassword() {
-	if n.set.Auth.AdminPassword != "" {
-		n.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+resetCommand)
+func (n *authPart) logIgnoredPassword() {
+	if n.env.set.Auth.AdminPassword != "" {
+		n.env.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+resetCommand)
 	}
 }
 
-func hasAccessCondition(n *base, condition string) bool {
-	return slices.Contains(alarm.AccessConditions(n.auth, n.set.Auth.Client() == settings.AuthEnforce), condition)
+func (n *authPart) hasAccessCondition(condition string) bool {
+	return slices.Contains(alarm.AccessConditions(n.auth, n.env.set.Auth.Client() == settings.AuthEnforce), condition)
 }
 
 // checkOpenAccess adds a finding for each API that accepts unauthenticated callers.
-func (n *base) examineAuth(found *doctor.Findings) {
-	a := n.set.Auth
-	if hasAccessCondition(n, alarm.AuthOpen) {
+func (n *authPart) examineAuth(found *doctor.Findings) {
+	a := n.env.set.Auth
+	if n.hasAccessCondition(alarm.AuthOpen) {
 		found.Add(alarm.AuthOpen, "")
 	}
 	if a.Client() == settings.AuthOff && a.Management() == settings.AuthOff {
@@ -226,16 +243,16 @@ func (n *base) examineAuth(found *doctor.Findings) {
 
 // logSetupCode logs the one-time setup code, if any. Call it when the server is ready to accept the
 // code.
-func (n *base) announceCode() {
+func (n *authPart) announceCode() {
 	if n.code != "" {
-		n.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code",
-			"call", "POST "+n.set.Server.ContextPath+"/v1/auth/users/admin", "code", n.code)
+		n.env.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code",
+			"call", "POST "+n.env.set.Server.ContextPath+"/v1/auth/users/admin", "code", n.code)
 	}
 }
 
 // canCreateAdmin reports whether the caller may create the first administrator. The caller must
 // either present the setup code or connect from this machine without a proxy.
-func (n *base) mayStart(q *middleware.Request) bool {
+func (n *authPart) mayStart(q *middleware.Request) bool {
 	if c := q.Params.Get("code"); n.code != "" && subtle.ConstantTimeCompare([]byte(c), []byte(n.code)) == 1 {
 		return true
 	}
@@ -248,9 +265,9 @@ const lookAgain = 250 * time.Millisecond
 
 // userReadBarrier returns the function that the auth service calls before it denies a request, in
 // case another node has just created the user.
-func (n *base) confirmUsers() func(context.Context) error {
-	if !n.rows.Shared() {
-		return n.confirm(n.rows)
+func (n *authPart) confirmUsers() func(context.Context) error {
+	if !n.store.rows.Shared() {
+		return n.store.confirm(n.store.rows)
 	}
 	var last atomic.Int64
 	return func(ctx context.Context) error {
@@ -259,7 +276,7 @@ func (n *base) confirmUsers() func(context.Context) error {
 			n.auth.Stale() // forces a reload
 			ctx, cancel := context.WithTimeout(ctx, lookAgain)
 			defer cancel()
-			_ = n.current(ctx) // syncs tokens and groups; on failure, the SQL tables still apply
+			_ = n.cluster.current(ctx) // syncs tokens and groups; on failure, the SQL tables still apply
 		}
 		return nil
 	}
@@ -267,12 +284,12 @@ func (n *base) confirmUsers() func(context.Context) error {
 
 // watchAccounts refreshes the cached users and permissions when a Raft entry or snapshot changes
 // them.
-func (n *base) followAccounts() {
-	if n.raft == nil || n.rows != n.db {
+func (n *authPart) followAccounts() {
+	if n.cluster.raft == nil || n.store.rows != n.store.db {
 		return
 	}
-	n.reloads = append(n.reloads, n.auth.Reload)
-	n.db.Observe(func(op persistence.Op, _ persistence.Result) {
+	n.env.reloads = append(n.env.reloads, n.auth.Reload)
+	n.store.db.Observe(func(op persistence.Op, _ persistence.Result) {
 		switch op.(type) {
 		case persistence.CreateUser, persistence.UpdatePassword, persistence.RemoveUser, persistence.AddRole, persistence.RemoveRole,
 			persistence.AddPermission, persistence.RemovePermission, persistence.RevokeTokens, persistence.EndSession:

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/doctor"
 )
@@ -29,58 +28,52 @@ const (
 	atRisk = "approval policies, change requests, intentions, alarm receivers, DNS zones, persistent instances and locks"
 )
 
-// copier keeps the embedded database in the external database while this node leads.
+// recoveryCopier maintains the recovery copy, a replica of the embedded database in the external
+// database. Only the leader writes the copy.
 type copier struct {
-	n       *storagePart
+	env     *env
+	cluster *clusterPart
+
 	copy    *persistence.Copy
-	leading bool                  // and has caught up since
-	problem atomic.Pointer[error] // why the data is not copied; nil if it is
+	leading bool                  // this node is the leader and has caught up
+	problem atomic.Pointer[error] // why the last attempt failed; nil after a success
 }
 
-// openCopy lets a standalone server begin from the copy. In a cluster the founder does, see seed.
-func (n *storagePart) openCopy(ctx context.Context) error {
+// newRecoveryCopier registers the copier's loops. A standalone server with a new data directory is
+// restored from the copy here; a cluster is restored by seedCluster.
+func newCopier(ctx context.Context, e *env, store *dataStore, c *clusterPart) (*copier, error) {
 	write := func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		return n.writer(n.db)(ctx, op) // the log is opened later
+		return store.writer(store.db)(ctx, op) // resolved per write, because Raft is not open yet
 	}
-	n.copier = &copier{n: n, copy: persistence.NewCopy(n.db, n.rows, write)}
-	n.loops = append(n.loops, n.copier.run)
-	if !n.set.Cluster.Standalone {
-		n.lasting = append(n.lasting, n.copier.showAlive)
-		return nil
+	r := &copier{env: e, cluster: c, copy: persistence.NewCopy(store.db, store.rows, write)}
+	e.loops = append(e.loops, r.run)
+	if !e.set.Cluster.Standalone {
+		e.lasting = append(e.lasting, r.showAlive)
+		return r, nil
 	}
-	n.closers = append(n.closers, n.copier.close)
-	mark := filepath.Join(n.set.Data.Dir, newMark)
-	if !exists(mark) {
-		return nil
+	e.closers = append(e.closers, r.close)
+	marker := filepath.Join(e.set.Data.Dir, newMark)
+	if !exists(marker) {
+		return r, nil
 	}
-	if err := n.copier.begin(ctx); err != nil {
-		return err
+	if err := r.begin(ctx); err != nil {
+		return nil, err
 	}
-	return os.Remove(mark)
-}
-
-// markNewDir marks the data directory of a standalone server as new, so that it is still treated as
-// new if the first startup fails. A directory that has been used is never restored from the
-// recovery copy, which may belong to another stopped server.
-func (n *storagePart) markNew() error {
-	if n.used || !n.set.Cluster.Standalone {
-		return nil
-	}
-	return atomicfile.Write(filepath.Join(n.set.Data.Dir, newMark), nil)
+	return r, os.Remove(marker)
 }
 
 // seedCluster restores the recovery copy before this node bootstraps a new cluster. It retries
 // while the external database is unavailable, and does nothing if c is nil.
-func (n *storagePart) seed(ctx context.Context) error {
-	if n.copier == nil {
+func (c *copier) seed(ctx context.Context) error {
+	if c == nil {
 		return nil
 	}
 	for {
-		err := n.copier.begin(ctx)
+		err := c.begin(ctx)
 		if !errors.Is(err, persistence.ErrUnavailable) {
 			return err
 		}
-		n.log.Warn("waiting for the external database before creating the cluster, because it may contain data to restore", "error", err)
+		c.env.log.Warn("waiting for the external database before creating the cluster, because it may contain data to restore", "error", err)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -96,15 +89,14 @@ func (c *copier) begin(ctx context.Context) error {
 			"to discard the copy and start without "+atRisk+", run DELETE FROM pharos_copy", err)
 	}
 	if began {
-		c.n.log.Warn("restored empty data directory from its copy in the external database; the last second of changes may be missing")
+		c.env.log.Warn("restored empty data directory from its copy in the external database; the last second of changes may be missing")
 	}
 	return nil
 }
 
 func (c *copier) run(ctx context.Context) error {
-	n := c.n
-	err := service.LeaderLoop{Name: "copy embedded data to the external database", Leads: n.leads, Elected: n.elected, Every: copyRetry, Log: n.log}.Run(ctx, c.keep)
-	if c.leading = c.leading && n.leads(); c.leading {
+	err := service.LeaderLoop{Name: "copy embedded data to the external database", Leads: c.cluster.leads, Elected: c.cluster.elected, Every: copyRetry, Log: c.env.log}.Run(ctx, c.keep)
+	if c.leading = c.leading && c.cluster.leads(); c.leading {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), copyLast)
 		defer cancel()
 		c.round(last)
@@ -123,11 +115,11 @@ func (c *copier) showAlive(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		if leader, _, _ := c.n.raft.Leader(); leader != "" {
+		if leader, _, _ := c.cluster.raft.Leader(); leader != "" {
 			continue
 		}
 		if err := c.copy.ShowAlive(ctx); err != nil && ctx.Err() == nil {
-			c.n.log.Debug("failed to mark the copy in the external database as in use", "error", err)
+			c.env.log.Debug("failed to mark the copy in the external database as in use", "error", err)
 		}
 	}
 }
@@ -136,7 +128,7 @@ func (c *copier) showAlive(ctx context.Context) error {
 // leadership is lost.
 func (c *copier) keep(ctx context.Context) error {
 	defer c.problem.Store(nil)
-	err := c.n.current(ctx)
+	err := c.cluster.current(ctx)
 	for c.leading = err == nil; c.leading && ctx.Err() == nil; {
 		start := time.Now()
 		c.round(ctx)
@@ -161,13 +153,12 @@ func (c *copier) close() error {
 	defer cancel()
 	c.round(ctx)
 	if err := c.copy.Release(ctx); err != nil {
-		c.n.log.Debug("failed to release the copy in the external database at shutdown", "error", err)
+		c.env.log.Debug("failed to release the copy in the external database at shutdown", "error", err)
 	}
 	return nil
 }
 
 func (c *copier) round(ctx context.Context) {
-	n := c.n
 	if !c.copy.Due() && c.problem.Load() == nil {
 		return
 	}
@@ -177,7 +168,7 @@ func (c *copier) round(ctx context.Context) {
 	case err == nil:
 		c.problem.Store(nil)
 	case c.problem.Swap(&err) == nil:
-		n.log.Warn("failed to copy embedded data to the external database; it cannot be recovered if the data directory is lost",
+		c.env.log.Warn("failed to copy embedded data to the external database; it cannot be recovered if the data directory is lost",
 			"at_risk", atRisk, "why", whyNotCopied(err), "hint", "run pharos doctor for a fix")
 	}
 }

@@ -30,11 +30,11 @@ func (n *storagePart) warnOfFormer(ctx context.Context) {
 	var found doctor.Findings
 	n.examineFormer(ctx, "", &found)
 	for _, f := range found.Sorted(nil) {
-		n.log.Warn("this server differs from the Nacos server that it replaces", "check", f.Check, "finding", f.Text, "cure", f.Cure)
+		n.env.log.Warn("this server differs from the Nacos server that it replaces", "check", f.Check, "finding", f.Text, "cure", f.Cure)
 	}
-	dir := n.set.Data.Dir
+	dir := n.env.set.Data.Dir
 	if !n.used && (exists(filepath.Join(dir, "protocol", "raft")) || exists(filepath.Join(dir, "naming", "data"))) {
-		n.log.Warn("ignoring Nacos files for persistent instances and metadata in the data directory", "data", dir,
+		n.env.log.Warn("ignoring Nacos files for persistent instances and metadata in the data directory", "data", dir,
 			"hint", "to import this data, run pharos migrate --from against a running Nacos server")
 	}
 }
@@ -42,8 +42,8 @@ func (n *storagePart) warnOfFormer(ctx context.Context) {
 // checkNacosDifferences adds a finding for each difference from the Nacos server that this server
 // replaces or shares a database with.
 func (n *storagePart) examineFormer(ctx context.Context, self string, found *doctor.Findings) {
-	if n.loaded != nil {
-		addSigns(n.loaded, self, found)
+	if n.env.loaded != nil {
+		addSigns(n.env.loaded, self, found)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTime)
 	defer cancel()
@@ -58,7 +58,7 @@ func (n *storagePart) examineFormer(ctx context.Context, self string, found *doc
 		found.Add("rows_hidden", "", "tenant", d.Tenant, "configs", d.Hidden)
 	}
 	if d.Zone != "" {
-		found.Add("zone_kept", self, "zone", d.Zone, "former", n.set.Storage.Zone)
+		found.Add("zone_kept", self, "zone", d.Zone, "former", n.env.set.Storage.Zone)
 	}
 	if d.Ahead > 0 {
 		found.Add("history_ahead", self, "offset", d.Ahead.String())

@@ -11,7 +11,7 @@ import (
 
 // databaseID returns the unique ID of db. It returns "" while a member that runs an older version
 // prevents an ID from being assigned.
-func (n *base) identify(ctx context.Context, db *persistence.DB) (string, error) {
+func (n *dataStore) identify(ctx context.Context, db *persistence.DB) (string, error) {
 	id, err := db.Identity(ctx, n.writer(db))
 	if errors.Is(err, raftlog.ErrOldMember) {
 		return "", nil
@@ -21,7 +21,7 @@ func (n *base) identify(ctx context.Context, db *persistence.DB) (string, error)
 
 // generationID returns an ID of db that changes when a backup is restored. Callers use it to avoid
 // mistaking data that is newer than the backup for deleted data.
-func (n *base) identifyGeneration(ctx context.Context, db *persistence.DB) (string, error) {
+func (n *dataStore) identifyGeneration(ctx context.Context, db *persistence.DB) (string, error) {
 	id, err := n.identify(ctx, db)
 	if id == "" || err != nil {
 		return "", err
@@ -30,11 +30,11 @@ func (n *base) identifyGeneration(ctx context.Context, db *persistence.DB) (stri
 	return id + generation, service.Stored(err)
 }
 
-func (n *base) identifyRows(ctx context.Context) (string, error) {
+func (n *dataStore) identifyRows(ctx context.Context) (string, error) {
 	return n.identifyGeneration(ctx, n.rows)
 }
 
-func (n *base) identifyGenerations(ctx context.Context) (id persistence.Identity, err error) {
+func (n *dataStore) identifyGenerations(ctx context.Context) (id persistence.Identity, err error) {
 	if id.Embedded, err = n.identifyGeneration(ctx, n.db); err == nil {
 		id.Rows, err = n.identifyRows(ctx)
 	}
@@ -43,7 +43,7 @@ func (n *base) identifyGenerations(ctx context.Context) (id persistence.Identity
 
 // databaseIDs returns the IDs of both databases. It omits the generations, so that backup rotation
 // continues after a restore.
-func (n *base) identifyStores(ctx context.Context) (id persistence.Identity, err error) {
+func (n *dataStore) identifyStores(ctx context.Context) (id persistence.Identity, err error) {
 	if id.Embedded, err = n.identify(ctx, n.db); err == nil {
 		id.Rows, err = n.identify(ctx, n.rows)
 	}
@@ -52,6 +52,6 @@ func (n *base) identifyStores(ctx context.Context) (id persistence.Identity, err
 
 // recordRetention stores the retention policy of the config history, which point-in-time restore
 // needs to know.
-func (n *base) recordRetention(ctx context.Context) error {
-	return n.db.RecordRetention(ctx, n.writer(n.db), persistence.Retention{Days: n.set.Config.RetentionDays, Keep: n.set.Config.HistoryVersions})
+func (n *dataStore) recordRetention(ctx context.Context) error {
+	return n.db.RecordRetention(ctx, n.writer(n.db), persistence.Retention{Days: n.env.set.Config.RetentionDays, Keep: n.env.set.Config.HistoryVersions})
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/config"
 )
 
 // leaderTimeout limits how long a read or write waits for a Raft leader. It is shorter than the
@@ -33,18 +32,18 @@ func snapshotEvery(said time.Duration) time.Duration {
 
 // openRaft creates the Raft log, with the embedded database as its state machine. Raft calls seed
 // before this node bootstraps a new cluster.
-func (n *storagePart) openLog(ctx context.Context, joining bool) error {
+func (n *clusterPart) openLog(ctx context.Context, joining bool, seed func(context.Context) error) error {
 	rows := persistence.NewLog(n.db)
-	dir := filepath.Join(n.set.Data.Dir, raftDir)
+	dir := filepath.Join(n.env.set.Data.Dir, raftDir)
 	own, err := n.ownData(ctx, rows, dir)
 	if err != nil {
 		return err
 	}
-	r := n.set.Cluster.Raft
+	r := n.env.set.Cluster.Raft
 	n.raft, err = raftlog.New(raftlog.Options{
 		Dir: dir, Peer: n.peer, Members: n.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: applier{rows}},
-		Logger: n.log, OwnData: own, Joining: joining, Follows: n.set.Cluster.Pods && !firstPod(), Learner: n.set.Cluster.Learner,
-		Seed:           n.seed,
+		Logger: n.env.log, OwnData: own, Joining: joining, Follows: n.env.set.Cluster.Pods && !firstPod(), Learner: n.env.set.Cluster.Learner,
+		Seed:           seed,
 		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return n.db.SinceSealed(data) },
 		Fatal:          func(error) {}, // raftlog.Node.Run returns the same error
 		SnapshotEvery:  snapshotEvery(r.SnapshotInterval),
@@ -56,7 +55,7 @@ func (n *storagePart) openLog(ctx context.Context, joining bool) error {
 // detachLocalData reports whether the embedded database has data that no Raft log covers. If the
 // node has no log, it also clears the database's applied index, which referred to a log that was
 // removed.
-func (n *storagePart) ownData(ctx context.Context, rows persistence.Log, dir string) (bool, error) {
+func (n *clusterPart) ownData(ctx context.Context, rows persistence.Log, dir string) (bool, error) {
 	if member, err := raftlog.HasLog(dir); err != nil || member {
 		return false, err
 	}
@@ -114,32 +113,9 @@ func (a applier) Snapshot() (io.ReadCloser, error) { return a.rows.Snapshot() }
 // Restore implements raftlog.Applier.
 func (a applier) Restore(r io.Reader) error { return a.rows.Restore(r) }
 
-// writer returns the function that performs durable writes to db. On a cluster node, writes to the
-// embedded database go through Raft; all other writes are applied directly. The function rejects
-// dry runs and oversized fields.
-func (n *storagePart) writer(db *persistence.DB) func(context.Context, persistence.Op) (persistence.Result, error) {
-	write := n.replicate
-	if n.raft == nil || db != n.db {
-		write = db.Apply
-	}
-	write = tracedWriter(n.observer.Tracer, write)
-	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		if config.IsDryRun(ctx) { // a service that does not support dry runs must fail instead of writing
-			return persistence.Result{}, service.Wrap(service.Unsupported, service.ErrDryRun, "this operation does not support dry runs or change requests, so nothing was written")
-		}
-		if name, most := persistence.TooLong(op); name != "" {
-			return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, most)
-		}
-		if n.watched == nil {
-			return write(ctx, op)
-		}
-		return n.watched(ctx, op, write)
-	}
-}
-
 // replicate commits op through Raft. It returns the result after this node has applied op, which
 // gives callers read-your-writes consistency.
-func (n *storagePart) replicate(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+func (n *clusterPart) replicate(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 	if err := checkKindKnown(ctx, n.members.View(), n.peer, op); err != nil {
 		return persistence.Result{}, err
 	}
@@ -201,18 +177,9 @@ func unwritten(err error) error {
 	}
 }
 
-// readBarrier returns clusterPart.awaitCurrent if Raft replicates db. Otherwise reads need no
-// barrier, and it returns nil.
-func (n *storagePart) confirm(db *persistence.DB) func(context.Context) error {
-	if n.raft == nil || db != n.db {
-		return nil
-	}
-	return n.current
-}
-
 // awaitCurrent is a read barrier: it waits until this node has applied every write that any node
 // acknowledged before the call.
-func (n *storagePart) current(ctx context.Context) error {
+func (n *clusterPart) current(ctx context.Context) error {
 	if n.raft == nil || persistence.Applying(ctx) {
 		return nil
 	}

@@ -19,7 +19,7 @@ const podLoads = 60
 // preserveStandaloneMode keeps a server with existing standalone data in standalone mode if only
 // the environment variables of the Nacos Helm chart select cluster mode. Earlier versions ignored
 // those variables, so each pod may have its own data.
-func (n *storagePart) settlePods(ctx context.Context) error {
+func (n *env) settlePods(ctx context.Context) error {
 	c := &n.set.Cluster
 	if !c.Pods || c.Standalone || len(c.MemberList) > 0 || c.ConfFile != "" {
 		return nil
@@ -62,10 +62,10 @@ func firstPod() bool {
 
 // checkMissingPods records whether too few members exist to form a quorum, and logs when that
 // becomes true.
-func (n *storagePart) seeUncreated(ctx context.Context) {
+func (n *clusterPart) seeUncreated(ctx context.Context) {
 	there, all := n.members.Existing(ctx)
 	if was := n.uncreated.Swap(there <= all/2); !was && n.uncreated.Load() {
-		n.log.Info("passing readiness probes so that the remaining pods are created; clients will be served once there is a quorum",
+		n.env.log.Info("passing readiness probes so that the remaining pods are created; clients will be served once there is a quorum",
 			"exist", there, "members", all)
 	}
 }
@@ -73,7 +73,7 @@ func (n *storagePart) seeUncreated(ctx context.Context) {
 // readinessProbe returns the result for readiness probes. Kubernetes creates the next pod of a
 // StatefulSet only after this pod is ready, so the probe passes while the node waits for members
 // that do not exist yet. Clients still get status 503.
-func (n *storagePart) probed() error {
+func (n *clusterPart) probed() error {
 	if n.drained.Load() {
 		return drain.ErrDrained
 	}

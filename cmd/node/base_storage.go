@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
@@ -21,6 +22,30 @@ const databaseFile = "pharos.db"
 
 // readCacheFile is the name of the external database's local read cache in the data directory.
 const mirrorFile = "mysql-copy.db"
+
+// storagePart holds the open databases. Services write to them through a dataStore.
+type storagePart struct {
+	env *env
+
+	used bool            // the embedded database existed before this startup
+	db   *persistence.DB // in the data directory
+	rows *persistence.DB // stores configs, namespaces and users; external, or the embedded database
+}
+
+// newStorage locks the data directory and opens the databases.
+func newStorage(ctx context.Context, e *env) (*storagePart, error) {
+	_, statErr := os.Stat(filepath.Join(e.set.Data.Dir, databaseFile))
+	db, release, err := OpenEmbedded(e.set, e.log) //nolint:contextcheck // opening a local file is not cancelable
+	if err != nil {
+		return nil, err
+	}
+	n := &storagePart{env: e, used: statErr == nil, db: db, rows: db}
+	n.env.closers = append(n.env.closers, release) // runs last, so the directory stays locked until then
+	if n.env.set.Config.EncryptionKey != "" || len(n.env.set.Config.EncryptionOldKeys) > 0 {
+		n.env.loops = append(n.env.loops, n.reseal)
+	}
+	return n, n.openRows(ctx)
+}
 
 // OpenEmbedded locks the data directory and opens its embedded database. The release function
 // closes the database and unlocks the directory.
@@ -80,16 +105,15 @@ func reclaim(dir, path string, log *slog.Logger) error {
 // openMainDB opens the external database, if one is configured. Otherwise the embedded database is
 // also the main database.
 func (n *storagePart) openRows(ctx context.Context) error {
-	set := n.set.Storage
-	n.rows = n.db
+	set := n.env.set.Storage
 	if !set.External() {
 		return nil
 	}
-	o, err := External(n.set)
+	o, err := External(n.env.set)
 	if err := errors.Join(err, n.markNew()); err != nil {
 		return err
 	}
-	o.Log, o.Mirror = n.log, filepath.Join(n.set.Data.Dir, mirrorFile)
+	o.Log, o.Mirror = n.env.log, filepath.Join(n.env.set.Data.Dir, mirrorFile)
 	if err := private(o.Mirror); err != nil {
 		return err
 	}
@@ -98,14 +122,8 @@ func (n *storagePart) openRows(ctx context.Context) error {
 		return err
 	}
 	n.rows = rows
-	n.closers = append(n.closers, rows.Close)
-	if err := withdraw(o.Mirror); err != nil {
-		return err
-	}
-	if err := n.openCopy(ctx); err != nil {
-		return err
-	}
-	return n.warnLeftBehind(ctx)
+	n.env.closers = append(n.env.closers, rows.Close)
+	return withdraw(o.Mirror)
 }
 
 // MySQL is the former name of External.
@@ -157,12 +175,12 @@ func Keys(set settings.Config) (*seal.Keyring, error) {
 func (n *storagePart) reseal(ctx context.Context) error {
 	done, err := n.rows.Reseal(ctx)
 	if err != nil && ctx.Err() == nil {
-		n.log.Warn("failed to re-encrypt configs; will retry at next startup", "error", err)
+		n.env.log.Warn("failed to re-encrypt configs; will retry at next startup", "error", err)
 	}
 	if done.Failed > 0 {
-		n.log.Error("failed to decrypt some configs; add the key that encrypted them to pharos.config.encryption.old-keys", "failed", done.Failed)
+		n.env.log.Error("failed to decrypt some configs; add the key that encrypted them to pharos.config.encryption.old-keys", "failed", done.Failed)
 	} else if done.Rows > 0 && err == nil {
-		n.log.Info("stored configs now use the current encryption settings; old keys are needed only for older backups", "rows", done.Rows)
+		n.env.log.Info("stored configs now use the current encryption settings; old keys are needed only for older backups", "rows", done.Rows)
 	}
 	return nil
 }
@@ -177,7 +195,7 @@ func (n *storagePart) leftBehind(ctx context.Context) (none persistence.Contents
 	// MovedTo records its result in the embedded database, so MovedAt works even while the external
 	// database is unreachable.
 	if _, err := persistence.MovedTo(ctx, n.db, n.rows); err != nil {
-		n.log.Debug("failed to check whether embedded data was migrated to the external database", "error", err)
+		n.env.log.Debug("failed to check whether embedded data was migrated to the external database", "error", err)
 	}
 	if moved, err := n.db.MovedAt(ctx); err != nil || !moved.IsZero() {
 		return none, err
@@ -190,24 +208,18 @@ func (n *storagePart) warnLeftBehind(ctx context.Context) error {
 	if err != nil || left.Empty() {
 		return err
 	}
-	n.log.Warn("ignoring data in the embedded database because an external database is configured",
-		"configs", left.Configs, "gray", left.Grays, "namespaces", left.Tenants, "users", left.Users, "data", n.set.Data.Dir,
+	n.env.log.Warn("ignoring data in the embedded database because an external database is configured",
+		"configs", left.Configs, "gray", left.Grays, "namespaces", left.Tenants, "users", left.Users, "data", n.env.set.Data.Dir,
 		"hint", "to migrate this data, stop the server and run pharos storage migrate with the same settings (in a cluster, on one node only)")
 	return nil
 }
 
-// openData locks the data directory and opens the databases.
-func (n *storagePart) openData(ctx context.Context) error {
-	_, err := os.Stat(filepath.Join(n.set.Data.Dir, databaseFile))
-	n.used = err == nil
-	db, release, err := OpenEmbedded(n.set, n.log) //nolint:contextcheck // a file is opened as a whole
-	if err != nil {
-		return err
+// markNewDir marks the data directory of a standalone server as new, so that it is still treated as
+// new if the first startup fails. A directory that has been used is never restored from the
+// recovery copy, which may belong to another stopped server.
+func (n *storagePart) markNew() error {
+	if n.used || !n.env.set.Cluster.Standalone {
+		return nil
 	}
-	n.db = db
-	n.closers = append(n.closers, release) // last of all: until then no other process may use the directory
-	if n.set.Config.EncryptionKey != "" || len(n.set.Config.EncryptionOldKeys) > 0 {
-		n.loops = append(n.loops, n.reseal)
-	}
-	return n.openRows(ctx)
+	return atomicfile.Write(filepath.Join(n.env.set.Data.Dir, newMark), nil)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // openTelemetry sets up the slow request log and OpenTelemetry, if they are enabled.
-func (n *storagePart) openTelemetry(ctx context.Context) {
+func (n *env) openTelemetry(ctx context.Context) {
 	n.observer.Slow = slowlog.New(n.set.Log.Slow, n.log)
 	sdk := telemetry.Open(ctx, telemetry.Options{Version: n.version, Port: n.set.Server.Port, Metrics: n.reg, Egress: n.egress, Log: n.log})
 	if sdk != nil {

@@ -43,20 +43,35 @@ type certificate struct {
 	read              time.Time // latest modification time of the loaded files
 }
 
+// tlsPart holds the TLS configuration of the client ports. A field is nil if its port uses plaintext.
+type tlsPart struct {
+	env *env
+
+	cert   *certificate // shared by both ports
+	tls    *tls.Config  // for the HTTP and console ports
+	rpcTLS *tls.Config
+}
+
+// newTLS loads the server certificate. A generated certificate includes the address self.
+func newTLS(e *env, self string) (*tlsPart, error) {
+	n := &tlsPart{env: e}
+	return n, n.openTLS(self)
+}
+
 // open builds the TLS configurations of the client ports and registers the loop that reloads the
 // certificate.
-func (n *base) openTLS() error {
-	t := n.set.TLS
+func (n *tlsPart) openTLS(self string) error {
+	t := n.env.set.TLS
 	if !t.Enabled && !t.GRPC {
 		return nil
 	}
 	if t.KeyPass != "" {
 		return errors.New("certPrivateKeyPassword: encrypted private keys are not supported; decrypt the key with \"openssl pkey\" and make the file readable only by the server's user")
 	}
-	c := &certificate{certFile: t.CertFile, keyFile: t.KeyFile, log: n.log}
+	c := &certificate{certFile: t.CertFile, keyFile: t.KeyFile, log: n.env.log}
 	if t.CertFile == "" {
-		c.certFile, c.keyFile = filepath.Join(n.set.Data.Dir, "secrets", "tls.crt"), filepath.Join(n.set.Data.Dir, "secrets", "tls.key")
-		c.own = func() error { return ownCertificate(c.certFile, c.keyFile, n.self, time.Now()) }
+		c.certFile, c.keyFile = filepath.Join(n.env.set.Data.Dir, "secrets", "tls.crt"), filepath.Join(n.env.set.Data.Dir, "secrets", "tls.key")
+		c.own = func() error { return ownCertificate(c.certFile, c.keyFile, self, time.Now()) }
 		if err := c.own(); err != nil {
 			return fmt.Errorf("failed to generate a self-signed TLS certificate: %w", err)
 		}
@@ -65,7 +80,7 @@ func (n *base) openTLS() error {
 		return fmt.Errorf("failed to load pharos.tls.cert and pharos.tls.key: %w", err)
 	}
 	n.cert = c
-	n.loops = append(n.loops, c.follow)
+	n.env.loops = append(n.env.loops, c.follow)
 	n.rpcTLS = &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		NextProtos:     []string{"h2", "http/1.1"},
@@ -78,8 +93,8 @@ func (n *base) openTLS() error {
 }
 
 // grpcAllowsPlaintext reports whether TLS is enabled on the gRPC port but is optional for clients.
-func (n *base) grpcAllowsPlaintext() bool {
-	return n.rpcTLS != nil && n.set.TLS.AlsoPlain && !n.set.TLS.ClientCert
+func (n *tlsPart) grpcAllowsPlaintext() bool {
+	return n.rpcTLS != nil && n.env.set.TLS.AlsoPlain && !n.env.set.TLS.ClientCert
 }
 
 // configureClientAuth enables verification of client certificates in cfg if a client CA is
@@ -213,4 +228,40 @@ func ownCertificate(certFile, keyFile, self string, now time.Time) error {
 		atomicfile.Write(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})),
 		atomicfile.Write(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})),
 	)
+}
+
+// wrapListener adds TLS to an HTTP listener, if TLS is enabled.
+func (n *tlsPart) secure(l net.Listener) net.Listener {
+	if n.tls == nil {
+		return l
+	}
+	return tls.NewListener(l, n.tls)
+}
+
+// certificateSource returns a function that lists the certificate chains that this node presents to
+// clients and to peers. Only the client-facing chain can change at run time.
+func (n *tlsPart) certificatesInUse() func() []*x509.Certificate {
+	var toPeers []*x509.Certificate
+	if t := n.env.set.Cluster.TLS; !n.env.set.Cluster.Standalone && t.CertFile != "" {
+		if pair, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile); err == nil {
+			toPeers = chain(&pair)
+		}
+	}
+	return func() []*x509.Certificate {
+		if n.rpcTLS != nil {
+			if pair, err := n.rpcTLS.GetCertificate(nil); err == nil {
+				return append(chain(pair), toPeers...)
+			}
+		}
+		return toPeers
+	}
+}
+
+func chain(pair *tls.Certificate) (all []*x509.Certificate) {
+	for _, der := range pair.Certificate {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			all = append(all, c)
+		}
+	}
+	return all
 }

@@ -42,14 +42,14 @@ func (f *floor) retireShop() deletedShop {
 	f.place("other", "db", "unrelated")
 	f.place("shop", "db", "old-secret")
 	card := doctable.Ref{Key: st.Service("shop", "pay").Record()}
-	_, err := f.records.Find("card").Write(audit.With(f.t.Context(), &audit.Act{User: "olga"}), card, []byte(`{"description":"old-secret"}`))
+	_, err := f.store.records.Find("card").Write(audit.With(f.t.Context(), &audit.Act{User: "olga"}), card, []byte(`{"description":"old-secret"}`))
 	st.Must(f.t, err)
 	f.done("olga", request{line: "POST /v3/admin/cs/config/propose?content=old-secret-2&note=old-secret&" + secretKey}, nil)
-	file, err := f.backups.Create(f.t.Context())
+	file, err := f.operations.backups.Create(f.t.Context())
 	st.Must(f.t, err)
 	old := deletedShop{at: strconv.FormatInt(time.Now().UnixMilli(), 10), backup: file.Name}
 	f.do("DELETE /v3/admin/cs/config?"+secretKey, deleteShop)
-	rows, err := f.rows.HistoryOf(f.t.Context(), st.Config("shop", "db"), 1, 1)
+	rows, err := f.store.rows.HistoryOf(f.t.Context(), st.Config("shop", "db"), 1, 1)
 	st.Must(f.t, err)
 	old.nid, old.id = rows.Items[0].NID, rows.Items[0].ID
 	return old
@@ -79,7 +79,7 @@ func TestNewNamespaceInheritsNoAccess(t *testing.T) {
 		},
 		"import": func(f *floor) {
 			c := transfer.Change{Key: transfer.Key{Kind: transfer.Namespace, Namespace: "shop"}, Record: transfer.Record{"namespaceName": "shop"}, Origin: "test"}
-			st.Must(f.t, f.transfer.Put(f.t.Context(), c, config.Author{}))
+			st.Must(f.t, f.operations.transfer.Put(f.t.Context(), c, config.Author{}))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -140,7 +140,7 @@ func checkHistoryIsSeparate(t *testing.T, f *floor) {
 	f.refused("nina", undo, "event not found")
 
 	st.Equal(t, "the new owner sees the new history", f.shows("nina", "GET /v3/admin/cs/history/list?pageNo=1&pageSize=9&namespaceId=shop&groupName=G&dataId=fresh", `"totalCount":1`), true)
-	file, err := f.backups.Create(t.Context())
+	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
 	st.Equal(t, "the new owner reads a new backup", f.shows("nina", "GET /v3/console/ext/timemachine?namespaceId=shop&backup="+file.Name, "fresh"), true)
 	f.done("ann", undo, nil)
@@ -205,14 +205,14 @@ func TestNamesDeletedByAnEarlierRelease(t *testing.T) {
 	f.member("lead", "public")
 	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=public&approvers=lead,future")
 	for _, op := range []persistence.Op{persistence.RemoveTenant{ID: "shop"}, persistence.RemoveUser{Name: "lead"}} {
-		_, err := f.writer(f.rows)(audit.With(t.Context(), &audit.Act{User: "ann"}), op)
+		_, err := f.store.writer(f.store.rows)(audit.With(t.Context(), &audit.Act{User: "ann"}), op)
 		st.Must(t, err)
 	}
 	f = f.restart()
 	f.do(createShop, "POST /v3/auth/user?username=lead&password=a-long-one", "POST /v3/auth/user?username=future&password=a-long-one")
-	st.Equal(t, "olga is an owner", f.auth.OwnsSome("olga"), false)
-	st.Equal(t, "the roles of the new user", len(f.auth.RolesOf("lead")), 0)
-	st.Equal(t, "the approvers", strings.Join(f.gate.Policies()[0].Approvers, ","), "lead (deleted),future")
+	st.Equal(t, "olga is an owner", f.auth.auth.OwnsSome("olga"), false)
+	st.Equal(t, "the roles of the new user", len(f.auth.auth.RolesOf("lead")), 0)
+	st.Equal(t, "the approvers", strings.Join(f.config.gate.Policies()[0].Approvers, ","), "lead (deleted),future")
 }
 
 func (f *floor) approval(author string) request {
@@ -225,7 +225,7 @@ func (f *floor) approval(author string) request {
 func TestNewUserIsNoApprover(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
-	f.run(f.drafts.Run)
+	f.run(f.config.drafts.Run)
 	const policy = "PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=lead"
 	f.member("lead", "shop")
 	f.do(policy, "DELETE /v3/auth/user?username=lead")
@@ -240,13 +240,13 @@ func TestNewUserIsNoApprover(t *testing.T) {
 func TestTeamAsApprover(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
-	f.run(f.drafts.Run)
+	f.run(f.config.drafts.Run)
 	for _, user := range []string{"lea", "leo", "dev"} {
 		f.member(user, "shop")
 	}
 	f.do("POST /v3/auth/role?role=leads&username=lea", "POST /v3/auth/role?role=leads&username=leo", "POST /v3/auth/role?role=lea&username=dev",
 		"PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=leads,lea")
-	st.Equal(t, "the approvers", strings.Join(f.gate.Policies()[0].Approvers, ","), "team:leads,lea")
+	st.Equal(t, "the approvers", strings.Join(f.config.gate.Policies()[0].Approvers, ","), "team:leads,lea")
 	f.token("leo", "ci", "shop:*:*=rw")
 	approve := f.approval("lea")
 	f.refused("lea", approve, "your own change request")

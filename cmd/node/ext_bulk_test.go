@@ -178,7 +178,7 @@ func TestDeletePlan(t *testing.T) {
 // auditedActs: each act has a record of its own.
 func auditedActs(t *testing.T, g guarded) {
 	t.Helper()
-	found, err := g.audit.Find(audit.Query{Contains: "/apply", Limit: 100})
+	found, err := g.auth.audit.Find(audit.Query{Contains: "/apply", Limit: 100})
 	if err != nil {
 		t.Fatal(err)
 	}

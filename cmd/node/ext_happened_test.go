@@ -64,7 +64,7 @@ func TestActivityOfAService(t *testing.T) {
 		last.Set.Weight == nil || *last.Set.Weight != 5 || last.Set.Enabled == nil || *last.Set.Enabled || last.Set.Metadata {
 		t.Errorf("the last that happened: %+v", last)
 	}
-	if first := seen.Items[7]; first.Kind != "registered" || first.IP != "192.0.2.1" || first.By != "nacos" || first.Node != g.ops.Address() || first.Set != nil {
+	if first := seen.Items[7]; first.Kind != "registered" || first.IP != "192.0.2.1" || first.By != "nacos" || first.Node != g.cluster.ops.Address() || first.Set != nil {
 		t.Errorf("the first that happened: %+v", first)
 	}
 	if len(seen.Flapping) != 1 || seen.Flapping[0].IP != "192.0.2.1" || seen.Flapping[0].Changes != 6 {

@@ -90,8 +90,8 @@ func TestLabelRights(t *testing.T) {
 	g := veiled(t)
 	g.publish(t, "public", "plain.txt", "plain")
 	for _, step := range []error{
-		g.auth.CreateUser(t.Context(), "looker", testPassword), g.auth.AddRole(t.Context(), "role of looker", "looker"),
-		g.auth.AddPermission(t.Context(), "role of looker", ":*:*", "r"),
+		g.auth.auth.CreateUser(t.Context(), "looker", testPassword), g.auth.auth.AddRole(t.Context(), "role of looker", "looker"),
+		g.auth.auth.AddPermission(t.Context(), "role of looker", ":*:*", "r"),
 	} {
 		if step != nil {
 			t.Fatal(step)

@@ -34,7 +34,7 @@ func (g guarded) atConsole(t *testing.T, who, method, target, body string) answe
 // looks returns the records of a user's looks at secrets, the newest first.
 func (g guarded) looks(t *testing.T, user string) (found []audit.Record) {
 	t.Helper()
-	all, err := g.audit.Find(audit.Query{User: user, Limit: 1000})
+	all, err := g.auth.audit.Find(audit.Query{User: user, Limit: 1000})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func (g guarded) secretQuery(t *testing.T) (query, id string) {
 	if err := json.Unmarshal([]byte(g.asking("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
 		t.Fatal(err)
 	}
-	id = strconv.FormatInt(g.config.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
+	id = strconv.FormatInt(g.config.config.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
 	return "dataId=a.yaml&group=G&groupName=G&pageNo=1&pageSize=9&ids=&id=" + id + "&nid=" + versions.Data.PageItems[1].NID, id
 }
 
@@ -161,8 +161,8 @@ func (g guarded) stream(t *testing.T, who string) io.Reader {
 // changed announces a change to the readers of the live feed.
 func (g guarded) changed(t *testing.T, topics ...live.Topic) {
 	t.Helper()
-	g.monitor.Events.Changed(topics...)
-	go func() { _ = g.monitor.Events.Run(t.Context()) }()
+	g.operations.monitor.Events.Changed(topics...)
+	go func() { _ = g.operations.monitor.Events.Run(t.Context()) }()
 }
 
 func TestFeedNamesOnlyKnownNamespaces(t *testing.T) {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/rules"
 	"github.com/pharos-registry/pharos/service/servicedoc"
@@ -23,11 +25,13 @@ const (
 	alarmsFile = "alarms.bin"
 )
 
-// governancePart has cards, dependencies, traffic plans, intentions, rules, availability and alarms.
+// governancePart holds the service catalog, usage tracking, rollouts, intentions, traffic rules
+// and availability objectives.
 type governancePart struct {
-	*base
-	*namingPart
-	*configPart
+	env     *env
+	store   *dataStore
+	cluster *clusterPart
+	deps    governanceDeps
 
 	usage    *usage.Service
 	cards    *card.Service
@@ -35,19 +39,36 @@ type governancePart struct {
 	rules    *rules.Service
 	policies *intention.Service
 	sla      *sla.Service
-	alarms   *alarm.Service
 }
 
-func newGovernance(ctx context.Context, names *namingPart, configs *configPart) (n *governancePart, err error) {
-	n = &governancePart{base: names.base, namingPart: names, configPart: configs, rules: rules.New(configs.config)}
-	o := usage.Options{Queries: n.queries, Naming: n.namingIfOn(), Peers: n.others, File: filepath.Join(n.set.Data.Dir, usageFile), Log: n.log}
-	o.Config, _ = n.configIfOn()
+type governanceDeps struct {
+	naming        *naming.Service
+	hub           *push.Hub
+	intentions    *intention.Gate
+	timings       *sla.Timings
+	namingBarrier func(context.Context) error // nil on a standalone server
+	config        *config.Service
+	listening     *listeners.Service
+	drafts        *review.Service
+	queries       *usage.Queries
+	serviceAlarms func() []rollout.Alarm
+}
+
+func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *governanceDeps) (n *governancePart, err error) {
+	n = &governancePart{env: e, store: store, cluster: c, deps: *deps, rules: rules.New(deps.config)}
+	o := usage.Options{Queries: n.deps.queries, Peers: n.cluster.others, File: filepath.Join(n.env.set.Data.Dir, usageFile), Log: n.env.log}
+	if n.env.set.Server.HasNaming() {
+		o.Naming = n.deps.naming
+	}
+	if n.env.set.Server.HasConfig() {
+		o.Config = n.deps.config
+	}
 	n.usage = usage.New(o)
-	n.listening.UseNamer(n.usage.Namer)
-	n.config.CheckContent(n.rules.CheckBlocking)
-	n.drafts.WarnAboutContent(n.rules.Warnings)
+	n.deps.listening.UseNamer(n.usage.Namer)
+	n.deps.config.CheckContent(n.rules.CheckBlocking)
+	n.deps.drafts.WarnAboutContent(n.rules.Warnings)
 	n.cards, err = card.New(ctx, card.Options{
-		DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Records: &n.records, Naming: n.naming, Usage: n.usage, Log: n.log,
+		DB: n.store.db, Write: n.store.writer(n.store.db), Current: n.store.confirm(n.store.db), Records: &n.store.records, Naming: n.deps.naming, Usage: n.usage, Log: n.env.log,
 	})
 	if err != nil {
 		return nil, err
@@ -58,43 +79,31 @@ func newGovernance(ctx context.Context, names *namingPart, configs *configPart) 
 	if err = n.openSLA(ctx); err != nil {
 		return nil, err
 	}
-	if n.loops = append(n.loops, n.usage.Run, n.cards.Run); n.set.Server.HasNaming() {
-		n.loops = append(n.loops, n.plans.Run, n.sla.Run)
+	if n.env.loops = append(n.env.loops, n.usage.Run, n.cards.Run); n.env.set.Server.HasNaming() {
+		n.env.loops = append(n.env.loops, n.plans.Run, n.sla.Run)
 	}
-	return n, n.openAlarms(ctx)
+	return n, nil
 }
 
 // openTrafficControl builds the intention service and the service rollouts.
 func (n *governancePart) openSteering(ctx context.Context) (err error) {
 	var clientRules *rules.Service
-	if n.set.Server.HasConfig() {
+	if n.env.set.Server.HasConfig() {
 		clientRules = n.rules
 	}
-	n.policies = intention.New(n.intentions, n.naming, clientRules, n.others)
-	store := n.store()
-	store.Current = n.confirmNaming() // rollouts also need the latest instances
+	n.policies = intention.New(n.deps.intentions, n.deps.naming, clientRules, n.cluster.others)
+	store := n.store.recordStore()
+	store.Current = n.deps.namingBarrier // rollouts also need the latest instances
 	n.plans, err = rollout.New(ctx, rollout.Options{
-		Store: servicedoc.Store(store), Naming: n.naming, Hub: n.hub, Peers: n.others, Leads: n.leads, Elected: n.elected, Alarms: n.serviceAlarms,
+		Store: servicedoc.Store(store), Naming: n.deps.naming, Hub: n.deps.hub, Peers: n.cluster.others, Leads: n.cluster.leads, Elected: n.cluster.elected, Alarms: n.deps.serviceAlarms,
 	})
 	return err
 }
 
-// serviceAlarms returns the alarms about unhealthy services, for rollout guards. It omits notes and
-// alarms about rollouts themselves.
-func (n *governancePart) serviceAlarms() (all []rollout.Alarm) {
-	for _, a := range n.alarms.List(false, "", auth.Viewer{}) {
-		aboutRollout := a.Condition == alarm.PlanHeld || a.Condition == alarm.RolloutStopped || a.Condition == alarm.RolloutWithholds
-		if of := a.Subject; of.Kind == "service" && !aboutRollout && a.Severity != alarm.Note {
-			all = append(all, rollout.Alarm{Key: naming.Key{Namespace: of.Namespace, Group: of.Group, Service: of.Name}, Condition: a.Condition, Fired: a.Fired})
-		}
-	}
-	return all
-}
-
 func (n *governancePart) openSLA(ctx context.Context) (err error) {
 	n.sla, err = sla.New(ctx, sla.Options{
-		Naming: n.naming, Timings: &n.timings, Store: n.store(), Peers: n.others, File: filepath.Join(n.set.Data.Dir, slaFile), Log: n.log,
-		Majority: func() bool { return n.members == nil || majority(n.members.View()) },
+		Naming: n.deps.naming, Timings: n.deps.timings, Store: n.store.recordStore(), Peers: n.cluster.others, File: filepath.Join(n.env.set.Data.Dir, slaFile), Log: n.env.log,
+		Majority: func() bool { return n.cluster.members == nil || majority(n.cluster.members.View()) },
 		Exempt: func(k naming.Key) bool {
 			c := n.cards.Saved(k)
 			return c != nil && (c.Lifecycle == card.Planned || c.Lifecycle == card.Retired)

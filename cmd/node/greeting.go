@@ -11,10 +11,10 @@ import (
 // baseURL returns the URL of the HTTP API at the given host.
 func (n *Node) url(host string) string {
 	scheme := "http://"
-	if n.tls != nil {
+	if n.tls.tls != nil {
 		scheme = "https://"
 	}
-	return scheme + net.JoinHostPort(host, strconv.Itoa(n.set.Server.Port)) + n.set.Server.ContextPath
+	return scheme + net.JoinHostPort(host, strconv.Itoa(n.env.set.Server.Port)) + n.env.set.Server.ContextPath
 }
 
 // printBanner prints the server's addresses and next steps to the terminal, if there is one.
@@ -22,30 +22,30 @@ func (n *Node) greet() {
 	if n.terminal == nil {
 		return
 	}
-	host := n.set.Server.Bind
+	host := n.env.set.Server.Bind
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host = "localhost"
 	}
-	data := n.set.Data.Dir
+	data := n.env.set.Data.Dir
 	if abs, err := filepath.Abs(data); err == nil {
 		data = abs
 	}
-	if n.rows != n.db {
-		data += "; configs and users are stored in " + n.rows.Product()
+	if n.store.rows != n.store.db {
+		data += "; configs and users are stored in " + n.store.rows.Product()
 	}
 	lines := []string{
-		"Pharos " + n.version + " is running.",
+		"Pharos " + n.env.version + " is running.",
 		"",
 		"  Console   " + n.url(host) + "/",
-		"  Clients   " + net.JoinHostPort(host, strconv.Itoa(n.set.Server.Port)),
+		"  Clients   " + net.JoinHostPort(host, strconv.Itoa(n.env.set.Server.Port)),
 		"  Data      " + data,
 		"",
 	}
 	switch {
-	case n.raft != nil:
+	case n.cluster.raft != nil:
 		lines = append(lines, "This node will be ready when more than half of the cluster's nodes are running.")
-	case n.code != "":
-		lines = append(lines, "There is no administrator yet. Create one in the console. From another machine, you also need the code "+n.code+".")
+	case n.auth.code != "":
+		lines = append(lines, "There is no administrator yet. Create one in the console. From another machine, you also need the code "+n.auth.code+".")
 	}
 	_, _ = fmt.Fprintf(n.terminal, "\n%s\n\n", strings.Join(append(lines, "Press Ctrl-C to stop."), "\n")) // the log has the same information
 }

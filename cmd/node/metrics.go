@@ -6,38 +6,58 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/pharos-registry/pharos/controller/park"
+	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/push"
 )
 
 // registerMetrics registers the collectors for the Go runtime, the process, the services and the
 // cluster.
 func (n *Node) observe() {
-	n.reg.MustRegister(
+	n.env.reg.MustRegister(
 		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(collectors.GoRuntimeMetricsRule{Matcher: regexp.MustCompile(`^/gc/heap/live:bytes$`)})),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		newMonitor(n),
+		newMonitor(&collectorDeps{
+			naming: n.naming.naming, hub: n.naming.hub, pushes: n.naming.pushes, prober: n.naming.prober, config: n.config.config,
+			lot: n.config.lot, rpc: n.rpc.rpc, listens: n.rpc.listens, leads: n.cluster.leads,
+		}),
 	)
-	if n.raft != nil {
-		n.reg.MustRegister(newClusterMonitor(n))
+	if n.cluster.raft != nil {
+		n.env.reg.MustRegister(newClusterMonitor(n.cluster.members, n.cluster.raft))
 	}
 }
 
 // serviceCollector reads service statistics on each scrape. It exports them under both the Pharos
 // metric names and the names that Nacos dashboards use.
 type monitor struct {
-	n *Node
+	deps collectorDeps
 
 	services, instances, subscribers, clients, configs, polls *prometheus.Desc
 
 	nacos, publishers, followers, listeners *prometheus.Desc
 }
 
-func newMonitor(n *Node) *monitor {
+type collectorDeps struct {
+	naming  *naming.Service
+	hub     *push.Hub
+	pushes  *push.Stats
+	prober  *health.Scheduler
+	config  *config.Service
+	lot     *park.Lot
+	rpc     *rpc.Server
+	listens *rpc.Configs
+	leads   func() bool
+}
+
+func newMonitor(deps *collectorDeps) *monitor {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return &monitor{
-		n:           n,
+		deps:        *deps,
 		services:    desc("pharos_services", "Number of services."),
 		instances:   desc("pharos_instances", "Number of registered instances."),
 		subscribers: desc("pharos_subscribers", "Number of service subscriptions."),
@@ -69,14 +89,14 @@ func (m *monitor) Collect(ch chan<- prometheus.Metric) {
 	}
 	m.collectNaming(put)
 	m.collectPushes(put)
-	configs, polls := float64(m.n.config.Cache().Len()), float64(m.n.lot.Parked())
+	configs, polls := float64(m.deps.config.Cache().Len()), float64(m.deps.lot.Parked())
 	put(m.configs, configs)
 	put(m.polls, polls)
 	put(m.listeners, polls, "v1")
-	put(m.listeners, float64(m.n.listens.Listening()), "v2")
+	put(m.listeners, float64(m.deps.listens.Listening()), "v2")
 	put(m.nacos, configs, "config", "configCount")
 	put(m.nacos, polls, "config", "longPolling")
-	asked := m.n.config.Asked()
+	asked := m.deps.config.Asked()
 	put(m.nacos, float64(asked.Reads), "config", "getConfig")
 	put(m.nacos, float64(asked.Publishes), "config", "publish")
 	put(m.nacos, float64(asked.Fuzzy), "config", "fuzzySearch")
@@ -89,7 +109,7 @@ func (m *monitor) Collect(ch chan<- prometheus.Metric) {
 type gauge func(d *prometheus.Desc, v float64, labels ...string)
 
 func (m *monitor) collectNaming(put gauge) {
-	c := m.n.naming.Counts()
+	c := m.deps.naming.Counts()
 	put(m.services, float64(c.Services))
 	put(m.instances, float64(c.Instances))
 	put(m.subscribers, float64(c.Subscribers))
@@ -100,25 +120,25 @@ func (m *monitor) collectNaming(put gauge) {
 	put(m.publishers, float64(c.Connected), "v2")
 	put(m.followers, float64(c.Subscribers-c.Streams), "v1")
 	put(m.followers, float64(c.Streams), "v2")
-	for module, n := range m.n.rpc.CountByModule() {
+	for module, n := range m.deps.rpc.CountByModule() {
 		put(m.nacos, float64(n), module, "longConnection")
 	}
-	put(m.nacos, float64(m.n.rpc.Count()), "core", "longConnection")
+	put(m.nacos, float64(m.deps.rpc.Count()), "core", "longConnection")
 	for name, v := range map[string]int{"serviceCount": c.Services, "ipCount": c.Instances, "subscriberCount": c.Subscribers} {
 		put(m.nacos, float64(v), "naming", name)
 	}
 	leader := 0.0
-	if m.n.leads() {
+	if m.deps.leads() {
 		leader = 1
 	}
 	put(m.nacos, leader, "naming", "leaderStatus")
 	for name, kind := range map[string]string{"tcpHealthCheck": health.TCP, "httpHealthCheck": health.HTTP, "mysqlHealthCheck": health.MySQL} {
-		put(m.nacos, float64(m.n.prober.Made(kind)), "naming", name)
+		put(m.nacos, float64(m.deps.prober.Made(kind)), "naming", name)
 	}
 }
 
 func (m *monitor) collectPushes(put gauge) {
-	ever, now := m.n.pushes.Ever(), m.n.pushes.Read(false)
+	ever, now := m.deps.pushes.Ever(), m.deps.pushes.Read(false)
 	for name, v := range map[string]float64{
 		"totalPush": float64(ever.Total), "emptyPush": float64(ever.Empty), "failedPush": float64(ever.Failed),
 		"avgPushCost": now.AvgCostMillis(), "maxPushCost": now.MaxCostMillis(),
@@ -126,7 +146,7 @@ func (m *monitor) collectPushes(put gauge) {
 	} {
 		put(m.nacos, v, "naming", name)
 	}
-	b := m.n.hub.Backlog()
+	b := m.deps.hub.Backlog()
 	put(m.nacos, float64(b.Dirty), "naming", "serviceChangedEventQueueSize")
 	put(m.nacos, float64(b.Late), "naming", "serviceSubscribedEventQueueSize")
 	put(m.nacos, float64(b.Topics), "naming", "pushPendingTaskCount")

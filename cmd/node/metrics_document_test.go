@@ -142,14 +142,14 @@ func registeredMetrics(t *testing.T, tune func(*settings.Settings)) metricDocs {
 	t.Cleanup(func() { _ = l.Close() })
 
 	docs := metricDocs{}
-	for _, desc := range descriptors(n.reg) {
+	for _, desc := range descriptors(n.env.reg) {
 		name, doc := parseDesc(t, desc)
 		if !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
-			doc.kind = vectorKind(n.reg, desc)
+			doc.kind = vectorKind(n.env.reg, desc)
 			docs[name] = doc
 		}
 	}
-	families, err := n.reg.Gather()
+	families, err := n.env.reg.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,79 +19,75 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// namingPart is service discovery: the registry, pushes, health checks and Distro.
+// namingPart holds service discovery: the registry, pushes, health checks and Distro.
 type namingPart struct {
-	*base
+	env     *env
+	store   *dataStore
+	cluster *clusterPart
 
 	naming     *naming.Service
-	memory     *naming.Memory // of its instances, for the next start
+	memory     *naming.Memory // checkpoint of ephemeral instances for the next startup
 	machines   *cmdb.Labels   // nil if there is no CMDB
 	hub        *push.Hub
 	pushes     *push.Stats
 	prober     *health.Scheduler
 	causes     *causes.Service
-	intentions *intention.Gate // which all protocols ask
-	timings    sla.Timings     // for the record of availability
+	intentions *intention.Gate // enforces intentions for all protocols
+	timings    sla.Timings     // detection and push latencies, for availability reports
+	pulse      *conn.Pulse     // measures pauses of this process
 
-	// Both nil on a standalone server.
-	syncer *distro.Syncer // of ephemeral instances
-	pulse  *conn.Pulse
+	// These fields are nil on a standalone server.
+	syncer *distro.Syncer     // replicates ephemeral instances
 	distro *middleware.Distro // forwards writes to their owners
 }
 
-func newNaming(ctx context.Context, b *base) (n *namingPart, err error) {
-	n = &namingPart{base: b}
-	if err = n.openRegistry(); err != nil { //nolint:contextcheck // naming.New takes none
+// newNaming builds service discovery. restarted reports whether the data directory was used before.
+func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, restarted bool) (n *namingPart, err error) {
+	n = &namingPart{env: e, store: store, cluster: c, pulse: conn.NewPulse()}
+	if err = n.openRegistry(restarted); err != nil { //nolint:contextcheck // naming.New has no context parameter
 		return nil, err
 	}
 	n.openPush()
-	if n.intentions, err = intention.NewGate(ctx, servicedoc.Store(n.store()), func(k naming.Key) { n.hub.Changed(push.Topic(k)) }); err != nil {
+	if n.intentions, err = intention.NewGate(ctx, servicedoc.Store(n.store.recordStore()), func(k naming.Key) { n.hub.Changed(push.Topic(k)) }); err != nil {
 		return nil, err
 	}
-	n.reloads = append(n.reloads, n.naming.Reload)
+	n.env.reloads = append(n.env.reloads, n.naming.Reload)
 	if err = n.openHealth(); err != nil {
 		return nil, err
 	}
-	n.causes = causes.New(n.naming, n.prober, n.others, n.owner)
+	n.causes = causes.New(n.naming, n.prober, n.cluster.others, n.owner)
 	return n, n.openDistro()
 }
 
 // serviceIfEnabled returns the naming service, or nil if the function mode disables it.
 func (n *namingPart) namingIfOn() *naming.Service {
-	if !n.set.Server.HasNaming() {
+	if !n.env.set.Server.HasNaming() {
 		return nil
 	}
 	return n.naming
 }
 
-// servicesIn counts the services of a namespace that have instances, or a record that
-// outlives them.
-func (n *namingPart) servicesIn(namespace string) int {
-	return n.naming.Sum(naming.Scope{Namespace: namespace}).Kept
-}
-
 // openRegistry builds the naming service and loads its persistent data.
-func (n *namingPart) openRegistry() (err error) {
-	set := n.set.Naming
-	n.pulse = conn.NewPulse()
-	if n.peer == nil {
-		n.loops = append(n.loops, n.pulse.Run)
+func (n *namingPart) openRegistry(restarted bool) (err error) {
+	set := n.env.set.Naming
+	if n.cluster.peer == nil {
+		n.env.loops = append(n.env.loops, n.pulse.Run)
 	} else { // forwarded requests use it until the last one completes
-		n.lasting = append(n.lasting, n.pulse.Run)
+		n.env.lasting = append(n.env.lasting, n.pulse.Run)
 	}
 	n.naming, err = naming.New(naming.Options{
-		DB: n.db, Write: n.writer(n.db), Records: &n.records, Log: n.log, Labels: n.openLabels(), Leads: n.leads, Current: n.confirmNaming(), Detected: n.timings.Detected,
+		DB: n.store.db, Write: n.store.writer(n.store.db), Records: &n.store.records, Log: n.env.log, Labels: n.openLabels(), Leads: n.cluster.leads, Current: n.confirmNaming(), Detected: n.timings.Detected,
 		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Paused: n.pulse.Skipped,
 		CleanEmptyInterval: set.CleanEmptyInterval, CleanEmptyAfter: set.CleanEmptyAfter,
 		CleanMetaInterval: set.CleanMetaInterval, CleanMetaAfter: set.CleanMetaAfter,
-		Worker:  worker(set.SnowflakeWorker, n.self),
+		Worker:  worker(set.SnowflakeWorker, n.cluster.self),
 		Recheck: func(k naming.Key, ip string, port uint16) bool { return n.prober.Recheck(health.Key(k), ip, port) },
 	})
 	if err != nil {
 		return err
 	}
-	n.openMemory()
-	n.loops = append(n.loops, n.naming.Run)
+	n.openMemory(restarted)
+	n.env.loops = append(n.env.loops, n.naming.Run)
 	return nil
 }
 
@@ -115,11 +111,11 @@ func worker(said int, self string) int {
 // configured.
 func (n *namingPart) openLabels() naming.Labels {
 	labels := cmdb.New(cmdb.Options{
-		File: n.set.Naming.CMDBFile, URL: n.set.Naming.CMDBURL, Interval: n.set.Naming.CMDBInterval, Log: n.log,
+		File: n.env.set.Naming.CMDBFile, URL: n.env.set.Naming.CMDBURL, Interval: n.env.set.Naming.CMDBInterval, Log: n.env.log,
 	})
 	if labels == nil {
 		return nil
 	}
-	n.machines, n.loops = labels, append(n.loops, labels.Run)
+	n.machines, n.env.loops = labels, append(n.env.loops, labels.Run)
 	return labels.Of
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -20,27 +19,27 @@ import (
 // openDistro builds the replication of ephemeral instances and the middleware that forwards writes
 // to their owners. It does nothing on a standalone server.
 func (n *namingPart) openDistro() error {
-	if n.peer == nil {
+	if n.cluster.peer == nil {
 		return nil
 	}
 	var err error
 	if n.syncer, err = distro.New(distro.Options{
-		Peer: n.peer, Members: n.members, Store: n.naming.Registry, Logger: n.log, Recall: n.memory.Rejoin,
-		Hold: n.set.Naming.ClientExpired,
+		Peer: n.cluster.peer, Members: n.cluster.members, Store: n.naming.Registry, Logger: n.env.log, Recall: n.memory.Rejoin,
+		Hold: n.env.set.Naming.ClientExpired,
 	}); err != nil {
 		return err
 	}
 	n.distro = middleware.NewDistro(middleware.DistroOptions{
-		Members: n.members, Peer: n.peer, Clock: n.syncer.Clock(), Reg: n.reg, Skipped: n.pulse.Skipped,
+		Members: n.cluster.members, Peer: n.cluster.peer, Clock: n.syncer.Clock(), Reg: n.env.reg, Skipped: n.pulse.Skipped,
 		On:      func() bool { return n.naming.Switches().Distro },
-		Leaving: func() bool { return n.notReady.Load() == &errStopping },
+		Leaving: func() bool { return n.cluster.notReady.Load() == &errStopping },
 	})
 	n.naming.Replicate(naming.Spread{
-		Syncer: n.syncer, Ring: distro.NewRing(n.members), Members: n.members, Peer: n.peer, Ready: n.namingReady(), Outdated: n.distro.Outdated,
+		Syncer: n.syncer, Ring: distro.NewRing(n.cluster.members), Members: n.cluster.members, Peer: n.cluster.peer, Ready: n.namingReady(), Outdated: n.distro.Outdated,
 	})
 	warm := make(chan struct{})
-	n.lasting = append(n.lasting, n.syncer.Run, func(ctx context.Context) error {
-		err := n.joined(ctx)
+	n.env.lasting = append(n.env.lasting, n.syncer.Run, func(ctx context.Context) error {
+		err := n.cluster.joined(ctx)
 		if err == nil {
 			err = n.syncer.WarmUp(ctx)
 		}
@@ -49,7 +48,7 @@ func (n *namingPart) openDistro() error {
 		}
 		return nil
 	})
-	n.loops = append(n.loops, func(ctx context.Context) error { // do not overwrite the checkpoint before the initial load
+	n.env.loops = append(n.env.loops, func(ctx context.Context) error { // do not overwrite the checkpoint before the initial load
 		select {
 		case <-warm:
 			return n.memory.Run(ctx)
@@ -57,14 +56,14 @@ func (n *namingPart) openDistro() error {
 			return nil
 		}
 	})
-	n.warmUp = append(n.warmUp, func(ctx context.Context) error {
+	n.env.warmUp = append(n.env.warmUp, func(ctx context.Context) error {
 		select {
 		case <-warm:
 		case <-ctx.Done():
 		}
 		return nil
 	})
-	n.handover = append(n.handover, n.syncer.Handover)
+	n.env.handover = append(n.env.handover, n.syncer.Handover)
 	n.observeDistro()
 	return nil
 }
@@ -75,14 +74,14 @@ func (n *namingPart) openDistro() error {
 func (n *namingPart) namingReady() func() bool {
 	var was atomic.Bool
 	return func() bool {
-		if n.reloading.Load() {
+		if n.cluster.reloading.Load() {
 			return false
 		}
-		why := n.notReady.Load()
+		why := n.cluster.notReady.Load()
 		if why == &errStopping || was.Load() {
 			return why != &errStopping
 		}
-		if rows := why != &errCatchingUp || n.raft.Applied() > 0; !rows || !n.syncer.Ready() {
+		if rows := why != &errCatchingUp || n.cluster.raft.Applied() > 0; !rows || !n.syncer.Ready() {
 			return false
 		}
 		was.Store(true)
@@ -93,37 +92,27 @@ func (n *namingPart) namingReady() func() bool {
 // readBarrier returns a function that waits until this node has all acknowledged Raft writes and
 // the ephemeral instances of all reachable nodes. It returns nil on a standalone server.
 func (n *namingPart) confirmNaming() func(context.Context) error {
-	if n.raft == nil {
+	if n.cluster.raft == nil {
 		return nil
 	}
 	return func(ctx context.Context) error {
 		n.syncer.Current(ctx)
-		return n.current(ctx)
+		return n.cluster.current(ctx)
 	}
-}
-
-// awaitJoin waits until a node started with --join has been admitted. Before that, the node does
-// not know the other members.
-func (n *storagePart) joined(ctx context.Context) error {
-	if len(n.set.Cluster.Join) == 0 {
-		return nil
-	}
-	_, err := n.members.Wait(ctx, func(v *cluster.View) bool { return len(v.Members) > 1 })
-	return err
 }
 
 // ownerAddress returns the address of the node that owns the client with the given Distro tag.
 func (n *namingPart) owner(tag string) string {
-	if n.members == nil || !n.naming.Switches().Distro {
-		return n.ops.Address()
+	if n.cluster.members == nil || !n.naming.Switches().Distro {
+		return n.cluster.ops.Address()
 	}
-	return distro.Owner(n.members.View(), tag)
+	return distro.Owner(n.cluster.members.View(), tag)
 }
 
 // registerDistroMetrics registers the metrics for Distro replication.
 func (n *namingPart) observeDistro() {
 	counter := func(name, help string, value func(distro.Stats) uint64) {
-		n.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
+		n.env.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
 			func() float64 { return float64(value(n.syncer.Stats())) }))
 	}
 	counter("pharos_distro_records_sent_total", "Total changed records sent to other nodes, counted once per destination.", func(s distro.Stats) uint64 { return s.Sent })
@@ -134,7 +123,7 @@ func (n *namingPart) observeDistro() {
 	counter("pharos_distro_mismatches_total", "Total record buckets that differed in digest comparisons.", func(s distro.Stats) uint64 { return s.Mismatches })
 	counter("pharos_distro_repaired_total", "Total records resent because they were missing or outdated on another node.", func(s distro.Stats) uint64 { return s.Repaired })
 	counter("pharos_distro_adopted_total", "Total records owned by this node that it recovered from other nodes.", func(s distro.Stats) uint64 { return s.Adopted })
-	n.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	n.env.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_distro_pending", Help: "Number of changed records that are waiting to be sent, counted once per destination.",
 	}, func() float64 {
 		sum := 0
@@ -143,10 +132,10 @@ func (n *namingPart) observeDistro() {
 		}
 		return float64(sum)
 	}))
-	n.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	n.env.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_distro_lag_seconds", Help: "Age of the oldest change that is waiting to be sent to another node.",
 	}, func() float64 { return n.syncer.Stats().Lag.Seconds() }))
-	n.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	n.env.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_distro_tombstones", Help: "Number of deletion markers retained for nodes that missed the deletion.",
 	}, func() float64 { return float64(n.syncer.Stats().Tombs) }))
 }
@@ -154,8 +143,8 @@ func (n *namingPart) observeDistro() {
 // nodeState returns this node's Raft and Distro status.
 func (n *namingPart) nodeState() nodes.State {
 	var s nodes.State
-	if n.raft != nil {
-		s.Raft = raftState(n.raft.Stats())
+	if n.cluster.raft != nil {
+		s.Raft = raftState(n.cluster.raft.Stats())
 	}
 	if n.syncer != nil {
 		d := n.syncer.Stats()

@@ -39,7 +39,7 @@ func (n *namingPart) openHealth() error {
 		Owns:     n.checks,
 		Switches: n.checkSwitches,
 		Probes:   probes,
-		Log:      n.log,
+		Log:      n.env.log,
 	})
 	n.naming.Observe(func(clientID string, keys []naming.Key) {
 		if clientID != "" && !strings.HasSuffix(clientID, "#false") {
@@ -51,7 +51,7 @@ func (n *namingPart) openHealth() error {
 	})
 	// A change to a cluster's health check settings is invisible to subscribers, so the observer
 	// above does not report it.
-	n.db.Observe(func(op persistence.Op, _ persistence.Result) {
+	n.store.db.Observe(func(op persistence.Op, _ persistence.Result) {
 		switch op := op.(type) {
 		case persistence.PutCluster:
 			checks.Changed(serviceOf(op.ServiceKey))
@@ -59,23 +59,23 @@ func (n *namingPart) openHealth() error {
 			checks.Changed(serviceOf(op.ServiceKey))
 		}
 	})
-	n.reg.MustRegister(made, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	n.env.reg.MustRegister(made, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_checked_instances", Help: "Number of instances for which this node runs health checks.",
 	}, func() float64 { return float64(checks.Len()) }), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_checks_overdue", Help: "Number of health checks that have been running for 10 seconds or longer.",
 	}, func() float64 { return float64(checks.Overdue()) }))
 	n.prober = checks
-	n.loops = append(n.loops, checks.Run)
+	n.env.loops = append(n.env.loops, checks.Run)
 	return nil
 }
 
 // ownsHealthCheck reports whether this node probes the given address. Addresses are distributed by
 // the same hash as clients that send heartbeats.
 func (n *namingPart) checks(ip string, port uint16) bool {
-	if n.members == nil {
+	if n.cluster.members == nil {
 		return true
 	}
-	v := n.members.View()
+	v := n.cluster.members.View()
 	return distro.Owner(v, net.JoinHostPort(ip, strconv.Itoa(int(port)))) == v.Self
 }
 
@@ -85,14 +85,14 @@ func serviceOf(k persistence.ServiceKey) health.Key {
 
 // newProbes returns the probe for each health check type.
 func (n *namingPart) probes() (map[string]health.Probe, error) {
-	probes := health.Probes(n.egress)
-	probes[health.GRPC] = probe.New(n.egress)
-	command, hook := n.set.Naming.CheckCommand, n.set.Naming.CheckHook
+	probes := health.Probes(n.env.egress)
+	probes[health.GRPC] = probe.New(n.env.egress)
+	command, hook := n.env.set.Naming.CheckCommand, n.env.set.Naming.CheckHook
 	switch {
 	case command != "" && hook != "":
 		return nil, errors.New("pharos.naming.check.command and pharos.naming.check.hook are mutually exclusive; set only one of them")
 	case hook != "":
-		probes[health.Custom] = health.Hook(hook, n.egress)
+		probes[health.Custom] = health.Hook(hook, n.env.egress)
 	case command != "":
 		custom, err := health.Command(command)
 		if err != nil {

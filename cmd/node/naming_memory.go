@@ -11,14 +11,14 @@ const memoryFile = "instances.bin"
 
 // openCheckpoint opens the checkpoint that preserves ephemeral instances across restarts. A
 // standalone server loads it immediately, and a cluster node loads it through Distro.
-func (n *namingPart) openMemory() {
-	n.memory = n.naming.Remember(filepath.Join(n.set.Data.Dir, memoryFile), n.used)
-	n.closers = append(n.closers, n.memory.Close)
-	if n.peer == nil {
+func (n *namingPart) openMemory(restarted bool) {
+	n.memory = n.naming.Remember(filepath.Join(n.env.set.Data.Dir, memoryFile), restarted)
+	n.env.closers = append(n.env.closers, n.memory.Close)
+	if n.cluster.peer == nil {
 		n.memory.Recall()
-		n.loops = append(n.loops, n.memory.Run)
+		n.env.loops = append(n.env.loops, n.memory.Run)
 	}
-	n.reg.MustRegister(
+	n.env.reg.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "pharos_instances_file_bytes", Help: "Size of the file that preserves ephemeral instances across restarts.",
 		}, func() float64 { return float64(n.memory.Size()) }),

@@ -18,10 +18,10 @@ import (
 // openPush builds the hub that notifies subscribers, and connects it to registry changes.
 func (n *namingPart) openPush() {
 	n.pushes = &push.Stats{}
-	server := udp.New(n.pushes, n.egress, n.log)
+	server := udp.New(n.pushes, n.env.egress, n.env.log)
 	n.hub = push.New(push.Options{
-		Window:      n.set.Naming.PushTaskDelay,
-		Retry:       n.set.Naming.PushRetryDelay,
+		Window:      n.env.set.Naming.PushTaskDelay,
+		Retry:       n.env.set.Naming.PushRetryDelay,
 		Subscribers: n.subscribers,
 		Followed:    func(t push.Topic) bool { return n.naming.Followed(naming.Key(t)) },
 		Render:      n.renderPush,
@@ -30,7 +30,7 @@ func (n *namingPart) openPush() {
 		Enabled:     func() bool { return n.naming.Switches().Push },
 		Notified:    func(t push.Topic, took time.Duration) { n.timings.Notified(naming.Key(t), took) },
 		Stats:       n.pushes,
-		Log:         n.log,
+		Log:         n.env.log,
 	})
 	n.naming.Observe(func(_ string, keys []naming.Key) {
 		for _, k := range keys {
@@ -38,21 +38,21 @@ func (n *namingPart) openPush() {
 		}
 	})
 	n.naming.OnSubscribe(func(s naming.Subscriber) { n.hub.Subscribed(push.Topic(s.Key), s.ClientID) })
-	n.loops = append(n.loops, n.hub.Run, func(ctx context.Context) error { return n.serveUDP(ctx, server) })
+	n.env.loops = append(n.env.loops, n.hub.Run, func(ctx context.Context) error { return n.serveUDP(ctx, server) })
 	n.observePush()
 }
 
 // serveUDP serves pushes to 1.x SDKs until ctx is canceled. Failure to open the socket is not
 // fatal, because those SDKs also poll.
 func (n *namingPart) serveUDP(ctx context.Context, server *udp.Server) error {
-	if _, tcp := n.network.(peer.TCP); !tcp { // the in-memory test network has no UDP
+	if _, tcp := n.env.network.(peer.TCP); !tcp { // the in-memory test network has no UDP
 		<-ctx.Done()
 		return nil
 	}
 	// Remove the brackets that may enclose an IPv6 address.
-	conn, err := udp.Listen(ctx, strings.Trim(n.set.Server.Bind, "[]"))
+	conn, err := udp.Listen(ctx, strings.Trim(n.env.set.Server.Bind, "[]"))
 	if err != nil {
-		n.log.Warn("failed to open UDP push socket; 1.x clients will see changes only when they poll", "error", err)
+		n.env.log.Warn("failed to open UDP push socket; 1.x clients will see changes only when they poll", "error", err)
 		<-ctx.Done()
 		return nil
 	}
@@ -93,7 +93,7 @@ func (n *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (k
 // registerPushMetrics registers the push counters.
 func (n *namingPart) observePush() {
 	counter := func(name, help string, value func(push.Counts) float64) {
-		n.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
+		n.env.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
 			func() float64 { return value(n.pushes.Ever()) }))
 	}
 	counter("pharos_pushes_total", "Total instance lists pushed to subscribers, excluding retries.", func(c push.Counts) float64 { return float64(c.Total) })

@@ -27,7 +27,7 @@ func namingAPI(tb testing.TB) (*controller.API, *naming.Service) {
 			tb.Error(err)
 		}
 	})
-	return n.api, n.naming
+	return n.api, n.naming.naming
 }
 
 // step is a request and what has to come back.

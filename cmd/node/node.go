@@ -1,98 +1,176 @@
-// Package node builds one server from its parts. It is the only package that knows all of them.
 package node
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"slices"
+	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller"
-	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/middleware/conn"
+	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Options has what New gets from its caller, and what tests replace.
+// Options holds the dependencies that the caller of New provides.
 type Options struct {
 	Log      *slog.Logger
-	Level    *slog.LevelVar   // the level of Log, for the endpoints that set it
-	Version  string           // of Pharos, as other nodes and operators see it
-	Loaded   *settings.Loaded // where each setting comes from, for the console; nil is not shown
-	Network  peer.Transport   // where this node listens and finds its peers; nil is TCP
-	Terminal io.Writer        // where a person is greeted once the server listens; nil is none
+	Level    *slog.LevelVar   // the level of Log, which operators can change through the API
+	Version  string           // the Pharos version that is reported to other nodes and operators
+	Loaded   *settings.Loaded // the source of each setting; if nil, the console omits settings
+	Network  peer.Transport   // carries client and peer connections; nil means TCP
+	Terminal io.Writer        // receives the startup banner; nil disables it
 }
 
-// Node is one server: its parts, and the ports at which it serves them.
+// Node is a Pharos server. It constructs and connects the parts, and serves them on its ports.
+// No part holds a reference to the Node.
 type Node struct {
-	*base
-	*namingPart
-	*configPart
-	*dnsPart
-	*governancePart
-	*operationsPart
+	env *env
 
+	storage *storagePart
+	cluster *clusterPart
+	store   *dataStore
+	copier  *copier // nil without an external database
+	auth    *authPart
+	tls     *tlsPart
+
+	naming     *namingPart
+	config     *configPart
+	dns        *dnsPart
+	governance *governancePart
+	alarms     *alarmPart
+	rpc        *rpcPart
+	operations operations
+
+	queries  *usage.Queries // records client lookups for all protocols
+	requests *middleware.Metrics
+	masker   *mask.Masker                 // nil if secrets are not masked
+	budget   *conn.Budget                 // limits connections across all client ports
+	open     atomic.Pointer[func() int64] // counts HTTP connections; nil until the port is open
 	terminal io.Writer
-	api      *controller.API
-	rpc      *rpc.Server
-	listens  *rpc.Configs          // the listeners over gRPC
-	access   *middleware.AccessLog // nil is none
-	site     controller.Site       // nil: no console
+
+	api    *controller.API
+	access *middleware.AccessLog // nil if disabled
+	site   controller.Site       // nil without a console
 }
 
-// New builds a node. It opens the database, but starts no loop and opens no port: Run
-// does.
+// New builds a node and opens its databases. It starts no loops and opens no ports; Run does both.
+// The caller must call Close.
 func New(set settings.Settings, o Options) (*Node, error) {
-	n := &Node{base: newBase(&set, &o), terminal: o.Terminal}
-	if err := n.build(); err != nil {
-		return nil, errors.Join(err, n.Close())
+	ctx := context.Background()
+	e, err := newEnv(ctx, &set, &o)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{
+		env: e, terminal: o.Terminal, queries: usage.NewQueries(),
+		requests: middleware.NewMetrics(e.reg), budget: conn.NewBudget(connections(set.Limits)),
+	}
+	for _, build := range []func(context.Context) error{n.buildStorage, n.buildSecurity, n.buildServices} {
+		if err := build(ctx); err != nil {
+			return nil, errors.Join(err, n.Close())
+		}
 	}
 	return n, nil
 }
 
-// build is the table of contents. Each part is built from those above it here, and adds its
-// loops, closers and metrics to the base.
-func (n *Node) build() (err error) {
-	ctx := context.Background()
-	if err = n.openBase(ctx); err != nil {
+// buildStorage opens the databases and the cluster that replicates them.
+func (n *Node) buildStorage(ctx context.Context) (err error) {
+	if n.storage, err = newStorage(ctx, n.env); err != nil {
 		return err
 	}
-	if n.namingPart, err = newNaming(ctx, n.base); err != nil {
+	db, rows := n.storage.db, n.storage.rows
+	n.cluster = newCluster(n.env, db, rows)
+	if n.store, err = newDataStore(n.env, n.cluster, db, rows); err != nil {
 		return err
 	}
-	if n.configPart, err = newConfig(ctx, n.base, n.places()); err != nil {
+	if rows != db {
+		if n.copier, err = newCopier(ctx, n.env, n.store, n.cluster); err != nil {
+			return err
+		}
+		if err = n.storage.warnLeftBehind(ctx); err != nil {
+			return err
+		}
+	}
+	n.storage.warnOfFormer(ctx)
+	n.env.openTelemetry(ctx)
+	return n.cluster.open(ctx, n.copier.seed)
+}
+
+// buildSecurity builds secret masking, authentication and TLS.
+func (n *Node) buildSecurity(ctx context.Context) (err error) {
+	if n.env.set.Console.Mask {
+		if n.masker, err = mask.New(n.env.set.Console.MaskKeys); err != nil {
+			return fmt.Errorf("pharos.console.mask.keys: %w", err)
+		}
+	}
+	if n.auth, err = newAuth(ctx, n.env, n.store, n.cluster); err != nil {
 		return err
 	}
-	if n.dnsPart, err = newDNS(ctx, n.namingPart); err != nil {
+	n.tls, err = newTLS(n.env, n.cluster.self)
+	return err
+}
+
+// buildServices builds the services, and the gRPC and HTTP APIs that expose them.
+func (n *Node) buildServices(ctx context.Context) (err error) {
+	e, store, c := n.env, n.store, n.cluster
+	if n.naming, err = newNaming(ctx, e, store, c, n.storage.used); err != nil {
 		return err
 	}
-	if n.governancePart, err = newGovernance(ctx, n.namingPart, n.configPart); err != nil {
+	if n.config, err = newConfig(ctx, e, store, c, n.auth.auth, n.naming.places()); err != nil {
 		return err
 	}
-	if err = n.openRPC(); err != nil {
+	if n.dns, err = newDNS(ctx, e, store, c, dnsDeps{
+		naming: n.naming.naming, intentions: n.naming.intentions, queries: n.queries, checkSwitches: n.naming.checkSwitches,
+	}); err != nil {
 		return err
 	}
-	if n.operationsPart, err = newOperations(n.governancePart, n.dnsPart, n.rpc, n.listens); err != nil {
+	if n.governance, err = newGovernance(ctx, e, store, c, &governanceDeps{
+		naming: n.naming.naming, hub: n.naming.hub, intentions: n.naming.intentions, timings: &n.naming.timings, namingBarrier: n.naming.confirmNaming(),
+		config: n.config.config, listening: n.config.listening, drafts: n.config.drafts, queries: n.queries,
+		// Rollouts and alarms depend on each other, so the alarms are resolved at call time.
+		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() }, //nolint:gocritic // a method value would bind nil
+	}); err != nil {
+		return err
+	}
+	if n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
+		auth: n.auth.auth, naming: n.naming.naming, config: n.config.config, applier: n.config.applier, drafts: n.config.drafts,
+		cards: n.governance.cards, plans: n.governance.plans, sla: n.governance.sla, nodeState: n.naming.nodeState, certificates: n.tls.certificatesInUse(),
+	}); err != nil {
+		return err
+	}
+	if n.rpc, err = newRPC(e, store, c, n.tls, &rpcDeps{
+		auth: n.auth.auth, guard: n.auth.guard, audit: n.auth.audit, naming: n.naming.naming, hub: n.naming.hub, pushes: n.naming.pushes,
+		intentions: n.naming.intentions, config: n.config.config, queries: n.queries, requests: n.requests,
+	}); err != nil {
+		return err
+	}
+	if err = n.buildOperations(); err != nil {
 		return err
 	}
 	return n.openAPI()
 }
 
-// Leads reports whether this node is the leader of its cluster, or standalone.
-func (n *Node) Leads() bool { return n.leads() }
+// Leads reports whether this node is the Raft leader. A standalone server always is.
+func (n *Node) Leads() bool { return n.cluster.leads() }
 
-// Handler returns the HTTP interface, as Run serves it.
+// Handler returns the handler of the HTTP API.
 func (n *Node) Handler() http.Handler { return n.api }
 
-// Close releases what New opened, last opened first.
+// Close releases the resources that New opened, in reverse order.
 func (n *Node) Close() error {
 	var err error
-	for _, c := range slices.Backward(n.closers) {
+	for _, c := range slices.Backward(n.env.closers) {
 		err = errors.Join(err, c())
 	}
-	n.closers = nil
+	n.env.closers = nil
 	return err
 }

@@ -1,16 +1,10 @@
 package node
 
 import (
-	"context"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller/diagnosis"
-	"github.com/pharos-registry/pharos/controller/rpc"
-	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/agreement"
-	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
@@ -25,11 +19,9 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// operationsPart has what looks at all pillars, or works on all of them: namespaces, the state of
-// the nodes, backups, moves, the doctor and the console's views.
-type operationsPart struct {
-	*governancePart
-
+// operations holds the services that span naming, config and governance. Each is constructed
+// directly from the services that it uses.
+type operations struct {
 	on        modules
 	spaces    *namespace.Service
 	agreement *agreement.Auditor // nil on a standalone server
@@ -51,76 +43,30 @@ type modules struct {
 	naming    *naming.Service
 }
 
-func newOperations(below *governancePart, names *dnsPart, clients *rpc.Server, listens *rpc.Configs) (*operationsPart, error) {
-	n := &operationsPart{governancePart: below, on: modules{naming: below.namingIfOn()}}
-	n.on.config, n.on.listeners = n.configIfOn()
-	n.spaces = namespace.New(n.rows, n.writer(n.rows), n.confirm(n.rows), n.servicesIn)
-	if n.rows == n.db {
-		n.spaces.Keep(n.db, n.config.CountOf)
+func (n *Node) buildOperations() error {
+	n.operations.on.naming = n.naming.namingIfOn()
+	n.operations.on.config, n.operations.on.listeners = n.config.configIfOn()
+	n.operations.spaces = newNamespaces(n.store, n.cluster, n.naming.naming, n.config.config, n.governance.sla)
+	n.operations.agreement = newConsistencyCheck(n.env, n.cluster, agreementDeps{config: n.config.config, naming: n.naming.naming, syncer: n.naming.syncer})
+	n.buildStatus()
+	if err := n.buildRecovery(); err != nil {
+		return err
 	}
-	n.spaces.BeforeRemoval(n.clearNamespace)
-	n.openAgreement()
-	n.nodes = n.openNodes(clients, listens)
-	n.fleet = fleet.New(fleet.Options{
-		Naming: n.on.naming, Listeners: n.on.listeners, Usage: n.usage, Intentions: n.intentions, Peers: n.others, Auth: n.auth, Connections: clients.Clients,
-		Denials: n.guard.Denials(), Namespaces: n.spaces,
+	n.openDiagnosis()
+	n.buildConsole()
+	guardDeletedNames(deletedNameDeps{
+		spaces: n.operations.spaces, tombstones: n.config.tombstones, timeline: n.operations.timeline, naming: n.naming.naming, auth: n.auth.auth, gate: n.config.gate,
 	})
-	if err := n.openBackups(); err != nil {
-		return nil, err
-	}
-	n.openTimeMachine()
-	n.transfer = &transfer.Server{
-		Rows: transfer.Rows{DB: n.rows}, Write: n.writer(n.rows), Current: n.confirm(n.rows),
-		Config: n.on.config, Naming: n.on.naming, Spaces: n.spaces, Auth: n.auth, Gate: n.admit, Identity: n.identifyGenerations,
-		Records: &n.records, CurrentRecords: n.confirm(n.db),
-	}
-	n.openDiagnosis(clients)
-	n.acts = bulk.NewActs(n.on.config, n.on.listeners, n.on.naming, func(ip string, port uint16) bool {
-		return n.owner(naming.Address(ip, port)) == n.ops.Address()
-	})
-	n.acts.Subscribers = n.sla.Subscribers
-	n.monitor = n.openMonitor()
-	n.openTimeline(names.domains.Zones)
-	n.guardDeletedNames()
-	n.watch()
-	return n, nil
+	n.env.loops = append(n.env.loops, n.operations.monitor.Run)
+	publishLiveEvents(n.operations.monitor, n.store, n.cluster.members, n.config.config, n.naming.naming)
+	return nil
 }
 
-// guardDeletedNames prevents a new namespace or user from inheriting the history or approvals of a
-// deleted one with the same name.
-func (n *operationsPart) guardDeletedNames() {
-	n.spaces.TrackDeletions(n.tombstones, n.timeline.NamespaceDeleted)
-	n.naming.HideHappeningsBefore(func(id string) int64 { return n.tombstones.HistoryStart(id).Time })
-	n.auth.SetUserHooks(auth.UserHooks{
-		Deleting: func(ctx context.Context, name string) error { return n.gate.RetireApprover(ctx, name, time.Time{}) },
-		Creating: func(ctx context.Context, name string) error {
-			if deleted := n.timeline.UserDeleted(name); !deleted.IsZero() { // possibly deleted by an earlier release
-				return n.gate.RetireApprover(ctx, name, deleted)
-			}
-			return nil
-		},
-	})
-}
-
-// clearNamespace removes the records of a namespace that is deleted, and ends the measuring of its
-// services. Both are in the log, also beside an external database.
-func (n *operationsPart) clearNamespace(ctx context.Context, id string) error {
-	err := n.current(ctx)
-	if err == nil {
-		err = n.records.RemoveNamespace(ctx, id)
-	}
-	for _, k := range n.sla.Measured(id) {
-		if err == nil {
-			_, err = n.writer(n.db)(ctx, persistence.RemoveService{ServiceKey: persistence.ServiceKey{Namespace: id, Group: k.Group, Name: k.Service}, ByHand: true})
-		}
-	}
-	return service.Stored(err)
-}
-
-func (n *operationsPart) openNodes(clients *rpc.Server, listens *rpc.Configs) *nodes.Service {
+// buildStatus builds the services that report on nodes and clients.
+func (n *Node) buildStatus() {
 	o := nodes.Options{
-		Ops: n.ops, Peers: n.others, Config: n.on.config, Naming: n.on.naming, Clients: clients, Agreement: n.agreement,
-		Mode: n.mode(), Version: n.version, Started: time.Now(), Polls: n.lot.Parked, Streams: listens.Listening,
+		Ops: n.cluster.ops, Peers: n.cluster.others, Config: n.operations.on.config, Naming: n.operations.on.naming, Clients: n.rpc.rpc, Agreement: n.operations.agreement,
+		Mode: n.env.mode(), Version: n.env.version, Started: time.Now(), Polls: n.config.lot.Parked, Streams: n.rpc.listens.Listening,
 		Connections: func() int {
 			if open := n.open.Load(); open != nil {
 				return int((*open)())
@@ -128,19 +74,12 @@ func (n *operationsPart) openNodes(clients *rpc.Server, listens *rpc.Configs) *n
 			return 0
 		},
 	}
-	if n.peer != nil {
-		o.Self, o.Members = n.nodeState, n.memberStates
+	if n.cluster.peer != nil {
+		o.Self, o.Members = n.naming.nodeState, n.cluster.memberStates
 	}
-	return nodes.New(o)
-}
-
-func (n *operationsPart) openMonitor() *live.Monitor {
-	o := live.Options{
-		Nodes: n.nodes, Peers: n.others, Config: n.on.config, Naming: n.on.naming, Auth: n.auth, Namespaces: n.spaces, Pushes: n.pushes, Masker: n.masker, Alarms: n.alarms,
-		Enforced: n.set.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals, Drafts: n.drafts, Listeners: n.listening, SLA: n.sla, Fleet: n.fleet,
-	}
-	if n.raft != nil {
-		o.Leader = n.leadership
-	}
-	return live.New(o)
+	n.operations.nodes = nodes.New(o)
+	n.operations.fleet = fleet.New(fleet.Options{
+		Naming: n.operations.on.naming, Listeners: n.operations.on.listeners, Usage: n.governance.usage, Intentions: n.naming.intentions, Peers: n.cluster.others, Auth: n.auth.auth, Connections: n.rpc.rpc.Clients,
+		Denials: n.auth.guard.Denials(), Namespaces: n.operations.spaces,
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -22,22 +23,38 @@ const (
 // repairs differences that Distro's anti-entropy did not.
 const pullEvery = time.Minute
 
-// openAgreement compares this node with the others of its cluster. A standalone server
-// has none.
-func (n *operationsPart) openAgreement() {
-	if n.peer == nil {
-		return
+// consistencyChecker compares this node's configs and instances with those of other nodes, and
+// repairs differences.
+type agreementPart struct {
+	env     *env
+	cluster *clusterPart
+	deps    agreementDeps
+
+	agreement *agreement.Auditor
+}
+
+type agreementDeps struct {
+	config *config.Service
+	naming *naming.Service
+	syncer *distro.Syncer
+}
+
+// newConsistencyCheck registers the check's loop and metrics. It returns nil on a standalone server.
+func newConsistencyCheck(e *env, c *clusterPart, deps agreementDeps) *agreement.Auditor {
+	if c.peer == nil {
+		return nil
 	}
+	n := &agreementPart{env: e, cluster: c, deps: deps}
 	configs := &agreement.Kept{}
-	n.config.Cache().FollowDigests(func(k config.Key, was, now uint64) { configs.Change(config.GroupKey(k), was, now) })
+	n.deps.config.Cache().FollowDigests(func(k config.Key, was, now uint64) { configs.Change(config.GroupKey(k), was, now) })
 	n.agreement = agreement.New(agreement.Options{
-		Peer: n.peer, Members: n.members, Log: n.log,
-		Ready: func() bool { return n.notReady.Load() == nil },
+		Peer: n.cluster.peer, Members: n.cluster.members, Log: n.env.log,
+		Ready: func() bool { return n.cluster.notReady.Load() == nil },
 		Sources: []agreement.Source{
 			{
 				Kind: kindConfig,
 				Each: func(yield func(string, uint64) bool) {
-					n.config.Cache().Digests(func(k config.Key, d uint64) bool { return yield(config.GroupKey(k), d) })
+					n.deps.config.Cache().Digests(func(k config.Key, d uint64) bool { return yield(config.GroupKey(k), d) })
 				},
 				Kept:   configs,
 				Repair: n.repairConfigs,
@@ -45,34 +62,35 @@ func (n *operationsPart) openAgreement() {
 			{
 				Kind: kindNaming,
 				Each: func(yield func(string, uint64) bool) {
-					n.naming.Digests(func(k naming.Key, d uint64) bool {
+					n.deps.naming.Digests(func(k naming.Key, d uint64) bool {
 						return d == 0 || yield(k.Namespace+"@@"+k.Group+"@@"+k.Service, d)
 					})
 				},
-				Off:    func() bool { return !n.naming.Switches().Distro },
+				Off:    func() bool { return !n.deps.naming.Switches().Distro },
 				Repair: n.repairNaming(),
 			},
 		},
 	})
-	n.loops = append(n.loops, n.agreement.Run)
+	n.env.loops = append(n.env.loops, n.agreement.Run)
 	n.observeAgreement()
+	return n.agreement
 }
 
 // repairConfigs reloads the given configs, which differ from another node's, from the main database
 // into the cache.
-func (n *operationsPart) repairConfigs(ctx context.Context, _ string, keys []string) (int, error) {
+func (n *agreementPart) repairConfigs(ctx context.Context, _ string, keys []string) (int, error) {
 	all := make([]config.Key, 0, len(keys))
 	for _, s := range keys {
 		if k, ok := config.ParseGroupKey(s); ok {
 			all = append(all, k)
 		}
 	}
-	return n.config.Compare(ctx, all)
+	return n.deps.config.Compare(ctx, all)
 }
 
 // newNamingRepair returns a rate-limited function that loads all ephemeral instances from a member
 // whose data differs. Persistent instances need no repair, because Raft replicates them.
-func (n *operationsPart) repairNaming() func(context.Context, string, []string) (int, error) {
+func (n *agreementPart) repairNaming() func(context.Context, string, []string) (int, error) {
 	var mu sync.Mutex // guards last
 	last := map[string]time.Time{}
 	return func(ctx context.Context, addr string, _ []string) (int, error) {
@@ -86,16 +104,16 @@ func (n *operationsPart) repairNaming() func(context.Context, string, []string) 
 		if soon {
 			return 0, nil
 		}
-		return n.syncer.Pull(ctx, addr)
+		return n.deps.syncer.Pull(ctx, addr)
 	}
 }
 
 // registerMetrics registers the metrics of the consistency check.
-func (n *operationsPart) observeAgreement() {
+func (n *agreementPart) observeAgreement() {
 	for _, kind := range []string{kindConfig, kindNaming} {
 		labels := prometheus.Labels{"kind": kind}
 		gauge := func(name, help string, value func(agreement.Report) float64) {
-			n.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels},
+			n.env.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels},
 				func() float64 { return value(n.agreement.Report()) }))
 		}
 		gauge("pharos_divergence", "Number of configs (kind config) or services (kind naming) that differed from another node in at least two comparisons.", func(r agreement.Report) float64 {
@@ -116,11 +134,11 @@ func (n *operationsPart) observeAgreement() {
 			}
 			return oldest.Seconds()
 		})
-		n.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		n.env.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "pharos_divergence_repairs_total", Help: "Total items that this node reloaded because they differed from another node.", ConstLabels: labels,
 		}, func() float64 { return float64(n.agreement.Report().Repairs[kind]) }))
 	}
-	n.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+	n.env.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "pharos_divergence_looks_total", Help: "Total rounds in which this node compared its data with the other nodes.",
 	}, func() float64 { return float64(n.agreement.Report().Rounds) }))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/timemachine"
+	"github.com/pharos-registry/pharos/service/transfer"
 )
 
 func backupStore(set *settings.Settings) (backup.Store, error) {
@@ -21,21 +22,31 @@ func backupStore(set *settings.Settings) (backup.Store, error) {
 	return backup.NewStore(cmp.Or(set.Backup.Target, filepath.Join(set.Data.Dir, "backups")), backup.S3Options(set.Backup.S3), rule)
 }
 
-// openBackups builds the backups and their schedule.
-func (n *operationsPart) openBackups() error {
-	store, err := backupStore(&n.set)
+// buildRecovery builds backups, point-in-time restore, and data transfer between servers.
+func (n *Node) buildRecovery() error {
+	store, err := backupStore(&n.env.set)
 	if err != nil {
 		return err
 	}
 	_, local := store.(backup.Directory)
-	n.backups = backup.New(backup.Options{
-		Embedded: n.db, Rows: n.rows, Keys: n.keys, Current: n.current, Store: store, Temp: filepath.Join(n.set.Data.Dir, tempDir),
-		Interval: (n.set.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.set.Backup.Keep,
-		Schedules: func() bool { return n.ready() == nil && (local || n.leads()) },
-		Node:      n.ops.Address(), Version: n.version, Log: n.log, Identity: n.identifyStores,
+	n.operations.backups = backup.New(backup.Options{
+		Embedded: n.store.db, Rows: n.store.rows, Keys: n.store.keys, Current: n.cluster.current, Store: store, Temp: filepath.Join(n.env.set.Data.Dir, tempDir),
+		Interval: (n.env.set.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.env.set.Backup.Keep,
+		Schedules: func() bool { return n.cluster.ready() == nil && (local || n.cluster.leads()) },
+		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.identifyStores,
 	})
-	n.loops, n.closers = append(n.loops, n.backups.Run), append(n.closers, n.backups.Close)
-	observeBackups(n.reg, n.backups.Schedule)
+	n.env.loops, n.env.closers = append(n.env.loops, n.operations.backups.Run), append(n.env.closers, n.operations.backups.Close)
+	observeBackups(n.env.reg, n.operations.backups.Schedule)
+	n.operations.machine = timemachine.New(timemachine.Options{
+		Backups: n.operations.backups, Config: n.config.config, Records: &n.store.records, Embedded: n.store.db, Rows: n.store.rows, WriteEmbedded: n.store.writer(n.store.db), WriteRows: n.store.writer(n.store.rows),
+		Rollouts: n.governance.plans, Current: n.cluster.current, Configs: n.env.set.Server.HasConfig(), Naming: n.env.set.Server.HasNaming(),
+		RetentionDays: n.env.set.Config.RetentionDays, HistoryKeep: n.env.set.Config.HistoryVersions,
+	})
+	n.operations.transfer = &transfer.Server{
+		Rows: transfer.Rows{DB: n.store.rows}, Write: n.store.writer(n.store.rows), Current: n.store.confirm(n.store.rows),
+		Config: n.operations.on.config, Naming: n.operations.on.naming, Spaces: n.operations.spaces, Auth: n.auth.auth, Gate: n.config.admit, Identity: n.store.identifyGenerations,
+		Records: &n.store.records, CurrentRecords: n.store.confirm(n.store.db),
+	}
 	return nil
 }
 
@@ -51,12 +62,4 @@ func observeBackups(reg *prometheus.Registry, now func() backup.Schedule) {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "pharos_backup_failures_total", Help: "Total failed attempts to create a scheduled backup."},
 			func() float64 { return float64(now().Failures) }),
 	)
-}
-
-func (n *operationsPart) openTimeMachine() {
-	n.machine = timemachine.New(timemachine.Options{
-		Backups: n.backups, Config: n.config, Records: &n.records, Embedded: n.db, Rows: n.rows, WriteEmbedded: n.writer(n.db), WriteRows: n.writer(n.rows),
-		Rollouts: n.plans, Current: n.current, Configs: n.set.Server.HasConfig(), Naming: n.set.Server.HasNaming(),
-		RetentionDays: n.set.Config.RetentionDays, HistoryKeep: n.set.Config.HistoryVersions,
-	})
 }

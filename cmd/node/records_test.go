@@ -53,7 +53,7 @@ func (f *floor) writeRecord(t doctable.Any, namespace, name string) error {
 
 func (f *floor) writeRecords() {
 	f.t.Helper()
-	for _, t := range f.records.Tables() {
+	for _, t := range f.store.records.Tables() {
 		st.Must(f.t, f.writeRecord(t, "shop", "pay"))
 	}
 }
@@ -61,10 +61,10 @@ func (f *floor) writeRecords() {
 // haveRecords fails unless a node has the records of writeRecords of exactly the kinds that match.
 func haveRecords(t *testing.T, n *Node, match func(doctable.Any) bool) {
 	t.Helper()
-	if len(n.records.Tables()) < 8 {
-		t.Fatalf("the node declares only %d kinds", len(n.records.Tables()))
+	if len(n.store.records.Tables()) < 8 {
+		t.Fatalf("the node declares only %d kinds", len(n.store.records.Tables()))
 	}
-	for _, table := range n.records.Tables() {
+	for _, table := range n.store.records.Tables() {
 		r := table.Read(sampleKey(table.Kind(), "shop", "pay"))
 		st.Equal(t, table.Kind().Name+" is there", r.Value != nil && r.Author == "ann", match(table))
 	}
@@ -79,10 +79,10 @@ func TestRecordsSurviveARestartAndABackup(t *testing.T) {
 	f = f.restart()
 	haveRecords(t, f.Node, everyKind)
 
-	file, err := f.backups.Create(t.Context())
+	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
 	set := floorSettings(t.TempDir())
-	_, err = Restore{Settings: &set, From: filepath.Join(f.set.Data.Dir, "backups", file.Name)}.Run(t.Context())
+	_, err = Restore{Settings: &set, From: filepath.Join(f.env.set.Data.Dir, "backups", file.Name)}.Run(t.Context())
 	st.Must(t, err)
 	haveRecords(t, openFloor(t, set).Node, everyKind)
 }
@@ -91,7 +91,7 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	t.Parallel()
 	f, set := newFloor(t), floorSettings(t.TempDir())
 	f.writeRecords()
-	snapshot, err := persistence.NewLog(f.db).Snapshot()
+	snapshot, err := persistence.NewLog(f.store.db).Snapshot()
 	st.Must(t, err)
 	defer func() { st.Must(t, snapshot.Close()) }()
 
@@ -100,16 +100,16 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	st.Must(t, err)
 	defer func() { st.Must(t, n.Close()) }()
 	var meanwhile []error
-	n.reloads = slices.Insert(n.reloads, 0, func(context.Context) error {
-		if meanwhile = append(meanwhile, n.ready()); len(meanwhile) == 1 {
+	n.env.reloads = slices.Insert(n.env.reloads, 0, func(context.Context) error {
+		if meanwhile = append(meanwhile, n.cluster.ready()); len(meanwhile) == 1 {
 			return persistence.ErrUnavailable
 		}
 		return nil
 	})
-	st.Must(t, persistence.NewLog(n.db).Restore(snapshot))
+	st.Must(t, persistence.NewLog(n.store.db).Restore(snapshot))
 	haveRecords(t, n, everyKind)
-	if len(meanwhile) != 2 || !errors.Is(meanwhile[1], errReloading) || errors.Is(n.ready(), errReloading) {
-		t.Errorf("a reload that fails: the node said %v, and then %v", meanwhile, n.ready())
+	if len(meanwhile) != 2 || !errors.Is(meanwhile[1], errReloading) || errors.Is(n.cluster.ready(), errReloading) {
+		t.Errorf("a reload that fails: the node said %v, and then %v", meanwhile, n.cluster.ready())
 	}
 }
 
@@ -136,18 +136,18 @@ func TestTimeMachineAndLinksTakePortableRecords(t *testing.T) {
 	f, other := newFloor(t), newFloor(t)
 	portable := func(t doctable.Any) bool { return t.Kind().Portable }
 	f.writeRecords()
-	listing, err := f.transfer.ListRecords(t.Context(), "")
+	listing, err := f.operations.transfer.ListRecords(t.Context(), "")
 	st.Must(t, err)
 	for _, e := range listing.Entries {
-		r, err := f.transfer.Get(t.Context(), e.Key)
+		r, err := f.operations.transfer.Get(t.Context(), e.Key)
 		st.Must(t, err)
-		st.Must(t, other.transfer.Put(t.Context(), transfer.Change{Key: e.Key, Record: r, Origin: "east"}, config.Author{User: "ann"}))
+		st.Must(t, other.operations.transfer.Put(t.Context(), transfer.Change{Key: e.Key, Record: r, Origin: "east"}, config.Author{User: "ann"}))
 	}
 	haveRecords(t, other.Node, func(t doctable.Any) bool { return portable(t) && t.Kind().Name != "split" })
 
-	file, err := f.backups.Create(t.Context())
+	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
-	for _, table := range f.records.Tables() {
+	for _, table := range f.store.records.Tables() {
 		_, err := table.Write(t.Context(), doctable.Ref{Key: sampleKey(table.Kind(), "shop", "pay")}, nil)
 		st.Must(t, err)
 	}
@@ -164,13 +164,13 @@ func TestRecordsGoWithTheirOwner(t *testing.T) {
 	stays := func(t doctable.Any) bool { return !t.Kind().EndsWithService }
 	haveRecords(t, f.Node, stays)
 
-	for _, table := range f.records.Tables() {
+	for _, table := range f.store.records.Tables() {
 		if why := table.Kind().Keeps; why != "" {
 			f.refused("ann", request{line: remove}, why)
 			haveRecords(t, f.Node, stays)
 		}
 	}
-	for _, table := range f.records.Tables() {
+	for _, table := range f.store.records.Tables() {
 		st.Must(t, f.writeRecord(table, "shop", "pay"))
 		if table.Kind().Keeps != "" {
 			_, err := table.Write(t.Context(), doctable.Ref{Key: sampleKey(table.Kind(), "shop", "pay")}, nil)
@@ -186,7 +186,7 @@ func TestRecordsGoWithTheirOwner(t *testing.T) {
 func TestParallelWritesOfARecordAllSucceed(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
-	for _, table := range f.records.Tables() {
+	for _, table := range f.store.records.Tables() {
 		var g errgroup.Group
 		for range 30 {
 			g.Go(func() error { return f.writeRecord(table, "shop", "pay") })

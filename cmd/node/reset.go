@@ -131,8 +131,8 @@ func auditReset(trail *audit.Log, user string, failure error) error {
 
 // applyPendingReset commits the reset that ResetPassword stored, if any. A cluster member must have
 // caught up with the log. A failure is logged and does not stop the server.
-func (n *base) applyPendingReset(ctx context.Context) {
-	path := filepath.Join(n.set.Data.Dir, pendingResetFile)
+func (n *authPart) applyPendingReset(ctx context.Context) {
+	path := filepath.Join(n.env.set.Data.Dir, pendingResetFile)
 	content, err := os.ReadFile(path) //nolint:gosec // the directory is a setting
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -146,15 +146,15 @@ func (n *base) applyPendingReset(ctx context.Context) {
 	}
 	switch {
 	case err == nil:
-		n.log.Warn("administrator password was reset", "user", reset.User, "command", resetCommand)
+		n.env.log.Warn("administrator password was reset", "user", reset.User, "command", resetCommand)
 	case service.Is(err, service.Conflict):
-		n.log.Error("discarded outdated password reset; stop this node and run the command again", "command", resetCommand, "error", err)
+		n.env.log.Error("discarded outdated password reset; stop this node and run the command again", "command", resetCommand, "error", err)
 	default:
-		n.log.Error("failed to apply password reset; will retry at next startup", "file", path, "error", err)
+		n.env.log.Error("failed to apply password reset; will retry at next startup", "file", path, "error", err)
 		return
 	}
 	if err := errors.Join(auditReset(n.audit, reset.User, err), os.Remove(path)); err != nil {
-		n.log.Error("failed to finish password reset", "error", err)
+		n.env.log.Error("failed to finish password reset", "error", err)
 	}
 }
 

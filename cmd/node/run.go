@@ -23,7 +23,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	if err := n.listenDNS(ctx); err != nil {
+	if err := n.dns.listenDNS(ctx); err != nil {
 		return errors.Join(err, l.Close(), calls.Close())
 	}
 	g, gctx := errgroup.WithContext(ctx)
@@ -31,22 +31,22 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := n.startCluster(gctx, g, c); err != nil {
 		return errors.Join(err, l.Close(), calls.Close())
 	}
-	for _, loop := range n.loops {
+	for _, loop := range n.env.loops {
 		g.Go(func() error { return loop(gctx) })
 	}
 	n.serve(gctx, g, l, n.api)
-	g.Go(func() error { return n.rpc.Serve(gctx, calls) })
+	g.Go(func() error { return n.rpc.rpc.Serve(gctx, calls) })
 	console := n.listenConsole(ctx)
 	if console != nil {
 		n.serve(gctx, g, console, n.onConsolePort(n.api))
 	}
 	n.announce(console)
-	if n.raft == nil {
-		n.announceCode()
+	if n.cluster.raft == nil {
+		n.auth.announceCode()
 	}
 	n.greet()
 	err = g.Wait()
-	return errors.Join(err, n.stopCluster(c))
+	return errors.Join(err, n.cluster.stopCluster(c))
 }
 
 // loopStack runs the loops that must start before the first request and outlive the last. It stops
@@ -81,19 +81,19 @@ func (c *lastingLoops) stop() {
 // the goroutines that make the node ready and announce its departure in g. It does nothing on a
 // standalone server.
 func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, c *lastingLoops) error {
-	if n.peer == nil {
+	if n.cluster.peer == nil {
 		return nil
 	}
-	if _, err := n.peer.Listen(ctx); err != nil {
+	if _, err := n.cluster.peer.Listen(ctx); err != nil {
 		return fmt.Errorf("%w; %s", err, cure(err))
 	}
-	if err := n.members.Load(ctx); err != nil {
+	if err := n.cluster.members.Load(ctx); err != nil {
 		return err
 	}
-	c.start(ctx, n.peer.Run)
-	c.start(ctx, n.members.Run)
-	c.start(ctx, n.raft.Run)
-	for _, run := range n.lasting {
+	c.start(ctx, n.cluster.peer.Run)
+	c.start(ctx, n.cluster.members.Run)
+	c.start(ctx, n.cluster.raft.Run)
+	for _, run := range n.env.lasting {
 		c.start(ctx, run)
 	}
 	g.Go(func() error {
@@ -102,7 +102,7 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, c *lastingLo
 		case err = <-c.failed:
 		case <-ctx.Done():
 		}
-		n.leave(ctx)
+		n.cluster.leave(ctx)
 		return err
 	})
 	g.Go(func() error { return n.bringUp(ctx) })
@@ -111,11 +111,11 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, c *lastingLo
 
 // leave hands over this node's ephemeral instances and announces its departure. In-flight requests
 // still complete, and new requests are forwarded to other nodes.
-func (n *Node) leave(ctx context.Context) {
+func (n *clusterPart) leave(ctx context.Context) {
 	n.notReady.Store(&errStopping)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveNotice)
 	defer cancel()
-	for _, fn := range n.handover {
+	for _, fn := range n.env.handover {
 		fn(ctx)
 	}
 	n.members.Leave(ctx)
@@ -123,7 +123,7 @@ func (n *Node) leave(ctx context.Context) {
 
 // stop stops the cluster loops, then Raft, the membership and the peer transport. Call it after the
 // last request has completed.
-func (n *Node) stopCluster(c *lastingLoops) error {
+func (n *clusterPart) stopCluster(c *lastingLoops) error {
 	if n.raft != nil {
 		n.stopReloads()
 	}
@@ -139,38 +139,38 @@ func (n *Node) stopCluster(c *lastingLoops) error {
 // becomeReady waits until this node has caught up with the Raft log and completed the initial load
 // of ephemeral instances, and then marks it as ready.
 func (n *Node) bringUp(ctx context.Context) error {
-	for !n.caughtUp(ctx) {
-		n.cutOff.Store(true)
-		n.seeUncreated(ctx)
+	for !n.cluster.caughtUp(ctx) {
+		n.cluster.cutOff.Store(true)
+		n.cluster.seeUncreated(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(time.Second):
 		}
 	}
-	n.synced.Store(true)
-	n.uncreated.Store(false)
-	n.awaitVote(ctx)
-	if err := n.auth.Reload(ctx); err != nil {
-		n.log.Warn("failed to load users and permissions", "error", err)
+	n.cluster.synced.Store(true)
+	n.cluster.uncreated.Store(false)
+	n.cluster.awaitVote(ctx)
+	if err := n.auth.auth.Reload(ctx); err != nil {
+		n.env.log.Warn("failed to load users and permissions", "error", err)
 	}
-	n.applyPendingReset(ctx)
-	if err := n.firstAdmin(ctx); err != nil && ctx.Err() == nil {
+	n.auth.applyPendingReset(ctx)
+	if err := n.auth.firstAdmin(ctx); err != nil && ctx.Err() == nil {
 		return err
 	}
-	if !n.notReady.CompareAndSwap(&errCatchingUp, &errLoading) {
+	if !n.cluster.notReady.CompareAndSwap(&errCatchingUp, &errLoading) {
 		return nil
 	}
-	for _, fn := range n.warmUp {
+	for _, fn := range n.env.warmUp {
 		if err := fn(ctx); err != nil {
 			return err
 		}
 	}
-	if !n.notReady.CompareAndSwap(&errLoading, nil) { // shutdown has begun
+	if !n.cluster.notReady.CompareAndSwap(&errLoading, nil) { // shutdown has begun
 		return nil
 	}
-	n.members.SetState(cluster.Up)
-	n.log.Info("this node is ready", "id", n.id, "addr", n.members.Self(), "members", len(n.members.View().Members))
-	n.announceCode()
+	n.cluster.members.SetState(cluster.Up)
+	n.env.log.Info("this node is ready", "id", n.cluster.id, "addr", n.cluster.members.Self(), "members", len(n.cluster.members.View().Members))
+	n.auth.announceCode()
 	return nil
 }

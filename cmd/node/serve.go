@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,24 +22,16 @@ import (
 
 // listenHTTP opens the HTTP port.
 func (n *Node) listen(ctx context.Context) (net.Listener, error) {
-	l, err := n.network.Listen(ctx, net.JoinHostPort(n.set.Server.Bind, strconv.Itoa(n.set.Server.Port)))
+	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.set.Server.Bind, strconv.Itoa(n.env.set.Server.Port)))
 	if err != nil {
 		return nil, fmt.Errorf("%w; %s", err, cure(err))
 	}
 	l, open := n.budget.Limit(l, conn.TooMany)
 	n.open.Store(&open)
-	n.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	n.env.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_http_connections", Help: "Number of open connections on the HTTP port.",
 	}, func() float64 { return float64(open()) }))
-	return n.secure(l), nil
-}
-
-// wrapListener adds TLS to an HTTP listener, if TLS is enabled.
-func (n *Node) secure(l net.Listener) net.Listener {
-	if n.tls == nil {
-		return l
-	}
-	return tls.NewListener(l, n.tls)
+	return n.tls.secure(l), nil
 }
 
 // listenErrorHint suggests a fix for a failure to open a port.
@@ -67,7 +58,7 @@ func connections(l settings.Limits) int {
 
 // serveHTTP serves h on l until ctx is canceled, and then shuts down gracefully.
 func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
-	limits := n.set.Limits
+	limits := n.env.set.Limits
 	srv := &http.Server{
 		Handler:           n.logged(h),
 		ReadHeaderTimeout: limits.HeaderTimeout,
@@ -76,12 +67,12 @@ func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h h
 		ConnContext:       conn.WithConn,
 		ConnState: func(c net.Conn, s http.ConnState) {
 			if s == http.StateClosed {
-				n.config.Lags().Closed(c.RemoteAddr().String())
+				n.config.config.Lags().Closed(c.RemoteAddr().String())
 			}
 		},
-		ErrorLog: slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
+		ErrorLog: slog.NewLogLogger(n.env.log.Handler(), slog.LevelDebug),
 	}
-	for _, l := range []net.Listener{l, n.lot.Listener(srv)} { // the second listener returns connections from completed long polls
+	for _, l := range []net.Listener{l, n.config.lot.Listener(srv)} { // the second listener returns connections from completed long polls
 		g.Go(func() error {
 			if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 				return err
@@ -91,13 +82,13 @@ func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h h
 	}
 	g.Go(func() error {
 		<-ctx.Done()
-		if err := n.lot.Close(); err != nil { // first, so that parked long polls get a response
-			n.log.Warn("failed to close long polls", "error", err)
+		if err := n.config.lot.Close(); err != nil { // first, so that parked long polls get a response
+			n.env.log.Warn("failed to close long polls", "error", err)
 		}
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), limits.Drain)
 		defer cancel()
 		if err := srv.Shutdown(stop); err != nil {
-			n.log.Warn("graceful shutdown timed out; aborting in-flight requests", "drain", limits.Drain)
+			n.env.log.Warn("graceful shutdown timed out; aborting in-flight requests", "drain", limits.Drain)
 			return srv.Close()
 		}
 		return nil
@@ -115,25 +106,25 @@ func (n *Node) logged(h http.Handler) http.Handler {
 // listenConsole opens the separate console port, or returns nil. The port is not an offset from the
 // HTTP port, so servers on the same machine often conflict. A failure is therefore only logged.
 func (n *Node) listenConsole(ctx context.Context) net.Listener {
-	port := n.set.Console.Port
-	if port == 0 || port == n.set.Server.Port {
+	port := n.env.set.Console.Port
+	if port == 0 || port == n.env.set.Server.Port {
 		return nil
 	}
-	l, err := n.network.Listen(ctx, net.JoinHostPort(n.set.Server.Bind, strconv.Itoa(port)))
+	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.set.Server.Bind, strconv.Itoa(port)))
 	if err != nil {
-		n.log.Warn("failed to open additional console port", "port", port, "error", err,
+		n.env.log.Warn("failed to open additional console port", "port", port, "error", err,
 			"hint", "set nacos.console.port to a free port, or to 0 to disable it")
 		return nil
 	}
 	l, _ = n.budget.Limit(l, conn.TooMany)
-	return n.secure(l)
+	return n.tls.secure(l)
 }
 
 // consolePortHandler maps paths on the console port, which Nacos 3 serves under the root, to API
 // paths. On that port, management endpoints use the console's authentication mode, and secrets are
 // masked.
 func (n *Node) onConsolePort(h http.Handler) http.Handler {
-	from, to := n.set.Console.ContextPath, n.set.Server.ContextPath
+	from, to := n.env.set.Console.ContextPath, n.env.set.Server.ContextPath
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if p := r.URL.Path; to == "" || !below(p, to) {
 			if from != "" && below(p, from) {
@@ -166,10 +157,10 @@ func off(s settings.Server) middleware.Module {
 
 // logStarted logs the server's addresses and modes in one line.
 func (n *Node) announce(console net.Listener) {
-	s := n.set
+	s := n.env.set
 	said := []any{
 		"url", n.url(cmp.Or(s.Server.Bind, "localhost")),
-		"bind", "all addresses", "function", s.Server.Function, "mode", n.mode(),
+		"bind", "all addresses", "function", s.Server.Function, "mode", n.env.mode(),
 		"data", s.Data.Dir, "storage", cmp.Or(s.Storage.Platform, "embedded"), "auth", s.Auth.Client(),
 		"auth_admin_api", s.Auth.AdminAPI(), "auth_console", s.Auth.ConsoleAPI(),
 	}
@@ -179,5 +170,15 @@ func (n *Node) announce(console net.Listener) {
 	if console != nil {
 		said = append(said, "console_port", s.Console.Port)
 	}
-	n.log.Info("server started", said...)
+	n.env.log.Info("server started", said...)
+}
+
+// listenRPC opens the gRPC port.
+func (n *Node) listenRPC(ctx context.Context) (net.Listener, error) {
+	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.set.Server.Bind, strconv.Itoa(n.env.set.Server.GRPCPort())))
+	if err != nil {
+		return nil, fmt.Errorf("failed to open the gRPC port (HTTP port + 1000): %w; %s", err, cure(err))
+	}
+	l, _ = n.budget.Limit(l, "") // no rejection message in HTTP/2; clients try the next server
+	return l, nil
 }

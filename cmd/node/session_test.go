@@ -121,7 +121,7 @@ func TestNobodyAsksWhoHeIs(t *testing.T) {
 		return func(r *http.Request) { r.Header.Set(name, value) }
 	}
 	denied := func() (n int) {
-		found, err := g.audit.Find(audit.Query{Outcome: audit.Denied, Limit: 100})
+		found, err := g.auth.audit.Find(audit.Query{Outcome: audit.Denied, Limit: 100})
 		if err != nil {
 			t.Fatal(err)
 		}

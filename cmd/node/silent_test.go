@@ -49,9 +49,9 @@ func TestCallsToUnresponsivePeersEnd(t *testing.T) {
 			set.Outbound.Allow, set.Auth.OIDC.Issuer, set.Auth.OIDC.ClientID = []string{egress.Loopback}, "http://"+address, "pharos"
 			set.Auth.SystemType = "oidc"
 			f := openFloor(t, set)
-			f.run(f.auth.FollowProvider)
+			f.run(f.auth.auth.FollowProvider)
 			return func(ctx context.Context) error {
-				_, _, err := f.auth.BeginLogin(ctx, "http://127.0.0.1/callback", "/")
+				_, _, err := f.auth.auth.BeginLogin(ctx, "http://127.0.0.1/callback", "/")
 				return err
 			}
 		},

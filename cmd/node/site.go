@@ -14,7 +14,7 @@ import (
 // openSite loads the console's static files from the configured directory or from the binary. It
 // returns nil if the console is disabled or was not built in.
 func (n *Node) openSite() (controller.Site, error) {
-	c := n.set.Console
+	c := n.env.set.Console
 	if !c.UI {
 		return nil, nil //nolint:nilnil // nil means no console
 	}
@@ -23,12 +23,12 @@ func (n *Node) openSite() (controller.Site, error) {
 		if err != nil {
 			return nil, fmt.Errorf("pharos.console.dir: %w", err)
 		}
-		n.closers = append(n.closers, d.Close)
+		n.env.closers = append(n.env.closers, d.Close)
 		return d, nil
 	}
 	files := ui.Files()
 	if files == nil {
-		n.log.Info("this binary was built without the console")
+		n.env.log.Info("this binary was built without the console")
 		return nil, nil //nolint:nilnil // nil means no console
 	}
 	s, err := site.New(files)
@@ -40,11 +40,11 @@ func (n *Node) openSite() (controller.Site, error) {
 
 // consoleAbout returns the server information that the console needs before a user logs in.
 func (n *Node) about() console.About {
-	s := n.set
+	s := n.env.set
 	a := console.About{
-		Version: n.version, Nacos: ops.Compatible, Mode: n.mode(), Function: s.Server.Function, AuthSystem: s.Auth.SystemType,
+		Version: n.env.version, Nacos: ops.Compatible, Mode: n.env.mode(), Function: s.Server.Function, AuthSystem: s.Auth.SystemType,
 		Enforced: s.Auth.Client() == settings.AuthEnforce, HasConfig: s.Server.HasConfig(), HasNaming: s.Server.HasNaming(),
-		Port: n.ops.Port(), ContextPath: s.Server.ContextPath, MaxContent: s.Config.MaxContent, MaxImport: s.Limits.Upload,
+		Port: n.cluster.ops.Port(), ContextPath: s.Server.ContextPath, MaxContent: s.Config.MaxContent, MaxImport: s.Limits.Upload,
 	}
 	a.Build = func() string { return "" }
 	if n.site != nil {

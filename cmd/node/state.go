@@ -9,30 +9,22 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// mode returns the name of the server's mode, standalone or cluster.
-func (n *storagePart) mode() string {
-	if n.set.Cluster.Standalone {
-		return settings.ModeStandalone
-	}
-	return settings.ModeCluster
-}
-
 // serverState returns the response of the Nacos server/state endpoint. A nil value is encoded as
 // null.
-func (n *base) state() map[string]*string {
-	set, c := n.set, n.set.Config
+func (n *Node) state() map[string]*string {
+	set, c := n.env.set, n.env.set.Config
 	client, off := set.Auth.Client(), set.Auth.Management() == settings.AuthOff
-	admin := n.auth.HasAdmin() || set.Auth.SystemType == "oidc"
+	admin := n.auth.auth.HasAdmin() || set.Auth.SystemType == "oidc"
 	m := map[string]*string{"function_mode": nil}
 	if set.Server.Function != settings.FunctionAll {
 		m["function_mode"] = &set.Server.Function
 	}
 	for k, v := range map[string]string{
 		"version":                       ops.Compatible,
-		"startup_mode":                  n.mode(),
+		"startup_mode":                  n.env.mode(),
 		"server_port":                   strconv.Itoa(set.Server.Port),
 		"auth_enabled":                  strconv.FormatBool(client == settings.AuthEnforce),
-		"login_page_enabled":            strconv.FormatBool(client == settings.AuthEnforce || n.auth.Settled() && !off),
+		"login_page_enabled":            strconv.FormatBool(client == settings.AuthEnforce || n.auth.auth.Settled() && !off),
 		"auth_system_type":              set.Auth.SystemType,
 		"auth_admin_request":            strconv.FormatBool(client == settings.AuthEnforce && !admin),
 		"console_ui_enabled":            strconv.FormatBool(set.Console.UI),
@@ -73,9 +65,9 @@ func settingsOf(l *settings.Loaded) system.Settings {
 
 // setupInfo returns the data sources for the endpoints that show the server's state and settings.
 func (n *Node) setUp() system.SetUp {
-	s := system.SetUp{State: n.state, ConfDir: filepath.Join(n.set.Data.Dir, "conf")}
-	if n.loaded != nil {
-		s.Settings = func() system.Settings { return settingsOf(n.loaded) }
+	s := system.SetUp{State: n.state, ConfDir: filepath.Join(n.env.set.Data.Dir, "conf")}
+	if n.env.loaded != nil {
+		s.Settings = func() system.Settings { return settingsOf(n.env.loaded) }
 	}
 	return s
 }

@@ -104,7 +104,7 @@ func TestWhatIsAnEventAndWhoSeesIt(t *testing.T) {
 	f.login(t, "carl", "carl")
 	f.login(t, "dora", "dora")
 	const off = "ann update instance shop/G/pay/DEFAULT/127.0.0.7:80"
-	st.Equal(t, "for an administrator", said(f.events("ann", "")), "carl call login carl, ann create receiver ops, ann call server "+f.ops.Address()+", "+off)
+	st.Equal(t, "for an administrator", said(f.events("ann", "")), "carl call login carl, ann create receiver ops, ann call server "+f.cluster.ops.Address()+", "+off)
 	st.Equal(t, "for the team", said(f.events("carl", "")), off)
 	st.Equal(t, "for another team", said(f.events("dora", "")), "")
 	st.Equal(t, "by person", said(f.events("ann", "user=carl")), "carl call login carl")
@@ -114,7 +114,7 @@ func TestWhatIsAnEventAndWhoSeesIt(t *testing.T) {
 	f.refused("dora", undoing(f.events("carl", "")...), "event not found")
 	f.refused("ann", undoing(f.events("ann", "kinds=receiver")...), "cannot be undone")
 
-	file, err := os.ReadFile(filepath.Join(f.set.Data.Dir, timelineFile))
+	file, err := os.ReadFile(filepath.Join(f.env.set.Data.Dir, timelineFile))
 	st.Must(t, err)
 	st.Equal(t, "secrets in the file", bytes.Contains(file, []byte("hush")) || bytes.Contains(file, []byte(testPassword)), false)
 	for path, want := range map[string]string{"audit?contains=pay": `\"enabled\":false`, "services/activity" + pay: `"by":"ann"`} {
@@ -143,8 +143,8 @@ func TestTimelinePagesAndUndoesSeveral(t *testing.T) {
 	f.refused("ann", undoing(weights[1], versions[0]), "was modified again after this change")
 	st.Equal(t, "events after refusals", len(f.events("ann", "")), 8)
 	f.done("ann", undoing(slices.Concat(weights[:3], versions[:3])...), nil)
-	st.Equal(t, "the weight", f.naming.View(st.Service("shop", "pay")).Instances[0].Weight, 2)
-	st.Equal(t, "the content", f.config.MD5(st.Config("shop", "app"), ""), config.Digest("0"))
+	st.Equal(t, "the weight", f.naming.naming.View(st.Service("shop", "pay")).Instances[0].Weight, 2)
+	st.Equal(t, "the content", f.config.config.MD5(st.Config("shop", "app"), ""), config.Digest("0"))
 }
 
 func TestUndoOfACreationSparesALaterGrayRelease(t *testing.T) {
