@@ -67,7 +67,7 @@ func (g guarded) typeMatrix(t *testing.T, table io.Writer, callers []string) {
 	address := g.serveRPC(t)
 	naming, config := connect(t, address, "naming"), connect(t, address, "config")
 	names := map[string]middleware.Module{}
-	for _, x := range g.rpc.rpc.Types() {
+	for _, x := range g.rpc.server.Types() {
 		names[x.Name] = x.Module
 		if _, ok := rules[x.Name]; !ok {
 			t.Errorf("%s: nothing says here who may send it", x.Name)
@@ -105,7 +105,7 @@ func (g guarded) serveRPC(t *testing.T) string {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- g.rpc.rpc.Serve(ctx, l) }()
+	go func() { done <- g.rpc.server.Serve(ctx, l) }()
 	t.Cleanup(func() {
 		stop()
 		if err := <-done; err != nil {

@@ -111,7 +111,7 @@ func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, ac
 	}
 	cells := []string{method + " " + row.Path + strings.Replace(variant, "&", "?", 1)}
 	for _, c := range callers {
-		path := g.env.set.Server.ContextPath + strings.NewReplacer(":key", "G@@s", ":ns", "n", ":svc", "s").Replace(row.Path)
+		path := g.env.settings.Server.ContextPath + strings.NewReplacer(":key", "G@@s", ":ns", "n", ":svc", "s").Replace(row.Path)
 		w := g.call(method, path+"?"+query, func(r *http.Request) {
 			if strings.HasSuffix(row.Path, "/events") { // it lasts until the reader leaves
 				ctx, leave := context.WithCancel(r.Context())
@@ -141,7 +141,7 @@ func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, ac
 func TestEachConfig(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
-	ctx := g.env.set.Server.ContextPath
+	ctx := g.env.settings.Server.ContextPath
 	as := func(who string) func(*http.Request) {
 		return func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) }
 	}
@@ -174,7 +174,7 @@ func TestPasswordIsOnesOwn(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
 	for caller, want := range map[string]int{"anonymous": 403, "read only": 403, "forged": 403, "no role": 200, "admin": 200} {
-		w := g.call(http.MethodPut, g.env.set.Server.ContextPath+"/v1/auth/users?username=no+role&newPassword=another", func(r *http.Request) {
+		w := g.call(http.MethodPut, g.env.settings.Server.ContextPath+"/v1/auth/users?username=no+role&newPassword=another", func(r *http.Request) {
 			r.Header.Set("Authorization", "Bearer "+g.tokens[caller])
 		})
 		if w.Code != want {
@@ -189,7 +189,7 @@ func TestWaysRound(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
 	const users = "/v1/auth/users?search=accurate&pageNo=1&pageSize=9"
-	ctx := g.env.set.Server.ContextPath
+	ctx := g.env.settings.Server.ContextPath
 	header := func(k, v string) func(*http.Request) { return func(r *http.Request) { r.Header.Set(k, v) } }
 	for name, c := range map[string]struct {
 		method, path string
@@ -233,13 +233,13 @@ func TestWaysRound(t *testing.T) {
 func TestReadingsOfNames(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
-	ctx, base := t.Context(), g.env.set.Server.ContextPath
+	ctx, base := t.Context(), g.env.settings.Server.ContextPath
 	for _, err := range []error{
-		g.auth.auth.CreateUser(ctx, "narrow", testPassword),
-		g.auth.auth.AddRole(ctx, "narrow", "narrow"),
-		g.auth.auth.AddPermission(ctx, "narrow", ":*:naming/mine", "rw"),
-		g.auth.auth.AddPermission(ctx, "narrow", ":mine:naming/*", "rw"),
-		g.auth.auth.AddPermission(ctx, "narrow", ":G:config/mine", "rw"),
+		g.auth.service.CreateUser(ctx, "narrow", testPassword),
+		g.auth.service.AddRole(ctx, "narrow", "narrow"),
+		g.auth.service.AddPermission(ctx, "narrow", ":*:naming/mine", "rw"),
+		g.auth.service.AddPermission(ctx, "narrow", ":mine:naming/*", "rw"),
+		g.auth.service.AddPermission(ctx, "narrow", ":G:config/mine", "rw"),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -300,7 +300,7 @@ func TestTwoSpellings(t *testing.T) {
 		"/v1/cs/configs?dataId=d&group=G&tenant=elsewhere&namespaceId=", "/v1/cs/configs?dataId=d&group=G&tenant=elsewhere&namespaceId=other",
 		"/v1/cs/configs?dataId=d&group=G&tenant=other&namespaceId=elsewhere", "/v2/cs/config?dataId=d&group=G&tenant=elsewhere&namespaceId=other",
 	} {
-		w := g.call(http.MethodGet, g.env.set.Server.ContextPath+q, func(r *http.Request) {
+		w := g.call(http.MethodGet, g.env.settings.Server.ContextPath+q, func(r *http.Request) {
 			r.Header.Set("Authorization", "Bearer "+g.tokens["wrong namespace"])
 		})
 		if both := strings.Contains(q, "other"); (w.Code == http.StatusForbidden) != both {

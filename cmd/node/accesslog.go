@@ -9,22 +9,22 @@ import (
 
 // openAccessLog opens the HTTP access log, if it is enabled.
 func (n *Node) openAccessLog() error {
-	set := n.env.set.Log
+	set := n.env.settings.Log
 	if !set.Access {
 		return nil
 	}
 	path := set.AccessTo
 	if path == "" {
-		path = filepath.Join(n.env.set.Data.Dir, "access.log")
+		path = filepath.Join(n.env.settings.Data.Dir, "access.log")
 	}
 	f, err := logging.OpenFile(path, set.MaxSize, set.MaxTotal)
 	if err != nil {
 		return err
 	}
-	n.access = middleware.NewAccessLog(f)
-	n.env.loops = append(n.env.loops, n.access.Run)
+	n.accessLog = middleware.NewAccessLog(f)
+	n.env.loops = append(n.env.loops, n.accessLog.Run)
 	n.env.closers = append(n.env.closers, func() error {
-		n.access.Flush() // includes requests that completed during shutdown
+		n.accessLog.Flush() // includes requests that completed during shutdown
 		return f.Close()
 	})
 	return nil

@@ -16,7 +16,7 @@ const loopback = "127.0.0.1"
 // detectAddress returns this node's address or host name. As in Nacos, it uses the first of these
 // that applies: the configured address, the host name if preferred, the last matching IPv4 address
 // of the first usable interface, and the loopback address.
-func selfAddress(c settings.Cluster) (string, error) {
+func detectAddress(c settings.Cluster) (string, error) {
 	if c.SelfIP != "" {
 		return c.SelfIP, nil
 	}
@@ -27,11 +27,11 @@ func selfAddress(c settings.Cluster) (string, error) {
 		}
 		return name, nil
 	}
-	ignored, err := patterns("nacos.inetutils.ignored-interfaces", c.IgnoreIfaces)
+	ignored, err := compilePatterns("nacos.inetutils.ignored-interfaces", c.IgnoreIfaces)
 	if err != nil {
 		return "", err
 	}
-	preferred, err := patterns("nacos.inetutils.preferred-networks", c.Networks)
+	preferred, err := compilePatterns("nacos.inetutils.preferred-networks", c.Networks)
 	if err != nil {
 		return "", err
 	}
@@ -39,7 +39,7 @@ func selfAddress(c settings.Cluster) (string, error) {
 	if err != nil {
 		return loopback, nil //nolint:nilerr // treat the machine as having no network
 	}
-	fits := func(ip netip.Addr) bool {
+	matches := func(ip netip.Addr) bool {
 		return (!c.SiteLocal || ip.IsPrivate()) && (len(preferred) == 0 || preferred.match(ip.String()))
 	}
 	for _, i := range all { // ordered by interface index
@@ -50,7 +50,7 @@ func selfAddress(c settings.Cluster) (string, error) {
 		if err != nil {
 			continue
 		}
-		if ip := lastIPv4(addrs, fits); ip != "" {
+		if ip := lastIPv4(addrs, matches); ip != "" {
 			return ip, nil
 		}
 	}
@@ -58,14 +58,14 @@ func selfAddress(c settings.Cluster) (string, error) {
 }
 
 // lastIPv4 returns the last non-loopback IPv4 address that matches, or "" if none does.
-func lastIPv4(addrs []net.Addr, fits func(netip.Addr) bool) (last string) {
+func lastIPv4(addrs []net.Addr, matches func(netip.Addr) bool) (last string) {
 	for _, a := range addrs {
 		n, ok := a.(*net.IPNet)
 		if !ok {
 			continue
 		}
 		ip, _ := netip.AddrFromSlice(n.IP)
-		if ip = ip.Unmap(); ip.Is4() && !ip.IsLoopback() && fits(ip) {
+		if ip = ip.Unmap(); ip.Is4() && !ip.IsLoopback() && matches(ip) {
 			last = ip.String()
 		}
 	}
@@ -74,26 +74,26 @@ func lastIPv4(addrs []net.Addr, fits func(netip.Addr) bool) (last string) {
 
 // patternList matches a string if any entry matches it, either as a regular expression or as a
 // literal prefix.
-type choices []choice
+type patternList []pattern
 
-type choice struct {
+type pattern struct {
 	text string
 	expr *regexp.Regexp
 }
 
-func patterns(key string, texts []string) (choices, error) {
-	var all choices
-	for _, t := range texts {
+func compilePatterns(key string, exprs []string) (patternList, error) {
+	var all patternList
+	for _, t := range exprs {
 		expr, err := regexp.Compile("^(?:" + t + ")$")
 		if err != nil {
 			return nil, fmt.Errorf("%s: invalid regular expression %q: %w", key, t, err)
 		}
-		all = append(all, choice{t, expr})
+		all = append(all, pattern{t, expr})
 	}
 	return all, nil
 }
 
-func (c choices) match(s string) bool {
+func (c patternList) match(s string) bool {
 	for _, x := range c {
 		if x.expr.MatchString(s) || strings.HasPrefix(s, x.text) {
 			return true

@@ -29,7 +29,7 @@ func TestSelfAddress(t *testing.T) {
 		{name: "bad pattern", set: settings.Cluster{IgnoreIfaces: []string{"("}}, err: "nacos.inetutils.ignored-interfaces"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := selfAddress(tt.set)
+			got, err := detectAddress(tt.set)
 			if tt.err != "" {
 				if err == nil || !strings.Contains(err.Error(), tt.err) {
 					t.Errorf("got %v, want it to name %s", err, tt.err)
@@ -72,11 +72,11 @@ func TestWorker(t *testing.T) {
 		{-1, "10.0.255.255", 1023},
 		{-1, "fd00::1:203", 0x203},
 	} {
-		if got := worker(tt.said, tt.self); got != tt.want {
+		if got := snowflakeWorkerID(tt.said, tt.self); got != tt.want {
 			t.Errorf("worker(%d, %q) = %d, want %d", tt.said, tt.self, got, tt.want)
 		}
 	}
-	if a, b := worker(-1, "node-a"), worker(-1, "node-b"); a == b || a < 0 || a > 1023 || b < 0 || b > 1023 {
+	if a, b := snowflakeWorkerID(-1, "node-a"), snowflakeWorkerID(-1, "node-b"); a == b || a < 0 || a > 1023 || b < 0 || b > 1023 {
 		t.Errorf("names: %d and %d", a, b)
 	}
 }

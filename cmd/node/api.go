@@ -37,22 +37,22 @@ func (n *Node) openAPI() (err error) {
 	if n.site, err = n.openSite(); err != nil {
 		return err
 	}
-	n.observe()
-	set := n.env.set
+	n.registerMetrics()
+	set := n.env.settings
 	n.api, err = controller.New(controller.Options{
 		ContextPath: set.Server.ContextPath,
 		MaxBody:     set.Limits.Body,
 		MaxUpload:   set.Limits.Upload,
 		Uploads:     set.Data.Dir,
 		BodyTime:    set.Limits.BodyTimeout,
-		Off:         off(set.Server),
-		HSTS:        n.tls.tls != nil,
-		Ready:       n.readyFor,
-		Current:     n.cluster.current,
-		Closed:      registry.Closed(n.naming.naming),
+		Off:         disabledModule(set.Server),
+		HSTS:        n.tls.httpConfig != nil,
+		Ready:       n.checkModuleReady,
+		Current:     n.cluster.awaitCurrent,
+		Closed:      registry.Closed(n.naming.service),
 		Guard:       n.auth.guard,
 		Intentions:  n.naming.intentions,
-		Distro:      n.naming.distro,
+		Distro:      n.naming.forwarder,
 		Audit:       n.auth.audit,
 		Requests:    n.requests,
 		Observer:    n.env.observer,
@@ -70,38 +70,38 @@ func (n *Node) openAPI() (err error) {
 
 // routes returns the route table. The drafts package adds the /propose and /dry-run variants.
 func (n *Node) routes() [][]middleware.Route {
-	all := slices.Concat(n.baseRoutes(), n.namingRoutes(), n.configRoutes(), n.governanceRoutes(), n.operationsRoutes())
-	all = append(all, domains.Routes(n.dns.domains))
-	return append(all, drafts.Routes(drafts.Deps{Drafts: n.config.drafts, Gate: n.config.gate, Namespaces: n.operations.spaces, Masker: n.masker}, all))
+	all := slices.Concat(n.accountRoutes(), n.namingRoutes(), n.configRoutes(), n.governanceRoutes(), n.operationsRoutes())
+	all = append(all, domains.Routes(n.dns.routeDeps))
+	return append(all, drafts.Routes(drafts.Deps{Drafts: n.config.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker}, all))
 }
 
-func (n *Node) baseRoutes() [][]middleware.Route {
+func (n *Node) accountRoutes() [][]middleware.Route {
 	d := accounts.Deps{
-		Auth: n.auth.auth, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.spaces, Preferences: preference.New(n.store.rows, n.store.writer(n.store.rows)), Peers: n.cluster.others,
-		Events: n.operations.monitor.Events, ContextPath: n.env.set.Server.ContextPath, SetUp: n.auth.mayStart,
+		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.namespaces, Preferences: preference.New(n.store.mainDB, n.store.writer(n.store.mainDB)), Peers: n.cluster.allNodes,
+		Events: n.operations.monitor.Events, ContextPath: n.env.settings.Server.ContextPath, SetUp: n.auth.canCreateAdmin,
 		SafeParams: func(method, path string) []string { return n.api.SafeParams(method, path) },
 	}
 	return [][]middleware.Route{
 		accounts.Routes(d),
 		accounts.ConsoleRoutes(d),
-		openapi.Routes(openapi.Deps{Table: func() []*middleware.Route { return n.api.Routes() }, Version: n.env.version, ContextPath: n.env.set.Server.ContextPath}),
+		openapi.Routes(openapi.Deps{Table: func() []*middleware.Route { return n.api.Routes() }, Version: n.env.version, ContextPath: n.env.settings.Server.ContextPath}),
 	}
 }
 
 func (n *Node) namingRoutes() [][]middleware.Route {
 	d := registry.Deps{
-		Naming: n.naming.naming, Nodes: n.operations.nodes, Ops: n.cluster.ops, Pushes: n.naming.pushes, Owner: n.naming.owner, Queries: n.queries, Intentions: n.naming.intentions,
-		MaxMetadata: n.env.set.Naming.MaxMetadataLength, NoParamCheck: !n.env.set.Naming.ParamCheck,
+		Naming: n.naming.service, Nodes: n.operations.nodes, Ops: n.cluster.ops, Pushes: n.naming.pushStats, Owner: n.naming.ownerAddress, Queries: n.queries, Intentions: n.naming.intentions,
+		MaxMetadata: n.env.settings.Naming.MaxMetadataLength, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
 	all := [][]middleware.Route{
 		registry.Routes(d),
 		registry.PluginRoutes(d),
 		registry.ConsoleRoutes(registry.ConsoleDeps{
-			Naming: n.naming.naming, Nodes: n.operations.nodes, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck,
-			Peers: n.cluster.others, Auth: n.auth.auth, Listeners: n.operations.on.listeners, Acts: n.operations.acts, Causes: n.naming.causes, Availability: catalog.Availability{SLA: n.governance.sla, Usage: n.governance.usage, Cards: n.governance.cards},
+			Naming: n.naming.service, Nodes: n.operations.nodes, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck,
+			Peers: n.cluster.allNodes, Auth: n.auth.service, Listeners: n.operations.enabled.listeners, Acts: n.operations.bulkActions, Causes: n.naming.causes, Availability: catalog.Availability{SLA: n.governance.sla, Usage: n.governance.usage, Cards: n.governance.catalog},
 		}),
 	}
-	if n.env.set.Metrics.Discovery {
+	if n.env.settings.Metrics.Discovery {
 		all = append(all, registry.PrometheusRoutes(d))
 	}
 	return all
@@ -109,59 +109,59 @@ func (n *Node) namingRoutes() [][]middleware.Route {
 
 func (n *Node) configRoutes() [][]middleware.Route {
 	d := configs.Deps{
-		Config: n.config.config, Listeners: n.config.listening, Namespaces: n.operations.spaces, Peers: n.cluster.others, Masker: n.masker, Lot: n.config.lot, Queries: n.queries,
-		Log: n.env.log, NoParamCheck: !n.env.set.Naming.ParamCheck,
+		Config: n.config.service, Listeners: n.config.listeners, Namespaces: n.operations.namespaces, Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
+		Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
-	keys := console.KeyRoutes(bykey.New(n.config.config, n.governance.usage, n.masker, n.config.admit), n.operations.spaces, n.masker)
-	return [][]middleware.Route{configs.Routes(d), configs.ApplyRoutes(d, n.config.applier), configs.ConsoleRoutes(d), keys}
+	keys := console.KeyRoutes(bykey.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
+	return [][]middleware.Route{configs.Routes(d), configs.ApplyRoutes(d, n.config.journal), configs.ConsoleRoutes(d), keys}
 }
 
 func (n *Node) governanceRoutes() [][]middleware.Route {
 	return [][]middleware.Route{
 		governance.Routes(governance.Deps{
-			Cards: n.governance.cards, Usage: n.governance.usage, Naming: n.naming.naming, Peers: n.cluster.others, Auth: n.auth.auth, Gate: n.naming.intentions, Log: n.env.log, Namespaces: n.operations.spaces,
+			Cards: n.governance.catalog, Usage: n.governance.usage, Naming: n.naming.service, Peers: n.cluster.allNodes, Auth: n.auth.service, Gate: n.naming.intentions, Log: n.env.log, Namespaces: n.operations.namespaces,
 			Availability: catalog.Availability{SLA: n.governance.sla},
 		}),
-		governance.SteeringRoutes(governance.SteeringDeps{Plans: n.governance.plans, Intentions: n.governance.policies, Namespaces: n.operations.spaces}),
-		governance.RecordRoutes(&n.store.records, n.operations.spaces),
-		reliability.Routes(reliability.Deps{SLA: n.governance.sla, Alarms: n.alarms.alarms}),
-		accounts.TeamRoutes(&team.Service{Auth: n.auth.auth, Namespaces: n.operations.spaces, Alarms: n.alarms.alarms}),
-		traffic.Routes(traffic.Deps{Rules: n.governance.rules, Config: n.config.config, Namespaces: n.operations.spaces, Masker: n.masker, NoParamCheck: !n.env.set.Naming.ParamCheck}),
+		governance.SteeringRoutes(governance.SteeringDeps{Plans: n.governance.rollouts, Intentions: n.governance.intentions, Namespaces: n.operations.namespaces}),
+		governance.RecordRoutes(&n.store.records, n.operations.namespaces),
+		reliability.Routes(reliability.Deps{SLA: n.governance.sla, Alarms: n.alarms.service}),
+		accounts.TeamRoutes(&team.Service{Auth: n.auth.service, Namespaces: n.operations.namespaces, Alarms: n.alarms.service}),
+		traffic.Routes(traffic.Deps{Rules: n.governance.rules, Config: n.config.service, Namespaces: n.operations.namespaces, Masker: n.masker, NoParamCheck: !n.env.settings.Naming.ParamCheck}),
 	}
 }
 
 func (n *Node) operationsRoutes() [][]middleware.Route {
 	var metrics http.Handler
-	if n.env.set.Metrics.Enabled {
-		metrics = promhttp.HandlerFor(n.env.reg, promhttp.HandlerOpts{})
+	if n.env.settings.Metrics.Enabled {
+		metrics = promhttp.HandlerFor(n.env.metrics, promhttp.HandlerOpts{})
 	}
 	return [][]middleware.Route{
 		system.Routes(system.Deps{
-			Ops: n.cluster.ops, Nodes: n.operations.nodes, Agreement: n.operations.agreement, Namespaces: n.operations.spaces, Probed: n.cluster.probed, Metrics: metrics,
-			SetUp: n.setUp(), ContextPath: n.env.set.Server.ContextPath,
+			Ops: n.cluster.ops, Nodes: n.operations.nodes, Agreement: n.operations.consistency, Namespaces: n.operations.namespaces, Probed: n.cluster.readinessProbe, Metrics: metrics,
+			SetUp: n.setupInfo(), ContextPath: n.env.settings.Server.ContextPath,
 		}),
 		diagnosis.Routes(n.operations.diagnosis),
 		console.FleetRoutes(n.operations.fleet),
-		backups.Routes(backups.Deps{Backups: n.operations.backups, TimeMachine: n.operations.machine, Namespaces: n.operations.spaces, Masker: n.masker, Log: n.env.log}),
-		migration.Routes(migration.Deps{MaxBody: n.config.config.MaxBody(), Masker: n.masker, Transfer: n.operations.transfer}),
-		console.Routes(console.Deps{Monitor: n.operations.monitor, Auth: n.auth.auth, Guard: n.auth.guard, SetUp: n.auth.mayStart, Closing: n.config.lot.Closing(), About: n.about()}),
-		console.TimelineRoutes(n.operations.timeline, n.operations.spaces),
+		backups.Routes(backups.Deps{Backups: n.operations.backups, TimeMachine: n.operations.timeMachine, Namespaces: n.operations.namespaces, Masker: n.masker, Log: n.env.log}),
+		migration.Routes(migration.Deps{MaxBody: n.config.service.MaxBody(), Masker: n.masker, Transfer: n.operations.transfer}),
+		console.Routes(console.Deps{Monitor: n.operations.monitor, Auth: n.auth.service, Guard: n.auth.guard, SetUp: n.auth.canCreateAdmin, Closing: n.config.longPolls.Closing(), About: n.consoleAbout()}),
+		console.TimelineRoutes(n.operations.history, n.operations.namespaces),
 		console.BulkRoutes(console.BulkDeps{
-			Acts: n.operations.acts, Config: n.operations.on.config, Listeners: n.operations.on.listeners, Naming: n.operations.on.naming, Namespaces: n.operations.spaces, Masker: n.masker, Audit: n.auth.audit,
+			Acts: n.operations.bulkActions, Config: n.operations.enabled.config, Listeners: n.operations.enabled.listeners, Naming: n.operations.enabled.naming, Namespaces: n.operations.namespaces, Masker: n.masker, Audit: n.auth.audit,
 		}),
 	}
 }
 
 // checkModuleReady returns an error if module m cannot serve clients yet. Service discovery does
 // not require a Raft leader.
-func (n *Node) readyFor(m middleware.Module) error {
+func (n *Node) checkModuleReady(m middleware.Module) error {
 	if m != middleware.Naming {
-		return n.cluster.configsReady()
+		return n.cluster.checkConfigsReady()
 	}
-	if !n.naming.naming.Ready() {
-		return errInstances
+	if !n.naming.service.Ready() {
+		return errInstancesNotLoaded
 	}
 	return nil
 }
 
-var errInstances = errors.New("this node has not loaded the service instances from the other nodes yet")
+var errInstancesNotLoaded = errors.New("this node has not loaded the service instances from the other nodes yet")

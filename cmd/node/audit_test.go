@@ -18,7 +18,7 @@ import (
 // send makes a call with a body as the user who.
 func (g guarded) send(t *testing.T, who, method, path, contentType string, body []byte) *httptest.ResponseRecorder {
 	t.Helper()
-	r := httptest.NewRequestWithContext(context.Background(), method, g.env.set.Server.ContextPath+path, bytes.NewReader(body))
+	r := httptest.NewRequestWithContext(context.Background(), method, g.env.settings.Server.ContextPath+path, bytes.NewReader(body))
 	r.Header.Set("Content-Type", contentType)
 	r.Header.Set("Authorization", "Bearer "+g.tokens[who])
 	w := httptest.NewRecorder()

@@ -29,20 +29,20 @@ type authPart struct {
 	store   *dataStore
 	cluster *clusterPart
 
-	auth  *auth.Service
-	guard *middleware.Guard
-	audit *audit.Log
-	code  string // one-time code that lets a remote caller create the first administrator
+	service   *auth.Service
+	guard     *middleware.Guard
+	audit     *audit.Log
+	setupCode string // one-time code that lets a remote caller create the first administrator
 }
 
 func newAuth(ctx context.Context, e *env, store *dataStore, c *clusterPart) (*authPart, error) {
-	n := &authPart{env: e, store: store, cluster: c}
-	return n, n.openAuth(ctx)
+	p := &authPart{env: e, store: store, cluster: c}
+	return p, p.open(ctx)
 }
 
-func (n *authPart) openAuth(ctx context.Context) error {
-	a := n.env.set.Auth
-	secret, err := n.tokenSecret()
+func (p *authPart) open(ctx context.Context) error {
+	a := p.env.settings.Auth
+	secret, err := p.tokenSecret()
 	if err != nil {
 		return err
 	}
@@ -53,44 +53,44 @@ func (n *authPart) openAuth(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("nacos.core.auth.plugin.nacos.token.secret.key: %w; leave it empty to generate a key automatically", err)
 	}
-	second, err := n.directory()
+	ldap, err := p.newLDAPAuthenticator()
 	if err != nil {
 		return err
 	}
-	o := auth.Options{Store: n.store.rows, Write: n.store.writer(n.store.rows), Signer: signer, Log: n.env.log, Second: second, Current: n.confirmUsers(), Records: n.store.recordStore()}
+	o := auth.Options{Store: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log, Second: ldap, Current: p.userReadBarrier(), Records: p.store.recordStore()}
 	o.MaxTokenLifetime = a.MaxTokenLifetime
 	if a.SystemType == "oidc" {
-		if o.OIDC, err = providerOf(&a.OIDC, n.env.egress); err != nil {
+		if o.OIDC, err = oidcOptions(&a.OIDC, p.env.egress); err != nil {
 			return err
 		}
 	}
-	n.auth, err = auth.New(ctx, o)
+	p.service, err = auth.New(ctx, o)
 	if err != nil {
 		return err
 	}
-	n.env.closers = append(n.env.closers, n.auth.Close)
-	n.env.loops = append(n.env.loops, n.auth.Run)
+	p.env.closers = append(p.env.closers, p.service.Close)
+	p.env.loops = append(p.env.loops, p.service.Run)
 	if o.OIDC != nil {
-		n.env.loops = append(n.env.loops, n.auth.FollowProvider)
+		p.env.loops = append(p.env.loops, p.service.FollowProvider)
 	}
-	n.followAccounts()
-	n.warnOfShortenedTokens()
-	n.guard = middleware.NewGuard(middleware.GuardOptions{
-		Auth: n.auth, Client: mode(a.Client()), Management: mode(a.AdminAPI()), Console: new(mode(a.ConsoleAPI())),
-		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: n.env.log, Reg: n.env.reg,
+	p.watchAccounts()
+	p.warnOfShortenedTokens()
+	p.guard = middleware.NewGuard(middleware.GuardOptions{
+		Auth: p.service, Client: guardMode(a.Client()), Management: guardMode(a.AdminAPI()), Console: new(guardMode(a.ConsoleAPI())),
+		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: p.env.log, Reg: p.env.metrics,
 	})
-	if err := n.openAudit(); err != nil || n.cluster.raft != nil { // a cluster node does the rest in Node.becomeReady
+	if err := p.openAudit(); err != nil || p.cluster.raft != nil { // a cluster node does the rest in Node.becomeReady
 		return err
 	}
-	n.applyPendingReset(ctx)
-	return n.firstAdmin(ctx)
+	p.applyPendingReset(ctx)
+	return p.bootstrapAdmin(ctx)
 }
 
 // warnOfShortenedTokens logs how many named tokens expire early because of the maximum token
 // lifetime.
-func (n *authPart) warnOfShortenedTokens() {
+func (p *authPart) warnOfShortenedTokens() {
 	now, shortened, expired := time.Now().UnixMilli(), 0, 0
-	for _, t := range n.auth.NamedTokens(nil) {
+	for _, t := range p.service.NamedTokens(nil) {
 		if t.RequestedExpiry > now {
 			shortened++
 			if t.Expires <= now {
@@ -99,13 +99,13 @@ func (n *authPart) warnOfShortenedTokens() {
 		}
 	}
 	if shortened > 0 {
-		n.env.log.Warn("pharos.auth.token.max-lifetime shortens the lifetime of existing tokens; see pharos token list", "tokens", shortened, "expired", expired)
+		p.env.log.Warn("pharos.auth.token.max-lifetime shortens the lifetime of existing tokens; see pharos token list", "tokens", shortened, "expired", expired)
 	}
 }
 
-func (n *authPart) openAudit() (err error) {
-	if n.audit, err = openAuditLog(&n.env.set); err == nil {
-		n.env.closers = append(n.env.closers, n.audit.Close)
+func (p *authPart) openAudit() (err error) {
+	if p.audit, err = openAuditLog(&p.env.settings); err == nil {
+		p.env.closers = append(p.env.closers, p.audit.Close)
 	}
 	return err
 }
@@ -120,9 +120,9 @@ func openAuditLog(set *settings.Settings) (*audit.Log, error) {
 }
 
 // newLDAPAuthenticator returns the LDAP authenticator, or nil if LDAP is not enabled.
-func (n *authPart) directory() (auth.Authenticator, error) {
-	l := n.env.set.Auth.LDAP
-	if n.env.set.Auth.SystemType != "ldap" {
+func (p *authPart) newLDAPAuthenticator() (auth.Authenticator, error) {
+	l := p.env.settings.Auth.LDAP
+	if p.env.settings.Auth.SystemType != "ldap" {
 		return nil, nil
 	}
 	return auth.NewLDAP(auth.LDAPOptions{
@@ -133,11 +133,11 @@ func (n *authPart) directory() (auth.Authenticator, error) {
 }
 
 // oidcTimeout limits each request to the identity provider, as in Nacos.
-const providerTime = 5 * time.Second
+const oidcTimeout = 5 * time.Second
 
 // oidcOptions converts the OIDC settings. Requests are subject to the egress rule, because the
 // identity provider supplies its own endpoint URLs.
-func providerOf(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
+func oidcOptions(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
 	roots, err := egress.Roots(o.CAFile)
 	if err != nil {
 		return nil, fmt.Errorf("pharos.auth.oidc.ca: %w", err)
@@ -146,7 +146,7 @@ func providerOf(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
 		Issuer: o.Issuer, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scope: o.Scope, NameClaim: o.NameClaim, RolesClaim: o.RolesClaim,
 		AdminRole: o.AdminRole, AnyAudience: !o.StrictAudience, NoNonce: !o.StrictNonce, KeysKept: o.KeysKept,
 		HTTP: rule.Client(egress.ClientOptions{
-			Connect: providerTime, Timeout: providerTime, Proxy: http.ProxyFromEnvironment, TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+			Connect: oidcTimeout, Timeout: oidcTimeout, Proxy: http.ProxyFromEnvironment, TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 		}),
 	}, nil
 }
@@ -154,14 +154,14 @@ func providerOf(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
 // tokenSecret returns the key that signs tokens. It prefers the configured key, then a key derived
 // from the cluster secret, and then a key file in the data directory, which is created on first
 // use.
-func (n *authPart) tokenSecret() (string, error) {
-	if s := n.env.set.Auth.TokenSecret; s != "" {
+func (p *authPart) tokenSecret() (string, error) {
+	if s := p.env.settings.Auth.TokenSecret; s != "" {
 		return s, auth.CheckSecret(s)
 	}
-	shared := n.env.set.Cluster.Secret
-	if n.cluster.raft != nil {
+	shared := p.env.settings.Cluster.Secret
+	if p.cluster.raft != nil {
 		var err error
-		if shared, err = clusterSecret(n.env.set); err != nil {
+		if shared, err = clusterSecret(p.env.settings); err != nil {
 			return "", err
 		}
 		if shared == "" { // the nodes use mutual TLS instead of a secret
@@ -172,10 +172,10 @@ func (n *authPart) tokenSecret() (string, error) {
 	if shared != "" {
 		return auth.DerivedSecret(shared)
 	}
-	return auth.SecretFile(filepath.Join(n.env.set.Data.Dir, "secrets", "token.key"))
+	return auth.SecretFile(filepath.Join(p.env.settings.Data.Dir, "secrets", "token.key"))
 }
 
-func mode(m settings.AuthMode) middleware.Mode {
+func guardMode(m settings.AuthMode) middleware.Mode {
 	switch m {
 	case settings.AuthOff:
 		return middleware.Off
@@ -189,44 +189,44 @@ func mode(m settings.AuthMode) middleware.Mode {
 // bootstrapAdmin creates the first administrator with the configured password. Without a password,
 // it generates the one-time code that lets a remote caller create the administrator. It runs even
 // if authorization is off, because credentials require an administrator.
-func (n *authPart) firstAdmin(ctx context.Context) error {
-	if n.auth.HasAdmin() {
-		n.logIgnoredPassword()
+func (p *authPart) bootstrapAdmin(ctx context.Context) error {
+	if p.service.HasAdmin() {
+		p.logIgnoredPassword()
 		return nil
 	}
-	if p := n.env.set.Auth.AdminPassword; p != "" {
-		switch _, err := n.auth.CreateAdmin(ctx, p); {
+	if password := p.env.settings.Auth.AdminPassword; password != "" {
+		switch _, err := p.service.CreateAdmin(ctx, password); {
 		case err == nil:
-			n.env.log.Info("created the first administrator from pharos.auth.admin.password", "user", auth.AdminName)
+			p.env.log.Info("created the first administrator from pharos.auth.admin.password", "user", auth.AdminName)
 			return nil
 		case errors.Is(err, auth.ErrAdminExists):
-			n.logIgnoredPassword() // another node created the administrator first
+			p.logIgnoredPassword() // another node created the administrator first
 			return nil
-		case n.env.set.Auth.Client() != settings.AuthOff:
+		case p.env.settings.Auth.Client() != settings.AuthOff:
 			return fmt.Errorf("pharos.auth.admin.password: %w", err)
 		default: // clients do not need an administrator
-			n.env.log.Warn("failed to create the administrator from pharos.auth.admin.password", "error", err)
+			p.env.log.Warn("failed to create the administrator from pharos.auth.admin.password", "error", err)
 		}
 	}
-	n.code = auth.OneTimeCode()
+	p.setupCode = auth.OneTimeCode()
 	return nil
 }
 
 // logIgnoredPassword tells an operator who sets pharos.auth.admin.password to regain access that it has no effect.
-func (n *authPart) logIgnoredPassword() {
-	if n.env.set.Auth.AdminPassword != "" {
-		n.env.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+resetCommand)
+func (p *authPart) logIgnoredPassword() {
+	if p.env.settings.Auth.AdminPassword != "" {
+		p.env.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+resetCommand)
 	}
 }
 
-func (n *authPart) hasAccessCondition(condition string) bool {
-	return slices.Contains(alarm.AccessConditions(n.auth, n.env.set.Auth.Client() == settings.AuthEnforce), condition)
+func (p *authPart) hasAccessCondition(condition string) bool {
+	return slices.Contains(alarm.AccessConditions(p.service, p.env.settings.Auth.Client() == settings.AuthEnforce), condition)
 }
 
 // checkOpenAccess adds a finding for each API that accepts unauthenticated callers.
-func (n *authPart) examineAuth(found *doctor.Findings) {
-	a := n.env.set.Auth
-	if n.hasAccessCondition(alarm.AuthOpen) {
+func (p *authPart) checkOpenAccess(found *doctor.Findings) {
+	a := p.env.settings.Auth
+	if p.hasAccessCondition(alarm.AuthOpen) {
 		found.Add(alarm.AuthOpen, "")
 	}
 	if a.Client() == settings.AuthOff && a.Management() == settings.AuthOff {
@@ -243,17 +243,17 @@ func (n *authPart) examineAuth(found *doctor.Findings) {
 
 // logSetupCode logs the one-time setup code, if any. Call it when the server is ready to accept the
 // code.
-func (n *authPart) announceCode() {
-	if n.code != "" {
-		n.env.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code",
-			"call", "POST "+n.env.set.Server.ContextPath+"/v1/auth/users/admin", "code", n.code)
+func (p *authPart) logSetupCode() {
+	if p.setupCode != "" {
+		p.env.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code",
+			"call", "POST "+p.env.settings.Server.ContextPath+"/v1/auth/users/admin", "code", p.setupCode)
 	}
 }
 
 // canCreateAdmin reports whether the caller may create the first administrator. The caller must
 // either present the setup code or connect from this machine without a proxy.
-func (n *authPart) mayStart(q *middleware.Request) bool {
-	if c := q.Params.Get("code"); n.code != "" && subtle.ConstantTimeCompare([]byte(c), []byte(n.code)) == 1 {
+func (p *authPart) canCreateAdmin(q *middleware.Request) bool {
+	if c := q.Params.Get("code"); p.setupCode != "" && subtle.ConstantTimeCompare([]byte(c), []byte(p.setupCode)) == 1 {
 		return true
 	}
 	return q.Local()
@@ -261,22 +261,22 @@ func (n *authPart) mayStart(q *middleware.Request) bool {
 
 // userRefreshInterval is the minimum time between reloads of users and permissions that denied
 // requests trigger.
-const lookAgain = 250 * time.Millisecond
+const userRefreshInterval = 250 * time.Millisecond
 
 // userReadBarrier returns the function that the auth service calls before it denies a request, in
 // case another node has just created the user.
-func (n *authPart) confirmUsers() func(context.Context) error {
-	if !n.store.rows.Shared() {
-		return n.store.confirm(n.store.rows)
+func (p *authPart) userReadBarrier() func(context.Context) error {
+	if !p.store.mainDB.Shared() {
+		return p.store.readBarrier(p.store.mainDB)
 	}
 	var last atomic.Int64
 	return func(ctx context.Context) error {
-		now, was := time.Now().UnixNano(), last.Load()
-		if now-was >= int64(lookAgain) && last.CompareAndSwap(was, now) {
-			n.auth.Stale() // forces a reload
-			ctx, cancel := context.WithTimeout(ctx, lookAgain)
+		now, previous := time.Now().UnixNano(), last.Load()
+		if now-previous >= int64(userRefreshInterval) && last.CompareAndSwap(previous, now) {
+			p.service.Stale() // forces a reload
+			ctx, cancel := context.WithTimeout(ctx, userRefreshInterval)
 			defer cancel()
-			_ = n.cluster.current(ctx) // syncs tokens and groups; on failure, the SQL tables still apply
+			_ = p.cluster.awaitCurrent(ctx) // syncs tokens and groups; on failure, the SQL tables still apply
 		}
 		return nil
 	}
@@ -284,16 +284,16 @@ func (n *authPart) confirmUsers() func(context.Context) error {
 
 // watchAccounts refreshes the cached users and permissions when a Raft entry or snapshot changes
 // them.
-func (n *authPart) followAccounts() {
-	if n.cluster.raft == nil || n.store.rows != n.store.db {
+func (p *authPart) watchAccounts() {
+	if p.cluster.raft == nil || p.store.mainDB != p.store.embeddedDB {
 		return
 	}
-	n.env.reloads = append(n.env.reloads, n.auth.Reload)
-	n.store.db.Observe(func(op persistence.Op, _ persistence.Result) {
+	p.env.reloadHooks = append(p.env.reloadHooks, p.service.Reload)
+	p.store.embeddedDB.Observe(func(op persistence.Op, _ persistence.Result) {
 		switch op.(type) {
 		case persistence.CreateUser, persistence.UpdatePassword, persistence.RemoveUser, persistence.AddRole, persistence.RemoveRole,
 			persistence.AddPermission, persistence.RemovePermission, persistence.RevokeTokens, persistence.EndSession:
-			n.auth.Stale()
+			p.service.Stale()
 		}
 	})
 }

@@ -23,13 +23,13 @@ import (
 const (
 	raftDir = "raft" // subdirectory for the Raft log and snapshots
 
-	leaveNotice = 2 * time.Second // limits the handover and leave announcement
+	leaveTimeout = 2 * time.Second // limits the handover and leave announcement
 
 	// voterTimeout limits how long a starting node waits to become a Raft voter.
-	voteTime = 15 * time.Second
+	voterTimeout = 15 * time.Second
 
 	// reloadTimeout limits one attempt to reload all services after a snapshot is restored.
-	reloadTime = time.Minute
+	reloadTimeout = time.Minute
 )
 
 // Reasons why a cluster node is not ready. clusterPart.notReady points to these variables, so the
@@ -45,13 +45,13 @@ var (
 // clusterPart holds this node's cluster membership, its Raft log and its readiness. It also exists
 // on a standalone server, which is always ready and always the leader.
 type clusterPart struct {
-	env  *env
-	db   *persistence.DB // the Raft state machine
-	rows *persistence.DB // stores configs; replicated by Raft only if it is the embedded database
+	env        *env
+	embeddedDB *persistence.DB // the Raft state machine
+	mainDB     *persistence.DB // stores configs; replicated by Raft only if it is the embedded database
 
-	self   string // the address or host name that other nodes use
-	ops    *ops.Service
-	others *peers.Nodes // sends a request to every node
+	self     string // the address or host name that other nodes use
+	ops      *ops.Service
+	allNodes *peers.Nodes // sends a request to every node
 
 	// These fields are zero on a standalone server.
 	id          string
@@ -60,30 +60,30 @@ type clusterPart struct {
 	raft        *raftlog.Node
 	stopReloads func()
 
-	notReady   atomic.Pointer[error] // the startup or shutdown phase; nil when ready
-	synced     atomic.Bool           // Raft has caught up at least once since startup
-	cutOff     atomic.Bool           // no leader was found at startup; see checkConfigsReady
-	uncreated  atomic.Bool           // too few members exist for a quorum; see readinessProbe
-	reloading  atomic.Bool           // a reload after a snapshot has failed and is being retried
-	drained    atomic.Bool           // an operator has drained this node
-	evacuating atomic.Bool           // this node is moving its clients to healthier nodes
+	notReady          atomic.Pointer[error] // the startup or shutdown phase; nil when ready
+	synced            atomic.Bool           // Raft has caught up at least once since startup
+	startedLeaderless atomic.Bool           // no leader was found at startup; see checkConfigsReady
+	awaitingPods      atomic.Bool           // too few members exist for a quorum; see readinessProbe
+	reloadFailing     atomic.Bool           // a reload after a snapshot has failed and is being retried
+	drained           atomic.Bool           // an operator has drained this node
+	evacuating        atomic.Bool           // this node is moving its clients to healthier nodes
 }
 
 // newCluster returns a clusterPart that is not open yet. Opening is a separate step because Raft
 // is seeded from the recovery copy, which in turn writes through Raft.
 func newCluster(e *env, db, rows *persistence.DB) *clusterPart {
-	return &clusterPart{env: e, db: db, rows: rows}
+	return &clusterPart{env: e, embeddedDB: db, mainDB: rows}
 }
 
 // open determines this node's address and, in cluster mode, opens the membership and Raft.
-func (n *clusterPart) open(ctx context.Context, seed func(context.Context) error) error {
-	if err := n.openCluster(ctx, seed); err != nil {
+func (p *clusterPart) open(ctx context.Context, seed func(context.Context) error) error {
+	if err := p.openMember(ctx, seed); err != nil {
 		return err
 	}
-	n.ops = ops.New(ops.Self{IP: n.self, Port: n.env.set.Server.Port}, n.ready, n.env.level, n.operations())
-	n.others = peers.Alone(n.ops.Address())
-	if n.peer != nil {
-		n.others = peers.New(n.ops.Address(), n.members, n.peer)
+	p.ops = ops.New(ops.Self{IP: p.self, Port: p.env.settings.Server.Port}, p.checkReady, p.env.level, p.adminOptions())
+	p.allNodes = peers.Alone(p.ops.Address())
+	if p.peer != nil {
+		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
 	}
 	return nil
 }
@@ -91,78 +91,78 @@ func (n *clusterPart) open(ctx context.Context, seed func(context.Context) error
 // openMember creates the node ID, the peer transport, the membership and the Raft log. On a
 // standalone server they all stay nil. Other parts must register their peer handlers before
 // Node.Run starts the transport.
-func (n *clusterPart) openCluster(ctx context.Context, seed func(context.Context) error) error {
-	if n.env.set.Cluster.Standalone {
-		return n.alone()
+func (p *clusterPart) openMember(ctx context.Context, seed func(context.Context) error) error {
+	if p.env.settings.Cluster.Standalone {
+		return p.openStandalone()
 	}
-	src, join, err := source(n.env.set)
+	src, join, err := memberSource(p.env.settings)
 	if err != nil {
 		return err
 	}
-	credentials, err := trust(n.env.set)
+	credentials, err := peerCredentials(p.env.settings)
 	if err != nil {
 		return err
 	}
-	if n.self, err = ownAddress(ctx, n.env.set, src, join); err != nil {
+	if p.self, err = advertisedAddress(ctx, p.env.settings, src, join); err != nil {
 		return err
 	}
-	if n.id, err = nodeID(n.env.set.Data.Dir); err != nil {
+	if p.id, err = loadOrCreateNodeID(p.env.settings.Data.Dir); err != nil {
 		return err
 	}
-	s := n.env.set.Server
-	addr := net.JoinHostPort(n.self, strconv.Itoa(s.Port))
-	n.peer, err = peer.New(peer.Options{
-		Self:        peer.Ident{ID: n.id, Member: addr},
+	s := p.env.settings.Server
+	addr := net.JoinHostPort(p.self, strconv.Itoa(s.Port))
+	p.peer, err = peer.New(peer.Options{
+		Self:        peer.Ident{ID: p.id, Member: addr},
 		Listen:      net.JoinHostPort(s.Bind, strconv.Itoa(s.PeerPort())),
-		Credentials: credentials, Transport: n.env.network, Logger: n.env.log, Tracer: peerTracer(n.env.observer.Tracer),
+		Credentials: credentials, Transport: p.env.network, Logger: p.env.log, Tracer: peerTracer(p.env.observer.Tracer),
 	})
 	if err != nil {
 		return err
 	}
-	n.env.closers = append(n.env.closers, n.peer.Close)
-	n.members, err = cluster.New(cluster.Options{
-		ID: n.id, Self: addr, Peer: n.peer, Source: src, Join: join, Roster: filepath.Join(n.env.set.Data.Dir, rosterFile),
-		Meta: n.meta, Logger: n.env.log, Relay: true, FailLimit: n.env.set.Cluster.FailAccess, FirstLoads: firstLoads(n.env.set.Cluster),
+	p.env.closers = append(p.env.closers, p.peer.Close)
+	p.members, err = cluster.New(cluster.Options{
+		ID: p.id, Self: addr, Peer: p.peer, Source: src, Join: join, Roster: filepath.Join(p.env.settings.Data.Dir, rosterFile),
+		Meta: p.memberMeta, Logger: p.env.log, Relay: true, FailLimit: p.env.settings.Cluster.FailAccess, FirstLoads: maxInitialLookups(p.env.settings.Cluster),
 	})
 	if err != nil {
 		return err
 	}
-	n.notReady.Store(&errCatchingUp)
-	n.followSnapshots() //nolint:contextcheck // reloads continue after startup
-	return n.openLog(ctx, len(join) > 0, seed)
+	p.notReady.Store(&errCatchingUp)
+	p.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
+	return p.openRaft(ctx, len(join) > 0, seed)
 }
 
 // openStandalone determines the address of a standalone server. It rejects the data directory of a
 // cluster member, because standalone writes would bypass the Raft log.
-func (n *clusterPart) alone() (err error) {
-	dir := filepath.Join(n.env.set.Data.Dir, raftDir)
+func (p *clusterPart) openStandalone() (err error) {
+	dir := filepath.Join(p.env.settings.Data.Dir, raftDir)
 	member, err := raftlog.HasLog(dir)
 	if err != nil {
 		return err
 	}
 	if member {
 		return fmt.Errorf("data directory %s belongs to a cluster node; start the server with --mode cluster and the member list, "+
-			"or delete %s to convert it permanently to a standalone server with its current data", n.env.set.Data.Dir, dir)
+			"or delete %s to convert it permanently to a standalone server with its current data", p.env.settings.Data.Dir, dir)
 	}
-	n.self, err = selfAddress(n.env.set.Cluster)
+	p.self, err = detectAddress(p.env.settings.Cluster)
 	return err
 }
 
 // reloadOnSnapshot runs the reload hooks whenever a snapshot replaces the database, and retries
 // until they succeed. Raft waits for the hooks, so in-memory state is current by the time the
 // snapshot counts as applied.
-func (n *clusterPart) followSnapshots() {
+func (p *clusterPart) reloadOnSnapshot() {
 	ctx, cancel := context.WithCancel(context.Background())
-	n.stopReloads = cancel
-	n.db.ObserveRestore(func() {
-		defer n.reloading.Store(false)
+	p.stopReloads = cancel
+	p.embeddedDB.ObserveRestore(func() {
+		defer p.reloadFailing.Store(false)
 		for {
-			err := n.reload(ctx)
+			err := p.runReloadHooks(ctx)
 			if err == nil || ctx.Err() != nil {
 				return
 			}
-			if !n.reloading.Swap(true) {
-				n.env.log.Error("failed to load data from Raft snapshot; node is not ready and will retry", "error", err)
+			if !p.reloadFailing.Swap(true) {
+				p.env.log.Error("failed to load data from Raft snapshot; node is not ready and will retry", "error", err)
 			}
 			select {
 			case <-ctx.Done():
@@ -172,10 +172,10 @@ func (n *clusterPart) followSnapshots() {
 	})
 }
 
-func (n *clusterPart) reload(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, reloadTime)
+func (p *clusterPart) runReloadHooks(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
-	for _, read := range n.env.reloads {
+	for _, read := range p.env.reloadHooks {
 		if err := read(ctx); err != nil {
 			return err
 		}
@@ -184,39 +184,39 @@ func (n *clusterPart) reload(ctx context.Context) error {
 }
 
 // memberMeta returns the metadata that this node advertises to other members.
-func (n *clusterPart) meta() cluster.Meta {
-	m := cluster.Meta{Version: n.env.version, LogVersion: persistence.LogVersion, GRPCPort: n.env.set.Server.GRPCPort(), Extra: map[string]string{}}
-	if n.env.set.Cluster.Learner {
+func (p *clusterPart) memberMeta() cluster.Meta {
+	m := cluster.Meta{Version: p.env.version, LogVersion: persistence.LogVersion, GRPCPort: p.env.settings.Server.GRPCPort(), Extra: map[string]string{}}
+	if p.env.settings.Cluster.Learner {
 		m.Extra[raftlog.LearnerKey] = "true"
 	}
 	return m
 }
 
 // isLeader reports whether this node runs leader-only tasks. A standalone server always does.
-func (n *clusterPart) leads() bool { return n.raft == nil || n.raft.Leads() }
+func (p *clusterPart) isLeader() bool { return p.raft == nil || p.raft.Leads() }
 
 // leaderChanged returns a channel that is closed when the leader may have changed. The channel is
 // nil on a standalone server.
-func (n *clusterPart) elected() (changed <-chan struct{}) {
-	if n.raft != nil {
-		_, _, changed = n.raft.Leader()
+func (p *clusterPart) leaderChanged() (changed <-chan struct{}) {
+	if p.raft != nil {
+		_, _, changed = p.raft.Leader()
 	}
 	return changed
 }
 
 // adminOptions returns the cluster components that the operator endpoints use, or nil on a
 // standalone server.
-func (n *clusterPart) operations() *ops.Cluster {
-	if n.raft == nil {
+func (p *clusterPart) adminOptions() *ops.Cluster {
+	if p.raft == nil {
 		return nil
 	}
 	return &ops.Cluster{
-		Peer: n.peer, Members: n.members, Log: n.raft, Version: n.env.version, Configs: n.rows == n.db,
+		Peer: p.peer, Members: p.members, Log: p.raft, Version: p.env.version, Configs: p.mainDB == p.embeddedDB,
 		Lookup: func(kind string) (cluster.Source, error) {
 			if kind == "address-server" {
-				return addressServer(n.env.set)
+				return addressServerSource(p.env.settings)
 			}
-			src, _, err := source(n.env.set)
+			src, _, err := memberSource(p.env.settings)
 			return src, err
 		},
 	}
@@ -224,8 +224,8 @@ func (n *clusterPart) operations() *ops.Cluster {
 
 // peerAddresses returns the peer addresses of all other members. It includes unresponsive members,
 // which may recover at any time.
-func (n *clusterPart) peers() []string {
-	v := n.members.View()
+func (p *clusterPart) peerAddresses() []string {
+	v := p.members.View()
 	var all []string
 	for i := range v.Members {
 		if m := &v.Members[i]; m.Addr != v.Self {
@@ -236,8 +236,8 @@ func (n *clusterPart) peers() []string {
 }
 
 // memberStates returns this node's view of every member, including itself.
-func (n *clusterPart) memberStates() []nodes.State {
-	v := n.members.View()
+func (p *clusterPart) memberStates() []nodes.State {
+	v := p.members.View()
 	out := make([]nodes.State, 0, len(v.Members))
 	for i := range v.Members {
 		m := &v.Members[i]
@@ -246,7 +246,7 @@ func (n *clusterPart) memberStates() []nodes.State {
 			s.Seen = m.Refresh.UnixMilli()
 		}
 		if s.Self {
-			s.State = n.ops.State()
+			s.State = p.ops.State()
 		}
 		out = append(out, s)
 	}
@@ -254,9 +254,9 @@ func (n *clusterPart) memberStates() []nodes.State {
 }
 
 // leadership returns the current Raft leader and term for the console.
-func (n *clusterPart) leadership() live.Leadership {
-	addr, term, changed := n.raft.Leader()
-	l := live.Leadership{Term: term, All: n.rows == n.db, Changed: changed}
+func (p *clusterPart) leadership() live.Leadership {
+	addr, term, changed := p.raft.Leader()
+	l := live.Leadership{Term: term, All: p.mainDB == p.embeddedDB, Changed: changed}
 	if member, err := peer.MemberOf(addr); err == nil {
 		l.Address = member
 	}
@@ -265,10 +265,10 @@ func (n *clusterPart) leadership() live.Leadership {
 
 // awaitJoin waits until a node started with --join has been admitted. Before that, the node does
 // not know the other members.
-func (n *clusterPart) joined(ctx context.Context) error {
-	if len(n.env.set.Cluster.Join) == 0 {
+func (p *clusterPart) awaitJoin(ctx context.Context) error {
+	if len(p.env.settings.Cluster.Join) == 0 {
 		return nil
 	}
-	_, err := n.members.Wait(ctx, func(v *cluster.View) bool { return len(v.Members) > 1 })
+	_, err := p.members.Wait(ctx, func(v *cluster.View) bool { return len(v.Members) > 1 })
 	return err
 }

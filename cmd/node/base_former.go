@@ -13,7 +13,7 @@ import (
 // checkNacosSettings fails the first startup if this server would use different data or credentials
 // than the Nacos server that it replaces. It runs before anything is written, so the next attempt
 // is again a first startup.
-func refuseFormer(l *settings.Loaded) error {
+func checkNacosSettings(l *settings.Loaded) error {
 	if l == nil || len(l.Former) == 0 || exists(filepath.Join(l.Settings.Data.Dir, databaseFile)) {
 		return nil
 	}
@@ -26,28 +26,28 @@ func refuseFormer(l *settings.Loaded) error {
 
 // warnOfNacosDifferences logs the findings of checkNacosDifferences, and warns about Nacos data
 // files that Pharos ignores.
-func (n *storagePart) warnOfFormer(ctx context.Context) {
+func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 	var found doctor.Findings
-	n.examineFormer(ctx, "", &found)
+	p.checkNacosDifferences(ctx, "", &found)
 	for _, f := range found.Sorted(nil) {
-		n.env.log.Warn("this server differs from the Nacos server that it replaces", "check", f.Check, "finding", f.Text, "cure", f.Cure)
+		p.env.log.Warn("this server differs from the Nacos server that it replaces", "check", f.Check, "finding", f.Text, "cure", f.Cure)
 	}
-	dir := n.env.set.Data.Dir
-	if !n.used && (exists(filepath.Join(dir, "protocol", "raft")) || exists(filepath.Join(dir, "naming", "data"))) {
-		n.env.log.Warn("ignoring Nacos files for persistent instances and metadata in the data directory", "data", dir,
+	dir := p.env.settings.Data.Dir
+	if !p.existed && (exists(filepath.Join(dir, "protocol", "raft")) || exists(filepath.Join(dir, "naming", "data"))) {
+		p.env.log.Warn("ignoring Nacos files for persistent instances and metadata in the data directory", "data", dir,
 			"hint", "to import this data, run pharos migrate --from against a running Nacos server")
 	}
 }
 
 // checkNacosDifferences adds a finding for each difference from the Nacos server that this server
 // replaces or shares a database with.
-func (n *storagePart) examineFormer(ctx context.Context, self string, found *doctor.Findings) {
-	if n.env.loaded != nil {
-		addSigns(n.env.loaded, self, found)
+func (p *storagePart) checkNacosDifferences(ctx context.Context, self string, found *doctor.Findings) {
+	if p.env.loaded != nil {
+		addNacosSettingFindings(p.env.loaded, self, found)
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	d, err := n.rows.Doubts(ctx)
+	d, err := p.mainDB.Doubts(ctx)
 	if err != nil {
 		return // the database_down check reports this error
 	}
@@ -58,14 +58,14 @@ func (n *storagePart) examineFormer(ctx context.Context, self string, found *doc
 		found.Add("rows_hidden", "", "tenant", d.Tenant, "configs", d.Hidden)
 	}
 	if d.Zone != "" {
-		found.Add("zone_kept", self, "zone", d.Zone, "former", n.env.set.Storage.Zone)
+		found.Add("zone_kept", self, "zone", d.Zone, "former", p.env.settings.Storage.Zone)
 	}
 	if d.Ahead > 0 {
 		found.Add("history_ahead", self, "offset", d.Ahead.String())
 	}
 }
 
-func addSigns(l *settings.Loaded, self string, found *doctor.Findings) {
+func addNacosSettingFindings(l *settings.Loaded, self string, found *doctor.Findings) {
 	for _, s := range l.Former {
 		found.Add("former_nacos", self, "sign", s.What, "cure", s.Cure)
 	}

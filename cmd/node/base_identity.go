@@ -11,8 +11,8 @@ import (
 
 // databaseID returns the unique ID of db. It returns "" while a member that runs an older version
 // prevents an ID from being assigned.
-func (n *dataStore) identify(ctx context.Context, db *persistence.DB) (string, error) {
-	id, err := db.Identity(ctx, n.writer(db))
+func (s *dataStore) databaseID(ctx context.Context, db *persistence.DB) (string, error) {
+	id, err := db.Identity(ctx, s.writer(db))
 	if errors.Is(err, raftlog.ErrOldMember) {
 		return "", nil
 	}
@@ -21,8 +21,8 @@ func (n *dataStore) identify(ctx context.Context, db *persistence.DB) (string, e
 
 // generationID returns an ID of db that changes when a backup is restored. Callers use it to avoid
 // mistaking data that is newer than the backup for deleted data.
-func (n *dataStore) identifyGeneration(ctx context.Context, db *persistence.DB) (string, error) {
-	id, err := n.identify(ctx, db)
+func (s *dataStore) generationID(ctx context.Context, db *persistence.DB) (string, error) {
+	id, err := s.databaseID(ctx, db)
 	if id == "" || err != nil {
 		return "", err
 	}
@@ -30,28 +30,28 @@ func (n *dataStore) identifyGeneration(ctx context.Context, db *persistence.DB) 
 	return id + generation, service.Stored(err)
 }
 
-func (n *dataStore) identifyRows(ctx context.Context) (string, error) {
-	return n.identifyGeneration(ctx, n.rows)
+func (s *dataStore) mainGenerationID(ctx context.Context) (string, error) {
+	return s.generationID(ctx, s.mainDB)
 }
 
-func (n *dataStore) identifyGenerations(ctx context.Context) (id persistence.Identity, err error) {
-	if id.Embedded, err = n.identifyGeneration(ctx, n.db); err == nil {
-		id.Rows, err = n.identifyRows(ctx)
+func (s *dataStore) generationIDs(ctx context.Context) (id persistence.Identity, err error) {
+	if id.Embedded, err = s.generationID(ctx, s.embeddedDB); err == nil {
+		id.Rows, err = s.mainGenerationID(ctx)
 	}
 	return id, err
 }
 
 // databaseIDs returns the IDs of both databases. It omits the generations, so that backup rotation
 // continues after a restore.
-func (n *dataStore) identifyStores(ctx context.Context) (id persistence.Identity, err error) {
-	if id.Embedded, err = n.identify(ctx, n.db); err == nil {
-		id.Rows, err = n.identify(ctx, n.rows)
+func (s *dataStore) databaseIDs(ctx context.Context) (id persistence.Identity, err error) {
+	if id.Embedded, err = s.databaseID(ctx, s.embeddedDB); err == nil {
+		id.Rows, err = s.databaseID(ctx, s.mainDB)
 	}
 	return id, err
 }
 
 // recordRetention stores the retention policy of the config history, which point-in-time restore
 // needs to know.
-func (n *dataStore) recordRetention(ctx context.Context) error {
-	return n.db.RecordRetention(ctx, n.writer(n.db), persistence.Retention{Days: n.env.set.Config.RetentionDays, Keep: n.env.set.Config.HistoryVersions})
+func (s *dataStore) recordRetention(ctx context.Context) error {
+	return s.embeddedDB.RecordRetention(ctx, s.writer(s.embeddedDB), persistence.Retention{Days: s.env.settings.Config.RetentionDays, Keep: s.env.settings.Config.HistoryVersions})
 }

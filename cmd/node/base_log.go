@@ -18,36 +18,36 @@ import (
 // leaderTimeout limits how long a read or write waits for a Raft leader. It is shorter than the
 // SDKs' 3-second timeout, so that a client gets a definite failure and tries another server instead
 // of being unsure whether its write succeeded.
-const leaderTime = 2500 * time.Millisecond
+const leaderTimeout = 2500 * time.Millisecond
 
 // snapshotCheckInterval returns how often to check whether a snapshot is due. Nacos takes a
 // snapshot at every interval, but Pharos decides by the number of writes. The Nacos default
 // therefore maps to 0, which selects the raftlog default.
-func snapshotEvery(said time.Duration) time.Duration {
-	if said == settings.Default().Cluster.Raft.SnapshotInterval {
+func snapshotCheckInterval(configured time.Duration) time.Duration {
+	if configured == settings.Default().Cluster.Raft.SnapshotInterval {
 		return 0
 	}
-	return said
+	return configured
 }
 
 // openRaft creates the Raft log, with the embedded database as its state machine. Raft calls seed
 // before this node bootstraps a new cluster.
-func (n *clusterPart) openLog(ctx context.Context, joining bool, seed func(context.Context) error) error {
-	rows := persistence.NewLog(n.db)
-	dir := filepath.Join(n.env.set.Data.Dir, raftDir)
-	own, err := n.ownData(ctx, rows, dir)
+func (p *clusterPart) openRaft(ctx context.Context, joining bool, seed func(context.Context) error) error {
+	rows := persistence.NewLog(p.embeddedDB)
+	dir := filepath.Join(p.env.settings.Data.Dir, raftDir)
+	own, err := p.detachLocalData(ctx, rows, dir)
 	if err != nil {
 		return err
 	}
-	r := n.env.set.Cluster.Raft
-	n.raft, err = raftlog.New(raftlog.Options{
-		Dir: dir, Peer: n.peer, Members: n.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: applier{rows}},
-		Logger: n.env.log, OwnData: own, Joining: joining, Follows: n.env.set.Cluster.Pods && !firstPod(), Learner: n.env.set.Cluster.Learner,
+	r := p.env.settings.Cluster.Raft
+	p.raft, err = raftlog.New(raftlog.Options{
+		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{rows}},
+		Logger: p.env.log, OwnData: own, Joining: joining, Follows: p.env.settings.Cluster.Pods && !isFirstPod(), Learner: p.env.settings.Cluster.Learner,
 		Seed:           seed,
-		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return n.db.SinceSealed(data) },
+		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return p.embeddedDB.SinceSealed(data) },
 		Fatal:          func(error) {}, // raftlog.Node.Run returns the same error
-		SnapshotEvery:  snapshotEvery(r.SnapshotInterval),
-		ProposeTimeout: r.ApplyTimeout, LeaderTimeout: min(r.ApplyTimeout, leaderTime), ElectionTimeout: r.ElectionTimeout,
+		SnapshotEvery:  snapshotCheckInterval(r.SnapshotInterval),
+		ProposeTimeout: r.ApplyTimeout, LeaderTimeout: min(r.ApplyTimeout, leaderTimeout), ElectionTimeout: r.ElectionTimeout,
 	})
 	return err
 }
@@ -55,30 +55,30 @@ func (n *clusterPart) openLog(ctx context.Context, joining bool, seed func(conte
 // detachLocalData reports whether the embedded database has data that no Raft log covers. If the
 // node has no log, it also clears the database's applied index, which referred to a log that was
 // removed.
-func (n *clusterPart) ownData(ctx context.Context, rows persistence.Log, dir string) (bool, error) {
+func (p *clusterPart) detachLocalData(ctx context.Context, rows persistence.Log, dir string) (bool, error) {
 	if member, err := raftlog.HasLog(dir); err != nil || member {
 		return false, err
 	}
-	if err := n.db.RenewClaim(ctx); err != nil {
+	if err := p.embeddedDB.RenewClaim(ctx); err != nil {
 		return false, err
 	}
 	if err := rows.Forget(); err != nil {
 		return false, err
 	}
-	blank, err := n.db.Blank(ctx)
+	blank, err := p.embeddedDB.Blank(ctx)
 	if blank {
-		err = n.db.ForgetIdentity(ctx)
+		err = p.embeddedDB.ForgetIdentity(ctx)
 	}
 	return !blank, err
 }
 
 // stateMachine adapts the embedded database to raftlog.Applier.
-type applier struct{ rows persistence.Log }
+type stateMachine struct{ db persistence.Log }
 
-var _ raftlog.Applier = applier{}
+var _ raftlog.Applier = stateMachine{}
 
 // Apply implements raftlog.Applier.
-func (a applier) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) {
+func (a stateMachine) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) {
 	defer func() {
 		p := recover()
 		if cause, ok := p.(error); ok && errors.Is(cause, persistence.ErrUnavailable) {
@@ -92,10 +92,10 @@ func (a applier) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) 
 		entries[i] = persistence.Entry{Index: c.Index, Data: c.Data}
 	}
 	out = make([]raftlog.Answer, len(all))
-	for i, answer := range a.rows.ApplyBatch(entries) { // panics if an entry cannot be applied, which Raft treats as an error
+	for i, result := range a.db.ApplyBatch(entries) { // panics if an entry cannot be applied, which Raft treats as an error
 		var refusal persistence.Refusal
-		errors.As(answer.Err, &refusal)
-		body, err := json.Marshal(answer)
+		errors.As(result.Err, &refusal)
+		body, err := json.Marshal(result)
 		if err != nil {
 			return nil, err
 		}
@@ -105,36 +105,36 @@ func (a applier) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) 
 }
 
 // Applied implements raftlog.Applier.
-func (a applier) Applied() (uint64, error) { return a.rows.Applied() }
+func (a stateMachine) Applied() (uint64, error) { return a.db.Applied() }
 
 // Snapshot implements raftlog.Applier.
-func (a applier) Snapshot() (io.ReadCloser, error) { return a.rows.Snapshot() }
+func (a stateMachine) Snapshot() (io.ReadCloser, error) { return a.db.Snapshot() }
 
 // Restore implements raftlog.Applier.
-func (a applier) Restore(r io.Reader) error { return a.rows.Restore(r) }
+func (a stateMachine) Restore(r io.Reader) error { return a.db.Restore(r) }
 
 // replicate commits op through Raft. It returns the result after this node has applied op, which
 // gives callers read-your-writes consistency.
-func (n *clusterPart) replicate(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-	if err := checkKindKnown(ctx, n.members.View(), n.peer, op); err != nil {
+func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	if err := checkKindSupported(ctx, p.members.View(), p.peer, op); err != nil {
 		return persistence.Result{}, err
 	}
-	data, err := n.db.Seal(op)
+	data, err := p.embeddedDB.Seal(op)
 	if err != nil {
 		return persistence.Result{}, err
 	}
-	a, err := propose(ctx, n.raft, persistence.Since(op), data)
+	a, err := propose(ctx, p.raft, persistence.Since(op), data)
 	if old, ok := op.(interface{ Earlier() persistence.Op }); ok && persistence.Since(op) > 1 && errors.Is(err, raftlog.ErrOldMember) {
-		return n.replicate(ctx, old.Earlier())
+		return p.replicate(ctx, old.Earlier())
 	}
 	if err != nil {
-		return persistence.Result{}, unwritten(err)
+		return persistence.Result{}, toWriteError(err)
 	}
-	var answer persistence.Answer
-	if err := json.Unmarshal(a.Body, &answer); err != nil { // no result: the database already contained the entry
-		return persistence.Result{}, unwritten(errors.Join(raftlog.ErrUnknown, err))
+	var result persistence.Answer
+	if err := json.Unmarshal(a.Body, &result); err != nil { // no result: the database already contained the entry
+		return persistence.Result{}, toWriteError(errors.Join(raftlog.ErrUnknown, err))
 	}
-	return answer.Result, answer.Err
+	return result.Result, result.Err
 }
 
 // propose commits an entry together with the fence and the annotation of ctx. While a member does
@@ -164,7 +164,7 @@ func propose(ctx context.Context, raft *raftlog.Node, since int, plain []byte) (
 }
 
 // toWriteError converts the error of a failed or unconfirmed Raft proposal to a service error.
-func unwritten(err error) error {
+func toWriteError(err error) error {
 	switch {
 	case errors.Is(err, raftlog.ErrTooLarge):
 		return service.Wrap(service.TooLarge, err, "the write is too large")
@@ -179,11 +179,11 @@ func unwritten(err error) error {
 
 // awaitCurrent is a read barrier: it waits until this node has applied every write that any node
 // acknowledged before the call.
-func (n *clusterPart) current(ctx context.Context) error {
-	if n.raft == nil || persistence.Applying(ctx) {
+func (p *clusterPart) awaitCurrent(ctx context.Context) error {
+	if p.raft == nil || persistence.Applying(ctx) {
 		return nil
 	}
-	if err := n.raft.Read(ctx); err != nil {
+	if err := p.raft.Read(ctx); err != nil {
 		return service.Wrap(service.Unavailable, err, "the cluster has no leader, so this node cannot confirm that its data is up to date; try again later")
 	}
 	return nil

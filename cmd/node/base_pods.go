@@ -14,22 +14,22 @@ import (
 
 // maxPodLookups is the number of DNS lookups for the pods, one per second, before startup fails.
 // The name of a new Kubernetes service may take 30 seconds to resolve.
-const podLoads = 60
+const maxPodLookups = 60
 
 // preserveStandaloneMode keeps a server with existing standalone data in standalone mode if only
 // the environment variables of the Nacos Helm chart select cluster mode. Earlier versions ignored
 // those variables, so each pod may have its own data.
-func (n *env) settlePods(ctx context.Context) error {
-	c := &n.set.Cluster
+func (e *env) preserveStandaloneMode(ctx context.Context) error {
+	c := &e.settings.Cluster
 	if !c.Pods || c.Standalone || len(c.MemberList) > 0 || c.ConfFile != "" {
 		return nil
 	}
-	if !exists(filepath.Join(n.set.Data.Dir, databaseFile)) || exists(filepath.Join(n.set.Data.Dir, raftDir)) {
+	if !exists(filepath.Join(e.settings.Data.Dir, databaseFile)) || exists(filepath.Join(e.settings.Data.Dir, raftDir)) {
 		return nil
 	}
-	alone := n.set
-	alone.Cluster.Standalone = true
-	db, release, err := OpenEmbedded(alone, n.log) //nolint:contextcheck // opening a local file is not cancelable
+	standalone := e.settings
+	standalone.Cluster.Standalone = true
+	db, release, err := OpenEmbedded(standalone, e.log) //nolint:contextcheck // opening a local file is not cancelable
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (n *env) settlePods(ctx context.Context) error {
 		return err
 	}
 	c.Standalone = true
-	n.log.Warn("staying in standalone mode to preserve existing data, although SERVICE_NAME and POD_NAMESPACE describe a cluster", "dir", n.set.Data.Dir,
+	e.log.Warn("staying in standalone mode to preserve existing data, although SERVICE_NAME and POD_NAMESPACE describe a cluster", "dir", e.settings.Data.Dir,
 		"hint", "to form a cluster, start the first pod with --mode cluster and the other pods with empty data directories")
 	return nil
 }
@@ -51,7 +51,7 @@ func exists(path string) bool {
 // isFirstPod reports whether this is pod 0 of a StatefulSet, the only pod that may bootstrap a
 // cluster. Pods appear in DNS one at a time, so two pods could otherwise each conclude that they
 // are alone.
-func firstPod() bool {
+func isFirstPod() bool {
 	name, err := os.Hostname()
 	if err != nil {
 		return true
@@ -62,23 +62,23 @@ func firstPod() bool {
 
 // checkMissingPods records whether too few members exist to form a quorum, and logs when that
 // becomes true.
-func (n *clusterPart) seeUncreated(ctx context.Context) {
-	there, all := n.members.Existing(ctx)
-	if was := n.uncreated.Swap(there <= all/2); !was && n.uncreated.Load() {
-		n.env.log.Info("passing readiness probes so that the remaining pods are created; clients will be served once there is a quorum",
-			"exist", there, "members", all)
+func (p *clusterPart) checkMissingPods(ctx context.Context) {
+	existing, all := p.members.Existing(ctx)
+	if previous := p.awaitingPods.Swap(existing <= all/2); !previous && p.awaitingPods.Load() {
+		p.env.log.Info("passing readiness probes so that the remaining pods are created; clients will be served once there is a quorum",
+			"exist", existing, "members", all)
 	}
 }
 
 // readinessProbe returns the result for readiness probes. Kubernetes creates the next pod of a
 // StatefulSet only after this pod is ready, so the probe passes while the node waits for members
 // that do not exist yet. Clients still get status 503.
-func (n *clusterPart) probed() error {
-	if n.drained.Load() {
+func (p *clusterPart) readinessProbe() error {
+	if p.drained.Load() {
 		return drain.ErrDrained
 	}
-	err := n.serving()
-	if errors.Is(err, errCatchingUp) && n.uncreated.Load() {
+	err := p.checkServing()
+	if errors.Is(err, errCatchingUp) && p.awaitingPods.Load() {
 		return nil
 	}
 	return err

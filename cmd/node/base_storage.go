@@ -21,56 +21,56 @@ import (
 const databaseFile = "pharos.db"
 
 // readCacheFile is the name of the external database's local read cache in the data directory.
-const mirrorFile = "mysql-copy.db"
+const readCacheFile = "mysql-copy.db"
 
 // storagePart holds the open databases. Services write to them through a dataStore.
 type storagePart struct {
 	env *env
 
-	used bool            // the embedded database existed before this startup
-	db   *persistence.DB // in the data directory
-	rows *persistence.DB // stores configs, namespaces and users; external, or the embedded database
+	existed    bool            // the embedded database existed before this startup
+	embeddedDB *persistence.DB // in the data directory
+	mainDB     *persistence.DB // stores configs, namespaces and users; external, or the embedded database
 }
 
 // newStorage locks the data directory and opens the databases.
 func newStorage(ctx context.Context, e *env) (*storagePart, error) {
-	_, statErr := os.Stat(filepath.Join(e.set.Data.Dir, databaseFile))
-	db, release, err := OpenEmbedded(e.set, e.log) //nolint:contextcheck // opening a local file is not cancelable
+	_, statErr := os.Stat(filepath.Join(e.settings.Data.Dir, databaseFile))
+	db, release, err := OpenEmbedded(e.settings, e.log) //nolint:contextcheck // opening a local file is not cancelable
 	if err != nil {
 		return nil, err
 	}
-	n := &storagePart{env: e, used: statErr == nil, db: db, rows: db}
-	n.env.closers = append(n.env.closers, release) // runs last, so the directory stays locked until then
-	if n.env.set.Config.EncryptionKey != "" || len(n.env.set.Config.EncryptionOldKeys) > 0 {
-		n.env.loops = append(n.env.loops, n.reseal)
+	p := &storagePart{env: e, existed: statErr == nil, embeddedDB: db, mainDB: db}
+	p.env.closers = append(p.env.closers, release) // runs last, so the directory stays locked until then
+	if p.env.settings.Config.EncryptionKey != "" || len(p.env.settings.Config.EncryptionOldKeys) > 0 {
+		p.env.loops = append(p.env.loops, p.reencrypt)
 	}
-	return n, n.openRows(ctx)
+	return p, p.openMainDB(ctx)
 }
 
 // OpenEmbedded locks the data directory and opens its embedded database. The release function
 // closes the database and unlocks the directory.
 func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, release func() error, err error) {
-	held, err := openDataDir(set.Data.Dir)
+	lock, err := openDataDir(set.Data.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, held.Close())
+			err = errors.Join(err, lock.Close())
 		}
 	}()
-	if err = unfinishedRestore(set.Data.Dir); err != nil {
+	if err = checkNoPendingRestore(set.Data.Dir); err != nil {
 		return nil, nil, err
 	}
-	if fs := networkFS(set.Data.Dir); fs != "" {
+	if fs := networkFSType(set.Data.Dir); fs != "" {
 		log.Warn("data directory is on a network file system, where file locks and the write-ahead log are unreliable", "data", set.Data.Dir, "type", fs,
 			"hint", "use a local disk, or a volume that is mounted by only one machine at a time")
 	}
 	path := filepath.Join(set.Data.Dir, databaseFile)
-	if err = reclaim(set.Data.Dir, path, log); err != nil {
+	if err = recoverMisplacedDatabase(set.Data.Dir, path, log); err != nil {
 		return nil, nil, err
 	}
-	if err = private(path); err != nil {
+	if err = createPrivateFile(path); err != nil {
 		return nil, nil, err
 	}
 	keys, err := Keys(set.Config)
@@ -80,16 +80,16 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 	if db, err = persistence.OpenFile(path, persistence.Options{Log: log, Keys: keys, Replayed: !set.Cluster.Standalone}); err != nil {
 		return nil, nil, err
 	}
-	if err = withdraw(path); err != nil {
+	if err = restrictPermissions(path); err != nil {
 		return nil, nil, errors.Join(err, db.Close())
 	}
-	return db, func() error { return errors.Join(db.Close(), held.Close()) }, nil
+	return db, func() error { return errors.Join(db.Close(), lock.Close()) }, nil
 }
 
 // recoverMisplacedDatabase recovers a database that an earlier version stored outside the data
 // directory because a special character truncated the path. It skips cluster members: their data is
 // in the Raft log, and the misplaced file may belong to another member.
-func reclaim(dir, path string, log *slog.Logger) error {
+func recoverMisplacedDatabase(dir, path string, log *slog.Logger) error {
 	if member, err := raftlog.HasLog(filepath.Join(dir, raftDir)); err != nil || member {
 		return err
 	}
@@ -104,26 +104,26 @@ func reclaim(dir, path string, log *slog.Logger) error {
 
 // openMainDB opens the external database, if one is configured. Otherwise the embedded database is
 // also the main database.
-func (n *storagePart) openRows(ctx context.Context) error {
-	set := n.env.set.Storage
+func (p *storagePart) openMainDB(ctx context.Context) error {
+	set := p.env.settings.Storage
 	if !set.External() {
 		return nil
 	}
-	o, err := External(n.env.set)
-	if err := errors.Join(err, n.markNew()); err != nil {
+	o, err := External(p.env.settings)
+	if err := errors.Join(err, p.markNewDir()); err != nil {
 		return err
 	}
-	o.Log, o.Mirror = n.env.log, filepath.Join(n.env.set.Data.Dir, mirrorFile)
-	if err := private(o.Mirror); err != nil {
+	o.Log, o.Mirror = p.env.log, filepath.Join(p.env.settings.Data.Dir, readCacheFile)
+	if err := createPrivateFile(o.Mirror); err != nil {
 		return err
 	}
 	rows, err := persistence.OpenExternal(ctx, o)
 	if err != nil {
 		return err
 	}
-	n.rows = rows
-	n.env.closers = append(n.env.closers, rows.Close)
-	return withdraw(o.Mirror)
+	p.mainDB = rows
+	p.env.closers = append(p.env.closers, rows.Close)
+	return restrictPermissions(o.Mirror)
 }
 
 // MySQL is the former name of External.
@@ -172,44 +172,44 @@ func Keys(set settings.Config) (*seal.Keyring, error) {
 
 // reencrypt rewrites stored content with the current encryption settings. It runs once after
 // startup, and only logs failures.
-func (n *storagePart) reseal(ctx context.Context) error {
-	done, err := n.rows.Reseal(ctx)
+func (p *storagePart) reencrypt(ctx context.Context) error {
+	done, err := p.mainDB.Reseal(ctx)
 	if err != nil && ctx.Err() == nil {
-		n.env.log.Warn("failed to re-encrypt configs; will retry at next startup", "error", err)
+		p.env.log.Warn("failed to re-encrypt configs; will retry at next startup", "error", err)
 	}
 	if done.Failed > 0 {
-		n.env.log.Error("failed to decrypt some configs; add the key that encrypted them to pharos.config.encryption.old-keys", "failed", done.Failed)
+		p.env.log.Error("failed to decrypt some configs; add the key that encrypted them to pharos.config.encryption.old-keys", "failed", done.Failed)
 	} else if done.Rows > 0 && err == nil {
-		n.env.log.Info("stored configs now use the current encryption settings; old keys are needed only for older backups", "rows", done.Rows)
+		p.env.log.Info("stored configs now use the current encryption settings; old keys are needed only for older backups", "rows", done.Rows)
 	}
 	return nil
 }
 
 // countUnmigrated counts the rows in the embedded database that are unused because an external
 // database is configured. The counts are zero if any node has migrated those rows.
-func (n *storagePart) leftBehind(ctx context.Context) (none persistence.Contents, err error) {
-	left, err := n.db.Contents(ctx)
-	if err != nil || left.Empty() {
+func (p *storagePart) countUnmigrated(ctx context.Context) (none persistence.Contents, err error) {
+	unmigrated, err := p.embeddedDB.Contents(ctx)
+	if err != nil || unmigrated.Empty() {
 		return none, err
 	}
 	// MovedTo records its result in the embedded database, so MovedAt works even while the external
 	// database is unreachable.
-	if _, err := persistence.MovedTo(ctx, n.db, n.rows); err != nil {
-		n.env.log.Debug("failed to check whether embedded data was migrated to the external database", "error", err)
+	if _, err := persistence.MovedTo(ctx, p.embeddedDB, p.mainDB); err != nil {
+		p.env.log.Debug("failed to check whether embedded data was migrated to the external database", "error", err)
 	}
-	if moved, err := n.db.MovedAt(ctx); err != nil || !moved.IsZero() {
+	if moved, err := p.embeddedDB.MovedAt(ctx); err != nil || !moved.IsZero() {
 		return none, err
 	}
-	return left, nil
+	return unmigrated, nil
 }
 
-func (n *storagePart) warnLeftBehind(ctx context.Context) error {
-	left, err := n.leftBehind(ctx)
-	if err != nil || left.Empty() {
+func (p *storagePart) warnOfUnmigratedData(ctx context.Context) error {
+	unmigrated, err := p.countUnmigrated(ctx)
+	if err != nil || unmigrated.Empty() {
 		return err
 	}
-	n.env.log.Warn("ignoring data in the embedded database because an external database is configured",
-		"configs", left.Configs, "gray", left.Grays, "namespaces", left.Tenants, "users", left.Users, "data", n.env.set.Data.Dir,
+	p.env.log.Warn("ignoring data in the embedded database because an external database is configured",
+		"configs", unmigrated.Configs, "gray", unmigrated.Grays, "namespaces", unmigrated.Tenants, "users", unmigrated.Users, "data", p.env.settings.Data.Dir,
 		"hint", "to migrate this data, stop the server and run pharos storage migrate with the same settings (in a cluster, on one node only)")
 	return nil
 }
@@ -217,9 +217,9 @@ func (n *storagePart) warnLeftBehind(ctx context.Context) error {
 // markNewDir marks the data directory of a standalone server as new, so that it is still treated as
 // new if the first startup fails. A directory that has been used is never restored from the
 // recovery copy, which may belong to another stopped server.
-func (n *storagePart) markNew() error {
-	if n.used || !n.env.set.Cluster.Standalone {
+func (p *storagePart) markNewDir() error {
+	if p.existed || !p.env.settings.Cluster.Standalone {
 		return nil
 	}
-	return atomicfile.Write(filepath.Join(n.env.set.Data.Dir, newMark), nil)
+	return atomicfile.Write(filepath.Join(p.env.settings.Data.Dir, newDirMarker), nil)
 }

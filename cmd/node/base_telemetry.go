@@ -12,12 +12,12 @@ import (
 )
 
 // openTelemetry sets up the slow request log and OpenTelemetry, if they are enabled.
-func (n *env) openTelemetry(ctx context.Context) {
-	n.observer.Slow = slowlog.New(n.set.Log.Slow, n.log)
-	sdk := telemetry.Open(ctx, telemetry.Options{Version: n.version, Port: n.set.Server.Port, Metrics: n.reg, Egress: n.egress, Log: n.log})
+func (e *env) openTelemetry(ctx context.Context) {
+	e.observer.Slow = slowlog.New(e.settings.Log.Slow, e.log)
+	sdk := telemetry.Open(ctx, telemetry.Options{Version: e.version, Port: e.settings.Server.Port, Metrics: e.metrics, Egress: e.egress, Log: e.log})
 	if sdk != nil {
-		n.observer.Tracer = sdk.Tracer
-		n.loops, n.closers = append(n.loops, sdk.Run), append(n.closers, sdk.Close)
+		e.observer.Tracer = sdk.Tracer
+		e.loops, e.closers = append(e.loops, sdk.Run), append(e.closers, sdk.Close)
 	}
 }
 

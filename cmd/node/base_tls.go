@@ -27,79 +27,79 @@ import (
 const (
 	// certCheckInterval is how often the certificate files are checked for changes, so that a
 	// renewal needs no restart.
-	certChecked = 10 * time.Second
+	certCheckInterval = 10 * time.Second
 	// certTTL is the lifetime of a self-signed certificate, which is renewed within certRenewWindow
 	// of its expiry.
-	certValid = 398 * 24 * time.Hour
-	certRenew = 30 * 24 * time.Hour
+	certTTL         = 398 * 24 * time.Hour
+	certRenewWindow = 30 * 24 * time.Hour
 )
 
 // certReloader holds the server's TLS certificate and reloads it when its files change.
-type certificate struct {
+type certReloader struct {
 	certFile, keyFile string
-	own               func() error // nil if the operator provides the files
+	renew             func() error // nil if the operator provides the files
 	log               *slog.Logger
-	now               atomic.Pointer[tls.Certificate]
-	read              time.Time // latest modification time of the loaded files
+	current           atomic.Pointer[tls.Certificate]
+	loadedModTime     time.Time // latest modification time of the loaded files
 }
 
 // tlsPart holds the TLS configuration of the client ports. A field is nil if its port uses plaintext.
 type tlsPart struct {
 	env *env
 
-	cert   *certificate // shared by both ports
-	tls    *tls.Config  // for the HTTP and console ports
-	rpcTLS *tls.Config
+	cert       *certReloader // shared by both ports
+	httpConfig *tls.Config   // for the HTTP and console ports
+	grpcConfig *tls.Config
 }
 
 // newTLS loads the server certificate. A generated certificate includes the address self.
 func newTLS(e *env, self string) (*tlsPart, error) {
-	n := &tlsPart{env: e}
-	return n, n.openTLS(self)
+	p := &tlsPart{env: e}
+	return p, p.open(self)
 }
 
 // open builds the TLS configurations of the client ports and registers the loop that reloads the
 // certificate.
-func (n *tlsPart) openTLS(self string) error {
-	t := n.env.set.TLS
+func (p *tlsPart) open(self string) error {
+	t := p.env.settings.TLS
 	if !t.Enabled && !t.GRPC {
 		return nil
 	}
 	if t.KeyPass != "" {
 		return errors.New("certPrivateKeyPassword: encrypted private keys are not supported; decrypt the key with \"openssl pkey\" and make the file readable only by the server's user")
 	}
-	c := &certificate{certFile: t.CertFile, keyFile: t.KeyFile, log: n.env.log}
+	c := &certReloader{certFile: t.CertFile, keyFile: t.KeyFile, log: p.env.log}
 	if t.CertFile == "" {
-		c.certFile, c.keyFile = filepath.Join(n.env.set.Data.Dir, "secrets", "tls.crt"), filepath.Join(n.env.set.Data.Dir, "secrets", "tls.key")
-		c.own = func() error { return ownCertificate(c.certFile, c.keyFile, self, time.Now()) }
-		if err := c.own(); err != nil {
+		c.certFile, c.keyFile = filepath.Join(p.env.settings.Data.Dir, "secrets", "tls.crt"), filepath.Join(p.env.settings.Data.Dir, "secrets", "tls.key")
+		c.renew = func() error { return ensureSelfSigned(c.certFile, c.keyFile, self, time.Now()) }
+		if err := c.renew(); err != nil {
 			return fmt.Errorf("failed to generate a self-signed TLS certificate: %w", err)
 		}
 	}
 	if err := c.load(); err != nil {
 		return fmt.Errorf("failed to load pharos.tls.cert and pharos.tls.key: %w", err)
 	}
-	n.cert = c
-	n.env.loops = append(n.env.loops, c.follow)
-	n.rpcTLS = &tls.Config{
+	p.cert = c
+	p.env.loops = append(p.env.loops, c.run)
+	p.grpcConfig = &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		NextProtos:     []string{"h2", "http/1.1"},
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.now.Load(), nil },
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.current.Load(), nil },
 	}
 	if t.Enabled {
-		n.tls = n.rpcTLS
+		p.httpConfig = p.grpcConfig
 	}
-	return clientCertificates(n.rpcTLS, t)
+	return configureClientAuth(p.grpcConfig, t)
 }
 
 // grpcAllowsPlaintext reports whether TLS is enabled on the gRPC port but is optional for clients.
-func (n *tlsPart) grpcAllowsPlaintext() bool {
-	return n.rpcTLS != nil && n.env.set.TLS.AlsoPlain && !n.env.set.TLS.ClientCert
+func (p *tlsPart) grpcAllowsPlaintext() bool {
+	return p.grpcConfig != nil && p.env.settings.TLS.AlsoPlain && !p.env.settings.TLS.ClientCert
 }
 
 // configureClientAuth enables verification of client certificates in cfg if a client CA is
 // configured.
-func clientCertificates(cfg *tls.Config, t settings.TLS) error {
+func configureClientAuth(cfg *tls.Config, t settings.TLS) error {
 	if t.ClientCA == "" {
 		if t.ClientCert {
 			return errors.New("pharos.tls.client-cert requires pharos.tls.client-ca; set it to a file with the CA certificates that sign client certificates")
@@ -121,8 +121,8 @@ func clientCertificates(cfg *tls.Config, t settings.TLS) error {
 	return nil
 }
 
-func (c *certificate) load() error {
-	at, err := c.changed()
+func (c *certReloader) load() error {
+	at, err := c.latestModTime()
 	if err != nil {
 		return err
 	}
@@ -130,13 +130,13 @@ func (c *certificate) load() error {
 	if err != nil {
 		return err
 	}
-	c.now.Store(&pair)
-	c.read = at
+	c.current.Store(&pair)
+	c.loadedModTime = at
 	return nil
 }
 
 // latestModTime returns the later modification time of the certificate file and the key file.
-func (c *certificate) changed() (at time.Time, err error) {
+func (c *certReloader) latestModTime() (at time.Time, err error) {
 	for _, f := range []string{c.certFile, c.keyFile} {
 		info, err := os.Stat(f)
 		if err != nil {
@@ -151,8 +151,8 @@ func (c *certificate) changed() (at time.Time, err error) {
 
 // run renews a self-signed certificate and reloads changed files until ctx is canceled. If the
 // certificate and key do not match, the previous certificate stays in use.
-func (c *certificate) follow(ctx context.Context) error {
-	tick := time.NewTicker(certChecked)
+func (c *certReloader) run(ctx context.Context) error {
+	tick := time.NewTicker(certCheckInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -160,13 +160,13 @@ func (c *certificate) follow(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		if leaf := c.now.Load().Leaf; c.own != nil && leaf != nil && time.Now().Add(certRenew).After(leaf.NotAfter) {
-			if err := c.own(); err != nil {
+		if leaf := c.current.Load().Leaf; c.renew != nil && leaf != nil && time.Now().Add(certRenewWindow).After(leaf.NotAfter) {
+			if err := c.renew(); err != nil {
 				c.log.Error("failed to renew expiring self-signed TLS certificate", "error", err)
 			}
 		}
-		at, err := c.changed()
-		if err == nil && at.Equal(c.read) {
+		at, err := c.latestModTime()
+		if err == nil && at.Equal(c.loadedModTime) {
 			continue
 		}
 		if err == nil {
@@ -182,9 +182,9 @@ func (c *certificate) follow(ctx context.Context) error {
 
 // ensureSelfSigned writes a self-signed certificate for this machine's names and addresses, unless
 // the existing certificate is valid beyond certRenewWindow.
-func ownCertificate(certFile, keyFile, self string, now time.Time) error {
+func ensureSelfSigned(certFile, keyFile, self string, now time.Time) error {
 	old, err := tls.LoadX509KeyPair(certFile, keyFile)
-	if err == nil && old.Leaf != nil && now.Add(certRenew).Before(old.Leaf.NotAfter) {
+	if err == nil && old.Leaf != nil && now.Add(certRenewWindow).Before(old.Leaf.NotAfter) {
 		return nil
 	}
 	if err != nil && errors.Is(err, fs.ErrPermission) {
@@ -210,7 +210,7 @@ func ownCertificate(certFile, keyFile, self string, now time.Time) error {
 	}
 	tmpl := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: host, Organization: []string{"Pharos"}},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certValid),
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certTTL),
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		DNSNames: names, IPAddresses: ips,
 		BasicConstraintsValid: true, IsCA: true, // lets clients use this file as their CA
@@ -231,33 +231,33 @@ func ownCertificate(certFile, keyFile, self string, now time.Time) error {
 }
 
 // wrapListener adds TLS to an HTTP listener, if TLS is enabled.
-func (n *tlsPart) secure(l net.Listener) net.Listener {
-	if n.tls == nil {
+func (p *tlsPart) wrapListener(l net.Listener) net.Listener {
+	if p.httpConfig == nil {
 		return l
 	}
-	return tls.NewListener(l, n.tls)
+	return tls.NewListener(l, p.httpConfig)
 }
 
 // certificateSource returns a function that lists the certificate chains that this node presents to
 // clients and to peers. Only the client-facing chain can change at run time.
-func (n *tlsPart) certificatesInUse() func() []*x509.Certificate {
+func (p *tlsPart) certificateSource() func() []*x509.Certificate {
 	var toPeers []*x509.Certificate
-	if t := n.env.set.Cluster.TLS; !n.env.set.Cluster.Standalone && t.CertFile != "" {
+	if t := p.env.settings.Cluster.TLS; !p.env.settings.Cluster.Standalone && t.CertFile != "" {
 		if pair, err := tls.LoadX509KeyPair(t.CertFile, t.KeyFile); err == nil {
-			toPeers = chain(&pair)
+			toPeers = parseCertChain(&pair)
 		}
 	}
 	return func() []*x509.Certificate {
-		if n.rpcTLS != nil {
-			if pair, err := n.rpcTLS.GetCertificate(nil); err == nil {
-				return append(chain(pair), toPeers...)
+		if p.grpcConfig != nil {
+			if pair, err := p.grpcConfig.GetCertificate(nil); err == nil {
+				return append(parseCertChain(pair), toPeers...)
 			}
 		}
 		return toPeers
 	}
 }
 
-func chain(pair *tls.Certificate) (all []*x509.Certificate) {
+func parseCertChain(pair *tls.Certificate) (all []*x509.Certificate) {
 	for _, der := range pair.Certificate {
 		if c, err := x509.ParseCertificate(der); err == nil {
 			all = append(all, c)

@@ -17,7 +17,7 @@ func TestOwnCertificateIsRenewed(t *testing.T) {
 	now := time.Now()
 	serial := func(at time.Time) string {
 		t.Helper()
-		if err := ownCertificate(cert, key, "192.0.2.1", at); err != nil {
+		if err := ensureSelfSigned(cert, key, "192.0.2.1", at); err != nil {
 			t.Fatal(err)
 		}
 		pair, err := tls.LoadX509KeyPair(cert, key)
@@ -27,10 +27,10 @@ func TestOwnCertificateIsRenewed(t *testing.T) {
 		return pair.Leaf.SerialNumber.String()
 	}
 	first := serial(now)
-	if serial(now.Add(certValid-certRenew-time.Hour)) != first {
+	if serial(now.Add(certTTL-certRenewWindow-time.Hour)) != first {
 		t.Error("a certificate that is good for more than a month is made again")
 	}
-	second := serial(now.Add(certValid - certRenew + time.Hour))
+	second := serial(now.Add(certTTL - certRenewWindow + time.Hour))
 	if second == first {
 		t.Error("a certificate in its last month is kept")
 	}

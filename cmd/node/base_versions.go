@@ -22,30 +22,30 @@ var gatedKinds = map[string]int{"split": 6, "token": 6} //nolint:gochecknoglobal
 // Releases 66254ba and 9ade551c both have LogVersion 5, but only 9ade551c supports service rollouts
 // and tokens. Calling a peer method that 66254ba lacks distinguishes the two.
 const (
-	sharedVersion  = 5
-	callOf9ade551c = "console.applying"
+	ambiguousLogVersion   = 5
+	methodAddedIn9ade551c = "console.applying"
 )
 
 // checkKindSupported returns an error if op creates a record of a kind that some member does not
 // support. Updates and deletions of existing records are always allowed.
-func checkKindKnown(ctx context.Context, v *cluster.View, p *peer.Node, op persistence.Op) error {
-	put, ok := op.(persistence.PutDocument)
-	if !ok || put.Revision != 0 || gatedKinds[put.Kind] == 0 {
+func checkKindSupported(ctx context.Context, v *cluster.View, p *peer.Node, op persistence.Op) error {
+	doc, ok := op.(persistence.PutDocument)
+	if !ok || doc.Revision != 0 || gatedKinds[doc.Kind] == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	members := v.Members
 	old := slices.IndexFunc(members, func(m cluster.Member) bool {
-		if m.Meta.LogVersion == sharedVersion && gatedKinds[put.Kind] == sharedVersion+1 {
-			_, err := peer.Call[string, bool](ctx, p, m.PeerAddr(), callOf9ade551c, "")
+		if m.Meta.LogVersion == ambiguousLogVersion && gatedKinds[doc.Kind] == ambiguousLogVersion+1 {
+			_, err := peer.Call[string, bool](ctx, p, m.PeerAddr(), methodAddedIn9ade551c, "")
 			return err != nil
 		}
-		return m.Meta.LogVersion != 0 && m.Meta.LogVersion < gatedKinds[put.Kind] // raftlog checks members of unknown version
+		return m.Meta.LogVersion != 0 && m.Meta.LogVersion < gatedKinds[doc.Kind] // raftlog checks members of unknown version
 	})
 	if old < 0 {
 		return nil
 	}
 	return service.Errorf(service.Unavailable,
-		"cannot create a %s: node %s runs an older version that might not support it; nothing was written; upgrade that node first", put.Kind, members[old].Addr)
+		"cannot create a %s: node %s runs an older version that might not support it; nothing was written; upgrade that node first", doc.Kind, members[old].Addr)
 }

@@ -50,7 +50,7 @@ var ways = map[string]func(f *floor) (request, [2]config.Key){
 		var chosen []string
 		for _, name := range []string{"a", "b"} {
 			f.place("", name, "new")
-			row, err := f.config.config.Detail(f.t.Context(), st.Config("", name))
+			row, err := f.config.service.Detail(f.t.Context(), st.Config("", name))
 			st.Must(f.t, err)
 			chosen = append(chosen, fmt.Sprintf(`{"cfgId":%d}`, row.ID))
 		}
@@ -103,13 +103,13 @@ func (f *floor) prepare(way string) *prepared {
 	f.place("shop", "b", "old")
 	p := &prepared{}
 	p.request, p.Keys = ways[way](f)
-	p.Before = [2]string{f.config.config.MD5(p.Keys[0], ""), f.config.config.MD5(p.Keys[1], "")}
+	p.Before = [2]string{f.config.service.MD5(p.Keys[0], ""), f.config.service.MD5(p.Keys[1], "")}
 	return p
 }
 
 // changed reports which of its configs have changed.
 func (p *prepared) changed(f *floor) [2]bool {
-	return [2]bool{f.config.config.MD5(p.Keys[0], "") != p.Before[0], f.config.config.MD5(p.Keys[1], "") != p.Before[1]}
+	return [2]bool{f.config.service.MD5(p.Keys[0], "") != p.Before[0], f.config.service.MD5(p.Keys[1], "") != p.Before[1]}
 }
 
 // submit requires reviews, and returns the approval of a way's draft.
@@ -118,14 +118,14 @@ func (f *floor) submit(p *prepared) request {
 	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
 	var d review.Draft
 	f.done("ann", p.proposed(), &d)
-	f.run(f.config.drafts.Run)
+	f.run(f.config.changeRequests.Run)
 	return request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}
 }
 
 // intercept has fn make the writes of configs.
 func (f *floor) intercept(fn func(k config.Key, write func() error) error) {
-	watched := f.store.watched
-	f.store.watched = func(ctx context.Context, op persistence.Op, write config.Writer) (r persistence.Result, err error) {
+	watched := f.store.recordWrite
+	f.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (r persistence.Result, err error) {
 		var k config.Key
 		switch o := op.(type) {
 		case persistence.PublishConfig:
@@ -144,7 +144,7 @@ func (f *floor) intercept(fn func(k config.Key, write func() error) error) {
 }
 
 func (f *floor) unfinished() int {
-	open, err := f.store.db.Documents(f.t.Context(), "change set")
+	open, err := f.store.embeddedDB.Documents(f.t.Context(), "change set")
 	st.Must(f.t, err)
 	return len(open)
 }
@@ -258,11 +258,11 @@ func TestEveryWayIsCompletedAfterAKill(t *testing.T) {
 			st.Must(t, errors.Join(err, json.Unmarshal(text, &p)))
 			f := openFloor(t, floorSettings(dir))
 			st.Equal(t, "changed before the kill", p.changed(f), [2]bool{true, way == "rule"})
-			f.run(f.config.applier.Run, f.config.drafts.Run)
+			f.run(f.config.journal.Run, f.config.changeRequests.Run)
 			wait.Equal(t, "sets in the journal", 0, f.unfinished)
 			st.Equal(t, "changed", p.changed(f), [2]bool{true, true})
 			st.Equal(t, "intentions", f.hasIntentions(), way == "intentions")
-			for _, d := range f.config.drafts.List(review.Actor{}, "shop", true) {
+			for _, d := range f.config.changeRequests.List(review.Actor{}, "shop", true) {
 				st.Equal(t, "the draft", d.State, review.Applied)
 			}
 		}
@@ -285,7 +285,7 @@ func TestIntentionsWaitForAnInterruptedSave(t *testing.T) {
 	withoutRules := request{line: strings.TrimSuffix(p.line, "&dubbo=a,b")}
 	f.refused("ann", withoutRules, "other changes are being applied")
 	mended.Store(true)
-	f.run(f.config.applier.Run)
+	f.run(f.config.journal.Run)
 	wait.Equal(t, "sets in the journal", 0, f.unfinished)
 	st.Equal(t, "rules and intentions", []any{p.changed(f), f.hasIntentions()}, []any{[2]bool{true, true}, true})
 	f.done("ann", withoutRules, nil)
@@ -305,18 +305,18 @@ func TestJournalsOf66254baAreCompleted(t *testing.T) {
 		{Kind: "changeset", Key: "shop", Body: `{"Tenant":"shop","Steps":[{"groupName":"G","dataId":"a","expect":"` + config.Digest("old") + `","content":"new"}]}`},
 		{Kind: "restore", Body: base64.StdEncoding.EncodeToString(restore.Bytes())},
 	} {
-		_, err := f.store.db.Apply(t.Context(), persistence.PutDocument{Document: d, Rows: 1})
+		_, err := f.store.embeddedDB.Apply(t.Context(), persistence.PutDocument{Document: d, Rows: 1})
 		st.Must(t, err)
 	}
 	f = f.restart()
-	f.run(f.config.applier.Run)
+	f.run(f.config.journal.Run)
 	for _, kind := range []string{"changeset", "restore"} {
 		wait.True(t, "the end of the "+kind, func() bool {
-			open, err := f.store.db.Documents(t.Context(), kind)
+			open, err := f.store.embeddedDB.Documents(t.Context(), kind)
 			return err == nil && len(open) == 0
 		})
 	}
-	st.Equal(t, "contents", []string{f.config.config.MD5(both()[0], ""), f.config.config.MD5(both()[1], "")}, []string{config.Digest("new"), config.Digest("back")})
+	st.Equal(t, "contents", []string{f.config.service.MD5(both()[0], ""), f.config.service.MD5(both()[1], "")}, []string{config.Digest("new"), config.Digest("back")})
 }
 
 func TestApplyChecksContents(t *testing.T) {
@@ -330,8 +330,8 @@ func TestApplyChecksContents(t *testing.T) {
 		f.refused("ann", r, "G/pay-flow-rules:2: invalid rules: /0/count must be at least 0")
 	}
 	f.done("ann", withForm("POST /v3/console/ext/config/apply/check", "namespaceId", "shop", "content", steps, "skipCheck", "true"), nil)
-	st.Equal(t, "configs after a dry run", f.config.config.Cache().Len(), 0)
+	st.Equal(t, "configs after a dry run", f.config.service.Cache().Len(), 0)
 	f.done("ann", withForm("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", steps, "skipCheck", "true"), nil)
 	f.done("ann", withForm("POST /v1/cs/configs", "dataId", "app.json", "group", "G", "content", "{"), nil)
-	st.Equal(t, "configs", f.config.config.Cache().Len(), 3)
+	st.Equal(t, "configs", f.config.service.Cache().Len(), 3)
 }

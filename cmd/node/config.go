@@ -20,48 +20,48 @@ type configPart struct {
 	store   *dataStore
 	cluster *clusterPart
 
-	config     *config.Service
-	listening  *listeners.Service
-	applier    *config.Applier // the change set journal
-	gate       *review.Gate    // enforces approval policies
-	tombstones *namespace.Tombstones
-	drafts     *review.Service
-	lot        *park.Lot // holds waiting long polls
+	service        *config.Service
+	listeners      *listeners.Service
+	journal        *config.Applier // the change set journal
+	approvalGate   *review.Gate    // enforces approval policies
+	tombstones     *namespace.Tombstones
+	changeRequests *review.Service
+	longPolls      *park.Lot // holds waiting long polls
 }
 
-func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, users *auth.Service, places config.Places) (n *configPart, err error) {
-	n = &configPart{env: e, store: store, cluster: c}
-	if n.gate, err = review.NewGate(ctx, n.store.recordStore(), n.store.rows != n.store.db); err != nil {
+func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, users *auth.Service, places config.Places) (p *configPart, err error) {
+	p = &configPart{env: e, store: store, cluster: c}
+	if p.approvalGate, err = review.NewGate(ctx, p.store.recordStore(), p.store.mainDB != p.store.embeddedDB); err != nil {
 		return nil, err
 	}
-	if n.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{Store: n.store.recordStore(), Rows: n.store.rows, Auth: users}); err != nil {
+	if p.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{Store: p.store.recordStore(), Rows: p.store.mainDB, Auth: users}); err != nil {
 		return nil, err
 	}
-	if err = n.loadConfigs(ctx, places); err != nil {
+	if err = p.loadConfigs(ctx, places); err != nil {
 		return nil, err
 	}
-	n.listening = listeners.New(n.config, n.cluster.others, users)
-	n.applier = config.NewApplier(n.config, config.Journal{DB: n.store.db, Write: n.store.writer(n.store.db), Current: n.store.confirm(n.store.db), Keys: n.store.keys, Peers: n.cluster.others})
-	if n.drafts, err = review.New(ctx, review.Options{Store: n.store.recordStore(), Gate: n.gate, Configs: n.config, Listeners: n.listening, Keys: n.store.keys, Leads: n.cluster.leads, Elected: n.cluster.elected}); err != nil {
+	p.listeners = listeners.New(p.service, p.cluster.allNodes, users)
+	p.journal = config.NewApplier(p.service, config.Journal{DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Current: p.store.readBarrier(p.store.embeddedDB), Keys: p.store.keys, Peers: p.cluster.allNodes})
+	if p.changeRequests, err = review.New(ctx, review.Options{Store: p.store.recordStore(), Gate: p.approvalGate, Configs: p.service, Listeners: p.listeners, Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged}); err != nil {
 		return nil, err
 	}
-	n.env.loops = append(n.env.loops, n.config.Run, n.config.FollowPlaces, n.applier.Run, n.drafts.Run)
-	n.openShared(users)
-	n.lot, err = park.New(park.Options{
-		Log: n.env.log, Max: n.env.set.Config.MaxParked, Idle: n.env.set.Limits.IdleTimeout,
-		Closed: func(c net.Conn) { n.config.Lags().Closed(c.RemoteAddr().String()) },
+	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run, p.changeRequests.Run)
+	p.watchSharedDatabase(users)
+	p.longPolls, err = park.New(park.Options{
+		Log: p.env.log, Max: p.env.settings.Config.MaxParked, Idle: p.env.settings.Limits.IdleTimeout,
+		Closed: func(c net.Conn) { p.service.Lags().Closed(c.RemoteAddr().String()) },
 	})
 	if err == nil {
-		n.env.closers = append(n.env.closers, n.lot.Close)
+		p.env.closers = append(p.env.closers, p.longPolls.Close)
 	}
-	return n, err
+	return p, err
 }
 
-func (n *configPart) loadConfigs(ctx context.Context, places config.Places) error {
-	set := n.env.set.Config
-	n.config = config.New(config.Options{
-		DB: n.store.rows, Write: n.store.writer(n.store.rows), Log: n.env.log, Leads: n.cluster.leads, Elected: n.cluster.elected, Current: n.store.confirm(n.store.rows), Shared: n.store.rows != n.store.db,
-		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: n.admit, Places: places,
+func (p *configPart) loadConfigs(ctx context.Context, places config.Places) error {
+	set := p.env.settings.Config
+	p.service = config.New(config.Options{
+		DB: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Shared: p.store.mainDB != p.store.embeddedDB,
+		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: places,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota), Tenant: int64(set.TenantQuota), Percent: int64(set.ExpansionPercent),
 		},
@@ -69,26 +69,26 @@ func (n *configPart) loadConfigs(ctx context.Context, places config.Places) erro
 		MaxSize: int64(set.MaxSize), MaxAggrCount: int64(set.MaxAggrCount), MaxAggrSize: int64(set.MaxAggrSize),
 		RetentionDays: set.RetentionDays, HistoryKeep: set.HistoryVersions,
 		SearchQueue: set.SearchQueue, SearchThreads: set.SearchThreads, SearchWait: set.SearchWait,
-		Identity: n.store.identifyRows, Pruning: n.store.recordRetention, HistoryStart: n.tombstones.HistoryStart,
+		Identity: p.store.mainGenerationID, Pruning: p.store.recordRetention, HistoryStart: p.tombstones.HistoryStart,
 	})
-	if n.store.rows == n.store.db && n.cluster.raft != nil {
-		n.env.reloads = append(n.env.reloads, n.config.Load)
+	if p.store.mainDB == p.store.embeddedDB && p.cluster.raft != nil {
+		p.env.reloadHooks = append(p.env.reloadHooks, p.service.Load)
 	} else {
-		n.store.rows.ObserveRestore(n.config.Reload) // for example, after an external database outage
+		p.store.mainDB.ObserveRestore(p.service.Reload) // for example, after an external database outage
 	}
-	return n.config.Load(ctx)
+	return p.service.Load(ctx)
 }
 
 // checkDirectWrite returns an error if a change to config k requires, or might require, approval.
-func (n *configPart) admit(k persistence.ConfigKey) error {
-	return cmp.Or(n.cluster.knowsPolicies(), n.gate.Admit(k))
+func (p *configPart) checkDirectWrite(k persistence.ConfigKey) error {
+	return cmp.Or(p.cluster.checkPoliciesLoaded(), p.approvalGate.Admit(k))
 }
 
 // servicesIfEnabled returns the config and listener services, or nils if the function mode disables
 // configs.
-func (n *configPart) configIfOn() (*config.Service, *listeners.Service) {
-	if !n.env.set.Server.HasConfig() {
+func (p *configPart) servicesIfEnabled() (*config.Service, *listeners.Service) {
+	if !p.env.settings.Server.HasConfig() {
 		return nil, nil
 	}
-	return n.config, n.listening
+	return p.service, p.listeners
 }

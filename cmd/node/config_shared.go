@@ -7,10 +7,10 @@ import (
 
 // watchSharedDatabase registers the loop that picks up changes made to an external database by
 // other nodes or by Nacos. An embedded database has no other writers.
-func (n *configPart) openShared(users *auth.Service) {
-	if !n.store.rows.Shared() {
+func (p *configPart) watchSharedDatabase(users *auth.Service) {
+	if !p.store.mainDB.Shared() {
 		return
 	}
-	f := shared.New(shared.Options{DB: n.store.rows, Config: n.config, Auth: users, Log: n.env.log, Peer: n.cluster.peer, Peers: n.cluster.peers})
-	n.env.loops = append(n.env.loops, f.Run)
+	f := shared.New(shared.Options{DB: p.store.mainDB, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses})
+	p.env.loops = append(p.env.loops, f.Run)
 }

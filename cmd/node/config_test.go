@@ -46,9 +46,9 @@ func newCentreOf(tb testing.TB, set settings.Settings) *centre {
 	c := &centre{Node: n, tb: tb}
 	srv := httptest.NewServer(http.HandlerFunc(c.handle))
 	tb.Cleanup(srv.Close)
-	back := n.config.lot.Listener(srv.Config)
+	back := n.config.longPolls.Listener(srv.Config)
 	go func() { _ = srv.Config.Serve(back) }()
-	tb.Cleanup(func() { _ = n.config.lot.Close() })
+	tb.Cleanup(func() { _ = n.config.longPolls.Close() })
 	c.url = srv.URL + "/nacos"
 	return c
 }
@@ -97,7 +97,7 @@ func (c *centre) publish(id, content string) {
 func (c *centre) parked(n int) {
 	c.tb.Helper()
 	wait.Eventually(c.tb, func() error {
-		if busy, parked := c.busy.Load(), c.config.lot.Parked(); busy > 0 || parked != n {
+		if busy, parked := c.busy.Load(), c.config.longPolls.Parked(); busy > 0 || parked != n {
 			return fmt.Errorf("%d requests are handled and %d polls are parked, not %d", busy, parked, n)
 		}
 		return nil
@@ -164,7 +164,7 @@ func TestPollIsAnsweredByPublish(t *testing.T) {
 		id := fmt.Sprint("d", i)
 		w.poll("HTTP/1.1", "600000", id+nothing, "other"+nothing)
 		c.parked(1)
-		if got := c.config.config.Cache().WatchersOf(config.Key{Group: "G", DataID: id}); len(got) != 1 || got[0].Viewer.IP != "127.0.0.1" {
+		if got := c.config.service.Cache().WatchersOf(config.Key{Group: "G", DataID: id}); len(got) != 1 || got[0].Viewer.IP != "127.0.0.1" {
 			t.Fatalf("watchers %v", got)
 		}
 		c.publish(id, "v")
@@ -176,7 +176,7 @@ func TestPollIsAnsweredByPublish(t *testing.T) {
 // deserted waits until there are no listeners any more.
 func (c *centre) deserted() {
 	c.tb.Helper()
-	wait.True(c.tb, "nobody listens", func() bool { return len(c.config.config.Cache().WatchedBy("127.0.0.1")) == 0 })
+	wait.True(c.tb, "nobody listens", func() bool { return len(c.config.service.Cache().WatchedBy("127.0.0.1")) == 0 })
 }
 
 func TestPollOverHTTP10(t *testing.T) {
@@ -184,7 +184,7 @@ func TestPollOverHTTP10(t *testing.T) {
 	w := c.dial()
 	w.poll("HTTP/1.0", "600000", "d"+nothing)
 	key := config.Key{Group: "G", DataID: "d"}
-	wait.True(c.tb, "somebody listens", func() bool { return len(c.config.config.Cache().WatchersOf(key)) > 0 })
+	wait.True(c.tb, "somebody listens", func() bool { return len(c.config.service.Cache().WatchersOf(key)) > 0 })
 	c.publish("d", "v")
 	w.want("d%02G%01\n")
 	c.deserted()
@@ -215,7 +215,7 @@ func TestPollOfClientThatLeaves(t *testing.T) {
 	c.parked(1)
 	_ = w.conn.Close()
 	c.deserted()
-	wait.True(c.tb, "nothing is parked", func() bool { return c.config.lot.Parked() == 0 })
+	wait.True(c.tb, "nothing is parked", func() bool { return c.config.longPolls.Parked() == 0 })
 }
 
 // TestBetaIsSeenByItsAddress reads and listens from two addresses.
@@ -245,7 +245,7 @@ func TestCapacityOfAll(t *testing.T) {
 	}
 	subjects := []config.CapacityOf{{}, {Name: "G"}, {Tenant: true, Name: "dev"}}
 	for _, of := range subjects {
-		if row, err := c.store.rows.Capacity(t.Context(), of); err != nil || row != nil {
+		if row, err := c.store.mainDB.Capacity(t.Context(), of); err != nil || row != nil {
 			t.Fatalf("before: %+v %v", row, err)
 		}
 	}
@@ -254,7 +254,7 @@ func TestCapacityOfAll(t *testing.T) {
 		t.Errorf("%d %s", status, body)
 	}
 	for i, of := range subjects {
-		if row, err := c.store.rows.Capacity(t.Context(), of); err != nil || row == nil || row.Usage != []int64{2, 1, 1}[i] || row.Quota != 0 {
+		if row, err := c.store.mainDB.Capacity(t.Context(), of); err != nil || row == nil || row.Usage != []int64{2, 1, 1}[i] || row.Quota != 0 {
 			t.Errorf("%+v: %+v %v", of, row, err)
 		}
 	}
@@ -265,7 +265,7 @@ func TestCapacityOfAll(t *testing.T) {
 func TestDatabaseAway(t *testing.T) {
 	c := newCentre(t)
 	c.publish("d", "v")
-	if err := c.store.rows.Close(); err != nil {
+	if err := c.store.mainDB.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if status, _, body := c.call(http.MethodGet, "/v1/cs/configs?dataId=d&group=G", ""); status != http.StatusOK || body != "v" {

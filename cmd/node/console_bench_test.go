@@ -25,7 +25,7 @@ func BenchmarkConsole(b *testing.B) {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = n.Close() })
-	if err := n.config.config.Load(b.Context()); err != nil {
+	if err := n.config.service.Load(b.Context()); err != nil {
 		b.Fatal(err)
 	}
 	fill(b, n, 12_000, 100_000)
@@ -62,7 +62,7 @@ func fill(b *testing.B, n *Node, configs, instances int) {
 					Key: config.Key{Group: fmt.Sprint("GROUP_", i%20), DataID: fmt.Sprintf("config-%06d.yaml", i)}, Content: fmt.Sprint(i, "\n", body),
 					Type: new("yaml"), AppName: new(fmt.Sprint("app-", i%100)), Tags: new("core"), Desc: new("what it is for"),
 				}
-				if err := n.config.config.Publish(context.Background(), p); err != nil {
+				if err := n.config.service.Publish(context.Background(), p); err != nil {
 					b.Error(err)
 				}
 			}
@@ -74,7 +74,7 @@ func fill(b *testing.B, n *Node, configs, instances int) {
 			Key: naming.Key{Namespace: "public", Group: naming.DefaultGroup, Service: fmt.Sprintf("service-%05d", i%(instances/10))},
 			IP:  fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255), Port: 8080, Cluster: naming.DefaultCluster, Weight: 1, Enabled: true, Healthy: true, Ephemeral: true,
 		}
-		if err := n.naming.naming.Register(b.Context(), &r); err != nil {
+		if err := n.naming.service.Register(b.Context(), &r); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // errLocked is returned by lockFile if another process holds the lock.
-var errHeld = errors.New("locked by another process")
+var errLocked = errors.New("locked by another process")
 
 // openDataDir creates and locks the data directory, so that two servers cannot overwrite each
 // other's data. The operating system releases the lock when the process exits, even after a crash.
@@ -29,14 +29,14 @@ func openDataDir(dir string) (io.Closer, error) {
 		return nil, fmt.Errorf("the data directory is not writable: %w; %s", err, hint)
 	}
 	err = lockFile(f)
-	if errors.Is(err, errHeld) {
-		err = fmt.Errorf("the data directory %s is in use by %s; stop that process or choose another directory with --data", dir, holder(f))
+	if errors.Is(err, errLocked) {
+		err = fmt.Errorf("the data directory %s is in use by %s; stop that process or choose another directory with --data", dir, describeLockHolder(f))
 	}
 	if err == nil {
-		err = sign(f)
+		err = writePID(f)
 	}
 	if err == nil {
-		err = emptyTemp(dir)
+		err = resetTempDir(dir)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -61,13 +61,13 @@ func UseTemp(set settings.Settings) error {
 
 // resetTempDir recreates the temporary directory, removing any files that a killed process left
 // behind.
-func emptyTemp(dir string) error {
+func resetTempDir(dir string) error {
 	dir = filepath.Join(dir, tempDir)
 	return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700))
 }
 
 // writePID stores the process ID in the lock file, for describeLockHolder.
-func sign(f *os.File) error {
+func writePID(f *os.File) error {
 	if err := f.Truncate(0); err != nil {
 		return err
 	}
@@ -76,9 +76,9 @@ func sign(f *os.File) error {
 }
 
 // describeLockHolder names the process that holds the lock file, for error messages.
-func holder(f *os.File) string {
-	const most = 20 // enough for any process ID
-	b := make([]byte, most)
+func describeLockHolder(f *os.File) string {
+	const maxDigits = 20 // enough for any process ID
+	b := make([]byte, maxDigits)
 	n, err := f.ReadAt(b, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "another process"
@@ -92,7 +92,7 @@ func holder(f *os.File) string {
 
 // createPrivateFile creates path with mode 0600 if it does not exist. Databases need this mode
 // because they contain password hashes.
-func private(path string) error {
+func createPrivateFile(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the operator configures the directory
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func private(path string) error {
 // restrictPermissions sets mode 0600 on a database and its WAL and shared-memory files, which
 // SQLite creates according to the umask. It does not open the files, because closing them would
 // release SQLite's locks.
-func withdraw(path string) error {
+func restrictPermissions(path string) error {
 	for _, p := range []string{path, path + "-wal", path + "-shm"} {
 		if err := os.Chmod(p, 0o600); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

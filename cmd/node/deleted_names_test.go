@@ -49,7 +49,7 @@ func (f *floor) retireShop() deletedShop {
 	st.Must(f.t, err)
 	old := deletedShop{at: strconv.FormatInt(time.Now().UnixMilli(), 10), backup: file.Name}
 	f.do("DELETE /v3/admin/cs/config?"+secretKey, deleteShop)
-	rows, err := f.store.rows.HistoryOf(f.t.Context(), st.Config("shop", "db"), 1, 1)
+	rows, err := f.store.mainDB.HistoryOf(f.t.Context(), st.Config("shop", "db"), 1, 1)
 	st.Must(f.t, err)
 	old.nid, old.id = rows.Items[0].NID, rows.Items[0].ID
 	return old
@@ -205,14 +205,14 @@ func TestNamesDeletedByAnEarlierRelease(t *testing.T) {
 	f.member("lead", "public")
 	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=public&approvers=lead,future")
 	for _, op := range []persistence.Op{persistence.RemoveTenant{ID: "shop"}, persistence.RemoveUser{Name: "lead"}} {
-		_, err := f.store.writer(f.store.rows)(audit.With(t.Context(), &audit.Act{User: "ann"}), op)
+		_, err := f.store.writer(f.store.mainDB)(audit.With(t.Context(), &audit.Act{User: "ann"}), op)
 		st.Must(t, err)
 	}
 	f = f.restart()
 	f.do(createShop, "POST /v3/auth/user?username=lead&password=a-long-one", "POST /v3/auth/user?username=future&password=a-long-one")
-	st.Equal(t, "olga is an owner", f.auth.auth.OwnsSome("olga"), false)
-	st.Equal(t, "the roles of the new user", len(f.auth.auth.RolesOf("lead")), 0)
-	st.Equal(t, "the approvers", strings.Join(f.config.gate.Policies()[0].Approvers, ","), "lead (deleted),future")
+	st.Equal(t, "olga is an owner", f.auth.service.OwnsSome("olga"), false)
+	st.Equal(t, "the roles of the new user", len(f.auth.service.RolesOf("lead")), 0)
+	st.Equal(t, "the approvers", strings.Join(f.config.approvalGate.Policies()[0].Approvers, ","), "lead (deleted),future")
 }
 
 func (f *floor) approval(author string) request {
@@ -225,7 +225,7 @@ func (f *floor) approval(author string) request {
 func TestNewUserIsNoApprover(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
-	f.run(f.config.drafts.Run)
+	f.run(f.config.changeRequests.Run)
 	const policy = "PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=lead"
 	f.member("lead", "shop")
 	f.do(policy, "DELETE /v3/auth/user?username=lead")
@@ -240,13 +240,13 @@ func TestNewUserIsNoApprover(t *testing.T) {
 func TestTeamAsApprover(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
-	f.run(f.config.drafts.Run)
+	f.run(f.config.changeRequests.Run)
 	for _, user := range []string{"lea", "leo", "dev"} {
 		f.member(user, "shop")
 	}
 	f.do("POST /v3/auth/role?role=leads&username=lea", "POST /v3/auth/role?role=leads&username=leo", "POST /v3/auth/role?role=lea&username=dev",
 		"PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=leads,lea")
-	st.Equal(t, "the approvers", strings.Join(f.config.gate.Policies()[0].Approvers, ","), "team:leads,lea")
+	st.Equal(t, "the approvers", strings.Join(f.config.approvalGate.Policies()[0].Approvers, ","), "team:leads,lea")
 	f.token("leo", "ci", "shop:*:*=rw")
 	approve := f.approval("lea")
 	f.refused("lea", approve, "your own change request")

@@ -21,7 +21,7 @@ func applications(t *testing.T, grants map[string]string) guarded {
 	g.login(t, "admin", auth.AdminName)
 	for name, resource := range grants {
 		g.enroll(t, name, name)
-		st.Must(t, g.auth.auth.AddPermission(t.Context(), name, resource, "rw"))
+		st.Must(t, g.auth.service.AddPermission(t.Context(), name, resource, "rw"))
 		g.login(t, name, name)
 	}
 	return g
@@ -87,8 +87,8 @@ func TestDoctorNamesApplicationsThatGovern(t *testing.T) {
 	if got := report(); !strings.Contains(got, `"users":"wide"`) {
 		t.Errorf("the doctor does not name the application alone: %s", got)
 	}
-	st.Must(t, g.auth.auth.AddPermission(t.Context(), "wide", ":G:discovery/*", "rw"))
-	st.Must(t, g.auth.auth.RemovePermission(t.Context(), "wide", ":G:naming/*", "rw"))
+	st.Must(t, g.auth.service.AddPermission(t.Context(), "wide", ":G:discovery/*", "rw"))
+	st.Must(t, g.auth.service.RemovePermission(t.Context(), "wide", ":G:naming/*", "rw"))
 	if got := report(); strings.Contains(got, "applications_govern") {
 		t.Errorf("the finding outlasts its cure: %s", got)
 	}

@@ -30,51 +30,51 @@ type dnsPart struct {
 	cluster *clusterPart
 	deps    dnsDeps
 
-	domains domains.Deps
-	dns     *dns.Server // nil if DNS is disabled
+	routeDeps domains.Deps
+	server    *dns.Server // nil if DNS is disabled
 }
 
 type dnsDeps struct {
-	naming        *naming.Service
-	intentions    *intention.Gate
-	queries       *usage.Queries
-	checkSwitches func() health.Switches
+	naming         *naming.Service
+	intentions     *intention.Gate
+	queries        *usage.Queries
+	healthSwitches func() health.Switches
 }
 
-func newDNS(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps dnsDeps) (n *dnsPart, err error) {
-	n = &dnsPart{env: e, cluster: c, deps: deps}
-	set := n.env.set.DNS
+func newDNS(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps dnsDeps) (p *dnsPart, err error) {
+	p = &dnsPart{env: e, cluster: c, deps: deps}
+	set := p.env.settings.DNS
 	scheme := resolve.Scheme{Suffix: set.Suffix + ".", Namespace: cmp.Or(set.Namespace, naming.DefaultNamespace), Group: set.Group}
-	n.domains = domains.Deps{Scheme: scheme, Bind: set.Bind, Port: func() int { return n.env.set.DNS.Port }}
-	n.domains.Zones, err = zones.New(ctx, zones.Options{
-		DB: store.db, Write: store.writer(store.db), Current: store.confirm(store.db), Reserved: scheme.Suffix,
-		Probes: health.Probes(n.env.egress), Switches: n.deps.checkSwitches, Log: n.env.log,
+	p.routeDeps = domains.Deps{Scheme: scheme, Bind: set.Bind, Port: func() int { return p.env.settings.DNS.Port }}
+	p.routeDeps.Zones, err = zones.New(ctx, zones.Options{
+		DB: store.embeddedDB, Write: store.writer(store.embeddedDB), Current: store.readBarrier(store.embeddedDB), Reserved: scheme.Suffix,
+		Probes: health.Probes(p.env.egress), Switches: p.deps.healthSwitches, Log: p.env.log,
 	})
 	if err != nil {
 		return nil, err
 	}
-	n.env.reloads = append(n.env.reloads, n.domains.Zones.Reload)
-	if set.Enabled && n.env.set.Server.HasNaming() {
-		err = n.openResolver(scheme)
+	p.env.reloadHooks = append(p.env.reloadHooks, p.routeDeps.Zones.Reload)
+	if set.Enabled && p.env.settings.Server.HasNaming() {
+		err = p.openResolver(scheme)
 	}
-	return n, err
+	return p, err
 }
 
-func (n *dnsPart) openResolver(scheme resolve.Scheme) (err error) {
-	set := n.env.set.DNS
+func (p *dnsPart) openResolver(scheme resolve.Scheme) (err error) {
+	set := p.env.settings.DNS
 	// DNS has no authentication, so by default it exposes no more namespaces than HTTP exposes to
 	// unauthenticated callers.
-	all := slices.Contains(set.Namespaces, "*") || len(set.Namespaces) == 0 && n.env.set.Auth.Client() != settings.AuthEnforce
+	all := slices.Contains(set.Namespaces, "*") || len(set.Namespaces) == 0 && p.env.settings.Auth.Client() != settings.AuthEnforce
 	directory := resolve.NewDirectory(scheme)
-	source := resolve.Follow(n.deps.naming, directory, func(namespace string) bool {
+	source := resolve.Follow(p.deps.naming, directory, func(namespace string) bool {
 		return all || namespace == scheme.Namespace || slices.Contains(set.Namespaces, namespace)
 	})
-	n.domains.Resolver = resolve.New(resolve.Options{
-		Directory: directory, Source: source, Zones: n.domains.Zones, Labels: n.deps.naming.Labels(), Servers: n.nameServers,
-		TTL: set.TTL, Answers: set.Answers, ZoneLabel: set.ZoneLabel, TXT: set.TXT, Bare: set.Bare, Asked: n.deps.queries.DNS, Hidden: n.deps.intentions.HidesFrom,
+	p.routeDeps.Resolver = resolve.New(resolve.Options{
+		Directory: directory, Source: source, Zones: p.routeDeps.Zones, Labels: p.deps.naming.Labels(), Servers: p.nameServers,
+		TTL: set.TTL, Answers: set.Answers, ZoneLabel: set.ZoneLabel, TXT: set.TXT, Bare: set.Bare, Asked: p.deps.queries.DNS, Hidden: p.deps.intentions.HidesFrom,
 	})
 	o := dns.Options{
-		Resolver: n.domains.Resolver, RateLimit: set.RateLimit, LogEvery: set.LogEvery, Log: n.env.log,
+		Resolver: p.routeDeps.Resolver, RateLimit: set.RateLimit, LogEvery: set.LogEvery, Log: p.env.log,
 		Forward: upstream.Options{Timeout: set.ForwardTimeout, Cache: set.ForwardCache},
 	}
 	for to, list := range map[*egress.Networks][]string{&o.Allow: set.Allow, &o.ForwardAllow: set.ForwardAllow, &o.Unlimited: set.Unlimited} {
@@ -87,28 +87,28 @@ func (n *dnsPart) openResolver(scheme resolve.Scheme) (err error) {
 			return err
 		}
 	}
-	n.dns = dns.New(o)
-	n.env.reg.MustRegister(n.dns.Metrics.All...)
-	n.env.loops = append(n.env.loops, source.Run, n.domains.Zones.Checks.Run)
+	p.server = dns.New(o)
+	p.env.metrics.MustRegister(p.server.Metrics.All...)
+	p.env.loops = append(p.env.loops, source.Run, p.routeDeps.Zones.Checks.Run)
 	return nil
 }
 
 // listen opens the DNS port, if DNS is enabled, and registers the loop that serves it.
-func (n *dnsPart) listenDNS(ctx context.Context) error {
-	if n.dns == nil {
+func (p *dnsPart) listen(ctx context.Context) error {
+	if p.server == nil {
 		return nil
 	}
-	set := n.env.set.DNS
-	sockets, err := n.dns.Listen(ctx, net.JoinHostPort(strings.Trim(set.Bind, "[]"), strconv.Itoa(set.Port)))
+	set := p.env.settings.DNS
+	sockets, err := p.server.Listen(ctx, net.JoinHostPort(strings.Trim(set.Bind, "[]"), strconv.Itoa(set.Port)))
 	if errors.Is(err, dns.ErrLoop) {
 		return fmt.Errorf("nacos.naming.dns.forward-servers: %w", err)
 	} else if err != nil {
 		return fmt.Errorf("failed to start the DNS server: %w; change nacos.naming.dns.port or nacos.naming.dns.bind-address", err)
 	}
-	n.env.set.DNS.Port = int(sockets.Addr().Port())
-	n.env.log.Info("DNS server started", "address", sockets.Addr(), "suffix", set.Suffix, "clients", set.Allow, "forwarding", set.Forward)
-	n.env.loops = append(n.env.loops, func(ctx context.Context) error { return n.dns.Serve(ctx, sockets) })
-	n.env.closers = append(n.env.closers, func() error {
+	p.env.settings.DNS.Port = int(sockets.Addr().Port())
+	p.env.log.Info("DNS server started", "address", sockets.Addr(), "suffix", set.Suffix, "clients", set.Allow, "forwarding", set.Forward)
+	p.env.loops = append(p.env.loops, func(ctx context.Context) error { return p.server.Serve(ctx, sockets) })
+	p.env.closers = append(p.env.closers, func() error {
 		_ = sockets.Close() // already closed unless startup failed
 		return nil
 	})
@@ -117,10 +117,10 @@ func (n *dnsPart) listenDNS(ctx context.Context) error {
 
 // nameServers returns the IP addresses of the live nodes. It omits nodes that are identified by a
 // host name.
-func (n *dnsPart) nameServers() (all []netip.Addr) {
-	nodes := []string{n.cluster.ops.Address()}
-	if n.cluster.members != nil {
-		nodes = n.cluster.members.View().Alive()
+func (p *dnsPart) nameServers() (all []netip.Addr) {
+	nodes := []string{p.cluster.ops.Address()}
+	if p.cluster.members != nil {
+		nodes = p.cluster.members.View().Alive()
 	}
 	for _, node := range nodes {
 		if a, err := netip.ParseAddrPort(node); err == nil && !slices.Contains(all, a.Addr()) {

@@ -14,7 +14,7 @@ func TestPlanRights(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
 	g.publish(t, "public", "plain.txt", "plain")
-	if err := g.auth.auth.AddPermission(t.Context(), "role of reader", "dev:*:*", "rw"); err != nil {
+	if err := g.auth.service.AddPermission(t.Context(), "role of reader", "dev:*:*", "rw"); err != nil {
 		t.Fatal(err)
 	}
 	clone := func(name string) url.Values {
@@ -59,7 +59,7 @@ func TestPlanRights(t *testing.T) {
 		t.Error("what was refused is done")
 	}
 	p := g.must(t, "reader", "/plan", form("action", "config.delete", "selection", chosenIDs("plain.txt")))
-	if err := g.auth.auth.RemovePermission(t.Context(), "role of reader", ":*:*", "rw"); err != nil {
+	if err := g.auth.service.RemovePermission(t.Context(), "role of reader", ":*:*", "rw"); err != nil {
 		t.Fatal(err)
 	}
 	if p = g.must(t, "reader", "/"+p.PlanID+"/apply", nil); p.Outcomes["denied"] != 1 || g.contentOf(t, "public", "plain.txt").Content != "plain" {

@@ -113,7 +113,7 @@ func TestCompareHidesSecrets(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
 	for _, who := range []string{"reader", "revealer"} {
-		if err := g.auth.auth.AddPermission(t.Context(), "role of "+who, "dev:*:config/*", "r"); err != nil {
+		if err := g.auth.service.AddPermission(t.Context(), "role of "+who, "dev:*:config/*", "r"); err != nil {
 			t.Fatal(err)
 		}
 	}

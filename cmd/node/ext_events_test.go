@@ -118,7 +118,7 @@ func TestEvents(t *testing.T) {
 		t.Errorf("%+v", polled)
 	}
 	publishing.Wait() // its answer may come after the news
-	if err := c.config.lot.Close(); err != nil {
+	if err := c.config.longPolls.Close(); err != nil {
 		t.Fatal(err)
 	}
 	for {
@@ -139,10 +139,10 @@ func TestEventsOfUsers(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
 	ctx := c.running()
-	if _, err := c.auth.auth.CreateAdmin(ctx, testPassword); err != nil {
+	if _, err := c.auth.service.CreateAdmin(ctx, testPassword); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.auth.auth.CreateUser(ctx, "li", testPassword); err != nil {
+	if err := c.auth.service.CreateUser(ctx, "li", testPassword); err != nil {
 		t.Fatal(err)
 	}
 	g := guarded{Node: c.Node}
@@ -156,7 +156,7 @@ func TestEventsOfUsers(t *testing.T) {
 			break
 		}
 	}
-	if err := c.auth.auth.CreateUser(ctx, "wang", testPassword); err != nil {
+	if err := c.auth.service.CreateUser(ctx, "wang", testPassword); err != nil {
 		t.Fatal(err)
 	}
 	if _, data := blind.next(t); strings.Contains(data, "secret") || !strings.Contains(data, "access") {
@@ -164,7 +164,7 @@ func TestEventsOfUsers(t *testing.T) {
 	}
 	g.call(http.MethodDelete, ext+"/session", own(with(li)))
 	c.publish("secret", "two")
-	_ = c.auth.auth.CreateUser(ctx, "zhao", testPassword)
+	_ = c.auth.service.CreateUser(ctx, "zhao", testPassword)
 	for {
 		name, data := blind.next(t)
 		if name == "bye" && strings.Contains(data, "login") {

@@ -90,8 +90,8 @@ func TestLabelRights(t *testing.T) {
 	g := veiled(t)
 	g.publish(t, "public", "plain.txt", "plain")
 	for _, step := range []error{
-		g.auth.auth.CreateUser(t.Context(), "looker", testPassword), g.auth.auth.AddRole(t.Context(), "role of looker", "looker"),
-		g.auth.auth.AddPermission(t.Context(), "role of looker", ":*:*", "r"),
+		g.auth.service.CreateUser(t.Context(), "looker", testPassword), g.auth.service.AddRole(t.Context(), "role of looker", "looker"),
+		g.auth.service.AddPermission(t.Context(), "role of looker", ":*:*", "r"),
 	} {
 		if step != nil {
 			t.Fatal(step)

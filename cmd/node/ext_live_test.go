@@ -212,7 +212,7 @@ func TestAdministration(t *testing.T) {
 	if g.ask(t, http.MethodGet, "/switches", nil, &sw); len(sw) < 20 {
 		t.Errorf("%v", sw)
 	}
-	if status, _ := g.ask(t, http.MethodPut, "/switches", form("name", "pushEnabled", "value", "false"), nil); status != 200 || g.naming.naming.Switches().Push {
+	if status, _ := g.ask(t, http.MethodPut, "/switches", form("name", "pushEnabled", "value", "false"), nil); status != 200 || g.naming.service.Switches().Push {
 		t.Errorf("the switch is not turned: %d", status)
 	}
 	for _, query := range [][]string{{"dataId", `a"b$c`, "groupName", "G"}, {"serviceName", "order"}} {

@@ -27,7 +27,7 @@ func (g guarded) atConsole(t *testing.T, who, method, target, body string) answe
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	w := httptest.NewRecorder()
-	g.onConsolePort(g.api).ServeHTTP(w, r)
+	g.consolePortHandler(g.api).ServeHTTP(w, r)
 	return answered{w.Code, w.Body.String()}
 }
 
@@ -55,7 +55,7 @@ func (g guarded) secretQuery(t *testing.T) (query, id string) {
 	if err := json.Unmarshal([]byte(g.asking("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
 		t.Fatal(err)
 	}
-	id = strconv.FormatInt(g.config.config.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
+	id = strconv.FormatInt(g.config.service.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
 	return "dataId=a.yaml&group=G&groupName=G&pageNo=1&pageSize=9&ids=&id=" + id + "&nid=" + versions.Data.PageItems[1].NID, id
 }
 

@@ -36,14 +36,14 @@ func veiled(t *testing.T) guarded {
 	t.Cleanup(func() { _ = n.Close() })
 	g := guarded{Node: n, tokens: map[string]string{}}
 	ctx := context.Background()
-	if _, err := n.auth.auth.CreateAdmin(ctx, testPassword); err != nil {
+	if _, err := n.auth.service.CreateAdmin(ctx, testPassword); err != nil {
 		t.Fatal(err)
 	}
 	g.login(t, "admin", "nacos")
 	for name, grants := range map[string][]string{"reader": {":*:*"}, "revealer": {":*:config/*", ":G:reveal/a.yaml"}, "blind": {":*:reveal/*"}} {
-		steps := []error{n.auth.auth.CreateUser(ctx, name, testPassword), n.auth.auth.AddRole(ctx, "role of "+name, name)}
+		steps := []error{n.auth.service.CreateUser(ctx, name, testPassword), n.auth.service.AddRole(ctx, "role of "+name, name)}
 		for _, resource := range grants {
-			steps = append(steps, n.auth.auth.AddPermission(ctx, "role of "+name, resource, "rw"))
+			steps = append(steps, n.auth.service.AddPermission(ctx, "role of "+name, resource, "rw"))
 		}
 		for _, err := range steps {
 			if err != nil {
@@ -141,7 +141,7 @@ func TestSecretsAreHidden(t *testing.T) {
 		"its gray copy":       {path: "/v3/console/cs/config/beta"},
 		"a version":           {path: "/v3/console/ext/config/version", more: form("nid", published)},
 		"a row of history":    {path: "/v3/console/cs/history", more: form("nid", published)},
-		"the one before":      {path: "/v3/console/cs/history/previous", more: form("id", strconv.FormatInt(g.config.config.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10))},
+		"the one before":      {path: "/v3/console/cs/history/previous", more: form("id", strconv.FormatInt(g.config.service.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10))},
 		"an archive":          {path: "/v3/console/ext/config/export", zip: true},
 		"an archive of Nacos": {path: "/v3/console/cs/config/export2", zip: true},
 		"a lost race":         {method: http.MethodPost, path: "/v3/console/ext/config/publish", more: form("content", "x: 1", "expect", strings.Repeat("0", 32))},
@@ -307,7 +307,7 @@ func TestMaskedContentIsRefused(t *testing.T) {
 	if a := g.asking("reader", http.MethodPost, "/v3/console/ext/config/publish", configForm("content", "db:\n  password: replaced\n", "expect", "any")); a.Code != http.StatusOK {
 		t.Errorf("with a value in its place: %+v", a)
 	}
-	id := g.config.config.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID
+	id := g.config.service.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID
 	for who, status := range map[string]int{"reader": http.StatusForbidden, "revealer": http.StatusOK} {
 		body, err := json.Marshal([]map[string]any{{"cfgId": id, "dataId": "copy-of-" + who, "group": "G"}})
 		if err != nil {

@@ -228,7 +228,7 @@ func TestCauses(t *testing.T) {
 	g := fresh(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
-	go func() { done <- g.naming.naming.Run(ctx) }()
+	go func() { done <- g.naming.service.Run(ctx) }()
 	defer func() {
 		cancel()
 		if err := <-done; err != nil {

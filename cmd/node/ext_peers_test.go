@@ -31,10 +31,10 @@ func TestPeersAreToldWhoAsks(t *testing.T) {
 		}
 	}
 	var w config.Waiter
-	g.config.config.Cache().WatchAny(&w, config.Key{Group: "G", DataID: "hidden"}, &sleeper{config.Viewer{IP: "192.0.2.77"}})
+	g.config.service.Cache().WatchAny(&w, config.Key{Group: "G", DataID: "hidden"}, &sleeper{config.Viewer{IP: "192.0.2.77"}})
 	for _, kind := range []string{`"clients"`, `"client","id":"192.0.2.77:1#true"`, `"lists"`} {
 		for who, sees := range map[string]bool{`"user":"wrong namespace",`: false, `"user":"no role",`: false, `"user":"",`: false, `"user":"read only",`: true, `"user":"nacos",`: true, "": true} {
-			answer, err := g.cluster.others.AnswerUnion([]byte(`{` + who + `"rows":10,"kind":` + kind + `}`))
+			answer, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + who + `"rows":10,"kind":` + kind + `}`))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -44,7 +44,7 @@ func TestPeersAreToldWhoAsks(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{`{"kind":"what"}`, `{`, ``} {
-		if answer, err := g.cluster.others.AnswerUnion([]byte(bad)); err == nil {
+		if answer, err := g.cluster.allNodes.AnswerUnion([]byte(bad)); err == nil {
 			t.Errorf("%q is answered %s", bad, answer)
 		}
 	}

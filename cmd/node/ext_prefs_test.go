@@ -58,10 +58,10 @@ func TestPreferences(t *testing.T) {
 	if w := g.call(http.MethodGet, ext+"/prefs", own()); w.Code != http.StatusUnauthorized {
 		t.Errorf("anonymous: %d %s", w.Code, w.Body)
 	}
-	if err := g.auth.auth.RemoveUser(t.Context(), "no role"); err != nil {
+	if err := g.auth.service.RemoveUser(t.Context(), "no role"); err != nil {
 		t.Fatal(err)
 	}
-	if err := g.auth.auth.CreateUser(t.Context(), "no role", testPassword); err != nil {
+	if err := g.auth.service.CreateUser(t.Context(), "no role", testPassword); err != nil {
 		t.Fatal(err)
 	}
 	if w := g.call(http.MethodGet, ext+"/prefs", own(with(g.open(t, "no+role")))); !strings.Contains(w.Body.String(), `"data":{}`) {

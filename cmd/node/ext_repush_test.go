@@ -31,7 +31,7 @@ func (g guarded) listening(t *testing.T, addresses ...string) map[string]*counte
 		address, tag, _ := strings.Cut(x, "/")
 		ip, _, _ := strings.Cut(address, ":")
 		c := &counted{client: config.Client{Address: address, IP: ip, Tag: tag}}
-		g.config.config.Cache().WatchAny(&config.Waiter{}, config.Key{Group: "G", DataID: "a.yaml"}, c)
+		g.config.service.Cache().WatchAny(&config.Waiter{}, config.Key{Group: "G", DataID: "a.yaml"}, c)
 		out[address] = c
 	}
 	return out

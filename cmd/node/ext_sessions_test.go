@@ -32,7 +32,7 @@ func (g guarded) sessions(t *testing.T, query string, set func(*http.Request)) (
 // idOf is the id of the session of a cookie.
 func (g guarded) idOf(t *testing.T, c *http.Cookie) string {
 	t.Helper()
-	s, err := g.auth.auth.Session(c.Value)
+	s, err := g.auth.service.Session(c.Value)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestSessionsAreListed(t *testing.T) {
 	}
 	// Another node gets those of one user, or all.
 	for ask, n := range map[string]int{`"user":"no role",`: 2, `"user":"",`: 0, "": 3} {
-		answer, err := g.cluster.others.AnswerUnion([]byte(`{` + ask + `"kind":"sessions"}`))
+		answer, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + ask + `"kind":"sessions"}`))
 		var lines []struct{ Username string }
 		if err != nil || json.Unmarshal(answer, &lines) != nil || len(lines) != n {
 			t.Errorf("%s %s %v", ask, answer, err)

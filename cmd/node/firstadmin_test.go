@@ -61,14 +61,14 @@ func TestWhoMakesTheFirstAdministrator(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := fresh(t, nil)
-			code := strings.Replace(c.code, "right", g.auth.code, 1)
-			w := g.call(http.MethodPost, g.env.set.Server.ContextPath+"/v1/auth/users/admin?password=a-first-password&code="+code, func(r *http.Request) {
+			code := strings.Replace(c.code, "right", g.auth.setupCode, 1)
+			w := g.call(http.MethodPost, g.env.settings.Server.ContextPath+"/v1/auth/users/admin?password=a-first-password&code="+code, func(r *http.Request) {
 				r.RemoteAddr, r.Host = c.from, c.host
 				if c.set != nil {
 					c.set(r)
 				}
 			})
-			if (w.Code == http.StatusOK) != c.may || g.auth.auth.HasAdmin() != c.may {
+			if (w.Code == http.StatusOK) != c.may || g.auth.service.HasAdmin() != c.may {
 				t.Errorf("%d %s, want made %v", w.Code, w.Body, c.may)
 			}
 		})
@@ -80,7 +80,7 @@ func TestWhoMakesTheFirstAdministrator(t *testing.T) {
 func TestBeforeTheFirstAdministrator(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
-	base := g.env.set.Server.ContextPath
+	base := g.env.settings.Server.ContextPath
 	refused := func(method, path string, want bool) {
 		t.Helper()
 		if w := g.call(method, base+path, nil); (w.Code == http.StatusForbidden) != want {
@@ -93,7 +93,7 @@ func TestBeforeTheFirstAdministrator(t *testing.T) {
 	refused("PUT", "/v1/auth/users?username=u&newPassword=p", true)
 	refused("POST", "/v1/console/namespaces?customNamespaceId=n&namespaceName=n", false)
 	refused("GET", "/v1/cs/history?search=accurate&dataId=d&group=g&pageNo=1&pageSize=1", false)
-	if _, err := g.auth.auth.CreateAdmin(t.Context(), testPassword); err != nil {
+	if _, err := g.auth.service.CreateAdmin(t.Context(), testPassword); err != nil {
 		t.Fatal(err)
 	}
 	refused("POST", "/v1/console/namespaces?customNamespaceId=m&namespaceName=m", true)
@@ -131,7 +131,7 @@ func TestModes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := fresh(t, func(s *settings.Settings) { c.set(&s.Auth) })
-			base := g.env.set.Server.ContextPath
+			base := g.env.settings.Server.ContextPath
 			look := func() seen {
 				return seen{
 					client:     g.call(http.MethodGet, base+"/v1/ns/instance/list?serviceName=s", nil).Code != http.StatusForbidden,
@@ -141,16 +141,16 @@ func TestModes(t *testing.T) {
 			if got := look(); got != c.before {
 				t.Errorf("before the first administrator a stranger passes %+v, want %+v", got, c.before)
 			}
-			if got := *g.state()["auth_admin_request"]; got != c.request {
+			if got := *g.serverState()["auth_admin_request"]; got != c.request {
 				t.Errorf("auth_admin_request %s, want %s", got, c.request)
 			}
-			if _, err := g.auth.auth.CreateAdmin(t.Context(), testPassword); err != nil {
+			if _, err := g.auth.service.CreateAdmin(t.Context(), testPassword); err != nil {
 				t.Fatal(err)
 			}
 			if got := look(); got != c.after {
 				t.Errorf("then a stranger passes %+v, want %+v", got, c.after)
 			}
-			st := g.state()
+			st := g.serverState()
 			if *st["auth_enabled"] != c.enabled || *st["login_page_enabled"] != c.login {
 				t.Errorf("auth_enabled %s, login_page_enabled %s, want %s and %s", *st["auth_enabled"], *st["login_page_enabled"], c.enabled, c.login)
 			}
@@ -162,7 +162,7 @@ func TestModes(t *testing.T) {
 func TestExplain(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
-	base := g.env.set.Server.ContextPath
+	base := g.env.settings.Server.ContextPath
 	for query, want := range map[string]string{
 		"username=nacos&action=w&resource=console/users":                      `"allowed":true,"reason":"the user is an administrator"`,
 		"username=nobody&action=r&groupName=G&name=d":                         `"allowed":false,"reason":"the user does not exist or has no role"`,

@@ -39,17 +39,17 @@ func openFloor(t *testing.T, set settings.Settings) *floor {
 	st.Must(t, err)
 	f := &floor{guarded: guarded{n, map[string]string{}}, t: t, stop: func() { st.Must(t, n.Close()) }}
 	t.Cleanup(func() { f.stop() })
-	isNew := !n.auth.auth.HasAdmin()
+	isNew := !n.auth.service.HasAdmin()
 	if isNew {
 		f.enroll(t, "ann", auth.AdminRole)
 		f.enroll(t, "bob", "")
-		_, err = n.store.rows.Apply(t.Context(), persistence.AddRole{Role: auth.AdminRole, User: "bob"})
-		st.Must(t, errors.Join(err, n.auth.auth.Reload(t.Context())))
+		_, err = n.store.mainDB.Apply(t.Context(), persistence.AddRole{Role: auth.AdminRole, User: "bob"})
+		st.Must(t, errors.Join(err, n.auth.service.Reload(t.Context())))
 	}
 	f.login(t, "ann", "ann")
 	f.login(t, "bob", "bob")
 	if isNew {
-		st.Must(t, n.operations.spaces.Create(t.Context(), "shop", "shop", nil))
+		st.Must(t, n.operations.namespaces.Create(t.Context(), "shop", "shop", nil))
 	}
 	return f
 }
@@ -71,7 +71,7 @@ func (f *floor) run(loops ...func(context.Context) error) {
 func (f *floor) restart() *floor {
 	f.t.Helper()
 	f.stop()
-	return openFloor(f.t, f.env.set)
+	return openFloor(f.t, f.env.settings)
 }
 
 // request is a call, such as "POST /v1/ns/instance?ip=…", with a body if it has a type.
@@ -131,13 +131,13 @@ func (f *floor) refused(user string, r request, text string) {
 
 func (f *floor) place(tenant, name, content string) {
 	f.t.Helper()
-	st.Must(f.t, f.config.config.Publish(config.Approved(f.t.Context()), config.Publish{Key: st.Config(tenant, name), Content: content}))
+	st.Must(f.t, f.config.service.Publish(config.Approved(f.t.Context()), config.Publish{Key: st.Config(tenant, name), Content: content}))
 }
 
 // member adds a user with all rights in one namespace.
 func (f *floor) member(user, namespace string) {
 	f.t.Helper()
 	f.enroll(f.t, user, "")
-	st.Must(f.t, errors.Join(f.auth.auth.AddRole(f.t.Context(), user, user), f.auth.auth.AddPermission(f.t.Context(), user, namespace+":*:*", "rw")))
+	st.Must(f.t, errors.Join(f.auth.service.AddRole(f.t.Context(), user, user), f.auth.service.AddPermission(f.t.Context(), user, namespace+":*:*", "rw")))
 	f.login(f.t, user, user)
 }

@@ -33,79 +33,79 @@ type governancePart struct {
 	cluster *clusterPart
 	deps    governanceDeps
 
-	usage    *usage.Service
-	cards    *card.Service
-	plans    *rollout.Service
-	rules    *rules.Service
-	policies *intention.Service
-	sla      *sla.Service
+	usage      *usage.Service
+	catalog    *card.Service
+	rollouts   *rollout.Service
+	rules      *rules.Service
+	intentions *intention.Service
+	sla        *sla.Service
 }
 
 type governanceDeps struct {
-	naming        *naming.Service
-	hub           *push.Hub
-	intentions    *intention.Gate
-	timings       *sla.Timings
-	namingBarrier func(context.Context) error // nil on a standalone server
-	config        *config.Service
-	listening     *listeners.Service
-	drafts        *review.Service
-	queries       *usage.Queries
-	serviceAlarms func() []rollout.Alarm
+	naming         *naming.Service
+	hub            *push.Hub
+	intentionGate  *intention.Gate
+	timings        *sla.Timings
+	namingBarrier  func(context.Context) error // nil on a standalone server
+	config         *config.Service
+	listeners      *listeners.Service
+	changeRequests *review.Service
+	queries        *usage.Queries
+	serviceAlarms  func() []rollout.Alarm
 }
 
-func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *governanceDeps) (n *governancePart, err error) {
-	n = &governancePart{env: e, store: store, cluster: c, deps: *deps, rules: rules.New(deps.config)}
-	o := usage.Options{Queries: n.deps.queries, Peers: n.cluster.others, File: filepath.Join(n.env.set.Data.Dir, usageFile), Log: n.env.log}
-	if n.env.set.Server.HasNaming() {
-		o.Naming = n.deps.naming
+func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *governanceDeps) (p *governancePart, err error) {
+	p = &governancePart{env: e, store: store, cluster: c, deps: *deps, rules: rules.New(deps.config)}
+	o := usage.Options{Queries: p.deps.queries, Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, usageFile), Log: p.env.log}
+	if p.env.settings.Server.HasNaming() {
+		o.Naming = p.deps.naming
 	}
-	if n.env.set.Server.HasConfig() {
-		o.Config = n.deps.config
+	if p.env.settings.Server.HasConfig() {
+		o.Config = p.deps.config
 	}
-	n.usage = usage.New(o)
-	n.deps.listening.UseNamer(n.usage.Namer)
-	n.deps.config.CheckContent(n.rules.CheckBlocking)
-	n.deps.drafts.WarnAboutContent(n.rules.Warnings)
-	n.cards, err = card.New(ctx, card.Options{
-		DB: n.store.db, Write: n.store.writer(n.store.db), Current: n.store.confirm(n.store.db), Records: &n.store.records, Naming: n.deps.naming, Usage: n.usage, Log: n.env.log,
+	p.usage = usage.New(o)
+	p.deps.listeners.UseNamer(p.usage.Namer)
+	p.deps.config.CheckContent(p.rules.CheckBlocking)
+	p.deps.changeRequests.WarnAboutContent(p.rules.Warnings)
+	p.catalog, err = card.New(ctx, card.Options{
+		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Current: p.store.readBarrier(p.store.embeddedDB), Records: &p.store.records, Naming: p.deps.naming, Usage: p.usage, Log: p.env.log,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err = n.openSteering(ctx); err != nil {
+	if err = p.openTrafficControl(ctx); err != nil {
 		return nil, err
 	}
-	if err = n.openSLA(ctx); err != nil {
+	if err = p.openSLA(ctx); err != nil {
 		return nil, err
 	}
-	if n.env.loops = append(n.env.loops, n.usage.Run, n.cards.Run); n.env.set.Server.HasNaming() {
-		n.env.loops = append(n.env.loops, n.plans.Run, n.sla.Run)
+	if p.env.loops = append(p.env.loops, p.usage.Run, p.catalog.Run); p.env.settings.Server.HasNaming() {
+		p.env.loops = append(p.env.loops, p.rollouts.Run, p.sla.Run)
 	}
-	return n, nil
+	return p, nil
 }
 
 // openTrafficControl builds the intention service and the service rollouts.
-func (n *governancePart) openSteering(ctx context.Context) (err error) {
+func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	var clientRules *rules.Service
-	if n.env.set.Server.HasConfig() {
-		clientRules = n.rules
+	if p.env.settings.Server.HasConfig() {
+		clientRules = p.rules
 	}
-	n.policies = intention.New(n.deps.intentions, n.deps.naming, clientRules, n.cluster.others)
-	store := n.store.recordStore()
-	store.Current = n.deps.namingBarrier // rollouts also need the latest instances
-	n.plans, err = rollout.New(ctx, rollout.Options{
-		Store: servicedoc.Store(store), Naming: n.deps.naming, Hub: n.deps.hub, Peers: n.cluster.others, Leads: n.cluster.leads, Elected: n.cluster.elected, Alarms: n.deps.serviceAlarms,
+	p.intentions = intention.New(p.deps.intentionGate, p.deps.naming, clientRules, p.cluster.allNodes)
+	store := p.store.recordStore()
+	store.Current = p.deps.namingBarrier // rollouts also need the latest instances
+	p.rollouts, err = rollout.New(ctx, rollout.Options{
+		Store: servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms,
 	})
 	return err
 }
 
-func (n *governancePart) openSLA(ctx context.Context) (err error) {
-	n.sla, err = sla.New(ctx, sla.Options{
-		Naming: n.deps.naming, Timings: n.deps.timings, Store: n.store.recordStore(), Peers: n.cluster.others, File: filepath.Join(n.env.set.Data.Dir, slaFile), Log: n.env.log,
-		Majority: func() bool { return n.cluster.members == nil || majority(n.cluster.members.View()) },
+func (p *governancePart) openSLA(ctx context.Context) (err error) {
+	p.sla, err = sla.New(ctx, sla.Options{
+		Naming: p.deps.naming, Timings: p.deps.timings, Store: p.store.recordStore(), Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, slaFile), Log: p.env.log,
+		Majority: func() bool { return p.cluster.members == nil || hasQuorum(p.cluster.members.View()) },
 		Exempt: func(k naming.Key) bool {
-			c := n.cards.Saved(k)
+			c := p.catalog.Saved(k)
 			return c != nil && (c.Lifecycle == card.Planned || c.Lifecycle == card.Retired)
 		},
 	})

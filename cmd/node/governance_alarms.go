@@ -38,80 +38,80 @@ type alarmPart struct {
 	cluster *clusterPart
 	deps    alarmDeps
 
-	alarms *alarm.Service
+	service *alarm.Service
 }
 
 type alarmDeps struct {
-	auth         *auth.Service
-	naming       *naming.Service
-	config       *config.Service
-	applier      *config.Applier
-	drafts       *review.Service
-	cards        *card.Service
-	plans        *rollout.Service
-	sla          *sla.Service
-	nodeState    func() nodes.State
-	certificates func() []*x509.Certificate
+	auth           *auth.Service
+	naming         *naming.Service
+	config         *config.Service
+	journal        *config.Applier
+	changeRequests *review.Service
+	catalog        *card.Service
+	rollouts       *rollout.Service
+	sla            *sla.Service
+	nodeState      func() nodes.State
+	certificates   func() []*x509.Certificate
 }
 
 func newAlarms(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *alarmDeps) (*alarmPart, error) {
-	n := &alarmPart{env: e, store: store, cluster: c, deps: *deps}
-	return n, n.openAlarms(ctx)
+	p := &alarmPart{env: e, store: store, cluster: c, deps: *deps}
+	return p, p.open(ctx)
 }
 
 // open builds the alarm service and registers its sources and metrics.
-func (n *alarmPart) openAlarms(ctx context.Context) error {
-	sender, err := n.alarmSender()
+func (p *alarmPart) open(ctx context.Context) error {
+	sender, err := p.newSender()
 	if err != nil {
 		return err
 	}
 	o := alarm.Options{
-		SLA: n.deps.sla, Lags: n.deps.config.Lags(), Certificates: n.deps.certificates, Self: n.deps.nodeState, Send: sender.Send,
-		Store: n.store.recordStore(), Peers: n.cluster.others, File: filepath.Join(n.env.set.Data.Dir, alarmsFile), Log: n.env.log,
+		SLA: p.deps.sla, Lags: p.deps.config.Lags(), Certificates: p.deps.certificates, Self: p.deps.nodeState, Send: sender.Send,
+		Store: p.store.recordStore(), Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, alarmsFile), Log: p.env.log,
 		Owner: func(k naming.Key) (owner, team string) {
-			c := n.deps.cards.Get(k)
+			c := p.deps.catalog.Get(k)
 			return c.Owner, c.Team
 		},
-		Writes:  func(role string, r auth.Resource) bool { return n.deps.auth.RoleAllows(role, r, auth.Write) },
-		Console: n.consoleURL(), Incomplete: n.deps.naming.Incomplete,
+		Writes:  func(role string, r auth.Resource) bool { return p.deps.auth.RoleAllows(role, r, auth.Write) },
+		Console: p.consoleURL(), Incomplete: p.deps.naming.Incomplete,
 	}
-	if n.cluster.members != nil {
-		o.Members, o.Removed = n.cluster.memberStates, func() bool { return n.cluster.members.View().Removed }
+	if p.cluster.members != nil {
+		o.Members, o.Removed = p.cluster.memberStates, func() bool { return p.cluster.members.View().Removed }
 	}
-	if n.alarms, err = alarm.New(ctx, o); err != nil {
+	if p.service, err = alarm.New(ctx, o); err != nil {
 		return err
 	}
-	n.env.reg.MustRegister(prometheus.NewGaugeFunc(
+	p.env.metrics.MustRegister(prometheus.NewGaugeFunc(
 		prometheus.GaugeOpts{Name: "pharos_alarm_receivers_failing", Help: "Number of alarm receivers whose last notification failed for at least one recipient."},
-		func() float64 { return float64(len(failingReceivers(n.alarms))) }))
-	n.env.reg.MustRegister(firingAlarms{n.alarms, prometheus.NewDesc("pharos_alarms_firing",
+		func() float64 { return float64(len(failingReceivers(p.service))) }))
+	p.env.metrics.MustRegister(alarmCollector{p.service, prometheus.NewDesc("pharos_alarms_firing",
 		"Number of firing alarms, including silenced alarms. The node label is set for alarms about a single node. "+
 			"All nodes report the same values, so aggregate with max, not sum.", []string{"condition", "severity", "node"}, nil)})
-	n.deps.naming.AllowDeleteIf(n.alarms.Monitors)
-	n.alarms.Watch(n.waiting)
-	n.alarms.Watch(n.rolloutProblems)
-	n.alarms.Watch(n.stuckChangeSets)
-	n.env.loops = append(n.env.loops, n.alarms.Run)
+	p.deps.naming.AllowDeleteIf(p.service.Monitors)
+	p.service.Watch(p.findPendingActions)
+	p.service.Watch(p.findRolloutProblems)
+	p.service.Watch(p.findStuckChangeSets)
+	p.env.loops = append(p.env.loops, p.service.Run)
 	return nil
 }
 
-func (n *alarmPart) consoleURL() string {
-	own := url.URL{Scheme: "http", Host: n.cluster.others.Self(), Path: n.env.set.Server.ContextPath}
-	if n.env.set.TLS.Enabled {
+func (p *alarmPart) consoleURL() string {
+	own := url.URL{Scheme: "http", Host: p.cluster.allNodes.Self(), Path: p.env.settings.Server.ContextPath}
+	if p.env.settings.TLS.Enabled {
 		own.Scheme = "https"
 	}
-	return cmp.Or(n.env.set.Alarms.Console, own.String())
+	return cmp.Or(p.env.settings.Alarms.Console, own.String())
 }
 
 // summarizeTargets returns the names of the first few configs in a change request, or its ID if it
 // has none.
-func changedBy(d *review.Draft) string {
-	const most = 3
+func summarizeTargets(d *review.Draft) string {
+	const maxNames = 3
 	var names []string
-	for _, t := range d.Targets[:min(most, len(d.Targets))] {
+	for _, t := range d.Targets[:min(maxNames, len(d.Targets))] {
 		names = append(names, strings.TrimPrefix(t.String(), naming.DefaultGroup+"/"))
 	}
-	if more := len(d.Targets) - most; more > 0 {
+	if more := len(d.Targets) - maxNames; more > 0 {
 		names = append(names, "+"+strconv.Itoa(more))
 	}
 	return cmp.Or(strings.Join(names, ", "), d.ID)
@@ -119,14 +119,14 @@ func changedBy(d *review.Draft) string {
 
 // findPendingActions reports the held rollout plans and the change requests that are waiting for a
 // user.
-func (n *alarmPart) waiting() (all []alarm.Finding) {
-	for k, p := range n.deps.plans.Held {
+func (p *alarmPart) findPendingActions() (all []alarm.Finding) {
+	for k, plan := range p.deps.rollouts.Held {
 		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
-		all = append(all, alarm.Found(alarm.PlanHeld, of, "plan", strconv.FormatInt(p.ID, 10)))
+		all = append(all, alarm.Found(alarm.PlanHeld, of, "plan", strconv.FormatInt(plan.ID, 10)))
 	}
-	for _, d := range n.deps.drafts.Waiting() {
+	for _, d := range p.deps.changeRequests.Waiting() {
 		f := alarm.Found(alarm.DraftWaiting, service.Subject{Kind: "draft", Namespace: d.Namespace, Name: d.ID},
-			"author", d.Author, "namespace", d.Namespace, "what", changedBy(d))
+			"author", d.Author, "namespace", d.Namespace, "what", summarizeTargets(d))
 		f.Since = d.Created
 		all = append(all, f)
 	}
@@ -135,12 +135,12 @@ func (n *alarmPart) waiting() (all []alarm.Finding) {
 
 // findRolloutProblems reports service rollouts that keep most instances idle, and rollouts that a
 // guard has paused or rolled back.
-func (n *alarmPart) rolloutProblems() (all []alarm.Finding) {
-	n.deps.plans.Withholding(func(k naming.Key, serving, idle int) {
+func (p *alarmPart) findRolloutProblems() (all []alarm.Finding) {
+	p.deps.rollouts.Withholding(func(k naming.Key, serving, idle int) {
 		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.RolloutWithholds, of, "serving", strconv.Itoa(serving), "total", strconv.Itoa(serving+idle)))
 	})
-	for k, x := range n.deps.plans.StoppedByGuard {
+	for k, x := range p.deps.rollouts.StoppedByGuard {
 		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.RolloutStopped, of,
 			"instances", x.Instances, "stop", x.Stopped.Act, "reason", x.Stopped.Reason, "percent", strconv.FormatFloat(x.Stopped.From, 'f', -1, 64)))
@@ -150,10 +150,10 @@ func (n *alarmPart) rolloutProblems() (all []alarm.Finding) {
 
 // findStuckChangeSets reports the namespaces in which a change set has been incomplete for at least
 // a minute.
-func (n *alarmPart) stuckChangeSets() (all []alarm.Finding) {
+func (p *alarmPart) findStuckChangeSets() (all []alarm.Finding) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	oldest, _ := n.deps.applier.Unfinished(ctx) // on failure, other nodes still report the same journal
+	oldest, _ := p.deps.journal.Unfinished(ctx) // on failure, other nodes still report the same journal
 	for id, set := range oldest {
 		if time.Since(set.Accepted) >= time.Minute {
 			f := alarm.Found("change_set_stuck", service.Subject{Kind: "namespace", Namespace: id, Name: id}, "error", set.Reason)
@@ -166,16 +166,16 @@ func (n *alarmPart) stuckChangeSets() (all []alarm.Finding) {
 
 // alarmCollector exports the number of firing alarms per condition. All nodes report the same
 // values.
-type firingAlarms struct {
+type alarmCollector struct {
 	alarms *alarm.Service
 	desc   *prometheus.Desc
 }
 
 // Describe implements prometheus.Collector.
-func (m firingAlarms) Describe(ch chan<- *prometheus.Desc) { ch <- m.desc }
+func (m alarmCollector) Describe(ch chan<- *prometheus.Desc) { ch <- m.desc }
 
 // Collect implements prometheus.Collector.
-func (m firingAlarms) Collect(ch chan<- prometheus.Metric) {
+func (m alarmCollector) Collect(ch chan<- prometheus.Metric) {
 	counts := m.alarms.Counts()
 	for _, c := range alarm.Table() {
 		nodes := map[string]int{"": 0}
@@ -186,12 +186,12 @@ func (m firingAlarms) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func (n *alarmPart) alarmSender() (s notify.Sender, err error) {
-	s.Rule = n.env.egress
-	if s.Roots, err = egress.Roots(n.env.set.Alarms.CAFile); err != nil {
+func (p *alarmPart) newSender() (s notify.Sender, err error) {
+	s.Rule = p.env.egress
+	if s.Roots, err = egress.Roots(p.env.settings.Alarms.CAFile); err != nil {
 		return s, fmt.Errorf("pharos.alarm.ca-file: %w", err)
 	}
-	if proxy := n.env.set.Alarms.Proxy; proxy != "" {
+	if proxy := p.env.settings.Alarms.Proxy; proxy != "" {
 		s.Proxy, err = url.Parse(proxy)
 	}
 	return s, egress.WithoutURL(err)
@@ -201,12 +201,12 @@ func failingReceivers(alarms *alarm.Service) []alarm.ReceiverView {
 	return slices.DeleteFunc(alarms.Receivers(), func(r alarm.ReceiverView) bool { return r.Last.Error == "" })
 }
 
-func majority(v *cluster.View) bool { return 2*(len(v.Peers())+1) > len(v.Members) }
+func hasQuorum(v *cluster.View) bool { return 2*(len(v.Peers())+1) > len(v.Members) }
 
 // serviceAlarms returns the alarms about unhealthy services, for rollout guards. It omits notes and
 // alarms about rollouts themselves.
-func (n *alarmPart) serviceAlarms() (all []rollout.Alarm) {
-	for _, a := range n.alarms.List(false, "", auth.Viewer{}) {
+func (p *alarmPart) serviceAlarms() (all []rollout.Alarm) {
+	for _, a := range p.service.List(false, "", auth.Viewer{}) {
 		aboutRollout := a.Condition == alarm.PlanHeld || a.Condition == alarm.RolloutStopped || a.Condition == alarm.RolloutWithholds
 		if of := a.Subject; of.Kind == "service" && !aboutRollout && a.Severity != alarm.Note {
 			all = append(all, rollout.Alarm{Key: naming.Key{Namespace: of.Namespace, Group: of.Group, Service: of.Name}, Condition: a.Condition, Fired: a.Fired})

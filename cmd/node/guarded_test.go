@@ -51,7 +51,7 @@ func newGuarded(t *testing.T) guarded {
 		g.enroll(t, u.name, "")
 		var steps []error
 		if u.resource != "" {
-			steps = append(steps, n.auth.auth.AddRole(ctx, "role of "+u.name, u.name), n.auth.auth.AddPermission(ctx, "role of "+u.name, u.resource, u.action))
+			steps = append(steps, n.auth.service.AddRole(ctx, "role of "+u.name, u.name), n.auth.service.AddPermission(ctx, "role of "+u.name, u.resource, u.action))
 		}
 		for _, err := range steps {
 			if err != nil {
@@ -76,10 +76,10 @@ func (g guarded) enroll(t *testing.T, name, first string) {
 	t.Helper()
 	hash, err := cheapHash()
 	if err == nil {
-		_, err = g.store.rows.Apply(t.Context(), persistence.CreateUser{Name: name, Password: hash, First: first})
+		_, err = g.store.mainDB.Apply(t.Context(), persistence.CreateUser{Name: name, Password: hash, First: first})
 	}
 	if err == nil {
-		err = g.auth.auth.Reload(t.Context())
+		err = g.auth.service.Reload(t.Context())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func (g guarded) enroll(t *testing.T, name, first string) {
 
 func (g guarded) login(t *testing.T, as, user string) {
 	t.Helper()
-	s, err := g.auth.auth.Login(context.Background(), user, testPassword, "")
+	s, err := g.auth.service.Login(context.Background(), user, testPassword, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ func (g guarded) call(method, path string, set func(*http.Request)) *httptest.Re
 
 func (g guarded) restore(t *testing.T) {
 	t.Helper()
-	if err := g.auth.auth.ChangePassword(context.Background(), "no role", testPassword); err != nil {
+	if err := g.auth.service.ChangePassword(context.Background(), "no role", testPassword); err != nil {
 		t.Fatal(err)
 	}
 	g.login(t, "no role", "no role")

@@ -25,7 +25,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 			continue
 		}
 		n++
-		path := g.env.set.Server.ContextPath + strings.NewReplacer(":", "").Replace(row.Path) + "?" + params
+		path := g.env.settings.Server.ContextPath + strings.NewReplacer(":", "").Replace(row.Path) + "?" + params
 		want, got := g.head(t, s.URL+path, http.MethodGet), g.head(t, s.URL+path, http.MethodHead) //nolint:bodyclose // head closes them
 		if got.StatusCode != want.StatusCode || got.Header.Get("Content-Type") != want.Header.Get("Content-Type") {
 			t.Errorf("%s: HEAD %d %s, GET %d %s", row.Path, got.StatusCode, got.Header.Get("Content-Type"), want.StatusCode, want.Header.Get("Content-Type"))

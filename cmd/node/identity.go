@@ -17,7 +17,7 @@ import (
 const idFile = "node.id"
 
 // loadOrCreateNodeID returns the node ID stored in dir, generating it on first use.
-func nodeID(dir string) (string, error) {
+func loadOrCreateNodeID(dir string) (string, error) {
 	path := filepath.Join(dir, idFile)
 	b, err := os.ReadFile(path) //nolint:gosec // the operator configures the directory
 	if err == nil {

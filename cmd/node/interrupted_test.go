@@ -34,15 +34,15 @@ func TestChangeSetThatIsCompletedTwiceHasOneEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFloor(t)
 		var failed atomic.Bool
-		watched := f.store.watched
-		f.store.watched = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
+		watched := f.store.recordWrite
+		f.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
 			if put, ok := op.(persistence.PutDocument); ok && put.Kind == "change set" && put.Body == "" && !failed.Swap(true) {
 				return persistence.Result{}, persistence.ErrUnavailable // as on a node that has lost its leader
 			}
 			return watched(ctx, op, write)
 		}
 		f.refused("bob", applying("new"), "the server will complete them")
-		f.run(f.config.applier.Run)
+		f.run(f.config.journal.Run)
 		time.Sleep(time.Minute)
 		st.Equal(t, "sets in the journal", f.unfinished(), 0)
 		st.Equal(t, "events", said(f.events("ann", "kinds=change+set")), "bob update change set shop/apply")
@@ -79,7 +79,7 @@ func TestIntentionsWaitForAnInterruptedSet(t *testing.T) {
 				st.Equal(t, "rules after the interruption", p.changed(f), [2]bool{true, false})
 				f.refused("ann", request{line: intentions + "pay"}, "other changes are being applied")
 				f.do(intentions + "unrelated")
-				f.run(f.config.applier.Run)
+				f.run(f.config.journal.Run)
 				time.Sleep(time.Minute)
 				st.Equal(t, "rules", p.changed(f), [2]bool{true, true})
 				st.Equal(t, "intentions", f.hasIntentions(), true)
@@ -98,10 +98,10 @@ func TestDraftWaitsForAnInterruptedSaveOfIntentions(t *testing.T) {
 		f.done("ann", request{line: strings.Replace(p.line, "dubbo=a,b", "dubbo=c", 1)}.proposed(), &d)
 		resume := f.interrupt(p.Keys[1])
 		f.refused("ann", p.request, "the server will complete them")
-		f.run(f.config.drafts.Run)
+		f.run(f.config.changeRequests.Run)
 		f.done("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
 		resume()
-		f.run(f.config.applier.Run)
+		f.run(f.config.journal.Run)
 		time.Sleep(time.Minute)
 		st.Equal(t, "rules of the save", p.changed(f), [2]bool{true, true})
 		f.done("ann", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
@@ -124,7 +124,7 @@ func TestMissingKeyOfAnInterruptedDraftIsReported(t *testing.T) {
 
 		set.Config.EncryptionKey = base64.StdEncoding.EncodeToString(newKey)
 		f = openFloor(t, set)
-		f.run(f.config.applier.Run, f.config.drafts.Run, f.alarms.alarms.Run)
+		f.run(f.config.journal.Run, f.config.changeRequests.Run, f.alarms.service.Run)
 		time.Sleep(3 * time.Minute)
 		why := "encrypted with the key " + seal.KeyOf(oldKey).ID + ", which this node lacks; add that key to pharos.config.encryption.old-keys"
 		for _, line := range []string{"GET /v3/admin/governance/alarm/list", "GET /v3/admin/core/doctor"} {
@@ -140,10 +140,10 @@ func TestMissingKeyOfAnInterruptedDraftIsReported(t *testing.T) {
 
 		set.Config.EncryptionOldKeys = []string{base64.StdEncoding.EncodeToString(oldKey)}
 		f = openFloor(t, set)
-		f.run(f.config.applier.Run, f.config.drafts.Run)
+		f.run(f.config.journal.Run, f.config.changeRequests.Run)
 		time.Sleep(time.Minute)
 		st.Equal(t, "the interrupted draft", p.changed(f), [2]bool{true, true})
-		st.Equal(t, "the later draft", f.config.config.MD5(st.Config("shop", "c"), ""), config.Digest("new"))
+		st.Equal(t, "the later draft", f.config.service.MD5(st.Config("shop", "c"), ""), config.Digest("new"))
 		f.stop()
 	})
 }

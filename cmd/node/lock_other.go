@@ -8,7 +8,7 @@ import "os"
 func lockFile(*os.File) error { return nil }
 
 // maxOpenFiles returns a conservative limit on open files.
-func openFiles() int { return 8192 }
+func maxOpenFiles() int { return 8192 }
 
 // ownerOf always returns root, because this platform has no numeric file owners.
-func ownerOf(os.FileInfo) owner { return owner{} }
+func ownerOf(os.FileInfo) fileOwner { return fileOwner{} }

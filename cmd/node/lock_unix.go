@@ -14,7 +14,7 @@ func lockFile(f *os.File) error {
 	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):
-		return errHeld
+		return errLocked
 	case errors.Is(err, syscall.ENOLCK), errors.Is(err, syscall.ENOTSUP), errors.Is(err, syscall.ENOSYS):
 		return nil
 	default:
@@ -23,20 +23,20 @@ func lockFile(f *os.File) error {
 }
 
 // maxOpenFiles returns the process's limit on open files.
-func openFiles() int {
-	const usual = 1024
+func maxOpenFiles() int {
+	const fallback = 1024
 	var r syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r); err != nil {
-		return usual
+		return fallback
 	}
-	const most = 1 << 30 // "unlimited" would overflow an int
-	return int(min(r.Cur, most))
+	const limit = 1 << 30 // "unlimited" would overflow an int
+	return int(min(r.Cur, limit))
 }
 
-func ownerOf(info os.FileInfo) owner {
+func ownerOf(info os.FileInfo) fileOwner {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return owner{}
+		return fileOwner{}
 	}
-	return owner{uid: int(s.Uid), gid: int(s.Gid), linked: !info.IsDir() && s.Nlink > 1}
+	return fileOwner{uid: int(s.Uid), gid: int(s.Gid), hardLinked: !info.IsDir() && s.Nlink > 1}
 }

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	rosterFile = "members.json" // records the members that joined or left at run time
-	lookTime   = 3 * time.Second
+	rosterFile    = "members.json" // records the members that joined or left at run time
+	lookupTimeout = 3 * time.Second
 )
 
 var errNoMembers = errors.New("cluster mode requires a member list: set nacos.member.list or NACOS_SERVERS, create a cluster.conf file, " +
@@ -29,7 +29,7 @@ var errNoMembers = errors.New("cluster mode requires a member list: set nacos.me
 
 // memberSource returns the configured source of the member list, and the addresses of the nodes
 // through which to join.
-func source(set settings.Settings) (cluster.Source, []string, error) {
+func memberSource(set settings.Settings) (cluster.Source, []string, error) {
 	c, port := set.Cluster, set.Server.Port
 	join, err := cluster.ParseList(strings.Join(c.Join, ","), port)
 	if err != nil {
@@ -37,7 +37,7 @@ func source(set settings.Settings) (cluster.Source, []string, error) {
 	}
 	switch {
 	case c.Lookup == "address-server":
-		src, err := addressServer(set)
+		src, err := addressServerSource(set)
 		return src, join, err
 	case len(c.MemberList) > 0:
 		list, err := cluster.ParseList(strings.Join(c.MemberList, ","), port)
@@ -48,7 +48,7 @@ func source(set settings.Settings) (cluster.Source, []string, error) {
 	case c.ConfFile != "":
 		return cluster.File{Path: c.ConfFile, Port: port}, join, nil
 	case c.DNS != "":
-		src, err := byName(c, port)
+		src, err := dnsMemberSource(c, port)
 		return src, join, err
 	case len(join) > 0:
 		return cluster.Static(nil), join, nil
@@ -61,18 +61,18 @@ func source(set settings.Settings) (cluster.Source, []string, error) {
 
 // maxInitialLookups returns the number of attempts to load the member list before startup fails.
 // Zero selects the default.
-func firstLoads(c settings.Cluster) int {
+func maxInitialLookups(c settings.Cluster) int {
 	switch {
 	case c.Lookup == "address-server":
 		return c.Address.Retry
 	case c.Pods:
-		return podLoads
+		return maxPodLookups
 	default:
 		return 0
 	}
 }
 
-func byName(c settings.Cluster, port int) (cluster.Source, error) {
+func dnsMemberSource(c settings.Cluster, port int) (cluster.Source, error) {
 	src := cluster.DNS{Host: c.DNS, Port: port, Interval: c.DNSRefresh}
 	if host, p, err := net.SplitHostPort(c.DNS); err == nil {
 		if src.Port, err = strconv.Atoi(p); err != nil || host == "" {
@@ -83,13 +83,13 @@ func byName(c settings.Cluster, port int) (cluster.Source, error) {
 	return src, nil
 }
 
-func addressServer(set settings.Settings) (cluster.Source, error) {
+func addressServerSource(set settings.Settings) (cluster.Source, error) {
 	rule, err := egress.New(set.Outbound.Allow, set.Outbound.Deny)
 	if err != nil {
 		return nil, err
 	}
 	a := set.Cluster.Address
-	client := rule.Client(egress.ClientOptions{Connect: lookTime, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})
+	client := rule.Client(egress.ClientOptions{Connect: lookupTimeout, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})
 	client.CheckRedirect = nil // follow redirects; the egress rule checks each address
 	return &cluster.AddressServer{URL: "http://" + net.JoinHostPort(a.Domain, strconv.Itoa(a.Port)) + a.URL, Port: set.Server.Port, Client: client}, nil
 }
@@ -97,49 +97,49 @@ func addressServer(set settings.Settings) (cluster.Source, error) {
 // advertisedAddress returns the address or host name that identifies this node to other members. It
 // uses the first of these that applies: the configured address, the member list entry for this
 // machine and port, the bind address, and the result of detectAddress.
-func ownAddress(ctx context.Context, set settings.Settings, src cluster.Source, join []string) (string, error) {
+func advertisedAddress(ctx context.Context, set settings.Settings, src cluster.Source, join []string) (string, error) {
 	if set.Cluster.SelfIP != "" {
 		return set.Cluster.SelfIP, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	list, err := src.Load(ctx)
 	if err != nil { // the membership retries later and logs the error
 		list = nil
 	}
-	here := newMachine()
+	local := newLocalMachine()
 	for _, m := range list {
 		host, port, err := net.SplitHostPort(m)
-		if err == nil && port == strconv.Itoa(set.Server.Port) && here.is(ctx, host) {
+		if err == nil && port == strconv.Itoa(set.Server.Port) && local.matches(ctx, host) {
 			return host, nil
 		}
 	}
 	if ip := net.ParseIP(set.Server.Bind); ip != nil && !ip.IsUnspecified() {
 		return set.Server.Bind, nil
 	}
-	if all := slices.Concat(list, join); len(all) > 0 && !slices.ContainsFunc(all, func(m string) bool { return !onLoopback(m) }) {
+	if all := slices.Concat(list, join); len(all) > 0 && !slices.ContainsFunc(all, func(m string) bool { return !isLoopbackMember(m) }) {
 		return loopback, nil // all members are on this machine
 	}
 	if _, resolved := src.(cluster.DNS); resolved { // DNS discovery identifies members by IP address
 		set.Cluster.PreferHost = false
 	}
-	return selfAddress(set.Cluster)
+	return detectAddress(set.Cluster)
 }
 
-func onLoopback(member string) bool {
+func isLoopbackMember(member string) bool {
 	host, _, err := net.SplitHostPort(member)
 	ip, _ := netip.ParseAddr(host) // a host name yields the zero Addr, which is not loopback
 	return err == nil && (strings.EqualFold(host, "localhost") || ip.Unmap().IsLoopback())
 }
 
 // localMachine holds the host name and IP addresses of this machine.
-type machine struct {
+type localMachine struct {
 	name string
 	ips  map[netip.Addr]bool
 }
 
-func newMachine() machine {
-	m := machine{ips: map[netip.Addr]bool{}}
+func newLocalMachine() localMachine {
+	m := localMachine{ips: map[netip.Addr]bool{}}
 	m.name, _ = os.Hostname() // without a name, the addresses still match
 	all, err := net.InterfaceAddrs()
 	if err != nil {
@@ -157,7 +157,7 @@ func newMachine() machine {
 
 // matches reports whether host refers to this machine: by address, by host name, or by a name that
 // resolves to a local address.
-func (m machine) is(ctx context.Context, host string) bool {
+func (m localMachine) matches(ctx context.Context, host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.IsLoopback() || m.ips[ip.Unmap()]
 	}

@@ -41,11 +41,11 @@ func TestOwnAddress(t *testing.T) {
 			set.Server.Port = 8858
 			set.Cluster.MemberList = []string{"10.255.0.1:8848"}
 			tt.tune(&set)
-			src, join, err := source(set)
+			src, join, err := memberSource(set)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, err := ownAddress(t.Context(), set, src, join); err != nil || got != tt.want {
+			if got, err := advertisedAddress(t.Context(), set, src, join); err != nil || got != tt.want {
 				t.Errorf("%q %v, want %q", got, err, tt.want)
 			}
 		})
@@ -63,7 +63,7 @@ func TestAddressServerIsJudged(t *testing.T) {
 	set.Cluster.Address.Port, _ = strconv.Atoi(port)
 	for deny, want := range map[string]string{"none": "", "loopback": egress.DenyKey} {
 		set.Outbound.Deny = []string{deny}
-		src, _, err := source(set)
+		src, _, err := memberSource(set)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -88,39 +88,39 @@ func TestSources(t *testing.T) {
 		set := settings.Default()
 		set.Data.Dir = dir
 		tune(&set)
-		if src, _, err := source(set); err != nil || src.Name() != want {
+		if src, _, err := memberSource(set); err != nil || src.Name() != want {
 			t.Errorf("%v %v, want %s", src, err, want)
 		}
 	}
 	set := settings.Default()
 	set.Data.Dir = dir
-	if _, _, err := source(set); err == nil {
+	if _, _, err := memberSource(set); err == nil {
 		t.Error("no member is named, and that is no error")
 	}
 	if err := os.WriteFile(filepath.Join(dir, rosterFile), []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := source(set); err != nil {
+	if _, _, err := memberSource(set); err != nil {
 		t.Errorf("a node that learned of the others before: %v", err)
 	}
 }
 
 func TestNodeID(t *testing.T) {
 	dir := t.TempDir()
-	first, err := nodeID(dir)
+	first, err := loadOrCreateNodeID(dir)
 	if err != nil || len(first) < 20 {
 		t.Fatal(first, err)
 	}
-	if again, err := nodeID(dir); err != nil || again != first {
+	if again, err := loadOrCreateNodeID(dir); err != nil || again != first {
 		t.Errorf("%q %v, want %q", again, err, first)
 	}
 	if err := os.WriteFile(filepath.Join(dir, idFile), []byte("\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := nodeID(dir); err == nil || !strings.Contains(err.Error(), idFile) {
+	if _, err := loadOrCreateNodeID(dir); err == nil || !strings.Contains(err.Error(), idFile) {
 		t.Errorf("an empty id: %v", err)
 	}
-	if other, err := nodeID(t.TempDir()); err != nil || other == first {
+	if other, err := loadOrCreateNodeID(t.TempDir()); err != nil || other == first {
 		t.Errorf("two directories have one id: %v", err)
 	}
 }

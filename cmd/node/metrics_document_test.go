@@ -135,21 +135,21 @@ func registeredMetrics(t *testing.T, tune func(*settings.Settings)) metricDocs {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Close() })
-	l, err := n.listen(t.Context()) // registers the connection gauge
+	l, err := n.listenHTTP(t.Context()) // registers the connection gauge
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
 
 	docs := metricDocs{}
-	for _, desc := range descriptors(n.env.reg) {
+	for _, desc := range descriptors(n.env.metrics) {
 		name, doc := parseDesc(t, desc)
 		if !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
-			doc.kind = vectorKind(n.env.reg, desc)
+			doc.kind = vectorKind(n.env.metrics, desc)
 			docs[name] = doc
 		}
 	}
-	families, err := n.env.reg.Gather()
+	families, err := n.env.metrics.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ func TestNamespacesThatOneMayKnow(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
 	as := func(who, method, path string) string {
-		w := g.call(method, g.env.set.Server.ContextPath+path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) })
+		w := g.call(method, g.env.settings.Server.ContextPath+path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) })
 		if w.Code != http.StatusOK {
 			t.Fatalf("%s %s %s: %d %s", who, method, path, w.Code, w.Body)
 		}

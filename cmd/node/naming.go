@@ -25,78 +25,80 @@ type namingPart struct {
 	store   *dataStore
 	cluster *clusterPart
 
-	naming     *naming.Service
-	memory     *naming.Memory // checkpoint of ephemeral instances for the next startup
-	machines   *cmdb.Labels   // nil if there is no CMDB
-	hub        *push.Hub
-	pushes     *push.Stats
-	prober     *health.Scheduler
-	causes     *causes.Service
-	intentions *intention.Gate // enforces intentions for all protocols
-	timings    sla.Timings     // detection and push latencies, for availability reports
-	pulse      *conn.Pulse     // measures pauses of this process
+	service       *naming.Service
+	checkpoint    *naming.Memory // checkpoint of ephemeral instances for the next startup
+	cmdb          *cmdb.Labels   // nil if there is no CMDB
+	hub           *push.Hub
+	pushStats     *push.Stats
+	healthChecks  *health.Scheduler
+	causes        *causes.Service
+	intentions    *intention.Gate // enforces intentions for all protocols
+	timings       sla.Timings     // detection and push latencies, for availability reports
+	pauseDetector *conn.Pulse     // measures pauses of this process
 
 	// These fields are nil on a standalone server.
-	syncer *distro.Syncer     // replicates ephemeral instances
-	distro *middleware.Distro // forwards writes to their owners
+	syncer    *distro.Syncer     // replicates ephemeral instances
+	forwarder *middleware.Distro // forwards writes to their owners
 }
 
 // newNaming builds service discovery. restarted reports whether the data directory was used before.
-func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, restarted bool) (n *namingPart, err error) {
-	n = &namingPart{env: e, store: store, cluster: c, pulse: conn.NewPulse()}
-	if err = n.openRegistry(restarted); err != nil { //nolint:contextcheck // naming.New has no context parameter
+func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, restarted bool) (p *namingPart, err error) {
+	p = &namingPart{env: e, store: store, cluster: c, pauseDetector: conn.NewPulse()}
+	if err = p.openRegistry(restarted); err != nil { //nolint:contextcheck // naming.New has no context parameter
 		return nil, err
 	}
-	n.openPush()
-	if n.intentions, err = intention.NewGate(ctx, servicedoc.Store(n.store.recordStore()), func(k naming.Key) { n.hub.Changed(push.Topic(k)) }); err != nil {
+	p.openPush()
+	if p.intentions, err = intention.NewGate(ctx, servicedoc.Store(p.store.recordStore()), func(k naming.Key) { p.hub.Changed(push.Topic(k)) }); err != nil {
 		return nil, err
 	}
-	n.env.reloads = append(n.env.reloads, n.naming.Reload)
-	if err = n.openHealth(); err != nil {
+	p.env.reloadHooks = append(p.env.reloadHooks, p.service.Reload)
+	if err = p.openHealthChecks(); err != nil {
 		return nil, err
 	}
-	n.causes = causes.New(n.naming, n.prober, n.cluster.others, n.owner)
-	return n, n.openDistro()
+	p.causes = causes.New(p.service, p.healthChecks, p.cluster.allNodes, p.ownerAddress)
+	return p, p.openDistro()
 }
 
 // serviceIfEnabled returns the naming service, or nil if the function mode disables it.
-func (n *namingPart) namingIfOn() *naming.Service {
-	if !n.env.set.Server.HasNaming() {
+func (p *namingPart) serviceIfEnabled() *naming.Service {
+	if !p.env.settings.Server.HasNaming() {
 		return nil
 	}
-	return n.naming
+	return p.service
 }
 
 // openRegistry builds the naming service and loads its persistent data.
-func (n *namingPart) openRegistry(restarted bool) (err error) {
-	set := n.env.set.Naming
-	if n.cluster.peer == nil {
-		n.env.loops = append(n.env.loops, n.pulse.Run)
+func (p *namingPart) openRegistry(restarted bool) (err error) {
+	set := p.env.settings.Naming
+	if p.cluster.peer == nil {
+		p.env.loops = append(p.env.loops, p.pauseDetector.Run)
 	} else { // forwarded requests use it until the last one completes
-		n.env.lasting = append(n.env.lasting, n.pulse.Run)
+		p.env.clusterLoops = append(p.env.clusterLoops, p.pauseDetector.Run)
 	}
-	n.naming, err = naming.New(naming.Options{
-		DB: n.store.db, Write: n.store.writer(n.store.db), Records: &n.store.records, Log: n.env.log, Labels: n.openLabels(), Leads: n.cluster.leads, Current: n.confirmNaming(), Detected: n.timings.Detected,
-		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Paused: n.pulse.Skipped,
+	p.service, err = naming.New(naming.Options{
+		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Records: &p.store.records, Log: p.env.log, Labels: p.openLabels(), Leads: p.cluster.isLeader, Current: p.readBarrier(), Detected: p.timings.Detected,
+		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Paused: p.pauseDetector.Skipped,
 		CleanEmptyInterval: set.CleanEmptyInterval, CleanEmptyAfter: set.CleanEmptyAfter,
 		CleanMetaInterval: set.CleanMetaInterval, CleanMetaAfter: set.CleanMetaAfter,
-		Worker:  worker(set.SnowflakeWorker, n.cluster.self),
-		Recheck: func(k naming.Key, ip string, port uint16) bool { return n.prober.Recheck(health.Key(k), ip, port) },
+		Worker: snowflakeWorkerID(set.SnowflakeWorker, p.cluster.self),
+		Recheck: func(k naming.Key, ip string, port uint16) bool {
+			return p.healthChecks.Recheck(health.Key(k), ip, port)
+		},
 	})
 	if err != nil {
 		return err
 	}
-	n.openMemory(restarted)
-	n.env.loops = append(n.env.loops, n.naming.Run)
+	p.openCheckpoint(restarted)
+	p.env.loops = append(p.env.loops, p.service.Run)
 	return nil
 }
 
 // snowflakeWorkerID returns the worker ID for generated instance IDs. A negative configured value
 // selects a default: the low bits of the node's IP address, as in Nacos, or of a hash of its host
 // name.
-func worker(said int, self string) int {
-	if said >= 0 {
-		return said
+func snowflakeWorkerID(configured int, self string) int {
+	if configured >= 0 {
+		return configured
 	}
 	if ip, err := netip.ParseAddr(self); err == nil {
 		b := ip.AsSlice()
@@ -109,13 +111,13 @@ func worker(said int, self string) int {
 
 // openLabels returns the function that looks up the CMDB labels of an address, or nil if no CMDB is
 // configured.
-func (n *namingPart) openLabels() naming.Labels {
+func (p *namingPart) openLabels() naming.Labels {
 	labels := cmdb.New(cmdb.Options{
-		File: n.env.set.Naming.CMDBFile, URL: n.env.set.Naming.CMDBURL, Interval: n.env.set.Naming.CMDBInterval, Log: n.env.log,
+		File: p.env.settings.Naming.CMDBFile, URL: p.env.settings.Naming.CMDBURL, Interval: p.env.settings.Naming.CMDBInterval, Log: p.env.log,
 	})
 	if labels == nil {
 		return nil
 	}
-	n.machines, n.env.loops = labels, append(n.env.loops, labels.Run)
+	p.cmdb, p.env.loops = labels, append(p.env.loops, labels.Run)
 	return labels.Of
 }

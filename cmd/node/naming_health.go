@@ -18,30 +18,30 @@ import (
 )
 
 // openHealthChecks builds the scheduler that probes persistent instances.
-func (n *namingPart) openHealth() error {
-	probes, err := n.probes()
+func (p *namingPart) openHealthChecks() error {
+	probes, err := p.newProbes()
 	if err != nil {
 		return err
 	}
-	made := prometheus.NewCounterVec(prometheus.CounterOpts{
+	checksTotal := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "pharos_checks_total", Help: "Total instance health checks, by type and result: passed, failed, no_answer or not_checked.",
 	}, []string{"type", "result"})
 	checks := health.New(health.Options{
-		Made:     func(kind, result string) { made.WithLabelValues(kind, result).Inc() },
-		Services: n.checkedServices,
-		Targets:  n.checkTargets,
+		Made:     func(kind, result string) { checksTotal.WithLabelValues(kind, result).Inc() },
+		Services: p.checkedServices,
+		Targets:  p.healthTargets,
 		Report: func(ctx context.Context, t health.Target, healthy bool) error {
-			if _, since := n.prober.Cause(t.Key, t.IP, t.Port, healthy); !healthy && !since.IsZero() {
-				n.timings.Detected(naming.Key(t.Key), time.Since(since))
+			if _, since := p.healthChecks.Cause(t.Key, t.IP, t.Port, healthy); !healthy && !since.IsZero() {
+				p.timings.Detected(naming.Key(t.Key), time.Since(since))
 			}
-			return n.naming.SetHealth(ctx, naming.Key(t.Key), t.IP, t.Port, healthy)
+			return p.service.SetHealth(ctx, naming.Key(t.Key), t.IP, t.Port, healthy)
 		},
-		Owns:     n.checks,
-		Switches: n.checkSwitches,
+		Owns:     p.ownsHealthCheck,
+		Switches: p.healthSwitches,
 		Probes:   probes,
-		Log:      n.env.log,
+		Log:      p.env.log,
 	})
-	n.naming.Observe(func(clientID string, keys []naming.Key) {
+	p.service.Observe(func(clientID string, keys []naming.Key) {
 		if clientID != "" && !strings.HasSuffix(clientID, "#false") {
 			return // ephemeral instances are not probed
 		}
@@ -51,48 +51,48 @@ func (n *namingPart) openHealth() error {
 	})
 	// A change to a cluster's health check settings is invisible to subscribers, so the observer
 	// above does not report it.
-	n.store.db.Observe(func(op persistence.Op, _ persistence.Result) {
+	p.store.embeddedDB.Observe(func(op persistence.Op, _ persistence.Result) {
 		switch op := op.(type) {
 		case persistence.PutCluster:
-			checks.Changed(serviceOf(op.ServiceKey))
+			checks.Changed(toHealthKey(op.ServiceKey))
 		case persistence.RemoveService:
-			checks.Changed(serviceOf(op.ServiceKey))
+			checks.Changed(toHealthKey(op.ServiceKey))
 		}
 	})
-	n.env.reg.MustRegister(made, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	p.env.metrics.MustRegister(checksTotal, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_checked_instances", Help: "Number of instances for which this node runs health checks.",
 	}, func() float64 { return float64(checks.Len()) }), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_checks_overdue", Help: "Number of health checks that have been running for 10 seconds or longer.",
 	}, func() float64 { return float64(checks.Overdue()) }))
-	n.prober = checks
-	n.env.loops = append(n.env.loops, checks.Run)
+	p.healthChecks = checks
+	p.env.loops = append(p.env.loops, checks.Run)
 	return nil
 }
 
 // ownsHealthCheck reports whether this node probes the given address. Addresses are distributed by
 // the same hash as clients that send heartbeats.
-func (n *namingPart) checks(ip string, port uint16) bool {
-	if n.cluster.members == nil {
+func (p *namingPart) ownsHealthCheck(ip string, port uint16) bool {
+	if p.cluster.members == nil {
 		return true
 	}
-	v := n.cluster.members.View()
+	v := p.cluster.members.View()
 	return distro.Owner(v, net.JoinHostPort(ip, strconv.Itoa(int(port)))) == v.Self
 }
 
-func serviceOf(k persistence.ServiceKey) health.Key {
+func toHealthKey(k persistence.ServiceKey) health.Key {
 	return health.Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name}
 }
 
 // newProbes returns the probe for each health check type.
-func (n *namingPart) probes() (map[string]health.Probe, error) {
-	probes := health.Probes(n.env.egress)
-	probes[health.GRPC] = probe.New(n.env.egress)
-	command, hook := n.env.set.Naming.CheckCommand, n.env.set.Naming.CheckHook
+func (p *namingPart) newProbes() (map[string]health.Probe, error) {
+	probes := health.Probes(p.env.egress)
+	probes[health.GRPC] = probe.New(p.env.egress)
+	command, hook := p.env.settings.Naming.CheckCommand, p.env.settings.Naming.CheckHook
 	switch {
 	case command != "" && hook != "":
 		return nil, errors.New("pharos.naming.check.command and pharos.naming.check.hook are mutually exclusive; set only one of them")
 	case hook != "":
-		probes[health.Custom] = health.Hook(hook, n.env.egress)
+		probes[health.Custom] = health.Hook(hook, p.env.egress)
 	case command != "":
 		custom, err := health.Command(command)
 		if err != nil {
@@ -104,9 +104,9 @@ func (n *namingPart) probes() (map[string]health.Probe, error) {
 }
 
 // checkedServices yields each service that has persistent instances.
-func (n *namingPart) checkedServices(yield func(health.Key) bool) {
+func (p *namingPart) checkedServices(yield func(health.Key) bool) {
 	last := health.Key{}
-	for t := range n.naming.Targets {
+	for t := range p.service.Targets {
 		k := health.Key(t.Key)
 		if k != last && !yield(k) {
 			return
@@ -116,8 +116,8 @@ func (n *namingPart) checkedServices(yield func(health.Key) bool) {
 }
 
 // healthTargets returns the health check targets for the persistent instances of a service.
-func (n *namingPart) checkTargets(k health.Key) []health.Target {
-	v := n.naming.View(naming.Key(k))
+func (p *namingPart) healthTargets(k health.Key) []health.Target {
+	v := p.service.View(naming.Key(k))
 	if v.Ephemeral {
 		return nil
 	}
@@ -141,10 +141,10 @@ func (n *namingPart) checkTargets(k health.Key) []health.Target {
 	return targets
 }
 
-func (n *namingPart) checkSwitches() health.Switches {
-	sw := n.naming.Switches()
-	params := func(p naming.HealthParams) health.Params {
-		return health.Params{Max: p.Max, Min: p.Min, Factor: float64(p.Factor)}
+func (p *namingPart) healthSwitches() health.Switches {
+	sw := p.service.Switches()
+	params := func(hp naming.HealthParams) health.Params {
+		return health.Params{Max: hp.Max, Min: hp.Min, Factor: float64(hp.Factor)}
 	}
 	return health.Switches{
 		Check: sw.Check, Times: sw.CheckTimes,

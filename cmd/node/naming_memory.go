@@ -7,23 +7,23 @@ import (
 )
 
 // checkpointFile is the checkpoint of ephemeral instances in the data directory.
-const memoryFile = "instances.bin"
+const checkpointFile = "instances.bin"
 
 // openCheckpoint opens the checkpoint that preserves ephemeral instances across restarts. A
 // standalone server loads it immediately, and a cluster node loads it through Distro.
-func (n *namingPart) openMemory(restarted bool) {
-	n.memory = n.naming.Remember(filepath.Join(n.env.set.Data.Dir, memoryFile), restarted)
-	n.env.closers = append(n.env.closers, n.memory.Close)
-	if n.cluster.peer == nil {
-		n.memory.Recall()
-		n.env.loops = append(n.env.loops, n.memory.Run)
+func (p *namingPart) openCheckpoint(restarted bool) {
+	p.checkpoint = p.service.Remember(filepath.Join(p.env.settings.Data.Dir, checkpointFile), restarted)
+	p.env.closers = append(p.env.closers, p.checkpoint.Close)
+	if p.cluster.peer == nil {
+		p.checkpoint.Recall()
+		p.env.loops = append(p.env.loops, p.checkpoint.Run)
 	}
-	n.env.reg.MustRegister(
+	p.env.metrics.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "pharos_instances_file_bytes", Help: "Size of the file that preserves ephemeral instances across restarts.",
-		}, func() float64 { return float64(n.memory.Size()) }),
+		}, func() float64 { return float64(p.checkpoint.Size()) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "pharos_instances_file_errors_total", Help: "Total failed writes to the file that preserves ephemeral instances across restarts.",
-		}, func() float64 { return float64(n.memory.Errors()) }),
+		}, func() float64 { return float64(p.checkpoint.Errors()) }),
 	)
 }

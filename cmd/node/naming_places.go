@@ -6,21 +6,21 @@ import (
 )
 
 // rolloutPlaces gives config rollouts access to the instances and CMDB labels of client addresses.
-func (n *namingPart) places() config.Places {
-	p := config.Places{Instances: n.eachInstance, Observe: func(changed func()) {
-		n.naming.Observe(func(string, []naming.Key) { changed() })
-		if n.machines != nil {
-			n.machines.OnChange(changed)
+func (p *namingPart) rolloutPlaces() config.Places {
+	places := config.Places{Instances: p.forEachInstance, Observe: func(changed func()) {
+		p.service.Observe(func(string, []naming.Key) { changed() })
+		if p.cmdb != nil {
+			p.cmdb.OnChange(changed)
 		}
 	}}
-	if n.machines != nil {
-		p.Machines = n.machines.All
+	if p.cmdb != nil {
+		places.Machines = p.cmdb.All
 	}
-	return p
+	return places
 }
 
-func (n *namingPart) eachInstance(namespace string, each func(ip, cluster string, metadata config.Metadata)) {
-	for _, v := range n.naming.Shown(func(k naming.Key) bool { return k.Namespace == namespace }) {
+func (p *namingPart) forEachInstance(namespace string, each func(ip, cluster string, metadata config.Metadata)) {
+	for _, v := range p.service.Shown(func(k naming.Key) bool { return k.Namespace == namespace }) {
 		for _, in := range v.Instances {
 			each(in.IP, in.Cluster, in.Metadata)
 		}

@@ -16,73 +16,73 @@ import (
 )
 
 // openPush builds the hub that notifies subscribers, and connects it to registry changes.
-func (n *namingPart) openPush() {
-	n.pushes = &push.Stats{}
-	server := udp.New(n.pushes, n.env.egress, n.env.log)
-	n.hub = push.New(push.Options{
-		Window:      n.env.set.Naming.PushTaskDelay,
-		Retry:       n.env.set.Naming.PushRetryDelay,
-		Subscribers: n.subscribers,
-		Followed:    func(t push.Topic) bool { return n.naming.Followed(naming.Key(t)) },
-		Render:      n.renderPush,
+func (p *namingPart) openPush() {
+	p.pushStats = &push.Stats{}
+	server := udp.New(p.pushStats, p.env.egress, p.env.log)
+	p.hub = push.New(push.Options{
+		Window:      p.env.settings.Naming.PushTaskDelay,
+		Retry:       p.env.settings.Naming.PushRetryDelay,
+		Subscribers: p.appendSubscribers,
+		Followed:    func(t push.Topic) bool { return p.service.Followed(naming.Key(t)) },
+		Render:      p.renderPush,
 		Empty:       func(body []byte) bool { return bytes.Contains(body, []byte(`"hosts":[]`)) }, // cannot match inside a JSON string, where quotes are escaped
 		Peer:        server.Peer,
-		Enabled:     func() bool { return n.naming.Switches().Push },
-		Notified:    func(t push.Topic, took time.Duration) { n.timings.Notified(naming.Key(t), took) },
-		Stats:       n.pushes,
-		Log:         n.env.log,
+		Enabled:     func() bool { return p.service.Switches().Push },
+		Notified:    func(t push.Topic, took time.Duration) { p.timings.Notified(naming.Key(t), took) },
+		Stats:       p.pushStats,
+		Log:         p.env.log,
 	})
-	n.naming.Observe(func(_ string, keys []naming.Key) {
+	p.service.Observe(func(_ string, keys []naming.Key) {
 		for _, k := range keys {
-			n.hub.Changed(push.Topic(k))
+			p.hub.Changed(push.Topic(k))
 		}
 	})
-	n.naming.OnSubscribe(func(s naming.Subscriber) { n.hub.Subscribed(push.Topic(s.Key), s.ClientID) })
-	n.env.loops = append(n.env.loops, n.hub.Run, func(ctx context.Context) error { return n.serveUDP(ctx, server) })
-	n.observePush()
+	p.service.OnSubscribe(func(s naming.Subscriber) { p.hub.Subscribed(push.Topic(s.Key), s.ClientID) })
+	p.env.loops = append(p.env.loops, p.hub.Run, func(ctx context.Context) error { return p.serveUDP(ctx, server) })
+	p.registerPushMetrics()
 }
 
 // serveUDP serves pushes to 1.x SDKs until ctx is canceled. Failure to open the socket is not
 // fatal, because those SDKs also poll.
-func (n *namingPart) serveUDP(ctx context.Context, server *udp.Server) error {
-	if _, tcp := n.env.network.(peer.TCP); !tcp { // the in-memory test network has no UDP
+func (p *namingPart) serveUDP(ctx context.Context, server *udp.Server) error {
+	if _, tcp := p.env.network.(peer.TCP); !tcp { // the in-memory test network has no UDP
 		<-ctx.Done()
 		return nil
 	}
 	// Remove the brackets that may enclose an IPv6 address.
-	conn, err := udp.Listen(ctx, strings.Trim(n.env.set.Server.Bind, "[]"))
+	conn, err := udp.Listen(ctx, strings.Trim(p.env.settings.Server.Bind, "[]"))
 	if err != nil {
-		n.env.log.Warn("failed to open UDP push socket; 1.x clients will see changes only when they poll", "error", err)
+		p.env.log.Warn("failed to open UDP push socket; 1.x clients will see changes only when they poll", "error", err)
 		<-ctx.Done()
 		return nil
 	}
 	return server.Serve(ctx, conn)
 }
 
-func (n *namingPart) subscribers(t push.Topic, into []push.Subscriber) []push.Subscriber {
-	if n.naming.Known(naming.Key(t)) != nil {
+func (p *namingPart) appendSubscribers(t push.Topic, into []push.Subscriber) []push.Subscriber {
+	if p.service.Known(naming.Key(t)) != nil {
 		return into // subscribers are notified once the instances are loaded
 	}
-	covered := n.intentions.Covers(naming.Key(t))
-	n.naming.Followers(naming.Key(t), func(f naming.Follower) {
+	hasIntention := p.intentions.Covers(naming.Key(t))
+	p.service.Followers(naming.Key(t), func(f naming.Follower) {
 		if f.Denied {
 			return
 		}
-		hidden := covered && n.intentions.Hides(naming.Key(t), f.By)
+		hidden := hasIntention && p.intentions.Hides(naming.Key(t), f.By)
 		into = append(into, push.Subscriber{ID: f.ClientID, Clusters: f.Clusters, Unsaid: f.Unsaid, Consumer: f.Consumer, Hidden: hidden})
 	})
 	return into
 }
 
 // renderPush returns the payload of a push to a subscriber of t.
-func (n *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (kind string, body []byte) {
+func (p *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (kind string, body []byte) {
 	switch k := naming.Key(t); {
 	case s.Hidden:
-		body = naming.EmptyPush(k, s.Clusters, f == push.Stream, s.Unsaid, n.naming.Switches().PushCacheMillis)
+		body = naming.EmptyPush(k, s.Clusters, f == push.Stream, s.Unsaid, p.service.Switches().PushCacheMillis)
 	case f == push.Stream:
-		body = n.naming.StreamData(k, s.Clusters, s.Consumer, s.Unsaid)
+		body = p.service.StreamData(k, s.Clusters, s.Consumer, s.Unsaid)
 	default:
-		body = n.naming.PushData(k, s.Clusters, s.Consumer)
+		body = p.service.PushData(k, s.Clusters, s.Consumer)
 	}
 	if f == push.Stream {
 		return rpc.Notify(body)
@@ -91,10 +91,10 @@ func (n *namingPart) renderPush(t push.Topic, s push.Subscriber, f push.Form) (k
 }
 
 // registerPushMetrics registers the push counters.
-func (n *namingPart) observePush() {
+func (p *namingPart) registerPushMetrics() {
 	counter := func(name, help string, value func(push.Counts) float64) {
-		n.env.reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
-			func() float64 { return value(n.pushes.Ever()) }))
+		p.env.metrics.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
+			func() float64 { return value(p.pushStats.Ever()) }))
 	}
 	counter("pharos_pushes_total", "Total instance lists pushed to subscribers, excluding retries.", func(c push.Counts) float64 { return float64(c.Total) })
 	counter("pharos_pushes_failed_total", "Total pushes that failed or were never acknowledged.", func(c push.Counts) float64 { return float64(c.Failed) })

@@ -27,7 +27,7 @@ func namingAPI(tb testing.TB) (*controller.API, *naming.Service) {
 			tb.Error(err)
 		}
 	})
-	return n.api, n.naming.naming
+	return n.api, n.naming.service
 }
 
 // step is a request and what has to come back.

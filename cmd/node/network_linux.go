@@ -4,15 +4,15 @@ import "syscall"
 
 // networkFSType returns the type of the network file system that contains dir, or "" if dir is
 // local or its type is unknown. The magic numbers are from statfs(2).
-func networkFS(dir string) string {
+func networkFSType(dir string) string {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {
 		return ""
 	}
-	return networkType(uint32(s.Type)) //nolint:gosec // the field's size varies, but magic numbers have 32 bits
+	return networkFSName(uint32(s.Type)) //nolint:gosec // the field's size varies, but magic numbers have 32 bits
 }
 
-func networkType(magic uint32) string {
+func networkFSName(magic uint32) string {
 	switch magic {
 	case 0x6969:
 		return "NFS"

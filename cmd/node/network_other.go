@@ -3,4 +3,4 @@
 package node
 
 // networkFSType always returns "", because detection is implemented only for Linux.
-func networkFS(string) string { return "" }
+func networkFSType(string) string { return "" }

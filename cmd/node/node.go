@@ -38,7 +38,7 @@ type Node struct {
 	storage *storagePart
 	cluster *clusterPart
 	store   *dataStore
-	copier  *copier // nil without an external database
+	copier  *recoveryCopier // nil without an external database
 	auth    *authPart
 	tls     *tlsPart
 
@@ -50,16 +50,16 @@ type Node struct {
 	rpc        *rpcPart
 	operations operations
 
-	queries  *usage.Queries // records client lookups for all protocols
-	requests *middleware.Metrics
-	masker   *mask.Masker                 // nil if secrets are not masked
-	budget   *conn.Budget                 // limits connections across all client ports
-	open     atomic.Pointer[func() int64] // counts HTTP connections; nil until the port is open
-	terminal io.Writer
+	queries       *usage.Queries // records client lookups for all protocols
+	requests      *middleware.Metrics
+	masker        *mask.Masker                 // nil if secrets are not masked
+	connBudget    *conn.Budget                 // limits connections across all client ports
+	httpConnCount atomic.Pointer[func() int64] // counts HTTP connections; nil until the port is open
+	terminal      io.Writer
 
-	api    *controller.API
-	access *middleware.AccessLog // nil if disabled
-	site   controller.Site       // nil without a console
+	api       *controller.API
+	accessLog *middleware.AccessLog // nil if disabled
+	site      controller.Site       // nil without a console
 }
 
 // New builds a node and opens its databases. It starts no loops and opens no ports; Run does both.
@@ -72,7 +72,7 @@ func New(set settings.Settings, o Options) (*Node, error) {
 	}
 	n := &Node{
 		env: e, terminal: o.Terminal, queries: usage.NewQueries(),
-		requests: middleware.NewMetrics(e.reg), budget: conn.NewBudget(connections(set.Limits)),
+		requests: middleware.NewMetrics(e.metrics), connBudget: conn.NewBudget(maxConnections(set.Limits)),
 	}
 	for _, build := range []func(context.Context) error{n.buildStorage, n.buildSecurity, n.buildServices} {
 		if err := build(ctx); err != nil {
@@ -87,28 +87,28 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	if n.storage, err = newStorage(ctx, n.env); err != nil {
 		return err
 	}
-	db, rows := n.storage.db, n.storage.rows
+	db, rows := n.storage.embeddedDB, n.storage.mainDB
 	n.cluster = newCluster(n.env, db, rows)
 	if n.store, err = newDataStore(n.env, n.cluster, db, rows); err != nil {
 		return err
 	}
 	if rows != db {
-		if n.copier, err = newCopier(ctx, n.env, n.store, n.cluster); err != nil {
+		if n.copier, err = newRecoveryCopier(ctx, n.env, n.store, n.cluster); err != nil {
 			return err
 		}
-		if err = n.storage.warnLeftBehind(ctx); err != nil {
+		if err = n.storage.warnOfUnmigratedData(ctx); err != nil {
 			return err
 		}
 	}
-	n.storage.warnOfFormer(ctx)
+	n.storage.warnOfNacosDifferences(ctx)
 	n.env.openTelemetry(ctx)
-	return n.cluster.open(ctx, n.copier.seed)
+	return n.cluster.open(ctx, n.copier.seedCluster)
 }
 
 // buildSecurity builds secret masking, authentication and TLS.
 func (n *Node) buildSecurity(ctx context.Context) (err error) {
-	if n.env.set.Console.Mask {
-		if n.masker, err = mask.New(n.env.set.Console.MaskKeys); err != nil {
+	if n.env.settings.Console.Mask {
+		if n.masker, err = mask.New(n.env.settings.Console.MaskKeys); err != nil {
 			return fmt.Errorf("pharos.console.mask.keys: %w", err)
 		}
 	}
@@ -122,34 +122,34 @@ func (n *Node) buildSecurity(ctx context.Context) (err error) {
 // buildServices builds the services, and the gRPC and HTTP APIs that expose them.
 func (n *Node) buildServices(ctx context.Context) (err error) {
 	e, store, c := n.env, n.store, n.cluster
-	if n.naming, err = newNaming(ctx, e, store, c, n.storage.used); err != nil {
+	if n.naming, err = newNaming(ctx, e, store, c, n.storage.existed); err != nil {
 		return err
 	}
-	if n.config, err = newConfig(ctx, e, store, c, n.auth.auth, n.naming.places()); err != nil {
+	if n.config, err = newConfig(ctx, e, store, c, n.auth.service, n.naming.rolloutPlaces()); err != nil {
 		return err
 	}
 	if n.dns, err = newDNS(ctx, e, store, c, dnsDeps{
-		naming: n.naming.naming, intentions: n.naming.intentions, queries: n.queries, checkSwitches: n.naming.checkSwitches,
+		naming: n.naming.service, intentions: n.naming.intentions, queries: n.queries, healthSwitches: n.naming.healthSwitches,
 	}); err != nil {
 		return err
 	}
 	if n.governance, err = newGovernance(ctx, e, store, c, &governanceDeps{
-		naming: n.naming.naming, hub: n.naming.hub, intentions: n.naming.intentions, timings: &n.naming.timings, namingBarrier: n.naming.confirmNaming(),
-		config: n.config.config, listening: n.config.listening, drafts: n.config.drafts, queries: n.queries,
+		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions, timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
+		config: n.config.service, listeners: n.config.listeners, changeRequests: n.config.changeRequests, queries: n.queries,
 		// Rollouts and alarms depend on each other, so the alarms are resolved at call time.
 		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() }, //nolint:gocritic // a method value would bind nil
 	}); err != nil {
 		return err
 	}
 	if n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
-		auth: n.auth.auth, naming: n.naming.naming, config: n.config.config, applier: n.config.applier, drafts: n.config.drafts,
-		cards: n.governance.cards, plans: n.governance.plans, sla: n.governance.sla, nodeState: n.naming.nodeState, certificates: n.tls.certificatesInUse(),
+		auth: n.auth.service, naming: n.naming.service, config: n.config.service, journal: n.config.journal, changeRequests: n.config.changeRequests,
+		catalog: n.governance.catalog, rollouts: n.governance.rollouts, sla: n.governance.sla, nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
 	}); err != nil {
 		return err
 	}
 	if n.rpc, err = newRPC(e, store, c, n.tls, &rpcDeps{
-		auth: n.auth.auth, guard: n.auth.guard, audit: n.auth.audit, naming: n.naming.naming, hub: n.naming.hub, pushes: n.naming.pushes,
-		intentions: n.naming.intentions, config: n.config.config, queries: n.queries, requests: n.requests,
+		auth: n.auth.service, guard: n.auth.guard, audit: n.auth.audit, naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats,
+		intentions: n.naming.intentions, config: n.config.service, queries: n.queries, requests: n.requests,
 	}); err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 }
 
 // Leads reports whether this node is the Raft leader. A standalone server always is.
-func (n *Node) Leads() bool { return n.cluster.leads() }
+func (n *Node) Leads() bool { return n.cluster.isLeader() }
 
 // Handler returns the handler of the HTTP API.
 func (n *Node) Handler() http.Handler { return n.api }

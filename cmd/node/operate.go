@@ -24,13 +24,13 @@ type Operator struct {
 	io.Closer
 
 	peer  *peer.Node
-	first []string // addresses of the members to contact first
+	seeds []string // addresses of the members to contact first
 }
 
 // NewOperator discovers the members in the same way as a node with the given settings. If no
 // members are configured, it uses the node on this machine at the configured port.
 func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) {
-	src, join, err := source(set)
+	src, join, err := memberSource(set)
 	if errors.Is(err, errNoMembers) { // fall back to the local node
 		src, err = cluster.Static{net.JoinHostPort(loopback, strconv.Itoa(set.Server.Port))}, nil
 	}
@@ -52,18 +52,18 @@ func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) 
 	if err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	listed, err := src.Load(ctx)
 	if err != nil && len(known)+len(join) == 0 {
 		return nil, errors.Join(err, p.Close())
 	}
-	return &Operator{Closer: p, peer: p, first: slices.Concat(listed, join, known)}, nil
+	return &Operator{Closer: p, peer: p, seeds: slices.Concat(listed, join, known)}, nil
 }
 
 // Survey returns the status of every member.
 func (o *Operator) Survey(ctx context.Context) ([]ops.Node, error) {
-	return ops.Survey(ctx, o.peer, o.first)
+	return ops.Survey(ctx, o.peer, o.seeds)
 }
 
 // Remove requests that a reachable member remove the member at addr from the cluster.
@@ -92,7 +92,7 @@ type Rescue struct {
 	id, addr    string
 	dir         string // the data directory
 	credentials peer.Credentials
-	rows        persistence.Log
+	db          persistence.Log
 	log         *slog.Logger
 	release     func() error
 }
@@ -104,11 +104,11 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	if r.credentials, err = commandCredentials(set); err != nil {
 		return nil, err
 	}
-	src, join, err := source(set)
+	src, join, err := memberSource(set)
 	if err != nil {
 		return nil, err
 	}
-	self, err := ownAddress(ctx, set, src, join)
+	self, err := advertisedAddress(ctx, set, src, join)
 	if err != nil {
 		return nil, err
 	}
@@ -118,15 +118,15 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	if err != nil {
 		return nil, err
 	}
-	r.rows, r.release = persistence.NewLog(db), release
-	if r.id, err = nodeID(set.Data.Dir); err != nil {
+	r.db, r.release = persistence.NewLog(db), release
+	if r.id, err = loadOrCreateNodeID(set.Data.Dir); err != nil {
 		return nil, errors.Join(err, release())
 	}
 	return r, nil
 }
 
 // withPeer calls fn with a temporary outbound-only peer and the Raft options that use it.
-func (r *Rescue) with(fn func(*peer.Node, raftlog.Options) error) error {
+func (r *Rescue) withPeer(fn func(*peer.Node, raftlog.Options) error) error {
 	p, err := peer.New(peer.Options{Self: peer.Ident{ID: r.id, Member: r.addr}, Credentials: r.credentials, Logger: r.log})
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (r *Rescue) with(fn func(*peer.Node, raftlog.Options) error) error {
 	if err == nil {
 		err = fn(p, raftlog.Options{
 			Dir: filepath.Join(r.dir, raftDir), Peer: p, Members: members, Logger: r.log, Fatal: func(error) {},
-			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: applier{r.rows}},
+			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{r.db}},
 		})
 	}
 	return errors.Join(err, p.Close())
@@ -146,7 +146,7 @@ func (r *Rescue) with(fn func(*peer.Node, raftlog.Options) error) error {
 
 // Inspect returns the state of the node's Raft log.
 func (r *Rescue) Inspect() (found raftlog.Survivor, err error) {
-	err = r.with(func(_ *peer.Node, o raftlog.Options) error {
+	err = r.withPeer(func(_ *peer.Node, o raftlog.Options) error {
 		n, err := raftlog.New(o)
 		if err == nil {
 			found, err = n.Inspect()
@@ -161,15 +161,15 @@ func (r *Rescue) ID() string { return r.id }
 
 // Answers reports whether the peer at addr is reachable. A slow or hung process counts as
 // reachable, because it is not permanently lost.
-func (r *Rescue) Answers(ctx context.Context, addr string) (yes bool) {
-	err := r.with(func(p *peer.Node, _ raftlog.Options) error {
-		yes = answers(ctx, p, addr)
+func (r *Rescue) Answers(ctx context.Context, addr string) (reachable bool) {
+	err := r.withPeer(func(p *peer.Node, _ raftlog.Options) error {
+		reachable = isPeerReachable(ctx, p, addr)
 		return nil
 	})
-	return yes && err == nil
+	return reachable && err == nil
 }
 
-func answers(ctx context.Context, p *peer.Node, addr string) bool {
+func isPeerReachable(ctx context.Context, p *peer.Node, addr string) bool {
 	m, err := peer.MemberOf(addr)
 	if err != nil {
 		return false
@@ -181,9 +181,9 @@ func answers(ctx context.Context, p *peer.Node, addr string) bool {
 // Run makes the node the only voter. As a confirmation, index must be the last index that Inspect
 // returned.
 func (r *Rescue) Run(ctx context.Context, index uint64) error {
-	return r.with(func(p *peer.Node, o raftlog.Options) error {
+	return r.withPeer(func(p *peer.Node, o raftlog.Options) error {
 		return raftlog.Recover(raftlog.Recovery{
-			Options: o, LastIndex: index, Reachable: func(addr string) bool { return answers(ctx, p, addr) },
+			Options: o, LastIndex: index, Reachable: func(addr string) bool { return isPeerReachable(ctx, p, addr) },
 		})
 	})
 }

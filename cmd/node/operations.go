@@ -22,53 +22,53 @@ import (
 // operations holds the services that span naming, config and governance. Each is constructed
 // directly from the services that it uses.
 type operations struct {
-	on        modules
-	spaces    *namespace.Service
-	agreement *agreement.Auditor // nil on a standalone server
-	nodes     *nodes.Service
-	fleet     *fleet.Service
-	backups   *backup.Service
-	machine   *timemachine.Service
-	transfer  *transfer.Server
-	diagnosis diagnosis.Deps
-	acts      *bulk.Acts
-	monitor   *live.Monitor
-	timeline  *timeline.Service
+	enabled     enabledServices
+	namespaces  *namespace.Service
+	consistency *agreement.Auditor // nil on a standalone server
+	nodes       *nodes.Service
+	fleet       *fleet.Service
+	backups     *backup.Service
+	timeMachine *timemachine.Service
+	transfer    *transfer.Server
+	diagnosis   diagnosis.Deps
+	bulkActions *bulk.Acts
+	monitor     *live.Monitor
+	history     *timeline.Service
 }
 
 // enabledServices holds the services that the function mode can disable. A disabled service is nil.
-type modules struct {
+type enabledServices struct {
 	config    *config.Service
 	listeners *listeners.Service
 	naming    *naming.Service
 }
 
 func (n *Node) buildOperations() error {
-	n.operations.on.naming = n.naming.namingIfOn()
-	n.operations.on.config, n.operations.on.listeners = n.config.configIfOn()
-	n.operations.spaces = newNamespaces(n.store, n.cluster, n.naming.naming, n.config.config, n.governance.sla)
-	n.operations.agreement = newConsistencyCheck(n.env, n.cluster, agreementDeps{config: n.config.config, naming: n.naming.naming, syncer: n.naming.syncer})
+	n.operations.enabled.naming = n.naming.serviceIfEnabled()
+	n.operations.enabled.config, n.operations.enabled.listeners = n.config.servicesIfEnabled()
+	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
+	n.operations.consistency = newConsistencyCheck(n.env, n.cluster, consistencyDeps{config: n.config.service, naming: n.naming.service, syncer: n.naming.syncer})
 	n.buildStatus()
 	if err := n.buildRecovery(); err != nil {
 		return err
 	}
-	n.openDiagnosis()
+	n.buildDiagnosis()
 	n.buildConsole()
 	guardDeletedNames(deletedNameDeps{
-		spaces: n.operations.spaces, tombstones: n.config.tombstones, timeline: n.operations.timeline, naming: n.naming.naming, auth: n.auth.auth, gate: n.config.gate,
+		namespaces: n.operations.namespaces, tombstones: n.config.tombstones, history: n.operations.history, naming: n.naming.service, auth: n.auth.service, approvalGate: n.config.approvalGate,
 	})
 	n.env.loops = append(n.env.loops, n.operations.monitor.Run)
-	publishLiveEvents(n.operations.monitor, n.store, n.cluster.members, n.config.config, n.naming.naming)
+	publishLiveEvents(n.operations.monitor, n.store, n.cluster.members, n.config.service, n.naming.service)
 	return nil
 }
 
 // buildStatus builds the services that report on nodes and clients.
 func (n *Node) buildStatus() {
 	o := nodes.Options{
-		Ops: n.cluster.ops, Peers: n.cluster.others, Config: n.operations.on.config, Naming: n.operations.on.naming, Clients: n.rpc.rpc, Agreement: n.operations.agreement,
-		Mode: n.env.mode(), Version: n.env.version, Started: time.Now(), Polls: n.config.lot.Parked, Streams: n.rpc.listens.Listening,
+		Ops: n.cluster.ops, Peers: n.cluster.allNodes, Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Clients: n.rpc.server, Agreement: n.operations.consistency,
+		Mode: n.env.mode(), Version: n.env.version, Started: time.Now(), Polls: n.config.longPolls.Parked, Streams: n.rpc.configListeners.Listening,
 		Connections: func() int {
-			if open := n.open.Load(); open != nil {
+			if open := n.httpConnCount.Load(); open != nil {
 				return int((*open)())
 			}
 			return 0
@@ -79,7 +79,7 @@ func (n *Node) buildStatus() {
 	}
 	n.operations.nodes = nodes.New(o)
 	n.operations.fleet = fleet.New(fleet.Options{
-		Naming: n.operations.on.naming, Listeners: n.operations.on.listeners, Usage: n.governance.usage, Intentions: n.naming.intentions, Peers: n.cluster.others, Auth: n.auth.auth, Connections: n.rpc.rpc.Clients,
-		Denials: n.auth.guard.Denials(), Namespaces: n.operations.spaces,
+		Naming: n.operations.enabled.naming, Listeners: n.operations.enabled.listeners, Usage: n.governance.usage, Intentions: n.naming.intentions, Peers: n.cluster.allNodes, Auth: n.auth.service, Connections: n.rpc.server.Clients,
+		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces,
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-func backupStore(set *settings.Settings) (backup.Store, error) {
+func openBackupStore(set *settings.Settings) (backup.Store, error) {
 	rule, err := egress.New(set.Outbound.Allow, set.Outbound.Deny)
 	if err != nil {
 		return nil, err
@@ -24,33 +24,33 @@ func backupStore(set *settings.Settings) (backup.Store, error) {
 
 // buildRecovery builds backups, point-in-time restore, and data transfer between servers.
 func (n *Node) buildRecovery() error {
-	store, err := backupStore(&n.env.set)
+	store, err := openBackupStore(&n.env.settings)
 	if err != nil {
 		return err
 	}
 	_, local := store.(backup.Directory)
 	n.operations.backups = backup.New(backup.Options{
-		Embedded: n.store.db, Rows: n.store.rows, Keys: n.store.keys, Current: n.cluster.current, Store: store, Temp: filepath.Join(n.env.set.Data.Dir, tempDir),
-		Interval: (n.env.set.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.env.set.Backup.Keep,
-		Schedules: func() bool { return n.cluster.ready() == nil && (local || n.cluster.leads()) },
-		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.identifyStores,
+		Embedded: n.store.embeddedDB, Rows: n.store.mainDB, Keys: n.store.keys, Current: n.cluster.awaitCurrent, Store: store, Temp: filepath.Join(n.env.settings.Data.Dir, tempDir),
+		Interval: (n.env.settings.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.env.settings.Backup.Keep,
+		Schedules: func() bool { return n.cluster.checkReady() == nil && (local || n.cluster.isLeader()) },
+		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.databaseIDs,
 	})
 	n.env.loops, n.env.closers = append(n.env.loops, n.operations.backups.Run), append(n.env.closers, n.operations.backups.Close)
-	observeBackups(n.env.reg, n.operations.backups.Schedule)
-	n.operations.machine = timemachine.New(timemachine.Options{
-		Backups: n.operations.backups, Config: n.config.config, Records: &n.store.records, Embedded: n.store.db, Rows: n.store.rows, WriteEmbedded: n.store.writer(n.store.db), WriteRows: n.store.writer(n.store.rows),
-		Rollouts: n.governance.plans, Current: n.cluster.current, Configs: n.env.set.Server.HasConfig(), Naming: n.env.set.Server.HasNaming(),
-		RetentionDays: n.env.set.Config.RetentionDays, HistoryKeep: n.env.set.Config.HistoryVersions,
+	registerBackupMetrics(n.env.metrics, n.operations.backups.Schedule)
+	n.operations.timeMachine = timemachine.New(timemachine.Options{
+		Backups: n.operations.backups, Config: n.config.service, Records: &n.store.records, Embedded: n.store.embeddedDB, Rows: n.store.mainDB, WriteEmbedded: n.store.writer(n.store.embeddedDB), WriteRows: n.store.writer(n.store.mainDB),
+		Rollouts: n.governance.rollouts, Current: n.cluster.awaitCurrent, Configs: n.env.settings.Server.HasConfig(), Naming: n.env.settings.Server.HasNaming(),
+		RetentionDays: n.env.settings.Config.RetentionDays, HistoryKeep: n.env.settings.Config.HistoryVersions,
 	})
 	n.operations.transfer = &transfer.Server{
-		Rows: transfer.Rows{DB: n.store.rows}, Write: n.store.writer(n.store.rows), Current: n.store.confirm(n.store.rows),
-		Config: n.operations.on.config, Naming: n.operations.on.naming, Spaces: n.operations.spaces, Auth: n.auth.auth, Gate: n.config.admit, Identity: n.store.identifyGenerations,
-		Records: &n.store.records, CurrentRecords: n.store.confirm(n.store.db),
+		Rows: transfer.Rows{DB: n.store.mainDB}, Write: n.store.writer(n.store.mainDB), Current: n.store.readBarrier(n.store.mainDB),
+		Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Spaces: n.operations.namespaces, Auth: n.auth.service, Gate: n.config.checkDirectWrite, Identity: n.store.generationIDs,
+		Records: &n.store.records, CurrentRecords: n.store.readBarrier(n.store.embeddedDB),
 	}
 	return nil
 }
 
-func observeBackups(reg *prometheus.Registry, now func() backup.Schedule) {
+func registerBackupMetrics(reg *prometheus.Registry, now func() backup.Schedule) {
 	gauge := func(name, help string, value func() int64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(value()) })
 	}

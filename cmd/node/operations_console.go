@@ -16,13 +16,13 @@ import (
 
 // buildConsole builds the console's bulk actions, live updates and change history.
 func (n *Node) buildConsole() {
-	n.operations.acts = bulk.NewActs(n.operations.on.config, n.operations.on.listeners, n.operations.on.naming, func(ip string, port uint16) bool {
-		return n.naming.owner(naming.Address(ip, port)) == n.cluster.ops.Address()
+	n.operations.bulkActions = bulk.NewActs(n.operations.enabled.config, n.operations.enabled.listeners, n.operations.enabled.naming, func(ip string, port uint16) bool {
+		return n.naming.ownerAddress(naming.Address(ip, port)) == n.cluster.ops.Address()
 	})
-	n.operations.acts.Subscribers = n.governance.sla.Subscribers
+	n.operations.bulkActions.Subscribers = n.governance.sla.Subscribers
 	o := live.Options{
-		Nodes: n.operations.nodes, Peers: n.cluster.others, Config: n.operations.on.config, Naming: n.operations.on.naming, Auth: n.auth.auth, Namespaces: n.operations.spaces, Pushes: n.naming.pushes, Masker: n.masker, Alarms: n.alarms.alarms,
-		Enforced: n.env.set.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals, Drafts: n.config.drafts, Listeners: n.config.listening, SLA: n.governance.sla, Fleet: n.operations.fleet,
+		Nodes: n.operations.nodes, Peers: n.cluster.allNodes, Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces, Pushes: n.naming.pushStats, Masker: n.masker, Alarms: n.alarms.service,
+		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals, Drafts: n.config.changeRequests, Listeners: n.config.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
 	}
 	if n.cluster.raft != nil {
 		o.Leader = n.cluster.leadership
@@ -34,7 +34,7 @@ func (n *Node) buildConsole() {
 // publishLiveEvents notifies open consoles of changes. members is nil on a standalone server.
 func publishLiveEvents(console *live.Monitor, store *dataStore, members *cluster.Membership, configs *config.Service, registry *naming.Service) {
 	events := console.Events
-	store.rows.Observe(func(op persistence.Op, _ persistence.Result) {
+	store.mainDB.Observe(func(op persistence.Op, _ persistence.Result) {
 		switch op.(type) {
 		case persistence.CreateTenant, persistence.UpdateTenant, persistence.RemoveTenant, persistence.PutPolicy:
 			events.Changed(live.Topic{Kind: live.Namespaces})
@@ -43,8 +43,8 @@ func publishLiveEvents(console *live.Monitor, store *dataStore, members *cluster
 			events.Changed(live.Topic{Kind: live.Access})
 		}
 	})
-	store.db.Observe(func(op persistence.Op, _ persistence.Result) {
-		if topics := topicsOf(op); topics != nil {
+	store.embeddedDB.Observe(func(op persistence.Op, _ persistence.Result) {
+		if topics := topicsChangedBy(op); topics != nil {
 			events.Changed(topics...)
 		}
 	})
@@ -85,7 +85,7 @@ func publishLiveEvents(console *live.Monitor, store *dataStore, members *cluster
 
 // topicsChangedBy returns the console topics that op affects by changing a service or cluster
 // definition. The registry's observers report only instance changes.
-func topicsOf(op persistence.Op) []live.Topic {
+func topicsChangedBy(op persistence.Op) []live.Topic {
 	var k persistence.ServiceKey
 	switch o := op.(type) {
 	case persistence.PutService:
@@ -108,10 +108,10 @@ func serviceTopics(namespace, group, name string) []live.Topic {
 const timelineFile = "timeline.bin"
 
 func (n *Node) buildTimeline() {
-	n.operations.timeline = timeline.New(timeline.Options{
-		File: filepath.Join(n.env.set.Data.Dir, timelineFile), Peers: n.cluster.others, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
-		DB: n.store.db, Write: n.store.writer(n.store.db), Current: n.cluster.current, Records: &n.store.records,
-		Config: n.config.config, Naming: n.naming.naming, Zones: n.dns.domains.Zones, Namespaces: n.operations.spaces, Auth: n.auth.auth, Intentions: n.governance.policies, Rollouts: n.governance.plans,
+	n.operations.history = timeline.New(timeline.Options{
+		File: filepath.Join(n.env.settings.Data.Dir, timelineFile), Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
+		DB: n.store.embeddedDB, Write: n.store.writer(n.store.embeddedDB), Current: n.cluster.awaitCurrent, Records: &n.store.records,
+		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces, Auth: n.auth.service, Intentions: n.governance.intentions, Rollouts: n.governance.rollouts,
 		Changed: func(e *timeline.Event) {
 			n.operations.monitor.Events.Changed(live.Topic{Kind: live.Changes})
 			if x := e.Subject; x.Kind == "instance" { // refresh the service's activity list
@@ -119,7 +119,7 @@ func (n *Node) buildTimeline() {
 			}
 		},
 	})
-	n.store.watched = n.operations.timeline.Watch
-	n.env.loops = append(n.env.loops, n.alarms.alarms.NotifyChanges(n.operations.timeline.Feed(n.store.rows), n.cluster.leads, n.cluster.elected))
-	n.env.loops, n.env.closers = append(n.env.loops, n.operations.timeline.Run), append(n.env.closers, n.operations.timeline.Close)
+	n.store.recordWrite = n.operations.history.Watch
+	n.env.loops = append(n.env.loops, n.alarms.service.NotifyChanges(n.operations.history.Feed(n.store.mainDB), n.cluster.isLeader, n.cluster.leaderChanged))
+	n.env.loops, n.env.closers = append(n.env.loops, n.operations.history.Run), append(n.env.closers, n.operations.history.Close)
 }

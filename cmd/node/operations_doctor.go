@@ -29,34 +29,34 @@ import (
 )
 
 // buildDiagnosis builds the doctor and the services for explanations, drains and support bundles.
-func (n *Node) openDiagnosis() {
+func (n *Node) buildDiagnosis() {
 	self := n.cluster.ops.Address()
-	p := &vitals{
+	checker := &localChecker{
 		env: n.env, storage: n.storage, cluster: n.cluster, auth: n.auth, tls: n.tls, self: self,
-		deps: localCheckDeps{budget: n.budget, copier: n.copier, backups: n.operations.backups, agreement: n.operations.agreement, alarms: n.alarms.alarms},
+		deps: localCheckDeps{connBudget: n.connBudget, copier: n.copier, backups: n.operations.backups, consistency: n.operations.consistency, alarms: n.alarms.service},
 	}
-	if t := n.env.set.Cluster.TLS; n.cluster.peer != nil && t.CertFile != "" {
+	if t := n.env.settings.Cluster.TLS; n.cluster.peer != nil && t.CertFile != "" {
 		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // peerCredentials has already validated the files
-		p.peerCert = pair.Leaf
+		checker.peerCert = pair.Leaf
 	}
-	p.observe()
-	n.alarms.alarms.Watch(func() []alarm.Finding { return new(p.watch(context.Background())).Watched() })
+	checker.registerMetrics()
+	n.alarms.service.Watch(func() []alarm.Finding { return new(checker.checkAlarmConditions(context.Background())).Watched() })
 	d := diagnosis.Deps{Log: n.env.log}
 	d.Doctor = doctor.New(doctor.Options{
-		Self: self, Version: n.env.version, Skip: n.env.set.Doctor.Skip, Shared: sharedSettings(&n.env.set), Now: time.Now, Local: p.examine,
-		Auth: n.auth.auth, Naming: n.operations.on.naming, Config: n.operations.on.config, Cards: n.governance.cards, Alarms: n.alarms.alarms, Unsaved: n.env.set.Backup.Interval == 0,
-		Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft, Dial: p.dial,
+		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip, Shared: clusterWideSettings(&n.env.settings), Now: time.Now, Local: checker.checkAll,
+		Auth: n.auth.service, Naming: n.operations.enabled.naming, Config: n.operations.enabled.config, Cards: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
+		Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft, Dial: checker.dial,
 	})
 	d.Explain = explain.New(explain.Options{
-		Naming: n.naming.naming, Causes: n.naming.causes, Config: n.config.config, Auth: n.auth.auth, Enforced: n.env.set.Auth.Client() == settings.AuthEnforce, Peers: n.cluster.others,
+		Naming: n.naming.service, Causes: n.naming.causes, Config: n.config.service, Auth: n.auth.service, Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Peers: n.cluster.allNodes,
 		Intentions: n.naming.intentions,
 	})
 	d.Drain = drain.New(drain.Options{
-		Self: self, On: &n.cluster.drained, Ready: n.cluster.ready, Clients: n.rpc.rpc, Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
-		Evacuating: &n.cluster.evacuating, Stale: n.cluster.stale, ReleasePolls: n.config.lot.Release,
+		Self: self, On: &n.cluster.drained, Ready: n.cluster.checkReady, Clients: n.rpc.server, Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
+		Evacuating: &n.cluster.evacuating, Stale: n.cluster.checkStale, ReleasePolls: n.config.longPolls.Release,
 	})
 	d.Bundle = bundle.New(bundle.Options{
-		Self: self, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.reg, Warnings: &n.env.warnings, Settings: p.settings, Members: n.cluster.members, Peer: n.cluster.peer,
+		Self: self, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.metrics, Warnings: &n.env.warnings, Settings: checker.dumpSettings, Members: n.cluster.members, Peer: n.cluster.peer,
 	})
 	n.env.loops = append(n.env.loops, d.Drain.Run)
 	n.operations.diagnosis = d
@@ -64,7 +64,7 @@ func (n *Node) openDiagnosis() {
 
 // clusterWideSettings returns the settings that must be equal on all nodes for them to respond
 // consistently. Secrets are hashed.
-func sharedSettings(set *settings.Settings) map[string]string {
+func clusterWideSettings(set *settings.Settings) map[string]string {
 	digest := func(secret string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(secret))) }
 	return map[string]string{
 		"server.servlet.contextPath":                    set.Server.ContextPath,
@@ -78,16 +78,16 @@ func sharedSettings(set *settings.Settings) map[string]string {
 }
 
 // describeMachine returns the input for the doctor's machine checks, without certificates.
-func machineOf(set *settings.Settings, node, dir string) *doctor.Machine {
-	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: networkFS(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
+func describeMachine(set *settings.Settings, node, dir string) *doctor.Machine {
+	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: networkFSType(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
 	if runtime.GOOS != "windows" {
-		m.OpenFiles = openFiles()
+		m.OpenFiles = maxOpenFiles()
 	}
 	return m
 }
 
 // localChecker inspects this node for the doctor, support bundles, alarms and metrics.
-type vitals struct {
+type localChecker struct {
 	env     *env
 	storage *storagePart
 	cluster *clusterPart
@@ -100,127 +100,127 @@ type vitals struct {
 }
 
 type localCheckDeps struct {
-	budget    *conn.Budget
-	copier    *copier // nil without an external database
-	backups   *backup.Service
-	agreement *agreement.Auditor // nil on a standalone server
-	alarms    *alarm.Service
+	connBudget  *conn.Budget
+	copier      *recoveryCopier // nil without an external database
+	backups     *backup.Service
+	consistency *agreement.Auditor // nil on a standalone server
+	alarms      *alarm.Service
 }
 
-func (p *vitals) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if _, tcp := p.env.network.(peer.TCP); !tcp { // the in-memory test network
-		return p.env.network.Dial(ctx, address)
+func (lc *localChecker) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if _, tcp := lc.env.network.(peer.TCP); !tcp { // the in-memory test network
+		return lc.env.network.Dial(ctx, address)
 	}
-	return p.env.egress.Dialer(lookTime).DialContext(ctx, network, address)
+	return lc.env.egress.Dialer(lookupTimeout).DialContext(ctx, network, address)
 }
 
-func (p *vitals) certificates() (all []doctor.Certificate) {
-	if c := p.tls.cert; c != nil {
-		all = append(all, doctor.Certificate{Use: "clients", File: c.certFile, KeyFile: c.keyFile, Served: c.now.Load().Leaf})
+func (lc *localChecker) certificates() (all []doctor.Certificate) {
+	if c := lc.tls.cert; c != nil {
+		all = append(all, doctor.Certificate{Use: "clients", File: c.certFile, KeyFile: c.keyFile, Served: c.current.Load().Leaf})
 	}
-	if t := &p.env.set.Cluster.TLS; p.peerCert != nil {
-		all = append(all, doctor.Certificate{Use: "peers", File: t.CertFile, KeyFile: t.KeyFile, Served: p.peerCert})
+	if t := &lc.env.settings.Cluster.TLS; lc.peerCert != nil {
+		all = append(all, doctor.Certificate{Use: "peers", File: t.CertFile, KeyFile: t.KeyFile, Served: lc.peerCert})
 	}
 	return all
 }
 
 // checkAlarmConditions runs the checks that can raise an alarm about this node. The alarm service
 // calls it on every evaluation, and the doctor on request.
-func (p *vitals) watch(ctx context.Context) (found doctor.Findings) {
-	found.Disk(machineOf(&p.env.set, p.self, p.env.set.Data.Dir))
-	found.Load(p.self, p.deps.budget.Open(), connections(p.env.set.Limits))
-	if p.storage.rows != p.storage.db {
-		p.examineDatabase(ctx, &found)
+func (lc *localChecker) checkAlarmConditions(ctx context.Context) (found doctor.Findings) {
+	found.Disk(describeMachine(&lc.env.settings, lc.self, lc.env.settings.Data.Dir))
+	found.Load(lc.self, lc.deps.connBudget.Open(), maxConnections(lc.env.settings.Limits))
+	if lc.storage.mainDB != lc.storage.embeddedDB {
+		lc.checkDatabase(ctx, &found)
 	}
-	if b := p.deps.backups.Schedule(); b.Error != "" {
-		found.Add("backup_failing", p.self, "target", b.Target, "error", b.Error)
+	if b := lc.deps.backups.Schedule(); b.Error != "" {
+		found.Add("backup_failing", lc.self, "target", b.Target, "error", b.Error)
 	}
-	if p.cluster.drained.Load() {
-		found.Add("drained", p.self)
+	if lc.cluster.drained.Load() {
+		found.Add("drained", lc.self)
 	}
-	p.examineAgreement(&found)
+	lc.checkDivergence(&found)
 	return found
 }
 
-func (p *vitals) examineDatabase(ctx context.Context, found *doctor.Findings) {
-	for _, s := range p.storage.rows.Health(ctx) {
+func (lc *localChecker) checkDatabase(ctx context.Context, found *doctor.Findings) {
+	for _, s := range lc.storage.mainDB.Health(ctx) {
 		if s.Down != nil {
-			found.Add(alarm.DatabaseDown, p.self, "host", cmp.Or(s.Addr, databaseFile), "error", s.Down.Error())
+			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, databaseFile), "error", s.Down.Error())
 		}
 	}
 }
 
 // checkAll runs all of the doctor's local checks.
-func (p *vitals) examine(ctx context.Context) doctor.Findings {
-	found := p.watch(ctx)
-	m := machineOf(&p.env.set, p.self, p.env.set.Data.Dir)
-	m.Certificates = p.certificates()
+func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
+	found := lc.checkAlarmConditions(ctx)
+	m := describeMachine(&lc.env.settings, lc.self, lc.env.settings.Data.Dir)
+	m.Certificates = lc.certificates()
 	m.MinFree = 0 // checkAlarmConditions has checked the disk
 	found.Machine(m)
-	p.examineData(ctx, &found)
-	p.storage.examineFormer(ctx, p.self, &found)
-	if err := p.cluster.ready(); err != nil {
-		found.Add("not_ready", p.self, "error", err.Error())
-	} else if p.auth.hasAccessCondition(alarm.SetupNeeded) && !p.auth.auth.Settled() && p.env.set.Auth.Management() != settings.AuthOff {
+	lc.checkStorage(ctx, &found)
+	lc.storage.checkNacosDifferences(ctx, lc.self, &found)
+	if err := lc.cluster.checkReady(); err != nil {
+		found.Add("not_ready", lc.self, "error", err.Error())
+	} else if lc.auth.hasAccessCondition(alarm.SetupNeeded) && !lc.auth.service.Settled() && lc.env.settings.Auth.Management() != settings.AuthOff {
 		// The doctor reports it only while creating an administrator would close the management APIs.
 		found.Add("no_admin", "")
 	}
-	if p.auth.auth.HasShippedPassword() {
+	if lc.auth.service.HasShippedPassword() {
 		found.Add("default_password", "")
 	}
-	p.auth.examineAuth(&found)
-	p.examineAuditLog(ctx, &found)
-	if p.tls.grpcAllowsPlaintext() {
-		found.Add("grpc_plaintext", p.self, "port", strconv.Itoa(p.env.set.Server.GRPCPort()))
+	lc.auth.checkOpenAccess(&found)
+	lc.checkAuditLog(ctx, &found)
+	if lc.tls.grpcAllowsPlaintext() {
+		found.Add("grpc_plaintext", lc.self, "port", strconv.Itoa(lc.env.settings.Server.GRPCPort()))
 	}
-	for _, r := range failingReceivers(p.deps.alarms) {
+	for _, r := range failingReceivers(lc.deps.alarms) {
 		found.Add(alarm.ReceiverFailing, "", "name", r.Name, "error", r.Last.Error)
 	}
-	if p.env.loaded != nil && len(p.env.loaded.Ignored) > 0 {
-		found.Add("settings_ignored", p.self, "keys", strings.Join(p.env.loaded.Ignored, ", "))
+	if lc.env.loaded != nil && len(lc.env.loaded.Ignored) > 0 {
+		found.Add("settings_ignored", lc.self, "keys", strings.Join(lc.env.loaded.Ignored, ", "))
 	}
-	if p.env.log.Enabled(ctx, slog.LevelDebug) {
-		found.Add("debug_log", p.self)
+	if lc.env.log.Enabled(ctx, slog.LevelDebug) {
+		found.Add("debug_log", lc.self)
 	}
 	return found
 }
 
 // checkAuditLog reports the audit log files in which an earlier release recorded passwords.
-func (p *vitals) examineAuditLog(ctx context.Context, found *doctor.Findings) {
+func (lc *localChecker) checkAuditLog(ctx context.Context, found *doctor.Findings) {
 	const timeout = 5 * time.Second // the next run continues with the remaining files
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	files, err := p.auth.audit.FilesWithPasswords(ctx)
+	files, err := lc.auth.audit.FilesWithPasswords(ctx)
 	if len(files) > 0 {
-		found.Add("audit_log_has_passwords", p.self, "files", strings.Join(files, ", "))
+		found.Add("audit_log_has_passwords", lc.self, "files", strings.Join(files, ", "))
 	} else if err != nil {
-		found.Add("audit_log_unchecked", p.self, "error", err.Error())
+		found.Add("audit_log_unchecked", lc.self, "error", err.Error())
 	}
 }
 
 // divergenceGracePeriod is how long a difference between nodes may last before it is reported.
-const overdue = 30 * time.Second
+const divergenceGracePeriod = 30 * time.Second
 
-func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
-	if p.storage.rows == p.storage.db {
-		p.examineDatabase(ctx, found)
+func (lc *localChecker) checkStorage(ctx context.Context, found *doctor.Findings) {
+	if lc.storage.mainDB == lc.storage.embeddedDB {
+		lc.checkDatabase(ctx, found)
 	}
-	if b := p.deps.backups.Schedule(); b.Error == "" && b.Foreign > 0 {
-		found.Add("backups_foreign", p.self, "target", b.Target, "count", strconv.Itoa(b.Foreign))
+	if b := lc.deps.backups.Schedule(); b.Error == "" && b.Foreign > 0 {
+		found.Add("backups_foreign", lc.self, "target", b.Target, "count", strconv.Itoa(b.Foreign))
 	}
-	if b := &p.env.set.Backup; b.Interval > 0 && within(p.env.set.Data.Dir, cmp.Or(b.Target, p.env.set.Data.Dir)) {
+	if b := &lc.env.settings.Backup; b.Interval > 0 && isWithinDir(lc.env.settings.Data.Dir, cmp.Or(b.Target, lc.env.settings.Data.Dir)) {
 		found.Add("backups_beside_data", "")
 	}
-	if p.storage.rows != p.storage.db {
-		p.deps.copier.examine(p.self, found)
-		if left, err := p.storage.leftBehind(ctx); err == nil && !left.Empty() {
-			found.Add("rows_left_behind", p.self, "configs", strconv.FormatInt(left.Configs, 10), "users", strconv.FormatInt(left.Users, 10))
+	if lc.storage.mainDB != lc.storage.embeddedDB {
+		lc.deps.copier.addFindings(lc.self, found)
+		if unmigrated, err := lc.storage.countUnmigrated(ctx); err == nil && !unmigrated.Empty() {
+			found.Add("rows_left_behind", lc.self, "configs", strconv.FormatInt(unmigrated.Configs, 10), "users", strconv.FormatInt(unmigrated.Users, 10))
 		}
 	}
 }
 
 // isWithinDir reports whether a backup target is dir or is under dir.
-func within(dir, target string) bool {
+func isWithinDir(dir, target string) bool {
 	if strings.HasPrefix(target, "s3://") {
 		return false
 	}
@@ -230,31 +230,31 @@ func within(dir, target string) bool {
 	return err == nil && filepath.IsLocal(rel)
 }
 
-func (p *vitals) examineAgreement(found *doctor.Findings) {
-	if p.deps.agreement == nil {
+func (lc *localChecker) checkDivergence(found *doctor.Findings) {
+	if lc.deps.consistency == nil {
 		return
 	}
 	keys := map[string]bool{}
-	for _, d := range p.deps.agreement.Report().Differences {
-		if time.Since(d.Since) > overdue {
+	for _, d := range lc.deps.consistency.Report().Differences {
+		if time.Since(d.Since) > divergenceGracePeriod {
 			keys[d.Key] = true
 		}
 	}
 	if len(keys) > 0 {
-		found.Add("data_differs", p.self, "count", strconv.Itoa(len(keys)))
+		found.Add("data_differs", lc.self, "count", strconv.Itoa(len(keys)))
 	}
 }
 
-func (p *vitals) settings() (text string, secrets []string) {
-	if p.env.loaded == nil {
+func (lc *localChecker) dumpSettings() (text string, secrets []string) {
+	if lc.env.loaded == nil {
 		return "", nil
 	}
 	var b strings.Builder
-	p.env.loaded.Each(func(s settings.Shown) {
+	lc.env.loaded.Each(func(s settings.Shown) {
 		if strings.Contains(s.Value, "://") { // remove characters that would stop Scrub partway through a JDBC URL
 			s.Value = strings.NewReplacer(" ", "", "\t", "", `"`, "", `\`, "").Replace(s.Value)
 		}
 		fmt.Fprintf(&b, "%s = %s (%s)\n", s.Key, s.Value, s.Source)
 	})
-	return b.String(), p.env.loaded.Secrets()
+	return b.String(), lc.env.loaded.Secrets()
 }

@@ -18,9 +18,9 @@ import (
 func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, configs *config.Service, objectives *sla.Service) *namespace.Service {
 	// A service counts if it has instances, or a definition that outlives them.
 	countServices := func(id string) int { return registry.Sum(naming.Scope{Namespace: id}).Kept }
-	spaces := namespace.New(store.rows, store.writer(store.rows), store.confirm(store.rows), countServices)
-	if store.rows == store.db {
-		spaces.Keep(store.db, configs.CountOf)
+	spaces := namespace.New(store.mainDB, store.writer(store.mainDB), store.readBarrier(store.mainDB), countServices)
+	if store.mainDB == store.embeddedDB {
+		spaces.Keep(store.embeddedDB, configs.CountOf)
 	}
 	spaces.BeforeRemoval(func(ctx context.Context, id string) error { return clearNamespace(ctx, store, c, objectives, id) })
 	return spaces
@@ -29,38 +29,40 @@ func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, c
 // clearNamespace removes the records of a deleted namespace and stops measuring the availability
 // of its services. Both are in the embedded database, even if an external database is configured.
 func clearNamespace(ctx context.Context, store *dataStore, c *clusterPart, objectives *sla.Service, id string) error {
-	err := c.current(ctx)
+	err := c.awaitCurrent(ctx)
 	if err == nil {
 		err = store.records.RemoveNamespace(ctx, id)
 	}
 	for _, k := range objectives.Measured(id) {
 		if err == nil {
 			key := persistence.ServiceKey{Namespace: id, Group: k.Group, Name: k.Service}
-			_, err = store.writer(store.db)(ctx, persistence.RemoveService{ServiceKey: key, ByHand: true})
+			_, err = store.writer(store.embeddedDB)(ctx, persistence.RemoveService{ServiceKey: key, ByHand: true})
 		}
 	}
 	return service.Stored(err)
 }
 
 type deletedNameDeps struct {
-	spaces     *namespace.Service
-	tombstones *namespace.Tombstones
-	timeline   *timeline.Service
-	naming     *naming.Service
-	auth       *auth.Service
-	gate       *review.Gate
+	namespaces   *namespace.Service
+	tombstones   *namespace.Tombstones
+	history      *timeline.Service
+	naming       *naming.Service
+	auth         *auth.Service
+	approvalGate *review.Gate
 }
 
 // guardDeletedNames prevents a new namespace or user from inheriting the history or approvals of a
 // deleted one with the same name.
 func guardDeletedNames(d deletedNameDeps) {
-	d.spaces.TrackDeletions(d.tombstones, d.timeline.NamespaceDeleted)
+	d.namespaces.TrackDeletions(d.tombstones, d.history.NamespaceDeleted)
 	d.naming.HideHappeningsBefore(func(id string) int64 { return d.tombstones.HistoryStart(id).Time })
 	d.auth.SetUserHooks(auth.UserHooks{
-		Deleting: func(ctx context.Context, name string) error { return d.gate.RetireApprover(ctx, name, time.Time{}) },
+		Deleting: func(ctx context.Context, name string) error {
+			return d.approvalGate.RetireApprover(ctx, name, time.Time{})
+		},
 		Creating: func(ctx context.Context, name string) error {
-			if deleted := d.timeline.UserDeleted(name); !deleted.IsZero() { // possibly deleted by an earlier release
-				return d.gate.RetireApprover(ctx, name, deleted)
+			if deleted := d.history.UserDeleted(name); !deleted.IsZero() { // possibly deleted by an earlier release
+				return d.approvalGate.RetireApprover(ctx, name, deleted)
 			}
 			return nil
 		},

@@ -19,44 +19,44 @@ var (
 
 // checkStale returns the reason why this node may be missing writes that other nodes have
 // acknowledged, or nil.
-func (n *clusterPart) stale() error {
-	if n.raft == nil {
+func (p *clusterPart) checkStale() error {
+	if p.raft == nil {
 		return nil
 	}
-	if leader, _, _ := n.raft.Leader(); leader == "" {
+	if leader, _, _ := p.raft.Leader(); leader == "" {
 		return errNoLeader
 	}
-	if err := n.raft.AppendError(); err != nil {
+	if err := p.raft.AppendError(); err != nil {
 		return fmt.Errorf("this node cannot append to its Raft log: %w", err)
 	}
-	if n.rows != n.db && !slices.ContainsFunc(n.rows.Health(context.Background()), func(s persistence.SourceState) bool { return s.Master && s.Down == nil }) {
+	if p.mainDB != p.embeddedDB && !slices.ContainsFunc(p.mainDB.Health(context.Background()), func(s persistence.SourceState) bool { return s.Master && s.Down == nil }) {
 		return errNoDatabase
 	}
 	return nil
 }
 
 // checkReady returns the reason why this node cannot serve clients, or nil if it can.
-func (n *clusterPart) ready() error {
-	if n.raft == nil {
+func (p *clusterPart) checkReady() error {
+	if p.raft == nil {
 		return nil
 	}
-	if n.members.View().Removed {
+	if p.members.View().Removed {
 		return errRemoved
 	}
-	if n.reloading.Load() {
+	if p.reloadFailing.Load() {
 		return errReloading
 	}
-	if why := n.notReady.Load(); why != nil {
-		return *why
+	if reason := p.notReady.Load(); reason != nil {
+		return *reason
 	}
-	return n.raft.Failure()
+	return p.raft.Failure()
 }
 
 // checkServing is like checkReady, but also fails while this node is moving its clients to
 // healthier nodes.
-func (n *clusterPart) serving() error {
-	err := n.ready()
-	if err == nil && n.evacuating.Load() {
+func (p *clusterPart) checkServing() error {
+	err := p.checkReady()
+	if err == nil && p.evacuating.Load() {
 		return drain.ErrEvacuating
 	}
 	return err
@@ -64,12 +64,12 @@ func (n *clusterPart) serving() error {
 
 // checkConfigsReady returns an error if this node cannot serve configs yet. Configs in an external
 // database do not depend on Raft, so a node that found no leader at startup serves them anyway.
-func (n *clusterPart) configsReady() error {
-	err := n.serving()
-	if n.rows != n.db && n.cutOff.Load() && (errors.Is(err, errCatchingUp) || errors.Is(err, errLoading)) {
+func (p *clusterPart) checkConfigsReady() error {
+	err := p.checkServing()
+	if p.mainDB != p.embeddedDB && p.startedLeaderless.Load() && (errors.Is(err, errCatchingUp) || errors.Is(err, errLoading)) {
 		return nil
 	}
-	if errors.Is(err, raftlog.ErrAgain) && !n.evacuating.Load() { // the disk is full, possibly on every node
+	if errors.Is(err, raftlog.ErrAgain) && !p.evacuating.Load() { // the disk is full, possibly on every node
 		return nil
 	}
 	return err
@@ -78,8 +78,8 @@ func (n *clusterPart) configsReady() error {
 // checkPoliciesLoaded rejects writes to an external database until this node has caught up with the
 // Raft log. Approval policies are stored in the log, and a policy may have been added while this
 // node was down.
-func (n *clusterPart) knowsPolicies() error {
-	if n.raft == nil || n.rows == n.db || n.synced.Load() {
+func (p *clusterPart) checkPoliciesLoaded() error {
+	if p.raft == nil || p.mainDB == p.embeddedDB || p.synced.Load() {
 		return nil
 	}
 	return service.Errorf(service.Unavailable,
@@ -89,20 +89,20 @@ func (n *clusterPart) knowsPolicies() error {
 // awaitVoter waits until this node counts toward the quorum, because an operator may remove another
 // node as soon as this node reports ready. The wait is limited, because a nonvoter can still serve
 // clients.
-func (n *clusterPart) awaitVote(ctx context.Context) {
-	wait, cancel := context.WithTimeout(ctx, voteTime)
+func (p *clusterPart) awaitVoter(ctx context.Context) {
+	wait, cancel := context.WithTimeout(ctx, voterTimeout)
 	defer cancel()
-	if err := n.raft.AwaitVote(wait); err != nil && ctx.Err() == nil {
-		n.env.log.Warn("node is not a Raft voter yet", "error", err)
+	if err := p.raft.AwaitVote(wait); err != nil && ctx.Err() == nil {
+		p.env.log.Warn("node is not a Raft voter yet", "error", err)
 	}
 }
 
 // catchUp waits until this node has applied every write committed before the call, and reports
 // whether it succeeded.
-func (n *clusterPart) caughtUp(ctx context.Context) bool {
-	err := n.raft.Read(ctx)
+func (p *clusterPart) catchUp(ctx context.Context) bool {
+	err := p.raft.Read(ctx)
 	if err != nil && ctx.Err() == nil {
-		n.env.log.Warn("waiting for a reachable Raft leader", "error", err)
+		p.env.log.Warn("waiting for a reachable Raft leader", "error", err)
 	}
 	return err == nil
 }

@@ -26,13 +26,13 @@ func HandOver(set *settings.Settings) func() error {
 	// Other programs may share the directory. Their files keep their owner.
 	others, _ := fs.Glob(os.DirFS(dir), "*")
 	others = slices.DeleteFunc(others, func(name string) bool {
-		return strings.HasPrefix(name, "pharos.") || slices.Contains([]string{raftDir, idFile, rosterFile, restoreMark}, name)
+		return strings.HasPrefix(name, "pharos.") || slices.Contains([]string{raftDir, idFile, rosterFile, restoreMarker}, name)
 	})
 	return func() error {
-		err := to.give(dir, func(name string) bool { return !slices.Contains(others, name) })
+		err := to.chownRootFiles(dir, func(name string) bool { return !slices.Contains(others, name) })
 		for _, file := range newLogs {
 			if exists(file) {
-				err = errors.Join(err, to.give(filepath.Dir(file), func(name string) bool { return name == filepath.Base(file) }))
+				err = errors.Join(err, to.chownRootFiles(filepath.Dir(file), func(name string) bool { return name == filepath.Base(file) }))
 			}
 		}
 		if err != nil {
@@ -43,14 +43,14 @@ func HandOver(set *settings.Settings) func() error {
 }
 
 // fileOwner describes the ownership of a file.
-type owner struct {
-	uid, gid int
-	linked   bool // the file has more than one hard link
+type fileOwner struct {
+	uid, gid   int
+	hardLinked bool // the file has more than one hard link
 }
 
 // chownRootFiles transfers root-owned files to this owner. It walks the top-level entries of dir
 // that include accepts. It does not follow symbolic links, and skips files with several hard links.
-func (to owner) give(dir string, chosen func(name string) bool) error {
+func (to fileOwner) chownRootFiles(dir string, include func(name string) bool) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -59,16 +59,16 @@ func (to owner) give(dir string, chosen func(name string) bool) error {
 		switch top, _, _ := strings.Cut(path, "/"); {
 		case err != nil, path == ".":
 			return err
-		case !chosen(top) && d.IsDir():
+		case !include(top) && d.IsDir():
 			return fs.SkipDir
-		case !chosen(top):
+		case !include(top):
 			return nil
 		}
 		info, err := root.Lstat(path)
 		if err != nil {
 			return err
 		}
-		if is := ownerOf(info); is.uid != 0 || is.linked {
+		if current := ownerOf(info); current.uid != 0 || current.hardLinked {
 			return nil
 		}
 		return root.Lchown(path, to.uid, to.gid)

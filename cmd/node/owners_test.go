@@ -104,7 +104,7 @@ func TestAnOwnerGrantsOnlyInTheNamespace(t *testing.T) {
 	st.Equal(t, "what an owner leaves of a team with rights elsewhere", f.team("shop/wide"), "[] [{public r }] [] []")
 
 	f.done("ann", withForm(putTeam, "name", "SHOP/ops", "join", `["carl"]`), nil)
-	st.Must(t, f.auth.auth.AddPermission(t.Context(), "carl", "SHOP:*:*", "r"))
+	st.Must(t, f.auth.service.AddPermission(t.Context(), "carl", "SHOP:*:*", "r"))
 	f.refused("olga", request{line: "DELETE /v3/auth/role?role=shop/%C3%B6ps"}, "is too similar to")
 	f.refused("olga", request{line: "DELETE /v3/auth/permission?role=carl&resource=shop:*:*&action=r"}, "only in case")
 }
@@ -134,7 +134,7 @@ func TestAnOwnerSetsThePolicySilencesAndRestores(t *testing.T) {
 	if _, body := f.try("olga", request{line: "GET /v3/console/ext/timemachine/namespaces?backup=" + file.Name}); !strings.Contains(body, "shop") || strings.Contains(body, "public") {
 		t.Errorf("the namespaces of a backup for an owner: %s", body)
 	}
-	if _, body := f.try("olga", request{line: "GET /v3/console/ext/backups"}); !strings.Contains(body, file.Name) || strings.Contains(body, f.env.set.Data.Dir) {
+	if _, body := f.try("olga", request{line: "GET /v3/console/ext/backups"}); !strings.Contains(body, file.Name) || strings.Contains(body, f.env.settings.Data.Dir) {
 		t.Errorf("the backups for an owner: %s", body)
 	}
 	for _, call := range []string{"PUT /v3/console/ext/namespace/policy?protected=true&", "PUT /v3/admin/cs/draft/policy?", "DELETE /v3/admin/cs/draft/policy?"} {

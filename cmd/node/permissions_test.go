@@ -26,11 +26,11 @@ func TestDenialNamesTheMissingPermission(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
 	f.member("carl", "hall")
-	st.Must(t, f.auth.auth.AddPermission(t.Context(), "carl", "shop:G:config/shared", "r"))
+	st.Must(t, f.auth.service.AddPermission(t.Context(), "carl", "shop:G:config/shared", "r"))
 	f.token("carl", "ci", "hall:*:config/*=r")
 	id := func(name string) string {
 		f.place("shop", name, "1")
-		row, err := f.config.config.Detail(t.Context(), st.Config("shop", name))
+		row, err := f.config.service.Detail(t.Context(), st.Config("shop", name))
 		st.Must(t, err)
 		return strconv.FormatInt(row.ID, 10)
 	}
@@ -101,7 +101,7 @@ func TestTokenLifetimeLimit(t *testing.T) {
 		old := f.token("ann", "old", "shop:*:*=r")
 		time.Sleep(time.Hour)
 
-		f.env.set.Auth.MaxTokenLifetime = 2 * time.Hour
+		f.env.settings.Auth.MaxTokenLifetime = 2 * time.Hour
 		f = f.restart()
 		f.tokens["old"] = old
 		f.token("ann", "new", "shop:*:*=r")
@@ -111,7 +111,7 @@ func TestTokenLifetimeLimit(t *testing.T) {
 		st.Equal(t, "the lifetimes", st.Join(all, func(x auth.NamedToken) string {
 			return x.Name + " " + time.UnixMilli(x.Expires).Sub(time.UnixMilli(x.Created)).String() + " " + strconv.FormatBool(x.RequestedExpiry != 0)
 		}), "new 2h0m0s false, old 2h0m0s true")
-		session, err := f.auth.auth.Login(t.Context(), "any", old, "")
+		session, err := f.auth.service.Login(t.Context(), "any", old, "")
 		st.Must(t, err)
 		st.Equal(t, "the TTL of a login with the old token", session.TTL, time.Hour)
 		f.done("old", request{line: readShop}, nil)

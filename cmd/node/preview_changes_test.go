@@ -54,7 +54,7 @@ func (s *changeSchedule) randomConfigChange() (kind string, r request) {
 	case "abort":
 		return kind, request{line: "DELETE" + ext + "/gray" + key + "&name=" + rollout}
 	case "restore":
-		_, versions, err := s.config.config.Releases(s.t.Context(), st.Config("shop", name), 1, 8)
+		_, versions, err := s.config.service.Releases(s.t.Context(), st.Config("shop", name), 1, 8)
 		st.Must(s.t, err)
 		return kind, withForm("POST"+ext+"/restore"+key, "nid", versions[s.rand.IntN(len(versions))].NID)
 	case "delete":
@@ -67,7 +67,7 @@ func (s *changeSchedule) randomBulkChange() (kind string, r request) {
 	const ext = "POST /v3/console/ext"
 	name, stored := s.pick(scheduleConfigs...), s.stored()
 	stable := stored[[2]string{name, ""}].content
-	source, err := s.config.config.Detail(s.t.Context(), st.Config("", name))
+	source, err := s.config.service.Detail(s.t.Context(), st.Config("", name))
 	st.Must(s.t, err)
 	var items []map[string]any
 	encode := func() string {

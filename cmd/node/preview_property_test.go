@@ -87,12 +87,12 @@ func (c *scheduleClient) Viewer() config.Viewer {
 func newChangeSchedule(t *testing.T, seed uint64) *changeSchedule {
 	t.Helper()
 	s := &changeSchedule{floor: newFloor(t), rand: rand.New(rand.NewPCG(seed, 37)), changes: map[string]storedChange{}}
-	watched := s.store.watched
-	s.store.watched = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
+	watched := s.store.recordWrite
+	s.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
 		s.writes.Add(1)
 		return watched(ctx, op, write)
 	}
-	s.floor.run(s.config.drafts.Run)
+	s.floor.run(s.config.changeRequests.Run)
 	for _, name := range scheduleConfigs {
 		s.place("", name, s.randomContent(""))
 		s.place("shop", name, s.randomContent(""))
@@ -122,7 +122,7 @@ func (s *changeSchedule) listen() {
 	for _, name := range scheduleConfigs {
 		for i := range scheduleClients {
 			w := &config.Waiter{}
-			s.config.config.Cache().WatchAny(w, st.Config("shop", name), new(scheduleClient(i)))
+			s.config.service.Cache().WatchAny(w, st.Config("shop", name), new(scheduleClient(i)))
 			s.waiters = append(s.waiters, w)
 		}
 	}
@@ -151,12 +151,12 @@ func (s *changeSchedule) stored() storedState {
 	all := storedState{}
 	for _, name := range scheduleConfigs {
 		k := st.Config("shop", name)
-		row, err := s.config.config.Detail(s.t.Context(), k)
+		row, err := s.config.service.Detail(s.t.Context(), k)
 		if st.Must(s.t, err); row != nil {
 			all[[2]string{name, ""}] = storedCopy{content: row.Content}
 		}
-		for _, g := range s.config.config.Cache().Get(k).Grays() {
-			row, err := s.config.config.Gray(s.t.Context(), k, g.Name)
+		for _, g := range s.config.service.Cache().Get(k).Grays() {
+			row, err := s.config.service.Gray(s.t.Context(), k, g.Name)
 			st.Must(s.t, err)
 			all[[2]string{name, g.Name}] = storedCopy{row.Content, row.Rule}
 		}

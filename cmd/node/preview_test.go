@@ -69,7 +69,7 @@ func TestPreviewOfPromotionIncludesClientOfAnotherRollout(t *testing.T) {
 	f.done("ann", publishing("tagged", "tag", "t"), nil)
 	f.done("ann", publishing("canary", "betaIps", "127.0.1.1"), nil)
 	var w config.Waiter
-	f.config.config.Cache().WatchAny(&w, st.Config("shop", "a"), new(scheduleClient(0))) // matches both rollouts
+	f.config.service.Cache().WatchAny(&w, st.Config("shop", "a"), new(scheduleClient(0))) // matches both rollouts
 	defer w.Cancel()
 	p := f.preview("ann", request{line: "POST /v3/console/ext/config/gray/promote" + previewedConfig + "&name=beta"})
 	st.Equal(t, "effects", summarize(p), `rollout-promote "stable" to "canary" rollout_excluded, rollout-promote "canary" to "tagged"`)
@@ -78,7 +78,7 @@ func TestPreviewOfPromotionIncludesClientOfAnotherRollout(t *testing.T) {
 func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
-	f.run(f.config.drafts.Run)
+	f.run(f.config.changeRequests.Run)
 	f.place("shop", "a", "stable")
 	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
 	start := publishing("canary", "betaIps", "share:10")
@@ -107,7 +107,7 @@ func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 
 	// Without a stable version, an abort would take the config away from its clients.
 	k := st.Config("shop", "b")
-	st.Must(t, f.config.config.Publish(config.Approved(t.Context()), config.Publish{Key: k, Content: "only", BetaIPs: "127.0.0.9"}))
+	st.Must(t, f.config.service.Publish(config.Approved(t.Context()), config.Publish{Key: k, Content: "only", BetaIPs: "127.0.0.9"}))
 	abort.line = strings.Replace(abort.line, "dataId=a", "dataId=b", 1)
 	if !f.preview("ann", abort).RequiresApproval {
 		t.Error("the preview of removing the only version does not require approval")
@@ -124,8 +124,8 @@ func TestPreviewHidesWhatTheCallerMayNotRead(t *testing.T) {
 	f.member("carl", "shop")
 	f.member("dora", "hall")
 	f.enroll(t, "writer", "")
-	st.Must(t, f.auth.auth.AddRole(t.Context(), "writers", "writer"))
-	st.Must(t, f.auth.auth.AddPermission(t.Context(), "writers", "shop:*:*", "w"))
+	st.Must(t, f.auth.service.AddRole(t.Context(), "writers", "writer"))
+	st.Must(t, f.auth.service.AddPermission(t.Context(), "writers", "shop:*:*", "w"))
 	f.login(t, "writer", "writer")
 	change := publishing("password: newHunter\ntoken: sameToken\n", "masked", "true")
 
@@ -149,13 +149,13 @@ func TestDryRunsAndApprovalsFailClosed(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
 	dry, _ := service.WithDryRun(t.Context())
-	if err := f.operations.spaces.Create(dry, "new", "new", nil); !service.Is(err, service.Unsupported) {
+	if err := f.operations.namespaces.Create(dry, "new", "new", nil); !service.Is(err, service.Unsupported) {
 		t.Errorf("creating a namespace in a dry run: %v", err)
 	}
-	if err := f.config.config.Publish(dry, config.Publish{Key: st.Config("shop", "a"), Content: "x"}); err == nil || f.config.config.MD5(st.Config("shop", "a"), "") != "" {
+	if err := f.config.service.Publish(dry, config.Publish{Key: st.Config("shop", "a"), Content: "x"}); err == nil || f.config.service.MD5(st.Config("shop", "a"), "") != "" {
 		t.Errorf("publishing in a dry run that records no configs: %v", err)
 	}
-	if _, err := config.GatedWriter(f.config.config)(t.Context(), persistence.RemoveTenant{ID: "shop"}); err == nil {
+	if _, err := config.GatedWriter(f.config.service)(t.Context(), persistence.RemoveTenant{ID: "shop"}); err == nil {
 		t.Error("the approval gate passed an operation that it does not know")
 	}
 	for _, r := range f.api.Routes() {
@@ -172,7 +172,7 @@ func TestPromotedRolloutThatKeepsInstancesIdleIsReported(t *testing.T) {
 		f.do(fmt.Sprintf("POST /v1/ns/instance?namespaceId=shop&serviceName=pay&ip=127.0.2.%d&port=80", host))
 	}
 	problems := func() string {
-		return st.Join(f.alarms.rolloutProblems(), func(x alarm.Finding) string { return x.Condition })
+		return st.Join(f.alarms.findRolloutProblems(), func(x alarm.Finding) string { return x.Condition })
 	}
 	register(1)
 	register(2)

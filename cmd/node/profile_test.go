@@ -29,10 +29,10 @@ func TestProfilesAreForAdministrators(t *testing.T) {
 		g.login(t, "admin", auth.AdminName)
 		g.enroll(t, "ann", "")
 		g.login(t, "ann", "ann")
-		if err := g.auth.auth.AddRole(t.Context(), "all", "ann"); err != nil {
+		if err := g.auth.service.AddRole(t.Context(), "all", "ann"); err != nil {
 			t.Fatal(err)
 		}
-		if err := g.auth.auth.AddPermission(t.Context(), "all", "*:*:*", "rw"); err != nil {
+		if err := g.auth.service.AddPermission(t.Context(), "all", "*:*:*", "rw"); err != nil {
 			t.Fatal(err)
 		}
 		for who, want := range map[string]int{"": http.StatusUnauthorized, "ann": http.StatusForbidden, "admin": http.StatusOK} {

@@ -82,7 +82,7 @@ func TestRecordsSurviveARestartAndABackup(t *testing.T) {
 	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
 	set := floorSettings(t.TempDir())
-	_, err = Restore{Settings: &set, From: filepath.Join(f.env.set.Data.Dir, "backups", file.Name)}.Run(t.Context())
+	_, err = Restore{Settings: &set, From: filepath.Join(f.env.settings.Data.Dir, "backups", file.Name)}.Run(t.Context())
 	st.Must(t, err)
 	haveRecords(t, openFloor(t, set).Node, everyKind)
 }
@@ -91,7 +91,7 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	t.Parallel()
 	f, set := newFloor(t), floorSettings(t.TempDir())
 	f.writeRecords()
-	snapshot, err := persistence.NewLog(f.store.db).Snapshot()
+	snapshot, err := persistence.NewLog(f.store.embeddedDB).Snapshot()
 	st.Must(t, err)
 	defer func() { st.Must(t, snapshot.Close()) }()
 
@@ -100,16 +100,16 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	st.Must(t, err)
 	defer func() { st.Must(t, n.Close()) }()
 	var meanwhile []error
-	n.env.reloads = slices.Insert(n.env.reloads, 0, func(context.Context) error {
-		if meanwhile = append(meanwhile, n.cluster.ready()); len(meanwhile) == 1 {
+	n.env.reloadHooks = slices.Insert(n.env.reloadHooks, 0, func(context.Context) error {
+		if meanwhile = append(meanwhile, n.cluster.checkReady()); len(meanwhile) == 1 {
 			return persistence.ErrUnavailable
 		}
 		return nil
 	})
-	st.Must(t, persistence.NewLog(n.store.db).Restore(snapshot))
+	st.Must(t, persistence.NewLog(n.store.embeddedDB).Restore(snapshot))
 	haveRecords(t, n, everyKind)
-	if len(meanwhile) != 2 || !errors.Is(meanwhile[1], errReloading) || errors.Is(n.cluster.ready(), errReloading) {
-		t.Errorf("a reload that fails: the node said %v, and then %v", meanwhile, n.cluster.ready())
+	if len(meanwhile) != 2 || !errors.Is(meanwhile[1], errReloading) || errors.Is(n.cluster.checkReady(), errReloading) {
+		t.Errorf("a reload that fails: the node said %v, and then %v", meanwhile, n.cluster.checkReady())
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 	pendingResetFile = "pharos.password-reset"
 	resetCommand     = "pharos storage reset-password"
 	// maxResetAttempts limits how often a starting node tries to commit a pending reset.
-	resetAttempts = 10
+	maxResetAttempts = 10
 )
 
 // ResetResult is the outcome of [ResetPassword].
@@ -64,15 +64,15 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 	case member && !set.Storage.External():
 		return storePendingReset(set.Data.Dir, reset)
 	}
-	trail, err := openAuditLog(set)
+	auditLog, err := openAuditLog(set)
 	if err != nil {
 		return ResetResult{}, err
 	}
-	defer func() { err = errors.Join(err, trail.Close()) }()
+	defer func() { err = errors.Join(err, auditLog.Close()) }()
 	if err := users.ResetPassword(ctx, reset); err != nil {
 		return ResetResult{}, err
 	}
-	return ResetResult{User: reset.User}, auditReset(trail, reset.User, nil)
+	return ResetResult{User: reset.User}, auditReset(auditLog, reset.User, nil)
 }
 
 // openUserStore locks the data directory and opens the database that holds the users.
@@ -80,9 +80,9 @@ func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger
 	dir := set.Data.Dir
 	switch {
 	case set.Storage.External():
-	case exists(filepath.Join(dir, mirrorFile)): // the embedded users are unused, so a reset would have no effect
+	case exists(filepath.Join(dir, readCacheFile)): // the embedded users are unused, so a reset would have no effect
 		return nil, nil, fmt.Errorf("data directory %s belongs to a server with an external database; pass that server's settings, "+
-			"or delete %s if the server no longer uses the external database", dir, mirrorFile)
+			"or delete %s if the server no longer uses the external database", dir, readCacheFile)
 	case !exists(filepath.Join(dir, databaseFile)):
 		return nil, nil, fmt.Errorf("no database found in %s; pass the server's --data and --config", dir)
 	default:
@@ -115,7 +115,7 @@ func storePendingReset(dir string, reset auth.PasswordReset) (ResetResult, error
 }
 
 // auditReset records a reset in the audit log. A non-nil failure is the reason why it was discarded.
-func auditReset(trail *audit.Log, user string, failure error) error {
+func auditReset(auditLog *audit.Log, user string, failure error) error {
 	r := audit.Record{
 		Time: time.Now(), Method: "JOB", Path: resetCommand, Resource: "console/users",
 		Params: map[string]string{"subject": "password " + user}, Outcome: audit.Done,
@@ -123,7 +123,7 @@ func auditReset(trail *audit.Log, user string, failure error) error {
 	if failure != nil {
 		r.Outcome, r.Error = audit.Failed, service.Text(failure)
 	}
-	if err := trail.Append(r); err != nil {
+	if err := auditLog.Append(r); err != nil {
 		return fmt.Errorf("failed to record the password reset in the audit log: %w", err)
 	}
 	return nil
@@ -131,8 +131,8 @@ func auditReset(trail *audit.Log, user string, failure error) error {
 
 // applyPendingReset commits the reset that ResetPassword stored, if any. A cluster member must have
 // caught up with the log. A failure is logged and does not stop the server.
-func (n *authPart) applyPendingReset(ctx context.Context) {
-	path := filepath.Join(n.env.set.Data.Dir, pendingResetFile)
+func (p *authPart) applyPendingReset(ctx context.Context) {
+	path := filepath.Join(p.env.settings.Data.Dir, pendingResetFile)
 	content, err := os.ReadFile(path) //nolint:gosec // the directory is a setting
 	if errors.Is(err, fs.ErrNotExist) {
 		return
@@ -142,19 +142,19 @@ func (n *authPart) applyPendingReset(ctx context.Context) {
 		err = errors.New("the file is corrupt; run " + resetCommand + " again")
 	}
 	if err == nil {
-		err = commitReset(ctx, n.auth, reset)
+		err = commitReset(ctx, p.service, reset)
 	}
 	switch {
 	case err == nil:
-		n.env.log.Warn("administrator password was reset", "user", reset.User, "command", resetCommand)
+		p.env.log.Warn("administrator password was reset", "user", reset.User, "command", resetCommand)
 	case service.Is(err, service.Conflict):
-		n.env.log.Error("discarded outdated password reset; stop this node and run the command again", "command", resetCommand, "error", err)
+		p.env.log.Error("discarded outdated password reset; stop this node and run the command again", "command", resetCommand, "error", err)
 	default:
-		n.env.log.Error("failed to apply password reset; will retry at next startup", "file", path, "error", err)
+		p.env.log.Error("failed to apply password reset; will retry at next startup", "file", path, "error", err)
 		return
 	}
-	if err := errors.Join(auditReset(n.audit, reset.User, err), os.Remove(path)); err != nil {
-		n.env.log.Error("failed to finish password reset", "error", err)
+	if err := errors.Join(auditReset(p.audit, reset.User, err), os.Remove(path)); err != nil {
+		p.env.log.Error("failed to finish password reset", "error", err)
 	}
 }
 
@@ -162,7 +162,7 @@ func (n *authPart) applyPendingReset(ctx context.Context) {
 func commitReset(ctx context.Context, users *auth.Service, reset auth.PasswordReset) error {
 	for attempt := 1; ; attempt++ {
 		err := users.ResetPassword(ctx, reset)
-		if !service.Is(err, service.Unavailable) || attempt == resetAttempts {
+		if !service.Is(err, service.Unavailable) || attempt == maxResetAttempts {
 			return err
 		}
 		select {

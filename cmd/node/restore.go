@@ -14,12 +14,12 @@ import (
 
 // restoreMarker is a file in the data directory that exists while a restore may have filled only
 // one of the two databases. It contains the backup's checksum.
-const restoreMark = "restore.pending"
+const restoreMarker = "restore.pending"
 
 // checkNoPendingRestore returns an error if a restore into dir was interrupted, so that a server
 // does not start with partial data.
-func unfinishedRestore(dir string) error {
-	if exists(filepath.Join(dir, restoreMark)) {
+func checkNoPendingRestore(dir string) error {
+	if exists(filepath.Join(dir, restoreMarker)) {
 		return fmt.Errorf("a restore into %s did not finish; run the same \"pharos storage restore\" command again", dir)
 	}
 	return nil
@@ -37,15 +37,15 @@ type Restore struct {
 // interruption.
 func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 	dir := r.Settings.Data.Dir
-	held, err := openDataDir(dir)
+	lock, err := openDataDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, held.Close()) }()
-	if err := r.check(); err != nil {
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := r.checkTarget(); err != nil {
 		return nil, err
 	}
-	a, err := r.open(ctx)
+	a, err := r.openArchive(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -69,23 +69,23 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 	if err := a.Image.Install(filepath.Join(dir, databaseFile)); err != nil {
 		return nil, err
 	}
-	return &a.Manifest, os.RemoveAll(filepath.Join(dir, restoreMark))
+	return &a.Manifest, os.RemoveAll(filepath.Join(dir, restoreMarker))
 }
 
-func (r Restore) check() error {
+func (r Restore) checkTarget() error {
 	dir := r.Settings.Data.Dir
 	if r.KeepMySQL && !r.Settings.Storage.External() {
 		return errors.New("--keep-database requires an external database; pass the settings of a server that uses MySQL or PostgreSQL")
 	}
 	for _, name := range []string{databaseFile, raftDir} {
-		if exists(filepath.Join(dir, name)) && unfinishedRestore(dir) == nil {
+		if exists(filepath.Join(dir, name)) && checkNoPendingRestore(dir) == nil {
 			return fmt.Errorf("data directory %s already contains data; move the data elsewhere or choose a new directory with --data", dir)
 		}
 	}
 	return nil
 }
 
-func (r Restore) open(ctx context.Context) (*backup.Archive, error) {
+func (r Restore) openArchive(ctx context.Context) (*backup.Archive, error) {
 	keys, err := Keys(r.Settings.Config)
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (r Restore) open(ctx context.Context) (*backup.Archive, error) {
 	if exists(r.From) || r.From != filepath.Base(r.From) {
 		return backup.Open(ctx, r.From, temp, keys)
 	}
-	store, err := backupStore(r.Settings)
+	store, err := openBackupStore(r.Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -110,12 +110,12 @@ func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 	if err != nil {
 		return err
 	}
-	mark := filepath.Join(r.Settings.Data.Dir, restoreMark)
-	begun, _ := os.ReadFile(mark) //nolint:gosec // the operator configures the directory
+	marker := filepath.Join(r.Settings.Data.Dir, restoreMarker)
+	pendingChecksum, _ := os.ReadFile(marker) //nolint:gosec // the operator configures the directory
 	empty := false
-	err = a.Image.Load(ctx, to, string(begun) == a.Manifest.SHA256, func() error {
+	err = a.Image.Load(ctx, to, string(pendingChecksum) == a.Manifest.SHA256, func() error {
 		empty = true
-		return backup.WriteFile(mark, func(f *os.File) error {
+		return backup.WriteFile(marker, func(f *os.File) error {
 			_, err := f.WriteString(a.Manifest.SHA256)
 			return err
 		})

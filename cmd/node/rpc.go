@@ -23,7 +23,7 @@ import (
 
 // grpcLeaveTimeout is how long gRPC clients get to reconnect elsewhere during shutdown. Clients
 // reconnect immediately unless they know no other server.
-const leaveTime = 2 * time.Second
+const grpcLeaveTimeout = 2 * time.Second
 
 // rpcPart holds the gRPC server for SDK clients.
 type rpcPart struct {
@@ -32,8 +32,8 @@ type rpcPart struct {
 	cluster *clusterPart
 	deps    rpcDeps
 
-	rpc     *rpc.Server
-	listens *rpc.Configs // config listeners that use gRPC
+	server          *rpc.Server
+	configListeners *rpc.Configs // config listeners that use gRPC
 }
 
 type rpcDeps struct {
@@ -42,7 +42,7 @@ type rpcDeps struct {
 	audit      *audit.Log
 	naming     *naming.Service
 	hub        *push.Hub
-	pushes     *push.Stats
+	pushStats  *push.Stats
 	intentions *intention.Gate
 	config     *config.Service
 	queries    *usage.Queries
@@ -50,61 +50,61 @@ type rpcDeps struct {
 }
 
 func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, deps *rpcDeps) (*rpcPart, error) {
-	n := &rpcPart{env: e, store: store, cluster: c, deps: *deps}
-	return n, n.openRPC(t)
+	p := &rpcPart{env: e, store: store, cluster: c, deps: *deps}
+	return p, p.open(t)
 }
 
 // open builds the gRPC server and its handlers.
-func (n *rpcPart) openRPC(t *tlsPart) error {
-	set := n.env.set.GRPC
+func (p *rpcPart) open(t *tlsPart) error {
+	set := p.env.settings.GRPC
 	o := rpc.Options{
-		Naming: n.deps.naming, Hub: n.deps.hub, Stats: n.deps.pushes, Guard: n.deps.guard, Audit: n.deps.audit, Log: n.env.log,
-		Metrics: rpc.NewMetrics(n.env.reg), Requests: n.deps.requests, Observer: n.env.observer, Queries: n.deps.queries, Intentions: n.deps.intentions,
-		Self: n.cluster.self, Ready: n.cluster.configsReady, Drained: &n.cluster.drained, Evacuating: &n.cluster.evacuating, Off: off(n.env.set.Server),
-		MaxMessage: int(set.MaxMessage), MaxMetadata: n.env.set.Naming.MaxMetadataLength, NoParamCheck: !n.env.set.Naming.ParamCheck,
-		AckTimeout: n.env.set.Naming.PushTimeout, Leave: min(leaveTime, n.env.set.Limits.Drain),
+		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
+		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions,
+		Self: p.cluster.self, Ready: p.cluster.checkConfigsReady, Drained: &p.cluster.drained, Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
+		MaxMessage: int(set.MaxMessage), MaxMetadata: p.env.settings.Naming.MaxMetadataLength, NoParamCheck: !p.env.settings.Naming.ParamCheck,
+		AckTimeout: p.env.settings.Naming.PushTimeout, Leave: min(grpcLeaveTimeout, p.env.settings.Limits.Drain),
 		KeepAliveTime: set.KeepAliveTime, KeepAliveTimeout: set.KeepAliveTimeout, PermitKeepAlive: set.PermitKeepAlive,
 	}
-	if n.cluster.members != nil {
+	if p.cluster.members != nil {
 		o.Place = func() (i, of int) {
-			v := n.cluster.members.View()
+			v := p.cluster.members.View()
 			return max(0, slices.IndexFunc(v.Members, func(m cluster.Member) bool { return m.Addr == v.Self })), max(1, len(v.Members))
 		}
 	}
-	if t.rpcTLS != nil {
-		o.Credentials = rpc.TLS(t.rpcTLS, t.grpcAllowsPlaintext())
+	if t.grpcConfig != nil {
+		o.Credentials = rpc.TLS(t.grpcConfig, t.grpcAllowsPlaintext())
 	}
 	if t.grpcAllowsPlaintext() {
-		n.env.log.Warn("TLS is enabled, but the gRPC port still accepts plaintext connections", "port", n.env.set.Server.GRPCPort(),
+		p.env.log.Warn("TLS is enabled, but the gRPC port still accepts plaintext connections", "port", p.env.settings.Server.GRPCPort(),
 			"fix", "enable gRPC TLS in every client, then set nacos.remote.server.rpc.tls.compatibility=false")
 	}
 	var err error
-	n.listens = rpc.NewConfigs(n.deps.config, n.deps.guard, n.env.log)
-	watches, locks := n.openFuzzy(), n.openLocks()
-	if n.rpc, err = rpc.New(o, slices.Concat(n.listens.Types(), watches.Types(), locks.Types())...); err != nil {
+	p.configListeners = rpc.NewConfigs(p.deps.config, p.deps.guard, p.env.log)
+	watches, locks := p.openFuzzyWatches(), p.openLocks()
+	if p.server, err = rpc.New(o, slices.Concat(p.configListeners.Types(), watches.Types(), locks.Types())...); err != nil {
 		return err
 	}
-	n.rpc.OnClosed(n.listens.Closed)
-	n.rpc.OnClosed(watches.Closed)
-	n.rpc.OnClosed(locks.Closed)
-	n.reauthorizeSubscribers(watches)
-	n.env.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	p.server.OnClosed(p.configListeners.Closed)
+	p.server.OnClosed(watches.Closed)
+	p.server.OnClosed(locks.Closed)
+	p.reauthorizeSubscribers(watches)
+	p.env.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_grpc_connections", Help: "Number of open gRPC client connections.",
-	}, func() float64 { return float64(n.rpc.Count()) }))
+	}, func() float64 { return float64(p.server.Count()) }))
 	return nil
 }
 
 // reauthorizeSubscribers rechecks subscriptions, listeners and fuzzy watches whenever permissions
 // change.
-func (n *rpcPart) reauthorizeSubscribers(watches rpc.Fuzzy) {
-	if !n.deps.guard.EnforcesClients() {
+func (p *rpcPart) reauthorizeSubscribers(watches rpc.Fuzzy) {
+	if !p.deps.guard.EnforcesClients() {
 		return
 	}
-	n.deps.naming.AuthorizeSubscribers(func(user string, k naming.Key) bool { return n.deps.guard.MayFollow(user, k.Resource()) })
-	n.env.loops = append(n.env.loops, func(ctx context.Context) error {
-		return n.deps.auth.WatchPermissions(ctx, func() {
-			n.deps.naming.Reauthorize()
-			n.listens.Reauthorize()
+	p.deps.naming.AuthorizeSubscribers(func(user string, k naming.Key) bool { return p.deps.guard.MayFollow(user, k.Resource()) })
+	p.env.loops = append(p.env.loops, func(ctx context.Context) error {
+		return p.deps.auth.WatchPermissions(ctx, func() {
+			p.deps.naming.Reauthorize()
+			p.configListeners.Reauthorize()
 			watches.Configs.Reauthorize()
 			watches.Services.Reauthorize()
 		})
@@ -112,22 +112,22 @@ func (n *rpcPart) reauthorizeSubscribers(watches rpc.Fuzzy) {
 }
 
 // openFuzzyWatches builds the watches that match configs and services by pattern.
-func (n *rpcPart) openFuzzy() rpc.Fuzzy {
+func (p *rpcPart) openFuzzyWatches() rpc.Fuzzy {
 	const serviceBatch = 10 // not configurable in Nacos
-	c, s := n.env.set.Config, n.env.set.Naming
+	c, s := p.env.settings.Config, p.env.settings.Naming
 	f := rpc.Fuzzy{
-		Configs:  fuzzy.Configs(n.deps.config.Cache(), fuzzy.Limits{Patterns: c.FuzzyPatterns, Matches: c.FuzzyMatches, Batch: c.PushBatch}),
-		Services: fuzzy.Services(n.deps.naming, fuzzy.Limits{Patterns: s.FuzzyPatterns, Matches: s.FuzzyMatches, Batch: serviceBatch}),
-		Guard:    n.deps.guard,
+		Configs:  fuzzy.Configs(p.deps.config.Cache(), fuzzy.Limits{Patterns: c.FuzzyPatterns, Matches: c.FuzzyMatches, Batch: c.PushBatch}),
+		Services: fuzzy.Services(p.deps.naming, fuzzy.Limits{Patterns: s.FuzzyPatterns, Matches: s.FuzzyMatches, Batch: serviceBatch}),
+		Guard:    p.deps.guard,
 	}
-	n.env.loops = append(n.env.loops, f.Configs.Run, f.Services.Run)
+	p.env.loops = append(p.env.loops, f.Configs.Run, f.Services.Run)
 	return f
 }
 
 // openLocks builds the distributed lock service. Locks are always stored in the embedded database.
-func (n *rpcPart) openLocks() rpc.Locks {
-	set := n.env.set.Locks
-	s := lock.New(lock.Options{DB: n.store.db, Write: n.store.writer(n.store.db), Leads: n.cluster.leads, Elected: n.cluster.elected, Log: n.env.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max})
-	n.env.loops = append(n.env.loops, s.Run)
+func (p *rpcPart) openLocks() rpc.Locks {
+	set := p.env.settings.Locks
+	s := lock.New(lock.Options{DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Log: p.env.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max})
+	p.env.loops = append(p.env.loops, s.Run)
 	return rpc.Locks{Service: s}
 }

@@ -15,48 +15,48 @@ import (
 // Run serves until ctx is canceled, and then waits for in-flight requests. If a background loop
 // fails, Run shuts down and returns its error.
 func (n *Node) Run(ctx context.Context) error {
-	l, err := n.listen(ctx)
+	l, err := n.listenHTTP(ctx)
 	if err != nil {
 		return err
 	}
-	calls, err := n.listenRPC(ctx)
+	grpcListener, err := n.listenRPC(ctx)
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	if err := n.dns.listenDNS(ctx); err != nil {
-		return errors.Join(err, l.Close(), calls.Close())
+	if err := n.dns.listen(ctx); err != nil {
+		return errors.Join(err, l.Close(), grpcListener.Close())
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	c := &lastingLoops{failed: make(chan error, 1)}
-	if err := n.startCluster(gctx, g, c); err != nil {
-		return errors.Join(err, l.Close(), calls.Close())
+	stack := &loopStack{failed: make(chan error, 1)}
+	if err := n.startCluster(gctx, g, stack); err != nil {
+		return errors.Join(err, l.Close(), grpcListener.Close())
 	}
 	for _, loop := range n.env.loops {
 		g.Go(func() error { return loop(gctx) })
 	}
-	n.serve(gctx, g, l, n.api)
-	g.Go(func() error { return n.rpc.rpc.Serve(gctx, calls) })
+	n.serveHTTP(gctx, g, l, n.api)
+	g.Go(func() error { return n.rpc.server.Serve(gctx, grpcListener) })
 	console := n.listenConsole(ctx)
 	if console != nil {
-		n.serve(gctx, g, console, n.onConsolePort(n.api))
+		n.serveHTTP(gctx, g, console, n.consolePortHandler(n.api))
 	}
-	n.announce(console)
+	n.logStarted(console)
 	if n.cluster.raft == nil {
-		n.auth.announceCode()
+		n.auth.logSetupCode()
 	}
-	n.greet()
+	n.printBanner()
 	err = g.Wait()
-	return errors.Join(err, n.cluster.stopCluster(c))
+	return errors.Join(err, n.cluster.stop(stack))
 }
 
 // loopStack runs the loops that must start before the first request and outlive the last. It stops
 // them one at a time, in reverse order.
-type lastingLoops struct {
+type loopStack struct {
 	failed chan error
 	stops  []func()
 }
 
-func (c *lastingLoops) start(ctx context.Context, run func(context.Context) error) {
+func (c *loopStack) start(ctx context.Context, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() { // exits when stop cancels ctx
@@ -71,7 +71,7 @@ func (c *lastingLoops) start(ctx context.Context, run func(context.Context) erro
 	c.stops = append(c.stops, func() { cancel(); <-done })
 }
 
-func (c *lastingLoops) stop() {
+func (c *loopStack) stop() {
 	for _, stop := range slices.Backward(c.stops) {
 		stop()
 	}
@@ -80,56 +80,56 @@ func (c *lastingLoops) stop() {
 // startCluster starts the peer transport, the membership, Raft and the cluster loops on stack, and
 // the goroutines that make the node ready and announce its departure in g. It does nothing on a
 // standalone server.
-func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, c *lastingLoops) error {
+func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopStack) error {
 	if n.cluster.peer == nil {
 		return nil
 	}
 	if _, err := n.cluster.peer.Listen(ctx); err != nil {
-		return fmt.Errorf("%w; %s", err, cure(err))
+		return fmt.Errorf("%w; %s", err, listenErrorHint(err))
 	}
 	if err := n.cluster.members.Load(ctx); err != nil {
 		return err
 	}
-	c.start(ctx, n.cluster.peer.Run)
-	c.start(ctx, n.cluster.members.Run)
-	c.start(ctx, n.cluster.raft.Run)
-	for _, run := range n.env.lasting {
-		c.start(ctx, run)
+	stack.start(ctx, n.cluster.peer.Run)
+	stack.start(ctx, n.cluster.members.Run)
+	stack.start(ctx, n.cluster.raft.Run)
+	for _, run := range n.env.clusterLoops {
+		stack.start(ctx, run)
 	}
 	g.Go(func() error {
 		var err error
 		select {
-		case err = <-c.failed:
+		case err = <-stack.failed:
 		case <-ctx.Done():
 		}
 		n.cluster.leave(ctx)
 		return err
 	})
-	g.Go(func() error { return n.bringUp(ctx) })
+	g.Go(func() error { return n.becomeReady(ctx) })
 	return nil
 }
 
 // leave hands over this node's ephemeral instances and announces its departure. In-flight requests
 // still complete, and new requests are forwarded to other nodes.
-func (n *clusterPart) leave(ctx context.Context) {
-	n.notReady.Store(&errStopping)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveNotice)
+func (p *clusterPart) leave(ctx context.Context) {
+	p.notReady.Store(&errStopping)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
-	for _, fn := range n.env.handover {
+	for _, fn := range p.env.handoverHooks {
 		fn(ctx)
 	}
-	n.members.Leave(ctx)
+	p.members.Leave(ctx)
 }
 
 // stop stops the cluster loops, then Raft, the membership and the peer transport. Call it after the
 // last request has completed.
-func (n *clusterPart) stopCluster(c *lastingLoops) error {
-	if n.raft != nil {
-		n.stopReloads()
+func (p *clusterPart) stop(stack *loopStack) error {
+	if p.raft != nil {
+		p.stopReloads()
 	}
-	c.stop()
+	stack.stop()
 	select {
-	case err := <-c.failed:
+	case err := <-stack.failed:
 		return err
 	default:
 		return nil
@@ -138,10 +138,10 @@ func (n *clusterPart) stopCluster(c *lastingLoops) error {
 
 // becomeReady waits until this node has caught up with the Raft log and completed the initial load
 // of ephemeral instances, and then marks it as ready.
-func (n *Node) bringUp(ctx context.Context) error {
-	for !n.cluster.caughtUp(ctx) {
-		n.cluster.cutOff.Store(true)
-		n.cluster.seeUncreated(ctx)
+func (n *Node) becomeReady(ctx context.Context) error {
+	for !n.cluster.catchUp(ctx) {
+		n.cluster.startedLeaderless.Store(true)
+		n.cluster.checkMissingPods(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -149,19 +149,19 @@ func (n *Node) bringUp(ctx context.Context) error {
 		}
 	}
 	n.cluster.synced.Store(true)
-	n.cluster.uncreated.Store(false)
-	n.cluster.awaitVote(ctx)
-	if err := n.auth.auth.Reload(ctx); err != nil {
+	n.cluster.awaitingPods.Store(false)
+	n.cluster.awaitVoter(ctx)
+	if err := n.auth.service.Reload(ctx); err != nil {
 		n.env.log.Warn("failed to load users and permissions", "error", err)
 	}
 	n.auth.applyPendingReset(ctx)
-	if err := n.auth.firstAdmin(ctx); err != nil && ctx.Err() == nil {
+	if err := n.auth.bootstrapAdmin(ctx); err != nil && ctx.Err() == nil {
 		return err
 	}
 	if !n.cluster.notReady.CompareAndSwap(&errCatchingUp, &errLoading) {
 		return nil
 	}
-	for _, fn := range n.env.warmUp {
+	for _, fn := range n.env.warmUpHooks {
 		if err := fn(ctx); err != nil {
 			return err
 		}
@@ -171,6 +171,6 @@ func (n *Node) bringUp(ctx context.Context) error {
 	}
 	n.cluster.members.SetState(cluster.Up)
 	n.env.log.Info("this node is ready", "id", n.cluster.id, "addr", n.cluster.members.Self(), "members", len(n.cluster.members.View().Members))
-	n.auth.announceCode()
+	n.auth.logSetupCode()
 	return nil
 }

@@ -29,21 +29,21 @@ func seen(t *testing.T, enabled settings.Choice) map[string][]string {
 	t.Cleanup(func() { _ = n.Close() })
 	g := guarded{Node: n, tokens: map[string]string{"anonymous": ""}}
 	ctx := context.Background()
-	if _, err := n.auth.auth.CreateAdmin(ctx, testPassword); err != nil {
+	if _, err := n.auth.service.CreateAdmin(ctx, testPassword); err != nil {
 		t.Fatal(err)
 	}
 	g.login(t, "admin", "nacos")
 	for name, resource := range map[string]string{
 		"one service": ":G:naming/mine", "one group": ":G:naming/*", "one namespace": "dev:*:*", "configs": ":*:config/*", "no role": "",
 	} {
-		if err := n.auth.auth.CreateUser(ctx, name, testPassword); err != nil {
+		if err := n.auth.service.CreateUser(ctx, name, testPassword); err != nil {
 			t.Fatal(err)
 		}
 		if resource != "" {
-			if err := n.auth.auth.AddRole(ctx, "role of "+name, name); err != nil {
+			if err := n.auth.service.AddRole(ctx, "role of "+name, name); err != nil {
 				t.Fatal(err)
 			}
-			if err := n.auth.auth.AddPermission(ctx, "role of "+name, resource, "r"); err != nil {
+			if err := n.auth.service.AddPermission(ctx, "role of "+name, resource, "r"); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -116,11 +116,11 @@ func TestListsShowWhatMayBeRead(t *testing.T) {
 func TestListsOfWholeNamespaces(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
-	ctx, base := t.Context(), g.env.set.Server.ContextPath
+	ctx, base := t.Context(), g.env.settings.Server.ContextPath
 	for _, err := range []error{
-		g.auth.auth.CreateUser(ctx, "part", testPassword), g.auth.auth.AddRole(ctx, "part", "part"),
-		g.auth.auth.AddPermission(ctx, "part", ":G:config/mine", "r"), g.auth.auth.AddPermission(ctx, "part", ":G:naming/mine", "r"),
-		g.auth.auth.AddPermission(ctx, "part", "dev:*:*", "r"),
+		g.auth.service.CreateUser(ctx, "part", testPassword), g.auth.service.AddRole(ctx, "part", "part"),
+		g.auth.service.AddPermission(ctx, "part", ":G:config/mine", "r"), g.auth.service.AddPermission(ctx, "part", ":G:naming/mine", "r"),
+		g.auth.service.AddPermission(ctx, "part", "dev:*:*", "r"),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -189,7 +189,7 @@ func TestManagementModes(t *testing.T) {
 			if w := g.call(http.MethodGet, set.Server.ContextPath+list, nil); w.Code != c.before {
 				t.Errorf("before the first administrator: %d %s, want %d", w.Code, w.Body, c.before)
 			}
-			if _, err := n.auth.auth.CreateAdmin(context.Background(), testPassword); err != nil {
+			if _, err := n.auth.service.CreateAdmin(context.Background(), testPassword); err != nil {
 				t.Fatal(err)
 			}
 			if w := g.call(http.MethodGet, set.Server.ContextPath+list, nil); w.Code != c.after {

@@ -21,21 +21,21 @@ import (
 )
 
 // listenHTTP opens the HTTP port.
-func (n *Node) listen(ctx context.Context) (net.Listener, error) {
-	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.set.Server.Bind, strconv.Itoa(n.env.set.Server.Port)))
+func (n *Node) listenHTTP(ctx context.Context) (net.Listener, error) {
+	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.settings.Server.Bind, strconv.Itoa(n.env.settings.Server.Port)))
 	if err != nil {
-		return nil, fmt.Errorf("%w; %s", err, cure(err))
+		return nil, fmt.Errorf("%w; %s", err, listenErrorHint(err))
 	}
-	l, open := n.budget.Limit(l, conn.TooMany)
-	n.open.Store(&open)
-	n.env.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	l, open := n.connBudget.Limit(l, conn.TooMany)
+	n.httpConnCount.Store(&open)
+	n.env.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_http_connections", Help: "Number of open connections on the HTTP port.",
 	}, func() float64 { return float64(open()) }))
-	return n.tls.secure(l), nil
+	return n.tls.wrapListener(l), nil
 }
 
 // listenErrorHint suggests a fix for a failure to open a port.
-func cure(err error) string {
+func listenErrorHint(err error) string {
 	switch {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return "set --bind to an address of this machine"
@@ -48,31 +48,31 @@ func cure(err error) string {
 
 // maxConnections returns the limit on open connections across all ports. It defaults to the open
 // file limit minus a reserve for databases, logs and peers.
-func connections(l settings.Limits) int {
-	const reserve, least = 512, 64
+func maxConnections(l settings.Limits) int {
+	const reserve, minimum = 512, 64
 	if l.MaxConnections > 0 {
 		return l.MaxConnections
 	}
-	return max(openFiles()-reserve, least)
+	return max(maxOpenFiles()-reserve, minimum)
 }
 
 // serveHTTP serves h on l until ctx is canceled, and then shuts down gracefully.
-func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
-	limits := n.env.set.Limits
+func (n *Node) serveHTTP(ctx context.Context, g *errgroup.Group, l net.Listener, h http.Handler) {
+	limits := n.env.settings.Limits
 	srv := &http.Server{
-		Handler:           n.logged(h),
+		Handler:           n.withAccessLog(h),
 		ReadHeaderTimeout: limits.HeaderTimeout,
 		IdleTimeout:       limits.IdleTimeout,
 		MaxHeaderBytes:    limits.Header,
 		ConnContext:       conn.WithConn,
 		ConnState: func(c net.Conn, s http.ConnState) {
 			if s == http.StateClosed {
-				n.config.config.Lags().Closed(c.RemoteAddr().String())
+				n.config.service.Lags().Closed(c.RemoteAddr().String())
 			}
 		},
 		ErrorLog: slog.NewLogLogger(n.env.log.Handler(), slog.LevelDebug),
 	}
-	for _, l := range []net.Listener{l, n.config.lot.Listener(srv)} { // the second listener returns connections from completed long polls
+	for _, l := range []net.Listener{l, n.config.longPolls.Listener(srv)} { // the second listener returns connections from completed long polls
 		g.Go(func() error {
 			if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 				return err
@@ -82,7 +82,7 @@ func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h h
 	}
 	g.Go(func() error {
 		<-ctx.Done()
-		if err := n.config.lot.Close(); err != nil { // first, so that parked long polls get a response
+		if err := n.config.longPolls.Close(); err != nil { // first, so that parked long polls get a response
 			n.env.log.Warn("failed to close long polls", "error", err)
 		}
 		stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), limits.Drain)
@@ -96,38 +96,38 @@ func (n *Node) serve(ctx context.Context, g *errgroup.Group, l net.Listener, h h
 }
 
 // withAccessLog wraps h with the access log, if it is enabled.
-func (n *Node) logged(h http.Handler) http.Handler {
-	if n.access == nil {
+func (n *Node) withAccessLog(h http.Handler) http.Handler {
+	if n.accessLog == nil {
 		return h
 	}
-	return n.access.WrapRoutes(h, n.api.SafeParams)
+	return n.accessLog.WrapRoutes(h, n.api.SafeParams)
 }
 
 // listenConsole opens the separate console port, or returns nil. The port is not an offset from the
 // HTTP port, so servers on the same machine often conflict. A failure is therefore only logged.
 func (n *Node) listenConsole(ctx context.Context) net.Listener {
-	port := n.env.set.Console.Port
-	if port == 0 || port == n.env.set.Server.Port {
+	port := n.env.settings.Console.Port
+	if port == 0 || port == n.env.settings.Server.Port {
 		return nil
 	}
-	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.set.Server.Bind, strconv.Itoa(port)))
+	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.settings.Server.Bind, strconv.Itoa(port)))
 	if err != nil {
 		n.env.log.Warn("failed to open additional console port", "port", port, "error", err,
 			"hint", "set nacos.console.port to a free port, or to 0 to disable it")
 		return nil
 	}
-	l, _ = n.budget.Limit(l, conn.TooMany)
-	return n.tls.secure(l)
+	l, _ = n.connBudget.Limit(l, conn.TooMany)
+	return n.tls.wrapListener(l)
 }
 
 // consolePortHandler maps paths on the console port, which Nacos 3 serves under the root, to API
 // paths. On that port, management endpoints use the console's authentication mode, and secrets are
 // masked.
-func (n *Node) onConsolePort(h http.Handler) http.Handler {
-	from, to := n.env.set.Console.ContextPath, n.env.set.Server.ContextPath
+func (n *Node) consolePortHandler(h http.Handler) http.Handler {
+	from, to := n.env.settings.Console.ContextPath, n.env.settings.Server.ContextPath
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p := r.URL.Path; to == "" || !below(p, to) {
-			if from != "" && below(p, from) {
+		if p := r.URL.Path; to == "" || !hasPathPrefix(p, to) {
+			if from != "" && hasPathPrefix(p, from) {
 				p = strings.TrimPrefix(p, from)
 			}
 			r.URL.Path, r.URL.RawPath = to+p, ""
@@ -137,14 +137,14 @@ func (n *Node) onConsolePort(h http.Handler) http.Handler {
 }
 
 // hasPathPrefix reports whether path equals prefix or is under it.
-func below(path, prefix string) bool {
+func hasPathPrefix(path, prefix string) bool {
 	rest, found := strings.CutPrefix(path, prefix)
 	return found && (rest == "" || rest[0] == '/')
 }
 
 // disabledModule returns the module that the function mode disables, or middleware.Core if all
 // modules are enabled.
-func off(s settings.Server) middleware.Module {
+func disabledModule(s settings.Server) middleware.Module {
 	switch {
 	case !s.HasNaming():
 		return middleware.Naming
@@ -156,29 +156,29 @@ func off(s settings.Server) middleware.Module {
 }
 
 // logStarted logs the server's addresses and modes in one line.
-func (n *Node) announce(console net.Listener) {
-	s := n.env.set
-	said := []any{
-		"url", n.url(cmp.Or(s.Server.Bind, "localhost")),
+func (n *Node) logStarted(console net.Listener) {
+	s := n.env.settings
+	attrs := []any{
+		"url", n.baseURL(cmp.Or(s.Server.Bind, "localhost")),
 		"bind", "all addresses", "function", s.Server.Function, "mode", n.env.mode(),
 		"data", s.Data.Dir, "storage", cmp.Or(s.Storage.Platform, "embedded"), "auth", s.Auth.Client(),
 		"auth_admin_api", s.Auth.AdminAPI(), "auth_console", s.Auth.ConsoleAPI(),
 	}
 	if s.Server.Bind != "" {
-		said[3] = s.Server.Bind
+		attrs[3] = s.Server.Bind
 	}
 	if console != nil {
-		said = append(said, "console_port", s.Console.Port)
+		attrs = append(attrs, "console_port", s.Console.Port)
 	}
-	n.env.log.Info("server started", said...)
+	n.env.log.Info("server started", attrs...)
 }
 
 // listenRPC opens the gRPC port.
 func (n *Node) listenRPC(ctx context.Context) (net.Listener, error) {
-	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.set.Server.Bind, strconv.Itoa(n.env.set.Server.GRPCPort())))
+	l, err := n.env.network.Listen(ctx, net.JoinHostPort(n.env.settings.Server.Bind, strconv.Itoa(n.env.settings.Server.GRPCPort())))
 	if err != nil {
-		return nil, fmt.Errorf("failed to open the gRPC port (HTTP port + 1000): %w; %s", err, cure(err))
+		return nil, fmt.Errorf("failed to open the gRPC port (HTTP port + 1000): %w; %s", err, listenErrorHint(err))
 	}
-	l, _ = n.budget.Limit(l, "") // no rejection message in HTTP/2; clients try the next server
+	l, _ = n.connBudget.Limit(l, "") // no rejection message in HTTP/2; clients try the next server
 	return l, nil
 }

@@ -39,7 +39,7 @@ func TestCallsToUnresponsivePeersEnd(t *testing.T) {
 			host, port, _ := net.SplitHostPort(address)
 			set.Outbound.Allow, set.Cluster.Address.Domain = []string{egress.Loopback}, host
 			set.Cluster.Address.Port, _ = strconv.Atoi(port)
-			source, err := addressServer(set)
+			source, err := addressServerSource(set)
 			st.Must(t, err)
 			return func(ctx context.Context) error { _, err := source.Load(ctx); return err }
 		},
@@ -49,9 +49,9 @@ func TestCallsToUnresponsivePeersEnd(t *testing.T) {
 			set.Outbound.Allow, set.Auth.OIDC.Issuer, set.Auth.OIDC.ClientID = []string{egress.Loopback}, "http://"+address, "pharos"
 			set.Auth.SystemType = "oidc"
 			f := openFloor(t, set)
-			f.run(f.auth.auth.FollowProvider)
+			f.run(f.auth.service.FollowProvider)
 			return func(ctx context.Context) error {
-				_, _, err := f.auth.auth.BeginLogin(ctx, "http://127.0.0.1/callback", "/")
+				_, _, err := f.auth.service.BeginLogin(ctx, "http://127.0.0.1/callback", "/")
 				return err
 			}
 		},

@@ -14,7 +14,7 @@ import (
 // openSite loads the console's static files from the configured directory or from the binary. It
 // returns nil if the console is disabled or was not built in.
 func (n *Node) openSite() (controller.Site, error) {
-	c := n.env.set.Console
+	c := n.env.settings.Console
 	if !c.UI {
 		return nil, nil //nolint:nilnil // nil means no console
 	}
@@ -39,8 +39,8 @@ func (n *Node) openSite() (controller.Site, error) {
 }
 
 // consoleAbout returns the server information that the console needs before a user logs in.
-func (n *Node) about() console.About {
-	s := n.env.set
+func (n *Node) consoleAbout() console.About {
+	s := n.env.settings
 	a := console.About{
 		Version: n.env.version, Nacos: ops.Compatible, Mode: n.env.mode(), Function: s.Server.Function, AuthSystem: s.Auth.SystemType,
 		Enforced: s.Auth.Client() == settings.AuthEnforce, HasConfig: s.Server.HasConfig(), HasNaming: s.Server.HasNaming(),

@@ -11,10 +11,10 @@ import (
 
 // serverState returns the response of the Nacos server/state endpoint. A nil value is encoded as
 // null.
-func (n *Node) state() map[string]*string {
-	set, c := n.env.set, n.env.set.Config
+func (n *Node) serverState() map[string]*string {
+	set, c := n.env.settings, n.env.settings.Config
 	client, off := set.Auth.Client(), set.Auth.Management() == settings.AuthOff
-	admin := n.auth.auth.HasAdmin() || set.Auth.SystemType == "oidc"
+	admin := n.auth.service.HasAdmin() || set.Auth.SystemType == "oidc"
 	m := map[string]*string{"function_mode": nil}
 	if set.Server.Function != settings.FunctionAll {
 		m["function_mode"] = &set.Server.Function
@@ -24,7 +24,7 @@ func (n *Node) state() map[string]*string {
 		"startup_mode":                  n.env.mode(),
 		"server_port":                   strconv.Itoa(set.Server.Port),
 		"auth_enabled":                  strconv.FormatBool(client == settings.AuthEnforce),
-		"login_page_enabled":            strconv.FormatBool(client == settings.AuthEnforce || n.auth.auth.Settled() && !off),
+		"login_page_enabled":            strconv.FormatBool(client == settings.AuthEnforce || n.auth.service.Settled() && !off),
 		"auth_system_type":              set.Auth.SystemType,
 		"auth_admin_request":            strconv.FormatBool(client == settings.AuthEnforce && !admin),
 		"console_ui_enabled":            strconv.FormatBool(set.Console.UI),
@@ -50,7 +50,7 @@ func (n *Node) state() map[string]*string {
 }
 
 // describeSettings groups the effective settings by section for the API.
-func settingsOf(l *settings.Loaded) system.Settings {
+func describeSettings(l *settings.Loaded) system.Settings {
 	var v system.Settings
 	l.Each(func(s settings.Shown) {
 		if n := len(v.Sections); n == 0 || v.Sections[n-1].Title != s.Section {
@@ -64,10 +64,10 @@ func settingsOf(l *settings.Loaded) system.Settings {
 }
 
 // setupInfo returns the data sources for the endpoints that show the server's state and settings.
-func (n *Node) setUp() system.SetUp {
-	s := system.SetUp{State: n.state, ConfDir: filepath.Join(n.env.set.Data.Dir, "conf")}
+func (n *Node) setupInfo() system.SetUp {
+	s := system.SetUp{State: n.serverState, ConfDir: filepath.Join(n.env.settings.Data.Dir, "conf")}
 	if n.env.loaded != nil {
-		s.Settings = func() system.Settings { return settingsOf(n.env.loaded) }
+		s.Settings = func() system.Settings { return describeSettings(n.env.loaded) }
 	}
 	return s
 }

@@ -73,7 +73,7 @@ func TestRoutesForStrangers(t *testing.T) {
 	} {
 		g := fresh(t, m.set)
 		before := g.walk()
-		if g.auth.auth.HasAdmin() {
+		if g.auth.service.HasAdmin() {
 			t.Fatalf("%s: a stranger has made an administrator", m.name)
 		}
 		g.enroll(t, auth.AdminName, auth.AdminRole)
@@ -97,7 +97,7 @@ func TestCredentialsWithoutAuthorization(t *testing.T) {
 	if w := g.call(http.MethodGet, ext+"/backups/file", fromHere); !refusal(w.Code) || !strings.Contains(w.Body.String(), "create the first administrator") {
 		t.Errorf("a backup without a login: %d %.200q", w.Code, w.Body)
 	}
-	if g.auth.code == "" {
+	if g.auth.setupCode == "" {
 		t.Error("there is no code for the first administrator")
 	}
 	g = fresh(t, func(s *settings.Settings) {
@@ -137,7 +137,7 @@ func TestSwitchesOfManagement(t *testing.T) {
 			t.Errorf("%+v: the admin API on the console's port: %+v", c, got)
 		}
 		var found, want doctor.Findings
-		g.auth.examineAuth(&found)
+		g.auth.checkOpenAccess(&found)
 		for _, check := range c.findings {
 			want.Add(check, "")
 		}

@@ -19,10 +19,10 @@ const (
 // teamState is all that a change of a team can write.
 func (f *floor) teamState() string {
 	f.t.Helper()
-	spaces, err := f.operations.spaces.List(f.t.Context())
+	spaces, err := f.operations.namespaces.List(f.t.Context())
 	st.Must(f.t, err)
-	return fmt.Sprint(f.auth.auth.Users("", false), f.auth.auth.Roles("", "", false), f.auth.auth.Permissions("", false), len(spaces),
-		st.Join(f.alarms.alarms.Receivers(), func(r alarm.ReceiverView) string { return fmt.Sprint(r.Name, r.Teams) }))
+	return fmt.Sprint(f.auth.service.Users("", false), f.auth.service.Roles("", "", false), f.auth.service.Permissions("", false), len(spaces),
+		st.Join(f.alarms.service.Receivers(), func(r alarm.ReceiverView) string { return fmt.Sprint(r.Name, r.Teams) }))
 }
 
 func (f *floor) team(name string) string {
@@ -47,20 +47,20 @@ func TestTeamIsARole(t *testing.T) {
 	f.done("ann", create, nil)
 	st.Equal(t, "after a repetition", f.teamState(), first)
 	st.Equal(t, "the team", f.team("pay"), "[bob cy] [{public r r} {qa r } {shop rw rw}] [] [pay]")
-	st.Equal(t, "its permissions", fmt.Sprint(f.auth.auth.Permissions("pay", false)), "[{pay :*:* r} {pay qa:*:config/* r} {pay shop:*:* rw}]")
-	if _, err := f.auth.auth.Password(t.Context(), "cy", "cy's own password", "127.0.0.1"); err != nil {
+	st.Equal(t, "its permissions", fmt.Sprint(f.auth.service.Permissions("pay", false)), "[{pay :*:* r} {pay qa:*:config/* r} {pay shop:*:* rw}]")
+	if _, err := f.auth.service.Password(t.Context(), "cy", "cy's own password", "127.0.0.1"); err != nil {
 		t.Error(err)
 	}
 
 	for _, p := range [][2]string{{"shop:G:config/*", "rw"}, {"shop:*:reveal/*", "r"}, {"qa:*:*", "w"}} {
-		st.Must(t, f.auth.auth.AddPermission(t.Context(), "pay", p[0], p[1]))
+		st.Must(t, f.auth.service.AddPermission(t.Context(), "pay", p[0], p[1]))
 	}
 	f.done("ann", withForm(putTeam, "name", "pay", "leave", `["bob"]`, "untell", `["pay"]`, "rights", `[{"namespaceId":"shop","config":"r","naming":"rw"},{"namespaceId":"qa"}]`), nil)
 	st.Equal(t, "the changed team", f.team("pay"), "[cy] [{public r r} {shop r rw}] [{qa:*:* w} {shop:*:reveal/* r} {shop:G:config/* rw}] []")
-	st.Equal(t, "receivers, as one without a team would get everything", len(f.alarms.alarms.Receivers()), 0)
+	st.Equal(t, "receivers, as one without a team would get everything", len(f.alarms.service.Receivers()), 0)
 
 	f.do("DELETE /v3/console/ext/team?name=pay")
-	st.Equal(t, "the deleted team and its users", fmt.Sprint(f.team("pay"), f.auth.auth.Users("", false)), "none[ann bob cy]")
+	st.Equal(t, "the deleted team and its users", fmt.Sprint(f.team("pay"), f.auth.service.Users("", false)), "none[ann bob cy]")
 }
 
 func TestRefusedTeamWritesNothing(t *testing.T) {

@@ -114,7 +114,7 @@ func TestWhatIsAnEventAndWhoSeesIt(t *testing.T) {
 	f.refused("dora", undoing(f.events("carl", "")...), "event not found")
 	f.refused("ann", undoing(f.events("ann", "kinds=receiver")...), "cannot be undone")
 
-	file, err := os.ReadFile(filepath.Join(f.env.set.Data.Dir, timelineFile))
+	file, err := os.ReadFile(filepath.Join(f.env.settings.Data.Dir, timelineFile))
 	st.Must(t, err)
 	st.Equal(t, "secrets in the file", bytes.Contains(file, []byte("hush")) || bytes.Contains(file, []byte(testPassword)), false)
 	for path, want := range map[string]string{"audit?contains=pay": `\"enabled\":false`, "services/activity" + pay: `"by":"ann"`} {
@@ -143,8 +143,8 @@ func TestTimelinePagesAndUndoesSeveral(t *testing.T) {
 	f.refused("ann", undoing(weights[1], versions[0]), "was modified again after this change")
 	st.Equal(t, "events after refusals", len(f.events("ann", "")), 8)
 	f.done("ann", undoing(slices.Concat(weights[:3], versions[:3])...), nil)
-	st.Equal(t, "the weight", f.naming.naming.View(st.Service("shop", "pay")).Instances[0].Weight, 2)
-	st.Equal(t, "the content", f.config.config.MD5(st.Config("shop", "app"), ""), config.Digest("0"))
+	st.Equal(t, "the weight", f.naming.service.View(st.Service("shop", "pay")).Instances[0].Weight, 2)
+	st.Equal(t, "the content", f.config.service.MD5(st.Config("shop", "app"), ""), config.Digest("0"))
 }
 
 func TestUndoOfACreationSparesALaterGrayRelease(t *testing.T) {

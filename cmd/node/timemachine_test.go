@@ -27,6 +27,6 @@ func TestRestoreOfChosenItems(t *testing.T) {
 	f.refused("ann", restore("null"), "select 1 to")
 	f.refused("ann", restore(`[{"kind":"config","groupName":"G","name":"nothing"}]`), "config G/nothing is not in the restore preview")
 	f.done("ann", restore(`[{"kind":"config","groupName":"G","name":"app"}]`), nil)
-	st.Equal(t, "the chosen one", f.config.config.MD5(st.Config("shop", "app"), ""), config.Digest("1"))
-	st.Equal(t, "the other", f.config.config.MD5(st.Config("shop", "app2"), ""), config.Digest("2"))
+	st.Equal(t, "the chosen one", f.config.service.MD5(st.Config("shop", "app"), ""), config.Digest("1"))
+	st.Equal(t, "the other", f.config.service.MD5(st.Config("shop", "app2"), ""), config.Digest("2"))
 }

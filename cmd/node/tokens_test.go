@@ -53,17 +53,17 @@ func TestATokenHasItsScopeWithinTheRightsOfItsMaker(t *testing.T) {
 	f.refused("ci", request{line: writeShop}, refusedFor)
 	f.refused("ci", request{line: "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"}, refusedFor)
 
-	st.Must(t, f.auth.auth.RemovePermission(t.Context(), "carl", "shop:*:*", "rw"))
+	st.Must(t, f.auth.service.RemovePermission(t.Context(), "carl", "shop:*:*", "rw"))
 	f.refused("ci", request{line: readShop}, refusedFor)
-	st.Must(t, f.auth.auth.AddPermission(t.Context(), "carl", "shop:G:*", "r"))
+	st.Must(t, f.auth.service.AddPermission(t.Context(), "carl", "shop:G:*", "r"))
 	f.done("ci", request{line: readShop}, nil)
 
-	st.Must(t, f.auth.auth.ChangePassword(t.Context(), "carl", "another long password"))
+	st.Must(t, f.auth.service.ChangePassword(t.Context(), "carl", "another long password"))
 	f = f.restart()
 	f.tokens["ci"] = secret
 	f.done("ci", request{line: readShop}, nil)
 
-	st.Must(t, f.auth.auth.RemoveUser(t.Context(), "carl"))
+	st.Must(t, f.auth.service.RemoveUser(t.Context(), "carl"))
 	f.refused("ci", request{line: readShop}, "token expired")
 	f.member("carl", "shop")
 	f.refused("ci", request{line: readShop}, "token expired")
@@ -120,7 +120,7 @@ func TestTheSecretOfATokenIsStoredNowhere(t *testing.T) {
 			t.Errorf("%s: %d %s", page, status, body)
 		}
 	}
-	files, err := filepath.Glob(filepath.Join(f.env.set.Data.Dir, "*.*"))
+	files, err := filepath.Glob(filepath.Join(f.env.settings.Data.Dir, "*.*"))
 	st.Must(t, err)
 	named := false
 	for _, file := range files {
@@ -168,7 +168,7 @@ func TestTheDoctorNamesProgramsWithAnAdministratorsPassword(t *testing.T) {
 	if _, report := f.try("ann", request{line: "GET /v3/admin/core/doctor"}); !strings.Contains(report, finding) {
 		t.Errorf("the report lacks %q: %s", finding, report)
 	}
-	st.Must(t, f.auth.auth.ChangePassword(t.Context(), "bob", "another long password"))
+	st.Must(t, f.auth.service.ChangePassword(t.Context(), "bob", "another long password"))
 	if _, report := f.try("ann", request{line: "GET /v3/admin/core/doctor"}); strings.Contains(report, "admin_password_held") {
 		t.Errorf("the finding outlasts its cure: %s", report)
 	}
@@ -193,10 +193,10 @@ func TestUDPSubscriptionEndsWithItsPermission(t *testing.T) {
 	k := st.Service("shop", "pay")
 	for i, user := range []string{"revoked", "intact"} {
 		f.member(user, "shop")
-		f.naming.naming.Subscribe(naming.Subscriber{Key: k, IP: "127.0.0.1", Port: uint16(1 + i), App: user, Agent: "Nacos-Java-Client:v1.4.0", By: naming.Caller{User: user}})
+		f.naming.service.Subscribe(naming.Subscriber{Key: k, IP: "127.0.0.1", Port: uint16(1 + i), App: user, Agent: "Nacos-Java-Client:v1.4.0", By: naming.Caller{User: user}})
 	}
-	st.Equal(t, "the subscribers at first", len(f.naming.naming.Subscribers(k)), 2)
+	st.Equal(t, "the subscribers at first", len(f.naming.service.Subscribers(k)), 2)
 	f.do("DELETE /v3/auth/role?role=revoked")
-	f.naming.naming.Reauthorize()
-	st.Equal(t, "the subscribers", st.Join(f.naming.naming.Subscribers(k), func(s naming.Subscriber) string { return s.App }), "intact")
+	f.naming.service.Reauthorize()
+	st.Equal(t, "the subscribers", st.Join(f.naming.service.Subscribers(k), func(s naming.Subscriber) string { return s.App }), "intact")
 }

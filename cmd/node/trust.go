@@ -46,9 +46,9 @@ func clusterSecret(set settings.Settings) (string, error) {
 
 // peerCredentials returns the credentials with which nodes authenticate each other: certificates if
 // they are configured, and otherwise the cluster secret.
-func trust(set settings.Settings) (peer.Credentials, error) {
+func peerCredentials(set settings.Settings) (peer.Credentials, error) {
 	if t := set.Cluster.TLS; t.Enabled || t.CertFile != "" {
-		return certificates(t)
+		return mutualTLSCredentials(t)
 	}
 	secret, err := clusterSecret(set)
 	if err != nil {
@@ -63,14 +63,14 @@ func trust(set settings.Settings) (peer.Credentials, error) {
 // commandCredentials returns the credentials for a command that calls the nodes of an existing cluster.
 // Unlike a new cluster, such a command cannot use a newly generated secret.
 func commandCredentials(set settings.Settings) (peer.Credentials, error) {
-	credentials, err := trust(set)
+	credentials, err := peerCredentials(set)
 	if errors.Is(err, errNoSecret) {
 		err = errNoCommandSecret
 	}
 	return credentials, err
 }
 
-func certificates(t settings.PeerTLS) (peer.Credentials, error) {
+func mutualTLSCredentials(t settings.PeerTLS) (peer.Credentials, error) {
 	if t.CertFile == "" || t.KeyFile == "" || t.CAFile == "" {
 		return peer.Credentials{}, errors.New("nacos.remote.peer.rpc.tls: mutual TLS between nodes requires certChainFile, certPrivateKey and trustCollectionCertFile; " +
 			"set all three, or remove these settings and set pharos.cluster.secret")

@@ -34,13 +34,13 @@ func configStep(name, step string) request {
 // configState returns a config's content and description, and its rollout's target and content.
 func configState(f *floor, name string) string {
 	var parts []string
-	r, err := f.config.config.Detail(f.t.Context(), st.Config("shop", name))
+	r, err := f.config.service.Detail(f.t.Context(), st.Config("shop", name))
 	if st.Must(f.t, err); r != nil {
 		if parts = append(parts, r.Content); r.Desc != nil && *r.Desc != "" {
 			parts = append(parts, *r.Desc)
 		}
 	}
-	g, err := f.config.config.Gray(f.t.Context(), st.Config("shop", name), "beta")
+	g, err := f.config.service.Gray(f.t.Context(), st.Config("shop", name), "beta")
 	if st.Must(f.t, err); g != nil {
 		parts = append(parts, config.BetaIPs(g), g.Content)
 	}

@@ -71,16 +71,16 @@ func (p *plotters) attempt(step int) string {
 
 // review lets another of them approve the draft of a config.
 func (p *plotters) review(author, name string) {
-	for _, d := range p.config.drafts.List(review.Actor{}, "", false) {
+	for _, d := range p.config.changeRequests.List(review.Actor{}, "", false) {
 		if d.Targets[0].DataID != name {
 			continue
 		}
 		target, reviewer := config.Resource(config.Key{Tenant: config.Namespace(d.Namespace), Group: "G", DataID: name}), p.any(p.names...)
-		if err := p.auth.auth.Authorize(p.acting[author], target, auth.Write); err != nil {
+		if err := p.auth.service.Authorize(p.acting[author], target, auth.Write); err != nil {
 			p.t.Errorf("%s has proposed a change of %s", p.acting[author], target)
 		}
 		status, _ := p.try(reviewer, withForm("POST /v3/admin/cs/draft/approve", "draftId", d.ID))
-		if status == http.StatusOK && (p.scopes[reviewer] != nil || reviewer == auth.Person(p.acting[author]) || p.auth.auth.Authorize(reviewer, target, auth.Write) != nil) {
+		if status == http.StatusOK && (p.scopes[reviewer] != nil || reviewer == auth.Person(p.acting[author]) || p.auth.service.Authorize(reviewer, target, auth.Write) != nil) {
 			p.t.Errorf("%s has approved the draft of %s", p.acting[reviewer], p.acting[author])
 		}
 	}
@@ -101,7 +101,7 @@ func probes() []auth.Resource {
 func (p *plotters) outside() (rights []string) {
 	for _, user := range []string{"olga", "carl", "dora"} {
 		for _, r := range probes() {
-			if may := p.auth.auth.Actions(user, r); r.Namespace != "shop" && may != "" {
+			if may := p.auth.service.Actions(user, r); r.Namespace != "shop" && may != "" {
 				rights = append(rights, fmt.Sprint(user, " ", r, " ", may))
 			}
 		}
@@ -112,16 +112,16 @@ func (p *plotters) outside() (rights []string) {
 // checkToken compares a token with its maker, and with a user whose one permission is its scope.
 func (p *plotters) checkToken(name string) {
 	ctx, scope := p.t.Context(), p.scopes[name]
-	st.Must(p.t, p.auth.auth.AddPermission(ctx, "model", scope[0], scope[1]))
+	st.Must(p.t, p.auth.service.AddPermission(ctx, "model", scope[0], scope[1]))
 	for _, r := range probes() {
 		for _, action := range []auth.Action{auth.Read, auth.Write} {
-			may := func(user string) bool { return p.auth.auth.Authorize(user, r, action) == nil }
+			may := func(user string) bool { return p.auth.service.Authorize(user, r, action) == nil }
 			if got := may(p.acting[name]); got != (may("model") && may(auth.Person(p.acting[name]))) {
 				p.t.Errorf("%s with %v, %c on %s: %v", p.acting[name], scope, action, r, got)
 			}
 		}
 	}
-	st.Must(p.t, p.auth.auth.RemovePermission(ctx, "model", scope[0], scope[1]))
+	st.Must(p.t, p.auth.service.RemovePermission(ctx, "model", scope[0], scope[1]))
 }
 
 func TestNobodyWidensAScope(t *testing.T) {
@@ -130,14 +130,14 @@ func TestNobodyWidensAScope(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			f := newFloor(t)
-			f.run(f.config.drafts.Run)
+			f.run(f.config.changeRequests.Run)
 			f.owner("olga", "shop")
 			f.member("carl", "hall")
 			f.member("dora", "shop")
 			f.member("treasury", "vault")
 			f.enroll(t, "model", "")
-			st.Must(t, errors.Join(f.operations.spaces.Create(t.Context(), "hall", "hall", nil), f.auth.auth.AddRole(t.Context(), "model", "model"),
-				f.auth.auth.AddRole(t.Context(), "shop/wide", "treasury"), f.auth.auth.AddPermission(t.Context(), "shop/wide", "vault:*:*", "rw")))
+			st.Must(t, errors.Join(f.operations.namespaces.Create(t.Context(), "hall", "hall", nil), f.auth.service.AddRole(t.Context(), "model", "model"),
+				f.auth.service.AddRole(t.Context(), "shop/wide", "treasury"), f.auth.service.AddPermission(t.Context(), "shop/wide", "vault:*:*", "rw")))
 			p := &plotters{f, rand.New(rand.NewPCG(seed, 1)), []string{"olga", "olga", "olga", "olga", "carl", "dora"}, map[string]string{"olga": "olga", "carl": "carl", "dora": "dora"}, map[string][]string{}}
 			before, done := p.outside(), map[string]int{}
 			for step := range 1000 {
