@@ -1,0 +1,64 @@
+// Package node assembles a Pharos server from its parts. It is the only package that knows all of
+// them. It also implements the commands that need a server's settings or data directory, such as
+// [Preflight], [Restore] and [Rescue].
+//
+// Read node.go (construction), run.go (startup and shutdown) and env.go (lifecycle hooks) first.
+// The other files are grouped by prefix, by part.
+//
+// # Parts
+//
+// [Node] holds each part in a named field and passes each constructor its dependencies. No part
+// embeds another part or refers to the Node, and test/layout rejects such embedding. Every part
+// receives env, which holds the settings, logger, metrics registry and lifecycle hooks.
+//
+// The infrastructure parts are built first:
+//
+//   - storagePart locks the data directory and opens the databases.
+//   - clusterPart receives the databases, and holds the membership, Raft and readiness.
+//   - dataStore receives the databases and the cluster, and provides writers and read barriers.
+//   - recoveryCopier receives the dataStore and the cluster, and replicates the embedded database
+//     to an external database.
+//   - authPart receives the dataStore and the cluster, and holds authentication and the audit log.
+//   - tlsPart receives the node's address, and holds the certificate of the client ports.
+//
+// The feature parts receive the dataStore and the cluster. From each other they receive only
+// individual services and functions. In construction order, they are:
+//
+//   - namingPart: the registry, pushes, health checks and Distro.
+//   - configPart: configs and change requests. It uses the auth service and instance labels.
+//   - dnsPart: managed zones and the DNS server; see dnsDeps.
+//   - governancePart: the catalog, rollouts, intentions and availability; see governanceDeps.
+//   - alarmPart: alarms and their notifications; see alarmDeps.
+//   - rpcPart: the gRPC server; see rpcDeps. It also receives the tlsPart.
+//
+// Node then builds the services that span several parts (operations*.go), and last the HTTP API
+// (http_*.go).
+//
+// Four dependencies are cyclic, so they are resolved at call time: the recovery copy writes through
+// Raft, the dataStore records writes in the change history, the registry requests health checks,
+// and rollouts read alarms.
+//
+// # Startup
+//
+// [New] builds the parts, which register their loops and hooks in env. [Node.Run] opens the HTTP,
+// gRPC and DNS ports. A cluster node then starts the peer transport, the membership, Raft and
+// env.clusterLoops, in that order. Finally, Run starts env.loops and begins to serve.
+//
+// A standalone server is ready immediately. A cluster node becomes ready after it has caught up
+// with Raft, waited to become a voter, and run env.warmUpHooks; see Node.becomeReady.
+//
+// # Shutdown
+//
+// Shutdown begins when Run's context is canceled or a loop fails. Concurrently, env.loops stop, the
+// servers finish in-flight requests, and a cluster node runs env.handoverHooks and announces its
+// departure. After that, the cluster loops, Raft, the membership and the peer transport stop, in
+// reverse order of startup. [Node.Close] runs env.closers in reverse order, and unlocks the data
+// directory last.
+//
+// # Locks
+//
+// The parts have no shared mutex. Their fields are set before any request is served, except for the
+// readiness flags, the current certificate and the last recovery copy error, which are atomic, and
+// fields that only one goroutine uses at a time. A file lock on pharos.lock keeps other processes
+// out of the data directory.
+package node
