@@ -82,7 +82,10 @@ func (p *alarmPart) open(ctx context.Context) error {
 		return err
 	}
 	p.env.metrics.MustRegister(prometheus.NewGaugeFunc(
-		prometheus.GaugeOpts{Name: "pharos_alarm_receivers_failing", Help: "Number of alarm receivers whose last notification failed for at least one recipient."},
+		prometheus.GaugeOpts{
+			Name: "pharos_alarm_receivers_failing",
+			Help: "Number of alarm receivers whose last notification failed for at least one recipient.",
+		},
 		func() float64 { return float64(len(failingReceivers(p.service))) }))
 	p.env.metrics.MustRegister(alarmCollector{p.service, prometheus.NewDesc("pharos_alarms_firing",
 		"Number of firing alarms, including silenced alarms. The node label is set for alarms about a single node. "+
@@ -209,7 +212,9 @@ func (p *alarmPart) serviceAlarms() (all []rollout.Alarm) {
 	for _, a := range p.service.List(false, "", auth.Viewer{}) {
 		aboutRollout := a.Condition == alarm.PlanHeld || a.Condition == alarm.RolloutStopped || a.Condition == alarm.RolloutWithholds
 		if of := a.Subject; of.Kind == "service" && !aboutRollout && a.Severity != alarm.Note {
-			all = append(all, rollout.Alarm{Key: naming.Key{Namespace: of.Namespace, Group: of.Group, Service: of.Name}, Condition: a.Condition, Fired: a.Fired})
+			all = append(all, rollout.Alarm{
+				Key: naming.Key{Namespace: of.Namespace, Group: of.Group, Service: of.Name}, Condition: a.Condition, Fired: a.Fired,
+			})
 		}
 	}
 	return all

@@ -57,7 +57,10 @@ func (p *authPart) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o := auth.Options{Store: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log, Second: ldap, Current: p.userReadBarrier(), Records: p.store.recordStore()}
+	o := auth.Options{
+		Store: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
+		Second: ldap, Current: p.userReadBarrier(), Records: p.store.recordStore(),
+	}
 	o.MaxTokenLifetime = a.MaxTokenLifetime
 	if a.SystemType == "oidc" {
 		if o.OIDC, err = oidcOptions(&a.OIDC, p.env.egress); err != nil {
@@ -143,10 +146,12 @@ func oidcOptions(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) 
 		return nil, fmt.Errorf("pharos.auth.oidc.ca: %w", err)
 	}
 	return &auth.OIDCOptions{
-		Issuer: o.Issuer, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scope: o.Scope, NameClaim: o.NameClaim, RolesClaim: o.RolesClaim,
+		Issuer: o.Issuer, ClientID: o.ClientID, ClientSecret: o.ClientSecret,
+		Scope: o.Scope, NameClaim: o.NameClaim, RolesClaim: o.RolesClaim,
 		AdminRole: o.AdminRole, AnyAudience: !o.StrictAudience, NoNonce: !o.StrictNonce, KeysKept: o.KeysKept,
 		HTTP: rule.Client(egress.ClientOptions{
-			Connect: oidcTimeout, Timeout: oidcTimeout, Proxy: http.ProxyFromEnvironment, TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+			Connect: oidcTimeout, Timeout: oidcTimeout, Proxy: http.ProxyFromEnvironment,
+			TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 		}),
 	}, nil
 }

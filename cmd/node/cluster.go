@@ -122,7 +122,9 @@ func (p *clusterPart) openMember(ctx context.Context, seed func(context.Context)
 	p.env.closers = append(p.env.closers, p.peer.Close)
 	p.members, err = cluster.New(cluster.Options{
 		ID: p.id, Self: addr, Peer: p.peer, Source: src, Join: join, Roster: filepath.Join(p.env.settings.Data.Dir, rosterFile),
-		Meta: p.memberMeta, Logger: p.env.log, Relay: true, FailLimit: p.env.settings.Cluster.FailAccess, FirstLoads: maxInitialLookups(p.env.settings.Cluster),
+		Meta: p.memberMeta, Logger: p.env.log, Relay: true,
+		FailLimit:  p.env.settings.Cluster.FailAccess,
+		FirstLoads: maxInitialLookups(p.env.settings.Cluster),
 	})
 	if err != nil {
 		return err
@@ -185,7 +187,9 @@ func (p *clusterPart) runReloadHooks(ctx context.Context) error {
 
 // memberMeta returns the metadata that this node advertises to other members.
 func (p *clusterPart) memberMeta() cluster.Meta {
-	m := cluster.Meta{Version: p.env.version, LogVersion: persistence.LogVersion, GRPCPort: p.env.settings.Server.GRPCPort(), Extra: map[string]string{}}
+	m := cluster.Meta{
+		Version: p.env.version, LogVersion: persistence.LogVersion, GRPCPort: p.env.settings.Server.GRPCPort(), Extra: map[string]string{},
+	}
 	if p.env.settings.Cluster.Learner {
 		m.Extra[raftlog.LearnerKey] = "true"
 	}

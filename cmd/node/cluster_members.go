@@ -91,7 +91,9 @@ func addressServerSource(set settings.Settings) (cluster.Source, error) {
 	a := set.Cluster.Address
 	client := rule.Client(egress.ClientOptions{Connect: lookupTimeout, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})
 	client.CheckRedirect = nil // follow redirects; the egress rule checks each address
-	return &cluster.AddressServer{URL: "http://" + net.JoinHostPort(a.Domain, strconv.Itoa(a.Port)) + a.URL, Port: set.Server.Port, Client: client}, nil
+	return &cluster.AddressServer{
+		URL: "http://" + net.JoinHostPort(a.Domain, strconv.Itoa(a.Port)) + a.URL, Port: set.Server.Port, Client: client,
+	}, nil
 }
 
 // advertisedAddress returns the address or host name that identifies this node to other members. It

@@ -42,7 +42,9 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool, seed func(cont
 	r := p.env.settings.Cluster.Raft
 	p.raft, err = raftlog.New(raftlog.Options{
 		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{rows}},
-		Logger: p.env.log, OwnData: own, Joining: joining, Follows: p.env.settings.Cluster.Pods && !isFirstPod(), Learner: p.env.settings.Cluster.Learner,
+		Logger: p.env.log, OwnData: own, Joining: joining,
+		Follows:        p.env.settings.Cluster.Pods && !isFirstPod(),
+		Learner:        p.env.settings.Cluster.Learner,
 		Seed:           seed,
 		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return p.embeddedDB.SinceSealed(data) },
 		Fatal:          func(error) {}, // raftlog.Node.Run returns the same error

@@ -34,15 +34,24 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, us
 	if p.approvalGate, err = review.NewGate(ctx, p.store.recordStore(), p.store.mainDB != p.store.embeddedDB); err != nil {
 		return nil, err
 	}
-	if p.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{Store: p.store.recordStore(), Rows: p.store.mainDB, Auth: users}); err != nil {
+	if p.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{
+		Store: p.store.recordStore(), Rows: p.store.mainDB, Auth: users,
+	}); err != nil {
 		return nil, err
 	}
 	if err = p.loadConfigs(ctx, places); err != nil {
 		return nil, err
 	}
 	p.listeners = listeners.New(p.service, p.cluster.allNodes, users)
-	p.journal = config.NewApplier(p.service, config.Journal{DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Current: p.store.readBarrier(p.store.embeddedDB), Keys: p.store.keys, Peers: p.cluster.allNodes})
-	if p.changeRequests, err = review.New(ctx, review.Options{Store: p.store.recordStore(), Gate: p.approvalGate, Configs: p.service, Listeners: p.listeners, Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged}); err != nil {
+	p.journal = config.NewApplier(p.service, config.Journal{
+		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
+		Current: p.store.readBarrier(p.store.embeddedDB), Keys: p.store.keys,
+		Peers: p.cluster.allNodes,
+	})
+	if p.changeRequests, err = review.New(ctx, review.Options{
+		Store: p.store.recordStore(), Gate: p.approvalGate, Configs: p.service, Listeners: p.listeners,
+		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged,
+	}); err != nil {
 		return nil, err
 	}
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run, p.changeRequests.Run)
@@ -60,10 +69,12 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, us
 func (p *configPart) loadConfigs(ctx context.Context, places config.Places) error {
 	set := p.env.settings.Config
 	p.service = config.New(config.Options{
-		DB: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Shared: p.store.mainDB != p.store.embeddedDB,
+		DB: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader,
+		Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Shared: p.store.mainDB != p.store.embeddedDB,
 		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: places,
 		Quotas: persistence.Quotas{
-			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota), Tenant: int64(set.TenantQuota), Percent: int64(set.ExpansionPercent),
+			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota),
+			Tenant: int64(set.TenantQuota), Percent: int64(set.ExpansionPercent),
 		},
 		CountUsage: set.ManageCapacity, CheckQuotas: set.CapacityLimitCheck, Recount: set.CorrectUsage,
 		MaxSize: int64(set.MaxSize), MaxAggrCount: int64(set.MaxAggrCount), MaxAggrSize: int64(set.MaxAggrSize),

@@ -11,6 +11,8 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	if !p.store.mainDB.Shared() {
 		return
 	}
-	f := shared.New(shared.Options{DB: p.store.mainDB, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses})
+	f := shared.New(shared.Options{
+		DB: p.store.mainDB, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses,
+	})
 	p.env.loops = append(p.env.loops, f.Run)
 }

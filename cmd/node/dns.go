@@ -71,7 +71,8 @@ func (p *dnsPart) openResolver(scheme resolve.Scheme) (err error) {
 	})
 	p.routeDeps.Resolver = resolve.New(resolve.Options{
 		Directory: directory, Source: source, Zones: p.routeDeps.Zones, Labels: p.deps.naming.Labels(), Servers: p.nameServers,
-		TTL: set.TTL, Answers: set.Answers, ZoneLabel: set.ZoneLabel, TXT: set.TXT, Bare: set.Bare, Asked: p.deps.queries.DNS, Hidden: p.deps.intentions.HidesFrom,
+		TTL: set.TTL, Answers: set.Answers, ZoneLabel: set.ZoneLabel, TXT: set.TXT, Bare: set.Bare,
+		Asked: p.deps.queries.DNS, Hidden: p.deps.intentions.HidesFrom,
 	})
 	o := dns.Options{
 		Resolver: p.routeDeps.Resolver, RateLimit: set.RateLimit, LogEvery: set.LogEvery, Log: p.env.log,

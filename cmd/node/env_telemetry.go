@@ -14,7 +14,9 @@ import (
 // openTelemetry sets up the slow request log and OpenTelemetry, if they are enabled.
 func (e *env) openTelemetry(ctx context.Context) {
 	e.observer.Slow = slowlog.New(e.settings.Log.Slow, e.log)
-	sdk := telemetry.Open(ctx, telemetry.Options{Version: e.version, Port: e.settings.Server.Port, Metrics: e.metrics, Egress: e.egress, Log: e.log})
+	sdk := telemetry.Open(ctx, telemetry.Options{
+		Version: e.version, Port: e.settings.Server.Port, Metrics: e.metrics, Egress: e.egress, Log: e.log,
+	})
 	if sdk != nil {
 		e.observer.Tracer = sdk.Tracer
 		e.loops, e.closers = append(e.loops, sdk.Run), append(e.closers, sdk.Close)

@@ -56,7 +56,9 @@ type governanceDeps struct {
 
 func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *governanceDeps) (p *governancePart, err error) {
 	p = &governancePart{env: e, store: store, cluster: c, deps: *deps, rules: rules.New(deps.config)}
-	o := usage.Options{Queries: p.deps.queries, Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, usageFile), Log: p.env.log}
+	o := usage.Options{
+		Queries: p.deps.queries, Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, usageFile), Log: p.env.log,
+	}
 	if p.env.settings.Server.HasNaming() {
 		o.Naming = p.deps.naming
 	}
@@ -68,7 +70,9 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	p.deps.config.CheckContent(p.rules.CheckBlocking)
 	p.deps.changeRequests.WarnAboutContent(p.rules.Warnings)
 	p.catalog, err = card.New(ctx, card.Options{
-		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Current: p.store.readBarrier(p.store.embeddedDB), Records: &p.store.records, Naming: p.deps.naming, Usage: p.usage, Log: p.env.log,
+		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
+		Current: p.store.readBarrier(p.store.embeddedDB), Records: &p.store.records, Naming: p.deps.naming,
+		Usage: p.usage, Log: p.env.log,
 	})
 	if err != nil {
 		return nil, err
@@ -95,14 +99,16 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	store := p.store.recordStore()
 	store.Current = p.deps.namingBarrier // rollouts also need the latest instances
 	p.rollouts, err = rollout.New(ctx, rollout.Options{
-		Store: servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms,
+		Store: servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,
+		Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms,
 	})
 	return err
 }
 
 func (p *governancePart) openSLA(ctx context.Context) (err error) {
 	p.sla, err = sla.New(ctx, sla.Options{
-		Naming: p.deps.naming, Timings: p.deps.timings, Store: p.store.recordStore(), Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, slaFile), Log: p.env.log,
+		Naming: p.deps.naming, Timings: p.deps.timings, Store: p.store.recordStore(),
+		Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, slaFile), Log: p.env.log,
 		Majority: func() bool { return p.cluster.members == nil || hasQuorum(p.cluster.members.View()) },
 		Exempt: func(k naming.Key) bool {
 			c := p.catalog.Saved(k)

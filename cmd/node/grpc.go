@@ -59,10 +59,14 @@ func (p *rpcPart) open(t *tlsPart) error {
 	set := p.env.settings.GRPC
 	o := rpc.Options{
 		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
-		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions,
-		Self: p.cluster.self, Ready: p.cluster.checkConfigsReady, Drained: &p.cluster.drained, Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
-		MaxMessage: int(set.MaxMessage), MaxMetadata: p.env.settings.Naming.MaxMetadataLength, NoParamCheck: !p.env.settings.Naming.ParamCheck,
-		AckTimeout: p.env.settings.Naming.PushTimeout, Leave: min(grpcLeaveTimeout, p.env.settings.Limits.Drain),
+		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests,
+		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions,
+		Self: p.cluster.self, Ready: p.cluster.checkConfigsReady, Drained: &p.cluster.drained,
+		Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
+		MaxMessage:   int(set.MaxMessage),
+		MaxMetadata:  p.env.settings.Naming.MaxMetadataLength,
+		NoParamCheck: !p.env.settings.Naming.ParamCheck,
+		AckTimeout:   p.env.settings.Naming.PushTimeout, Leave: min(grpcLeaveTimeout, p.env.settings.Limits.Drain),
 		KeepAliveTime: set.KeepAliveTime, KeepAliveTimeout: set.KeepAliveTimeout, PermitKeepAlive: set.PermitKeepAlive,
 	}
 	if p.cluster.members != nil {
@@ -116,7 +120,9 @@ func (p *rpcPart) openFuzzyWatches() rpc.Fuzzy {
 	const serviceBatch = 10 // not configurable in Nacos
 	c, s := p.env.settings.Config, p.env.settings.Naming
 	f := rpc.Fuzzy{
-		Configs:  fuzzy.Configs(p.deps.config.Cache(), fuzzy.Limits{Patterns: c.FuzzyPatterns, Matches: c.FuzzyMatches, Batch: c.PushBatch}),
+		Configs: fuzzy.Configs(p.deps.config.Cache(), fuzzy.Limits{
+			Patterns: c.FuzzyPatterns, Matches: c.FuzzyMatches, Batch: c.PushBatch,
+		}),
 		Services: fuzzy.Services(p.deps.naming, fuzzy.Limits{Patterns: s.FuzzyPatterns, Matches: s.FuzzyMatches, Batch: serviceBatch}),
 		Guard:    p.deps.guard,
 	}
@@ -127,7 +133,10 @@ func (p *rpcPart) openFuzzyWatches() rpc.Fuzzy {
 // openLocks builds the distributed lock service. Locks are always stored in the embedded database.
 func (p *rpcPart) openLocks() rpc.Locks {
 	set := p.env.settings.Locks
-	s := lock.New(lock.Options{DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Log: p.env.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max})
+	s := lock.New(lock.Options{
+		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Leads: p.cluster.isLeader,
+		Elected: p.cluster.leaderChanged, Log: p.env.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max,
+	})
 	p.env.loops = append(p.env.loops, s.Run)
 	return rpc.Locks{Service: s}
 }

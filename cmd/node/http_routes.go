@@ -72,25 +72,32 @@ func (n *Node) openAPI() (err error) {
 func (n *Node) routes() [][]middleware.Route {
 	all := slices.Concat(n.accountRoutes(), n.namingRoutes(), n.configRoutes(), n.governanceRoutes(), n.operationsRoutes())
 	all = append(all, domains.Routes(n.dns.routeDeps))
-	return append(all, drafts.Routes(drafts.Deps{Drafts: n.config.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker}, all))
+	return append(all, drafts.Routes(drafts.Deps{
+		Drafts: n.config.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
+	}, all))
 }
 
 func (n *Node) accountRoutes() [][]middleware.Route {
 	d := accounts.Deps{
-		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.namespaces, Preferences: preference.New(n.store.mainDB, n.store.writer(n.store.mainDB)), Peers: n.cluster.allNodes,
+		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.namespaces,
+		Preferences: preference.New(n.store.mainDB, n.store.writer(n.store.mainDB)), Peers: n.cluster.allNodes,
 		Events: n.operations.monitor.Events, ContextPath: n.env.settings.Server.ContextPath, SetUp: n.auth.canCreateAdmin,
 		SafeParams: func(method, path string) []string { return n.api.SafeParams(method, path) },
 	}
 	return [][]middleware.Route{
 		accounts.Routes(d),
 		accounts.ConsoleRoutes(d),
-		openapi.Routes(openapi.Deps{Table: func() []*middleware.Route { return n.api.Routes() }, Version: n.env.version, ContextPath: n.env.settings.Server.ContextPath}),
+		openapi.Routes(openapi.Deps{
+			Table:   func() []*middleware.Route { return n.api.Routes() },
+			Version: n.env.version, ContextPath: n.env.settings.Server.ContextPath,
+		}),
 	}
 }
 
 func (n *Node) namingRoutes() [][]middleware.Route {
 	d := registry.Deps{
-		Naming: n.naming.service, Nodes: n.operations.nodes, Ops: n.cluster.ops, Pushes: n.naming.pushStats, Owner: n.naming.ownerAddress, Queries: n.queries, Intentions: n.naming.intentions,
+		Naming: n.naming.service, Nodes: n.operations.nodes, Ops: n.cluster.ops, Pushes: n.naming.pushStats,
+		Owner: n.naming.ownerAddress, Queries: n.queries, Intentions: n.naming.intentions,
 		MaxMetadata: n.env.settings.Naming.MaxMetadataLength, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
 	all := [][]middleware.Route{
@@ -98,7 +105,9 @@ func (n *Node) namingRoutes() [][]middleware.Route {
 		registry.PluginRoutes(d),
 		registry.ConsoleRoutes(registry.ConsoleDeps{
 			Naming: n.naming.service, Nodes: n.operations.nodes, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck,
-			Peers: n.cluster.allNodes, Auth: n.auth.service, Listeners: n.operations.enabled.listeners, Acts: n.operations.bulkActions, Causes: n.naming.causes, Availability: catalog.Availability{SLA: n.governance.sla, Usage: n.governance.usage, Cards: n.governance.catalog},
+			Peers: n.cluster.allNodes, Auth: n.auth.service, Listeners: n.operations.enabled.listeners,
+			Acts: n.operations.bulkActions, Causes: n.naming.causes,
+			Availability: catalog.Availability{SLA: n.governance.sla, Usage: n.governance.usage, Cards: n.governance.catalog},
 		}),
 	}
 	if n.env.settings.Metrics.Discovery {
@@ -109,7 +118,8 @@ func (n *Node) namingRoutes() [][]middleware.Route {
 
 func (n *Node) configRoutes() [][]middleware.Route {
 	d := configs.Deps{
-		Config: n.config.service, Listeners: n.config.listeners, Namespaces: n.operations.namespaces, Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
+		Config: n.config.service, Listeners: n.config.listeners, Namespaces: n.operations.namespaces,
+		Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
 		Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
 	keys := console.KeyRoutes(bykey.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
@@ -119,14 +129,20 @@ func (n *Node) configRoutes() [][]middleware.Route {
 func (n *Node) governanceRoutes() [][]middleware.Route {
 	return [][]middleware.Route{
 		governance.Routes(governance.Deps{
-			Cards: n.governance.catalog, Usage: n.governance.usage, Naming: n.naming.service, Peers: n.cluster.allNodes, Auth: n.auth.service, Gate: n.naming.intentions, Log: n.env.log, Namespaces: n.operations.namespaces,
+			Cards: n.governance.catalog, Usage: n.governance.usage, Naming: n.naming.service, Peers: n.cluster.allNodes,
+			Auth: n.auth.service, Gate: n.naming.intentions, Log: n.env.log, Namespaces: n.operations.namespaces,
 			Availability: catalog.Availability{SLA: n.governance.sla},
 		}),
-		governance.SteeringRoutes(governance.SteeringDeps{Plans: n.governance.rollouts, Intentions: n.governance.intentions, Namespaces: n.operations.namespaces}),
+		governance.SteeringRoutes(governance.SteeringDeps{
+			Plans: n.governance.rollouts, Intentions: n.governance.intentions, Namespaces: n.operations.namespaces,
+		}),
 		governance.RecordRoutes(&n.store.records, n.operations.namespaces),
 		reliability.Routes(reliability.Deps{SLA: n.governance.sla, Alarms: n.alarms.service}),
 		accounts.TeamRoutes(&team.Service{Auth: n.auth.service, Namespaces: n.operations.namespaces, Alarms: n.alarms.service}),
-		traffic.Routes(traffic.Deps{Rules: n.governance.rules, Config: n.config.service, Namespaces: n.operations.namespaces, Masker: n.masker, NoParamCheck: !n.env.settings.Naming.ParamCheck}),
+		traffic.Routes(traffic.Deps{
+			Rules: n.governance.rules, Config: n.config.service, Namespaces: n.operations.namespaces,
+			Masker: n.masker, NoParamCheck: !n.env.settings.Naming.ParamCheck,
+		}),
 	}
 }
 
@@ -137,17 +153,25 @@ func (n *Node) operationsRoutes() [][]middleware.Route {
 	}
 	return [][]middleware.Route{
 		system.Routes(system.Deps{
-			Ops: n.cluster.ops, Nodes: n.operations.nodes, Agreement: n.operations.consistency, Namespaces: n.operations.namespaces, Probed: n.cluster.readinessProbe, Metrics: metrics,
+			Ops: n.cluster.ops, Nodes: n.operations.nodes, Agreement: n.operations.consistency,
+			Namespaces: n.operations.namespaces, Probed: n.cluster.readinessProbe, Metrics: metrics,
 			SetUp: n.setupInfo(), ContextPath: n.env.settings.Server.ContextPath,
 		}),
 		diagnosis.Routes(n.operations.diagnosis),
 		console.FleetRoutes(n.operations.fleet),
-		backups.Routes(backups.Deps{Backups: n.operations.backups, TimeMachine: n.operations.timeMachine, Namespaces: n.operations.namespaces, Masker: n.masker, Log: n.env.log}),
+		backups.Routes(backups.Deps{
+			Backups: n.operations.backups, TimeMachine: n.operations.timeMachine,
+			Namespaces: n.operations.namespaces, Masker: n.masker, Log: n.env.log,
+		}),
 		migration.Routes(migration.Deps{MaxBody: n.config.service.MaxBody(), Masker: n.masker, Transfer: n.operations.transfer}),
-		console.Routes(console.Deps{Monitor: n.operations.monitor, Auth: n.auth.service, Guard: n.auth.guard, SetUp: n.auth.canCreateAdmin, Closing: n.config.longPolls.Closing(), About: n.consoleAbout()}),
+		console.Routes(console.Deps{
+			Monitor: n.operations.monitor, Auth: n.auth.service, Guard: n.auth.guard,
+			SetUp: n.auth.canCreateAdmin, Closing: n.config.longPolls.Closing(), About: n.consoleAbout(),
+		}),
 		console.TimelineRoutes(n.operations.history, n.operations.namespaces),
 		console.BulkRoutes(console.BulkDeps{
-			Acts: n.operations.bulkActions, Config: n.operations.enabled.config, Listeners: n.operations.enabled.listeners, Naming: n.operations.enabled.naming, Namespaces: n.operations.namespaces, Masker: n.masker, Audit: n.auth.audit,
+			Acts: n.operations.bulkActions, Config: n.operations.enabled.config, Listeners: n.operations.enabled.listeners,
+			Naming: n.operations.enabled.naming, Namespaces: n.operations.namespaces, Masker: n.masker, Audit: n.auth.audit,
 		}),
 	}
 }

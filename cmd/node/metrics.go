@@ -18,10 +18,13 @@ import (
 // cluster.
 func (n *Node) registerMetrics() {
 	n.env.metrics.MustRegister(
-		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(collectors.GoRuntimeMetricsRule{Matcher: regexp.MustCompile(`^/gc/heap/live:bytes$`)})),
+		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(collectors.GoRuntimeMetricsRule{
+			Matcher: regexp.MustCompile(`^/gc/heap/live:bytes$`),
+		})),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		newServiceCollector(&collectorDeps{
-			naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats, healthChecks: n.naming.healthChecks, config: n.config.service,
+			naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats,
+			healthChecks: n.naming.healthChecks, config: n.config.service,
 			longPolls: n.config.longPolls, rpc: n.rpc.server, configListeners: n.rpc.configListeners, isLeader: n.cluster.isLeader,
 		}),
 	)

@@ -76,7 +76,8 @@ func (p *namingPart) openRegistry(restarted bool) (err error) {
 		p.env.clusterLoops = append(p.env.clusterLoops, p.pauseDetector.Run)
 	}
 	p.service, err = naming.New(naming.Options{
-		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Records: &p.store.records, Log: p.env.log, Labels: p.openLabels(), Leads: p.cluster.isLeader, Current: p.readBarrier(), Detected: p.timings.Detected,
+		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Records: &p.store.records, Log: p.env.log,
+		Labels: p.openLabels(), Leads: p.cluster.isLeader, Current: p.readBarrier(), Detected: p.timings.Detected,
 		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Paused: p.pauseDetector.Skipped,
 		CleanEmptyInterval: set.CleanEmptyInterval, CleanEmptyAfter: set.CleanEmptyAfter,
 		CleanMetaInterval: set.CleanMetaInterval, CleanMetaAfter: set.CleanMetaAfter,
@@ -113,7 +114,8 @@ func snowflakeWorkerID(configured int, self string) int {
 // configured.
 func (p *namingPart) openLabels() naming.Labels {
 	labels := cmdb.New(cmdb.Options{
-		File: p.env.settings.Naming.CMDBFile, URL: p.env.settings.Naming.CMDBURL, Interval: p.env.settings.Naming.CMDBInterval, Log: p.env.log,
+		File: p.env.settings.Naming.CMDBFile, URL: p.env.settings.Naming.CMDBURL,
+		Interval: p.env.settings.Naming.CMDBInterval, Log: p.env.log,
 	})
 	if labels == nil {
 		return nil

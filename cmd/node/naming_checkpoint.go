@@ -23,7 +23,8 @@ func (p *namingPart) openCheckpoint(restarted bool) {
 			Name: "pharos_instances_file_bytes", Help: "Size of the file that preserves ephemeral instances across restarts.",
 		}, func() float64 { return float64(p.checkpoint.Size()) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "pharos_instances_file_errors_total", Help: "Total failed writes to the file that preserves ephemeral instances across restarts.",
+			Name: "pharos_instances_file_errors_total",
+			Help: "Total failed writes to the file that preserves ephemeral instances across restarts.",
 		}, func() float64 { return float64(p.checkpoint.Errors()) }),
 	)
 }

@@ -35,7 +35,8 @@ func (p *namingPart) openDistro() error {
 		Leaving: func() bool { return p.cluster.notReady.Load() == &errStopping },
 	})
 	p.service.Replicate(naming.Spread{
-		Syncer: p.syncer, Ring: distro.NewRing(p.cluster.members), Members: p.cluster.members, Peer: p.cluster.peer, Ready: p.newReadinessCheck(), Outdated: p.forwarder.Outdated,
+		Syncer: p.syncer, Ring: distro.NewRing(p.cluster.members), Members: p.cluster.members,
+		Peer: p.cluster.peer, Ready: p.newReadinessCheck(), Outdated: p.forwarder.Outdated,
 	})
 	loaded := make(chan struct{})
 	p.env.clusterLoops = append(p.env.clusterLoops, p.syncer.Run, func(ctx context.Context) error {
@@ -149,7 +150,8 @@ func (p *namingPart) nodeState() nodes.State {
 	if p.syncer != nil {
 		d := p.syncer.Stats()
 		s.Distro = &nodes.Distro{
-			Ready: d.Ready, Sent: d.Sent, Received: d.Received, Errors: d.Errors, Mismatches: d.Mismatches, Repaired: d.Repaired, Peers: []nodes.Queue{},
+			Ready: d.Ready, Sent: d.Sent, Received: d.Received, Errors: d.Errors,
+			Mismatches: d.Mismatches, Repaired: d.Repaired, Peers: []nodes.Queue{},
 		}
 		for _, addr := range slices.Sorted(maps.Keys(d.Pending)) {
 			s.Distro.Peers = append(s.Distro.Peers, nodes.Queue{Address: addr, Queue: d.Pending[addr]})
@@ -162,7 +164,8 @@ func (p *namingPart) nodeState() nodes.State {
 // node that has processed every committed entry shows no lag.
 func toRaftState(r raftlog.Stats) *nodes.Raft {
 	s := &nodes.Raft{
-		Role: r.State, Term: r.Term, Commit: r.Commit, Applied: r.Handled, Last: r.Last, Snapshot: r.Snapshot, Contact: r.LastContact.Milliseconds(),
+		Role: r.State, Term: r.Term, Commit: r.Commit, Applied: r.Handled, Last: r.Last,
+		Snapshot: r.Snapshot, Contact: r.LastContact.Milliseconds(),
 	}
 	if member, err := peer.MemberOf(r.Leader); err == nil {
 		s.Leader = member

@@ -65,8 +65,7 @@ type Node struct {
 // New builds a node and opens its databases. It starts no loops and opens no ports; Run does both.
 // The caller must call Close.
 func New(set settings.Settings, o Options) (*Node, error) {
-	ctx := context.Background()
-	e, err := newEnv(ctx, &set, &o)
+	e, err := newEnv(context.Background(), &set, &o)
 	if err != nil {
 		return nil, err
 	}
@@ -74,12 +73,35 @@ func New(set settings.Settings, o Options) (*Node, error) {
 		env: e, terminal: o.Terminal, queries: usage.NewQueries(),
 		requests: middleware.NewMetrics(e.metrics), connBudget: conn.NewBudget(maxConnections(set.Limits)),
 	}
-	for _, build := range []func(context.Context) error{n.buildStorage, n.buildSecurity, n.buildServices} {
-		if err := build(ctx); err != nil {
-			return nil, errors.Join(err, n.Close())
-		}
+	if err := n.build(); err != nil {
+		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil
+}
+
+// build constructs the parts in dependency order.
+func (n *Node) build() (err error) {
+	ctx := context.Background()
+	if err = n.buildStorage(ctx); err != nil {
+		return err
+	}
+	if err = n.buildSecurity(ctx); err != nil {
+		return err
+	}
+	if err = n.buildServices(ctx); err != nil {
+		return err
+	}
+	if n.rpc, err = newRPC(n.env, n.store, n.cluster, n.tls, &rpcDeps{
+		auth: n.auth.service, guard: n.auth.guard, audit: n.auth.audit,
+		naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats,
+		intentions: n.naming.intentions, config: n.config.service, queries: n.queries, requests: n.requests,
+	}); err != nil {
+		return err
+	}
+	if err = n.buildOperations(); err != nil {
+		return err
+	}
+	return n.openAPI()
 }
 
 // buildStorage opens the databases and the cluster that replicates them.
@@ -119,7 +141,7 @@ func (n *Node) buildSecurity(ctx context.Context) (err error) {
 	return err
 }
 
-// buildServices builds the services, and the gRPC and HTTP APIs that expose them.
+// buildServices builds naming, config, DNS, governance and alarms.
 func (n *Node) buildServices(ctx context.Context) (err error) {
 	e, store, c := n.env, n.store, n.cluster
 	if n.naming, err = newNaming(ctx, e, store, c, n.storage.existed); err != nil {
@@ -134,29 +156,21 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		return err
 	}
 	if n.governance, err = newGovernance(ctx, e, store, c, &governanceDeps{
-		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions, timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
+		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
+		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
 		config: n.config.service, listeners: n.config.listeners, changeRequests: n.config.changeRequests, queries: n.queries,
 		// Rollouts and alarms depend on each other, so the alarms are resolved at call time.
-		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() }, //nolint:gocritic // a method value would bind nil
+		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
 	}); err != nil {
 		return err
 	}
-	if n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
-		auth: n.auth.service, naming: n.naming.service, config: n.config.service, journal: n.config.journal, changeRequests: n.config.changeRequests,
-		catalog: n.governance.catalog, rollouts: n.governance.rollouts, sla: n.governance.sla, nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
-	}); err != nil {
-		return err
-	}
-	if n.rpc, err = newRPC(e, store, c, n.tls, &rpcDeps{
-		auth: n.auth.service, guard: n.auth.guard, audit: n.auth.audit, naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats,
-		intentions: n.naming.intentions, config: n.config.service, queries: n.queries, requests: n.requests,
-	}); err != nil {
-		return err
-	}
-	if err = n.buildOperations(); err != nil {
-		return err
-	}
-	return n.openAPI()
+	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
+		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
+		journal: n.config.journal, changeRequests: n.config.changeRequests,
+		catalog: n.governance.catalog, rollouts: n.governance.rollouts, sla: n.governance.sla,
+		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
+	})
+	return err
 }
 
 // Leads reports whether this node is the Raft leader. A standalone server always is.

@@ -47,7 +47,9 @@ func (n *Node) buildOperations() error {
 	n.operations.enabled.naming = n.naming.serviceIfEnabled()
 	n.operations.enabled.config, n.operations.enabled.listeners = n.config.servicesIfEnabled()
 	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
-	n.operations.consistency = newConsistencyCheck(n.env, n.cluster, consistencyDeps{config: n.config.service, naming: n.naming.service, syncer: n.naming.syncer})
+	n.operations.consistency = newConsistencyCheck(n.env, n.cluster, consistencyDeps{
+		config: n.config.service, naming: n.naming.service, syncer: n.naming.syncer,
+	})
 	n.buildStatus()
 	if err := n.buildRecovery(); err != nil {
 		return err
@@ -55,7 +57,8 @@ func (n *Node) buildOperations() error {
 	n.buildDiagnosis()
 	n.buildConsole()
 	guardDeletedNames(deletedNameDeps{
-		namespaces: n.operations.namespaces, tombstones: n.config.tombstones, history: n.operations.history, naming: n.naming.service, auth: n.auth.service, approvalGate: n.config.approvalGate,
+		namespaces: n.operations.namespaces, tombstones: n.config.tombstones, history: n.operations.history,
+		naming: n.naming.service, auth: n.auth.service, approvalGate: n.config.approvalGate,
 	})
 	n.env.loops = append(n.env.loops, n.operations.monitor.Run)
 	publishLiveEvents(n.operations.monitor, n.store, n.cluster.members, n.config.service, n.naming.service)
@@ -65,8 +68,10 @@ func (n *Node) buildOperations() error {
 // buildStatus builds the services that report on nodes and clients.
 func (n *Node) buildStatus() {
 	o := nodes.Options{
-		Ops: n.cluster.ops, Peers: n.cluster.allNodes, Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Clients: n.rpc.server, Agreement: n.operations.consistency,
-		Mode: n.env.mode(), Version: n.env.version, Started: time.Now(), Polls: n.config.longPolls.Parked, Streams: n.rpc.configListeners.Listening,
+		Ops: n.cluster.ops, Peers: n.cluster.allNodes, Config: n.operations.enabled.config,
+		Naming: n.operations.enabled.naming, Clients: n.rpc.server, Agreement: n.operations.consistency,
+		Mode: n.env.mode(), Version: n.env.version, Started: time.Now(),
+		Polls: n.config.longPolls.Parked, Streams: n.rpc.configListeners.Listening,
 		Connections: func() int {
 			if open := n.httpConnCount.Load(); open != nil {
 				return int((*open)())
@@ -79,7 +84,8 @@ func (n *Node) buildStatus() {
 	}
 	n.operations.nodes = nodes.New(o)
 	n.operations.fleet = fleet.New(fleet.Options{
-		Naming: n.operations.enabled.naming, Listeners: n.operations.enabled.listeners, Usage: n.governance.usage, Intentions: n.naming.intentions, Peers: n.cluster.allNodes, Auth: n.auth.service, Connections: n.rpc.server.Clients,
+		Naming: n.operations.enabled.naming, Listeners: n.operations.enabled.listeners, Usage: n.governance.usage,
+		Intentions: n.naming.intentions, Peers: n.cluster.allNodes, Auth: n.auth.service, Connections: n.rpc.server.Clients,
 		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces,
 	})
 }

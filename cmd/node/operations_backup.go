@@ -30,7 +30,9 @@ func (n *Node) buildRecovery() error {
 	}
 	_, local := store.(backup.Directory)
 	n.operations.backups = backup.New(backup.Options{
-		Embedded: n.store.embeddedDB, Rows: n.store.mainDB, Keys: n.store.keys, Current: n.cluster.awaitCurrent, Store: store, Temp: filepath.Join(n.env.settings.Data.Dir, tempDir),
+		Embedded: n.store.embeddedDB, Rows: n.store.mainDB, Keys: n.store.keys,
+		Current: n.cluster.awaitCurrent, Store: store,
+		Temp:     filepath.Join(n.env.settings.Data.Dir, tempDir),
 		Interval: (n.env.settings.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.env.settings.Backup.Keep,
 		Schedules: func() bool { return n.cluster.checkReady() == nil && (local || n.cluster.isLeader()) },
 		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.databaseIDs,
@@ -38,13 +40,18 @@ func (n *Node) buildRecovery() error {
 	n.env.loops, n.env.closers = append(n.env.loops, n.operations.backups.Run), append(n.env.closers, n.operations.backups.Close)
 	registerBackupMetrics(n.env.metrics, n.operations.backups.Schedule)
 	n.operations.timeMachine = timemachine.New(timemachine.Options{
-		Backups: n.operations.backups, Config: n.config.service, Records: &n.store.records, Embedded: n.store.embeddedDB, Rows: n.store.mainDB, WriteEmbedded: n.store.writer(n.store.embeddedDB), WriteRows: n.store.writer(n.store.mainDB),
-		Rollouts: n.governance.rollouts, Current: n.cluster.awaitCurrent, Configs: n.env.settings.Server.HasConfig(), Naming: n.env.settings.Server.HasNaming(),
+		Backups: n.operations.backups, Config: n.config.service, Records: &n.store.records,
+		Embedded: n.store.embeddedDB, Rows: n.store.mainDB,
+		WriteEmbedded: n.store.writer(n.store.embeddedDB),
+		WriteRows:     n.store.writer(n.store.mainDB),
+		Rollouts:      n.governance.rollouts, Current: n.cluster.awaitCurrent,
+		Configs: n.env.settings.Server.HasConfig(), Naming: n.env.settings.Server.HasNaming(),
 		RetentionDays: n.env.settings.Config.RetentionDays, HistoryKeep: n.env.settings.Config.HistoryVersions,
 	})
 	n.operations.transfer = &transfer.Server{
 		Rows: transfer.Rows{DB: n.store.mainDB}, Write: n.store.writer(n.store.mainDB), Current: n.store.readBarrier(n.store.mainDB),
-		Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Spaces: n.operations.namespaces, Auth: n.auth.service, Gate: n.config.checkDirectWrite, Identity: n.store.generationIDs,
+		Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Spaces: n.operations.namespaces,
+		Auth: n.auth.service, Gate: n.config.checkDirectWrite, Identity: n.store.generationIDs,
 		Records: &n.store.records, CurrentRecords: n.store.readBarrier(n.store.embeddedDB),
 	}
 	return nil
@@ -59,7 +66,9 @@ func registerBackupMetrics(reg *prometheus.Registry, now func() backup.Schedule)
 		gauge("pharos_backup_last_success_timestamp_seconds", "Unix time of the last scheduled backup known to this node, or 0 if there is no backup.",
 			func() int64 { return max(now().Last.Created.Unix(), 0) }),
 		gauge("pharos_backup_last_size_bytes", "Size of the last scheduled backup.", func() int64 { return now().Last.Size }),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "pharos_backup_failures_total", Help: "Total failed attempts to create a scheduled backup."},
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "pharos_backup_failures_total", Help: "Total failed attempts to create a scheduled backup.",
+		},
 			func() float64 { return float64(now().Failures) }),
 	)
 }

@@ -135,7 +135,9 @@ func (c *consistencyChecker) registerMetrics() {
 			return oldest.Seconds()
 		})
 		c.env.metrics.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "pharos_divergence_repairs_total", Help: "Total items that this node reloaded because they differed from another node.", ConstLabels: labels,
+			Name:        "pharos_divergence_repairs_total",
+			Help:        "Total items that this node reloaded because they differed from another node.",
+			ConstLabels: labels,
 		}, func() float64 { return float64(c.auditor.Report().Repairs[kind]) }))
 	}
 	c.env.metrics.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{

@@ -21,8 +21,11 @@ func (n *Node) buildConsole() {
 	})
 	n.operations.bulkActions.Subscribers = n.governance.sla.Subscribers
 	o := live.Options{
-		Nodes: n.operations.nodes, Peers: n.cluster.allNodes, Config: n.operations.enabled.config, Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces, Pushes: n.naming.pushStats, Masker: n.masker, Alarms: n.alarms.service,
-		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals, Drafts: n.config.changeRequests, Listeners: n.config.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
+		Nodes: n.operations.nodes, Peers: n.cluster.allNodes, Config: n.operations.enabled.config,
+		Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces,
+		Pushes: n.naming.pushStats, Masker: n.masker, Alarms: n.alarms.service,
+		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals,
+		Drafts: n.config.changeRequests, Listeners: n.config.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
 	}
 	if n.cluster.raft != nil {
 		o.Leader = n.cluster.leadership
@@ -109,9 +112,11 @@ const timelineFile = "timeline.bin"
 
 func (n *Node) buildTimeline() {
 	n.operations.history = timeline.New(timeline.Options{
-		File: filepath.Join(n.env.settings.Data.Dir, timelineFile), Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
+		File:  filepath.Join(n.env.settings.Data.Dir, timelineFile),
+		Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
 		DB: n.store.embeddedDB, Write: n.store.writer(n.store.embeddedDB), Current: n.cluster.awaitCurrent, Records: &n.store.records,
-		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces, Auth: n.auth.service, Intentions: n.governance.intentions, Rollouts: n.governance.rollouts,
+		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces,
+		Auth: n.auth.service, Intentions: n.governance.intentions, Rollouts: n.governance.rollouts,
 		Changed: func(e *timeline.Event) {
 			n.operations.monitor.Events.Changed(live.Topic{Kind: live.Changes})
 			if x := e.Subject; x.Kind == "instance" { // refresh the service's activity list

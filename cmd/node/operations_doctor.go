@@ -33,7 +33,10 @@ func (n *Node) buildDiagnosis() {
 	self := n.cluster.ops.Address()
 	checker := &localChecker{
 		env: n.env, storage: n.storage, cluster: n.cluster, auth: n.auth, tls: n.tls, self: self,
-		deps: localCheckDeps{connBudget: n.connBudget, copier: n.copier, backups: n.operations.backups, consistency: n.operations.consistency, alarms: n.alarms.service},
+		deps: localCheckDeps{
+			connBudget: n.connBudget, copier: n.copier, backups: n.operations.backups,
+			consistency: n.operations.consistency, alarms: n.alarms.service,
+		},
 	}
 	if t := n.env.settings.Cluster.TLS; n.cluster.peer != nil && t.CertFile != "" {
 		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // peerCredentials has already validated the files
@@ -43,20 +46,25 @@ func (n *Node) buildDiagnosis() {
 	n.alarms.service.Watch(func() []alarm.Finding { return new(checker.checkAlarmConditions(context.Background())).Watched() })
 	d := diagnosis.Deps{Log: n.env.log}
 	d.Doctor = doctor.New(doctor.Options{
-		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip, Shared: clusterWideSettings(&n.env.settings), Now: time.Now, Local: checker.checkAll,
-		Auth: n.auth.service, Naming: n.operations.enabled.naming, Config: n.operations.enabled.config, Cards: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
+		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip,
+		Shared: clusterWideSettings(&n.env.settings), Now: time.Now, Local: checker.checkAll,
+		Auth: n.auth.service, Naming: n.operations.enabled.naming, Config: n.operations.enabled.config,
+		Cards: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
 		Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft, Dial: checker.dial,
 	})
 	d.Explain = explain.New(explain.Options{
-		Naming: n.naming.service, Causes: n.naming.causes, Config: n.config.service, Auth: n.auth.service, Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Peers: n.cluster.allNodes,
+		Naming: n.naming.service, Causes: n.naming.causes, Config: n.config.service, Auth: n.auth.service,
+		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Peers: n.cluster.allNodes,
 		Intentions: n.naming.intentions,
 	})
 	d.Drain = drain.New(drain.Options{
-		Self: self, On: &n.cluster.drained, Ready: n.cluster.checkReady, Clients: n.rpc.server, Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
+		Self: self, On: &n.cluster.drained, Ready: n.cluster.checkReady, Clients: n.rpc.server,
+		Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
 		Evacuating: &n.cluster.evacuating, Stale: n.cluster.checkStale, ReleasePolls: n.config.longPolls.Release,
 	})
 	d.Bundle = bundle.New(bundle.Options{
-		Self: self, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.metrics, Warnings: &n.env.warnings, Settings: checker.dumpSettings, Members: n.cluster.members, Peer: n.cluster.peer,
+		Self: self, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.metrics,
+		Warnings: &n.env.warnings, Settings: checker.dumpSettings, Members: n.cluster.members, Peer: n.cluster.peer,
 	})
 	n.env.loops = append(n.env.loops, d.Drain.Run)
 	n.operations.diagnosis = d

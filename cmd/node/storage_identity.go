@@ -53,5 +53,7 @@ func (s *dataStore) databaseIDs(ctx context.Context) (id persistence.Identity, e
 // recordRetention stores the retention policy of the config history, which point-in-time restore
 // needs to know.
 func (s *dataStore) recordRetention(ctx context.Context) error {
-	return s.embeddedDB.RecordRetention(ctx, s.writer(s.embeddedDB), persistence.Retention{Days: s.env.settings.Config.RetentionDays, Keep: s.env.settings.Config.HistoryVersions})
+	return s.embeddedDB.RecordRetention(ctx, s.writer(s.embeddedDB), persistence.Retention{
+		Days: s.env.settings.Config.RetentionDays, Keep: s.env.settings.Config.HistoryVersions,
+	})
 }

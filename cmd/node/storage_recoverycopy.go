@@ -95,7 +95,10 @@ func (c *recoveryCopier) restore(ctx context.Context) error {
 }
 
 func (c *recoveryCopier) run(ctx context.Context) error {
-	err := service.LeaderLoop{Name: "copy embedded data to the external database", Leads: c.cluster.isLeader, Elected: c.cluster.leaderChanged, Every: copyRetryDelay, Log: c.env.log}.Run(ctx, c.copyWhileLeader)
+	err := service.LeaderLoop{
+		Name: "copy embedded data to the external database", Leads: c.cluster.isLeader,
+		Elected: c.cluster.leaderChanged, Every: copyRetryDelay, Log: c.env.log,
+	}.Run(ctx, c.copyWhileLeader)
 	if c.leading = c.leading && c.cluster.isLeader(); c.leading {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalCopyTimeout)
 		defer cancel()

@@ -38,7 +38,9 @@ func newDataStore(e *env, c *clusterPart, db, rows *persistence.DB) (*dataStore,
 
 // recordStore returns the store for records, which are always in the embedded database.
 func (s *dataStore) recordStore() doctable.Store {
-	return doctable.Store{DB: s.embeddedDB, Write: s.writer(s.embeddedDB), Current: s.readBarrier(s.embeddedDB), Log: s.env.log, Registry: &s.records}
+	return doctable.Store{
+		DB: s.embeddedDB, Write: s.writer(s.embeddedDB), Current: s.readBarrier(s.embeddedDB), Log: s.env.log, Registry: &s.records,
+	}
 }
 
 // writer returns the function that performs durable writes to db. On a cluster node, writes to the
