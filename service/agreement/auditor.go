@@ -1,7 +1,9 @@
-// Package agreement continuously compares what the nodes of a cluster hold: first a
-// checksum over each part of it, and where these differ, key by key. Nodes change while
-// they are compared, so a difference counts only if two comparisons in a row find the
-// same two states. Differences that count are reported, and repaired where possible.
+// Package agreement implements the consistency check between the nodes of a cluster. Nodes compare
+// a checksum per bucket of keys, and then compare the mismatched buckets key by key.
+//
+// Data changes during a comparison, so a difference is confirmed only when two consecutive
+// comparisons find the same pair of digests. Confirmed differences are reported, and repaired where
+// possible.
 package agreement
 
 import (
@@ -16,90 +18,94 @@ import (
 )
 
 const (
-	// DefaultEvery is the time between two comparisons. It is also the interval of the
-	// instances' own digests, so differences that these repair are rarely seen here.
+	// DefaultEvery is the default interval between comparisons. It equals the anti-entropy interval
+	// of instances, so the check rarely sees differences that anti-entropy repairs.
 	DefaultEvery = 5 * time.Second
-	// Patience is for how long a node may hold a state that no other node has before it
-	// reports that it is not ready: twelve comparisons, ten of them after repairs.
+	// Patience is the grace period for which a node may differ from all other nodes before it
+	// reports itself as not ready. It spans twelve comparisons, ten of which follow a repair
+	// attempt.
 	Patience = time.Minute
 
-	// hopeless is after how many comparisons a difference is logged again, as an error.
+	// escalationRounds is the number of comparisons after which a lasting difference is logged
+	// again, as an error.
 	hopeless = 12
 
-	// A comparison reads all keys. While the nodes agree, each keysPerPause of them add a pause,
-	// so that a large node at rest spends no more on it than a small one.
+	// A comparison reads every key. While the nodes agree, the delay grows by one interval per
+	// keysPerInterval keys, so that an idle large node spends no more time on the check than a
+	// small one.
 	keysPerPause = 20_000
 	maxPauses    = 12
 
 	callTime = 5 * time.Second
-	// maxListed limits the differences that are kept of one kind with one peer.
+	// maxDifferences limits the differences recorded per kind and peer.
 	maxListed = 1000
 )
 
-// Source is one kind of data that nodes hold.
+// Source is one kind of replicated data that the check compares.
 type Source struct {
 	Kind string
-	// Each calls yield with every key and the digest of its state, never 0, until yield
-	// returns false. Nodes that would give equal answers have equal digests.
+	// Each calls yield with every key and the nonzero digest of its state, until yield returns
+	// false. Nodes that would serve the same responses must yield the same digests.
 	Each func(yield func(key string, digest uint64) bool)
-	// Kept, if set, has the checksums of what Each yields. Each is then called only where nodes differ.
+	// Kept optionally holds incrementally maintained checksums of the keys that Each yields. If it
+	// is set, Each is called only after a checksum mismatch.
 	Kept *Kept
-	// Off, if set, reports whether nodes may differ at present.
+	// Off optionally reports whether the check is suspended because nodes are currently allowed to
+	// differ.
 	Off func() bool
-	// Repair repairs what it can of keys that differ from those of the member at an
-	// address, and returns how many it repaired. It is called with keys that were found
-	// in two or more comparisons.
+	// Repair tries to repair keys that differ from the member at addr, and returns the number
+	// repaired. It receives only confirmed differences.
 	Repair func(ctx context.Context, addr string, keys []string) (int, error)
 }
 
-// Options are what New needs.
+// Options configures an Auditor.
 type Options struct {
 	Peer    *peer.Node
 	Members *cluster.Membership
 	Sources []Source
-	Ready   func() bool // this node has loaded its data: until then it is not compared
+	Ready   func() bool // reports whether the initial load is done; the node is not compared before then
 	Log     *slog.Logger
-	Every   time.Duration // 0 is DefaultEvery
+	Every   time.Duration // comparison interval; 0 means DefaultEvery
 }
 
-// Auditor compares this node with the others.
+// Auditor runs the consistency check between this node and its peers.
 type Auditor struct {
 	o Options
 
 	rounds  atomic.Int64
-	repairs map[string]*atomic.Int64 // by kind
-	tallies []tally                  // by source
+	repairs map[string]*atomic.Int64 // repaired keys per source kind
+	tallies []tally                  // indexed like o.Sources
 
 	mu    sync.Mutex // guards the following fields
 	peers map[string]*compared
 }
 
-// compared has the results of the last comparisons with one peer.
+// peerState holds the results of the latest comparisons with one peer.
 type compared struct {
-	at    time.Time // of the last comparison that was answered
-	err   error     // of the last comparison
+	at    time.Time // time of the last successful comparison
+	err   error     // error of the last comparison, if it failed
 	diffs map[diffKey]*Difference
-	more  bool // there are more than are listed
+	more  bool // diffs is truncated
 }
 
 type diffKey struct{ kind, key string }
 
-// Difference is a key with another state on another node, found with the same two states
-// in at least two comparisons.
+// Difference is a key whose state differs on another node. It is reported once at least two
+// consecutive comparisons have found the same pair of digests.
 type Difference struct {
 	Kind   string
 	Key    string
-	Addr   string // of the other member
-	Mine   uint64 // digest; 0 if it is missing here
-	Theirs uint64 // digest; 0 if it is missing there
+	Addr   string // address of the peer
+	Mine   uint64 // local digest; 0 if this node lacks the key
+	Theirs uint64 // remote digest; 0 if the peer lacks the key
 	Since  time.Time
 	Looks  int
 }
 
-// counts reports whether a difference was seen twice.
+// isConfirmed reports whether at least two consecutive comparisons found d.
 func (d *Difference) counts() bool { return d.Looks >= 2 }
 
-// New returns an auditor. It answers other nodes as soon as Peer runs.
+// New returns an Auditor, which serves requests from other nodes as soon as o.Peer runs.
 func New(o Options) *Auditor {
 	if o.Every == 0 {
 		o.Every = DefaultEvery
@@ -113,10 +119,10 @@ func New(o Options) *Auditor {
 	return a
 }
 
-// Run compares at each interval until ctx ends.
+// Run compares this node with its peers periodically until ctx is canceled.
 func (a *Auditor) Run(ctx context.Context) error {
-	// A timer, not a ticker: if this process was held up, two ticks would follow each
-	// other at once, and two comparisons within a moment count as one.
+	// A ticker could fire twice in quick succession after the process stalls, and back-to-back
+	// comparisons would confirm a transient difference. A timer guarantees the gap.
 	timer := time.NewTimer(a.o.Every)
 	defer timer.Stop()
 	for {
@@ -145,7 +151,7 @@ func (a *Auditor) untilNext() time.Duration {
 	return a.o.Every * time.Duration(min(1+keys/keysPerPause, maxPauses))
 }
 
-// look compares with all members that answer, at the same time.
+// runRound compares this node with all peers that are up, in parallel.
 func (a *Auditor) look(ctx context.Context, now time.Time) {
 	if !a.o.Ready() {
 		a.forget(nil)
@@ -167,8 +173,7 @@ func (a *Auditor) look(ctx context.Context, now time.Time) {
 	a.rounds.Add(1)
 }
 
-// forget drops the results for nodes that are not compared now, as they may be out of
-// date.
+// prunePeers discards the results of all peers except those in active, because they may be stale.
 func (a *Auditor) forget(but []cluster.Member) {
 	kept := make(map[string]bool, len(but))
 	for i := range but {
@@ -183,7 +188,7 @@ func (a *Auditor) forget(but []cluster.Member) {
 	}
 }
 
-// compare compares with one peer.
+// comparePeer compares this node with m, records the result, and repairs confirmed differences.
 func (a *Auditor) compare(ctx context.Context, m *cluster.Member, now time.Time) {
 	found, err := a.differences(ctx, m)
 	if ctx.Err() != nil {
@@ -201,7 +206,7 @@ func (a *Auditor) compare(ctx context.Context, m *cluster.Member, now time.Time)
 		c.at, c.more = now, found.more
 		c.diffs, mend = a.settle(m.Addr, c.diffs, found.diffs, now)
 	} else {
-		c.diffs = nil // they have to be found twice in a row
+		c.diffs = nil // confirmation needs two consecutive comparisons
 	}
 	a.mu.Unlock()
 	for kind, keys := range mend {
@@ -209,8 +214,8 @@ func (a *Auditor) compare(ctx context.Context, m *cluster.Member, now time.Time)
 	}
 }
 
-// settle keeps the differences that were found before and are found again, and returns
-// what is to be repaired.
+// mergeDifferences carries over the age of each difference that was found again unchanged. It
+// returns the new set of differences, and the confirmed keys to repair, by kind.
 func (a *Auditor) settle(addr string, before map[diffKey]*Difference, found []Difference, now time.Time) (after map[diffKey]*Difference, mend map[string][]string) {
 	after, mend = make(map[diffKey]*Difference, len(found)), map[string][]string{}
 	fresh, old := map[string][]*Difference{}, map[string][]*Difference{}

@@ -21,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// lab is a cluster of nodes that hold a map each.
+// testCluster is a cluster whose nodes each hold a map of digests.
 type lab struct {
 	t     *testing.T
 	net   *peertest.Network
@@ -35,7 +35,7 @@ type node struct {
 	holds map[string]uint64
 
 	off, starting atomic.Bool
-	mends         atomic.Bool // Repair takes over what node 0 holds
+	mends         atomic.Bool // if set, Repair copies the state of node 0
 	asked         atomic.Int64
 }
 
@@ -52,7 +52,7 @@ func (n *node) set(key string, digest uint64) {
 	}
 }
 
-// inLab runs fn beside a cluster, under fake time.
+// withCluster runs fn against a running cluster in fake time.
 func inLab(t *testing.T, size int, fn func(l *lab)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -132,7 +132,7 @@ func (l *lab) start(ctx context.Context, group *sync.WaitGroup, i int, list clus
 	}
 }
 
-// sees lists the differences of a node as "key mine theirs member".
+// differences formats each difference that n reports as "key local remote peer".
 func (n *node) sees() []string {
 	out := []string{}
 	for _, d := range n.Report().Differences {
@@ -151,8 +151,7 @@ func (l *lab) want(i int, want ...string) {
 	}
 }
 
-// A difference counts from the second comparison on, on both nodes, and no more once it
-// is gone.
+// Both nodes report a difference from the second comparison until it is resolved.
 func TestDifferences(t *testing.T) {
 	inLab(t, 3, func(l *lab) {
 		for i := range 3 {
@@ -165,7 +164,7 @@ func TestDifferences(t *testing.T) {
 		l.nodes[1].set("key8", 0)
 		l.nodes[1].set("new", 5)
 		faketime.Pass(4 * time.Second)
-		l.want(0) // once is not enough
+		l.want(0) // one comparison does not confirm a difference
 		faketime.Pass(5 * time.Second)
 		l.want(0, "key7 8 1000 "+addr(1), "key8 9 0 "+addr(1), "new 0 5 "+addr(1))
 		l.want(1, "key7 1000 8 "+addr(0), "key7 1000 8 "+addr(2), "key8 0 9 "+addr(0), "key8 0 9 "+addr(2), "new 5 0 "+addr(0), "new 5 0 "+addr(2))
@@ -182,7 +181,7 @@ func TestDifferences(t *testing.T) {
 	})
 }
 
-// What changes faster than it is looked at is no difference.
+// A key that changes faster than the comparison interval is not reported.
 func TestChangesAreNoDifference(t *testing.T) {
 	inLab(t, 2, func(l *lab) {
 		for v := range uint64(40) {
@@ -196,7 +195,7 @@ func TestChangesAreNoDifference(t *testing.T) {
 	})
 }
 
-// Two keys that have each other's state differ, though a plain sum would not.
+// Swapping the digests of two keys is detected, although a plain sum would not change.
 func TestExchangedStates(t *testing.T) {
 	inLab(t, 2, func(l *lab) {
 		l.nodes[1].set("key1", 3)
@@ -206,7 +205,6 @@ func TestExchangedStates(t *testing.T) {
 	})
 }
 
-// A node repairs the differences that it can repair.
 func TestRepair(t *testing.T) {
 	inLab(t, 3, func(l *lab) {
 		l.nodes[2].mends.Store(true)
@@ -223,7 +221,7 @@ func TestRepair(t *testing.T) {
 	})
 }
 
-// Only the one that all others agree against is odd, and only after a while.
+// A node is the outlier only if all others agree with each other, and only after the grace period.
 func TestOdd(t *testing.T) {
 	inLab(t, 3, func(l *lab) {
 		odd := func(want ...bool) {
@@ -239,13 +237,13 @@ func TestOdd(t *testing.T) {
 		odd(false, false, false)
 		faketime.Pass(20 * time.Second)
 		odd(false, true, false)
-		l.net.Isolate(host(1), host(0), host(2)) // no node answers: it cannot know
+		l.net.Isolate(host(1), host(0), host(2)) // an isolated node cannot tell whether it is the outlier
 		faketime.Pass(20 * time.Second)
 		odd(false, false, false)
 		l.net.HealAll()
 		faketime.Pass(2 * time.Minute)
 		odd(false, true, false)
-		l.nodes[2].set("key1", 60) // three states: none is known to be right
+		l.nodes[2].set("key1", 60) // with three different states, no node is known to be correct
 		faketime.Pass(2 * time.Minute)
 		odd(false, false, false)
 	})
@@ -260,7 +258,7 @@ func TestOdd(t *testing.T) {
 	})
 }
 
-// Nodes that are not ready, or need not agree, are not compared.
+// Nodes that are not ready, and sources that are suspended, are not compared.
 func TestNotCompared(t *testing.T) {
 	inLab(t, 2, func(l *lab) {
 		l.nodes[1].starting.Store(true)
@@ -282,7 +280,7 @@ func TestNotCompared(t *testing.T) {
 	})
 }
 
-// Many differences are bounded, and it is said that there are more.
+// A long list of differences is truncated and marked as such.
 func TestManyDifferences(t *testing.T) {
 	inLab(t, 2, func(l *lab) {
 		for i := range 3000 {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// BenchmarkSums is what a look costs each node: once in five seconds.
+// BenchmarkSums measures the checksum scan that each node performs per comparison round.
 func BenchmarkSums(b *testing.B) {
 	keys := make([]string, 50_000)
 	for i := range keys {

@@ -2,11 +2,12 @@ package agreement
 
 import "sync/atomic"
 
-// Kept has the checksums of a source that reports each change, which spares every comparison a
-// pass over all its keys. The zero value is that of no keys.
+// Kept holds incrementally maintained bucket checksums for a source that reports every change, so
+// that a comparison need not scan all keys. The zero value represents an empty source.
 type Kept struct{ buckets [buckets]atomic.Uint64 }
 
-// Change records that the digest of a key was one and is another now; 0 is that of a missing key.
+// Change records that the digest of key changed from before to after. A digest of 0 means that the
+// key is absent.
 func (k *Kept) Change(key string, was, now uint64) {
 	h, b := bucketOf(key)
 	var by uint64

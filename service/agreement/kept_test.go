@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestKeptSumsAreThoseComputed holds for a cluster in which some nodes keep them and some do not.
+// Incremental and computed checksums must match, because a cluster may have nodes of both kinds.
 func TestKeptSumsAreThoseComputed(t *testing.T) {
 	r, all, kept := rand.New(rand.NewPCG(5, 1)), map[string]uint64{}, &Kept{}
 	for range 2000 {

@@ -11,16 +11,16 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// pause is the time between the two comparisons of Now: changes that were in flight
-// during the first one have arrived by then, and the checksums are computed again.
+// confirmDelay is the delay between the two comparisons of Now. It lets in-flight changes arrive
+// and the cached checksums expire.
 const pause = tallyTime + tallyTime/4
 
-// errDown is for a peer that is not asked because it is down.
+// errDown is reported for a peer that was skipped because it is down.
 var errDown = errors.New("the peer is unreachable")
 
-// Now compares this node with all others at once, and returns what two comparisons have
-// found: differences that have lasted for a second. It repairs nothing and does not touch
-// the results of Run. ctx limits it.
+// Now runs an on-demand check against all peers in parallel. It returns the differences that
+// persist across two comparisons about a second apart. It repairs nothing and does not affect the
+// results of Run.
 func (a *Auditor) Now(ctx context.Context) Report {
 	peers := slices.DeleteFunc(slices.Clone(a.o.Members.View().Members), func(m cluster.Member) bool { return m.Addr == a.o.Members.Self() })
 	found := make([]found, len(peers))
@@ -45,7 +45,7 @@ func (a *Auditor) Now(ctx context.Context) Report {
 	return r
 }
 
-// twice compares with a peer two times and keeps what both have found.
+// compareTwice returns the differences with m that two successive comparisons both find.
 func (a *Auditor) twice(ctx context.Context, m *cluster.Member) (found, error) {
 	switch {
 	case !a.o.Ready():

@@ -11,7 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// now returns what a node finds at once: "key mine theirs member", and the silent members.
+// checkNow runs an on-demand check. It returns each difference as "key local remote peer", and the
+// peers that could not be compared.
 func (n *node) now(ctx context.Context) (differ, silent []string) {
 	differ, silent = []string{}, []string{}
 	r := n.Now(ctx)
@@ -29,14 +30,14 @@ func (n *node) now(ctx context.Context) (differ, silent []string) {
 	return differ, silent
 }
 
-// A requested comparison finds what differs now, not what is just being written, names
-// the members that do not answer, and repairs nothing.
+// An on-demand check finds lasting differences, ignores in-flight writes, lists unresponsive peers,
+// and repairs nothing.
 func TestNow(t *testing.T) {
 	t.Parallel()
 	inLab(t, 3, func(l *lab) {
 		want := func(what string, differ, silent []string) {
 			t.Helper()
-			faketime.Pass(1100 * time.Millisecond) // what was just written says nothing yet
+			faketime.Pass(1100 * time.Millisecond) // let the cached checksums expire
 			d, s := l.nodes[0].now(l.t.Context())
 			if diff := cmp.Diff([][]string{differ, silent}, [][]string{d, s}); diff != "" {
 				t.Errorf("%s: %s", what, diff)

@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// errNotReady is for a peer that has not loaded its data yet.
+// errNotReady means that a node has not finished its initial load.
 var errNotReady = errors.New("the peer is not ready")
 
-// Compared is the result for one peer.
+// Compared is the status of the comparison with one peer.
 type Compared struct {
 	Addr string
-	At   time.Time // of the last comparison that it answered; zero if none
-	Err  error     // of the last comparison
+	At   time.Time // time of the last successful comparison; zero if there was none
+	Err  error     // error of the last comparison, if it failed
 }
 
-// Report has the results of the last comparisons.
+// Report holds the results of the latest comparisons.
 type Report struct {
 	Rounds      int64
-	Peers       []Compared   // by address
-	Differences []Difference // that count, by kind, key and address
-	More        bool         // there are more
+	Peers       []Compared   // sorted by address
+	Differences []Difference // confirmed differences, sorted by kind, key and address
+	More        bool         // Differences is truncated
 	Repairs     map[string]int64
 }
 
@@ -51,17 +51,19 @@ func (a *Auditor) Report() Report {
 	return r
 }
 
-// Odd returns an error if clients should not use this node although it answers: for some
-// time it has held a state that no other node has, while all the others, at least two,
-// agree. If nodes merely differ, none is known to be right, and all of them go on: an
-// answer that may be stale is better than none.
+// Odd returns an error if this node is the outlier, and clients should therefore avoid it. That is
+// the case when a key has differed for Patience from at least two peers, and all peers agree with
+// each other.
+//
+// If the nodes merely differ, no node is known to be correct and all continue to serve, because a
+// possibly stale response is better than none.
 func (a *Auditor) Odd(now time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var first *compared
 	for _, c := range a.peers {
 		if c.err != nil || c.at.IsZero() {
-			return nil // a peer did not answer
+			return nil // a peer did not respond
 		}
 		first = c
 	}
@@ -76,7 +78,8 @@ func (a *Auditor) Odd(now time.Time) error {
 	return nil
 }
 
-// alone reports whether all peers have the state of a key that d has of one of them.
+// isOutlier reports whether every peer has shown the same difference d for at least Patience. The
+// caller must hold a.mu.
 func (a *Auditor) alone(k diffKey, d *Difference, now time.Time) bool {
 	for _, c := range a.peers {
 		x := c.diffs[k]

@@ -14,41 +14,42 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// The calls between nodes.
+// Names of the peer RPCs.
 const (
 	callSums = "agreement.sums"
 	callKeys = "agreement.keys"
 )
 
-// buckets is the number of parts that the keys of one kind are divided into. It is part
-// of the protocol between nodes, and never changes.
+// numBuckets is the number of hash buckets per kind. It is part of the peer protocol and must never
+// change.
 const buckets = 256
 
-// maxKeys limits the keys that one answer lists.
+// maxKeys limits the number of keys in one response.
 const maxKeys = 20_000
 
-// sums has one checksum for each bucket of one kind.
+// checksums holds one checksum per bucket for one kind of data.
 type sums []uint64
 
-// sumsAnswer has the checksums of all that a node holds. Fields are only ever added.
+// sumsResponse carries a node's checksums for all kinds. For compatibility between releases, fields
+// may only be added.
 type sumsAnswer struct {
-	Ready bool            `json:"ready"` // if false, the sums are of no use
+	Ready bool            `json:"ready"` // if false, Sums must be ignored
 	Sums  map[string]sums `json:"sums,omitempty"`
 }
 
-// keysRequest asks for the keys in some buckets of one kind.
+// keysRequest requests the key digests in the given buckets of one kind.
 type keysRequest struct {
 	Kind    string `json:"kind"`
 	Buckets []int  `json:"buckets"`
 }
 
-// keysAnswer has digests by key.
+// keysResponse maps keys to their digests.
 type keysAnswer struct {
 	Keys map[string]uint64 `json:"keys"`
-	More bool              `json:"more,omitempty"` // there are more keys
+	More bool              `json:"more,omitempty"` // Keys is truncated
 }
 
-// bucketOf returns the hash and the bucket of a key, the same on every node.
+// bucketOf returns the hash and the bucket of key. Both are the same on every node.
 func bucketOf(key string) (h uint64, bucket int) {
 	f := fnv.New64a()
 	_, _ = f.Write([]byte(key))
@@ -56,22 +57,22 @@ func bucketOf(key string) (h uint64, bucket int) {
 	return h, int(h % buckets)
 }
 
-// mix combines a key's hash and its digest, so that two keys that exchange their digests
-// change the sum.
+// mix combines a key's hash with its digest, so that swapping the digests of two keys changes the
+// checksum.
 func mix(h, digest uint64) uint64 {
 	const odd = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
 	x := (h ^ bits.RotateLeft64(digest, 31)) * odd
 	return x ^ x>>29
 }
 
-// tallyTime is for how long checksums are reused. That is safe: the keys in buckets that
-// differ are read again, and nothing counts that is found only once.
+// checksumTTL is how long computed checksums are reused. Stale checksums are safe, because keys in
+// mismatched buckets are read again and a difference must be found twice.
 const tallyTime = time.Second
 
-// tally has the last checksums of one kind. They serve all peers that are compared at
-// about the same time, without another pass over all data for each.
+// checksumCache caches the checksums of one kind, so that concurrent comparisons with several peers
+// share one scan of the data.
 type tally struct {
-	keys atomic.Int64 // that the sums are of
+	keys atomic.Int64 // number of keys in the last scan
 
 	mu   sync.Mutex // guards the following fields
 	at   time.Time
@@ -149,14 +150,14 @@ func (a *Auditor) answerKeys(_ context.Context, q keysRequest) (keysAnswer, erro
 	return keysAnswer{}, peer.Errorf(peer.BadRequest, "unknown data kind %q", q.Kind)
 }
 
-// found is the result of one comparison with a peer.
+// diffResult is the result of one comparison with a peer.
 type found struct {
 	diffs []Difference
 	more  bool
 }
 
-// differences asks a peer for its checksums, and for the keys in the buckets that differ
-// from this node's.
+// findDifferences fetches the checksums of m, and compares the keys in the buckets that do not
+// match the local checksums.
 func (a *Auditor) differences(ctx context.Context, m *cluster.Member) (found, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
@@ -171,7 +172,7 @@ func (a *Auditor) differences(ctx context.Context, m *cluster.Member) (found, er
 	for i := range a.o.Sources {
 		s := &a.o.Sources[i]
 		their := theirs.Sums[s.Kind]
-		if s.off() || len(their) != buckets { // it is off there, or unknown to that version
+		if s.off() || len(their) != buckets { // the peer has suspended this kind, or its version lacks it
 			continue
 		}
 		mine := a.tallies[i].of(s)
@@ -191,7 +192,8 @@ func (a *Auditor) differences(ctx context.Context, m *cluster.Member) (found, er
 	return all, nil
 }
 
-// list adds the differing keys in some buckets of a kind.
+// diffBuckets compares the keys of s in the given buckets with m, and appends the differences to
+// all.
 func (a *Auditor) list(ctx context.Context, m *cluster.Member, s *Source, differ []int, all *found) error {
 	there, err := peer.Call[keysRequest, keysAnswer](ctx, a.o.Peer, m.PeerAddr(), callKeys, keysRequest{s.Kind, differ})
 	if err != nil {
@@ -200,7 +202,7 @@ func (a *Auditor) list(ctx context.Context, m *cluster.Member, s *Source, differ
 	here := s.keys(differ)
 	keys := make([]string, 0, len(there.Keys))
 	for key, theirs := range there.Keys {
-		if mine := here.Keys[key]; mine != theirs && (mine != 0 || !here.More) { // 0 means nothing if the list was cut
+		if mine := here.Keys[key]; mine != theirs && (mine != 0 || !here.More) { // a truncated list does not prove that a key is absent
 			keys = append(keys, key)
 		}
 	}
@@ -209,7 +211,7 @@ func (a *Auditor) list(ctx context.Context, m *cluster.Member, s *Source, differ
 			keys = append(keys, key)
 		}
 	}
-	slices.Sort(keys) // so that each comparison lists the same ones
+	slices.Sort(keys) // so that every comparison truncates to the same keys
 	all.more = all.more || here.More || there.More || len(keys) > maxListed
 	for _, key := range keys[:min(len(keys), maxListed)] {
 		all.diffs = append(all.diffs, Difference{Kind: s.Kind, Key: key, Mine: here.Keys[key], Theirs: there.Keys[key]})

@@ -5,17 +5,19 @@ import (
 	"sync"
 )
 
-// Act is a call or a job whose changes go to the timeline. Writes in a context without one, such
-// as registrations, beats and health checks, are no events.
+// Act is an operation, either a request or a background job, whose writes are recorded in the
+// change history. Writes whose context has no Act, such as registrations, heartbeats and health
+// checks, are not recorded.
 type Act struct {
 	User, Address string
-	Call          string // such as "PUT /nacos/v1/ns/instance"; "" for a job
-	Job           string // such as "plan"
-	Note          string // what its author said it is for
-	Stranger      bool   // it has come without a login, which the routes of management demand
-	TimedStep     bool   // it is a scheduled step of a rollout, which receivers are not notified of
-	NoUndo        bool   // its changes cannot be undone from the change history
-	// ID is the same for all its changes. Of several to one subject only the sum is kept.
+	Call          string // the request, such as "PUT /nacos/v1/ns/instance"; empty for a job
+	Job           string // the job name, such as "plan"
+	Note          string // the author's reason for the change
+	Stranger      bool   // the caller is unauthenticated, which management endpoints do not allow
+	TimedStep     bool   // a scheduled rollout step, which sends no notification to receivers
+	NoUndo        bool   // the changes cannot be undone from the change history
+	// ID is shared by all changes of the operation. Several changes to one subject are recorded as
+	// their net effect.
 	ID string
 
 	mu            sync.Mutex // guards the following fields
@@ -25,17 +27,17 @@ type Act struct {
 
 type actKey struct{}
 
-// With returns a context in which writes belong to an act.
+// With returns a context whose writes are attributed to a.
 func With(ctx context.Context, a *Act) context.Context { return context.WithValue(ctx, actKey{}, a) }
 
-// ActOf returns the act of a context, nil if it has none.
+// ActOf returns the Act stored in ctx, or nil.
 func ActOf(ctx context.Context) *Act {
 	a, _ := ctx.Value(actKey{}).(*Act)
 	return a
 }
 
-// Wrote notes that the act has written something that the timeline knows. The first texts that are
-// not blank describe it in the audit log.
+// Wrote marks the operation as having made a change that the change history records. The first
+// nonempty pair of before and after describes the operation in the audit log.
 func (a *Act) Wrote(before, after string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -44,18 +46,18 @@ func (a *Act) Wrote(before, after string) {
 	}
 }
 
-// Written returns what Wrote was told.
+// Written returns the values recorded by Wrote, and whether Wrote was called.
 func (a *Act) Written() (before, after string, wrote bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.before, a.after, a.wrote
 }
 
-// OnCall has fn told of each call that has changed something, but has written nothing that the
-// timeline knows: a login, a drain, a backup. Call it before the node serves.
+// OnCall registers fn to be called for each mutating request that wrote nothing to the change
+// history, such as a login, a drain or a backup. It must be called before the node serves requests.
 func (l *Log) OnCall(fn func(*Record, *Act)) { l.called = &fn }
 
-// Called tells of such a call.
+// Called passes a request to the function registered with OnCall, if any.
 func (l *Log) Called(r *Record, a *Act) {
 	if l.called != nil {
 		(*l.called)(r, a)

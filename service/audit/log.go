@@ -1,5 +1,5 @@
-// Package audit keeps the append-only log of changes, with their authors, and of calls
-// that were denied: one JSON object per line, in files that are rotated.
+// Package audit implements the audit log, an append-only record of changes, their authors, and
+// denied requests. The log is stored in rotated files with one JSON object per line.
 package audit
 
 import (
@@ -18,46 +18,46 @@ import (
 	"github.com/DeRuina/timberjack"
 )
 
-// The outcomes of a call.
+// Values of Record.Outcome.
 const (
 	Done   = "done"
 	Failed = "failed"
 	Denied = "denied"
 )
 
-// Record is one line.
+// Record is one entry of the audit log.
 type Record struct {
 	Time     time.Time         `json:"time"`
-	User     string            `json:"user"`    // "" if no login is needed
-	Address  string            `json:"address"` // of the socket
+	User     string            `json:"user"`    // empty if no login was required
+	Address  string            `json:"address"` // remote address of the socket
 	Method   string            `json:"method"`
 	Path     string            `json:"path"`
 	Resource string            `json:"resource,omitempty"`
-	Params   map[string]string `json:"params,omitempty"` // without secrets
+	Params   map[string]string `json:"params,omitempty"` // secrets are redacted
 	Outcome  string            `json:"outcome"`
-	Error    string            `json:"error,omitempty"`  // as the caller got it
-	Before   string            `json:"before,omitempty"` // md5 of the content before
-	After    string            `json:"after,omitempty"`  // md5 of the content after
+	Error    string            `json:"error,omitempty"`  // the message returned to the caller
+	Before   string            `json:"before,omitempty"` // MD5 of the old content
+	After    string            `json:"after,omitempty"`  // MD5 of the new content
 }
 
-// Log is the audit log of one node. Denied calls have a file of their own beside it, so
-// that a client that sends many of them cannot displace the records of changes.
+// Log is the audit log of one node. Denied requests go to a separate file, so that a flood of them
+// cannot rotate out the records of changes.
 type Log struct {
 	path, deniedPath string
 	called           *func(*Record, *Act)
-	cleanFiles       *sync.Map // by path, the fs.FileInfo of each file that is known to have no passwords
+	cleanFiles       *sync.Map // path to fs.FileInfo, for files known to contain no passwords
 
-	mu     sync.Mutex // guards the following fields, and the writing of a line
+	mu     sync.Mutex // guards the following fields and serializes writes
 	out    *timberjack.Logger
 	denied *timberjack.Logger
 }
 
-// megabyte is the unit of the rotation's limits.
+// megabyte is the unit in which the rotation library measures file sizes.
 const megabyte = 1 << 20
 
-// Open opens the log at path, which is created with the first record. For audit.log the
-// denied calls are in audit.denied.log. A file is rotated at maxSize bytes, and all files
-// of one kind together have about maxTotal.
+// Open opens the log at path. The file is created on the first write. If path is audit.log, denied
+// requests go to audit.denied.log. Files rotate at maxSize bytes, and each of the two logs retains
+// about maxTotal bytes.
 func Open(path string, maxSize, maxTotal int64) (*Log, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func Open(path string, maxSize, maxTotal int64) (*Log, error) {
 	return &Log{path: path, deniedPath: denied, out: open(path), denied: open(denied), cleanFiles: new(sync.Map)}, nil
 }
 
-// Append writes a record. It is in the file when Append returns.
+// Append writes r to the file before it returns.
 func (l *Log) Append(r Record) error {
 	b, err := json.Marshal(r)
 	if err != nil {
@@ -84,7 +84,7 @@ func (l *Log) Append(r Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := l.out
-	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // anybody can fail at a route without a permission
+	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // any caller can cause failures on a public endpoint
 		out = l.denied
 	}
 	_, err = out.Write(append(b, '\n'))
@@ -98,13 +98,13 @@ func (l *Log) Close() error {
 	return errors.Join(l.out.Close(), l.denied.Close())
 }
 
-// Query chooses records. A zero field chooses all.
+// Query selects records. A filter with its zero value matches every record.
 type Query struct {
 	User     string
 	Outcome  string
-	Contains string // in the path or a parameter
+	Contains string // substring of the path or of a parameter value
 	From, To time.Time
-	Limit    int // how many records at most, the newest ones
+	Limit    int // maximum number of records; the newest are returned
 }
 
 // Matches reports whether q selects a record.
@@ -126,8 +126,7 @@ func (q Query) Matches(r *Record) bool {
 	return false
 }
 
-// lineBuffer is the size of the buffer for reading lines, which is larger than any
-// record. Longer lines are ignored.
+// lineBufferSize exceeds the size of any record. Longer lines are skipped when the log is read.
 const lineBuffer = 256 << 10
 
 // Find returns the newest records that match q, newest first, as they are stored. Records of
@@ -149,8 +148,8 @@ func (l *Log) FindRedacted(q Query, redact func(*Record)) ([]Record, error) {
 	return found[:min(len(found), q.Limit)], nil
 }
 
-// findAll returns the newest records of a log and of its rotated files, newest first. It
-// reads whole files, and stops once it has enough.
+// searchLog returns the newest matching records of a log and its rotated files, newest first. It
+// reads whole files until it has q.Limit records.
 func findAll(path string, q Query, redact func(*Record)) ([]Record, error) {
 	files, err := files(path)
 	if err != nil {
@@ -171,8 +170,8 @@ func findAll(path string, q Query, redact func(*Record)) ([]Record, error) {
 	return found, nil
 }
 
-// files lists a log and its rotated files, newest first. The names of rotated files
-// contain their time, so they sort.
+// logFiles returns path and its rotated files, newest first. Rotated file names contain a
+// timestamp, so they sort chronologically.
 func files(path string) ([]string, error) {
 	ext := filepath.Ext(path)
 	old, err := filepath.Glob(strings.TrimSuffix(path, ext) + "-*" + ext)
@@ -184,9 +183,9 @@ func files(path string) ([]string, error) {
 	return append([]string{path}, old...), nil
 }
 
-// find returns the last q.Limit records of a file that match q, oldest first.
+// searchFile returns the last q.Limit records of a file that match q, oldest first.
 func find(path string, q Query, redact func(*Record)) ([]Record, error) {
-	f, err := os.Open(path) //nolint:gosec // the operator's own path
+	f, err := os.Open(path) //nolint:gosec // the operator configures the path
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
@@ -207,7 +206,7 @@ func scan(in io.Reader, q Query, redact func(*Record)) ([]Record, error) {
 			redact(&r)
 		}
 		if valid && q.Matches(&r) {
-			if len(found) >= 2*q.Limit { // now and then, not for each record
+			if len(found) >= 2*q.Limit { // trim in batches to amortize the copying
 				found = append(found[:0], found[q.Limit:]...)
 			}
 			found = append(found, r)
@@ -224,7 +223,7 @@ func scan(in io.Reader, q Query, redact func(*Record)) ([]Record, error) {
 	}
 }
 
-// skipLine reads the rest of a line that is too long.
+// skipLine discards the rest of a line that exceeds the buffer.
 func skipLine(lines *bufio.Reader) error {
 	for {
 		_, err := lines.ReadSlice('\n')

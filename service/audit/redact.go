@@ -73,7 +73,7 @@ func (l *Log) FilesWithPasswords(ctx context.Context) (found []string, err error
 }
 
 func (l *Log) fileHasPassword(ctx context.Context, path string) (bool, error) {
-	f, err := os.Open(path) //nolint:gosec // the operator's own path
+	f, err := os.Open(path) //nolint:gosec // the operator configures the path
 	if err != nil {
 		return false, err
 	}

@@ -19,8 +19,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// A backup is a zip file with a manifest and an image. Every release reads all earlier formats.
-// The schema of the image has its own version, so a migration needs no new format.
+// A backup is a zip file that contains a manifest and a database image. Every release must read all
+// earlier formats. The image schema is versioned separately, so a schema migration does not change
+// formatVersion.
 const (
 	format       = 1
 	manifestFile = "manifest.json"
@@ -29,25 +30,26 @@ const (
 	maxImage     = 256 << 30
 )
 
-// Manifest describes a backup.
+// Manifest is the metadata stored in a backup file.
 type Manifest struct {
 	Format  int              `json:"format"`
 	Created time.Time        `json:"created"`
-	Version string           `json:"version"` // of Pharos
+	Version string           `json:"version"` // Pharos version that wrote the backup
 	Node    string           `json:"node"`
-	SHA256  string           `json:"sha256"` // of the image
-	Rows    map[string]int64 `json:"rows"`   // by table
+	SHA256  string           `json:"sha256"` // checksum of the image
+	Rows    map[string]int64 `json:"rows"`   // row count per table
 }
 
-// String returns a summary for people.
+// String returns a human-readable summary.
 func (m *Manifest) String() string {
 	return fmt.Sprintf("%s; configs: %d, namespaces: %d, users: %d, persistent instances: %d", m.Created.Format(time.RFC3339),
 		m.Rows["config_info"], m.Rows["tenant_info"]+1, m.Rows["users"], m.Rows["pharos_instance"])
 }
 
-// pack checks an image, completes its manifest, and writes both.
+// writeArchive validates the image at path, adds its row counts and checksum to m, and writes both
+// to w as a zip file.
 func pack(ctx context.Context, w io.Writer, path string, m Manifest) error {
-	image, err := persistence.OpenImage(path, nil) //nolint:contextcheck // a file is opened as a whole
+	image, err := persistence.OpenImage(path, nil) //nolint:contextcheck // opening an image cannot be canceled
 	if err != nil {
 		return err
 	}
@@ -74,7 +76,7 @@ func pack(ctx context.Context, w io.Writer, path string, m Manifest) error {
 	return errors.Join(json.NewEncoder(w).Encode(m), z.Close())
 }
 
-// copyHashed copies until ctx ends, and returns the SHA-256 in hex.
+// copyHashed copies r to w and returns the hex SHA-256 of the data. It stops if ctx is canceled.
 func copyHashed(ctx context.Context, w io.Writer, r io.Reader) (string, error) {
 	h := sha256.New()
 	for w = io.MultiWriter(w, h); ctx.Err() == nil; {
@@ -87,10 +89,11 @@ func copyHashed(ctx context.Context, w io.Writer, r io.Reader) (string, error) {
 	return "", ctx.Err()
 }
 
-// release closes what was only read, or is thrown away.
+// closeQuietly closes c and ignores the error. It is for files that were only read or are being
+// discarded.
 func release(c io.Closer) { _ = c.Close() }
 
-// Archive is a backup that has been unpacked and checked.
+// Archive is an unpacked and verified backup.
 type Archive struct {
 	Manifest Manifest
 	Image    persistence.Image
@@ -98,7 +101,8 @@ type Archive struct {
 	dir string
 }
 
-// Open unpacks a backup file below temp, and checks its checksum and structure.
+// Open unpacks a backup file into a new directory under temp, and verifies its checksum and
+// structure.
 func Open(ctx context.Context, file, temp string, keys *seal.Keyring) (_ *Archive, err error) {
 	a := &Archive{}
 	if a.dir, err = os.MkdirTemp(temp, "backup-"); err != nil {
@@ -106,7 +110,7 @@ func Open(ctx context.Context, file, temp string, keys *seal.Keyring) (_ *Archiv
 	}
 	path := filepath.Join(a.dir, imageFile)
 	if err = a.unpack(ctx, file, path); err == nil {
-		a.Image, err = persistence.OpenImage(path, keys) //nolint:contextcheck // a file is opened as a whole
+		a.Image, err = persistence.OpenImage(path, keys) //nolint:contextcheck // opening an image cannot be canceled
 	}
 	if err != nil {
 		return nil, errors.Join(service.Errorf(service.BadParam, "cannot open the backup: %v", err), os.RemoveAll(a.dir))
@@ -155,7 +159,7 @@ func (a *Archive) readManifest(z *zip.ReadCloser) error {
 	return json.Unmarshal(b, &a.Manifest)
 }
 
-// Fetch is Open for a backup in a store.
+// Fetch downloads a backup from a store and opens it with Open.
 func Fetch(ctx context.Context, from Store, name, temp string, keys *seal.Keyring) (*Archive, error) {
 	f, err := os.CreateTemp(temp, "backup-")
 	if err != nil {
@@ -168,7 +172,7 @@ func Fetch(ctx context.Context, from Store, name, temp string, keys *seal.Keyrin
 	return Open(ctx, f.Name(), temp, keys)
 }
 
-// discard removes a temporary file.
+// removeTemp closes and removes a temporary file.
 func discard(f *os.File) {
 	release(f)
 	_ = os.Remove(f.Name())

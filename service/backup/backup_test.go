@@ -31,7 +31,7 @@ func options(t *testing.T, db *persistence.DB, store backup.Store) backup.Option
 	}
 }
 
-// lab is a node with one config, and its backups in a directory.
+// fixture is a node with one config and a backup directory.
 type lab struct {
 	*backup.Service
 
@@ -54,13 +54,13 @@ func (l *lab) publish(content string) { l.node.Publish(st.Config("", "app"), con
 
 func (l *lab) create() backup.File {
 	l.t.Helper()
-	faketime.Pass(time.Second) // the time is the name
+	faketime.Pass(time.Second) // backups are named by their time
 	f, err := l.Create(l.t.Context())
 	st.Must(l.t, err)
 	return f
 }
 
-// content returns that of the config in a backup, or the error.
+// content returns the config's content in the named backup, or the error message.
 func (l *lab) content(name string) (content string) {
 	err := l.Read(l.t.Context(), name, func(db *persistence.DB) error {
 		c, err := db.LiveConfig(l.t.Context(), st.Config("", "app"))
@@ -164,7 +164,8 @@ func TestDamagedBackups(t *testing.T) {
 	})
 }
 
-// Only one backup is unpacked at a time, and no reader gets another than it asked for.
+// Only one backup is unpacked at a time, yet each concurrent reader sees the backup that it
+// requested.
 func TestReadersAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -177,7 +178,7 @@ func TestReadersAtOnce(t *testing.T) {
 		use := func(fn func()) {
 			users.Go(func() {
 				for range 2 {
-					time.Sleep(5 * time.Minute) // when Run drops what is unpacked
+					time.Sleep(5 * time.Minute) // coincides with Run evicting the unpacked backup
 					fn()
 				}
 			})

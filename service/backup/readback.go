@@ -10,15 +10,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// upload is a backup in the store, with the SHA-256 that it should have.
+// upload is a stored backup with its expected SHA-256.
 type upload struct {
 	File
 
 	sum string
 }
 
-// readBack checks an upload. It deletes only one that was read whole and differs: a failure to
-// read says nothing against it.
+// verifyUpload reads an upload back and compares its checksum. It deletes the backup only on a
+// mismatch, because a read error does not prove corruption.
 func (s *Service) readBack(ctx context.Context, u upload) error {
 	sum, err := download(ctx, io.Discard, s.o.Store, u.Name)
 	if u.Scheduled {
@@ -39,7 +39,8 @@ func (s *Service) readBack(ctx context.Context, u upload) error {
 	return nil
 }
 
-// unchecked returns this interval's scheduled backup if only its check is missing, else nil.
+// pendingUpload returns the scheduled backup of the current interval if it was uploaded but could
+// not be verified, and nil otherwise.
 func (s *Service) unchecked() *upload {
 	if u := s.unread.Load(); u != nil && !u.Created.Before(time.Now().Truncate(s.o.Interval)) {
 		return u

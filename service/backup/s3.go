@@ -22,18 +22,18 @@ import (
 )
 
 const (
-	maxObject  = 5 << 30 // of one PutObject
-	maxObjects = 100_000 // of a listing
-	attempts   = 6       // of a request, within about four seconds
+	maxObject  = 5 << 30 // S3 limit for a single PutObject, in bytes
+	maxObjects = 100_000 // objects in one listing
+	attempts   = 6       // per request, spread over about four seconds
 )
 
-// S3Options say how to reach an S3-compatible store. Credentials have no other source.
+// S3Options configures access to an S3-compatible store. No other source of credentials is used.
 type S3Options struct {
 	Endpoint, Region                   string
 	AccessKey, SecretKey, SessionToken string
-	VirtualHost                        bool   // the bucket is part of the host name, not of the path
-	RoleEndpoint                       string // gives temporary credentials, in place of the keys
-	CAFile                             string // authorities besides those of the system
+	VirtualHost                        bool   // put the bucket in the host name instead of the path
+	RoleEndpoint                       string // issues temporary credentials, instead of static keys
+	CAFile                             string // CA certificates to trust in addition to the system roots
 }
 
 type bucket struct {
@@ -41,10 +41,11 @@ type bucket struct {
 	way    *way
 	target string
 	name   string
-	prefix string // empty, or with a final slash
+	prefix string // empty, or ends with a slash
 }
 
-// NewStore returns the store at a directory or at s3://bucket/prefix. It does not connect.
+// NewStore returns the Store for target, which is a directory or s3://bucket/prefix. It does not
+// connect.
 func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 	if !strings.Contains(target, "://") {
 		return Directory(target), nil
@@ -81,7 +82,7 @@ func (b *bucket) Put(ctx context.Context, name string, r *io.SectionReader, sum 
 	if r.Size() > maxObject {
 		return errors.New("the backup exceeds the S3 upload limit of 5 GiB; back up to a directory or retain less config history")
 	}
-	h := md5.New() //nolint:gosec // a bucket with Object Lock takes no upload without it
+	h := md5.New() //nolint:gosec // buckets with Object Lock require Content-MD5
 	if _, err := io.Copy(h, io.NewSectionReader(r, 0, r.Size())); err != nil {
 		return err
 	}
@@ -112,15 +113,15 @@ func (b *bucket) List(ctx context.Context) (all []File, _ error) {
 			all = append(all, File{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Created: o.LastModified})
 		}
 	}
-	return all, ctx.Err() // the library ends a listing that is cancelled as if it were complete
+	return all, ctx.Err() // the library ends a canceled listing without an error
 }
 
-// explain words an error of the library.
+// translateError converts an error of the S3 library into one that is safe and useful to show.
 func (b *bucket) explain(method string, err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%w; to trust a private certificate authority, set pharos.backup.s3.ca-file", e)
 	}
-	if e, ok := errors.AsType[*url.Error](err); ok { // its URL has the stand-in
+	if e, ok := errors.AsType[*url.Error](err); ok { // its URL contains the placeholder host
 		return fmt.Errorf("%s %s: %w", method, b.way.endpoint.Host, e.Err)
 	}
 	e, ok := errors.AsType[minio.ErrorResponse](err)

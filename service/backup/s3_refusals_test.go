@@ -69,7 +69,7 @@ func TestBusyBucketWithObjectLock(t *testing.T) {
 	})
 }
 
-// unreadable is a store that takes files, but gives none back.
+// unreadableStore accepts writes but fails reads until readable is set.
 type unreadable struct {
 	backup.Directory
 
@@ -119,7 +119,7 @@ func TestBucketWithPrivateAuthority(t *testing.T) {
 	})
 }
 
-// asPod gives the process these variables of the platform, and none of the machine's.
+// setPodEnv clears the inherited AWS environment variables and sets the given ones.
 func asPod(t *testing.T, variables map[string]string) {
 	t.Helper()
 	for _, v := range os.Environ() {
@@ -144,7 +144,7 @@ func TestCredentialsOfAPodExpire(t *testing.T) {
 			st.Must(t, os.WriteFile(file, []byte("an old token"), 0o600))
 			fails(t, listing(t, store), "failed to get credentials from pharos.backup.s3.role-endpoint")
 			st.Must(t, os.WriteFile(file, []byte(bucket.Identity), 0o600))
-			for _, passed := range []time.Duration{0, time.Hour, time.Minute} { // the last ones end before their time
+			for _, passed := range []time.Duration{0, time.Hour, time.Minute} { // the last credentials are revoked before they expire
 				faketime.Pass(passed)
 				b.Rotate(time.Now().Add(time.Hour))
 				st.Must(t, listing(t, store))
@@ -162,7 +162,7 @@ func TestOnlyTheSettingNamesWhoGivesCredentials(t *testing.T) {
 		fails(t, err, "requires either pharos.backup.s3.access-key")
 		fails(t, listing(t, open(t, backup.S3Options{Endpoint: b.URL, RoleEndpoint: b.URL}, egress.Loopback)), "an address other than the configured endpoint")
 
-		// The address in the setting is allowed for credentials, and for nothing else.
+		// The address in the setting is allowed only for credential requests.
 		err = listing(t, open(t, backup.S3Options{Endpoint: b.URL, RoleEndpoint: other.URL}, egress.None))
 		if _, refused := errors.AsType[*egress.RefusalError](err); !refused || strings.Contains(err.Error(), "failed to get credentials") {
 			t.Errorf("%v, want credentials and a refused store", err)

@@ -18,8 +18,8 @@ import (
 
 const objectSize = 8 << 20
 
-// pipedStore returns an S3 store whose connections are in memory, for fake time. After serve has
-// returned, a connection stays open until the test ends.
+// pipedStore returns an S3 store with in-memory connections, which work in fake time. After serve
+// returns, a connection stays open until the test ends.
 func pipedStore(t *testing.T, serve func(*http.Request, net.Conn)) Store {
 	t.Helper()
 	store, err := NewStore("s3://backups", S3Options{Endpoint: "http://127.0.0.1", AccessKey: "key", SecretKey: "secret"}, egress.Rule{})
@@ -56,7 +56,7 @@ func TestUnresponsiveStore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := pipedStore(t, func(r *http.Request, c net.Conn) {
-					if r.Method == http.MethodGet { // it stops in the middle of the body
+					if r.Method == http.MethodGet { // stall in the middle of the body
 						respond(c, objectSize)
 						_, _ = io.WriteString(c, "<")
 					}
@@ -91,6 +91,6 @@ func TestSlowStoreMayTakeHours(t *testing.T) {
 		st.Must(t, store.Put(t.Context(), "a.zip", object(), nil))
 		st.Must(t, New(Options{Store: store}).Download(t.Context(), io.Discard, "a.zip"))
 		st.Equal(t, "each transfer took over an hour", time.Since(start) > 2*time.Hour, true)
-		time.Sleep(stallTime) // for the last pause of the store
+		time.Sleep(stallTime) // let the store finish its last sleep
 	})
 }

@@ -18,21 +18,23 @@ import (
 )
 
 const (
-	// standIn is the endpoint, region and key that the library is told. It takes no endpoint with
-	// a path, and replaces those of Amazon by its own choice.
+	// placeholder is the endpoint, region and key passed to the S3 library. The library rejects
+	// endpoints with a path and rewrites Amazon endpoints, so signingTransport substitutes the real
+	// values.
 	standIn = "store.invalid"
 
 	connectTime = 15 * time.Second
-	stallTime   = time.Minute // for which a request may make no progress
-	maxAnswer   = 4 << 20     // of all but a backup
+	stallTime   = time.Minute // how long a request may go without progress
+	maxAnswer   = 4 << 20     // bytes; does not apply to backup downloads
 )
 
-// way takes the requests of the library to the endpoint of the settings, and signs them for it.
+// signingTransport redirects the requests of the S3 library to the configured endpoint and signs
+// them.
 type way struct {
 	endpoint *url.URL
 	region   string
 	keys     *credentials.Credentials
-	used     atomic.Pointer[credentials.Value] // for the last request
+	used     atomic.Pointer[credentials.Value] // credentials of the last request
 	next     http.RoundTripper
 }
 
@@ -78,7 +80,7 @@ func (w *way) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusForbidden {
-		w.keys.Expire() // they may have ended before their time by this clock
+		w.keys.Expire() // the credentials may have expired earlier than the local clock indicates
 	}
 	if req.URL.Query().Has("list-type") {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
@@ -86,7 +88,7 @@ func (w *way) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// hide returns words of the store in one line, without the credentials that they may repeat.
+// redact collapses text from the store into one line and masks any credentials that it echoes.
 func (w *way) hide(text string) string {
 	if key := w.used.Load(); key != nil {
 		for _, secret := range []string{key.SessionToken, key.SecretAccessKey, key.AccessKeyID} {
@@ -98,15 +100,16 @@ func (w *way) hide(text string) string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
-// role returns credentials that are fetched from an endpoint, and again before they expire. The
-// variables of the platform say how to ask: with a web identity, as a container, or as a machine.
+// roleCredentials returns credentials that are fetched from endpoint and refreshed before they
+// expire. The platform's environment variables select the method: web identity, container or
+// instance credentials.
 func role(endpoint string, rule egress.Rule, trust *tls.Config) (*credentials.Credentials, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" {
 		return nil, errors.New("pharos.backup.s3.role-endpoint must be a URL such as https://sts.example.com")
 	}
-	// An address that the setting spells out is allowed for this alone. To allow it in the rule
-	// would let clients point health checks at it.
+	// An IP address in the setting is allowed for credential requests only. Adding it to the
+	// general egress rule would let clients point health checks at it.
 	if a, notAddress := netip.ParseAddr(u.Hostname()); notAddress == nil {
 		if rule, err = egress.New([]string{a.String()}, nil); err != nil {
 			return nil, err
@@ -116,7 +119,8 @@ func role(endpoint string, rule egress.Rule, trust *tls.Config) (*credentials.Cr
 	return credentials.New(&credentials.IAM{Client: client, Endpoint: strings.TrimRight(endpoint, "/")}), nil
 }
 
-// pinned keeps requests to one origin, whatever variables or redirects name.
+// originTransport restricts requests to one origin, regardless of environment variables and
+// redirects.
 type pinned struct {
 	origin *url.URL
 	next   http.RoundTripper

@@ -17,19 +17,19 @@ const (
 	unpackedFor = 5 * time.Minute
 )
 
-// Schedule is the state of the schedule on this node.
+// Schedule is the status of scheduled backups on this node.
 type Schedule struct {
 	Node     string `json:"node"`
 	Target   string `json:"target"`
-	Interval int64  `json:"intervalSeconds"` // 0: off
+	Interval int64  `json:"intervalSeconds"` // 0 if scheduled backups are disabled
 	Keep     int    `json:"keep"`
 	Last     File   `json:"last,omitzero"`
-	Error    string `json:"error,omitempty"` // of the last attempt
-	Failures int    `json:"failures"`        // since the start
-	Foreign  int    `json:"foreign"`         // scheduled backups of other data, which stay
+	Error    string `json:"error,omitempty"` // error of the last attempt
+	Failures int    `json:"failures"`        // failed attempts since startup
+	Foreign  int    `json:"foreign"`         // scheduled backups of another installation, which are never deleted
 }
 
-// Schedule returns the state of the schedule.
+// Schedule returns the status of scheduled backups.
 func (s *Service) Schedule() Schedule {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -38,8 +38,8 @@ func (s *Service) Schedule() Schedule {
 	return out
 }
 
-// Run makes the scheduled backups. Whether one is due follows from the store, so restarts and
-// elections neither skip nor repeat one.
+// Run creates scheduled backups until ctx is canceled. The contents of the store determine whether
+// a backup is due, so restarts and elections neither skip nor repeat one.
 func (s *Service) Run(ctx context.Context) error {
 	every := min(cmp.Or(s.o.Interval, lookEvery), lookEvery)
 	tick := time.NewTicker(every)
@@ -56,7 +56,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case s.o.Interval == 0:
 		case !s.o.Schedules():
 			next = time.Time{}
-			s.record(ctx, File{}, nil) // the node that has taken over reports failures
+			s.record(ctx, File{}, nil) // the node that now runs the schedule reports failures
 			s.countForeign(0)
 		case !time.Now().Before(next):
 			last, err := s.catchUp(ctx)
@@ -82,16 +82,18 @@ func (s *Service) record(ctx context.Context, last File, err error) {
 	}
 }
 
-// catchUp makes a backup unless this interval has one, and only then removes old ones of the same data.
+// backUpIfDue creates a backup unless the current interval already has one. Only then does it
+// delete this installation's backups that exceed the retention count.
 func (s *Service) catchUp(ctx context.Context) (last File, _ error) {
 	all, err := s.List(ctx)
 	if err != nil {
 		return last, err
 	}
 	began := time.Now().Truncate(s.o.Interval)
-	// One from a clock that was ahead must neither stop the schedule nor displace newer ones.
+	// Ignore backups dated in the future by a wrong clock. They must not suspend the schedule or
+	// displace newer backups.
 	all = slices.DeleteFunc(all, func(f File) bool { return !f.Scheduled || f.Created.Sub(began) >= s.o.Interval })
-	tag, unknown := s.tag(ctx) // without it backups are still made, but none is deleted
+	tag, unknown := s.tag(ctx) // without a tag, backups are still created but none is deleted
 	if unknown == nil {
 		if all, err = s.own(ctx, all, tag); err != nil {
 			return last, err
@@ -118,10 +120,11 @@ func (s *Service) catchUp(ctx context.Context) (last File, _ error) {
 	return last, nil
 }
 
-// scheduledEnd ends the name of a scheduled backup. Before it stands the tag of its data.
+// scheduledSuffix ends the name of a scheduled backup. The installation tag precedes it.
 const scheduledEnd = "-auto.zip"
 
-// tag returns the identity of the stores as a number for names, "" if they have none.
+// installationTag returns a decimal hash of the database identities for use in file names, or "" if
+// there is no identity.
 func (s *Service) tag(ctx context.Context) (string, error) {
 	if s.o.Identity == nil {
 		return "", nil
@@ -131,7 +134,7 @@ func (s *Service) tag(ctx context.Context) (string, error) {
 		return "", err
 	}
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(id.Embedded + id.Rows)) // to memory
+	_, _ = h.Write([]byte(id.Embedded + id.Rows)) // hash writes never fail
 	return strconv.FormatUint(uint64(h.Sum32()), 10), nil
 }
 
@@ -142,7 +145,7 @@ func tagged(name, tag string) string {
 	return strings.TrimSuffix(name, scheduledEnd) + "-" + tag + scheduledEnd
 }
 
-// untagged is the reverse of tagged.
+// splitTag is the inverse of withTag.
 func untagged(name string) (_, tag string) {
 	const at = len(scheduledName) - len(scheduledEnd)
 	rest, ok := strings.CutSuffix(name, scheduledEnd)
@@ -152,10 +155,12 @@ func untagged(name string) (_, tag string) {
 	return rest[:at] + scheduledEnd, rest[at+1:]
 }
 
-// own returns the scheduled backups that are of the present data, newest first. The others may be
-// all that is left of a lost disk. Those of earlier releases have no tag: they count if they are
-// the only others, and the data is older than the last of them. The age of an external database says nothing
-// of the data directory beside it.
+// ownBackups filters all to the scheduled backups of this installation, newest first. The others
+// must be preserved, because they may be the only copy of a lost disk.
+//
+// Backups from earlier releases have no tag. They count as our own if no backup has a foreign tag
+// and the data predates the newest of them. This applies only to embedded storage, because the age
+// of an external database does not reveal the age of the data directory.
 func (s *Service) own(ctx context.Context, all []File, tag string) ([]File, error) {
 	var own, earlier []File
 	for _, f := range all {

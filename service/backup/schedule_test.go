@@ -14,7 +14,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// rotten is a store that does not return what it was given.
+// corruptStore returns corrupted content for every file.
 type rotten struct{ backup.Directory }
 
 func (rotten) Get(context.Context, string) (io.ReadCloser, error) {
@@ -39,7 +39,7 @@ func TestSchedule(t *testing.T) {
 		}
 		run(20*time.Minute, dir, false, "")
 		run(time.Hour, dir, true, "01:00, 00:20")
-		run(30*time.Minute, dir, true, "01:00, 00:20") // a restart repeats nothing
+		run(30*time.Minute, dir, true, "01:00, 00:20") // a restart does not repeat a backup
 		failed := run(11*time.Minute, rotten{dir}, true, "01:00, 00:20")
 		st.Equal(t, "the error", failed.Error, "failed to verify the uploaded backup: checksum mismatch")
 		st.Equal(t, "failures", failed.Failures, 3)
@@ -71,7 +71,7 @@ func TestBackupsOfOtherDataStay(t *testing.T) {
 			st.Equal(t, "backups", st.Join(all, func(f backup.File) string { return f.Created.Format("15") }), want)
 			st.Equal(t, "of other data", s.Schedule().Foreign, foreign)
 		}
-		run(good.DB, false, "02, 01", 0) // as an earlier release names them
+		run(good.DB, false, "02, 01", 0) // untagged names, as written by earlier releases
 		run(good.DB, true, "05, 04", 0)
 		run(empty, true, "08, 07, 05, 04", 2)
 		run(good.DB, true, "11, 10, 08, 07", 2)

@@ -1,4 +1,5 @@
-// Package backup makes, stores and opens backups of all durable data.
+// Package backup creates, stores and opens backups of all durable data. Backups are kept in a
+// directory or an S3-compatible bucket, and are created on demand or on a schedule.
 package backup
 
 import (
@@ -28,49 +29,50 @@ import (
 // downloading client stops making progress.
 const Timeout = time.Hour
 
-// maxManual limits the backups that retention does not remove.
+// maxManualBackups limits the number of manual backups, which retention never deletes.
 const maxManual = 100
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
-	Embedded, Rows *persistence.DB // the same one without an external database
+	Embedded, Rows *persistence.DB // identical unless an external database is used
 	Keys           *seal.Keyring
-	Current        func(context.Context) error // waits for the writes of other nodes
+	Current        func(context.Context) error // waits until writes from other nodes are visible
 	Store          Store
-	Temp           string // a directory that each start empties
+	Temp           string // scratch directory, emptied at startup
 
-	Interval  time.Duration // 0: no schedule
-	Keep      int           // scheduled backups
-	Schedules func() bool   // reports whether this node runs the schedule now
+	Interval  time.Duration // 0 disables scheduled backups
+	Keep      int           // number of scheduled backups to retain
+	Schedules func() bool   // reports whether this node currently runs the schedule
 
-	Identity func(context.Context) (persistence.Identity, error) // of the stores; may be nil
+	Identity func(context.Context) (persistence.Identity, error) // identifies the databases; may be nil
 
 	Node, Version string
 	Log           *slog.Logger
 }
 
-// Service has the backups of one node.
+// Service manages the backups of one node.
 type Service struct {
 	o       Options
-	writing *semaphore.Weighted // one at a time, as each needs disk space
+	writing *semaphore.Weighted // serializes backups, because each needs temporary disk space
 
 	reading *semaphore.Weighted // guards the following fields
-	open    *Archive            // the one that was read last, or nil
+	open    *Archive            // the most recently read backup, still unpacked; may be nil
 	opened  File
 	used    time.Time
 
-	unread atomic.Pointer[upload] // the last scheduled backup, if it could not be read back
+	unread atomic.Pointer[upload] // the last scheduled backup, if reading it back failed
 
 	mu       sync.Mutex // guards the following field
 	schedule Schedule
 }
 
-// New returns a Service. It does not touch the store.
+// New returns a Service. It does not access the store.
 func New(o Options) *Service {
 	return &Service{o: o, writing: semaphore.NewWeighted(1), reading: semaphore.NewWeighted(1)}
 }
 
-// explained shows the cause to the caller, who is an administrator and has to remove it.
+// exposeError wraps err so that its message reaches the caller, an administrator who needs the
+// cause to fix it.
 func explained(what string, err error) error {
 	if _, ok := errors.AsType[*service.Error](err); ok || err == nil {
 		return err
@@ -78,7 +80,8 @@ func explained(what string, err error) error {
 	return service.Errorf(service.Unavailable, "%s: %v", what, err).Keyed("backup")
 }
 
-// write writes a new backup, with all that was acknowledged before the time that it returns.
+// write writes a new backup to w. The backup contains every write acknowledged before the returned
+// time.
 func (s *Service) write(ctx context.Context, w io.Writer) (time.Time, error) {
 	if err := s.writing.Acquire(ctx, 1); err != nil {
 		return time.Time{}, err
@@ -99,7 +102,8 @@ func (s *Service) write(ctx context.Context, w io.Writer) (time.Time, error) {
 	return now, errors.Join(err, os.RemoveAll(dir))
 }
 
-// Download writes a stored backup, or without a name a new one that is not stored.
+// Download writes the named backup to w. If name is empty, it writes a new backup without storing
+// it.
 func (s *Service) Download(ctx context.Context, w io.Writer, name string) (err error) {
 	if name == "" {
 		_, err = s.write(ctx, w)
@@ -109,7 +113,7 @@ func (s *Service) Download(ctx context.Context, w io.Writer, name string) (err e
 	return explained("backup failed", err)
 }
 
-// Create makes a backup that stays in the store until it is deleted.
+// Create stores a manual backup, which is retained until it is explicitly deleted.
 func (s *Service) Create(ctx context.Context) (File, error) {
 	all, err := s.List(ctx)
 	if err != nil {
@@ -152,12 +156,12 @@ func (s *Service) List(ctx context.Context) ([]File, error) {
 	for _, f := range files {
 		name, _ := untagged(f.Name)
 		for _, layout := range []string{manualName, scheduledName} {
-			if t, err := time.Parse(layout, name); err == nil { // unlike the file's time, it survives copying
+			if t, err := time.Parse(layout, name); err == nil { // unlike the modification time, the name survives copying
 				f.Created, f.Scheduled = t, layout == scheduledName
 			}
 		}
 		if u := s.unchecked(); u != nil && u.Name == f.Name {
-			f.Scheduled = false // until it is checked, it must not displace one that was
+			f.Scheduled = false // an unverified backup must not displace a verified one
 		}
 		if checkName(f.Name) == nil {
 			all = append(all, f)
@@ -186,7 +190,7 @@ func (s *Service) Delete(ctx context.Context, name string) error {
 	return explained("failed to delete the backup", s.o.Store.Delete(ctx, name))
 }
 
-// Verify fetches a backup anew, and checks that this server could restore it.
+// Verify downloads a backup again and checks that this server could restore it.
 func (s *Service) Verify(ctx context.Context, name string) (m Manifest, err error) {
 	err = s.read(ctx, name, true, func(a *Archive) error {
 		m = a.Manifest
@@ -195,7 +199,7 @@ func (s *Service) Verify(ctx context.Context, name string) (m Manifest, err erro
 	return m, err
 }
 
-// CheckKeys fails unless all configs can be decrypted.
+// CheckKeys returns an error unless all configs in the backup can be decrypted.
 func (a *Archive) CheckKeys(ctx context.Context) error {
 	n, err := a.Image.Unreadable(ctx)
 	if n > 0 {
@@ -204,7 +208,8 @@ func (a *Archive) CheckKeys(ctx context.Context) error {
 	return err
 }
 
-// Read lends fn the data of a backup. It stays unpacked for a while, as people browse in it.
+// Read calls fn with the database of a backup, which is valid only during the call. The backup
+// stays unpacked for a while, because users browse it with several requests.
 func (s *Service) Read(ctx context.Context, name string, fn func(*persistence.DB) error) error {
 	return s.read(ctx, name, false, func(a *Archive) error { return fn(a.Image.DB) })
 }
@@ -244,7 +249,7 @@ func (s *Service) evictIdle(idle time.Duration) {
 	}
 }
 
-// Close removes what is unpacked. Call it after the last request.
+// Close removes the unpacked backup, if any. It must be called after the last request.
 func (s *Service) Close() error {
 	s.evictIdle(0)
 	return nil

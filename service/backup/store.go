@@ -14,11 +14,11 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Store keeps files by name. It is safe for concurrent use.
+// Store stores backup files by name. It is safe for concurrent use.
 type Store interface {
-	// Put stores all of a file or nothing.
+	// Put stores a file atomically.
 	Put(ctx context.Context, name string, r *io.SectionReader, sha256 []byte) error
-	// Get fails with fs.ErrNotExist if there is no such file.
+	// Get opens a file. It returns fs.ErrNotExist if the file does not exist.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 	List(ctx context.Context) ([]File, error)
 	Delete(ctx context.Context, name string) error
@@ -31,16 +31,16 @@ type File struct {
 	Name      string    `json:"name"`
 	Size      int64     `json:"size"`
 	Created   time.Time `json:"created"`
-	Scheduled bool      `json:"scheduled"` // and so subject to retention
+	Scheduled bool      `json:"scheduled"` // scheduled backups are subject to retention
 }
 
-// The names of backups, as layouts of their times in UTC.
+// Backup file names are time layouts, formatted with the creation time in UTC.
 const (
 	manualName    = "pharos-20060102-150405.000.zip"
 	scheduledName = "pharos-20060102-150405.000-auto.zip"
 )
 
-// plain reports whether s needs no escaping in a path or a URL.
+// isSafeName reports whether s can be used in a file path or URL without escaping.
 func plain(s string) bool {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 	return s != "" && s[0] != '.' && len(s) <= 200 && strings.Trim(s, allowed) == ""
@@ -72,10 +72,10 @@ func download(ctx context.Context, w io.Writer, from Store, name string) (string
 	return copyHashed(ctx, w, r)
 }
 
-// Directory is a Store in the file system. It is created when first needed.
+// Directory is a Store in a local directory, which is created on the first Put.
 type Directory string
 
-// partial is the pattern of a file that is being written.
+// partialFilePattern matches the names of files that are still being written.
 const partial = ".pharos-*.part"
 
 // Put implements Store.
@@ -89,8 +89,9 @@ func (d Directory) Put(_ context.Context, name string, r *io.SectionReader, _ []
 	})
 }
 
-// WriteFile creates a file that only its owner may read, and that has its name only once write
-// has succeeded. It also removes what killed processes have left in that directory.
+// WriteFile atomically creates a file that only its owner can read. The file appears at path only
+// if write succeeds. WriteFile also removes old partial files that killed processes left in the
+// directory.
 func WriteFile(path string, write func(*os.File) error) error {
 	dir := filepath.Dir(path)
 	left, _ := fs.Glob(os.DirFS(dir), partial)

@@ -1,5 +1,5 @@
-// Package bundle collects what somebody needs who is asked for help: a zip file of all nodes,
-// without secrets, contents of configs or metadata of instances.
+// Package bundle creates support bundles: zip files with diagnostics from all nodes. A bundle
+// contains no secrets, config content or instance metadata.
 package bundle
 
 import (
@@ -30,7 +30,7 @@ const (
 	askTime = 10 * time.Second
 )
 
-// Options are what the service needs.
+// Options configures a Service.
 type Options struct {
 	Self     string
 	Version  string
@@ -38,20 +38,20 @@ type Options struct {
 	Nodes    *nodes.Service
 	Metrics  prometheus.Gatherer
 	Warnings *Tail
-	Settings func() (text string, secrets []string) // secrets are removed from all files
+	Settings func() (text string, secrets []string) // returns the settings, and the secrets to redact
 
-	Members *cluster.Membership // nil on a standalone server, as Peer
+	Members *cluster.Membership // Members and Peer are nil on a standalone server
 	Peer    *peer.Node
 }
 
-// Service makes bundles.
+// Service creates support bundles.
 type Service struct{ o Options }
 
-// files are texts by their names.
+// fileSet maps file names to their content.
 type files map[string]string
 
-// New returns the service of a node. It registers an answer for the other nodes, so call it
-// before the node serves.
+// New returns a Service. It registers a peer handler, so it must be called before the node serves
+// requests.
 func New(o Options) *Service {
 	s := &Service{o}
 	if o.Peer != nil {
@@ -60,7 +60,8 @@ func New(o Options) *Service {
 	return s
 }
 
-// Write writes a bundle of the nodes that answer. The doctor's report names the others.
+// Write writes a bundle with the files of all nodes that respond. The doctor report in the bundle
+// lists the other nodes.
 func (s *Service) Write(ctx context.Context, w io.Writer, who auth.Viewer) error {
 	states, _ := s.o.Nodes.All(ctx)
 	_, secrets := s.o.Settings()
@@ -83,7 +84,7 @@ func (s *Service) Write(ctx context.Context, w io.Writer, who auth.Viewer) error
 			a.Value = files{"error.txt": a.Err.Error()}
 		}
 		for name, text := range a.Value {
-			all[strings.ReplaceAll(a.Address, ":", "_")+"/"+name] = text // Windows allows no colon
+			all[strings.ReplaceAll(a.Address, ":", "_")+"/"+name] = text // Windows forbids colons in file names
 		}
 	}
 	return all.zip(w)
@@ -103,7 +104,8 @@ func (all files) zip(w io.Writer) error {
 	return z.Close()
 }
 
-// here returns the files of this node, which alone knows its secrets.
+// localFiles returns this node's files. Each node redacts its own files, because only that node has
+// its secrets.
 func (s *Service) here() files {
 	settings, secrets := s.o.Settings()
 	return files{
@@ -122,14 +124,14 @@ func (s *Service) metrics() string {
 		fmt.Fprintf(&b, "# incomplete: %q\n", err)
 	}
 	for _, f := range families {
-		_, _ = expfmt.MetricFamilyToText(&b, f) // Gather has validated it
+		_, _ = expfmt.MetricFamilyToText(&b, f) // Gather has already validated f
 	}
 	return b.String()
 }
 
-// goroutines counts the goroutines by their stacks, without arguments.
+// goroutineProfile returns goroutine counts grouped by stack. This format omits function arguments.
 func goroutines() string {
 	var b strings.Builder
-	_ = pprof.Lookup("goroutine").WriteTo(&b, 1) // a Builder takes all
+	_ = pprof.Lookup("goroutine").WriteTo(&b, 1) // writing to a Builder never fails
 	return b.String()
 }

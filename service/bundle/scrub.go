@@ -10,12 +10,13 @@ import (
 
 const hidden = "******"
 
-// minSecret is the length from which a secret is searched for. Hiding a word such as "nacos"
-// wherever it stands would give it away.
+// minSecretLength is the length of the shortest secret that Scrub searches for. Masking every
+// occurrence of a common word such as "nacos" would reveal that it is the secret.
 const minSecret = 8
 
-// Scrub removes from a text these secrets, the values of parameters that are named like one,
-// and all of each URL but its host: webhooks have their tokens in the path.
+// Scrub masks the given secrets in text, along with the values of parameters whose names suggest a
+// secret. It also masks everything after the host of a URL, and any user info, because webhook URLs
+// carry tokens in the path.
 func Scrub(text string, secrets []string) string {
 	for _, s := range slices.SortedFunc(slices.Values(secrets), func(a, b string) int { return len(b) - len(a) }) {
 		if quoted := strconv.Quote(s); len(s) >= minSecret {

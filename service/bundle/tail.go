@@ -14,8 +14,9 @@ const (
 	maxLine  = 2048 // bytes
 )
 
-// Tail keeps the last warnings and errors of a log, wherever that is written to. Lower levels
-// are left out: one of their records has the code for creating the first administrator.
+// Tail retains the most recent warnings and errors of a log, regardless of the log's destination.
+// Lower levels are excluded, because one such record contains the code for creating the first
+// administrator.
 type Tail struct {
 	mu    sync.Mutex // guards lines
 	lines []string
@@ -26,10 +27,10 @@ func (t *Tail) Tee(log *slog.Logger) *slog.Logger {
 	return slog.New(slog.NewMultiHandler(log.Handler(), slog.NewTextHandler(t, &slog.HandlerOptions{Level: slog.LevelWarn})))
 }
 
-// Write takes one record.
+// Write appends one log record, and drops the oldest if the Tail is full.
 func (t *Tail) Write(p []byte) (int, error) {
 	line := string(p)
-	if len(p) > maxLine { // at a space, as half a secret would not be recognized
+	if len(p) > maxLine { // cut at a space, because Scrub would not recognize a partial secret
 		line = string(p[:bytes.LastIndexByte(p[:maxLine], ' ')+1]) + "…\n"
 	}
 	t.mu.Lock()
@@ -41,7 +42,7 @@ func (t *Tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// String returns the records, the oldest first.
+// String returns the retained records, oldest first.
 func (t *Tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -18,11 +18,11 @@ import (
 
 const (
 	askCallers = "callers"
-	maxClients = 100 // that come with a Row
-	maxText    = 200 // bytes of what a client says of itself
+	maxClients = 100 // clients listed per Row
+	maxText    = 200 // bytes of a client-supplied application name or user agent
 )
 
-// Service answers for all nodes.
+// Service lists callers across all nodes.
 type Service struct {
 	naming *naming.Service
 	usage  *usage.Service
@@ -30,7 +30,7 @@ type Service struct {
 	peers  *peers.Nodes
 }
 
-// New returns a Service; g may be nil. Call it before the node serves.
+// New returns a Service; g may be nil. It must be called before the node serves requests.
 func New(n *naming.Service, u *usage.Service, g *intention.Gate, others *peers.Nodes) *Service {
 	s := &Service{n, u, g, others}
 	peers.Handle(others, askCallers, s.here)
@@ -41,16 +41,16 @@ func New(n *naming.Service, u *usage.Service, g *intention.Gate, others *peers.N
 type Client struct {
 	naming.Caller
 
-	IP         string `json:"ip"` // as it says; Address is that of its socket
+	IP         string `json:"ip"` // as reported by the client; Address is the socket address
 	Port       uint16 `json:"port,omitempty"`
 	Agent      string `json:"agent,omitempty"`
 	Subscribed bool   `json:"subscribed"`
-	Denied     bool   `json:"denied"`            // or it would be, if the intentions were enforced
-	Lookups    int64  `json:"lookups,omitempty"` // that were denied
+	Denied     bool   `json:"denied"`            // also set if intentions would deny the client but are not enforced
+	Lookups    int64  `json:"lookups,omitempty"` // number of denied lookups
 	Last       int64  `json:"lastSeen,omitempty"`
 }
 
-// Call is a Client of a service, under a name that it has in the dependencies.
+// Call links a Client to a service. From identifies the client as the dependency graph does.
 type Call struct {
 	Client
 
@@ -58,8 +58,9 @@ type Call struct {
 	To   naming.Key  `json:"to"`
 }
 
-// Alias returns the application of a denied lookup, else "". Behind a proxy the address of its
-// socket is not the one that the dependencies have, so only this name leads to its edge.
+// Alias returns the application name of a denied lookup, or "" for a subscriber. Behind a proxy,
+// the socket address differs from the one in the dependency graph, so only the name can match the
+// call to its edge.
 func (c *Call) Alias() string {
 	if c.Subscribed {
 		return ""
@@ -67,7 +68,8 @@ func (c *Call) Alias() string {
 	return c.App
 }
 
-// question asks a node for all clients of one service, or else for the denied ones of a namespace.
+// callsRequest requests a node's denied clients in Namespace or, if Namespace is empty, all clients
+// of Service.
 type question struct {
 	Service   naming.Key
 	Namespace string
@@ -135,7 +137,8 @@ func (s *Service) collect(a *answer, k naming.Key, allowed bool) {
 	}
 }
 
-// gather asks all nodes. A caller that polls several of them is one Call.
+// collectAll merges the calls from all nodes that the viewer may see. A caller that polls several
+// nodes yields a single Call.
 func (s *Service) gather(ctx context.Context, q question, who auth.Viewer) (all answer, answered []peers.Answer) {
 	pollers := map[Call]int{}
 	take := func(a answer) {
@@ -168,7 +171,7 @@ type Denials struct {
 	Answered []peers.Answer
 }
 
-// Denied returns the Denials of the services that a user may see.
+// Denied returns the denied calls to the services in namespace that the viewer may see.
 func (s *Service) Denied(ctx context.Context, namespace string, who auth.Viewer) Denials {
 	if len(s.gate.Limited(namespace)) == 0 {
 		return Denials{Answered: []peers.Answer{}}
@@ -184,22 +187,23 @@ type Row struct {
 	Inferred bool        `json:"inferred"`
 	Queries  int64       `json:"queries"`
 	Last     int64       `json:"lastSeen"`
-	Known    int         `json:"known"`   // how many Clients it has
-	Denied   int         `json:"denied"`  // of these
-	Clients  []Client    `json:"clients"` // some, the denied ones first
+	Known    int         `json:"known"`   // total number of clients
+	Denied   int         `json:"denied"`  // number of denied clients
+	Clients  []Client    `json:"clients"` // at most maxClients, denied clients first
 }
 
-// List has the callers of a service, the denied ones first.
+// List holds the callers of a service, denied callers first.
 type List struct {
 	usage.Coverage
 
 	Rows       []*Row `json:"-"`
-	Mode       string `json:"mode,omitempty"` // of its intentions
-	Denied     int    `json:"denied"`         // rows with a denied client
-	Incomplete bool   `json:"incomplete"`     // there are more clients than a node reports
+	Mode       string `json:"mode,omitempty"` // mode of the service's intentions
+	Denied     int    `json:"denied"`         // number of rows with a denied client
+	Incomplete bool   `json:"incomplete"`     // a node could not report all of its clients
 }
 
-// Of returns the callers of a service: those in the report of its namespace, and those of this moment.
+// Of returns the callers of service k. It merges the recorded dependencies in r, the usage report
+// of the namespace, with the current clients.
 func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, who auth.Viewer) List {
 	rows, to := map[usage.Party]*Row{}, usage.OfService(k)
 	named := map[string]usage.Party{}

@@ -8,7 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// AllDeprecatedCalls returns the DeprecatedCalls of the last days in all namespaces.
+// AllDeprecatedCalls returns the calls to deprecated or retired services in all namespaces during
+// the last usage.DefaultDays days.
 func (s *Service) AllDeprecatedCalls(ctx context.Context, who auth.Viewer) (calls []Call) {
 	done := map[string]bool{}
 	for _, k := range s.keys(func(_ naming.Key, v *Card) bool { return v.Ending() }) {

@@ -1,5 +1,5 @@
-// Package card keeps what people say about services: what each is, who owns it, and where it
-// is in its life cycle.
+// Package card implements the service catalog. A Card is a catalog entry, which records the
+// description, owner and lifecycle stage of a service.
 package card
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The stages of the life cycle.
+// Lifecycle stages of a service.
 const (
 	Planned    = "planned"
 	Live       = "live"
@@ -23,17 +23,18 @@ const (
 	Retired    = "retired"
 )
 
-// Limits of a card; lengths are in characters.
+// Limits of a catalog entry. Lengths are in characters.
 const (
 	maxDescription = 2000
 	maxName        = 128
-	maxSuccessor   = 642 // a group, @@ and a service
+	maxSuccessor   = 642 // fits group@@service
 	maxURL         = 1000
 	maxItems       = 20
 	maxBytes       = 16 << 10
 )
 
-// Card describes a service. Its slices are shared: replace them, do not change them.
+// Card is the catalog entry of a service. Its slices are shared between copies, so replace them
+// instead of modifying them.
 type Card struct {
 	Description string   `json:"description,omitempty"`
 	Owner       string   `json:"owner,omitempty"`
@@ -43,7 +44,7 @@ type Card struct {
 	Tags        []string `json:"tags,omitempty"`
 	Criticality string   `json:"criticality,omitempty"`
 	Lifecycle   string   `json:"lifecycle"`
-	Sunset      string   `json:"sunset,omitempty"`    // the day on which it ends
+	Sunset      string   `json:"sunset,omitempty"`    // date on which the service will be shut down
 	Successor   string   `json:"successor,omitempty"` // group@@service, in the same namespace
 }
 
@@ -53,12 +54,12 @@ type Link struct {
 	URL   string `json:"url"`
 }
 
-// Fields returns the names of the fields of a card.
+// Fields returns the field names of a catalog entry.
 func Fields() []string {
 	return []string{"description", "owner", "team", "contacts", "links", "tags", "criticality", "lifecycle", "sunset", "successor"}
 }
 
-// texts returns the fields as set reads them, in the order of Fields.
+// fieldValues returns the fields in the order of Fields, formatted as setField parses them.
 func (c *Card) texts() []string {
 	links := make([]string, len(c.Links))
 	for i, l := range c.Links {
@@ -70,13 +71,13 @@ func (c *Card) texts() []string {
 	}
 }
 
-// Ending reports whether callers should leave the service.
+// Ending reports whether the service is deprecated or retired.
 func (c *Card) Ending() bool { return c.Lifecycle == Deprecated || c.Lifecycle == Retired }
 
-// Change has new texts for some Fields. A blank one clears its field.
+// Change maps field names (see Fields) to new values. A blank value clears the field.
 type Change map[string]string
 
-// with returns the card of k after a change.
+// withChange returns a validated copy of c, the entry of service k, with change applied.
 func (c Card) with(k naming.Key, change Change) (Card, error) {
 	for _, field := range Fields() {
 		if text, ok := change[field]; ok {
@@ -168,7 +169,7 @@ func parseList(field, text string) (items []string, _ error) {
 	return items, nil
 }
 
-// parseLinks reads a link from each line: an optional title, then the URL.
+// parseLinks parses one link per line: an optional title followed by the URL.
 func parseLinks(text string) (links []Link, _ error) {
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)

@@ -103,7 +103,7 @@ func TestCatalog(t *testing.T) {
 		t := l.t
 		l.Nodes[0].Register(key("a"), "10.1.0.1")
 		l.Nodes[0].Register(key("b"), "10.1.0.2")
-		var writers sync.WaitGroup // none of them may undo another
+		var writers sync.WaitGroup // concurrent saves must not overwrite each other
 		for field, text := range map[string]string{"team": "Payments", "tags": "pci, eu", "description": "=1+1", "criticality": "high"} {
 			writers.Go(func() { st.Equal(t, field, l.save("b", card.Change{field: text}), nil) })
 		}

@@ -12,20 +12,20 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Entry is a service with its card: the saved one, or else the one that its metadata suggests.
+// Entry is a service with its catalog entry, which is either saved or derived from metadata.
 type Entry struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
 	Service   string `json:"serviceName"`
 	Version
 
-	Derived    []string `json:"derivedFrom,omitempty"` // keys of metadata
-	Registered bool     `json:"registered"`            // the registry knows the service
+	Derived    []string `json:"derivedFrom,omitempty"` // metadata keys that a derived entry is based on
+	Registered bool     `json:"registered"`            // the service exists in the registry
 	Instances  int      `json:"instances"`
 }
 
-// Get returns the entry of a service as this node has it. Any name has one, as a card may be
-// written before its service runs.
+// Get returns the entry of service k from this node's state. It never returns nil, because an entry
+// may be written before its service is registered.
 func (s *Service) Get(k naming.Key) *Entry {
 	v := s.o.Naming.View(k)
 	e := &Entry{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Registered: v.Exists, Instances: len(v.Instances)}
@@ -40,9 +40,9 @@ func (s *Service) Get(k naming.Key) *Entry {
 // Filter selects entries of a namespace. Blank fields match all.
 type Filter struct {
 	Namespace                         string
-	Text                              service.Search // in the names and in every field
+	Text                              service.Search // matched against the group, the service name and every field
 	Lifecycle, Criticality, Team, Tag string
-	Unowned                           bool // it has neither an owner nor a team
+	Unowned                           bool // match only entries with neither an owner nor a team
 }
 
 // Blank reports whether f selects every service.
@@ -57,23 +57,24 @@ func (f *Filter) match(e *Entry) bool {
 		(f.Text.Blank() || slices.ContainsFunc(append(e.texts(), e.Service, e.Group), f.Text.Match))
 }
 
-// Check refuses an unknown life cycle or criticality.
+// Check rejects an unknown lifecycle stage or criticality.
 func (f *Filter) Check() error {
 	var probe Card
 	return cmp.Or(probe.set("lifecycle", f.Lifecycle), probe.set("criticality", f.Criticality))
 }
 
-// Matches reports whether a filter selects the card of a service, in whichever namespace.
+// Matches reports whether f selects the entry of service k. It ignores f.Namespace.
 func (s *Service) Matches(k naming.Key, f *Filter) bool {
 	return f.Blank() || f.match(s.Get(k))
 }
 
-// Keys returns the services that match and have a saved card.
+// Keys returns the services that have a saved entry and satisfy match.
 func (s *Service) Keys(match func(naming.Key) bool) []naming.Key {
 	return s.keys(func(k naming.Key, _ *Card) bool { return match(k) })
 }
 
-// List returns the entries of the services that are registered or have a card, by name.
+// List returns the matching entries of services that are registered or have a saved entry, sorted
+// by name.
 func (s *Service) List(f Filter, who auth.Viewer) ([]*Entry, error) {
 	if err := f.Check(); err != nil {
 		return nil, err
@@ -94,9 +95,9 @@ func (s *Service) List(f Filter, who auth.Viewer) ([]*Entry, error) {
 	return all, nil
 }
 
-// WriteCSV writes entries for a spreadsheet.
+// WriteCSV writes entries as CSV for use in a spreadsheet.
 func WriteCSV(w io.Writer, entries []*Entry) error {
-	// Without a byte order mark Excel does not take the file for UTF-8.
+	// Excel needs a byte order mark to recognize UTF-8.
 	rows := [][]string{append([]string{"\ufeffnamespaceId", "groupName", "serviceName", "instances"}, Fields()...)}
 	for _, e := range entries {
 		row := append([]string{e.Namespace, e.Group, e.Service, strconv.Itoa(e.Instances)}, e.texts()...)

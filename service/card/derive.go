@@ -7,11 +7,13 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// derivedFrom is how many instances are read: those of a service mostly say the same.
+// maxSampledInstances limits the instances whose metadata is read. Instances of one service usually
+// have the same values.
 const derivedFrom = 3
 
-// sources are the keys of metadata that fill a card. Of a list all count, else the first.
-var sources = []struct { //nolint:gochecknoglobals // a table
+// metadataSources lists the metadata keys from which each field is derived. A list field, which has
+// a separator, uses all of its keys; any other field uses the first valid value.
+var sources = []struct { //nolint:gochecknoglobals // a constant table
 	field, separator string
 	keys             []string
 }{
@@ -24,8 +26,8 @@ var sources = []struct { //nolint:gochecknoglobals // a table
 	{"tags", ",", []string{"tags", "app.kubernetes.io/part-of", "app.kubernetes.io/component", "preserved.register.source", "dubbo", "dubbo.metadata.storage-type"}},
 }
 
-// derive returns the card that the metadata of a service and its instances suggest, and the
-// keys that it is from. Values that a card cannot have are skipped.
+// derive builds a catalog entry from the metadata of a service and its instances, and returns the
+// metadata keys that it used. Invalid values are skipped.
 func derive(v *naming.View) (c Card, keys []string) {
 	c.Lifecycle = Live
 	for _, source := range sources {
@@ -53,7 +55,7 @@ func lookUp(v *naming.View, key string) string {
 	return strings.TrimSpace(value)
 }
 
-// spelled returns a value of metadata as its field has it.
+// normalizeValue converts a metadata value to the format of its field.
 func spelled(field, key, value string) string {
 	switch {
 	case value == "":
@@ -62,7 +64,7 @@ func spelled(field, key, value string) string {
 		return strings.TrimPrefix(key, "a8r.io/") + " " + value
 	case strings.HasPrefix(key, "dubbo"):
 		return "dubbo"
-	case key == "preserved.register.source": // SPRING_CLOUD
+	case key == "preserved.register.source": // for example, SPRING_CLOUD
 		return strings.ReplaceAll(strings.ToLower(value), "_", "-")
 	default:
 		return value

@@ -19,7 +19,7 @@ type Call struct {
 	Successor string `json:"successor,omitempty"`
 }
 
-// DeprecatedCalls returns those of the edges that lead to a deprecated or retired service.
+// DeprecatedCalls returns the edges that lead to a deprecated or retired service.
 func (s *Service) DeprecatedCalls(edges []usage.Edge) []Call {
 	calls := []Call{}
 	for i := range edges {
@@ -31,8 +31,9 @@ func (s *Service) DeprecatedCalls(edges []usage.Edge) []Call {
 	return calls
 }
 
-// Warnings returns the DeprecatedCalls of the last days in a namespace, by the services at both
-// their ends. Other nodes are asked only if a service of the namespace is deprecated or retired.
+// Warnings returns the recent calls to deprecated or retired services in a namespace, indexed by
+// both the calling and the called service. It queries other nodes only if the namespace has such a
+// service.
 func (s *Service) Warnings(ctx context.Context, namespace string, who auth.Viewer) map[naming.Key][]Call {
 	if len(s.keys(func(k naming.Key, v *Card) bool { return k.Namespace == namespace && v.Ending() })) == 0 {
 		return nil
@@ -49,11 +50,11 @@ func (s *Service) Warnings(ctx context.Context, namespace string, who auth.Viewe
 
 const (
 	watchEvery = 5 * time.Second
-	maxLogged  = 20 // instances and callers in a warning
+	maxLogged  = 20 // instances, and callers, listed in one warning
 )
 
-// Run logs a warning when a retired service has new instances, until ctx ends. It polls, so
-// that a registration does no work for it.
+// Run logs a warning whenever a retired service gains instances, until ctx is canceled. It polls in
+// order to add no work to the registration path.
 func (s *Service) Run(ctx context.Context) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -74,7 +75,8 @@ type instance struct {
 	port    uint16
 }
 
-// warn returns the instances of retired services, and logs those that are not in warned.
+// warnRetiredInstances logs the instances of retired services that are not in warned. It returns
+// all their current instances, to be passed as warned next time.
 func (s *Service) warn(ctx context.Context, warned map[instance]bool) map[instance]bool {
 	present, calls := map[instance]bool{}, map[string]map[naming.Key][]Call{}
 	for _, k := range s.keys(func(_ naming.Key, v *Card) bool { return v.Lifecycle == Retired }) {

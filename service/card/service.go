@@ -14,38 +14,38 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// AnyRevision makes a change whatever the revision of the card is.
+// AnyRevision, as Ref.Revision, disables the revision check.
 const AnyRevision = -1
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
-	DB      *persistence.DB // the embedded one
+	DB      *persistence.DB // the embedded database
 	Write   func(context.Context, persistence.Op) (persistence.Result, error)
-	Current func(context.Context) error // waits for the writes of other nodes; nil: there are none
+	Current func(context.Context) error // waits until writes from other nodes are visible; nil if standalone
 	Naming  *naming.Service
 	Usage   *usage.Service
 	Log     *slog.Logger
 	Records *doctable.Registry // may be nil
 }
 
-// Version is a card as somebody saved it.
+// Version is one saved revision of a catalog entry.
 type Version struct {
 	Card
 
-	Revision int64  `json:"revision"`           // 0: nobody has
-	Modified int64  `json:"modified,omitempty"` // unix ms
+	Revision int64  `json:"revision"`           // 0 if the entry was never saved
+	Modified int64  `json:"modified,omitempty"` // Unix ms
 	Author   string `json:"author,omitempty"`
 	Removed  bool   `json:"removed,omitempty"`
 }
 
-// Service has the saved cards, and the operations on them.
+// Service stores and queries catalog entries.
 type Service struct {
 	o     Options
 	cards *doctable.Table[Card]
 }
 
-// New loads the cards. Call it before the first write of one to the database. A card outlives its
-// service, as it may say that the service is retired.
+// New loads the catalog entries. It must be called before any entry is written to the database. An
+// entry outlives its service, because it may mark the service as retired.
 func New(ctx context.Context, o Options) (*Service, error) {
 	cards, err := doctable.Open(ctx, doctable.Store{DB: o.DB, Write: o.Write, Current: o.Current, Log: o.Log, Registry: o.Records}, doctable.Kind{
 		Name: "card", Plural: "catalog entries", Of: doctable.OfService, Limit: 20_000, Total: 200_000, History: 20, Portable: true,
@@ -53,7 +53,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	return &Service{o, cards}, err
 }
 
-// Reload reads all cards again.
+// Reload reloads all entries from the database.
 func (s *Service) Reload(ctx context.Context) error { return s.cards.Reload(ctx) }
 
 func versionOf(r doctable.Record[Card]) *Version {
@@ -65,7 +65,8 @@ func versionOf(r doctable.Record[Card]) *Version {
 	return v
 }
 
-// Saved returns the saved card of a service, to be read only; nil if there is none.
+// Saved returns the saved entry of a service, or nil if there is none. The caller must not modify
+// it.
 func (s *Service) Saved(k naming.Key) *Version {
 	if r := s.cards.Read(k.Record()); r.Value != nil {
 		return versionOf(r)
@@ -73,7 +74,7 @@ func (s *Service) Saved(k naming.Key) *Version {
 	return nil
 }
 
-// keys returns the services whose saved cards match.
+// savedKeys returns the services whose saved entries satisfy match.
 func (s *Service) keys(match func(naming.Key, *Card) bool) (all []naming.Key) {
 	for k, r := range s.cards.Records {
 		if match(naming.KeyOf(k), r.Value) {
@@ -83,7 +84,7 @@ func (s *Service) keys(match func(naming.Key, *Card) bool) (all []naming.Key) {
 	return all
 }
 
-// History returns the versions of a card, the last one first.
+// History returns the versions of an entry, newest first.
 func (s *Service) History(ctx context.Context, k naming.Key) ([]*Version, error) {
 	rows, err := s.cards.History(ctx, k.Record())
 	all := make([]*Version, len(rows))
@@ -93,10 +94,10 @@ func (s *Service) History(ctx context.Context, k naming.Key) ([]*Version, error)
 	return all, err
 }
 
-// Ref names the card of a change, and who makes it.
+// Ref identifies the entry to change and the author of the change.
 type Ref struct {
 	Key      naming.Key
-	Revision int64 // the change is refused with Conflict if the card has another one
+	Revision int64 // expected revision; a mismatch fails with Conflict
 	Author   string
 }
 
@@ -108,8 +109,8 @@ func (r Ref) record() doctable.Ref {
 	return ref
 }
 
-// Save changes some fields of a card and returns its revision. The first time it also stores
-// what was derived from metadata. The service need not exist.
+// Save updates the given fields of an entry and returns its revision. The first save also stores
+// the fields derived from metadata. The service need not exist.
 func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, error) {
 	if err := checkText("service name (including namespace and group)", ref.Key.Namespace+ref.Key.Grouped(), maxName+maxSuccessor, ""); err != nil {
 		return 0, err
@@ -120,7 +121,7 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 			base = versionOf(old).Card
 		}
 		next, err := base.with(ref.Key, change)
-		if err != nil || old.Value != nil && slices.Equal(next.texts(), base.texts()) { // a pipeline that saves on each run does not flush the history
+		if err != nil || old.Value != nil && slices.Equal(next.texts(), base.texts()) { // skip no-op saves, so that a CI pipeline does not flush the history
 			return old.Value, err
 		}
 		if body, err := json.Marshal(next); err != nil || len(body) > maxBytes {
@@ -130,7 +131,7 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 	})
 }
 
-// Remove removes a saved card. Its history stays.
+// Remove deletes a saved entry but retains its history.
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
 	return s.cards.Delete(ctx, ref.record())
 }

@@ -1,5 +1,5 @@
-// Package cmdb has the labels of addresses, such as the zone of a machine, from a file or
-// a URL that the operator names. Selectors compare them.
+// Package cmdb loads labels for addresses, such as the zone of a machine, from a file or URL that
+// the operator configures. Label selectors match against these labels.
 package cmdb
 
 import (
@@ -19,45 +19,45 @@ import (
 )
 
 const (
-	// filePoll is how often a file is checked, unless Interval is shorter.
+	// filePollInterval is how often a file is checked, unless Options.Interval is shorter.
 	filePoll = 2 * time.Second
-	// fetchLimit is how long a URL may take to answer.
+	// fetchTimeout limits a request to the URL.
 	fetchLimit = 10 * time.Second
 )
 
-// Options are the sources of labels.
+// Options configures the source of the labels.
 type Options struct {
-	File     string        // "" is none
-	URL      string        // "" is none; ignored if there is a File
-	Interval time.Duration // between two reads of a URL; a file is checked at least that often
+	File     string        // optional
+	URL      string        // optional; ignored if File is set
+	Interval time.Duration // between fetches of URL; File is checked at least this often
 	Log      *slog.Logger
 }
 
-// Labels has the labels of addresses as they were last read. A text that cannot be read
-// or is not valid changes nothing.
+// Labels holds the most recently loaded address labels. If the source is unreadable or invalid, the
+// previous labels remain in effect.
 type Labels struct {
 	o      Options
 	client *http.Client
 	table  atomic.Pointer[Table]
 	told   []func()
 
-	// What was read last; used by Run alone.
+	// The following fields describe the last read. Only Read accesses them.
 	state os.FileInfo
 	text  []byte
-	said  string // the last error, which is not logged again
+	said  string // suppresses repeated logging of the same error
 }
 
-// New returns Labels that are still empty, or nil if the options name no source.
+// New returns an empty Labels, or nil if o specifies no source.
 func New(o Options) *Labels {
 	if o.File == "" && o.URL == "" {
 		return nil
 	}
-	anywhere, _ := egress.New([]string{egress.Any}, nil) // the operator names the address, not a client
+	anywhere, _ := egress.New([]string{egress.Any}, nil) // the URL comes from the operator, not from a client
 	return &Labels{o: o, client: anywhere.Client(egress.ClientOptions{Timeout: fetchLimit, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})}
 }
 
-// Of returns the labels of an address, nil if it is unknown. Callers must not change
-// them. It is safe for concurrent use.
+// Of returns the labels of an address, or nil if the address is unknown. The caller must not modify
+// the map. Of is safe for concurrent use.
 func (l *Labels) Of(address string) map[string]string {
 	t := l.table.Load()
 	if t == nil {
@@ -83,7 +83,7 @@ func (l *Labels) All() map[string]map[string]string {
 // OnChange registers fn to be called after the labels have changed. Call it before Run.
 func (l *Labels) OnChange(fn func()) { l.told = append(l.told, fn) }
 
-// Run reads the labels at each interval until ctx ends.
+// Run reloads the labels periodically until ctx is canceled.
 func (l *Labels) Run(ctx context.Context) error {
 	interval := l.o.Interval
 	if l.o.File != "" {
@@ -101,8 +101,7 @@ func (l *Labels) Run(ctx context.Context) error {
 	}
 }
 
-// Read reads the labels once, and logs errors. It must not be called by two goroutines at
-// once.
+// Read loads the labels once and logs any error. It must not be called concurrently.
 func (l *Labels) Read(ctx context.Context) {
 	read := l.fetch
 	if l.o.File != "" {
@@ -122,7 +121,7 @@ func (l *Labels) Read(ctx context.Context) {
 	}
 }
 
-// take parses a text and replaces the labels, unless the text has not changed.
+// update parses text and replaces the labels, unless text is unchanged.
 func (l *Labels) take(text []byte) error {
 	if bytes.Equal(text, l.text) && l.table.Load() != nil {
 		return nil
@@ -140,7 +139,7 @@ func (l *Labels) take(text []byte) error {
 	return nil
 }
 
-// open returns the text of the file, nil if the file has not changed.
+// readFile returns the content of the file, or nil if the file is unchanged since the last read.
 func (l *Labels) open(context.Context) ([]byte, error) {
 	f, err := os.Open(l.o.File)
 	if err != nil {
@@ -162,7 +161,7 @@ func (l *Labels) open(context.Context) ([]byte, error) {
 	return text, err
 }
 
-// fetch returns what the URL answers.
+// fetch returns the response body of the URL.
 func (l *Labels) fetch(ctx context.Context) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, l.o.URL, http.NoBody)
 	if err != nil {
@@ -187,7 +186,7 @@ func readAll(r io.Reader) ([]byte, error) {
 	case len(text) > MaxSize:
 		return nil, fmt.Errorf("labels: content is limited to %d bytes", MaxSize)
 	case len(text) == 0:
-		return nil, errors.New("labels: content is empty") // a file that is just being written
+		return nil, errors.New("labels: content is empty") // the file may be in the middle of a rewrite
 	default:
 		return text, nil
 	}

@@ -70,8 +70,7 @@ db.example.org = tier=x=y`,
 	}
 }
 
-// FuzzParse holds that a text is refused or gives addresses and labels with
-// names.
+// FuzzParse checks that accepted input never yields an empty address or label name.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"10.0.0.1":{"zone":"a"}}`))
 	f.Add([]byte("10.0.0.1 = zone=a, rack=7\n# x\n"))
@@ -105,7 +104,7 @@ func TestFile(t *testing.T) {
 			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			stamp = stamp.Add(time.Second) // the file system's clock is not the bubble's
+			stamp = stamp.Add(time.Second) // the file system does not use the fake clock
 			if err := os.Chtimes(file, stamp, stamp); err != nil {
 				t.Fatal(err)
 			}
@@ -134,7 +133,7 @@ func TestFile(t *testing.T) {
 		if l.Of("10.0.0.2") != nil || l.Of("::2") != nil {
 			t.Error("an unknown address has labels")
 		}
-		write("{") // a mistake changes nothing
+		write("{") // invalid content leaves the labels unchanged
 		zone("b")
 		write("")
 		zone("b")

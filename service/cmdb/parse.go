@@ -11,18 +11,18 @@ import (
 	"unique"
 )
 
-// MaxSize limits the text that labels are read from, in bytes.
+// MaxSize is the maximum size of the label source in bytes.
 const MaxSize = 16 << 20
 
-// Table has the labels by address.
+// Table maps each address to its labels.
 type Table map[string]map[string]string
 
-// Parse reads labels. A text that begins with a brace is a JSON object of
-// addresses with an object of labels each:
+// Parse parses address labels. Input that starts with a brace is a JSON object that maps addresses
+// to labels:
 //
 //	{"10.0.0.1": {"zone": "a", "rack": "7"}}
 //
-// Any other text has one address with its labels per line; # begins a comment:
+// Any other input has one address with its labels per line. A line that starts with # is a comment:
 //
 //	10.0.0.1 = zone=a, rack=7
 func Parse(text []byte) (Table, error) {
@@ -77,7 +77,7 @@ func parseLines(text string) (Table, error) {
 	return t, nil
 }
 
-// parseList reads label=value, label=value.
+// parseList parses a comma-separated list of label=value pairs.
 func parseList(list string) (map[string]string, error) {
 	labels := map[string]string{}
 	for item := range strings.SplitSeq(list, ",") {
@@ -93,8 +93,8 @@ func parseList(list string) (map[string]string, error) {
 	return labels, nil
 }
 
-// add adds an address. Many addresses have the same names and values, so each of these is
-// stored once.
+// add adds an address with its labels. Names and values are interned, because many addresses share
+// them.
 func (t Table) add(address string, labels map[string]string) error {
 	address = canonical(strings.TrimSpace(address))
 	if address == "" {
@@ -114,7 +114,7 @@ func (t Table) add(address string, labels map[string]string) error {
 	return nil
 }
 
-// canonical returns an address in its canonical form; a host name stays as it is.
+// canonical returns the canonical form of an IP address. Host names are returned unchanged.
 func canonical(address string) string {
 	if ip, err := netip.ParseAddr(address); err == nil {
 		return ip.Unmap().String()

@@ -1,13 +1,11 @@
-// Package console has moved.
-//
-// Deprecated: use [live].
+// Package console contains aliases for names that have moved to package live.
 package console
 
 import "github.com/pharos-registry/pharos/service/live"
 
-// The types of [live].
+// Aliases for the types in [live].
 //
-//nolint:revive // each is documented there
+//nolint:revive // documented in package live
 type (
 	Topic     = live.Topic
 	Event     = live.Event
@@ -22,7 +20,7 @@ type (
 	Window    = live.Window
 )
 
-// The constants of [live].
+// Aliases for the constants in [live].
 const (
 	Everything      = live.Everything
 	Overview        = live.Overview
