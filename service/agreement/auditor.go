@@ -28,17 +28,17 @@ const (
 
 	// escalationRounds is the number of comparisons after which a lasting difference is logged
 	// again, as an error.
-	hopeless = 12
+	escalationRounds = 12
 
 	// A comparison reads every key. While the nodes agree, the delay grows by one interval per
 	// keysPerInterval keys, so that an idle large node spends no more time on the check than a
 	// small one.
-	keysPerPause = 20_000
-	maxPauses    = 12
+	keysPerInterval = 20_000
+	maxIntervals    = 12
 
-	callTime = 5 * time.Second
+	callTimeout = 5 * time.Second
 	// maxDifferences limits the differences recorded per kind and peer.
-	maxListed = 1000
+	maxDifferences = 1000
 )
 
 // Source is one kind of replicated data that the check compares.
@@ -74,18 +74,18 @@ type Auditor struct {
 
 	rounds  atomic.Int64
 	repairs map[string]*atomic.Int64 // repaired keys per source kind
-	tallies []tally                  // indexed like o.Sources
+	caches  []checksumCache          // indexed like o.Sources
 
 	mu    sync.Mutex // guards the following fields
-	peers map[string]*compared
+	peers map[string]*peerState
 }
 
 // peerState holds the results of the latest comparisons with one peer.
-type compared struct {
-	at    time.Time // time of the last successful comparison
-	err   error     // error of the last comparison, if it failed
-	diffs map[diffKey]*Difference
-	more  bool // diffs is truncated
+type peerState struct {
+	lastSuccess time.Time // time of the last successful comparison
+	err         error     // error of the last comparison, if it failed
+	diffs       map[diffKey]*Difference
+	truncated   bool // diffs is truncated
 }
 
 type diffKey struct{ kind, key string }
@@ -103,19 +103,19 @@ type Difference struct {
 }
 
 // isConfirmed reports whether at least two consecutive comparisons found d.
-func (d *Difference) counts() bool { return d.Looks >= 2 }
+func (d *Difference) isConfirmed() bool { return d.Looks >= 2 }
 
 // New returns an Auditor, which serves requests from other nodes as soon as o.Peer runs.
 func New(o Options) *Auditor {
 	if o.Every == 0 {
 		o.Every = DefaultEvery
 	}
-	a := &Auditor{o: o, repairs: map[string]*atomic.Int64{}, tallies: make([]tally, len(o.Sources)), peers: map[string]*compared{}}
+	a := &Auditor{o: o, repairs: map[string]*atomic.Int64{}, caches: make([]checksumCache, len(o.Sources)), peers: map[string]*peerState{}}
 	for _, s := range o.Sources {
 		a.repairs[s.Kind] = &atomic.Int64{}
 	}
-	peer.Handle(o.Peer, callSums, a.answerSums)
-	peer.Handle(o.Peer, callKeys, a.answerKeys)
+	peer.Handle(o.Peer, rpcSums, a.handleSums)
+	peer.Handle(o.Peer, rpcKeys, a.handleKeys)
 	return a
 }
 
@@ -130,16 +130,16 @@ func (a *Auditor) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-timer.C:
-			a.look(ctx, time.Now())
-			timer.Reset(a.untilNext())
+			a.runRound(ctx, time.Now())
+			timer.Reset(a.nextDelay())
 		}
 	}
 }
 
-func (a *Auditor) untilNext() time.Duration {
+func (a *Auditor) nextDelay() time.Duration {
 	keys := 0
-	for i := range a.tallies {
-		keys += int(a.tallies[i].keys.Load())
+	for i := range a.caches {
+		keys += int(a.caches[i].keyCount.Load())
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -148,13 +148,13 @@ func (a *Auditor) untilNext() time.Duration {
 			return a.o.Every
 		}
 	}
-	return a.o.Every * time.Duration(min(1+keys/keysPerPause, maxPauses))
+	return a.o.Every * time.Duration(min(1+keys/keysPerInterval, maxIntervals))
 }
 
 // runRound compares this node with all peers that are up, in parallel.
-func (a *Auditor) look(ctx context.Context, now time.Time) {
+func (a *Auditor) runRound(ctx context.Context, now time.Time) {
 	if !a.o.Ready() {
-		a.forget(nil)
+		a.prunePeers(nil)
 		return
 	}
 	v := a.o.Members.View()
@@ -164,20 +164,20 @@ func (a *Auditor) look(ctx context.Context, now time.Time) {
 			up = append(up, m)
 		}
 	}
-	a.forget(up)
+	a.prunePeers(up)
 	var group sync.WaitGroup
 	for i := range up {
-		group.Go(func() { a.compare(ctx, &up[i], now) })
+		group.Go(func() { a.comparePeer(ctx, &up[i], now) })
 	}
 	group.Wait()
 	a.rounds.Add(1)
 }
 
 // prunePeers discards the results of all peers except those in active, because they may be stale.
-func (a *Auditor) forget(but []cluster.Member) {
-	kept := make(map[string]bool, len(but))
-	for i := range but {
-		kept[but[i].Addr] = true
+func (a *Auditor) prunePeers(active []cluster.Member) {
+	kept := make(map[string]bool, len(active))
+	for i := range active {
+		kept[active[i].Addr] = true
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -189,35 +189,35 @@ func (a *Auditor) forget(but []cluster.Member) {
 }
 
 // comparePeer compares this node with m, records the result, and repairs confirmed differences.
-func (a *Auditor) compare(ctx context.Context, m *cluster.Member, now time.Time) {
-	found, err := a.differences(ctx, m)
+func (a *Auditor) comparePeer(ctx context.Context, m *cluster.Member, now time.Time) {
+	found, err := a.findDifferences(ctx, m)
 	if ctx.Err() != nil {
 		return
 	}
-	var mend map[string][]string
+	var toRepair map[string][]string
 	a.mu.Lock()
 	c := a.peers[m.Addr]
 	if c == nil {
-		c = &compared{}
+		c = &peerState{}
 		a.peers[m.Addr] = c
 	}
 	c.err = err
 	if err == nil {
-		c.at, c.more = now, found.more
-		c.diffs, mend = a.settle(m.Addr, c.diffs, found.diffs, now)
+		c.lastSuccess, c.truncated = now, found.truncated
+		c.diffs, toRepair = a.mergeDifferences(m.Addr, c.diffs, found.diffs, now)
 	} else {
 		c.diffs = nil // confirmation needs two consecutive comparisons
 	}
 	a.mu.Unlock()
-	for kind, keys := range mend {
+	for kind, keys := range toRepair {
 		a.repair(ctx, kind, m.Addr, keys)
 	}
 }
 
 // mergeDifferences carries over the age of each difference that was found again unchanged. It
 // returns the new set of differences, and the confirmed keys to repair, by kind.
-func (a *Auditor) settle(addr string, before map[diffKey]*Difference, found []Difference, now time.Time) (after map[diffKey]*Difference, mend map[string][]string) {
-	after, mend = make(map[diffKey]*Difference, len(found)), map[string][]string{}
+func (a *Auditor) mergeDifferences(addr string, before map[diffKey]*Difference, found []Difference, now time.Time) (after map[diffKey]*Difference, toRepair map[string][]string) {
+	after, toRepair = make(map[diffKey]*Difference, len(found)), map[string][]string{}
 	fresh, old := map[string][]*Difference{}, map[string][]*Difference{}
 	for i := range found {
 		d := &found[i]
@@ -227,13 +227,13 @@ func (a *Auditor) settle(addr string, before map[diffKey]*Difference, found []Di
 			d.Since, d.Looks = b.Since, b.Looks+1
 		}
 		after[k] = d
-		if d.counts() {
-			mend[d.Kind] = append(mend[d.Kind], d.Key)
+		if d.isConfirmed() {
+			toRepair[d.Kind] = append(toRepair[d.Kind], d.Key)
 		}
 		switch d.Looks {
 		case 2:
 			fresh[d.Kind] = append(fresh[d.Kind], d)
-		case hopeless:
+		case escalationRounds:
 			old[d.Kind] = append(old[d.Kind], d)
 		}
 	}
@@ -244,7 +244,7 @@ func (a *Auditor) settle(addr string, before map[diffKey]*Difference, found []Di
 		a.o.Log.Error("replicas diverged; automatic repair failed", "kind", kind, "member", addr, "keys", len(all),
 			"one", all[0].Key, "mine", all[0].Mine, "theirs", all[0].Theirs, "since", all[0].Since)
 	}
-	return after, mend
+	return after, toRepair
 }
 
 func (a *Auditor) repair(ctx context.Context, kind, addr string, keys []string) {

@@ -22,7 +22,7 @@ import (
 )
 
 // testCluster is a cluster whose nodes each hold a map of digests.
-type lab struct {
+type testCluster struct {
 	t     *testing.T
 	net   *peertest.Network
 	nodes []*node
@@ -31,12 +31,12 @@ type lab struct {
 type node struct {
 	*agreement.Auditor
 
-	mu    sync.Mutex
-	holds map[string]uint64
+	mu      sync.Mutex
+	digests map[string]uint64
 
 	off, starting atomic.Bool
-	mends         atomic.Bool // if set, Repair copies the state of node 0
-	asked         atomic.Int64
+	canRepair     atomic.Bool // if set, Repair copies the state of node 0
+	repairCalls   atomic.Int64
 }
 
 func addr(i int) string { return fmt.Sprintf("10.0.0.%d:8848", i) }
@@ -46,19 +46,19 @@ func (n *node) set(key string, digest uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if digest == 0 {
-		delete(n.holds, key)
+		delete(n.digests, key)
 	} else {
-		n.holds[key] = digest
+		n.digests[key] = digest
 	}
 }
 
 // withCluster runs fn against a running cluster in fake time.
-func inLab(t *testing.T, size int, fn func(l *lab)) {
+func withCluster(t *testing.T, size int, fn func(l *testCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(context.Background())
 		var group sync.WaitGroup
-		l := &lab{t: t, net: peertest.NewNetwork()}
+		l := &testCluster{t: t, net: peertest.NewNetwork()}
 		list := cluster.Static{}
 		for i := range size {
 			list = append(list, addr(i))
@@ -73,7 +73,7 @@ func inLab(t *testing.T, size int, fn func(l *lab)) {
 	})
 }
 
-func (l *lab) start(ctx context.Context, group *sync.WaitGroup, i int, list cluster.Static) {
+func (l *testCluster) start(ctx context.Context, group *sync.WaitGroup, i int, list cluster.Static) {
 	l.t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	cred, err := peer.SharedSecret("a secret of the test")
@@ -89,9 +89,9 @@ func (l *lab) start(ctx context.Context, group *sync.WaitGroup, i int, list clus
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	n := &node{holds: map[string]uint64{}}
+	n := &node{digests: map[string]uint64{}}
 	for k := range 500 {
-		n.holds[fmt.Sprint("key", k)] = uint64(k + 1)
+		n.digests[fmt.Sprint("key", k)] = uint64(k + 1)
 	}
 	n.Auditor = agreement.New(agreement.Options{
 		Peer: p, Members: m, Log: log, Ready: func() bool { return !n.starting.Load() },
@@ -100,7 +100,7 @@ func (l *lab) start(ctx context.Context, group *sync.WaitGroup, i int, list clus
 			Each: func(yield func(string, uint64) bool) {
 				n.mu.Lock()
 				defer n.mu.Unlock()
-				for k, d := range n.holds {
+				for k, d := range n.digests {
 					if !yield(k, d) {
 						return
 					}
@@ -108,13 +108,13 @@ func (l *lab) start(ctx context.Context, group *sync.WaitGroup, i int, list clus
 			},
 			Off: n.off.Load,
 			Repair: func(_ context.Context, _ string, keys []string) (int, error) {
-				n.asked.Add(1)
-				if !n.mends.Load() {
+				n.repairCalls.Add(1)
+				if !n.canRepair.Load() {
 					return 0, errors.New("cannot")
 				}
 				for _, k := range keys {
 					l.nodes[0].mu.Lock()
-					d := l.nodes[0].holds[k]
+					d := l.nodes[0].digests[k]
 					l.nodes[0].mu.Unlock()
 					n.set(k, d)
 				}
@@ -133,7 +133,7 @@ func (l *lab) start(ctx context.Context, group *sync.WaitGroup, i int, list clus
 }
 
 // differences formats each difference that n reports as "key local remote peer".
-func (n *node) sees() []string {
+func (n *node) differences() []string {
 	out := []string{}
 	for _, d := range n.Report().Differences {
 		out = append(out, fmt.Sprint(d.Key, " ", d.Mine, " ", d.Theirs, " ", d.Addr))
@@ -141,21 +141,21 @@ func (n *node) sees() []string {
 	return out
 }
 
-func (l *lab) want(i int, want ...string) {
+func (l *testCluster) wantDifferences(i int, want ...string) {
 	l.t.Helper()
 	if want == nil {
 		want = []string{}
 	}
-	if d := cmp.Diff(want, l.nodes[i].sees()); d != "" {
+	if d := cmp.Diff(want, l.nodes[i].differences()); d != "" {
 		l.t.Errorf("node %d: %s", i, d)
 	}
 }
 
 // Both nodes report a difference from the second comparison until it is resolved.
 func TestDifferences(t *testing.T) {
-	inLab(t, 3, func(l *lab) {
+	withCluster(t, 3, func(l *testCluster) {
 		for i := range 3 {
-			l.want(i)
+			l.wantDifferences(i)
 			if r := l.nodes[i].Report(); len(r.Peers) != 2 || r.Peers[0].Err != nil || r.Peers[0].At.IsZero() {
 				t.Errorf("node %d compares with %+v", i, r.Peers)
 			}
@@ -164,11 +164,11 @@ func TestDifferences(t *testing.T) {
 		l.nodes[1].set("key8", 0)
 		l.nodes[1].set("new", 5)
 		faketime.Pass(4 * time.Second)
-		l.want(0) // one comparison does not confirm a difference
+		l.wantDifferences(0) // one comparison does not confirm a difference
 		faketime.Pass(5 * time.Second)
-		l.want(0, "key7 8 1000 "+addr(1), "key8 9 0 "+addr(1), "new 0 5 "+addr(1))
-		l.want(1, "key7 1000 8 "+addr(0), "key7 1000 8 "+addr(2), "key8 0 9 "+addr(0), "key8 0 9 "+addr(2), "new 5 0 "+addr(0), "new 5 0 "+addr(2))
-		if l.nodes[1].asked.Load() == 0 {
+		l.wantDifferences(0, "key7 8 1000 "+addr(1), "key8 9 0 "+addr(1), "new 0 5 "+addr(1))
+		l.wantDifferences(1, "key7 1000 8 "+addr(0), "key7 1000 8 "+addr(2), "key8 0 9 "+addr(0), "key8 0 9 "+addr(2), "new 5 0 "+addr(0), "new 5 0 "+addr(2))
+		if l.nodes[1].repairCalls.Load() == 0 {
 			t.Error("nothing was tried to mend it")
 		}
 		l.nodes[1].set("key7", 8)
@@ -176,19 +176,19 @@ func TestDifferences(t *testing.T) {
 		l.nodes[1].set("new", 0)
 		faketime.Pass(6 * time.Second)
 		for i := range 3 {
-			l.want(i)
+			l.wantDifferences(i)
 		}
 	})
 }
 
 // A key that changes faster than the comparison interval is not reported.
-func TestChangesAreNoDifference(t *testing.T) {
-	inLab(t, 2, func(l *lab) {
+func TestIgnoresChangingKeys(t *testing.T) {
+	withCluster(t, 2, func(l *testCluster) {
 		for v := range uint64(40) {
 			l.nodes[0].set("key1", 100+v)
 			time.Sleep(time.Second)
 			l.nodes[1].set("key1", 100+v)
-			if s := l.nodes[0].sees(); len(s) > 0 {
+			if s := l.nodes[0].differences(); len(s) > 0 {
 				t.Fatal(s)
 			}
 		}
@@ -196,25 +196,25 @@ func TestChangesAreNoDifference(t *testing.T) {
 }
 
 // Swapping the digests of two keys is detected, although a plain sum would not change.
-func TestExchangedStates(t *testing.T) {
-	inLab(t, 2, func(l *lab) {
+func TestDetectsSwappedDigests(t *testing.T) {
+	withCluster(t, 2, func(l *testCluster) {
 		l.nodes[1].set("key1", 3)
 		l.nodes[1].set("key2", 2)
 		faketime.Pass(11 * time.Second)
-		l.want(0, "key1 2 3 "+addr(1), "key2 3 2 "+addr(1))
+		l.wantDifferences(0, "key1 2 3 "+addr(1), "key2 3 2 "+addr(1))
 	})
 }
 
 func TestRepair(t *testing.T) {
-	inLab(t, 3, func(l *lab) {
-		l.nodes[2].mends.Store(true)
+	withCluster(t, 3, func(l *testCluster) {
+		l.nodes[2].canRepair.Store(true)
 		l.nodes[2].set("key3", 77)
 		faketime.Pass(20 * time.Second)
-		if d := cmp.Diff(l.nodes[0].holds, maps.Clone(l.nodes[2].holds)); d != "" {
+		if d := cmp.Diff(l.nodes[0].digests, maps.Clone(l.nodes[2].digests)); d != "" {
 			t.Error(d)
 		}
-		l.want(0)
-		l.want(2)
+		l.wantDifferences(0)
+		l.wantDifferences(2)
 		if n := l.nodes[2].Report().Repairs["map"]; n == 0 {
 			t.Error("no repair is counted")
 		}
@@ -222,8 +222,8 @@ func TestRepair(t *testing.T) {
 }
 
 // A node is the outlier only if all others agree with each other, and only after the grace period.
-func TestOdd(t *testing.T) {
-	inLab(t, 3, func(l *lab) {
+func TestOutlierDetection(t *testing.T) {
+	withCluster(t, 3, func(l *testCluster) {
 		odd := func(want ...bool) {
 			t.Helper()
 			for i, n := range l.nodes {
@@ -247,7 +247,7 @@ func TestOdd(t *testing.T) {
 		faketime.Pass(2 * time.Minute)
 		odd(false, false, false)
 	})
-	inLab(t, 2, func(l *lab) {
+	withCluster(t, 2, func(l *testCluster) {
 		l.nodes[1].set("key1", 50)
 		faketime.Pass(5 * time.Minute)
 		for i, n := range l.nodes {
@@ -260,29 +260,29 @@ func TestOdd(t *testing.T) {
 
 // Nodes that are not ready, and sources that are suspended, are not compared.
 func TestNotCompared(t *testing.T) {
-	inLab(t, 2, func(l *lab) {
+	withCluster(t, 2, func(l *testCluster) {
 		l.nodes[1].starting.Store(true)
 		l.nodes[1].set("key1", 50)
 		faketime.Pass(30 * time.Second)
-		l.want(0)
-		l.want(1)
+		l.wantDifferences(0)
+		l.wantDifferences(1)
 		if r := l.nodes[0].Report(); len(r.Peers) != 1 || r.Peers[0].Err == nil {
 			t.Errorf("a peer that starts: %+v", r.Peers)
 		}
 		l.nodes[1].starting.Store(false)
 		l.nodes[1].off.Store(true)
 		faketime.Pass(30 * time.Second)
-		l.want(0)
-		l.want(1)
+		l.wantDifferences(0)
+		l.wantDifferences(1)
 		l.nodes[1].off.Store(false)
 		faketime.Pass(30 * time.Second)
-		l.want(0, "key1 2 50 "+addr(1))
+		l.wantDifferences(0, "key1 2 50 "+addr(1))
 	})
 }
 
 // A long list of differences is truncated and marked as such.
 func TestManyDifferences(t *testing.T) {
-	inLab(t, 2, func(l *lab) {
+	withCluster(t, 2, func(l *testCluster) {
 		for i := range 3000 {
 			l.nodes[1].set(fmt.Sprint("only here ", i), 9)
 		}
@@ -294,7 +294,7 @@ func TestManyDifferences(t *testing.T) {
 }
 
 func TestLargeNodesCompareLessOftenWhileTheyAgree(t *testing.T) {
-	inLab(t, 2, func(l *lab) {
+	withCluster(t, 2, func(l *testCluster) {
 		roundsInAMinute := func() int64 {
 			faketime.Pass(30 * time.Second)
 			before := l.nodes[0].Report().Rounds

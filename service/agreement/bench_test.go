@@ -20,6 +20,6 @@ func BenchmarkSums(b *testing.B) {
 	}}
 	b.ReportAllocs()
 	for b.Loop() {
-		s.sums()
+		s.computeChecksums()
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Incremental and computed checksums must match, because a cluster may have nodes of both kinds.
-func TestKeptSumsAreThoseComputed(t *testing.T) {
+func TestIncrementalChecksumsMatchComputed(t *testing.T) {
 	r, all, kept := rand.New(rand.NewPCG(5, 1)), map[string]uint64{}, &Kept{}
 	for range 2000 {
 		key, digest := strconv.Itoa(r.IntN(500)), r.Uint64N(4)
@@ -18,7 +18,7 @@ func TestKeptSumsAreThoseComputed(t *testing.T) {
 			delete(all, key)
 		}
 	}
-	if got, want := new(tally).of(&Source{Kept: kept}), new(tally).of(&Source{Each: maps.All(all)}); !slices.Equal(got, want) {
+	if got, want := new(checksumCache).get(&Source{Kept: kept}), new(checksumCache).get(&Source{Each: maps.All(all)}); !slices.Equal(got, want) {
 		t.Errorf("kept %v, computed %v", got, want)
 	}
 }

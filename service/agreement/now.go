@@ -13,7 +13,7 @@ import (
 
 // confirmDelay is the delay between the two comparisons of Now. It lets in-flight changes arrive
 // and the cached checksums expire.
-const pause = tallyTime + tallyTime/4
+const confirmDelay = checksumTTL + checksumTTL/4
 
 // errDown is reported for a peer that was skipped because it is down.
 var errDown = errors.New("the peer is unreachable")
@@ -23,13 +23,13 @@ var errDown = errors.New("the peer is unreachable")
 // results of Run.
 func (a *Auditor) Now(ctx context.Context) Report {
 	peers := slices.DeleteFunc(slices.Clone(a.o.Members.View().Members), func(m cluster.Member) bool { return m.Addr == a.o.Members.Self() })
-	found := make([]found, len(peers))
+	found := make([]diffResult, len(peers))
 	r := Report{Peers: make([]Compared, len(peers)), Differences: []Difference{}}
 	var group sync.WaitGroup
 	for i := range peers {
 		group.Go(func() {
 			r.Peers[i].Addr = peers[i].Addr
-			found[i], r.Peers[i].Err = a.twice(ctx, &peers[i])
+			found[i], r.Peers[i].Err = a.compareTwice(ctx, &peers[i])
 			if r.Peers[i].Err == nil {
 				r.Peers[i].At = time.Now()
 			}
@@ -37,7 +37,7 @@ func (a *Auditor) Now(ctx context.Context) Report {
 	}
 	group.Wait()
 	for _, f := range found {
-		r.Differences, r.More = append(r.Differences, f.diffs...), r.More || f.more
+		r.Differences, r.More = append(r.Differences, f.diffs...), r.More || f.truncated
 	}
 	slices.SortFunc(r.Differences, func(x, y Difference) int {
 		return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Key, y.Key), cmp.Compare(x.Addr, y.Addr))
@@ -46,39 +46,39 @@ func (a *Auditor) Now(ctx context.Context) Report {
 }
 
 // compareTwice returns the differences with m that two successive comparisons both find.
-func (a *Auditor) twice(ctx context.Context, m *cluster.Member) (found, error) {
+func (a *Auditor) compareTwice(ctx context.Context, m *cluster.Member) (diffResult, error) {
 	switch {
 	case !a.o.Ready():
-		return found{}, errNotReady
+		return diffResult{}, errNotReady
 	case m.State != cluster.Up && m.State != cluster.Suspicious:
-		return found{}, errDown
+		return diffResult{}, errDown
 	}
-	first, err := a.differences(ctx, m)
+	first, err := a.findDifferences(ctx, m)
 	if err != nil || len(first.diffs) == 0 {
 		return first, err
 	}
-	wait := time.NewTimer(pause)
+	wait := time.NewTimer(confirmDelay)
 	defer wait.Stop()
 	select {
 	case <-ctx.Done():
-		return found{}, ctx.Err()
+		return diffResult{}, ctx.Err()
 	case <-wait.C:
 	}
 	began := time.Now()
-	second, err := a.differences(ctx, m)
+	second, err := a.findDifferences(ctx, m)
 	if err != nil {
-		return found{}, err
+		return diffResult{}, err
 	}
 	before := make(map[diffKey]Difference, len(first.diffs))
 	for _, d := range first.diffs {
 		before[diffKey{d.Kind, d.Key}] = d
 	}
-	kept := found{more: second.more}
+	confirmed := diffResult{truncated: second.truncated}
 	for _, d := range second.diffs {
 		if b, ok := before[diffKey{d.Kind, d.Key}]; ok && b.Mine == d.Mine && b.Theirs == d.Theirs {
 			d.Addr, d.Since, d.Looks = m.Addr, began, 2
-			kept.diffs = append(kept.diffs, d)
+			confirmed.diffs = append(confirmed.diffs, d)
 		}
 	}
-	return kept, nil
+	return confirmed, nil
 }

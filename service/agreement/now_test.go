@@ -13,7 +13,7 @@ import (
 
 // checkNow runs an on-demand check. It returns each difference as "key local remote peer", and the
 // peers that could not be compared.
-func (n *node) now(ctx context.Context) (differ, silent []string) {
+func (n *node) checkNow(ctx context.Context) (differ, silent []string) {
 	differ, silent = []string{}, []string{}
 	r := n.Now(ctx)
 	for _, d := range r.Differences {
@@ -34,11 +34,11 @@ func (n *node) now(ctx context.Context) (differ, silent []string) {
 // and repairs nothing.
 func TestNow(t *testing.T) {
 	t.Parallel()
-	inLab(t, 3, func(l *lab) {
+	withCluster(t, 3, func(l *testCluster) {
 		want := func(what string, differ, silent []string) {
 			t.Helper()
 			faketime.Pass(1100 * time.Millisecond) // let the cached checksums expire
-			d, s := l.nodes[0].now(l.t.Context())
+			d, s := l.nodes[0].checkNow(l.t.Context())
 			if diff := cmp.Diff([][]string{differ, silent}, [][]string{d, s}); diff != "" {
 				t.Errorf("%s: %s", what, diff)
 			}
@@ -48,10 +48,10 @@ func TestNow(t *testing.T) {
 		l.nodes[1].set("key7", 99)
 		l.nodes[2].set("key8", 0)
 		l.nodes[2].set("new", 5)
-		asked := l.nodes[0].asked.Load()
+		calls := l.nodes[0].repairCalls.Load()
 		differ := []string{"key7 8 99 " + addr(1), "key8 9 0 " + addr(2), "new 0 5 " + addr(2)}
 		want("three keys", differ, none)
-		if l.nodes[0].asked.Load() != asked {
+		if l.nodes[0].repairCalls.Load() != calls {
 			t.Error("a comparison mends")
 		}
 		written := time.AfterFunc(1600*time.Millisecond, func() { l.nodes[2].set("key8", 9) })

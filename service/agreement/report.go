@@ -36,10 +36,10 @@ func (a *Auditor) Report() Report {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for addr, c := range a.peers {
-		r.Peers = append(r.Peers, Compared{addr, c.at, c.err})
-		r.More = r.More || c.more
+		r.Peers = append(r.Peers, Compared{addr, c.lastSuccess, c.err})
+		r.More = r.More || c.truncated
 		for _, d := range c.diffs {
-			if d.counts() {
+			if d.isConfirmed() {
 				r.Differences = append(r.Differences, *d)
 			}
 		}
@@ -60,9 +60,9 @@ func (a *Auditor) Report() Report {
 func (a *Auditor) Odd(now time.Time) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var first *compared
+	var first *peerState
 	for _, c := range a.peers {
-		if c.err != nil || c.at.IsZero() {
+		if c.err != nil || c.lastSuccess.IsZero() {
 			return nil // a peer did not respond
 		}
 		first = c
@@ -71,7 +71,7 @@ func (a *Auditor) Odd(now time.Time) error {
 		return nil
 	}
 	for k, d := range first.diffs {
-		if now.Sub(d.Since) >= Patience && a.alone(k, d, now) {
+		if now.Sub(d.Since) >= Patience && a.isOutlier(k, d, now) {
 			return fmt.Errorf("%s entry %q on this node has differed from all other nodes for %d s", k.kind, k.key, int(now.Sub(d.Since).Seconds()))
 		}
 	}
@@ -80,7 +80,7 @@ func (a *Auditor) Odd(now time.Time) error {
 
 // isOutlier reports whether every peer has shown the same difference d for at least Patience. The
 // caller must hold a.mu.
-func (a *Auditor) alone(k diffKey, d *Difference, now time.Time) bool {
+func (a *Auditor) isOutlier(k diffKey, d *Difference, now time.Time) bool {
 	for _, c := range a.peers {
 		x := c.diffs[k]
 		if x == nil || x.Theirs != d.Theirs || x.Mine != d.Mine || now.Sub(x.Since) < Patience {

@@ -16,25 +16,25 @@ import (
 
 // Names of the peer RPCs.
 const (
-	callSums = "agreement.sums"
-	callKeys = "agreement.keys"
+	rpcSums = "agreement.sums"
+	rpcKeys = "agreement.keys"
 )
 
 // numBuckets is the number of hash buckets per kind. It is part of the peer protocol and must never
 // change.
-const buckets = 256
+const numBuckets = 256
 
 // maxKeys limits the number of keys in one response.
 const maxKeys = 20_000
 
 // checksums holds one checksum per bucket for one kind of data.
-type sums []uint64
+type checksums []uint64
 
 // sumsResponse carries a node's checksums for all kinds. For compatibility between releases, fields
 // may only be added.
-type sumsAnswer struct {
-	Ready bool            `json:"ready"` // if false, Sums must be ignored
-	Sums  map[string]sums `json:"sums,omitempty"`
+type sumsResponse struct {
+	Ready bool                 `json:"ready"` // if false, Sums must be ignored
+	Sums  map[string]checksums `json:"sums,omitempty"`
 }
 
 // keysRequest requests the key digests in the given buckets of one kind.
@@ -44,7 +44,7 @@ type keysRequest struct {
 }
 
 // keysResponse maps keys to their digests.
-type keysAnswer struct {
+type keysResponse struct {
 	Keys map[string]uint64 `json:"keys"`
 	More bool              `json:"more,omitempty"` // Keys is truncated
 }
@@ -54,7 +54,7 @@ func bucketOf(key string) (h uint64, bucket int) {
 	f := fnv.New64a()
 	_, _ = f.Write([]byte(key))
 	h = f.Sum64()
-	return h, int(h % buckets)
+	return h, int(h % numBuckets)
 }
 
 // mix combines a key's hash with its digest, so that swapping the digests of two keys changes the
@@ -67,34 +67,34 @@ func mix(h, digest uint64) uint64 {
 
 // checksumTTL is how long computed checksums are reused. Stale checksums are safe, because keys in
 // mismatched buckets are read again and a difference must be found twice.
-const tallyTime = time.Second
+const checksumTTL = time.Second
 
 // checksumCache caches the checksums of one kind, so that concurrent comparisons with several peers
 // share one scan of the data.
-type tally struct {
-	keys atomic.Int64 // number of keys in the last scan
+type checksumCache struct {
+	keyCount atomic.Int64 // number of keys in the last scan
 
-	mu   sync.Mutex // guards the following fields
-	at   time.Time
-	sums sums
+	mu         sync.Mutex // guards the following fields
+	computedAt time.Time
+	sums       checksums
 }
 
-func (t *tally) of(s *Source) sums {
+func (t *checksumCache) get(s *Source) checksums {
 	if s.Kept != nil {
 		return s.Kept.sums()
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if now := time.Now(); t.sums == nil || now.Sub(t.at) >= tallyTime {
-		sums, keys := s.sums()
-		t.at, t.sums = now, sums
-		t.keys.Store(keys)
+	if now := time.Now(); t.sums == nil || now.Sub(t.computedAt) >= checksumTTL {
+		sums, keys := s.computeChecksums()
+		t.computedAt, t.sums = now, sums
+		t.keyCount.Store(keys)
 	}
 	return t.sums
 }
 
-func (s *Source) sums() (out sums, keys int64) {
-	out = make(sums, buckets)
+func (s *Source) computeChecksums() (out checksums, keys int64) {
+	out = make(checksums, numBuckets)
 	s.Each(func(key string, digest uint64) bool {
 		h, b := bucketOf(key)
 		out[b] += mix(h, digest)
@@ -104,14 +104,14 @@ func (s *Source) sums() (out sums, keys int64) {
 	return out, keys
 }
 
-func (s *Source) keys(in []int) keysAnswer {
-	var wanted [buckets]bool
+func (s *Source) digestsInBuckets(in []int) keysResponse {
+	var wanted [numBuckets]bool
 	for _, b := range in {
-		if b >= 0 && b < buckets {
+		if b >= 0 && b < numBuckets {
 			wanted[b] = true
 		}
 	}
-	out := keysAnswer{Keys: map[string]uint64{}}
+	out := keysResponse{Keys: map[string]uint64{}}
 	s.Each(func(key string, digest uint64) bool {
 		if _, b := bucketOf(key); !wanted[b] {
 			return true
@@ -126,67 +126,67 @@ func (s *Source) keys(in []int) keysAnswer {
 	return out
 }
 
-func (s *Source) off() bool { return s.Off != nil && s.Off() }
+func (s *Source) isSuspended() bool { return s.Off != nil && s.Off() }
 
-func (a *Auditor) answerSums(context.Context, struct{}) (sumsAnswer, error) {
-	out := sumsAnswer{Ready: a.o.Ready(), Sums: map[string]sums{}}
+func (a *Auditor) handleSums(context.Context, struct{}) (sumsResponse, error) {
+	out := sumsResponse{Ready: a.o.Ready(), Sums: map[string]checksums{}}
 	if !out.Ready {
 		return out, nil
 	}
 	for i := range a.o.Sources {
-		if s := &a.o.Sources[i]; !s.off() {
-			out.Sums[s.Kind] = a.tallies[i].of(s)
+		if s := &a.o.Sources[i]; !s.isSuspended() {
+			out.Sums[s.Kind] = a.caches[i].get(s)
 		}
 	}
 	return out, nil
 }
 
-func (a *Auditor) answerKeys(_ context.Context, q keysRequest) (keysAnswer, error) {
+func (a *Auditor) handleKeys(_ context.Context, q keysRequest) (keysResponse, error) {
 	for i := range a.o.Sources {
 		if s := &a.o.Sources[i]; s.Kind == q.Kind {
-			return s.keys(q.Buckets), nil
+			return s.digestsInBuckets(q.Buckets), nil
 		}
 	}
-	return keysAnswer{}, peer.Errorf(peer.BadRequest, "unknown data kind %q", q.Kind)
+	return keysResponse{}, peer.Errorf(peer.BadRequest, "unknown data kind %q", q.Kind)
 }
 
 // diffResult is the result of one comparison with a peer.
-type found struct {
-	diffs []Difference
-	more  bool
+type diffResult struct {
+	diffs     []Difference
+	truncated bool
 }
 
 // findDifferences fetches the checksums of m, and compares the keys in the buckets that do not
 // match the local checksums.
-func (a *Auditor) differences(ctx context.Context, m *cluster.Member) (found, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+func (a *Auditor) findDifferences(ctx context.Context, m *cluster.Member) (diffResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	theirs, err := peer.Call[struct{}, sumsAnswer](ctx, a.o.Peer, m.PeerAddr(), callSums, struct{}{})
+	remote, err := peer.Call[struct{}, sumsResponse](ctx, a.o.Peer, m.PeerAddr(), rpcSums, struct{}{})
 	if err != nil {
-		return found{}, err
+		return diffResult{}, err
 	}
-	if !theirs.Ready {
-		return found{}, errNotReady
+	if !remote.Ready {
+		return diffResult{}, errNotReady
 	}
-	var all found
+	var all diffResult
 	for i := range a.o.Sources {
 		s := &a.o.Sources[i]
-		their := theirs.Sums[s.Kind]
-		if s.off() || len(their) != buckets { // the peer has suspended this kind, or its version lacks it
+		remoteSums := remote.Sums[s.Kind]
+		if s.isSuspended() || len(remoteSums) != numBuckets { // the peer has suspended this kind, or its version lacks it
 			continue
 		}
-		mine := a.tallies[i].of(s)
+		local := a.caches[i].get(s)
 		var differ []int
-		for b := range buckets {
-			if mine[b] != their[b] {
+		for b := range numBuckets {
+			if local[b] != remoteSums[b] {
 				differ = append(differ, b)
 			}
 		}
 		if len(differ) == 0 {
 			continue
 		}
-		if err := a.list(ctx, m, s, differ, &all); err != nil {
-			return found{}, err
+		if err := a.diffBuckets(ctx, m, s, differ, &all); err != nil {
+			return diffResult{}, err
 		}
 	}
 	return all, nil
@@ -194,27 +194,27 @@ func (a *Auditor) differences(ctx context.Context, m *cluster.Member) (found, er
 
 // diffBuckets compares the keys of s in the given buckets with m, and appends the differences to
 // all.
-func (a *Auditor) list(ctx context.Context, m *cluster.Member, s *Source, differ []int, all *found) error {
-	there, err := peer.Call[keysRequest, keysAnswer](ctx, a.o.Peer, m.PeerAddr(), callKeys, keysRequest{s.Kind, differ})
+func (a *Auditor) diffBuckets(ctx context.Context, m *cluster.Member, s *Source, differ []int, all *diffResult) error {
+	remoteKeys, err := peer.Call[keysRequest, keysResponse](ctx, a.o.Peer, m.PeerAddr(), rpcKeys, keysRequest{s.Kind, differ})
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.Kind, err)
 	}
-	here := s.keys(differ)
-	keys := make([]string, 0, len(there.Keys))
-	for key, theirs := range there.Keys {
-		if mine := here.Keys[key]; mine != theirs && (mine != 0 || !here.More) { // a truncated list does not prove that a key is absent
+	localKeys := s.digestsInBuckets(differ)
+	keys := make([]string, 0, len(remoteKeys.Keys))
+	for key, remote := range remoteKeys.Keys {
+		if local := localKeys.Keys[key]; local != remote && (local != 0 || !localKeys.More) { // a truncated list does not prove that a key is absent
 			keys = append(keys, key)
 		}
 	}
-	for key := range here.Keys {
-		if _, ok := there.Keys[key]; !ok && !there.More {
+	for key := range localKeys.Keys {
+		if _, ok := remoteKeys.Keys[key]; !ok && !remoteKeys.More {
 			keys = append(keys, key)
 		}
 	}
 	slices.Sort(keys) // so that every comparison truncates to the same keys
-	all.more = all.more || here.More || there.More || len(keys) > maxListed
-	for _, key := range keys[:min(len(keys), maxListed)] {
-		all.diffs = append(all.diffs, Difference{Kind: s.Kind, Key: key, Mine: here.Keys[key], Theirs: there.Keys[key]})
+	all.truncated = all.truncated || localKeys.More || remoteKeys.More || len(keys) > maxDifferences
+	for _, key := range keys[:min(len(keys), maxDifferences)] {
+		all.diffs = append(all.diffs, Difference{Kind: s.Kind, Key: key, Mine: localKeys.Keys[key], Theirs: remoteKeys.Keys[key]})
 	}
 	return nil
 }

@@ -55,11 +55,11 @@ func (a *Act) Written() (before, after string, wrote bool) {
 
 // OnCall registers fn to be called for each mutating request that wrote nothing to the change
 // history, such as a login, a drain or a backup. It must be called before the node serves requests.
-func (l *Log) OnCall(fn func(*Record, *Act)) { l.called = &fn }
+func (l *Log) OnCall(fn func(*Record, *Act)) { l.onCall = &fn }
 
 // Called passes a request to the function registered with OnCall, if any.
 func (l *Log) Called(r *Record, a *Act) {
-	if l.called != nil {
-		(*l.called)(r, a)
+	if l.onCall != nil {
+		(*l.onCall)(r, a)
 	}
 }

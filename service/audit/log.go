@@ -44,7 +44,7 @@ type Record struct {
 // cannot rotate out the records of changes.
 type Log struct {
 	path, deniedPath string
-	called           *func(*Record, *Act)
+	onCall           *func(*Record, *Act)
 	cleanFiles       *sync.Map // path to fs.FileInfo, for files known to contain no passwords
 
 	mu     sync.Mutex // guards the following fields and serializes writes
@@ -127,7 +127,7 @@ func (q Query) Matches(r *Record) bool {
 }
 
 // lineBufferSize exceeds the size of any record. Longer lines are skipped when the log is read.
-const lineBuffer = 256 << 10
+const lineBufferSize = 256 << 10
 
 // Find returns the newest records that match q, newest first, as they are stored. Records of
 // earlier releases can contain secrets, so use FindRedacted for records that a user will see.
@@ -138,7 +138,7 @@ func (l *Log) Find(q Query) ([]Record, error) { return l.FindRedacted(q, func(*R
 func (l *Log) FindRedacted(q Query, redact func(*Record)) ([]Record, error) {
 	found := []Record{}
 	for _, path := range []string{l.path, l.deniedPath} {
-		in, err := findAll(path, q, redact)
+		in, err := searchLog(path, q, redact)
 		if err != nil {
 			return nil, err
 		}
@@ -150,14 +150,14 @@ func (l *Log) FindRedacted(q Query, redact func(*Record)) ([]Record, error) {
 
 // searchLog returns the newest matching records of a log and its rotated files, newest first. It
 // reads whole files until it has q.Limit records.
-func findAll(path string, q Query, redact func(*Record)) ([]Record, error) {
-	files, err := files(path)
+func searchLog(path string, q Query, redact func(*Record)) ([]Record, error) {
+	files, err := logFiles(path)
 	if err != nil {
 		return nil, err
 	}
 	var found []Record
 	for _, f := range files {
-		in, err := find(f, q, redact)
+		in, err := searchFile(f, q, redact)
 		if err != nil {
 			return nil, err
 		}
@@ -172,7 +172,7 @@ func findAll(path string, q Query, redact func(*Record)) ([]Record, error) {
 
 // logFiles returns path and its rotated files, newest first. Rotated file names contain a
 // timestamp, so they sort chronologically.
-func files(path string) ([]string, error) {
+func logFiles(path string) ([]string, error) {
 	ext := filepath.Ext(path)
 	old, err := filepath.Glob(strings.TrimSuffix(path, ext) + "-*" + ext)
 	if err != nil {
@@ -184,7 +184,7 @@ func files(path string) ([]string, error) {
 }
 
 // searchFile returns the last q.Limit records of a file that match q, oldest first.
-func find(path string, q Query, redact func(*Record)) ([]Record, error) {
+func searchFile(path string, q Query, redact func(*Record)) ([]Record, error) {
 	f, err := os.Open(path) //nolint:gosec // the operator configures the path
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -192,12 +192,12 @@ func find(path string, q Query, redact func(*Record)) ([]Record, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	return scan(f, q, redact)
+	return scanRecords(f, q, redact)
 }
 
-func scan(in io.Reader, q Query, redact func(*Record)) ([]Record, error) {
+func scanRecords(in io.Reader, q Query, redact func(*Record)) ([]Record, error) {
 	var found []Record
-	lines := bufio.NewReaderSize(in, lineBuffer)
+	lines := bufio.NewReaderSize(in, lineBufferSize)
 	for {
 		line, err := lines.ReadSlice('\n')
 		var r Record

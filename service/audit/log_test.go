@@ -64,7 +64,7 @@ func TestFind(t *testing.T) {
 
 // Denied calls, however many, do not push out what was done; and a line that is
 // no record does not hide the others.
-func TestDeniedApart(t *testing.T) {
+func TestDeniedRequestsDoNotDisplaceChanges(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "audit.log")

@@ -56,7 +56,7 @@ func IsParamName(s string) bool {
 // A file without passwords is read only once, because new records cannot add any.
 func (l *Log) FilesWithPasswords(ctx context.Context) (found []string, err error) {
 	for _, base := range []string{l.path, l.deniedPath} {
-		paths, err := files(base)
+		paths, err := logFiles(base)
 		if err != nil {
 			return found, err
 		}
@@ -85,7 +85,7 @@ func (l *Log) fileHasPassword(ctx context.Context, path string) (bool, error) {
 	if known, ok := l.cleanFiles.Load(path); ok && os.SameFile(known.(fs.FileInfo), info) {
 		return false, nil
 	}
-	lines := bufio.NewReaderSize(f, lineBuffer)
+	lines := bufio.NewReaderSize(f, lineBufferSize)
 	for ctx.Err() == nil {
 		line, err := lines.ReadSlice('\n')
 		switch {

@@ -23,11 +23,11 @@ import (
 // earlier formats. The image schema is versioned separately, so a schema migration does not change
 // formatVersion.
 const (
-	format       = 1
-	manifestFile = "manifest.json"
-	imageFile    = "pharos.db"
-	maxManifest  = 1 << 20
-	maxImage     = 256 << 30
+	formatVersion   = 1
+	manifestFile    = "manifest.json"
+	imageFile       = "pharos.db"
+	maxManifestSize = 1 << 20
+	maxImageSize    = 256 << 30
 )
 
 // Manifest is the metadata stored in a backup file.
@@ -48,7 +48,7 @@ func (m *Manifest) String() string {
 
 // writeArchive validates the image at path, adds its row counts and checksum to m, and writes both
 // to w as a zip file.
-func pack(ctx context.Context, w io.Writer, path string, m Manifest) error {
+func writeArchive(ctx context.Context, w io.Writer, path string, m Manifest) error {
 	image, err := persistence.OpenImage(path, nil) //nolint:contextcheck // opening an image cannot be canceled
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func pack(ctx context.Context, w io.Writer, path string, m Manifest) error {
 	if err != nil {
 		return err
 	}
-	defer release(f)
+	defer closeQuietly(f)
 	z := zip.NewWriter(w)
 	z.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) { return flate.NewWriter(w, flate.BestSpeed) })
 	if w, err = z.CreateHeader(&zip.FileHeader{Name: imageFile, Method: zip.Deflate, Modified: m.Created}); err != nil {
@@ -91,7 +91,7 @@ func copyHashed(ctx context.Context, w io.Writer, r io.Reader) (string, error) {
 
 // closeQuietly closes c and ignores the error. It is for files that were only read or are being
 // discarded.
-func release(c io.Closer) { _ = c.Close() }
+func closeQuietly(c io.Closer) { _ = c.Close() }
 
 // Archive is an unpacked and verified backup.
 type Archive struct {
@@ -123,23 +123,23 @@ func (a *Archive) unpack(ctx context.Context, file, path string) error {
 	if err != nil {
 		return err
 	}
-	defer release(z)
+	defer closeQuietly(z)
 	if err := a.readManifest(z); err != nil {
 		return fmt.Errorf("failed to read the manifest: %w", err)
 	}
-	if a.Manifest.Format != format {
-		return fmt.Errorf("unsupported backup format %d (this version of Pharos supports up to format %d); use a newer version", a.Manifest.Format, format)
+	if a.Manifest.Format != formatVersion {
+		return fmt.Errorf("unsupported backup format %d (this version of Pharos supports up to format %d); use a newer version", a.Manifest.Format, formatVersion)
 	}
 	r, err := z.Open(imageFile)
 	if err != nil {
 		return err
 	}
-	defer release(r)
+	defer closeQuietly(r)
 	w, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) //nolint:gosec // a temporary file
 	if err != nil {
 		return err
 	}
-	sum, err := copyHashed(ctx, w, io.LimitReader(r, maxImage))
+	sum, err := copyHashed(ctx, w, io.LimitReader(r, maxImageSize))
 	if err == nil && sum != a.Manifest.SHA256 {
 		err = errors.New("checksum mismatch; the backup is corrupted")
 	}
@@ -151,8 +151,8 @@ func (a *Archive) readManifest(z *zip.ReadCloser) error {
 	if err != nil {
 		return err
 	}
-	defer release(r)
-	b, err := io.ReadAll(io.LimitReader(r, maxManifest))
+	defer closeQuietly(r)
+	b, err := io.ReadAll(io.LimitReader(r, maxManifestSize))
 	if err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func Fetch(ctx context.Context, from Store, name, temp string, keys *seal.Keyrin
 	if err != nil {
 		return nil, err
 	}
-	defer discard(f)
+	defer removeTemp(f)
 	if _, err := download(ctx, f, from, name); err != nil {
 		return nil, err
 	}
@@ -173,8 +173,8 @@ func Fetch(ctx context.Context, from Store, name, temp string, keys *seal.Keyrin
 }
 
 // removeTemp closes and removes a temporary file.
-func discard(f *os.File) {
-	release(f)
+func removeTemp(f *os.File) {
+	closeQuietly(f)
 	_ = os.Remove(f.Name())
 }
 

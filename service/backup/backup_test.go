@@ -32,7 +32,7 @@ func options(t *testing.T, db *persistence.DB, store backup.Store) backup.Option
 }
 
 // fixture is a node with one config and a backup directory.
-type lab struct {
+type fixture struct {
 	*backup.Service
 
 	t         *testing.T
@@ -40,19 +40,19 @@ type lab struct {
 	dir, temp string
 }
 
-func newLab(t *testing.T) *lab {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	c, dir := st.New(t, 1), t.TempDir()
 	o := options(t, c.DB, backup.Directory(dir))
-	l := &lab{backup.New(o), t, c.Nodes[0], dir, o.Temp}
+	l := &fixture{backup.New(o), t, c.Nodes[0], dir, o.Temp}
 	t.Cleanup(func() { st.Must(t, l.Close()) })
 	l.publish("first")
 	return l
 }
 
-func (l *lab) publish(content string) { l.node.Publish(st.Config("", "app"), content) }
+func (l *fixture) publish(content string) { l.node.Publish(st.Config("", "app"), content) }
 
-func (l *lab) create() backup.File {
+func (l *fixture) create() backup.File {
 	l.t.Helper()
 	faketime.Pass(time.Second) // backups are named by their time
 	f, err := l.Create(l.t.Context())
@@ -61,7 +61,7 @@ func (l *lab) create() backup.File {
 }
 
 // content returns the config's content in the named backup, or the error message.
-func (l *lab) content(name string) (content string) {
+func (l *fixture) content(name string) (content string) {
 	err := l.Read(l.t.Context(), name, func(db *persistence.DB) error {
 		c, err := db.LiveConfig(l.t.Context(), st.Config("", "app"))
 		if c != nil {
@@ -75,7 +75,7 @@ func (l *lab) content(name string) (content string) {
 	return content
 }
 
-func files(t *testing.T, dir string) int {
+func countFiles(t *testing.T, dir string) int {
 	t.Helper()
 	all, err := os.ReadDir(dir)
 	st.Must(t, err)
@@ -85,7 +85,7 @@ func files(t *testing.T, dir string) int {
 func TestCreateReadDelete(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, ctx := newLab(t), t.Context()
+		l, ctx := newFixture(t), t.Context()
 		older := l.create()
 		l.publish("second")
 		newer := l.create()
@@ -106,9 +106,9 @@ func TestCreateReadDelete(t *testing.T) {
 		}
 
 		st.RunFor(t, 4*time.Minute, l.Run)
-		st.Equal(t, "unpacked while people may browse", files(t, l.temp), 1)
+		st.Equal(t, "unpacked while people may browse", countFiles(t, l.temp), 1)
 		st.RunFor(t, time.Minute, l.Run)
-		st.Equal(t, "unpacked later", files(t, l.temp), 0)
+		st.Equal(t, "unpacked later", countFiles(t, l.temp), 0)
 
 		for i := range 99 {
 			st.Must(t, os.WriteFile(filepath.Join(l.dir, fmt.Sprint(i, ".zip")), nil, 0o600))
@@ -121,10 +121,10 @@ func TestCreateReadDelete(t *testing.T) {
 func TestDamagedBackups(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		var whole bytes.Buffer
 		st.Must(t, l.Download(t.Context(), &whole, ""))
-		st.Equal(t, "stored by a download", files(t, l.dir), 0)
+		st.Equal(t, "stored by a download", countFiles(t, l.dir), 0)
 		z, err := zip.NewReader(bytes.NewReader(whole.Bytes()), int64(whole.Len()))
 		st.Must(t, err)
 		edited := func(member, from, to string) []byte {
@@ -159,17 +159,17 @@ func TestDamagedBackups(t *testing.T) {
 			if err := verify(data); !service.Is(err, service.BadParam) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %q", err, want)
 			}
-			st.Equal(t, "files left", files(t, l.temp), 0)
+			st.Equal(t, "files left", countFiles(t, l.temp), 0)
 		}
 	})
 }
 
 // Only one backup is unpacked at a time, yet each concurrent reader sees the backup that it
 // requested.
-func TestReadersAtOnce(t *testing.T) {
+func TestConcurrentReaders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		backups := map[string]string{l.create().Name: "first"}
 		l.publish("second")
 		backups[l.create().Name] = "second"
@@ -191,7 +191,7 @@ func TestReadersAtOnce(t *testing.T) {
 	})
 }
 
-func TestFileIsWholeOrAbsent(t *testing.T) {
+func TestWriteFileIsAtomic(t *testing.T) {
 	t.Parallel()
 	dir, full := t.TempDir(), errors.New("the disk is full")
 	path, left := filepath.Join(dir, "a.zip"), filepath.Join(dir, ".pharos-killed.part")
@@ -199,12 +199,12 @@ func TestFileIsWholeOrAbsent(t *testing.T) {
 	if err := backup.WriteFile(path, func(*os.File) error { return full }); !errors.Is(err, full) {
 		t.Error(err)
 	}
-	st.Equal(t, "files beside one that another process may be writing", files(t, dir), 1)
+	st.Equal(t, "files beside one that another process may be writing", countFiles(t, dir), 1)
 
 	old := time.Now().Add(-2 * backup.Timeout)
 	st.Must(t, os.Chtimes(left, old, old))
 	st.Must(t, backup.WriteFile(path, func(*os.File) error { return nil }))
-	st.Equal(t, "files once that one is old", files(t, dir), 1)
+	st.Equal(t, "files once that one is old", countFiles(t, dir), 1)
 	_, err := os.Stat(path)
 	st.Must(t, err)
 }

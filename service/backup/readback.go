@@ -19,17 +19,17 @@ type upload struct {
 
 // verifyUpload reads an upload back and compares its checksum. It deletes the backup only on a
 // mismatch, because a read error does not prove corruption.
-func (s *Service) readBack(ctx context.Context, u upload) error {
+func (s *Service) verifyUpload(ctx context.Context, u upload) error {
 	sum, err := download(ctx, io.Discard, s.o.Store, u.Name)
 	if u.Scheduled {
-		s.unread.Store(nil)
+		s.unverified.Store(nil)
 	}
 	switch {
 	case service.Is(err, service.NotFound):
 		return fmt.Errorf("failed to verify the uploaded backup: %w", err)
 	case err != nil:
 		if u.Scheduled {
-			s.unread.Store(&u)
+			s.unverified.Store(&u)
 		}
 		return fmt.Errorf("backup %s was uploaded but could not be read back for verification: %w", u.Name, err)
 	case sum != u.sum:
@@ -41,8 +41,8 @@ func (s *Service) readBack(ctx context.Context, u upload) error {
 
 // pendingUpload returns the scheduled backup of the current interval if it was uploaded but could
 // not be verified, and nil otherwise.
-func (s *Service) unchecked() *upload {
-	if u := s.unread.Load(); u != nil && !u.Created.Before(time.Now().Truncate(s.o.Interval)) {
+func (s *Service) pendingUpload() *upload {
+	if u := s.unverified.Load(); u != nil && !u.Created.Before(time.Now().Truncate(s.o.Interval)) {
 		return u
 	}
 	return nil

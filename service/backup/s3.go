@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	maxObject  = 5 << 30 // S3 limit for a single PutObject, in bytes
-	maxObjects = 100_000 // objects in one listing
-	attempts   = 6       // per request, spread over about four seconds
+	maxObjectSize    = 5 << 30 // S3 limit for a single PutObject, in bytes
+	maxListedObjects = 100_000 // objects in one listing
+	maxAttempts      = 6       // per request, spread over about four seconds
 )
 
 // S3Options configures access to an S3-compatible store. No other source of credentials is used.
@@ -37,11 +37,11 @@ type S3Options struct {
 }
 
 type bucket struct {
-	s3     minio.Core
-	way    *way
-	target string
-	name   string
-	prefix string // empty, or ends with a slash
+	s3        minio.Core
+	transport *signingTransport
+	target    string
+	name      string
+	prefix    string // empty, or ends with a slash
 }
 
 // NewStore returns the Store for target, which is a directory or s3://bucket/prefix. It does not
@@ -53,7 +53,7 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 	path := strings.TrimSuffix(strings.TrimPrefix(target, "s3://"), "/")
 	u, err := url.Parse(strings.TrimRight(o.Endpoint, "/"))
 	switch {
-	case slices.ContainsFunc(strings.Split(path, "/"), func(s string) bool { return !plain(s) }):
+	case slices.ContainsFunc(strings.Split(path, "/"), func(s string) bool { return !isSafeName(s) }):
 		return nil, errors.New("pharos.backup.target must be a directory or s3://bucket/prefix; the bucket and prefix can contain only letters, digits, dots, underscores and hyphens")
 	case err != nil || u.Host == "" || u.User != nil || u.RawQuery+u.Fragment != "":
 		return nil, errors.New("pharos.backup.s3.endpoint must be the URL of the S3 service, such as https://s3.example.com")
@@ -63,12 +63,12 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 	if o.VirtualHost {
 		u.Host, lookup = b.name+"."+u.Host, minio.BucketLookupDNS
 	}
-	if b.way, err = newWay(u, &o, rule); err != nil {
+	if b.transport, err = newSigningTransport(u, &o, rule); err != nil {
 		return nil, err
 	}
-	b.s3.Client, err = minio.New(standIn, &minio.Options{
-		Transport: b.way, Secure: true, BucketLookup: lookup, MaxRetries: attempts,
-		Region: standIn, Creds: credentials.NewStaticV4(standIn, standIn, ""),
+	b.s3.Client, err = minio.New(placeholder, &minio.Options{
+		Transport: b.transport, Secure: true, BucketLookup: lookup, MaxRetries: maxAttempts,
+		Region: placeholder, Creds: credentials.NewStaticV4(placeholder, placeholder, ""),
 	})
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 func (b *bucket) String() string { return b.target }
 
 func (b *bucket) Put(ctx context.Context, name string, r *io.SectionReader, sum []byte) error {
-	if r.Size() > maxObject {
+	if r.Size() > maxObjectSize {
 		return errors.New("the backup exceeds the S3 upload limit of 5 GiB; back up to a directory or retain less config history")
 	}
 	h := md5.New() //nolint:gosec // buckets with Object Lock require Content-MD5
@@ -88,16 +88,16 @@ func (b *bucket) Put(ctx context.Context, name string, r *io.SectionReader, sum 
 	}
 	_, err := b.s3.PutObject(ctx, b.name, b.prefix+name, r, r.Size(), base64.StdEncoding.EncodeToString(h.Sum(nil)), hex.EncodeToString(sum),
 		minio.PutObjectOptions{ContentType: "application/zip"})
-	return b.explain(http.MethodPut, err)
+	return b.translateError(http.MethodPut, err)
 }
 
 func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	body, _, _, err := b.s3.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	return body, b.explain(http.MethodGet, err)
+	return body, b.translateError(http.MethodGet, err)
 }
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
-	return b.explain(http.MethodDelete, b.s3.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
+	return b.translateError(http.MethodDelete, b.s3.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
 func (b *bucket) List(ctx context.Context) (all []File, _ error) {
@@ -106,8 +106,8 @@ func (b *bucket) List(ctx context.Context) (all []File, _ error) {
 	for o := range b.s3.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix}) {
 		switch {
 		case o.Err != nil:
-			return nil, b.explain(http.MethodGet, o.Err)
-		case len(all) == maxObjects:
+			return nil, b.translateError(http.MethodGet, o.Err)
+		case len(all) == maxListedObjects:
 			return nil, errors.New("the S3 backup target contains too many objects; use a dedicated prefix for backups")
 		case !strings.HasSuffix(o.Key, "/"):
 			all = append(all, File{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Created: o.LastModified})
@@ -117,12 +117,12 @@ func (b *bucket) List(ctx context.Context) (all []File, _ error) {
 }
 
 // translateError converts an error of the S3 library into one that is safe and useful to show.
-func (b *bucket) explain(method string, err error) error {
+func (b *bucket) translateError(method string, err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%w; to trust a private certificate authority, set pharos.backup.s3.ca-file", e)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok { // its URL contains the placeholder host
-		return fmt.Errorf("%s %s: %w", method, b.way.endpoint.Host, e.Err)
+		return fmt.Errorf("%s %s: %w", method, b.transport.endpoint.Host, e.Err)
 	}
 	e, ok := errors.AsType[minio.ErrorResponse](err)
 	switch {
@@ -131,5 +131,5 @@ func (b *bucket) explain(method string, err error) error {
 	case e.Code == minio.NoSuchKey:
 		return fs.ErrNotExist
 	}
-	return fmt.Errorf("S3 %s request failed with status %d %.64s: %.200s", method, e.StatusCode, b.way.hide(e.Code), b.way.hide(e.Message))
+	return fmt.Errorf("S3 %s request failed with status %d %.64s: %.200s", method, e.StatusCode, b.transport.redact(e.Code), b.transport.redact(e.Message))
 }

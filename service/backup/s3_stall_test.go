@@ -24,7 +24,7 @@ func pipedStore(t *testing.T, serve func(*http.Request, net.Conn)) Store {
 	t.Helper()
 	store, err := NewStore("s3://backups", S3Options{Endpoint: "http://127.0.0.1", AccessKey: "key", SecretKey: "secret"}, egress.Rule{})
 	st.Must(t, err)
-	store.(*bucket).way.next = &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+	store.(*bucket).transport.next = &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		t.Cleanup(func() { _ = far.Close() })
 		go func() {
@@ -61,7 +61,7 @@ func TestUnresponsiveStore(t *testing.T) {
 						_, _ = io.WriteString(c, "<")
 					}
 				})
-				ctx, cancel := context.WithTimeout(t.Context(), (attempts+1)*stallTime)
+				ctx, cancel := context.WithTimeout(t.Context(), (maxAttempts+1)*stallTimeout)
 				defer cancel()
 				if err := call(ctx, store); err == nil || !strings.Contains(err.Error(), "no progress for 1m0s") {
 					t.Errorf("got %v, want an error about the lack of progress", err)
@@ -75,7 +75,7 @@ func TestSlowStoreMayTakeHours(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slowly := func(w io.Writer, r io.Reader) {
 			for err := error(nil); err == nil; _, err = io.CopyN(w, r, 32<<10) {
-				time.Sleep(stallTime / 3)
+				time.Sleep(stallTimeout / 3)
 			}
 		}
 		store := pipedStore(t, func(r *http.Request, c net.Conn) {
@@ -91,6 +91,6 @@ func TestSlowStoreMayTakeHours(t *testing.T) {
 		st.Must(t, store.Put(t.Context(), "a.zip", object(), nil))
 		st.Must(t, New(Options{Store: store}).Download(t.Context(), io.Discard, "a.zip"))
 		st.Equal(t, "each transfer took over an hour", time.Since(start) > 2*time.Hour, true)
-		time.Sleep(stallTime) // let the store finish its last sleep
+		time.Sleep(stallTimeout) // let the store finish its last sleep
 	})
 }

@@ -15,15 +15,15 @@ import (
 	"github.com/pharos-registry/pharos/test/bucket"
 )
 
-func inBucket(t *testing.T, b *bucket.Server, allowed string) backup.Store {
+func bucketStore(t *testing.T, b *bucket.Server, allowed string) backup.Store {
 	t.Helper()
-	return open(t, withKeys(b.URL), allowed)
+	return openStore(t, withKeys(b.URL), allowed)
 }
 
-func TestStoresAreAlike(t *testing.T) {
+func TestStoreImplementations(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	for _, store := range []backup.Store{backup.Directory(t.TempDir() + "/new"), inBucket(t, bucket.Start(t), egress.Loopback)} {
+	for _, store := range []backup.Store{backup.Directory(t.TempDir() + "/new"), bucketStore(t, bucket.Start(t), egress.Loopback)} {
 		names := func() string {
 			all, err := store.List(ctx)
 			st.Must(t, err)
@@ -47,16 +47,16 @@ func TestStoresAreAlike(t *testing.T) {
 	}
 }
 
-func TestRefusalsOfABucket(t *testing.T) {
+func TestBucketAccessErrors(t *testing.T) {
 	t.Parallel()
 	b := bucket.Start(t)
 	synctest.Test(t, func(t *testing.T) {
-		if _, err := inBucket(t, b, egress.None).List(t.Context()); egress.Refused(err) == nil {
+		if _, err := bucketStore(t, b, egress.None).List(t.Context()); egress.Refused(err) == nil {
 			t.Errorf("an address that is not allowed: %v", err)
 		}
 	})
 	b.Denies.Store(true)
-	if _, err := inBucket(t, b, egress.Loopback).List(t.Context()); err == nil || err.Error() != "S3 GET request failed with status 403 AccessDenied: ****** may not do that" {
+	if _, err := bucketStore(t, b, egress.Loopback).List(t.Context()); err == nil || err.Error() != "S3 GET request failed with status 403 AccessDenied: ****** may not do that" {
 		t.Errorf("%v, want the explanation without the credentials", err)
 	}
 }

@@ -21,76 +21,76 @@ const (
 	// placeholder is the endpoint, region and key passed to the S3 library. The library rejects
 	// endpoints with a path and rewrites Amazon endpoints, so signingTransport substitutes the real
 	// values.
-	standIn = "store.invalid"
+	placeholder = "store.invalid"
 
-	connectTime = 15 * time.Second
-	stallTime   = time.Minute // how long a request may go without progress
-	maxAnswer   = 4 << 20     // bytes; does not apply to backup downloads
+	connectTimeout  = 15 * time.Second
+	stallTimeout    = time.Minute // how long a request may go without progress
+	maxResponseSize = 4 << 20     // bytes; does not apply to backup downloads
 )
 
 // signingTransport redirects the requests of the S3 library to the configured endpoint and signs
 // them.
-type way struct {
-	endpoint *url.URL
-	region   string
-	keys     *credentials.Credentials
-	used     atomic.Pointer[credentials.Value] // credentials of the last request
-	next     http.RoundTripper
+type signingTransport struct {
+	endpoint  *url.URL
+	region    string
+	creds     *credentials.Credentials
+	lastCreds atomic.Pointer[credentials.Value] // credentials of the last request
+	next      http.RoundTripper
 }
 
-func newWay(endpoint *url.URL, o *S3Options, rule egress.Rule) (*way, error) {
+func newSigningTransport(endpoint *url.URL, o *S3Options, rule egress.Rule) (*signingTransport, error) {
 	roots, err := egress.Roots(o.CAFile)
 	if err != nil {
 		return nil, fmt.Errorf("pharos.backup.s3.ca-file: %w", err)
 	}
 	trust := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	w := &way{endpoint: endpoint, region: o.Region, next: transport(rule, trust)}
+	w := &signingTransport{endpoint: endpoint, region: o.Region, next: newEgressTransport(rule, trust)}
 	switch {
 	case o.RoleEndpoint != "" && o.AccessKey+o.SecretKey+o.SessionToken != "":
 		err = errors.New("pharos.backup.s3.role-endpoint cannot be combined with an access key, secret key or session token; set either the endpoint or the keys")
 	case o.RoleEndpoint != "":
-		w.keys, err = role(o.RoleEndpoint, rule, trust)
+		w.creds, err = roleCredentials(o.RoleEndpoint, rule, trust)
 	case o.AccessKey == "" || o.SecretKey == "":
 		err = errors.New("an S3 backup target requires either pharos.backup.s3.access-key and pharos.backup.s3.secret-key, or pharos.backup.s3.role-endpoint")
 	default:
-		w.keys = credentials.NewStaticV4(o.AccessKey, o.SecretKey, o.SessionToken)
+		w.creds = credentials.NewStaticV4(o.AccessKey, o.SecretKey, o.SessionToken)
 	}
 	return w, err
 }
 
-func transport(rule egress.Rule, trust *tls.Config) http.RoundTripper {
-	return rule.Client(egress.ClientOptions{Connect: connectTime, TLS: trust}).Transport
+func newEgressTransport(rule egress.Rule, trust *tls.Config) http.RoundTripper {
+	return rule.Client(egress.ClientOptions{Connect: connectTimeout, TLS: trust}).Transport
 }
 
-func (w *way) RoundTrip(req *http.Request) (*http.Response, error) {
-	key, err := w.keys.GetWithContext(&credentials.CredContext{Context: req.Context()})
+func (w *signingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	key, err := w.creds.GetWithContext(&credentials.CredContext{Context: req.Context()})
 	if err == nil && (key.AccessKeyID == "" || key.SecretAccessKey == "") {
 		err = errors.New("the response is missing the access key or the secret key")
 	}
 	if err != nil {
-		w.keys.Expire()
+		w.creds.Expire()
 		return nil, fmt.Errorf("failed to get credentials from pharos.backup.s3.role-endpoint: %w", egress.WithoutURL(err))
 	}
-	w.used.Store(&key)
+	w.lastCreds.Store(&key)
 	out := req.Clone(req.Context())
 	out.Host, out.URL.Host, out.URL.Scheme = w.endpoint.Host, w.endpoint.Host, w.endpoint.Scheme
 	out.URL.Path, out.URL.RawPath = w.endpoint.Path+req.URL.Path, ""
-	resp, err := egress.LimitStalls(w.next, stallTime).RoundTrip(signer.SignV4(*out, key.AccessKeyID, key.SecretAccessKey, key.SessionToken, w.region))
+	resp, err := egress.LimitStalls(w.next, stallTimeout).RoundTrip(signer.SignV4(*out, key.AccessKeyID, key.SecretAccessKey, key.SessionToken, w.region))
 	if err != nil {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusForbidden {
-		w.keys.Expire() // the credentials may have expired earlier than the local clock indicates
+		w.creds.Expire() // the credentials may have expired earlier than the local clock indicates
 	}
 	if req.URL.Query().Has("list-type") {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseSize)
 	}
 	return resp, nil
 }
 
 // redact collapses text from the store into one line and masks any credentials that it echoes.
-func (w *way) hide(text string) string {
-	if key := w.used.Load(); key != nil {
+func (w *signingTransport) redact(text string) string {
+	if key := w.lastCreds.Load(); key != nil {
 		for _, secret := range []string{key.SessionToken, key.SecretAccessKey, key.AccessKeyID} {
 			if secret != "" {
 				text = strings.ReplaceAll(text, secret, "******")
@@ -103,7 +103,7 @@ func (w *way) hide(text string) string {
 // roleCredentials returns credentials that are fetched from endpoint and refreshed before they
 // expire. The platform's environment variables select the method: web identity, container or
 // instance credentials.
-func role(endpoint string, rule egress.Rule, trust *tls.Config) (*credentials.Credentials, error) {
+func roleCredentials(endpoint string, rule egress.Rule, trust *tls.Config) (*credentials.Credentials, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" {
 		return nil, errors.New("pharos.backup.s3.role-endpoint must be a URL such as https://sts.example.com")
@@ -115,24 +115,24 @@ func role(endpoint string, rule egress.Rule, trust *tls.Config) (*credentials.Cr
 			return nil, err
 		}
 	}
-	client := &http.Client{Transport: pinned{u, transport(rule, trust)}, Timeout: connectTime}
+	client := &http.Client{Transport: originTransport{u, newEgressTransport(rule, trust)}, Timeout: connectTimeout}
 	return credentials.New(&credentials.IAM{Client: client, Endpoint: strings.TrimRight(endpoint, "/")}), nil
 }
 
 // originTransport restricts requests to one origin, regardless of environment variables and
 // redirects.
-type pinned struct {
+type originTransport struct {
 	origin *url.URL
 	next   http.RoundTripper
 }
 
-func (p pinned) RoundTrip(req *http.Request) (*http.Response, error) {
+func (p originTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.URL.Scheme != p.origin.Scheme || req.URL.Host != p.origin.Host {
 		return nil, errors.New("blocked a request to an address other than the configured endpoint")
 	}
 	resp, err := p.next.RoundTrip(req)
 	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxAnswer)
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseSize)
 	}
 	return resp, err
 }

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	lookEvery   = 10 * time.Second
-	maxBackoff  = 15 * time.Minute
-	unpackedFor = 5 * time.Minute
+	pollInterval = 10 * time.Second
+	maxBackoff   = 15 * time.Minute
+	unpackedTTL  = 5 * time.Minute
 )
 
 // Schedule is the status of scheduled backups on this node.
@@ -41,7 +41,7 @@ func (s *Service) Schedule() Schedule {
 // Run creates scheduled backups until ctx is canceled. The contents of the store determine whether
 // a backup is due, so restarts and elections neither skip nor repeat one.
 func (s *Service) Run(ctx context.Context) error {
-	every := min(cmp.Or(s.o.Interval, lookEvery), lookEvery)
+	every := min(cmp.Or(s.o.Interval, pollInterval), pollInterval)
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	var next time.Time
@@ -51,16 +51,16 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		s.evictIdle(unpackedFor)
+		s.evictIdle(unpackedTTL)
 		switch {
 		case s.o.Interval == 0:
 		case !s.o.Schedules():
 			next = time.Time{}
-			s.record(ctx, File{}, nil) // the node that now runs the schedule reports failures
-			s.countForeign(0)
+			s.recordAttempt(ctx, File{}, nil) // the node that now runs the schedule reports failures
+			s.setForeignCount(0)
 		case !time.Now().Before(next):
-			last, err := s.catchUp(ctx)
-			if s.record(ctx, last, err); err != nil {
+			last, err := s.backUpIfDue(ctx)
+			if s.recordAttempt(ctx, last, err); err != nil {
 				next, backoff = time.Now().Add(backoff), min(2*backoff, maxBackoff, s.o.Interval)
 			} else {
 				next, backoff = last.Created.Truncate(s.o.Interval).Add(s.o.Interval), every
@@ -69,7 +69,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-func (s *Service) record(ctx context.Context, last File, err error) {
+func (s *Service) recordAttempt(ctx context.Context, last File, err error) {
 	if err != nil && ctx.Err() == nil {
 		s.o.Log.Error("scheduled backup failed", "target", s.o.Store.String(), "error", err)
 	}
@@ -84,33 +84,33 @@ func (s *Service) record(ctx context.Context, last File, err error) {
 
 // backUpIfDue creates a backup unless the current interval already has one. Only then does it
 // delete this installation's backups that exceed the retention count.
-func (s *Service) catchUp(ctx context.Context) (last File, _ error) {
+func (s *Service) backUpIfDue(ctx context.Context) (last File, _ error) {
 	all, err := s.List(ctx)
 	if err != nil {
 		return last, err
 	}
-	began := time.Now().Truncate(s.o.Interval)
+	intervalStart := time.Now().Truncate(s.o.Interval)
 	// Ignore backups dated in the future by a wrong clock. They must not suspend the schedule or
 	// displace newer backups.
-	all = slices.DeleteFunc(all, func(f File) bool { return !f.Scheduled || f.Created.Sub(began) >= s.o.Interval })
-	tag, unknown := s.tag(ctx) // without a tag, backups are still created but none is deleted
-	if unknown == nil {
-		if all, err = s.own(ctx, all, tag); err != nil {
+	all = slices.DeleteFunc(all, func(f File) bool { return !f.Scheduled || f.Created.Sub(intervalStart) >= s.o.Interval })
+	tag, tagErr := s.installationTag(ctx) // without a tag, backups are still created but none is deleted
+	if tagErr == nil {
+		if all, err = s.ownBackups(ctx, all, tag); err != nil {
 			return last, err
 		}
 	}
 	if len(all) > 0 {
 		last = all[0]
 	}
-	if last.Created.Before(began) {
-		f, err := s.create(ctx, scheduledName, tag)
+	if last.Created.Before(intervalStart) {
+		f, err := s.create(ctx, scheduledLayout, tag)
 		if err != nil {
 			return last, err
 		}
 		last, all = f, slices.Insert(all, 0, f)
 	}
-	if unknown != nil {
-		return last, fmt.Errorf("old backups were not deleted because the server could not determine which backups are its own: %w", unknown)
+	if tagErr != nil {
+		return last, fmt.Errorf("old backups were not deleted because the server could not determine which backups are its own: %w", tagErr)
 	}
 	for _, f := range all[min(s.o.Keep, len(all)):] {
 		if err := s.o.Store.Delete(ctx, f.Name); err != nil {
@@ -121,11 +121,11 @@ func (s *Service) catchUp(ctx context.Context) (last File, _ error) {
 }
 
 // scheduledSuffix ends the name of a scheduled backup. The installation tag precedes it.
-const scheduledEnd = "-auto.zip"
+const scheduledSuffix = "-auto.zip"
 
 // installationTag returns a decimal hash of the database identities for use in file names, or "" if
 // there is no identity.
-func (s *Service) tag(ctx context.Context) (string, error) {
+func (s *Service) installationTag(ctx context.Context) (string, error) {
 	if s.o.Identity == nil {
 		return "", nil
 	}
@@ -138,21 +138,21 @@ func (s *Service) tag(ctx context.Context) (string, error) {
 	return strconv.FormatUint(uint64(h.Sum32()), 10), nil
 }
 
-func tagged(name, tag string) string {
+func withTag(name, tag string) string {
 	if tag == "" {
 		return name
 	}
-	return strings.TrimSuffix(name, scheduledEnd) + "-" + tag + scheduledEnd
+	return strings.TrimSuffix(name, scheduledSuffix) + "-" + tag + scheduledSuffix
 }
 
 // splitTag is the inverse of withTag.
-func untagged(name string) (_, tag string) {
-	const at = len(scheduledName) - len(scheduledEnd)
-	rest, ok := strings.CutSuffix(name, scheduledEnd)
+func splitTag(name string) (_, tag string) {
+	const at = len(scheduledLayout) - len(scheduledSuffix)
+	rest, ok := strings.CutSuffix(name, scheduledSuffix)
 	if !ok || len(rest) <= at+1 || rest[at] != '-' || strings.Trim(rest[at+1:], "0123456789") != "" {
 		return name, ""
 	}
-	return rest[:at] + scheduledEnd, rest[at+1:]
+	return rest[:at] + scheduledSuffix, rest[at+1:]
 }
 
 // ownBackups filters all to the scheduled backups of this installation, newest first. The others
@@ -161,28 +161,28 @@ func untagged(name string) (_, tag string) {
 // Backups from earlier releases have no tag. They count as our own if no backup has a foreign tag
 // and the data predates the newest of them. This applies only to embedded storage, because the age
 // of an external database does not reveal the age of the data directory.
-func (s *Service) own(ctx context.Context, all []File, tag string) ([]File, error) {
-	var own, earlier []File
+func (s *Service) ownBackups(ctx context.Context, all []File, tag string) ([]File, error) {
+	var own, legacy []File
 	for _, f := range all {
-		switch _, has := untagged(f.Name); has {
+		switch _, has := splitTag(f.Name); has {
 		case tag:
 			own = append(own, f)
 		case "":
-			earlier = append(earlier, f)
+			legacy = append(legacy, f)
 		}
 	}
-	if len(earlier) > 0 && s.o.Rows == s.o.Embedded && len(own)+len(earlier) == len(all) {
-		if same, err := s.o.Rows.Predates(ctx, earlier[0].Created); err != nil {
+	if len(legacy) > 0 && s.o.Rows == s.o.Embedded && len(own)+len(legacy) == len(all) {
+		if same, err := s.o.Rows.Predates(ctx, legacy[0].Created); err != nil {
 			return nil, err
 		} else if same {
 			own = all
 		}
 	}
-	s.countForeign(len(all) - len(own))
+	s.setForeignCount(len(all) - len(own))
 	return own, nil
 }
 
-func (s *Service) countForeign(n int) {
+func (s *Service) setForeignCount(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n > s.schedule.Foreign {

@@ -15,9 +15,9 @@ import (
 )
 
 // corruptStore returns corrupted content for every file.
-type rotten struct{ backup.Directory }
+type corruptStore struct{ backup.Directory }
 
-func (rotten) Get(context.Context, string) (io.ReadCloser, error) {
+func (corruptStore) Get(context.Context, string) (io.ReadCloser, error) {
 	return io.NopCloser(strings.NewReader("rot")), nil
 }
 
@@ -40,14 +40,14 @@ func TestSchedule(t *testing.T) {
 		run(20*time.Minute, dir, false, "")
 		run(time.Hour, dir, true, "01:00, 00:20")
 		run(30*time.Minute, dir, true, "01:00, 00:20") // a restart does not repeat a backup
-		failed := run(11*time.Minute, rotten{dir}, true, "01:00, 00:20")
+		failed := run(11*time.Minute, corruptStore{dir}, true, "01:00, 00:20")
 		st.Equal(t, "the error", failed.Error, "failed to verify the uploaded backup: checksum mismatch")
 		st.Equal(t, "failures", failed.Failures, 3)
 		run(time.Minute, dir, true, "02:01, 01:00")
 	})
 }
 
-func TestBackupsOfOtherDataStay(t *testing.T) {
+func TestForeignBackupsAreRetained(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		good, empty := st.New(t, 1), st.New(t, 0).DB

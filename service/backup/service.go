@@ -30,7 +30,7 @@ import (
 const Timeout = time.Hour
 
 // maxManualBackups limits the number of manual backups, which retention never deletes.
-const maxManual = 100
+const maxManualBackups = 100
 
 // Options configures a Service.
 type Options struct {
@@ -55,12 +55,12 @@ type Service struct {
 	o       Options
 	writing *semaphore.Weighted // serializes backups, because each needs temporary disk space
 
-	reading *semaphore.Weighted // guards the following fields
-	open    *Archive            // the most recently read backup, still unpacked; may be nil
-	opened  File
-	used    time.Time
+	reading    *semaphore.Weighted // guards the following fields
+	cached     *Archive            // the most recently read backup, still unpacked; may be nil
+	cachedFile File
+	lastUsed   time.Time
 
-	unread atomic.Pointer[upload] // the last scheduled backup, if reading it back failed
+	unverified atomic.Pointer[upload] // the last scheduled backup, if reading it back failed
 
 	mu       sync.Mutex // guards the following field
 	schedule Schedule
@@ -73,7 +73,7 @@ func New(o Options) *Service {
 
 // exposeError wraps err so that its message reaches the caller, an administrator who needs the
 // cause to fix it.
-func explained(what string, err error) error {
+func exposeError(what string, err error) error {
 	if _, ok := errors.AsType[*service.Error](err); ok || err == nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (s *Service) write(ctx context.Context, w io.Writer) (time.Time, error) {
 	}
 	path := filepath.Join(dir, imageFile)
 	if err = persistence.WriteImage(ctx, path, s.o.Embedded, s.o.Rows); err == nil {
-		err = pack(ctx, w, path, Manifest{Format: format, Created: now, Version: s.o.Version, Node: s.o.Node})
+		err = writeArchive(ctx, w, path, Manifest{Format: formatVersion, Created: now, Version: s.o.Version, Node: s.o.Node})
 	}
 	return now, errors.Join(err, os.RemoveAll(dir))
 }
@@ -110,7 +110,7 @@ func (s *Service) Download(ctx context.Context, w io.Writer, name string) (err e
 	} else {
 		_, err = download(ctx, w, s.o.Store, name)
 	}
-	return explained("backup failed", err)
+	return exposeError("backup failed", err)
 }
 
 // Create stores a manual backup, which is retained until it is explicitly deleted.
@@ -119,22 +119,22 @@ func (s *Service) Create(ctx context.Context) (File, error) {
 	if err != nil {
 		return File{}, err
 	}
-	if len(slices.DeleteFunc(all, func(f File) bool { return f.Scheduled })) >= maxManual {
-		return File{}, service.Errorf(service.TooLarge, "the limit of %d manual backups has been reached; delete a manual backup first", maxManual).Keyed("backup")
+	if len(slices.DeleteFunc(all, func(f File) bool { return f.Scheduled })) >= maxManualBackups {
+		return File{}, service.Errorf(service.TooLarge, "the limit of %d manual backups has been reached; delete a manual backup first", maxManualBackups).Keyed("backup")
 	}
-	f, err := s.create(ctx, manualName, "")
-	return f, explained("backup failed", err)
+	f, err := s.create(ctx, manualLayout, "")
+	return f, exposeError("backup failed", err)
 }
 
 func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ error) {
-	if u := s.unchecked(); u != nil && layout == scheduledName {
-		return u.File, s.readBack(ctx, *u)
+	if u := s.pendingUpload(); u != nil && layout == scheduledLayout {
+		return u.File, s.verifyUpload(ctx, *u)
 	}
 	temp, err := os.CreateTemp(s.o.Temp, "backup-")
 	if err != nil {
 		return f, err
 	}
-	defer discard(temp)
+	defer removeTemp(temp)
 	h := sha256.New()
 	if f.Created, err = s.write(ctx, io.MultiWriter(temp, h)); err != nil {
 		return f, err
@@ -142,11 +142,11 @@ func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ err
 	if f.Size, err = temp.Seek(0, io.SeekCurrent); err != nil {
 		return f, err
 	}
-	f.Name, f.Scheduled = tagged(f.Created.Format(layout), tag), layout == scheduledName
+	f.Name, f.Scheduled = withTag(f.Created.Format(layout), tag), layout == scheduledLayout
 	if err := s.o.Store.Put(ctx, f.Name, io.NewSectionReader(temp, 0, f.Size), h.Sum(nil)); err != nil {
 		return f, err
 	}
-	return f, s.readBack(ctx, upload{f, hex.EncodeToString(h.Sum(nil))})
+	return f, s.verifyUpload(ctx, upload{f, hex.EncodeToString(h.Sum(nil))})
 }
 
 // List returns the backups in the store, newest first.
@@ -154,13 +154,13 @@ func (s *Service) List(ctx context.Context) ([]File, error) {
 	files, err := s.o.Store.List(ctx)
 	all := []File{}
 	for _, f := range files {
-		name, _ := untagged(f.Name)
-		for _, layout := range []string{manualName, scheduledName} {
+		name, _ := splitTag(f.Name)
+		for _, layout := range []string{manualLayout, scheduledLayout} {
 			if t, err := time.Parse(layout, name); err == nil { // unlike the modification time, the name survives copying
-				f.Created, f.Scheduled = t, layout == scheduledName
+				f.Created, f.Scheduled = t, layout == scheduledLayout
 			}
 		}
-		if u := s.unchecked(); u != nil && u.Name == f.Name {
+		if u := s.pendingUpload(); u != nil && u.Name == f.Name {
 			f.Scheduled = false // an unverified backup must not displace a verified one
 		}
 		if checkName(f.Name) == nil {
@@ -168,7 +168,7 @@ func (s *Service) List(ctx context.Context) ([]File, error) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b File) int { return b.Created.Compare(a.Created) })
-	return all, explained("failed to list backups", err)
+	return all, exposeError("failed to list backups", err)
 }
 
 func (s *Service) find(ctx context.Context, name string) (File, error) {
@@ -179,7 +179,7 @@ func (s *Service) find(ctx context.Context, name string) (File, error) {
 	if i := slices.IndexFunc(all, func(f File) bool { return f.Name == name }); i >= 0 {
 		return all[i], nil
 	}
-	return File{}, cmp.Or(err, missing(s.o.Store, name))
+	return File{}, cmp.Or(err, notFoundError(s.o.Store, name))
 }
 
 // Delete removes a backup.
@@ -187,12 +187,12 @@ func (s *Service) Delete(ctx context.Context, name string) error {
 	if _, err := s.find(ctx, name); err != nil {
 		return err
 	}
-	return explained("failed to delete the backup", s.o.Store.Delete(ctx, name))
+	return exposeError("failed to delete the backup", s.o.Store.Delete(ctx, name))
 }
 
 // Verify downloads a backup again and checks that this server could restore it.
 func (s *Service) Verify(ctx context.Context, name string) (m Manifest, err error) {
-	err = s.read(ctx, name, true, func(a *Archive) error {
+	err = s.withArchive(ctx, name, true, func(a *Archive) error {
 		m = a.Manifest
 		return a.CheckKeys(ctx)
 	})
@@ -211,10 +211,10 @@ func (a *Archive) CheckKeys(ctx context.Context) error {
 // Read calls fn with the database of a backup, which is valid only during the call. The backup
 // stays unpacked for a while, because users browse it with several requests.
 func (s *Service) Read(ctx context.Context, name string, fn func(*persistence.DB) error) error {
-	return s.read(ctx, name, false, func(a *Archive) error { return fn(a.Image.DB) })
+	return s.withArchive(ctx, name, false, func(a *Archive) error { return fn(a.Image.DB) })
 }
 
-func (s *Service) read(ctx context.Context, name string, anew bool, fn func(*Archive) error) error {
+func (s *Service) withArchive(ctx context.Context, name string, refetch bool, fn func(*Archive) error) error {
 	f, err := s.find(ctx, name)
 	if err != nil {
 		return err
@@ -223,27 +223,27 @@ func (s *Service) read(ctx context.Context, name string, anew bool, fn func(*Arc
 		return err
 	}
 	defer s.reading.Release(1)
-	if anew || s.open == nil || s.opened != f {
+	if refetch || s.cached == nil || s.cachedFile != f {
 		s.evict()
-		if s.open, err = Fetch(ctx, s.o.Store, name, s.o.Temp, s.o.Keys); err != nil {
-			return explained("failed to read the backup", err)
+		if s.cached, err = Fetch(ctx, s.o.Store, name, s.o.Temp, s.o.Keys); err != nil {
+			return exposeError("failed to read the backup", err)
 		}
 	}
-	s.opened, s.used = f, time.Now()
-	return fn(s.open)
+	s.cachedFile, s.lastUsed = f, time.Now()
+	return fn(s.cached)
 }
 
 func (s *Service) evict() {
-	if s.open != nil {
-		release(s.open)
-		s.open = nil
+	if s.cached != nil {
+		closeQuietly(s.cached)
+		s.cached = nil
 	}
 }
 
 func (s *Service) evictIdle(idle time.Duration) {
 	if s.reading.TryAcquire(1) {
 		defer s.reading.Release(1)
-		if time.Since(s.used) >= idle {
+		if time.Since(s.lastUsed) >= idle {
 			s.evict()
 		}
 	}

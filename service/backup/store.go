@@ -36,24 +36,24 @@ type File struct {
 
 // Backup file names are time layouts, formatted with the creation time in UTC.
 const (
-	manualName    = "pharos-20060102-150405.000.zip"
-	scheduledName = "pharos-20060102-150405.000-auto.zip"
+	manualLayout    = "pharos-20060102-150405.000.zip"
+	scheduledLayout = "pharos-20060102-150405.000-auto.zip"
 )
 
 // isSafeName reports whether s can be used in a file path or URL without escaping.
-func plain(s string) bool {
+func isSafeName(s string) bool {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 	return s != "" && s[0] != '.' && len(s) <= 200 && strings.Trim(s, allowed) == ""
 }
 
 func checkName(name string) error {
-	if !plain(name) || !strings.HasSuffix(name, ".zip") {
+	if !isSafeName(name) || !strings.HasSuffix(name, ".zip") {
 		return service.Errorf(service.BadParam, "backup name must end with .zip and is limited to 200 letters, digits, dots, underscores and hyphens")
 	}
 	return nil
 }
 
-func missing(in Store, name string) error {
+func notFoundError(in Store, name string) error {
 	return service.Errorf(service.NotFound, "backup %s not found in %s", name, in)
 }
 
@@ -64,11 +64,11 @@ func download(ctx context.Context, w io.Writer, from Store, name string) (string
 	}
 	r, err := from.Get(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", missing(from, name)
+		return "", notFoundError(from, name)
 	} else if err != nil {
 		return "", err
 	}
-	defer release(r)
+	defer closeQuietly(r)
 	return copyHashed(ctx, w, r)
 }
 
@@ -76,7 +76,7 @@ func download(ctx context.Context, w io.Writer, from Store, name string) (string
 type Directory string
 
 // partialFilePattern matches the names of files that are still being written.
-const partial = ".pharos-*.part"
+const partialFilePattern = ".pharos-*.part"
 
 // Put implements Store.
 func (d Directory) Put(_ context.Context, name string, r *io.SectionReader, _ []byte) error {
@@ -94,17 +94,17 @@ func (d Directory) Put(_ context.Context, name string, r *io.SectionReader, _ []
 // directory.
 func WriteFile(path string, write func(*os.File) error) error {
 	dir := filepath.Dir(path)
-	left, _ := fs.Glob(os.DirFS(dir), partial)
-	for _, name := range left {
+	leftovers, _ := fs.Glob(os.DirFS(dir), partialFilePattern)
+	for _, name := range leftovers {
 		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && time.Since(info.ModTime()) > Timeout {
 			_ = os.Remove(filepath.Join(dir, name))
 		}
 	}
-	f, err := os.CreateTemp(dir, partial)
+	f, err := os.CreateTemp(dir, partialFilePattern)
 	if err != nil {
 		return err
 	}
-	defer discard(f)
+	defer removeTemp(f)
 	if err := errors.Join(write(f), f.Close()); err != nil {
 		return err
 	}

@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	call    = "bundle.files"
-	askTime = 10 * time.Second
+	rpcFiles    = "bundle.files"
+	peerTimeout = 10 * time.Second
 )
 
 // Options configures a Service.
@@ -48,49 +48,49 @@ type Options struct {
 type Service struct{ o Options }
 
 // fileSet maps file names to their content.
-type files map[string]string
+type fileSet map[string]string
 
 // New returns a Service. It registers a peer handler, so it must be called before the node serves
 // requests.
 func New(o Options) *Service {
 	s := &Service{o}
 	if o.Peer != nil {
-		peer.Handle(o.Peer, call, func(context.Context, struct{}) (files, error) { return s.here(), nil })
+		peer.Handle(o.Peer, rpcFiles, func(context.Context, struct{}) (fileSet, error) { return s.localFiles(), nil })
 	}
 	return s
 }
 
 // Write writes a bundle with the files of all nodes that respond. The doctor report in the bundle
 // lists the other nodes.
-func (s *Service) Write(ctx context.Context, w io.Writer, who auth.Viewer) error {
+func (s *Service) Write(ctx context.Context, w io.Writer, viewer auth.Viewer) error {
 	states, _ := s.o.Nodes.All(ctx)
 	_, secrets := s.o.Settings()
-	all := files{}
-	for name, v := range map[string]any{"doctor.json": s.o.Doctor.Examine(ctx, who), "nodes.json": states} {
+	all := fileSet{}
+	for name, v := range map[string]any{"doctor.json": s.o.Doctor.Examine(ctx, viewer), "nodes.json": states} {
 		text, err := json.MarshalIndent(v, "", "  ")
 		if err != nil {
 			return err
 		}
 		all[name] = Scrub(string(text), secrets)
 	}
-	answers := []cluster.Answer[files]{{Address: s.o.Self, Value: s.here()}}
+	responses := []cluster.Answer[fileSet]{{Address: s.o.Self, Value: s.localFiles()}}
 	if s.o.Peer != nil {
-		ctx, cancel := context.WithTimeout(ctx, askTime)
+		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		answers = append(answers, cluster.Ask[struct{}, files](ctx, s.o.Members, s.o.Peer, call, struct{}{})...)
+		responses = append(responses, cluster.Ask[struct{}, fileSet](ctx, s.o.Members, s.o.Peer, rpcFiles, struct{}{})...)
 	}
-	for _, a := range answers {
+	for _, a := range responses {
 		if a.Err != nil {
-			a.Value = files{"error.txt": a.Err.Error()}
+			a.Value = fileSet{"error.txt": a.Err.Error()}
 		}
 		for name, text := range a.Value {
 			all[strings.ReplaceAll(a.Address, ":", "_")+"/"+name] = text // Windows forbids colons in file names
 		}
 	}
-	return all.zip(w)
+	return all.writeZip(w)
 }
 
-func (all files) zip(w io.Writer) error {
+func (all fileSet) writeZip(w io.Writer) error {
 	z := zip.NewWriter(w)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		f, err := z.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Now()})
@@ -106,18 +106,18 @@ func (all files) zip(w io.Writer) error {
 
 // localFiles returns this node's files. Each node redacts its own files, because only that node has
 // its secrets.
-func (s *Service) here() files {
+func (s *Service) localFiles() fileSet {
 	settings, secrets := s.o.Settings()
-	return files{
+	return fileSet{
 		"version.txt":    fmt.Sprintf("pharos %s, %s, %s/%s, %d CPUs\n", s.o.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.GOMAXPROCS(0)),
 		"settings.txt":   Scrub(settings, secrets),
 		"warnings.log":   Scrub(s.o.Warnings.String(), secrets),
-		"metrics.txt":    s.metrics(),
-		"goroutines.txt": goroutines(),
+		"metrics.txt":    s.metricsText(),
+		"goroutines.txt": goroutineProfile(),
 	}
 }
 
-func (s *Service) metrics() string {
+func (s *Service) metricsText() string {
 	var b strings.Builder
 	families, err := s.o.Metrics.Gather()
 	if err != nil {
@@ -130,7 +130,7 @@ func (s *Service) metrics() string {
 }
 
 // goroutineProfile returns goroutine counts grouped by stack. This format omits function arguments.
-func goroutines() string {
+func goroutineProfile() string {
 	var b strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&b, 1) // writing to a Builder never fails
 	return b.String()

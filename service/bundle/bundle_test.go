@@ -26,7 +26,7 @@ func TestTailIsBounded(t *testing.T) {
 	log := tail.Tee(slog.New(slog.DiscardHandler))
 	log.Warn("dropped")
 	for range maxLines {
-		log.Warn("kept", "long", strings.Repeat("dropped", maxLine))
+		log.Warn("kept", "long", strings.Repeat("dropped", maxLineLength))
 	}
 	log.Info("dropped")
 	if got := tail.String(); strings.Count(got, "kept …\n") != maxLines || strings.Contains(got, "dropped") {

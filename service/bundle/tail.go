@@ -10,8 +10,8 @@ import (
 
 // Limits of a Tail.
 const (
-	maxLines = 200
-	maxLine  = 2048 // bytes
+	maxLines      = 200
+	maxLineLength = 2048 // bytes
 )
 
 // Tail retains the most recent warnings and errors of a log, regardless of the log's destination.
@@ -30,8 +30,8 @@ func (t *Tail) Tee(log *slog.Logger) *slog.Logger {
 // Write appends one log record, and drops the oldest if the Tail is full.
 func (t *Tail) Write(p []byte) (int, error) {
 	line := string(p)
-	if len(p) > maxLine { // cut at a space, because Scrub would not recognize a partial secret
-		line = string(p[:bytes.LastIndexByte(p[:maxLine], ' ')+1]) + "…\n"
+	if len(p) > maxLineLength { // cut at a space, because Scrub would not recognize a partial secret
+		line = string(p[:bytes.LastIndexByte(p[:maxLineLength], ' ')+1]) + "…\n"
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	askCallers = "callers"
-	maxClients = 100 // clients listed per Row
-	maxText    = 200 // bytes of a client-supplied application name or user agent
+	rpcCallers    = "callers"
+	maxClients    = 100 // clients listed per Row
+	maxTextLength = 200 // bytes of a client-supplied application name or user agent
 )
 
 // Service lists callers across all nodes.
@@ -33,7 +33,7 @@ type Service struct {
 // New returns a Service; g may be nil. It must be called before the node serves requests.
 func New(n *naming.Service, u *usage.Service, g *intention.Gate, others *peers.Nodes) *Service {
 	s := &Service{n, u, g, others}
-	peers.Handle(others, askCallers, s.here)
+	peers.Handle(others, rpcCallers, s.localCalls)
 	return s
 }
 
@@ -70,22 +70,22 @@ func (c *Call) Alias() string {
 
 // callsRequest requests a node's denied clients in Namespace or, if Namespace is empty, all clients
 // of Service.
-type question struct {
+type callsRequest struct {
 	Service   naming.Key
 	Namespace string
 }
 
-type answer struct {
+type callsResponse struct {
 	Calls []Call
 	Lossy bool
 }
 
-func (s *Service) here(q question) (a answer) {
+func (s *Service) localCalls(q callsRequest) (a callsResponse) {
 	if q.Namespace == "" {
-		s.collect(&a, q.Service, true)
+		s.appendCalls(&a, q.Service, true)
 	} else {
 		for _, k := range s.gate.Limited(q.Namespace) {
-			s.collect(&a, k, false)
+			s.appendCalls(&a, k, false)
 		}
 	}
 	if len(a.Calls) > peers.MaxRows {
@@ -106,24 +106,24 @@ func deniedFirst(x, y bool) int {
 	}
 }
 
-func clipped(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxText)], "") }
+func truncate(s string) string { return strings.ToValidUTF8(s[:min(len(s), maxTextLength)], "") }
 
-func (s *Service) collect(a *answer, k naming.Key, allowed bool) {
+func (s *Service) appendCalls(a *callsResponse, k naming.Key, includeAllowed bool) {
 	lookups := s.gate.Lookups(k)
 	a.Lossy = a.Lossy || lookups.Lossy
-	asked := map[naming.Caller]intention.Denial{}
+	denials := map[naming.Caller]intention.Denial{}
 	for _, d := range lookups.Callers {
-		asked[d.Caller] = d
+		denials[d.Caller] = d
 	}
 	s.naming.EachSubscriber(k, func(b naming.Subscriber, own []naming.Key) {
-		c := Client{Caller: b.By, IP: b.IP, Port: b.Port, Agent: clipped(b.Agent), Subscribed: true, Denied: s.gate.Denies(k, b.By)}
-		if !c.Denied && !allowed {
+		c := Client{Caller: b.By, IP: b.IP, Port: b.Port, Agent: truncate(b.Agent), Subscribed: true, Denied: s.gate.Denies(k, b.By)}
+		if !c.Denied && !includeAllowed {
 			return
 		}
-		c.App = clipped(c.App)
-		c.Lookups, c.Last = asked[c.Caller].Lookups, asked[c.Caller].Last
-		delete(asked, c.Caller)
-		c.App = cmp.Or(c.App, clipped(b.App))
+		c.App = truncate(c.App)
+		c.Lookups, c.Last = denials[c.Caller].Lookups, denials[c.Caller].Last
+		delete(denials, c.Caller)
+		c.App = cmp.Or(c.App, truncate(b.App))
 		for _, from := range own {
 			a.Calls = append(a.Calls, Call{c, usage.OfService(from), k})
 		}
@@ -131,7 +131,7 @@ func (s *Service) collect(a *answer, k naming.Key, allowed bool) {
 			a.Calls = append(a.Calls, Call{c, s.usage.PartyAt(b.IP, b.App), k})
 		}
 	})
-	for _, d := range asked {
+	for _, d := range denials {
 		c := Client{Caller: d.Caller, IP: d.Address, Denied: true, Lookups: d.Lookups, Last: d.Last}
 		a.Calls = append(a.Calls, Call{c, s.usage.PartyAt(d.Address, d.App), k})
 	}
@@ -139,15 +139,15 @@ func (s *Service) collect(a *answer, k naming.Key, allowed bool) {
 
 // collectAll merges the calls from all nodes that the viewer may see. A caller that polls several
 // nodes yields a single Call.
-func (s *Service) gather(ctx context.Context, q question, who auth.Viewer) (all answer, answered []peers.Answer) {
+func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Viewer) (all callsResponse, statuses []peers.Answer) {
 	pollers := map[Call]int{}
-	take := func(a answer) {
+	merge := func(a callsResponse) {
 		all.Lossy = all.Lossy || a.Lossy
 		for _, c := range a.Calls {
-			if !who.Sees(c.To.Resource()) {
+			if !viewer.Sees(c.To.Resource()) {
 				continue
 			}
-			if c.From.Kind == usage.KindService && !who.Sees(c.From.Key().Resource()) {
+			if c.From.Kind == usage.KindService && !viewer.Sees(c.From.Key().Resource()) {
 				c.From = usage.Party{Kind: usage.KindOthers}
 			}
 			key := Call{Client{Caller: c.Caller}, c.From, c.To}
@@ -159,9 +159,9 @@ func (s *Service) gather(ctx context.Context, q question, who auth.Viewer) (all 
 			all.Calls = append(all.Calls, c)
 		}
 	}
-	take(s.here(q))
-	answered = peers.Ask(ctx, s.peers, askCallers, q, take)
-	return all, answered
+	merge(s.localCalls(q))
+	statuses = peers.Ask(ctx, s.peers, rpcCallers, q, merge)
+	return all, statuses
 }
 
 // Denials are the calls in a namespace that intentions deny, or would deny.
@@ -172,12 +172,12 @@ type Denials struct {
 }
 
 // Denied returns the denied calls to the services in namespace that the viewer may see.
-func (s *Service) Denied(ctx context.Context, namespace string, who auth.Viewer) Denials {
+func (s *Service) Denied(ctx context.Context, namespace string, viewer auth.Viewer) Denials {
 	if len(s.gate.Limited(namespace)) == 0 {
 		return Denials{Answered: []peers.Answer{}}
 	}
-	all, answered := s.gather(ctx, question{Namespace: namespace}, who)
-	return Denials{all.Calls, all.Lossy, answered}
+	all, statuses := s.collectAll(ctx, callsRequest{Namespace: namespace}, viewer)
+	return Denials{all.Calls, all.Lossy, statuses}
 }
 
 // Row is one caller of a service: another service, an application or an address.
@@ -204,19 +204,19 @@ type List struct {
 
 // Of returns the callers of service k. It merges the recorded dependencies in r, the usage report
 // of the namespace, with the current clients.
-func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, who auth.Viewer) List {
+func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, viewer auth.Viewer) List {
 	rows, to := map[usage.Party]*Row{}, usage.OfService(k)
 	named := map[string]usage.Party{}
 	for _, e := range r.Where(func(e *usage.Edge) bool { return e.To == to }) {
 		named[e.From.Name] = e.From
 		rows[e.From] = &Row{From: e.From, Via: e.Via, Inferred: e.Inferred, Queries: e.Queries, Last: e.Last, Clients: []Client{}}
 	}
-	all, answered := s.gather(ctx, question{Service: k}, who)
+	all, statuses := s.collectAll(ctx, callsRequest{Service: k}, viewer)
 	slices.SortFunc(all.Calls, func(x, y Call) int {
 		return cmp.Or(deniedFirst(x.Denied, y.Denied), cmp.Compare(x.IP, y.IP), cmp.Compare(x.Port, y.Port), cmp.Compare(x.App, y.App))
 	})
 	list := List{Coverage: r.Coverage, Mode: s.gate.Mode(k), Incomplete: all.Lossy}
-	list.Answered = answered
+	list.Answered = statuses
 	for i := range all.Calls {
 		c := &all.Calls[i]
 		if from, ok := named[c.Alias()]; ok && from.Name != "" && c.From.Name != from.Name {

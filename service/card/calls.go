@@ -10,12 +10,12 @@ import (
 
 // AllDeprecatedCalls returns the calls to deprecated or retired services in all namespaces during
 // the last usage.DefaultDays days.
-func (s *Service) AllDeprecatedCalls(ctx context.Context, who auth.Viewer) (calls []Call) {
+func (s *Service) AllDeprecatedCalls(ctx context.Context, viewer auth.Viewer) (calls []Call) {
 	done := map[string]bool{}
-	for _, k := range s.keys(func(_ naming.Key, v *Card) bool { return v.Ending() }) {
+	for _, k := range s.savedKeys(func(_ naming.Key, v *Card) bool { return v.Ending() }) {
 		if !done[k.Namespace] {
 			done[k.Namespace] = true
-			calls = append(calls, s.DeprecatedCalls(s.o.Usage.Report(ctx, k.Namespace, usage.DefaultDays, who).Edges)...)
+			calls = append(calls, s.DeprecatedCalls(s.o.Usage.Report(ctx, k.Namespace, usage.DefaultDays, viewer).Edges)...)
 		}
 	}
 	return calls

@@ -60,7 +60,7 @@ func Fields() []string {
 }
 
 // fieldValues returns the fields in the order of Fields, formatted as setField parses them.
-func (c *Card) texts() []string {
+func (c *Card) fieldValues() []string {
 	links := make([]string, len(c.Links))
 	for i, l := range c.Links {
 		links[i] = strings.TrimSpace(l.Title + " " + l.URL)
@@ -78,17 +78,17 @@ func (c *Card) Ending() bool { return c.Lifecycle == Deprecated || c.Lifecycle =
 type Change map[string]string
 
 // withChange returns a validated copy of c, the entry of service k, with change applied.
-func (c Card) with(k naming.Key, change Change) (Card, error) {
+func (c Card) withChange(k naming.Key, change Change) (Card, error) {
 	for _, field := range Fields() {
 		if text, ok := change[field]; ok {
-			if err := c.set(field, text); err != nil {
+			if err := c.setField(field, text); err != nil {
 				return c, err
 			}
 		}
 	}
 	if !c.Ending() {
 		if strings.TrimSpace(change["sunset"]+change["successor"]) != "" {
-			return c, invalid("sunset and successor can only be set when lifecycle is deprecated or retired")
+			return c, badParamf("sunset and successor can only be set when lifecycle is deprecated or retired")
 		}
 		c.Sunset, c.Successor = "", ""
 	}
@@ -99,12 +99,12 @@ func (c Card) with(k naming.Key, change Change) (Card, error) {
 		c.Successor = k.Group + "@@" + c.Successor
 	}
 	if _, _, err := naming.ParseGrouped(c.Successor); err != nil || c.Successor == k.Grouped() || strings.Count(c.Successor, "@@") > 1 {
-		return c, invalid("successor must be a different service, in the form name or group@@name")
+		return c, badParamf("successor must be a different service, in the form name or group@@name")
 	}
 	return c, nil
 }
 
-func (c *Card) set(field, text string) (err error) {
+func (c *Card) setField(field, text string) (err error) {
 	switch text = strings.TrimSpace(text); field {
 	case "description":
 		c.Description, err = text, checkText(field, text, maxDescription, "\r\n\t")
@@ -125,7 +125,7 @@ func (c *Card) set(field, text string) (err error) {
 	case "sunset":
 		c.Sunset = text
 		if _, bad := time.Parse(time.DateOnly, text); bad != nil && text != "" {
-			err = invalid("sunset must be a date such as 2030-12-31")
+			err = badParamf("sunset must be a date such as 2030-12-31")
 		}
 	case "successor":
 		c.Successor, err = text, checkText(field, text, maxSuccessor, "")
@@ -133,23 +133,23 @@ func (c *Card) set(field, text string) (err error) {
 	return err
 }
 
-func invalid(format string, args ...any) error {
+func badParamf(format string, args ...any) error {
 	return service.Errorf(service.BadParam, format, args...)
 }
 
 func checkText(what, text string, limit int, controls string) error {
 	switch {
 	case utf8.RuneCountInString(text) > limit:
-		return invalid("%s is limited to %d characters", what, limit)
+		return badParamf("%s is limited to %d characters", what, limit)
 	case !utf8.ValidString(text), strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(controls, r) }):
-		return invalid("%s must be UTF-8 without control characters", what)
+		return badParamf("%s must be UTF-8 without control characters", what)
 	}
 	return nil
 }
 
 func checkChoice(field, text string, choices ...string) error {
 	if text != "" && !slices.Contains(choices, text) {
-		return invalid("%s must be one of %s", field, strings.Join(choices, ", "))
+		return badParamf("%s must be one of %s", field, strings.Join(choices, ", "))
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func parseList(field, text string) (items []string, _ error) {
 			return nil, err
 		}
 		if items = append(items, item); len(items) > maxItems {
-			return nil, invalid("a catalog entry is limited to %d %s", maxItems, field)
+			return nil, badParamf("a catalog entry is limited to %d %s", maxItems, field)
 		}
 	}
 	return items, nil
@@ -178,13 +178,13 @@ func parseLinks(text string) (links []Link, _ error) {
 		}
 		l := Link{strings.Join(words[:len(words)-1], " "), words[len(words)-1]}
 		if u, err := url.Parse(l.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return nil, invalid("link %d must end with a URL that begins with http:// or https://", len(links)+1)
+			return nil, badParamf("link %d must end with a URL that begins with http:// or https://", len(links)+1)
 		}
 		if err := cmp.Or(checkText("link title", l.Title, maxName, ""), checkText("link URL", l.URL, maxURL, "")); err != nil {
 			return nil, err
 		}
 		if links = append(links, l); len(links) > maxItems {
-			return nil, invalid("a catalog entry is limited to %d links", maxItems)
+			return nil, badParamf("a catalog entry is limited to %d links", maxItems)
 		}
 	}
 	return links, nil

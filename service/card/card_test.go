@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-type lab struct {
+type fixture struct {
 	*st.Cluster
 	*card.Service
 
@@ -27,10 +27,10 @@ type lab struct {
 	log     strings.Builder
 }
 
-func inLab(t *testing.T, test func(*lab)) {
+func withFixture(t *testing.T, test func(*fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &lab{Cluster: st.New(t, 1), t: t, queries: usage.NewQueries()}
+		l := &fixture{Cluster: st.New(t, 1), t: t, queries: usage.NewQueries()}
 		n, log := l.Nodes[0], slog.New(slog.NewTextHandler(&l.log, nil))
 		used := usage.New(usage.Options{Queries: l.queries, Naming: n.Naming, Peers: n.Peers, File: filepath.Join(t.TempDir(), "usage.bin"), Log: log})
 		var err error
@@ -42,13 +42,13 @@ func inLab(t *testing.T, test func(*lab)) {
 
 func key(name string) naming.Key { return st.Service("public", name) }
 
-func (l *lab) save(name string, change card.Change) error {
+func (l *fixture) save(name string, change card.Change) error {
 	_, err := l.Save(l.t.Context(), card.Ref{Key: key(name), Revision: card.AnyRevision, Author: "ann"}, change)
 	return err
 }
 
 func TestDerivedUntilSaved(t *testing.T) {
-	inLab(t, func(l *lab) {
+	withFixture(t, func(l *fixture) {
 		t := l.t
 		l.Nodes[0].Register(key("a"), "10.1.0.1", func(r *naming.Registration) {
 			r.Metadata = `{"owner":"bo","a8r.io/owner":"second","organization":"shop","preserved.register.source":"SPRING_CLOUD","dubbo":"2.0.2",
@@ -77,8 +77,8 @@ func TestDerivedUntilSaved(t *testing.T) {
 	})
 }
 
-func TestRefusals(t *testing.T) {
-	inLab(t, func(l *lab) {
+func TestRejectsInvalidEntries(t *testing.T) {
+	withFixture(t, func(l *fixture) {
 		t := l.t
 		for name, change := range map[string]card.Change{
 			"long":           {"description": strings.Repeat("长", 2001)},
@@ -99,7 +99,7 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestCatalog(t *testing.T) {
-	inLab(t, func(l *lab) {
+	withFixture(t, func(l *fixture) {
 		t := l.t
 		l.Nodes[0].Register(key("a"), "10.1.0.1")
 		l.Nodes[0].Register(key("b"), "10.1.0.2")
@@ -125,8 +125,8 @@ func TestCatalog(t *testing.T) {
 	})
 }
 
-func TestConsequences(t *testing.T) {
-	inLab(t, func(l *lab) {
+func TestLifecycleWarnings(t *testing.T) {
+	withFixture(t, func(l *fixture) {
 		t := l.t
 		l.Nodes[0].Register(key("web"), "10.1.0.1")
 		l.queries.Service(key("old"), "10.1.0.1", "")

@@ -54,13 +54,13 @@ func (f *Filter) match(e *Entry) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
 	return is(f.Lifecycle, e.Lifecycle) && is(f.Criticality, e.Criticality) && is(f.Team, e.Team) &&
 		(f.Tag == "" || slices.Contains(e.Tags, f.Tag)) && (!f.Unowned || e.Owner+e.Team == "") &&
-		(f.Text.Blank() || slices.ContainsFunc(append(e.texts(), e.Service, e.Group), f.Text.Match))
+		(f.Text.Blank() || slices.ContainsFunc(append(e.fieldValues(), e.Service, e.Group), f.Text.Match))
 }
 
 // Check rejects an unknown lifecycle stage or criticality.
 func (f *Filter) Check() error {
 	var probe Card
-	return cmp.Or(probe.set("lifecycle", f.Lifecycle), probe.set("criticality", f.Criticality))
+	return cmp.Or(probe.setField("lifecycle", f.Lifecycle), probe.setField("criticality", f.Criticality))
 }
 
 // Matches reports whether f selects the entry of service k. It ignores f.Namespace.
@@ -70,22 +70,22 @@ func (s *Service) Matches(k naming.Key, f *Filter) bool {
 
 // Keys returns the services that have a saved entry and satisfy match.
 func (s *Service) Keys(match func(naming.Key) bool) []naming.Key {
-	return s.keys(func(k naming.Key, _ *Card) bool { return match(k) })
+	return s.savedKeys(func(k naming.Key, _ *Card) bool { return match(k) })
 }
 
 // List returns the matching entries of services that are registered or have a saved entry, sorted
 // by name.
-func (s *Service) List(f Filter, who auth.Viewer) ([]*Entry, error) {
+func (s *Service) List(f Filter, viewer auth.Viewer) ([]*Entry, error) {
 	if err := f.Check(); err != nil {
 		return nil, err
 	}
-	keys := append(s.o.Naming.Names(f.Namespace), s.keys(func(k naming.Key, _ *Card) bool { return k.Namespace == f.Namespace })...)
+	keys := append(s.o.Naming.Names(f.Namespace), s.savedKeys(func(k naming.Key, _ *Card) bool { return k.Namespace == f.Namespace })...)
 	slices.SortFunc(keys, func(a, b naming.Key) int {
 		return cmp.Or(strings.Compare(a.Service, b.Service), strings.Compare(a.Group, b.Group))
 	})
 	all := []*Entry{}
 	for _, k := range slices.Compact(keys) {
-		if !who.Sees(k.Resource()) {
+		if !viewer.Sees(k.Resource()) {
 			continue
 		}
 		if e := s.Get(k); f.match(e) {
@@ -100,7 +100,7 @@ func WriteCSV(w io.Writer, entries []*Entry) error {
 	// Excel needs a byte order mark to recognize UTF-8.
 	rows := [][]string{append([]string{"\ufeffnamespaceId", "groupName", "serviceName", "instances"}, Fields()...)}
 	for _, e := range entries {
-		row := append([]string{e.Namespace, e.Group, e.Service, strconv.Itoa(e.Instances)}, e.texts()...)
+		row := append([]string{e.Namespace, e.Group, e.Service, strconv.Itoa(e.Instances)}, e.fieldValues()...)
 		rows = append(rows, row)
 	}
 	return service.WriteCSV(w, rows)

@@ -9,11 +9,11 @@ import (
 
 // maxSampledInstances limits the instances whose metadata is read. Instances of one service usually
 // have the same values.
-const derivedFrom = 3
+const maxSampledInstances = 3
 
 // metadataSources lists the metadata keys from which each field is derived. A list field, which has
 // a separator, uses all of its keys; any other field uses the first valid value.
-var sources = []struct { //nolint:gochecknoglobals // a constant table
+var metadataSources = []struct { //nolint:gochecknoglobals // a constant table
 	field, separator string
 	keys             []string
 }{
@@ -30,11 +30,11 @@ var sources = []struct { //nolint:gochecknoglobals // a constant table
 // metadata keys that it used. Invalid values are skipped.
 func derive(v *naming.View) (c Card, keys []string) {
 	c.Lifecycle = Live
-	for _, source := range sources {
+	for _, source := range metadataSources {
 		text := ""
 		for _, key := range source.keys {
-			value, next := spelled(source.field, key, lookUp(v, key)), c
-			if value == "" || next.set(source.field, text+value) != nil {
+			value, next := normalizeValue(source.field, key, metadataValue(v, key)), c
+			if value == "" || next.setField(source.field, text+value) != nil {
 				continue
 			}
 			c, keys, text = next, append(keys, key), text+value+source.separator
@@ -47,16 +47,16 @@ func derive(v *naming.View) (c Card, keys []string) {
 	return c, keys
 }
 
-func lookUp(v *naming.View, key string) string {
+func metadataValue(v *naming.View, key string) string {
 	value, _ := v.Metadata().Get(key)
-	for i := 0; value == "" && i < min(len(v.Instances), derivedFrom); i++ {
+	for i := 0; value == "" && i < min(len(v.Instances), maxSampledInstances); i++ {
 		value, _ = v.Instances[i].Metadata.Get(key)
 	}
 	return strings.TrimSpace(value)
 }
 
 // normalizeValue converts a metadata value to the format of its field.
-func spelled(field, key, value string) string {
+func normalizeValue(field, key, value string) string {
 	switch {
 	case value == "":
 		return ""

@@ -34,42 +34,42 @@ func (s *Service) DeprecatedCalls(edges []usage.Edge) []Call {
 // Warnings returns the recent calls to deprecated or retired services in a namespace, indexed by
 // both the calling and the called service. It queries other nodes only if the namespace has such a
 // service.
-func (s *Service) Warnings(ctx context.Context, namespace string, who auth.Viewer) map[naming.Key][]Call {
-	if len(s.keys(func(k naming.Key, v *Card) bool { return k.Namespace == namespace && v.Ending() })) == 0 {
+func (s *Service) Warnings(ctx context.Context, namespace string, viewer auth.Viewer) map[naming.Key][]Call {
+	if len(s.savedKeys(func(k naming.Key, v *Card) bool { return k.Namespace == namespace && v.Ending() })) == 0 {
 		return nil
 	}
-	of := map[naming.Key][]Call{}
-	for _, c := range s.DeprecatedCalls(s.o.Usage.Report(ctx, namespace, usage.DefaultDays, who).Edges) {
-		of[c.To.Key()] = append(of[c.To.Key()], c)
+	byService := map[naming.Key][]Call{}
+	for _, c := range s.DeprecatedCalls(s.o.Usage.Report(ctx, namespace, usage.DefaultDays, viewer).Edges) {
+		byService[c.To.Key()] = append(byService[c.To.Key()], c)
 		if c.From.Kind == usage.KindService {
-			of[c.From.Key()] = append(of[c.From.Key()], c)
+			byService[c.From.Key()] = append(byService[c.From.Key()], c)
 		}
 	}
-	return of
+	return byService
 }
 
 const (
-	watchEvery = 5 * time.Second
-	maxLogged  = 20 // instances, and callers, listed in one warning
+	pollInterval = 5 * time.Second
+	maxLogged    = 20 // instances, and callers, listed in one warning
 )
 
 // Run logs a warning whenever a retired service gains instances, until ctx is canceled. It polls in
 // order to add no work to the registration path.
 func (s *Service) Run(ctx context.Context) error {
-	tick := time.NewTicker(watchEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	var warned map[instance]bool
+	var warned map[instanceKey]bool
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			warned = s.warn(ctx, warned)
+			warned = s.warnRetiredInstances(ctx, warned)
 		}
 	}
 }
 
-type instance struct {
+type instanceKey struct {
 	service naming.Key
 	ip      string
 	port    uint16
@@ -77,12 +77,12 @@ type instance struct {
 
 // warnRetiredInstances logs the instances of retired services that are not in warned. It returns
 // all their current instances, to be passed as warned next time.
-func (s *Service) warn(ctx context.Context, warned map[instance]bool) map[instance]bool {
-	present, calls := map[instance]bool{}, map[string]map[naming.Key][]Call{}
-	for _, k := range s.keys(func(_ naming.Key, v *Card) bool { return v.Lifecycle == Retired }) {
+func (s *Service) warnRetiredInstances(ctx context.Context, warned map[instanceKey]bool) map[instanceKey]bool {
+	present, calls := map[instanceKey]bool{}, map[string]map[naming.Key][]Call{}
+	for _, k := range s.savedKeys(func(_ naming.Key, v *Card) bool { return v.Lifecycle == Retired }) {
 		var added, callers []string
 		for _, in := range s.o.Naming.View(k).Instances {
-			at := instance{k, in.IP, in.Port}
+			at := instanceKey{k, in.IP, in.Port}
 			if present[at] = true; !warned[at] {
 				added = append(added, naming.Address(in.IP, in.Port))
 			}

@@ -75,7 +75,7 @@ func (s *Service) Saved(k naming.Key) *Version {
 }
 
 // savedKeys returns the services whose saved entries satisfy match.
-func (s *Service) keys(match func(naming.Key, *Card) bool) (all []naming.Key) {
+func (s *Service) savedKeys(match func(naming.Key, *Card) bool) (all []naming.Key) {
 	for k, r := range s.cards.Records {
 		if match(naming.KeyOf(k), r.Value) {
 			all = append(all, naming.KeyOf(k))
@@ -101,7 +101,7 @@ type Ref struct {
 	Author   string
 }
 
-func (r Ref) record() doctable.Ref {
+func (r Ref) tableRef() doctable.Ref {
 	ref := doctable.Ref{Key: r.Key.Record(), Author: r.Author}
 	if r.Revision != AnyRevision {
 		ref.Revision = &r.Revision
@@ -115,13 +115,13 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 	if err := checkText("service name (including namespace and group)", ref.Key.Namespace+ref.Key.Grouped(), maxName+maxSuccessor, ""); err != nil {
 		return 0, err
 	}
-	return s.cards.Change(ctx, ref.record(), func(old doctable.Record[Card]) (*Card, error) {
+	return s.cards.Change(ctx, ref.tableRef(), func(old doctable.Record[Card]) (*Card, error) {
 		base := s.Get(ref.Key).Card
 		if old.Value != nil {
 			base = versionOf(old).Card
 		}
-		next, err := base.with(ref.Key, change)
-		if err != nil || old.Value != nil && slices.Equal(next.texts(), base.texts()) { // skip no-op saves, so that a CI pipeline does not flush the history
+		next, err := base.withChange(ref.Key, change)
+		if err != nil || old.Value != nil && slices.Equal(next.fieldValues(), base.fieldValues()) { // skip no-op saves, so that a CI pipeline does not flush the history
 			return old.Value, err
 		}
 		if body, err := json.Marshal(next); err != nil || len(body) > maxBytes {
@@ -133,5 +133,5 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 
 // Remove deletes a saved entry but retains its history.
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
-	return s.cards.Delete(ctx, ref.record())
+	return s.cards.Delete(ctx, ref.tableRef())
 }

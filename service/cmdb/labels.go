@@ -20,9 +20,9 @@ import (
 
 const (
 	// filePollInterval is how often a file is checked, unless Options.Interval is shorter.
-	filePoll = 2 * time.Second
+	filePollInterval = 2 * time.Second
 	// fetchTimeout limits a request to the URL.
-	fetchLimit = 10 * time.Second
+	fetchTimeout = 10 * time.Second
 )
 
 // Options configures the source of the labels.
@@ -36,15 +36,15 @@ type Options struct {
 // Labels holds the most recently loaded address labels. If the source is unreadable or invalid, the
 // previous labels remain in effect.
 type Labels struct {
-	o      Options
-	client *http.Client
-	table  atomic.Pointer[Table]
-	told   []func()
+	o         Options
+	client    *http.Client
+	table     atomic.Pointer[Table]
+	listeners []func()
 
 	// The following fields describe the last read. Only Read accesses them.
-	state os.FileInfo
-	text  []byte
-	said  string // suppresses repeated logging of the same error
+	fileInfo  os.FileInfo
+	text      []byte
+	lastError string // suppresses repeated logging of the same error
 }
 
 // New returns an empty Labels, or nil if o specifies no source.
@@ -53,7 +53,7 @@ func New(o Options) *Labels {
 		return nil
 	}
 	anywhere, _ := egress.New([]string{egress.Any}, nil) // the URL comes from the operator, not from a client
-	return &Labels{o: o, client: anywhere.Client(egress.ClientOptions{Timeout: fetchLimit, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})}
+	return &Labels{o: o, client: anywhere.Client(egress.ClientOptions{Timeout: fetchTimeout, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})}
 }
 
 // Of returns the labels of an address, or nil if the address is unknown. The caller must not modify
@@ -81,13 +81,13 @@ func (l *Labels) All() map[string]map[string]string {
 }
 
 // OnChange registers fn to be called after the labels have changed. Call it before Run.
-func (l *Labels) OnChange(fn func()) { l.told = append(l.told, fn) }
+func (l *Labels) OnChange(fn func()) { l.listeners = append(l.listeners, fn) }
 
 // Run reloads the labels periodically until ctx is canceled.
 func (l *Labels) Run(ctx context.Context) error {
 	interval := l.o.Interval
 	if l.o.File != "" {
-		interval = min(interval, filePoll)
+		interval = min(interval, filePollInterval)
 	}
 	tick := time.NewTicker(max(interval, time.Millisecond))
 	defer tick.Stop()
@@ -105,24 +105,24 @@ func (l *Labels) Run(ctx context.Context) error {
 func (l *Labels) Read(ctx context.Context) {
 	read := l.fetch
 	if l.o.File != "" {
-		read = l.open
+		read = l.readFile
 	}
 	text, err := read(ctx)
 	if err == nil && text != nil {
-		err = l.take(text)
+		err = l.update(text)
 	}
 	switch {
 	case ctx.Err() != nil:
 	case err == nil:
-		l.said = ""
-	case err.Error() != l.said:
-		l.said = err.Error()
+		l.lastError = ""
+	case err.Error() != l.lastError:
+		l.lastError = err.Error()
 		l.o.Log.Warn("failed to load address labels; keeping the previous labels", "error", err)
 	}
 }
 
 // update parses text and replaces the labels, unless text is unchanged.
-func (l *Labels) take(text []byte) error {
+func (l *Labels) update(text []byte) error {
 	if bytes.Equal(text, l.text) && l.table.Load() != nil {
 		return nil
 	}
@@ -132,7 +132,7 @@ func (l *Labels) take(text []byte) error {
 	}
 	l.text = text
 	l.table.Store(&t)
-	for _, fn := range l.told {
+	for _, fn := range l.listeners {
 		fn()
 	}
 	l.o.Log.Info("address labels loaded", "addresses", len(t))
@@ -140,10 +140,10 @@ func (l *Labels) take(text []byte) error {
 }
 
 // readFile returns the content of the file, or nil if the file is unchanged since the last read.
-func (l *Labels) open(context.Context) ([]byte, error) {
+func (l *Labels) readFile(context.Context) ([]byte, error) {
 	f, err := os.Open(l.o.File)
 	if err != nil {
-		l.state = nil
+		l.fileInfo = nil
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
@@ -151,12 +151,12 @@ func (l *Labels) open(context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if old := l.state; old != nil && os.SameFile(old, state) && old.ModTime().Equal(state.ModTime()) && old.Size() == state.Size() {
+	if old := l.fileInfo; old != nil && os.SameFile(old, state) && old.ModTime().Equal(state.ModTime()) && old.Size() == state.Size() {
 		return nil, nil
 	}
 	text, err := readAll(f)
 	if err == nil {
-		l.state = state
+		l.fileInfo = state
 	}
 	return text, err
 }

@@ -94,8 +94,8 @@ func FuzzParse(f *testing.F) {
 func TestFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "labels")
-		var said bytes.Buffer
-		l := cmdb.New(cmdb.Options{File: file, Interval: time.Hour, Log: slog.New(slog.NewTextHandler(&said, nil))})
+		var logs bytes.Buffer
+		l := cmdb.New(cmdb.Options{File: file, Interval: time.Hour, Log: slog.New(slog.NewTextHandler(&logs, nil))})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- l.Run(ctx) }()
@@ -120,7 +120,7 @@ func TestFile(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		zone("")
-		if n := strings.Count(said.String(), "failed to load address labels"); n != 1 {
+		if n := strings.Count(logs.String(), "failed to load address labels"); n != 1 {
 			t.Errorf("complained %d times of one missing file", n)
 		}
 		write("10.0.0.1=zone=a")
@@ -152,10 +152,10 @@ func TestFile(t *testing.T) {
 }
 
 func TestURL(t *testing.T) {
-	var answer atomic.Value
-	answer.Store("10.0.0.1=zone=a")
+	var body atomic.Value
+	body.Store("10.0.0.1=zone=a")
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch text := answer.Load().(string); text {
+		switch text := body.Load().(string); text {
 		case "redirect":
 			http.Redirect(w, r, "/elsewhere", http.StatusFound)
 		case "endless":
@@ -170,7 +170,7 @@ func TestURL(t *testing.T) {
 	}))
 	defer srv.Close()
 	l := cmdb.New(cmdb.Options{URL: srv.URL, Interval: time.Hour, Log: slog.New(slog.DiscardHandler)})
-	for _, step := range []struct{ answer, zone string }{
+	for _, step := range []struct{ body, zone string }{
 		{"10.0.0.1=zone=a", "a"},
 		{"redirect", "a"},
 		{"endless", "a"},
@@ -178,10 +178,10 @@ func TestURL(t *testing.T) {
 		{"10.0.0.1=zone=b", "b"},
 		{"10.0.0.2=zone=b", ""},
 	} {
-		answer.Store(step.answer)
+		body.Store(step.body)
 		l.Read(t.Context())
 		if got := l.Of("10.0.0.1")["zone"]; got != step.zone {
-			t.Errorf("after %q the zone is %q, want %q", step.answer, got, step.zone)
+			t.Errorf("after %q the zone is %q, want %q", step.body, got, step.zone)
 		}
 	}
 	srv.Close()

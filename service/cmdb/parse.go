@@ -103,14 +103,14 @@ func (t Table) add(address string, labels map[string]string) error {
 	if _, ok := t[address]; ok {
 		return fmt.Errorf("labels: duplicate address %.80q", address)
 	}
-	own := make(map[string]string, len(labels))
+	interned := make(map[string]string, len(labels))
 	for name, value := range labels {
 		if name == "" {
 			return fmt.Errorf("labels: address %.80q has a label with an empty name", address)
 		}
-		own[unique.Make(name).Value()] = unique.Make(value).Value()
+		interned[unique.Make(name).Value()] = unique.Make(value).Value()
 	}
-	t[address] = own
+	t[address] = interned
 	return nil
 }
 
