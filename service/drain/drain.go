@@ -1,5 +1,6 @@
-// Package drain takes a node out of traffic before it is stopped. The node stays a member and a
-// voter, and answers what still reaches it. A drain is not stored: a restart ends it.
+// Package drain moves traffic off a node before it is stopped. A drained node remains a voting
+// member and still serves the requests that reach it. The drain state is not persisted, so a
+// restart clears it.
 package drain
 
 import (
@@ -19,37 +20,38 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 )
 
-// ErrDrained is why a drained node fails probes of readiness.
+// ErrDrained is the readiness error of a drained node.
 var ErrDrained = errors.New("this node is drained")
 
-// call asks a node for its Status, after a change if the question is not nil.
+// rpcStatus is the peer RPC that returns a node's Status. A non-nil argument first sets the drain
+// state.
 const call = "drain.status"
 
 const (
 	askTime   = 5 * time.Second
 	stepEvery = 250 * time.Millisecond
-	stepSize  = 125              // clients: all at once would overload the other nodes
-	askAgain  = 10 * time.Second // a client that has stayed
+	stepSize  = 125              // clients redirected per step, to avoid overloading the other nodes
+	askAgain  = 10 * time.Second // before a client that is still connected is redirected again
 )
 
-// Options are what the service needs.
+// Options configures a Service.
 type Options struct {
 	Self    string
-	On      *atomic.Bool // set while this node is drained; its listeners and probes read it
+	On      *atomic.Bool // set while this node is drained; read by its listeners and probes
 	Ready   func() error
 	Clients nodes.Clients
 	Logger  *slog.Logger
 
-	// Of a member of a cluster; nil on a standalone server.
+	// The following fields are nil on a standalone server.
 	Members *cluster.Membership
 	Peer    *peer.Node
 	Log     *raftlog.Node
 
-	// Evacuating is set while this node sends its clients to healthier nodes. If it is nil, the node
-	// never does, and Stale and ReleasePolls are not used.
+	// Evacuating is set while this node moves its clients to healthier nodes. If it is nil,
+	// evacuation is disabled and ReleasePolls is not used.
 	Evacuating   *atomic.Bool
-	Stale        func() error // why the data of this node may be out of date; nil if it is current
-	ReleasePolls func()       // answers all long polls, and closes their connections
+	Stale        func() error // returns why this node's data may be stale, or nil if it is current
+	ReleasePolls func()       // completes all long polls and closes their connections
 }
 
 // Service drains nodes.
@@ -58,8 +60,8 @@ type Service struct {
 	wake chan struct{}
 }
 
-// New returns the service of a node. It registers an answer for the other nodes, so call it
-// before the node serves.
+// New returns a Service. It registers a peer handler, so it must be called before the node serves
+// requests.
 func New(o Options) *Service {
 	s := &Service{o, make(chan struct{}, 1)}
 	if o.Peer != nil {
@@ -68,15 +70,15 @@ func New(o Options) *Service {
 	return s
 }
 
-// Status is how far a node is drained.
+// Status is the drain progress of a node.
 type Status struct {
 	Node        string `json:"node"`
 	Draining    bool   `json:"draining"`
-	Ready       bool   `json:"ready"`   // apart from a drain
-	Current     bool   `json:"current"` // it has a leader and can reach its database
+	Ready       bool   `json:"ready"`   // readiness, ignoring the drain
+	Current     bool   `json:"current"` // the node has a leader and can reach its database
 	Leader      bool   `json:"leader"`
-	Connections int    `json:"connections"` // of SDKs over gRPC
-	Done        bool   `json:"done"`        // it is draining, does not lead, and has no connections
+	Connections int    `json:"connections"` // gRPC connections from SDKs
+	Done        bool   `json:"done"`        // the node is draining, is not the leader, and has no connections
 }
 
 func (s *Service) here(on *bool) Status {
@@ -90,7 +92,7 @@ func (s *Service) here(on *bool) Status {
 	return st
 }
 
-// changed makes Run look at the state again.
+// wakeLoop makes Run reevaluate the drain state. It does not block.
 func (s *Service) changed() {
 	select {
 	case s.wake <- struct{}{}:
@@ -100,17 +102,18 @@ func (s *Service) changed() {
 
 func (s *Service) leads() bool { return s.o.Log != nil && s.o.Log.Leads() }
 
-// Status returns that of a node; "" is this one.
+// Status returns the drain status of a node. An empty address means this node.
 func (s *Service) Status(ctx context.Context, node string) (Status, error) {
 	return s.ask(ctx, node, nil)
 }
 
-// Undo puts a node back into traffic.
+// Undo cancels the drain of a node.
 func (s *Service) Undo(ctx context.Context, node string) (Status, error) {
 	return s.ask(ctx, node, new(false))
 }
 
-// Start begins to drain a node. Unless forced, it refuses if the others could not do without it.
+// Start begins to drain a node. Unless force is set, it fails if the remaining nodes would not form
+// a quorum.
 func (s *Service) Start(ctx context.Context, node string, force bool) (Status, error) {
 	st, err := s.Status(ctx, node)
 	if err != nil {
@@ -143,7 +146,8 @@ func (s *Service) ask(ctx context.Context, node string, on *bool) (Status, error
 	return st, nil
 }
 
-// remaining returns the peer addresses of the voters that serve without a node, and counts all voters.
+// availableVoters returns the peer addresses of the voters, other than without, that are ready and
+// not draining. It also returns the total number of voters.
 func (s *Service) remaining(ctx context.Context, without string) (left []string, voters int) {
 	if s.o.Log == nil {
 		return nil, 1
@@ -157,7 +161,7 @@ func (s *Service) remaining(ctx context.Context, without string) (left []string,
 			continue
 		}
 		voters++
-		serves := func(a cluster.Answer[Status]) bool { // one of an older version cannot be drained
+		serves := func(a cluster.Answer[Status]) bool { // older versions lack the RPC and are never drained
 			return a.Address == member && (a.Value.Ready && !a.Value.Draining || errors.Is(a.Err, peer.ErrNoHandler))
 		}
 		if member != without && slices.ContainsFunc(all, serves) {
@@ -167,8 +171,8 @@ func (s *Service) remaining(ctx context.Context, without string) (left []string,
 	return left, voters
 }
 
-// Run sends clients away while this node is drained or evacuating, until ctx ends. A drained node
-// also gives up the leadership.
+// Run redirects clients while this node is drained or evacuating, until ctx is canceled. A drained
+// node also transfers its leadership.
 func (s *Service) Run(ctx context.Context) error {
 	if s.o.Peer != nil && s.o.Evacuating != nil {
 		var wg sync.WaitGroup
@@ -199,7 +203,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// resign tries another successor at each turn, in case one of them cannot take over.
+// transferLeadership hands leadership to an available voter. It picks a different voter on each
+// turn, in case one cannot take over.
 func (s *Service) resign(ctx context.Context, turn int) {
 	if !s.leads() {
 		return
@@ -211,8 +216,9 @@ func (s *Service) resign(ctx context.Context, turn int) {
 	}
 }
 
-// redirect asks the next clients to leave, those first that were never asked. It names no
-// node: behind a load balancer they may not reach it.
+// redirectBatch redirects the next batch of clients, starting with those never redirected before.
+// It specifies no target, because clients behind a load balancer may be unable to reach a
+// particular node.
 func (s *Service) redirect(asked map[string]time.Time) {
 	due := slices.DeleteFunc(s.o.Clients.Clients(), func(c nodes.Client) bool { return time.Since(asked[c.ID]) < askAgain })
 	slices.SortStableFunc(due, func(a, b nodes.Client) int { return asked[a.ID].Compare(asked[b.ID]) })

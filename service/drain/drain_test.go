@@ -22,14 +22,14 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// clients are connections that stay until the test closes them.
+// fakeClients simulates connections that stay open until the test replaces them.
 type clients struct {
 	mu    sync.Mutex // guards the following fields
 	all   []nodes.Client
 	asked map[string]int
 }
 
-// connect replaces the connections by n others.
+// connect replaces all connections with n new ones.
 func (c *clients) connect(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -57,7 +57,8 @@ func (c *clients) Redirect(id, to string) {
 	c.asked[id+to]++
 }
 
-// times counts the clients by how often they were asked to leave for any other node.
+// redirectHistogram maps each redirect count to the number of clients redirected that often without
+// a target.
 func (c *clients) times() map[int]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,7 +128,7 @@ func TestClientsLeaveInSteps(t *testing.T) {
 	})
 }
 
-// stateless is the state of a log that only elects.
+// noopApplier is an empty state machine for a Raft log that is used only for elections.
 type stateless struct{}
 
 func (stateless) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
@@ -137,7 +138,7 @@ func (stateless) Applied() (uint64, error)         { return 0, nil }
 func (stateless) Snapshot() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("")), nil }
 func (stateless) Restore(io.Reader) error          { return nil }
 
-// cluster returns three voters.
+// startCluster starts three voters and waits for a leader.
 func cluster(t *testing.T) (leader, second, third *node) {
 	t.Helper()
 	c := st.New(t, 3)

@@ -9,19 +9,21 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// A failed readiness probe moves no open connection. So a node that cannot serve, or whose data
-// may be stale, sends its clients away as a drain does, but only while another node is healthier.
+// A failed readiness probe does not move open connections. A node that cannot serve, or whose data
+// may be stale, therefore redirects its clients as in a drain, but only while a healthier node
+// exists.
 
-// ErrEvacuating is why a node that sends its clients to healthier nodes is not ready.
+// ErrEvacuating is the readiness error of a node that is moving its clients to healthier nodes.
 var ErrEvacuating = errors.New("this node is moving its clients to healthier nodes because its data may be stale")
 
 const (
-	// evacuateAfter is longer than an election or a switch to a relay, which clients need not notice.
+	// evacuationDelay outlasts an election or a switch to a relay, so that neither disturbs
+	// clients.
 	evacuateAfter = 10 * time.Second
 	checkEvery    = time.Second
 )
 
-// health ranks nodes: the higher, the better for clients.
+// healthRank ranks the node for serving clients. Higher is better.
 func (st *Status) health() int {
 	switch {
 	case !st.Ready:
@@ -35,7 +37,7 @@ func (st *Status) health() int {
 
 const healthy = 2
 
-// watchHealth starts and ends the evacuation until ctx ends.
+// watchHealth starts and stops evacuation as the node's health changes, until ctx is canceled.
 func (s *Service) watchHealth(ctx context.Context) {
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()

@@ -8,26 +8,26 @@ import (
 	"time"
 )
 
-// ClientOptions are what differs between the HTTP clients of the server. A time of zero is no limit.
+// ClientOptions configures an outbound HTTP client. A zero timeout means no limit.
 type ClientOptions struct {
-	Connect time.Duration // for the connection, and again for TLS
-	Answer  time.Duration // for the answer to begin
-	Timeout time.Duration // for the whole request
-	Idle    time.Duration // for which a connection is kept; zero keeps none
+	Connect time.Duration // timeout for connecting, and separately for the TLS handshake
+	Answer  time.Duration // timeout for the response headers
+	Timeout time.Duration // timeout for the whole request
+	Idle    time.Duration // how long an idle connection is kept; zero disables keep-alives
 	TLS     *tls.Config
 
-	Proxy     func(*http.Request) (*url.URL, error) // the rule then judges the address of the proxy
+	Proxy     func(*http.Request) (*url.URL, error) // with a proxy, the rule applies to the proxy's address
 	Tunnelled func(context.Context, *url.URL, *http.Request, *http.Response) error
 }
 
-// maxHeaderBytes limits the headers of an answer.
+// maxHeaderBytes limits the size of response headers.
 const maxHeaderBytes = 16 << 10
 
-// Client returns the client for HTTP requests that the server itself makes. It connects only to
-// addresses that the rule allows, and follows no redirects.
+// Client returns an HTTP client for outbound requests. It connects only to addresses that r allows
+// and does not follow redirects.
 //
-// Its requests have a Via header. Callers choose where some of them go, and a server that
-// trusts requests from its own machine, this one included, must see that they are relayed.
+// Every request carries a Via header. Callers control some destinations, so a server that trusts
+// local requests, including this one, must be able to detect that they are relayed.
 func (r Rule) Client(o ClientOptions) *http.Client {
 	return &http.Client{
 		Transport: relay{&http.Transport{

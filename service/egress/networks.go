@@ -1,6 +1,6 @@
-// Package egress decides which addresses this server connects to on behalf of clients
-// that have registered them: instances to check, subscribers to notify. The address that
-// is checked is the one that is dialled.
+// Package egress restricts the addresses to which this server connects on behalf of clients, such
+// as instances to health-check and subscribers to notify. The check applies to the resolved address
+// that is actually dialed.
 package egress
 
 import (
@@ -23,7 +23,8 @@ const (
 // Words lists the names that Parse accepts besides networks and addresses.
 func Words() []string { return []string{Any, None, Loopback, Private, LinkLocal, Metadata} }
 
-// networksOf returns the networks that a name stands for.
+// namedNetworks returns the networks that a name such as "private" stands for, and whether the name
+// is known.
 func networksOf(word string) ([]string, bool) {
 	switch word {
 	case Any:
@@ -52,10 +53,10 @@ func networksOf(word string) ([]string, bool) {
 	}
 }
 
-// Networks is a set of addresses. The zero value has none.
+// Networks is a set of IP addresses. The zero value is the empty set.
 type Networks struct{ prefixes []netip.Prefix }
 
-// Parse reads networks such as 10.0.0.0/8, addresses and words.
+// Parse parses a list of CIDR ranges, IP addresses and the names in Words.
 func Parse(list []string) (Networks, error) {
 	var n Networks
 	for _, item := range list {
@@ -74,7 +75,7 @@ func Parse(list []string) (Networks, error) {
 	return n, nil
 }
 
-// mapped is the length of the prefix of IPv4-mapped IPv6 addresses.
+// mappedPrefixBits is the prefix length of IPv4-mapped IPv6 addresses.
 const mapped = 96
 
 func parsePrefix(text string) (netip.Prefix, error) {
@@ -90,12 +91,12 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	return p.Masked(), err
 }
 
-// Contains reports whether a, which has no zone and is not IPv4-mapped, is in n.
+// Contains reports whether a is in n. The address must have no zone and must not be IPv4-mapped.
 func (n Networks) Contains(a netip.Addr) bool {
 	return slices.ContainsFunc(n.prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// Longest returns the length in bits of the longest prefix that contains a, -1 if none does.
+// Longest returns the length in bits of the longest prefix that contains a, or -1 if there is none.
 func (n Networks) Longest(a netip.Addr) int {
 	bits := -1
 	for _, p := range n.prefixes {

@@ -6,13 +6,13 @@ import (
 	"os"
 )
 
-// Roots returns the authorities of the system together with those in a PEM file. Without a file
-// it returns nil, which crypto/tls takes for those of the system.
+// Roots returns the system's CA certificates plus those in a PEM file. If file is empty it returns
+// nil, which makes crypto/tls use the system roots.
 func Roots(file string) (pool *x509.CertPool, _ error) {
 	if file == "" {
 		return pool, nil
 	}
-	pem, err := os.ReadFile(file) //nolint:gosec // the file is a setting
+	pem, err := os.ReadFile(file) //nolint:gosec // the operator configures the path
 	if err != nil {
 		return nil, err
 	}

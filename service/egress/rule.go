@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// The settings that make a Rule, named in errors.
+// Names of the settings that define a Rule, for use in error messages.
 const (
 	AllowKey = "pharos.outbound.allow"
 	DenyKey  = "pharos.outbound.deny"
 )
 
-// Rule decides which addresses this server may connect to: those that are allowed and not
-// denied. The zero value allows none.
+// Rule permits outbound connections to addresses that are in its allow list and not in its deny
+// list. The zero value permits nothing.
 type Rule struct{ allow, deny Networks }
 
-// New returns the rule for two lists, which Parse reads.
+// New returns the Rule for an allow list and a deny list in the format of Parse.
 func New(allow, deny []string) (Rule, error) {
 	a, err := Parse(allow)
 	if err != nil {
@@ -36,19 +36,20 @@ func New(allow, deny []string) (Rule, error) {
 // RefusalError is returned for an address that this server may not connect to.
 type RefusalError struct {
 	Addr netip.Addr
-	Why  string // completes "… is"
+	Why  string // completes the sentence "<address> is ..."
 }
 
-// Error names the address, and the setting that refuses it.
+// Error returns the address and the reason that it is blocked.
 func (r *RefusalError) Error() string { return r.Addr.String() + " is " + r.Why }
 
-// Refused returns the refusal in err, nil if there is none.
+// Refused returns the RefusalError in err's chain, or nil.
 func Refused(err error) *RefusalError {
 	r, _ := errors.AsType[*RefusalError](err)
 	return r
 }
 
-// Judge returns nil if this server may connect to a, else a *RefusalError.
+// Judge checks a against the rule. It returns nil if a connection is allowed, and a *RefusalError
+// otherwise.
 func (r Rule) Judge(a netip.Addr) error {
 	dest := plain(a)
 	switch {
@@ -63,8 +64,8 @@ func (r Rule) Judge(a netip.Addr) error {
 	}
 }
 
-// plain returns the address that a connection to a goes to: without a zone, as IPv4 if it
-// is mapped, and the loopback address for the unspecified one.
+// effectiveAddr returns the address that a connection to a actually reaches. It removes the zone,
+// unmaps IPv4-mapped addresses, and converts the unspecified address to loopback.
 func plain(a netip.Addr) netip.Addr {
 	a = a.Unmap().WithZone("")
 	switch {
@@ -77,9 +78,8 @@ func plain(a netip.Addr) netip.Addr {
 	}
 }
 
-// inner returns the IPv4 address that a gateway would send packets for an IPv6 one to:
-// NAT64 (RFC 6052, RFC 8215), 6to4 (RFC 3056) and the old ::a.b.c.d; the zero Addr if
-// there is none.
+// embeddedIPv4 returns the IPv4 address to which a gateway would forward packets for a, or the zero
+// Addr. It recognizes NAT64 (RFC 6052, RFC 8215), 6to4 (RFC 3056) and the obsolete ::a.b.c.d form.
 func inner(a netip.Addr) netip.Addr {
 	if !a.Is6() {
 		return netip.Addr{}
@@ -95,13 +95,13 @@ func inner(a netip.Addr) netip.Addr {
 	}
 }
 
-// Dialer returns a dialer that connects to allowed addresses only. It resolves a name
-// once, and checks each of its addresses right before dialling.
+// Dialer returns a dialer that connects only to allowed addresses. It resolves a host name once and
+// checks each address immediately before dialing it.
 func (r Rule) Dialer(timeout time.Duration) *net.Dialer {
 	return &net.Dialer{Timeout: timeout, KeepAlive: -1, ControlContext: r.control}
 }
 
-// control is called with the address of a socket that is about to be connected.
+// checkDial is the dialer's control function. It runs just before the socket connects to address.
 func (r Rule) control(_ context.Context, _, address string, _ syscall.RawConn) error {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil {

@@ -18,7 +18,7 @@ func rule(tb testing.TB, allow, deny string) egress.Rule {
 	return r
 }
 
-// TestJudge judges addresses; nothing is connected to.
+// TestJudge only evaluates addresses and opens no connections.
 func TestJudge(t *testing.T) {
 	standard, err := egress.New([]string{egress.Any}, []string{egress.LinkLocal, egress.Metadata})
 	if err != nil {
@@ -84,8 +84,8 @@ func TestIllFormed(t *testing.T) {
 	}
 }
 
-// TestDialer: what a name leads to is judged, and a refused address is not
-// connected to. All of it stays on this machine.
+// TestDialer verifies that resolved addresses are checked and that blocked addresses are never
+// dialed. It uses only the loopback interface.
 func TestDialer(t *testing.T) {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {

@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// HideURL returns the scheme and the host of a URL: any other part may be a token.
+// HideURL masks everything in a URL except the scheme and host, because any other part may contain
+// a token.
 func HideURL(raw string) string {
 	const hidden = "******"
 	u, err := url.Parse(raw)
-	if err != nil || u.User == nil && strings.Contains(raw, "@") { // a password with a slash reads as a host
+	if err != nil || u.User == nil && strings.Contains(raw, "@") { // a password that contains a slash is parsed as a host
 		return hidden
 	}
 	origin := u.Scheme + "://" + u.Host
@@ -20,7 +21,7 @@ func HideURL(raw string) string {
 	return origin + "/" + hidden
 }
 
-// WithoutURL returns the error of an HTTP client with its URL hidden.
+// WithoutURL masks the URL in an HTTP client error with HideURL.
 func WithoutURL(err error) error {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return &url.Error{Op: e.Op, URL: HideURL(e.URL), Err: e.Err}

@@ -9,22 +9,24 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// maxNote limits the note to a change, in characters.
+// maxNoteLength limits a change note, in characters.
 const maxNote = 500
 
-// Consent is what a user has given with a write, as policies may require it.
+// Consent is the confirmation and note that a user sends with a write to satisfy namespace
+// policies.
 type Consent struct {
-	Confirmed []string // ids of protected namespaces
-	Note      string   // what the change is for
+	Confirmed []string // IDs of the protected namespaces that the user confirmed
+	Note      string   // the reason for the change
 }
 
-// Check returns nil if the policies of namespaces allow a write. confirm are those that must
-// be confirmed if they are protected, noted those in which configs change.
+// Check returns an error if c does not satisfy the namespace policies for a write. Namespaces in
+// confirm must be confirmed if they are protected. Namespaces in noted have config changes, and may
+// require a note.
 func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string) error {
 	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNote {
 		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNote)
 	}
-	if service.DryRunOf(ctx) != nil { // users confirm and explain a write after they have seen its preview
+	if service.DryRunOf(ctx) != nil { // users confirm and annotate a write only after its preview
 		return nil
 	}
 	all, err := s.Policies(ctx)
@@ -33,7 +35,7 @@ func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string)
 	}
 	for _, tenant := range confirm {
 		if id := service.NamespaceID(tenant); all[tenant].Protected && !slices.Contains(c.Confirmed, id) {
-			// Released versions of the command line match the last five words.
+			// Released CLI versions match the last five words of this message.
 			return service.Errorf(service.BadParam, "the namespace is protected, so the request parameter confirm has to name it").Keyed("unconfirmed", "namespaceId", id)
 		}
 	}
@@ -46,13 +48,13 @@ func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string)
 	return nil
 }
 
-// Known returns the namespaces that a user may know of.
+// Known returns the namespaces for which isVisible returns true.
 func (s *Service) Known(ctx context.Context, knows func(id string) bool) ([]Namespace, error) {
 	all, err := s.List(ctx)
 	return slices.DeleteFunc(all, func(n Namespace) bool { return !knows(n.ID) }), err
 }
 
-// KnownNames is Known without the numbers of configs; see Named.
+// KnownNames is like Known, but omits the config counts as Named does.
 func (s *Service) KnownNames(ctx context.Context, knows func(id string) bool) ([]Namespace, error) {
 	all, err := s.Named(ctx)
 	return slices.DeleteFunc(all, func(n Namespace) bool { return !knows(n.ID) }), err

@@ -7,20 +7,20 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// kept has what the service needs not ask the database for.
+// cache lets the service list namespaces without querying the database.
 type kept struct {
 	configs func(id string) (n int64, known bool)
-	rows    atomic.Pointer[rows] // replaced by an empty one with each change
+	rows    atomic.Pointer[rows] // replaced with an empty entry on every change
 }
 
-// rows are those of the namespaces between two changes.
+// cacheEntry holds the namespace rows between two changes.
 type rows struct {
-	read atomic.Pointer[[]persistence.Tenant] // nil until somebody has asked; it never changes
+	read atomic.Pointer[[]persistence.Tenant] // nil until first loaded; the slice is immutable
 }
 
-// Keep makes the service keep the list of namespaces from one change to the next, and take their
-// numbers of configs from a function, so that no list counts all configs. It is for a database to
-// which no other program writes. Call it before the first write.
+// Keep enables caching of the namespace list, and obtains config counts from configs instead of
+// counting rows. It is valid only if no other application writes to db, and must be called before
+// the first write.
 func (s *Service) Keep(db *persistence.DB, configs func(id string) (n int64, known bool)) {
 	s.kept = &kept{configs: configs}
 	forget := func() { s.kept.rows.Store(&rows{}) }
@@ -34,12 +34,12 @@ func (s *Service) Keep(db *persistence.DB, configs func(id string) (n int64, kno
 	})
 }
 
-// tenants returns the rows of all namespaces, which the caller must not change.
+// tenants returns the rows of all namespaces. The caller must not modify them.
 func (s *Service) tenants(ctx context.Context) ([]persistence.Tenant, error) {
 	if s.kept == nil {
 		return s.store.Tenants(ctx)
 	}
-	r := s.kept.rows.Load() // first: what a change overtakes is stored where nobody looks any more
+	r := s.kept.rows.Load() // load before querying, so that a stale result goes to a discarded entry
 	if all := r.read.Load(); all != nil {
 		return *all, nil
 	}
@@ -50,7 +50,7 @@ func (s *Service) tenants(ctx context.Context) ([]persistence.Tenant, error) {
 	return all, err
 }
 
-// count returns the number of configs in a namespace.
+// countConfigs returns the number of configs in a namespace.
 func (s *Service) count(ctx context.Context, id string) (int64, error) {
 	if s.kept != nil {
 		if n, known := s.kept.configs(id); known {
@@ -60,7 +60,8 @@ func (s *Service) count(ctx context.Context, id string) (int64, error) {
 	return s.store.CountOf(ctx, id)
 }
 
-// counter returns count for many namespaces.
+// configCounter returns a function that yields the config count of any namespace. It runs at most
+// one query.
 func (s *Service) counter(ctx context.Context) (func(id string) int64, error) {
 	if s.kept != nil {
 		if _, known := s.kept.configs(""); known {

@@ -16,7 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// TestKeptListIsThatOfTheDatabase compares two services, of which one asks the database.
+// TestCachedListMatchesDatabase compares a caching service with one that always queries the
+// database.
 func TestKeptListIsThatOfTheDatabase(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -39,11 +40,11 @@ func TestKeptListIsThatOfTheDatabase(t *testing.T) {
 			id := fmt.Sprint("n", r.IntN(5))
 			switch k := servicetest.Config(id, strconv.Itoa(r.IntN(2))); r.IntN(6) {
 			case 0:
-				_ = c.Namespaces.Create(ctx, id, id, nil) // it may exist
+				_ = c.Namespaces.Create(ctx, id, id, nil) // fails if the namespace exists
 			case 1:
 				servicetest.Must(t, c.Namespaces.Update(ctx, id, fmt.Sprint("name ", i), nil))
 			case 2:
-				_ = c.Namespaces.Remove(ctx, id) // it may have configs
+				_ = c.Namespaces.Remove(ctx, id) // fails if the namespace has configs
 			case 3:
 				n.Publish(k, "1")
 			default:

@@ -1,5 +1,5 @@
-// Package namespace has the namespaces, which isolate one tenant's configs and services
-// from another's. The public namespace always exists and has no row.
+// Package namespace manages namespaces, which isolate the configs and services of one tenant from
+// those of others. The public namespace always exists and has no database row.
 package namespace
 
 import (
@@ -14,29 +14,29 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The kinds of namespaces, as in the API of 2.x.
+// Namespace types, as defined by the Nacos 2.x API.
 const (
 	TypePublic = 0
 	TypeCustom = 2
 )
 
-// quota is the limit that consoles show for a namespace; it is not enforced.
+// quota is the limit that consoles display for a namespace. It is not enforced.
 const quota = 200
 
-// maxID limits the length of an id, in characters.
+// maxIDLength limits a namespace ID, in characters.
 const maxID = 128
 
 // Namespace is a namespace with its number of configs.
 type Namespace struct {
 	ID      string
 	Name    string
-	Desc    *string // nil if never given
+	Desc    *string // nil if never set
 	Quota   int
 	Configs int64
 	Type    int
 }
 
-// Store is what the service needs of the database.
+// Store is the subset of the database that the service reads.
 type Store interface {
 	Tenants(ctx context.Context) ([]persistence.Tenant, error)
 	Tenant(ctx context.Context, id string) (*persistence.Tenant, error)
@@ -45,30 +45,30 @@ type Store interface {
 	Policies(ctx context.Context) ([]persistence.Policy, error)
 }
 
-// Writer commits an op: directly, or through the log of the cluster.
+// Writer commits an op, either directly or through the Raft log.
 type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
 
-// Service has the operations on namespaces.
+// Service creates, lists, updates and deletes namespaces.
 type Service struct {
 	store    Store
 	write    Writer
 	current  func(context.Context) error
 	services func(id string) int
 	removing func(ctx context.Context, id string) error
-	kept     *kept // nil: all is read from the store
+	kept     *kept // nil unless Keep was called
 
 	tombstones  *Tombstones // see TrackDeletions; may be nil
 	lastDeleted func(id string) time.Time
 }
 
-// New returns the service over a database. current waits until the database has what was
-// written on other nodes; nil if it always has. services counts the services of a
-// namespace.
+// New returns a Service. The function current waits until writes from other nodes are visible in
+// store, and may be nil if they always are. The function services returns the number of services in
+// a namespace.
 func New(store Store, write Writer, current func(context.Context) error, services func(id string) int) *Service {
 	return &Service{store: store, write: write, current: current, services: services}
 }
 
-// List returns the public namespace, then the others in the order of the database.
+// List returns the public namespace, followed by the others in database order.
 func (s *Service) List(ctx context.Context) ([]Namespace, error) {
 	all, err := s.Named(ctx)
 	if err != nil {
@@ -84,7 +84,8 @@ func (s *Service) List(ctx context.Context) ([]Namespace, error) {
 	return all, nil
 }
 
-// Named is List without the numbers of configs, for which an external database reads them all.
+// Named is like List, but omits the config counts, which require a full scan in an external
+// database.
 func (s *Service) Named(ctx context.Context) ([]Namespace, error) {
 	rows, err := s.tenants(ctx)
 	if err != nil {
@@ -107,8 +108,8 @@ func public(configs int64) Namespace {
 	return Namespace{Name: "public", Desc: &desc, Quota: quota, Configs: configs, Type: TypePublic}
 }
 
-// Get returns one namespace. The blank id is the public one; the id "public" is unknown
-// here, as in Nacos 2.5.
+// Get returns one namespace. A blank ID means the public namespace. As in Nacos 2.5, the ID
+// "public" does not.
 func (s *Service) Get(ctx context.Context, id string) (Namespace, error) {
 	n, err := s.get(ctx, id)
 	if service.Is(err, service.NamespaceMissing) && s.current != nil && s.current(ctx) == nil { // another node may have just created it
@@ -136,7 +137,7 @@ func (s *Service) get(ctx context.Context, id string) (Namespace, error) {
 	return custom(r, configs), nil
 }
 
-// Exists reports whether a namespace with that id was created.
+// Exists reports whether a custom namespace with the given ID exists.
 func (s *Service) Exists(ctx context.Context, id string) (bool, error) {
 	if strings.TrimSpace(id) == "" {
 		return false, nil
@@ -148,14 +149,15 @@ func (s *Service) Exists(ctx context.Context, id string) (bool, error) {
 	return err == nil, err
 }
 
-// Create creates a namespace. A blank id becomes a random UUID. If a namespace with the same id was
-// deleted, its permissions are revoked and its history is hidden from all but administrators.
+// Create creates a namespace. A blank ID is replaced with a random UUID. If a namespace with the
+// same ID was deleted earlier, its permissions are revoked and its history becomes visible only to
+// administrators.
 func (s *Service) Create(ctx context.Context, id, name string, desc *string) error {
 	return s.create(ctx, id, name, desc, false)
 }
 
-// Restore is Create for a namespace that continues a deleted one with the same id. It inherits
-// the permissions, token scopes and history.
+// Restore is like Create, but the namespace inherits the permissions, token scopes and history of
+// the deleted namespace with the same ID.
 func (s *Service) Restore(ctx context.Context, id, name string, desc *string) error {
 	return s.create(ctx, id, name, desc, true)
 }
@@ -164,7 +166,7 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	id = strings.TrimSpace(id)
 	switch {
 	case id == "":
-		id, inherit = uuid(), true // there is nothing to inherit
+		id, inherit = uuid(), true // a new UUID has no predecessor to separate from
 	case !validID(id):
 		return service.Errorf(service.NamespaceInvalid, "namespaceId [%s] mismatch the pattern", id)
 	case len(id) > maxID:
@@ -186,8 +188,8 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	return stored(err)
 }
 
-// Update changes the name and description. It is no error if the namespace does not
-// exist, as in Nacos.
+// Update changes the name and description. As in Nacos, updating a missing namespace is not an
+// error.
 func (s *Service) Update(ctx context.Context, id, name string, desc *string) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -196,12 +198,12 @@ func (s *Service) Update(ctx context.Context, id, name string, desc *string) err
 	return stored(err)
 }
 
-// BeforeRemoval has fn remove what else belongs to a namespace that is deleted. Its error keeps
-// the namespace.
+// BeforeRemoval registers fn to delete a namespace's other data before the namespace is removed. If
+// fn fails, the namespace is not removed.
 func (s *Service) BeforeRemoval(fn func(ctx context.Context, id string) error) { s.removing = fn }
 
-// Remove removes an empty namespace. It refuses others with service.Conflict: their
-// content would still be served, but no page would show it.
+// Remove deletes an empty namespace. It rejects a nonempty one with service.Conflict, because its
+// content would still be served but be invisible in the console.
 func (s *Service) Remove(ctx context.Context, id string) error {
 	if err := s.clear(ctx, id); err != nil {
 		return err
@@ -223,13 +225,13 @@ func (s *Service) clear(ctx context.Context, id string) error {
 	case err != nil:
 		return err
 	}
-	if n.Configs, err = s.store.CountOf(ctx, n.ID); err != nil { // memory lacks those that cannot be read
+	if n.Configs, err = s.store.CountOf(ctx, n.ID); err != nil { // the cached count omits unreadable configs
 		return stored(err)
 	}
 	if services := s.services(n.ID); n.Configs > 0 || services > 0 {
 		return service.Errorf(service.Conflict, "namespace %s still contains %d configs and %d services; delete them first", id, n.Configs, services)
 	}
-	if n.ID == service.PublicNamespace { // a row with that id does not own the records of the default one
+	if n.ID == service.PublicNamespace { // a row with this ID does not own the records of the default namespace
 		return nil
 	}
 	if s.removing != nil {
@@ -247,7 +249,7 @@ func checkName(name string) error {
 	return nil
 }
 
-// validID reports whether id is made of letters, digits, '_' and '-'.
+// isValidID reports whether id contains only ASCII letters, digits, '_' and '-'.
 func validID(id string) bool {
 	for _, c := range id {
 		switch {
@@ -262,13 +264,13 @@ func validID(id string) bool {
 // uuid returns a random UUID, version 4 (RFC 9562 §5.4).
 func uuid() string {
 	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
+	_, _ = rand.Read(b[:]) // crypto/rand.Read never fails
 	b[6] = b[6]&0x0f | 0x40
 	b[8] = b[8]&0x3f | 0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[0:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// stored translates an error of the database for the caller, see service.Stored.
+// storageError translates a database error for the caller. See service.Stored.
 func stored(err error) error {
 	if errors.Is(err, persistence.ErrValue) {
 		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long or contains characters that the database cannot store, such as emoji")

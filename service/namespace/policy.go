@@ -13,31 +13,32 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Policy is what the console requires for writes to a namespace, and how it marks it.
-// Writes through other APIs are not affected.
+// Policy defines the console's safeguards for writes to a namespace, and how the console labels the
+// namespace. Writes through other APIs are not affected.
 type Policy struct {
-	// Protected makes users type the namespace's id before they publish, delete or import.
+	// Protected requires users to type the namespace ID before they publish, delete or import.
 	Protected bool `json:"protected,omitempty"`
-	// Note makes users give a reason for each change of a config.
+	// Note requires a reason for each config change.
 	Note bool `json:"noteRequired,omitempty"`
-	// Color is that of the environment, one of Colors; "" is none.
+	// Color marks the environment. It is empty or one of Colors.
 	Color string `json:"color,omitempty"`
-	// Label names the environment, in up to MaxLabel characters; "" is the namespace's name.
+	// Label names the environment in at most MaxLabel characters. If it is empty, the namespace
+	// name is shown.
 	Label string `json:"label,omitempty"`
 }
 
-// MaxLabel limits the name of an environment, in characters.
+// MaxLabel limits Policy.Label, in characters.
 const MaxLabel = 24
 
-// maxPolicies limits the namespaces that have a policy.
+// maxPolicies limits the number of namespaces that have a policy.
 const maxPolicies = 10_000
 
-// Colors returns the colors that an environment may have.
+// Colors returns the valid values of Policy.Color.
 func Colors() []string {
 	return []string{"red", "orange", "yellow", "green", "teal", "blue", "purple", "gray"}
 }
 
-// Policies returns the policies of the namespaces that have one, by their ids.
+// Policies returns all stored policies, keyed by namespace ID.
 func (s *Service) Policies(ctx context.Context) (map[string]Policy, error) {
 	rows, err := s.store.Policies(ctx)
 	if err != nil {
@@ -47,14 +48,14 @@ func (s *Service) Policies(ctx context.Context) (map[string]Policy, error) {
 	for _, r := range rows {
 		var p Policy
 		if json.Unmarshal([]byte(r.Policy), &p) != nil {
-			p = Policy{Protected: true} // the row was written by another program: rather ask too much
+			p = Policy{Protected: true} // another application wrote the row, so fail safe
 		}
 		out[r.Tenant] = p
 	}
 	return out, nil
 }
 
-// SetPolicy sets what is required for writes to a namespace.
+// SetPolicy sets the policy of a namespace. The zero Policy removes it.
 func (s *Service) SetPolicy(ctx context.Context, id string, p Policy) error {
 	if _, err := s.Get(ctx, id); err != nil {
 		return err

@@ -22,9 +22,9 @@ const (
 	syncTimeout = 3 * time.Second
 )
 
-// tombstone records that a namespace with some ID was deleted. Permissions and history refer to a
-// namespace by its ID and outlive it, so that it can be restored. The tombstone keeps them from
-// passing to a new namespace with the same ID.
+// tombstone records that a namespace was deleted. Permissions and history refer to a namespace by
+// ID and outlive it, so that it can be restored. The tombstone prevents a new namespace with the
+// same ID from inheriting them.
 type tombstone struct {
 	Deleted int64        `json:"deleted,omitempty"` // Unix ms of the last deletion; 0 once the ID is reused
 	Grants  []auth.Grant `json:"grants,omitempty"`  // the permissions that named the namespace at that time
@@ -45,7 +45,7 @@ type Tombstones struct {
 // TombstoneOptions are the dependencies of Tombstones.
 type TombstoneOptions struct {
 	Store doctable.Store
-	Rows  *persistence.DB // has the config history
+	Rows  *persistence.DB // the database that holds the config history
 	Auth  *auth.Service
 }
 
@@ -87,7 +87,8 @@ func (t *Tombstones) recordDeletion(ctx context.Context, id string) error {
 	return t.put(ctx, id, &tombstone{Deleted: time.Now().UnixMilli(), Grants: grants, RevokeAll: owned, Start: t.HistoryStart(id)})
 }
 
-// put stores a tombstone. The change history has the deletion or creation, and needs no second event.
+// put stores a tombstone. It records no event, because the change history already has the deletion
+// or creation.
 func (t *Tombstones) put(ctx context.Context, id string, ts *tombstone) error {
 	ctx = audit.With(ctx, nil)
 	if t.table.Get(id) == nil && t.table.Len() >= maxTombstones {
@@ -98,7 +99,8 @@ func (t *Tombstones) put(ctx context.Context, id string, ts *tombstone) error {
 	return t.table.Update(ctx, id, func(*tombstone) (*tombstone, error) { return ts, nil })
 }
 
-// evict removes the oldest tombstone, preferably one that guards no permissions and no reused ID.
+// evict removes the oldest tombstone, preferring tombstones that have no grants and do not mark a
+// reused ID.
 func (t *Tombstones) evict(ctx context.Context) error {
 	importance := func(ts *tombstone) int {
 		if len(ts.Grants) > 0 || ts.Start.Time != 0 {
@@ -114,15 +116,15 @@ func (t *Tombstones) evict(ctx context.Context) error {
 		}
 	}
 	t.log.Warn("too many deleted namespaces; forgetting the oldest", "namespace", id, "limit", maxTombstones)
-	if err := t.table.Remove(ctx, id); !service.Is(err, service.NotFound) { // another node may have been first
+	if err := t.table.Remove(ctx, id); !service.Is(err, service.NotFound) { // another node may have removed it already
 		return err
 	}
 	return nil
 }
 
-// separate prepares the creation of a namespace, which must not exist. If the ID was used before,
-// it revokes the old permissions and starts a new history. It can be repeated after a failure.
-// lastDeleted returns the time of the last deletion according to the change history.
+// prepareReuse runs before a namespace is created. If the ID was used before, it revokes the old
+// permissions and starts a new history. It is safe to retry after a failure. lastDeleted returns
+// the time of the last deletion according to the change history.
 func (t *Tombstones) separate(ctx context.Context, id string, lastDeleted func(id string) time.Time) error {
 	t.o.Auth.Fresh(ctx, 0)
 	grants, _ := t.o.Auth.NamespaceGrants(id)
@@ -131,7 +133,7 @@ func (t *Tombstones) separate(ctx context.Context, id string, lastDeleted func(i
 	switch {
 	case err != nil:
 		return stored(err)
-	case syncErr != nil && len(grants)+len(last) > 0: // an unused ID needs no quorum beside an external database
+	case syncErr != nil && len(grants)+len(last) > 0: // with an external database, an unused ID needs no quorum
 		return stored(syncErr)
 	}
 	old := t.find(id, lastDeleted(id))
@@ -159,8 +161,8 @@ func (t *Tombstones) sync(ctx context.Context) error {
 	return t.o.Store.Current(ctx)
 }
 
-// find returns the tombstone of an ID, or nil if the ID is unused. Earlier releases wrote no
-// tombstones, so their deletions are known only from the change history, at the time logged.
+// find returns the tombstone of id, or nil if the ID is unused. Earlier releases wrote no
+// tombstones, so find synthesizes one from logged, the deletion time in the change history.
 func (t *Tombstones) find(id string, logged time.Time) *tombstone {
 	ts := t.table.Get(id)
 	// A tombstone is written shortly before its deletion is logged.
@@ -170,8 +172,8 @@ func (t *Tombstones) find(id string, logged time.Time) *tombstone {
 	return &tombstone{Deleted: logged.UnixMilli(), RevokeAll: true}
 }
 
-// revoke removes the permissions and token scopes of a deleted namespace. Permissions that were
-// granted after the deletion are meant for the new namespace, and stay.
+// revoke removes the permissions and token scopes of a deleted namespace. It retains permissions
+// granted after the deletion, which are meant for the new namespace.
 func (t *Tombstones) revoke(ctx context.Context, id string, old *tombstone, grants []auth.Grant) error {
 	for _, g := range grants {
 		if !old.RevokeAll && !slices.Contains(old.Grants, g) {
@@ -186,14 +188,14 @@ func (t *Tombstones) revoke(ctx context.Context, id string, old *tombstone, gran
 	return t.o.Auth.RemoveNamespaceScopes(ctx, id, time.UnixMilli(old.Deleted))
 }
 
-// TrackDeletions makes the service record deletions in t, and keep new namespaces apart from deleted
-// ones. lastDeleted returns when the change history last saw a namespace deleted, or the zero time.
-// Call it before the first write.
+// TrackDeletions makes the service record deletions in t and isolate new namespaces from deleted
+// ones. lastDeleted returns the time of a namespace's last deletion in the change history, or the
+// zero time. TrackDeletions must be called before the first write.
 func (s *Service) TrackDeletions(t *Tombstones, lastDeleted func(id string) time.Time) {
 	s.tombstones, s.lastDeleted = t, lastDeleted
 }
 
-// separate is Tombstones.separate, unless the creation is going to be rejected.
+// prepareReuse calls Tombstones.prepareReuse, unless op is going to be rejected.
 func (s *Service) separate(ctx context.Context, op persistence.CreateTenant) error {
 	if tooLong, _ := persistence.TooLong(op); s.tombstones == nil || tooLong != "" || op.ID == service.PublicNamespace {
 		return nil

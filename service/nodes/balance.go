@@ -11,30 +11,30 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Client is the connection of an SDK over gRPC.
+// Client is a gRPC connection from an SDK.
 type Client struct {
 	ID      string
-	Remote  string // the address of the socket, with its port
-	IP      string // the address that the client has announced
+	Remote  string // socket address, including the port
+	IP      string // address reported by the client
 	Version string
 	App     string
 	Tenant  string
 	Labels  map[string]string
 	Created time.Time
-	Active  time.Time // the last sign of life
+	Active  time.Time // time of the last activity
 }
 
-// Clients are the connections of SDKs over gRPC to this node.
+// Clients gives access to this node's gRPC connections from SDKs.
 type Clients interface {
-	Clients() []Client // in the order of their ids, which is that of their creation
+	Clients() []Client // sorted by ID, which is creation order
 	Count() int
 	Has(id string) bool
-	// Redirect asks a client to connect to the server at an address, to any other one if
-	// that is "". It does not wait, and does nothing without such a client.
+	// Redirect asks a client to reconnect to the given server, or to any other server if to is
+	// empty. It does not block, and ignores unknown clients.
 	Redirect(id, to string)
 }
 
-// Clients returns the connections of SDKs over gRPC to this node.
+// Clients returns this node's gRPC connections from SDKs.
 func (s *Service) Clients() []Client {
 	if s.o.Clients == nil {
 		return nil
@@ -42,16 +42,14 @@ func (s *Service) Clients() []Client {
 	return s.o.Clients.Clients()
 }
 
-// Redirect asks a client of this node to connect to another one. It does nothing without
-// such a client.
+// Redirect asks a client of this node to reconnect to another node. It ignores unknown clients.
 func (s *Service) Redirect(id, to string) {
 	if s.o.Clients != nil {
 		s.o.Clients.Redirect(id, to)
 	}
 }
 
-// Shed asks the oldest clients to connect to another server until no more than keep are
-// left, and returns how many it has asked.
+// Shed redirects the oldest clients so that at most keep remain, and returns the number redirected.
 func (s *Service) Shed(keep int, to string) int {
 	all := s.Clients()
 	over := max(len(all)-max(keep, 0), 0)
@@ -61,7 +59,7 @@ func (s *Service) Shed(keep int, to string) int {
 	return over
 }
 
-// Metric is how busy a node is, in texts as Nacos has it.
+// Metric is the load of a node. The values are strings, as in Nacos.
 type Metric struct {
 	Load string `json:"load"`
 	SDK  string `json:"sdkConCount"`
@@ -69,32 +67,32 @@ type Metric struct {
 	All  string `json:"conCount"`
 }
 
-// NodeLoad is how busy one node is.
+// NodeLoad is the address and load of one node.
 type NodeLoad struct {
 	Address string `json:"address"`
 	Metric  Metric `json:"metric"`
 }
 
-// held returns how many connections of SDKs a node has.
+// sdkConnections returns the node's number of SDK connections.
 func (n *NodeLoad) held() int {
-	count, _ := strconv.Atoi(n.Metric.SDK) // a number: a node of ours wrote it
+	count, _ := strconv.Atoi(n.Metric.SDK) // Pharos nodes always write a number
 	return count
 }
 
-// Loads is how busy all nodes are.
+// Loads summarizes the load of all nodes.
 type Loads struct {
-	Total     int            `json:"total"` // connections of SDKs, as the next three
+	Total     int            `json:"total"` // Total, Min, Avg and Max count SDK connections
 	Min       int            `json:"min"`
 	Avg       int            `json:"avg"`
 	Max       int            `json:"max"`
 	Members   int            `json:"memberCount"`
-	Metrics   int            `json:"metricsCount"` // nodes that have answered
+	Metrics   int            `json:"metricsCount"` // number of nodes that responded
 	Threshold service.Double `json:"threshold"`
 	Detail    []NodeLoad     `json:"detail"`
 	Completed bool           `json:"completed"`
 }
 
-// thresholdOver is the factor above the average from which Nacos shows a node as loaded.
+// overloadFactor is the multiple of the average above which Nacos shows a node as overloaded.
 const thresholdOver = 1.1
 
 func (s *Service) loadHere() NodeLoad {
@@ -102,7 +100,7 @@ func (s *Service) loadHere() NodeLoad {
 	return NodeLoad{s.o.Ops.Address(), Metric{l.Average, strconv.Itoa(l.SDK), l.CPU, strconv.Itoa(l.Connections)}}
 }
 
-// Loads asks all nodes how busy they are.
+// Loads queries the load of all nodes.
 func (s *Service) Loads(ctx context.Context) Loads {
 	out := Loads{Detail: []NodeLoad{s.loadHere()}}
 	out.Members = len(peers.Ask(ctx, s.o.Peers, askLoad, struct{}{}, func(n NodeLoad) { out.Detail = append(out.Detail, n) }))
@@ -117,22 +115,22 @@ func (s *Service) Loads(ctx context.Context) Loads {
 	return out
 }
 
-// move has a node keep a number of connections and redirect the other clients.
+// transfer instructs node From to keep Keep connections and redirect the rest to node To.
 type move struct {
 	From string `json:"from"`
 	Keep int    `json:"keep"`
 	To   string `json:"to"`
 }
 
-// moveQuestion asks each node for its moves.
+// moveRequest is sent to all nodes. Each node performs the transfers of which it is the source.
 type moveQuestion struct {
 	Moves []move `json:"moves"`
 }
 
-// moved confirms that a node has carried out its moves.
+// moveResponse confirms that a node has performed its transfers.
 type moved struct {
 	Address string `json:"address"`
-	Asked   int    `json:"asked"` // clients
+	Asked   int    `json:"asked"` // number of clients redirected
 }
 
 func (s *Service) moveHere(all []move) moved {
@@ -145,9 +143,9 @@ func (s *Service) moveHere(all []move) moved {
 	return m
 }
 
-// Balance pairs the nodes with many connections with those that have few: as in Nacos, each
-// of the former keeps as many as factor allows above the average, and redirects the other
-// clients to its partner. It reports whether all nodes concerned have answered.
+// Balance pairs overloaded nodes with underloaded ones. As in Nacos, each overloaded node keeps
+// (1+factor) times the average number of connections and redirects the rest to its partner. Balance
+// reports whether all overloaded nodes with a partner responded.
 func (s *Service) Balance(ctx context.Context, factor float64) bool {
 	moves := pairs(s.Loads(ctx), factor)
 	if len(moves) == 0 {
@@ -158,7 +156,7 @@ func (s *Service) Balance(ctx context.Context, factor float64) bool {
 	return !slices.ContainsFunc(moves, func(m move) bool { return !slices.Contains(done, m.From) })
 }
 
-// pairs returns which node gives connections to which.
+// planTransfers pairs the most loaded nodes with the least loaded ones.
 func pairs(l Loads, factor float64) (out []move) {
 	most, least := int(float64(l.Avg)*(1+factor)), int(float64(l.Avg)*(1-factor))
 	var over, under []NodeLoad
@@ -178,18 +176,19 @@ func pairs(l Loads, factor float64) (out []move) {
 	return out
 }
 
-// relocation is a client that should connect to another node.
+// relocation identifies a client and the node to which it should reconnect.
 type relocation struct {
 	ID string `json:"id"`
-	To string `json:"to,omitempty"` // HTTP address, as clients know servers; "": only say which node has it
+	To string `json:"to,omitempty"` // HTTP address of the target; if empty, the client is only located
 }
 
-// relocateQuestion asks another node to redirect a client.
+// relocateRequest asks a peer to redirect a client.
 type relocateQuestion struct {
 	Relocate relocation `json:"relocate"`
 }
 
-// relocated is the node that has the connection of a client, blank if another one has it.
+// relocateResponse holds the responding node's address if that node has the client's connection,
+// and is empty otherwise.
 type relocated struct {
 	Node string `json:"node,omitempty"`
 }
@@ -204,8 +203,8 @@ func (s *Service) relocateHere(r relocation) relocated {
 	return relocated{s.o.Ops.Address()}
 }
 
-// relocate has the node with the connection redirect it. It returns that node, "" if there
-// is none.
+// relocate applies r on the node that has the client's connection. It returns that node's address,
+// or "" if no node has it.
 func (s *Service) relocate(ctx context.Context, r relocation) string {
 	node := s.relocateHere(r).Node
 	if node == "" {
@@ -214,16 +213,15 @@ func (s *Service) relocate(ctx context.Context, r relocation) string {
 	return node
 }
 
-// Moved is a client that was asked to connect to another node.
+// Moved describes a client that was redirected to another node.
 type Moved struct {
 	ID   string `json:"clientId"`
 	From string `json:"from"`
 	To   string `json:"to"`
 }
 
-// Move asks a client of gRPC to connect to another node: to the given one, or, if that is
-// "", to the one with the fewest connections. Its SDK then registers and subscribes there
-// with a new id.
+// Move redirects a gRPC client to the given node or, if to is empty, to the node with the fewest
+// connections. The SDK then registers and subscribes there under a new ID.
 func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
 	from := s.relocate(ctx, relocation{ID: id})
 	if from == "" {
@@ -238,7 +236,7 @@ func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
 	if err != nil {
 		return Moved{}, err
 	}
-	if s.relocate(ctx, relocation{id, to}) == "" { // it has disconnected meanwhile
+	if s.relocate(ctx, relocation{id, to}) == "" { // the client disconnected in the meantime
 		return Moved{}, ErrNoClient()
 	}
 	return Moved{id, from, to}, nil
@@ -247,8 +245,8 @@ func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
 // ErrNoClient returns the error for an unknown client.
 func ErrNoClient() error { return service.Errorf(service.NotFound, "client not found") }
 
-// takerOf returns the node that takes a client of from: the wanted one, or, if that is "",
-// the one with the fewest connections.
+// chooseTarget returns the node to which a client of from moves. That is wanted or, if wanted is
+// empty, the other node with the fewest connections.
 func takerOf(nodes []NodeLoad, from, wanted string) (string, error) {
 	nodes = slices.DeleteFunc(nodes, func(n NodeLoad) bool { return n.Address == from })
 	if len(nodes) == 0 {

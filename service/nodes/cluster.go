@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// Cluster is the cluster with what is wrong in it.
+// Cluster is the state of all nodes and the divergence among them.
 type Cluster struct {
 	Mode       string         `json:"mode"`
 	Self       string         `json:"self"`
@@ -18,7 +18,7 @@ type Cluster struct {
 	Answered   map[string]int `json:"answered"`
 }
 
-// Log is the log as all nodes together see it.
+// Log is the state of the Raft log, aggregated over all nodes.
 type Log struct {
 	Leader    string `json:"leader"`
 	Term      uint64 `json:"term"`
@@ -34,7 +34,7 @@ type Difference struct {
 	Detail  string `json:"detail"`
 }
 
-// Cluster asks all nodes for their state.
+// Cluster queries the state of all nodes.
 func (s *Service) Cluster(ctx context.Context) Cluster {
 	nodes, answered := s.All(ctx)
 	v := Cluster{
@@ -51,10 +51,11 @@ func (s *Service) Cluster(ctx context.Context) Cluster {
 	return v
 }
 
-// maxDisagreements limits the keys that are listed as different on other nodes.
+// maxKeyDifferences limits the number of diverged keys that are listed.
 const maxDisagreements = 100
 
-// disagreements returns the keys whose state on another node differs from that here.
+// keyDifferences returns the keys that the consistency check found to differ between this node and
+// a peer.
 func (s *Service) disagreements() (out []Difference) {
 	if s.o.Agreement == nil {
 		return nil
@@ -75,7 +76,8 @@ func (s *Service) disagreements() (out []Difference) {
 	return out
 }
 
-// LogOf returns the log as the nodes see it, by the highest term; nil if there is none.
+// LogOf aggregates the Raft state of nodes, taking the leader from the highest term. It returns nil
+// if no node reports Raft state.
 func LogOf(nodes []State) *Log {
 	var v *Log
 	for i := range nodes {
@@ -100,10 +102,10 @@ func LogOf(nodes []State) *Log {
 	return v
 }
 
-// How far nodes may differ before that is shown.
+// Thresholds above which a lagging node is reported.
 const (
-	lagEntries = 1000 // of the log
-	lagQueue   = 1000 // records that wait to be sent
+	lagEntries = 1000 // unapplied Raft log entries
+	lagQueue   = 1000 // Distro records queued for one peer
 )
 
 func differences(nodes []State) []Difference {

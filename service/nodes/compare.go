@@ -14,31 +14,31 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Comparison is the result of comparing what all nodes hold.
+// Comparison is the result of an on-demand consistency check.
 type Comparison struct {
-	At    int64          `json:"at"` // unix ms
+	At    int64          `json:"at"` // Unix ms
 	Items []Unlike       `json:"items"`
-	More  bool           `json:"more"` // there are others
+	More  bool           `json:"more"` // Items is truncated
 	Nodes []peers.Answer `json:"nodes"`
 }
 
-// Unlike is a service or a config that is not the same on all nodes.
+// Unlike is a service or config that has diverged between nodes.
 type Unlike struct {
 	service.Subject
 
 	States []Digest `json:"states"`
 }
 
-// Digest is what a node has of it.
+// Digest is one node's digest of a diverged service or config.
 type Digest struct {
 	Address string `json:"address"`
-	Digest  string `json:"digest"` // "" if it has nothing
+	Digest  string `json:"digest"` // empty if the node lacks the item
 }
 
-// maxUnlike limits the services and configs that a comparison lists.
+// maxDivergedItems limits the length of Comparison.Items.
 const maxUnlike = 200
 
-// Compare compares all nodes now, and returns the differences that a user may know of.
+// Compare runs a consistency check and returns the differences that the viewer may see.
 func (s *Service) Compare(ctx context.Context, who auth.Viewer) Comparison {
 	self := s.o.Ops.Address()
 	v := Comparison{Items: []Unlike{}, Nodes: []peers.Answer{{Address: self, OK: true}}}
@@ -54,7 +54,7 @@ func (s *Service) Compare(ctx context.Context, who auth.Viewer) Comparison {
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
-	for len(r.Differences) > 0 { // they are sorted, so those of one key are adjacent
+	for len(r.Differences) > 0 { // sorted, so the differences of one key are adjacent
 		n, first := 1, &r.Differences[0]
 		for n < len(r.Differences) && r.Differences[n].Kind == first.Kind && r.Differences[n].Key == first.Key {
 			n++
@@ -74,7 +74,7 @@ func (s *Service) Compare(ctx context.Context, who auth.Viewer) Comparison {
 	return v
 }
 
-// subjectOf returns what a difference is about, and whether a user may know of it.
+// subjectOf returns the service or config that d refers to, and whether the viewer may see it.
 func subjectOf(who auth.Viewer, d *agreement.Difference) (c service.Subject, seen bool) {
 	if k, ok := config.ParseGroupKey(d.Key); ok && d.Kind == "config" {
 		return service.Subject{Kind: "config", Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, who.Sees(config.Resource(k))
@@ -87,8 +87,8 @@ func subjectOf(who auth.Viewer, d *agreement.Difference) (c service.Subject, see
 	return service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}, who.Sees(k.Resource())
 }
 
-// digestsOf returns what the compared nodes have of one key. A node without a difference
-// has the same as this one.
+// digestsOf returns each compared node's digest of one key. A peer with no entry in diffs has the
+// local digest.
 func digestsOf(self string, of []agreement.Difference, others []agreement.Compared) []Digest {
 	mine := Hex(of[0].Mine)
 	out := []Digest{{self, mine}}
@@ -107,7 +107,7 @@ func digestsOf(self string, of []agreement.Difference, others []agreement.Compar
 	return out
 }
 
-// Hex returns a digest as text, "" for that of nothing.
+// Hex formats a digest in hexadecimal. It returns "" for 0, the digest of an absent key.
 func Hex(digest uint64) string {
 	if digest == 0 {
 		return ""

@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// connections are the SDKs of a node, with the redirections that they have received.
+// fakeClients simulates the SDK connections of a node and records their redirects.
 type connections struct {
 	all        []nodes.Client
 	redirected []string

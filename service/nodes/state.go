@@ -15,38 +15,38 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// The questions that nodes ask each other.
+// Names of the peer RPCs.
 const (
 	askState    = "state"
 	askLoad     = "load"
 	askMove     = "move"
-	askRelocate = "relocate" // one client
+	askRelocate = "relocate" // redirects a single client
 )
 
-// Options are what the service needs.
+// Options configures a Service.
 type Options struct {
 	Ops       *ops.Service
 	Peers     *peers.Nodes
-	Config    *config.Service    // nil: switched off
-	Naming    *naming.Service    // nil: switched off
-	Clients   Clients            // nil: none over gRPC
-	Agreement *agreement.Auditor // nil: alone
-	Self      func() State       // Raft and Distro of this node; nil: alone
-	Members   func() []State     // all nodes, as this one sees them; nil: alone
+	Config    *config.Service    // nil if the module is disabled
+	Naming    *naming.Service    // nil if the module is disabled
+	Clients   Clients            // nil if gRPC is not served
+	Agreement *agreement.Auditor // nil if standalone
+	Self      func() State       // returns the local Raft and Distro state; nil if standalone
+	Members   func() []State     // returns the local view of all nodes; nil if standalone
 
-	Mode        string // standalone or cluster
-	Version     string // of Pharos
+	Mode        string // "standalone" or "cluster"
+	Version     string // Pharos version
 	Started     time.Time
-	Connections func() int // open ones of the HTTP port; nil: unknown
-	Polls       func() int // configs' long polls that wait
-	Streams     func() int // connections of gRPC that listen to configs; nil: none
+	Connections func() int // counts open HTTP connections; may be nil
+	Polls       func() int // counts pending config long polls
+	Streams     func() int // counts gRPC connections that listen to configs; may be nil
 }
 
-// Service knows the nodes of the cluster.
+// Service reports node states and redirects clients.
 type Service struct{ o Options }
 
-// New returns the service of a node. It registers answers for the other nodes, so call it
-// before the node serves.
+// New returns a Service. It registers peer handlers, so it must be called before the node serves
+// requests.
 func New(o Options) *Service {
 	s := &Service{o}
 	peers.Handle(o.Peers, askState, func(struct{}) State { return s.This() })
@@ -56,26 +56,26 @@ func New(o Options) *Service {
 	return s
 }
 
-// State is a node as the console shows it. What is nil is unknown, or does not exist.
+// State is the state of a node as shown in the console. A nil field is unknown or does not apply.
 type State struct {
 	Address string  `json:"address"`
 	State   string  `json:"state"`
 	Self    bool    `json:"self"`
 	Leader  bool    `json:"leader"`
 	Version string  `json:"version"`
-	Seen    int64   `json:"lastSeen"` // unix ms
-	Error   string  `json:"error"`    // why it has returned nothing more
+	Seen    int64   `json:"lastSeen"` // Unix ms
+	Error   string  `json:"error"`    // why the node's details are missing
 	Load    *Load   `json:"load"`
 	Raft    *Raft   `json:"raft"`
 	Distro  *Distro `json:"distro"`
-	Sees    []Sight `json:"sees"` // the other nodes, as it sees them
+	Sees    []Sight `json:"sees"` // the node's view of its peers
 }
 
-// Load is how busy a node is.
+// Load is the resource usage and workload of a node.
 type Load struct {
-	CPU         float64 `json:"cpu"`    // share of the machine's processors
-	Average     float64 `json:"load"`   // of the last minute
-	Memory      uint64  `json:"memory"` // bytes of the process
+	CPU         float64 `json:"cpu"`    // machine CPU utilization, from 0 to 1
+	Average     float64 `json:"load"`   // one-minute load average
+	Memory      uint64  `json:"memory"` // process memory in bytes
 	Connections int     `json:"connections"`
 	Goroutines  int     `json:"goroutines"`
 	Uptime      int64   `json:"uptime"` // seconds
@@ -85,21 +85,21 @@ type Load struct {
 	Listeners   int     `json:"listeners"`
 }
 
-// Raft is a node's part in the log.
+// Raft is the Raft state of a node.
 type Raft struct {
 	Role     string `json:"role"`
 	Term     uint64 `json:"term"`
-	Leader   string `json:"leader"` // its HTTP address, "" if there is none
+	Leader   string `json:"leader"` // HTTP address; empty if there is no leader
 	Commit   uint64 `json:"commit"`
-	Applied  uint64 `json:"applied"` // the last entry that the node has handled
+	Applied  uint64 `json:"applied"` // index of the last applied entry
 	Last     uint64 `json:"last"`
 	Snapshot uint64 `json:"snapshot"`
 	Voters   int    `json:"voters"`
-	Contact  int64  `json:"lastContact"` // milliseconds since the last message of the leader, -1: never
+	Contact  int64  `json:"lastContact"` // milliseconds since the last message from the leader; -1 if never
 	Failure  string `json:"failure"`
 }
 
-// Distro is how far a node has the ephemeral instances of the others.
+// Distro is a node's replication status for ephemeral instances.
 type Distro struct {
 	Ready      bool    `json:"ready"`
 	Clients    int     `json:"clients"`
@@ -112,20 +112,20 @@ type Distro struct {
 	Peers      []Queue `json:"peers"`
 }
 
-// Queue is how many records wait to be sent to another node.
+// Queue is the number of records waiting to be sent to a peer.
 type Queue struct {
 	Address string `json:"address"`
 	Queue   int    `json:"queue"`
 }
 
-// Sight is a node as another one sees it.
+// Sight is one node's view of a peer.
 type Sight struct {
 	Address string `json:"address"`
 	State   string `json:"state"`
-	Seen    int64  `json:"lastSeen"` // unix ms, 0: never
+	Seen    int64  `json:"lastSeen"` // Unix ms; 0 if never seen
 }
 
-// Busy returns the load of this node with its gRPC connections.
+// Busy returns the load of this node, including its gRPC connection count.
 func (s *Service) Busy() ops.Load {
 	l := s.o.Ops.Load()
 	if s.o.Clients != nil {
@@ -135,7 +135,7 @@ func (s *Service) Busy() ops.Load {
 	return l
 }
 
-// This returns this node.
+// This returns the state of this node.
 func (s *Service) This() State {
 	n := State{}
 	if s.o.Self != nil {
@@ -167,7 +167,7 @@ func (s *Service) This() State {
 	return n
 }
 
-// sights returns the other nodes as this one sees them.
+// peerViews returns this node's view of each peer.
 func (s *Service) sights() []Sight {
 	if s.o.Members == nil {
 		return nil
@@ -189,8 +189,8 @@ func (s *Service) Others() (out []string) {
 	return out
 }
 
-// All returns all nodes, each as it describes itself, or, if it does not answer, as this
-// one sees it.
+// All returns the state of every node, sorted by address, and the number of nodes that responded.
+// For an unresponsive node it returns this node's view instead.
 func (s *Service) All(ctx context.Context) (all []State, answered int) {
 	if s.o.Members == nil {
 		return []State{s.This()}, 1

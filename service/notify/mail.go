@@ -22,17 +22,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// maxDialogue limits what is read from a mail server: the library takes lines of any length.
+// maxSMTPReadBytes limits the total read from a mail server, because the library accepts lines of
+// any length.
 const maxDialogue = 256 << 10
 
-// The values of the option tls in the URL of a mail server.
+// Values of the tls parameter in a mail server URL.
 const (
 	tlsOff      = "off"
 	tlsRequired = "required"
 )
 
-// ErrPartial is in the error for a mail that has gone to some of its recipients. To send it
-// again would repeat it for those.
+// ErrPartial is wrapped in the error for an email that reached only some recipients. A retry would
+// send them duplicates.
 var ErrPartial = errors.New("the other recipients received the email")
 
 var (
@@ -69,7 +70,7 @@ func (s Sender) mail(ctx context.Context, t *Target, u *url.URL, m Message) erro
 	if err != nil {
 		return err
 	}
-	context.AfterFunc(ctx, func() { _ = raw.Close() }) // Send always ends ctx
+	context.AfterFunc(ctx, func() { _ = raw.Close() }) // Send always cancels ctx
 	var conn net.Conn = limitedConn{raw, io.LimitReader(raw, maxDialogue)}
 	if implicit {
 		conn = tls.Client(conn, s.tls(u))
@@ -95,7 +96,8 @@ func (s Sender) mail(ctx context.Context, t *Target, u *url.URL, m Message) erro
 	return submit(c, t, m)
 }
 
-// ownName returns what RFC 5321, 4.1.4, allows in a greeting: a full name, else the address.
+// heloName returns a HELO name that is valid under RFC 5321, section 4.1.4: the fully qualified
+// host name if there is one, or else an address literal.
 func ownName(local net.Addr) string {
 	name, _ := os.Hostname()
 	if strings.Contains(name, ".") && !strings.HasPrefix(name, "localhost") && hostName.MatchString(name) {
@@ -119,12 +121,14 @@ func (s Sender) startTLS(c *smtp.Client, t *Target, u *url.URL) error {
 		return nil
 	}
 	cfg := s.tls(u)
-	// A mail that may go in plain text loses nothing by an unknown certificate (RFC 7435).
+	// When plain text is acceptable, encryption with an unverified certificate is no worse (RFC
+	// 7435).
 	cfg.InsecureSkipVerify = !required
 	return c.StartTLS(cfg)
 }
 
-// login returns SASL PLAIN, or LOGIN, which is all that Exchange offers.
+// chooseAuth returns SASL PLAIN if the server offers it. Otherwise it returns LOGIN, the only
+// mechanism that Exchange offers.
 func login(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 	user := cmp.Or(t.User, t.From)
 	if _, offers := c.Extension("AUTH"); slices.Contains(strings.Fields(offers), "PLAIN") {
@@ -133,7 +137,8 @@ func login(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 	return smtp.LoginAuth(user, t.Secret, u.Hostname(), false)
 }
 
-// submit does not use the library's Send, which gives up all recipients if one is refused.
+// submit sends the envelope and the message. It avoids the library's Send, which abandons all
+// recipients if one is rejected.
 func submit(c *smtp.Client, t *Target, m Message) error {
 	const hint = "check the addresses, check that the server relays email from this machine, or add ?helo=NAME to the URL"
 	if err := c.Mail("<" + t.From + ">"); err != nil {
@@ -155,7 +160,7 @@ func submit(c *smtp.Client, t *Target, m Message) error {
 	if err := transmit(c, t, m); err != nil {
 		return refusal(err, "the message", "check the mail server's log")
 	}
-	_ = c.Quit() // the mail is accepted
+	_ = c.Quit() // the server has already accepted the message
 	if len(refused) > 0 {
 		return fmt.Errorf("%s; %w", lost, ErrPartial)
 	}
@@ -180,7 +185,7 @@ func transmit(c *smtp.Client, t *Target, m Message) error {
 	return w.Close()
 }
 
-// refusal words a negative reply to a step of the dialogue, and returns other errors as they are.
+// smtpError describes a negative SMTP reply to the given step. Other errors are returned unchanged.
 func refusal(err error, what, hint string) error {
 	if e, ok := errors.AsType[*textproto.Error](err); ok {
 		return plainError("the mail server rejected " + what + " (SMTP " + codes(e) + "); " + hint)
@@ -188,7 +193,8 @@ func refusal(err error, what, hint string) error {
 	return err
 }
 
-// codes returns the numbers of a reply. Its text may repeat a password.
+// replyCodes returns the numeric codes of an SMTP reply. It omits the reply text, which may echo a
+// password.
 func codes(e *textproto.Error) string {
 	return strings.TrimSpace(fmt.Sprintf("%d %s", e.Code, enhancedCode.FindString(e.Msg)))
 }

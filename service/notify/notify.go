@@ -1,4 +1,4 @@
-// Package notify sends a message to a webhook, a chat or a mailbox.
+// Package notify sends notifications to webhooks, chat bots and email addresses.
 package notify
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// The types of a Target.
+// Values of Target.Type.
 const (
 	Webhook  = "webhook"
 	DingTalk = "dingtalk"
@@ -37,17 +37,18 @@ const (
 	maxRecipients = 20
 )
 
-// Target is where messages go. Its URL is a secret too: that of a chat contains a token.
+// Target is a destination for messages. Its URL is also a secret, because a chat bot URL contains a
+// token.
 type Target struct {
 	Type   string   `json:"type"`
 	URL    string   `json:"url,omitempty"`
 	Secret string   `json:"secret,omitempty"` // the signing key, or the password for mail
-	User   string   `json:"user,omitempty"`   // this and the following are for mail
+	User   string   `json:"user,omitempty"`   // User, From and To apply only to mail
 	From   string   `json:"from,omitempty"`
 	To     []string `json:"to,omitempty"`
 }
 
-// Origin returns the part of the URL that may be shown.
+// Origin returns the scheme and host of the URL, which are safe to display.
 func (t *Target) Origin() string {
 	u, err := url.Parse(t.URL)
 	if err != nil {
@@ -56,11 +57,11 @@ func (t *Target) Origin() string {
 	return u.Scheme + "://" + u.Host
 }
 
-// MaxText returns how many bytes the text of a message may have.
+// MaxText returns the maximum size of Message.Text for t, in bytes.
 func (t *Target) MaxText() int {
 	switch t.Type {
 	case WeCom:
-		return 1900 // of 2,048 with the title
+		return 1900 // the limit of 2,048 bytes includes the title
 	case Webhook, Mail:
 		return 64 << 10
 	default:
@@ -68,7 +69,7 @@ func (t *Target) MaxText() int {
 	}
 }
 
-// Check returns what is wrong with a target.
+// Check validates t.
 func (t *Target) Check() error {
 	types, scheme := []string{Webhook, DingTalk, WeCom, Feishu, Slack, Mail}, "http"
 	if t.Type == Mail {
@@ -103,7 +104,7 @@ func (t *Target) checkMail() error {
 	return nil
 }
 
-// Message is a notification in plain text. A webhook gets all of it as JSON.
+// Message is a plain-text notification. A webhook receives the whole struct as JSON.
 type Message struct {
 	Title  string `json:"title"`
 	Text   string `json:"text"`
@@ -116,12 +117,12 @@ type Message struct {
 // Sender sends messages to the networks that its rule allows.
 type Sender struct {
 	Rule  egress.Rule
-	Roots *x509.CertPool // nil: those of the system
-	Proxy *url.URL       // for chats; nil: none
+	Roots *x509.CertPool // nil means the system roots
+	Proxy *url.URL       // optional; used only for chat bots
 }
 
-// Send makes one attempt. Its error may be shown and logged: it has no part of the URL's path or
-// query, and nothing of the answer but numbers.
+// Send makes one delivery attempt. The returned error is safe to display and log: it contains
+// neither the URL's path or query nor any response data except numeric codes.
 func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -147,7 +148,7 @@ func (s Sender) tls(u *url.URL) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots, ServerName: u.Hostname()}
 }
 
-// plainError is a failure in this package's own words.
+// safeError is an error message written by this package, so it needs no redaction.
 type plainError string
 
 func (e plainError) Error() string { return string(e) }

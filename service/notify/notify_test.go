@@ -104,8 +104,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// mailbox speaks SMTP on a connection, and returns the credentials, the envelope and the mail. It
-// is strict about greetings, and has no user "gone".
+// serveSMTP runs a fake mail server on conn, and returns the credentials, envelope and message that
+// it received. It requires a fully qualified HELO name and rejects the recipient "gone".
 func mailbox(conn net.Conn, cfg *tls.Config, offers string) (heard string) {
 	c := textproto.NewConn(conn)
 	defer func() { _ = conn.Close() }()
@@ -149,7 +149,7 @@ func mailbox(conn net.Conn, cfg *tls.Config, offers string) (heard string) {
 }
 
 func TestMail(t *testing.T) {
-	https := httptest.NewTLSServer(nil) // for its certificate
+	https := httptest.NewTLSServer(nil) // started only to obtain a certificate
 	https.Close()
 	roots := x509.NewCertPool()
 	roots.AddCert(https.Certificate())

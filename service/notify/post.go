@@ -29,10 +29,11 @@ func sign(key, text string) []byte {
 	return h.Sum(nil)
 }
 
-// payload returns the body for a type of target, and adds to u what belongs there.
+// buildPayload returns the request body for the type of t. For DingTalk, it adds the signature to
+// the query of u.
 func payload(t *Target, u *url.URL, m Message, now time.Time) any {
 	type object = map[string]any
-	// Even in plain text, chats take angle brackets for mentions and links.
+	// Chat services interpret angle brackets as mentions and links, even in plain text.
 	text := strings.NewReplacer("<", "(", ">", ")").Replace(m.Title + "\n" + m.Text)
 	switch t.Type {
 	case DingTalk, WeCom:
@@ -45,7 +46,7 @@ func payload(t *Target, u *url.URL, m Message, now time.Time) any {
 		return object{"msgtype": "text", "text": object{"content": text}}
 	case Feishu:
 		body := object{"msg_type": "text", "content": object{"text": text}}
-		if t.Secret != "" { // what DingTalk signs is the key here, and the message is empty
+		if t.Secret != "" { // Feishu uses the timestamp and secret as the key, and signs an empty message
 			stamp := strconv.FormatInt(now.Unix(), 10)
 			body["timestamp"], body["sign"] = stamp, base64.StdEncoding.EncodeToString(sign(stamp+"\n"+t.Secret, ""))
 		}
@@ -89,7 +90,7 @@ func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) erro
 }
 
 func (s Sender) client(t *Target) *http.Client {
-	o := egress.ClientOptions{Connect: timeout, TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots}} // without a name: a proxy has its own
+	o := egress.ClientOptions{Connect: timeout, TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots}} // no ServerName, because a proxy has a different one
 	if s.Proxy != nil && t.Type != Webhook {
 		o.Proxy, o.Tunnelled = s.proxy, tunnelled
 	}
@@ -100,7 +101,8 @@ func statusError(who string, resp *http.Response) error {
 	return plainError(fmt.Sprintf("%s returned HTTP %d", who, resp.StatusCode))
 }
 
-// verdict reads the answer of a chat that refuses with HTTP 200 and a code.
+// checkChatResponse returns the error in a chat bot response. These services report failure with
+// HTTP 200 and a nonzero code.
 func verdict(body io.Reader) error {
 	var answer struct{ ErrCode, Code, StatusCode *int }
 	err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(&answer)

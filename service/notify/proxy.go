@@ -9,12 +9,13 @@ import (
 	"time"
 )
 
-// lookupTime leaves most of an attempt to the proxy where no name server answers.
+// lookupTimeout is short, so that most of the send timeout remains for the proxy if DNS does not
+// respond.
 const lookupTime = 2 * time.Second
 
-// proxy returns the proxy for a request to a chat. The dialer sees only the proxy's address, so
-// the chat's is judged here. A name that does not resolve here is left to the proxy, as networks
-// that need one seldom resolve the names of the internet.
+// proxyFor returns the proxy for a chat bot request. The dialer sees only the proxy's address, so
+// the destination is checked against the rule here. A name that does not resolve locally is passed
+// to the proxy, because networks that need a proxy often cannot resolve public names.
 func (s Sender) proxy(req *http.Request) (*url.URL, error) {
 	for _, a := range addresses(req.Context(), req.URL.Hostname()) {
 		if err := s.Rule.Judge(a); err != nil {

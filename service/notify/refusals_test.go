@@ -18,7 +18,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// attempt runs in fake time, which stands still while sockets are waited for: nothing times out.
+// attempt sends in fake time, which does not advance during socket I/O, so nothing times out.
 func attempt(t *testing.T, s notify.Sender, allow string, to notify.Target) (err error) {
 	t.Helper()
 	s.Rule, err = egress.New([]string{allow}, nil)
@@ -28,7 +28,7 @@ func attempt(t *testing.T, s notify.Sender, allow string, to notify.Target) (err
 }
 
 func TestMailServerThatRefuses(t *testing.T) {
-	https := httptest.NewTLSServer(nil) // for its certificate, which the system does not know
+	https := httptest.NewTLSServer(nil) // started only to obtain an untrusted certificate
 	https.Close()
 	const sent, secure = "MAIL FROM:<a@b> RCPT TO:<c@d> 告警 <!all>\n.\n订单\n", "250-STARTTLS\r\n250 AUTH PLAIN"
 	for _, c := range []struct{ options, offers, secret, to, err, want string }{
@@ -47,7 +47,7 @@ func TestMailServerThatRefuses(t *testing.T) {
 		heard, cfg := make(chan string, 1), https.TLS
 		if c.options == "?tls=off" {
 			cfg = cfg.Clone()
-			cfg.Certificates = nil // its STARTTLS is broken
+			cfg.Certificates = nil // make STARTTLS fail
 		}
 		go func() {
 			defer close(heard)
@@ -65,7 +65,7 @@ func TestMailServerThatRefuses(t *testing.T) {
 	}
 }
 
-// tunnel is a proxy that asks for a password, and joins each client to one address.
+// startProxy starts a proxy that requires a password and tunnels every client to the given address.
 func tunnel(t *testing.T, to string) (address *url.URL, asked chan string) {
 	t.Helper()
 	asked = make(chan string, 20)

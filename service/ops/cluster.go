@@ -14,38 +14,37 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Cluster is what the service needs on a member of a cluster.
+// Cluster holds the dependencies of a Service in cluster mode.
 type Cluster struct {
 	Peer    *peer.Node
 	Members *cluster.Membership
 	Log     *raftlog.Node
-	Version string // of Pharos
-	Configs bool   // the log has configs too, not only service discovery
-	// Lookup returns the source of members for a kind of lookup, "file" or
-	// "address-server".
+	Version string // Pharos version
+	Configs bool   // the Raft log replicates configs as well as naming data
+	// Lookup returns the member source for a lookup kind, "file" or "address-server".
 	Lookup func(kind string) (cluster.Source, error)
 }
 
-// Calls between nodes, and from the command line.
+// Names of the peer RPCs, which the command line also uses.
 const (
 	callStatus   = "ops.status"
 	callRemove   = "ops.remove"
 	callSnapshot = "ops.snapshot"
 	callTransfer = "ops.transfer"
 
-	codeRefused = peer.FirstFree + 120 // the operation, with its reason as text
+	codeRefused = peer.FirstFree + 120 // the operation was rejected; the message gives the reason
 
 	askTime = 2 * time.Second
 )
 
-// Status is the state of one node, with the other members as it sees them.
+// Status is the state of one node, including its view of the members.
 type Status struct {
 	ID      string         `json:"id"`
 	Addr    string         `json:"addr"`
 	State   string         `json:"state"`
-	Waits   string         `json:"waits,omitempty"` // why it is not ready
+	Waits   string         `json:"waits,omitempty"` // why the node is not ready
 	Version string         `json:"version"`
-	Role    string         `json:"role"` // Leader, Follower, Learner, Candidate; "" before it takes part
+	Role    string         `json:"role"` // Leader, Follower, Learner or Candidate; empty before the node joins Raft
 	Leader  string         `json:"leader,omitempty"`
 	Term    uint64         `json:"term"`
 	Commit  uint64         `json:"commit"`
@@ -74,7 +73,7 @@ func (s *Service) serve() {
 	})
 }
 
-// refusal returns an error whose text reaches the caller.
+// rejection wraps err so that its message reaches the remote caller. It returns nil if err is nil.
 func refusal(err error) error {
 	if err == nil {
 		return nil
@@ -82,7 +81,7 @@ func refusal(err error) error {
 	return peer.Errorf(codeRefused, "%v", err)
 }
 
-// Status returns the state of this node of a cluster.
+// Status returns the state of this node. It must be called only in cluster mode.
 func (s *Service) Status() Status {
 	c := s.cluster
 	st, v := c.Log.Stats(), c.Members.View()
@@ -107,16 +106,15 @@ func (s *Service) Status() Status {
 	return out
 }
 
-// Node is one member with its own status, or as another member sees it if it does not
-// answer.
+// Node is the status of one member, or another member's view of it if it did not respond.
 type Node struct {
 	Status
 
-	Err error // why it has no status of its own; then ID, Addr and State come from another member
+	Err error // why the member did not respond; ID, Addr and State then come from another member
 }
 
-// Survey asks for the list of members, then asks each of them for its status. It returns
-// them sorted by address.
+// Survey fetches the member list from the first reachable seed, then queries the status of each
+// member. The result is sorted by address.
 func Survey(ctx context.Context, p *peer.Node, first []string) ([]Node, error) {
 	var seen Status
 	err := service.Errorf(service.Unavailable, "no cluster member addresses are configured")
@@ -146,7 +144,7 @@ func Survey(ctx context.Context, p *peer.Node, first []string) ([]Node, error) {
 	return all, nil
 }
 
-// Ask asks the member at addr for its status.
+// Ask queries the status of the member at addr.
 func Ask(ctx context.Context, p *peer.Node, addr string) (Status, error) {
 	to, err := peer.AddrOf(addr)
 	if err != nil {
@@ -157,8 +155,8 @@ func Ask(ctx context.Context, p *peer.Node, addr string) (Status, error) {
 	return peer.Call[struct{}, Status](ctx, p, to, callStatus, struct{}{})
 }
 
-// Remove removes a member from its cluster. It asks the members at first, until one other
-// than that member answers.
+// Remove removes the member at addr from its cluster. It sends the request to each seed other than
+// addr until one responds.
 func Remove(ctx context.Context, p *peer.Node, first []string, addr string) error {
 	var err error = service.Errorf(service.Unavailable, "no other cluster member is known that could perform the removal")
 	for _, a := range first {
@@ -176,7 +174,7 @@ func Remove(ctx context.Context, p *peer.Node, first []string, addr string) erro
 	return err
 }
 
-// members returns all nodes as the cluster endpoints show them.
+// members returns all nodes in the format of the Nacos cluster endpoints.
 func (s *Service) members() []Member {
 	v, groups := s.cluster.Members.View(), s.groups()
 	all := make([]Member, 0, len(v.Members))
@@ -184,7 +182,7 @@ func (s *Service) members() []Member {
 		x := &v.Members[i]
 		host, port, err := net.SplitHostPort(x.Addr)
 		n, perr := strconv.Atoi(port)
-		if err != nil || perr != nil { // membership has checked the address
+		if err != nil || perr != nil { // cannot happen: membership validates addresses
 			continue
 		}
 		m := describe(host, n, x.State.String(), groups)
@@ -201,7 +199,7 @@ func (s *Service) members() []Member {
 	return all
 }
 
-// groups returns the state of the raft groups that Nacos has, which all are the one log
+// raftGroupStates returns the state of each Nacos Raft group. All groups map to the single Raft log
 // of Pharos.
 func (s *Service) groups() map[string]RaftGroup {
 	out := map[string]RaftGroup{}
@@ -226,7 +224,7 @@ func (s *Service) groups() map[string]RaftGroup {
 	return out
 }
 
-// command carries out an operation on the log, whose members are named by their peer
+// runCommand executes a Nacos Raft command. Members in value are identified by their peer
 // addresses.
 func (c *Cluster) command(ctx context.Context, name, value string) error {
 	list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
@@ -257,8 +255,8 @@ func (c *Cluster) snapshot(ctx context.Context, at string) error {
 	return service.Errorf(service.Internal, "%s is not a cluster member", at)
 }
 
-// remove removes members. It is no error if one is not a member, as in Nacos. To remove
-// this node, it asks another one.
+// removePeers removes members. As in Nacos, unknown members are ignored. The removal of this node
+// is delegated to another member.
 func (c *Cluster) remove(ctx context.Context, peers []string) error {
 	for _, p := range peers {
 		addr, err := peer.MemberOf(p)
@@ -285,8 +283,8 @@ func (c *Cluster) remove(ctx context.Context, peers []string) error {
 	return nil
 }
 
-// change removes the members that are not in a list. New members join by themselves when
-// they are started.
+// changePeers removes the members that are not in peers. It adds none, because new members join on
+// startup.
 func (c *Cluster) change(ctx context.Context, peers []string) error {
 	wanted, gone := map[string]bool{}, []string{}
 	v := c.Members.View()

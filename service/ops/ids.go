@@ -4,13 +4,13 @@ import (
 	"net/netip"
 )
 
-// ID is the state of one id generator.
+// ID is the state of one ID generator.
 type ID struct {
 	Current int64 `json:"currentId"`
 	Worker  int64 `json:"workerId"`
 }
 
-// idNames are the generators that Nacos lists.
+// idGeneratorNames returns the names of the ID generators that Nacos lists.
 func idNames() []string {
 	return []string{
 		"config-info-id", "config-history-id", "config-tag-relation-id", "app-configdata-relation-subs", "config-beta-id",
@@ -18,9 +18,8 @@ func idNames() []string {
 	}
 }
 
-// IDs returns the state of the id generators. Rows get their ids from the
-// database here, so the generators have issued none; the worker id is the one
-// that Nacos derives from the address.
+// IDs returns the state of the Nacos ID generators. In Pharos the database assigns row IDs, so the
+// current ID is always 0. The worker ID is derived from the address, as in Nacos.
 func (s *Service) IDs() map[string]ID {
 	all := make(map[string]ID, len(idNames()))
 	for _, n := range idNames() {

@@ -8,29 +8,29 @@ import (
 	"sync"
 )
 
-// Load has the load of one node.
+// Load is the load of one node.
 type Load struct {
-	Connections int    // all long connections
-	SDK         int    // those of SDKs
-	Average     string // load average of the last minute
-	CPU         string // share of the processors in use since the last call, from 0 to 1
+	Connections int    // all persistent connections
+	SDK         int    // persistent connections from SDKs
+	Average     string // one-minute load average
+	CPU         string // CPU utilization since the previous measurement, from 0 to 1
 }
 
 // Numbers returns CPU and Average as numbers.
 func (l *Load) Numbers() (cpu, average float64) {
-	cpu, _ = strconv.ParseFloat(l.CPU, 64)         // Load has written both
-	average, _ = strconv.ParseFloat(l.Average, 64) // 0 if the system's text is no number
+	cpu, _ = strconv.ParseFloat(l.CPU, 64)         // Service.Load sets both fields
+	average, _ = strconv.ParseFloat(l.Average, 64) // 0 if the system reported a nonnumeric value
 	return cpu, average
 }
 
-// ProcessMemory returns the memory that this process has from the system, in bytes.
+// ProcessMemory returns the number of bytes that the Go runtime holds from the operating system.
 func ProcessMemory() uint64 {
 	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(s)
 	return s[0].Value.Uint64() - s[1].Value.Uint64()
 }
 
-// Load measures this node.
+// Load measures the load average and CPU utilization of this machine.
 func (s *Service) Load() Load {
 	l := Load{Average: "0.0", CPU: "0.0"}
 	if b, err := os.ReadFile("/proc/loadavg"); err == nil { // Linux only; unknown elsewhere
@@ -44,21 +44,21 @@ func (s *Service) Load() Load {
 	return l
 }
 
-// cpuMeter turns the counters of /proc/stat into a share.
+// cpuMeter computes CPU utilization from the counters in /proc/stat.
 type cpuMeter struct {
 	mu          sync.Mutex // guards the following fields
 	busy, total uint64
 }
 
-// share returns the part of the time since the last call that the processors
-// were busy. The first line of stat is "cpu", then the ticks spent in user,
-// nice, system, idle, iowait, irq, softirq and steal (proc(5)).
+// utilization returns the fraction of time that the CPUs were busy since the previous call. The
+// first line of stat is "cpu" followed by the ticks spent in user, nice, system, idle, iowait, irq,
+// softirq and steal; see proc(5).
 func (m *cpuMeter) share(stat string) float64 {
 	line, _, _ := strings.Cut(stat, "\n")
 	var busy, total uint64
 	for i, f := range strings.Fields(line) {
 		n, err := strconv.ParseUint(f, 10, 64)
-		if err != nil || i > 8 { // the name of the line, and guest time, which is a part of user time
+		if err != nil || i > 8 { // skip the label, and guest time, which user time already includes
 			continue
 		}
 		total += n
@@ -76,8 +76,7 @@ func (m *cpuMeter) share(stat string) float64 {
 	return float64(db) / float64(dt)
 }
 
-// Memory returns the share of the machine's memory that is in use, from 0 to 1; 0 if that
-// is unknown.
+// Memory returns the machine's memory utilization from 0 to 1, or 0 if it is unknown.
 func (s *Service) Memory() float64 {
 	b, err := os.ReadFile("/proc/meminfo") // Linux only
 	if err != nil {

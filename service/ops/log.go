@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// logNames returns Nacos's names of the parts of its log whose levels can be set. Pharos
-// has one log with one level, which each of them sets.
+// loggerNames returns the Nacos logger names whose level can be set. Pharos has a single log level,
+// which all of these names control.
 func logNames() []string {
 	return []string{
 		"core-auth", "core", "core-raft", "core-distro", "core-cluster",
@@ -17,8 +17,7 @@ func logNames() []string {
 	}
 }
 
-// SetLogLevel sets the level of a log. An unknown name or level changes nothing and is no
-// error, as in Nacos.
+// SetLogLevel sets the log level. As in Nacos, an unknown logger name or level is ignored.
 func (s *Service) SetLogLevel(name, level string) {
 	if !slices.Contains(logNames(), name) {
 		return

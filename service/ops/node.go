@@ -1,5 +1,5 @@
-// Package ops has what operators and the ops endpoints need of a node: its identity, its
-// peers, its state, and the operations on its log.
+// Package ops implements the Nacos operations endpoints and the cluster administration commands:
+// node identity and state, membership, load, log levels and Raft commands.
 package ops
 
 import (
@@ -22,14 +22,14 @@ const (
 	Isolation  = "ISOLATION"
 )
 
-// Compatible is the version of Nacos that this server is compatible with. SDKs and
-// consoles compare it, so it is not the version of Pharos.
+// Compatible is the Nacos version that this server reports. SDKs and consoles compare against it,
+// so it differs from the Pharos version.
 const Compatible = "2.5.1"
 
 // peerOffset is the difference between the peer port and the main port.
 const peerOffset = -1000
 
-// Member is one node of the cluster, as the cluster endpoints show it.
+// Member is a node in the format of the Nacos cluster endpoints.
 type Member struct {
 	IP                string    `json:"ip"`
 	Port              int       `json:"port"`
@@ -41,9 +41,9 @@ type Member struct {
 	GRPCReportEnabled bool      `json:"grpcReportEnabled"`
 }
 
-// Extend has further attributes of a node.
+// Extend holds the extended attributes of a node.
 type Extend struct {
-	LastRefreshTime  int64    `json:"lastRefreshTime"` // unix ms
+	LastRefreshTime  int64    `json:"lastRefreshTime"` // Unix ms
 	RaftMetaData     RaftMeta `json:"raftMetaData"`
 	RaftPort         string   `json:"raftPort"`
 	ReadyToUpgrade   bool     `json:"readyToUpgrade"`
@@ -51,19 +51,19 @@ type Extend struct {
 	Version          string   `json:"version"`
 }
 
-// RaftMeta is the state of the raft groups by their names in Nacos.
+// RaftMeta holds the state of the Raft groups, keyed by their Nacos names.
 type RaftMeta struct {
 	Groups map[string]RaftGroup `json:"metaDataMap"`
 }
 
-// RaftGroup is the state of one raft group.
+// RaftGroup is the state of one Raft group.
 type RaftGroup struct {
 	Leader  string   `json:"leader"`
 	Members []string `json:"raftGroupMember"`
 	Term    uint64   `json:"term"`
 }
 
-// Abilities has the features of a node, in the form that Nacos's nodes exchange.
+// Abilities lists the features of a node in the format that Nacos nodes exchange.
 type Abilities struct {
 	Remote struct {
 		Connection bool `json:"supportRemoteConnection"`
@@ -77,8 +77,8 @@ type Abilities struct {
 	} `json:"namingAbility"`
 }
 
-// raftGroups returns the groups that a standalone Nacos has. Pharos has one log, which
-// answers to all of their names.
+// raftGroupNames returns the Raft groups of a standalone Nacos server. In Pharos, all of them refer
+// to the single Raft log.
 func raftGroups() []string {
 	return []string{"naming_instance_metadata", "naming_persistent_service_v2", "naming_service_metadata"}
 }
@@ -92,10 +92,10 @@ type Self struct {
 // Address returns ip:port.
 func (s Self) Address() string { return net.JoinHostPort(s.IP, strconv.Itoa(s.Port)) }
 
-// configGroup is the raft group that Nacos has if configs are in its embedded database.
+// configGroup is the Raft group that Nacos uses for configs in embedded storage.
 const configGroup = "nacos_config"
 
-// Service answers the ops endpoints. A standalone node is shown as a cluster of one.
+// Service implements the operations endpoints. A standalone node appears as a one-node cluster.
 type Service struct {
 	self    Self
 	ready   func() error
@@ -104,9 +104,9 @@ type Service struct {
 	cluster *Cluster // nil on a standalone node
 }
 
-// New returns the service of a node. ready returns why the node is not UP, level is that
-// of its log, and c is nil for a standalone node. It registers calls for other nodes, so
-// call it before the peer runs.
+// New returns a Service. The function ready returns why the node is not UP, level controls the
+// node's log, and c is nil on a standalone node. New registers peer handlers, so it must be called
+// before c.Peer runs.
 func New(self Self, ready func() error, level *slog.LevelVar, c *Cluster) *Service {
 	s := &Service{self: self, ready: ready, level: level, cluster: c}
 	if c != nil {
@@ -140,10 +140,10 @@ func (s *Service) Self() Member {
 			return m
 		}
 	}
-	return describe(s.self.IP, s.self.Port, s.State(), s.groups()) // it was removed
+	return describe(s.self.IP, s.self.Port, s.State(), s.groups()) // this node was removed from the cluster
 }
 
-// describe returns a node in the form of Nacos.
+// newMember describes a node in the Nacos format.
 func describe(host string, port int, state string, groups map[string]RaftGroup) Member {
 	raft := strconv.Itoa(port + peerOffset)
 	m := Member{
@@ -168,8 +168,8 @@ func (s *Service) Members(prefix string) []Member {
 	return slices.DeleteFunc(all, func(m Member) bool { return !strings.HasPrefix(m.Address, prefix) })
 }
 
-// InState is Members in one state; a blank state is any. The name of the state is
-// case-insensitive.
+// InState is like Members, but returns only the nodes in the given state. The state is
+// case-insensitive, and an empty state matches all nodes.
 func (s *Service) InState(prefix, state string) ([]Member, error) {
 	if state != "" {
 		switch state = strings.ToUpper(state); state {
@@ -190,7 +190,7 @@ func (s *Service) InState(prefix, state string) ([]Member, error) {
 // CheckReport reports whether a member that another node has reported is valid.
 func (s *Service) CheckReport(m Member) bool { return m.IP != "" && m.Address != "" && m.Port != -1 }
 
-// SwitchLookup changes how members are found.
+// SwitchLookup changes the member discovery method.
 func (s *Service) SwitchLookup(kind string) error {
 	switch kind {
 	case "file", "address-server":
@@ -200,7 +200,7 @@ func (s *Service) SwitchLookup(kind string) error {
 	}
 }
 
-// lookup changes it in a cluster. A standalone node accepts any kind, as it needs no
+// setLookup replaces the member source. It does nothing on a standalone node, which needs no
 // lookup.
 func (s *Service) lookup(kind string) error {
 	if s.cluster == nil {
@@ -214,7 +214,7 @@ func (s *Service) lookup(kind string) error {
 	return nil
 }
 
-// RaftCommand is a command for a raft group.
+// RaftCommand is a Nacos command for a Raft group.
 type RaftCommand struct {
 	Group   string `json:"groupId"`
 	Command string `json:"command"`

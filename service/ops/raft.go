@@ -10,12 +10,11 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// raftTime limits a command on the log.
+// raftCommandTimeout limits the duration of a Raft command.
 const raftTime = 10 * time.Second
 
-// Raft carries out a command on a raft group, or on all groups if none is named: they are
-// one log. A standalone node refuses, as it has no peer to remove or to hand leadership
-// to.
+// Raft executes a command on the Raft log. The group is optional, because all groups refer to the
+// same log. A standalone node rejects every command, because it has no peers.
 func (s *Service) Raft(ctx context.Context, c RaftCommand) error {
 	if c.Group != "" && !slices.Contains(append(raftGroups(), "naming_persistent_service", configGroup), c.Group) {
 		return service.Errorf(service.Internal, "not this raft group : %s", c.Group)
@@ -31,7 +30,7 @@ func (s *Service) Raft(ctx context.Context, c RaftCommand) error {
 		if known, ok := errors.AsType[*service.Error](err); err == nil || ok {
 			return errorOf(known)
 		}
-		return service.Errorf(service.Internal, "%v", err) // operators may see the errors of their own cluster
+		return service.Errorf(service.Internal, "%v", err) // operators may see internal errors
 	case "":
 		return service.Errorf(service.Internal, "Not support command : null")
 	default:
@@ -39,7 +38,7 @@ func (s *Service) Raft(ctx context.Context, c RaftCommand) error {
 	}
 }
 
-// errorOf returns e as an error, nil if there is none.
+// asError converts e to an error, and a nil pointer to a nil error.
 func errorOf(e *service.Error) error {
 	if e == nil {
 		return nil

@@ -1,5 +1,5 @@
-// Package peers asks the nodes of a cluster what each of them alone knows: its listeners,
-// connections and pushes.
+// Package peers queries all nodes of a cluster for node-local state, such as listeners, connections
+// and pushes.
 package peers
 
 import (
@@ -15,29 +15,29 @@ import (
 )
 
 const (
-	// wait bounds the time for an answer: a person waits for it.
+	// requestTimeout is short because a user is waiting for the result.
 	wait = time.Second
-	// prefix begins the name of each call between nodes.
+	// rpcPrefix is prepended to every request name to form the peer RPC name.
 	prefix = "console."
-	// union is the one call with which nodes of the first release ask all of it. Its body
-	// names the kind of question beside what is asked.
+	// legacyRPC is the single RPC that nodes of the first release use for all requests. Its body
+	// carries the request name in the "kind" field, next to the arguments.
 	union = "console"
 )
 
-// Nodes are the nodes of a cluster, as this one asks and answers them.
+// Nodes sends requests to the other nodes of a cluster and dispatches their requests to handlers.
 type Nodes struct {
 	self    string
-	members *cluster.Membership // nil: this node is alone
+	members *cluster.Membership // nil on a standalone node
 	peer    *peer.Node
-	answers map[string]func(body []byte) ([]byte, error) // by the name of the question
+	answers map[string]func(body []byte) ([]byte, error) // keyed by request name
 }
 
-// Alone is a node without others; self is the address of its HTTP.
+// Alone returns the Nodes of a standalone server with the HTTP address self.
 func Alone(self string) *Nodes {
 	return &Nodes{self: self, answers: map[string]func([]byte) ([]byte, error){}}
 }
 
-// New returns the nodes of a cluster.
+// New returns the Nodes of a cluster member with the HTTP address self.
 func New(self string, members *cluster.Membership, p *peer.Node) *Nodes {
 	n := Alone(self)
 	n.members, n.peer = members, p
@@ -45,8 +45,8 @@ func New(self string, members *cluster.Membership, p *peer.Node) *Nodes {
 	return n
 }
 
-// Handle answers a question of other nodes, the counterpart of Ask. It is called before the
-// node serves.
+// Handle registers the handler for the named request, which other nodes send with Ask. It must be
+// called before the node serves requests.
 func Handle[Q, A any](n *Nodes, question string, answer func(Q) A) {
 	f := func(body []byte) ([]byte, error) {
 		var q Q
@@ -61,7 +61,8 @@ func Handle[Q, A any](n *Nodes, question string, answer func(Q) A) {
 	}
 }
 
-// AnswerUnion answers a node of the first release. It goes with the release after next.
+// AnswerUnion handles the legacy RPC of nodes that run the first release. It will be removed in the
+// release after next.
 func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	var q struct {
 		Kind string `json:"kind"`
@@ -76,16 +77,15 @@ func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	return answer(body)
 }
 
-// Answer records whether a node has answered.
+// Answer records whether a node responded.
 type Answer struct {
 	Address string `json:"address"`
 	OK      bool   `json:"ok"`
 	Error   string `json:"error,omitempty"`
 }
 
-// Ask puts a question to all other nodes and has take see the answers, one after the other.
-// It returns which nodes have answered, this one among them, in the order of their
-// addresses.
+// Ask sends a request to all other nodes and passes each response to collect, sequentially. It
+// returns the response status of every node, including this one, sorted by address.
 func Ask[Q, A any](ctx context.Context, n *Nodes, question string, q Q, take func(A)) []Answer {
 	nodes := []Answer{{Address: n.self, OK: true}}
 	for _, a := range Each[Q, A](ctx, n, question, q) {
@@ -107,7 +107,7 @@ func Ask[Q, A any](ctx context.Context, n *Nodes, question string, q Q, take fun
 	return nodes
 }
 
-// Each returns the answer of each other node that is not down.
+// Each sends a request to every other node that is not down, and returns their responses or errors.
 func Each[Q, A any](ctx context.Context, n *Nodes, question string, q Q) []cluster.Answer[A] {
 	if n.members == nil {
 		return nil

@@ -2,11 +2,11 @@ package peers
 
 import "math"
 
-// MaxRows limits the rows that one node returns for a list of all nodes, and so how far
-// behind the beginning of such a list one can look.
+// MaxRows limits the rows that one node contributes to a cluster-wide list, and therefore how deep
+// that list can be paged.
 const MaxRows = 10_000
 
-// Rows are the first rows of a list, and how many there are.
+// Rows holds the first rows of a list and the list's total length.
 type Rows[T any] struct {
 	Total int `json:"total"`
 	Rows  []T `json:"rows"`
@@ -18,8 +18,8 @@ func (r *Rows[T]) Add(more Rows[T]) {
 	r.Rows = append(r.Rows, more.Rows...)
 }
 
-// Need returns how many of its first rows each node has to return, so that a page of the
-// common list is among them.
+// Need returns how many leading rows each node must return so that the merged list contains the
+// requested page.
 func (n *Nodes) Need(pageNo, size int) int {
 	most := int64(MaxRows)
 	if n.members == nil {
@@ -28,7 +28,7 @@ func (n *Nodes) Need(pageNo, size int) int {
 	return int(min(int64(pageNo)*int64(size), most))
 }
 
-// Bounded limits the number of rows that another node has asked for.
+// Bounded clamps a row count requested by a peer to the range from 0 to MaxRows.
 func Bounded(rows int) int { return min(max(rows, 0), MaxRows) }
 
 // Self returns the address of this node.

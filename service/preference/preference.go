@@ -1,5 +1,5 @@
-// Package preference has the preferences of the console's users: each value is a JSON
-// text under a name, which only the page interprets.
+// Package preference stores the preferences of console users. Each preference is a named JSON value
+// that only the console interprets.
 package preference
 
 import (
@@ -16,38 +16,38 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The limits. All users together have at most as much as a snapshot can carry without a
-// noticeable delay: a new node gets all of it.
+// The limits keep the total size small enough not to delay a snapshot noticeably, because a new
+// node receives all preferences.
 const (
 	// MaxValue limits one value, in bytes.
 	MaxValue  = 64 << 10
-	maxNames  = 32           // of one user
-	maxOfUser = 256 << 10    // bytes of one user's values
-	maxRows   = 20_000       // of all users
-	maxUser   = 255          // characters of a user's name: the width of the column
-	maxStored = 2 * MaxValue // bytes that a value may have when it is stored
+	maxNames  = 32           // preferences per user
+	maxOfUser = 256 << 10    // total size of one user's values
+	maxRows   = 20_000       // preferences across all users
+	maxUser   = 255          // characters; the width of the column
+	maxStored = 2 * MaxValue // size of one value after escaping
 )
 
 var named = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
 
-// Store is what the service needs of the database.
+// Store is the subset of the database that the service reads.
 type Store interface {
 	Preferences(ctx context.Context, user string) ([]persistence.Preference, error)
 }
 
-// Writer commits an op: directly, or through the log of the cluster.
+// Writer commits an op, either directly or through the Raft log.
 type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
 
-// Service has the operations on preferences.
+// Service reads and writes preferences.
 type Service struct {
 	store Store
 	write Writer
 }
 
-// New returns the service over a database.
+// New returns a Service that reads from store and writes through write.
 func New(store Store, write Writer) *Service { return &Service{store, write} }
 
-// Of returns the preferences of a user, by name.
+// Of returns a user's preferences, keyed by name.
 func (s *Service) Of(ctx context.Context, user string) (map[string]json.RawMessage, error) {
 	rows, err := s.store.Preferences(ctx, user)
 	if err != nil {
@@ -55,14 +55,14 @@ func (s *Service) Of(ctx context.Context, user string) (map[string]json.RawMessa
 	}
 	out := make(map[string]json.RawMessage, len(rows))
 	for _, r := range rows {
-		if json.Valid([]byte(r.Value)) { // another program may have written the row
+		if json.Valid([]byte(r.Value)) { // another application may have written the row
 			out[r.Name] = json.RawMessage(r.Value)
 		}
 	}
 	return out, nil
 }
 
-// Put stores a JSON text of a user under a name. A blank one removes the value.
+// Put stores a JSON value as the user's named preference. An empty value deletes the preference.
 func (s *Service) Put(ctx context.Context, user, name, value string) error {
 	switch {
 	case user == "" || utf8.RuneCountInString(user) > maxUser:
@@ -82,8 +82,8 @@ func (s *Service) Put(ctx context.Context, user, name, value string) error {
 	return stored(err)
 }
 
-// ascii escapes the characters of a JSON text that the columns of a MySQL may lack. They
-// occur only in strings, where an escape means the same.
+// escapeNonASCII escapes the characters in JSON text that a MySQL column may not support. They
+// occur only inside strings, where an escape is equivalent.
 func ascii(text string) string {
 	if strings.IndexFunc(text, func(r rune) bool { return r > '~' }) < 0 {
 		return text
@@ -92,7 +92,7 @@ func ascii(text string) string {
 	for _, r := range text {
 		switch {
 		case r <= '~':
-			b.WriteByte(byte(r)) //nolint:gosec // it is one
+			b.WriteByte(byte(r)) //nolint:gosec // r is ASCII
 		case r > 0xffff:
 			high, low := utf16.EncodeRune(r)
 			fmt.Fprintf(&b, `\u%04x\u%04x`, high, low)
@@ -103,7 +103,7 @@ func ascii(text string) string {
 	return b.String()
 }
 
-// stored translates an error of the database for the caller, see service.Stored.
+// storageError translates a database error for the caller. See service.Stored.
 func stored(err error) error {
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):

@@ -25,8 +25,7 @@ func open(t *testing.T) (*preference.Service, *persistence.DB) {
 	return preference.New(db, db.Apply), db
 }
 
-// Each user has their own preferences, and reads what they have written, whatever
-// characters it has.
+// Preferences are per user, and any characters survive a round trip.
 func TestPut(t *testing.T) {
 	t.Parallel()
 	s, db := open(t)
@@ -86,7 +85,7 @@ func TestPutRefuses(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for i := range 4 { // as much as there is room for
+	for i := range 4 { // fill the user's quota exactly
 		if err := s.Put(t.Context(), "li", "k"+strconv.Itoa(i), long(preference.MaxValue)); err != nil {
 			t.Fatal(err)
 		}
@@ -107,7 +106,7 @@ func TestPutRefuses(t *testing.T) {
 	}
 }
 
-// away is a database that answers nothing but an error.
+// failingStore fails every operation with err.
 type away struct{ err error }
 
 func (a away) Preferences(context.Context, string) ([]persistence.Preference, error) {

@@ -1,4 +1,4 @@
-// Package slowlog logs requests that took long.
+// Package slowlog logs slow requests.
 package slowlog
 
 import (
@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// perSecond limits the records: on an overloaded server every request is slow.
+// maxRecordsPerSecond rate-limits the log, because every request is slow on an overloaded server.
 const perSecond = 10
 
-// Log is a slow log. The nil Log finds nothing slow.
+// Log is a rate-limited log of slow requests. A nil Log treats no request as slow.
 type Log struct {
 	threshold time.Duration
 	log       *slog.Logger
 
 	mu      sync.Mutex // guards the following fields
-	second  time.Time  // when the present one began
-	written int        // in that second
-	skipped int        // since the last record
+	second  time.Time  // start of the current one-second window
+	written int        // records written in the current window
+	skipped int        // records dropped since the last one written
 }
 
-// New returns a log of requests that take threshold or longer, nil if that is 0.
+// New returns a Log for requests that take at least threshold. It returns nil if threshold is 0.
 func New(threshold time.Duration, log *slog.Logger) *Log {
 	if threshold == 0 {
 		return nil
@@ -29,10 +29,11 @@ func New(threshold time.Duration, log *slog.Logger) *Log {
 	return &Log{threshold: threshold, log: log}
 }
 
-// Slow reports whether a request that took so long is to be added.
+// Slow reports whether a request with the given duration should be logged.
 func (l *Log) Slow(took time.Duration) bool { return l != nil && took >= l.threshold }
 
-// Add writes a record with these keys and values, or counts it for the next one.
+// Add logs a slow request with the given key-value pairs. Above the rate limit it drops the record,
+// and the next record reports the number dropped.
 func (l *Log) Add(args ...any) {
 	if skipped, ok := l.admit(); ok {
 		l.log.Warn("slow request", append(args, "skipped", skipped)...)
