@@ -25,13 +25,13 @@ var ErrDrained = errors.New("this node is drained")
 
 // rpcStatus is the peer RPC that returns a node's Status. A non-nil argument first sets the drain
 // state.
-const call = "drain.status"
+const rpcStatus = "drain.status"
 
 const (
-	askTime   = 5 * time.Second
-	stepEvery = 250 * time.Millisecond
-	stepSize  = 125              // clients redirected per step, to avoid overloading the other nodes
-	askAgain  = 10 * time.Second // before a client that is still connected is redirected again
+	peerTimeout        = 5 * time.Second
+	stepInterval       = 250 * time.Millisecond
+	redirectBatchSize  = 125              // clients redirected per step, to avoid overloading the other nodes
+	redirectRetryDelay = 10 * time.Second // before a client that is still connected is redirected again
 )
 
 // Options configures a Service.
@@ -65,7 +65,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{o, make(chan struct{}, 1)}
 	if o.Peer != nil {
-		peer.Handle(o.Peer, call, func(_ context.Context, on *bool) (Status, error) { return s.here(on), nil })
+		peer.Handle(o.Peer, rpcStatus, func(_ context.Context, on *bool) (Status, error) { return s.applyLocal(on), nil })
 	}
 	return s
 }
@@ -81,35 +81,35 @@ type Status struct {
 	Done        bool   `json:"done"`        // the node is draining, is not the leader, and has no connections
 }
 
-func (s *Service) here(on *bool) Status {
+func (s *Service) applyLocal(on *bool) Status {
 	if on != nil && s.o.On.Swap(*on) != *on {
 		s.o.Logger.Info("drain state changed by operator", "drained", *on)
-		s.changed()
+		s.wakeLoop()
 	}
-	st := Status{Node: s.o.Self, Draining: s.o.On.Load(), Ready: s.o.Ready() == nil, Leader: s.leads(), Connections: s.o.Clients.Count()}
+	st := Status{Node: s.o.Self, Draining: s.o.On.Load(), Ready: s.o.Ready() == nil, Leader: s.isLeader(), Connections: s.o.Clients.Count()}
 	st.Current = s.o.Stale == nil || s.o.Stale() == nil
 	st.Done = st.Draining && !st.Leader && st.Connections == 0
 	return st
 }
 
 // wakeLoop makes Run reevaluate the drain state. It does not block.
-func (s *Service) changed() {
+func (s *Service) wakeLoop() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
 	}
 }
 
-func (s *Service) leads() bool { return s.o.Log != nil && s.o.Log.Leads() }
+func (s *Service) isLeader() bool { return s.o.Log != nil && s.o.Log.Leads() }
 
 // Status returns the drain status of a node. An empty address means this node.
 func (s *Service) Status(ctx context.Context, node string) (Status, error) {
-	return s.ask(ctx, node, nil)
+	return s.callNode(ctx, node, nil)
 }
 
 // Undo cancels the drain of a node.
 func (s *Service) Undo(ctx context.Context, node string) (Status, error) {
-	return s.ask(ctx, node, new(false))
+	return s.callNode(ctx, node, new(false))
 }
 
 // Start begins to drain a node. Unless force is set, it fails if the remaining nodes would not form
@@ -119,16 +119,16 @@ func (s *Service) Start(ctx context.Context, node string, force bool) (Status, e
 	if err != nil {
 		return st, err
 	}
-	if left, voters := s.remaining(ctx, st.Node); !force && len(left) <= voters/2 {
+	if available, voters := s.availableVoters(ctx, st.Node); !force && len(available) <= voters/2 {
 		return st, service.Errorf(service.Conflict,
-			"cannot drain %s: only %d of %d voting nodes would remain available, which is not a quorum; restore or add nodes first, or use --force", st.Node, len(left), voters)
+			"cannot drain %s: only %d of %d voting nodes would remain available, which is not a quorum; restore or add nodes first, or use --force", st.Node, len(available), voters)
 	}
-	return s.ask(ctx, node, new(true))
+	return s.callNode(ctx, node, new(true))
 }
 
-func (s *Service) ask(ctx context.Context, node string, on *bool) (Status, error) {
+func (s *Service) callNode(ctx context.Context, node string, on *bool) (Status, error) {
 	if cmp.Or(node, s.o.Self) == s.o.Self {
-		return s.here(on), nil
+		return s.applyLocal(on), nil
 	}
 	var m cluster.Member
 	if s.o.Members != nil {
@@ -137,9 +137,9 @@ func (s *Service) ask(ctx context.Context, node string, on *bool) (Status, error
 	if m.Addr == "" {
 		return Status{}, service.Errorf(service.NotFound, "%.100q is not a cluster member; use an address from the member list, such as %s", node, s.o.Self)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	st, err := peer.Call[*bool, Status](ctx, s.o.Peer, m.PeerAddr(), call, on)
+	st, err := peer.Call[*bool, Status](ctx, s.o.Peer, m.PeerAddr(), rpcStatus, on)
 	if err != nil {
 		return st, service.Wrap(service.Unavailable, err, "node "+node+" is unreachable or its version does not support draining (run \"pharos doctor\" for details)")
 	}
@@ -148,13 +148,13 @@ func (s *Service) ask(ctx context.Context, node string, on *bool) (Status, error
 
 // availableVoters returns the peer addresses of the voters, other than without, that are ready and
 // not draining. It also returns the total number of voters.
-func (s *Service) remaining(ctx context.Context, without string) (left []string, voters int) {
+func (s *Service) availableVoters(ctx context.Context, without string) (available []string, voters int) {
 	if s.o.Log == nil {
 		return nil, 1
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	all := append(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, call, nil), cluster.Answer[Status]{Address: s.o.Self, Value: s.here(nil)})
+	all := append(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), cluster.Answer[Status]{Address: s.o.Self, Value: s.applyLocal(nil)})
 	for _, x := range s.o.Log.Stats().Servers {
 		member, err := peer.MemberOf(x.Addr)
 		if err != nil || !x.Voter {
@@ -165,10 +165,10 @@ func (s *Service) remaining(ctx context.Context, without string) (left []string,
 			return a.Address == member && (a.Value.Ready && !a.Value.Draining || errors.Is(a.Err, peer.ErrNoHandler))
 		}
 		if member != without && slices.ContainsFunc(all, serves) {
-			left = append(left, x.Addr)
+			available = append(available, x.Addr)
 		}
 	}
-	return left, voters
+	return available, voters
 }
 
 // Run redirects clients while this node is drained or evacuating, until ctx is canceled. A drained
@@ -179,20 +179,20 @@ func (s *Service) Run(ctx context.Context) error {
 		defer wg.Wait()
 		wg.Go(func() { s.watchHealth(ctx) })
 	}
-	asked := map[string]time.Time{}
+	redirectedAt := map[string]time.Time{}
 	for turn := 0; ; turn++ {
 		var next <-chan time.Time
 		if s.o.On.Load() {
-			s.resign(ctx, turn)
+			s.transferLeadership(ctx, turn)
 		}
-		if s.evacuating() {
+		if s.isEvacuating() {
 			s.o.ReleasePolls()
 		}
-		if s.o.On.Load() || s.evacuating() {
-			s.redirect(asked)
-			next = time.After(stepEvery)
+		if s.o.On.Load() || s.isEvacuating() {
+			s.redirectBatch(redirectedAt)
+			next = time.After(stepInterval)
 		} else {
-			clear(asked)
+			clear(redirectedAt)
 		}
 		select {
 		case <-ctx.Done():
@@ -205,12 +205,12 @@ func (s *Service) Run(ctx context.Context) error {
 
 // transferLeadership hands leadership to an available voter. It picks a different voter on each
 // turn, in case one cannot take over.
-func (s *Service) resign(ctx context.Context, turn int) {
-	if !s.leads() {
+func (s *Service) transferLeadership(ctx context.Context, turn int) {
+	if !s.isLeader() {
 		return
 	}
-	if left, _ := s.remaining(ctx, s.o.Self); len(left) > 0 {
-		if err := s.o.Log.TransferLeadership(ctx, left[turn%len(left)]); err != nil && ctx.Err() == nil {
+	if available, _ := s.availableVoters(ctx, s.o.Self); len(available) > 0 {
+		if err := s.o.Log.TransferLeadership(ctx, available[turn%len(available)]); err != nil && ctx.Err() == nil {
 			s.o.Logger.Warn("failed to transfer leadership from drained node; will retry", "error", err)
 		}
 	}
@@ -219,11 +219,11 @@ func (s *Service) resign(ctx context.Context, turn int) {
 // redirectBatch redirects the next batch of clients, starting with those never redirected before.
 // It specifies no target, because clients behind a load balancer may be unable to reach a
 // particular node.
-func (s *Service) redirect(asked map[string]time.Time) {
-	due := slices.DeleteFunc(s.o.Clients.Clients(), func(c nodes.Client) bool { return time.Since(asked[c.ID]) < askAgain })
-	slices.SortStableFunc(due, func(a, b nodes.Client) int { return asked[a.ID].Compare(asked[b.ID]) })
-	for i := range min(len(due), stepSize) {
-		asked[due[i].ID] = time.Now()
+func (s *Service) redirectBatch(redirectedAt map[string]time.Time) {
+	due := slices.DeleteFunc(s.o.Clients.Clients(), func(c nodes.Client) bool { return time.Since(redirectedAt[c.ID]) < redirectRetryDelay })
+	slices.SortStableFunc(due, func(a, b nodes.Client) int { return redirectedAt[a.ID].Compare(redirectedAt[b.ID]) })
+	for i := range min(len(due), redirectBatchSize) {
+		redirectedAt[due[i].ID] = time.Now()
 		s.o.Clients.Redirect(due[i].ID, "")
 	}
 }

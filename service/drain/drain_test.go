@@ -23,48 +23,48 @@ import (
 )
 
 // fakeClients simulates connections that stay open until the test replaces them.
-type clients struct {
-	mu    sync.Mutex // guards the following fields
-	all   []nodes.Client
-	asked map[string]int
+type fakeClients struct {
+	mu        sync.Mutex // guards the following fields
+	all       []nodes.Client
+	redirects map[string]int
 }
 
 // connect replaces all connections with n new ones.
-func (c *clients) connect(n int) {
+func (c *fakeClients) connect(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.all, c.asked = nil, map[string]int{}
+	c.all, c.redirects = nil, map[string]int{}
 	for i := range n {
 		c.all = append(c.all, nodes.Client{ID: strconv.Itoa(i)})
 	}
 }
 
-func (c *clients) Clients() []nodes.Client {
+func (c *fakeClients) Clients() []nodes.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.all)
 }
 
-func (c *clients) Count() int { return len(c.Clients()) }
+func (c *fakeClients) Count() int { return len(c.Clients()) }
 
-func (c *clients) Has(id string) bool {
+func (c *fakeClients) Has(id string) bool {
 	return slices.ContainsFunc(c.Clients(), func(x nodes.Client) bool { return x.ID == id })
 }
 
-func (c *clients) Redirect(id, to string) {
+func (c *fakeClients) Redirect(id, to string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.asked[id+to]++
+	c.redirects[id+to]++
 }
 
 // redirectHistogram maps each redirect count to the number of clients redirected that often without
 // a target.
-func (c *clients) times() map[int]int {
+func (c *fakeClients) redirectHistogram() map[int]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	counts := map[int]int{}
 	for _, x := range c.all {
-		counts[c.asked[x.ID]]++
+		counts[c.redirects[x.ID]]++
 	}
 	return counts
 }
@@ -74,7 +74,7 @@ type node struct {
 	*drain.Service
 
 	address string
-	clients clients
+	clients fakeClients
 	unready atomic.Bool
 	log     *raftlog.Node
 	stop    func()
@@ -99,7 +99,7 @@ func TestClientsLeaveInSteps(t *testing.T) {
 		after := func(d time.Duration, what string, want map[int]int) {
 			t.Helper()
 			faketime.Pass(d)
-			st.Equal(t, what, n.clients.times(), want)
+			st.Equal(t, what, n.clients.redirectHistogram(), want)
 		}
 		_, err := n.Start(ctx, "", false)
 		st.Refused(t, "the only server", err, service.Conflict)
@@ -129,17 +129,17 @@ func TestClientsLeaveInSteps(t *testing.T) {
 }
 
 // noopApplier is an empty state machine for a Raft log that is used only for elections.
-type stateless struct{}
+type noopApplier struct{}
 
-func (stateless) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
+func (noopApplier) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
 	return make([]raftlog.Answer, len(c)), nil
 }
-func (stateless) Applied() (uint64, error)         { return 0, nil }
-func (stateless) Snapshot() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("")), nil }
-func (stateless) Restore(io.Reader) error          { return nil }
+func (noopApplier) Applied() (uint64, error)         { return 0, nil }
+func (noopApplier) Snapshot() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("")), nil }
+func (noopApplier) Restore(io.Reader) error          { return nil }
 
 // startCluster starts three voters and waits for a leader.
-func cluster(t *testing.T) (leader, second, third *node) {
+func startCluster(t *testing.T) (leader, second, third *node) {
 	t.Helper()
 	c := st.New(t, 3)
 	var all []*node
@@ -149,7 +149,7 @@ func cluster(t *testing.T) (leader, second, third *node) {
 		var err error
 		n.log, err = raftlog.New(raftlog.Options{
 			Dir: t.TempDir(), Peer: x.Peer, Members: x.Members, Logger: o.Logger, NoSync: true,
-			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateless{}}, Fatal: func(err error) { t.Error(err) },
+			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: noopApplier{}}, Fatal: func(err error) { t.Error(err) },
 		})
 		st.Must(t, err)
 		o.Members, o.Peer, o.Log = x.Members, x.Peer, n.log
@@ -170,10 +170,10 @@ func cluster(t *testing.T) (leader, second, third *node) {
 	return all[i], all[(i+1)%3], all[(i+2)%3]
 }
 
-func TestLeaderHandsOverToANodeThatServes(t *testing.T) {
+func TestLeadershipMovesToUndrainedNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b, c := cluster(t)
+		a, b, c := startCluster(t)
 		_, err := c.Start(t.Context(), b.address, false)
 		st.Must(t, err)
 		_, err = c.Start(t.Context(), a.address, true)
@@ -191,10 +191,10 @@ func TestLeaderHandsOverToANodeThatServes(t *testing.T) {
 	})
 }
 
-func TestMajorityMustRemain(t *testing.T) {
+func TestQuorumMustRemain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		a, b, c := cluster(t)
+		a, b, c := startCluster(t)
 		ctx := t.Context()
 		refused := func(when string) {
 			t.Helper()

@@ -19,27 +19,27 @@ var ErrEvacuating = errors.New("this node is moving its clients to healthier nod
 const (
 	// evacuationDelay outlasts an election or a switch to a relay, so that neither disturbs
 	// clients.
-	evacuateAfter = 10 * time.Second
-	checkEvery    = time.Second
+	evacuationDelay     = 10 * time.Second
+	healthCheckInterval = time.Second
 )
 
 // healthRank ranks the node for serving clients. Higher is better.
-func (st *Status) health() int {
+func (st *Status) healthRank() int {
 	switch {
 	case !st.Ready:
 		return 0
 	case !st.Current:
 		return 1
 	default:
-		return healthy
+		return rankHealthy
 	}
 }
 
-const healthy = 2
+const rankHealthy = 2
 
 // watchHealth starts and stops evacuation as the node's health changes, until ctx is canceled.
 func (s *Service) watchHealth(ctx context.Context) {
-	tick := time.NewTicker(checkEvery)
+	tick := time.NewTicker(healthCheckInterval)
 	defer tick.Stop()
 	var lastHealthy time.Time // zero while the node is starting
 	for {
@@ -48,11 +48,11 @@ func (s *Service) watchHealth(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		own := s.here(nil)
-		if own.health() == healthy {
+		own := s.applyLocal(nil)
+		if own.healthRank() == rankHealthy {
 			lastHealthy = time.Now()
 		}
-		evacuate := !lastHealthy.IsZero() && time.Since(lastHealthy) >= evacuateAfter && s.healthierPeer(ctx, own.health())
+		evacuate := !lastHealthy.IsZero() && time.Since(lastHealthy) >= evacuationDelay && s.hasHealthierPeer(ctx, own.healthRank())
 		if ctx.Err() != nil || s.o.Evacuating.Swap(evacuate) == evacuate {
 			continue
 		}
@@ -61,16 +61,16 @@ func (s *Service) watchHealth(ctx context.Context) {
 		} else {
 			s.o.Logger.Info("accepting clients again")
 		}
-		s.changed()
+		s.wakeLoop()
 	}
 }
 
-func (s *Service) healthierPeer(ctx context.Context, own int) bool {
-	ctx, cancel := context.WithTimeout(ctx, 2*checkEvery)
+func (s *Service) hasHealthierPeer(ctx context.Context, own int) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*healthCheckInterval)
 	defer cancel()
-	return slices.ContainsFunc(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, call, nil), func(a cluster.Answer[Status]) bool {
-		return a.Err == nil && !a.Value.Draining && a.Value.health() > own
+	return slices.ContainsFunc(cluster.Ask[*bool, Status](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), func(a cluster.Answer[Status]) bool {
+		return a.Err == nil && !a.Value.Draining && a.Value.healthRank() > own
 	})
 }
 
-func (s *Service) evacuating() bool { return s.o.Evacuating != nil && s.o.Evacuating.Load() }
+func (s *Service) isEvacuating() bool { return s.o.Evacuating != nil && s.o.Evacuating.Load() }

@@ -30,7 +30,7 @@ const maxHeaderBytes = 16 << 10
 // local requests, including this one, must be able to detect that they are relayed.
 func (r Rule) Client(o ClientOptions) *http.Client {
 	return &http.Client{
-		Transport: relay{&http.Transport{
+		Transport: viaTransport{&http.Transport{
 			DialContext: r.Dialer(o.Connect).DialContext, TLSClientConfig: o.TLS, TLSHandshakeTimeout: o.Connect,
 			ResponseHeaderTimeout: o.Answer, MaxResponseHeaderBytes: maxHeaderBytes, DisableCompression: true,
 			DisableKeepAlives: o.Idle == 0, IdleConnTimeout: o.Idle, Proxy: o.Proxy, OnProxyConnectResponse: o.Tunnelled,
@@ -40,9 +40,9 @@ func (r Rule) Client(o ClientOptions) *http.Client {
 	}
 }
 
-type relay struct{ *http.Transport }
+type viaTransport struct{ *http.Transport }
 
-func (r relay) RoundTrip(req *http.Request) (*http.Response, error) {
+func (r viaTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context()) // a RoundTripper must not change its argument
 	req.Header.Add("Via", "1.1 pharos")
 	return r.Transport.RoundTrip(req)

@@ -25,7 +25,7 @@ func Words() []string { return []string{Any, None, Loopback, Private, LinkLocal,
 
 // namedNetworks returns the networks that a name such as "private" stands for, and whether the name
 // is known.
-func networksOf(word string) ([]string, bool) {
+func namedNetworks(word string) ([]string, bool) {
 	switch word {
 	case Any:
 		return []string{"0.0.0.0/0", "::/0"}, true
@@ -60,7 +60,7 @@ type Networks struct{ prefixes []netip.Prefix }
 func Parse(list []string) (Networks, error) {
 	var n Networks
 	for _, item := range list {
-		texts, known := networksOf(strings.ToLower(item))
+		texts, known := namedNetworks(strings.ToLower(item))
 		if !known {
 			texts = []string{item}
 		}
@@ -76,7 +76,7 @@ func Parse(list []string) (Networks, error) {
 }
 
 // mappedPrefixBits is the prefix length of IPv4-mapped IPv6 addresses.
-const mapped = 96
+const mappedPrefixBits = 96
 
 func parsePrefix(text string) (netip.Prefix, error) {
 	if !strings.Contains(text, "/") {
@@ -85,8 +85,8 @@ func parsePrefix(text string) (netip.Prefix, error) {
 		return netip.PrefixFrom(a, a.BitLen()), err
 	}
 	p, err := netip.ParsePrefix(text)
-	if err == nil && p.Addr().Is4In6() && p.Bits() >= mapped {
-		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mapped)
+	if err == nil && p.Addr().Is4In6() && p.Bits() >= mappedPrefixBits {
+		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedPrefixBits)
 	}
 	return p.Masked(), err
 }

@@ -51,11 +51,11 @@ func Refused(err error) *RefusalError {
 // Judge checks a against the rule. It returns nil if a connection is allowed, and a *RefusalError
 // otherwise.
 func (r Rule) Judge(a netip.Addr) error {
-	dest := plain(a)
+	dest := effectiveAddr(a)
 	switch {
 	case !dest.IsValid(), dest.IsMulticast(), dest == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
 		return &RefusalError{a, "not a unicast address"}
-	case r.deny.Contains(dest), r.deny.Contains(inner(dest)):
+	case r.deny.Contains(dest), r.deny.Contains(embeddedIPv4(dest)):
 		return &RefusalError{a, "in a network that is denied for outbound connections (" + DenyKey + ")"}
 	case !r.allow.Contains(dest):
 		return &RefusalError{a, "not in a network that is allowed for outbound connections (" + AllowKey + ")"}
@@ -66,7 +66,7 @@ func (r Rule) Judge(a netip.Addr) error {
 
 // effectiveAddr returns the address that a connection to a actually reaches. It removes the zone,
 // unmaps IPv4-mapped addresses, and converts the unspecified address to loopback.
-func plain(a netip.Addr) netip.Addr {
+func effectiveAddr(a netip.Addr) netip.Addr {
 	a = a.Unmap().WithZone("")
 	switch {
 	case a == netip.IPv4Unspecified():
@@ -80,7 +80,7 @@ func plain(a netip.Addr) netip.Addr {
 
 // embeddedIPv4 returns the IPv4 address to which a gateway would forward packets for a, or the zero
 // Addr. It recognizes NAT64 (RFC 6052, RFC 8215), 6to4 (RFC 3056) and the obsolete ::a.b.c.d form.
-func inner(a netip.Addr) netip.Addr {
+func embeddedIPv4(a netip.Addr) netip.Addr {
 	if !a.Is6() {
 		return netip.Addr{}
 	}
@@ -98,11 +98,11 @@ func inner(a netip.Addr) netip.Addr {
 // Dialer returns a dialer that connects only to allowed addresses. It resolves a host name once and
 // checks each address immediately before dialing it.
 func (r Rule) Dialer(timeout time.Duration) *net.Dialer {
-	return &net.Dialer{Timeout: timeout, KeepAlive: -1, ControlContext: r.control}
+	return &net.Dialer{Timeout: timeout, KeepAlive: -1, ControlContext: r.checkDial}
 }
 
 // checkDial is the dialer's control function. It runs just before the socket connects to address.
-func (r Rule) control(_ context.Context, _, address string, _ syscall.RawConn) error {
+func (r Rule) checkDial(_ context.Context, _, address string, _ syscall.RawConn) error {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return fmt.Errorf("invalid outbound address: %w", err)

@@ -73,7 +73,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestIllFormed(t *testing.T) {
+func TestRejectsMalformedNetworks(t *testing.T) {
 	for _, bad := range []string{"", "10.0.0.0/33", "10.0.0", "localhost", "all", "10.0.0.1-10.0.0.9", "*", "!10.0.0.1"} {
 		if _, err := egress.New([]string{bad}, nil); err == nil {
 			t.Errorf("%q is accepted", bad)
@@ -93,14 +93,14 @@ func TestDialer(t *testing.T) {
 	}
 	defer func() { _ = l.Close() }()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
-	came := make(chan struct{}, 10)
+	accepted := make(chan struct{}, 10)
 	go func() {
 		for {
 			c, err := l.Accept()
 			if err != nil {
 				return
 			}
-			came <- struct{}{}
+			accepted <- struct{}{}
 			_ = c.Close()
 		}
 	}()
@@ -116,11 +116,11 @@ func TestDialer(t *testing.T) {
 			t.Errorf("%s, refused: %v", host, err)
 		}
 	}
-	if len(came) != 0 {
+	if len(accepted) != 0 {
 		t.Fatal("a refused address was connected to")
 	}
 	if err := dial(rule(t, egress.Loopback, egress.None), "localhost"); err != nil {
 		t.Errorf("allowed: %v", err)
 	}
-	wait.Receive(t, "the allowed connection", came)
+	wait.Receive(t, "the allowed connection", accepted)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // maxNoteLength limits a change note, in characters.
-const maxNote = 500
+const maxNoteLength = 500
 
 // Consent is the confirmation and note that a user sends with a write to satisfy namespace
 // policies.
@@ -23,8 +23,8 @@ type Consent struct {
 // confirm must be confirmed if they are protected. Namespaces in noted have config changes, and may
 // require a note.
 func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string) error {
-	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNote {
-		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNote)
+	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNoteLength {
+		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)
 	}
 	if service.DryRunOf(ctx) != nil { // users confirm and annotate a write only after its preview
 		return nil
@@ -49,13 +49,13 @@ func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string)
 }
 
 // Known returns the namespaces for which isVisible returns true.
-func (s *Service) Known(ctx context.Context, knows func(id string) bool) ([]Namespace, error) {
+func (s *Service) Known(ctx context.Context, isVisible func(id string) bool) ([]Namespace, error) {
 	all, err := s.List(ctx)
-	return slices.DeleteFunc(all, func(n Namespace) bool { return !knows(n.ID) }), err
+	return slices.DeleteFunc(all, func(n Namespace) bool { return !isVisible(n.ID) }), err
 }
 
 // KnownNames is like Known, but omits the config counts as Named does.
-func (s *Service) KnownNames(ctx context.Context, knows func(id string) bool) ([]Namespace, error) {
+func (s *Service) KnownNames(ctx context.Context, isVisible func(id string) bool) ([]Namespace, error) {
 	all, err := s.Named(ctx)
-	return slices.DeleteFunc(all, func(n Namespace) bool { return !knows(n.ID) }), err
+	return slices.DeleteFunc(all, func(n Namespace) bool { return !isVisible(n.ID) }), err
 }

@@ -8,52 +8,52 @@ import (
 )
 
 // cache lets the service list namespaces without querying the database.
-type kept struct {
-	configs func(id string) (n int64, known bool)
-	rows    atomic.Pointer[rows] // replaced with an empty entry on every change
+type cache struct {
+	configCount func(id string) (n int64, known bool)
+	entry       atomic.Pointer[cacheEntry] // replaced with an empty entry on every change
 }
 
 // cacheEntry holds the namespace rows between two changes.
-type rows struct {
-	read atomic.Pointer[[]persistence.Tenant] // nil until first loaded; the slice is immutable
+type cacheEntry struct {
+	tenants atomic.Pointer[[]persistence.Tenant] // nil until first loaded; the slice is immutable
 }
 
 // Keep enables caching of the namespace list, and obtains config counts from configs instead of
 // counting rows. It is valid only if no other application writes to db, and must be called before
 // the first write.
 func (s *Service) Keep(db *persistence.DB, configs func(id string) (n int64, known bool)) {
-	s.kept = &kept{configs: configs}
-	forget := func() { s.kept.rows.Store(&rows{}) }
-	forget()
-	db.ObserveRestore(forget)
+	s.cache = &cache{configCount: configs}
+	invalidate := func() { s.cache.entry.Store(&cacheEntry{}) }
+	invalidate()
+	db.ObserveRestore(invalidate)
 	db.Observe(func(op persistence.Op, _ persistence.Result) {
 		switch op.(type) {
 		case persistence.CreateTenant, persistence.UpdateTenant, persistence.RemoveTenant:
-			forget()
+			invalidate()
 		}
 	})
 }
 
 // tenants returns the rows of all namespaces. The caller must not modify them.
 func (s *Service) tenants(ctx context.Context) ([]persistence.Tenant, error) {
-	if s.kept == nil {
+	if s.cache == nil {
 		return s.store.Tenants(ctx)
 	}
-	r := s.kept.rows.Load() // load before querying, so that a stale result goes to a discarded entry
-	if all := r.read.Load(); all != nil {
+	r := s.cache.entry.Load() // load before querying, so that a stale result goes to a discarded entry
+	if all := r.tenants.Load(); all != nil {
 		return *all, nil
 	}
 	all, err := s.store.Tenants(ctx)
 	if err == nil {
-		r.read.Store(&all)
+		r.tenants.Store(&all)
 	}
 	return all, err
 }
 
 // countConfigs returns the number of configs in a namespace.
-func (s *Service) count(ctx context.Context, id string) (int64, error) {
-	if s.kept != nil {
-		if n, known := s.kept.configs(id); known {
+func (s *Service) countConfigs(ctx context.Context, id string) (int64, error) {
+	if s.cache != nil {
+		if n, known := s.cache.configCount(id); known {
 			return n, nil
 		}
 	}
@@ -62,11 +62,11 @@ func (s *Service) count(ctx context.Context, id string) (int64, error) {
 
 // configCounter returns a function that yields the config count of any namespace. It runs at most
 // one query.
-func (s *Service) counter(ctx context.Context) (func(id string) int64, error) {
-	if s.kept != nil {
-		if _, known := s.kept.configs(""); known {
+func (s *Service) configCounter(ctx context.Context) (func(id string) int64, error) {
+	if s.cache != nil {
+		if _, known := s.cache.configCount(""); known {
 			return func(id string) int64 {
-				n, _ := s.kept.configs(id)
+				n, _ := s.cache.configCount(id)
 				return n
 			}, nil
 		}

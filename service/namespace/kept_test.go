@@ -18,14 +18,14 @@ import (
 
 // TestCachedListMatchesDatabase compares a caching service with one that always queries the
 // database.
-func TestKeptListIsThatOfTheDatabase(t *testing.T) {
+func TestCachedListMatchesDatabase(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, r, ctx := servicetest.New(t, 1), rand.New(rand.NewPCG(6, 1)), t.Context()
-		n, kept := c.Nodes[0], namespace.New(c.DB, c.DB.Apply, nil, func(string) int { return 0 })
-		kept.Keep(c.DB, n.Config.CountOf)
+		n, cached := c.Nodes[0], namespace.New(c.DB, c.DB.Apply, nil, func(string) int { return 0 })
+		cached.Keep(c.DB, n.Config.CountOf)
 		compare := func() {
-			got, err := kept.List(ctx)
+			got, err := cached.List(ctx)
 			servicetest.Must(t, err)
 			want, err := c.Namespaces.List(ctx)
 			servicetest.Must(t, err)

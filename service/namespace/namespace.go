@@ -24,7 +24,7 @@ const (
 const quota = 200
 
 // maxIDLength limits a namespace ID, in characters.
-const maxID = 128
+const maxIDLength = 128
 
 // Namespace is a namespace with its number of configs.
 type Namespace struct {
@@ -50,12 +50,12 @@ type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, er
 
 // Service creates, lists, updates and deletes namespaces.
 type Service struct {
-	store    Store
-	write    Writer
-	current  func(context.Context) error
-	services func(id string) int
-	removing func(ctx context.Context, id string) error
-	kept     *kept // nil unless Keep was called
+	store         Store
+	write         Writer
+	waitCurrent   func(context.Context) error
+	countServices func(id string) int
+	beforeRemoval func(ctx context.Context, id string) error
+	cache         *cache // nil unless Keep was called
 
 	tombstones  *Tombstones // see TrackDeletions; may be nil
 	lastDeleted func(id string) time.Time
@@ -65,7 +65,7 @@ type Service struct {
 // store, and may be nil if they always are. The function services returns the number of services in
 // a namespace.
 func New(store Store, write Writer, current func(context.Context) error, services func(id string) int) *Service {
-	return &Service{store: store, write: write, current: current, services: services}
+	return &Service{store: store, write: write, waitCurrent: current, countServices: services}
 }
 
 // List returns the public namespace, followed by the others in database order.
@@ -74,9 +74,9 @@ func (s *Service) List(ctx context.Context) ([]Namespace, error) {
 	if err != nil {
 		return nil, err
 	}
-	count, err := s.counter(ctx)
+	count, err := s.configCounter(ctx)
 	if err != nil {
-		return nil, stored(err)
+		return nil, storageError(err)
 	}
 	for i := range all {
 		all[i].Configs = count(all[i].ID)
@@ -89,21 +89,21 @@ func (s *Service) List(ctx context.Context) ([]Namespace, error) {
 func (s *Service) Named(ctx context.Context) ([]Namespace, error) {
 	rows, err := s.tenants(ctx)
 	if err != nil {
-		return nil, stored(err)
+		return nil, storageError(err)
 	}
 	all := make([]Namespace, 0, len(rows)+1)
-	all = append(all, public(0))
+	all = append(all, publicNamespace(0))
 	for i := range rows {
-		all = append(all, custom(&rows[i], 0))
+		all = append(all, customNamespace(&rows[i], 0))
 	}
 	return all, nil
 }
 
-func custom(r *persistence.Tenant, configs int64) Namespace {
+func customNamespace(r *persistence.Tenant, configs int64) Namespace {
 	return Namespace{ID: r.ID, Name: r.Name, Desc: r.Desc, Quota: quota, Configs: configs, Type: TypeCustom}
 }
 
-func public(configs int64) Namespace {
+func publicNamespace(configs int64) Namespace {
 	desc := "Default Namespace"
 	return Namespace{Name: "public", Desc: &desc, Quota: quota, Configs: configs, Type: TypePublic}
 }
@@ -112,29 +112,29 @@ func public(configs int64) Namespace {
 // "public" does not.
 func (s *Service) Get(ctx context.Context, id string) (Namespace, error) {
 	n, err := s.get(ctx, id)
-	if service.Is(err, service.NamespaceMissing) && s.current != nil && s.current(ctx) == nil { // another node may have just created it
+	if service.Is(err, service.NamespaceMissing) && s.waitCurrent != nil && s.waitCurrent(ctx) == nil { // another node may have just created it
 		return s.get(ctx, id)
 	}
 	return n, err
 }
 
 func (s *Service) get(ctx context.Context, id string) (Namespace, error) {
-	named := strings.TrimSpace(id)
-	configs, err := s.count(ctx, named)
+	trimmed := strings.TrimSpace(id)
+	configs, err := s.countConfigs(ctx, trimmed)
 	if err != nil {
-		return Namespace{}, stored(err)
+		return Namespace{}, storageError(err)
 	}
-	if named == "" {
-		return public(configs), nil
+	if trimmed == "" {
+		return publicNamespace(configs), nil
 	}
-	r, err := s.store.Tenant(ctx, named)
+	r, err := s.store.Tenant(ctx, trimmed)
 	switch {
 	case err != nil:
-		return Namespace{}, stored(err)
+		return Namespace{}, storageError(err)
 	case r == nil:
 		return Namespace{}, service.Errorf(service.NamespaceMissing, "namespaceId [ %s ] not exist", id)
 	}
-	return custom(r, configs), nil
+	return customNamespace(r, configs), nil
 }
 
 // Exists reports whether a custom namespace with the given ID exists.
@@ -166,18 +166,18 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	id = strings.TrimSpace(id)
 	switch {
 	case id == "":
-		id, inherit = uuid(), true // a new UUID has no predecessor to separate from
-	case !validID(id):
+		id, inherit = newUUID(), true // a new UUID has no predecessor to separate from
+	case !isValidID(id):
 		return service.Errorf(service.NamespaceInvalid, "namespaceId [%s] mismatch the pattern", id)
-	case len(id) > maxID:
-		return service.Errorf(service.NamespaceInvalid, "too long namespaceId, over %d", maxID)
+	case len(id) > maxIDLength:
+		return service.Errorf(service.NamespaceInvalid, "too long namespaceId, over %d", maxIDLength)
 	}
 	if err := checkName(name); err != nil {
 		return err
 	}
 	op := persistence.CreateTenant{ID: id, Name: name, Desc: desc, Time: time.Now()}
 	if !inherit {
-		if err := s.separate(ctx, op); err != nil {
+		if err := s.prepareReuse(ctx, op); err != nil {
 			return err
 		}
 	}
@@ -185,7 +185,7 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	if errors.Is(err, persistence.ErrExists) {
 		return service.Errorf(service.NamespaceInvalid, "the namespaceId is existed, namespaceId: %s", id)
 	}
-	return stored(err)
+	return storageError(err)
 }
 
 // Update changes the name and description. As in Nacos, updating a missing namespace is not an
@@ -195,27 +195,27 @@ func (s *Service) Update(ctx context.Context, id, name string, desc *string) err
 		return err
 	}
 	_, err := s.write(ctx, persistence.UpdateTenant{ID: id, Name: name, Desc: desc, Time: time.Now()})
-	return stored(err)
+	return storageError(err)
 }
 
 // BeforeRemoval registers fn to delete a namespace's other data before the namespace is removed. If
 // fn fails, the namespace is not removed.
-func (s *Service) BeforeRemoval(fn func(ctx context.Context, id string) error) { s.removing = fn }
+func (s *Service) BeforeRemoval(fn func(ctx context.Context, id string) error) { s.beforeRemoval = fn }
 
 // Remove deletes an empty namespace. It rejects a nonempty one with service.Conflict, because its
 // content would still be served but be invisible in the console.
 func (s *Service) Remove(ctx context.Context, id string) error {
-	if err := s.clear(ctx, id); err != nil {
+	if err := s.prepareRemoval(ctx, id); err != nil {
 		return err
 	}
 	_, err := s.write(ctx, persistence.RemoveTenant{ID: id})
-	return stored(err)
+	return storageError(err)
 }
 
-func (s *Service) clear(ctx context.Context, id string) error {
-	if s.current != nil {
-		if err := s.current(ctx); err != nil {
-			return stored(err)
+func (s *Service) prepareRemoval(ctx context.Context, id string) error {
+	if s.waitCurrent != nil {
+		if err := s.waitCurrent(ctx); err != nil {
+			return storageError(err)
 		}
 	}
 	n, err := s.get(ctx, id)
@@ -226,16 +226,16 @@ func (s *Service) clear(ctx context.Context, id string) error {
 		return err
 	}
 	if n.Configs, err = s.store.CountOf(ctx, n.ID); err != nil { // the cached count omits unreadable configs
-		return stored(err)
+		return storageError(err)
 	}
-	if services := s.services(n.ID); n.Configs > 0 || services > 0 {
+	if services := s.countServices(n.ID); n.Configs > 0 || services > 0 {
 		return service.Errorf(service.Conflict, "namespace %s still contains %d configs and %d services; delete them first", id, n.Configs, services)
 	}
 	if n.ID == service.PublicNamespace { // a row with this ID does not own the records of the default namespace
 		return nil
 	}
-	if s.removing != nil {
-		if err := s.removing(ctx, n.ID); err != nil {
+	if s.beforeRemoval != nil {
+		if err := s.beforeRemoval(ctx, n.ID); err != nil {
 			return err
 		}
 	}
@@ -250,7 +250,7 @@ func checkName(name string) error {
 }
 
 // isValidID reports whether id contains only ASCII letters, digits, '_' and '-'.
-func validID(id string) bool {
+func isValidID(id string) bool {
 	for _, c := range id {
 		switch {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '_', c == '-':
@@ -261,8 +261,8 @@ func validID(id string) bool {
 	return true
 }
 
-// uuid returns a random UUID, version 4 (RFC 9562 §5.4).
-func uuid() string {
+// newUUID returns a random UUID, version 4 (RFC 9562 §5.4).
+func newUUID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // crypto/rand.Read never fails
 	b[6] = b[6]&0x0f | 0x40
@@ -271,7 +271,7 @@ func uuid() string {
 }
 
 // storageError translates a database error for the caller. See service.Stored.
-func stored(err error) error {
+func storageError(err error) error {
 	if errors.Is(err, persistence.ErrValue) {
 		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long or contains characters that the database cannot store, such as emoji")
 	}

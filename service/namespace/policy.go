@@ -42,7 +42,7 @@ func Colors() []string {
 func (s *Service) Policies(ctx context.Context) (map[string]Policy, error) {
 	rows, err := s.store.Policies(ctx)
 	if err != nil {
-		return nil, stored(err)
+		return nil, storageError(err)
 	}
 	out := make(map[string]Policy, len(rows))
 	for _, r := range rows {
@@ -84,5 +84,5 @@ func (s *Service) SetPolicy(ctx context.Context, id string, p Policy) error {
 	case errors.Is(err, persistence.ErrUnsupported):
 		return service.Errorf(service.Unsupported, "cannot store namespace policies: a required table is missing and the database user does not have permission to create it")
 	}
-	return stored(err)
+	return storageError(err)
 }

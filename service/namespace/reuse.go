@@ -125,16 +125,16 @@ func (t *Tombstones) evict(ctx context.Context) error {
 // prepareReuse runs before a namespace is created. If the ID was used before, it revokes the old
 // permissions and starts a new history. It is safe to retry after a failure. lastDeleted returns
 // the time of the last deletion according to the change history.
-func (t *Tombstones) separate(ctx context.Context, id string, lastDeleted func(id string) time.Time) error {
+func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted func(id string) time.Time) error {
 	t.o.Auth.Fresh(ctx, 0)
 	grants, _ := t.o.Auth.NamespaceGrants(id)
 	syncErr := t.sync(ctx)
 	last, err := t.o.Rows.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &id}, 1)
 	switch {
 	case err != nil:
-		return stored(err)
+		return storageError(err)
 	case syncErr != nil && len(grants)+len(last) > 0: // with an external database, an unused ID needs no quorum
-		return stored(syncErr)
+		return storageError(syncErr)
 	}
 	old := t.find(id, lastDeleted(id))
 	if old == nil && (len(last) == 0 || last[0].Tenant == id) { // a case-insensitive database may return the history of another ID
@@ -196,20 +196,20 @@ func (s *Service) TrackDeletions(t *Tombstones, lastDeleted func(id string) time
 }
 
 // prepareReuse calls Tombstones.prepareReuse, unless op is going to be rejected.
-func (s *Service) separate(ctx context.Context, op persistence.CreateTenant) error {
+func (s *Service) prepareReuse(ctx context.Context, op persistence.CreateTenant) error {
 	if tooLong, _ := persistence.TooLong(op); s.tombstones == nil || tooLong != "" || op.ID == service.PublicNamespace {
 		return nil
 	}
 	if exists, err := s.Exists(ctx, op.ID); exists || err != nil {
 		return err
 	}
-	return s.tombstones.separate(ctx, op.ID, s.lastDeleted)
+	return s.tombstones.prepareReuse(ctx, op.ID, s.lastDeleted)
 }
 
 // VisibleHistory returns where the history of a namespace begins for a viewer. Only administrators
 // see the history of a deleted namespace that had the same ID.
-func (s *Service) VisibleHistory(who auth.Viewer, id string) persistence.HistoryStart {
-	if s == nil || who.Admin() {
+func (s *Service) VisibleHistory(viewer auth.Viewer, id string) persistence.HistoryStart {
+	if s == nil || viewer.Admin() {
 		return persistence.HistoryStart{}
 	}
 	return s.tombstones.HistoryStart(id)

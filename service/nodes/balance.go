@@ -74,7 +74,7 @@ type NodeLoad struct {
 }
 
 // sdkConnections returns the node's number of SDK connections.
-func (n *NodeLoad) held() int {
+func (n *NodeLoad) sdkConnections() int {
 	count, _ := strconv.Atoi(n.Metric.SDK) // Pharos nodes always write a number
 	return count
 }
@@ -93,48 +93,48 @@ type Loads struct {
 }
 
 // overloadFactor is the multiple of the average above which Nacos shows a node as overloaded.
-const thresholdOver = 1.1
+const overloadFactor = 1.1
 
-func (s *Service) loadHere() NodeLoad {
+func (s *Service) localLoad() NodeLoad {
 	l := s.Busy()
 	return NodeLoad{s.o.Ops.Address(), Metric{l.Average, strconv.Itoa(l.SDK), l.CPU, strconv.Itoa(l.Connections)}}
 }
 
 // Loads queries the load of all nodes.
 func (s *Service) Loads(ctx context.Context) Loads {
-	out := Loads{Detail: []NodeLoad{s.loadHere()}}
-	out.Members = len(peers.Ask(ctx, s.o.Peers, askLoad, struct{}{}, func(n NodeLoad) { out.Detail = append(out.Detail, n) }))
+	out := Loads{Detail: []NodeLoad{s.localLoad()}}
+	out.Members = len(peers.Ask(ctx, s.o.Peers, rpcLoad, struct{}{}, func(n NodeLoad) { out.Detail = append(out.Detail, n) }))
 	slices.SortFunc(out.Detail, func(x, y NodeLoad) int { return cmp.Compare(x.Address, y.Address) })
-	out.Metrics, out.Min = len(out.Detail), out.Detail[0].held()
+	out.Metrics, out.Min = len(out.Detail), out.Detail[0].sdkConnections()
 	for i := range out.Detail {
-		n := out.Detail[i].held()
+		n := out.Detail[i].sdkConnections()
 		out.Total, out.Min, out.Max = out.Total+n, min(out.Min, n), max(out.Max, n)
 	}
 	out.Avg = out.Total / out.Metrics
-	out.Threshold, out.Completed = service.Double(float64(out.Avg)*thresholdOver), out.Metrics == out.Members
+	out.Threshold, out.Completed = service.Double(float64(out.Avg)*overloadFactor), out.Metrics == out.Members
 	return out
 }
 
 // transfer instructs node From to keep Keep connections and redirect the rest to node To.
-type move struct {
+type transfer struct {
 	From string `json:"from"`
 	Keep int    `json:"keep"`
 	To   string `json:"to"`
 }
 
 // moveRequest is sent to all nodes. Each node performs the transfers of which it is the source.
-type moveQuestion struct {
-	Moves []move `json:"moves"`
+type moveRequest struct {
+	Moves []transfer `json:"moves"`
 }
 
 // moveResponse confirms that a node has performed its transfers.
-type moved struct {
+type moveResponse struct {
 	Address string `json:"address"`
 	Asked   int    `json:"asked"` // number of clients redirected
 }
 
-func (s *Service) moveHere(all []move) moved {
-	m := moved{Address: s.o.Ops.Address()}
+func (s *Service) applyTransfers(all []transfer) moveResponse {
+	m := moveResponse{Address: s.o.Ops.Address()}
 	for _, x := range all {
 		if x.From == m.Address {
 			m.Asked += s.Shed(x.Keep, x.To)
@@ -147,31 +147,31 @@ func (s *Service) moveHere(all []move) moved {
 // (1+factor) times the average number of connections and redirects the rest to its partner. Balance
 // reports whether all overloaded nodes with a partner responded.
 func (s *Service) Balance(ctx context.Context, factor float64) bool {
-	moves := pairs(s.Loads(ctx), factor)
+	moves := planTransfers(s.Loads(ctx), factor)
 	if len(moves) == 0 {
 		return true
 	}
-	done := []string{s.moveHere(moves).Address}
-	peers.Ask(ctx, s.o.Peers, askMove, moveQuestion{moves}, func(m moved) { done = append(done, m.Address) })
-	return !slices.ContainsFunc(moves, func(m move) bool { return !slices.Contains(done, m.From) })
+	done := []string{s.applyTransfers(moves).Address}
+	peers.Ask(ctx, s.o.Peers, rpcMove, moveRequest{moves}, func(m moveResponse) { done = append(done, m.Address) })
+	return !slices.ContainsFunc(moves, func(m transfer) bool { return !slices.Contains(done, m.From) })
 }
 
 // planTransfers pairs the most loaded nodes with the least loaded ones.
-func pairs(l Loads, factor float64) (out []move) {
-	most, least := int(float64(l.Avg)*(1+factor)), int(float64(l.Avg)*(1-factor))
+func planTransfers(l Loads, factor float64) (out []transfer) {
+	upper, lower := int(float64(l.Avg)*(1+factor)), int(float64(l.Avg)*(1-factor))
 	var over, under []NodeLoad
 	for _, n := range l.Detail {
-		switch held := n.held(); {
-		case held > most:
+		switch conns := n.sdkConnections(); {
+		case conns > upper:
 			over = append(over, n)
-		case held < least:
+		case conns < lower:
 			under = append(under, n)
 		}
 	}
-	slices.SortStableFunc(over, func(x, y NodeLoad) int { return cmp.Compare(y.held(), x.held()) })
-	slices.SortStableFunc(under, func(x, y NodeLoad) int { return cmp.Compare(x.held(), y.held()) })
+	slices.SortStableFunc(over, func(x, y NodeLoad) int { return cmp.Compare(y.sdkConnections(), x.sdkConnections()) })
+	slices.SortStableFunc(under, func(x, y NodeLoad) int { return cmp.Compare(x.sdkConnections(), y.sdkConnections()) })
 	for i := range min(len(over), len(under)) {
-		out = append(out, move{From: over[i].Address, Keep: most, To: under[i].Address})
+		out = append(out, transfer{From: over[i].Address, Keep: upper, To: under[i].Address})
 	}
 	return out
 }
@@ -183,32 +183,32 @@ type relocation struct {
 }
 
 // relocateRequest asks a peer to redirect a client.
-type relocateQuestion struct {
+type relocateRequest struct {
 	Relocate relocation `json:"relocate"`
 }
 
 // relocateResponse holds the responding node's address if that node has the client's connection,
 // and is empty otherwise.
-type relocated struct {
+type relocateResponse struct {
 	Node string `json:"node,omitempty"`
 }
 
-func (s *Service) relocateHere(r relocation) relocated {
+func (s *Service) relocateLocal(r relocation) relocateResponse {
 	if s.o.Clients == nil || !s.o.Clients.Has(r.ID) {
-		return relocated{}
+		return relocateResponse{}
 	}
 	if r.To != "" {
 		s.o.Clients.Redirect(r.ID, r.To)
 	}
-	return relocated{s.o.Ops.Address()}
+	return relocateResponse{s.o.Ops.Address()}
 }
 
 // relocate applies r on the node that has the client's connection. It returns that node's address,
 // or "" if no node has it.
 func (s *Service) relocate(ctx context.Context, r relocation) string {
-	node := s.relocateHere(r).Node
+	node := s.relocateLocal(r).Node
 	if node == "" {
-		peers.Ask(ctx, s.o.Peers, askRelocate, relocateQuestion{r}, func(x relocated) { node = cmp.Or(node, x.Node) })
+		peers.Ask(ctx, s.o.Peers, rpcRelocate, relocateRequest{r}, func(x relocateResponse) { node = cmp.Or(node, x.Node) })
 	}
 	return node
 }
@@ -232,7 +232,7 @@ func (s *Service) Move(ctx context.Context, id, to string) (Moved, error) {
 		}
 		return Moved{}, ErrNoClient()
 	}
-	to, err := takerOf(s.Loads(ctx).Detail, from, to)
+	to, err := chooseTarget(s.Loads(ctx).Detail, from, to)
 	if err != nil {
 		return Moved{}, err
 	}
@@ -247,14 +247,14 @@ func ErrNoClient() error { return service.Errorf(service.NotFound, "client not f
 
 // chooseTarget returns the node to which a client of from moves. That is wanted or, if wanted is
 // empty, the other node with the fewest connections.
-func takerOf(nodes []NodeLoad, from, wanted string) (string, error) {
+func chooseTarget(nodes []NodeLoad, from, wanted string) (string, error) {
 	nodes = slices.DeleteFunc(nodes, func(n NodeLoad) bool { return n.Address == from })
 	if len(nodes) == 0 {
 		return "", service.Errorf(service.BadParam, "cannot move the client because no other node is reachable")
 	}
 	if wanted == "" {
 		return slices.MinFunc(nodes, func(x, y NodeLoad) int {
-			return cmp.Or(cmp.Compare(x.held(), y.held()), cmp.Compare(x.Address, y.Address))
+			return cmp.Or(cmp.Compare(x.sdkConnections(), y.sdkConnections()), cmp.Compare(x.Address, y.Address))
 		}).Address, nil
 	}
 	if !slices.ContainsFunc(nodes, func(n NodeLoad) bool { return n.Address == wanted }) {

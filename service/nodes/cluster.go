@@ -36,32 +36,32 @@ type Difference struct {
 
 // Cluster queries the state of all nodes.
 func (s *Service) Cluster(ctx context.Context) Cluster {
-	nodes, answered := s.All(ctx)
+	nodes, responded := s.All(ctx)
 	v := Cluster{
 		Mode: s.o.Mode, Self: s.o.Ops.Address(), Nodes: nodes, Raft: LogOf(nodes), Divergence: []Difference{},
-		Answered: map[string]int{"of": len(nodes), "ok": answered},
+		Answered: map[string]int{"of": len(nodes), "ok": responded},
 	}
 	if v.Raft != nil {
 		for i := range nodes {
 			nodes[i].Leader = nodes[i].Address == v.Raft.Leader
 		}
 	}
-	v.Divergence = append(v.Divergence, differences(nodes)...)
-	v.Divergence = append(v.Divergence, s.disagreements()...)
+	v.Divergence = append(v.Divergence, stateDifferences(nodes)...)
+	v.Divergence = append(v.Divergence, s.keyDifferences()...)
 	return v
 }
 
 // maxKeyDifferences limits the number of diverged keys that are listed.
-const maxDisagreements = 100
+const maxKeyDifferences = 100
 
 // keyDifferences returns the keys that the consistency check found to differ between this node and
 // a peer.
-func (s *Service) disagreements() (out []Difference) {
+func (s *Service) keyDifferences() (out []Difference) {
 	if s.o.Agreement == nil {
 		return nil
 	}
 	for _, d := range s.o.Agreement.Report().Differences {
-		if len(out) == maxDisagreements {
+		if len(out) == maxKeyDifferences {
 			break
 		}
 		detail := d.Key + " differs between that node and this node"
@@ -104,11 +104,11 @@ func LogOf(nodes []State) *Log {
 
 // Thresholds above which a lagging node is reported.
 const (
-	lagEntries = 1000 // unapplied Raft log entries
-	lagQueue   = 1000 // Distro records queued for one peer
+	maxRaftLag     = 1000 // unapplied Raft log entries
+	maxDistroQueue = 1000 // Distro records queued for one peer
 )
 
-func differences(nodes []State) []Difference {
+func stateDifferences(nodes []State) []Difference {
 	var out []Difference
 	var last uint64
 	for i := range nodes {
@@ -132,7 +132,7 @@ func differences(nodes []State) []Difference {
 }
 
 func raftDifferences(n *State, last uint64) (out []Difference) {
-	if r := n.Raft; r.Applied < last && last-r.Applied > lagEntries {
+	if r := n.Raft; r.Applied < last && last-r.Applied > maxRaftLag {
 		out = append(out, Difference{"raft", n.Address, strconv.FormatUint(last-r.Applied, 10) + " Raft log entries have not been applied yet"})
 	}
 	if n.Raft.Failure != "" {
@@ -146,7 +146,7 @@ func distroDifferences(n *State) (out []Difference) {
 		out = append(out, Difference{"distro", n.Address, "still loading ephemeral instances from the other nodes"})
 	}
 	for _, p := range n.Distro.Peers {
-		if p.Queue > lagQueue {
+		if p.Queue > maxDistroQueue {
 			out = append(out, Difference{"distro", n.Address, strconv.Itoa(p.Queue) + " instance changes are waiting to be sent to " + p.Address})
 		}
 	}

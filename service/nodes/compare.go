@@ -36,10 +36,10 @@ type Digest struct {
 }
 
 // maxDivergedItems limits the length of Comparison.Items.
-const maxUnlike = 200
+const maxDivergedItems = 200
 
 // Compare runs a consistency check and returns the differences that the viewer may see.
-func (s *Service) Compare(ctx context.Context, who auth.Viewer) Comparison {
+func (s *Service) Compare(ctx context.Context, viewer auth.Viewer) Comparison {
 	self := s.o.Ops.Address()
 	v := Comparison{Items: []Unlike{}, Nodes: []peers.Answer{{Address: self, OK: true}}}
 	var r agreement.Report
@@ -59,50 +59,50 @@ func (s *Service) Compare(ctx context.Context, who auth.Viewer) Comparison {
 		for n < len(r.Differences) && r.Differences[n].Kind == first.Kind && r.Differences[n].Key == first.Key {
 			n++
 		}
-		of := r.Differences[:n]
+		diffs := r.Differences[:n]
 		r.Differences = r.Differences[n:]
-		c, seen := subjectOf(who, first)
+		c, visible := subjectOf(viewer, first)
 		switch {
-		case !seen:
-		case len(v.Items) == maxUnlike:
+		case !visible:
+		case len(v.Items) == maxDivergedItems:
 			v.More = true
 			return v
 		default:
-			v.Items = append(v.Items, Unlike{c, digestsOf(self, of, r.Peers)})
+			v.Items = append(v.Items, Unlike{c, digestsOf(self, diffs, r.Peers)})
 		}
 	}
 	return v
 }
 
 // subjectOf returns the service or config that d refers to, and whether the viewer may see it.
-func subjectOf(who auth.Viewer, d *agreement.Difference) (c service.Subject, seen bool) {
+func subjectOf(viewer auth.Viewer, d *agreement.Difference) (c service.Subject, visible bool) {
 	if k, ok := config.ParseGroupKey(d.Key); ok && d.Kind == "config" {
-		return service.Subject{Kind: "config", Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, who.Sees(config.Resource(k))
+		return service.Subject{Kind: "config", Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, viewer.Sees(config.Resource(k))
 	}
 	parts := strings.SplitN(d.Key, "@@", 3) //nolint:mnd // namespace, group and name
 	if d.Kind != "naming" || len(parts) < 3 {
 		return service.Subject{}, false
 	}
 	k := naming.Key{Namespace: parts[0], Group: parts[1], Service: parts[2]}
-	return service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}, who.Sees(k.Resource())
+	return service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}, viewer.Sees(k.Resource())
 }
 
 // digestsOf returns each compared node's digest of one key. A peer with no entry in diffs has the
 // local digest.
-func digestsOf(self string, of []agreement.Difference, others []agreement.Compared) []Digest {
-	mine := Hex(of[0].Mine)
-	out := []Digest{{self, mine}}
+func digestsOf(self string, diffs []agreement.Difference, others []agreement.Compared) []Digest {
+	local := Hex(diffs[0].Mine)
+	out := []Digest{{self, local}}
 	for _, p := range others {
 		if p.Err != nil {
 			continue
 		}
-		theirs := mine
-		for i := range of {
-			if of[i].Addr == p.Addr {
-				theirs = Hex(of[i].Theirs)
+		remote := local
+		for i := range diffs {
+			if diffs[i].Addr == p.Addr {
+				remote = Hex(diffs[i].Theirs)
 			}
 		}
-		out = append(out, Digest{p.Addr, theirs})
+		out = append(out, Digest{p.Addr, remote})
 	}
 	return out
 }

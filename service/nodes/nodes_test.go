@@ -17,16 +17,16 @@ import (
 )
 
 // fakeClients simulates the SDK connections of a node and records their redirects.
-type connections struct {
+type fakeClients struct {
 	all        []nodes.Client
 	redirected []string
 }
 
-func (c *connections) Clients() []nodes.Client { return c.all }
-func (c *connections) Count() int              { return len(c.all) }
-func (c *connections) Redirect(id, to string)  { c.redirected = append(c.redirected, id+" "+to) }
+func (c *fakeClients) Clients() []nodes.Client { return c.all }
+func (c *fakeClients) Count() int              { return len(c.all) }
+func (c *fakeClients) Redirect(id, to string)  { c.redirected = append(c.redirected, id+" "+to) }
 
-func (c *connections) Has(id string) bool {
+func (c *fakeClients) Has(id string) bool {
 	return slices.ContainsFunc(c.all, func(x nodes.Client) bool { return x.ID == id })
 }
 
@@ -50,7 +50,7 @@ func TestBalanceAndMove(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 3)
-		var sdks [3]connections
+		var sdks [3]fakeClients
 		s := start(c, func(i int, o *nodes.Options) {
 			for _, id := range []string{"abcd", "efghijk", "l"}[i] {
 				sdks[i].all = append(sdks[i].all, nodes.Client{ID: string(id)})
@@ -131,8 +131,8 @@ func TestCompare(t *testing.T) {
 				Sources: []agreement.Source{{Kind: "naming", Each: maps.All(digests[i])}},
 			})
 		})
-		for want, who := range map[string]auth.Viewer{"dev(a, a, ), prod(1, 2, 3)": {}, "prod(1, 2, 3)": c.User("r", "prod:*:*")} {
-			servicetest.Equal(t, "differences", servicetest.Join(s.Compare(t.Context(), who).Items, func(u nodes.Unlike) string {
+		for want, viewer := range map[string]auth.Viewer{"dev(a, a, ), prod(1, 2, 3)": {}, "prod(1, 2, 3)": c.User("r", "prod:*:*")} {
+			servicetest.Equal(t, "differences", servicetest.Join(s.Compare(t.Context(), viewer).Items, func(u nodes.Unlike) string {
 				return u.Namespace + "(" + servicetest.Join(u.States, func(d nodes.Digest) string { return d.Digest }) + ")"
 			}), want)
 		}

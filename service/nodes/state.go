@@ -17,10 +17,10 @@ import (
 
 // Names of the peer RPCs.
 const (
-	askState    = "state"
-	askLoad     = "load"
-	askMove     = "move"
-	askRelocate = "relocate" // redirects a single client
+	rpcState    = "state"
+	rpcLoad     = "load"
+	rpcMove     = "move"
+	rpcRelocate = "relocate" // redirects a single client
 )
 
 // Options configures a Service.
@@ -49,10 +49,10 @@ type Service struct{ o Options }
 // requests.
 func New(o Options) *Service {
 	s := &Service{o}
-	peers.Handle(o.Peers, askState, func(struct{}) State { return s.This() })
-	peers.Handle(o.Peers, askLoad, func(struct{}) NodeLoad { return s.loadHere() })
-	peers.Handle(o.Peers, askMove, func(q moveQuestion) moved { return s.moveHere(q.Moves) })
-	peers.Handle(o.Peers, askRelocate, func(q relocateQuestion) relocated { return s.relocateHere(q.Relocate) })
+	peers.Handle(o.Peers, rpcState, func(struct{}) State { return s.This() })
+	peers.Handle(o.Peers, rpcLoad, func(struct{}) NodeLoad { return s.localLoad() })
+	peers.Handle(o.Peers, rpcMove, func(q moveRequest) moveResponse { return s.applyTransfers(q.Moves) })
+	peers.Handle(o.Peers, rpcRelocate, func(q relocateRequest) relocateResponse { return s.relocateLocal(q.Relocate) })
 	return s
 }
 
@@ -147,7 +147,7 @@ func (s *Service) This() State {
 	n.Load = &Load{
 		CPU: cpu, Average: average, Memory: ops.ProcessMemory(), Goroutines: runtime.NumGoroutine(), Uptime: int64(time.Since(s.o.Started).Seconds()),
 	}
-	n.Sees = s.sights()
+	n.Sees = s.peerViews()
 	if s.o.Connections != nil {
 		n.Load.Connections = s.o.Connections() + busy.Connections
 	}
@@ -168,7 +168,7 @@ func (s *Service) This() State {
 }
 
 // peerViews returns this node's view of each peer.
-func (s *Service) sights() []Sight {
+func (s *Service) peerViews() []Sight {
 	if s.o.Members == nil {
 		return nil
 	}
@@ -183,7 +183,7 @@ func (s *Service) sights() []Sight {
 
 // Others returns the addresses of the other nodes.
 func (s *Service) Others() (out []string) {
-	for _, x := range s.sights() {
+	for _, x := range s.peerViews() {
 		out = append(out, x.Address)
 	}
 	return out
@@ -191,13 +191,13 @@ func (s *Service) Others() (out []string) {
 
 // All returns the state of every node, sorted by address, and the number of nodes that responded.
 // For an unresponsive node it returns this node's view instead.
-func (s *Service) All(ctx context.Context) (all []State, answered int) {
+func (s *Service) All(ctx context.Context) (all []State, responded int) {
 	if s.o.Members == nil {
 		return []State{s.This()}, 1
 	}
 	reported := map[string]State{}
 	failed := map[string]error{}
-	for _, p := range peers.Each[struct{}, State](ctx, s.o.Peers, askState, struct{}{}) {
+	for _, p := range peers.Each[struct{}, State](ctx, s.o.Peers, rpcState, struct{}{}) {
 		if p.Err != nil {
 			failed[p.Address] = p.Err
 			continue
@@ -218,11 +218,11 @@ func (s *Service) All(ctx context.Context) (all []State, answered int) {
 			}
 		}
 		if ok {
-			answered++
+			responded++
 		}
 		n.Address, n.State = m.Address, m.State
 		all = append(all, n)
 	}
 	slices.SortFunc(all, func(x, y State) int { return cmp.Compare(x.Address, y.Address) })
-	return all, answered
+	return all, responded
 }

@@ -24,7 +24,7 @@ import (
 
 // maxSMTPReadBytes limits the total read from a mail server, because the library accepts lines of
 // any length.
-const maxDialogue = 256 << 10
+const maxSMTPReadBytes = 256 << 10
 
 // Values of the tls parameter in a mail server URL.
 const (
@@ -61,36 +61,36 @@ type limitedConn struct {
 
 func (c limitedConn) Read(p []byte) (int, error) { return c.r.Read(p) }
 
-func (s Sender) mail(ctx context.Context, t *Target, u *url.URL, m Message) error {
+func (s Sender) sendMail(ctx context.Context, t *Target, u *url.URL, m Message) error {
 	implicit, port := u.Scheme == "smtps", "25"
 	if implicit {
 		port = "465"
 	}
-	raw, err := s.Rule.Dialer(timeout).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)))
+	raw, err := s.Rule.Dialer(sendTimeout).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)))
 	if err != nil {
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = raw.Close() }) // Send always cancels ctx
-	var conn net.Conn = limitedConn{raw, io.LimitReader(raw, maxDialogue)}
+	var conn net.Conn = limitedConn{raw, io.LimitReader(raw, maxSMTPReadBytes)}
 	if implicit {
-		conn = tls.Client(conn, s.tls(u))
+		conn = tls.Client(conn, s.tlsConfig(u))
 	}
 	c, err := smtp.NewClient(conn, u.Hostname())
 	if err != nil {
-		return refusal(err, "the connection", "check that it accepts connections from this machine")
+		return smtpError(err, "the connection", "check that it accepts connections from this machine")
 	}
-	name := cmp.Or(u.Query().Get("helo"), ownName(raw.LocalAddr()))
+	name := cmp.Or(u.Query().Get("helo"), heloName(raw.LocalAddr()))
 	if err := c.Hello(name); err != nil {
-		return refusal(err, "the HELO name "+name, "add ?helo=NAME to the URL")
+		return smtpError(err, "the HELO name "+name, "add ?helo=NAME to the URL")
 	}
 	if !implicit {
 		if err := s.startTLS(c, t, u); err != nil {
-			return refusal(err, "STARTTLS", "check its certificate, or add ?tls=off to the URL")
+			return smtpError(err, "STARTTLS", "check its certificate, or add ?tls=off to the URL")
 		}
 	}
 	if t.Secret != "" {
-		if err := c.Auth(login(c, t, u)); err != nil {
-			return refusal(err, "the login", "check the user name and password")
+		if err := c.Auth(chooseAuth(c, t, u)); err != nil {
+			return smtpError(err, "the login", "check the user name and password")
 		}
 	}
 	return submit(c, t, m)
@@ -98,7 +98,7 @@ func (s Sender) mail(ctx context.Context, t *Target, u *url.URL, m Message) erro
 
 // heloName returns a HELO name that is valid under RFC 5321, section 4.1.4: the fully qualified
 // host name if there is one, or else an address literal.
-func ownName(local net.Addr) string {
+func heloName(local net.Addr) string {
 	name, _ := os.Hostname()
 	if strings.Contains(name, ".") && !strings.HasPrefix(name, "localhost") && hostName.MatchString(name) {
 		return name
@@ -116,11 +116,11 @@ func (s Sender) startTLS(c *smtp.Client, t *Target, u *url.URL) error {
 	required := policy == tlsRequired || t.Secret != ""
 	switch offered, _ := c.Extension("STARTTLS"); {
 	case !offered && required:
-		return plainError("the mail server does not support STARTTLS, which is required with a password or tls=required; use smtps://")
+		return safeError("the mail server does not support STARTTLS, which is required with a password or tls=required; use smtps://")
 	case !offered, policy == tlsOff && !required:
 		return nil
 	}
-	cfg := s.tls(u)
+	cfg := s.tlsConfig(u)
 	// When plain text is acceptable, encryption with an unverified certificate is no worse (RFC
 	// 7435).
 	cfg.InsecureSkipVerify = !required
@@ -129,7 +129,7 @@ func (s Sender) startTLS(c *smtp.Client, t *Target, u *url.URL) error {
 
 // chooseAuth returns SASL PLAIN if the server offers it. Otherwise it returns LOGIN, the only
 // mechanism that Exchange offers.
-func login(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
+func chooseAuth(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 	user := cmp.Or(t.User, t.From)
 	if _, offers := c.Extension("AUTH"); slices.Contains(strings.Fields(offers), "PLAIN") {
 		return smtp.PlainAuth("", user, t.Secret, u.Hostname(), false)
@@ -142,32 +142,32 @@ func login(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 func submit(c *smtp.Client, t *Target, m Message) error {
 	const hint = "check the addresses, check that the server relays email from this machine, or add ?helo=NAME to the URL"
 	if err := c.Mail("<" + t.From + ">"); err != nil {
-		return refusal(err, "the sender "+t.From, hint)
+		return smtpError(err, "the sender "+t.From, hint)
 	}
-	var refused []string
+	var rejected []string
 	for _, to := range t.To {
 		err := c.Rcpt("<" + to + ">")
 		if e, ok := errors.AsType[*textproto.Error](err); ok {
-			refused = append(refused, to+" (SMTP "+codes(e)+")")
+			rejected = append(rejected, to+" (SMTP "+replyCodes(e)+")")
 		} else if err != nil {
 			return err
 		}
 	}
-	lost := "the mail server rejected " + strings.Join(refused, ", ")
-	if len(refused) == len(t.To) {
-		return plainError(lost + "; " + hint)
+	summary := "the mail server rejected " + strings.Join(rejected, ", ")
+	if len(rejected) == len(t.To) {
+		return safeError(summary + "; " + hint)
 	}
-	if err := transmit(c, t, m); err != nil {
-		return refusal(err, "the message", "check the mail server's log")
+	if err := writeMessage(c, t, m); err != nil {
+		return smtpError(err, "the message", "check the mail server's log")
 	}
 	_ = c.Quit() // the server has already accepted the message
-	if len(refused) > 0 {
-		return fmt.Errorf("%s; %w", lost, ErrPartial)
+	if len(rejected) > 0 {
+		return fmt.Errorf("%s; %w", summary, ErrPartial)
 	}
 	return nil
 }
 
-func transmit(c *smtp.Client, t *Target, m Message) error {
+func writeMessage(c *smtp.Client, t *Target, m Message) error {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	if err := errors.Join(msg.From(t.From), msg.To(t.To...)); err != nil {
 		return err
@@ -186,15 +186,15 @@ func transmit(c *smtp.Client, t *Target, m Message) error {
 }
 
 // smtpError describes a negative SMTP reply to the given step. Other errors are returned unchanged.
-func refusal(err error, what, hint string) error {
+func smtpError(err error, step, hint string) error {
 	if e, ok := errors.AsType[*textproto.Error](err); ok {
-		return plainError("the mail server rejected " + what + " (SMTP " + codes(e) + "); " + hint)
+		return safeError("the mail server rejected " + step + " (SMTP " + replyCodes(e) + "); " + hint)
 	}
 	return err
 }
 
 // replyCodes returns the numeric codes of an SMTP reply. It omits the reply text, which may echo a
 // password.
-func codes(e *textproto.Error) string {
+func replyCodes(e *textproto.Error) string {
 	return strings.TrimSpace(fmt.Sprintf("%d %s", e.Code, enhancedCode.FindString(e.Msg)))
 }

@@ -31,10 +31,10 @@ const (
 )
 
 const (
-	timeout       = 10 * time.Second
-	maxURL        = 2048
-	maxField      = 256
-	maxRecipients = 20
+	sendTimeout    = 10 * time.Second
+	maxURLLength   = 2048
+	maxFieldLength = 256
+	maxRecipients  = 20
 )
 
 // Target is a destination for messages. Its URL is also a secret, because a chat bot URL contains a
@@ -78,10 +78,10 @@ func (t *Target) Check() error {
 	switch u, err := url.Parse(t.URL); {
 	case !slices.Contains(types, t.Type):
 		return service.Errorf(service.BadParam, "type must be one of %s", strings.Join(types, ", "))
-	case err != nil || len(t.URL) > maxURL || u.Hostname() == "" || u.Scheme != scheme && u.Scheme != scheme+"s":
-		return service.Errorf(service.BadParam, "the URL must start with %s:// or %[1]ss://, include a host, and be at most %d bytes long", scheme, maxURL)
-	case len(t.Secret) > maxField || len(t.User) > maxField:
-		return service.Errorf(service.BadParam, "secret and user are each limited to %d bytes", maxField)
+	case err != nil || len(t.URL) > maxURLLength || u.Hostname() == "" || u.Scheme != scheme && u.Scheme != scheme+"s":
+		return service.Errorf(service.BadParam, "the URL must start with %s:// or %[1]ss://, include a host, and be at most %d bytes long", scheme, maxURLLength)
+	case len(t.Secret) > maxFieldLength || len(t.User) > maxFieldLength:
+		return service.Errorf(service.BadParam, "secret and user are each limited to %d bytes", maxFieldLength)
 	case t.Secret != "" && (t.Type == WeCom || t.Type == Slack):
 		return service.Errorf(service.BadParam, "%s receivers do not support a secret, because the URL contains the credential; omit the secret", t.Type)
 	case t.Type == Mail:
@@ -97,7 +97,7 @@ func (t *Target) checkMail() error {
 		return service.Errorf(service.BadParam, "the field \"to\" must list 1 to %d email addresses, separated by commas", maxRecipients)
 	}
 	for _, text := range append([]string{t.From}, t.To...) {
-		if a, err := mail.ParseAddress(text); err != nil || a.Address != text || len(text) > maxField {
+		if a, err := mail.ParseAddress(text); err != nil || a.Address != text || len(text) > maxFieldLength {
 			return service.Errorf(service.BadParam, "the fields \"from\" and \"to\" must be email addresses without a display name, such as ops@example.com")
 		}
 	}
@@ -124,11 +124,11 @@ type Sender struct {
 // Send makes one delivery attempt. The returned error is safe to display and log: it contains
 // neither the URL's path or query nor any response data except numeric codes.
 func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	send := s.post
 	if t.Type == Mail {
-		send = s.mail
+		send = s.sendMail
 	}
 	u, err := url.Parse(t.URL)
 	if err == nil {
@@ -138,23 +138,23 @@ func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
 	case err == nil, errors.Is(err, ErrPartial):
 		return err
 	case ctx.Err() != nil:
-		return plainError("timed out waiting for the receiver to respond")
+		return safeError("timed out waiting for the receiver to respond")
 	default:
 		return redact(err)
 	}
 }
 
-func (s Sender) tls(u *url.URL) *tls.Config {
+func (s Sender) tlsConfig(u *url.URL) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots, ServerName: u.Hostname()}
 }
 
 // safeError is an error message written by this package, so it needs no redaction.
-type plainError string
+type safeError string
 
-func (e plainError) Error() string { return string(e) }
+func (e safeError) Error() string { return string(e) }
 
 func redact(err error) error {
-	if e, ok := errors.AsType[plainError](err); ok {
+	if e, ok := errors.AsType[safeError](err); ok {
 		return e
 	}
 	if e := egress.Refused(err); e != nil {
@@ -169,5 +169,5 @@ func redact(err error) error {
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%w; to trust a private certificate authority (CA), set pharos.alarm.ca-file", e)
 	}
-	return plainError("the response was incomplete or used an unexpected protocol; check the URL scheme and port")
+	return safeError("the response was incomplete or used an unexpected protocol; check the URL scheme and port")
 }

@@ -36,7 +36,7 @@ func send(t *testing.T, allow string, roots *x509.CertPool, to notify.Target) st
 	return fmt.Sprint(attempt(t, notify.Sender{Roots: roots}, allow, to))
 }
 
-func receiver(t *testing.T, status int, answer string) (url string, got chan string) {
+func startReceiver(t *testing.T, status int, reply string) (url string, got chan string) {
 	t.Helper()
 	got = make(chan string, 20)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -44,7 +44,7 @@ func receiver(t *testing.T, status int, answer string) (url string, got chan str
 		got <- strings.TrimSpace(fmt.Sprintln(r.URL.RawQuery, string(body), r.Header.Get("X-Pharos-Timestamp"), r.Header.Get("X-Pharos-Signature")))
 		w.Header().Set("Location", "/again")
 		w.WriteHeader(status)
-		_, _ = io.WriteString(w, answer)
+		_, _ = io.WriteString(w, reply)
 	}))
 	t.Cleanup(s.Close)
 	return s.URL + "/?key=hidden", got
@@ -52,7 +52,7 @@ func receiver(t *testing.T, status int, answer string) (url string, got chan str
 
 func TestFormats(t *testing.T) {
 	const text = `"告警\n(!all)\n.\n订单"`
-	for _, c := range []struct{ kind, secret, answer, want string }{
+	for _, c := range []struct{ kind, secret, reply, want string }{
 		{notify.Webhook, "SEC1", "", ` {"title":"告警","text":"\u003c!all\u003e\n.\n订单","alarms":[1]} 946684800 sha256=` + webhookSign},
 		{notify.DingTalk, "SEC1", `{"errcode":0}`, `&sign=` + dingTalkSign + `&timestamp=946684800000 {"msgtype":"text","text":{"content":` + text + `}}`},
 		{notify.WeCom, "", `{"errcode":0}`, ` {"msgtype":"text","text":{"content":` + text + `}}`},
@@ -60,7 +60,7 @@ func TestFormats(t *testing.T) {
 		{notify.Feishu, "", `{"StatusCode":0}`, ` {"content":{"text":` + text + `},"msg_type":"text"}`},
 		{notify.Slack, "", "ok", ` {"mrkdwn":false,"text":` + text + `}`},
 	} {
-		url, got := receiver(t, http.StatusOK, c.answer)
+		url, got := startReceiver(t, http.StatusOK, c.reply)
 		if err := send(t, egress.Loopback, nil, notify.Target{Type: c.kind, URL: url, Secret: c.secret}); err != "<nil>" {
 			t.Fatal(c.kind, err)
 		}
@@ -70,8 +70,8 @@ func TestFormats(t *testing.T) {
 
 func TestFailures(t *testing.T) {
 	for _, c := range []struct {
-		kind, allow, answer, want string
-		status, requests          int
+		kind, allow, reply, want string
+		status, requests         int
 	}{
 		{notify.DingTalk, egress.Loopback, `{"errcode":310000,"errmsg":"hidden"}`, "code 310000", 200, 1},
 		{notify.Feishu, egress.Loopback, `{"code":19021}`, "code 19021", 200, 1},
@@ -80,7 +80,7 @@ func TestFailures(t *testing.T) {
 		{notify.Webhook, egress.Loopback, "", "HTTP 307", 307, 1},
 		{notify.Webhook, egress.None, "", egress.AllowKey, 200, 0},
 	} {
-		url, got := receiver(t, c.status, c.answer)
+		url, got := startReceiver(t, c.status, c.reply)
 		if err := send(t, c.allow, nil, notify.Target{Type: c.kind, URL: url}); !strings.Contains(err, c.want) || strings.Contains(err, "hidden") || len(got) != c.requests {
 			t.Errorf("%+v: %s after %d requests", c, err, len(got))
 		}
@@ -106,7 +106,7 @@ func TestCheck(t *testing.T) {
 
 // serveSMTP runs a fake mail server on conn, and returns the credentials, envelope and message that
 // it received. It requires a fully qualified HELO name and rejects the recipient "gone".
-func mailbox(conn net.Conn, cfg *tls.Config, offers string) (heard string) {
+func serveSMTP(conn net.Conn, cfg *tls.Config, offers string) (received string) {
 	c := textproto.NewConn(conn)
 	defer func() { _ = conn.Close() }()
 	ask := func(reply string) string {
@@ -131,21 +131,21 @@ func mailbox(conn net.Conn, cfg *tls.Config, offers string) (heard string) {
 			c = textproto.NewConn(tls.Server(conn, cfg))
 			line, _ = c.ReadLine()
 		case line == "AUTH LOGIN":
-			heard += decode(ask("334 VXNlcm5hbWU6")) + decode(ask("334 UGFzc3dvcmQ6"))
+			received += decode(ask("334 VXNlcm5hbWU6")) + decode(ask("334 UGFzc3dvcmQ6"))
 			line = ask("235 welcome")
 		case strings.HasPrefix(line, "AUTH PLAIN "):
-			heard, line = decode(line[11:]), ask("235 welcome")
+			received, line = decode(line[11:]), ask("235 welcome")
 		case line == "DATA":
 			_ = c.PrintfLine("354 go on")
 			m, _ := mail.ReadMessage(c.DotReader())
 			subject, _ := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject"))
 			body, _ := io.ReadAll(quotedprintable.NewReader(m.Body))
-			heard, line = heard+subject+" "+string(body), ask("250 queued")
+			received, line = received+subject+" "+string(body), ask("250 queued")
 		default:
-			heard, line = heard+line+" ", ask("250 ok")
+			received, line = received+line+" ", ask("250 ok")
 		}
 	}
-	return heard
+	return received
 }
 
 func TestMail(t *testing.T) {
@@ -171,11 +171,11 @@ func TestMail(t *testing.T) {
 		if c.scheme == "smtps" {
 			l = tls.NewListener(l, https.TLS)
 		}
-		heard := make(chan string, 1)
+		received := make(chan string, 1)
 		go func() {
-			defer close(heard)
+			defer close(received)
 			if conn, err := l.Accept(); err == nil {
-				heard <- mailbox(conn, https.TLS, c.offers)
+				received <- serveSMTP(conn, https.TLS, c.offers)
 			}
 		}()
 		to := notify.Target{Type: notify.Mail, URL: c.scheme + "://" + l.Addr().String(), Secret: c.secret, From: "a@b", To: []string{"c@d", "e@f"}}
@@ -183,6 +183,6 @@ func TestMail(t *testing.T) {
 			t.Errorf("%+v: %s", c, got)
 		}
 		st.Must(t, l.Close())
-		st.Equal(t, c.scheme+" "+c.offers, <-heard, c.want)
+		st.Equal(t, c.scheme+" "+c.offers, <-received, c.want)
 	}
 }

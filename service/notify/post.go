@@ -21,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-const maxAnswer = 16 << 10
+const maxResponseSize = 16 << 10
 
 func sign(key, text string) []byte {
 	h := hmac.New(sha256.New, []byte(key))
@@ -31,7 +31,7 @@ func sign(key, text string) []byte {
 
 // buildPayload returns the request body for the type of t. For DingTalk, it adds the signature to
 // the query of u.
-func payload(t *Target, u *url.URL, m Message, now time.Time) any {
+func buildPayload(t *Target, u *url.URL, m Message, now time.Time) any {
 	type object = map[string]any
 	// Chat services interpret angle brackets as mentions and links, even in plain text.
 	text := strings.NewReplacer("<", "(", ">", ")").Replace(m.Title + "\n" + m.Text)
@@ -60,7 +60,7 @@ func payload(t *Target, u *url.URL, m Message, now time.Time) any {
 
 func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) error {
 	now := time.Now()
-	body, err := json.Marshal(payload(t, u, m, now))
+	body, err := json.Marshal(buildPayload(t, u, m, now))
 	if err != nil {
 		return err
 	}
@@ -85,32 +85,32 @@ func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) erro
 	case t.Type == Webhook || t.Type == Slack:
 		return nil
 	default:
-		return verdict(resp.Body)
+		return checkChatResponse(resp.Body)
 	}
 }
 
 func (s Sender) client(t *Target) *http.Client {
-	o := egress.ClientOptions{Connect: timeout, TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots}} // no ServerName, because a proxy has a different one
+	o := egress.ClientOptions{Connect: sendTimeout, TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots}} // no ServerName, because a proxy has a different one
 	if s.Proxy != nil && t.Type != Webhook {
-		o.Proxy, o.Tunnelled = s.proxy, tunnelled
+		o.Proxy, o.Tunnelled = s.proxyFor, checkConnectResponse
 	}
 	return s.Rule.Client(o)
 }
 
-func statusError(who string, resp *http.Response) error {
-	return plainError(fmt.Sprintf("%s returned HTTP %d", who, resp.StatusCode))
+func statusError(source string, resp *http.Response) error {
+	return safeError(fmt.Sprintf("%s returned HTTP %d", source, resp.StatusCode))
 }
 
 // checkChatResponse returns the error in a chat bot response. These services report failure with
 // HTTP 200 and a nonzero code.
-func verdict(body io.Reader) error {
-	var answer struct{ ErrCode, Code, StatusCode *int }
-	err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(&answer)
-	switch code := cmp.Or(answer.ErrCode, answer.Code, answer.StatusCode); {
+func checkChatResponse(body io.Reader) error {
+	var reply struct{ ErrCode, Code, StatusCode *int }
+	err := json.NewDecoder(io.LimitReader(body, maxResponseSize)).Decode(&reply)
+	switch code := cmp.Or(reply.ErrCode, reply.Code, reply.StatusCode); {
 	case err != nil || code == nil:
-		return plainError("the response is not a valid chat bot response; check the receiver type and URL")
+		return safeError("the response is not a valid chat bot response; check the receiver type and URL")
 	case *code != 0:
-		return plainError(fmt.Sprintf("the receiver returned error code %d; check the URL, the secret and the bot's security settings", *code))
+		return safeError(fmt.Sprintf("the receiver returned error code %d; check the URL, the secret and the bot's security settings", *code))
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func attempt(t *testing.T, s notify.Sender, allow string, to notify.Target) (err
 	return err
 }
 
-func TestMailServerThatRefuses(t *testing.T) {
+func TestMailServerRejections(t *testing.T) {
 	https := httptest.NewTLSServer(nil) // started only to obtain an untrusted certificate
 	https.Close()
 	const sent, secure = "MAIL FROM:<a@b> RCPT TO:<c@d> 告警 <!all>\n.\n订单\n", "250-STARTTLS\r\n250 AUTH PLAIN"
@@ -44,15 +44,15 @@ func TestMailServerThatRefuses(t *testing.T) {
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		st.Must(t, err)
-		heard, cfg := make(chan string, 1), https.TLS
+		received, cfg := make(chan string, 1), https.TLS
 		if c.options == "?tls=off" {
 			cfg = cfg.Clone()
 			cfg.Certificates = nil // make STARTTLS fail
 		}
 		go func() {
-			defer close(heard)
+			defer close(received)
 			if conn, err := l.Accept(); err == nil {
-				heard <- mailbox(conn, cfg, c.offers)
+				received <- serveSMTP(conn, cfg, c.offers)
 			}
 		}()
 		to := notify.Target{Type: notify.Mail, URL: "smtp://" + l.Addr().String() + c.options, Secret: c.secret, From: "a@b", To: strings.Fields(c.to)}
@@ -61,16 +61,16 @@ func TestMailServerThatRefuses(t *testing.T) {
 			t.Errorf("%+v: %s", c, got)
 		}
 		st.Must(t, l.Close())
-		st.Equal(t, fmt.Sprint(c), <-heard, c.want)
+		st.Equal(t, fmt.Sprint(c), <-received, c.want)
 	}
 }
 
 // startProxy starts a proxy that requires a password and tunnels every client to the given address.
-func tunnel(t *testing.T, to string) (address *url.URL, asked chan string) {
+func startProxy(t *testing.T, to string) (address *url.URL, requests chan string) {
 	t.Helper()
-	asked = make(chan string, 20)
+	requests = make(chan string, 20)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked <- r.Method + " " + r.Host; r.Header.Get("Proxy-Authorization") != "Basic YW5uOnB3" { // ann:pw
+		if requests <- r.Method + " " + r.Host; r.Header.Get("Proxy-Authorization") != "Basic YW5uOnB3" { // ann:pw
 			w.WriteHeader(http.StatusProxyAuthRequired)
 			return
 		}
@@ -87,25 +87,25 @@ func tunnel(t *testing.T, to string) (address *url.URL, asked chan string) {
 	t.Cleanup(s.Close)
 	address, err := url.Parse(s.URL)
 	st.Must(t, err)
-	return address, asked
+	return address, requests
 }
 
 func TestChatsUseTheProxy(t *testing.T) {
 	robot := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"errcode":0}`) }))
 	defer robot.Close()
-	proxy, asked := tunnel(t, robot.Listener.Addr().String())
+	proxy, requests := startProxy(t, robot.Listener.Addr().String())
 	s, chat := notify.Sender{Roots: x509.NewCertPool(), Proxy: proxy}, notify.Target{Type: notify.DingTalk, URL: robot.URL}
 	s.Roots.AddCert(robot.Certificate())
 	st.Equal(t, "without its password", fmt.Sprint(attempt(t, s, egress.Loopback, chat)), "the proxy returned HTTP 407")
-	<-asked
+	<-requests
 	proxy.User = url.UserPassword("ann", "pw")
 	st.Must(t, attempt(t, s, egress.Loopback, chat))
-	st.Equal(t, "the request", <-asked, "CONNECT "+robot.Listener.Addr().String())
+	st.Equal(t, "the request", <-requests, "CONNECT "+robot.Listener.Addr().String())
 
 	st.Must(t, attempt(t, s, egress.Loopback, notify.Target{Type: notify.Webhook, URL: robot.URL}))
 	chat.URL = strings.Replace(robot.URL, "127.0.0.1", "127.0.0.2", 1)
 	if err := attempt(t, s, "127.0.0.1", chat); egress.Refused(err) == nil {
 		t.Errorf("a chat outside the rule: %v", err)
 	}
-	st.Equal(t, "requests for a webhook and for that chat", len(asked), 0)
+	st.Equal(t, "requests for a webhook and for that chat", len(requests), 0)
 }

@@ -27,14 +27,14 @@ type Cluster struct {
 
 // Names of the peer RPCs, which the command line also uses.
 const (
-	callStatus   = "ops.status"
-	callRemove   = "ops.remove"
-	callSnapshot = "ops.snapshot"
-	callTransfer = "ops.transfer"
+	rpcStatus   = "ops.status"
+	rpcRemove   = "ops.remove"
+	rpcSnapshot = "ops.snapshot"
+	rpcTransfer = "ops.transfer"
 
-	codeRefused = peer.FirstFree + 120 // the operation was rejected; the message gives the reason
+	codeRejected = peer.FirstFree + 120 // the operation was rejected; the message gives the reason
 
-	askTime = 2 * time.Second
+	peerTimeout = 2 * time.Second
 )
 
 // Status is the state of one node, including its view of the members.
@@ -59,26 +59,26 @@ type MemberStatus struct {
 	State string `json:"state"`
 }
 
-func (s *Service) serve() {
+func (s *Service) registerHandlers() {
 	p := s.cluster.Peer
-	peer.Handle(p, callStatus, func(context.Context, struct{}) (Status, error) { return s.Status(), nil })
-	peer.Handle(p, callRemove, func(_ context.Context, addr string) (bool, error) {
-		return true, refusal(s.cluster.Members.Remove(addr))
+	peer.Handle(p, rpcStatus, func(context.Context, struct{}) (Status, error) { return s.Status(), nil })
+	peer.Handle(p, rpcRemove, func(_ context.Context, addr string) (bool, error) {
+		return true, rejection(s.cluster.Members.Remove(addr))
 	})
-	peer.Handle(p, callSnapshot, func(ctx context.Context, _ struct{}) (bool, error) {
-		return true, refusal(s.cluster.Log.TakeSnapshot(ctx))
+	peer.Handle(p, rpcSnapshot, func(ctx context.Context, _ struct{}) (bool, error) {
+		return true, rejection(s.cluster.Log.TakeSnapshot(ctx))
 	})
-	peer.Handle(p, callTransfer, func(ctx context.Context, addr string) (bool, error) {
-		return true, refusal(s.cluster.Log.TransferLeadership(ctx, addr))
+	peer.Handle(p, rpcTransfer, func(ctx context.Context, addr string) (bool, error) {
+		return true, rejection(s.cluster.Log.TransferLeadership(ctx, addr))
 	})
 }
 
 // rejection wraps err so that its message reaches the remote caller. It returns nil if err is nil.
-func refusal(err error) error {
+func rejection(err error) error {
 	if err == nil {
 		return nil
 	}
-	return peer.Errorf(codeRefused, "%v", err)
+	return peer.Errorf(codeRejected, "%v", err)
 }
 
 // Status returns the state of this node. It must be called only in cluster mode.
@@ -115,16 +115,16 @@ type Node struct {
 
 // Survey fetches the member list from the first reachable seed, then queries the status of each
 // member. The result is sorted by address.
-func Survey(ctx context.Context, p *peer.Node, first []string) ([]Node, error) {
+func Survey(ctx context.Context, p *peer.Node, seeds []string) ([]Node, error) {
 	var seen Status
 	err := service.Errorf(service.Unavailable, "no cluster member addresses are configured")
-	for _, addr := range first {
-		var asked error
-		if seen, asked = Ask(ctx, p, addr); asked == nil {
+	for _, addr := range seeds {
+		var askErr error
+		if seen, askErr = Ask(ctx, p, addr); askErr == nil {
 			err = nil
 			break
 		}
-		err = service.Wrap(service.Unavailable, asked, "no cluster member is reachable")
+		err = service.Wrap(service.Unavailable, askErr, "no cluster member is reachable")
 	}
 	if err != nil {
 		return nil, err
@@ -150,24 +150,24 @@ func Ask(ctx context.Context, p *peer.Node, addr string) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	return peer.Call[struct{}, Status](ctx, p, to, callStatus, struct{}{})
+	return peer.Call[struct{}, Status](ctx, p, to, rpcStatus, struct{}{})
 }
 
 // Remove removes the member at addr from its cluster. It sends the request to each seed other than
 // addr until one responds.
-func Remove(ctx context.Context, p *peer.Node, first []string, addr string) error {
+func Remove(ctx context.Context, p *peer.Node, seeds []string, addr string) error {
 	var err error = service.Errorf(service.Unavailable, "no other cluster member is known that could perform the removal")
-	for _, a := range first {
+	for _, a := range seeds {
 		to, bad := peer.AddrOf(a)
 		if a == addr || bad != nil {
 			continue
 		}
-		cctx, cancel := context.WithTimeout(ctx, askTime)
-		_, err = peer.Call[string, bool](cctx, p, to, callRemove, addr)
+		cctx, cancel := context.WithTimeout(ctx, peerTimeout)
+		_, err = peer.Call[string, bool](cctx, p, to, rpcRemove, addr)
 		cancel()
-		if err == nil || peer.CodeOf(err) == codeRefused {
+		if err == nil || peer.CodeOf(err) == codeRejected {
 			return err
 		}
 	}
@@ -176,7 +176,7 @@ func Remove(ctx context.Context, p *peer.Node, first []string, addr string) erro
 
 // members returns all nodes in the format of the Nacos cluster endpoints.
 func (s *Service) members() []Member {
-	v, groups := s.cluster.Members.View(), s.groups()
+	v, groups := s.cluster.Members.View(), s.raftGroupStates()
 	all := make([]Member, 0, len(v.Members))
 	for i := range v.Members {
 		x := &v.Members[i]
@@ -185,7 +185,7 @@ func (s *Service) members() []Member {
 		if err != nil || perr != nil { // cannot happen: membership validates addresses
 			continue
 		}
-		m := describe(host, n, x.State.String(), groups)
+		m := newMember(host, n, x.State.String(), groups)
 		m.Address, m.FailAccessCnt = x.Addr, x.Fails
 		m.ExtendInfo.LastRefreshTime = x.Refresh.UnixMilli()
 		if x.Refresh.IsZero() {
@@ -201,12 +201,12 @@ func (s *Service) members() []Member {
 
 // raftGroupStates returns the state of each Nacos Raft group. All groups map to the single Raft log
 // of Pharos.
-func (s *Service) groups() map[string]RaftGroup {
+func (s *Service) raftGroupStates() map[string]RaftGroup {
 	out := map[string]RaftGroup{}
-	names := raftGroups()
+	names := raftGroupNames()
 	g := RaftGroup{Term: 1}
 	if s.cluster == nil {
-		g.Leader = s.self.IP + ":" + strconv.Itoa(s.self.Port+peerOffset)
+		g.Leader = s.self.IP + ":" + strconv.Itoa(s.self.Port+peerPortOffset)
 		g.Members = []string{g.Leader}
 	} else {
 		st := s.cluster.Log.Stats()
@@ -226,29 +226,29 @@ func (s *Service) groups() map[string]RaftGroup {
 
 // runCommand executes a Nacos Raft command. Members in value are identified by their peer
 // addresses.
-func (c *Cluster) command(ctx context.Context, name, value string) error {
+func (c *Cluster) runCommand(ctx context.Context, name, value string) error {
 	list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
 	switch name {
 	case "transferLeader":
 		return c.Log.TransferLeadership(ctx, value)
 	case "doSnapshot":
-		return c.snapshot(ctx, value)
+		return c.takeSnapshot(ctx, value)
 	case "removePeer", "removePeers":
-		return c.remove(ctx, list)
+		return c.removePeers(ctx, list)
 	case "changePeers", "restRaftCluster":
-		return c.change(ctx, list)
+		return c.changePeers(ctx, list)
 	default: // resetPeers
 		return service.Errorf(service.Internal, "cannot reset the peers of a running node; stop the node and run \"pharos recover\"")
 	}
 }
 
-func (c *Cluster) snapshot(ctx context.Context, at string) error {
+func (c *Cluster) takeSnapshot(ctx context.Context, at string) error {
 	if own, err := peer.AddrOf(c.Members.Self()); err == nil && (at == own || at == "") {
 		return c.Log.TakeSnapshot(ctx)
 	}
 	if m, err := peer.MemberOf(at); err == nil {
 		if _, ok := c.Members.View().Member(m); ok {
-			_, err := peer.Call[struct{}, bool](ctx, c.Peer, at, callSnapshot, struct{}{})
+			_, err := peer.Call[struct{}, bool](ctx, c.Peer, at, rpcSnapshot, struct{}{})
 			return err
 		}
 	}
@@ -257,7 +257,7 @@ func (c *Cluster) snapshot(ctx context.Context, at string) error {
 
 // removePeers removes members. As in Nacos, unknown members are ignored. The removal of this node
 // is delegated to another member.
-func (c *Cluster) remove(ctx context.Context, peers []string) error {
+func (c *Cluster) removePeers(ctx context.Context, peers []string) error {
 	for _, p := range peers {
 		addr, err := peer.MemberOf(p)
 		if err != nil {
@@ -285,7 +285,7 @@ func (c *Cluster) remove(ctx context.Context, peers []string) error {
 
 // changePeers removes the members that are not in peers. It adds none, because new members join on
 // startup.
-func (c *Cluster) change(ctx context.Context, peers []string) error {
+func (c *Cluster) changePeers(ctx context.Context, peers []string) error {
 	wanted, gone := map[string]bool{}, []string{}
 	v := c.Members.View()
 	for _, p := range peers {
@@ -303,5 +303,5 @@ func (c *Cluster) change(ctx context.Context, peers []string) error {
 			gone = append(gone, m.PeerAddr())
 		}
 	}
-	return c.remove(ctx, gone)
+	return c.removePeers(ctx, gone)
 }

@@ -11,7 +11,7 @@ type ID struct {
 }
 
 // idGeneratorNames returns the names of the ID generators that Nacos lists.
-func idNames() []string {
+func idGeneratorNames() []string {
 	return []string{
 		"config-info-id", "config-history-id", "config-tag-relation-id", "app-configdata-relation-subs", "config-beta-id",
 		"namespace-id", "user-id", "role-id", "permissions_id", "config-history-gray-id",
@@ -21,8 +21,8 @@ func idNames() []string {
 // IDs returns the state of the Nacos ID generators. In Pharos the database assigns row IDs, so the
 // current ID is always 0. The worker ID is derived from the address, as in Nacos.
 func (s *Service) IDs() map[string]ID {
-	all := make(map[string]ID, len(idNames()))
-	for _, n := range idNames() {
+	all := make(map[string]ID, len(idGeneratorNames()))
+	for _, n := range idGeneratorNames() {
 		all[n] = ID{Worker: workerID(s.self.IP)}
 	}
 	return all

@@ -8,7 +8,7 @@ import (
 
 // loggerNames returns the Nacos logger names whose level can be set. Pharos has a single log level,
 // which all of these names control.
-func logNames() []string {
+func loggerNames() []string {
 	return []string{
 		"core-auth", "core", "core-raft", "core-distro", "core-cluster",
 		"naming-push", "naming-rt", "naming-server", "naming-event", "naming-raft", "naming-distro", "naming-performance",
@@ -19,7 +19,7 @@ func logNames() []string {
 
 // SetLogLevel sets the log level. As in Nacos, an unknown logger name or level is ignored.
 func (s *Service) SetLogLevel(name, level string) {
-	if !slices.Contains(logNames(), name) {
+	if !slices.Contains(loggerNames(), name) {
 		return
 	}
 	switch strings.ToUpper(level) {

@@ -26,8 +26,8 @@ const (
 // so it differs from the Pharos version.
 const Compatible = "2.5.1"
 
-// peerOffset is the difference between the peer port and the main port.
-const peerOffset = -1000
+// peerPortOffset is the difference between the peer port and the main port.
+const peerPortOffset = -1000
 
 // Member is a node in the format of the Nacos cluster endpoints.
 type Member struct {
@@ -79,7 +79,7 @@ type Abilities struct {
 
 // raftGroupNames returns the Raft groups of a standalone Nacos server. In Pharos, all of them refer
 // to the single Raft log.
-func raftGroups() []string {
+func raftGroupNames() []string {
 	return []string{"naming_instance_metadata", "naming_persistent_service_v2", "naming_service_metadata"}
 }
 
@@ -110,7 +110,7 @@ type Service struct {
 func New(self Self, ready func() error, level *slog.LevelVar, c *Cluster) *Service {
 	s := &Service{self: self, ready: ready, level: level, cluster: c}
 	if c != nil {
-		s.serve()
+		s.registerHandlers()
 	}
 	return s
 }
@@ -132,7 +132,7 @@ func (s *Service) State() string {
 // Self returns the description of this node.
 func (s *Service) Self() Member {
 	if s.cluster == nil {
-		return describe(s.self.IP, s.self.Port, s.State(), s.groups())
+		return newMember(s.self.IP, s.self.Port, s.State(), s.raftGroupStates())
 	}
 	self := s.cluster.Members.Self()
 	for _, m := range s.members() {
@@ -140,12 +140,12 @@ func (s *Service) Self() Member {
 			return m
 		}
 	}
-	return describe(s.self.IP, s.self.Port, s.State(), s.groups()) // this node was removed from the cluster
+	return newMember(s.self.IP, s.self.Port, s.State(), s.raftGroupStates()) // this node was removed from the cluster
 }
 
 // newMember describes a node in the Nacos format.
-func describe(host string, port int, state string, groups map[string]RaftGroup) Member {
-	raft := strconv.Itoa(port + peerOffset)
+func newMember(host string, port int, state string, groups map[string]RaftGroup) Member {
+	raft := strconv.Itoa(port + peerPortOffset)
 	m := Member{
 		IP: host, Port: port, State: state, Address: host + ":" + strconv.Itoa(port), GRPCReportEnabled: true,
 		ExtendInfo: Extend{
@@ -194,7 +194,7 @@ func (s *Service) CheckReport(m Member) bool { return m.IP != "" && m.Address !=
 func (s *Service) SwitchLookup(kind string) error {
 	switch kind {
 	case "file", "address-server":
-		return s.lookup(kind)
+		return s.setLookup(kind)
 	default:
 		return service.Errorf(service.BadParam, "The addressing mode exists : %s, just support : [[file, address-server]]", kind)
 	}
@@ -202,7 +202,7 @@ func (s *Service) SwitchLookup(kind string) error {
 
 // setLookup replaces the member source. It does nothing on a standalone node, which needs no
 // lookup.
-func (s *Service) lookup(kind string) error {
+func (s *Service) setLookup(kind string) error {
 	if s.cluster == nil {
 		return nil
 	}

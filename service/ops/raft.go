@@ -11,12 +11,12 @@ import (
 )
 
 // raftCommandTimeout limits the duration of a Raft command.
-const raftTime = 10 * time.Second
+const raftCommandTimeout = 10 * time.Second
 
 // Raft executes a command on the Raft log. The group is optional, because all groups refer to the
 // same log. A standalone node rejects every command, because it has no peers.
 func (s *Service) Raft(ctx context.Context, c RaftCommand) error {
-	if c.Group != "" && !slices.Contains(append(raftGroups(), "naming_persistent_service", configGroup), c.Group) {
+	if c.Group != "" && !slices.Contains(append(raftGroupNames(), "naming_persistent_service", configGroup), c.Group) {
 		return service.Errorf(service.Internal, "not this raft group : %s", c.Group)
 	}
 	switch c.Command {
@@ -24,11 +24,11 @@ func (s *Service) Raft(ctx context.Context, c RaftCommand) error {
 		if s.cluster == nil {
 			return service.Errorf(service.Internal, "this server runs in standalone mode and has no Raft group")
 		}
-		ctx, cancel := context.WithTimeout(ctx, raftTime)
+		ctx, cancel := context.WithTimeout(ctx, raftCommandTimeout)
 		defer cancel()
-		err := s.cluster.command(ctx, c.Command, strings.TrimSpace(c.Value))
+		err := s.cluster.runCommand(ctx, c.Command, strings.TrimSpace(c.Value))
 		if known, ok := errors.AsType[*service.Error](err); err == nil || ok {
-			return errorOf(known)
+			return asError(known)
 		}
 		return service.Errorf(service.Internal, "%v", err) // operators may see internal errors
 	case "":
@@ -39,7 +39,7 @@ func (s *Service) Raft(ctx context.Context, c RaftCommand) error {
 }
 
 // asError converts e to an error, and a nil pointer to a nil error.
-func errorOf(e *service.Error) error {
+func asError(e *service.Error) error {
 	if e == nil {
 		return nil
 	}

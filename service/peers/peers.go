@@ -16,48 +16,48 @@ import (
 
 const (
 	// requestTimeout is short because a user is waiting for the result.
-	wait = time.Second
+	requestTimeout = time.Second
 	// rpcPrefix is prepended to every request name to form the peer RPC name.
-	prefix = "console."
+	rpcPrefix = "console."
 	// legacyRPC is the single RPC that nodes of the first release use for all requests. Its body
 	// carries the request name in the "kind" field, next to the arguments.
-	union = "console"
+	legacyRPC = "console"
 )
 
 // Nodes sends requests to the other nodes of a cluster and dispatches their requests to handlers.
 type Nodes struct {
-	self    string
-	members *cluster.Membership // nil on a standalone node
-	peer    *peer.Node
-	answers map[string]func(body []byte) ([]byte, error) // keyed by request name
+	self     string
+	members  *cluster.Membership // nil on a standalone node
+	peer     *peer.Node
+	handlers map[string]func(body []byte) ([]byte, error) // keyed by request name
 }
 
 // Alone returns the Nodes of a standalone server with the HTTP address self.
 func Alone(self string) *Nodes {
-	return &Nodes{self: self, answers: map[string]func([]byte) ([]byte, error){}}
+	return &Nodes{self: self, handlers: map[string]func([]byte) ([]byte, error){}}
 }
 
 // New returns the Nodes of a cluster member with the HTTP address self.
 func New(self string, members *cluster.Membership, p *peer.Node) *Nodes {
 	n := Alone(self)
 	n.members, n.peer = members, p
-	p.Handle(union, func(_ context.Context, body []byte) ([]byte, error) { return n.AnswerUnion(body) })
+	p.Handle(legacyRPC, func(_ context.Context, body []byte) ([]byte, error) { return n.AnswerUnion(body) })
 	return n
 }
 
 // Handle registers the handler for the named request, which other nodes send with Ask. It must be
 // called before the node serves requests.
-func Handle[Q, A any](n *Nodes, question string, answer func(Q) A) {
+func Handle[Q, A any](n *Nodes, name string, handler func(Q) A) {
 	f := func(body []byte) ([]byte, error) {
 		var q Q
 		if err := json.Unmarshal(body, &q); err != nil {
-			return nil, fmt.Errorf("invalid peer request %q: %w", question, err)
+			return nil, fmt.Errorf("invalid peer request %q: %w", name, err)
 		}
-		return json.Marshal(answer(q))
+		return json.Marshal(handler(q))
 	}
-	n.answers[question] = f
+	n.handlers[name] = f
 	if n.peer != nil {
-		n.peer.Handle(prefix+question, func(_ context.Context, body []byte) ([]byte, error) { return f(body) })
+		n.peer.Handle(rpcPrefix+name, func(_ context.Context, body []byte) ([]byte, error) { return f(body) })
 	}
 }
 
@@ -70,11 +70,11 @@ func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, err
 	}
-	answer := n.answers[q.Kind]
-	if answer == nil {
+	handler := n.handlers[q.Kind]
+	if handler == nil {
 		return nil, fmt.Errorf("this node does not support peer request %q", q.Kind)
 	}
-	return answer(body)
+	return handler(body)
 }
 
 // Answer records whether a node responded.
@@ -86,15 +86,15 @@ type Answer struct {
 
 // Ask sends a request to all other nodes and passes each response to collect, sequentially. It
 // returns the response status of every node, including this one, sorted by address.
-func Ask[Q, A any](ctx context.Context, n *Nodes, question string, q Q, take func(A)) []Answer {
+func Ask[Q, A any](ctx context.Context, n *Nodes, name string, q Q, collect func(A)) []Answer {
 	nodes := []Answer{{Address: n.self, OK: true}}
-	for _, a := range Each[Q, A](ctx, n, question, q) {
+	for _, a := range Each[Q, A](ctx, n, name, q) {
 		if a.Err != nil {
 			nodes = append(nodes, Answer{a.Address, false, "node did not respond"})
 			continue
 		}
 		nodes = append(nodes, Answer{Address: a.Address, OK: true})
-		take(a.Value)
+		collect(a.Value)
 	}
 	if n.members != nil {
 		for _, m := range n.members.View().Members {
@@ -108,11 +108,11 @@ func Ask[Q, A any](ctx context.Context, n *Nodes, question string, q Q, take fun
 }
 
 // Each sends a request to every other node that is not down, and returns their responses or errors.
-func Each[Q, A any](ctx context.Context, n *Nodes, question string, q Q) []cluster.Answer[A] {
+func Each[Q, A any](ctx context.Context, n *Nodes, name string, q Q) []cluster.Answer[A] {
 	if n.members == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return cluster.Ask[Q, A](ctx, n.members, n.peer, prefix+question, q)
+	return cluster.Ask[Q, A](ctx, n.members, n.peer, rpcPrefix+name, q)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-type question struct {
+type addRequest struct {
 	N int `json:"n"`
 }
 
@@ -20,8 +20,8 @@ func TestAsk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 3)
 		for i, n := range c.Nodes {
-			peers.Handle(n.Peers, "add", func(q question) int { return q.N + i })
-			peers.Handle(n.Peers, "slow", func(q question) int {
+			peers.Handle(n.Peers, "add", func(q addRequest) int { return q.N + i })
+			peers.Handle(n.Peers, "slow", func(q addRequest) int {
 				time.Sleep(time.Duration(i) * time.Second)
 				return q.N + i
 			})
@@ -30,7 +30,7 @@ func TestAsk(t *testing.T) {
 		ask := func(name string, want []int, lastError string) {
 			t.Helper()
 			var got []int
-			answers := peers.Ask(t.Context(), c.Nodes[1].Peers, name, question{10}, func(n int) { got = append(got, n) })
+			answers := peers.Ask(t.Context(), c.Nodes[1].Peers, name, addRequest{10}, func(n int) { got = append(got, n) })
 			servicetest.Equal(t, "values", slices.Sorted(slices.Values(got)), want)
 			servicetest.Equal(t, "nodes", answers, []peers.Answer{
 				{Address: c.Nodes[0].Address, OK: true},
@@ -51,14 +51,14 @@ func TestAsk(t *testing.T) {
 
 func TestAlone(t *testing.T) {
 	n := peers.Alone("a:1")
-	got := peers.Ask(t.Context(), n, "add", question{}, func(int) { t.Error("an answer without other nodes") })
+	got := peers.Ask(t.Context(), n, "add", addRequest{}, func(int) { t.Error("an answer without other nodes") })
 	servicetest.Equal(t, "nodes", got, []peers.Answer{{Address: "a:1", OK: true}})
 	servicetest.Equal(t, "rows for a far page", n.Need(1000, 500), 500_000)
 }
 
 func TestAnswerUnion(t *testing.T) {
 	n := peers.Alone("a:1")
-	peers.Handle(n, "add", func(q question) int { return q.N + 1 })
+	peers.Handle(n, "add", func(q addRequest) int { return q.N + 1 })
 	for body, want := range map[string]string{`{"kind":"add","n":2}`: "3", `{"kind":"add","n":"x"}`: "", `{"kind":"other"}`: "", `{`: ""} {
 		if got, err := n.AnswerUnion([]byte(body)); string(got) != want || (err != nil) != (want == "") {
 			t.Errorf("%s: %s, %v; want %q", body, got, err, want)

@@ -21,11 +21,11 @@ func (r *Rows[T]) Add(more Rows[T]) {
 // Need returns how many leading rows each node must return so that the merged list contains the
 // requested page.
 func (n *Nodes) Need(pageNo, size int) int {
-	most := int64(MaxRows)
+	limit := int64(MaxRows)
 	if n.members == nil {
-		most = math.MaxInt
+		limit = math.MaxInt
 	}
-	return int(min(int64(pageNo)*int64(size), most))
+	return int(min(int64(pageNo)*int64(size), limit))
 }
 
 // Bounded clamps a row count requested by a peer to the range from 0 to MaxRows.

@@ -20,15 +20,15 @@ import (
 // node receives all preferences.
 const (
 	// MaxValue limits one value, in bytes.
-	MaxValue  = 64 << 10
-	maxNames  = 32           // preferences per user
-	maxOfUser = 256 << 10    // total size of one user's values
-	maxRows   = 20_000       // preferences across all users
-	maxUser   = 255          // characters; the width of the column
-	maxStored = 2 * MaxValue // size of one value after escaping
+	MaxValue          = 64 << 10
+	maxPerUser        = 32           // preferences per user
+	maxBytesPerUser   = 256 << 10    // total size of one user's values
+	maxRows           = 20_000       // preferences across all users
+	maxUserNameLength = 255          // characters; the width of the column
+	maxStoredBytes    = 2 * MaxValue // size of one value after escaping
 )
 
-var named = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
+var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
 
 // Store is the subset of the database that the service reads.
 type Store interface {
@@ -51,7 +51,7 @@ func New(store Store, write Writer) *Service { return &Service{store, write} }
 func (s *Service) Of(ctx context.Context, user string) (map[string]json.RawMessage, error) {
 	rows, err := s.store.Preferences(ctx, user)
 	if err != nil {
-		return nil, stored(err)
+		return nil, storageError(err)
 	}
 	out := make(map[string]json.RawMessage, len(rows))
 	for _, r := range rows {
@@ -65,26 +65,26 @@ func (s *Service) Of(ctx context.Context, user string) (map[string]json.RawMessa
 // Put stores a JSON value as the user's named preference. An empty value deletes the preference.
 func (s *Service) Put(ctx context.Context, user, name, value string) error {
 	switch {
-	case user == "" || utf8.RuneCountInString(user) > maxUser:
+	case user == "" || utf8.RuneCountInString(user) > maxUserNameLength:
 		return service.Errorf(service.BadParam, "preferences cannot be stored for this user")
-	case !named.MatchString(name):
+	case !validName.MatchString(name):
 		return service.Errorf(service.BadParam, "key must consist of 1 to 64 lowercase letters, digits, dots, hyphens or underscores")
 	case len(value) > MaxValue:
 		return service.Errorf(service.TooLarge, "value is limited to %d bytes", MaxValue)
 	case value != "" && !json.Valid([]byte(value)):
 		return service.Errorf(service.BadParam, "value is not valid JSON")
 	}
-	if value = ascii(value); len(value) > maxStored {
-		return service.Errorf(service.TooLarge, "value exceeds %d bytes after its non-ASCII characters are escaped", maxStored)
+	if value = escapeNonASCII(value); len(value) > maxStoredBytes {
+		return service.Errorf(service.TooLarge, "value exceeds %d bytes after its non-ASCII characters are escaped", maxStoredBytes)
 	}
-	op := persistence.PutPreference{User: user, Name: name, Value: value, Bounds: persistence.PreferenceBounds{Names: maxNames, Bytes: maxOfUser, Rows: maxRows}}
+	op := persistence.PutPreference{User: user, Name: name, Value: value, Bounds: persistence.PreferenceBounds{Names: maxPerUser, Bytes: maxBytesPerUser, Rows: maxRows}}
 	_, err := s.write(ctx, op)
-	return stored(err)
+	return storageError(err)
 }
 
 // escapeNonASCII escapes the characters in JSON text that a MySQL column may not support. They
 // occur only inside strings, where an escape is equivalent.
-func ascii(text string) string {
+func escapeNonASCII(text string) string {
 	if strings.IndexFunc(text, func(r rune) bool { return r > '~' }) < 0 {
 		return text
 	}
@@ -104,7 +104,7 @@ func ascii(text string) string {
 }
 
 // storageError translates a database error for the caller. See service.Stored.
-func stored(err error) error {
+func storageError(err error) error {
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):
 		return service.Errorf(service.TooLarge, "the limit on stored preferences has been reached")

@@ -63,7 +63,7 @@ func TestPut(t *testing.T) {
 	}
 }
 
-func TestPutRefuses(t *testing.T) {
+func TestPutRejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	s, _ := open(t)
 	long := func(n int) string { return `"` + strings.Repeat("x", n-2) + `"` }
@@ -107,13 +107,13 @@ func TestPutRefuses(t *testing.T) {
 }
 
 // failingStore fails every operation with err.
-type away struct{ err error }
+type failingStore struct{ err error }
 
-func (a away) Preferences(context.Context, string) ([]persistence.Preference, error) {
+func (a failingStore) Preferences(context.Context, string) ([]persistence.Preference, error) {
 	return nil, a.err
 }
 
-func (a away) write(context.Context, persistence.Op) (persistence.Result, error) {
+func (a failingStore) write(context.Context, persistence.Op) (persistence.Result, error) {
 	return persistence.Result{}, a.err
 }
 
@@ -124,7 +124,7 @@ func TestFailures(t *testing.T) {
 		persistence.ErrValue: service.BadParam, persistence.ErrTooMany: service.TooLarge, errors.New("what"): service.Internal,
 		service.Errorf(service.Unavailable, "no leader"): service.Unavailable,
 	} {
-		s := preference.New(away{cause}, away{cause}.write)
+		s := preference.New(failingStore{cause}, failingStore{cause}.write)
 		if _, err := s.Of(t.Context(), "li"); service.CodeOf(err) != code {
 			t.Errorf("%v: of: %v", cause, err)
 		}

@@ -8,17 +8,17 @@ import (
 )
 
 // maxRecordsPerSecond rate-limits the log, because every request is slow on an overloaded server.
-const perSecond = 10
+const maxRecordsPerSecond = 10
 
 // Log is a rate-limited log of slow requests. A nil Log treats no request as slow.
 type Log struct {
 	threshold time.Duration
 	log       *slog.Logger
 
-	mu      sync.Mutex // guards the following fields
-	second  time.Time  // start of the current one-second window
-	written int        // records written in the current window
-	skipped int        // records dropped since the last one written
+	mu          sync.Mutex // guards the following fields
+	windowStart time.Time  // start of the current one-second window
+	written     int        // records written in the current window
+	skipped     int        // records dropped since the last one written
 }
 
 // New returns a Log for requests that take at least threshold. It returns nil if threshold is 0.
@@ -43,10 +43,10 @@ func (l *Log) Add(args ...any) {
 func (l *Log) admit() (skipped int, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now := time.Now(); now.Sub(l.second) >= time.Second {
-		l.second, l.written = now, 0
+	if now := time.Now(); now.Sub(l.windowStart) >= time.Second {
+		l.windowStart, l.written = now, 0
 	}
-	if l.written == perSecond {
+	if l.written == maxRecordsPerSecond {
 		l.skipped++
 		return 0, false
 	}
