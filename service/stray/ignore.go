@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// IgnoreFile is the name of the ignore file, at the top of a tree or an archive.
+// IgnoreFile is the name of the ignore file in the root of a directory tree or archive.
 const IgnoreFile = ".pharosignore"
 
 // Limits of an ignore file.
@@ -17,23 +17,23 @@ const (
 	maxRules      = 500
 )
 
-// rule is a line of an ignore file.
+// rule is one pattern line of an ignore file.
 type rule struct {
 	steps      []step
 	onlyDirs   bool
-	takes      bool // it begins with "!"
-	takesStray bool // and spells a stray name, as "!*.bak" does and "!shop/*" does not
+	takes      bool // the line starts with "!"
+	takesStray bool // the pattern names a stray file explicitly, like "*.bak" but unlike "shop/*"
 	why        string
 }
 
-// step matches one part of a path or, for "**", any number of them.
+// segment matches one path element or, if it is "**", any number of them.
 type step struct {
 	pattern service.Pattern
 	many    bool
 }
 
-// Parse reads an ignore file, which has the syntax of .gitignore without "?", "[…]" and escapes.
-// Its error has all faults.
+// Parse parses an ignore file. The syntax is that of .gitignore, without "?", "[…]" and escapes.
+// The returned error lists every invalid line.
 func Parse(b []byte) (Filter, error) {
 	if len(b) > MaxIgnoreFile {
 		return Filter{}, textfile.Faults{{File: IgnoreFile, Cause: fmt.Sprintf("the file is larger than %d KiB; use fewer patterns", MaxIgnoreFile>>10)}}
@@ -62,7 +62,8 @@ func Parse(b []byte) (Filter, error) {
 	return f, faults.Err()
 }
 
-// faultOf refuses a line that would match nothing in silence, and so publish what it was to hold back.
+// checkPattern returns why a line is invalid, or "" if it is valid. An unsupported pattern would
+// silently match nothing, and the files that it should exclude would be published.
 func faultOf(line string) string {
 	switch pattern := strings.TrimPrefix(line, "!"); {
 	case strings.ContainsRune(line, 0):
@@ -85,7 +86,7 @@ func newRule(line string) (r rule) {
 	if !strings.Contains(line, "/") {
 		line = "**/" + line
 	}
-	if strings.HasSuffix(line, "/**") { // what is inside, and not the directory itself
+	if strings.HasSuffix(line, "/**") { // match the contents, but not the directory itself
 		line += "/*"
 	}
 	for part := range strings.SplitSeq(strings.TrimPrefix(line, "/"), "/") {
@@ -95,7 +96,8 @@ func newRule(line string) (r rule) {
 	return r
 }
 
-// matches goes back only to the last "**", so its time is bounded by steps times parts.
+// matches reports whether r matches the path elements in parts. It backtracks only to the last
+// "**", so it runs in O(segments × parts) time.
 func (r rule) matches(parts []string, dir bool) bool {
 	if r.onlyDirs && !dir {
 		return false

@@ -1,5 +1,6 @@
-// Package stray tells which files of a tree or an archive are not meant as configs: those that
-// systems, editors and merges leave behind, and those that an ignore file names.
+// Package stray identifies the files in a directory tree or archive that are not configs. These are
+// stray files, which operating systems, editors and merges leave behind, and files that an ignore
+// file excludes.
 package stray
 
 import (
@@ -9,11 +10,12 @@ import (
 	"strings"
 )
 
-// Filter has the rules of an ignore file. The zero value leaves out only stray files.
+// Filter holds the rules of an ignore file. The zero value excludes only stray files.
 type Filter struct{ rules []rule }
 
-// Why returns why a path is left out, and the part of it that is the cause: a directory, or all of
-// it. Both are "" if the path is taken. The path of a directory ends with a slash.
+// Why returns the excluded prefix of a path, which is a parent directory or the whole path, and the
+// reason for excluding it. Both are empty if the path is included. A directory's path must end with
+// a slash.
 func (f Filter) Why(name string) (at, why string) {
 	parts := strings.Split(strings.TrimSuffix(name, "/"), "/")
 	end := 0
@@ -26,7 +28,8 @@ func (f Filter) Why(name string) (at, why string) {
 	return "", ""
 }
 
-// judge looks at the last part of a path. The last rule that matches decides.
+// exclusionReason returns why the last element of a path is excluded, or "" if it is included. The
+// last matching rule wins.
 func (f Filter) judge(parts []string, dir bool) string {
 	why := kindOf(parts[len(parts)-1], dir)
 	for _, r := range slices.Backward(f.rules) {
@@ -43,7 +46,8 @@ func (f Filter) judge(parts []string, dir bool) string {
 	return why
 }
 
-// System reports whether an operating system has added a file, or the directory that it is in.
+// System reports whether a file, or a directory that contains it, is operating system metadata such
+// as .DS_Store.
 func System(name string) bool {
 	for part := range strings.SplitSeq(strings.ToLower(name), "/") {
 		switch part {
@@ -57,10 +61,10 @@ func System(name string) bool {
 	return false
 }
 
-// mergeCopy matches the copies of git mergetool, which have the id of its process.
+// mergeCopy matches the temporary files of git mergetool, whose names contain its process ID.
 var mergeCopy = regexp.MustCompile(`._(BACKUP|BASE|LOCAL|REMOTE)_\d{3,}(\.[^.]+)?$`)
 
-// kindOf returns what a stray name is, "" for any other.
+// strayReason describes the kind of stray file that base names, or returns "" for a regular name.
 func kindOf(base string, dir bool) string {
 	ext := strings.ToLower(path.Ext(base))
 	switch {

@@ -16,25 +16,25 @@ import (
 )
 
 const (
-	maxItems = 100 // of each list in a Change
-	maxID    = 128 // of a namespace
+	maxItems = 100 // items in each list of a Change
+	maxID    = 128 // length of a namespace ID
 )
 
-// Change is what is to hold for a team. What it does not name stays, so it undoes nothing that
-// somebody else has changed meanwhile.
+// Change is a partial update of a team. Anything that it does not mention is left as is, so it does
+// not undo concurrent changes.
 type Change struct {
 	Name          string
-	Join, Leave   []string          // users
-	Passwords     map[string]string // of those in Join that are new
+	Join, Leave   []string          // users to add and to remove
+	Passwords     map[string]string // passwords of the users in Join that must be created
 	Rights        []Rights
-	NewNamespaces []string // those in Rights that may be created
-	Tell, Untell  []string // receivers
-	// Target and Language are those of a new receiver with the name of the team, if there is a URL.
+	NewNamespaces []string // namespaces in Rights that may be created if missing
+	Tell, Untell  []string // receivers to assign and to unassign
+	// If Target has a URL, Target and Language define a new receiver that is named after the team.
 	Target   notify.Target
 	Language string
 }
 
-// plan has the writes of a change, in their order.
+// plan is the ordered list of writes that apply a Change.
 type plan []func() error
 
 func (p plan) run() error {
@@ -49,8 +49,8 @@ func (p plan) run() error {
 	return nil
 }
 
-// Save creates or changes a team. All is checked before the first write, and what holds already is
-// not written, so a change that has failed halfway is completed by repeating it.
+// Save creates or updates a team. It validates everything before the first write and skips writes
+// that are already in effect, so a partially applied change can be completed by retrying it.
 func (s *Service) Save(ctx context.Context, who auth.Viewer, c *Change) error {
 	s.Auth.Fresh(ctx, 0)
 	if err := cmp.Or(c.allowed(who), s.Auth.CheckTeam(c.Name), c.check()); err != nil {
@@ -63,19 +63,20 @@ func (s *Service) Save(ctx context.Context, who auth.Viewer, c *Change) error {
 		return err
 	}
 	revoke, grant := s.permissions(ctx, c)
-	if len(spaces) > 0 { // creating a namespace under a deleted ID revokes permissions that this plan relies on
+	if len(spaces) > 0 { // reusing a deleted namespace ID revokes permissions that this plan relies on
 		grant = append(grant, func() error {
 			_, missing := s.permissions(ctx, c)
 			return missing.run()
 		})
 	}
-	// Nobody has more in between than before or after: rights are taken before anybody joins, and
-	// given when all have left. Some join before others leave, as a role needs a user to exist.
+	// The order ensures that no user temporarily gains permissions: revoke before anyone joins, and
+	// grant after everyone has left. Joins precede leaves because a role exists only while it has a
+	// user.
 	return slices.Concat(spaces, revoke, join, leave, grant, tell).run()
 }
 
-// allowed returns why somebody may not make the change. An owner gives any team rights in its
-// namespaces, and chooses the members of its own teams.
+// authorize returns an error unless the viewer may make the change. A namespace owner may grant any
+// team permissions in the owned namespaces, and may choose the members of the owner's own teams.
 func (c *Change) allowed(who auth.Viewer) error {
 	if !who.Admin() && (len(c.Passwords)+len(c.NewNamespaces)+len(c.Tell)+len(c.Untell) > 0 || c.Target.URL != "") {
 		return service.Errorf(service.Forbidden, "only an administrator can create users or namespaces, or assign alarm receivers")
@@ -186,9 +187,9 @@ func (s *Service) members(ctx context.Context, c *Change) (leave, join plan, _ e
 	return leave, join, nil
 }
 
-// permissions leaves a namespace alone whose rights are as wanted, however they are spelled.
-// Elsewhere it first narrows them to what both states allow, and then widens them, so that
-// running applications are not refused in between.
+// planPermissions plans the permission changes. It skips a namespace whose permissions are already
+// equivalent to the requested ones. Otherwise it first narrows them to the intersection of old and
+// new and then widens them, so that running applications are not denied in between.
 func (s *Service) permissions(ctx context.Context, c *Change) (revoke, grant plan) {
 	stored := s.Auth.Permissions(c.Name, false)
 	for _, want := range c.Rights {
@@ -209,7 +210,8 @@ func (s *Service) permissions(ctx context.Context, c *Change) (revoke, grant pla
 	return revoke, grant
 }
 
-// replace grants before it revokes.
+// planReplace plans the writes that replace the grants in old with those in next. It grants before
+// it revokes.
 func (s *Service) replace(ctx context.Context, old, next []auth.Grant) (p plan) {
 	for _, g := range next {
 		if !slices.Contains(old, g) {
@@ -242,8 +244,9 @@ func (s *Service) receivers(ctx context.Context, c *Change) (p plan, _ error) {
 	return append(p, func() error { return s.Alarms.SaveReceiver(ctx, r) }), s.Alarms.CheckNewReceiver(&r)
 }
 
-// Remove takes a team's permissions and then its members, who stay users. Receivers keep its name,
-// which service cards may have too. An owner takes only the permissions in its namespaces.
+// Remove deletes a team by revoking its permissions and then removing its members, who remain
+// users. Receivers keep the team name, which catalog entries may also use. A namespace owner
+// revokes only the permissions in the owned namespaces.
 func (s *Service) Remove(ctx context.Context, who auth.Viewer, name string) error {
 	s.Auth.Fresh(ctx, 0)
 	if err := cmp.Or(who.MayDismiss(name), s.Auth.CheckTeam(name)); err != nil {

@@ -1,5 +1,5 @@
-// Package team shows and changes a role together with its users, its permissions and its
-// receivers. It stores nothing of its own, so a Nacos on the same database sees the same teams.
+// Package team presents a role with its users, permissions and receivers as one team. It stores no
+// data of its own, so a Nacos server on the same database sees the same teams.
 package team
 
 import (
@@ -14,18 +14,19 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
-// The rights of a team on one kind of thing.
+// Access levels of a team for configs or services. As strings, they sort from weakest to strongest.
 const (
 	none  = ""
 	read  = "r"
 	write = "rw"
 )
 
-// ownership is the permission of an owner, behind the namespace.
+// ownerResource is the resource of a namespace owner's permission, without the namespace prefix.
 const ownership = "*:" + auth.Owner + "/*"
 
-// Rights are what a team may do with all configs and with all services of a namespace: nothing,
-// "r" or "rw"; and whether its members own the namespace.
+// Rights holds a team's permissions in one namespace. Config and Naming are "", "r" or "rw", and
+// apply to all configs and all services, respectively. Owner is set if the members own the
+// namespace.
 type Rights struct {
 	Namespace string `json:"namespaceId"`
 	Config    string `json:"config"`
@@ -33,32 +34,33 @@ type Rights struct {
 	Owner     bool   `json:"owner,omitempty"`
 }
 
-// Permission is one that Rights cannot express, as it is stored.
+// Permission is a stored permission that Rights cannot express.
 type Permission struct {
 	Resource string `json:"resource"`
 	Action   string `json:"action"`
 }
 
-// Team is a role.
+// Team is a role with its members, permissions and receivers.
 type Team struct {
 	Name      string       `json:"name"`
-	Admin     bool         `json:"admin"` // the role of the administrators, which is only shown
+	Admin     bool         `json:"admin"` // the administrator role, which is read-only here
 	Members   []string     `json:"members"`
 	Rights    []Rights     `json:"rights"`
 	Other     []Permission `json:"other"`
 	Receivers []string     `json:"receivers"`
-	Staffed   bool         `json:"mayStaff"` // the caller may change its members, and delete it
+	Staffed   bool         `json:"mayStaff"` // the caller may change the members and delete the team
 }
 
-// Service has the operations on teams.
+// Service lists, saves and deletes teams.
 type Service struct {
 	Auth       *auth.Service
 	Namespaces *namespace.Service
 	Alarms     *alarm.Service
 }
 
-// List returns the teams by name. An owner gets their rights in its namespaces, and the members of
-// those that have some or that it may staff.
+// List returns the teams, sorted by name. A namespace owner sees only the permissions in the owned
+// namespaces, and only the members of teams that have such permissions or that the owner may
+// manage.
 func (s *Service) List(who auth.Viewer) []*Team {
 	byName := map[string]*Team{}
 	of := func(role string) *Team {
@@ -104,12 +106,14 @@ func (t *Team) add(g auth.Grant) {
 	t.Rights[i] = t.Rights[i].with(r)
 }
 
-// with returns the sum of two rights, which sort as they grow.
+// union returns the combined permissions of r and o. It relies on the sort order of the access
+// levels.
 func (r Rights) with(o Rights) Rights {
 	return Rights{r.Namespace, max(r.Config, o.Config), max(r.Naming, o.Naming), r.Owner || o.Owner}
 }
 
-// rightsOf reads a permission, if it is one on all configs, all services or both of one namespace.
+// parseGrant converts g to Rights. It reports false unless g covers all configs, all services,
+// both, or the ownership of exactly one namespace.
 func rightsOf(g auth.Grant) (Rights, bool) {
 	id, what, _ := strings.Cut(g.Resource, ":")
 	r := Rights{Namespace: cmp.Or(id, service.PublicNamespace)}
@@ -129,11 +133,12 @@ func rightsOf(g auth.Grant) (Rights, bool) {
 	return r, plain(r.Namespace) && (g.Action == read || g.Action == write)
 }
 
-// plain reports whether an id stands for just that namespace in a permission.
+// isLiteralID reports whether id, when used in a permission, matches only that namespace.
 func plain(id string) bool { return id != "" && id != "null" && !strings.ContainsAny(id, "*:") }
 
-// grants returns the permissions that give r. Where both kinds are alike it is the one that the
-// console of Nacos writes, and the public namespace is blank, which every Nacos understands.
+// grants converts r to permissions. If Config equals Naming, it uses the single permission that the
+// Nacos console writes. The public namespace is written as an empty ID, which every Nacos version
+// accepts.
 func (r Rights) grants(role string) (all []auth.Grant) {
 	id := r.Namespace
 	if id == service.PublicNamespace {

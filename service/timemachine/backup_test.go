@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/timemachine"
 )
 
-// withBackups returns the time machine of the first node, and its backups.
+// withBackups returns the restore service and the backup service of the first node.
 func withBackups(t *testing.T, c *st.Cluster, write config.Writer) (*timemachine.Service, *backup.Service) {
 	t.Helper()
 	o := options(c, 0, write)
@@ -147,14 +147,15 @@ func TestRestoreOfSelectedItemsConflictsOnlyIfTheyChanged(t *testing.T) {
 	}
 }
 
-// A leader that gets no answer from a node completes that node's restore beside it.
+// If a node is unresponsive, the leader completes that node's restore, possibly while the node
+// still runs it.
 func TestRestoreByTwoNodesAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := st.New(t, 1), t.Context()
 		m, backups := withBackups(t, c, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			if _, creates := op.(persistence.CreateTenant); creates {
-				_, _ = c.DB.Apply(ctx, op) // by the other node
+				_, _ = c.DB.Apply(ctx, op) // simulate the other node
 			}
 			return c.DB.Apply(ctx, op)
 		})

@@ -10,16 +10,17 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// maxPlan limits the bytes of ops, which are held in memory.
+// maxPlanBytes limits the total size of a plan's encoded ops, which are held in memory.
 const maxPlan = 64 << 20
 
-// plan has the writes of a restore.
+// plan holds the writes of a restore.
 type plan struct {
 	Tenant string
 	Steps  []step
 }
 
-// step is one write, which takes an item from one digest to another.
+// step is one write, which changes an item's digest from From to To. An empty digest means that the
+// item is absent.
 type step struct {
 	Key      Key
 	From, To string
@@ -30,8 +31,8 @@ func tooLarge() error {
 	return service.Errorf(service.TooLarge, "the changes are too large for one restore, so nothing was written; restore one group at a time").Keyed("backup")
 }
 
-// steps returns the writes that undo the differences, and the differences that none can undo.
-// Removals come last, so that no service is empty in between.
+// planSteps returns the writes that undo the differences, and a message for each difference that
+// cannot be undone. Removals come last, so that no service is temporarily empty.
 func (c *comparison) steps(ctx context.Context, entries []Entry, prune bool, by persistence.Writer) (puts []step, left []string, _ error) {
 	var removals []step
 	size := 0
@@ -80,13 +81,14 @@ func (c *comparison) step(ctx context.Context, k Key, by persistence.Writer) (st
 	return step{k, now.digest, then.digest, b}, err
 }
 
-// orZero returns a row, or an empty one for none.
+// orZero returns row as a *T, or a new zero T if there is no such row.
 func orZero[T any](row any) *T {
 	r, _ := row.(*T)
 	return cmp.Or(r, new(T))
 }
 
-// put returns the op that replaces now by then; a compare-and-set where the kind has one.
+// restoreOp returns the op that replaces the row now with the row then. The op is a compare-and-set
+// if the item's kind supports one.
 func put(then, now any, content string, by persistence.Writer) (persistence.Op, error) {
 	switch r := then.(type) {
 	case *persistence.Tenant:
@@ -143,7 +145,8 @@ func removal(now any, by persistence.Writer) persistence.Op {
 	}
 }
 
-// putDocument knows no limit: the record was there before.
+// putDocument returns the op that writes r. It lifts the row limit, because the record existed
+// before.
 func putDocument(r record, by persistence.Writer) persistence.Op {
 	op := r.kind.Put(r.kind.Parse(r.Key), r.Revision, text(by.SrcUser), r.Body)
 	op.Rows = math.MaxInt32

@@ -12,8 +12,8 @@ import (
 // kindRollout is the record kind of service rollouts.
 const kindRollout = "split"
 
-// previewStep adds a step that restores something other than a config to the dry run of ctx, if
-// there is one. A service rollout shows its traffic. For other items, the View has the details.
+// previewStep adds the effect of a non-config step to the dry run in ctx, if there is one. The
+// effect of a service rollout includes its traffic; for other items, the View has the details.
 func (s *Service) previewStep(ctx context.Context, tenant string, st *step) error {
 	run, k, namespace := service.DryRunOf(ctx), &st.Key, service.NamespaceID(tenant)
 	if run == nil {

@@ -17,34 +17,36 @@ import (
 )
 
 const (
-	extraKind = "restore" // of the steps that are not about configs
+	extraKind = "restore" // change set kind for the non-config steps
 	parallel  = 8
 	maxChosen = 1000
 )
 
-// Request asks for a restore.
+// Request describes a restore.
 type Request struct {
 	Query
 
-	Prune  bool   // also delete what was added since
-	Expect string // the Digest of the View that the user has seen; "" is any
+	Prune  bool   // also delete items that were added later
+	Expect string // Digest of the View that the user previewed; empty skips the check
 	By     config.Author
 }
 
 // Restored is the result of a restore.
 type Restored struct {
 	Done    int      `json:"done"`
-	Skipped []string `json:"skipped"` // each with the reason
+	Skipped []string `json:"skipped"` // each skipped item with the reason
 }
 
-// Restore takes a namespace back by one change set, so clients are notified, the history goes on,
-// and it can be proposed. Once begun it is completed even if this node dies.
+// Restore returns a namespace to an earlier state as one change set. Clients are therefore
+// notified, the history is preserved, and the restore can be submitted as a change request. Once
+// begun, a restore completes even if this node crashes.
 func (s *Service) Restore(ctx context.Context, r *Request) (Restored, error) {
 	return s.restore(ctx, r, nil)
 }
 
-// RestoreChosen is Restore for some entries of the View. Request.Expect can also be the digests of
-// those entries, separated by commas. Changes to other items then do not cause a conflict.
+// RestoreChosen is like Restore, but restores only the chosen entries of the View. Request.Expect
+// may also list the digests of those entries, separated by commas; changes to other items then
+// cause no conflict.
 func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (Restored, error) {
 	if len(chosen) == 0 || len(chosen) > maxChosen {
 		return Restored{}, service.Errorf(service.BadParam, "select 1 to %d items, or restore the whole namespace", maxChosen)
@@ -52,7 +54,8 @@ func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (
 	return s.restore(ctx, r, chosen)
 }
 
-// only leaves the chosen entries, and the namespace if that has to come back for them.
+// filterChosen returns the chosen entries, plus the namespace and its policy if they must be
+// recreated.
 func only(entries []Entry, chosen []Key) ([]Entry, error) {
 	known := map[Key]bool{}
 	for _, k := range chosen {
@@ -111,7 +114,8 @@ func (s *Service) plan(ctx context.Context, r *Request, chosen []Key) (p *plan, 
 	return p, left, err
 }
 
-// checkChosen returns a conflict unless items are selected and expect lists the current digest of each.
+// checkChosen returns a conflict unless chosen is nonempty and expect lists the current digest of
+// each chosen item.
 func (c *comparison) checkChosen(expect string, chosen []Key) error {
 	if len(chosen) == 0 {
 		return service.Errorf(service.Conflict, "the namespace has changed since the restore was previewed, so nothing was written; preview the restore again").
@@ -127,7 +131,8 @@ func (c *comparison) checkChosen(expect string, chosen []Key) error {
 	return nil
 }
 
-// readPlan plans what is left of a restore of 66254ba.
+// resumeLegacyPlan converts an interrupted restore, as journaled by commit 66254ba, into a change
+// set of its remaining steps.
 func (s *Service) readPlan(ctx context.Context, body []byte) (*config.Set, error) {
 	var p plan
 	if err := json.Unmarshal(body, &p); err != nil {
@@ -142,7 +147,8 @@ func (s *Service) readPlan(ctx context.Context, body []byte) (*config.Set, error
 	return set, err
 }
 
-// setOf returns a plan as a change set, and the steps that others have overtaken already.
+// buildChangeSet converts a plan to a change set. It also describes the steps that were skipped
+// because another request modified their item.
 func (s *Service) setOf(ctx context.Context, p *plan, by config.Author) (set *config.Set, overtaken []string, _ error) {
 	set = s.o.Config.NewSet("restore", p.Tenant, by)
 	set.Lock = config.WholeNamespace
@@ -180,14 +186,15 @@ func (st *step) String() string {
 
 func (st *step) overtaken() string { return st.Key.String() + ": modified by another request" }
 
-// first reports whether a step comes before those of configs.
+// precedesConfigs reports whether st must be applied before the config steps.
 func (st *step) first() bool { return st.Key.Kind == kindNamespace || st.Key.Kind == kindPolicy }
 
 func (st *step) alongside(other *step) bool {
 	return st.Key.Kind == other.Key.Kind && (st.To == "") == (other.To == "")
 }
 
-// finisher returns what makes the steps before or after those of configs, kind after kind.
+// finisher returns the change set hook that applies the non-config steps: those that precede the
+// configs if beforeConfigs is set, and otherwise the rest. Steps of the same kind run in parallel.
 func (s *Service) finisher(first bool) func(context.Context, []byte, *config.Applied) error {
 	return func(ctx context.Context, data []byte, out *config.Applied) error {
 		var p plan
@@ -220,11 +227,11 @@ func (s *Service) finisher(first bool) func(context.Context, []byte, *config.App
 	}
 }
 
-// locks returns a lock for each item other than a config that a plan restores. Intentions are thus
-// not saved while a restore has written their rules but not yet their record.
+// recordLocks returns a lock for each non-config item in an encoded plan. This prevents intentions
+// from being saved after a restore has written their rules but before it writes their record.
 func locks(data []byte) (all []string) {
 	var p plan
-	if json.Unmarshal(data, &p) != nil { // the finisher then rejects the set before it writes
+	if json.Unmarshal(data, &p) != nil { // the finisher then rejects the set before any write
 		return nil
 	}
 	for i := range p.Steps {
@@ -234,7 +241,8 @@ func locks(data []byte) (all []string) {
 	return all
 }
 
-// clearMade forgets why steps were skipped that another node has made, as it completes the same set.
+// clearAppliedSkips clears the skip reason of each step whose item has reached its target state,
+// which happens when another node completes the same change set.
 func (s *Service) clearMade(ctx context.Context, p *plan, skipped []string) error {
 	if cmp.Or(skipped...) == "" {
 		return nil
@@ -248,8 +256,9 @@ func (s *Service) clearMade(ctx context.Context, p *plan, skipped []string) erro
 	return err
 }
 
-// apply makes a step on an item with the digest now, or says why it never will. A write by
-// somebody else since the plan wins, as it would have a moment later.
+// applyStep applies st to an item whose current digest is now. If the step can never succeed, it
+// returns the reason for skipping it. A write made since planning wins, as it would if it had come
+// just after the restore.
 func (s *Service) apply(ctx context.Context, st *step, now string) (skipped string, _ error) {
 	op, err := persistence.Unmarshal(st.Op)
 	switch {

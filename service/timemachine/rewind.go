@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// rewind undoes the changes of configs after t. st was read earlier, so the history covers all that it has.
+// rewind undoes the config changes in st that were made after t. Because st was read before the
+// history, the history covers every change in it.
 func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, rules []persistence.Retention, start persistence.HistoryStart) error {
 	changes, err := in.FirstChanges(ctx, t)
 	if err != nil {
@@ -20,7 +21,7 @@ func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, r
 	if err != nil {
 		return err
 	}
-	for k, it := range st { // a row that was imported or edited by SQL has no history
+	for k, it := range st { // rows that were imported or edited with SQL have no history
 		if c, ok := it.row.(*persistence.ConfigInfo); ok && c.Modified.After(t) {
 			st[k] = item{unknown: true}
 		}
@@ -47,12 +48,13 @@ func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, r
 
 func operation(h *persistence.History) string { return strings.TrimSpace(h.Op) }
 
-// evidence is what tells whether the history is whole from a time on.
+// historyCoverage holds the data needed to decide whether a config's history is complete from a
+// given time on.
 type evidence struct {
 	at      time.Time
-	horizon time.Time // before which rows may have expired
+	horizon time.Time // history rows before this time may have expired
 	now     state
-	last    map[Key]string // the operation of each config's last row up to the time
+	last    map[Key]string // operation of each config's last history row up to at
 	trimmed []persistence.ConfigKey
 }
 
@@ -77,7 +79,8 @@ func gather(ctx context.Context, in persistence.Scope, t time.Time, rules []pers
 	return e, err
 }
 
-// checkClock refuses a history that reaches into the future: then its other times are wrong too.
+// checkClock rejects a history that contains future timestamps, because its other timestamps cannot
+// be trusted either.
 func checkClock(ctx context.Context, in persistence.Scope) error {
 	ahead, err := in.DB.HistoryPage(ctx, persistence.HistoryFilter{Tenant: &in.Tenant, From: time.Now().Add(time.Minute)}, 1)
 	if len(ahead) == 0 {
@@ -87,21 +90,23 @@ func checkClock(ctx context.Context, in persistence.Scope) error {
 		ahead[0].DataID, ahead[0].Modified.UTC().Format(time.RFC3339))
 }
 
-// follows reports whether h, the first row after the time, is the first change after it.
+// isFirstChange reports whether h, the earliest surviving history row after e.at, is really the
+// first change after that time.
 func (e *evidence) follows(h *persistence.History) bool {
 	k := configKey(h.ConfigKey)
 	last, anchored := e.last[k]
 	switch {
 	case !anchored && e.at.Before(e.horizon):
 		return false
-	case operation(h) == "I": // the arrival from another server is no creation
+	case operation(h) == "I": // a migration from another server is not a creation
 		return !h.Arrived() && (!anchored || last == "D")
-	case anchored: // the oldest rows go first
+	case anchored: // pruning removes the oldest rows first, so none is missing
 		return true
-	case h.ID == 0: // it was imported, and what preceded it was not
+	case h.ID == 0: // the row was imported without its predecessors
 		return false
 	}
-	// The row of the creation is missing. If it cannot have expired, it was pruned, maybe with later ones.
+	// The creation row is missing. If it is too recent to have expired, it was pruned, possibly
+	// along with later rows.
 	c, ok := e.now[k].row.(*persistence.ConfigInfo)
 	return !ok || c.ID != h.ID || !c.Created.After(e.horizon)
 }

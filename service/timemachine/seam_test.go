@@ -45,7 +45,8 @@ func TestAMoveIsNoCreation(t *testing.T) {
 	})
 }
 
-// The history of Nacos 2.0 has no column for the note that tells an arrival from a creation.
+// The Nacos 2.0 history table lacks the note column, which distinguishes a migration from a
+// creation.
 func TestAMoveIntoOldTablesIsNoCreation(t *testing.T) {
 	t.Parallel()
 	s, ctx, log := mariadb.Start(t), t.Context(), slog.New(slog.DiscardHandler)
@@ -77,7 +78,7 @@ func TestPrunedHistoryStaysUnknown(t *testing.T) {
 	for name, c := range map[string]struct {
 		rule     persistence.Retention
 		recorded bool
-		age      time.Duration // of the config at the time
+		age      time.Duration // age of the config at the queried time
 		want     string
 	}{
 		"trimmed":               {persistence.Retention{Days: 30, Keep: 2}, true, 40 * day, "a:unknown"},

@@ -1,5 +1,6 @@
-// Package timemachine shows a namespace as it was, and restores it. The past comes from a backup
-// or, for configs, from their history.
+// Package timemachine implements point-in-time restore. It compares a namespace with an earlier
+// state and restores that state. The earlier state comes from a backup or, for configs, from the
+// config history.
 package timemachine
 
 import (
@@ -22,32 +23,32 @@ import (
 	"github.com/pharos-registry/pharos/service/rollout"
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
 	Backups                  *backup.Service
-	Config                   *config.Service // with a journal; nil: one of its own, over Rows, WriteRows, Keys, Gate, Leads and Peers
-	Embedded, Rows           *persistence.DB // the same one without an external database
+	Config                   *config.Service // must have a journal; if nil, New builds one from Rows, WriteRows, Keys, Gate, Leads and Peers
+	Embedded, Rows           *persistence.DB // identical unless an external database is used
 	WriteEmbedded, WriteRows config.Writer
 	Records                  *doctable.Registry
 	Keys                     *seal.Keyring
-	Current                  func(context.Context) error // waits for the writes of other nodes
-	Gate                     config.Permit               // refuses a restore that would change such a config; nil refuses none
+	Current                  func(context.Context) error // waits until writes from other nodes are visible
+	Gate                     config.Permit               // vetoes a restore that would change a given config; nil allows all
 	Leads                    func() bool
 	Peers                    *peers.Nodes
 	Log                      *slog.Logger
 	Rollouts                 *rollout.Service // adds traffic percentages to previews; may be nil
 
-	Configs, Naming            bool // the modules that are on
+	Configs, Naming            bool // which modules are enabled
 	RetentionDays, HistoryKeep int  // as in config.Options
 }
 
-// Service is the time machine.
+// Service previews and performs point-in-time restores.
 type Service struct {
 	o   Options
-	run func(context.Context) error // of a journal of its own
+	run func(context.Context) error // runs the private journal; nil if Options.Config was set
 }
 
-// New returns a Service. Call it before the node serves.
+// New returns a Service. It must be called before the node serves requests.
 func New(o Options) *Service {
 	s := &Service{o: o}
 	if o.Config == nil {
@@ -59,7 +60,8 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run completes interrupted restores until ctx ends. It is not needed with Options.Config.
+// Run completes interrupted restores until ctx is canceled. It is not needed if Options.Config is
+// set.
 func (s *Service) Run(ctx context.Context) error {
 	if s.run == nil {
 		<-ctx.Done()
@@ -68,19 +70,19 @@ func (s *Service) Run(ctx context.Context) error {
 	return s.run(ctx)
 }
 
-// Query names a past state of a namespace, by a backup or by a time.
+// Query identifies a past state of a namespace by either a backup or a time.
 type Query struct {
 	Tenant      string
 	Backup      string
 	At          time.Time
-	Group, Name string // of configs and services; "" is all
+	Group, Name string // filter configs and services; empty matches all
 
 	// Start is where the namespace's history begins for the caller. Earlier states belong to a
 	// deleted namespace with the same ID, and are denied.
 	Start persistence.HistoryStart
 }
 
-// What has happened to an item since.
+// Values of Entry.Since, which describe how an item has changed since the past state.
 const (
 	same    = "same"
 	changed = "changed"
@@ -89,28 +91,29 @@ const (
 	unknown = "unknown"
 )
 
-// Entry is an item that existed then or exists now.
+// Entry is an item that exists in the past state, the present state, or both.
 type Entry struct {
 	Key
 
 	Since  string `json:"since"`
-	Digest string `json:"digest"` // of both versions of the item, for RestoreChosen
+	Digest string `json:"digest"` // covers both versions of the item; used by RestoreChosen
 }
 
-// View is a namespace as it was, compared with the present.
+// View compares a past state of a namespace with the present.
 type View struct {
 	Entries []Entry `json:"entries"`
-	Digest  string  `json:"digest"` // of the differences, for Restore
+	Digest  string  `json:"digest"` // covers all differences; used by Restore
 }
 
-// comparison has the selected items at both times.
+// comparison holds the past and present state of the selected items.
 type comparison struct {
 	then, now state
-	past      *persistence.DB // has the contents of then
+	past      *persistence.DB // source of the config content for then
 	tenant    string
 }
 
-// compare lends fn the comparison that a query names.
+// withComparison calls fn with the comparison that q describes. The comparison is valid only during
+// the call.
 func (s *Service) compare(ctx context.Context, q *Query, fn func(*comparison) error) error {
 	if err := s.check(ctx, q); err != nil {
 		return err
@@ -189,8 +192,8 @@ func (s *Service) load(ctx context.Context, q *Query, past *persistence.DB) (c *
 	return c, c.then.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, rules, q.Start)
 }
 
-// narrow leaves what a query selects. A namespace that exists keeps its name and its policy, so
-// that a restore never lifts a protection.
+// filter removes the items that q does not select. If the namespace exists, its name and policy are
+// excluded, so that a restore never lifts a protection.
 func (c *comparison) narrow(q *Query) {
 	exists := c.now[Key{Kind: kindNamespace, Name: q.Tenant}].row != nil
 	other := func(k Key, _ item) bool {
@@ -212,7 +215,7 @@ func (c *comparison) since(k Key) string {
 	case now.row == nil:
 		return deleted
 	case then.row != nil, k.Kind == kindOverride && c.then[Key{kindInstance, k.Group, k.Name, k.Part}].row != nil:
-		return changed // a new override is a change of its instance
+		return changed // a new override counts as a change to its instance
 	}
 	return added
 }
@@ -236,7 +239,7 @@ func (c *comparison) view() View {
 	return View{entries, digest(differences.String())}
 }
 
-// View lists the items of a namespace.
+// View lists the selected items of a namespace and how each has changed.
 func (s *Service) View(ctx context.Context, q *Query) (v View, err error) {
 	err = s.compare(ctx, q, func(c *comparison) error {
 		v = c.view()
@@ -245,13 +248,13 @@ func (s *Service) View(ctx context.Context, q *Query) (v View, err error) {
 	return v, err
 }
 
-// Namespace is one that a backup has.
+// Namespace is a namespace in a backup.
 type Namespace struct {
 	ID   string `json:"namespaceId"`
 	Name string `json:"name"`
 }
 
-// Namespaces lists those of a backup, the default one first.
+// Namespaces lists the namespaces in a backup, starting with the default namespace.
 func (s *Service) Namespaces(ctx context.Context, backupName string) ([]Namespace, error) {
 	public := service.NamespaceID("")
 	all := []Namespace{{public, public}}
@@ -267,20 +270,22 @@ func (s *Service) Namespaces(ctx context.Context, backupName string) ([]Namespac
 	return all, service.Stored(err)
 }
 
-// Version is an item at one time.
+// Version is the state of an item at one point in time.
 type Version struct {
 	Attributes string `json:"attributes"`
 	Content    string `json:"content"`
-	Type       string `json:"type"` // of the content
+	Type       string `json:"type"` // config type, such as yaml
 }
 
-// Versions are an item at both times; nil where it is absent.
+// Versions holds the past and present version of an item. A version is nil if the item is absent at
+// that time.
 type Versions struct {
 	Past    *Version `json:"past"`
 	Present *Version `json:"present"`
 }
 
-// Item returns the item of a kind with the query's group and name. Its contents go through show.
+// Item returns both versions of the item identified by kind, part, and the group and name in q.
+// Content is passed through show before it is returned.
 func (s *Service) Item(ctx context.Context, q *Query, kind, part string, show func(config.Key, string) string) (v Versions, err error) {
 	version := func(it item, db *persistence.DB) (out *Version, _ error) {
 		content, err := it.content(ctx, db)

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// The kinds of items, besides those of records.
+// Built-in item kinds. Each portable record kind is an item kind too.
 const (
 	kindNamespace = "namespace"
 	kindPolicy    = "policy"
@@ -29,7 +29,7 @@ const (
 	kindOverride  = "override"
 )
 
-// kinds returns the kinds of records that are restored.
+// recordKinds returns the record kinds that a restore covers.
 func (s *Service) kinds() (all []*doctable.Kind) {
 	for _, t := range s.o.Records.Tables() {
 		if t.Kind().Portable {
@@ -37,7 +37,7 @@ func (s *Service) kinds() (all []*doctable.Kind) {
 		}
 	}
 	for _, name := range []string{"card", "intentions", "objective"} {
-		if s.o.Records == nil { // what callers got before there was a registry
+		if s.o.Records == nil { // defaults for callers that predate the registry
 			all = append(all, &doctable.Kind{Name: name, Of: doctable.OfService, History: 20})
 		}
 	}
@@ -50,43 +50,44 @@ type record struct {
 	kind *doctable.Kind
 }
 
-// Key names an item of a namespace.
+// Key identifies an item within a namespace.
 type Key struct {
 	Kind  string `json:"kind"`
 	Group string `json:"groupName"`
-	Name  string `json:"name"` // of a config or service
-	Part  string `json:"part"` // its gray release, cluster or instance
+	Name  string `json:"name"` // data ID or service name
+	Part  string `json:"part"` // gray release name, cluster name or instance address
 }
 
-// String returns the key for people.
+// String returns a human-readable form of the key.
 func (k Key) String() string {
 	return strings.TrimSpace(k.Kind + " " + strings.TrimPrefix(k.Group+"/"+k.Name, "/") + " " + k.Part)
 }
 
-// compareKeys puts an item after those that it needs. An override precedes its instance, so that
-// a disabled instance never gets traffic.
+// compareKeys orders each item after its dependencies. An override precedes its instance, so that a
+// disabled instance never receives traffic.
 func compareKeys(a, b Key) int {
 	order := []string{kindInstance, kindOverride, kindCluster, kindService, kindGray, kindConfig, kindPolicy, kindNamespace}
 	return cmp.Or(slices.Index(order, b.Kind)-slices.Index(order, a.Kind),
 		cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Part, b.Part))
 }
 
-// item is a row of persistence. The zero value is an absent one.
+// item wraps a database row. The zero value represents an absent item.
 type item struct {
 	row     any
-	digest  string // of its attributes and content
-	nid     int64  // of the history row with its content; 0: it is in its own row
+	digest  string // covers the attributes and content
+	nid     int64  // history row that holds the content; 0 if the live row does
 	unknown bool   // the history does not reach back far enough
 }
 
-// state is a namespace at one time.
+// state holds the items of a namespace at one point in time.
 type state map[Key]item
 
 func newItem(row any) item { return item{row: row, digest: digest(attributes(row))} }
 
 func digest(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
 
-// attributes returns what counts in a comparison, as lines for people. Times, authors and health do not.
+// attributes formats the compared fields of row as human-readable lines. Timestamps, authors and
+// health are not compared.
 func attributes(row any) string {
 	switch r := row.(type) {
 	case *persistence.Tenant:
@@ -97,7 +98,7 @@ func attributes(row any) string {
 		return lines("md5", r.MD5, "type", text(r.Type), "application", r.AppName, "tags", text(r.Tags), "description", text(r.Desc),
 			"use", text(r.Use), "effect", text(r.Effect), "schema", text(r.Schema))
 	case *persistence.Gray:
-		rule, _ := persistence.ParseGrayRule(r.Rule) // a restore reports a broken one
+		rule, _ := persistence.ParseGrayRule(r.Rule) // a restore reports an invalid rule
 		return lines("md5", r.MD5, "application", r.AppName, "rule", rule.Type+" "+rule.Expr, "priority", rule.Priority)
 	case *persistence.Service:
 		return lines("protectThreshold", r.Threshold, "metadata", r.Metadata, "selector", r.Selector)
@@ -114,12 +115,13 @@ func attributes(row any) string {
 	return ""
 }
 
-// withoutPassword hides that of a health check.
+// maskPassword masks the password of a health checker in s.
 func withoutPassword(s string) string {
 	return regexp.MustCompile(`"pwd":"(\\.|[^"\\])*"`).ReplaceAllString(s, `"pwd":"******"`)
 }
 
-// lines leaves out blank values, and the spaces that the history does not keep.
+// formatFields formats name-value pairs, one per line. It omits blank values and trims spaces,
+// which the history does not preserve.
 func lines(pairs ...any) string {
 	var b strings.Builder
 	for pair := range slices.Chunk(pairs, 2) {
@@ -141,7 +143,7 @@ func configKey(k persistence.ConfigKey) Key {
 	return Key{Kind: kindConfig, Group: k.Group, Name: k.DataID}
 }
 
-// read returns a namespace as these databases have it.
+// readState reads the state of a namespace from the given databases.
 func (s *Service) read(ctx context.Context, embedded, rows *persistence.DB, tenant string) (state, error) {
 	st, id := state{}, service.NamespaceID(tenant)
 	err := st.addNamespace(ctx, rows, tenant)
@@ -196,7 +198,7 @@ func (st state) addServices(ctx context.Context, db *persistence.DB, namespace s
 	for _, r := range all.Instances {
 		add(kindInstance, r.ServiceKey, net.JoinHostPort(r.IP, strconv.Itoa(int(r.Port))), &r)
 	}
-	for _, r := range all.Overlays { // those of ephemeral instances end with them
+	for _, r := range all.Overlays { // skip overrides of ephemeral instances, which expire with them
 		address := net.JoinHostPort(r.IP, strconv.Itoa(int(r.Port)))
 		if in, ok := st[Key{kindInstance, r.Group, r.Name, address}].row.(*persistence.Instance); ok && in.Cluster == r.Cluster {
 			add(kindOverride, r.ServiceKey, address, &r)
@@ -220,14 +222,14 @@ func (st state) addRecords(ctx context.Context, db *persistence.DB, namespace st
 	return nil
 }
 
-// before returns a config as it was before an update or a removal.
+// itemBefore returns the config as it was before the update or deletion h.
 func before(ctx context.Context, db *persistence.DB, h *persistence.History) (item, error) {
 	var ext map[string]*string
-	_ = json.Unmarshal([]byte(text(h.ExtInfo)), &ext) // the content is of use without it
+	_ = json.Unmarshal([]byte(text(h.ExtInfo)), &ext) // the content is still usable without the attributes
 	c := &persistence.ConfigInfo{
 		Type: ext["type"], Tags: ext["config_tags"], Desc: ext["c_desc"], Use: ext["c_use"], Effect: ext["effect"], Schema: ext["c_schema"],
 	}
-	if ext == nil { // Nacos before 2.5 records no attributes: the present ones stay
+	if ext == nil { // Nacos before 2.5 records no attributes, so use the current ones
 		now, err := db.LiveConfig(ctx, h.ConfigKey)
 		if err != nil {
 			return item{}, err
@@ -240,7 +242,7 @@ func before(ctx context.Context, db *persistence.DB, h *persistence.History) (it
 	return it, nil
 }
 
-// content reads that of a config or gray release; other items have none.
+// content reads the content of a config or gray release. It returns "" for other items.
 func (it item) content(ctx context.Context, db *persistence.DB) (string, error) {
 	gone := service.Errorf(service.Conflict, "a config was modified while it was being read; try again")
 	if it.nid != 0 {

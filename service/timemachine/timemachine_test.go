@@ -70,7 +70,7 @@ func TestEveryMomentOfTheHistory(t *testing.T) {
 			}
 		}
 		st.Equal(t, "since then", since(t, m, began), "a:added")
-		n.Publish(k, "5") // now older rows may have been trimmed
+		n.Publish(k, "5") // older history rows may now have been trimmed
 		out, err := m.Restore(ctx, &timemachine.Request{Query: timemachine.Query{At: began}, Prune: true})
 		st.Must(t, err)
 		st.Equal(t, "restored", out, timemachine.Restored{Skipped: []string{"config G/a: the history does not go back to the requested time"}})

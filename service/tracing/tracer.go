@@ -1,5 +1,5 @@
-// Package tracing records OpenTelemetry spans of requests, and of the writes and the calls
-// between nodes that they cause. Spans have no texts of errors, which can quote a content.
+// Package tracing records OpenTelemetry spans for requests and for the writes and peer RPCs that
+// they cause. Spans omit error messages, which may quote config content.
 package tracing
 
 import (
@@ -12,7 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// The headers of W3C Trace Context.
+// W3C Trace Context headers.
 const (
 	parentHeader = "traceparent"
 	stateHeader  = "tracestate"
@@ -24,23 +24,25 @@ type Tracer struct {
 	w3c   propagation.TraceContext
 }
 
-// New returns a Tracer whose spans go to p.
+// New returns a Tracer that creates its spans with p.
 func New(p trace.TracerProvider) *Tracer {
 	return &Tracer{spans: p.Tracer("github.com/pharos-registry/pharos")}
 }
 
-// Serve starts the span of a request, in the caller's trace if its headers name one.
+// Serve starts the server span of a request. It continues the caller's trace if the headers carry
+// one.
 func (t *Tracer) Serve(ctx context.Context, name string, header func(string) string) (context.Context, trace.Span) {
 	ctx = t.w3c.Extract(ctx, propagation.MapCarrier{parentHeader: header(parentHeader), stateHeader: header(stateHeader)})
 	return t.spans.Start(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
 }
 
-// Inject names the span of ctx in the headers of a request.
+// Inject writes the trace context of ctx to the headers of an outgoing request.
 func (t *Tracer) Inject(ctx context.Context, h http.Header) {
 	t.w3c.Inject(ctx, propagation.HeaderCarrier(h))
 }
 
-// Step starts a span for a part of a request. Background work has none.
+// Step starts a child span for part of a request. It does nothing if ctx has no sampled span, as in
+// background work.
 func (t *Tracer) Step(ctx context.Context, name string, o ...trace.SpanStartOption) (_ context.Context, end func(error)) {
 	if !sampled(ctx) {
 		return ctx, func(error) {}

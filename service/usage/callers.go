@@ -10,22 +10,22 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// callers gives names to addresses.
+// callerResolver identifies callers by their addresses.
 type callers struct {
 	naming *naming.Service // may be nil
 	seed   maphash.Seed
-	index  []resident // by address: a fraction of the size of a map, and reused
-	built  time.Time  // zero: index is built when it is next needed
+	index  []resident // sorted by address; much smaller than a map, and reusable
+	built  time.Time  // when index was built; zero forces a rebuild on next use
 }
 
-// resident is the service at an address.
+// addressEntry maps an address to the service that has instances there.
 type resident struct {
-	address uint64      // hashed
-	service *naming.Key // nil if there are several
+	address uint64      // hash of the IP address
+	service *naming.Key // nil if several services share the address
 }
 
 func (c *callers) build() {
-	clear(c.index[:cap(c.index)]) // a key keeps its service in memory
+	clear(c.index[:cap(c.index)]) // a stale key pointer would keep its service from being collected
 	all := c.index[:0]
 	c.naming.EachAddress(func(ip string, k *naming.Key) { all = append(all, resident{maphash.String(c.seed, ip), k}) })
 	slices.SortFunc(all, func(a, b resident) int { return cmp.Compare(a.address, b.address) })
@@ -39,7 +39,7 @@ func (c *callers) build() {
 	}
 }
 
-// at returns the only service with instances at an address, else nil.
+// serviceAt returns the service with instances at ip, or nil unless there is exactly one.
 func (c *callers) at(ip []byte) *naming.Key {
 	if c.naming == nil {
 		return nil
@@ -54,8 +54,8 @@ func (c *callers) at(ip []byte) *naming.Key {
 	return c.index[i].service
 }
 
-// append appends the caller's part of a key: the service at its address, else its
-// application, else the address.
+// appendCaller appends the caller part of an edge key to b. The caller is the service at its
+// address if there is one, else its application, else the address itself.
 func (c *callers) append(b, ip, app []byte) (_ []byte, inferred bool) {
 	if k := c.at(ip); k != nil {
 		return OfService(*k).append(b), true
@@ -68,7 +68,7 @@ func (c *callers) append(b, ip, app []byte) (_ []byte, inferred bool) {
 	return append(append(b, name...), '\n'), false
 }
 
-// PartyAt returns the name that the edges have for a caller that has registered nothing itself.
+// PartyAt returns the Party that represents a caller that has registered no instances itself.
 func (s *Service) PartyAt(ip, app string) Party {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,11 +80,12 @@ func (s *Service) PartyAt(ip, app string) Party {
 	return from
 }
 
-// Namer returns the function that names clients for a viewer, by the rule of the dependency edges:
-// the only service at the address, else the application. It returns "" if there is neither.
+// Namer returns a function that names a client for a viewer, as dependency edges do: by the only
+// service at its address, or else by its application. The function returns "" if neither is
+// available.
 func (s *Service) Namer(who auth.Viewer) func(ip, app string) string {
 	s.locked(func(time.Time) {
-		if len(s.callers.index) < largeSample { // cheap to rebuild, and a report would do so too
+		if len(s.callers.index) < largeSample { // a small index is cheap to rebuild, as a report also does
 			s.callers.built = time.Time{}
 		}
 	})
@@ -99,7 +100,8 @@ func (s *Service) Namer(who auth.Viewer) func(ip, app string) string {
 	}
 }
 
-// unnamed reports whether app is what SDKs send if they have no application name.
+// isUnnamed reports whether app is one of the values that SDKs send when no application name is
+// set.
 func unnamed[T string | []byte](app T) bool {
 	return len(app) == 0 || string(app) == "unknown" || string(app) == "-"
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence/notes"
 )
 
-// headKey is the note about the table itself: First is its since, Last its lost.
+// headerKey is the key of the file's header record. Its First field holds table.since, and its Last
+// field holds table.lastLoss.
 const headKey = "table"
 
 func (s *Seen) encode(b []byte) []byte {
@@ -43,14 +44,14 @@ func (t *table) load(path string) error {
 			put(t.reads, []byte(key), s, readFields)
 		case key != headKey:
 			put(t.partOf(key), []byte(key), s, keyFields)
-		case !file.Torn: // else edges are missing, and the record is whole only from now on
+		case !file.Torn: // a truncated file lacks edges, so coverage then restarts now
 			t.since, t.lost = s.First, s.Last
 		}
 	}
 	return err
 }
 
-// note is an edge on its way to the file or to another node.
+// edgeRecord is an edge as written to the file or sent to a peer.
 type note struct {
 	Seen
 

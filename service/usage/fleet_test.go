@@ -21,7 +21,7 @@ import (
 
 const fleetServices, fleetReplicas, fleetConfigs = 500, 10, 40
 
-// fleet generates events, and knows what they amount to.
+// fleet generates usage events and tracks the edges that they should produce.
 type fleet struct {
 	*rand.Rand
 
@@ -41,7 +41,7 @@ func newFleet(t *testing.T, c *st.Cluster) *fleet {
 		f.nodes = append(f.nodes, newNode(t, n))
 	}
 	for i := range fleetServices {
-		for range 3 { // mostly downwards within a domain of 25 services, now and then back up
+		for range 3 { // call mostly later services in the same block of 25, and sometimes earlier ones
 			if to := i - 2 + f.IntN(14); to >= 0 && to != i && to/25 == i/25 {
 				f.calls[i] = append(f.calls[i], to)
 			}
@@ -66,7 +66,8 @@ func (f *fleet) expect(from, to usage.Party, via string, queries int64) {
 	e.Via = slices.Compact(slices.Sorted(slices.Values(append(e.Via, via))))
 }
 
-// event lets an instance use something on some node, and returns what ends that, if anything.
+// randomEvent makes a random instance use a service or config on a random node. It returns a
+// function that ends the subscription or listener, or nil.
 func (f *fleet) event() (end func()) {
 	i, n := f.IntN(fleetServices), f.nodes[f.IntN(len(f.nodes))]
 	if len(f.calls[i]) == 0 {
@@ -101,7 +102,7 @@ func (f *fleet) event() (end func()) {
 	return nil
 }
 
-// week generates events; every node restarts daily, or twice a day.
+// simulateWeek generates a week of events. Every node restarts once or twice a day.
 func (f *fleet) week() {
 	daily := need.Size(1, 2)
 	for range 7 * daily {
@@ -121,12 +122,13 @@ func (f *fleet) week() {
 	}
 }
 
-// A week of 500 services and 5,000 instances on three nodes: nothing is missing or made up.
+// After a week with 500 services and 5,000 instances on three nodes, reports have no missing or
+// spurious edges.
 func TestFleet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := st.New(t, 3)
 		f, began := newFleet(t, c), time.Now().UnixMilli()
-		st.Must(t, c.DB.Close()) // not needed from here on, and its timers would run for a week
+		st.Must(t, c.DB.Close()) // the database is no longer needed, and its timers would run for a week
 		f.week()
 		for _, n := range f.nodes {
 			n.open(n.Peers)
@@ -148,7 +150,8 @@ func TestFleet(t *testing.T) {
 	})
 }
 
-// dependents returns the transitive closure of the truth, by iterating to a fixed point.
+// dependents returns the transitive closure of the expected edges, computed by iterating to a fixed
+// point.
 func (f *fleet) dependents() map[string]map[string]bool {
 	of := map[string]map[string]bool{}
 	for grown := true; grown; {
@@ -195,6 +198,6 @@ func (f *fleet) checkFindings(t *testing.T, s *usage.Service, r *usage.Report) {
 	}
 	unused := slices.DeleteFunc(all, func(p usage.Party) bool { return of[p.Name] != nil })
 	t.Logf("%d edges, %d cycles, %d unused", len(r.Edges), len(cycles), len(unused))
-	st.Equal(t, "cycles", r.Cycles(), cycles) // nil differs from empty: the generator has to make some
+	st.Equal(t, "cycles", r.Cycles(), cycles) // nil is not equal to empty, so the generator must produce cycles
 	st.Equal(t, "unused", s.Unused(r), unused)
 }

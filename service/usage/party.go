@@ -1,5 +1,6 @@
-// Package usage records who asks for which service and config, and answers what follows from
-// it. Each node keeps a bounded table of its own; a question merges those of all nodes.
+// Package usage records which callers use which services and configs, and derives dependency
+// reports from that. Each node maintains its own bounded table of edges, and a report merges the
+// tables of all nodes.
 package usage
 
 import (
@@ -11,16 +12,16 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The kinds of parties.
+// Values of Party.Kind.
 const (
 	KindService     = "service"
 	KindConfig      = "config"
 	KindApplication = "application"
-	KindClient      = "client" // an address
-	KindOthers      = "others" // callers that the table has no room for, or the viewer may not see
+	KindClient      = "client" // a caller known only by its address
+	KindOthers      = "others" // callers that do not fit in the table or that the viewer may not see
 )
 
-// The ways of using something.
+// Values of Edge.Via, the ways in which a caller uses a target.
 const (
 	ViaSubscription = "subscription"
 	ViaListener     = "listener"
@@ -28,7 +29,7 @@ const (
 	ViaDNS          = "dns"
 )
 
-// Party is an end of an edge.
+// Party is a vertex of the dependency graph: a caller or a target.
 type Party struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespaceId,omitempty"`
@@ -49,7 +50,7 @@ func (p Party) Key() naming.Key {
 	return naming.Key{Namespace: p.Namespace, Group: p.Group, Service: p.Name}
 }
 
-// String returns a name that no other party has.
+// String returns a unique name for p.
 func (p Party) String() string {
 	if p.Namespace == "" {
 		return p.Kind + ":" + p.Name
@@ -79,8 +80,9 @@ func tenantOf(namespace string) string {
 	return namespace
 }
 
-// The key of an edge is a text, which can be looked up without allocating and is the same in
-// memory, on disk and between nodes: the way, the target and the caller, a field on each line.
+// An edge key is a string with one field per line: the via, then four fields each for the target
+// and the caller. It can be looked up without allocating, and has the same form in memory, on disk
+// and between nodes.
 const (
 	keyFields = 9
 	othersKey = KindOthers + "\n\n\n\n"
@@ -92,7 +94,7 @@ func (p Party) append(b []byte) []byte {
 	return appendField(appendField(appendField(appendField(b, p.Kind), p.Namespace), p.Group), p.Name)
 }
 
-// appendTarget appends the part of a key before the caller.
+// appendTarget appends the via and target fields of an edge key to b.
 func appendTarget(b []byte, via string, to Party) []byte { return to.append(appendField(b, via)) }
 
 func parseKey(key string) (via string, from, to Party) {

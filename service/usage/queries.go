@@ -14,28 +14,28 @@ const (
 	stripes     = 16
 	stripeRows  = 768
 	stripeBytes = 96 << 10
-	maxCaller   = 128 // bytes of an address, and of the name of an application
-	maxTarget   = 768 // bytes of the names of a service or a config together
+	maxCaller   = 128 // bytes of an address or an application name
+	maxTarget   = 768 // bytes of a target's namespace, group and name combined
 )
 
-// Queries counts requests until a Service moves them to its table. A request never waits: if
-// its stripe is busy or full it takes the next one. The stripes grow to a fixed size and are
-// reused, so that recording makes no garbage. A nil Queries records nothing.
+// Queries buffers request counts until a Service moves them to its table. Recording never blocks:
+// if a stripe is locked or full, the next one is used. Stripes grow to a fixed size and are then
+// reused, so recording does not allocate. A nil Queries records nothing.
 type Queries struct {
 	seed    maphash.Seed
-	filling chan struct{} // a stripe is half full
-	dropped atomic.Bool   // a request found no stripe
+	filling chan struct{} // signals that a stripe is half full
+	dropped atomic.Bool   // set when no stripe could take a request
 	stripes [stripes]stripe
 }
 
 type stripe struct {
 	mu   sync.Mutex       // guards the following fields
-	at   map[uint64]int32 // rows by their hashes
+	at   map[uint64]int32 // hash to index in rows
 	rows []query
 	text []byte
 }
 
-// query is a target, an address and an application, as their ends in the text of a stripe.
+// queryRow counts identical queries. The fields target, ip and app are end offsets in stripe.text.
 type query struct{ target, ip, app, count int32 }
 
 // NewQueries returns an empty Queries.
@@ -49,7 +49,7 @@ func (q *Queries) Service(k naming.Key, ip, app string) { q.record(ViaQuery, OfS
 // Config records that a config was read.
 func (q *Queries) Config(k config.Key, ip, app string) { q.record(ViaQuery, OfConfig(k), ip, app) }
 
-// DNS records a DNS question for a service.
+// DNS records a DNS query for a service.
 func (q *Queries) DNS(k naming.Key, client netip.Addr) {
 	if q != nil {
 		var ip [48]byte
@@ -67,7 +67,7 @@ func (q *Queries) mix(hash uint64, s string) uint64 {
 	return hash*0x9e3779b97f4a7c15 + maphash.String(q.seed, s)
 }
 
-// add counts a request. hash is that of the caller.
+// countQuery counts one request. The hash must identify the caller's address and application.
 func add[T string | []byte](q *Queries, hash uint64, via string, to Party, ip T, app string) {
 	if len(to.Namespace)+len(to.Group)+len(to.Name) > maxTarget {
 		return
@@ -119,8 +119,8 @@ func insert[T string | []byte](s *stripe, hash uint64, via string, to Party, ip 
 
 func clipped[T string | []byte](name T) T { return name[:min(len(name), maxCaller)] }
 
-// drain empties the stripes into fn, which must not keep the slices. A stripe is locked
-// meanwhile, which holds up no request.
+// drain passes every row to fn and empties the stripes. The slices are valid only during the call.
+// Holding a stripe's lock blocks no request, because requests skip locked stripes.
 func (q *Queries) drain(fn func(target, ip, app []byte, count int64)) {
 	for i := range q.stripes {
 		s := &q.stripes[i]

@@ -8,16 +8,16 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// The key of a read is readMark, the target, the address and the application. It has fewer lines
-// than that of an edge, so that a release which knows only edges passes over it in the file.
+// The key of a config read consists of readKeyPrefix, the target, the address and the application.
+// It has fewer fields than an edge key, so older releases skip it when they load the file.
 const (
 	readMark   = "read\n"
 	readFields = 8
 	readTarget = ViaQuery + "\n" + KindConfig + "\n"
 )
 
-// addRead records who has read a config. An edge does not say it: its caller is a service or an
-// application, without the address.
+// addRead records which client read a config. Edges cannot provide this, because they identify a
+// caller by service or application rather than by address.
 func (t *table) addRead(target, ip, app []byte, s Seen) {
 	if bytes.HasPrefix(target, []byte(readTarget)) {
 		t.key = append(append(t.key[:0], readMark...), target...)
@@ -26,17 +26,17 @@ func (t *table) addRead(target, ip, app []byte, s Seen) {
 	}
 }
 
-// Read says that a client has read a config.
+// Read records that a client read a config.
 type Read struct {
 	Key   config.Key
 	IP    string
 	App   string
-	Last  int64 // unix ms, up to a minute late
+	Last  int64 // Unix ms; up to a minute later than the actual read
 	Count int64
 }
 
-// ReadsHere returns the reads that this node has answered since a time, in no order. If its table
-// is full, some may be missing.
+// ReadsHere returns the matching config reads that this node has served since the given time, in no
+// particular order. If full is true, the table is full and some reads may be missing.
 func (s *Service) ReadsHere(since time.Time, match func(*Read) bool) (out []Read, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// DefaultDays is how far back a question looks unless it says otherwise.
+// DefaultDays is the default period of a report, in days.
 const DefaultDays = 7
 
 // Edge is the dependency of one party on another.
@@ -24,25 +24,26 @@ type Edge struct {
 	Via  []string `json:"via"`
 }
 
-// Coverage says how far the absence of an edge can be trusted.
+// Coverage describes how complete a report is, and thus whether a missing edge means no use.
 type Coverage struct {
-	Since    int64          `json:"since"` // unix ms since when all nodes that answered have been recording
-	Lossy    bool           `json:"lossy"` // a node had no room for some use in the period
+	Since    int64          `json:"since"` // Unix ms since which all responding nodes have been recording
+	Lossy    bool           `json:"lossy"` // a node dropped some usage during the period
 	Answered []peers.Answer `json:"answered"`
 }
 
-// Report has the edges of all nodes with an end in one namespace, as one user may see them.
+// Report holds the edges from all nodes that start or end in one namespace, filtered for one
+// viewer.
 type Report struct {
 	Coverage
 
-	Edges []Edge `json:"edges"` // by caller and target
-	Loops []Edge `json:"-"`     // most services subscribe to themselves, which is no dependency
+	Edges []Edge `json:"edges"` // sorted by caller and target
+	Loops []Edge `json:"-"`     // self-edges; most services subscribe to themselves, which is not a dependency
 
 	namespace string
 	who       auth.Viewer
 }
 
-// Report returns what was seen in the last days.
+// Report returns the usage in a namespace during the given number of past days.
 func (s *Service) Report(ctx context.Context, namespace string, days int, who auth.Viewer) *Report {
 	r := &Report{Edges: []Edge{}, namespace: namespace, who: who}
 	merged := map[[2]Party]*Edge{}
@@ -95,7 +96,8 @@ func (r *Report) Where(match func(*Edge) bool) []Edge {
 	return out
 }
 
-// Unused returns the services and configs in the namespace of r that nobody else has asked for.
+// Unused returns the services and configs in the namespace of r that have no callers other than
+// themselves.
 func (s *Service) Unused(r *Report) []Party {
 	all := []Party{}
 	if s.o.Naming != nil {
@@ -123,14 +125,14 @@ func (r *Report) callers() map[Party][]Party {
 	return of
 }
 
-// Affected is a party that depends on another.
+// Affected is a party that depends on another, directly or transitively.
 type Affected struct {
 	Party
 
-	Distance int `json:"distance"` // 1: directly
+	Distance int `json:"distance"` // 1 for a direct dependency
 }
 
-// Impact returns who is affected if p is taken away, the nearest first.
+// Impact returns the parties that would be affected if p became unavailable, nearest first.
 func (r *Report) Impact(p Party) []Affected {
 	callers, seen, all := r.callers(), map[Party]bool{p: true}, []Affected{{p, 0}}
 	for i := 0; i < len(all); i++ {
@@ -144,11 +146,11 @@ func (r *Report) Impact(p Party) []Affected {
 	return all[1:]
 }
 
-// Cycles returns the sets of services in which each depends on each, directly or not: the
-// strongly connected components, by Tarjan's algorithm.
+// Cycles returns the sets of mutually dependent services. These are the graph's strongly connected
+// components, found with Tarjan's algorithm.
 func (r *Report) Cycles() [][]Party {
 	callers, cycles := r.callers(), [][]Party{}
-	place := map[Party]int{} // on the stack, from 1; beyond any stack once its component is found
+	place := map[Party]int{} // 1-based stack position; larger than any position once the component is complete
 	var stack []Party
 	var visit func(Party) int
 	visit = func(p Party) int {
@@ -182,7 +184,7 @@ func (r *Report) Cycles() [][]Party {
 	return cycles
 }
 
-// DOT returns the edges in the language of Graphviz.
+// DOT returns the edges in the Graphviz DOT language.
 func (r *Report) DOT() []byte {
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	quote := func(s string) string { return `"` + escape.Replace(s) + `"` }

@@ -17,25 +17,26 @@ import (
 const (
 	sampleEvery = time.Minute
 	saveEvery   = 10 * time.Minute
-	// A question takes a new sample, unless the last one was both this large and this recent.
+	// A report takes a new sample, unless the last one had at least largeSampleSize entries and is
+	// younger than sampleTTL.
 	largeSample = 20_000
 	recent      = 15 * time.Second
 
 	askUsage = "usage"
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
 	Queries *Queries
-	Naming  *naming.Service // nil: switched off
-	Config  *config.Service // nil: switched off
+	Naming  *naming.Service // nil if the module is disabled
+	Config  *config.Service // nil if the module is disabled
 	Peers   *peers.Nodes
-	File    string // keeps the table over restarts
+	File    string // persists the table across restarts
 	Log     *slog.Logger
 }
 
-// Service keeps the table of a node. Requests of clients never take its lock, which comes
-// before those of the stripes, the registry and the configs.
+// Service maintains the usage table of one node. Client requests never acquire its lock. The lock
+// is acquired before the locks of the stripes, the registry and the configs.
 type Service struct {
 	o Options
 
@@ -43,12 +44,12 @@ type Service struct {
 	table                   table
 	callers                 callers
 	sampled                 time.Time
-	size                    int    // of the last sample
-	target, caller, ip, app []byte // scratch
+	size                    int    // number of entries in the last sample
+	target, caller, ip, app []byte // scratch buffers
 }
 
-// New loads the table. It registers an answer for the other nodes, so call it before the node
-// serves.
+// New loads the table from o.File. It registers a peer handler, so it must be called before the
+// node serves requests.
 func New(o Options) *Service {
 	s := &Service{
 		o: o, callers: callers{naming: o.Naming, seed: maphash.MakeSeed()},
@@ -61,7 +62,7 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run samples and saves until ctx ends, and once more then.
+// Run samples usage and saves the table periodically, and once more when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	sample, save := time.NewTicker(sampleEvery), time.NewTicker(saveEvery)
 	defer sample.Stop()
@@ -93,7 +94,7 @@ func (s *Service) save() {
 	s.mu.Lock()
 	all := s.table.notes()
 	s.mu.Unlock()
-	if len(all) == 1 { // the head alone: an idle server writes nothing
+	if len(all) == 1 { // only the header, so an idle server writes nothing
 		return
 	}
 	if err := write(s.o.File, all); err != nil {
@@ -101,7 +102,7 @@ func (s *Service) save() {
 	}
 }
 
-// drain moves the queries to the table. s.mu is held.
+// drainQueries moves the buffered queries to the table. The caller must hold s.mu.
 func (s *Service) drain(now time.Time) {
 	if now.Sub(s.callers.built) > recent {
 		s.callers.built = time.Time{}
@@ -122,7 +123,8 @@ func (s *Service) add(target, ip, app []byte, seen Seen) {
 	s.table.add(target, s.caller, seen)
 }
 
-// sample brings the table up to date with queries, subscriptions and listeners. s.mu is held.
+// sample updates the table from the buffered queries and the current subscriptions and listeners.
+// The caller must hold s.mu.
 func (s *Service) sample(now time.Time) {
 	s.sampled, s.size, s.callers.built = now, 0, time.Time{}
 	s.drain(now)
@@ -150,13 +152,13 @@ func (s *Service) sample(now time.Time) {
 	if s.o.Config != nil {
 		s.o.Config.Cache().EachListener(func(k *config.Key, c *config.Client) { count(ViaListener, OfConfig(*k), nil, c.IP, c.App) })
 	}
-	if s.callers.built.IsZero() { // nobody needed it
+	if s.callers.built.IsZero() { // this sample did not use the index, so free it
 		s.callers.index = nil
 	}
 	s.size += len(s.callers.index)
 }
 
-// question asks a node for the edges with an end in a namespace.
+// edgesRequest requests a node's recent edges that start or end in a namespace.
 type question struct {
 	Namespace string `json:"namespace"`
 	Days      int    `json:"days"`

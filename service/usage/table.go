@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// MaxEdges limits the edges of a node whose callers have names. As many again say only
-	// that a target is used by others, so that a full table does not make it look unused.
+	// MaxEdges limits a node's edges with named callers. The same number of additional edges can
+	// record that a target is used by "others", so that a full table does not make the target look
+	// unused.
 	MaxEdges = 20_000
 	// MaxDays is how long an edge is kept after it was last seen.
 	MaxDays = 90
@@ -19,29 +20,30 @@ const (
 	day = 24 * time.Hour
 )
 
-// Seen says when and how much something was used.
+// Seen records when and how often a target was used.
 type Seen struct {
-	First    int64 `json:"firstSeen"` // unix ms
+	First    int64 `json:"firstSeen"` // Unix ms
 	Last     int64 `json:"lastSeen"`
-	Queries  int64 `json:"queries"`  // since First
-	Clients  int32 `json:"clients"`  // that subscribe or listen now
-	Inferred bool  `json:"inferred"` // the caller is known only as the one service at its address
+	Queries  int64 `json:"queries"`  // number of queries since First
+	Clients  int32 `json:"clients"`  // current subscribers or listeners
+	Inferred bool  `json:"inferred"` // the caller was inferred as the only service at its address
 }
 
 func (s *Seen) add(o Seen) {
 	*s = Seen{min(s.First, o.First), max(s.Last, o.Last), s.Queries + o.Queries, s.Clients + o.Clients, s.Inferred && o.Inferred}
 }
 
-// table has the edges of a node, by their keys.
+// table holds the edges of one node, indexed by edge key.
 type table struct {
 	named, others map[string]*Seen
-	reads         map[string]*Seen // of configs, by address and application
-	since         int64            // unix ms when recording began
-	lost          int64            // unix ms of the last use that left no trace
+	reads         map[string]*Seen // config reads per address and application
+	since         int64            // Unix ms when recording began
+	lost          int64            // Unix ms of the latest use that was dropped
 	key           []byte
 }
 
-// add adds to the edge between two parts of a key.
+// add merges s into the edge from caller to target, which are both key fragments. If the edge
+// cannot be stored, the use is attributed to "others".
 func (t *table) add(target, caller []byte, s Seen) {
 	t.key = append(append(t.key[:0], target...), caller...)
 	if !put(t.named, t.key, s, keyFields) {
@@ -56,8 +58,8 @@ func (t *table) addOthers(target []byte, s Seen) {
 	}
 }
 
-// put adds to an edge. It reports false if there is no room, or a name is too long or
-// has a line break.
+// upsertEdge merges s into the edge with the given key, creating it if necessary. It reports false
+// if edges is full, or if the key is too long or has a name with a line break.
 func put(edges map[string]*Seen, key []byte, s Seen, fields int) bool {
 	if known := edges[string(key)]; known != nil {
 		known.add(s)
@@ -80,7 +82,7 @@ func (t *table) all(yield func(string, *Seen) bool) {
 	}
 }
 
-// partOf returns the map that a key belongs in.
+// mapFor returns the map that holds edges with the given key.
 func (t *table) partOf(key string) map[string]*Seen {
 	if strings.HasSuffix(key, othersKey) {
 		return t.others
@@ -88,7 +90,7 @@ func (t *table) partOf(key string) map[string]*Seen {
 	return t.named
 }
 
-// trim removes what is too old, and makes room in a full table.
+// trim removes expired entries, and evicts idle ones from maps that are full.
 func (t *table) trim(now time.Time) {
 	expired, idle := now.Add(-MaxDays*day).UnixMilli(), now.Add(-time.Hour).UnixMilli()
 	for key, s := range t.all {
@@ -111,7 +113,8 @@ func (t *table) trim(now time.Time) {
 	}
 }
 
-// evictable returns the oldest tenth of a full map, as far as it was last seen before idle.
+// evictable returns up to a tenth of the keys of a full map, oldest first. Only keys last seen
+// before idle qualify.
 func evictable(edges map[string]*Seen, idle int64) (keys []string) {
 	if len(edges) < MaxEdges {
 		return nil

@@ -59,7 +59,7 @@ func (n *node) run(d time.Duration) {
 	st.Must(n.t, n.usage.Run(ctx))
 }
 
-// connect opens a connection, whose id is its address, and registers it as k.
+// connect opens a connection with ip as its ID, and registers an instance of k through it.
 func (n *node) connect(ip string, k naming.Key) {
 	n.Naming.Connect(ip, ip)
 	st.Must(n.t, n.Naming.Publish(ip, k, []naming.Registration{{Key: k, IP: ip, Port: 80, Cluster: "DEFAULT", Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}}))
@@ -85,7 +85,7 @@ func TestCallers(t *testing.T) {
 		for _, name := range []string{"web", "db"} {
 			st.Must(t, n.Naming.Follow("10.1.0.1", naming.Subscriber{Key: key(name)}))
 		}
-		n.queries.Service(key("db"), "10.1.0.1", "-") // either of two services
+		n.queries.Service(key("db"), "10.1.0.1", "-") // ambiguous: two services share this address
 		n.queries.Service(key("gone"), "10.1.0.3", `a"\`)
 		n.queries.Service(key("gone"), "10.1.0.3", "two\nlines")
 		n.queries.Service(st.Service("dev", "db"), "10.1.0.3", "")
@@ -147,7 +147,7 @@ func TestFullTable(t *testing.T) {
 		st.Equal(t, "after idle edges made room", words(n.report().Edges), "others:>rare 0/1, application:second>rare 0/1")
 		st.Equal(t, "lossy", n.report().Lossy, false)
 		st.Equal(t, "evicted", words(n.usage.Report(t.Context(), "dev", 1, auth.Viewer{}).Edges[:1]), "others:>busy 0/2000")
-		for i := range usage.MaxEdges { // and nothing drains them
+		for i := range usage.MaxEdges { // overflow the stripes without draining them
 			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i))
 		}
 		st.Equal(t, "lossy after a flood", n.report().Lossy, true)
@@ -172,7 +172,8 @@ func TestConcurrentQueries(t *testing.T) {
 	})
 }
 
-// heap returns the live bytes, which do not depend on the load. No other test may run meanwhile.
+// liveHeapBytes returns the size of the live heap, which does not depend on machine load. No other
+// test may run concurrently.
 func heap() int64 {
 	var m runtime.MemStats
 	runtime.GC()
@@ -207,8 +208,8 @@ func TestCost(t *testing.T) {
 	})
 }
 
-// BenchmarkQuery includes the work in the background: with many callers no query repeats
-// before it is moved to the table.
+// BenchmarkQuery includes the background work. With many callers, no query repeats before it is
+// moved to the table.
 func BenchmarkQuery(b *testing.B) {
 	for _, callers := range []int{1, 100_000} {
 		b.Run(strconv.Itoa(callers), func(b *testing.B) {
