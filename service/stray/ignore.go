@@ -19,17 +19,17 @@ const (
 
 // rule is one pattern line of an ignore file.
 type rule struct {
-	steps      []step
+	segments   []segment
 	onlyDirs   bool
-	takes      bool // the line starts with "!"
-	takesStray bool // the pattern names a stray file explicitly, like "*.bak" but unlike "shop/*"
-	why        string
+	negated    bool // the line starts with "!"
+	namesStray bool // the pattern names a stray file explicitly, like "*.bak" but unlike "shop/*"
+	reason     string
 }
 
 // segment matches one path element or, if it is "**", any number of them.
-type step struct {
-	pattern service.Pattern
-	many    bool
+type segment struct {
+	pattern    service.Pattern
+	doubleStar bool
 }
 
 // Parse parses an ignore file. The syntax is that of .gitignore, without "?", "[…]" and escapes.
@@ -51,12 +51,12 @@ func Parse(b []byte) (Filter, error) {
 		if len(f.rules) == maxRules {
 			return f, append(faults, textfile.Fault{File: IgnoreFile, Line: i + 1, Cause: fmt.Sprintf("the file is limited to %d patterns; use the wildcard * to combine them", maxRules)})
 		}
-		if cause := faultOf(line); cause != "" {
+		if cause := checkPattern(line); cause != "" {
 			faults = append(faults, textfile.Fault{File: IgnoreFile, Line: i + 1, Cause: cause})
 			continue
 		}
 		r := newRule(line)
-		r.why = fmt.Sprintf("ignored by line %d of %s", i+1, IgnoreFile)
+		r.reason = fmt.Sprintf("ignored by line %d of %s", i+1, IgnoreFile)
 		f.rules = append(f.rules, r)
 	}
 	return f, faults.Err()
@@ -64,7 +64,7 @@ func Parse(b []byte) (Filter, error) {
 
 // checkPattern returns why a line is invalid, or "" if it is valid. An unsupported pattern would
 // silently match nothing, and the files that it should exclude would be published.
-func faultOf(line string) string {
+func checkPattern(line string) string {
 	switch pattern := strings.TrimPrefix(line, "!"); {
 	case strings.ContainsRune(line, 0):
 		return "invalid UTF-8; save the file as UTF-8"
@@ -81,7 +81,7 @@ func faultOf(line string) string {
 }
 
 func newRule(line string) (r rule) {
-	line, r.takes = strings.CutPrefix(line, "!")
+	line, r.negated = strings.CutPrefix(line, "!")
 	line, r.onlyDirs = strings.CutSuffix(strings.TrimPrefix(line, `\`), "/")
 	if !strings.Contains(line, "/") {
 		line = "**/" + line
@@ -90,8 +90,8 @@ func newRule(line string) (r rule) {
 		line += "/*"
 	}
 	for part := range strings.SplitSeq(strings.TrimPrefix(line, "/"), "/") {
-		r.steps = append(r.steps, step{service.NewPattern(part), part == "**"})
-		r.takesStray = kindOf(part, r.onlyDirs) != ""
+		r.segments = append(r.segments, segment{service.NewPattern(part), part == "**"})
+		r.namesStray = strayReason(part, r.onlyDirs) != ""
 	}
 	return r
 }
@@ -102,19 +102,19 @@ func (r rule) matches(parts []string, dir bool) bool {
 	if r.onlyDirs && !dir {
 		return false
 	}
-	s, many, from := 0, -1, 0
+	s, lastStar, from := 0, -1, 0
 	for p := 0; p < len(parts); {
 		switch {
-		case s < len(r.steps) && r.steps[s].many:
-			s, many, from = s+1, s, p
-		case s < len(r.steps) && r.steps[s].pattern.Match(parts[p]):
+		case s < len(r.segments) && r.segments[s].doubleStar:
+			s, lastStar, from = s+1, s, p
+		case s < len(r.segments) && r.segments[s].pattern.Match(parts[p]):
 			s, p = s+1, p+1
-		case many < 0:
+		case lastStar < 0:
 			return false
 		default:
 			from++
-			s, p = many+1, from
+			s, p = lastStar+1, from
 		}
 	}
-	return s == len(r.steps)
+	return s == len(r.segments)
 }

@@ -16,13 +16,13 @@ type Filter struct{ rules []rule }
 // Why returns the excluded prefix of a path, which is a parent directory or the whole path, and the
 // reason for excluding it. Both are empty if the path is included. A directory's path must end with
 // a slash.
-func (f Filter) Why(name string) (at, why string) {
+func (f Filter) Why(name string) (at, reason string) {
 	parts := strings.Split(strings.TrimSuffix(name, "/"), "/")
 	end := 0
 	for i, part := range parts {
 		end += len(part) + 1
-		if why := f.judge(parts[:i+1], end <= len(name)); why != "" {
-			return name[:min(end, len(name))], why
+		if reason := f.exclusionReason(parts[:i+1], end <= len(name)); reason != "" {
+			return name[:min(end, len(name))], reason
 		}
 	}
 	return "", ""
@@ -30,20 +30,20 @@ func (f Filter) Why(name string) (at, why string) {
 
 // exclusionReason returns why the last element of a path is excluded, or "" if it is included. The
 // last matching rule wins.
-func (f Filter) judge(parts []string, dir bool) string {
-	why := kindOf(parts[len(parts)-1], dir)
+func (f Filter) exclusionReason(parts []string, dir bool) string {
+	reason := strayReason(parts[len(parts)-1], dir)
 	for _, r := range slices.Backward(f.rules) {
 		switch {
 		case !r.matches(parts, dir):
-		case !r.takes:
-			return r.why
-		case r.takesStray:
+		case !r.negated:
+			return r.reason
+		case r.namesStray:
 			return ""
 		default:
-			return why
+			return reason
 		}
 	}
-	return why
+	return reason
 }
 
 // System reports whether a file, or a directory that contains it, is operating system metadata such
@@ -65,7 +65,7 @@ func System(name string) bool {
 var mergeCopy = regexp.MustCompile(`._(BACKUP|BASE|LOCAL|REMOTE)_\d{3,}(\.[^.]+)?$`)
 
 // strayReason describes the kind of stray file that base names, or returns "" for a regular name.
-func kindOf(base string, dir bool) string {
+func strayReason(base string, dir bool) string {
 	ext := strings.ToLower(path.Ext(base))
 	switch {
 	case System(base):

@@ -31,15 +31,15 @@ func TestFilter(t *testing.T) {
 		}
 		for names, out := range map[string]bool{c.out: true, c.in: false} {
 			for name := range strings.FieldsSeq(names) {
-				if at, why := f.Why(name); (why != "") != out || !strings.HasPrefix(name, at) {
-					t.Errorf("%q: %s: %q, %q", c.rules, name, at, why)
+				if at, reason := f.Why(name); (reason != "") != out || !strings.HasPrefix(name, at) {
+					t.Errorf("%q: %s: %q, %q", c.rules, name, at, reason)
 				}
 			}
 		}
 	}
 }
 
-func TestIgnoreFilesAsPeopleSaveThem(t *testing.T) {
+func TestIgnoreFileEncodingsAndErrors(t *testing.T) {
 	const clean = "G/a: ignored by line 2 of .pharosignore"
 	for text, want := range map[string]string{
 		"#\na\n": clean, "#\na": clean, "#\r\na\r\n": clean, "#\ra\r": clean, "\ufeff#\na\n": clean, "\n a \t\n\n": clean,
@@ -53,8 +53,8 @@ func TestIgnoreFilesAsPeopleSaveThem(t *testing.T) {
 		strings.Repeat("#", 1<<17):       "larger than 64 KiB",
 	} {
 		f, err := stray.Parse([]byte(text))
-		at, why := f.Why("G/a")
-		if got := fmt.Sprintf("%s: %s; %v", at, why, err); !strings.Contains(got, want) || (err == nil) != (want == clean) {
+		at, reason := f.Why("G/a")
+		if got := fmt.Sprintf("%s: %s; %v", at, reason, err); !strings.Contains(got, want) || (err == nil) != (want == clean) {
 			t.Errorf("%.40q: %s", text, got)
 		}
 	}

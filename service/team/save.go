@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	maxItems = 100 // items in each list of a Change
-	maxID    = 128 // length of a namespace ID
+	maxItems    = 100 // items in each list of a Change
+	maxIDLength = 128 // length of a namespace ID
 )
 
 // Change is a partial update of a team. Anything that it does not mention is left as is, so it does
@@ -51,60 +51,60 @@ func (p plan) run() error {
 
 // Save creates or updates a team. It validates everything before the first write and skips writes
 // that are already in effect, so a partially applied change can be completed by retrying it.
-func (s *Service) Save(ctx context.Context, who auth.Viewer, c *Change) error {
+func (s *Service) Save(ctx context.Context, viewer auth.Viewer, c *Change) error {
 	s.Auth.Fresh(ctx, 0)
-	if err := cmp.Or(c.allowed(who), s.Auth.CheckTeam(c.Name), c.check()); err != nil {
+	if err := cmp.Or(c.authorize(viewer), s.Auth.CheckTeam(c.Name), c.validate()); err != nil {
 		return err
 	}
-	spaces, errSpaces := s.namespaces(ctx, c)
-	leave, join, errMembers := s.members(ctx, c)
-	tell, errTell := s.receivers(ctx, c)
-	if err := cmp.Or(errMembers, errSpaces, errTell); err != nil {
+	spaces, errSpaces := s.planNamespaces(ctx, c)
+	leave, join, errMembers := s.planMembers(ctx, c)
+	receivers, errReceivers := s.planReceivers(ctx, c)
+	if err := cmp.Or(errMembers, errSpaces, errReceivers); err != nil {
 		return err
 	}
-	revoke, grant := s.permissions(ctx, c)
+	revoke, grant := s.planPermissions(ctx, c)
 	if len(spaces) > 0 { // reusing a deleted namespace ID revokes permissions that this plan relies on
 		grant = append(grant, func() error {
-			_, missing := s.permissions(ctx, c)
+			_, missing := s.planPermissions(ctx, c)
 			return missing.run()
 		})
 	}
 	// The order ensures that no user temporarily gains permissions: revoke before anyone joins, and
 	// grant after everyone has left. Joins precede leaves because a role exists only while it has a
 	// user.
-	return slices.Concat(spaces, revoke, join, leave, grant, tell).run()
+	return slices.Concat(spaces, revoke, join, leave, grant, receivers).run()
 }
 
 // authorize returns an error unless the viewer may make the change. A namespace owner may grant any
 // team permissions in the owned namespaces, and may choose the members of the owner's own teams.
-func (c *Change) allowed(who auth.Viewer) error {
-	if !who.Admin() && (len(c.Passwords)+len(c.NewNamespaces)+len(c.Tell)+len(c.Untell) > 0 || c.Target.URL != "") {
+func (c *Change) authorize(viewer auth.Viewer) error {
+	if !viewer.Admin() && (len(c.Passwords)+len(c.NewNamespaces)+len(c.Tell)+len(c.Untell) > 0 || c.Target.URL != "") {
 		return service.Errorf(service.Forbidden, "only an administrator can create users or namespaces, or assign alarm receivers")
 	}
 	for _, r := range c.Rights {
-		if err := who.MayGrant(r.Namespace + ":*:*"); err != nil {
+		if err := viewer.MayGrant(r.Namespace + ":*:*"); err != nil {
 			return err
 		}
 	}
 	switch {
 	case len(c.Join) > 0:
-		return who.MayStaff(c.Name)
+		return viewer.MayStaff(c.Name)
 	case len(c.Leave) > 0:
-		return who.MayDismiss(c.Name)
+		return viewer.MayDismiss(c.Name)
 	}
 	return nil
 }
 
-func (c *Change) check() error {
-	unfit := func(name string) bool {
+func (c *Change) validate() error {
+	isInvalid := func(name string) bool {
 		return !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl)
 	}
 	switch {
 	case max(len(c.Join), len(c.Leave), len(c.Passwords), len(c.Rights), len(c.NewNamespaces), len(c.Tell), len(c.Untell)) > maxItems:
 		return service.Errorf(service.BadParam, "each list is limited to %d items; send the remaining items in another request", maxItems)
-	case unfit(c.Name) || slices.ContainsFunc(c.Join, unfit):
+	case isInvalid(c.Name) || slices.ContainsFunc(c.Join, isInvalid):
 		return service.Errorf(service.BadParam, "team names and usernames must be valid UTF-8 without line breaks or other control characters")
-	case repeats(slices.Concat(c.Join, c.Leave)) || repeats(slices.Concat(c.Tell, c.Untell)):
+	case hasDuplicates(slices.Concat(c.Join, c.Leave)) || hasDuplicates(slices.Concat(c.Tell, c.Untell)):
 		return service.Errorf(service.BadParam, "each user and each receiver can be listed only once")
 	}
 	for name := range c.Passwords {
@@ -112,41 +112,41 @@ func (c *Change) check() error {
 			return service.Errorf(service.BadParam, "a password was provided for user %q, who is not being added to the team", name)
 		}
 	}
-	return c.checkRights()
+	return c.validatePermissions()
 }
 
-func (c *Change) checkRights() error {
-	levels, ids := []string{none, read, write}, make([]string, len(c.Rights))
+func (c *Change) validatePermissions() error {
+	levels, ids := []string{accessNone, accessRead, accessReadWrite}, make([]string, len(c.Rights))
 	for i, r := range c.Rights {
 		if !slices.Contains(levels, r.Config) || !slices.Contains(levels, r.Naming) {
 			return service.Errorf(service.BadParam, "config and naming must be r, rw or empty")
 		}
-		if !plain(r.Namespace) || len(r.Namespace) > maxID {
+		if !isLiteralID(r.Namespace) || len(r.Namespace) > maxIDLength {
 			return service.Errorf(service.BadParam, "namespaceId must be a single namespace ID; to use a wildcard pattern, grant a permission directly instead")
 		}
 		ids[i] = r.Namespace
 	}
-	if repeats(ids) {
+	if hasDuplicates(ids) {
 		return service.Errorf(service.BadParam, "each namespace can be listed only once")
 	}
 	return nil
 }
 
-func repeats(names []string) bool {
+func hasDuplicates(names []string) bool {
 	return len(slices.Compact(slices.Sorted(slices.Values(names)))) < len(names)
 }
 
-func (s *Service) namespaces(ctx context.Context, c *Change) (p plan, _ error) {
+func (s *Service) planNamespaces(ctx context.Context, c *Change) (p plan, _ error) {
 	for _, r := range c.Rights {
 		id := r.Namespace
-		if id == service.PublicNamespace || r.Config+r.Naming == none && !r.Owner {
+		if id == service.PublicNamespace || r.Config+r.Naming == accessNone && !r.Owner {
 			continue
 		}
 		exists, err := s.Namespaces.Exists(ctx, id)
 		switch {
 		case err != nil:
 			return nil, err
-		case strings.ContainsFunc(id, notOfID) && (!exists || id != strings.TrimSpace(id)):
+		case strings.ContainsFunc(id, isInvalidIDRune) && (!exists || id != strings.TrimSpace(id)):
 			return nil, service.Errorf(service.BadParam, "invalid namespace ID %q; use only letters, digits, underscores and hyphens", id)
 		case exists:
 		case slices.Contains(c.NewNamespaces, id):
@@ -158,18 +158,18 @@ func (s *Service) namespaces(ctx context.Context, c *Change) (p plan, _ error) {
 	return p, nil
 }
 
-func notOfID(r rune) bool {
+func isInvalidIDRune(r rune) bool {
 	return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-'
 }
 
-func (s *Service) members(ctx context.Context, c *Change) (leave, join plan, _ error) {
-	var now []string
+func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join plan, _ error) {
+	var current []string
 	for _, b := range s.Auth.Roles("", c.Name, false) {
-		if now = append(now, b.User); slices.Contains(c.Leave, b.User) {
+		if current = append(current, b.User); slices.Contains(c.Leave, b.User) {
 			leave = append(leave, func() error { return s.Auth.RemoveRole(ctx, c.Name, b.User) })
 		}
 	}
-	if len(c.Join) == 0 && len(leave) == len(now) {
+	if len(c.Join) == 0 && len(leave) == len(current) {
 		return nil, nil, service.Errorf(service.BadParam, "a team must have at least one member; add a member or delete the team")
 	}
 	for _, user := range c.Join {
@@ -180,7 +180,7 @@ func (s *Service) members(ctx context.Context, c *Change) (leave, join plan, _ e
 		if create {
 			join = append(join, func() error { return s.Auth.CreateUser(ctx, user, c.Passwords[user]) })
 		}
-		if !slices.Contains(now, user) {
+		if !slices.Contains(current, user) {
 			join = append(join, func() error { return s.Auth.AddRole(ctx, c.Name, user) })
 		}
 	}
@@ -190,29 +190,29 @@ func (s *Service) members(ctx context.Context, c *Change) (leave, join plan, _ e
 // planPermissions plans the permission changes. It skips a namespace whose permissions are already
 // equivalent to the requested ones. Otherwise it first narrows them to the intersection of old and
 // new and then widens them, so that running applications are not denied in between.
-func (s *Service) permissions(ctx context.Context, c *Change) (revoke, grant plan) {
+func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant plan) {
 	stored := s.Auth.Permissions(c.Name, false)
 	for _, want := range c.Rights {
 		have, old := Rights{Namespace: want.Namespace}, []auth.Grant(nil)
 		for _, g := range stored {
-			if r, ok := rightsOf(g); ok && r.Namespace == want.Namespace {
-				have, old = have.with(r), append(old, g)
+			if r, ok := parseGrant(g); ok && r.Namespace == want.Namespace {
+				have, old = have.union(r), append(old, g)
 			}
 		}
 		if have == want {
 			continue
 		}
 		if both := (Rights{want.Namespace, min(have.Config, want.Config), min(have.Naming, want.Naming), have.Owner && want.Owner}); both != have {
-			revoke, old = append(revoke, s.replace(ctx, old, both.grants(c.Name))...), both.grants(c.Name)
+			revoke, old = append(revoke, s.planReplace(ctx, old, both.grants(c.Name))...), both.grants(c.Name)
 		}
-		grant = append(grant, s.replace(ctx, old, want.grants(c.Name))...)
+		grant = append(grant, s.planReplace(ctx, old, want.grants(c.Name))...)
 	}
 	return revoke, grant
 }
 
 // planReplace plans the writes that replace the grants in old with those in next. It grants before
 // it revokes.
-func (s *Service) replace(ctx context.Context, old, next []auth.Grant) (p plan) {
+func (s *Service) planReplace(ctx context.Context, old, next []auth.Grant) (p plan) {
 	for _, g := range next {
 		if !slices.Contains(old, g) {
 			p = append(p, func() error { return s.Auth.AddPermission(ctx, g.Role, g.Resource, g.Action) })
@@ -226,7 +226,7 @@ func (s *Service) replace(ctx context.Context, old, next []auth.Grant) (p plan) 
 	return p
 }
 
-func (s *Service) receivers(ctx context.Context, c *Change) (p plan, _ error) {
+func (s *Service) planReceivers(ctx context.Context, c *Change) (p plan, _ error) {
 	for _, name := range slices.Concat(c.Tell, c.Untell) {
 		step, err := s.Alarms.PlanTeam(ctx, name, c.Name, slices.Contains(c.Tell, name))
 		if err != nil {
@@ -247,12 +247,12 @@ func (s *Service) receivers(ctx context.Context, c *Change) (p plan, _ error) {
 // Remove deletes a team by revoking its permissions and then removing its members, who remain
 // users. Receivers keep the team name, which catalog entries may also use. A namespace owner
 // revokes only the permissions in the owned namespaces.
-func (s *Service) Remove(ctx context.Context, who auth.Viewer, name string) error {
+func (s *Service) Remove(ctx context.Context, viewer auth.Viewer, name string) error {
 	s.Auth.Fresh(ctx, 0)
-	if err := cmp.Or(who.MayDismiss(name), s.Auth.CheckTeam(name)); err != nil {
+	if err := cmp.Or(viewer.MayDismiss(name), s.Auth.CheckTeam(name)); err != nil {
 		return err
 	}
-	p := s.replace(ctx, who.Owned(s.Auth.Permissions(name, false)), nil)
+	p := s.planReplace(ctx, viewer.Owned(s.Auth.Permissions(name, false)), nil)
 	for _, b := range s.Auth.Roles("", name, false) {
 		p = append(p, func() error { return s.Auth.RemoveRole(ctx, name, b.User) })
 	}

@@ -16,13 +16,13 @@ import (
 
 // Access levels of a team for configs or services. As strings, they sort from weakest to strongest.
 const (
-	none  = ""
-	read  = "r"
-	write = "rw"
+	accessNone      = ""
+	accessRead      = "r"
+	accessReadWrite = "rw"
 )
 
 // ownerResource is the resource of a namespace owner's permission, without the namespace prefix.
-const ownership = "*:" + auth.Owner + "/*"
+const ownerResource = "*:" + auth.Owner + "/*"
 
 // Rights holds a team's permissions in one namespace. Config and Naming are "", "r" or "rw", and
 // apply to all configs and all services, respectively. Owner is set if the members own the
@@ -61,28 +61,28 @@ type Service struct {
 // List returns the teams, sorted by name. A namespace owner sees only the permissions in the owned
 // namespaces, and only the members of teams that have such permissions or that the owner may
 // manage.
-func (s *Service) List(who auth.Viewer) []*Team {
+func (s *Service) List(viewer auth.Viewer) []*Team {
 	byName := map[string]*Team{}
-	of := func(role string) *Team {
+	teamFor := func(role string) *Team {
 		if byName[role] == nil {
-			byName[role] = &Team{role, role == auth.AdminRole, []string{}, []Rights{}, []Permission{}, []string{}, role != auth.AdminRole && who.MayDismiss(role) == nil}
+			byName[role] = &Team{role, role == auth.AdminRole, []string{}, []Rights{}, []Permission{}, []string{}, role != auth.AdminRole && viewer.MayDismiss(role) == nil}
 		}
 		return byName[role]
 	}
-	for _, g := range who.Owned(s.Auth.Permissions("", false)) {
-		of(g.Role).add(g)
+	for _, g := range viewer.Owned(s.Auth.Permissions("", false)) {
+		teamFor(g.Role).addGrant(g)
 	}
 	for _, b := range s.Auth.Roles("", "", false) {
-		if !who.Admin() && b.Role == auth.AdminRole {
+		if !viewer.Admin() && b.Role == auth.AdminRole {
 			continue
 		}
-		if t := of(b.Role); who.Admin() || t.Staffed || len(t.Rights)+len(t.Other) > 0 {
+		if t := teamFor(b.Role); viewer.Admin() || t.Staffed || len(t.Rights)+len(t.Other) > 0 {
 			t.Members = append(t.Members, b.User)
 		}
 	}
 	for _, r := range s.Alarms.Receivers() {
 		for _, name := range r.Teams {
-			if t := byName[name]; t != nil && who.Admin() {
+			if t := byName[name]; t != nil && viewer.Admin() {
 				t.Receivers = append(t.Receivers, r.Name)
 			}
 		}
@@ -92,8 +92,8 @@ func (s *Service) List(who auth.Viewer) []*Team {
 	return all
 }
 
-func (t *Team) add(g auth.Grant) {
-	r, ok := rightsOf(g)
+func (t *Team) addGrant(g auth.Grant) {
+	r, ok := parseGrant(g)
 	if !ok {
 		t.Other = append(t.Other, Permission{g.Resource, g.Action})
 		return
@@ -103,38 +103,38 @@ func (t *Team) add(g auth.Grant) {
 		t.Rights = append(t.Rights, r)
 		return
 	}
-	t.Rights[i] = t.Rights[i].with(r)
+	t.Rights[i] = t.Rights[i].union(r)
 }
 
 // union returns the combined permissions of r and o. It relies on the sort order of the access
 // levels.
-func (r Rights) with(o Rights) Rights {
+func (r Rights) union(o Rights) Rights {
 	return Rights{r.Namespace, max(r.Config, o.Config), max(r.Naming, o.Naming), r.Owner || o.Owner}
 }
 
 // parseGrant converts g to Rights. It reports false unless g covers all configs, all services,
 // both, or the ownership of exactly one namespace.
-func rightsOf(g auth.Grant) (Rights, bool) {
-	id, what, _ := strings.Cut(g.Resource, ":")
+func parseGrant(g auth.Grant) (Rights, bool) {
+	id, resource, _ := strings.Cut(g.Resource, ":")
 	r := Rights{Namespace: cmp.Or(id, service.PublicNamespace)}
-	switch what {
+	switch resource {
 	case "*:*":
 		r.Config, r.Naming = g.Action, g.Action
 	case "*:config/*":
 		r.Config = g.Action
 	case "*:naming/*":
 		r.Naming = g.Action
-	case ownership:
-		r.Owner = g.Action == write
-		return r, plain(r.Namespace) && r.Owner
+	case ownerResource:
+		r.Owner = g.Action == accessReadWrite
+		return r, isLiteralID(r.Namespace) && r.Owner
 	default:
 		return r, false
 	}
-	return r, plain(r.Namespace) && (g.Action == read || g.Action == write)
+	return r, isLiteralID(r.Namespace) && (g.Action == accessRead || g.Action == accessReadWrite)
 }
 
 // isLiteralID reports whether id, when used in a permission, matches only that namespace.
-func plain(id string) bool { return id != "" && id != "null" && !strings.ContainsAny(id, "*:") }
+func isLiteralID(id string) bool { return id != "" && id != "null" && !strings.ContainsAny(id, "*:") }
 
 // grants converts r to permissions. If Config equals Naming, it uses the single permission that the
 // Nacos console writes. The public namespace is written as an empty ID, which every Nacos version
@@ -144,13 +144,13 @@ func (r Rights) grants(role string) (all []auth.Grant) {
 	if id == service.PublicNamespace {
 		id = ""
 	}
-	add := func(what, action string) {
-		if action != none {
-			all = append(all, auth.Grant{Role: role, Resource: id + ":*:" + what, Action: action})
+	add := func(resource, action string) {
+		if action != accessNone {
+			all = append(all, auth.Grant{Role: role, Resource: id + ":*:" + resource, Action: action})
 		}
 	}
 	if r.Owner {
-		add(auth.Owner+"/*", write)
+		add(auth.Owner+"/*", accessReadWrite)
 	}
 	if r.Config == r.Naming {
 		add("*", r.Config)

@@ -149,7 +149,7 @@ func TestRestoreOfSelectedItemsConflictsOnlyIfTheyChanged(t *testing.T) {
 
 // If a node is unresponsive, the leader completes that node's restore, possibly while the node
 // still runs it.
-func TestRestoreByTwoNodesAtOnce(t *testing.T) {
+func TestConcurrentRestoreByTwoNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := st.New(t, 1), t.Context()
@@ -172,7 +172,7 @@ func TestRestoreByTwoNodesAtOnce(t *testing.T) {
 	})
 }
 
-func TestRefusedQueries(t *testing.T) {
+func TestRejectsInvalidQueries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := st.New(t, 1)

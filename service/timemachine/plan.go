@@ -11,7 +11,7 @@ import (
 )
 
 // maxPlanBytes limits the total size of a plan's encoded ops, which are held in memory.
-const maxPlan = 64 << 20
+const maxPlanBytes = 64 << 20
 
 // plan holds the writes of a restore.
 type plan struct {
@@ -27,34 +27,34 @@ type step struct {
 	Op       []byte
 }
 
-func tooLarge() error {
+func planTooLargeError() error {
 	return service.Errorf(service.TooLarge, "the changes are too large for one restore, so nothing was written; restore one group at a time").Keyed("backup")
 }
 
 // planSteps returns the writes that undo the differences, and a message for each difference that
 // cannot be undone. Removals come last, so that no service is temporarily empty.
-func (c *comparison) steps(ctx context.Context, entries []Entry, prune bool, by persistence.Writer) (puts []step, left []string, _ error) {
+func (c *comparison) planSteps(ctx context.Context, entries []Entry, prune bool, author persistence.Writer) (puts []step, skipped []string, _ error) {
 	var removals []step
 	size := 0
 	for _, e := range entries {
 		switch {
-		case e.Since == same, e.Since == added && !prune:
+		case e.Since == statusSame, e.Since == statusAdded && !prune:
 			continue
-		case e.Since == unknown:
-			left = append(left, e.String()+": the history does not go back to the requested time")
+		case e.Since == statusUnknown:
+			skipped = append(skipped, e.String()+": the history does not go back to the requested time")
 			continue
-		case e.Since == added && e.Kind == kindCluster:
-			if c.since(Key{Kind: kindService, Group: e.Group, Name: e.Name}) != added {
-				left = append(left, e.String()+": a service's cluster can be deleted only by deleting the service")
+		case e.Since == statusAdded && e.Kind == kindCluster:
+			if c.statusOf(Key{Kind: kindService, Group: e.Group, Name: e.Name}) != statusAdded {
+				skipped = append(skipped, e.String()+": a service's cluster can be deleted only by deleting the service")
 			}
 			continue
 		}
-		s, err := c.step(ctx, e.Key, by)
+		s, err := c.planStep(ctx, e.Key, author)
 		switch size += len(s.Op); {
 		case err != nil:
 			return nil, nil, err
-		case size > maxPlan:
-			return nil, nil, tooLarge()
+		case size > maxPlanBytes:
+			return nil, nil, planTooLargeError()
 		case s.To == "":
 			removals = append(removals, s)
 		default:
@@ -62,10 +62,10 @@ func (c *comparison) steps(ctx context.Context, entries []Entry, prune bool, by 
 		}
 	}
 	slices.Reverse(removals)
-	return append(puts, removals...), left, nil
+	return append(puts, removals...), skipped, nil
 }
 
-func (c *comparison) step(ctx context.Context, k Key, by persistence.Writer) (step, error) {
+func (c *comparison) planStep(ctx context.Context, k Key, author persistence.Writer) (step, error) {
 	then, now := c.then[k], c.now[k]
 	content, err := then.content(ctx, c.past)
 	if err != nil {
@@ -73,8 +73,8 @@ func (c *comparison) step(ctx context.Context, k Key, by persistence.Writer) (st
 	}
 	var op persistence.Op
 	if then.row == nil {
-		op = removal(now.row, by)
-	} else if op, err = put(then.row, now.row, content, by); err != nil {
+		op = removeOp(now.row, author)
+	} else if op, err = restoreOp(then.row, now.row, content, author); err != nil {
 		return step{}, service.Wrap(service.BadParam, err, k.String()+" is corrupted")
 	}
 	b, err := persistence.Marshal(op)
@@ -89,22 +89,22 @@ func orZero[T any](row any) *T {
 
 // restoreOp returns the op that replaces the row now with the row then. The op is a compare-and-set
 // if the item's kind supports one.
-func put(then, now any, content string, by persistence.Writer) (persistence.Op, error) {
+func restoreOp(then, now any, content string, author persistence.Writer) (persistence.Op, error) {
 	switch r := then.(type) {
 	case *persistence.Tenant:
-		return persistence.CreateTenant{ID: r.ID, Name: r.Name, Desc: r.Desc, Time: by.Time}, nil
+		return persistence.CreateTenant{ID: r.ID, Name: r.Name, Desc: r.Desc, Time: author.Time}, nil
 	case *persistence.Policy:
 		return persistence.PutPolicy{Tenant: r.Tenant, Policy: r.Policy, Rows: math.MaxInt32}, nil
 	case *persistence.ConfigInfo:
 		return persistence.PublishConfig{
-			ConfigKey: r.ConfigKey, Writer: by, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: &r.AppName,
-			Tags: new(text(r.Tags)), Type: r.Type, Desc: r.Desc, Use: r.Use, Effect: r.Effect, Schema: r.Schema,
+			ConfigKey: r.ConfigKey, Writer: author, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: &r.AppName,
+			Tags: new(derefString(r.Tags)), Type: r.Type, Desc: r.Desc, Use: r.Use, Effect: r.Effect, Schema: r.Schema,
 			CAS: orZero[persistence.ConfigInfo](now).MD5, InsertOnly: now == nil, UpdateOnly: now != nil,
 		}, nil
 	case *persistence.Gray:
 		rule, err := persistence.ParseGrayRule(r.Rule)
 		return persistence.PublishGray{
-			ConfigKey: r.ConfigKey, Writer: by, Name: r.Name, Rule: rule, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: r.AppName,
+			ConfigKey: r.ConfigKey, Writer: author, Name: r.Name, Rule: rule, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: r.AppName,
 			CAS: orZero[persistence.Gray](now).MD5, InsertOnly: now == nil, UpdateOnly: now != nil,
 		}, err
 	case *persistence.Service:
@@ -122,16 +122,16 @@ func put(then, now any, content string, by persistence.Writer) (persistence.Op, 
 	default:
 		d := *orZero[record](then)
 		d.Revision = orZero[record](now).Revision
-		return putDocument(d, by), nil
+		return putDocument(d, author), nil
 	}
 }
 
-func removal(now any, by persistence.Writer) persistence.Op {
+func removeOp(now any, author persistence.Writer) persistence.Op {
 	switch r := now.(type) {
 	case *persistence.ConfigInfo:
-		return persistence.RemoveConfig{ConfigKey: r.ConfigKey, Writer: by, CAS: r.MD5, Grays: true}
+		return persistence.RemoveConfig{ConfigKey: r.ConfigKey, Writer: author, CAS: r.MD5, Grays: true}
 	case *persistence.Gray:
-		return persistence.RemoveGray{ConfigKey: r.ConfigKey, Writer: by, Name: r.Name, CAS: r.MD5}
+		return persistence.RemoveGray{ConfigKey: r.ConfigKey, Writer: author, Name: r.Name, CAS: r.MD5}
 	case *persistence.Service:
 		return persistence.RemoveService{ServiceKey: r.ServiceKey}
 	case *persistence.Instance:
@@ -141,14 +141,14 @@ func removal(now any, by persistence.Writer) persistence.Op {
 	default:
 		d := *orZero[record](now)
 		d.Body = ""
-		return putDocument(d, by)
+		return putDocument(d, author)
 	}
 }
 
 // putDocument returns the op that writes r. It lifts the row limit, because the record existed
 // before.
-func putDocument(r record, by persistence.Writer) persistence.Op {
-	op := r.kind.Put(r.kind.Parse(r.Key), r.Revision, text(by.SrcUser), r.Body)
+func putDocument(r record, author persistence.Writer) persistence.Op {
+	op := r.kind.Put(r.kind.Parse(r.Key), r.Revision, derefString(author.SrcUser), r.Body)
 	op.Rows = math.MaxInt32
 	return op
 }

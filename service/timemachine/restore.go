@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	extraKind = "restore" // change set kind for the non-config steps
-	parallel  = 8
-	maxChosen = 1000
+	extraKind         = "restore" // change set kind for the non-config steps
+	maxParallelWrites = 8
+	maxChosen         = 1000
 )
 
 // Request describes a restore.
@@ -56,7 +56,7 @@ func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (
 
 // filterChosen returns the chosen entries, plus the namespace and its policy if they must be
 // recreated.
-func only(entries []Entry, chosen []Key) ([]Entry, error) {
+func filterChosen(entries []Entry, chosen []Key) ([]Entry, error) {
 	known := map[Key]bool{}
 	for _, k := range chosen {
 		known[k] = false
@@ -75,11 +75,11 @@ func only(entries []Entry, chosen []Key) ([]Entry, error) {
 func (s *Service) restore(ctx context.Context, r *Request, chosen []Key) (Restored, error) {
 	r = new(*r)
 	r.By.Note = cmp.Or(r.By.Note, "restored from "+cmp.Or(r.Backup, r.At.UTC().Format(time.RFC3339)))
-	p, left, err := s.plan(ctx, r, chosen)
+	p, skipped, err := s.buildPlan(ctx, r, chosen)
 	if err != nil || len(p.Steps) == 0 {
-		return Restored{Skipped: append([]string{}, left...)}, err
+		return Restored{Skipped: append([]string{}, skipped...)}, err
 	}
-	set, overtaken, err := s.setOf(ctx, p, r.By)
+	set, conflicts, err := s.buildChangeSet(ctx, p, r.By)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -87,16 +87,16 @@ func (s *Service) restore(ctx context.Context, r *Request, chosen []Key) (Restor
 	if err != nil {
 		return Restored{}, service.Wrap(service.CodeOf(err), err, service.Text(err)).Keyed("backup")
 	}
-	return Restored{out.Done, append(out.Skipped, slices.Concat(overtaken, left)...)}, nil
+	return Restored{out.Done, append(out.Skipped, slices.Concat(conflicts, skipped)...)}, nil
 }
 
-func (s *Service) plan(ctx context.Context, r *Request, chosen []Key) (p *plan, left []string, err error) {
-	by := persistence.Writer{SrcIP: r.By.IP, Time: time.Now(), Note: r.By.Note}
+func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *plan, skipped []string, err error) {
+	author := persistence.Writer{SrcIP: r.By.IP, Time: time.Now(), Note: r.By.Note}
 	if r.By.User != "" {
-		by.SrcUser = &r.By.User
+		author.SrcUser = &r.By.User
 	}
 	p = &plan{Tenant: r.Tenant}
-	err = s.compare(ctx, &r.Query, func(c *comparison) (err error) {
+	err = s.withComparison(ctx, &r.Query, func(c *comparison) (err error) {
 		v := c.view()
 		if r.Expect != "" && r.Expect != v.Digest {
 			if err := c.checkChosen(r.Expect, chosen); err != nil {
@@ -104,14 +104,14 @@ func (s *Service) plan(ctx context.Context, r *Request, chosen []Key) (p *plan, 
 			}
 		}
 		if chosen != nil {
-			if v.Entries, err = only(v.Entries, chosen); err != nil {
+			if v.Entries, err = filterChosen(v.Entries, chosen); err != nil {
 				return err
 			}
 		}
-		p.Steps, left, err = c.steps(ctx, v.Entries, r.Prune, by)
+		p.Steps, skipped, err = c.planSteps(ctx, v.Entries, r.Prune, author)
 		return err
 	})
-	return p, left, err
+	return p, skipped, err
 }
 
 // checkChosen returns a conflict unless chosen is nonempty and expect lists the current digest of
@@ -133,29 +133,29 @@ func (c *comparison) checkChosen(expect string, chosen []Key) error {
 
 // resumeLegacyPlan converts an interrupted restore, as journaled by commit 66254ba, into a change
 // set of its remaining steps.
-func (s *Service) readPlan(ctx context.Context, body []byte) (*config.Set, error) {
+func (s *Service) resumeLegacyPlan(ctx context.Context, body []byte) (*config.Set, error) {
 	var p plan
 	if err := json.Unmarshal(body, &p); err != nil {
 		return nil, err
 	}
-	now, err := s.read(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
+	now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
 	if err != nil {
 		return nil, err
 	}
 	p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool { return now[st.Key].digest != st.From })
-	set, _, err := s.setOf(ctx, &p, config.Author{})
+	set, _, err := s.buildChangeSet(ctx, &p, config.Author{})
 	return set, err
 }
 
 // buildChangeSet converts a plan to a change set. It also describes the steps that were skipped
 // because another request modified their item.
-func (s *Service) setOf(ctx context.Context, p *plan, by config.Author) (set *config.Set, overtaken []string, _ error) {
-	set = s.o.Config.NewSet("restore", p.Tenant, by)
+func (s *Service) buildChangeSet(ctx context.Context, p *plan, author config.Author) (set *config.Set, conflicts []string, _ error) {
+	set = s.o.Config.NewSet("restore", p.Tenant, author)
 	set.Lock = config.WholeNamespace
-	rest, says := plan{Tenant: p.Tenant}, []string{}
+	rest, descriptions := plan{Tenant: p.Tenant}, []string{}
 	for _, st := range p.Steps {
 		if st.Key.Kind != kindConfig && st.Key.Kind != kindGray {
-			rest.Steps, says = append(rest.Steps, st), append(says, st.String())
+			rest.Steps, descriptions = append(rest.Steps, st), append(descriptions, st.String())
 			if err := s.previewStep(ctx, p.Tenant, &st); err != nil {
 				return nil, nil, err
 			}
@@ -166,15 +166,15 @@ func (s *Service) setOf(ctx context.Context, p *plan, by config.Author) (set *co
 			_, err = config.GatedWriter(s.o.Config)(set.Plan(ctx), op)
 		}
 		if _, refused := errors.AsType[persistence.Refusal](err); refused {
-			overtaken = append(overtaken, st.overtaken())
+			conflicts = append(conflicts, st.conflictMessage())
 		} else if err != nil {
 			return nil, nil, err
 		}
 	}
 	if len(rest.Steps) == 0 {
-		return set, overtaken, nil
+		return set, conflicts, nil
 	}
-	return set, overtaken, set.Add(extraKind, rest, says...)
+	return set, conflicts, set.Add(extraKind, rest, descriptions...)
 }
 
 func (st *step) String() string {
@@ -184,44 +184,46 @@ func (st *step) String() string {
 	return "restore " + st.Key.String()
 }
 
-func (st *step) overtaken() string { return st.Key.String() + ": modified by another request" }
+func (st *step) conflictMessage() string { return st.Key.String() + ": modified by another request" }
 
 // precedesConfigs reports whether st must be applied before the config steps.
-func (st *step) first() bool { return st.Key.Kind == kindNamespace || st.Key.Kind == kindPolicy }
+func (st *step) precedesConfigs() bool {
+	return st.Key.Kind == kindNamespace || st.Key.Kind == kindPolicy
+}
 
-func (st *step) alongside(other *step) bool {
+func (st *step) canRunWith(other *step) bool {
 	return st.Key.Kind == other.Key.Kind && (st.To == "") == (other.To == "")
 }
 
 // finisher returns the change set hook that applies the non-config steps: those that precede the
 // configs if beforeConfigs is set, and otherwise the rest. Steps of the same kind run in parallel.
-func (s *Service) finisher(first bool) func(context.Context, []byte, *config.Applied) error {
+func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *config.Applied) error {
 	return func(ctx context.Context, data []byte, out *config.Applied) error {
 		var p plan
 		if err := json.Unmarshal(data, &p); err != nil {
 			return err
 		}
-		if p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool { return st.first() != first }); len(p.Steps) == 0 {
+		if p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool { return st.precedesConfigs() != beforeConfigs }); len(p.Steps) == 0 {
 			return nil
 		}
-		now, err := s.read(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
+		now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
 		skipped := make([]string, len(p.Steps))
 		for next := 0; err == nil && next < len(p.Steps); {
 			g, ctx := errgroup.WithContext(ctx)
-			g.SetLimit(parallel)
-			for head := &p.Steps[next]; next < len(p.Steps) && head.alongside(&p.Steps[next]); next++ {
-				st, why := &p.Steps[next], &skipped[next]
+			g.SetLimit(maxParallelWrites)
+			for head := &p.Steps[next]; next < len(p.Steps) && head.canRunWith(&p.Steps[next]); next++ {
+				st, reason := &p.Steps[next], &skipped[next]
 				g.Go(func() (err error) {
-					*why, err = s.apply(ctx, st, now[st.Key].digest)
+					*reason, err = s.applyStep(ctx, st, now[st.Key].digest)
 					return err
 				})
 			}
 			err = g.Wait()
 		}
 		if err == nil {
-			err = s.clearMade(ctx, &p, skipped)
+			err = s.clearAppliedSkips(ctx, &p, skipped)
 		}
-		skipped = slices.DeleteFunc(skipped, func(why string) bool { return why == "" })
+		skipped = slices.DeleteFunc(skipped, func(reason string) bool { return reason == "" })
 		out.Done, out.Skipped = out.Done+len(p.Steps)-len(skipped), append(out.Skipped, skipped...)
 		return service.Stored(err)
 	}
@@ -229,7 +231,7 @@ func (s *Service) finisher(first bool) func(context.Context, []byte, *config.App
 
 // recordLocks returns a lock for each non-config item in an encoded plan. This prevents intentions
 // from being saved after a restore has written their rules but before it writes their record.
-func locks(data []byte) (all []string) {
+func recordLocks(data []byte) (all []string) {
 	var p plan
 	if json.Unmarshal(data, &p) != nil { // the finisher then rejects the set before any write
 		return nil
@@ -243,11 +245,11 @@ func locks(data []byte) (all []string) {
 
 // clearAppliedSkips clears the skip reason of each step whose item has reached its target state,
 // which happens when another node completes the same change set.
-func (s *Service) clearMade(ctx context.Context, p *plan, skipped []string) error {
+func (s *Service) clearAppliedSkips(ctx context.Context, p *plan, skipped []string) error {
 	if cmp.Or(skipped...) == "" {
 		return nil
 	}
-	now, err := s.read(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
+	now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
 	for i := range p.Steps {
 		if err == nil && now[p.Steps[i].Key].digest == p.Steps[i].To {
 			skipped[i] = ""
@@ -259,14 +261,14 @@ func (s *Service) clearMade(ctx context.Context, p *plan, skipped []string) erro
 // applyStep applies st to an item whose current digest is now. If the step can never succeed, it
 // returns the reason for skipping it. A write made since planning wins, as it would if it had come
 // just after the restore.
-func (s *Service) apply(ctx context.Context, st *step, now string) (skipped string, _ error) {
+func (s *Service) applyStep(ctx context.Context, st *step, now string) (skipped string, _ error) {
 	op, err := persistence.Unmarshal(st.Op)
 	switch {
 	case err != nil, ctx.Err() != nil, now == st.To:
 		return "", cmp.Or(err, ctx.Err())
 	case now != st.From:
-		return st.overtaken(), nil
-	case st.first():
+		return st.conflictMessage(), nil
+	case st.precedesConfigs():
 		_, err = s.o.WriteRows(ctx, op)
 	default:
 		_, err = s.o.WriteEmbedded(ctx, op)
@@ -276,7 +278,7 @@ func (s *Service) apply(ctx context.Context, st *step, now string) (skipped stri
 	case err == nil, refusal == persistence.ErrNotFound:
 		return "", nil
 	case refusal == persistence.ErrConflict, refusal == persistence.ErrExists:
-		return st.overtaken(), nil
+		return st.conflictMessage(), nil
 	case refused:
 		return st.Key.String() + ": " + refusal.Error(), nil
 	case config.Transient(err):

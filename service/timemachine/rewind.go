@@ -17,7 +17,7 @@ func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, r
 	if err != nil {
 		return err
 	}
-	e, err := gather(ctx, in, t, rules, maps.Clone(st))
+	e, err := loadCoverage(ctx, in, t, rules, maps.Clone(st))
 	if err != nil {
 		return err
 	}
@@ -30,12 +30,12 @@ func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, r
 		switch h, k := &changes[i], configKey(changes[i].ConfigKey); {
 		case start.Excludes(h): // written by a node whose clock was ahead
 			delete(st, k)
-		case !e.follows(h):
+		case !e.isFirstChange(h):
 			st[k] = item{unknown: true}
 		case operation(h) == "I":
 			delete(st, k)
 		default:
-			if st[k], err = before(ctx, in.DB, h); err != nil {
+			if st[k], err = itemBefore(ctx, in.DB, h); err != nil {
 				return err
 			}
 		}
@@ -50,19 +50,19 @@ func operation(h *persistence.History) string { return strings.TrimSpace(h.Op) }
 
 // historyCoverage holds the data needed to decide whether a config's history is complete from a
 // given time on.
-type evidence struct {
+type historyCoverage struct {
 	at      time.Time
 	horizon time.Time // history rows before this time may have expired
 	now     state
-	last    map[Key]string // operation of each config's last history row up to at
+	lastOp  map[Key]string // operation of each config's last history row up to at
 	trimmed []persistence.ConfigKey
 }
 
-func gather(ctx context.Context, in persistence.Scope, t time.Time, rules []persistence.Retention, now state) (*evidence, error) {
+func loadCoverage(ctx context.Context, in persistence.Scope, t time.Time, rules []persistence.Retention, now state) (*historyCoverage, error) {
 	if err := checkClock(ctx, in); err != nil {
 		return nil, err
 	}
-	e := &evidence{at: t, now: now, last: map[Key]string{}}
+	e := &historyCoverage{at: t, now: now, lastOp: map[Key]string{}}
 	for _, r := range rules {
 		trimmed, err := in.TrimmedBy(ctx, t, r)
 		if err != nil {
@@ -74,7 +74,7 @@ func gather(ctx context.Context, in persistence.Scope, t time.Time, rules []pers
 	}
 	rows, err := in.LastChanges(ctx, t)
 	for i := range rows {
-		e.last[configKey(rows[i].ConfigKey)] = operation(&rows[i])
+		e.lastOp[configKey(rows[i].ConfigKey)] = operation(&rows[i])
 	}
 	return e, err
 }
@@ -92,9 +92,9 @@ func checkClock(ctx context.Context, in persistence.Scope) error {
 
 // isFirstChange reports whether h, the earliest surviving history row after e.at, is really the
 // first change after that time.
-func (e *evidence) follows(h *persistence.History) bool {
+func (e *historyCoverage) isFirstChange(h *persistence.History) bool {
 	k := configKey(h.ConfigKey)
-	last, anchored := e.last[k]
+	last, anchored := e.lastOp[k]
 	switch {
 	case !anchored && e.at.Before(e.horizon):
 		return false

@@ -18,11 +18,11 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-func TestAMoveIsNoCreation(t *testing.T) {
+func TestMigrationIsNotACreation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, began := st.New(t, 1), time.Now()
-		m := machine(c, 0, c.DB.Apply)
+		m := newService(c, 0, c.DB.Apply)
 		time.Sleep(time.Hour)
 		row := func(op string, minute int) transfer.Version {
 			return transfer.Version{Op: op, Content: "v1", Modified: began.Add(time.Duration(minute) * time.Minute)}
@@ -32,8 +32,8 @@ func TestAMoveIsNoCreation(t *testing.T) {
 			change := transfer.Change{Key: transfer.ConfigKey(st.Config("", name)), Record: transfer.Record{"content": "v2"}, Origin: "old", History: history}
 			st.Must(t, server.Put(t.Context(), change, config.Author{}))
 		}
-		st.Equal(t, "before its creation", since(t, m, began), "bare:unknown, cut:unknown, whole:added")
-		st.Equal(t, "within the moved history", since(t, m, began.Add(15*time.Minute)), "bare:unknown, cut:unknown, whole:changed")
+		st.Equal(t, "before its creation", viewAt(t, m, began), "bare:unknown, cut:unknown, whole:added")
+		st.Equal(t, "within the moved history", viewAt(t, m, began.Add(15*time.Minute)), "bare:unknown, cut:unknown, whole:changed")
 		out, err := m.Restore(t.Context(), &timemachine.Request{Query: timemachine.Query{At: began.Add(30 * time.Minute)}, Prune: true})
 		st.Must(t, err)
 		st.Equal(t, "restored and skipped", [2]int{out.Done, len(out.Skipped)}, [2]int{0, 3})
@@ -47,7 +47,7 @@ func TestAMoveIsNoCreation(t *testing.T) {
 
 // The Nacos 2.0 history table lacks the note column, which distinguishes a migration from a
 // creation.
-func TestAMoveIntoOldTablesIsNoCreation(t *testing.T) {
+func TestMigrationIntoOldSchemaIsNotACreation(t *testing.T) {
 	t.Parallel()
 	s, ctx, log := mariadb.Start(t), t.Context(), slog.New(slog.DiscardHandler)
 	s.Load(s.Create("nacos"), filepath.Join("..", "..", "persistence", "testdata", "mysql", "nacos-2.0.3.sql"))
@@ -104,7 +104,7 @@ func TestPrunedHistoryStaysUnknown(t *testing.T) {
 				st.Must(t, lab.DB.RecordRetention(ctx, lab.DB.Apply, persistence.Retention{Days: 30}))
 				o := options(lab, 0, lab.DB.Apply)
 				o.RetentionDays, o.HistoryKeep = 30, 0
-				st.Equal(t, "with the limit lifted", since(t, timemachine.New(o), at), c.want)
+				st.Equal(t, "with the limit lifted", viewAt(t, timemachine.New(o), at), c.want)
 			})
 		})
 	}

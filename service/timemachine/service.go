@@ -44,8 +44,8 @@ type Options struct {
 
 // Service previews and performs point-in-time restores.
 type Service struct {
-	o   Options
-	run func(context.Context) error // runs the private journal; nil if Options.Config was set
+	o          Options
+	runJournal func(context.Context) error // runs the private journal; nil if Options.Config was set
 }
 
 // New returns a Service. It must be called before the node serves requests.
@@ -53,21 +53,21 @@ func New(o Options) *Service {
 	s := &Service{o: o}
 	if o.Config == nil {
 		s.o.Config = config.New(config.Options{DB: o.Rows, Write: o.WriteRows, Gate: o.Gate, Leads: o.Leads, Log: o.Log})
-		s.run = config.NewApplier(s.o.Config, config.Journal{DB: o.Embedded, Write: o.WriteEmbedded, Current: o.Current, Keys: o.Keys, Peers: o.Peers}).Run
+		s.runJournal = config.NewApplier(s.o.Config, config.Journal{DB: o.Embedded, Write: o.WriteEmbedded, Current: o.Current, Keys: o.Keys, Peers: o.Peers}).Run
 	}
-	s.o.Config.Finish(extraKind, config.Finisher{Before: s.finisher(true), After: s.finisher(false), Locks: locks})
-	s.o.Config.Adopt("restore", s.readPlan)
+	s.o.Config.Finish(extraKind, config.Finisher{Before: s.finisher(true), After: s.finisher(false), Locks: recordLocks})
+	s.o.Config.Adopt("restore", s.resumeLegacyPlan)
 	return s
 }
 
 // Run completes interrupted restores until ctx is canceled. It is not needed if Options.Config is
 // set.
 func (s *Service) Run(ctx context.Context) error {
-	if s.run == nil {
+	if s.runJournal == nil {
 		<-ctx.Done()
 		return nil
 	}
-	return s.run(ctx)
+	return s.runJournal(ctx)
 }
 
 // Query identifies a past state of a namespace by either a backup or a time.
@@ -84,11 +84,11 @@ type Query struct {
 
 // Values of Entry.Since, which describe how an item has changed since the past state.
 const (
-	same    = "same"
-	changed = "changed"
-	deleted = "deleted"
-	added   = "added"
-	unknown = "unknown"
+	statusSame    = "same"
+	statusChanged = "changed"
+	statusDeleted = "deleted"
+	statusAdded   = "added"
+	statusUnknown = "unknown"
 )
 
 // Entry is an item that exists in the past state, the present state, or both.
@@ -114,22 +114,22 @@ type comparison struct {
 
 // withComparison calls fn with the comparison that q describes. The comparison is valid only during
 // the call.
-func (s *Service) compare(ctx context.Context, q *Query, fn func(*comparison) error) error {
-	if err := s.check(ctx, q); err != nil {
+func (s *Service) withComparison(ctx context.Context, q *Query, fn func(*comparison) error) error {
+	if err := s.checkQuery(ctx, q); err != nil {
 		return err
 	}
 	with := func(past *persistence.DB) error {
 		if err := q.checkStart(ctx, past); err != nil {
 			return err
 		}
-		c, err := s.load(ctx, q, past)
+		c, err := s.loadComparison(ctx, q, past)
 		if err != nil {
 			return err
 		}
 		if q.Tenant != "" && len(c.then) == 0 { // with prune, the wrong backup would empty the namespace
 			return service.Errorf(service.NotFound, "nothing is known of the namespace %s at that time", q.Tenant)
 		}
-		c.narrow(q)
+		c.filter(q)
 		return fn(c)
 	}
 	if q.Backup == "" {
@@ -158,7 +158,7 @@ func (q *Query) checkStart(ctx context.Context, past *persistence.DB) error {
 	return nil
 }
 
-func (s *Service) check(ctx context.Context, q *Query) error {
+func (s *Service) checkQuery(ctx context.Context, q *Query) error {
 	switch {
 	case q.At.IsZero() == (q.Backup == ""):
 		return service.Errorf(service.BadParam, "specify either a backup or a time, but not both")
@@ -173,13 +173,13 @@ func (s *Service) check(ctx context.Context, q *Query) error {
 	return s.o.Current(ctx)
 }
 
-func (s *Service) load(ctx context.Context, q *Query, past *persistence.DB) (c *comparison, err error) {
+func (s *Service) loadComparison(ctx context.Context, q *Query, past *persistence.DB) (c *comparison, err error) {
 	c = &comparison{past: past, tenant: q.Tenant}
-	if c.now, err = s.read(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
+	if c.now, err = s.readState(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
 		return nil, err
 	}
 	if q.Backup != "" {
-		c.then, err = s.read(ctx, past, past, q.Tenant)
+		c.then, err = s.readState(ctx, past, past, q.Tenant)
 		return c, err
 	}
 	maps.DeleteFunc(c.now, func(k Key, _ item) bool { return k.Kind != kindConfig && k.Kind != kindNamespace })
@@ -194,7 +194,7 @@ func (s *Service) load(ctx context.Context, q *Query, past *persistence.DB) (c *
 
 // filter removes the items that q does not select. If the namespace exists, its name and policy are
 // excluded, so that a restore never lifts a protection.
-func (c *comparison) narrow(q *Query) {
+func (c *comparison) filter(q *Query) {
 	exists := c.now[Key{Kind: kindNamespace, Name: q.Tenant}].row != nil
 	other := func(k Key, _ item) bool {
 		if k.Kind == kindNamespace || k.Kind == kindPolicy {
@@ -206,18 +206,18 @@ func (c *comparison) narrow(q *Query) {
 	maps.DeleteFunc(c.now, other)
 }
 
-func (c *comparison) since(k Key) string {
+func (c *comparison) statusOf(k Key) string {
 	switch then, now := c.then[k], c.now[k]; {
 	case then.unknown:
-		return unknown
+		return statusUnknown
 	case then.digest == now.digest:
-		return same
+		return statusSame
 	case now.row == nil:
-		return deleted
+		return statusDeleted
 	case then.row != nil, k.Kind == kindOverride && c.then[Key{kindInstance, k.Group, k.Name, k.Part}].row != nil:
-		return changed // a new override counts as a change to its instance
+		return statusChanged // a new override counts as a change to its instance
 	}
-	return added
+	return statusAdded
 }
 
 // digestOf identifies what restoring one item would do, including whether it recreates the namespace.
@@ -232,7 +232,7 @@ func (c *comparison) view() View {
 	entries := []Entry{}
 	var differences strings.Builder
 	for _, k := range slices.Compact(keys) {
-		if entries = append(entries, Entry{k, c.since(k), c.digestOf(k)}); c.since(k) != same {
+		if entries = append(entries, Entry{k, c.statusOf(k), c.digestOf(k)}); c.statusOf(k) != statusSame {
 			fmt.Fprintln(&differences, k, c.then[k].digest, c.now[k].digest)
 		}
 	}
@@ -241,7 +241,7 @@ func (c *comparison) view() View {
 
 // View lists the selected items of a namespace and how each has changed.
 func (s *Service) View(ctx context.Context, q *Query) (v View, err error) {
-	err = s.compare(ctx, q, func(c *comparison) error {
+	err = s.withComparison(ctx, q, func(c *comparison) error {
 		v = c.view()
 		return nil
 	})
@@ -290,14 +290,14 @@ func (s *Service) Item(ctx context.Context, q *Query, kind, part string, show fu
 	version := func(it item, db *persistence.DB) (out *Version, _ error) {
 		content, err := it.content(ctx, db)
 		if it.row != nil {
-			out = &Version{Attributes: withoutPassword(attributes(it.row)), Content: show(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
+			out = &Version{Attributes: maskPassword(attributes(it.row)), Content: show(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
 		}
 		if c, ok := it.row.(*persistence.ConfigInfo); ok {
-			out.Type = text(c.Type)
+			out.Type = derefString(c.Type)
 		}
 		return out, err
 	}
-	err = s.compare(ctx, q, func(c *comparison) (err error) {
+	err = s.withComparison(ctx, q, func(c *comparison) (err error) {
 		k := Key{kind, q.Group, q.Name, part}
 		if c.then[k].unknown {
 			return service.Errorf(service.NotFound, "the history of %s does not go back to the requested time; specify a backup instead", q.Name)

@@ -30,7 +30,7 @@ const (
 )
 
 // recordKinds returns the record kinds that a restore covers.
-func (s *Service) kinds() (all []*doctable.Kind) {
+func (s *Service) recordKinds() (all []*doctable.Kind) {
 	for _, t := range s.o.Records.Tables() {
 		if t.Kind().Portable {
 			all = append(all, t.Kind())
@@ -91,23 +91,23 @@ func digest(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]by
 func attributes(row any) string {
 	switch r := row.(type) {
 	case *persistence.Tenant:
-		return lines("name", r.Name, "description", text(r.Desc))
+		return formatFields("name", r.Name, "description", derefString(r.Desc))
 	case *persistence.Policy:
-		return lines("policy", r.Policy)
+		return formatFields("policy", r.Policy)
 	case *persistence.ConfigInfo:
-		return lines("md5", r.MD5, "type", text(r.Type), "application", r.AppName, "tags", text(r.Tags), "description", text(r.Desc),
-			"use", text(r.Use), "effect", text(r.Effect), "schema", text(r.Schema))
+		return formatFields("md5", r.MD5, "type", derefString(r.Type), "application", r.AppName, "tags", derefString(r.Tags), "description", derefString(r.Desc),
+			"use", derefString(r.Use), "effect", derefString(r.Effect), "schema", derefString(r.Schema))
 	case *persistence.Gray:
 		rule, _ := persistence.ParseGrayRule(r.Rule) // a restore reports an invalid rule
-		return lines("md5", r.MD5, "application", r.AppName, "rule", rule.Type+" "+rule.Expr, "priority", rule.Priority)
+		return formatFields("md5", r.MD5, "application", r.AppName, "rule", rule.Type+" "+rule.Expr, "priority", rule.Priority)
 	case *persistence.Service:
-		return lines("protectThreshold", r.Threshold, "metadata", r.Metadata, "selector", r.Selector)
+		return formatFields("protectThreshold", r.Threshold, "metadata", r.Metadata, "selector", r.Selector)
 	case *persistence.Cluster:
-		return lines("healthChecker", r.Checker, "checkPort", r.CheckPort, "useInstancePort", r.UseInstancePort, "metadata", r.Metadata)
+		return formatFields("healthChecker", r.Checker, "checkPort", r.CheckPort, "useInstancePort", r.UseInstancePort, "metadata", r.Metadata)
 	case *persistence.Instance:
-		return lines("cluster", r.Cluster, "weight", r.Weight, "enabled", r.Enabled, "metadata", r.Metadata)
+		return formatFields("cluster", r.Cluster, "weight", r.Weight, "enabled", r.Enabled, "metadata", r.Metadata)
 	case *persistence.ServiceOverlay:
-		return lines("cluster", r.Cluster, "weight", text(r.Weight), "enabled", text(r.Enabled), "metadata", r.Metadata)
+		return formatFields("cluster", r.Cluster, "weight", derefString(r.Weight), "enabled", derefString(r.Enabled), "metadata", r.Metadata)
 	case *record:
 		b, _ := json.MarshalIndent(json.RawMessage(r.Body), "", "  ")
 		return cmp.Or(string(b), r.Body) + "\n"
@@ -116,13 +116,13 @@ func attributes(row any) string {
 }
 
 // maskPassword masks the password of a health checker in s.
-func withoutPassword(s string) string {
+func maskPassword(s string) string {
 	return regexp.MustCompile(`"pwd":"(\\.|[^"\\])*"`).ReplaceAllString(s, `"pwd":"******"`)
 }
 
 // formatFields formats name-value pairs, one per line. It omits blank values and trims spaces,
 // which the history does not preserve.
-func lines(pairs ...any) string {
+func formatFields(pairs ...any) string {
 	var b strings.Builder
 	for pair := range slices.Chunk(pairs, 2) {
 		if v := strings.TrimSpace(fmt.Sprint(pair[1])); v != "" {
@@ -132,7 +132,7 @@ func lines(pairs ...any) string {
 	return b.String()
 }
 
-func text[T any](p *T) string {
+func derefString[T any](p *T) string {
 	if p == nil {
 		return ""
 	}
@@ -144,14 +144,14 @@ func configKey(k persistence.ConfigKey) Key {
 }
 
 // readState reads the state of a namespace from the given databases.
-func (s *Service) read(ctx context.Context, embedded, rows *persistence.DB, tenant string) (state, error) {
+func (s *Service) readState(ctx context.Context, embedded, rows *persistence.DB, tenant string) (state, error) {
 	st, id := state{}, service.NamespaceID(tenant)
 	err := st.addNamespace(ctx, rows, tenant)
 	if err == nil && s.o.Configs {
 		err = st.addConfigs(ctx, rows, tenant)
 	}
 	if err == nil && s.o.Naming {
-		err = cmp.Or(st.addServices(ctx, embedded, id), st.addRecords(ctx, embedded, id, s.kinds()))
+		err = cmp.Or(st.addServices(ctx, embedded, id), st.addRecords(ctx, embedded, id, s.recordKinds()))
 	}
 	return st, err
 }
@@ -223,9 +223,9 @@ func (st state) addRecords(ctx context.Context, db *persistence.DB, namespace st
 }
 
 // itemBefore returns the config as it was before the update or deletion h.
-func before(ctx context.Context, db *persistence.DB, h *persistence.History) (item, error) {
+func itemBefore(ctx context.Context, db *persistence.DB, h *persistence.History) (item, error) {
 	var ext map[string]*string
-	_ = json.Unmarshal([]byte(text(h.ExtInfo)), &ext) // the content is still usable without the attributes
+	_ = json.Unmarshal([]byte(derefString(h.ExtInfo)), &ext) // the content is still usable without the attributes
 	c := &persistence.ConfigInfo{
 		Type: ext["type"], Tags: ext["config_tags"], Desc: ext["c_desc"], Use: ext["c_use"], Effect: ext["effect"], Schema: ext["c_schema"],
 	}
@@ -244,32 +244,32 @@ func before(ctx context.Context, db *persistence.DB, h *persistence.History) (it
 
 // content reads the content of a config or gray release. It returns "" for other items.
 func (it item) content(ctx context.Context, db *persistence.DB) (string, error) {
-	gone := service.Errorf(service.Conflict, "a config was modified while it was being read; try again")
+	errModified := service.Errorf(service.Conflict, "a config was modified while it was being read; try again")
 	if it.nid != 0 {
 		h, err := db.History(ctx, it.nid)
 		if h == nil {
-			return "", cmp.Or[error](err, gone)
+			return "", cmp.Or[error](err, errModified)
 		}
-		return h.Content, unreadable(h.DataID, h.Err)
+		return h.Content, decryptError(h.DataID, h.Err)
 	}
 	switch r := it.row.(type) {
 	case *persistence.ConfigInfo:
 		c, err := db.LiveConfig(ctx, r.ConfigKey)
 		if c == nil || c.MD5 != r.MD5 {
-			return "", cmp.Or[error](err, gone)
+			return "", cmp.Or[error](err, errModified)
 		}
-		return c.Content, unreadable(c.DataID, c.Err)
+		return c.Content, decryptError(c.DataID, c.Err)
 	case *persistence.Gray:
 		g, err := db.Gray(ctx, r.ConfigKey, r.Name)
 		if g == nil {
-			return "", cmp.Or[error](err, gone)
+			return "", cmp.Or[error](err, errModified)
 		}
-		return g.Content, unreadable(g.DataID, g.Err)
+		return g.Content, decryptError(g.DataID, g.Err)
 	}
 	return "", nil
 }
 
-func unreadable(name string, err error) error {
+func decryptError(name string, err error) error {
 	if err == nil {
 		return nil
 	}

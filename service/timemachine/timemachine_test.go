@@ -32,11 +32,11 @@ func options(c *st.Cluster, node int, write config.Writer) timemachine.Options {
 	}
 }
 
-func machine(c *st.Cluster, node int, write config.Writer) *timemachine.Service {
+func newService(c *st.Cluster, node int, write config.Writer) *timemachine.Service {
 	return timemachine.New(options(c, node, write))
 }
 
-func since(t *testing.T, m *timemachine.Service, at time.Time) string {
+func viewAt(t *testing.T, m *timemachine.Service, at time.Time) string {
 	t.Helper()
 	return view(t, m, timemachine.Query{At: at})
 }
@@ -48,11 +48,11 @@ func view(t *testing.T, m *timemachine.Service, q timemachine.Query) string {
 	return st.Join(v.Entries, func(e timemachine.Entry) string { return e.Name + ":" + e.Since })
 }
 
-func TestEveryMomentOfTheHistory(t *testing.T) {
+func TestViewAtEveryPointInHistory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx, k, began := st.New(t, 1), t.Context(), st.Config("", "a"), time.Now()
-		m, n := machine(c, 0, c.DB.Apply), c.Nodes[0]
+		m, n := newService(c, 0, c.DB.Apply), c.Nodes[0]
 		c.Start()
 		past := map[time.Time]string{}
 		for _, content := range []string{"", "1", "2", "", "3", "4"} {
@@ -69,7 +69,7 @@ func TestEveryMomentOfTheHistory(t *testing.T) {
 				t.Errorf("at %v: %+v, want %q", at, v.Past, want)
 			}
 		}
-		st.Equal(t, "since then", since(t, m, began), "a:added")
+		st.Equal(t, "since then", viewAt(t, m, began), "a:added")
 		n.Publish(k, "5") // older history rows may now have been trimmed
 		out, err := m.Restore(ctx, &timemachine.Request{Query: timemachine.Query{At: began}, Prune: true})
 		st.Must(t, err)
@@ -82,14 +82,14 @@ func TestLeaderCompletesARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, dies := st.New(t, 2), make(chan struct{})
 		var writes atomic.Int64
-		leader := machine(c, 0, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		leader := newService(c, 0, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			r, err := c.DB.Apply(ctx, op)
 			if err == nil {
 				writes.Add(1)
 			}
 			return r, err
 		})
-		follower := machine(c, 1, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		follower := newService(c, 1, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			if p, _ := op.(persistence.PublishConfig); p.DataID == "a" {
 				return c.DB.Apply(ctx, op)
 			}
@@ -112,14 +112,14 @@ func TestLeaderCompletesARestore(t *testing.T) {
 			st.Refused(t, "the interrupted restore", err, service.Unavailable)
 		})
 		st.RunFor(t, 3*time.Second, leader.Run)
-		st.Equal(t, "since then", since(t, leader, r.At), "a:same, b:changed, c:changed, d:added")
+		st.Equal(t, "since then", viewAt(t, leader, r.At), "a:same, b:changed, c:changed, d:added")
 		_, err := leader.Restore(t.Context(), r)
 		st.Refused(t, "a second restore", err, service.Conflict)
 		close(dies)
 		wg.Wait()
 		publish("c", "newer")
 		st.RunFor(t, 3*time.Second, leader.Run)
-		st.Equal(t, "since then", since(t, leader, r.At), "a:same, b:same, c:changed")
+		st.Equal(t, "since then", viewAt(t, leader, r.At), "a:same, b:same, c:changed")
 		publish("gated", "x")
 		_, err = leader.Restore(t.Context(), r)
 		st.Refused(t, "a restore of a gated config", err, service.Forbidden)

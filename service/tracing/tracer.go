@@ -44,7 +44,7 @@ func (t *Tracer) Inject(ctx context.Context, h http.Header) {
 // Step starts a child span for part of a request. It does nothing if ctx has no sampled span, as in
 // background work.
 func (t *Tracer) Step(ctx context.Context, name string, o ...trace.SpanStartOption) (_ context.Context, end func(error)) {
-	if !sampled(ctx) {
+	if !isSampled(ctx) {
 		return ctx, func(error) {}
 	}
 	ctx, span := t.spans.Start(ctx, name, o...)
@@ -59,7 +59,7 @@ func (t *Tracer) Step(ctx context.Context, name string, o ...trace.SpanStartOpti
 // Send implements peer.Tracer.
 func (t *Tracer) Send(ctx context.Context, kind, addr string) (parent string, end func(error)) {
 	ctx, end = t.Step(ctx, kind, trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attribute.String("pharos.peer", addr)))
-	if !sampled(ctx) {
+	if !isSampled(ctx) {
 		return "", end
 	}
 	headers := propagation.MapCarrier{}
@@ -74,10 +74,10 @@ func (t *Tracer) Receive(ctx context.Context, kind, parent string) (_ context.Co
 
 // Join implements peer.Tracer.
 func (*Tracer) Join(ctx, request context.Context) context.Context {
-	if sampled(ctx) || !sampled(request) {
+	if isSampled(ctx) || !isSampled(request) {
 		return ctx
 	}
 	return trace.ContextWithSpanContext(ctx, trace.SpanContextFromContext(request))
 }
 
-func sampled(ctx context.Context) bool { return trace.SpanContextFromContext(ctx).IsSampled() }
+func isSampled(ctx context.Context) bool { return trace.SpanContextFromContext(ctx).IsSampled() }

@@ -11,24 +11,24 @@ import (
 )
 
 // callerResolver identifies callers by their addresses.
-type callers struct {
+type callerResolver struct {
 	naming *naming.Service // may be nil
 	seed   maphash.Seed
-	index  []resident // sorted by address; much smaller than a map, and reusable
-	built  time.Time  // when index was built; zero forces a rebuild on next use
+	index  []addressEntry // sorted by address; much smaller than a map, and reusable
+	built  time.Time      // when index was built; zero forces a rebuild on next use
 }
 
 // addressEntry maps an address to the service that has instances there.
-type resident struct {
+type addressEntry struct {
 	address uint64      // hash of the IP address
 	service *naming.Key // nil if several services share the address
 }
 
-func (c *callers) build() {
+func (c *callerResolver) buildIndex() {
 	clear(c.index[:cap(c.index)]) // a stale key pointer would keep its service from being collected
 	all := c.index[:0]
-	c.naming.EachAddress(func(ip string, k *naming.Key) { all = append(all, resident{maphash.String(c.seed, ip), k}) })
-	slices.SortFunc(all, func(a, b resident) int { return cmp.Compare(a.address, b.address) })
+	c.naming.EachAddress(func(ip string, k *naming.Key) { all = append(all, addressEntry{maphash.String(c.seed, ip), k}) })
+	slices.SortFunc(all, func(a, b addressEntry) int { return cmp.Compare(a.address, b.address) })
 	c.index, c.built = all[:0], time.Now()
 	for _, r := range all {
 		if n := len(c.index) - 1; n < 0 || c.index[n].address != r.address {
@@ -40,14 +40,14 @@ func (c *callers) build() {
 }
 
 // serviceAt returns the service with instances at ip, or nil unless there is exactly one.
-func (c *callers) at(ip []byte) *naming.Key {
+func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 	if c.naming == nil {
 		return nil
 	}
 	if c.built.IsZero() {
-		c.build()
+		c.buildIndex()
 	}
-	i, ok := slices.BinarySearchFunc(c.index, maphash.Bytes(c.seed, ip), func(r resident, address uint64) int { return cmp.Compare(r.address, address) })
+	i, ok := slices.BinarySearchFunc(c.index, maphash.Bytes(c.seed, ip), func(r addressEntry, address uint64) int { return cmp.Compare(r.address, address) })
 	if !ok {
 		return nil
 	}
@@ -56,12 +56,12 @@ func (c *callers) at(ip []byte) *naming.Key {
 
 // appendCaller appends the caller part of an edge key to b. The caller is the service at its
 // address if there is one, else its application, else the address itself.
-func (c *callers) append(b, ip, app []byte) (_ []byte, inferred bool) {
-	if k := c.at(ip); k != nil {
-		return OfService(*k).append(b), true
+func (c *callerResolver) appendCaller(b, ip, app []byte) (_ []byte, inferred bool) {
+	if k := c.serviceAt(ip); k != nil {
+		return OfService(*k).appendKey(b), true
 	}
 	kind, name := KindApplication, app
-	if unnamed(app) {
+	if isUnnamed(app) {
 		kind, name = KindClient, ip
 	}
 	b = append(append(b, kind...), "\n\n\n"...)
@@ -72,10 +72,10 @@ func (c *callers) append(b, ip, app []byte) (_ []byte, inferred bool) {
 func (s *Service) PartyAt(ip, app string) Party {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.callers.built) > recent {
+	if time.Since(s.callers.built) > sampleTTL {
 		s.callers.built = time.Time{}
 	}
-	key, _ := s.callers.append(appendTarget(nil, "", Party{}), []byte(clipped(ip)), []byte(clipped(app)))
+	key, _ := s.callers.appendCaller(appendTarget(nil, "", Party{}), []byte(truncateName(ip)), []byte(truncateName(app)))
 	_, from, _ := parseKey(string(key))
 	return from
 }
@@ -83,17 +83,17 @@ func (s *Service) PartyAt(ip, app string) Party {
 // Namer returns a function that names a client for a viewer, as dependency edges do: by the only
 // service at its address, or else by its application. The function returns "" if neither is
 // available.
-func (s *Service) Namer(who auth.Viewer) func(ip, app string) string {
-	s.locked(func(time.Time) {
-		if len(s.callers.index) < largeSample { // a small index is cheap to rebuild, as a report also does
+func (s *Service) Namer(viewer auth.Viewer) func(ip, app string) string {
+	s.withLock(func(time.Time) {
+		if len(s.callers.index) < largeSampleSize { // a small index is cheap to rebuild, as a report also does
 			s.callers.built = time.Time{}
 		}
 	})
 	return func(ip, app string) string {
-		if p := s.PartyAt(ip, app); p.Kind == KindService && p.seenBy(who) {
+		if p := s.PartyAt(ip, app); p.Kind == KindService && p.isVisibleTo(viewer) {
 			return p.Name
 		}
-		if unnamed(app) {
+		if isUnnamed(app) {
 			return ""
 		}
 		return app
@@ -102,6 +102,6 @@ func (s *Service) Namer(who auth.Viewer) func(ip, app string) string {
 
 // isUnnamed reports whether app is one of the values that SDKs send when no application name is
 // set.
-func unnamed[T string | []byte](app T) bool {
+func isUnnamed[T string | []byte](app T) bool {
 	return len(app) == 0 || string(app) == "unknown" || string(app) == "-"
 }

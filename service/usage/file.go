@@ -10,7 +10,7 @@ import (
 
 // headerKey is the key of the file's header record. Its First field holds table.since, and its Last
 // field holds table.lastLoss.
-const headKey = "table"
+const headerKey = "table"
 
 func (s *Seen) encode(b []byte) []byte {
 	var flags int64
@@ -40,36 +40,36 @@ func (t *table) load(path string) error {
 	for key, value := range file.All {
 		switch s, ok := decodeSeen(value); {
 		case !ok:
-		case strings.HasPrefix(key, readMark):
-			put(t.reads, []byte(key), s, readFields)
-		case key != headKey:
-			put(t.partOf(key), []byte(key), s, keyFields)
+		case strings.HasPrefix(key, readKeyPrefix):
+			upsertEdge(t.reads, []byte(key), s, readFields)
+		case key != headerKey:
+			upsertEdge(t.mapFor(key), []byte(key), s, keyFields)
 		case !file.Torn: // a truncated file lacks edges, so coverage then restarts now
-			t.since, t.lost = s.First, s.Last
+			t.since, t.lastLoss = s.First, s.Last
 		}
 	}
 	return err
 }
 
 // edgeRecord is an edge as written to the file or sent to a peer.
-type note struct {
+type edgeRecord struct {
 	Seen
 
 	Key string `json:"key"`
 }
 
-func (t *table) notes() []note {
-	all := append(make([]note, 0, 1+len(t.named)+len(t.others)), note{Seen{First: t.since, Last: t.lost}, headKey})
+func (t *table) records() []edgeRecord {
+	all := append(make([]edgeRecord, 0, 1+len(t.named)+len(t.others)), edgeRecord{Seen{First: t.since, Last: t.lastLoss}, headerKey})
 	for key, s := range t.all {
-		all = append(all, note{*s, key})
+		all = append(all, edgeRecord{*s, key})
 	}
 	for key, s := range t.reads {
-		all = append(all, note{*s, key})
+		all = append(all, edgeRecord{*s, key})
 	}
 	return all
 }
 
-func write(path string, all []note) error {
+func writeRecords(path string, all []edgeRecord) error {
 	file := notes.New(path)
 	err := file.Rewrite(func(yield func(string, []byte) bool) {
 		var b []byte

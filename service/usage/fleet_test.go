@@ -25,9 +25,9 @@ const fleetServices, fleetReplicas, fleetConfigs = 500, 10, 40
 type fleet struct {
 	*rand.Rand
 
-	nodes []*node
-	calls [fleetServices][]int
-	truth map[[2]usage.Party]*usage.Edge
+	nodes    []*node
+	calls    [fleetServices][]int
+	expected map[[2]usage.Party]*usage.Edge
 }
 
 func fleetKey(i int) naming.Key    { return key(fmt.Sprintf("s%03d", i)) }
@@ -36,7 +36,7 @@ func fleetIP(i, n int) string      { return fmt.Sprintf("10.%d.%d.%d", n+1, i/25
 
 func newFleet(t *testing.T, c *st.Cluster) *fleet {
 	t.Helper()
-	f := &fleet{Rand: rand.New(rand.NewPCG(17, 1)), truth: map[[2]usage.Party]*usage.Edge{}}
+	f := &fleet{Rand: rand.New(rand.NewPCG(17, 1)), expected: map[[2]usage.Party]*usage.Edge{}}
 	for _, n := range c.Nodes {
 		f.nodes = append(f.nodes, newNode(t, n))
 	}
@@ -58,17 +58,17 @@ func newFleet(t *testing.T, c *st.Cluster) *fleet {
 
 func (f *fleet) expect(from, to usage.Party, via string, queries int64) {
 	now, ends := time.Now().UnixMilli(), [2]usage.Party{from, to}
-	if f.truth[ends] == nil {
-		f.truth[ends] = &usage.Edge{From: from, To: to, Seen: usage.Seen{First: now, Inferred: true}}
+	if f.expected[ends] == nil {
+		f.expected[ends] = &usage.Edge{From: from, To: to, Seen: usage.Seen{First: now, Inferred: true}}
 	}
-	e := f.truth[ends]
+	e := f.expected[ends]
 	e.Last, e.Queries, e.Inferred = now, e.Queries+queries, e.Inferred && via != usage.ViaSubscription && from.Kind == usage.KindService
 	e.Via = slices.Compact(slices.Sorted(slices.Values(append(e.Via, via))))
 }
 
 // randomEvent makes a random instance use a service or config on a random node. It returns a
 // function that ends the subscription or listener, or nil.
-func (f *fleet) event() (end func()) {
+func (f *fleet) randomEvent() (end func()) {
 	i, n := f.IntN(fleetServices), f.nodes[f.IntN(len(f.nodes))]
 	if len(f.calls[i]) == 0 {
 		return nil
@@ -103,13 +103,13 @@ func (f *fleet) event() (end func()) {
 }
 
 // simulateWeek generates a week of events. Every node restarts once or twice a day.
-func (f *fleet) week() {
+func (f *fleet) simulateWeek() {
 	daily := need.Size(1, 2)
 	for range 7 * daily {
 		faketime.Pass(24 * time.Hour / time.Duration(daily))
 		var ends []func()
 		for range 1000 {
-			if end := f.event(); end != nil {
+			if end := f.randomEvent(); end != nil {
 				ends = append(ends, end)
 			}
 		}
@@ -129,18 +129,18 @@ func TestFleet(t *testing.T) {
 		c := st.New(t, 3)
 		f, began := newFleet(t, c), time.Now().UnixMilli()
 		st.Must(t, c.DB.Close()) // the database is no longer needed, and its timers would run for a week
-		f.week()
+		f.simulateWeek()
 		for _, n := range f.nodes {
 			n.open(n.Peers)
 		}
 		c.Start()
 		for i, days := range []int{7, 3, 1} {
 			start := time.Now().AddDate(0, 0, -days).UnixMilli()
-			maps.DeleteFunc(f.truth, func(_ [2]usage.Party, e *usage.Edge) bool { return e.Last < start })
+			maps.DeleteFunc(f.expected, func(_ [2]usage.Party, e *usage.Edge) bool { return e.Last < start })
 			r := f.nodes[i].usage.Report(t.Context(), "public", days, auth.Viewer{})
-			st.Equal(t, "edges, since, lossy", fmt.Sprint(len(r.Edges), r.Since, r.Lossy), fmt.Sprint(len(f.truth), began, false))
+			st.Equal(t, "edges, since, lossy", fmt.Sprint(len(r.Edges), r.Since, r.Lossy), fmt.Sprint(len(f.expected), began, false))
 			for _, e := range r.Edges {
-				want := f.truth[[2]usage.Party{e.From, e.To}]
+				want := f.expected[[2]usage.Party{e.From, e.To}]
 				if want == nil || e.Last != want.Last || days == 7 && (e.Seen != want.Seen || !slices.Equal(e.Via, want.Via)) {
 					t.Fatalf("%d days: %+v, want %+v", days, e, want)
 				}
@@ -156,7 +156,7 @@ func (f *fleet) dependents() map[string]map[string]bool {
 	of := map[string]map[string]bool{}
 	for grown := true; grown; {
 		grown = false
-		for _, e := range f.truth {
+		for _, e := range f.expected {
 			if of[e.To.Name] == nil {
 				of[e.To.Name] = map[string]bool{}
 			}

@@ -62,12 +62,12 @@ func (p Party) compare(o Party) int {
 	return cmp.Or(strings.Compare(p.Name, o.Name), strings.Compare(p.Group, o.Group), strings.Compare(p.Namespace, o.Namespace), strings.Compare(p.Kind, o.Kind))
 }
 
-func (p Party) seenBy(who auth.Viewer) bool {
+func (p Party) isVisibleTo(viewer auth.Viewer) bool {
 	switch p.Kind {
 	case KindService:
-		return who.Sees(p.Key().Resource())
+		return viewer.Sees(p.Key().Resource())
 	case KindConfig:
-		return who.Sees(config.Resource(config.Key{Tenant: tenantOf(p.Namespace), Group: p.Group, DataID: p.Name}))
+		return viewer.Sees(config.Resource(config.Key{Tenant: tenantOf(p.Namespace), Group: p.Group, DataID: p.Name}))
 	default:
 		return true
 	}
@@ -90,12 +90,12 @@ const (
 
 func appendField(b []byte, s string) []byte { return append(append(b, s...), '\n') }
 
-func (p Party) append(b []byte) []byte {
+func (p Party) appendKey(b []byte) []byte {
 	return appendField(appendField(appendField(appendField(b, p.Kind), p.Namespace), p.Group), p.Name)
 }
 
 // appendTarget appends the via and target fields of an edge key to b.
-func appendTarget(b []byte, via string, to Party) []byte { return to.append(appendField(b, via)) }
+func appendTarget(b []byte, via string, to Party) []byte { return to.appendKey(appendField(b, via)) }
 
 func parseKey(key string) (via string, from, to Party) {
 	var f [keyFields]string

@@ -11,36 +11,36 @@ import (
 )
 
 const (
-	stripes     = 16
-	stripeRows  = 768
-	stripeBytes = 96 << 10
-	maxCaller   = 128 // bytes of an address or an application name
-	maxTarget   = 768 // bytes of a target's namespace, group and name combined
+	numStripes      = 16
+	maxStripeRows   = 768
+	maxStripeBytes  = 96 << 10
+	maxCallerLength = 128 // bytes of an address or an application name
+	maxTargetLength = 768 // bytes of a target's namespace, group and name combined
 )
 
 // Queries buffers request counts until a Service moves them to its table. Recording never blocks:
 // if a stripe is locked or full, the next one is used. Stripes grow to a fixed size and are then
 // reused, so recording does not allocate. A nil Queries records nothing.
 type Queries struct {
-	seed    maphash.Seed
-	filling chan struct{} // signals that a stripe is half full
-	dropped atomic.Bool   // set when no stripe could take a request
-	stripes [stripes]stripe
+	seed     maphash.Seed
+	halfFull chan struct{} // signals that a stripe is half full
+	dropped  atomic.Bool   // set when no stripe could take a request
+	stripes  [numStripes]stripe
 }
 
 type stripe struct {
-	mu   sync.Mutex       // guards the following fields
-	at   map[uint64]int32 // hash to index in rows
-	rows []query
-	text []byte
+	mu    sync.Mutex       // guards the following fields
+	index map[uint64]int32 // hash to index in rows
+	rows  []queryRow
+	text  []byte
 }
 
 // queryRow counts identical queries. The fields target, ip and app are end offsets in stripe.text.
-type query struct{ target, ip, app, count int32 }
+type queryRow struct{ target, ip, app, count int32 }
 
 // NewQueries returns an empty Queries.
 func NewQueries() *Queries {
-	return &Queries{seed: maphash.MakeSeed(), filling: make(chan struct{}, 1)}
+	return &Queries{seed: maphash.MakeSeed(), halfFull: make(chan struct{}, 1)}
 }
 
 // Service records a query for the instances of a service.
@@ -53,13 +53,13 @@ func (q *Queries) Config(k config.Key, ip, app string) { q.record(ViaQuery, OfCo
 func (q *Queries) DNS(k naming.Key, client netip.Addr) {
 	if q != nil {
 		var ip [48]byte
-		add(q, maphash.Comparable(q.seed, client.As16()), ViaDNS, OfService(k), client.AppendTo(ip[:0]), "")
+		countQuery(q, maphash.Comparable(q.seed, client.As16()), ViaDNS, OfService(k), client.AppendTo(ip[:0]), "")
 	}
 }
 
 func (q *Queries) record(via string, to Party, ip, app string) {
 	if q != nil {
-		add(q, q.mix(maphash.String(q.seed, ip), app), via, to, ip, app)
+		countQuery(q, q.mix(maphash.String(q.seed, ip), app), via, to, ip, app)
 	}
 }
 
@@ -68,30 +68,30 @@ func (q *Queries) mix(hash uint64, s string) uint64 {
 }
 
 // countQuery counts one request. The hash must identify the caller's address and application.
-func add[T string | []byte](q *Queries, hash uint64, via string, to Party, ip T, app string) {
-	if len(to.Namespace)+len(to.Group)+len(to.Name) > maxTarget {
+func countQuery[T string | []byte](q *Queries, hash uint64, via string, to Party, ip T, app string) {
+	if len(to.Namespace)+len(to.Group)+len(to.Name) > maxTargetLength {
 		return
 	}
 	hash = q.mix(q.mix(q.mix(q.mix(hash, to.Kind), to.Namespace), to.Group), to.Name)
-	for i := range uint64(stripes) {
-		s := &q.stripes[(hash+i)%stripes]
+	for i := range uint64(numStripes) {
+		s := &q.stripes[(hash+i)%numStripes]
 		if !s.mu.TryLock() {
 			continue
 		}
-		if row, ok := s.at[hash]; ok {
+		if row, ok := s.index[hash]; ok {
 			s.rows[row].count++
 			s.mu.Unlock()
 			return
 		}
-		room := len(s.rows) < stripeRows && len(s.text) < stripeBytes
+		room := len(s.rows) < maxStripeRows && len(s.text) < maxStripeBytes
 		if room {
-			insert(s, hash, via, to, ip, app)
+			insertRow(s, hash, via, to, ip, app)
 		}
-		filling := len(s.rows) > stripeRows/2 || len(s.text) > stripeBytes/2
+		filling := len(s.rows) > maxStripeRows/2 || len(s.text) > maxStripeBytes/2
 		s.mu.Unlock()
 		if filling {
 			select {
-			case q.filling <- struct{}{}:
+			case q.halfFull <- struct{}{}:
 			default:
 			}
 		}
@@ -103,21 +103,21 @@ func add[T string | []byte](q *Queries, hash uint64, via string, to Party, ip T,
 }
 
 //nolint:gosec // stripeBytes and stripeRows bound the lengths
-func insert[T string | []byte](s *stripe, hash uint64, via string, to Party, ip T, app string) {
-	if s.at == nil {
-		s.at = map[uint64]int32{}
+func insertRow[T string | []byte](s *stripe, hash uint64, via string, to Party, ip T, app string) {
+	if s.index == nil {
+		s.index = map[uint64]int32{}
 	}
-	s.at[hash] = int32(len(s.rows))
+	s.index[hash] = int32(len(s.rows))
 	s.text = appendTarget(s.text, via, to)
-	row := query{target: int32(len(s.text)), count: 1}
-	s.text = append(s.text, clipped(ip)...)
+	row := queryRow{target: int32(len(s.text)), count: 1}
+	s.text = append(s.text, truncateName(ip)...)
 	row.ip = int32(len(s.text))
-	s.text = append(s.text, clipped(app)...)
+	s.text = append(s.text, truncateName(app)...)
 	row.app = int32(len(s.text))
 	s.rows = append(s.rows, row)
 }
 
-func clipped[T string | []byte](name T) T { return name[:min(len(name), maxCaller)] }
+func truncateName[T string | []byte](name T) T { return name[:min(len(name), maxCallerLength)] }
 
 // drain passes every row to fn and empties the stripes. The slices are valid only during the call.
 // Holding a stripe's lock blocks no request, because requests skip locked stripes.
@@ -130,7 +130,7 @@ func (q *Queries) drain(fn func(target, ip, app []byte, count int64)) {
 			fn(s.text[start:r.target], s.text[r.target:r.ip], s.text[r.ip:r.app], int64(r.count))
 			start = r.app
 		}
-		clear(s.at)
+		clear(s.index)
 		s.rows, s.text = s.rows[:0], s.text[:0]
 		s.mu.Unlock()
 	}

@@ -11,18 +11,18 @@ import (
 // The key of a config read consists of readKeyPrefix, the target, the address and the application.
 // It has fewer fields than an edge key, so older releases skip it when they load the file.
 const (
-	readMark   = "read\n"
-	readFields = 8
-	readTarget = ViaQuery + "\n" + KindConfig + "\n"
+	readKeyPrefix     = "read\n"
+	readFields        = 8
+	configQueryPrefix = ViaQuery + "\n" + KindConfig + "\n"
 )
 
 // addRead records which client read a config. Edges cannot provide this, because they identify a
 // caller by service or application rather than by address.
 func (t *table) addRead(target, ip, app []byte, s Seen) {
-	if bytes.HasPrefix(target, []byte(readTarget)) {
-		t.key = append(append(t.key[:0], readMark...), target...)
+	if bytes.HasPrefix(target, []byte(configQueryPrefix)) {
+		t.key = append(append(t.key[:0], readKeyPrefix...), target...)
 		t.key = append(append(append(append(t.key, ip...), '\n'), app...), '\n')
-		put(t.reads, t.key, s, readFields)
+		upsertEdge(t.reads, t.key, s, readFields)
 	}
 }
 
@@ -40,7 +40,7 @@ type Read struct {
 func (s *Service) ReadsHere(since time.Time, match func(*Read) bool) (out []Read, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.drain(time.Now())
+	s.drainQueries(time.Now())
 	var r Read
 	for key, seen := range s.table.reads {
 		if seen.Last < since.UnixMilli() {

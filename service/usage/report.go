@@ -40,22 +40,22 @@ type Report struct {
 	Loops []Edge `json:"-"`     // self-edges; most services subscribe to themselves, which is not a dependency
 
 	namespace string
-	who       auth.Viewer
+	viewer    auth.Viewer
 }
 
 // Report returns the usage in a namespace during the given number of past days.
-func (s *Service) Report(ctx context.Context, namespace string, days int, who auth.Viewer) *Report {
-	r := &Report{Edges: []Edge{}, namespace: namespace, who: who}
+func (s *Service) Report(ctx context.Context, namespace string, days int, viewer auth.Viewer) *Report {
+	r := &Report{Edges: []Edge{}, namespace: namespace, viewer: viewer}
 	merged := map[[2]Party]*Edge{}
-	take := func(a answer) {
+	merge := func(a edgesResponse) {
 		r.Since, r.Lossy = max(r.Since, a.Since), r.Lossy || a.Lost
 		for _, n := range a.Edges {
 			r.merge(merged, n)
 		}
 	}
-	q := question{namespace, days}
-	take(s.here(q))
-	r.Answered = peers.Ask(ctx, s.o.Peers, askUsage, q, take)
+	q := edgesRequest{namespace, days}
+	merge(s.localEdges(q))
+	r.Answered = peers.Ask(ctx, s.o.Peers, rpcUsage, q, merge)
 	for _, e := range merged {
 		if slices.Sort(e.Via); e.From == e.To {
 			r.Loops = append(r.Loops, *e)
@@ -67,12 +67,12 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, who au
 	return r
 }
 
-func (r *Report) merge(into map[[2]Party]*Edge, n note) {
+func (r *Report) merge(into map[[2]Party]*Edge, n edgeRecord) {
 	via, from, to := parseKey(n.Key)
-	if !from.seenBy(r.who) {
+	if !from.isVisibleTo(r.viewer) {
 		from, n.Inferred = Party{Kind: KindOthers}, false
 	}
-	if !to.seenBy(r.who) || to.Namespace != r.namespace && from.Namespace != r.namespace {
+	if !to.isVisibleTo(r.viewer) || to.Namespace != r.namespace && from.Namespace != r.namespace {
 		return
 	}
 	e := into[[2]Party{from, to}]
@@ -110,19 +110,19 @@ func (s *Service) Unused(r *Report) []Party {
 			all = append(all, OfConfig(k))
 		}
 	}
-	callers := r.callers()
-	all = slices.DeleteFunc(all, func(p Party) bool { return callers[p] != nil || !p.seenBy(r.who) })
+	callers := r.callersByTarget()
+	all = slices.DeleteFunc(all, func(p Party) bool { return callers[p] != nil || !p.isVisibleTo(r.viewer) })
 	slices.SortFunc(all, func(a, b Party) int { return cmp.Or(strings.Compare(b.Kind, a.Kind), a.compare(b)) }) // services first
 	return all
 }
 
-func (r *Report) callers() map[Party][]Party {
-	of := map[Party][]Party{}
+func (r *Report) callersByTarget() map[Party][]Party {
+	byTarget := map[Party][]Party{}
 	for i := range r.Edges {
 		e := &r.Edges[i]
-		of[e.To] = append(of[e.To], e.From)
+		byTarget[e.To] = append(byTarget[e.To], e.From)
 	}
-	return of
+	return byTarget
 }
 
 // Affected is a party that depends on another, directly or transitively.
@@ -134,7 +134,7 @@ type Affected struct {
 
 // Impact returns the parties that would be affected if p became unavailable, nearest first.
 func (r *Report) Impact(p Party) []Affected {
-	callers, seen, all := r.callers(), map[Party]bool{p: true}, []Affected{{p, 0}}
+	callers, seen, all := r.callersByTarget(), map[Party]bool{p: true}, []Affected{{p, 0}}
 	for i := 0; i < len(all); i++ {
 		for _, c := range callers[all[i].Party] {
 			if !seen[c] {
@@ -149,7 +149,7 @@ func (r *Report) Impact(p Party) []Affected {
 // Cycles returns the sets of mutually dependent services. These are the graph's strongly connected
 // components, found with Tarjan's algorithm.
 func (r *Report) Cycles() [][]Party {
-	callers, cycles := r.callers(), [][]Party{}
+	callers, cycles := r.callersByTarget(), [][]Party{}
 	place := map[Party]int{} // 1-based stack position; larger than any position once the component is complete
 	var stack []Party
 	var visit func(Party) int

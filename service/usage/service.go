@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	sampleEvery = time.Minute
-	saveEvery   = 10 * time.Minute
+	sampleInterval = time.Minute
+	saveInterval   = 10 * time.Minute
 	// A report takes a new sample, unless the last one had at least largeSampleSize entries and is
 	// younger than sampleTTL.
-	largeSample = 20_000
-	recent      = 15 * time.Second
+	largeSampleSize = 20_000
+	sampleTTL       = 15 * time.Second
 
-	askUsage = "usage"
+	rpcUsage = "usage"
 )
 
 // Options configures a Service.
@@ -42,9 +42,9 @@ type Service struct {
 
 	mu                      sync.Mutex // guards the following fields
 	table                   table
-	callers                 callers
-	sampled                 time.Time
-	size                    int    // number of entries in the last sample
+	callers                 callerResolver
+	sampledAt               time.Time
+	sampleSize              int    // number of entries in the last sample
 	target, caller, ip, app []byte // scratch buffers
 }
 
@@ -52,39 +52,39 @@ type Service struct {
 // node serves requests.
 func New(o Options) *Service {
 	s := &Service{
-		o: o, callers: callers{naming: o.Naming, seed: maphash.MakeSeed()},
+		o: o, callers: callerResolver{naming: o.Naming, seed: maphash.MakeSeed()},
 		table: table{named: map[string]*Seen{}, others: map[string]*Seen{}, reads: map[string]*Seen{}, since: time.Now().UnixMilli()},
 	}
 	if err := s.table.load(o.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Warn("failed to load recorded dependencies; recording starts from scratch", "file", o.File, "error", err)
 	}
-	peers.Handle(o.Peers, askUsage, s.here)
+	peers.Handle(o.Peers, rpcUsage, s.localEdges)
 	return s
 }
 
 // Run samples usage and saves the table periodically, and once more when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
-	sample, save := time.NewTicker(sampleEvery), time.NewTicker(saveEvery)
+	sample, save := time.NewTicker(sampleInterval), time.NewTicker(saveInterval)
 	defer sample.Stop()
 	defer save.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			s.locked(s.sample)
+			s.withLock(s.sample)
 			s.save()
 			return nil
-		case <-s.o.Queries.filling:
-			s.locked(s.drain)
+		case <-s.o.Queries.halfFull:
+			s.withLock(s.drainQueries)
 		case <-sample.C:
-			s.locked(s.table.trim)
-			s.locked(s.sample)
+			s.withLock(s.table.trim)
+			s.withLock(s.sample)
 		case <-save.C:
 			s.save()
 		}
 	}
 }
 
-func (s *Service) locked(do func(now time.Time)) {
+func (s *Service) withLock(do func(now time.Time)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	do(time.Now())
@@ -92,56 +92,56 @@ func (s *Service) locked(do func(now time.Time)) {
 
 func (s *Service) save() {
 	s.mu.Lock()
-	all := s.table.notes()
+	all := s.table.records()
 	s.mu.Unlock()
 	if len(all) == 1 { // only the header, so an idle server writes nothing
 		return
 	}
-	if err := write(s.o.File, all); err != nil {
+	if err := writeRecords(s.o.File, all); err != nil {
 		s.o.Log.Warn("failed to save recorded dependencies", "file", s.o.File, "error", err)
 	}
 }
 
 // drainQueries moves the buffered queries to the table. The caller must hold s.mu.
-func (s *Service) drain(now time.Time) {
-	if now.Sub(s.callers.built) > recent {
+func (s *Service) drainQueries(now time.Time) {
+	if now.Sub(s.callers.built) > sampleTTL {
 		s.callers.built = time.Time{}
 	}
 	ms := now.UnixMilli()
 	s.o.Queries.drain(func(target, ip, app []byte, count int64) {
 		seen := Seen{First: ms, Last: ms, Queries: count}
-		s.add(target, ip, app, seen)
+		s.addEdge(target, ip, app, seen)
 		s.table.addRead(target, ip, app, seen)
 	})
 	if s.o.Queries.dropped.Swap(false) {
-		s.table.lost = ms
+		s.table.lastLoss = ms
 	}
 }
 
-func (s *Service) add(target, ip, app []byte, seen Seen) {
-	s.caller, seen.Inferred = s.callers.append(s.caller[:0], ip, app)
+func (s *Service) addEdge(target, ip, app []byte, seen Seen) {
+	s.caller, seen.Inferred = s.callers.appendCaller(s.caller[:0], ip, app)
 	s.table.add(target, s.caller, seen)
 }
 
 // sample updates the table from the buffered queries and the current subscriptions and listeners.
 // The caller must hold s.mu.
 func (s *Service) sample(now time.Time) {
-	s.sampled, s.size, s.callers.built = now, 0, time.Time{}
-	s.drain(now)
+	s.sampledAt, s.sampleSize, s.callers.built = now, 0, time.Time{}
+	s.drainQueries(now)
 	for _, seen := range s.table.all {
 		seen.Clients = 0
 	}
 	one := Seen{First: now.UnixMilli(), Last: now.UnixMilli(), Clients: 1}
 	count := func(via string, to Party, own []*naming.Key, ip, app string) {
-		s.size++
+		s.sampleSize++
 		s.target = appendTarget(s.target[:0], via, to)
 		for _, k := range own {
-			s.caller = OfService(*k).append(s.caller[:0])
+			s.caller = OfService(*k).appendKey(s.caller[:0])
 			s.table.add(s.target, s.caller, one)
 		}
 		if len(own) == 0 {
-			s.ip, s.app = append(s.ip[:0], clipped(ip)...), append(s.app[:0], clipped(app)...)
-			s.add(s.target, s.ip, s.app, one)
+			s.ip, s.app = append(s.ip[:0], truncateName(ip)...), append(s.app[:0], truncateName(app)...)
+			s.addEdge(s.target, s.ip, s.app, one)
 		}
 	}
 	if s.o.Naming != nil {
@@ -155,33 +155,33 @@ func (s *Service) sample(now time.Time) {
 	if s.callers.built.IsZero() { // this sample did not use the index, so free it
 		s.callers.index = nil
 	}
-	s.size += len(s.callers.index)
+	s.sampleSize += len(s.callers.index)
 }
 
 // edgesRequest requests a node's recent edges that start or end in a namespace.
-type question struct {
+type edgesRequest struct {
 	Namespace string `json:"namespace"`
 	Days      int    `json:"days"`
 }
 
-type answer struct {
-	Edges []note `json:"edges"`
-	Since int64  `json:"since"`
-	Lost  bool   `json:"lost"`
+type edgesResponse struct {
+	Edges []edgeRecord `json:"edges"`
+	Since int64        `json:"since"`
+	Lost  bool         `json:"lost"`
 }
 
-func (s *Service) here(q question) answer {
+func (s *Service) localEdges(q edgesRequest) edgesResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if s.size < largeSample || now.Sub(s.sampled) > recent {
+	if s.sampleSize < largeSampleSize || now.Sub(s.sampledAt) > sampleTTL {
 		s.sample(now)
 	}
 	start := now.Add(-time.Duration(q.Days) * day).UnixMilli()
-	a := answer{Since: s.table.since, Lost: s.table.lost >= start}
+	a := edgesResponse{Since: s.table.since, Lost: s.table.lastLoss >= start}
 	for key, seen := range s.table.all {
 		if _, from, to := parseKey(key); seen.Last >= start && (to.Namespace == q.Namespace || from.Namespace == q.Namespace) {
-			a.Edges = append(a.Edges, note{*seen, key})
+			a.Edges = append(a.Edges, edgeRecord{*seen, key})
 		}
 	}
 	return a

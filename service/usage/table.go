@@ -38,7 +38,7 @@ type table struct {
 	named, others map[string]*Seen
 	reads         map[string]*Seen // config reads per address and application
 	since         int64            // Unix ms when recording began
-	lost          int64            // Unix ms of the latest use that was dropped
+	lastLoss      int64            // Unix ms of the latest use that was dropped
 	key           []byte
 }
 
@@ -46,26 +46,26 @@ type table struct {
 // cannot be stored, the use is attributed to "others".
 func (t *table) add(target, caller []byte, s Seen) {
 	t.key = append(append(t.key[:0], target...), caller...)
-	if !put(t.named, t.key, s, keyFields) {
+	if !upsertEdge(t.named, t.key, s, keyFields) {
 		t.addOthers(target, s)
 	}
 }
 
 func (t *table) addOthers(target []byte, s Seen) {
 	t.key, s.Inferred = append(append(t.key[:0], target...), othersKey...), false
-	if !put(t.others, t.key, s, keyFields) && len(t.others) >= MaxEdges {
-		t.lost = max(t.lost, s.Last)
+	if !upsertEdge(t.others, t.key, s, keyFields) && len(t.others) >= MaxEdges {
+		t.lastLoss = max(t.lastLoss, s.Last)
 	}
 }
 
 // upsertEdge merges s into the edge with the given key, creating it if necessary. It reports false
 // if edges is full, or if the key is too long or has a name with a line break.
-func put(edges map[string]*Seen, key []byte, s Seen, fields int) bool {
+func upsertEdge(edges map[string]*Seen, key []byte, s Seen, fields int) bool {
 	if known := edges[string(key)]; known != nil {
 		known.add(s)
 		return true
 	}
-	if len(edges) >= MaxEdges || len(key) > 2*maxTarget || bytes.Count(key, []byte{'\n'}) != fields {
+	if len(edges) >= MaxEdges || len(key) > 2*maxTargetLength || bytes.Count(key, []byte{'\n'}) != fields {
 		return false
 	}
 	edges[string(key)] = new(s)
@@ -83,7 +83,7 @@ func (t *table) all(yield func(string, *Seen) bool) {
 }
 
 // mapFor returns the map that holds edges with the given key.
-func (t *table) partOf(key string) map[string]*Seen {
+func (t *table) mapFor(key string) map[string]*Seen {
 	if strings.HasSuffix(key, othersKey) {
 		return t.others
 	}
@@ -95,7 +95,7 @@ func (t *table) trim(now time.Time) {
 	expired, idle := now.Add(-MaxDays*day).UnixMilli(), now.Add(-time.Hour).UnixMilli()
 	for key, s := range t.all {
 		if s.Last < expired {
-			delete(t.partOf(key), key)
+			delete(t.mapFor(key), key)
 		}
 	}
 	maps.DeleteFunc(t.reads, func(_ string, s *Seen) bool { return s.Last < expired })
@@ -103,7 +103,7 @@ func (t *table) trim(now time.Time) {
 		delete(t.reads, key)
 	}
 	for _, key := range evictable(t.others, idle) {
-		t.lost = max(t.lost, t.others[key].Last)
+		t.lastLoss = max(t.lastLoss, t.others[key].Last)
 		delete(t.others, key)
 	}
 	for _, key := range evictable(t.named, idle) {

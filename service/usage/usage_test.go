@@ -69,7 +69,7 @@ func (n *node) report() *usage.Report {
 	return n.usage.Report(n.t.Context(), "public", 365, auth.Viewer{})
 }
 
-func words(edges []usage.Edge) string {
+func formatEdges(edges []usage.Edge) string {
 	return st.Join(edges, func(e usage.Edge) string {
 		return fmt.Sprintf("%s:%s>%s %d/%d", e.From.Kind, e.From.Name, e.To.Name, e.Clients, e.Queries)
 	})
@@ -91,11 +91,11 @@ func TestCallers(t *testing.T) {
 		n.queries.Service(st.Service("dev", "db"), "10.1.0.3", "")
 		n.Listen(st.Config("", "absent"), "10.1.0.2")
 		r := n.report()
-		st.Equal(t, "edges", words(r.Edges), `others:>gone 0/1, client:10.1.0.1>db 0/1, application:a"\>gone 0/1, service:web>db 1/0`)
+		st.Equal(t, "edges", formatEdges(r.Edges), `others:>gone 0/1, client:10.1.0.1>db 0/1, application:a"\>gone 0/1, service:web>db 1/0`)
 		st.Equal(t, "unused", n.usage.Unused(r), []usage.Party{usage.OfService(key("sidecar")), usage.OfService(key("web"))})
 		st.Equal(t, "quoted in DOT", strings.Contains(string(r.DOT()), `"application:a\"\\" -> "service:public/G@@gone"`), true)
 		r = n.usage.Report(t.Context(), "public", 1, c.User("r", "public:G:naming/db"))
-		st.Equal(t, "edges of a user", words(r.Edges), "others:>db 1/0, client:10.1.0.1>db 0/1")
+		st.Equal(t, "edges of a user", formatEdges(r.Edges), "others:>db 1/0, client:10.1.0.1>db 0/1")
 		st.Equal(t, "unused of a user", len(n.usage.Unused(r)), 0)
 	})
 }
@@ -114,7 +114,7 @@ func TestSavedPeriodically(t *testing.T) {
 		st.Must(t, n.Naming.Unfollow("10.1.0.1", key("db")))
 		faketime.Pass(10 * time.Minute)
 		n.open(peers.Alone(""))
-		st.Equal(t, "after a crash", words(n.report().Edges), "service:web>db 0/0")
+		st.Equal(t, "after a crash", formatEdges(n.report().Edges), "service:web>db 0/0")
 		running.Wait()
 	})
 }
@@ -127,7 +127,7 @@ func TestExpiry(t *testing.T) {
 		faketime.Pass(usage.MaxDays * 24 * time.Hour)
 		n.queries.Service(key("db"), "", "new")
 		n.run(time.Minute)
-		st.Equal(t, "in the end", words(n.report().Edges), "application:new>db 0/1")
+		st.Equal(t, "in the end", formatEdges(n.report().Edges), "application:new>db 0/1")
 	})
 }
 
@@ -140,13 +140,13 @@ func TestFullTable(t *testing.T) {
 			}
 		}
 		n.queries.Service(key("rare"), "", "first")
-		st.Equal(t, "without room", words(n.report().Edges), "others:>rare 0/1")
+		st.Equal(t, "without room", formatEdges(n.report().Edges), "others:>rare 0/1")
 		faketime.Pass(time.Hour)
 		n.run(time.Minute)
 		n.queries.Service(key("rare"), "", "second")
-		st.Equal(t, "after idle edges made room", words(n.report().Edges), "others:>rare 0/1, application:second>rare 0/1")
+		st.Equal(t, "after idle edges made room", formatEdges(n.report().Edges), "others:>rare 0/1, application:second>rare 0/1")
 		st.Equal(t, "lossy", n.report().Lossy, false)
-		st.Equal(t, "evicted", words(n.usage.Report(t.Context(), "dev", 1, auth.Viewer{}).Edges[:1]), "others:>busy 0/2000")
+		st.Equal(t, "evicted", formatEdges(n.usage.Report(t.Context(), "dev", 1, auth.Viewer{}).Edges[:1]), "others:>busy 0/2000")
 		for i := range usage.MaxEdges { // overflow the stripes without draining them
 			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i))
 		}
@@ -168,13 +168,13 @@ func TestConcurrentQueries(t *testing.T) {
 			})
 		}
 		all.Wait()
-		st.Equal(t, "edges", words(n.report().Edges), "application:web>db 0/20000")
+		st.Equal(t, "edges", formatEdges(n.report().Edges), "application:web>db 0/20000")
 	})
 }
 
 // liveHeapBytes returns the size of the live heap, which does not depend on machine load. No other
 // test may run concurrently.
-func heap() int64 {
+func liveHeapBytes() int64 {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.GC()
@@ -192,9 +192,9 @@ func TestCost(t *testing.T) {
 			}
 		}
 		sample := func() { n.usage.Report(t.Context(), "none", 1, auth.Viewer{}) }
-		before := heap()
+		before := liveHeapBytes()
 		sample()
-		size, allocations := heap()-before, testing.AllocsPerRun(2, sample)
+		size, allocations := liveHeapBytes()-before, testing.AllocsPerRun(2, sample)
 		t.Logf("1,000 edges take %d bytes; a sample of 10,000 subscriptions allocates %v times", size, allocations)
 		if size > 300_000 || allocations > 100 || len(n.report().Edges) != 1000 {
 			t.Fail()
