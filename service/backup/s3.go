@@ -2,7 +2,7 @@ package backup
 
 import (
 	"context"
-	"crypto/md5" //nolint:gosec // S3 asks for it, beside the SHA-256
+	"crypto/md5" //nolint:gosec // S3 requires MD5 in addition to SHA-256
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/hex"

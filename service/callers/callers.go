@@ -1,4 +1,4 @@
-// Package callers joins three views of who calls a service: its subscribers, its recorded
+// Package callers merges three sources on the callers of a service: its subscribers, its recorded
 // dependencies, and the callers that its intentions deny.
 package callers
 

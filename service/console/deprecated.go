@@ -1,4 +1,6 @@
 // Package console contains aliases for names that have moved to package live.
+//
+// Deprecated: use [live].
 package console
 
 import "github.com/pharos-registry/pharos/service/live"

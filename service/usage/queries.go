@@ -102,7 +102,7 @@ func countQuery[T string | []byte](q *Queries, hash uint64, via string, to Party
 	q.dropped.Store(true)
 }
 
-//nolint:gosec // stripeBytes and stripeRows bound the lengths
+//nolint:gosec // maxStripeBytes and maxStripeRows bound the lengths
 func insertRow[T string | []byte](s *stripe, hash uint64, via string, to Party, ip T, app string) {
 	if s.index == nil {
 		s.index = map[uint64]int32{}
