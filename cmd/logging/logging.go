@@ -1,5 +1,5 @@
-// Package logging opens the files that the process writes for its operator: its own log
-// and others, rotated by size with a limit for the total.
+// Package logging opens the process log and other log files. Files are rotated by size, with a
+// limit on their total size.
 package logging
 
 import (
@@ -14,12 +14,12 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// Log is the log of the process.
+// Log is the process log.
 type Log struct {
 	*slog.Logger
 
-	Level *slog.LevelVar // may be set while the process runs
-	file  io.Closer      // nil on standard error
+	Level *slog.LevelVar // may be changed at run time
+	file  io.Closer      // nil when logging to standard error
 }
 
 // Close closes the log's file, if it has one.
@@ -30,8 +30,8 @@ func (l *Log) Close() error {
 	return l.file.Close()
 }
 
-// Open opens the log of the settings. Without a file it writes to stderr:
-// text on a terminal, JSON otherwise.
+// Open opens the log described by set. If no file is configured, it writes to stderr. The automatic
+// format is text on a terminal and JSON otherwise.
 func Open(set settings.Log, stderr *os.File) (*Log, error) {
 	var (
 		l                  = &Log{Level: new(slog.LevelVar)}
@@ -55,10 +55,10 @@ func Open(set settings.Log, stderr *os.File) (*Log, error) {
 	return l, nil
 }
 
-// OpenFile opens a log file that is rotated when it reaches size bytes. Together with its
-// rotated files it has at most total bytes, give or take one megabyte.
+// OpenFile opens a log file that is rotated when it reaches size bytes. The file and its rotated
+// copies use at most total bytes, to within one megabyte.
 func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
-	// The library opens the file only at the first record, and its errors would be lost.
+	// Check the path now: the library opens the file lazily, and its errors would be lost.
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640) //nolint:gosec // the path is a setting
 	if err != nil {
 		return nil, fmt.Errorf("failed to open the log file: %w; create its directory or choose a writable path", err)
@@ -72,17 +72,17 @@ func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
 		Filename:   path,
 		MaxSize:    int(size / mega),
 		MaxBackups: int(max(total/size-1, 1)), // 0 would keep all of them
-		// The library treats files with the same time as one, and a burst fills several
-		// within a millisecond, its default.
+		// The library treats files with the same timestamp as one file. Its default precision is a
+		// millisecond, in which a burst can fill several files.
 		BackupTimeFormat: "2006-01-02T15-04-05.000000000",
 	}, nil
 }
 
-// spare writes to second what first refuses, so that a full disk does not silence the
+// fallbackWriter writes to fallback when primary fails, so that a full disk does not silence the
 // log.
 type spare struct{ first, second io.Writer }
 
-// Write fails only if both do.
+// Write returns an error only if both writers fail.
 func (s *spare) Write(p []byte) (int, error) {
 	if n, err := s.first.Write(p); err == nil {
 		return n, nil

@@ -12,7 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// runAgent runs the agent of a file until ctx ends.
+// runAgent runs the agent until ctx is canceled. With --check, it only validates the configuration
+// file.
 func runAgent(ctx context.Context, c *cli.Call) error {
 	f, err := agent.Read(ctx, c.Args[0], c.Getenv("PHAROS_PASSWORD"))
 	if err == nil && cli.Flag[bool](c, "check") {

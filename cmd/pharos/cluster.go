@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 )
 
-// member is a line of "cluster status".
+// member is one row of the "cluster status" output.
 type member struct {
 	ID      string  `json:"id,omitempty"`
 	Address string  `json:"address"`
@@ -26,7 +26,8 @@ type member struct {
 	Problem string  `json:"problem,omitempty"`
 }
 
-// silent is the problem of an unreachable node. Scripts may match it in JSON and YAML output.
+// problemUnreachable is the Problem value of an unreachable node. Scripts may match it in JSON and
+// YAML output.
 const silent = "does not answer"
 
 func clusterStatus(ctx context.Context, c *cli.Call) error {
@@ -48,8 +49,9 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 	})
 }
 
-// members asks the server that is named. Without one it asks the nodes themselves, as a node with
-// the same settings would, and if those name no cluster, a server.
+// listMembers queries the server selected by --server or --profile. Otherwise it queries the nodes
+// directly, authenticating as a node with the same settings. With standalone settings, it falls
+// back to the server's API.
 func members(ctx context.Context, c *cli.Call) ([]member, error) {
 	flags := len(serverArgs(c)) > 0
 	if c.Server != "" || !flags && cli.Flag[string](c, "profile") != "" {
@@ -114,7 +116,8 @@ func askServer(ctx context.Context, c *cli.Call, server string) (all []member, e
 	return all, err
 }
 
-// clusterRemove finds the nodes, and authenticates, as a node with the same settings would.
+// clusterRemove removes a node. It discovers and authenticates to the cluster as a node with the
+// same settings would.
 func clusterRemove(ctx context.Context, c *cli.Call) (err error) {
 	l, err := load(c)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// commands returns those that work on this machine. Package cli has the ones that call a server.
+// commands returns the commands that run on this machine. Package cli has the commands that call a
+// server.
 func commands() []*cli.Command {
 	known := settings.Flags()
 	server := func(f *flag.FlagSet) { declareSettings(f, known) }
@@ -109,7 +110,8 @@ func printSettings(_ context.Context, c *cli.Call) error {
 	return l.Print(c.Stdout)
 }
 
-// settingFlag keeps a flag of the server for package settings, in one list with the others, as the last one wins.
+// settingFlag collects a server flag for package settings. All server flags share one ordered list,
+// because the last value wins.
 type settingFlag struct {
 	name string
 	args *[]string
@@ -130,10 +132,10 @@ func declareSettings(f *flag.FlagSet, known []settings.Flag) {
 	}
 }
 
-// serverArgs returns the flags of the server that a command was given.
+// serverArgs returns the server flags that were passed to the command.
 func serverArgs(c *cli.Call) []string { return cli.Flag[[]string](c, "set") }
 
-// load reads the settings. What is wrong with a flag has the exit status of a wrong command line.
+// loadSettings loads the server settings. An invalid flag is reported as a usage error.
 func load(c *cli.Call) (*settings.Loaded, error) {
 	l, err := settings.Load(serverArgs(c), c.Env)
 	if e, ok := errors.AsType[*settings.Error](err); ok && strings.HasPrefix(e.Source, "flag ") || errors.Is(err, settings.ErrCommandLine) {

@@ -14,7 +14,8 @@ import (
 
 var update = flag.Bool("update", false, "write docs/reference/commands.md")
 
-// dryRun returns what a command line prints. The commands of this package print only how they were called.
+// dryRun returns the output of a command line. This package's commands are replaced by stubs that
+// print their arguments.
 func dryRun(t *testing.T, args ...string) string {
 	t.Helper()
 	own := commands()
@@ -45,7 +46,7 @@ func dryRun(t *testing.T, args ...string) string {
 
 func TestSpellings(t *testing.T) {
 	for line, want := range map[string]string{
-		// Those of 66254ba.
+		// Command lines accepted since commit 66254ba.
 		"":                                      "[]",
 		"--":                                    "[]",
 		"-port 1 --port=2 -f naming --f config": "[--port=1 --port=2 --function=naming --function=config]",
@@ -72,7 +73,7 @@ func TestSpellings(t *testing.T) {
 		"help":                                  "--data value",
 		"-help":                                 "--data value",
 		"config -h":                             "pharos config set",
-		// Later ones.
+		// Command lines added later.
 		"cluster remove a:1 -y":     "cluster remove[a:1 yes=true]",
 		"storage restore b -y":      "storage restore[b yes=true]",
 		"storage reset-password -y": "storage reset-password[yes=true]",

@@ -1,5 +1,4 @@
-// Command pharos is a service registry and configuration center with the protocols of
-// Nacos.
+// Command pharos is a Nacos-compatible service registry and configuration center.
 package main
 
 import (
@@ -15,7 +14,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // the second signal ends the process at once
+	context.AfterFunc(ctx, stop) // a second signal kills the process immediately
 	p := cli.Process{Env: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
 	err := cli.Execute(ctx, os.Args[1:], p, commands()...)
 	if err != nil && !errors.Is(err, cli.ErrFindings) {

@@ -10,31 +10,32 @@ import (
 	"time"
 )
 
-// smallHeap is up to which size a collection at start takes only a few milliseconds.
+// smallHeapBytes is the heap size below which a garbage collection at startup takes only a few
+// milliseconds.
 const smallHeap = 64 << 20
 
-// Limits of the garbage beside the live heap, in bytes. A collection costs as much as the
-// live heap is large: while that is small, the server may collect rarely; when it is
-// large, a multiple of it in garbage would only waste memory.
+// These constants bound the garbage allowed on top of the live heap. A collection's cost is
+// proportional to the live heap. A small heap can afford a high GOGC, but on a large heap that
+// would waste memory.
 const (
 	mostGarbage  = 16 << 20
 	firstPercent = 400
 	leastPercent = 35
 )
 
-// tuneMemory releases the memory of the start, and until ctx ends that of each burst of work,
-// and lets the collector run rarely while the heap is small. Call it when the server is built.
-// GOGC or GOMEMLIMIT in the environment is the operator's choice and is left alone.
+// tuneMemory releases startup memory, adapts GOGC to the heap size, and releases memory after each
+// allocation burst until ctx is canceled. Call it once the server is built. It does nothing if GOGC
+// or GOMEMLIMIT is set.
 func tuneMemory(ctx context.Context, environment []string) {
 	said := func(v string) bool { return strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=") }
 	if slices.ContainsFunc(environment, said) {
 		return
 	}
 	if heap("/memory/classes/heap/objects:bytes") < smallHeap {
-		debug.FreeOSMemory() // what only the start needed
+		debug.FreeOSMemory() // memory needed only during startup
 		unmapStart()
 	}
-	// Much of what a start has left may be live: then garbage of a multiple of it would
+	// Much of the startup heap may be live. Set GOGC from its size now, or too much garbage would
 	// accumulate before the first collection.
 	first := percent(heap("/gc/heap/live:bytes"))
 	debug.SetGCPercent(first)
@@ -42,15 +43,15 @@ func tuneMemory(ctx context.Context, environment []string) {
 	go releaseAfterBursts(ctx)
 }
 
-// tuner remembers what it last set.
+// gcTuner holds the GOGC value that was set last.
 type tuner struct{ percent int }
 
-// afterCollection sets the percentage again after each collection: the sentinel is
-// garbage at once, so the next collection runs its cleanup.
+// retuneAfterGC adjusts GOGC after every collection. The sentinel is unreachable immediately, so
+// the next collection runs its cleanup.
 func afterCollection(t *tuner) {
 	sentinel := new([16]byte)
 	runtime.AddCleanup(sentinel, func(t *tuner) {
-		// Setting it stops the world for a moment, so small changes are not worth it.
+		// SetGCPercent briefly stops the world, so skip changes below about 10%.
 		if p := percent(heap("/gc/heap/live:bytes")); p*10 < t.percent*9 || p*9 > t.percent*10 {
 			debug.SetGCPercent(p)
 			t.percent = p
@@ -59,7 +60,7 @@ func afterCollection(t *tuner) {
 	}, t)
 }
 
-// percent returns the GOGC for a heap with this many live bytes.
+// gcPercent returns the GOGC value for a live heap of the given size in bytes.
 func percent(live uint64) int {
 	if live == 0 {
 		return firstPercent
@@ -68,16 +69,16 @@ func percent(live uint64) int {
 }
 
 const (
-	// quietEvery is how long a server has to be quiet until a burst counts as over.
+	// burstCheckInterval is how long allocation must stay low for a burst to count as over.
 	quietEvery = 2 * time.Second
-	// forcedEvery is after how long the runtime collects, however little garbage there is.
+	// forcedGCInterval is the period of the runtime's forced collections.
 	forcedEvery = 2 * time.Minute
-	// leastHeld is the heap, in bytes, below which there is nothing worth releasing.
+	// minReleaseBytes is the heap size below which releasing memory is not worthwhile.
 	leastHeld = 3 * mostGarbage
 )
 
-// releaseAfterBursts returns the garbage of a burst to the system as soon as that is over.
-// The runtime would take up to two forced collections for it.
+// releaseAfterBursts returns memory to the operating system as soon as an allocation burst ends.
+// The runtime alone would need up to two forced collections.
 func releaseAfterBursts(ctx context.Context) {
 	tick := time.NewTicker(quietEvery)
 	defer tick.Stop()
@@ -95,13 +96,14 @@ func releaseAfterBursts(ctx context.Context) {
 	}
 }
 
-// bursts has how many bytes the server had allocated in all: when it was last looked at, and
-// when its last burst was over.
+// burstDetector records the cumulative allocated bytes at the last check and at the end of the last
+// burst.
 type bursts struct{ seen, ended uint64 }
 
-// over is called every quietEvery with the bytes allocated in all, those that live, and those
-// that the heap holds. A burst has made as much garbage as a collection is worth, and is over
-// once the next collection would be a forced one.
+// burstEnded reports whether an allocation burst has just ended. It is called every
+// burstCheckInterval with the cumulative allocated, live and retained heap bytes. A burst allocates
+// enough to justify a collection. It ends when allocation is so slow that the next collection would
+// be a forced one.
 func (b *bursts) over(allocated, live, held uint64) bool {
 	room := max(mostGarbage, live*leastPercent/100)
 	quiet := (allocated-b.seen)*uint64(forcedEvery/quietEvery) < room
@@ -113,7 +115,7 @@ func (b *bursts) over(allocated, live, held uint64) bool {
 	return true
 }
 
-// heap returns one of the runtime's figures in bytes.
+// readMetric returns a uint64 runtime metric, or 0 if it is unavailable.
 func heap(figure string) uint64 {
 	sample := []metrics.Sample{{Name: figure}}
 	metrics.Read(sample)

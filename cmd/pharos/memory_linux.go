@@ -8,10 +8,10 @@ import (
 	"syscall"
 )
 
-// unmapStart releases the pages of code and constants that only the start needed: half of the
-// program's resident memory at that moment. They stay in the page cache, and to use one again
-// costs a fault of about a microsecond, once. Only read-only mappings without anonymous pages
-// are affected: no loader has written to them, so nothing can be lost.
+// releaseStartupPages drops the resident code and constant pages, most of which only startup
+// needed. They are half of the resident memory at that point. They stay in the page cache, so
+// reusing one costs a single fault of about a microsecond. Only read-only mappings without
+// anonymous pages are dropped, so no data can be lost.
 func unmapStart() {
 	self, err := os.Executable()
 	if err != nil {
@@ -37,7 +37,7 @@ func unmapStart() {
 		if err1 != nil || err2 != nil {
 			continue
 		}
-		// If the system refuses, the pages stay.
+		// On failure, the pages simply stay resident.
 		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, uintptr(start), uintptr(end-start), syscall.MADV_DONTNEED)
 	}
 }

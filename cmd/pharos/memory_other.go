@@ -2,5 +2,5 @@
 
 package main
 
-// unmapStart does nothing: it is implemented for Linux only.
+// releaseStartupPages does nothing. It is implemented only on Linux.
 func unmapStart() {}

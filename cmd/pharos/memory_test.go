@@ -16,10 +16,10 @@ func TestPercent(t *testing.T) {
 		want int
 	}{
 		{0, 400},        // no collection yet
-		{3 * mega, 400}, // small: seldom
-		{4 * mega, 400}, // the last size for it
+		{3 * mega, 400}, // small heap: collect rarely
+		{4 * mega, 400}, // largest heap with the maximum GOGC
 		{8 * mega, 200},
-		{16 * mega, 100}, // as Go's own
+		{16 * mega, 100}, // Go's default
 		{40 * mega, 40},
 		{1 << 40, 35},
 	} {
@@ -45,7 +45,7 @@ func TestCollectionsFollowTheHeap(t *testing.T) {
 	defer debug.SetGCPercent(before)
 	tuneMemory(t.Context(), nil)
 	ballast := make([]byte, 96<<20)
-	wait.True(t, "the percentage follows a large heap", func() bool { // cleanups run on a goroutine of the runtime's
+	wait.True(t, "the percentage follows a large heap", func() bool { // cleanups run asynchronously
 		runtime.GC()
 		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 		metrics.Read(percent)

@@ -37,7 +37,7 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	from, release, err := node.OpenEmbedded(l.Settings, log.Logger) //nolint:contextcheck // a file is opened as a whole
+	from, release, err := node.OpenEmbedded(l.Settings, log.Logger) //nolint:contextcheck // opening the file is not interruptible
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 )
 
-// preflight is the doctor for a server that does not run. It takes the server's flags.
+// preflight runs the diagnostic checks for a server that is not running. It accepts the server's
+// flags.
 func preflight(ctx context.Context, c *cli.Call) error {
 	var found doctor.Findings
 	if l, err := load(c); err != nil {

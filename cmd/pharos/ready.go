@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// ready is the health check of an image without curl. It takes the server's flags, and every
-// failure of the check has the exit status 1, as Docker requires.
+// ready is a health check for container images without curl. It accepts the server's flags. Every
+// failed check exits with status 1, as Docker requires.
 func ready(ctx context.Context, c *cli.Call) error {
 	l, err := settings.Load(serverArgs(c), c.Env)
 	if err != nil {
@@ -34,13 +34,13 @@ func ready(ctx context.Context, c *cli.Call) error {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		reason, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status suffices
+		reason, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // best effort; the status is enough
 		return fmt.Errorf("the server is not ready: %s: %s", resp.Status, reason)
 	}
 	return nil
 }
 
-// localURL returns the address of the server with these settings on this machine.
+// localURL returns the URL of the local server that runs with these settings.
 func localURL(set *settings.Settings) string {
 	scheme, host := "http", set.Server.Bind
 	if set.TLS.Enabled {

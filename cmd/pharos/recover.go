@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/node"
 )
 
-// recoverNode makes the node of the data directory a cluster of its own, after the majority
-// was lost for good. Without --yes it only prints what it would do.
+// recoverNode makes this node the only cluster member after a permanent loss of quorum. Without
+// --yes, it only prints what it would do.
 func recoverNode(ctx context.Context, c *cli.Call) (err error) {
 	index, err := strconv.ParseUint(cmp.Or(cli.Flag[string](c, "last-index"), "0"), 10, 64)
 	if err != nil {

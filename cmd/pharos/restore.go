@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/node"
 )
 
-// restore fills the storage of a new server from a backup.
+// restore restores a backup into the empty storage of a new server.
 func restore(ctx context.Context, c *cli.Call) (err error) {
 	r := node.Restore{KeepMySQL: cli.Flag[bool](c, "keep-database") || cli.Flag[bool](c, "keep-mysql"), WithoutKeys: cli.Flag[bool](c, "without-keys")}
 	l, err := load(c)

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// serve runs the server until ctx ends.
+// serve runs the server until ctx is canceled.
 func serve(ctx context.Context, c *cli.Call) (err error) {
 	l, err := load(c)
 	if err != nil {
@@ -34,7 +34,7 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 	if l.Settings.Log.Format != settings.LogJSON && term.IsTerminal(int(os.Stderr.Fd())) {
 		o.Terminal = os.Stderr
 	}
-	n, err := node.New(l.Settings, o) //nolint:contextcheck // a start is not given up half way
+	n, err := node.New(l.Settings, o) //nolint:contextcheck // startup is not interruptible
 	if err != nil {
 		return err
 	}

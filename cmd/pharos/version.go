@@ -30,7 +30,7 @@ func version(_ context.Context, c *cli.Call) error {
 	return err
 }
 
-// built returns the version of this build.
+// currentVersion returns the version of this build.
 func built() string {
 	info, _ := debug.ReadBuildInfo()
 	return buildVersion(stamped, commit, info)

@@ -1,10 +1,10 @@
 package settings
 
-// Alarms says how the receivers of alarms are reached.
+// Alarms holds the settings for delivering alarm notifications.
 type Alarms struct {
-	Proxy   string // pharos.alarm.proxy; "" is none
+	Proxy   string // pharos.alarm.proxy; empty means no proxy
 	CAFile  string // pharos.alarm.ca-file
-	Console string // pharos.alarm.console-url; "" is that of the node
+	Console string // pharos.alarm.console-url; defaults to this node's URL
 }
 
 func (a *Alarms) keys() []key {

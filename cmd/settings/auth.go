@@ -2,54 +2,54 @@ package settings
 
 import "time"
 
-// AuthMode decides what happens to a call that is not allowed.
+// AuthMode determines how unauthorized requests are handled.
 type AuthMode string
 
-// The three states of authorization.
+// The authorization modes.
 const (
-	AuthOff     AuthMode = "off"     // all calls are allowed
-	AuthObserve AuthMode = "observe" // answered, but logged and counted
-	AuthEnforce AuthMode = "enforce" // denied
+	AuthOff     AuthMode = "off"     // allow all requests
+	AuthObserve AuthMode = "observe" // allow unauthorized requests, but log and count them
+	AuthEnforce AuthMode = "enforce" // deny unauthorized requests
 )
 
-// Auth has the settings of authentication and authorization.
+// Auth holds the authentication and authorization settings.
 type Auth struct {
 	SystemType string // nacos.core.auth.system.type: "nacos", "ldap" or "oidc"
-	Mode       string // pharos.auth.mode: "", "off", "observe" or "enforce"; see Client for the result
-	Enabled    Choice // nacos.core.auth.enabled: the calls of SDKs
-	Admin      Choice // nacos.core.auth.admin.enabled: the management APIs (3.x)
-	Console    Choice // nacos.core.auth.console.enabled: the console's APIs (3.x)
-	Caching    bool   // nacos.core.auth.caching.enabled; nothing here is ever stale, see docs
+	Mode       string // pharos.auth.mode: "", "off", "observe" or "enforce"; Client returns the effective mode
+	Enabled    Choice // nacos.core.auth.enabled: applies to SDK requests
+	Admin      Choice // nacos.core.auth.admin.enabled: applies to the admin API (Nacos 3)
+	Console    Choice // nacos.core.auth.console.enabled: applies to the console API (Nacos 3)
+	Caching    bool   // nacos.core.auth.caching.enabled; has no effect
 
 	IdentityKey   string   // nacos.core.auth.server.identity.key: header by which Nacos servers identify themselves
-	IdentityValue string   // nacos.core.auth.server.identity.value. Secret
-	AgentWhite    bool     // nacos.core.auth.enable.userAgentAuthWhite: never honoured, a User-Agent proves nothing
-	IgnoreURLs    []string // nacos.security.ignore.urls: never honoured, which is logged as a warning
+	IdentityValue string   // nacos.core.auth.server.identity.value (secret)
+	AgentWhite    bool     // nacos.core.auth.enable.userAgentAuthWhite; ignored, as a User-Agent can be forged
+	IgnoreURLs    []string // nacos.security.ignore.urls; ignored with a warning
 
-	TokenSecret string        // nacos.core.auth.plugin.nacos.token.secret.key: Base64; "" has one generated. Secret
+	TokenSecret string        // nacos.core.auth.plugin.nacos.token.secret.key (secret): Base64; generated if empty
 	TokenExpire time.Duration // nacos.core.auth.plugin.nacos.token.expire.seconds
 	TokenCache  bool          // nacos.core.auth.plugin.nacos.token.cache.enable
 
-	MaxTokenLifetime time.Duration // pharos.auth.token.max-lifetime: of named tokens
+	MaxTokenLifetime time.Duration // pharos.auth.token.max-lifetime: applies to named tokens
 
-	AdminPassword string // pharos.auth.admin.password: of the first administrator. Secret
+	AdminPassword string // pharos.auth.admin.password (secret): the first administrator's password
 	LDAP          LDAP
 	OIDC          OIDC
 	Audit         Audit
 }
 
-// LDAP is the second authenticator, used when SystemType is "ldap".
+// LDAP holds the settings for LDAP authentication, used when Auth.SystemType is "ldap".
 type LDAP struct {
 	URL           string        // nacos.core.auth.ldap.url
 	BaseDC        string        // nacos.core.auth.ldap.basedc
 	Timeout       time.Duration // nacos.core.auth.ldap.timeout
-	UserDN        string        // nacos.core.auth.ldap.userDn: the account that searches
-	Password      string        // nacos.core.auth.ldap.password: of that account. Secret
+	UserDN        string        // nacos.core.auth.ldap.userDn: the bind account for searches
+	Password      string        // nacos.core.auth.ldap.password (secret): the bind account's password
 	FilterPrefix  string        // nacos.core.auth.ldap.filter.prefix: the attribute that holds the user's name
 	CaseSensitive bool          // nacos.core.auth.ldap.case.sensitive
 	IgnorePartial bool          // nacos.core.auth.ldap.ignore.partial.result.exception
 	InsecureTLS   bool          // pharos.auth.ldap.insecure: accept any certificate, as Nacos does
-	CAFile        string        // pharos.auth.ldap.ca: the authorities for ldaps:// certificates
+	CAFile        string        // pharos.auth.ldap.ca: CA certificates for ldaps://
 
 	GroupAttribute string // pharos.auth.ldap.group.attribute
 	GroupFilter    string // pharos.auth.ldap.group.filter
@@ -57,11 +57,12 @@ type LDAP struct {
 	AdminGroup     string // pharos.auth.ldap.group.admin
 }
 
-// Audit is the append-only log of management writes and denied calls.
+// Audit holds the settings of the audit log, which records administrative writes and denied
+// requests.
 type Audit struct {
-	File     string // pharos.audit.file; "" is audit.log in the data directory
+	File     string // pharos.audit.file; defaults to audit.log in the data directory
 	MaxSize  int64  // pharos.audit.max-size: bytes before the file is rotated
-	MaxTotal int64  // pharos.audit.max-total: bytes of all of them
+	MaxTotal int64  // pharos.audit.max-total: total bytes, including rotated files
 }
 
 // maxTokenLifetime is the default and the highest value of pharos.auth.token.max-lifetime.
@@ -79,8 +80,8 @@ func defaultAuth() Auth {
 	}
 }
 
-// Client returns the mode of the APIs for SDKs. The default is observe; the switch of
-// Nacos, if set, means off or enforce, as in Nacos.
+// Client returns the authorization mode of the SDK APIs. The default is observe. If Mode is unset,
+// nacos.core.auth.enabled selects off or enforce, as in Nacos.
 func (a Auth) Client() AuthMode {
 	switch {
 	case a.Mode != "":
@@ -94,8 +95,8 @@ func (a Auth) Client() AuthMode {
 	}
 }
 
-// Management returns off if neither the admin API nor the console's API ever needs a login,
-// else enforce.
+// Management returns AuthOff if neither the admin API nor the console API ever requires a login,
+// and AuthEnforce otherwise.
 func (a Auth) Management() AuthMode {
 	if a.AdminAPI() == AuthOff && a.ConsoleAPI() == AuthOff {
 		return AuthOff
@@ -103,15 +104,15 @@ func (a Auth) Management() AuthMode {
 	return AuthEnforce
 }
 
-// AdminAPI returns the mode of the admin API. Observe becomes enforce with the first
-// administrator: before that, no one could log in.
+// AdminAPI returns the authorization mode of the admin API. AuthObserve is treated as AuthEnforce
+// once an administrator exists, because nobody could log in before then.
 func (a Auth) AdminAPI() AuthMode { return a.modeOf(a.Admin, a.Console) }
 
-// ConsoleAPI is AdminAPI for the console's API.
+// ConsoleAPI is like AdminAPI, for the console API.
 func (a Auth) ConsoleAPI() AuthMode { return a.modeOf(a.Console, a.Admin) }
 
-// modeOf returns the mode of an API by its own switch. If that is not set, the switch of the
-// other API can close it, but never opens it.
+// apiMode returns the mode selected by an API's own setting. If that is unset, the other API's
+// setting can require authentication but cannot disable it.
 func (a Auth) modeOf(own, other Choice) AuthMode {
 	switch {
 	case own != Unsaid:

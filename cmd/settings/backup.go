@@ -2,15 +2,15 @@ package settings
 
 import "time"
 
-// Backup says where backups are kept and when they are made.
+// Backup holds the backup location and schedule.
 type Backup struct {
-	Target   string        // pharos.backup.target; "" is backups in the data directory
-	Interval time.Duration // pharos.backup.interval; 0 is never
+	Target   string        // pharos.backup.target; defaults to backups in the data directory
+	Interval time.Duration // pharos.backup.interval; 0 disables scheduled backups
 	Keep     int           // pharos.backup.keep
 	S3       S3
 }
 
-// S3 has the keys pharos.backup.s3.*.
+// S3 holds the pharos.backup.s3.* settings.
 type S3 struct {
 	Endpoint, Region                   string
 	AccessKey, SecretKey, SessionToken string

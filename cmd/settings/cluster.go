@@ -2,19 +2,19 @@ package settings
 
 import "time"
 
-// Modes of Cluster.Mode.
+// Values of Cluster.Mode.
 const (
-	ModeAuto       = "auto" // cluster where members are named, else standalone
+	ModeAuto       = "auto" // cluster if members are configured, otherwise standalone
 	ModeStandalone = "standalone"
 	ModeCluster    = "cluster"
 )
 
-// Cluster is how nodes find and trust each other.
+// Cluster holds the settings for node discovery and for authentication between nodes.
 type Cluster struct {
-	Mode       string // pharos.mode: ModeAuto, ModeStandalone or ModeCluster, as set
-	Said       Choice // nacos.standalone, as set; Mode takes precedence
-	Standalone bool   // the result of Mode, Said and whether members are named
-	SelfIP     string // nacos.inetutils.ip-address or nacos.server.ip: the address by which others know this node
+	Mode       string // pharos.mode: ModeAuto, ModeStandalone or ModeCluster
+	Said       Choice // nacos.standalone as configured; Mode takes precedence
+	Standalone bool   // effective mode, derived from Mode, Said and the configured members
+	SelfIP     string // nacos.inetutils.ip-address or nacos.server.ip: the advertised address
 
 	MemberList []string // nacos.member.list: host, host:port; empty when ConfFile is used
 	ConfFile   string   // the cluster.conf that was found; "" if there is none or a member list takes precedence
@@ -22,12 +22,12 @@ type Cluster struct {
 	Join       []string // pharos.cluster.join: addresses of members, any one of which can admit this node
 	DNS        string   // pharos.cluster.dns: a name, with an optional port, that resolves to all members
 	DNSRefresh time.Duration
-	Pods       bool // DNS was composed of the variables of Nacos's Helm chart: the members are the pods of a StatefulSet
+	Pods       bool // DNS comes from the Nacos Helm chart's variables, so members are StatefulSet pods
 	Address    AddressServer
 
-	Secret       string // pharos.cluster.secret: by which nodes trust each other. Secret
-	Learner      bool   // pharos.cluster.learner: follow the log without a vote in it
-	FailAccess   int    // nacos.core.member.fail-access-cnt: missed answers before a member is DOWN
+	Secret       string // pharos.cluster.secret (secret): authenticates nodes to each other
+	Learner      bool   // pharos.cluster.learner: replicate the Raft log without voting
+	FailAccess   int    // nacos.core.member.fail-access-cnt: missed pings before a member is DOWN
 	PreferHost   bool   // nacos.inetutils.prefer-hostname-over-ip
 	SiteLocal    bool   // nacos.inetutils.use-only-site-local-interfaces
 	Networks     []string
@@ -38,22 +38,23 @@ type Cluster struct {
 	TLS    PeerTLS
 }
 
-// AddressServer answers GET http://Domain:PortURL with the members, a line each.
+// AddressServer locates an HTTP server that returns the cluster members, one per line.
 type AddressServer struct {
 	Domain string // address.server.domain
 	Port   int    // address.server.port
 	URL    string // address.server.url
-	Retry  int    // nacos.core.address-server.retry: first tries before the start fails
+	Retry  int    // nacos.core.address-server.retry: attempts before startup fails
 }
 
-// Raft is the replicated log of durable writes.
+// Raft holds the settings of the Raft log, which replicates durable writes.
 type Raft struct {
-	ElectionTimeout  time.Duration // nacos.core.protocol.raft.data.election_timeout_ms; 0 is half a second
+	ElectionTimeout  time.Duration // nacos.core.protocol.raft.data.election_timeout_ms; 0 means 500 ms
 	SnapshotInterval time.Duration // nacos.core.protocol.raft.data.snapshot_interval_secs
-	ApplyTimeout     time.Duration // nacos.core.protocol.raft.data.rpc_request_timeout_ms: for one write to be committed
+	ApplyTimeout     time.Duration // nacos.core.protocol.raft.data.rpc_request_timeout_ms: commit timeout of a write
 }
 
-// Distro has the settings of the replication of ephemeral data.
+// Distro holds the Nacos settings for replicating ephemeral instances. They are accepted but have
+// no effect.
 type Distro struct {
 	SyncDelay      time.Duration // nacos.core.protocol.distro.data.sync.delayMs
 	SyncTimeout    time.Duration // nacos.core.protocol.distro.data.sync.timeoutMs
@@ -71,7 +72,7 @@ func defaultCluster() Cluster {
 		FailAccess: 3,
 		Raft:       Raft{SnapshotInterval: 30 * time.Minute, ApplyTimeout: 5 * time.Second},
 		Distro: Distro{
-			// Nacos collects changes for a second; Pharos sends the first at once.
+			// Nacos batches changes for a second; Pharos sends the first change immediately.
 			SyncDelay: 50 * time.Millisecond, SyncTimeout: 3 * time.Second, RetryDelay: 3 * time.Second,
 			VerifyInterval: 5 * time.Second, VerifyTimeout: 3 * time.Second,
 			LoadTimeout: 30 * time.Second, LoadRetryDelay: 30 * time.Second,
@@ -79,7 +80,7 @@ func defaultCluster() Cluster {
 	}
 }
 
-// settle decides between the modes once all settings are read.
+// resolveMode sets Standalone once all settings have been read.
 func (c *Cluster) settle() {
 	switch {
 	case c.Mode != ModeAuto:

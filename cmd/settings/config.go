@@ -2,36 +2,37 @@ package settings
 
 import "time"
 
-// Config has the settings of the configuration centre.
+// Config holds the config management settings.
 type Config struct {
-	RetentionDays      int           // nacos.config.retention.days: age at which history rows go
+	RetentionDays      int           // nacos.config.retention.days: retention of config history
 	HistoryVersions    int           // pharos.config.history.versions: rows kept per config; 0 is no limit
-	MaxContent         int64         // maxContent: bytes of one config
-	Cache              int64         // pharos.config.cache: bytes of contents kept in memory
+	MaxContent         int64         // maxContent: maximum config size in bytes
+	Cache              int64         // pharos.config.cache: size of the content cache in bytes
 	ManageCapacity     bool          // isManageCapacity: count usage per group and namespace
-	CapacityLimitCheck bool          // isCapacityLimitCheck: refuse what exceeds a quota
-	ClusterQuota       int           // defaultClusterQuota: configs in all
-	GroupQuota         int           // defaultGroupQuota: configs in a group
-	TenantQuota        int           // defaultTenantQuota: configs in a namespace
-	MaxSize            int           // defaultMaxSize: bytes of one config under a quota
-	MaxAggrCount       int           // defaultMaxAggrCount: parts of an aggregated config
-	MaxAggrSize        int           // defaultMaxAggrSize: bytes of one part
-	CorrectUsage       time.Duration // correctUsageDelay: how often usage is counted again
-	ExpansionPercent   int           // initialExpansionPercent: head room when a quota is first written
-	GrayVersions       int           // nacos.config.gray.version.max.count: gray rules of one config
-	GrayCompatible     bool          // nacos.config.gray.compatible.model: keep the old beta and tag tables in step
-	SearchQueue        int           // nacos.config.search.max_capacity: blurred searches that may wait
-	SearchThreads      int           // nacos.config.search.max_thread: blurred searches that may run
+	CapacityLimitCheck bool          // isCapacityLimitCheck: reject writes that exceed a quota
+	ClusterQuota       int           // defaultClusterQuota: total number of configs
+	GroupQuota         int           // defaultGroupQuota: configs per group
+	TenantQuota        int           // defaultTenantQuota: configs per namespace
+	MaxSize            int           // defaultMaxSize: config size quota in bytes
+	MaxAggrCount       int           // defaultMaxAggrCount: parts per aggregated config
+	MaxAggrSize        int           // defaultMaxAggrSize: bytes per part
+	CorrectUsage       time.Duration // correctUsageDelay: interval between usage recounts
+	ExpansionPercent   int           // initialExpansionPercent: headroom when a quota is first stored
+	GrayVersions       int           // nacos.config.gray.version.max.count: canary versions per config
+	GrayCompatible     bool          // nacos.config.gray.compatible.model: also write the old beta and tag tables
+	SearchQueue        int           // nacos.config.search.max_capacity: maximum queued content searches
+	SearchThreads      int           // nacos.config.search.max_thread: maximum concurrent content searches
 	SearchWait         time.Duration // nacos.config.search.wait_timeout
-	PushMaxRetry       int           // nacos.config.push.maxRetryTime: tries to tell a gRPC listener
+	PushMaxRetry       int           // nacos.config.push.maxRetryTime; has no effect
 	PushTimeout        time.Duration // nacos.config.push.timeout
 	PushBatch          int           // nacos.config.push.batchSize: fuzzy-watch keys in one message
 	FuzzyPatterns      int           // nacos.config.fuzzy.watch.max.pattern.count
 	FuzzyMatches       int           // nacos.config.fuzzy.watch.max.pattern.match.config.count
-	MaxParked          int           // pharos.config.listen.parked: long polls waiting at once; 0 is no limit of its own
-	EncryptionKey      string        // pharos.config.encryption.key: Base64 of 32 bytes; content is stored encrypted. Secret
-	EncryptionOldKeys  []string      // pharos.config.encryption.old-keys: still read, no longer written. Secret
-	// What server/state shows of Nacos 1.x's HTTP notifications; nothing here acts on it.
+	MaxParked          int           // pharos.config.listen.parked: maximum waiting long polls; 0 means 100,000
+	EncryptionKey      string        // pharos.config.encryption.key (secret): Base64 32-byte key for encryption at rest
+	EncryptionOldKeys  []string      // pharos.config.encryption.old-keys (secret): used only for decryption
+	// These Nacos 1.x HTTP notification settings have no effect. They are only reported by the
+	// server/state endpoint.
 	NotifyConnectTimeout    int  // notifyConnectTimeout, ms
 	NotifySocketTimeout     int  // notifySocketTimeout, ms
 	HealthCheck             bool // isHealthCheck

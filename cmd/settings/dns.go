@@ -10,29 +10,29 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// DNS has the settings of the DNS server. The keys below nacos.naming.dns are those of Nacos 3.3.
+// DNS holds the DNS server settings. The nacos.naming.dns.* keys match those of Nacos 3.3.
 type DNS struct {
 	Enabled    bool
 	Bind       string
 	Port       int
-	Suffix     string   // in lower case, without the final dot
-	Group      string   // of names without one
-	Namespace  string   // of names without one; "" is the public one
-	Namespaces []string // the others that have names; "*" is all, none follows authorization
+	Suffix     string   // lowercase, without the final dot
+	Group      string   // default group
+	Namespace  string   // default namespace; empty means public
+	Namespaces []string // other resolvable namespaces; "*" is all; if empty, the auth mode decides
 	TTL        int      // seconds
-	Answers    int      // 0 is all
+	Answers    int      // maximum instances per answer; 0 means no limit
 	ZoneLabel  string
 	TXT        []string
 	Bare       bool
-	Allow      []string // networks, as in Outbound
-	RateLimit  int      // answers a second
-	Unlimited  []string // networks
+	Allow      []string // client networks, in the format of Outbound
+	RateLimit  int      // UDP answers per second per client network
+	Unlimited  []string // networks exempt from RateLimit
 	LogEvery   int
 
 	Forward        bool
 	ForwardServers []string
 	ForwardTimeout time.Duration
-	ForwardAllow   []string // networks
+	ForwardAllow   []string // client networks whose queries may be forwarded
 	ForwardCache   int64    // bytes
 }
 
@@ -71,7 +71,7 @@ func (d *DNS) keys() []key {
 	}
 }
 
-// settle applies the short form pharos.dns.port.
+// finalize applies the pharos.dns.port shorthand and validates the forwarding settings.
 func (d *DNS) settle(port int) error {
 	if port != 0 {
 		d.Enabled, d.Port = true, port
@@ -82,7 +82,7 @@ func (d *DNS) settle(port int) error {
 	return nil
 }
 
-// port returns the port that is opened, 0 for none or any.
+// port returns the DNS port, or 0 if DNS is disabled or uses a free port.
 func (d *DNS) port() int {
 	if !d.Enabled {
 		return 0

@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 )
 
-// Doctor has the settings of pharos doctor.
+// Doctor holds the settings of the diagnostic checks.
 type Doctor struct {
 	MinFree int64    // pharos.doctor.min-free-disk: bytes
 	Skip    []string // pharos.doctor.skip
@@ -36,8 +36,8 @@ func checks(at *[]string) value {
 	return f
 }
 
-// Secrets returns the values of secret keys, and of a command, whose arguments may have one:
-// for removing them from a text.
+// Secrets returns the values to redact from text: all secret settings, and the health check
+// command, whose arguments may contain a secret.
 func (l *Loaded) Secrets() []string {
 	all := []string{l.Settings.Naming.CheckCommand}
 	for _, k := range flatten(l.all) {

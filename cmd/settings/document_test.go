@@ -14,7 +14,7 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the tables of docs/reference/settings.md")
 
-// TestDocumentation keeps the tables of docs/reference/settings.md equal to the keys.
+// TestDocumentation checks that the tables in docs/reference/settings.md match the keys.
 func TestDocumentation(t *testing.T) {
 	path := filepath.Join("..", "..", "docs", "reference", "settings.md")
 	raw, err := os.ReadFile(path)
@@ -37,7 +37,7 @@ func TestDocumentation(t *testing.T) {
 	}
 }
 
-// TestChinese looks for a text of every key in the console's Chinese ones.
+// TestChinese checks that the console has a Chinese description for every setting.
 func TestChinese(t *testing.T) {
 	raw, err := os.ReadFile(filepath.Join("..", "..", "ui", "src", "pages", "settings", "docs.zh.ts"))
 	if err != nil {

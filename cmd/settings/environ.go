@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// environ is the environment of the process.
+// environ maps environment variable names to values.
 type environ map[string]string
 
 func newEnviron(vars []string) environ {
@@ -16,23 +16,23 @@ func newEnviron(vars []string) environ {
 			e[name] = val
 		}
 	}
-	if e["MYSQL_SERVICE_HOST"] != "" && e["MYSQL_SERVICE_PORT"] == "" { // as in the image's properties
+	if e["MYSQL_SERVICE_HOST"] != "" && e["MYSQL_SERVICE_PORT"] == "" { // the Nacos image's default
 		e["MYSQL_SERVICE_PORT"] = "3306"
 	}
 	return e
 }
 
-// linked reports whether a value comes from Docker links or Kubernetes services: a
-// service named pharos would set PHAROS_PORT.
+// isServiceLink reports whether a value was injected by Docker links or Kubernetes services. A
+// service named pharos would otherwise set PHAROS_PORT.
 func linked(val string) bool {
 	return strings.HasPrefix(val, "tcp://") || strings.HasPrefix(val, "udp://") || strings.HasPrefix(val, "sctp://")
 }
 
-// serviceVariable matches the further variables that the kubelet sets for each
-// service of a namespace, such as PHAROS_SERVICE_HOST and PHAROS_PORT_8848_TCP_ADDR.
+// serviceVariable matches the other variables that the kubelet sets for each service in a
+// namespace, such as PHAROS_SERVICE_HOST and PHAROS_PORT_8848_TCP_ADDR.
 var serviceVariable = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_.+)?)$`)
 
-// image returns the value of a key in the variables of the Nacos container image.
+// lookupImage looks up a key in the environment variables of the Nacos container image.
 func (e environ) image(k key) (entry, bool) {
 	for _, name := range k.env {
 		if v := e[name]; v != "" {
@@ -49,9 +49,9 @@ func (e environ) image(k key) (entry, bool) {
 	}
 }
 
-// mysql returns the value of a key in the variables of the image that describe the first
-// database. Kubernetes sets MYSQL_SERVICE_HOST and _PORT as well, for a service named
-// mysql; they count only together with a database's name.
+// lookupMySQL looks up a key in the Nacos image's variables for the first database. Kubernetes also
+// sets MYSQL_SERVICE_HOST and MYSQL_SERVICE_PORT for a service named mysql, so they apply only if
+// the database name is set too.
 func (e environ) mysql(k key) (entry, bool) {
 	if e["MYSQL_SERVICE_HOST"] == "" || e["MYSQL_SERVICE_DB_NAME"] == "" {
 		return entry{}, false
@@ -67,9 +67,9 @@ func (e environ) mysql(k key) (entry, bool) {
 	}
 }
 
-// headless returns the name of the headless service whose pods are the members. The Helm
-// chart of Nacos sets it in three variables, without MODE; each of them alone may have
-// another meaning.
+// headlessService returns the DNS name of the headless service whose pods are the members. The
+// Nacos Helm chart passes it in three variables, without MODE. All three are required, because each
+// alone may mean something else.
 func (e environ) headless() (entry, bool) {
 	service, namespace, domain := e["SERVICE_NAME"], e["POD_NAMESPACE"], e["DOMAIN_NAME"]
 	if service == "" || namespace == "" || domain == "" {
@@ -78,10 +78,10 @@ func (e environ) headless() (entry, bool) {
 	return entry{value: service + "." + namespace + ".svc." + domain, source: sourcePods}, true
 }
 
-// sourcePods is the source of members that come from the variables of the Helm chart.
+// sourcePods is the source label for members configured by the Helm chart's variables.
 const sourcePods = "environment SERVICE_NAME"
 
-// mysqlURL composes the JDBC URL as the image's own properties do.
+// mysqlURL builds the JDBC URL the way the Nacos image's application.properties does.
 func (e environ) mysqlURL() string {
 	param := e["MYSQL_SERVICE_DB_PARAM"]
 	if param == "" {
@@ -90,11 +90,11 @@ func (e environ) mysqlURL() string {
 	return "jdbc:mysql://" + e["MYSQL_SERVICE_HOST"] + ":" + e["MYSQL_SERVICE_PORT"] + "/" + e["MYSQL_SERVICE_DB_NAME"] + "?" + param
 }
 
-// relaxed returns the value of a key that Spring's rule finds.
+// lookupSpring looks up a key in the environment using Spring's relaxed binding.
 func (e environ) relaxed(k key) (entry, bool) {
 	for _, name := range k.variables() {
 		if strings.HasPrefix(name, pharosPrefix) {
-			continue // belongs to a later layer
+			continue // handled by lookupPharos, which has higher precedence
 		}
 		if v, found := e[name]; found && (v != "" || k.value.TakesEmpty()) {
 			return entry{value: v, source: "environment " + name}, true
@@ -105,7 +105,7 @@ func (e environ) relaxed(k key) (entry, bool) {
 
 const pharosPrefix = "PHAROS_"
 
-// own returns the value of a key in the PHAROS_ variables.
+// lookupPharos looks up a key in the PHAROS_ variables.
 func (e environ) own(k key) (entry, bool) {
 	for _, name := range k.ownVariables() {
 		if v, found := e[name]; found && (v != "" || k.value.TakesEmpty()) {
@@ -115,8 +115,7 @@ func (e environ) own(k key) (entry, bool) {
 	return entry{}, false
 }
 
-// ownVariables returns the PHAROS_ variables of a key: the one for its flag, and the one
-// for its name.
+// pharosVariables returns a key's PHAROS_ variable names, derived from its flag and from its name.
 func (k key) ownVariables() []string {
 	var all []string
 	if k.flag != "" {
@@ -131,11 +130,11 @@ func (k key) ownVariables() []string {
 	return all
 }
 
-// unknown lists PHAROS_ variables without a meaning, sorted. It leaves out those that
-// Kubernetes sets for a service named pharos.
+// unknown returns the unrecognized PHAROS_ variables, sorted. It omits those that Kubernetes sets
+// for a service named pharos.
 func (e environ) unknown(keys []key) []string {
 	known := map[string]bool{pharosPrefix + "CONFIG": true}
-	for _, name := range []string{"SERVER", "USER", "PASSWORD", "NAMESPACE", "PROFILE", "CA"} { // of the command line and the agent
+	for _, name := range []string{"SERVER", "USER", "PASSWORD", "NAMESPACE", "PROFILE", "CA"} { // used by the command line and the agent
 		known[pharosPrefix+name] = true
 	}
 	for _, k := range keys {

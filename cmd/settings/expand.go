@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// Limits of an expansion, which only an attack or a mistake exceeds.
+// Limits on placeholder expansion. Only malicious or mistaken input exceeds them.
 const (
 	maxExpandDepth = 32
 	maxExpanded    = 64 << 10 // bytes
 )
 
-// Reasons why a placeholder has no value.
+// Placeholder expansion errors.
 var (
 	errUnresolved = errors.New("undefined placeholder")
 	errTooDeep    = errors.New("placeholders are circular or expand to too much text")
 )
 
-// expand replaces Spring's placeholders, ${name} and ${name:default}, either of which may
-// contain further ones. lookup returns the raw value of a name.
+// expand replaces the Spring placeholders ${name} and ${name:default}, which may be nested. lookup
+// returns the unexpanded value of a name.
 func expand(s string, lookup func(name string) (string, bool)) (string, error) {
 	e := expander{lookup: lookup, budget: maxExpanded}
 	return e.expand(s, 0)
@@ -27,7 +27,7 @@ func expand(s string, lookup func(name string) (string, bool)) (string, error) {
 
 type expander struct {
 	lookup func(string) (string, bool)
-	budget int // bytes that may still be written, for all depths together
+	budget int // remaining output bytes, shared by all nesting levels
 }
 
 func (e *expander) expand(s string, depth int) (string, error) {
@@ -41,7 +41,7 @@ func (e *expander) expand(s string, depth int) (string, error) {
 		if open >= 0 {
 			end = closing(s[open:])
 		}
-		if end < 0 { // none, or one without an end, which is plain text
+		if end < 0 { // no placeholder, or an unterminated one, which is plain text
 			return b.String() + s, e.spend(len(s))
 		}
 		value, err := e.resolve(s[open+2:open+end], depth+1)
@@ -57,10 +57,9 @@ func (e *expander) expand(s string, depth int) (string, error) {
 	}
 }
 
-// resolve returns the value for the text between the braces. A name may contain a colon,
-// so the whole text is tried first, as in Spring.
+// resolve returns the expanded value of a placeholder, given the text between its braces.
 func (e *expander) resolve(body string, depth int) (string, error) {
-	if err := e.spend(1); err != nil { // so that even empty ones reach the limit
+	if err := e.spend(1); err != nil { // so that empty placeholders also count toward the limit
 		return "", err
 	}
 	body, fallback, hasFallback := cutDefault(body)
@@ -84,7 +83,7 @@ func (e *expander) spend(n int) error {
 	return nil
 }
 
-// closing finds the brace that ends the placeholder at the start of s.
+// closingBrace returns the index of the brace that closes the placeholder at the start of s, or -1.
 func closing(s string) int {
 	depth := 0
 	for i := 0; i < len(s); i++ {
@@ -92,7 +91,7 @@ func closing(s string) int {
 		case strings.HasPrefix(s[i:], "${"):
 			depth++
 			i++
-		case s[i] == '{' && depth > 0: // a plain brace inside, as Spring counts them
+		case s[i] == '{' && depth > 0: // Spring also balances plain braces inside a placeholder
 			depth++
 		case s[i] == '}':
 			if depth--; depth == 0 {
@@ -103,7 +102,7 @@ func closing(s string) int {
 	return -1
 }
 
-// cutDefault splits at the first colon that is not inside a further placeholder.
+// cutDefault splits body at the first colon that is not inside a nested placeholder.
 func cutDefault(body string) (name, fallback string, found bool) {
 	depth := 0
 	for i := 0; i < len(body); i++ {

@@ -14,14 +14,14 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// file is a Nacos application.properties.
+// propertiesFile is a parsed Nacos application.properties file.
 type file struct {
-	path  string // "" when there is none
+	path  string // empty if no file was found
 	props []property
-	raw   map[string]property // by the spelling in the file; the last of several wins, as in Java
+	raw   map[string]property // keyed as spelled in the file; the last duplicate wins, as in Java
 }
 
-// candidates returns the conf folders in which Nacos files are searched, best first.
+// searchDirs returns the directories to search for Nacos files, in order of precedence.
 func candidates(config, dataDir string) []string {
 	dirs := []string{filepath.Join(dataDir, "conf"), "conf"}
 	if config != "" {
@@ -33,7 +33,8 @@ func candidates(config, dataDir string) []string {
 	return dirs
 }
 
-// findFile reads the properties file: the named one, else the first in the conf folders.
+// findFile reads the properties file given by config or, if that is empty, the first one found in
+// dirs.
 func findFile(config string, dirs []string) (*file, error) {
 	paths := []string{config}
 	if st, err := os.Stat(config); err == nil && st.IsDir() {
@@ -56,7 +57,7 @@ func findFile(config string, dirs []string) (*file, error) {
 }
 
 func readFile(path string) (*file, error) {
-	raw, err := os.ReadFile(path) //nolint:gosec // the path is given at the start
+	raw, err := os.ReadFile(path) //nolint:gosec // the operator supplies the path
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the settings file: %w; check the path and permissions, or specify another file with --config", err)
 	}
@@ -75,11 +76,11 @@ func newFile(path string, props []property) *file {
 	return f
 }
 
-// source returns the name of a line for messages.
+// source returns "path:line" for use in messages.
 func (f *file) source(line int) string { return f.path + ":" + strconv.Itoa(line) }
 
-// said returns the value of a key in the file, with its placeholders: that of the best
-// spelling with a value, else an empty one.
+// lookup returns a key's unexpanded value. It prefers the first spelling with a non-empty value,
+// and returns an empty value only if the key accepts one.
 func (f *file) said(k key) (entry, bool) {
 	var blank *entry
 	for _, s := range k.spellings() {
@@ -101,8 +102,8 @@ func (f *file) said(k key) (entry, bool) {
 	return entry{}, false
 }
 
-// spelled finds one spelling: as written, or in a form that Spring treats as equal, or as
-// the parts name[0], name[1] of a list.
+// lookupSpelling finds one spelling of a key: exactly, in a form that Spring treats as equivalent,
+// or as the list elements name[0], name[1] and so on.
 func (f *file) spelled(spelling string, k key) (property, bool) {
 	if p, found := f.raw[spelling]; found || k.exact {
 		return p, found
@@ -129,7 +130,7 @@ func (f *file) spelled(spelling string, k key) (property, bool) {
 	}
 }
 
-// unknown lists the keys without a meaning here, with their lines.
+// unknown returns the unrecognized keys with their line numbers.
 func (f *file) unknown(keys []key) []string {
 	var all []string
 	for _, p := range f.props {
@@ -146,12 +147,12 @@ func (f *file) unknown(keys []key) []string {
 	return all
 }
 
-// clusterConf returns the first cluster.conf that names a member, "" if none does. Errors
-// in it are reported when it is read.
+// findClusterConf returns the path of the first cluster.conf that lists a member, or "". A
+// malformed file is returned too, so that its error is reported when it is read.
 func clusterConf(dirs []string) string {
 	for _, d := range dirs {
 		path := filepath.Join(d, "cluster.conf")
-		raw, err := os.ReadFile(path) //nolint:gosec // beside the file that is given at the start
+		raw, err := os.ReadFile(path) //nolint:gosec // in a directory that the operator supplies
 		if err != nil {
 			continue
 		}
@@ -168,8 +169,9 @@ func clusterConf(dirs []string) string {
 	return ""
 }
 
-// misnamed lists files that are probably meant to be the missing right one, with its
-// name: Windows hides the ending .txt, and Spring reads YAML as well.
+// findMisnamedFiles lists files that were probably meant as the missing settings file or
+// cluster.conf, with the correct name. Windows hides the .txt extension, and Spring also reads
+// YAML.
 func misnamed(dirs []string, props *file, members string) []string {
 	var all []string
 	look := func(right string, wrong ...string) {

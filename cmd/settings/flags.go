@@ -8,16 +8,17 @@ import (
 	"strings"
 )
 
-// ErrCommandLine is in the errors about flags that cannot be read.
+// ErrCommandLine is wrapped by the errors for flags that cannot be parsed.
 var ErrCommandLine = errors.New("command line")
 
-// flags has the values on the command line.
+// flags holds the values from the command line.
 type flags struct {
 	config string           // --config
-	said   map[string]entry // by the name of the key
+	said   map[string]entry // by key name
 }
 
-// parseFlags reads the command line. Values are checked later, with all others.
+// parseFlags parses the command line. The values are validated later, with those from other
+// sources.
 func parseFlags(args []string, keys []key) (flags, error) {
 	f := flags{said: map[string]entry{}}
 	set := flag.NewFlagSet("pharos", flag.ContinueOnError)
@@ -51,7 +52,7 @@ func parseFlags(args []string, keys []key) (flags, error) {
 	return f, nil
 }
 
-// set is --set key=value.
+// set handles --set key=value.
 func (f flags) set(kv string, keys []key) error {
 	name, v, found := strings.Cut(kv, "=")
 	if !found {
@@ -65,7 +66,7 @@ func (f flags) set(kv string, keys []key) error {
 	return nil
 }
 
-// find returns the key with this name or alias.
+// findKey returns the key with the given name or alias.
 func find(name string, keys []key) (key, bool) {
 	for _, k := range keys {
 		for _, s := range k.spellings() {
@@ -77,10 +78,10 @@ func find(name string, keys []key) (key, bool) {
 	return key{}, false
 }
 
-// Flag is a flag that [Load] reads. Each takes a value.
+// Flag describes a flag that [Load] accepts. Every flag requires a value.
 type Flag struct{ Name, Short, Value, Doc string }
 
-// Flags returns the flags of the server.
+// Flags returns the server's flags.
 func Flags() (all []Flag) {
 	s := Default()
 	for _, k := range flatten(s.sections()) {

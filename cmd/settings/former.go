@@ -12,21 +12,23 @@ import (
 	"time"
 )
 
-// Sign is something by which a Nacos in this place would have other data or other logins than the
-// server has with its settings. It has no secrets.
+// Sign is a migration warning: evidence that Nacos, started in this environment, would use
+// different data or authentication than Pharos does. What describes the difference and Cure the
+// fix. Neither contains secrets.
 type Sign struct{ What, Cure string }
 
-// former finds the signs. Nacos's further sources of settings are compared, not obeyed: otherwise
-// an upgrade would change the store or the logins of a server that has ignored them so far.
+// nacosChecker finds migration warnings. It compares the settings sources that only Nacos reads,
+// but does not apply them. Otherwise an upgrade would change the storage or authentication of a
+// server that has ignored them so far.
 type former struct {
 	*Loaded
 
 	r    *reader
 	keys []key
-	said map[string]entry // by the name of a key, or by the relaxed name of anything else
+	said map[string]entry // by key name, or by normalized name for other properties
 }
 
-// findFormer fills Former and Storage.Zone from the settled settings.
+// checkNacosEnvironment sets Former and Storage.Zone. The settings must already be finalized.
 func (l *Loaded) findFormer(r *reader, keys []key, config string, dirs []string) {
 	f := former{Loaded: l, r: r, keys: keys, said: map[string]entry{}}
 	f.readFiles(dirs)
@@ -55,7 +57,8 @@ func (l *Loaded) findFormer(r *reader, keys []key, config string, dirs []string)
 	l.Settings.Storage.Zone = cmp.Or(f.said["user.timezone"].value, r.env.imageZone())
 }
 
-// imageZone returns the time zone of Nacos's image, unless TZ or a mounted /etc/localtime overrides it.
+// imageZone returns the Nacos image's time zone, unless TZ or a mounted /etc/localtime overrides
+// it.
 func (e environ) imageZone() string {
 	if name, _ := time.Now().Zone(); e["TZ"] != "" || name != "UTC" {
 		return ""
@@ -65,7 +68,7 @@ func (e environ) imageZone() string {
 
 func (f *former) add(what, cure string) { f.Former = append(f.Former, Sign{what, cure}) }
 
-// note records a value. Sources are read in the order of Spring, so the last one wins.
+// record stores a property value. Sources are read in Spring's order, so the last value wins.
 func (f *former) note(name, value, source string) {
 	if k, found := find(name, f.keys); found {
 		name = k.name
@@ -75,7 +78,7 @@ func (f *former) note(name, value, source string) {
 	f.said[name] = entry{value: strings.TrimSpace(value), source: source}
 }
 
-// readFiles reads the further files that Nacos's image reads up to 2.1.0.
+// readFiles reads the additional properties files that the Nacos image reads up to version 2.1.0.
 func (f *former) readFiles(dirs []string) {
 	var paths []string
 	for _, conf := range slices.Backward(dirs) {
@@ -97,7 +100,8 @@ func (f *former) readFiles(dirs []string) {
 	}
 }
 
-// readVariables reads the options that the JVM and Nacos's start scripts take from the environment.
+// readVariables reads the options that the JVM and the Nacos start scripts read from the
+// environment.
 func (f *former) readVariables() {
 	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPT", "CUSTOM_NACOS_MEMORY", "_JAVA_OPTIONS", "JAVA_OPT_EXT"} {
 		for word := range strings.FieldsSeq(f.r.env[name]) {
@@ -109,7 +113,7 @@ func (f *former) readVariables() {
 	}
 	var tree map[string]any
 	d := json.NewDecoder(strings.NewReader(f.r.env["SPRING_APPLICATION_JSON"]))
-	if d.UseNumber(); d.Decode(&tree) == nil { // Nacos would not start with a broken one
+	if d.UseNumber(); d.Decode(&tree) == nil { // Nacos would not start with invalid JSON
 		f.noteJSON("", tree)
 	}
 }
@@ -124,14 +128,15 @@ func (f *former) noteJSON(prefix string, tree map[string]any) {
 	}
 }
 
-// compare reports a value that is not in effect. scratch is the same key, bound to no real field.
+// compare reports a Nacos value that differs from the effective setting. scratch is the same key
+// bound to a throwaway field.
 func (f *former) compare(k, scratch key, e entry) {
 	value, err := expand(e.value, f.r.placeholder)
 	if err != nil || value == "" || k.inert {
 		return
 	}
 	if source := f.source(k.name); strings.HasPrefix(source, "flag ") || strings.HasPrefix(source, "environment "+pharosPrefix) {
-		return // it was set for Pharos
+		return // set explicitly for Pharos
 	}
 	if scratch.value.Set(value) == nil && scratch.value.String() == k.value.String() {
 		return
@@ -144,7 +149,7 @@ func (f *former) compare(k, scratch key, e entry) {
 		"set "+k.name+" in application.properties or with "+pharosPrefix+variable(k.name, "")+", or remove the setting from "+e.source)
 }
 
-// decides reports whether a value that is not in effect would change the data or the logins.
+// isCritical reports whether applying an ignored value would change the data or the authentication.
 func (f *former) decides(name, value string) bool {
 	s := &f.Settings
 	on, isSwitch := truth(value)
@@ -158,7 +163,7 @@ func (f *former) decides(name, value string) bool {
 	case strings.HasPrefix(name, "db."):
 		return s.Storage.External() || !s.Cluster.Standalone
 	case strings.HasPrefix(name, "nacos.core.auth.") && strings.HasSuffix(name, ".enabled"):
-		return (on || !isSwitch) && (s.Auth.Mode == "" || name != "nacos.core.auth.enabled") // to drop a false lets nobody in
+		return (on || !isSwitch) && (s.Auth.Mode == "" || name != "nacos.core.auth.enabled") // ignoring "false" grants no extra access
 	default:
 		return name == "spring.sql.init.platform" || strings.HasPrefix(name, "nacos.core.auth.") || strings.HasPrefix(name, "nacos.remote.server.rpc.tls.")
 	}
@@ -169,7 +174,7 @@ func (f *former) saidStandalone() bool {
 	return c.Standalone && (c.Mode == ModeStandalone || c.Said == Yes)
 }
 
-// otherFiles reports what tells Spring to read settings elsewhere.
+// checkExtraFiles reports the properties that make Spring load other settings files.
 func (f *former) otherFiles() {
 	for _, name := range []string{"spring.config.location", "spring.config.additional-location", "spring.config.import", "spring.config.name", "spring.profiles.active"} {
 		e := f.property(name)
@@ -183,7 +188,7 @@ func (f *former) otherFiles() {
 	}
 }
 
-// property returns the value of a property of Nacos that is no key here.
+// property returns the value of a Nacos property that is not a Pharos setting.
 func (f *former) property(name string) entry {
 	if e, found := f.r.env.relaxed(key{name: name, value: filled(new(string))}); found {
 		return e
@@ -200,7 +205,8 @@ func (f *former) homes() []string {
 	return all
 }
 
-// otherHome reports the settings that Nacos's image reads below BASE_DIR, unless they are read here.
+// checkBaseDir reports the settings file that the Nacos image reads under BASE_DIR, unless Pharos
+// reads the same file.
 func (f *former) otherHome() {
 	base := f.r.env["BASE_DIR"]
 	path := filepath.Join(base, "conf", "application.properties")
@@ -213,7 +219,8 @@ func (f *former) otherHome() {
 	}
 }
 
-// console reports a Nacos 3 that is only a console: it has the data and the users of other servers.
+// checkConsoleOnly reports a console-only Nacos 3 deployment, which uses the data and users of
+// other servers.
 func (f *former) console() {
 	const name = "nacos.deployment.type"
 	e := f.property(name)
@@ -228,7 +235,7 @@ func (f *former) console() {
 	}
 }
 
-// peerFinder reports the plugin by which Nacos's image finds its members, if this server would be alone.
+// checkPeerFinder reports the Nacos image's member discovery plugin if Pharos would run standalone.
 func (f *former) peerFinder() {
 	if !f.Settings.Cluster.Standalone || f.saidStandalone() {
 		return
@@ -248,8 +255,8 @@ func (f *former) hasProfile(names string) bool {
 	})
 }
 
-// database reports a database that Nacos would use without a platform: it does in a cluster, which is
-// the default of its image.
+// checkDatabase reports a database that Nacos would use although no platform is set. Nacos does so
+// in cluster mode, which is its image's default.
 func (f *former) database() {
 	source, named := f.sources["db.url.0"]
 	ofPlugin := func(key string) bool { return strings.HasPrefix(key, "nacos.plugin.datasource.db.url") }
@@ -274,7 +281,8 @@ func (f *former) database() {
 	}
 }
 
-// derby reports the embedded database of Nacos, in the data directory or in the home of Nacos.
+// checkDerby reports an embedded Nacos Derby database in the data directory or the Nacos home
+// directory.
 func (f *former) derby() {
 	if f.Settings.Data.IgnoreDerby {
 		return

@@ -18,7 +18,7 @@ func TestSignsOfNacos(t *testing.T) {
 		url     = "db.url.0=jdbc:mysql://db/nacos"
 	)
 	for _, tt := range []struct{ env, file, content, sign, ignored string }{
-		// The store.
+		// Storage.
 		{env: mysql + cluster, sign: "MYSQL_SERVICE_HOST"},
 		{env: mysql, sign: "SPRING_DATASOURCE_PLATFORM=mysql"},
 		{env: mysql + "MODE=standalone"},
@@ -52,7 +52,7 @@ func TestSignsOfNacos(t *testing.T) {
 		{env: "MODE=standalone", file: "plugins/peer-finder/plugin.sh"},
 		{env: "SERVICE_NAME=a;POD_NAMESPACE=b;DOMAIN_NAME=c", file: "plugins/peer-finder/plugin.sh"},
 
-		// Logins.
+		// Authentication.
 		{env: "CUSTOM_NACOS_MEMORY=-Xmx1g -D" + login, sign: "CUSTOM_NACOS_MEMORY"},
 		{env: "JAVA_OPT=-Xss1m -D" + login, sign: "JAVA_OPT"},
 		{env: "JAVA_OPT_EXT=--" + login, sign: "JAVA_OPT_EXT"},
@@ -71,7 +71,7 @@ func TestSignsOfNacos(t *testing.T) {
 		{env: "NACOS_AUTH_ENABLE=true;JAVA_OPT=-D" + login},
 		{env: "PHAROS_NACOS_CORE_AUTH_ENABLED=false;JAVA_OPT=-D" + login},
 
-		// Further files.
+		// Additional settings files.
 		{env: "BASE_DIR=old", file: "old/conf/application.properties", content: login, sign: "BASE_DIR"},
 		{env: "BASE_DIR=old;PHAROS_CONFIG=old/conf", file: "old/conf/application.properties"},
 		{env: "BASE_DIR=.", file: "conf/application.properties"},
@@ -82,11 +82,11 @@ func TestSignsOfNacos(t *testing.T) {
 		{env: "SPRING_PROFILES_ACTIVE=prod", file: "conf/application-prod.properties", sign: "spring.profiles.active"},
 		{env: "SPRING_PROFILES_ACTIVE=prod"},
 
-		// What lets nobody in when it is dropped.
+		// Settings that grant no extra access when ignored.
 		{env: "NACOS_AUTH_ALLOW_ANONYMOUS_AI_ENABLED=true", ignored: "ANONYMOUS_AI"},
 		{env: "NACOS_EXT_PLUGIN_DIRS=/plugins", ignored: "NACOS_EXT_PLUGIN_DIRS"},
 
-		// What decides about neither.
+		// Settings that affect neither storage nor authentication.
 		{env: "JAVA_OPT=-Xmx2g --add-opens=java.base/java.lang=ALL-UNNAMED -Dnacos.standalone=true -Dnacos.member.list= -D --", ignored: "nacos.standalone"},
 		{env: "JAVA_OPT=-Dnacos.core.auth.enabled=false", ignored: "JAVA_OPT"},
 		{env: "JAVA_OPT=-Dserver.port=8858", ignored: "JAVA_OPT"},
@@ -118,7 +118,7 @@ func TestSignsOfNacos(t *testing.T) {
 	}
 }
 
-// What Pharos cannot follow must not be taken for something else.
+// Unsupported Nacos options must be rejected rather than misinterpreted.
 func TestRefusedOptionsOfNacos(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, tt := range []struct{ args, env string }{

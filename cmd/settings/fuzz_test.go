@@ -38,8 +38,8 @@ func FuzzProperties(f *testing.F) {
 			last = p.line
 			got[p.key] = p.value
 		}
-		// Continued lines differ where the library and Java differ: the library
-		// sees comments and blank lines inside them another way.
+		// Skip continued lines: the library and Java treat comments and blank lines inside them
+		// differently.
 		if !utf8.Valid(raw) || strings.Contains(string(raw), `\`) {
 			return
 		}
@@ -53,8 +53,8 @@ func FuzzProperties(f *testing.F) {
 	})
 }
 
-// FuzzExpand checks that an expansion ends, keeps its bounds, and leaves no
-// placeholder that has a value.
+// FuzzExpand checks that expansion terminates, stays within its limits, and leaves text without
+// placeholders unchanged.
 func FuzzExpand(f *testing.F) {
 	for _, s := range []string{
 		"${a}", "${a:b}", "${a:${b:c}}", "${a${b}}", "x${", "}", "${}", "${:}", "${self}", "${left}", "a{b}${a:{x}}", "${twice}${twice}", "${a:http://h:1/}",
@@ -95,7 +95,7 @@ func TestExpand(t *testing.T) {
 		{in: "${none:${host}}", want: "db.local"},
 		{in: "${${which}}", want: "db.local"},
 		{in: "${nested}", want: "db.local:3306"},
-		{in: "[${empty:x}]", want: "[]"}, // set to nothing is set
+		{in: "[${empty:x}]", want: "[]"}, // an empty value counts as set
 		{in: "[${none:}]", want: "[]"},
 		{in: "${host", want: "${host"},
 		{in: "a}b{c", want: "a}b{c"},
@@ -103,7 +103,7 @@ func TestExpand(t *testing.T) {
 		{in: "cn={0},${none:ou={1}}", want: "cn={0},ou={1}"},
 		{in: "${none}", err: errUnresolved},
 		{in: "${double}", err: errTooDeep},
-		{in: "${b0}", err: errTooDeep}, // two to the thirtieth of nothing
+		{in: "${b0}", err: errTooDeep}, // expands to 2^30 empty placeholders
 	} {
 		got, err := expand(tt.in, lookup)
 		if got != tt.want || !errors.Is(err, tt.err) {

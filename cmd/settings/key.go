@@ -8,9 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// key is one thing that an operator can set, bound to its field.
+// key defines one setting and binds it to its field.
 type key struct {
-	name    string   // as in a Nacos file; pharos.* where Nacos has none
+	name    string   // the Nacos property name, or pharos.* if Nacos has none
 	aliases []string // other spellings in a file; the name takes precedence
 	env     []string // variables of the Nacos container image
 	flag    string   // long flag, without its dashes
@@ -18,19 +18,19 @@ type key struct {
 	usage   string   // help text of the flag
 	doc     string   // Markdown sentences for docs/reference/settings.md and the console
 	secret  bool     // never shown
-	masked  bool     // shown without the secrets that can be inside
+	masked  bool     // shown with embedded secrets masked
 	exact   bool     // no other spelling is accepted
 	quiet   bool     // shown only when set
-	sso     bool     // read only with an identity provider, so a broken one may stand
+	sso     bool     // an invalid value is ignored unless OIDC is enabled
 	inert   bool     // accepted, but without effect in this version
-	lazy    bool     // read only with an external database, so a broken one may stand
+	lazy    bool     // an invalid value is ignored without an external database
 	value   value
 }
 
-// spellings returns the names that the key may have in a file, best first.
+// spellings returns the key's name and aliases, in order of precedence.
 func (k key) spellings() []string { return append([]string{k.name}, k.aliases...) }
 
-// description returns the documentation of the key as an operator sees it.
+// description returns the key's user-facing documentation.
 func (k key) description() string {
 	if k.inert {
 		return "Has no effect. " + k.doc
@@ -38,8 +38,8 @@ func (k key) description() string {
 	return k.doc
 }
 
-// variables returns the environment variables that Spring would read for the key, best
-// first: its rule drops dashes, but it also reads them as _.
+// variables returns the environment variables that Spring reads for the key, in order of
+// precedence. Spring drops dashes, but also accepts them as underscores.
 func (k key) variables() []string {
 	var all []string
 	for _, s := range k.spellings() {
@@ -52,7 +52,7 @@ func (k key) variables() []string {
 	return all
 }
 
-// shown returns the value as an operator may see it.
+// displayValue returns the value with secrets masked.
 func (k key) shown() string {
 	s := k.value.String()
 	switch {
@@ -69,7 +69,7 @@ func (k key) shown() string {
 	}
 }
 
-// quoted returns a refused value as an operator may see it.
+// quoteInvalid formats a rejected value for an error message, hiding it if it may be secret.
 func (k key) quoted(raw string) string {
 	if k.secret || k.masked {
 		return "(not shown)"
@@ -81,7 +81,8 @@ func (k key) quoted(raw string) string {
 	return `"` + oneLine(raw) + `"`
 }
 
-// variable returns the environment variable of a key by Spring's rule.
+// envName converts a key name to an environment variable name as Spring does, replacing "-" with
+// dash.
 func variable(name, dash string) string {
 	for _, pair := range [...][2]string{{".", "_"}, {"-", dash}, {"[", "_"}, {"]", ""}} { // a Replacer takes 6 KB to build
 		name = strings.ReplaceAll(name, pair[0], pair[1])
@@ -89,7 +90,7 @@ func variable(name, dash string) string {
 	return strings.ToUpper(name)
 }
 
-// relaxed returns the form in which spellings of one key are equal.
+// normalizeName returns the form in which equivalent spellings of a key compare equal.
 func relaxed(name string) string {
 	return strings.ToLower(strings.ReplaceAll(name, "-", ""))
 }
@@ -118,7 +119,7 @@ func maskURL(raw string) string {
 	return head + "?" + strings.Join(params, "&")
 }
 
-// oneLine replaces line breaks, so that a message stays on one line.
+// oneLine replaces control characters with spaces, so that a message stays on one line.
 func oneLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {

@@ -2,17 +2,17 @@ package settings
 
 import "time"
 
-// Limits has the limits of what one caller can make the server hold. A request that
-// exceeds one gets a clear 4xx.
+// Limits bounds the resources that a caller can make the server hold. A request that exceeds a
+// limit gets a 4xx response.
 type Limits struct {
-	Body           int64         // pharos.limits.body: bytes of a request's body; Nacos's own maxContent
-	Upload         int64         // pharos.limits.upload: bytes of an import file
-	Header         int           // pharos.limits.header: bytes of a request's head; Nacos starts Tomcat with 512 KiB, we need less
-	HeaderTimeout  time.Duration // pharos.limits.header-timeout: to send the head of a request
-	BodyTimeout    time.Duration // pharos.limits.body-timeout: to send the rest of it
-	IdleTimeout    time.Duration // pharos.limits.idle-timeout: between two requests of a connection
-	Drain          time.Duration // pharos.limits.drain: for what is under way when the server stops
-	MaxConnections int           // pharos.limits.connections: of HTTP, the console and gRPC together; 0 follows the limit of open files
+	Body           int64         // pharos.limits.body: request body bytes; the default equals Nacos's maxContent
+	Upload         int64         // pharos.limits.upload: import file bytes
+	Header         int           // pharos.limits.header: request header bytes; Nacos allows 512 KiB
+	HeaderTimeout  time.Duration // pharos.limits.header-timeout: for reading the request header
+	BodyTimeout    time.Duration // pharos.limits.body-timeout: for reading the request body
+	IdleTimeout    time.Duration // pharos.limits.idle-timeout: between requests on a connection
+	Drain          time.Duration // pharos.limits.drain: grace period for in-flight requests at shutdown
+	MaxConnections int           // pharos.limits.connections: HTTP, console and gRPC combined; 0 uses the open file limit
 }
 
 func defaultLimits() Limits {

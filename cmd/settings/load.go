@@ -7,41 +7,42 @@ import (
 	"strings"
 )
 
-// entry is a value as it was set, and its source.
+// entry is a raw setting value and its source.
 type entry struct{ value, source string }
 
-// Source of a value that was not set.
+// sourceDefault is the source of a setting that was not set.
 const sourceDefault = "default"
 
-// Error is a value that is not allowed, in one line.
+// Error reports an invalid setting value.
 type Error struct {
 	Source  string // file:line, environment NAME or flag --name
 	Key     string
-	Value   string // as it may be shown
+	Value   string // formatted for display, with secrets hidden
 	Allowed string
 }
 
-// Error names the place of the value and the allowed ones.
+// Error returns one line with the source, the invalid value and the allowed values.
 func (e *Error) Error() string {
 	return e.Source + ": invalid value for " + e.Key + ": " + e.Value + "; expected " + e.Allowed
 }
 
-// Loaded has the settings with the source of each.
+// Loaded holds the settings and the source of each value.
 type Loaded struct {
 	Settings Settings
 	File     string   // the properties file that was read, "" if none
-	Ignored  []string // keys of the file and PHAROS_ variables without a meaning here, keys without effect, and files with the wrong name
-	Former   []Sign   // they stop a first start, and are warnings for a server that has data
+	Ignored  []string // unknown keys and PHAROS_ variables, settings without effect, and misnamed files
+	Former   []Sign   // migration warnings; they are fatal only on the first startup
 
 	all     []section
-	sources map[string]string // by the name of the key; absent is the default
+	sources map[string]string // by key name; absent for default values
 }
 
-// Load reads the configuration of a process with these arguments and this environment
-// ("NAME=value"). Later sources take precedence: defaults, the properties file, the
-// container image's variables, the variable of each key, PHAROS_ variables, flags. The
-// error is flag.ErrHelp if help is requested, else one line with what is wrong and what
-// is allowed.
+// Load reads the settings from command-line arguments and an environment of "NAME=value" strings.
+// The sources, from lowest to highest precedence, are the defaults, the properties file, the Nacos
+// image's variables, Spring-style variables, PHAROS_ variables and flags.
+//
+// If help is requested, the error is flag.ErrHelp. Any other error is one line that states the
+// problem and the allowed values.
 func Load(args, environment []string) (*Loaded, error) {
 	l := &Loaded{Settings: Default(), sources: map[string]string{}}
 	l.all = l.Settings.sections()
@@ -51,7 +52,8 @@ func Load(args, environment []string) (*Loaded, error) {
 	if r.flags, err = parseFlags(args, keys); err != nil {
 		return nil, err
 	}
-	// The directory in which files are searched can only be set outside of them.
+	// Read the data directory first, because it determines where the properties file is searched
+	// for.
 	if dir, found := find("pharos.data.dir", keys); found {
 		if err := l.read(&r, dir); err != nil {
 			return nil, err
@@ -86,14 +88,14 @@ func Load(args, environment []string) (*Loaded, error) {
 	return l, nil
 }
 
-// reader has the values of all sources.
+// reader holds the values from all sources.
 type reader struct {
 	flags flags
 	env   environ
 	file  *file
 }
 
-// said returns the value of a key from the source with the highest precedence.
+// lookup returns a key's value from the source with the highest precedence.
 func (r *reader) said(k key) (entry, bool, error) {
 	if e, found := r.flags.said[k.name]; found {
 		return e, true, nil
@@ -115,8 +117,8 @@ func (r *reader) said(k key) (entry, bool, error) {
 	return e, strings.TrimSpace(v) != "" || k.value.TakesEmpty(), nil
 }
 
-// placeholder returns the value of a name inside ${}: from the environment, as written or
-// by Spring's rule, else from the file.
+// placeholder resolves the name in a ${} placeholder. It tries the environment, by exact and
+// Spring-style name, and then the file.
 func (r *reader) placeholder(name string) (string, bool) {
 	for _, v := range []string{name, variable(name, ""), variable(name, "_")} {
 		if val, found := r.env[v]; found {
@@ -127,7 +129,7 @@ func (r *reader) placeholder(name string) (string, bool) {
 	return p.value, found
 }
 
-// read fills the field of one key.
+// read sets one key's field from its highest-precedence source.
 func (l *Loaded) read(r *reader, k key) error {
 	e, found, err := r.said(k)
 	if !found {
@@ -167,8 +169,8 @@ func (l *Loaded) lookUpMembers(dirs []string) {
 	}
 }
 
-// settle derives the values that depend on several keys, and refuses combinations that do
-// not fit together.
+// finalize derives the values that depend on several settings, and rejects inconsistent
+// combinations.
 func (l *Loaded) settle() error {
 	s := &l.Settings
 	s.Cluster.Pods = l.source("pharos.cluster.dns") == sourcePods
@@ -190,7 +192,8 @@ func (l *Loaded) settle() error {
 	if err := cmp.Or(s.DNS.settle(s.Server.DNSPort), s.Auth.settle()); err != nil {
 		return err
 	}
-	// The console's default port may conflict: it is then in use, which is only a warning.
+	// A conflict with the default console port is allowed. The port is then in use, which causes
+	// only a warning.
 	consoleOnGRPC := s.Console.Port == s.Server.GRPCPort() && l.source("nacos.console.port") != sourceDefault
 	if p := s.Server.Port; s.DNS.port() == p || s.DNS.port() == s.Server.GRPCPort() || consoleOnGRPC {
 		return errors.New("port conflict: two of these ports are the same: HTTP " + strconv.Itoa(p) + ", gRPC " + strconv.Itoa(s.Server.GRPCPort()) +

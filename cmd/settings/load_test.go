@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// write puts a file below dir and returns its path.
+// write creates a file under dir and returns its path.
 func write(t *testing.T, dir, name, content string) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
@@ -97,7 +97,7 @@ func TestLastWins(t *testing.T) {
 	}
 }
 
-// printed is the line of `pharos settings` for one key.
+// printedLine returns the line of `pharos settings` for one key.
 func printed(t *testing.T, l *settings.Loaded, key string) string {
 	t.Helper()
 	var b strings.Builder

@@ -2,7 +2,7 @@ package settings
 
 import "time"
 
-// Locks has the settings of distributed locks.
+// Locks holds the distributed lock settings.
 type Locks struct {
 	Lease    time.Duration // nacos.lock.default_expire_time
 	MaxLease time.Duration // nacos.lock.max_expire_time

@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-// Log formats of Log.Format.
+// Values of Log.Format.
 const (
 	LogAuto = "auto" // text on a terminal, JSON otherwise
 	LogText = "text"
 	LogJSON = "json"
 )
 
-// Log has the settings of the process's log.
+// Log holds the logging settings.
 type Log struct {
 	Level    slog.Level // pharos.log.level
 	Format   string     // pharos.log.format: LogAuto, LogText or LogJSON
-	File     string     // pharos.log.file; "" is standard error
+	File     string     // pharos.log.file; empty means standard error
 	MaxSize  int64      // pharos.log.max-size: bytes before a file is rotated
 	MaxTotal int64      // pharos.log.max-total: bytes of a log and all its rotated files
 	Access   bool       // pharos.log.access: a line for each request
-	AccessTo string     // pharos.log.access.file; "" is access.log in the data directory
+	AccessTo string     // pharos.log.access.file; defaults to access.log in the data directory
 
-	Slow time.Duration // pharos.log.slow; 0 is off
+	Slow time.Duration // pharos.log.slow: slow request threshold; 0 disables it
 }
 
 func defaultLog() Log {
@@ -42,7 +42,7 @@ func (l *Log) keys() []key {
 	}
 }
 
-// Metrics has the settings of monitoring.
+// Metrics holds the monitoring settings.
 type Metrics struct {
 	Enabled   bool // pharos.metrics.enabled: /actuator/prometheus
 	Discovery bool // nacos.prometheus.metrics.enabled: /prometheus, targets for Prometheus

@@ -2,28 +2,28 @@ package settings
 
 import "time"
 
-// Naming has the settings of service discovery.
+// Naming holds the service discovery settings.
 type Naming struct {
-	ExpireInstance     bool          // remove instances whose beats stop; nacos.naming.expireInstance
-	ClientExpired      time.Duration // idle limit of an HTTP client; nacos.naming.client.expired.time
-	PushTaskDelay      time.Duration // how long changes of one service are collected; nacos.naming.push.pushTaskDelay
-	PushTimeout        time.Duration // wait for a push's acknowledgement; nacos.naming.push.pushTaskTimeout
-	PushRetryDelay     time.Duration // before a failed push is tried again; nacos.naming.push.pushTaskRetryDelay
+	ExpireInstance     bool          // nacos.naming.expireInstance: remove instances that stop sending heartbeats
+	ClientExpired      time.Duration // nacos.naming.client.expired.time: idle timeout of an HTTP client
+	PushTaskDelay      time.Duration // nacos.naming.push.pushTaskDelay: batching window for a service's changes
+	PushTimeout        time.Duration // nacos.naming.push.pushTaskTimeout: wait for a push acknowledgment
+	PushRetryDelay     time.Duration // nacos.naming.push.pushTaskRetryDelay: delay before retrying a push
 	CleanEmptyInterval time.Duration // nacos.naming.clean.empty-service.interval
 	CleanEmptyAfter    time.Duration // nacos.naming.clean.empty-service.expired-time
 	CleanMetaInterval  time.Duration // nacos.naming.clean.expired-metadata.interval
 	CleanMetaAfter     time.Duration // nacos.naming.clean.expired-metadata.expired-time
-	MaxMetadataLength  int           // characters; nacos.naming.service.metadata.length
+	MaxMetadataLength  int           // nacos.naming.service.metadata.length, in characters
 	ParamCheck         bool          // nacos.core.param.check.enabled
-	Warmup             bool          // refuse reads until the data of peers is here; nacos.naming.data.warmup
-	SnowflakeWorker    int           // worker part of generated instance ids, -1 follows the address; nacos.core.snowflake.worker-id
-	FuzzyPatterns      int           // patterns one server watches; nacos.naming.fuzzy.watch.max.pattern.count
-	FuzzyMatches       int           // services one pattern may match; nacos.naming.fuzzy.watch.max.pattern.match.service.count
-	CMDBFile           string        // file with the labels of addresses; pharos.naming.cmdb.file
-	CMDBURL            string        // or a URL that answers the same; pharos.naming.cmdb.url
-	CMDBInterval       time.Duration // how often it is read again; nacos.cmdb.dumpTaskInterval
-	CheckCommand       string        // program of the user-defined health check, "" allows none; pharos.naming.check.command
-	CheckHook          string        // URL of the user-defined health check, "" allows none; pharos.naming.check.hook
+	Warmup             bool          // nacos.naming.data.warmup; has no effect
+	SnowflakeWorker    int           // nacos.core.snowflake.worker-id; -1 derives it from the address
+	FuzzyPatterns      int           // nacos.naming.fuzzy.watch.max.pattern.count: per node
+	FuzzyMatches       int           // nacos.naming.fuzzy.watch.max.pattern.match.service.count: per pattern
+	CMDBFile           string        // pharos.naming.cmdb.file: labels for IP addresses
+	CMDBURL            string        // pharos.naming.cmdb.url: serves the same format as CMDBFile
+	CMDBInterval       time.Duration // nacos.cmdb.dumpTaskInterval: refresh interval of CMDBURL
+	CheckCommand       string        // pharos.naming.check.command: custom health check command; empty disables it
+	CheckHook          string        // pharos.naming.check.hook: custom health check URL; empty disables it
 }
 
 func defaultNaming() Naming {

@@ -20,12 +20,12 @@ func number(at *int, least, most int) value {
 	}
 }
 
-// millis is a duration that Nacos writes as a number of milliseconds.
+// millis binds a duration that Nacos expresses in milliseconds.
 func millis(at *time.Duration, least, most time.Duration) value {
 	return duration(at, time.Millisecond, least, most)
 }
 
-// seconds is a duration that Nacos writes as a number of seconds.
+// seconds binds a duration that Nacos expresses in seconds.
 func seconds(at *time.Duration, least, most time.Duration) value {
 	return duration(at, time.Second, least, most)
 }
@@ -59,12 +59,12 @@ func duration(at *time.Duration, unit, least, most time.Duration) value {
 	}
 }
 
-// showDuration formats d without trailing zero units: 24h instead of 24h0m0s.
+// formatDuration formats d without trailing zero units: 24h instead of 24h0m0s.
 func showDuration(d time.Duration) string {
 	return strings.Replace(strings.Replace(d.String(), "h0m0s", "h", 1), "m0s", "m", 1)
 }
 
-// sizeUnits has the letters before the B of a size; Spring's are binary too.
+// sizeUnits lists the size prefixes. They are powers of 1024, as in Spring.
 const sizeUnits = "KMGT"
 
 func size(at *int64, least, most int64) value {
@@ -91,7 +91,7 @@ func sizeInt(at *int, least, most int64) value {
 	}
 }
 
-// parseSize reads 65536, 512K, 512KB or 512KiB.
+// parseSize parses a size such as 65536, 512K, 512KB or 512KiB.
 func parseSize(s string, most int64) (int64, error) {
 	s = strings.TrimSuffix(strings.TrimSuffix(strings.ToUpper(s), "B"), "I")
 	unit := int64(1)

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// OIDC is the identity provider, used when SystemType is "oidc". The keys without a prefix here
-// begin with nacos.core.auth.plugin.oidc.
+// OIDC holds the identity provider settings, used when Auth.SystemType is "oidc". Unprefixed keys
+// in the field comments are under nacos.core.auth.plugin.oidc.
 type OIDC struct {
 	Issuer         string        // issuer-uri
 	ClientID       string        // client-id
-	ClientSecret   string        // client-secret. Secret
+	ClientSecret   string        // client-secret (secret)
 	Scope          string        // scope
 	NameClaim      string        // username-claim
 	RolesClaim     string        // roles-claim
@@ -20,9 +20,9 @@ type OIDC struct {
 	StrictAudience bool          // strict-audience-validation
 	CAFile         string        // pharos.auth.oidc.ca
 
-	Validation   string        // token-validation-method: Nacos checks JWTs whatever it says
-	AutoCreate   bool          // auto-create-user: Nacos does not read it
-	Judge        string        // authorization-endpoint: refused
+	Validation   string        // token-validation-method; has no effect, as in Nacos
+	AutoCreate   bool          // auto-create-user; has no effect, as in Nacos
+	Judge        string        // authorization-endpoint; unsupported, must be empty
 	JudgeTimeout time.Duration // authorization-timeout-ms
 }
 
@@ -55,12 +55,13 @@ func (o *OIDC) keys() []key {
 	}
 	for i := range all {
 		k := &all[i]
-		k.name, k.aliases, k.sso = oidcKeys+k.name, []string{"nacos.plugin.auth.oidc." + k.name}, true // the second is of Nacos 3.3
+		k.name, k.aliases, k.sso = oidcKeys+k.name, []string{"nacos.plugin.auth.oidc." + k.name}, true // the alias is the Nacos 3.3 name
 	}
 	return append(all, key{name: "pharos.auth.oidc.ca", doc: "PEM file of CA certificates to trust for the OpenID Connect provider, in addition to the system CAs.", value: text(&o.CAFile)})
 }
 
-// settle refuses a provider that is not named, or whose decisions would be ignored.
+// validate rejects an incomplete OIDC configuration, and an external authorization endpoint, whose
+// decisions would be ignored.
 func (a *Auth) settle() error {
 	switch o := &a.OIDC; {
 	case a.SystemType != "oidc":

@@ -18,7 +18,7 @@ func TestProviderSettings(t *testing.T) {
 		"NACOS_AUTH_SYSTEM_TYPE=oidc " + p + "CLIENT_ID=c":                                                                    "issuer-uri",
 		named + p + "AUTHORIZATION_ENDPOINT=https://id.example/may":                                                           "authorization-endpoint",
 		named + p + "STRICT_AUDIENCE_VALIDATION=maybe":                                                                        "strict-audience-validation",
-		// Without a provider its keys stop no start.
+		// Invalid OIDC settings do not prevent startup if OIDC is disabled.
 		p + "ISSUER_URI=<yours> " + p + "AUTHORIZATION_ENDPOINT=https://id.example/may": "",
 	} {
 		if _, err := settings.Load(nil, strings.Fields(env)); (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {

@@ -9,8 +9,8 @@ import (
 // Outbound limits which addresses the server connects to on behalf of clients: for health
 // checks and their hook, UDP pushes, alarms, and an address server.
 type Outbound struct {
-	Allow []string // pharos.outbound.allow: networks, addresses or words of service/egress
-	Deny  []string // pharos.outbound.deny: the same; it outranks Allow
+	Allow []string // pharos.outbound.allow: CIDR ranges, IP addresses or service/egress keywords
+	Deny  []string // pharos.outbound.deny: same format; takes precedence over Allow
 }
 
 func defaultOutbound() Outbound {

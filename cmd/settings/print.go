@@ -10,7 +10,7 @@ import (
 
 // Print writes every key with its value and its source, secrets masked.
 func (l *Loaded) Print(w io.Writer) error {
-	var b bytes.Buffer // to which writes never fail
+	var b bytes.Buffer // writes to a buffer never fail
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	line := func(key, value, source string) {
 		text := key + "\t= " + oneLine(value)
@@ -37,7 +37,7 @@ func (l *Loaded) Print(w io.Writer) error {
 	return err
 }
 
-// printDerived writes the values that follow from the keys.
+// printDerived writes the values that are derived from the settings.
 func (l *Loaded) printDerived(line func(key, value, source string)) {
 	s := l.Settings
 	line("mode", s.Cluster.mode(), "")
@@ -49,7 +49,7 @@ func (l *Loaded) printDerived(line func(key, value, source string)) {
 	line("ignored", orNone(strings.Join(l.Ignored, ", ")), "")
 }
 
-// mode returns Standalone as a word.
+// mode returns ModeStandalone or ModeCluster, according to Standalone.
 func (c Cluster) mode() string {
 	if c.Standalone {
 		return ModeStandalone

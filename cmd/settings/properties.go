@@ -10,19 +10,19 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// maxFile limits a properties file, in bytes; Nacos's own has fifteen thousand.
+// maxFileBytes limits the size of a properties file. The file that Nacos ships is about 15 KB.
 const maxFile = 1 << 20
 
-// property is one entry of a properties file: its value with escapes decoded and
-// placeholders kept.
+// property is one entry in a properties file. Escapes in its value are decoded, but placeholders
+// are not expanded.
 type property struct {
 	key, value string
-	line       int // where it begins, from 1
+	line       int // first line of the entry, starting at 1
 }
 
-// parseProperties reads Java's properties format and keeps line numbers. The library gets
-// one logical line at a time, since it reports lines only in errors. A line that is not
-// UTF-8 is read as Latin-1, the former encoding of all such files.
+// parseProperties parses the Java properties format and records line numbers. It passes the library
+// one logical line at a time, because the library reports line numbers only in errors. A line that
+// is not valid UTF-8 is read as Latin-1, the format's original encoding.
 func parseProperties(raw []byte) ([]property, error) {
 	if len(raw) > maxFile {
 		return nil, fmt.Errorf("file exceeds the limit of %d bytes", maxFile)
@@ -50,8 +50,8 @@ func parseProperties(raw []byte) ([]property, error) {
 	return all, nil
 }
 
-// logicalLines yields each entry with the number of its first line: a backslash at the
-// end of a line continues it in the next one.
+// logicalLines yields each entry with its first line number. A trailing backslash continues an
+// entry on the next line.
 func logicalLines(s string) func(yield func(int, string) bool) {
 	return func(yield func(int, string) bool) {
 		s = strings.ReplaceAll(strings.ReplaceAll(s, "\r\n", "\n"), "\r", "\n")
@@ -72,7 +72,7 @@ func logicalLines(s string) func(yield func(int, string) bool) {
 	}
 }
 
-// goesOn reports whether a line ends in a backslash that is not escaped itself.
+// isContinued reports whether a line ends in an unescaped backslash.
 func goesOn(line string) bool {
 	n := len(line) - len(strings.TrimRight(line, `\`))
 	return n%2 == 1

@@ -6,43 +6,43 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-// Function modes of Server.Function.
+// Values of Server.Function.
 const (
 	FunctionAll    = "all"
 	FunctionNaming = "naming"
 	FunctionConfig = "config"
 )
 
-// Offsets of the other listeners from Server.Port. The first one is fixed, as SDKs of the
-// gRPC generation add it by themselves.
+// Offsets of the gRPC and peer ports from Server.Port. The gRPC offset cannot change, because SDKs
+// add it themselves.
 const (
 	grpcOffset = 1000
 	peerOffset = -1000
 )
 
-// Server has the settings of the listeners.
+// Server holds the listener settings.
 type Server struct {
 	Bind        string // pharos.server.bind: address to listen on; "" is all addresses
 	Port        int    // server.port: HTTP; gRPC is Port+1000, peers Port-1000
 	ContextPath string // server.servlet.contextPath: "/nacos"; "" serves at the root
 	Function    string // nacos.functionMode: FunctionAll, FunctionNaming or FunctionConfig
-	DNSPort     int    // pharos.dns.port: switches DNS on with this port, unless it is 0
+	DNSPort     int    // pharos.dns.port: if not 0, enables DNS on this port
 }
 
 func defaultServer() Server {
 	return Server{Port: 8848, ContextPath: "/nacos", Function: FunctionAll}
 }
 
-// GRPCPort returns the port for SDKs of the gRPC generation.
+// GRPCPort returns the port that gRPC SDKs connect to.
 func (s Server) GRPCPort() int { return s.Port + grpcOffset }
 
-// PeerPort returns the port for other nodes.
+// PeerPort returns the port for traffic between nodes.
 func (s Server) PeerPort() int { return s.Port + peerOffset }
 
 // HasNaming reports whether this process serves service discovery.
 func (s Server) HasNaming() bool { return s.Function != FunctionConfig }
 
-// HasConfig reports whether this process serves the configuration centre.
+// HasConfig reports whether this process serves config management.
 func (s Server) HasConfig() bool { return s.Function != FunctionNaming }
 
 func (s *Server) keys() []key {
@@ -64,15 +64,15 @@ func (s *Server) keys() []key {
 	}
 }
 
-// Console has the settings of the web console.
+// Console holds the web console settings.
 type Console struct {
-	Port        int    // nacos.console.port: the additional listener of 3.x habits; 0 is off
-	ContextPath string // nacos.console.contextPath: on that port
+	Port        int    // nacos.console.port: additional listener, as in Nacos 3; 0 disables it
+	ContextPath string // nacos.console.contextPath: path prefix on that port
 	UI          bool   // nacos.console.ui.enabled
-	Dir         string // pharos.console.dir: a front-end in place of the one in the binary; "" is none
+	Dir         string // pharos.console.dir: if set, replaces the built-in front end
 
-	Mask     bool     // pharos.console.mask: hide secrets in configs from console users without the right to see them
-	MaskKeys []string // pharos.console.mask.keys: words in the names of keys whose values are secret
+	Mask     bool     // pharos.console.mask: mask config secrets for users without the reveal permission
+	MaskKeys []string // pharos.console.mask.keys: words that mark a config key as secret
 }
 
 func defaultConsole() Console {
@@ -90,12 +90,12 @@ func (c *Console) keys() []key {
 	}
 }
 
-// GRPC has the settings of the listener for SDKs of the gRPC generation.
+// GRPC holds the settings of the gRPC listener for SDKs.
 type GRPC struct {
 	MaxMessage       int64         // nacos.remote.server.grpc.sdk.max-inbound-message-size: bytes
-	KeepAliveTime    time.Duration // nacos.remote.server.grpc.sdk.keep-alive-time: silence before the server pings
-	KeepAliveTimeout time.Duration // nacos.remote.server.grpc.sdk.keep-alive-timeout: wait for that ping's answer
-	PermitKeepAlive  time.Duration // nacos.remote.server.grpc.sdk.permit-keep-alive-time: the shortest interval a client may ping at
+	KeepAliveTime    time.Duration // nacos.remote.server.grpc.sdk.keep-alive-time: idle time before the server pings
+	KeepAliveTimeout time.Duration // nacos.remote.server.grpc.sdk.keep-alive-timeout: wait for the ping response
+	PermitKeepAlive  time.Duration // nacos.remote.server.grpc.sdk.permit-keep-alive-time: minimum client ping interval
 }
 
 func defaultGRPC() GRPC {
@@ -103,7 +103,7 @@ func defaultGRPC() GRPC {
 		MaxMessage:       10 << 20,
 		KeepAliveTime:    2 * time.Hour,
 		KeepAliveTimeout: 20 * time.Second,
-		// Nacos allows a ping in five minutes; its own Go SDK pings every minute.
+		// Nacos allows one ping every five minutes, but its own Go SDK pings every minute.
 		PermitKeepAlive: 10 * time.Second,
 	}
 }

@@ -1,5 +1,5 @@
-// Package settings has the configuration of a server: one typed struct, filled from
-// defaults, a Nacos application.properties, the environment and flags.
+// Package settings loads a server's configuration into one typed struct, from defaults, a Nacos
+// application.properties file, the environment and flags.
 package settings
 
 // Settings is the whole configuration of one server, validated. Each field's
@@ -28,7 +28,7 @@ type Settings struct {
 	Doctor  Doctor
 }
 
-// Default returns the settings of a server with nothing set.
+// Default returns the default settings.
 func Default() Settings {
 	return Settings{
 		Server:  defaultServer(),
@@ -54,13 +54,13 @@ func Default() Settings {
 	}
 }
 
-// section is a heading of the configuration and the keys below it.
+// section is a titled group of settings.
 type section struct {
 	title string
 	keys  []key
 }
 
-// sections binds every key to its field in s, in the order in which they are shown.
+// sections binds every key to its field in s, in display order.
 func (s *Settings) sections() []section {
 	return []section{
 		{"HTTP", s.Server.keys()},
@@ -87,7 +87,7 @@ func (s *Settings) sections() []section {
 	}
 }
 
-// flatten lists the keys of all sections.
+// allKeys returns the keys of all sections.
 func flatten(all []section) []key {
 	var keys []key
 	for _, sec := range all {
@@ -96,7 +96,7 @@ func flatten(all []section) []key {
 	return keys
 }
 
-// Data has the place of durable data.
+// Data holds the data directory settings.
 type Data struct {
 	Dir string // pharos.data.dir; relative to the working directory
 

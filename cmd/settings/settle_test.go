@@ -130,8 +130,8 @@ func TestAuthModes(t *testing.T) {
 	}
 }
 
-// Servers on one machine may differ only in --port and --data, so a conflict of the
-// console's default port does not prevent a start.
+// Servers on one machine may differ only in --port and --data, so a conflict with the default
+// console port must not prevent startup.
 func TestConsolePortGivesWay(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, port := range []string{"7080", "8080", "9080"} {
@@ -141,8 +141,8 @@ func TestConsolePortGivesWay(t *testing.T) {
 	}
 }
 
-// The Helm chart of Nacos names the members of a cluster by these three variables
-// alone, and the image's README has MEMBER_LIST.
+// The Nacos Helm chart configures cluster members with only these three variables, and the image's
+// README documents MEMBER_LIST.
 func TestVariablesOfContainers(t *testing.T) {
 	chart := []string{"SERVICE_NAME=nacos-hs", "POD_NAMESPACE=prod", "DOMAIN_NAME=cluster.local"}
 	l := mustLoad(t, "", nil, chart)
@@ -166,8 +166,7 @@ func TestVariablesOfContainers(t *testing.T) {
 	}
 }
 
-// Files come from editors of all kinds: what they say is taken, whatever their
-// encoding, or refused with the reason.
+// A file in any common encoding is either read correctly or rejected with a reason.
 func TestEncodingsOfFiles(t *testing.T) {
 	wide := func(s string, order binary.AppendByteOrder) string {
 		b := order.AppendUint16(nil, 0xFEFF)

@@ -43,7 +43,8 @@ func notPathRune(r rune) bool {
 	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-._~", r)
 }
 
-// platform is mysql, postgresql or nothing; Nacos calls its embedded database derby.
+// platform binds the database platform: mysql, postgresql, or empty for embedded storage, which
+// Nacos calls derby.
 func platform(at *string) value {
 	return field[string]{at: at, show: same, allowed: "mysql, postgresql, or an empty value for embedded storage", empty: true, parse: func(s string) (string, error) {
 		switch strings.ToLower(s) {
@@ -61,7 +62,7 @@ func platform(at *string) value {
 
 func jdbcURL(at *string) value {
 	return field[string]{at: at, show: same, allowed: "a JDBC URL such as jdbc:mysql://host:port/database or jdbc:postgresql://host:port/database", empty: true, parse: func(s string) (string, error) {
-		if s == "" || platformOf(s) == postgresql { // all parts of the latter have defaults
+		if s == "" || platformOf(s) == postgresql { // every part of a PostgreSQL URL is optional
 			return s, nil
 		}
 		scheme, rest, ok := strings.Cut(s, "://")
@@ -113,9 +114,9 @@ func level(at *slog.Level) value {
 	}
 }
 
-// secretWords are words in the names of keys whose values are secret.
+// secretWords binds the list of words that mark a config key as secret.
 func secretWords(at *[]string) value {
-	words := list(at).(field[[]string]) //nolint:forcetypeassert // as list makes it
+	words := list(at).(field[[]string]) //nolint:forcetypeassert // list always returns this type
 	split := words.parse
 	words.allowed, words.empty = "a list of at most 64 words, each with 3 to 64 letters or digits", false
 	words.parse = func(s string) ([]string, error) {

@@ -8,40 +8,40 @@ import (
 	"time"
 )
 
-// maxDataSources limits db.num; Nacos chooses a master among the databases, of which two
-// or three are usual.
+// maxDataSources limits db.num. Nacos picks a primary among the databases, and two or three are
+// typical.
 const maxDataSources = 16
 
-// Storage has the place of durable rows: the embedded database of the data directory, or
-// an external MySQL or PostgreSQL.
+// Storage selects where durable data is stored: in the embedded database in the data directory, or
+// in an external MySQL or PostgreSQL database.
 type Storage struct {
 	Platform string       // spring.sql.init.platform, formerly spring.datasource.platform: "mysql", "postgresql", or "" for embedded
-	Number   int          // db.num: how many of Sources there are
-	Sources  []DataSource // one for each of db.num; empty when embedded
+	Number   int          // db.num: the length of Sources
+	Sources  []DataSource // empty with embedded storage
 	Pool     Pool
 	LogSQL   bool // nacos.plugin.datasource.log.enabled
-	DerbyOps bool // nacos.config.derby.ops.enabled: only changes the text of a refusal, raw SQL is never run
-	Embedded bool // embeddedStorage: a cluster without a platform is meant to ignore db.url
+	DerbyOps bool // nacos.config.derby.ops.enabled: changes only an error message; raw SQL is never run
+	Embedded bool // embeddedStorage: confirms that a cluster without a platform should ignore db.url
 
-	Layout string // pharos.db.layout: "2" or "3"; "" finds it out
-	Zone   string // the time zone in which Nacos would run here; "" is that of the process
+	Layout string // pharos.db.layout: "2" or "3"; detected if empty
+	Zone   string // the time zone that Nacos would use here; empty means the process's zone
 }
 
 // DataSource is one external database.
 type DataSource struct {
 	URL      string // db.url.N: jdbc:mysql://host:port/database?parameters, or jdbc:postgresql://…
 	User     string // db.user.N, else db.user, else db.user.0
-	Password string // db.password.N, likewise. Secret
+	Password string // db.password.N (secret), with the same fallbacks as User
 }
 
 // Pool limits the connections to each external database.
 type Pool struct {
 	Max               int           // db.pool.config.maximumPoolSize
 	MinIdle           int           // db.pool.config.minimumIdle
-	ConnectionTimeout time.Duration // db.pool.config.connectionTimeout: to get one
-	ValidationTimeout time.Duration // db.pool.config.validationTimeout: to test one
-	IdleTimeout       time.Duration // db.pool.config.idleTimeout: before an idle one is closed
-	MaxLifetime       time.Duration // db.pool.config.maxLifetime: before any is closed
+	ConnectionTimeout time.Duration // db.pool.config.connectionTimeout: for obtaining a connection
+	ValidationTimeout time.Duration // db.pool.config.validationTimeout: for testing a connection
+	IdleTimeout       time.Duration // db.pool.config.idleTimeout: before an idle connection is closed
+	MaxLifetime       time.Duration // db.pool.config.maxLifetime: maximum age of a connection
 }
 
 func defaultStorage() Storage {
@@ -56,8 +56,8 @@ func defaultStorage() Storage {
 // External reports whether configs, namespaces and users are in an external database.
 func (s Storage) External() bool { return s.Platform != "" }
 
-// keys has keys for the greatest possible number of data sources; settle reduces Sources
-// to db.num once that is known.
+// keys returns keys for the maximum number of data sources. finalize truncates Sources once db.num
+// is known.
 func (s *Storage) keys() []key {
 	s.Sources = append(slices.Grow(s.Sources, maxDataSources), make([]DataSource, maxDataSources-len(s.Sources))...)
 	keys := []key{
@@ -109,7 +109,8 @@ func platformOf(url string) string {
 	return "mysql"
 }
 
-// check refuses URLs that are missing, or of another platform. source is where the platform was set.
+// validate rejects a database URL that is missing or belongs to another platform. source is where
+// the platform was set.
 func (s *Storage) check(source string) error {
 	for i, src := range s.Sources {
 		switch {
@@ -124,7 +125,8 @@ func (s *Storage) check(source string) error {
 	return nil
 }
 
-// settle reduces Sources to those in use, each with its user.
+// finalize truncates Sources to db.num. A source without a user inherits the first source's
+// credentials.
 func (s *Storage) settle() {
 	if !s.External() {
 		s.Sources = nil

@@ -1,23 +1,23 @@
 package settings
 
-// TLS secures the HTTP and gRPC listeners.
+// TLS holds the TLS settings of the HTTP and gRPC listeners.
 type TLS struct {
-	Enabled    bool   // pharos.tls.enabled: HTTPS instead of HTTP, and gRPC as GRPC says
-	GRPC       bool   // nacos.remote.server.rpc.tls.enableTls: gRPC alone
-	CertFile   string // certChainFile: PEM; "" has one generated into the data directory
+	Enabled    bool   // pharos.tls.enabled: enables TLS for both HTTP and gRPC
+	GRPC       bool   // nacos.remote.server.rpc.tls.enableTls: enables TLS for gRPC only
+	CertFile   string // certChainFile: PEM; generated in the data directory if empty
 	KeyFile    string // certPrivateKey: PEM
-	KeyPass    string // certPrivateKeyPassword. Secret
-	ClientCA   string // trustCollectionCertFile: PEM; whose client certificates are accepted
-	ClientCert bool   // mutualAuthEnable: clients must show one
-	AlsoPlain  bool   // compatibility: gRPC takes plain connections beside TLS, as Nacos does
+	KeyPass    string // certPrivateKeyPassword (secret)
+	ClientCA   string // trustCollectionCertFile: PEM CA certificates for verifying clients
+	ClientCert bool   // mutualAuthEnable: require a client certificate
+	AlsoPlain  bool   // compatibility: gRPC also accepts plaintext, as in Nacos
 }
 
-// PeerTLS secures the traffic between nodes.
+// PeerTLS holds the certificate settings for traffic between nodes.
 type PeerTLS struct {
 	Enabled  bool   // nacos.remote.peer.rpc.tls.enableTls
 	CertFile string // nacos.remote.peer.rpc.tls.certChainFile
 	KeyFile  string // nacos.remote.peer.rpc.tls.certPrivateKey
-	CAFile   string // nacos.remote.peer.rpc.tls.trustCollectionCertFile: the authorities of the peers' certificates
+	CAFile   string // nacos.remote.peer.rpc.tls.trustCollectionCertFile: CA certificates for verifying peers
 }
 
 func defaultTLS() TLS { return TLS{AlsoPlain: true} }

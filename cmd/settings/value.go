@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// value is a field as text.
+// value parses and formats one settings field.
 type value interface {
 	Set(raw string) error // does not change the field if it fails
 	String() string
@@ -15,17 +15,17 @@ type value interface {
 	TakesEmpty() bool
 }
 
-// errIll is the error of every field for an invalid value. Allowed describes the valid
-// ones.
+// errInvalidValue is the generic error for an invalid field value. The field's Allowed method
+// describes the valid values.
 var errIll = errors.New("invalid value")
 
-// field is a value kept in a variable of type T.
+// field implements value for a variable of type T.
 type field[T any] struct {
 	at      *T
 	parse   func(string) (T, error)
 	show    func(T) string
 	allowed string
-	empty   bool // the empty text is a value, not an absence
+	empty   bool // an empty string is a value rather than "unset"
 }
 
 func (f field[T]) Set(raw string) error {
@@ -49,10 +49,10 @@ func text(at *string) value {
 	}}
 }
 
-// filled is for a text that must not be empty: an empty one counts as not set.
+// nonEmptyText binds a string for which an empty value counts as unset.
 func filled(at *string) value {
 	return field[string]{at: at, show: same, allowed: "a non-empty string", parse: func(s string) (string, error) {
-		if s == "" { // only from a flag: elsewhere it is ignored
+		if s == "" { // only flags get here; other sources skip empty values
 			return "", errIll
 		}
 		return s, nil
@@ -69,7 +69,7 @@ func oneOf(at *string, choices ...string) value {
 	}}
 }
 
-// truth reads Spring's words for a boolean.
+// parseBool parses the boolean spellings that Spring accepts.
 func truth(s string) (value, ok bool) {
 	switch strings.ToLower(s) {
 	case "true", "on", "yes", "1":
@@ -91,7 +91,7 @@ func boolean(at *bool) value {
 	}}
 }
 
-// word is for a boolean that the container image sets by a word of its own.
+// keywordBool binds a boolean that also accepts the Nacos image's keywords for true and false.
 func word(at *bool, yes string, no ...string) value {
 	return field[bool]{at: at, show: strconv.FormatBool, allowed: "true, false or " + yes, parse: func(s string) (bool, error) {
 		if strings.EqualFold(s, yes) {
@@ -111,14 +111,14 @@ func embedded(at *bool) value   { return word(at, "embedded") }
 // Choice is a boolean that may also be unset.
 type Choice uint8
 
-// The states of a Choice.
+// The values of a Choice. Unsaid means unset.
 const (
 	Unsaid Choice = iota
 	Yes
 	No
 )
 
-// mode returns the mode of authorization for a choice that is set.
+// mode returns the authorization mode for a Choice that is set.
 func (c Choice) mode() AuthMode {
 	if c == Yes {
 		return AuthEnforce

@@ -1,17 +1,17 @@
 package settings
 
-// Shown is a key as an operator may see it.
+// Shown is a setting formatted for display.
 type Shown struct {
-	Section string // title
+	Section string // section title
 	Key     string
-	Value   string // masked where it is a secret
+	Value   string // with secrets masked
 	Source  string
 	Secret  bool
 	Doc     string
 }
 
-// Each calls fn with every key, in the order of the documentation. It leaves out keys
-// that are not set and are shown only if they are.
+// Each calls fn for every setting, in documentation order. It skips unset settings that are shown
+// only when set.
 func (l *Loaded) Each(fn func(Shown)) {
 	for _, sec := range l.all {
 		for _, k := range sec.keys {
@@ -22,7 +22,7 @@ func (l *Loaded) Each(fn func(Shown)) {
 	}
 }
 
-// Derived calls fn with the values that follow from the keys.
+// Derived calls fn for each value that is derived from the settings.
 func (l *Loaded) Derived(fn func(key, value string)) {
 	l.printDerived(func(key, value, _ string) { fn(key, value) })
 }

@@ -26,7 +26,7 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// signal is a kind of telemetry, as the names of variables have it.
+// signal is an OpenTelemetry signal type, spelled as in environment variable names.
 type signal string
 
 const (
@@ -34,10 +34,11 @@ const (
 	metrics signal = "METRICS"
 )
 
-// defaultTimeout is that of the specification.
+// defaultTimeout is the export timeout that the OpenTelemetry specification defines.
 const defaultTimeout = 10 * time.Second
 
-// option returns an option of the signal's exporter, or else of all exporters.
+// option returns an OTLP exporter option, preferring the signal-specific variable to the general
+// one.
 func (s signal) option(name string) string {
 	const prefix = "OTEL_EXPORTER_OTLP_"
 	return strings.TrimSpace(cmp.Or(os.Getenv(prefix+string(s)+"_"+name), os.Getenv(prefix+name)))
@@ -70,14 +71,14 @@ func metricExporter(ctx context.Context, rule egress.Rule) (metric.Exporter, err
 	}
 }
 
-// client connects to allowed networks only, by one of two protocols.
+// transport is an HTTP client or a gRPC dialer that connects only to allowed networks.
 type client struct {
 	http *http.Client
 	grpc grpc.DialOption
 }
 
 func (s signal) client(rule egress.Rule) (client, error) {
-	// The SDK would fall back to localhost.
+	// Reject an invalid endpoint, for which the SDK would fall back to localhost.
 	if u, err := url.Parse(s.option("ENDPOINT")); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return client{}, errors.New("OTEL_EXPORTER_OTLP_ENDPOINT must be a URL that starts with http:// or https://")
 	}
@@ -85,7 +86,7 @@ func (s signal) client(rule egress.Rule) (client, error) {
 	switch strings.ToLower(s.option("PROTOCOL")) {
 	case "grpc":
 		return client{grpc: grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })}, nil
-	case "", "http/protobuf": // the SDK applies neither timeout nor certificates to a client that it is given
+	case "", "http/protobuf": // the SDK does not apply the timeout or certificates to a custom client
 		ms, _ := strconv.Atoi(s.option("TIMEOUT"))
 		config, err := s.tls()
 		timeout := cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultTimeout)
@@ -98,7 +99,7 @@ func (s signal) client(rule egress.Rule) (client, error) {
 func (s signal) tls() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if file := s.option("CERTIFICATE"); file != "" {
-		pem, err := os.ReadFile(file) //nolint:gosec // the operator names it
+		pem, err := os.ReadFile(file) //nolint:gosec // the operator supplies the path
 		if err != nil {
 			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)
 		}

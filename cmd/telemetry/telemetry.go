@@ -1,7 +1,7 @@
-// Package telemetry sets up the OpenTelemetry SDK from the standard OTEL_* variables.
+// Package telemetry sets up the OpenTelemetry SDK from the standard OTEL_* environment variables.
 //
-// Platforms set these for all their programs, so a value that cannot be used is logged and
-// does not keep the server from starting.
+// Platforms set these variables for all applications, so an invalid value is logged and does not
+// prevent startup.
 package telemetry
 
 import (
@@ -27,29 +27,29 @@ import (
 	"github.com/pharos-registry/pharos/service/tracing"
 )
 
-// flushTime is how long the last export of a signal may delay the end of the server.
+// flushTimeout limits how long a signal's final export may delay shutdown.
 const flushTime = 2 * time.Second
 
-// Options are what Open needs.
+// Options configures [Open].
 type Options struct {
 	Version string
-	Port    int // tells the nodes of one machine apart
+	Port    int // distinguishes nodes on the same machine
 	Metrics prometheus.Gatherer
 	Egress  egress.Rule
 	Log     *slog.Logger
 }
 
-// SDK exports the signals of one server.
+// SDK exports the traces and metrics of one server.
 type SDK struct {
-	Tracer *tracing.Tracer // nil: traces are off
+	Tracer *tracing.Tracer // nil if tracing is disabled
 
 	o        Options
 	resource *resource.Resource
 	spans    *trace.TracerProvider
-	warned   atomic.Int64 // when, in Unix seconds
+	warned   atomic.Int64 // time of the last warning, in Unix seconds
 }
 
-// Open starts to export traces. It returns nil if all signals are off.
+// Open starts exporting traces. It returns nil if both traces and metrics are disabled.
 func Open(ctx context.Context, o Options) *SDK {
 	if !traces.on() && !metrics.on() {
 		return nil
@@ -57,7 +57,7 @@ func Open(ctx context.Context, o Options) *SDK {
 	s := &SDK{o: o}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(s.warn))
 	otel.SetLogger(logr.FromSlogHandler(withoutValues{o.Log.Handler()}))
-	host, _ := os.Hostname() // the port remains
+	host, _ := os.Hostname() // on failure, the ID is only the port
 	var err error
 	s.resource, err = resource.New(ctx, resource.WithAttributes(
 		attribute.String("service.name", "pharos"),
@@ -75,7 +75,7 @@ func Open(ctx context.Context, o Options) *SDK {
 	return s
 }
 
-// Run exports metrics until ctx ends.
+// Run exports metrics until ctx is canceled.
 func (s *SDK) Run(ctx context.Context) error {
 	if !metrics.on() {
 		return nil
@@ -103,7 +103,7 @@ func (s *SDK) flush(ctx context.Context, shutdown func(context.Context) error) {
 	s.warn(shutdown(ctx))
 }
 
-// announce logs and reports whether a signal is exported.
+// logExportStatus logs whether a signal is exported, and reports whether err is nil.
 func (s *SDK) announce(sig signal, err error) bool {
 	if err != nil {
 		s.o.Log.Warn("OpenTelemetry export disabled", "signal", sig, "error", err)
@@ -113,15 +113,15 @@ func (s *SDK) announce(sig signal, err error) bool {
 	return true
 }
 
-// warn logs at most one error a minute: while a collector is down, every export fails.
+// warn logs at most one error a minute, because every export fails while a collector is down.
 func (s *SDK) warn(err error) {
 	if now, last := time.Now().Unix(), s.warned.Load(); err != nil && now-last >= 60 && s.warned.CompareAndSwap(last, now) {
 		s.o.Log.Warn("OpenTelemetry export failed", "error", bundle.Scrub(err.Error(), nil))
 	}
 }
 
-// withoutValues logs only the messages of the SDK's errors: their values quote ill-formed
-// headers, which are credentials.
+// redactingHandler logs the SDK's errors without their attributes, which can quote malformed
+// headers that contain credentials.
 type withoutValues struct{ slog.Handler }
 
 // Enabled implements slog.Handler.
