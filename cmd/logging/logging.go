@@ -44,7 +44,7 @@ func Open(set settings.Log, stderr *os.File) (*Log, error) {
 		if err != nil {
 			return nil, err
 		}
-		w, l.file, terminal = &spare{first: f, second: stderr}, f, false
+		w, l.file, terminal = &fallbackWriter{primary: f, fallback: stderr}, f, false
 	}
 	o := &slog.HandlerOptions{Level: l.Level}
 	if set.Format == settings.LogText || (set.Format == settings.LogAuto && terminal) {
@@ -80,12 +80,12 @@ func OpenFile(path string, size, total int64) (io.WriteCloser, error) {
 
 // fallbackWriter writes to fallback when primary fails, so that a full disk does not silence the
 // log.
-type spare struct{ first, second io.Writer }
+type fallbackWriter struct{ primary, fallback io.Writer }
 
 // Write returns an error only if both writers fail.
-func (s *spare) Write(p []byte) (int, error) {
-	if n, err := s.first.Write(p); err == nil {
+func (s *fallbackWriter) Write(p []byte) (int, error) {
+	if n, err := s.primary.Write(p); err == nil {
 		return n, nil
 	}
-	return s.second.Write(p)
+	return s.fallback.Write(p)
 }

@@ -64,7 +64,7 @@ func TestFileThatCannotBeWritten(t *testing.T) {
 	}
 }
 
-func TestRotationKeepsToTheTotal(t *testing.T) {
+func TestRotationRespectsTotalSize(t *testing.T) {
 	dir := t.TempDir()
 	f, err := logging.OpenFile(filepath.Join(dir, "a.log"), 1<<20, 3<<20)
 	if err != nil {

@@ -28,10 +28,10 @@ type member struct {
 
 // problemUnreachable is the Problem value of an unreachable node. Scripts may match it in JSON and
 // YAML output.
-const silent = "does not answer"
+const problemUnreachable = "does not answer"
 
 func clusterStatus(ctx context.Context, c *cli.Call) error {
-	all, err := members(ctx, c)
+	all, err := listMembers(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 		return *n
 	}
 	return cli.Table(c, all, "NODE\tADDRESS\tSTATE\tROLE\tTERM\tAPPLIED\tVERSION\t", func(m member) []any {
-		if m.Problem == silent {
+		if m.Problem == problemUnreachable {
 			m.Problem = "unreachable"
 		}
 		return []any{cmp.Or(m.ID, "-"), m.Address, cmp.Or(m.State, "-"), cmp.Or(m.Role, "-"), number(m.Term), number(m.Applied), cmp.Or(m.Version, "-"), m.Problem}
@@ -52,12 +52,12 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 // listMembers queries the server selected by --server or --profile. Otherwise it queries the nodes
 // directly, authenticating as a node with the same settings. With standalone settings, it falls
 // back to the server's API.
-func members(ctx context.Context, c *cli.Call) ([]member, error) {
+func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 	flags := len(serverArgs(c)) > 0
 	if c.Server != "" || !flags && cli.Flag[string](c, "profile") != "" {
-		return askServer(ctx, c, "")
+		return queryServer(ctx, c, "")
 	}
-	l, err := load(c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func members(ctx context.Context, c *cli.Call) ([]member, error) {
 	trusted := err == nil
 	if trusted {
 		var all []member
-		if all, err = askNodes(ctx, o); err == nil {
+		if all, err = queryNodes(ctx, o); err == nil {
 			return all, nil
 		}
 	}
@@ -76,18 +76,18 @@ func members(ctx context.Context, c *cli.Call) ([]member, error) {
 	if flags || c.Getenv("PHAROS_SERVER") == "" && (trusted || l.Settings.Server.Port != settings.Default().Server.Port) {
 		server = localURL(&l.Settings)
 	}
-	all, refused := askServer(ctx, c, server)
-	if refused != nil && trusted {
-		return nil, errors.Join(err, refused)
+	all, serverErr := queryServer(ctx, c, server)
+	if serverErr != nil && trusted {
+		return nil, errors.Join(err, serverErr)
 	}
-	return all, refused
+	return all, serverErr
 }
 
-func askNodes(ctx context.Context, o *node.Operator) (all []member, err error) {
+func queryNodes(ctx context.Context, o *node.Operator) (all []member, err error) {
 	found, err := o.Survey(ctx)
 	for i := range found {
 		n := &found[i]
-		m := member{ID: n.ID, Address: n.Addr, State: n.State, Role: n.Role, Version: n.Version, Problem: silent}
+		m := member{ID: n.ID, Address: n.Addr, State: n.State, Role: n.Role, Version: n.Version, Problem: problemUnreachable}
 		if n.Err == nil {
 			m.Term, m.Applied, m.Problem = &n.Term, &n.Applied, n.Waits
 		}
@@ -96,7 +96,7 @@ func askNodes(ctx context.Context, o *node.Operator) (all []member, err error) {
 	return all, errors.Join(err, o.Close())
 }
 
-func askServer(ctx context.Context, c *cli.Call, server string) (all []member, err error) {
+func queryServer(ctx context.Context, c *cli.Call, server string) (all []member, err error) {
 	if err := c.Connect(server); err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func askServer(ctx context.Context, c *cli.Call, server string) (all []member, e
 		m := member{Address: n.Address, State: n.State, Version: n.Version}
 		switch {
 		case n.Error != "":
-			m.Problem = silent
+			m.Problem = problemUnreachable
 		case n.Raft != nil:
 			m.Role, m.Term, m.Applied, m.Problem = n.Raft.Role, &n.Raft.Term, &n.Raft.Applied, n.Raft.Failure
 		case found.Mode == "standalone":
@@ -119,7 +119,7 @@ func askServer(ctx context.Context, c *cli.Call, server string) (all []member, e
 // clusterRemove removes a node. It discovers and authenticates to the cluster as a node with the
 // same settings would.
 func clusterRemove(ctx context.Context, c *cli.Call) (err error) {
-	l, err := load(c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ func serveOrVersion(ctx context.Context, c *cli.Call) error {
 }
 
 func printSettings(_ context.Context, c *cli.Call) error {
-	l, err := load(c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func declareSettings(f *flag.FlagSet, known []settings.Flag) {
 func serverArgs(c *cli.Call) []string { return cli.Flag[[]string](c, "set") }
 
 // loadSettings loads the server settings. An invalid flag is reported as a usage error.
-func load(c *cli.Call) (*settings.Loaded, error) {
+func loadSettings(c *cli.Call) (*settings.Loaded, error) {
 	l, err := settings.Load(serverArgs(c), c.Env)
 	if e, ok := errors.AsType[*settings.Error](err); ok && strings.HasPrefix(e.Source, "flag ") || errors.Is(err, settings.ErrCommandLine) {
 		return nil, cli.Usagef("%w", err)

@@ -109,7 +109,7 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-func TestExamplesAreTaken(t *testing.T) {
+func TestExamplesAreValid(t *testing.T) {
 	for _, cmd := range commands()[1:] {
 		for line := range strings.SplitSeq(cmd.Example, "\n") {
 			if got := dryRun(t, strings.Fields(strings.TrimPrefix(line, "pharos"))...); !strings.HasPrefix(got, cmd.Name+"[") {

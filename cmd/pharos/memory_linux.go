@@ -12,7 +12,7 @@ import (
 // needed. They are half of the resident memory at that point. They stay in the page cache, so
 // reusing one costs a single fault of about a microsecond. Only read-only mappings without
 // anonymous pages are dropped, so no data can be lost.
-func unmapStart() {
+func releaseStartupPages() {
 	self, err := os.Executable()
 	if err != nil {
 		return

@@ -3,4 +3,4 @@
 package main
 
 // releaseStartupPages does nothing. It is implemented only on Linux.
-func unmapStart() {}
+func releaseStartupPages() {}

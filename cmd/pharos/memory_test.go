@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func TestPercent(t *testing.T) {
+func TestGCPercent(t *testing.T) {
 	const mega = 1 << 20
 	for _, tt := range []struct {
 		live uint64
@@ -23,13 +23,13 @@ func TestPercent(t *testing.T) {
 		{40 * mega, 40},
 		{1 << 40, 35},
 	} {
-		if got := percent(tt.live); got != tt.want {
+		if got := gcPercent(tt.live); got != tt.want {
 			t.Errorf("percent(%d MiB) = %d, want %d", tt.live/mega, got, tt.want)
 		}
 	}
 }
 
-func TestOperatorsChoiceIsLeftAlone(t *testing.T) {
+func TestGCEnvironmentDisablesTuning(t *testing.T) {
 	before := debug.SetGCPercent(77)
 	defer debug.SetGCPercent(before)
 	for _, env := range []string{"GOGC=100", "GOMEMLIMIT=1GiB"} {
@@ -40,7 +40,7 @@ func TestOperatorsChoiceIsLeftAlone(t *testing.T) {
 	}
 }
 
-func TestCollectionsFollowTheHeap(t *testing.T) {
+func TestGCPercentFollowsHeapSize(t *testing.T) {
 	before := debug.SetGCPercent(100)
 	defer debug.SetGCPercent(before)
 	tuneMemory(t.Context(), nil)
@@ -56,7 +56,7 @@ func TestCollectionsFollowTheHeap(t *testing.T) {
 
 func TestMemoryIsReleasedOnceAfterABurst(t *testing.T) {
 	const mega = 1 << 20
-	var b bursts
+	var b burstDetector
 	var allocated uint64
 	for _, step := range []struct {
 		what             string
@@ -73,7 +73,7 @@ func TestMemoryIsReleasedOnceAfterABurst(t *testing.T) {
 		{"after it", 0, 400 * mega, 450 * mega, false},
 	} {
 		allocated += step.more
-		if got := b.over(allocated, step.live, step.held); got != step.want {
+		if got := b.burstEnded(allocated, step.live, step.held); got != step.want {
 			t.Errorf("%s: released is %v", step.what, got)
 		}
 	}

@@ -20,7 +20,7 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	if cli.Flag[bool](c, "again") {
 		move = persistence.MoveAgain
 	}
-	l, err := load(c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}
@@ -56,11 +56,11 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w; the data copied so far is kept; run the command again to resume", err)
 	}
-	_, err = fmt.Fprint(c.Stdout, movedText(m))
+	_, err = fmt.Fprint(c.Stdout, formatMigrationResult(m))
 	return err
 }
 
-func movedText(m persistence.Moved) string {
+func formatMigrationResult(m persistence.Moved) string {
 	if !m.Earlier.IsZero() {
 		return "nothing was copied: the data was already migrated at " + m.Earlier.Format(time.RFC3339) + ", from this or another node\n" +
 			"add --again to copy it anyway; this recreates users, permissions and configs that were deleted after the migration\n"

@@ -20,7 +20,7 @@ func recoverNode(ctx context.Context, c *cli.Call) (err error) {
 	if err != nil {
 		return cli.Usagef("invalid --last-index %q; use the index that \"pharos recover\" prints without --yes", cli.Flag[string](c, "last-index"))
 	}
-	l, err := load(c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 // serve runs the server until ctx is canceled.
 func serve(ctx context.Context, c *cli.Call) (err error) {
-	l, err := load(c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 	if len(l.Ignored) > 0 {
 		log.Warn("ignoring unsupported settings", "file", l.File, "keys", l.Ignored)
 	}
-	o := node.Options{Log: log.Logger, Level: log.Level, Version: built(), Loaded: l}
+	o := node.Options{Log: log.Logger, Level: log.Level, Version: currentVersion(), Loaded: l}
 	if l.Settings.Log.Format != settings.LogJSON && term.IsTerminal(int(os.Stderr.Fd())) {
 		o.Terminal = os.Stderr
 	}

@@ -26,12 +26,12 @@ var (
 // version prints the version of this build and the Nacos version that it is compatible with.
 func version(_ context.Context, c *cli.Call) error {
 	_, err := fmt.Fprintf(c.Stdout, "pharos %s (%s, %s/%s), compatible with Nacos %s\n",
-		built(), runtime.Version(), runtime.GOOS, runtime.GOARCH, ops.Compatible)
+		currentVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH, ops.Compatible)
 	return err
 }
 
 // currentVersion returns the version of this build.
-func built() string {
+func currentVersion() string {
 	info, _ := debug.ReadBuildInfo()
 	return buildVersion(stamped, commit, info)
 }

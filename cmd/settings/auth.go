@@ -106,14 +106,14 @@ func (a Auth) Management() AuthMode {
 
 // AdminAPI returns the authorization mode of the admin API. AuthObserve is treated as AuthEnforce
 // once an administrator exists, because nobody could log in before then.
-func (a Auth) AdminAPI() AuthMode { return a.modeOf(a.Admin, a.Console) }
+func (a Auth) AdminAPI() AuthMode { return a.apiMode(a.Admin, a.Console) }
 
 // ConsoleAPI is like AdminAPI, for the console API.
-func (a Auth) ConsoleAPI() AuthMode { return a.modeOf(a.Console, a.Admin) }
+func (a Auth) ConsoleAPI() AuthMode { return a.apiMode(a.Console, a.Admin) }
 
 // apiMode returns the mode selected by an API's own setting. If that is unset, the other API's
 // setting can require authentication but cannot disable it.
-func (a Auth) modeOf(own, other Choice) AuthMode {
+func (a Auth) apiMode(own, other Choice) AuthMode {
 	switch {
 	case own != Unsaid:
 		return own.mode()
@@ -161,11 +161,11 @@ func (l *LDAP) keys() []key {
 	const p = "nacos.core.auth.ldap."
 	return []key{
 		{name: p + "url", doc: "URL of the LDAP server, in the form `ldap://host:port` or `ldaps://host:port`.", value: ldapURL(&l.URL)},
-		{name: p + "basedc", doc: "Base DN under which Pharos searches for users.", value: filled(&l.BaseDC)},
+		{name: p + "basedc", doc: "Base DN under which Pharos searches for users.", value: nonEmptyText(&l.BaseDC)},
 		{name: p + "timeout", doc: "Timeout for LDAP requests, in milliseconds.", value: millis(&l.Timeout, time.Millisecond, time.Minute)},
-		{name: p + "userDn", exact: true, doc: "DN of the bind account that Pharos uses to search the directory. As in Nacos, the setting name must be spelled with a capital `D`.", value: filled(&l.UserDN)},
+		{name: p + "userDn", exact: true, doc: "DN of the bind account that Pharos uses to search the directory. As in Nacos, the setting name must be spelled with a capital `D`.", value: nonEmptyText(&l.UserDN)},
 		{name: p + "password", secret: true, doc: "Password of the LDAP bind account.", value: text(&l.Password)},
-		{name: p + "filter.prefix", doc: "LDAP attribute that contains the username.", value: filled(&l.FilterPrefix)},
+		{name: p + "filter.prefix", doc: "LDAP attribute that contains the username.", value: nonEmptyText(&l.FilterPrefix)},
 		{name: p + "case.sensitive", doc: "Treat LDAP usernames as case-sensitive. If `false`, Pharos converts usernames to lowercase at login.", value: boolean(&l.CaseSensitive)},
 		{name: p + "ignore.partial.result.exception", inert: true, doc: "In Nacos, it ignores referrals in LDAP search results.", value: boolean(&l.IgnorePartial)},
 		{name: "pharos.auth.ldap.insecure", doc: "Skip verification of the LDAP server's TLS certificate.", value: boolean(&l.InsecureTLS)},

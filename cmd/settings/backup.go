@@ -27,7 +27,7 @@ func (b *Backup) keys() []key {
 		{name: "pharos.backup.interval", doc: "Interval between scheduled backups, in seconds or as a duration such as `24h`. 0 disables scheduled backups.", value: seconds(&b.Interval, 0, 31*24*time.Hour)},
 		{name: "pharos.backup.keep", doc: "Number of scheduled backups to retain.", value: number(&b.Keep, 1, 10000)},
 		{name: "pharos.backup.s3.endpoint", masked: true, doc: "URL of the S3-compatible storage service, without the bucket name.", value: webURL(&b.S3.Endpoint)},
-		{name: "pharos.backup.s3.region", doc: "Region used to sign S3 requests.", value: filled(&b.S3.Region)},
+		{name: "pharos.backup.s3.region", doc: "Region used to sign S3 requests.", value: nonEmptyText(&b.S3.Region)},
 		{name: "pharos.backup.s3.access-key", secret: true, doc: "Access key ID for S3.", value: text(&b.S3.AccessKey)},
 		{name: "pharos.backup.s3.secret-key", secret: true, doc: "Secret access key for S3.", value: text(&b.S3.SecretKey)},
 		{name: "pharos.backup.s3.session-token", secret: true, doc: "Session token for temporary S3 credentials.", value: text(&b.S3.SessionToken)},

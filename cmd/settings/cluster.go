@@ -81,7 +81,7 @@ func defaultCluster() Cluster {
 }
 
 // resolveMode sets Standalone once all settings have been read.
-func (c *Cluster) settle() {
+func (c *Cluster) resolveMode() {
 	switch {
 	case c.Mode != ModeAuto:
 		c.Standalone = c.Mode == ModeStandalone
@@ -116,9 +116,9 @@ func (c *Cluster) memberKeys() []key {
 
 func (c *Cluster) addressKeys() []key {
 	return []key{
-		{name: "address.server.domain", env: []string{"address_server_domain"}, doc: "Hostname of the address server, an HTTP server that lists the cluster nodes. Used if `nacos.core.member.lookup.type` is `address-server`.", value: filled(&c.Address.Domain)},
+		{name: "address.server.domain", env: []string{"address_server_domain"}, doc: "Hostname of the address server, an HTTP server that lists the cluster nodes. Used if `nacos.core.member.lookup.type` is `address-server`.", value: nonEmptyText(&c.Address.Domain)},
 		{name: "address.server.port", env: []string{"address_server_port"}, doc: "Port of the address server.", value: number(&c.Address.Port, 1, 65535)},
-		{name: "address.server.url", env: []string{"address_server_url"}, doc: "URL path of the node list on the address server.", value: filled(&c.Address.URL)},
+		{name: "address.server.url", env: []string{"address_server_url"}, doc: "URL path of the node list on the address server.", value: nonEmptyText(&c.Address.URL)},
 		{name: "nacos.core.address-server.retry", doc: "Number of attempts to query the address server at startup. If all attempts fail, the server exits.", value: number(&c.Address.Retry, 1, 1000)},
 		{
 			name: "nacos.inetutils.ip-address", aliases: []string{"nacos.server.ip"}, env: []string{"NACOS_SERVER_IP"},

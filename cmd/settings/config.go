@@ -75,16 +75,16 @@ func (c *Config) contentKeys() []key {
 }
 
 func (c *Config) quotaKeys() []key {
-	const most = 1 << 30
+	const maxValue = 1 << 30
 	return []key{
 		{name: "isManageCapacity", doc: "Track the number of configs in each group and namespace, for quotas.", value: boolean(&c.ManageCapacity)},
 		{name: "isCapacityLimitCheck", doc: "Reject config writes that exceed a quota.", value: boolean(&c.CapacityLimitCheck)},
-		{name: "defaultClusterQuota", doc: "Default quota for the total number of configs. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.ClusterQuota, 0, most)},
-		{name: "defaultGroupQuota", doc: "Default quota for the number of configs in a group. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.GroupQuota, 0, most)},
-		{name: "defaultTenantQuota", doc: "Default quota for the number of configs in a namespace. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.TenantQuota, 0, most)},
-		{name: "defaultMaxSize", doc: "Default quota for the size of a config, in bytes. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.MaxSize, 0, most)},
-		{name: "defaultMaxAggrCount", doc: "Default quota for the number of parts in an aggregated config.", value: number(&c.MaxAggrCount, 0, most)},
-		{name: "defaultMaxAggrSize", doc: "Default quota for the size of each part of an aggregated config, in bytes.", value: number(&c.MaxAggrSize, 0, most)},
+		{name: "defaultClusterQuota", doc: "Default quota for the total number of configs. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.ClusterQuota, 0, maxValue)},
+		{name: "defaultGroupQuota", doc: "Default quota for the number of configs in a group. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.GroupQuota, 0, maxValue)},
+		{name: "defaultTenantQuota", doc: "Default quota for the number of configs in a namespace. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.TenantQuota, 0, maxValue)},
+		{name: "defaultMaxSize", doc: "Default quota for the size of a config, in bytes. Enforced only if `isCapacityLimitCheck` is `true`.", value: number(&c.MaxSize, 0, maxValue)},
+		{name: "defaultMaxAggrCount", doc: "Default quota for the number of parts in an aggregated config.", value: number(&c.MaxAggrCount, 0, maxValue)},
+		{name: "defaultMaxAggrSize", doc: "Default quota for the size of each part of an aggregated config, in bytes.", value: number(&c.MaxAggrSize, 0, maxValue)},
 		{name: "correctUsageDelay", doc: "Interval between recounts of quota usage, in seconds.", value: seconds(&c.CorrectUsage, time.Second, 365*24*time.Hour)},
 		{name: "initialExpansionPercent", doc: "Headroom for a group or namespace that has already reached the default quota when Pharos starts tracking it. Its quota becomes its usage plus this percentage of the default quota.", value: number(&c.ExpansionPercent, 0, 10_000)},
 	}

@@ -51,7 +51,7 @@ func (d *DNS) keys() []key {
 		{name: nacos + "bind-address", doc: "IP address that the DNS server listens on. `0.0.0.0` means all IPv4 and IPv6 addresses.", value: address(&d.Bind)},
 		{name: nacos + "port", doc: "UDP and TCP port of the DNS server. 0 selects a free port.", value: number(&d.Port, 0, 65535)},
 		{name: nacos + "domain-suffix", doc: "Domain suffix of service names in DNS. With the default suffix, the service `orders` is `orders.nacos`.", value: suffix(&d.Suffix)},
-		{name: nacos + "default-group", doc: "Group to use when a DNS name does not specify a group.", value: filled(&d.Group)},
+		{name: nacos + "default-group", doc: "Group to use when a DNS name does not specify a group.", value: nonEmptyText(&d.Group)},
 		{name: nacos + "namespace", doc: "ID of the namespace to use when a DNS name does not specify a namespace. Defaults to the public namespace.", value: text(&d.Namespace)},
 		{name: own + "namespaces", doc: "Additional namespaces whose services are resolvable through DNS, or `*` for all. If empty, all namespaces are resolvable, unless clients must authenticate; in that case only the default DNS namespace is.", value: list(&d.Namespaces)},
 		{name: nacos + "ttl", doc: "TTL of DNS records for services, in seconds. The default in Nacos is 60.", value: number(&d.TTL, 0, zones.MaxTTL)},
@@ -72,7 +72,7 @@ func (d *DNS) keys() []key {
 }
 
 // finalize applies the pharos.dns.port shorthand and validates the forwarding settings.
-func (d *DNS) settle(port int) error {
+func (d *DNS) finalize(port int) error {
 	if port != 0 {
 		d.Enabled, d.Port = true, port
 	}
@@ -90,15 +90,15 @@ func (d *DNS) port() int {
 	return d.Port
 }
 
-func suffix(at *string) value {
-	return field[string]{at: at, show: same, allowed: "a domain name of at most 128 characters", parse: func(s string) (string, error) {
+func suffix(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a domain name of at most 128 characters", parse: func(s string) (string, error) {
 		name, err := zones.Suffix(s)
 		return strings.TrimSuffix(name, "."), err
 	}}
 }
 
-func upstreams(at *[]string) value {
-	f, _ := list(at).(field[[]string])
+func upstreams(ptr *[]string) value {
+	f, _ := list(ptr).(field[[]string])
 	words := f.parse
 	f.parse = func(s string) ([]string, error) {
 		all, err := words(s)

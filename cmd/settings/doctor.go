@@ -18,17 +18,17 @@ func defaultDoctor() Doctor { return Doctor{MinFree: 512 << 20} }
 func (d *Doctor) keys() []key {
 	return []key{
 		{name: "pharos.doctor.min-free-disk", doc: "The doctor warns when the disk of the data directory has less free space than this.", value: size(&d.MinFree, 0, 1<<50)},
-		{name: "pharos.doctor.skip", doc: "IDs of doctor checks whose findings are not reported, such as `auth_open`.", value: checks(&d.Skip)},
+		{name: "pharos.doctor.skip", doc: "IDs of doctor checks whose findings are not reported, such as `auth_open`.", value: checkIDs(&d.Skip)},
 	}
 }
 
-func checks(at *[]string) value {
-	f, _ := list(at).(field[[]string])
+func checkIDs(ptr *[]string) value {
+	f, _ := list(ptr).(field[[]string])
 	words := f.parse
 	f.parse = func(s string) ([]string, error) {
 		all, err := words(s)
 		if err == nil && slices.ContainsFunc(all, func(id string) bool { return !doctor.Known(id) }) {
-			err = errIll
+			err = errInvalidValue
 		}
 		return all, err
 	}
@@ -40,7 +40,7 @@ func checks(at *[]string) value {
 // command, whose arguments may contain a secret.
 func (l *Loaded) Secrets() []string {
 	all := []string{l.Settings.Naming.CheckCommand}
-	for _, k := range flatten(l.all) {
+	for _, k := range allKeys(l.all) {
 		if k.secret {
 			all = append(append(all, k.value.String()), strings.Split(k.value.String(), ",")...)
 		}

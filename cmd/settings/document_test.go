@@ -53,7 +53,7 @@ func TestChinese(t *testing.T) {
 			t.Errorf("no text of the heading %s", sec.title)
 		}
 		for _, k := range sec.keys {
-			if !k.quiet && !has(k.name, "") {
+			if !k.hideIfUnset && !has(k.name, "") {
 				t.Errorf("no text of %s: %s", k.name, k.doc)
 			}
 			if has(k.name, "不生效。") != k.inert {
@@ -67,7 +67,7 @@ func TestChinese(t *testing.T) {
 func TestDescriptions(t *testing.T) {
 	sentences := regexp.MustCompile(`^[A-Z][^|\n]*\.$`)
 	s := Default()
-	for _, k := range flatten(s.sections()) {
+	for _, k := range allKeys(s.sections()) {
 		if !sentences.MatchString(k.doc) {
 			t.Errorf("%s: description %q must be one line of full sentences, without |", k.name, k.doc)
 		}
@@ -85,7 +85,7 @@ func tables(t *testing.T) string {
 	for _, sec := range s.sections() {
 		b.WriteString("\n## " + sec.title + "\n\n| Setting | Default | Type | Description | Environment |\n| --- | --- | --- | --- | --- |\n")
 		for _, k := range sec.keys {
-			if !k.quiet {
+			if !k.hideIfUnset {
 				b.WriteString(row(t, k))
 			}
 		}
@@ -96,13 +96,13 @@ func tables(t *testing.T) string {
 func row(t *testing.T, k key) string {
 	t.Helper()
 	names := k.spellings()
-	vars := []string{variable(k.name, "")}
+	vars := []string{envName(k.name, "")}
 	if k.flag != "" {
 		names = append(names, "--"+k.flag)
-		vars = slices.Compact(append([]string{pharosPrefix + variable(k.flag, "_")}, vars...))
+		vars = slices.Compact(append([]string{pharosPrefix + envName(k.flag, "_")}, vars...))
 	}
 	initial := ""
-	if d := k.shown(); d != "" {
+	if d := k.displayValue(); d != "" {
 		initial = code(", ", strings.Split(d, ",")...)
 	}
 	cells := []string{code("<br>", names...), initial, typeOf(t, k), k.description(), code("<br>", append(vars, k.env...)...)}

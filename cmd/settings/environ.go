@@ -12,7 +12,7 @@ type environ map[string]string
 func newEnviron(vars []string) environ {
 	e := make(environ, len(vars))
 	for _, v := range vars {
-		if name, val, found := strings.Cut(v, "="); found && !linked(val) {
+		if name, val, found := strings.Cut(v, "="); found && !isServiceLink(val) {
 			e[name] = val
 		}
 	}
@@ -24,7 +24,7 @@ func newEnviron(vars []string) environ {
 
 // isServiceLink reports whether a value was injected by Docker links or Kubernetes services. A
 // service named pharos would otherwise set PHAROS_PORT.
-func linked(val string) bool {
+func isServiceLink(val string) bool {
 	return strings.HasPrefix(val, "tcp://") || strings.HasPrefix(val, "udp://") || strings.HasPrefix(val, "sctp://")
 }
 
@@ -33,7 +33,7 @@ func linked(val string) bool {
 var serviceVariable = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_.+)?)$`)
 
 // lookupImage looks up a key in the environment variables of the Nacos container image.
-func (e environ) image(k key) (entry, bool) {
+func (e environ) lookupImage(k key) (entry, bool) {
 	for _, name := range k.env {
 		if v := e[name]; v != "" {
 			return entry{value: v, source: "environment " + name}, true
@@ -41,9 +41,9 @@ func (e environ) image(k key) (entry, bool) {
 	}
 	switch k.name {
 	case "db.url.0", "db.user.0", "db.password.0":
-		return e.mysql(k)
+		return e.lookupMySQL(k)
 	case "pharos.cluster.dns":
-		return e.headless()
+		return e.headlessService()
 	default:
 		return entry{}, false
 	}
@@ -52,7 +52,7 @@ func (e environ) image(k key) (entry, bool) {
 // lookupMySQL looks up a key in the Nacos image's variables for the first database. Kubernetes also
 // sets MYSQL_SERVICE_HOST and MYSQL_SERVICE_PORT for a service named mysql, so they apply only if
 // the database name is set too.
-func (e environ) mysql(k key) (entry, bool) {
+func (e environ) lookupMySQL(k key) (entry, bool) {
 	if e["MYSQL_SERVICE_HOST"] == "" || e["MYSQL_SERVICE_DB_NAME"] == "" {
 		return entry{}, false
 	}
@@ -70,7 +70,7 @@ func (e environ) mysql(k key) (entry, bool) {
 // headlessService returns the DNS name of the headless service whose pods are the members. The
 // Nacos Helm chart passes it in three variables, without MODE. All three are required, because each
 // alone may mean something else.
-func (e environ) headless() (entry, bool) {
+func (e environ) headlessService() (entry, bool) {
 	service, namespace, domain := e["SERVICE_NAME"], e["POD_NAMESPACE"], e["DOMAIN_NAME"]
 	if service == "" || namespace == "" || domain == "" {
 		return entry{}, false
@@ -91,7 +91,7 @@ func (e environ) mysqlURL() string {
 }
 
 // lookupSpring looks up a key in the environment using Spring's relaxed binding.
-func (e environ) relaxed(k key) (entry, bool) {
+func (e environ) lookupSpring(k key) (entry, bool) {
 	for _, name := range k.variables() {
 		if strings.HasPrefix(name, pharosPrefix) {
 			continue // handled by lookupPharos, which has higher precedence
@@ -106,8 +106,8 @@ func (e environ) relaxed(k key) (entry, bool) {
 const pharosPrefix = "PHAROS_"
 
 // lookupPharos looks up a key in the PHAROS_ variables.
-func (e environ) own(k key) (entry, bool) {
-	for _, name := range k.ownVariables() {
+func (e environ) lookupPharos(k key) (entry, bool) {
+	for _, name := range k.pharosVariables() {
 		if v, found := e[name]; found && (v != "" || k.value.TakesEmpty()) {
 			return entry{value: v, source: "environment " + name}, true
 		}
@@ -116,10 +116,10 @@ func (e environ) own(k key) (entry, bool) {
 }
 
 // pharosVariables returns a key's PHAROS_ variable names, derived from its flag and from its name.
-func (k key) ownVariables() []string {
+func (k key) pharosVariables() []string {
 	var all []string
 	if k.flag != "" {
-		all = append(all, pharosPrefix+variable(k.flag, "_"))
+		all = append(all, pharosPrefix+envName(k.flag, "_"))
 	}
 	for _, v := range k.variables() {
 		if !strings.HasPrefix(v, pharosPrefix) {
@@ -138,7 +138,7 @@ func (e environ) unknown(keys []key) []string {
 		known[pharosPrefix+name] = true
 	}
 	for _, k := range keys {
-		for _, v := range k.ownVariables() {
+		for _, v := range k.pharosVariables() {
 			known[v] = true
 		}
 	}

@@ -8,8 +8,8 @@ import (
 
 // Limits on placeholder expansion. Only malicious or mistaken input exceeds them.
 const (
-	maxExpandDepth = 32
-	maxExpanded    = 64 << 10 // bytes
+	maxExpandDepth   = 32
+	maxExpandedBytes = 64 << 10 // bytes
 )
 
 // Placeholder expansion errors.
@@ -21,7 +21,7 @@ var (
 // expand replaces the Spring placeholders ${name} and ${name:default}, which may be nested. lookup
 // returns the unexpanded value of a name.
 func expand(s string, lookup func(name string) (string, bool)) (string, error) {
-	e := expander{lookup: lookup, budget: maxExpanded}
+	e := expander{lookup: lookup, budget: maxExpandedBytes}
 	return e.expand(s, 0)
 }
 
@@ -39,7 +39,7 @@ func (e *expander) expand(s string, depth int) (string, error) {
 		open := strings.Index(s, "${")
 		end := -1
 		if open >= 0 {
-			end = closing(s[open:])
+			end = closingBrace(s[open:])
 		}
 		if end < 0 { // no placeholder, or an unterminated one, which is plain text
 			return b.String() + s, e.spend(len(s))
@@ -84,7 +84,7 @@ func (e *expander) spend(n int) error {
 }
 
 // closingBrace returns the index of the brace that closes the placeholder at the start of s, or -1.
-func closing(s string) int {
+func closingBrace(s string) int {
 	depth := 0
 	for i := 0; i < len(s); i++ {
 		switch {

@@ -15,14 +15,14 @@ import (
 )
 
 // propertiesFile is a parsed Nacos application.properties file.
-type file struct {
+type propertiesFile struct {
 	path  string // empty if no file was found
 	props []property
 	raw   map[string]property // keyed as spelled in the file; the last duplicate wins, as in Java
 }
 
 // searchDirs returns the directories to search for Nacos files, in order of precedence.
-func candidates(config, dataDir string) []string {
+func searchDirs(config, dataDir string) []string {
 	dirs := []string{filepath.Join(dataDir, "conf"), "conf"}
 	if config != "" {
 		if st, err := os.Stat(config); err == nil && !st.IsDir() {
@@ -35,7 +35,7 @@ func candidates(config, dataDir string) []string {
 
 // findFile reads the properties file given by config or, if that is empty, the first one found in
 // dirs.
-func findFile(config string, dirs []string) (*file, error) {
+func findFile(config string, dirs []string) (*propertiesFile, error) {
 	paths := []string{config}
 	if st, err := os.Stat(config); err == nil && st.IsDir() {
 		paths[0] = filepath.Join(config, "application.properties")
@@ -53,10 +53,10 @@ func findFile(config string, dirs []string) (*file, error) {
 		}
 		return f, err
 	}
-	return &file{}, nil
+	return &propertiesFile{}, nil
 }
 
-func readFile(path string) (*file, error) {
+func readFile(path string) (*propertiesFile, error) {
 	raw, err := os.ReadFile(path) //nolint:gosec // the operator supplies the path
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the settings file: %w; check the path and permissions, or specify another file with --config", err)
@@ -68,8 +68,8 @@ func readFile(path string) (*file, error) {
 	return newFile(path, props), nil
 }
 
-func newFile(path string, props []property) *file {
-	f := &file{path: path, props: props, raw: make(map[string]property, len(props))}
+func newFile(path string, props []property) *propertiesFile {
+	f := &propertiesFile{path: path, props: props, raw: make(map[string]property, len(props))}
 	for _, p := range props {
 		f.raw[p.key] = p
 	}
@@ -77,14 +77,14 @@ func newFile(path string, props []property) *file {
 }
 
 // source returns "path:line" for use in messages.
-func (f *file) source(line int) string { return f.path + ":" + strconv.Itoa(line) }
+func (f *propertiesFile) source(line int) string { return f.path + ":" + strconv.Itoa(line) }
 
 // lookup returns a key's unexpanded value. It prefers the first spelling with a non-empty value,
 // and returns an empty value only if the key accepts one.
-func (f *file) said(k key) (entry, bool) {
+func (f *propertiesFile) lookup(k key) (entry, bool) {
 	var blank *entry
 	for _, s := range k.spellings() {
-		p, found := f.spelled(s, k)
+		p, found := f.lookupSpelling(s, k)
 		if !found {
 			continue
 		}
@@ -104,12 +104,12 @@ func (f *file) said(k key) (entry, bool) {
 
 // lookupSpelling finds one spelling of a key: exactly, in a form that Spring treats as equivalent,
 // or as the list elements name[0], name[1] and so on.
-func (f *file) spelled(spelling string, k key) (property, bool) {
+func (f *propertiesFile) lookupSpelling(spelling string, k key) (property, bool) {
 	if p, found := f.raw[spelling]; found || k.exact {
 		return p, found
 	}
 	for _, p := range slices.Backward(f.props) {
-		if relaxed(p.key) == relaxed(spelling) {
+		if normalizeName(p.key) == normalizeName(spelling) {
 			return p, true
 		}
 	}
@@ -131,12 +131,12 @@ func (f *file) spelled(spelling string, k key) (property, bool) {
 }
 
 // unknown returns the unrecognized keys with their line numbers.
-func (f *file) unknown(keys []key) []string {
+func (f *propertiesFile) unknown(keys []key) []string {
 	var all []string
 	for _, p := range f.props {
 		base, _, _ := strings.Cut(p.key, "[")
-		_, direct := find(p.key, keys)
-		k, indexed := find(base, keys)
+		_, direct := findKey(p.key, keys)
+		k, indexed := findKey(base, keys)
 		if indexed {
 			_, indexed = k.value.(field[[]string])
 		}
@@ -149,7 +149,7 @@ func (f *file) unknown(keys []key) []string {
 
 // findClusterConf returns the path of the first cluster.conf that lists a member, or "". A
 // malformed file is returned too, so that its error is reported when it is read.
-func clusterConf(dirs []string) string {
+func findClusterConf(dirs []string) string {
 	for _, d := range dirs {
 		path := filepath.Join(d, "cluster.conf")
 		raw, err := os.ReadFile(path) //nolint:gosec // in a directory that the operator supplies
@@ -172,7 +172,7 @@ func clusterConf(dirs []string) string {
 // findMisnamedFiles lists files that were probably meant as the missing settings file or
 // cluster.conf, with the correct name. Windows hides the .txt extension, and Spring also reads
 // YAML.
-func misnamed(dirs []string, props *file, members string) []string {
+func findMisnamedFiles(dirs []string, props *propertiesFile, members string) []string {
 	var all []string
 	look := func(right string, wrong ...string) {
 		for _, d := range dirs {

@@ -14,13 +14,13 @@ var ErrCommandLine = errors.New("command line")
 // flags holds the values from the command line.
 type flags struct {
 	config string           // --config
-	said   map[string]entry // by key name
+	values map[string]entry // by key name
 }
 
 // parseFlags parses the command line. The values are validated later, with those from other
 // sources.
 func parseFlags(args []string, keys []key) (flags, error) {
-	f := flags{said: map[string]entry{}}
+	f := flags{values: map[string]entry{}}
 	set := flag.NewFlagSet("pharos", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	set.StringVar(&f.config, "config", "", "")
@@ -30,7 +30,7 @@ func parseFlags(args []string, keys []key) (flags, error) {
 		}
 		record := func(name string) func(string) error {
 			return func(v string) error {
-				f.said[k.name] = entry{value: v, source: "flag " + name}
+				f.values[k.name] = entry{value: v, source: "flag " + name}
 				return nil
 			}
 		}
@@ -58,19 +58,19 @@ func (f flags) set(kv string, keys []key) error {
 	if !found {
 		return errors.New("expected KEY=VALUE")
 	}
-	k, found := find(strings.TrimSpace(name), keys)
+	k, found := findKey(strings.TrimSpace(name), keys)
 	if !found {
 		return errors.New(`unknown setting; run "pharos settings" to list all settings`)
 	}
-	f.said[k.name] = entry{value: v, source: "flag --set"}
+	f.values[k.name] = entry{value: v, source: "flag --set"}
 	return nil
 }
 
 // findKey returns the key with the given name or alias.
-func find(name string, keys []key) (key, bool) {
+func findKey(name string, keys []key) (key, bool) {
 	for _, k := range keys {
 		for _, s := range k.spellings() {
-			if s == name || (!k.exact && relaxed(s) == relaxed(name)) {
+			if s == name || (!k.exact && normalizeName(s) == normalizeName(name)) {
 				return k, true
 			}
 		}
@@ -84,12 +84,12 @@ type Flag struct{ Name, Short, Value, Doc string }
 // Flags returns the server's flags.
 func Flags() (all []Flag) {
 	s := Default()
-	for _, k := range flatten(s.sections()) {
+	for _, k := range allKeys(s.sections()) {
 		if k.flag == "" {
 			continue
 		}
 		doc := k.usage
-		if d := k.shown(); d != "" {
+		if d := k.displayValue(); d != "" {
 			doc += " (default " + d + ")"
 		}
 		all = append(all, Flag{k.flag, k.short, "VALUE", doc})

@@ -10,7 +10,7 @@ import (
 
 // The rows follow distribution/bin/startup.sh of Nacos, and build/bin/docker-startup.sh,
 // build/conf/application.properties and build/Dockerfile of its images from 1.4 to 3.2.
-func TestSignsOfNacos(t *testing.T) {
+func TestNacosMigrationWarnings(t *testing.T) {
 	const (
 		mysql   = "MYSQL_SERVICE_HOST=db;MYSQL_SERVICE_DB_NAME=nacos;"
 		cluster = "MODE=cluster;NACOS_SERVERS=a b c;"
@@ -119,7 +119,7 @@ func TestSignsOfNacos(t *testing.T) {
 }
 
 // Unsupported Nacos options must be rejected rather than misinterpreted.
-func TestRefusedOptionsOfNacos(t *testing.T) {
+func TestUnsupportedNacosOptionsAreRejected(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, tt := range []struct{ args, env string }{
 		{args: "-p embedded"},
@@ -140,7 +140,7 @@ func TestRefusedOptionsOfNacos(t *testing.T) {
 	}
 }
 
-func TestZoneOfNacos(t *testing.T) {
+func TestNacosTimeZone(t *testing.T) {
 	image := "Asia/Shanghai"
 	if name, _ := time.Now().Zone(); name != "UTC" { // as with a mounted /etc/localtime
 		image = ""

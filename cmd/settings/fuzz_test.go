@@ -68,8 +68,8 @@ func FuzzExpand(f *testing.F) {
 		case errors.Is(err, errUnresolved), errors.Is(err, errTooDeep):
 		case err != nil:
 			t.Fatalf("an error that nobody knows: %v", err)
-		case len(got) > maxExpanded:
-			t.Fatalf("%d bytes of %d", len(got), maxExpanded)
+		case len(got) > maxExpandedBytes:
+			t.Fatalf("%d bytes of %d", len(got), maxExpandedBytes)
 		case !strings.Contains(s, "${") && got != s:
 			t.Fatalf("%q became %q", s, got)
 		}

@@ -10,21 +10,21 @@ import (
 
 // key defines one setting and binds it to its field.
 type key struct {
-	name    string   // the Nacos property name, or pharos.* if Nacos has none
-	aliases []string // other spellings in a file; the name takes precedence
-	env     []string // variables of the Nacos container image
-	flag    string   // long flag, without its dashes
-	short   string   // one-letter flag
-	usage   string   // help text of the flag
-	doc     string   // Markdown sentences for docs/reference/settings.md and the console
-	secret  bool     // never shown
-	masked  bool     // shown with embedded secrets masked
-	exact   bool     // no other spelling is accepted
-	quiet   bool     // shown only when set
-	sso     bool     // an invalid value is ignored unless OIDC is enabled
-	inert   bool     // accepted, but without effect in this version
-	lazy    bool     // an invalid value is ignored without an external database
-	value   value
+	name           string   // the Nacos property name, or pharos.* if Nacos has none
+	aliases        []string // other spellings in a file; the name takes precedence
+	env            []string // variables of the Nacos container image
+	flag           string   // long flag, without its dashes
+	short          string   // one-letter flag
+	usage          string   // help text of the flag
+	doc            string   // Markdown sentences for docs/reference/settings.md and the console
+	secret         bool     // never shown
+	masked         bool     // shown with embedded secrets masked
+	exact          bool     // no other spelling is accepted
+	hideIfUnset    bool     // shown only when set
+	oidcOnly       bool     // an invalid value is ignored unless OIDC is enabled
+	inert          bool     // accepted, but without effect in this version
+	externalDBOnly bool     // an invalid value is ignored without an external database
+	value          value
 }
 
 // spellings returns the key's name and aliases, in order of precedence.
@@ -43,7 +43,7 @@ func (k key) description() string {
 func (k key) variables() []string {
 	var all []string
 	for _, s := range k.spellings() {
-		for _, v := range []string{variable(s, ""), variable(s, "_")} {
+		for _, v := range []string{envName(s, ""), envName(s, "_")} {
 			if !slices.Contains(all, v) {
 				all = append(all, v)
 			}
@@ -53,7 +53,7 @@ func (k key) variables() []string {
 }
 
 // displayValue returns the value with secrets masked.
-func (k key) shown() string {
+func (k key) displayValue() string {
 	s := k.value.String()
 	switch {
 	case s == "":
@@ -70,20 +70,20 @@ func (k key) shown() string {
 }
 
 // quoteInvalid formats a rejected value for an error message, hiding it if it may be secret.
-func (k key) quoted(raw string) string {
+func (k key) quoteInvalid(raw string) string {
 	if k.secret || k.masked {
 		return "(not shown)"
 	}
-	const most = 80
-	if len(raw) > most {
-		raw = raw[:most] + "…"
+	const maxValue = 80
+	if len(raw) > maxValue {
+		raw = raw[:maxValue] + "…"
 	}
 	return `"` + oneLine(raw) + `"`
 }
 
 // envName converts a key name to an environment variable name as Spring does, replacing "-" with
 // dash.
-func variable(name, dash string) string {
+func envName(name, dash string) string {
 	for _, pair := range [...][2]string{{".", "_"}, {"-", dash}, {"[", "_"}, {"]", ""}} { // a Replacer takes 6 KB to build
 		name = strings.ReplaceAll(name, pair[0], pair[1])
 	}
@@ -91,7 +91,7 @@ func variable(name, dash string) string {
 }
 
 // normalizeName returns the form in which equivalent spellings of a key compare equal.
-func relaxed(name string) string {
+func normalizeName(name string) string {
 	return strings.ToLower(strings.ReplaceAll(name, "-", ""))
 }
 
@@ -101,9 +101,9 @@ func maskURL(raw string) string {
 	if strings.Contains(head, "(") { // (host=db,password=x)
 		head = regexp.MustCompile(`(?i)(password\d?\s*=)[^,)]*`).ReplaceAllString(head, "${1}******")
 	}
-	if at := strings.LastIndexByte(head, '@'); at >= 0 {
-		if slashes := strings.Index(head, "//"); slashes >= 0 && slashes < at {
-			head = head[:slashes+2] + "******" + head[at:]
+	if ptr := strings.LastIndexByte(head, '@'); ptr >= 0 {
+		if slashes := strings.Index(head, "//"); slashes >= 0 && slashes < ptr {
+			head = head[:slashes+2] + "******" + head[ptr:]
 		}
 	}
 	if !found {

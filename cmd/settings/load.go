@@ -46,15 +46,15 @@ type Loaded struct {
 func Load(args, environment []string) (*Loaded, error) {
 	l := &Loaded{Settings: Default(), sources: map[string]string{}}
 	l.all = l.Settings.sections()
-	keys := flatten(l.all)
-	r := reader{env: newEnviron(environment), file: &file{}}
+	keys := allKeys(l.all)
+	r := reader{env: newEnviron(environment), file: &propertiesFile{}}
 	var err error
 	if r.flags, err = parseFlags(args, keys); err != nil {
 		return nil, err
 	}
 	// Read the data directory first, because it determines where the properties file is searched
 	// for.
-	if dir, found := find("pharos.data.dir", keys); found {
+	if dir, found := findKey("pharos.data.dir", keys); found {
 		if err := l.read(&r, dir); err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func Load(args, environment []string) (*Loaded, error) {
 	if config == "" {
 		config = r.env[pharosPrefix+"CONFIG"]
 	}
-	dirs := candidates(config, l.Settings.Data.Dir)
+	dirs := searchDirs(config, l.Settings.Data.Dir)
 	if r.file, err = findFile(config, dirs); err != nil {
 		return nil, err
 	}
@@ -75,16 +75,16 @@ func Load(args, environment []string) (*Loaded, error) {
 	l.File = r.file.path
 	l.Ignored = append(r.file.unknown(keys), r.env.unknown(keys)...)
 	for _, k := range keys {
-		if source, said := l.sources[k.name]; said && k.inert {
+		if source, isSet := l.sources[k.name]; isSet && k.inert {
 			l.Ignored = append(l.Ignored, k.name+" ("+source+"; has no effect)")
 		}
 	}
 	l.lookUpMembers(dirs)
-	l.Ignored = append(l.Ignored, misnamed(dirs, r.file, l.Settings.Cluster.ConfFile)...)
-	if err := l.settle(); err != nil {
+	l.Ignored = append(l.Ignored, findMisnamedFiles(dirs, r.file, l.Settings.Cluster.ConfFile)...)
+	if err := l.finalize(); err != nil {
 		return l, err
 	}
-	l.findFormer(&r, keys, config, dirs)
+	l.checkNacosEnvironment(&r, keys, config, dirs)
 	return l, nil
 }
 
@@ -92,20 +92,20 @@ func Load(args, environment []string) (*Loaded, error) {
 type reader struct {
 	flags flags
 	env   environ
-	file  *file
+	file  *propertiesFile
 }
 
 // lookup returns a key's value from the source with the highest precedence.
-func (r *reader) said(k key) (entry, bool, error) {
-	if e, found := r.flags.said[k.name]; found {
+func (r *reader) lookup(k key) (entry, bool, error) {
+	if e, found := r.flags.values[k.name]; found {
 		return e, true, nil
 	}
-	for _, layer := range []func(key) (entry, bool){r.env.own, r.env.relaxed, r.env.image} {
+	for _, layer := range []func(key) (entry, bool){r.env.lookupPharos, r.env.lookupSpring, r.env.lookupImage} {
 		if e, found := layer(k); found {
 			return e, true, nil
 		}
 	}
-	e, found := r.file.said(k)
+	e, found := r.file.lookup(k)
 	if !found {
 		return entry{}, false, nil
 	}
@@ -120,7 +120,7 @@ func (r *reader) said(k key) (entry, bool, error) {
 // placeholder resolves the name in a ${} placeholder. It tries the environment, by exact and
 // Spring-style name, and then the file.
 func (r *reader) placeholder(name string) (string, bool) {
-	for _, v := range []string{name, variable(name, ""), variable(name, "_")} {
+	for _, v := range []string{name, envName(name, ""), envName(name, "_")} {
 		if val, found := r.env[v]; found {
 			return val, true
 		}
@@ -131,7 +131,7 @@ func (r *reader) placeholder(name string) (string, bool) {
 
 // read sets one key's field from its highest-precedence source.
 func (l *Loaded) read(r *reader, k key) error {
-	e, found, err := r.said(k)
+	e, found, err := r.lookup(k)
 	if !found {
 		return nil
 	}
@@ -142,44 +142,44 @@ func (l *Loaded) read(r *reader, k key) error {
 		l.sources[k.name] = e.source
 		return nil
 	}
-	if k.lazy && !l.Settings.Storage.External() { // Nacos would not read it either
+	if k.externalDBOnly && !l.Settings.Storage.External() { // Nacos would not read it either
 		return nil
 	}
-	if k.sso && l.Settings.Auth.SystemType != "oidc" {
+	if k.oidcOnly && l.Settings.Auth.SystemType != "oidc" {
 		return nil
 	}
-	why := k.quoted(e.value)
-	if !errors.Is(err, errIll) {
-		why += " (" + oneLine(err.Error()) + ")"
+	detail := k.quoteInvalid(e.value)
+	if !errors.Is(err, errInvalidValue) {
+		detail += " (" + oneLine(err.Error()) + ")"
 	}
-	return &Error{Source: e.source, Key: k.name, Value: why, Allowed: k.value.Allowed()}
+	return &Error{Source: e.source, Key: k.name, Value: detail, Allowed: k.value.Allowed()}
 }
 
 // lookUpMembers finds the cluster.conf. As in Nacos it takes precedence over a member
 // list of the properties file; a list from another source takes precedence over both.
 func (l *Loaded) lookUpMembers(dirs []string) {
 	c := &l.Settings.Cluster
-	said := l.sources["nacos.member.list"]
-	outside := len(c.MemberList) > 0 && (strings.HasPrefix(said, "flag ") || strings.HasPrefix(said, "environment "))
+	isSet := l.sources["nacos.member.list"]
+	outside := len(c.MemberList) > 0 && (strings.HasPrefix(isSet, "flag ") || strings.HasPrefix(isSet, "environment "))
 	if outside {
 		return
 	}
-	if c.ConfFile = clusterConf(dirs); c.ConfFile != "" {
+	if c.ConfFile = findClusterConf(dirs); c.ConfFile != "" {
 		c.MemberList = nil
 	}
 }
 
 // finalize derives the values that depend on several settings, and rejects inconsistent
 // combinations.
-func (l *Loaded) settle() error {
+func (l *Loaded) finalize() error {
 	s := &l.Settings
 	s.Cluster.Pods = l.source("pharos.cluster.dns") == sourcePods
-	s.Cluster.settle()
+	s.Cluster.resolveMode()
 	if s.Storage.External() && s.Storage.Number == 0 {
 		s.Storage.Number = 1
 	}
-	s.Storage.settle()
-	if err := s.Storage.check(l.source("spring.sql.init.platform")); err != nil {
+	s.Storage.finalize()
+	if err := s.Storage.validate(l.source("spring.sql.init.platform")); err != nil {
 		return err
 	}
 	if (s.TLS.CertFile == "") != (s.TLS.KeyFile == "") {
@@ -189,7 +189,7 @@ func (l *Loaded) settle() error {
 		return errors.New("nacos.remote.server.rpc.tls.mutualAuthEnable is true, but no CA is configured to verify client certificates; " +
 			"set nacos.remote.server.rpc.tls.trustCollectionCertFile")
 	}
-	if err := cmp.Or(s.DNS.settle(s.Server.DNSPort), s.Auth.settle()); err != nil {
+	if err := cmp.Or(s.DNS.finalize(s.Server.DNSPort), s.Auth.validate()); err != nil {
 		return err
 	}
 	// A conflict with the default console port is allowed. The port is then in use, which causes
@@ -204,7 +204,7 @@ func (l *Loaded) settle() error {
 
 // source returns the source of a key's value.
 func (l *Loaded) source(name string) string {
-	if s, said := l.sources[name]; said {
+	if s, isSet := l.sources[name]; isSet {
 		return s
 	}
 	return sourceDefault

@@ -48,7 +48,7 @@ func mustLoad(t *testing.T, file string, args, env []string) *settings.Loaded {
 	return l
 }
 
-func TestNothingSetIsTheDefault(t *testing.T) {
+func TestDefaults(t *testing.T) {
 	l := mustLoad(t, "", nil, nil)
 	if diff := cmp.Diff(settings.Default(), l.Settings); diff != "" {
 		t.Errorf("settings differ from the defaults (-want +got):\n%s", diff)
@@ -58,7 +58,7 @@ func TestNothingSetIsTheDefault(t *testing.T) {
 	}
 }
 
-func TestLastWins(t *testing.T) {
+func TestSourcePrecedence(t *testing.T) {
 	const file = "server.port=1111\n"
 	image := "NACOS_APPLICATION_PORT=2222"
 	relaxed := "SERVER_PORT=3333"
@@ -90,7 +90,7 @@ func TestLastWins(t *testing.T) {
 			if l.Settings.Server.Port != tt.port {
 				t.Errorf("port %d, want %d", l.Settings.Server.Port, tt.port)
 			}
-			if got := printed(t, l, "server.port"); !strings.HasSuffix(got, "("+tt.source+")") {
+			if got := printedLine(t, l, "server.port"); !strings.HasSuffix(got, "("+tt.source+")") {
 				t.Errorf("printed %q, want the source %q", got, tt.source)
 			}
 		})
@@ -98,7 +98,7 @@ func TestLastWins(t *testing.T) {
 }
 
 // printedLine returns the line of `pharos settings` for one key.
-func printed(t *testing.T, l *settings.Loaded, key string) string {
+func printedLine(t *testing.T, l *settings.Loaded, key string) string {
 	t.Helper()
 	var b strings.Builder
 	if err := l.Print(&b); err != nil {
@@ -112,7 +112,7 @@ func printed(t *testing.T, l *settings.Loaded, key string) string {
 	return ""
 }
 
-func TestRefusedValueIsOneLine(t *testing.T) {
+func TestInvalidValueErrors(t *testing.T) {
 	_, badNetwork := egress.Parse([]string{"10.0.0.0/40"})
 	if badNetwork == nil {
 		t.Fatal("10.0.0.0/40 was accepted as a network")

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-func number(at *int, least, most int) value {
+func number(ptr *int, minValue, maxValue int) value {
 	return field[int]{
-		at: at, show: strconv.Itoa, allowed: fmt.Sprintf("an integer from %d to %d", least, most),
+		ptr: ptr, format: strconv.Itoa, allowed: fmt.Sprintf("an integer from %d to %d", minValue, maxValue),
 		parse: func(s string) (int, error) {
 			n, err := strconv.Atoi(s)
-			if err != nil || n < least || n > most {
-				return 0, errIll
+			if err != nil || n < minValue || n > maxValue {
+				return 0, errInvalidValue
 			}
 			return n, nil
 		},
@@ -21,23 +21,23 @@ func number(at *int, least, most int) value {
 }
 
 // millis binds a duration that Nacos expresses in milliseconds.
-func millis(at *time.Duration, least, most time.Duration) value {
-	return duration(at, time.Millisecond, least, most)
+func millis(ptr *time.Duration, minValue, maxValue time.Duration) value {
+	return duration(ptr, time.Millisecond, minValue, maxValue)
 }
 
 // seconds binds a duration that Nacos expresses in seconds.
-func seconds(at *time.Duration, least, most time.Duration) value {
-	return duration(at, time.Second, least, most)
+func seconds(ptr *time.Duration, minValue, maxValue time.Duration) value {
+	return duration(ptr, time.Second, minValue, maxValue)
 }
 
-func duration(at *time.Duration, unit, least, most time.Duration) value {
+func duration(ptr *time.Duration, unit, minValue, maxValue time.Duration) value {
 	name := "milliseconds"
 	if unit == time.Second {
 		name = "seconds"
 	}
 	return field[time.Duration]{
-		at: at, allowed: fmt.Sprintf("a number of %s or a duration such as 90s or 5m, from %s to %s", name, showDuration(least), showDuration(most)),
-		show: func(d time.Duration) string {
+		ptr: ptr, allowed: fmt.Sprintf("a number of %s or a duration such as 90s or 5m, from %s to %s", name, formatDuration(minValue), formatDuration(maxValue)),
+		format: func(d time.Duration) string {
 			if d%unit == 0 {
 				return strconv.FormatInt(int64(d/unit), 10)
 			}
@@ -46,13 +46,13 @@ func duration(at *time.Duration, unit, least, most time.Duration) value {
 		parse: func(s string) (time.Duration, error) {
 			d, err := time.ParseDuration(s)
 			if n, bare := strconv.ParseInt(s, 10, 64); bare == nil {
-				if n < 0 || n > int64(most/unit) {
-					return 0, errIll
+				if n < 0 || n > int64(maxValue/unit) {
+					return 0, errInvalidValue
 				}
 				d, err = time.Duration(n)*unit, nil
 			}
-			if err != nil || d < least || d > most {
-				return 0, errIll
+			if err != nil || d < minValue || d > maxValue {
+				return 0, errInvalidValue
 			}
 			return d, nil
 		},
@@ -60,39 +60,39 @@ func duration(at *time.Duration, unit, least, most time.Duration) value {
 }
 
 // formatDuration formats d without trailing zero units: 24h instead of 24h0m0s.
-func showDuration(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	return strings.Replace(strings.Replace(d.String(), "h0m0s", "h", 1), "m0s", "m", 1)
 }
 
 // sizeUnits lists the size prefixes. They are powers of 1024, as in Spring.
 const sizeUnits = "KMGT"
 
-func size(at *int64, least, most int64) value {
+func size(ptr *int64, minValue, maxValue int64) value {
 	return field[int64]{
-		at: at, allowed: "a size such as 65536, 512KB or 10MB, from " + showSize(least) + " to " + showSize(most), show: showSize,
+		ptr: ptr, allowed: "a size such as 65536, 512KB or 10MB, from " + formatSize(minValue) + " to " + formatSize(maxValue), format: formatSize,
 		parse: func(s string) (int64, error) {
-			n, err := parseSize(s, most)
-			if err != nil || n < least {
-				return 0, errIll
+			n, err := parseSize(s, maxValue)
+			if err != nil || n < minValue {
+				return 0, errInvalidValue
 			}
 			return n, nil
 		},
 	}
 }
 
-func sizeInt(at *int, least, most int64) value {
-	f, ok := size(new(int64), least, most).(field[int64])
+func sizeInt(ptr *int, minValue, maxValue int64) value {
+	f, ok := size(new(int64), minValue, maxValue).(field[int64])
 	if !ok {
 		return nil
 	}
 	return field[int]{
-		at: at, allowed: f.allowed, show: func(n int) string { return f.show(int64(n)) },
+		ptr: ptr, allowed: f.allowed, format: func(n int) string { return f.format(int64(n)) },
 		parse: func(s string) (int, error) { n, err := f.parse(s); return int(n), err },
 	}
 }
 
 // parseSize parses a size such as 65536, 512K, 512KB or 512KiB.
-func parseSize(s string, most int64) (int64, error) {
+func parseSize(s string, maxValue int64) (int64, error) {
 	s = strings.TrimSuffix(strings.TrimSuffix(strings.ToUpper(s), "B"), "I")
 	unit := int64(1)
 	if s != "" {
@@ -101,13 +101,13 @@ func parseSize(s string, most int64) (int64, error) {
 		}
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(s), 10, 64)
-	if err != nil || n < 0 || n > most/unit {
-		return 0, errIll
+	if err != nil || n < 0 || n > maxValue/unit {
+		return 0, errInvalidValue
 	}
 	return n * unit, nil
 }
 
-func showSize(n int64) string {
+func formatSize(n int64) string {
 	unit := ""
 	for i := 0; i < len(sizeUnits) && n >= 1<<10 && n%(1<<10) == 0; i++ {
 		n, unit = n>>10, sizeUnits[i:i+1]+"B"

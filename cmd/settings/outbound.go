@@ -27,19 +27,19 @@ func (o *Outbound) keys() []key {
 	}
 }
 
-func networks(at *[]string) value {
-	f, _ := list(at).(field[[]string])
+func networks(ptr *[]string) value {
+	f, _ := list(ptr).(field[[]string])
 	words := f.parse
 	f.parse = func(s string) ([]string, error) {
 		all, err := words(s)
 		if err == nil && len(all) == 0 {
-			err = errIll
+			err = errInvalidValue
 		}
 		if err == nil {
 			_, err = egress.Parse(all)
 		}
 		return all, err
 	}
-	f.empty, f.allowed = false, "a list of CIDR ranges (such as 10.0.0.0/8), IP addresses or the keywords "+strings.Join(egress.Words(), ", ")
+	f.allowEmpty, f.allowed = false, "a list of CIDR ranges (such as 10.0.0.0/8), IP addresses or the keywords "+strings.Join(egress.Words(), ", ")
 	return f
 }

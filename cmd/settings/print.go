@@ -23,8 +23,8 @@ func (l *Loaded) Print(w io.Writer) error {
 	for _, sec := range l.all {
 		heading(sec.title)
 		for _, k := range sec.keys {
-			if source := l.source(k.name); !k.quiet || source != sourceDefault {
-				line(k.name, k.shown(), "("+source+")")
+			if source := l.source(k.name); !k.hideIfUnset || source != sourceDefault {
+				line(k.name, k.displayValue(), "("+source+")")
 			}
 		}
 	}

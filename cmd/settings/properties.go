@@ -11,7 +11,7 @@ import (
 )
 
 // maxFileBytes limits the size of a properties file. The file that Nacos ships is about 15 KB.
-const maxFile = 1 << 20
+const maxFileBytes = 1 << 20
 
 // property is one entry in a properties file. Escapes in its value are decoded, but placeholders
 // are not expanded.
@@ -24,8 +24,8 @@ type property struct {
 // one logical line at a time, because the library reports line numbers only in errors. A line that
 // is not valid UTF-8 is read as Latin-1, the format's original encoding.
 func parseProperties(raw []byte) ([]property, error) {
-	if len(raw) > maxFile {
-		return nil, fmt.Errorf("file exceeds the limit of %d bytes", maxFile)
+	if len(raw) > maxFileBytes {
+		return nil, fmt.Errorf("file exceeds the limit of %d bytes", maxFileBytes)
 	}
 	raw, err := cluster.Text(raw)
 	if err != nil {
@@ -62,7 +62,7 @@ func logicalLines(s string) func(yield func(int, string) bool) {
 			case head == "", head[0] == '#', head[0] == '!':
 				continue
 			}
-			for goesOn(lines[i]) && i+1 < len(lines) {
+			for isContinued(lines[i]) && i+1 < len(lines) {
 				i++
 			}
 			if !yield(first+1, strings.Join(lines[first:i+1], "\n")) {
@@ -73,7 +73,7 @@ func logicalLines(s string) func(yield func(int, string) bool) {
 }
 
 // isContinued reports whether a line ends in an unescaped backslash.
-func goesOn(line string) bool {
+func isContinued(line string) bool {
 	n := len(line) - len(strings.TrimRight(line, `\`))
 	return n%2 == 1
 }

@@ -88,7 +88,7 @@ func (s *Settings) sections() []section {
 }
 
 // allKeys returns the keys of all sections.
-func flatten(all []section) []key {
+func allKeys(all []section) []key {
 	var keys []key
 	for _, sec := range all {
 		keys = append(keys, sec.keys...)
@@ -105,7 +105,7 @@ type Data struct {
 
 func (d *Data) keys() []key {
 	return []key{
-		{name: "pharos.data.dir", flag: "data", usage: "data directory", doc: "Directory for all persistent data, including the embedded database, keys and the Raft log.", value: filled(&d.Dir)},
+		{name: "pharos.data.dir", flag: "data", usage: "data directory", doc: "Directory for all persistent data, including the embedded database, keys and the Raft log.", value: nonEmptyText(&d.Dir)},
 		{name: "pharos.data.ignore-derby", doc: "Start even if the embedded Derby database of a Nacos server (`derby-data`) is present. Pharos does not read that database.", value: boolean(&d.IgnoreDerby)},
 	}
 }

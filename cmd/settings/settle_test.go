@@ -132,7 +132,7 @@ func TestAuthModes(t *testing.T) {
 
 // Servers on one machine may differ only in --port and --data, so a conflict with the default
 // console port must not prevent startup.
-func TestConsolePortGivesWay(t *testing.T) {
+func TestDefaultConsolePortMayConflict(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, port := range []string{"7080", "8080", "9080"} {
 		if _, err := settings.Load([]string{"--port", port}, nil); err != nil {
@@ -143,7 +143,7 @@ func TestConsolePortGivesWay(t *testing.T) {
 
 // The Nacos Helm chart configures cluster members with only these three variables, and the image's
 // README documents MEMBER_LIST.
-func TestVariablesOfContainers(t *testing.T) {
+func TestContainerVariables(t *testing.T) {
 	chart := []string{"SERVICE_NAME=nacos-hs", "POD_NAMESPACE=prod", "DOMAIN_NAME=cluster.local"}
 	l := mustLoad(t, "", nil, chart)
 	if c := l.Settings.Cluster; c.Standalone || !c.Pods || c.DNS != "nacos-hs.prod.svc.cluster.local" {
@@ -167,7 +167,7 @@ func TestVariablesOfContainers(t *testing.T) {
 }
 
 // A file in any common encoding is either read correctly or rejected with a reason.
-func TestEncodingsOfFiles(t *testing.T) {
+func TestFileEncodings(t *testing.T) {
 	wide := func(s string, order binary.AppendByteOrder) string {
 		b := order.AppendUint16(nil, 0xFEFF)
 		for _, u := range utf16.Encode([]rune(s)) {
@@ -199,7 +199,7 @@ func TestEncodingsOfFiles(t *testing.T) {
 	}
 }
 
-func TestMisnamedFilesAreNamed(t *testing.T) {
+func TestMisnamedFilesAreReported(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	write(t, dir, "conf/application.properties.txt", "server.port=9001\n")

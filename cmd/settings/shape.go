@@ -11,28 +11,28 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-func address(at *string) value {
-	return field[string]{at: at, show: same, allowed: "an IP address, localhost, or an empty value for all addresses", empty: true, parse: func(s string) (string, error) {
+func address(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "an IP address, localhost, or an empty value for all addresses", allowEmpty: true, parse: func(s string) (string, error) {
 		if s == "" || s == "localhost" {
 			return s, nil
 		}
 		a, err := netip.ParseAddr(strings.Trim(s, "[]"))
 		if err != nil {
-			return "", errIll
+			return "", errInvalidValue
 		}
 		return a.String(), nil
 	}}
 }
 
-func contextPath(at *string) value {
-	return field[string]{at: at, show: same, allowed: "a URL path such as /nacos or /, containing only letters, digits and -._~/", empty: true, parse: func(s string) (string, error) {
+func contextPath(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a URL path such as /nacos or /, containing only letters, digits and -._~/", allowEmpty: true, parse: func(s string) (string, error) {
 		s = strings.Trim(s, "/")
 		if s == "" {
 			return "", nil
 		}
 		for seg := range strings.SplitSeq(s, "/") {
 			if seg == "" || seg == "." || seg == ".." || strings.ContainsFunc(seg, notPathRune) {
-				return "", errIll
+				return "", errInvalidValue
 			}
 		}
 		return "/" + s, nil
@@ -45,8 +45,8 @@ func notPathRune(r rune) bool {
 
 // platform binds the database platform: mysql, postgresql, or empty for embedded storage, which
 // Nacos calls derby.
-func platform(at *string) value {
-	return field[string]{at: at, show: same, allowed: "mysql, postgresql, or an empty value for embedded storage", empty: true, parse: func(s string) (string, error) {
+func platform(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "mysql, postgresql, or an empty value for embedded storage", allowEmpty: true, parse: func(s string) (string, error) {
 		switch strings.ToLower(s) {
 		case "", "derby", "embedded", "sqlite":
 			return "", nil
@@ -55,13 +55,13 @@ func platform(at *string) value {
 		case postgresql:
 			return postgresql, nil
 		default:
-			return "", errIll
+			return "", errInvalidValue
 		}
 	}}
 }
 
-func jdbcURL(at *string) value {
-	return field[string]{at: at, show: same, allowed: "a JDBC URL such as jdbc:mysql://host:port/database or jdbc:postgresql://host:port/database", empty: true, parse: func(s string) (string, error) {
+func jdbcURL(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a JDBC URL such as jdbc:mysql://host:port/database or jdbc:postgresql://host:port/database", allowEmpty: true, parse: func(s string) (string, error) {
 		if s == "" || platformOf(s) == postgresql { // every part of a PostgreSQL URL is optional
 			return s, nil
 		}
@@ -70,44 +70,44 @@ func jdbcURL(at *string) value {
 		host, database, slash := strings.Cut(rest, "/")
 		known := strings.HasPrefix(scheme, "jdbc:mysql") || strings.HasPrefix(scheme, "jdbc:mariadb")
 		if !ok || !known || !slash || host == "" || strings.HasPrefix(host, ":") || database == "" {
-			return "", errIll
+			return "", errInvalidValue
 		}
 		return s, nil
 	}}
 }
 
-func webURL(at *string) value  { return urlOf(at, true, "http", "https") }
-func ldapURL(at *string) value { return urlOf(at, false, "ldap", "ldaps") }
+func webURL(ptr *string) value  { return urlOf(ptr, true, "http", "https") }
+func ldapURL(ptr *string) value { return urlOf(ptr, false, "ldap", "ldaps") }
 
-func urlOf(at *string, empty bool, schemes ...string) value {
-	return field[string]{at: at, show: same, allowed: "a URL that starts with " + strings.Join(schemes, ":// or ") + "://", empty: empty, parse: func(s string) (string, error) {
+func urlOf(ptr *string, empty bool, schemes ...string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a URL that starts with " + strings.Join(schemes, ":// or ") + "://", allowEmpty: empty, parse: func(s string) (string, error) {
 		if s == "" {
 			return "", nil
 		}
 		u, err := url.Parse(s)
 		if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
-			return "", errIll
+			return "", errInvalidValue
 		}
 		return s, nil
 	}}
 }
 
-func aesKey(at *string) value {
-	return field[string]{at: at, show: same, allowed: "a Base64-encoded 32-byte key", empty: true, parse: func(s string) (string, error) {
+func aesKey(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a Base64-encoded 32-byte key", allowEmpty: true, parse: func(s string) (string, error) {
 		if b, err := base64.StdEncoding.DecodeString(s); s != "" && (err != nil || len(b) != 32) {
-			return "", errIll
+			return "", errInvalidValue
 		}
 		return s, nil
 	}}
 }
 
-func level(at *slog.Level) value {
+func level(ptr *slog.Level) value {
 	return field[slog.Level]{
-		at: at, show: func(l slog.Level) string { return strings.ToLower(l.String()) }, allowed: "one of debug, info, warn, error",
+		ptr: ptr, format: func(l slog.Level) string { return strings.ToLower(l.String()) }, allowed: "one of debug, info, warn, error",
 		parse: func(s string) (slog.Level, error) {
 			var l slog.Level
 			if err := l.UnmarshalText([]byte(s)); err != nil {
-				return 0, errIll
+				return 0, errInvalidValue
 			}
 			return l, nil
 		},
@@ -115,17 +115,17 @@ func level(at *slog.Level) value {
 }
 
 // secretWords binds the list of words that mark a config key as secret.
-func secretWords(at *[]string) value {
-	words := list(at).(field[[]string]) //nolint:forcetypeassert // list always returns this type
+func secretWords(ptr *[]string) value {
+	words := list(ptr).(field[[]string]) //nolint:forcetypeassert // list always returns this type
 	split := words.parse
-	words.allowed, words.empty = "a list of at most 64 words, each with 3 to 64 letters or digits", false
+	words.allowed, words.allowEmpty = "a list of at most 64 words, each with 3 to 64 letters or digits", false
 	words.parse = func(s string) ([]string, error) {
 		all, err := split(s)
 		if err == nil {
 			_, err = mask.New(all)
 		}
 		if err != nil {
-			return nil, errIll
+			return nil, errInvalidValue
 		}
 		return all, nil
 	}

@@ -93,9 +93,9 @@ func (s *Storage) sourceKeys(i int) []key {
 		user, password = append(user, "db.user"), append(password, "db.password")
 	}
 	return []key{
-		{name: "db.url." + n, aliases: []string{"db.url[" + n + "]"}, quiet: i > 0, lazy: true, masked: true, doc: "JDBC URL of external database " + n + ", such as `jdbc:mysql://host:3306/nacos` or `jdbc:postgresql://host:5432/nacos`.", value: jdbcURL(&src.URL)},
-		{name: "db.user." + n, aliases: user, quiet: i > 0, lazy: true, doc: "Username for external database " + n + ". Any database without its own username uses `db.user.0` and `db.password.0`.", value: text(&src.User)},
-		{name: "db.password." + n, aliases: password, quiet: i > 0, lazy: true, secret: true, doc: "Password for external database " + n + ".", value: text(&src.Password)},
+		{name: "db.url." + n, aliases: []string{"db.url[" + n + "]"}, hideIfUnset: i > 0, externalDBOnly: true, masked: true, doc: "JDBC URL of external database " + n + ", such as `jdbc:mysql://host:3306/nacos` or `jdbc:postgresql://host:5432/nacos`.", value: jdbcURL(&src.URL)},
+		{name: "db.user." + n, aliases: user, hideIfUnset: i > 0, externalDBOnly: true, doc: "Username for external database " + n + ". Any database without its own username uses `db.user.0` and `db.password.0`.", value: text(&src.User)},
+		{name: "db.password." + n, aliases: password, hideIfUnset: i > 0, externalDBOnly: true, secret: true, doc: "Password for external database " + n + ".", value: text(&src.Password)},
 	}
 }
 
@@ -111,7 +111,7 @@ func platformOf(url string) string {
 
 // validate rejects a database URL that is missing or belongs to another platform. source is where
 // the platform was set.
-func (s *Storage) check(source string) error {
+func (s *Storage) validate(source string) error {
 	for i, src := range s.Sources {
 		switch {
 		case src.URL == "":
@@ -127,7 +127,7 @@ func (s *Storage) check(source string) error {
 
 // finalize truncates Sources to db.num. A source without a user inherits the first source's
 // credentials.
-func (s *Storage) settle() {
+func (s *Storage) finalize() {
 	if !s.External() {
 		s.Sources = nil
 		return

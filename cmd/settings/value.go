@@ -17,15 +17,15 @@ type value interface {
 
 // errInvalidValue is the generic error for an invalid field value. The field's Allowed method
 // describes the valid values.
-var errIll = errors.New("invalid value")
+var errInvalidValue = errors.New("invalid value")
 
 // field implements value for a variable of type T.
 type field[T any] struct {
-	at      *T
-	parse   func(string) (T, error)
-	show    func(T) string
-	allowed string
-	empty   bool // an empty string is a value rather than "unset"
+	ptr        *T
+	parse      func(string) (T, error)
+	format     func(T) string
+	allowed    string
+	allowEmpty bool // an empty string is a value rather than "unset"
 }
 
 func (f field[T]) Set(raw string) error {
@@ -33,44 +33,44 @@ func (f field[T]) Set(raw string) error {
 	if err != nil {
 		return err
 	}
-	*f.at = v
+	*f.ptr = v
 	return nil
 }
 
-func (f field[T]) String() string   { return f.show(*f.at) }
+func (f field[T]) String() string   { return f.format(*f.ptr) }
 func (f field[T]) Allowed() string  { return f.allowed }
-func (f field[T]) TakesEmpty() bool { return f.empty }
+func (f field[T]) TakesEmpty() bool { return f.allowEmpty }
 
-func same(s string) string { return s }
+func identity(s string) string { return s }
 
-func text(at *string) value {
-	return field[string]{at: at, show: same, allowed: "a string", empty: true, parse: func(s string) (string, error) {
+func text(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a string", allowEmpty: true, parse: func(s string) (string, error) {
 		return s, nil
 	}}
 }
 
 // nonEmptyText binds a string for which an empty value counts as unset.
-func filled(at *string) value {
-	return field[string]{at: at, show: same, allowed: "a non-empty string", parse: func(s string) (string, error) {
+func nonEmptyText(ptr *string) value {
+	return field[string]{ptr: ptr, format: identity, allowed: "a non-empty string", parse: func(s string) (string, error) {
 		if s == "" { // only flags get here; other sources skip empty values
-			return "", errIll
+			return "", errInvalidValue
 		}
 		return s, nil
 	}}
 }
 
-func oneOf(at *string, choices ...string) value {
+func oneOf(ptr *string, choices ...string) value {
 	named := slices.DeleteFunc(slices.Clone(choices), func(s string) bool { return s == "" })
-	return field[string]{at: at, show: same, allowed: "one of " + strings.Join(named, ", "), parse: func(s string) (string, error) {
+	return field[string]{ptr: ptr, format: identity, allowed: "one of " + strings.Join(named, ", "), parse: func(s string) (string, error) {
 		if s = strings.ToLower(s); !slices.Contains(named, s) {
-			return "", errIll
+			return "", errInvalidValue
 		}
 		return s, nil
 	}}
 }
 
 // parseBool parses the boolean spellings that Spring accepts.
-func truth(s string) (value, ok bool) {
+func parseBool(s string) (value, ok bool) {
 	switch strings.ToLower(s) {
 	case "true", "on", "yes", "1":
 		return true, true
@@ -81,32 +81,32 @@ func truth(s string) (value, ok bool) {
 	}
 }
 
-func boolean(at *bool) value {
-	return field[bool]{at: at, show: strconv.FormatBool, allowed: "true or false", parse: func(s string) (bool, error) {
-		v, ok := truth(s)
+func boolean(ptr *bool) value {
+	return field[bool]{ptr: ptr, format: strconv.FormatBool, allowed: "true or false", parse: func(s string) (bool, error) {
+		v, ok := parseBool(s)
 		if !ok {
-			return false, errIll
+			return false, errInvalidValue
 		}
 		return v, nil
 	}}
 }
 
 // keywordBool binds a boolean that also accepts the Nacos image's keywords for true and false.
-func word(at *bool, yes string, no ...string) value {
-	return field[bool]{at: at, show: strconv.FormatBool, allowed: "true, false or " + yes, parse: func(s string) (bool, error) {
+func keywordBool(ptr *bool, yes string, no ...string) value {
+	return field[bool]{ptr: ptr, format: strconv.FormatBool, allowed: "true, false or " + yes, parse: func(s string) (bool, error) {
 		if strings.EqualFold(s, yes) {
 			return true, nil
 		}
-		v, ok := truth(s)
+		v, ok := parseBool(s)
 		if !ok && !slices.Contains(no, strings.ToLower(s)) {
-			return false, errIll
+			return false, errInvalidValue
 		}
 		return v, nil
 	}}
 }
 
-func preferHost(at *bool) value { return word(at, "hostname", "ip") }
-func embedded(at *bool) value   { return word(at, "embedded") }
+func preferHost(ptr *bool) value { return keywordBool(ptr, "hostname", "ip") }
+func embedded(ptr *bool) value   { return keywordBool(ptr, "embedded") }
 
 // Choice is a boolean that may also be unset.
 type Choice uint8
@@ -138,12 +138,12 @@ func (c Choice) String() string {
 	}
 }
 
-func choice(at *Choice) value {
-	return field[Choice]{at: at, show: Choice.String, allowed: "true or false", parse: func(s string) (Choice, error) {
-		v, ok := truth(s)
+func choice(ptr *Choice) value {
+	return field[Choice]{ptr: ptr, format: Choice.String, allowed: "true or false", parse: func(s string) (Choice, error) {
+		v, ok := parseBool(s)
 		switch {
 		case !ok:
-			return Unsaid, errIll
+			return Unsaid, errInvalidValue
 		case v:
 			return Yes, nil
 		default:
@@ -152,10 +152,10 @@ func choice(at *Choice) value {
 	}}
 }
 
-func list(at *[]string) value {
+func list(ptr *[]string) value {
 	return field[[]string]{
-		at: at, allowed: "a list separated by commas or spaces", empty: true,
-		show: func(all []string) string { return strings.Join(all, ",") },
+		ptr: ptr, allowed: "a list separated by commas or spaces", allowEmpty: true,
+		format: func(all []string) string { return strings.Join(all, ",") },
 		parse: func(s string) ([]string, error) {
 			return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' || r == '\n' }), nil
 		},

@@ -15,8 +15,8 @@ type Shown struct {
 func (l *Loaded) Each(fn func(Shown)) {
 	for _, sec := range l.all {
 		for _, k := range sec.keys {
-			if source := l.source(k.name); !k.quiet || source != sourceDefault {
-				fn(Shown{sec.title, k.name, k.shown(), source, k.secret, k.description()})
+			if source := l.source(k.name); !k.hideIfUnset || source != sourceDefault {
+				fn(Shown{sec.title, k.name, k.displayValue(), source, k.secret, k.description()})
 			}
 		}
 	}

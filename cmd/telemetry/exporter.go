@@ -44,13 +44,13 @@ func (s signal) option(name string) string {
 	return strings.TrimSpace(cmp.Or(os.Getenv(prefix+string(s)+"_"+name), os.Getenv(prefix+name)))
 }
 
-func (s signal) on() bool {
+func (s signal) isEnabled() bool {
 	exporters := cmp.Or(strings.ToLower(os.Getenv("OTEL_"+string(s)+"_EXPORTER")), "otlp")
 	return s.option("ENDPOINT") != "" && strings.Contains(exporters, "otlp") && !strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true")
 }
 
 func spanExporter(ctx context.Context, rule egress.Rule) (trace.SpanExporter, error) {
-	switch c, err := traces.client(rule); {
+	switch c, err := traces.newTransport(rule); {
 	case err != nil:
 		return nil, err
 	case c.http != nil:
@@ -61,7 +61,7 @@ func spanExporter(ctx context.Context, rule egress.Rule) (trace.SpanExporter, er
 }
 
 func metricExporter(ctx context.Context, rule egress.Rule) (metric.Exporter, error) {
-	switch c, err := metrics.client(rule); {
+	switch c, err := metrics.newTransport(rule); {
 	case err != nil:
 		return nil, err
 	case c.http != nil:
@@ -72,31 +72,31 @@ func metricExporter(ctx context.Context, rule egress.Rule) (metric.Exporter, err
 }
 
 // transport is an HTTP client or a gRPC dialer that connects only to allowed networks.
-type client struct {
+type transport struct {
 	http *http.Client
 	grpc grpc.DialOption
 }
 
-func (s signal) client(rule egress.Rule) (client, error) {
+func (s signal) newTransport(rule egress.Rule) (transport, error) {
 	// Reject an invalid endpoint, for which the SDK would fall back to localhost.
 	if u, err := url.Parse(s.option("ENDPOINT")); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return client{}, errors.New("OTEL_EXPORTER_OTLP_ENDPOINT must be a URL that starts with http:// or https://")
+		return transport{}, errors.New("OTEL_EXPORTER_OTLP_ENDPOINT must be a URL that starts with http:// or https://")
 	}
 	dial := rule.Dialer(defaultTimeout).DialContext
 	switch strings.ToLower(s.option("PROTOCOL")) {
 	case "grpc":
-		return client{grpc: grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })}, nil
+		return transport{grpc: grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })}, nil
 	case "", "http/protobuf": // the SDK does not apply the timeout or certificates to a custom client
 		ms, _ := strconv.Atoi(s.option("TIMEOUT"))
-		config, err := s.tls()
+		config, err := s.tlsConfig()
 		timeout := cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultTimeout)
-		return client{http: rule.Client(egress.ClientOptions{Connect: defaultTimeout, Timeout: timeout, Idle: 30 * time.Second, TLS: config})}, err
+		return transport{http: rule.Client(egress.ClientOptions{Connect: defaultTimeout, Timeout: timeout, Idle: 30 * time.Second, TLS: config})}, err
 	default:
-		return client{}, errors.New("OTEL_EXPORTER_OTLP_PROTOCOL must be http/protobuf or grpc")
+		return transport{}, errors.New("OTEL_EXPORTER_OTLP_PROTOCOL must be http/protobuf or grpc")
 	}
 }
 
-func (s signal) tls() (*tls.Config, error) {
+func (s signal) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if file := s.option("CERTIFICATE"); file != "" {
 		pem, err := os.ReadFile(file) //nolint:gosec // the operator supplies the path

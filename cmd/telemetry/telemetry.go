@@ -28,7 +28,7 @@ import (
 )
 
 // flushTimeout limits how long a signal's final export may delay shutdown.
-const flushTime = 2 * time.Second
+const flushTimeout = 2 * time.Second
 
 // Options configures [Open].
 type Options struct {
@@ -43,20 +43,20 @@ type Options struct {
 type SDK struct {
 	Tracer *tracing.Tracer // nil if tracing is disabled
 
-	o        Options
-	resource *resource.Resource
-	spans    *trace.TracerProvider
-	warned   atomic.Int64 // time of the last warning, in Unix seconds
+	o           Options
+	resource    *resource.Resource
+	spans       *trace.TracerProvider
+	lastWarning atomic.Int64 // time of the last warning, in Unix seconds
 }
 
 // Open starts exporting traces. It returns nil if both traces and metrics are disabled.
 func Open(ctx context.Context, o Options) *SDK {
-	if !traces.on() && !metrics.on() {
+	if !traces.isEnabled() && !metrics.isEnabled() {
 		return nil
 	}
 	s := &SDK{o: o}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(s.warn))
-	otel.SetLogger(logr.FromSlogHandler(withoutValues{o.Log.Handler()}))
+	otel.SetLogger(logr.FromSlogHandler(redactingHandler{o.Log.Handler()}))
 	host, _ := os.Hostname() // on failure, the ID is only the port
 	var err error
 	s.resource, err = resource.New(ctx, resource.WithAttributes(
@@ -65,10 +65,10 @@ func Open(ctx context.Context, o Options) *SDK {
 		attribute.String("service.instance.id", net.JoinHostPort(host, strconv.Itoa(o.Port))),
 	), resource.WithTelemetrySDK(), resource.WithFromEnv())
 	s.warn(err)
-	if !traces.on() {
+	if !traces.isEnabled() {
 		return s
 	}
-	if e, err := spanExporter(ctx, o.Egress); s.announce(traces, err) {
+	if e, err := spanExporter(ctx, o.Egress); s.logExportStatus(traces, err) {
 		s.spans = trace.NewTracerProvider(trace.WithBatcher(e), trace.WithResource(s.resource))
 		s.Tracer = tracing.New(s.spans)
 	}
@@ -77,10 +77,10 @@ func Open(ctx context.Context, o Options) *SDK {
 
 // Run exports metrics until ctx is canceled.
 func (s *SDK) Run(ctx context.Context) error {
-	if !metrics.on() {
+	if !metrics.isEnabled() {
 		return nil
 	}
-	if e, err := metricExporter(ctx, s.o.Egress); s.announce(metrics, err) {
+	if e, err := metricExporter(ctx, s.o.Egress); s.logExportStatus(metrics, err) {
 		reader := metric.NewPeriodicReader(e, metric.WithProducer(bridge.NewMetricProducer(bridge.WithGatherer(s.o.Metrics))))
 		p := metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(s.resource))
 		<-ctx.Done()
@@ -98,13 +98,13 @@ func (s *SDK) Close() error {
 }
 
 func (s *SDK) flush(ctx context.Context, shutdown func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(ctx, flushTime)
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	s.warn(shutdown(ctx))
 }
 
 // logExportStatus logs whether a signal is exported, and reports whether err is nil.
-func (s *SDK) announce(sig signal, err error) bool {
+func (s *SDK) logExportStatus(sig signal, err error) bool {
 	if err != nil {
 		s.o.Log.Warn("OpenTelemetry export disabled", "signal", sig, "error", err)
 		return false
@@ -115,19 +115,19 @@ func (s *SDK) announce(sig signal, err error) bool {
 
 // warn logs at most one error a minute, because every export fails while a collector is down.
 func (s *SDK) warn(err error) {
-	if now, last := time.Now().Unix(), s.warned.Load(); err != nil && now-last >= 60 && s.warned.CompareAndSwap(last, now) {
+	if now, last := time.Now().Unix(), s.lastWarning.Load(); err != nil && now-last >= 60 && s.lastWarning.CompareAndSwap(last, now) {
 		s.o.Log.Warn("OpenTelemetry export failed", "error", bundle.Scrub(err.Error(), nil))
 	}
 }
 
 // redactingHandler logs the SDK's errors without their attributes, which can quote malformed
 // headers that contain credentials.
-type withoutValues struct{ slog.Handler }
+type redactingHandler struct{ slog.Handler }
 
 // Enabled implements slog.Handler.
-func (withoutValues) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelError }
+func (redactingHandler) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelError }
 
 // Handle implements slog.Handler.
-func (h withoutValues) Handle(ctx context.Context, r slog.Record) error {
+func (h redactingHandler) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, slog.NewRecord(r.Time, slog.LevelWarn, "OpenTelemetry: "+r.Message, r.PC))
 }
