@@ -28,15 +28,15 @@ func suggestCommand(word string, commands []*cobra.Command) string {
 // resembles reports whether typed is an abbreviation of name, or differs from it by one missing,
 // extra, wrong or swapped letter. The first letter must match, because opposite commands differ at
 // the start, as get and set, import and export, or silence and unsilence do.
-func resembles(interactive, name string) bool {
+func resembles(typed, name string) bool {
 	const minLength = 3
 	common := 0
-	for common < min(len(interactive), len(name)) && interactive[common] == name[common] {
+	for common < min(len(typed), len(name)) && typed[common] == name[common] {
 		common++
 	}
-	a, b := interactive[common:], name[common:]
+	a, b := typed[common:], name[common:]
 	switch {
-	case common == 0 || len(interactive) < minLength:
+	case common == 0 || len(typed) < minLength:
 		return false
 	case a == "":
 		return true

@@ -74,9 +74,9 @@ func (k key) quoteInvalid(raw string) string {
 	if k.secret || k.masked {
 		return "(not shown)"
 	}
-	const maxValue = 80
-	if len(raw) > maxValue {
-		raw = raw[:maxValue] + "…"
+	const maxLen = 80
+	if len(raw) > maxLen {
+		raw = raw[:maxLen] + "…"
 	}
 	return `"` + oneLine(raw) + `"`
 }
@@ -101,9 +101,9 @@ func maskURL(raw string) string {
 	if strings.Contains(head, "(") { // (host=db,password=x)
 		head = regexp.MustCompile(`(?i)(password\d?\s*=)[^,)]*`).ReplaceAllString(head, "${1}******")
 	}
-	if ptr := strings.LastIndexByte(head, '@'); ptr >= 0 {
-		if slashes := strings.Index(head, "//"); slashes >= 0 && slashes < ptr {
-			head = head[:slashes+2] + "******" + head[ptr:]
+	if at := strings.LastIndexByte(head, '@'); at >= 0 {
+		if slashes := strings.Index(head, "//"); slashes >= 0 && slashes < at {
+			head = head[:slashes+2] + "******" + head[at:]
 		}
 	}
 	if !found {

@@ -159,8 +159,8 @@ func (l *Loaded) read(r *reader, k key) error {
 // list of the properties file; a list from another source takes precedence over both.
 func (l *Loaded) lookUpMembers(dirs []string) {
 	c := &l.Settings.Cluster
-	isSet := l.sources["nacos.member.list"]
-	outside := len(c.MemberList) > 0 && (strings.HasPrefix(isSet, "flag ") || strings.HasPrefix(isSet, "environment "))
+	source := l.sources["nacos.member.list"]
+	outside := len(c.MemberList) > 0 && (strings.HasPrefix(source, "flag ") || strings.HasPrefix(source, "environment "))
 	if outside {
 		return
 	}
