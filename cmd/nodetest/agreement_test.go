@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// divergence is what a node says of the others.
+// divergence is the result of a node's consistency check against its peers.
 type divergence struct {
 	Agrees, Ready bool
 	Looks         int
@@ -42,7 +42,7 @@ func readiness(m *nodetest.Member) int {
 	return status
 }
 
-// Nodes that are written to agree, also while one comes back and under load.
+// The consistency check reports no differences during writes or a restart.
 func TestNodesAgree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -76,9 +76,8 @@ func TestNodesAgree(t *testing.T) {
 	})
 }
 
-// Rows that were changed without a node's knowledge are found by the other nodes, by that
-// node, and by probes of its readiness. Once they are repaired, the node updates its
-// memory.
+// Every node detects rows that were modified directly in one node's database, and that node
+// eventually fails its readiness probe. Once the rows are repaired, the node reloads its cache.
 func TestTamperedRows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -86,9 +85,9 @@ func TestTamperedRows(t *testing.T) {
 		faketime.Pass(time.Second)
 		odd := l.Nodes[2]
 		tamper(t, odd, "wrong", "2bda2998d9b0ee197da142a0447f6725")
-		odd.Call(http.MethodPost, "/v1/cs/ops/localCache", nil) // reads all rows again
+		odd.Call(http.MethodPost, "/v1/cs/ops/localCache", nil) // reloads all rows
 		l.Eventually(20*time.Second, func() bool { return !divergenceOf(t, odd).Agrees })
-		faketime.Pass(time.Second) // the others look at the same time
+		faketime.Pass(time.Second) // the other nodes run their checks at the same time
 		wants(t, odd, "c", "wrong")
 		for i, m := range l.Nodes {
 			d := divergenceOf(t, m)
@@ -115,7 +114,7 @@ func TestTamperedRows(t *testing.T) {
 				t.Errorf("%s answers %d to who asks whether it is ready", m.Addr(), status)
 			}
 		}
-		wants(t, odd, "c", "wrong") // an old answer is worth more than none
+		wants(t, odd, "c", "wrong") // an unready node still serves reads
 		tamper(t, odd, "right", "7c4f29407893c334a6cb7a87bf045c0d")
 		l.Eventually(30*time.Second, func() bool { return divergenceOf(t, odd).Agrees })
 		wants(t, odd, "c", "right")
@@ -125,7 +124,7 @@ func TestTamperedRows(t *testing.T) {
 	})
 }
 
-// tamper writes to the file of a node that runs.
+// tamperWithConfigs overwrites all configs directly in the database file of a running node.
 func tamper(t *testing.T, m *nodetest.Member, content, md5 string) {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(m.Dir(), "pharos.db")+"?_pragma=busy_timeout(5000)")

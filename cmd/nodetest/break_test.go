@@ -11,7 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// The clients of a node fall silent for longer than it waits for them, and come back to another.
+// Instances stay listed when their clients become unresponsive, are disconnected, and reconnect to
+// another node.
 func TestNetworkBreakKeepsInstances(t *testing.T) {
 	const clients = 110
 	synctest.Test(t, func(t *testing.T) {
@@ -32,7 +33,7 @@ func TestNetworkBreakKeepsInstances(t *testing.T) {
 			}
 		}
 		var cut []*sdk
-		for i := range clients { // their last signs of life are as far apart as health checks
+		for i := range clients { // spread the clients' last requests over one health check interval
 			s := join(0, i)
 			defer s.close()
 			s.silent, cut = true, append(cut, s)

@@ -18,7 +18,7 @@ type planned struct {
 	Outcomes map[string]int
 }
 
-// bulkOn calls a route of plans of one node.
+// callBulk posts to a bulk operation endpoint of a node.
 func bulkOn(t *testing.T, m *nodetest.Member, path string, form url.Values) (p planned, status int, body string) {
 	t.Helper()
 	status, body = m.Call(http.MethodPost, consolePath+"/bulk"+path, form, "X-Console", "1")
@@ -29,8 +29,8 @@ func bulkOn(t *testing.T, m *nodetest.Member, path string, form url.Values) (p p
 	return p, status, body
 }
 
-// TestPlansOfANode: a plan is that of the node that made it, the others say so; what
-// it does is done everywhere; and it is not applied when it is old.
+// A bulk plan can be applied only on the node that created it, and only until it expires. Its
+// changes reach all nodes.
 func TestPlansOfANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -63,7 +63,8 @@ func TestPlansOfANode(t *testing.T) {
 		}
 		there("b", http.StatusNotFound)
 
-		// One node waits for its plan to expire: three would spend the time on heartbeats.
+		// Test expiry on a single node, because three nodes would spend the simulated time on
+		// heartbeats.
 		for _, m := range l.Nodes {
 			m.Stop()
 		}

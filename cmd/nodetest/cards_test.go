@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// Cards reach all nodes by snapshot and by log; what one node saw is known to all, also
-// after its restart.
+// Catalog entries reach all nodes by snapshot and through the log. A dependency that one node
+// observed is visible on all nodes, even after that node restarts.
 func TestCardsAndDependencies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const base = "/v3/admin/governance"

@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// TestCausesOnAnyNode: all nodes show why an instance is unhealthy, or not checked,
-// though only one checks it or receives its beats.
+// All nodes show why an instance is unhealthy or unchecked, although only one node probes it or
+// receives its heartbeats.
 func TestCausesOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)
@@ -44,7 +44,7 @@ func TestCausesOnAnyNode(t *testing.T) {
 	})
 }
 
-// cause returns what the console shows of the only instance of a service.
+// healthCause returns the health explanation that the console shows for a service's only instance.
 func cause(m *nodetest.Member, service string) string {
 	_, body := m.Get("/v3/console/ext/instances", url.Values{"serviceName": {service}})
 	var page struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
-// What the v2 API shows of a client that holds a connection.
+// The v2 client API describes a gRPC client.
 func TestClientOfAConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)

@@ -1,5 +1,5 @@
-// Package nodetest runs whole nodes on a network in memory, for tests under fake time:
-// every part of the server except its sockets.
+// Package nodetest runs complete nodes on an in-memory network, for tests under fake time. Only the
+// sockets are simulated.
 package nodetest
 
 import (
@@ -23,7 +23,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 )
 
-// Lab is a cluster in one process.
+// Lab is a test cluster that runs in a single process.
 type Lab struct {
 	Net   *peertest.Network
 	Nodes []*Member
@@ -31,9 +31,9 @@ type Lab struct {
 	tb testing.TB
 }
 
-// Member is one node; its data directory outlives a restart.
+// Member is a node of a Lab. Its data directory survives restarts.
 type Member struct {
-	*node.Node // nil while it is down
+	*node.Node // nil while the node is down
 
 	lab    *Lab
 	index  int
@@ -43,8 +43,8 @@ type Member struct {
 	done   chan error
 }
 
-// Cluster starts n nodes that list each other, and returns once all are ready. Call it
-// inside a synctest bubble.
+// Cluster starts n nodes that list each other as members, and waits until all are ready. It must be
+// called inside a synctest bubble.
 func Cluster(tb testing.TB, n int) *Lab {
 	tb.Helper()
 	l := New(tb, n)
@@ -70,7 +70,8 @@ func New(tb testing.TB, n int) *Lab {
 	return l
 }
 
-// Add adds a node that is to join the first one.
+// Add adds a node that joins the cluster through the first node once it is started. If tune is not
+// nil, it adjusts the new node's settings.
 func (l *Lab) Add(tune func(*settings.Settings)) *Member {
 	l.tb.Helper()
 	m := &Member{lab: l, index: len(l.Nodes), dir: filepath.Join(l.tb.TempDir(), "data"), tune: func(s *settings.Settings) {
@@ -100,14 +101,14 @@ func (l *Lab) Ready() {
 	}
 }
 
-// trusts reports whether the node sees those of the addresses that it lists as up.
+// seesUp reports whether every running node in m's member list has the state UP.
 func (m *Member) trusts(running map[string]bool) bool {
 	var list struct {
 		Data []struct{ Address, State string }
 	}
 	status, body := m.Get("/v1/core/cluster/nodes", nil)
 	if status == http.StatusForbidden {
-		return true // it does not show its members; the caller has to check in another way
+		return true // the member list requires a login, so it cannot be checked here
 	}
 	if err := json.Unmarshal([]byte(body), &list); err != nil || len(list.Data) == 0 {
 		return false
@@ -120,19 +121,20 @@ func (m *Member) trusts(running map[string]bool) bool {
 	return true
 }
 
-// Addr returns the address by which the others know the member.
+// Addr returns the address under which the node appears in member lists.
 func (m *Member) Addr() string { return fmt.Sprintf("10.0.0.%d:8848", m.index+1) }
 
-// PeerAddr returns the host of the member in the network in memory.
+// PeerAddr returns the node's peer address, which is also its host name on the in-memory network.
 func (m *Member) PeerAddr() string { return fmt.Sprintf("10.0.0.%d:7848", m.index+1) }
 
-// Move gives a member that is down another address.
+// Move gives a stopped node the address that belongs to index.
 func (m *Member) Move(index int) { m.index = index }
 
 // Dir returns the member's data directory.
 func (m *Member) Dir() string { return m.dir }
 
-// Tune changes the settings of the next start.
+// Tune sets a function that adjusts the settings each time the node starts. It replaces the
+// previous function.
 func (m *Member) Tune(fn func(*settings.Settings)) { m.tune = fn }
 
 func (m *Member) settings() settings.Settings {
@@ -154,7 +156,7 @@ func (m *Member) settings() settings.Settings {
 	return set
 }
 
-// TryStart starts a node that is down.
+// TryStart starts a stopped node. It does not wait for readiness.
 func (m *Member) TryStart() error {
 	n, err := node.New(m.settings(), node.Options{
 		Log:     slog.New(slog.NewTextHandler(m.lab.tb.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
@@ -166,11 +168,11 @@ func (m *Member) TryStart() error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(m.lab.tb.Context()))
 	m.Node, m.cancel, m.done = n, cancel, make(chan error, 1)
 	done := m.done
-	go func() { done <- errors.Join(n.Run(ctx), n.Close()) }() // ended by Stop
+	go func() { done <- errors.Join(n.Run(ctx), n.Close()) }() // runs until Stop
 	return nil
 }
 
-// Start is TryStart that fails the test on an error.
+// Start is like TryStart, but fails the test on an error.
 func (m *Member) Start() {
 	m.lab.tb.Helper()
 	if err := m.TryStart(); err != nil {
@@ -195,7 +197,7 @@ func (m *Member) Wait() error {
 	}
 }
 
-// Stop ends a node gracefully, if it runs.
+// Stop shuts the node down gracefully. It does nothing if the node is not running.
 func (m *Member) Stop() {
 	if m.Node == nil {
 		return
@@ -206,7 +208,7 @@ func (m *Member) Stop() {
 	}
 }
 
-// Crash ends a node as a power failure would: it tells the others nothing.
+// Crash stops the node without notifying its peers, as a power failure would.
 func (m *Member) Crash() {
 	var others []string
 	for _, x := range m.lab.Nodes {
@@ -219,7 +221,7 @@ func (m *Member) Crash() {
 	}
 }
 
-// Ready waits for a minute at most until the node is ready.
+// Ready waits up to a minute for the node to become ready.
 func (m *Member) Ready() {
 	m.lab.tb.Helper()
 	m.lab.Eventually(time.Minute, func() bool {
@@ -228,7 +230,7 @@ func (m *Member) Ready() {
 	})
 }
 
-// Eventually waits until ok returns true, which it calls often.
+// Eventually polls ok until it returns true. It fails the test if that takes longer than within.
 func (l *Lab) Eventually(within time.Duration, ok func() bool) {
 	l.tb.Helper()
 	l.Until(within, func() string {
@@ -239,7 +241,8 @@ func (l *Lab) Eventually(within time.Duration, ok func() bool) {
 	})
 }
 
-// Until waits until wrong returns nothing, which it calls often.
+// Until polls problem until it returns "". If that takes longer than within, the test fails with
+// the last result.
 func (l *Lab) Until(within time.Duration, wrong func() string) {
 	l.tb.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -258,13 +261,14 @@ func (l *Lab) Until(within time.Duration, wrong func() string) {
 	}
 }
 
-// Get makes a GET request below the context path.
+// Get sends a GET request, like Call.
 func (m *Member) Get(path string, query url.Values, header ...string) (int, string) {
 	return m.Call(http.MethodGet, path, query, header...)
 }
 
-// Call makes a request below the context path, with a form in the body if the method has
-// one.
+// Call sends a request to a path under the context path, and returns the response status and body.
+// The form goes in the query for GET and DELETE, and in the body otherwise. header holds name and
+// value pairs.
 func (m *Member) Call(method, path string, form url.Values, header ...string) (int, string) {
 	var body io.Reader
 	path = "/nacos" + path

@@ -41,7 +41,7 @@ func wants(t *testing.T, m *nodetest.Member, id, want string, header ...string) 
 	}
 }
 
-// leader is the index of the node that leads.
+// waitForLeader waits until a node is the leader, and returns its index.
 func leader(t *testing.T, l *nodetest.Lab) (at int) {
 	t.Helper()
 	l.Eventually(30*time.Second, func() bool {
@@ -56,8 +56,8 @@ func leader(t *testing.T, l *nodetest.Lab) (at int) {
 	return at
 }
 
-// What is written on one node is read there at once, wakes a long poll on
-// another, and outlives the leader, a restart and the loss of a directory.
+// A write is immediately readable on the same node, wakes a long poll on another node, and survives
+// a crash and restart of the leader.
 func TestDurableWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -78,7 +78,7 @@ func TestDurableWrites(t *testing.T) {
 			t.Errorf("the long poll was answered %q after %v", body, time.Since(began))
 		}
 
-		// Refusals are those of a server that stands alone.
+		// A cluster rejects writes with the same responses as a standalone server.
 		if status, body := a.Call(http.MethodPost, "/v1/cs/configs", config("a", "2"), "Casmd5", "0123"); status != http.StatusInternalServerError {
 			t.Errorf("stale compare-and-set: %d %s", status, body)
 		}
@@ -103,7 +103,7 @@ func TestDurableWrites(t *testing.T) {
 	})
 }
 
-// A persistent instance is on all nodes, and is taken away on all.
+// The registration and deregistration of a persistent instance reach all nodes.
 func TestPersistentInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -126,7 +126,7 @@ func TestPersistentInstances(t *testing.T) {
 	})
 }
 
-// Without a majority nothing is written and nothing is promised, in words.
+// Without a quorum, writes and linearizable reads fail with 503, but ordinary reads succeed.
 func TestNoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -145,8 +145,8 @@ func TestNoLeader(t *testing.T) {
 	})
 }
 
-// A server that stood alone brings its data when it is the first of a cluster;
-// one that comes to others with data of its own is refused.
+// A standalone server retains its data when it bootstraps a cluster. A server with its own data
+// cannot join an existing cluster.
 func TestOwnData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)
@@ -185,8 +185,8 @@ func TestOwnData(t *testing.T) {
 	})
 }
 
-// halfFounded leaves what a node leaves that ends while it turns its data into the first
-// snapshot of a cluster: a log that no node has used.
+// leaveInterruptedBootstrap creates the files that a node leaves behind if it exits while
+// converting its data into the cluster's first snapshot. No node has used that Raft log.
 func halfFounded(t *testing.T, dir string) {
 	t.Helper()
 	dir = filepath.Join(dir, "raft")
@@ -200,7 +200,7 @@ func halfFounded(t *testing.T, dir string) {
 	}
 }
 
-// A node comes by asking one member, moves, and goes.
+// A node joins through one member, and later rejoins with a new address.
 func TestMembersComeAndGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -220,12 +220,11 @@ func TestMembersComeAndGo(t *testing.T) {
 	})
 }
 
-// What one node has just written decides on the others too, though their copy
-// is a moment behind.
+// A request sees the effect of a write just made on another node, even if replication lags.
 func TestNewsOfAnotherNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		for _, from := range l.Nodes { // what is written reaches the others late
+		for _, from := range l.Nodes { // delay replication
 			for _, to := range l.Nodes {
 				l.Net.Delay(from.PeerAddr(), to.PeerAddr(), 40*time.Millisecond)
 			}
@@ -248,7 +247,7 @@ func TestNewsOfAnotherNode(t *testing.T) {
 			{http.MethodPost, "/v1/console/namespaces", url.Values{"customNamespaceId": {"n"}, "namespaceName": {"n"}}, "true"},
 			{http.MethodGet, "/v1/console/namespaces", url.Values{"checkNamespaceIdExist": {"true"}, "customNamespaceId": {"n"}}, "true"},
 		} {
-			m := l.Nodes[0] // each step is asked of the next node
+			m := l.Nodes[0] // send each step to the next node
 			l.Nodes = append(l.Nodes[1:], m)
 			if status, body := m.Call(step.method, step.path, step.form); !strings.Contains(body, step.want) {
 				t.Errorf("%s %s on %s: %d %s, want %s", step.method, step.path, m.Addr(), status, body, step.want)

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// comparedNow returns the result of a requested comparison.
+// comparison is the result of an on-demand consistency check.
 type comparedNow struct {
 	Items []struct {
 		Kind, NamespaceID, GroupName, Name string
@@ -29,9 +29,8 @@ func comparedOn(t *testing.T, m *nodetest.Member) (c comparedNow) {
 	return c
 }
 
-// A service that one node has not received, and a config whose row was changed without a
-// node's knowledge, are reported by whichever node is asked, with the state on each node;
-// nodes that do not answer are named too.
+// Any node reports a service that one node has not received, and a config row that was modified
+// directly in the database. The report includes each node's state, and names unresponsive nodes.
 func TestComparedNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -63,8 +62,8 @@ func TestComparedNow(t *testing.T) {
 		l.Eventually(30*time.Second, func() bool { return len(comparedOn(t, c).Items) == 0 })
 
 		partWithoutRelay(l, a, b, c)
-		faketime.Pass(15 * time.Second) // until a sees b as down; the cut may also start an election
-		for i := range 12 {             // some of them a owns, and cannot tell b of
+		faketime.Pass(15 * time.Second) // until a sees b as down; the partition may also start an election
+		for i := range 12 {             // a owns some of these, and cannot replicate them to b
 			name := instance(fmt.Sprintf("192.0.2.%d", i), "ephemeral", "true")
 			name.Set("serviceName", fmt.Sprint("DEFAULT_GROUP@@torn-", i))
 			if status, body := a.Call(http.MethodPost, "/v1/ns/instance", name); status != http.StatusOK {
@@ -106,8 +105,8 @@ func partWithoutRelay(l *nodetest.Lab, a, b, c *nodetest.Member) {
 	l.Net.Delay(b.PeerAddr(), c.PeerAddr(), 200*time.Millisecond)
 }
 
-// What each node makes of the others is on the page of every node: one that is cut
-// off from another sees it down, the third one sees both.
+// The cluster page shows each node's view of its peers. Two partitioned nodes see each other as
+// down, while the third node sees both as up.
 func TestWhoSeesWhom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -145,7 +144,7 @@ func TestWhoSeesWhom(t *testing.T) {
 			}
 			return ""
 		})
-		if got := views(a); !slices.Equal(got, want[:1]) { // b cannot be asked
+		if got := views(a); !slices.Equal(got, want[:1]) { // a cannot query b
 			t.Errorf("asked of a: %v", got)
 		}
 	})

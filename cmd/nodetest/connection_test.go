@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// hosts is how many instances a node shows over HTTP.
+// countHosts returns how many instances of a service a node lists over HTTP.
 func hosts(t *testing.T, m *nodetest.Member, service string) int {
 	t.Helper()
 	status, body := m.Get("/v1/ns/instance/list", map[string][]string{"serviceName": {service}})
@@ -40,13 +40,13 @@ func TestConnectionIsTheClient(t *testing.T) {
 		if n := hosts(t, m, "s"); n != 1 {
 			t.Errorf("HTTP shows %d instances, want 1", n)
 		}
-		// A second one of the same connection takes the place of the first.
+		// A second registration on the same connection replaces the first.
 		a.register("s", "10.2.0.2")
 		b.until(`"ip":"10.2.0.2"`)
 		if n := hosts(t, m, "s"); n != 1 {
 			t.Errorf("HTTP shows %d instances, want 1", n)
 		}
-		// One more over HTTP: gRPC subscribers are notified of it.
+		// gRPC subscribers are notified of an instance that registers over HTTP.
 		if status, body := m.Call("POST", "/v1/ns/instance", map[string][]string{"serviceName": {"s"}, "ip": {"10.2.0.3"}, "port": {"80"}}); status != 200 {
 			t.Fatal(status, body)
 		}
@@ -54,7 +54,7 @@ func TestConnectionIsTheClient(t *testing.T) {
 		if q := b.ok("ServiceQueryRequest", inService("s", `"cluster":""`)); strings.Count(q, `"ip"`) != 2 {
 			t.Errorf("the query shows %s", q)
 		}
-		// No beat is needed.
+		// A gRPC instance needs no heartbeats.
 		go func() {
 			for range 30 {
 				time.Sleep(4 * time.Second)
@@ -63,7 +63,7 @@ func TestConnectionIsTheClient(t *testing.T) {
 			}
 		}()
 		faketime.Pass(90 * time.Second)
-		if n := hosts(t, m, "s"); n != 1 { // the one over HTTP has not beaten
+		if n := hosts(t, m, "s"); n != 1 { // the HTTP instance has expired
 			t.Errorf("after 90 s HTTP shows %d instances, want that of the connection", n)
 		}
 		for len(b.pushes) > 0 {
@@ -97,13 +97,13 @@ func TestBatchOverAConnection(t *testing.T) {
 			want int
 		}{
 			{func() { batch("10.2.0.1", "10.2.0.2", "10.2.0.3") }, 3},
-			{func() { batch("10.2.0.2", "10.2.0.2") }, 1}, // two that look the same are one
+			{func() { batch("10.2.0.2", "10.2.0.2") }, 1}, // duplicates count once
 			{func() { batch("10.2.0.9", "10.2.0.8", "10.2.0.7", "10.2.0.6") }, 4},
 			{func() { a.register("s", "10.2.0.1") }, 1},
 			{func() { batch("10.2.0.1", "10.2.0.4") }, 2},
 			{func() {
 				a.ok("InstanceRequest", inService("s", `"type":"deregisterInstance","instance":`+at("10.9.9.9")))
-			}, 2}, // it is none of the batch
+			}, 2}, // the instance is not in the batch
 			{func() {
 				a.ok("InstanceRequest", inService("s", `"type":"deregisterInstance","instance":`+at("10.2.0.4")))
 			}, 1},
@@ -171,7 +171,7 @@ func TestConnectionInACluster(t *testing.T) {
 		l.Eventually(5*time.Second, shown("many", 3))
 		a.ok("BatchInstanceRequest", inService("many", `"type":"batchRegisterInstance","instances":[`+at("10.2.0.3")+`]`))
 		l.Eventually(5*time.Second, shown("many", 1))
-		// Copies are kept for as long as the connection is there.
+		// Replicas are retained for as long as the connection is open.
 		for range 30 {
 			time.Sleep(4 * time.Second)
 			_, _ = a.try("HealthCheckRequest", `{}`)
@@ -186,9 +186,8 @@ func TestConnectionInACluster(t *testing.T) {
 	})
 }
 
-// TestConnectionMovesWithoutAGap ends the node of a connection, gracefully and at once:
-// the client connects to another node, and no list is ever without its instance or has it
-// twice.
+// When its node stops or crashes, a client reconnects to another node. Its instance appears exactly
+// once in every list meanwhile.
 func TestConnectionMovesWithoutAGap(t *testing.T) {
 	for name, end := range map[string]func(*nodetest.Member){"stop": (*nodetest.Member).Stop, "crash": (*nodetest.Member).Crash} {
 		t.Run(name, func(t *testing.T) {
@@ -198,13 +197,13 @@ func TestConnectionMovesWithoutAGap(t *testing.T) {
 				a.register("s", "10.2.0.1")
 				l.Eventually(5*time.Second, func() bool { return hosts(t, l.Nodes[1], "s") == 1 && hosts(t, l.Nodes[2], "s") == 1 })
 				moved := make(chan *sdk)
-				go func() { // as an SDK does: at the end of the connection, or when it is asked to go
+				go func() { // like an SDK, reconnect when disconnected or told to
 					select {
 					case <-a.pushes:
 					case <-a.closed:
 					}
 					next := dial(t, l, l.Nodes[1], "naming")
-					time.Sleep(3 * time.Second) // its redo
+					time.Sleep(3 * time.Second) // the SDK's delay before it registers again
 					next.register("s", "10.2.0.1")
 					a.close()
 					moved <- next
@@ -242,8 +241,8 @@ func TestConnectionMovesWithoutAGap(t *testing.T) {
 	}
 }
 
-// TestLostConnectionIsForgotten loses a node for good whose client does not come
-// back: the others let go of what it published.
+// If a node crashes and its client never reconnects, the other nodes eventually remove the client's
+// instances.
 func TestLostConnectionIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -257,7 +256,7 @@ func TestLostConnectionIsForgotten(t *testing.T) {
 			t.Error("the instance was removed before nacos.naming.client.expired.time")
 		}
 		l.Eventually(20*time.Second, func() bool { return hosts(t, l.Nodes[1], "s") == 0 && hosts(t, l.Nodes[2], "s") == 0 })
-		// The node comes back without the connection, and brings nothing with it.
+		// The restarted node must not bring the instance back.
 		l.Nodes[0].Start()
 		l.Ready()
 		for range 30 {

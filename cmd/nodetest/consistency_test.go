@@ -55,7 +55,7 @@ func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
 				c.ok("SubscribeServiceRequest", inService(s.name, `"subscribe":true,"clusters":""`))
 			}
 		}
-		time.Sleep(10 * time.Second) // after which four instances are the usual number
+		time.Sleep(10 * time.Second) // so that four instances become the baseline
 		for i, s := range services {
 			for n := s.instances; n < 4; n++ {
 				send(t, first, "DELETE"+instance(i, n))

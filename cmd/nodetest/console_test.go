@@ -38,7 +38,7 @@ type nodesAsked []struct {
 	Error   string
 }
 
-// silent are the nodes that did not answer.
+// unresponsive returns the address and error of each node that did not respond.
 func (n nodesAsked) silent() (out []string) {
 	for _, x := range n {
 		if !x.OK {
@@ -54,12 +54,12 @@ type listenersSeen struct {
 	Nodes      nodesAsked
 }
 
-// listen has a client at an address wait for a config that it has never seen
-// changed, on one node.
+// startLongPoll starts a long poll on m for a config with the given MD5, from a client at ip. It
+// returns once the poll is waiting.
 func listen(t *testing.T, m *nodetest.Member, ip, dataID, md5 string) {
 	t.Helper()
 	form := query("Listening-Configs", dataID+"\x02G\x02"+md5+"\x02"+"\x01")
-	go func() { // ended by the time limit of the poll
+	go func() { // exits when the poll returns
 		m.Call(http.MethodPost, "/v1/cs/configs/listener", form, "Long-Pulling-Timeout", "30000", "X-Forwarded-For", ip, "User-Agent", "Nacos-Java-Client:v1.4.6")
 	}()
 	synctest.Wait()
@@ -72,11 +72,11 @@ func publishOn(t *testing.T, m *nodetest.Member, dataID string) {
 	}
 }
 
-// md5OfOne is the digest of "1".
+// md5OfOne is the MD5 of the content "1".
 const md5OfOne = "c4ca4238a0b923820dcc509a6f75849b"
 
-// TestEveryNodeShowsAllListeners: a client listens on one node, and every node's console
-// shows it, with the node's name.
+// Every node's console lists the listeners of all nodes, each with the node that it is connected
+// to.
 func TestEveryNodeShowsAllListeners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -134,7 +134,7 @@ func TestEveryNodeShowsAllListeners(t *testing.T) {
 	})
 }
 
-// checkNacosListeners asks as the consoles of Nacos do.
+// checkNacosListeners checks the listener endpoints that the Nacos consoles use.
 func checkNacosListeners(t *testing.T, m *nodetest.Member) {
 	t.Helper()
 	for _, c := range []struct {
@@ -159,8 +159,8 @@ type clientsSeen struct {
 	Nodes      nodesAsked
 }
 
-// TestEveryNodeShowsAllClients: each client once, by the node that owns it, and a
-// subscriber by the node where it subscribes.
+// Every node lists each client once: a provider under its owner, and a subscriber under the node
+// where it subscribed.
 func TestEveryNodeShowsAllClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -214,7 +214,7 @@ func TestEveryNodeShowsAllClients(t *testing.T) {
 	})
 }
 
-// TestEveryNodeShowsWhatHappened: each thing once, by the node that knows of it.
+// Every node lists the instance events of the whole cluster, each exactly once.
 func TestEveryNodeShowsWhatHappened(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -246,7 +246,7 @@ func TestEveryNodeShowsWhatHappened(t *testing.T) {
 				}
 			}
 		}
-		<-time.After(40 * time.Second) // without beats
+		<-time.After(40 * time.Second) // without heartbeats
 		synctest.Wait()
 		for _, m := range l.Nodes {
 			if a, kinds := at(m, "s"); kinds["unhealthy"] != 4 || kinds["expired"] != 4 || len(a.Items) != 12 {
@@ -256,8 +256,8 @@ func TestEveryNodeShowsWhatHappened(t *testing.T) {
 	})
 }
 
-// TestSilentNodesAreNamed: a node that does not answer delays the others' answers
-// by its time limit, and is named in them.
+// An unresponsive node delays console responses by no more than the peer timeout, and the responses
+// name it.
 func TestSilentNodesAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -266,7 +266,7 @@ func TestSilentNodesAreNamed(t *testing.T) {
 		listen(t, l.Nodes[2], "10.9.0.3", "a", md5OfOne)
 		lost := l.Nodes[2]
 		l.Net.Isolate(lost.PeerAddr(), l.Nodes[0].PeerAddr(), l.Nodes[1].PeerAddr())
-		for range 15 { // until it is known to be down, and after
+		for range 15 { // before and after the node is marked as down
 			began := time.Now()
 			seen := listenersSeen{}
 			consoleOf(t, l.Nodes[1], "/listeners", nil, &seen)
@@ -289,8 +289,8 @@ func TestSilentNodesAreNamed(t *testing.T) {
 	})
 }
 
-// TestRepushReachesAllNodes: a client is notified again on whichever node it listens, and
-// a rule of a gray copy is tried on the clients of all nodes.
+// A repush reaches a listener on any node, and a rollout preview evaluates its rule against the
+// clients of all nodes.
 func TestRepushReachesAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)

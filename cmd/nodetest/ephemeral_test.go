@@ -13,7 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// instance is the form of a request about an instance of x.
+// instanceForm returns the parameters that identify an instance of service x, plus the name and
+// value pairs in more.
 func instance(ip string, more ...string) url.Values {
 	v := url.Values{"serviceName": {"DEFAULT_GROUP@@x"}, "ip": {ip}, "port": {"80"}}
 	for i := 0; i+1 < len(more); i += 2 {
@@ -22,7 +23,8 @@ func instance(ip string, more ...string) url.Values {
 	return v
 }
 
-// instances are how many hosts of x a node lists, -1 where it does not answer.
+// countInstances returns how many instances of service x a node lists, or -1 if the node is
+// unavailable.
 func instances(m *nodetest.Member) int {
 	if m.Node == nil {
 		return -1
@@ -34,7 +36,7 @@ func instances(m *nodetest.Member) int {
 	return strings.Count(body, `"instanceId"`) + strings.Count(body, `"marked"`)
 }
 
-// everywhere waits until every node lists so many.
+// waitForInstances waits until every running node lists want instances of service x.
 func everywhere(l *nodetest.Lab, want int, within time.Duration) {
 	l.Until(within, func() string {
 		for _, m := range l.Nodes {
@@ -48,8 +50,8 @@ func everywhere(l *nodetest.Lab, want int, within time.Duration) {
 	})
 }
 
-// agreed reports whether all nodes say the same of whose some addresses are, and
-// not all are of one.
+// ownersAgree reports whether all nodes agree on the owners of n client addresses, and each node
+// owns at least one.
 func agreed(l *nodetest.Lab, n int) bool {
 	owners := map[string]bool{}
 	for i := range n {
@@ -65,8 +67,8 @@ func agreed(l *nodetest.Lab, n int) bool {
 	return len(owners) == len(l.Nodes)
 }
 
-// Requests of v1 and v2 may go to any node; all nodes answer alike, also of
-// whose an instance is.
+// Any node accepts v1 and v2 instance requests. All nodes return the same responses and agree on
+// each instance's owner.
 func TestInstancesOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -117,8 +119,8 @@ func TestInstancesOnAnyNode(t *testing.T) {
 	})
 }
 
-// A request whose owner has died a moment ago is answered, and nothing that
-// lives is lost; a node that stops hands over what it owns.
+// Requests succeed right after their owner has crashed, and no live instance is lost. A node that
+// shuts down hands its instances over.
 func TestInstancesOutliveANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -126,7 +128,7 @@ func TestInstancesOutliveANode(t *testing.T) {
 			t.Helper()
 			for range rounds {
 				for i := range 12 {
-					m := l.Nodes[i%2] // the third one is to die
+					m := l.Nodes[i%2] // the third node will crash
 					ip := fmt.Sprintf("10.1.0.%d", i)
 					if status, body := m.Call(http.MethodPut, "/v1/ns/instance/beat", instance(ip)); !strings.Contains(body, "10200") {
 						if _, reg := m.Call(http.MethodPost, "/v1/ns/instance", instance(ip)); reg != "ok" {
@@ -149,7 +151,7 @@ func TestInstancesOutliveANode(t *testing.T) {
 		}
 		everywhere(l, 12, time.Second)
 		l.Nodes[2].Crash()
-		for i := range 6 { // whichever node owned them: they are answered
+		for i := range 6 { // these requests must succeed whichever node was the owner
 			ip := fmt.Sprintf("10.2.0.%d", i)
 			if status, body := l.Nodes[i%2].Call(http.MethodPost, "/v1/ns/instance", instance(ip)); body != "ok" {
 				t.Errorf("register %s: %d %s", ip, status, body)
@@ -158,7 +160,7 @@ func TestInstancesOutliveANode(t *testing.T) {
 				t.Errorf("deregister %s: %s", ip, body)
 			}
 		}
-		faketime.Pass(time.Second) // until then a copy may be here of what has left
+		faketime.Pass(time.Second) // replicas of the deregistered instances may linger until then
 		everywhere(l, 12, time.Second)
 		alive(12)
 		l.Nodes[2].Start()
@@ -167,13 +169,12 @@ func TestInstancesOutliveANode(t *testing.T) {
 		alive(12)
 		l.Nodes[2].Stop()
 		alive(12)
-		faketime.Pass(30 * time.Second) // all fall silent
+		faketime.Pass(30 * time.Second) // all heartbeats stop
 		everywhere(l, 0, 10*time.Second)
 	})
 }
 
-// A node that comes back where there is no leader serves discovery, and nothing
-// else.
+// A node that restarts without a leader still serves ephemeral instances.
 func TestDiscoveryNeedsNoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -200,8 +201,8 @@ func TestDiscoveryNeedsNoLeader(t *testing.T) {
 	})
 }
 
-// A node that joins a cluster which has just lost another one knows all
-// instances when it is ready, those of the lost one too.
+// A node that joins right after another node has crashed lists all instances once it is ready,
+// including those that the crashed node owned.
 func TestJoiningNodeKnowsAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -223,8 +224,8 @@ func TestJoiningNodeKnowsAll(t *testing.T) {
 	})
 }
 
-// An operator who removes a service, or sets an overlay, on a node that has not received
-// the service yet gets the same answer as on the others.
+// Deleting a service or overriding an instance behaves the same on a node that has not received the
+// service yet.
 func TestOperationsOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// sentAway reports whether the server asks s to reconnect within 20 seconds.
+// isToldToReconnect reports whether the server tells s to reconnect within 20 seconds.
 func sentAway(s *sdk) bool {
 	for range 20 {
 		_, _ = s.try("HealthCheckRequest", `{}`)

@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
-// TestFiguresCountClientsOfGRPC has one application that registers over one node and listens to two
-// configs over another, and says nothing else for a minute but that it is there.
+// An application registers on one node and listens to two configs on another. It must count as one
+// active client, although it only sends keep-alive requests for a minute.
 func TestFiguresCountClientsOfGRPC(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)

@@ -20,7 +20,8 @@ import (
 
 const smallDisk = 24 << 20
 
-// mountSmallDisk puts the data directory of a node that has not started on a file system of its own.
+// mountSmallDisk mounts a small tmpfs for a node's data directory. The node must not have started
+// yet.
 func mountSmallDisk(t *testing.T, m *nodetest.Member) {
 	t.Helper()
 	disk := filepath.Dir(m.Dir())

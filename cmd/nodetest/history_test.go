@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/timeline"
 )
 
-// callAs makes a request such as "PUT /v1/ns/instance?ip=…" with an access token.
+// callAs sends a request such as "PUT /v1/ns/instance?ip=…" with an access token.
 func callAs(t *testing.T, m *nodetest.Member, token, line string) (int, string) {
 	t.Helper()
 	method, target, _ := strings.Cut(line, " ")

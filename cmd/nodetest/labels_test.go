@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
-// An SDK reads and listens to the gray copy that the labels of its connection select.
+// An SDK reads and listens to the canary version that its connection labels select.
 func TestGrayByLabels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)

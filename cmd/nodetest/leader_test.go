@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
-// leading is what a node reports about the leader.
+// leaderStatus is a node's view of the leader.
 type leading struct {
 	Needed, All bool
 	Leader      string
@@ -33,7 +33,7 @@ type leaderMark struct {
 	Leader string
 }
 
-// changed returns the next event of a node's console.
+// changeEvent is a response from the console's change feed.
 type changed struct {
 	Epoch  string
 	Seq    uint64
@@ -50,8 +50,8 @@ func changesOf(t *testing.T, m *nodetest.Member, since changed, wait int) (c cha
 	return c
 }
 
-// Within seconds a page shows that there is no leader any more, and that there is one
-// again; both are marked at their times.
+// The console shows the loss of the leader within seconds, and later the new leader. Both events
+// get a chart marker.
 func TestLeaderIsShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -65,10 +65,11 @@ func TestLeaderIsShown(t *testing.T) {
 		}
 		last, other := l.Nodes[(first+1)%3], l.Nodes[(first+2)%3]
 		other.Crash()
-		time.Sleep(20 * time.Second) // that was reported and is over
+		time.Sleep(20 * time.Second) // let the notification of that crash pass
 		before := changesOf(t, last, changed{}, 0)
 		lost := time.Now()
-		// Crash cuts the node off at once, but returns only when its calls have timed out.
+		// Crash partitions the node immediately, but returns only after the node's calls have timed
+		// out.
 		var crashing sync.WaitGroup
 		crashing.Go(l.Nodes[first].Crash)
 		for told := before; leadingOf(t, last).Leader != ""; {

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
-// loads is what a node says of the connections of all nodes.
+// clusterLoad is a node's report of the connection counts of all nodes.
 type loads struct {
 	Total, Min, Avg, Max, MemberCount, MetricsCount int
 	Threshold                                       float64
@@ -46,7 +46,8 @@ func balance(t *testing.T, m *nodetest.Member, want string, pairs ...string) {
 	synctest.Wait()
 }
 
-// asked returns how many of the clients are sent to another node, and to which.
+// drainRedirects consumes the clients' pending pushes, and counts the reconnect requests by target
+// address.
 func asked(all []*sdk) map[string]int {
 	out := map[string]int{}
 	for _, s := range all {
@@ -61,8 +62,8 @@ func asked(all []*sdk) map[string]int {
 	return out
 }
 
-// TestConnectionsAreBalanced: whichever node is asked, one that has too many
-// connections sends some to one that has few.
+// Whichever node receives the rebalance request, an overloaded node redirects clients to a lightly
+// loaded node.
 func TestConnectionsAreBalanced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -94,7 +95,7 @@ func TestConnectionsAreBalanced(t *testing.T) {
 		if status, body := first.Get("/v2/core/loader/smartReloadCluster", query("loaderFactor", "much")); status == http.StatusOK {
 			t.Errorf("a factor that is no number is answered %d %s", status, body)
 		}
-		// A node that does not answer counts as a member, and that is all.
+		// An unresponsive node counts as a member, but contributes no metrics.
 		l.Nodes[2].Crash()
 		got, held := loadsOn(t, first)
 		if got.MemberCount != 3 || got.MetricsCount != 2 || got.Completed || len(held) != 2 {
@@ -103,8 +104,7 @@ func TestConnectionsAreBalanced(t *testing.T) {
 	})
 }
 
-// TestListenersOfBothGenerations: the console and Prometheus distinguish clients that
-// poll from those that are connected.
+// The console and Prometheus distinguish HTTP listeners from gRPC listeners.
 func TestListenersOfBothGenerations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
@@ -126,7 +126,7 @@ func TestListenersOfBothGenerations(t *testing.T) {
 			t.Errorf("listeners: -want +got\n%s", d)
 		}
 		publishTwo(t, m)
-		time.Sleep(time.Second) // both are notified, and the connected one does not ask
+		time.Sleep(time.Second) // both are notified, but neither reads the new content
 		consoleOf(t, m, "/listeners", query("namespaceId", "public", "state", "behind"), &seen)
 		if d := cmp.Diff(want, seen.PageItems); d != "" {
 			t.Errorf("those that are behind: -want +got\n%s", d)

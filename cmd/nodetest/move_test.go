@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
-// moved is the answer of a node that was asked to move a client.
+// moveResult is the response to a request to move a client.
 type moved struct {
 	status   int
 	key      string
@@ -39,14 +39,14 @@ func moveClient(t *testing.T, m *nodetest.Member, form url.Values) moved {
 	return out
 }
 
-// TestClientsAreMoved: whichever node is asked, the client is sent to the named node, or
-// to the one with the fewest connections, and no other client is.
+// Whichever node receives the request, only the chosen client is redirected, either to the named
+// node or to the node with the fewest connections.
 func TestClientsAreMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		var all []*sdk
 		for _, m := range []*nodetest.Member{l.Nodes[0], l.Nodes[0], l.Nodes[1]} {
-			time.Sleep(time.Second) // the time is in the id of a connection
+			time.Sleep(time.Second) // a connection ID contains the time
 			s := dial(t, l, m, "naming")
 			defer s.close()
 			s.ok("SubscribeServiceRequest", inService("s", `"subscribe":true,"clusters":""`))
@@ -57,7 +57,7 @@ func TestClientsAreMoved(t *testing.T) {
 			consoleOf(t, l.Nodes[2], "/clients", nil, &seen)
 			return seen.TotalCount == 3
 		})
-		on := map[string]string{} // a client of each node
+		on := map[string]string{} // a client ID by node
 		for _, c := range seen.PageItems {
 			on[c.Node] = c.ClientID
 		}
@@ -92,7 +92,7 @@ func TestClientsAreMoved(t *testing.T) {
 		if status, body := l.Nodes[0].Call(http.MethodPost, "/v1/ns/instance", query("serviceName", "s", "ip", "10.9.0.1", "port", "80")); status != http.StatusOK {
 			t.Fatal(status, body)
 		}
-		l.Until(10*time.Second, func() string { // its owner tells the others a little later
+		l.Until(10*time.Second, func() string { // the owner replicates the client a little later
 			got := moveClient(t, l.Nodes[0], query("clientId", "10.9.0.1:80#true"))
 			if got.status == 400 && got.key == "invalid" {
 				return ""

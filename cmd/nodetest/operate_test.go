@@ -25,7 +25,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// members is what a node lists: address and state.
+// listMembers returns the address and state of each member that a node lists.
 func members(t *testing.T, m *nodetest.Member) (out []string) {
 	t.Helper()
 	_, body := m.Get("/v1/core/cluster/nodes", nil)
@@ -56,7 +56,7 @@ func members(t *testing.T, m *nodetest.Member) (out []string) {
 	return out
 }
 
-// order is a command to the log.
+// sendRaftCommand sends an operator's Raft command, and returns the response body.
 func order(m *nodetest.Member, command, value string) string {
 	body := fmt.Sprintf(`{"command":%q,"value":%q}`, command, value)
 	r := httptest.NewRequest(http.MethodPost, "/nacos/v1/core/ops/raft", strings.NewReader(body))
@@ -112,7 +112,7 @@ func TestOperations(t *testing.T) {
 		}
 		publish(t, n[0], "a", "2")
 
-		n[2].Start() // it was removed, and has no join address to come back
+		n[2].Start() // the node was removed, and has no join address
 		l.Eventually(30*time.Second, func() bool {
 			_, body := n[2].Get("/v1/console/health/readiness", nil)
 			return strings.Contains(body, "was removed from the cluster")
@@ -128,7 +128,7 @@ func TestOperations(t *testing.T) {
 	})
 }
 
-// A node that lost its data takes its place again under a new name.
+// A node that lost its data rejoins under a new ID.
 func TestWipedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -145,7 +145,7 @@ func TestWipedNode(t *testing.T) {
 		}
 		l.Ready()
 		wants(t, m, "a", "1")
-		l.Nodes[2].Crash() // the new one counts for the majority
+		l.Nodes[2].Crash() // the wiped node is now needed for a quorum
 		publish(t, l.Nodes[0], "c", "1")
 		wants(t, m, "c", "1", current, "linearizable")
 	})
@@ -159,9 +159,9 @@ func TestLearner(t *testing.T) {
 		l.Ready()
 		publish(t, m, "a", "1")
 		wants(t, m, "a", "1")
-		l.Nodes[0].Crash() // of three votes two are left
+		l.Nodes[0].Crash() // two of three voters remain
 		publish(t, m, "a", "2")
-		l.Nodes[1].Crash() // its own would be the second of four
+		l.Nodes[1].Crash() // the learner does not count toward a quorum
 		if status, body := m.Call(http.MethodPost, "/v1/cs/configs", config("a", "3")); status != http.StatusServiceUnavailable {
 			t.Errorf("a learner makes up a majority: %d %s", status, body)
 		}
@@ -170,10 +170,10 @@ func TestLearner(t *testing.T) {
 		l.Nodes[1].Start()
 		l.Ready()
 		m.Stop()
-		m.Tune(nil) // it gets its vote
+		m.Tune(nil) // promote the learner to a voter
 		m.Start()
 		l.Ready()
-		time.Sleep(3 * time.Second) // the leader changes one thing a second
+		time.Sleep(3 * time.Second) // the leader makes one membership change per second
 		l.Nodes[0].Crash()
 		if got := order(m, "removePeer", l.Nodes[0].PeerAddr()); !strings.Contains(got, "200") {
 			t.Error(got)
@@ -181,12 +181,12 @@ func TestLearner(t *testing.T) {
 		l.Eventually(5*time.Second, func() bool { return cmp.Equal(up(l.Nodes[1], l.Nodes[2], m), members(t, m)) })
 		publish(t, m, "a", "4")
 		time.Sleep(3 * time.Second)
-		l.Nodes[1].Crash() // of three votes two are left, its own among them
+		l.Nodes[1].Crash() // two of three voters remain, including m
 		publish(t, m, "a", "5")
 	})
 }
 
-// Certificates take the place of the secret.
+// Peer certificates can replace the cluster secret.
 func TestCertificates(t *testing.T) {
 	dir := t.TempDir()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -235,7 +235,7 @@ func TestCertificates(t *testing.T) {
 	})
 }
 
-// A cluster whose nodes would trust anybody does not start.
+// A node does not start with insecure or invalid cluster settings.
 func TestRefusedStarts(t *testing.T) {
 	for name, tt := range map[string]struct {
 		tune func(*settings.Settings)
@@ -270,7 +270,7 @@ func TestRefusedStarts(t *testing.T) {
 	}
 }
 
-// A Nacos's own server identity stands in for the secret.
+// The Nacos server identity can replace the cluster secret.
 func TestIdentityIsASecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)

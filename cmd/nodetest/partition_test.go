@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// holdsFor checks every second that each of the nodes lists want instances of service x. It calls
-// keepAlive every five seconds, as often as SDKs send heartbeats.
+// expectStableCount checks every second for d that each node lists want healthy instances of
+// service x. It calls keepAlive every five seconds, as often as SDKs send heartbeats.
 func holdsFor(t *testing.T, d time.Duration, nodes []*nodetest.Member, want int, keepAlive func()) {
 	t.Helper()
 	for second := range int(d / time.Second) {
@@ -29,8 +29,8 @@ func holdsFor(t *testing.T, d time.Duration, nodes []*nodetest.Member, want int,
 	}
 }
 
-// providersAt registers one gRPC provider and several HTTP providers of service x, which all talk
-// only to m. It returns their number and the function that keeps them alive.
+// startProviders registers one gRPC provider and several HTTP providers of service x, which all
+// talk only to m. It returns their number and a function that keeps them alive.
 func providersAt(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (count int, keepAlive func()) {
 	t.Helper()
 	const overHTTP = 6 // so that each node owns some
@@ -134,8 +134,8 @@ func TestMovedInstanceReplacesOldEntry(t *testing.T) {
 	}
 }
 
-// Two connections can publish the same instance. The older one must survive a partition in which
-// the other side took it for replaced.
+// Two connections can publish the same instance. The older connection must survive a partition in
+// which the other side considered it replaced.
 func TestLiveConnectionIsNotReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -165,7 +165,7 @@ func TestDeregistrationOutlivesItsNode(t *testing.T) {
 		defer s.close()
 		s.register("x", "10.2.0.1")
 		everywhere(l, 1, 5*time.Second)
-		s.register("other", "10.2.0.1") // the next change would wait to be sent with others
+		s.register("other", "10.2.0.1") // so that replication would batch the next change
 		s.ok("InstanceRequest", inService("x", `"type":"deregisterInstance","instance":`+at("10.2.0.1")))
 		l.Nodes[0].Crash()
 		holdsFor(t, 5*time.Second, l.Nodes[1:], 0, func() {})

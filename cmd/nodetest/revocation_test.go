@@ -13,7 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// pushed waits three seconds of fake time, and returns the types of the pushes that have arrived.
+// pushTypes waits three seconds of fake time, and returns the types of the pushes that have
+// arrived.
 func (s *sdk) pushed() string {
 	time.Sleep(3 * time.Second)
 	var types []string

@@ -11,7 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// Many listeners of a config are notified as they acknowledge, and of several changes at once.
+// Listeners of a busy config are notified in rounds that their acknowledgments pace. One
+// notification can cover several changes.
 func TestListenersAreNotifiedInRounds(t *testing.T) {
 	const listeners, flight = 150, 128
 	synctest.Test(t, func(t *testing.T) {

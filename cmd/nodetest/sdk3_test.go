@@ -31,7 +31,7 @@ func (s *sdk) lock(operation, owner string) rpc.Payload {
 		`","expiredTime":600000,"waitTime":9223372036854775807}}`)
 }
 
-// fence returns the token of an answer, 0 if the lock was refused.
+// fencingToken returns the fencing token in a lock response, or 0 if the lock was not granted.
 func fence(t *testing.T, p rpc.Payload) int64 {
 	t.Helper()
 	var a struct {
@@ -67,7 +67,7 @@ func TestAbilitiesByVersion(t *testing.T) {
 	})
 }
 
-// Three clients on three nodes race for a lock, and the losers hear of its release.
+// Three clients on three nodes race for a lock, and the losers are notified of its release.
 func TestLockHasOneHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)

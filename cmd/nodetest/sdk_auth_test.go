@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// calls is one of each type that asks for a permission, all of the group g.
+// protectedRequests has one request of each type that requires a permission. All use the group g.
 var calls = []struct {
 	kind, body string
 	config     bool
@@ -29,8 +29,8 @@ var calls = []struct {
 	{kind: "ConfigRemoveRequest", body: `{"dataId":"d","group":"g","tenant":""}`, config: true, write: true},
 }
 
-// TestAuthorizationOfEveryType sends each type without credentials, as a user without
-// permissions, as one who may read, and as one who may write.
+// TestAuthorizationOfEveryType sends each request type without credentials, with a forged token,
+// and as users with no access, read access and write access.
 func TestAuthorizationOfEveryType(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 1)
@@ -86,8 +86,8 @@ func TestAuthorizationOfEveryType(t *testing.T) {
 					t.Errorf("%q, %s: refused with %s %s, which no SDK takes for a refusal", who, c.kind, p.Type, body)
 				}
 			}
-			// Requests that keep a connection alive need no login; those for servers are
-			// refused to every client.
+			// Keep-alive requests need no login. Server-to-server requests are denied to every
+			// client.
 			naming.ok("HealthCheckRequest", `{}`)
 			for _, kind := range []string{"ServerReloadRequest", "ServerLoaderInfoRequest", "DistroDataRequest", "MemberReportRequest", "ConfigChangeClusterSyncRequest"} {
 				if p := naming.ask(kind, `{}`); !strings.Contains(string(p.Body), `"errorCode":502`) {

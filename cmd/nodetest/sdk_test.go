@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// wire is the codec of an SDK.
+// payloadCodec is the gRPC codec for Nacos payloads.
 type wire struct{}
 
 func (wire) Name() string { return "proto" }
@@ -40,32 +40,33 @@ func (wire) Unmarshal(b mem.BufferSlice, v any) (err error) {
 	return err
 }
 
-// sdk is a client of the gRPC generation.
+// sdk is a minimal gRPC client that behaves like a Nacos SDK.
 type sdk struct {
 	t      *testing.T
 	conn   *grpc.ClientConn
 	stream grpc.ClientStream
 	header map[string]string
-	silent bool // answers no push
+	silent bool // do not acknowledge pushes
 	pushes chan rpc.Payload
-	closed chan struct{} // its stream has ended
+	closed chan struct{} // closed when the stream has ended
 }
 
 const javaClient = `"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{}`
 
-// dial opens a connection to a node and says what it is for.
+// dial connects to a node as a Java SDK and sets up the stream. module is the connection's label,
+// such as "naming" or "config".
 func dial(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdk {
 	t.Helper()
 	s, _ := dialAs(t, l, m, module, javaClient)
 	return s
 }
 
-// clientHost is the host of all gRPC clients in the network in memory.
+// clientHost is the address of all gRPC clients on the in-memory network.
 const clientHost = "10.1.0.1:5000"
 
 func grpcAddr(m *nodetest.Member) string { return strings.Replace(m.Addr(), ":8848", ":9848", 1) }
 
-// connect opens a connection without its stream.
+// connect opens a connection without setting up its stream.
 func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) *sdk {
 	t.Helper()
 	s, err := tryConnect(t, l, m)
@@ -92,7 +93,8 @@ func tryConnect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (_ *sdk, err 
 	return s, nil
 }
 
-// dialAs is dial with members of the setup. It returns the server's abilities, too.
+// dialAs is like dial, but puts the JSON members in setup into the setup request. It also returns
+// the server's abilities.
 func dialAs(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module, setup string) (*sdk, rpc.Payload) {
 	t.Helper()
 	s := connect(t, l, m)
@@ -137,7 +139,7 @@ func (s *sdk) setUp(module, setup string) (p rpc.Payload, err error) {
 	return p, nil
 }
 
-// listen takes pushes and acknowledges them.
+// receivePushes queues pushes until the stream ends, and acknowledges them unless s.silent is set.
 func (s *sdk) listen() {
 	defer close(s.closed)
 	for {
@@ -167,14 +169,14 @@ func (s *sdk) next() rpc.Payload {
 	}
 }
 
-// until takes pushes until one holds text.
+// waitForPush consumes pushes until one contains text.
 func (s *sdk) until(text string) {
 	s.t.Helper()
-	for !strings.Contains(string(s.next().Body), text) { //nolint:revive // next fails the test in time
+	for !strings.Contains(string(s.next().Body), text) { //nolint:revive // nextPush fails the test on a timeout
 	}
 }
 
-// ask is a unary call.
+// request sends a unary request, and fails the test on a transport error.
 func (s *sdk) ask(kind, body string) rpc.Payload {
 	s.t.Helper()
 	p, err := s.try(kind, body)
@@ -191,7 +193,7 @@ func (s *sdk) try(kind, body string) (p rpc.Payload, err error) {
 	return p, err
 }
 
-// ok asks what has to succeed, and returns the body of the answer.
+// mustRequest sends a request that must succeed, and returns the response body.
 func (s *sdk) ok(kind, body string) string {
 	s.t.Helper()
 	p := s.ask(kind, body)

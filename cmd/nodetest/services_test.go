@@ -19,7 +19,7 @@ func TestOneListOfServices(t *testing.T) {
 			"POST "+instance+"orders&ip=127.0.0.3"+lasting, "POST "+instance+"orders&ip=127.0.0.4"+lasting, "POST "+instance+"orders&ip=127.0.0.5"+lasting,
 			"PUT /v3/admin/governance/card?serviceName=soon&lifecycle=planned&owner=ann")
 		has(l, other, time.Minute, list+"&state=up", true, `"totalCount":3`)
-		time.Sleep(10 * time.Second) // after which the instances are the usual ones
+		time.Sleep(10 * time.Second) // so that these instances become the baseline
 		send(t, m, "DELETE "+instance+"orders&ip=127.0.0.4", "DELETE "+instance+"orders&ip=127.0.0.5", "DELETE "+instance+"pay&ip=127.0.0.2")
 		const first = `"pageItems":[{"namespaceId":"public","groupName":"DEFAULT_GROUP","serviceName":`
 		has(l, other, time.Minute, list, true, `"down":1,"degraded":1`)

@@ -17,8 +17,8 @@ import (
 
 const firstPassword = "the-first-one"
 
-// enter logs in at the console of a node and returns the header with which the
-// browser calls from then on.
+// loginToConsole logs in to a node's console, and returns the headers that the browser sends from
+// then on.
 func enter(t *testing.T, m *nodetest.Member) []string {
 	t.Helper()
 	body := strings.NewReader(url.Values{"username": {"nacos"}, "password": {firstPassword}}.Encode())
@@ -55,9 +55,8 @@ func sessions(t *testing.T, m *nodetest.Member, browser []string) (out sessionsO
 	return out
 }
 
-// TestSessionsOfAllNodes: a session is seen from every node, ends on every node when it
-// is ended on one, and stays over when they start again. The preferences of its user are
-// on every node, too.
+// A console session is visible on every node. Ending it on one node ends it on all, even across
+// restarts. User preferences are replicated too.
 func TestSessionsOfAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)

@@ -20,7 +20,7 @@ type change struct {
 	after   string                // the state if it takes effect
 }
 
-// newChange completes c with the current state.
+// newChange returns c with c.before set to the current state.
 func newChange(c change) change {
 	c.before = c.observe(0)
 	return c

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// pause waits for d, and reports whether done is still open.
+// pause waits for d. It returns false if done is closed first.
 func pause(done <-chan struct{}, d time.Duration) bool {
 	select {
 	case <-done:
@@ -99,7 +99,7 @@ func (s *simulation) provideOverGRPC(done <-chan struct{}, r *rand.Rand, id int)
 			return false
 		}
 		s.report(registered, ips...)
-		if !fresh { // a new connection says nothing about an instance that only the old one had
+		if !fresh { // a new connection cannot deregister an instance of the old one
 			s.report(deregistered, leaving...)
 		}
 		leaving = nil

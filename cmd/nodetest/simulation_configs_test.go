@@ -27,7 +27,7 @@ const maxListenerStaleness = maxStaleness + 15*time.Second
 
 type publication struct {
 	version int
-	at      time.Time // of the acknowledgment
+	at      time.Time // when the write was acknowledged
 }
 
 func (s *simulation) publishClock(done <-chan struct{}, r *rand.Rand) {

@@ -9,26 +9,26 @@ import (
 	"time"
 )
 
-// fault is something that goes wrong at one node. inject returns the function that repairs it.
+// fault is a failure of one node. inject causes it, and returns a function that repairs it.
 type fault struct {
 	name   string
 	effect effect
 	inject func(s *simulation, node int) (heal func())
 }
 
-// effect says which guarantees a fault suspends until it has healed.
+// effect describes which guarantees a fault suspends until it has healed.
 type effect int
 
 const (
-	// noEffect suspends none.
+	// noEffect suspends no guarantee.
 	noEffect effect = iota
-	// delays means that registrations and deregistrations may replicate late.
+	// delaysReplication means that registrations and deregistrations may replicate late.
 	delays
-	// silences is delays, and the node keeps running without any contact. When it returns, its
-	// configs are old, and after the hold time it lacks the other nodes' instances.
+	// isolatesNode extends delaysReplication: the node keeps running without peers or clients. When
+	// it returns, its configs are stale, and after holdTime it lacks the other nodes' instances.
 	silences
-	// partitions is silences, but the node keeps its clients. After the hold time, the other nodes
-	// lack its instances too.
+	// partitionsNode is like isolatesNode, but the node retains its clients. After holdTime, the
+	// other nodes lack its instances too.
 	partitions
 )
 

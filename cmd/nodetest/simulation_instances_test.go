@@ -7,11 +7,12 @@ import (
 	"time"
 )
 
-// tracked is what the clients know about one instance.
+// expectation records when lists must or must not contain an instance.
 type tracked struct {
-	required  time.Time // from when every list must have it; zero if lists may lack it
-	forbidden time.Time // from when no list may have it; zero if lists may have it
-	// pending is the state that was acknowledged during a fault. It applies once the fault has healed.
+	required  time.Time // every list must contain it from this time on; zero if not required
+	forbidden time.Time // no list may contain it from this time on; zero if not forbidden
+	// pending points to required or forbidden if the change was acknowledged during a fault. That
+	// field is set once the fault has healed.
 	pending *time.Time
 }
 

@@ -33,13 +33,13 @@ type simulation struct {
 	t       *testing.T
 	lab     *nodetest.Lab
 	admin   string        // access token
-	latency time.Duration // of the links between nodes
+	latency time.Duration // delay of the links between nodes
 	ending  atomic.Bool   // the clients are disconnecting
 
 	mu        sync.Mutex          // guards the following fields; never held during a request
 	up        [3]*nodetest.Member // a copy of each member that clients can reach
 	current   *step               // the fault that is active or healing; nil if there is none
-	began     time.Time           // of current
+	began     time.Time           // start time of the current fault
 	canaryOut bool                // the guard may have rolled the canary back, which removes it from the lists
 	instances map[string]*tracked // by IP
 	published []publication       // the acknowledged versions of the clock config, oldest first
@@ -118,7 +118,7 @@ func (s *simulation) runStep(r *rand.Rand, round int, st *step) {
 	acknowledged := make([]bool, len(changes))
 	for i, c := range changes {
 		node, delay := r.IntN(len(s.up)), time.Duration(r.Int64N(int64(st.lasts)))
-		if r.IntN(3) == 0 { // the fault interrupts it
+		if r.IntN(3) == 0 { // let the fault interrupt the change
 			delay = 0
 		}
 		operator.Go(func() {
@@ -182,7 +182,7 @@ func (s *simulation) callAs(token string, node int, method, path string, pairs .
 		return 0, ""
 	}
 	status, body := m.Call(method, path, query(pairs...), "accessToken", token, "X-Console", "1")
-	if running() != m { // it went down before the response left
+	if running() != m { // the node went down before it sent the response
 		return 0, ""
 	}
 	return status, body

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// A change is pushed within a second, and a push that is not acknowledged comes again as soon
-// as Nacos repeats it.
+// A change is pushed within a second, and an unacknowledged push is retried as soon as Nacos would
+// retry it.
 func TestPushesAreTimely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
@@ -23,7 +23,7 @@ func TestPushesAreTimely(t *testing.T) {
 		defer provider.close()
 		listener.ok("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"a","group":"G","md5":""}]}`)
 		subscriber.ok("SubscribeServiceRequest", inService("s", `"subscribe":true`))
-		subscriber.next() // the first list
+		subscriber.next() // the initial list
 		synctest.Wait()
 		listener.silent, subscriber.silent = true, true
 		publish(t, m, "a", "1")
@@ -42,8 +42,8 @@ func TestPushesAreTimely(t *testing.T) {
 	})
 }
 
-// A node that was cut off or dead soon has what it missed, and stops in time though clients
-// wait on it.
+// A node catches up quickly after a partition or a crash, and shuts down in time even with waiting
+// clients.
 func TestReturnAndStopAreTimely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)

@@ -14,7 +14,8 @@ import (
 
 const tokenRoute = "/v3/console/ext/token"
 
-// enforcing starts three nodes that need a login, and returns that of their administrator.
+// startAuthCluster starts three nodes with authentication enabled, and returns the administrator's
+// access token.
 func enforcing(t *testing.T) (l *nodetest.Lab, admin string) {
 	t.Helper()
 	l = nodetest.New(t, 3)
@@ -68,7 +69,7 @@ func TestARevokedTokenEndsOnAllNodesWithinASecond(t *testing.T) {
 		if status, body := l.Nodes[2].Call(http.MethodDelete, tokenRoute, url.Values{"name": {"orders"}}, "accessToken", admin); status != http.StatusOK {
 			t.Fatalf("the revocation: %d %s", status, body)
 		}
-		makeToken(t, l.Nodes[2], admin, "orders", "1h") // its name does not keep the old one alive
+		makeToken(t, l.Nodes[2], admin, "orders", "1h") // reusing the name must not revive the old token
 		time.Sleep(time.Second)
 		for i, m := range l.Nodes {
 			if status, _ := m.Get("/v1/ns/instance/list", url.Values{"serviceName": {"pay"}}, "accessToken", secret); status != http.StatusForbidden || !streams[i].ended() {

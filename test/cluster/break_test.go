@@ -22,16 +22,16 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// fault is one way to break a cluster and repair it again. When it returns, all is repaired.
+// fault is a way to break a cluster. Its inject function repairs the cluster before it returns.
 type fault struct {
 	name      string
 	do        func(*world)
-	smallDisk bool // it needs the node that has one
-	weight    int  // how often it is drawn compared with others; 0 counts as 1
+	smallDisk bool // requires the node with the small disk
+	weight    int  // relative frequency in random runs; 0 counts as 1
 }
 
-// down is how long a fault lasts that the others are to notice: a member is
-// down after four missed pings.
+// faultDuration is long enough for the other nodes to notice a fault. They mark a member as down
+// after four missed pings.
 const down = 8 * time.Second
 
 func faults() []fault {
@@ -54,13 +54,13 @@ func faults() []fault {
 	}
 }
 
-// one picks a running node.
+// pickNode returns a random running node.
 func (w *world) one() *node {
 	up := w.l.running()
 	return up[w.l.rand.IntN(len(up))]
 }
 
-// mortal picks a running node that may be restarted.
+// pickRestartable returns a random running node other than w.neverRestarted.
 func (w *world) mortal() *node {
 	for {
 		if n := w.one(); n != w.spared {
@@ -98,8 +98,8 @@ func killBriefly(w *world) {
 	}
 }
 
-// killAll ends all nodes at the same time; what was ephemeral comes back with
-// the clients' next beats.
+// killAll kills and restarts all nodes together. The clients' next heartbeats restore the ephemeral
+// instances.
 func killAll(w *world) {
 	all := w.l.running()
 	w.lost.Store(true)
@@ -148,7 +148,7 @@ func isolate(bad weather) func(*world) {
 	}
 }
 
-// oneWay has what a node sends get lost, while it hears the others.
+// partitionOneWay blocks the traffic from one node to its peers, but not the traffic to that node.
 func oneWay(w *world) {
 	n := w.one()
 	w.l.say("nobody hears node %d", n.number)
@@ -160,7 +160,7 @@ func oneWay(w *world) {
 	w.l.mesh.heal()
 }
 
-// between cuts two nodes apart that a third one still reaches.
+// partitionPair blocks the link between two nodes. Both can still reach the third node.
 func between(w *world) {
 	up := w.l.running()
 	i := w.l.rand.IntN(len(up))
@@ -188,8 +188,8 @@ func badWeather(w *world) {
 	w.l.mesh.heal()
 }
 
-// fill leaves a node no space on its disk. It may go on or stop, but must not
-// lose or invent anything; with space again it starts.
+// fillDisk fills a node's disk. The node may continue or exit, but must not lose or invent data. It
+// must start again once there is space.
 func fill(w *world) {
 	n := w.l.small
 	var st syscall.Statfs_t
@@ -225,7 +225,7 @@ func fill(w *world) {
 		n.WaitReady(wait.Limit)
 		return
 	}
-	if ok, _ := n.ready(w); !ok { // it says that it cannot go on: an operator starts it again
+	if ok, _ := n.ready(w); !ok { // restart the unready node, as an operator would
 		w.l.say("node %d is not ready, start it again", n.number)
 		w.l.kill(n)
 		w.l.start(n)
@@ -242,7 +242,7 @@ func (n *node) ready(w *world) (ok bool, why string) {
 	return r.ok(), r.String()
 }
 
-// wipe starts a node again with nothing of what it had.
+// wipeNode restarts a node with an empty data directory.
 func wipe(w *world) {
 	n := w.one()
 	w.l.kill(n)
@@ -264,7 +264,7 @@ func empty(dir string) error {
 	return err
 }
 
-// move gives a node another address. The others are not notified.
+// changeAddress restarts a node with a new address. The other nodes are not reconfigured.
 func move(w *world) {
 	n := w.one()
 	w.l.kill(n)
@@ -281,8 +281,8 @@ func move(w *world) {
 	w.l.start(n)
 }
 
-// replace takes a dead node out of the cluster and brings in one without data, which knows
-// only the addresses of the others.
+// replaceNode kills a node, removes it from the cluster, and adds an empty node that is configured
+// only with the other nodes' addresses.
 func replace(w *world) {
 	old := w.one()
 	w.unlook(old)
@@ -294,7 +294,7 @@ func replace(w *world) {
 	w.look(n)
 }
 
-// roll stops and starts one node after another. TestUpgrade does so with two versions.
+// rollingRestart restarts the nodes one at a time. TestUpgrade does the same across two versions.
 func roll(w *world) {
 	for _, n := range w.l.running() {
 		w.l.stop(n)
@@ -302,8 +302,8 @@ func roll(w *world) {
 	}
 }
 
-// mountSmall makes dir a disk of its own, of a few megabytes, until the test ends. It
-// reports whether it could.
+// mountSmallDisk mounts a 64 MB tmpfs on dir until the test ends. It reports whether the mount
+// succeeded.
 func mountSmall(t *testing.T, dir string) bool {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -321,7 +321,7 @@ func mountSmall(t *testing.T, dir string) bool {
 	return true
 }
 
-// remove takes a node out of the cluster for good, as an operator does.
+// removeMember permanently removes a node from the cluster, as an operator would.
 func (l *lab) remove(old *node) {
 	l.t.Helper()
 	peer := net.JoinHostPort(old.known, strconv.Itoa(old.Port-1000))
@@ -339,7 +339,7 @@ func (l *lab) remove(old *node) {
 	})
 }
 
-// join starts a node without data, with the addresses of the others.
+// joinNewNode starts an empty node that joins through the running nodes.
 func (l *lab) join() *node {
 	l.t.Helper()
 	known, host := l.address()

@@ -32,7 +32,7 @@ type setGroup struct {
 	name     string
 	acked    int  // the last version that was acknowledged, or seen on all nodes
 	sent     int  // the last version that may have been accepted
-	verified bool // it has not been written since it was last found whole
+	verified bool // not written since it was last found complete
 }
 
 func (s *changeSets) write() {
@@ -88,7 +88,7 @@ func (s *changeSets) apply(n *node, g *setGroup) bool {
 	return true
 }
 
-// hurry starts a change set now, so that the next fault may interrupt it.
+// writeNow starts a change set immediately, so that the next fault may interrupt it.
 func (s *changeSets) hurry() {
 	select {
 	case s.now <- struct{}{}:
@@ -96,7 +96,7 @@ func (s *changeSets) hurry() {
 	}
 }
 
-// recheck makes incomplete read all groups again.
+// recheck makes findIncomplete read all groups again.
 func (s *changeSets) recheck() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +105,7 @@ func (s *changeSets) recheck() {
 	}
 }
 
-// incomplete describes a group whose configs differ from each other or from the acknowledged
+// findIncomplete describes a group whose configs differ from each other or from the acknowledged
 // version on some node, or returns "". The gate must be closed.
 func (s *changeSets) incomplete() string {
 	s.mu.Lock()

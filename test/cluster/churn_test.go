@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	// renameEvery is how long the churn uses the name of a service.
+	// renameInterval is how long the churn uses each service name.
 	renameEvery = 10 * time.Second
-	// fleeting is the metadata of an instance that expires soon.
+	// shortLivedMetadata makes an instance expire soon after its last heartbeat.
 	fleeting = `{"preserved.heart.beat.interval":"1000","preserved.heart.beat.timeout":"2000","preserved.ip.delete.timeout":"4000"}`
 )
 
-// churn is clients that come once and go, under ever new addresses and names: whatever a node
-// keeps of them adds up. A call that a fault has hit is counted, and not repeated.
+// churn simulates short-lived clients that always use new addresses and names, so that any state a
+// node leaks for them accumulates. Failed requests are counted but not retried.
 type churn struct {
 	w     *world
 	began time.Time
-	taken atomic.Uint32 // addresses and names of configs
+	taken atomic.Uint32 // counter for unique addresses and config names
 	stop  context.CancelFunc
 	wg    sync.WaitGroup
 }
 
-// visit is what one client does at a node. It reports whether all was answered.
+// session runs one short-lived client against a node. It reports whether all requests succeeded.
 type visit func(ctx context.Context, n *node, r *rand.Rand) bool
 
 func newChurn(w *world) *churn {
@@ -66,7 +66,7 @@ func newChurn(w *world) *churn {
 	return c
 }
 
-// end sends the clients away, and fails the test if a kind of them was refused most of the time.
+// finish stops the clients, and fails the test if one kind of client failed most of the time.
 func (c *churn) end() {
 	c.stop()
 	c.wg.Wait()
@@ -80,18 +80,19 @@ func (c *churn) end() {
 	}
 }
 
-// names counts the services that the churn has used.
+// serviceCount returns how many service names the churn has used.
 func (c *churn) names() int { return 1 + int(time.Since(c.began)/renameEvery) }
 
 func (c *churn) service() string { return fmt.Sprint("churn-", c.names()) }
 
-// address returns a new one. The nodes may dial none of them.
+// newAddress returns an unused IP address. The nodes are not allowed to dial these addresses.
 func (c *churn) address() string {
 	k := c.taken.Add(1)
 	return fmt.Sprintf("10.%d.%d.%d", 16+byte(k>>16)%128, byte(k>>8), byte(k))
 }
 
-// overHTTP registers and subscribes; then it deregisters, or expires.
+// overHTTP registers an instance and subscribes. It then either deregisters the instance or lets it
+// expire.
 func (c *churn) overHTTP(ctx context.Context, n *node, r *rand.Rand) bool {
 	i := instance{c.service(), c.address(), 80}
 	subscription := values("serviceName", i.service, "udpPort", "5000", "clientIP", i.ip, "app", "churn")
@@ -100,7 +101,8 @@ func (c *churn) overHTTP(ctx context.Context, n *node, r *rand.Rand) bool {
 		(r.IntN(2) == 0 || n.call(ctx, http.MethodDelete, "/v1/ns/instance", i.form()).ok())
 }
 
-// config publishes a new config to a long poll and deletes it. A second long poll gives up.
+// config publishes a new config that a long poll waits for, and deletes it. A second long poll
+// times out.
 func (c *churn) config(ctx context.Context, n *node, r *rand.Rand) bool {
 	name := fmt.Sprint("churn-", c.taken.Add(1))
 	var polls sync.WaitGroup
@@ -116,20 +118,21 @@ func (c *churn) config(ctx context.Context, n *node, r *rand.Rand) bool {
 	return n.call(ctx, http.MethodPost, "/v1/cs/configs", form).ok() && c.w.any(r).call(ctx, http.MethodDelete, "/v1/cs/configs", form).ok()
 }
 
-// ballast sends a publish over a version that never was, which fills the Raft log and no history.
-// With it the part of the log in memory stays at its bound, and does not shrink with each snapshot.
+// padLog sends a compare-and-set that always fails, which grows the Raft log but not the config
+// history. This holds the in-memory part of the log at its limit, where it would otherwise shrink
+// with each snapshot.
 func (n *node) ballast(ctx context.Context, size int) reply {
 	form := values("dataId", "ballast", "group", group, "content", strings.Repeat("x", size))
 	return n.call(ctx, http.MethodPost, "/v1/cs/configs", form, "casMd5", strings.Repeat("1", 32))
 }
 
-// persistent registers a persistent instance and removes it by another node.
+// persistent registers a persistent instance, and deregisters it at a random node.
 func (c *churn) persistent(ctx context.Context, n *node, r *rand.Rand) bool {
 	form := values("serviceName", "churn-persistent", "ip", c.address(), "port", "80", "ephemeral", "false")
 	return n.call(ctx, http.MethodPost, "/v1/ns/instance", form).ok() && c.w.any(r).call(ctx, http.MethodDelete, "/v1/ns/instance", form).ok()
 }
 
-// login logs in the user that lab.login has made, and out at another node.
+// login logs in as the user that harness.login created, and logs out at a random node.
 func (c *churn) login(ctx context.Context, n *node, r *rand.Rand) bool {
 	var in struct{ AccessToken string }
 	a := n.call(ctx, http.MethodPost, "/v1/auth/login", values("username", "ann", "password", "secret"))
@@ -137,8 +140,8 @@ func (c *churn) login(ctx context.Context, n *node, r *rand.Rand) bool {
 		c.w.any(r).call(ctx, http.MethodPost, "/v1/auth/logout", nil, "Authorization", "Bearer "+in.AccessToken).ok()
 }
 
-// overGRPC connects, registers, subscribes and listens. A second later it hangs up, with or
-// without a deregistration.
+// overGRPC connects, registers, subscribes and listens. It disconnects a second later, with or
+// without deregistering.
 func (c *churn) overGRPC(ctx context.Context, n *node, r *rand.Rand) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*callLimit)
 	defer cancel()
@@ -160,9 +163,9 @@ func (c *churn) overGRPC(ctx context.Context, n *node, r *rand.Rand) bool {
 	return r.IntN(2) == 0 || call("InstanceRequest", named+`"type":"deregisterInstance",`+own)
 }
 
-// left says which node still lists an ephemeral instance of the churn.
+// findLeftover describes a node that still lists an ephemeral instance of the churn, or returns "".
 func (c *churn) left() string {
-	for k := c.names(); k > 0; k-- { // the newest go last
+	for k := c.names(); k > 0; k-- { // the newest instances expire last
 		for _, n := range c.w.l.running() {
 			got, err := n.listed(c.w.ctx, fmt.Sprint("churn-", k))
 			if err != nil || len(got) > 0 {

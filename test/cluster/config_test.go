@@ -17,20 +17,20 @@ import (
 	"time"
 )
 
-// pages are configs that have one writer each. Its content counts up, so that
-// a reader can tell what is older.
+// configLoad writes and reads configs that have a single writer each. The content is an increasing
+// version number, so readers can detect stale reads.
 type pages struct {
 	w *world
 
 	mu      sync.Mutex // guards the following fields
 	acked   map[string]int
-	unknown map[string]int // a version that may have come after acked; it is the key's last
+	unknown map[string]int // a last write with an unknown outcome, by key
 	seen    map[view]int   // highest version read
-	told    map[view]int   // version that a listener has
-	current []string       // the key that each writer is at
+	told    map[view]int   // version that the node's listener holds
+	current []string       // the current key of each writer
 }
 
-// view is one key as seen through one node.
+// nodeKey identifies a config as served by one node.
 type view struct {
 	node int
 	key  string
@@ -39,8 +39,8 @@ type view struct {
 const (
 	group = "FAULTS"
 
-	// pollFor is how long a listener waits before it asks again, also for keys that were not
-	// there yet. A server answers after 9.5 s at the earliest.
+	// longPollTimeout is how long a listener waits before it starts a new poll, which also picks up
+	// new keys. The server would hold the poll for at least 9.5 s.
 	pollFor = 3 * time.Second
 )
 
@@ -51,8 +51,8 @@ func newPages(w *world, writers int) *pages {
 	}
 }
 
-// write counts one key up until it does not know whether a version was
-// written, then goes on with another.
+// write publishes increasing versions of one key. When the outcome of a write is unknown, it
+// continues with a new key.
 func (p *pages) write(ctx context.Context, writer int) {
 	r := rand.New(rand.NewPCG(p.w.seed, uint64(2000+writer)))
 	for epoch := 0; ctx.Err() == nil; epoch++ {
@@ -66,14 +66,14 @@ func (p *pages) write(ctx context.Context, writer int) {
 	}
 }
 
-// publish writes one version. False is that its fate is unknown, or the end.
+// publish writes one version. It returns false if the outcome is unknown or ctx is done.
 func (p *pages) publish(ctx context.Context, r *rand.Rand, key string, version int) bool {
 	for {
 		if !p.w.gate.enter(ctx) {
 			return false
 		}
 		p.mu.Lock()
-		p.unknown[key] = version // until there is an answer
+		p.unknown[key] = version // until the response arrives
 		p.mu.Unlock()
 		a := p.w.any(r).call(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", key, "group", group, "content", strconv.Itoa(version)))
 		p.w.gate.leave()
@@ -101,12 +101,12 @@ func (p *pages) publish(ctx context.Context, r *rand.Rand, key string, version i
 	}
 }
 
-// refused reports whether a node answered that nothing was written.
+// isRejected reports whether a response guarantees that nothing was written.
 func refused(a reply) bool {
 	return a.status == http.StatusServiceUnavailable && strings.Contains(a.body, "nothing was written")
 }
 
-// keys are those whose last version is known to be written.
+// ackedVersions returns the last acknowledged version of each key.
 func (p *pages) keys() map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,8 +125,7 @@ func (p *pages) now() []string {
 	return out
 }
 
-// get reads a key as the one client that a node has, and sees to it that it
-// never gets an older version after a newer one.
+// get reads a key from a node, and fails the test if the node has already served a newer version.
 func (p *pages) get(ctx context.Context, n *node, key, how string) (version int, a reply, ok bool) {
 	floor := p.floor(n, key)
 	a = n.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", key, "group", group))
@@ -175,7 +174,7 @@ func (p *pages) isLatest(key string, version int) (acked int, ok bool) {
 	return p.acked[key], version == p.acked[key] || open && version == maybe
 }
 
-// read polls the keys of one node.
+// read polls the current keys on one node until ctx is done.
 func (p *pages) read(ctx context.Context, n *node) {
 	for ctx.Err() == nil {
 		for _, key := range p.now() {
@@ -186,8 +185,7 @@ func (p *pages) read(ctx context.Context, n *node) {
 	}
 }
 
-// listen is a client that long-polls one node for the keys and reads those that
-// have changed.
+// listen long-polls one node for the current keys, and reads each key that changes.
 func (p *pages) listen(ctx context.Context, n *node) {
 	have := map[string]int{}
 	for ctx.Err() == nil {
@@ -221,8 +219,8 @@ func (p *pages) listen(ctx context.Context, n *node) {
 	}
 }
 
-// complete says which acknowledged config a node lacks or has in another
-// version, "" if it has all.
+// findMismatch describes an acknowledged config that a node lacks or has in another version, or
+// returns "".
 func (p *pages) complete(ctx context.Context, n *node) string {
 	for key, want := range p.keys() {
 		got, a, ok := p.get(ctx, n, key, "compared")
@@ -239,7 +237,8 @@ func (p *pages) complete(ctx context.Context, n *node) string {
 	return ""
 }
 
-// heard says which listener of a running node does not have the last version.
+// findStaleListener describes a listener on a running node that lacks the latest version, or
+// returns "".
 func (p *pages) heard() string {
 	for _, n := range p.w.l.running() {
 		p.w.mu.Lock()

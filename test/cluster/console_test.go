@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// listenersShown is what a console shows of the listeners.
+// listenerPage is the console's list of listeners.
 type listenersShown struct {
 	Data struct {
 		TotalCount int
@@ -30,7 +30,7 @@ type listenersShown struct {
 	}
 }
 
-// String returns one line with the listeners of each node, and the silent nodes.
+// String returns the listeners and the unresponsive nodes on one line.
 func (l listenersShown) String() string {
 	var all []string
 	for _, x := range l.Data.PageItems {
@@ -45,7 +45,7 @@ func (l listenersShown) String() string {
 	return strings.Join(all, ", ")
 }
 
-// fetch asks for JSON.
+// getJSON fetches a URL and decodes the response into out.
 func fetch(t *testing.T, address string, out any) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
@@ -59,7 +59,7 @@ func fetch(t *testing.T, address string, out any) {
 		t.Fatal(err)
 	}
 	body, err := io.ReadAll(a.Body)
-	_ = a.Body.Close() // it was read
+	_ = a.Body.Close() // the body is fully read
 	if err != nil || a.StatusCode != http.StatusOK {
 		t.Fatalf("%s: %d %s, %v", address, a.StatusCode, body, err)
 	}
@@ -68,8 +68,7 @@ func fetch(t *testing.T, address string, out any) {
 	}
 }
 
-// listen waits on a node for a config that is not there, again whenever it is answered,
-// until the test ends.
+// longPollForever repeatedly long-polls a node for a config that does not exist, until ctx is done.
 func listen(ctx context.Context, s *server.Server, dataID string) {
 	form := url.Values{"Listening-Configs": {dataID + "\x02G\x02\x01"}}
 	for ctx.Err() == nil {
@@ -84,13 +83,13 @@ func listen(ctx context.Context, s *server.Server, dataID string) {
 			pause(ctx, 100*time.Millisecond)
 			continue
 		}
-		_, _ = io.Copy(io.Discard, a.Body) // whatever it says, it listens again
+		_, _ = io.Copy(io.Discard, a.Body) // poll again regardless of the response
 		_ = a.Body.Close()
 	}
 }
 
-// TestConsoleShowsAllNodes: clients listen on three real nodes, each node shows all
-// of them; then one node is killed, and the others name it.
+// Each of three nodes lists the listeners of all nodes. After one node is killed, the others report
+// it as unresponsive.
 func TestConsoleShowsAllNodes(t *testing.T) {
 	t.Parallel()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{}).Nodes

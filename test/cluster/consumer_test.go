@@ -23,9 +23,9 @@ type consumer struct {
 
 	mu       sync.Mutex                 // guards the following fields
 	lists    map[string]map[string]bool // by service
-	pushed   map[string]bool            // the services that this connection was pushed
+	pushed   map[string]bool            // the services with a push on this connection
 	versions map[string]int             // by config
-	stale    map[string]bool            // the configs that it has to read
+	stale    map[string]bool            // the configs that must be read again
 }
 
 // consume runs a consumer on a node until ctx ends.
@@ -158,7 +158,7 @@ func (c *consumer) acceptList(body []byte, asOf time.Time, isPush bool) {
 	}
 }
 
-// outdated says what the consumer lacks, or returns "".
+// outdated describes an instance list or config in which the consumer is behind, or returns "".
 func (c *consumer) outdated() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

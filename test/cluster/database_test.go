@@ -16,9 +16,10 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// blinds keep a node from finding changes in a slower way than the one that is tested. No row
-// has a recent time, which the scan of every 30 s goes by. The history, which is read every
-// 2 s, does not name the configs of the group TOLD: of those only their writer can tell.
+// maskingTriggers disable the slower ways in which a node finds changes, so that only the mechanism
+// under test can succeed. They backdate every row, which defeats the 30 s scan. They also hide the
+// group TOLD from the history, which is read every 2 s, so that only the writing node can report
+// those configs.
 var blinds = map[database.Kind][]string{database.MariaDB: {
 	"CREATE TRIGGER old_insert BEFORE INSERT ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
 	"CREATE TRIGGER old_update BEFORE UPDATE ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
@@ -48,7 +49,7 @@ func testDatabase(t *testing.T, db database.Server) {
 	ctx := t.Context()
 	a, b, c := l.nodes[0], l.nodes[1], l.nodes[2]
 
-	for i := range 3 { // each tells the next
+	for i := range 3 { // each node notifies the next
 		l.tells(ctx, l.nodes[i], l.nodes[(i+1)%3], fmt.Sprint("first-", i))
 	}
 	l.hears(ctx, b, a, "formal")
@@ -97,8 +98,8 @@ func testDatabase(t *testing.T, db database.Server) {
 	l.tells(ctx, b, c, "again")
 }
 
-// tells has a listener on one node woken by a write that only the other node can report. A
-// report that is lost is not repeated, so the write is.
+// checkPeerNotification checks that a listener on one node is woken by a write that only the
+// writing node can report. Lost notifications are not retried, so the write is repeated.
 func (l *lab) tells(ctx context.Context, from, to *node, dataID string) {
 	l.t.Helper()
 	heard, version := l.listener(ctx, to, dataID, "TOLD", ""), 0
@@ -118,7 +119,8 @@ func (l *lab) tells(ctx context.Context, from, to *node, dataID string) {
 	}
 }
 
-// hears publishes on one node, and has a listener on another be woken and read it.
+// checkPropagation publishes on one node, and checks that a listener on another node is woken and
+// reads the content.
 func (l *lab) hears(ctx context.Context, to, from *node, content string) {
 	l.t.Helper()
 	page := values("dataId", "page", "group", "G")
@@ -146,7 +148,8 @@ func (l *lab) hears(ctx context.Context, to, from *node, content string) {
 	}
 }
 
-// listener returns when a long poll for a config waits on a node. The channel gets its answer.
+// startLongPoll starts a long poll for a config, and returns once it is waiting on the node. The
+// channel receives the response.
 func (l *lab) listener(ctx context.Context, n *node, dataID, group, sum string) <-chan reply {
 	l.t.Helper()
 	heard := make(chan reply, 1)
@@ -164,7 +167,8 @@ func (l *lab) listener(ctx context.Context, n *node, dataID, group, sum string) 
 	return heard
 }
 
-// login makes users on one node and has them log in at another.
+// login creates the administrator and the user ann, and checks that logins and logouts work across
+// nodes. It stores the administrator's token in l.token.
 func (l *lab) login(ctx context.Context) {
 	l.t.Helper()
 	a, b := l.nodes[0], l.nodes[1]

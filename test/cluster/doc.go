@@ -1,4 +1,4 @@
-// Package cluster breaks real nodes in every way that a network, a disk and a
-// machine can, under load, and looks at what clients get. Its tests are in the
-// _test files; README.md tells how to run them.
+// Package cluster injects network, disk and machine faults into real nodes under load, and checks
+// what the clients observe. It contains only tests. Start with faults_test.go, harness_test.go and
+// workload_test.go.
 package cluster

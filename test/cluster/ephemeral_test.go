@@ -16,27 +16,27 @@ import (
 	"time"
 )
 
-// lasting is the metadata of an instance that is to be deregistered. It never expires, so
-// that a deregistration which was lost is seen however long a test waits.
+// noExpiryMetadata is for instances that will be deregistered. They never expire, so expiry cannot
+// hide a lost deregistration.
 const lasting = `{"preserved.ip.delete.timeout":"86400000"}`
 
-// beatEvery is how often a simulated client beats: more often than SDKs do, for
-// more load.
+// heartbeatInterval is the mean time between heartbeats. It is shorter than in the SDKs, to
+// increase the load.
 const beatEvery = 2 * time.Second
 
-// ledger is what the simulated clients know of their instances.
+// ledger records the expected state of each instance, and counts the clients' operations.
 type ledger struct {
 	mu    sync.Mutex           // guards the following fields
-	live  map[string]bool      // registered, beating: every node has to list it
-	maybe map[string]bool      // may be listed; true if it has to expire
-	gone  map[string]time.Time // when the deregistration was answered: never to be listed again
-	fresh map[string]int32     // gone, but not seen so on all nodes yet: the deaths of nodes before it
+	live  map[string]bool      // registered and sending heartbeats; every node must list these
+	maybe map[string]bool      // may or may not be listed; true if the instance must expire
+	gone  map[string]time.Time // when the deregistration was acknowledged; must not be listed again
+	fresh map[string]int32     // deregistered but not yet verified on all nodes; the crash count at the time
 	count map[string]int
 
-	// See invariant_test.go.
+	// The following fields serve the checks in invariant_test.go.
 	liveSince           map[string]time.Time
 	hidden              map[string]bool
-	required, forbidden map[string]time.Time // since when
+	required, forbidden map[string]time.Time // when each invariant took effect
 }
 
 func newLedger() *ledger {
@@ -46,7 +46,8 @@ func newLedger() *ledger {
 	}
 }
 
-// doubt allows for what a node had answered and not yet told the others when it died.
+// allowLostDeregistrations permits unconfirmed deregistrations to be lost if a node has crashed
+// since, because that node may have acknowledged them without replicating them.
 func (g *ledger) doubt(deaths int32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -57,7 +58,8 @@ func (g *ledger) doubt(deaths int32) {
 	}
 }
 
-// confirm notes that all nodes were compared. What none of them has listed cannot come back.
+// confirm records that all nodes were checked. From then on, the deregistered instances must not
+// reappear.
 func (g *ledger) confirm() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,7 +96,7 @@ func (g *ledger) isGone(i instance, deaths int32) {
 	g.mu.Unlock()
 }
 
-// instance is one address of a service, used once.
+// instance is an address of a service. No address is reused.
 type instance struct {
 	service string
 	ip      string
@@ -116,8 +118,8 @@ func (i instance) form(more ...string) url.Values {
 type provider struct {
 	w      *world
 	name   int
-	stable bool // it keeps its first instance
-	silent bool // it will end its present instance without a word
+	stable bool // never replaces its first instance
+	silent bool // will abandon its current instance without deregistering
 	rand   *rand.Rand
 	turn   int
 }
@@ -151,8 +153,8 @@ func (p *provider) run(ctx context.Context) {
 	}
 }
 
-// register asks one node after another until one says yes. It tells whether an
-// answer was missed, so that the request may still be under way.
+// register tries random nodes until one accepts the instance. It reports whether a failed attempt
+// may still be in flight.
 func (p *provider) register(ctx context.Context, i instance) (tainted bool) {
 	p.w.book.mayBe(i, false)
 	form := i.form()
@@ -173,8 +175,8 @@ func (p *provider) register(ctx context.Context, i instance) (tainted bool) {
 	return tainted
 }
 
-// beat waits for the time of a beat and sends it to any node, to the next when
-// that fails. A node that does not know the instance gets it again.
+// heartbeat waits about one interval and sends a heartbeat, trying up to three random nodes. It
+// registers the instance again if the node does not have it. It returns false once ctx is done.
 func (p *provider) beat(ctx context.Context, i instance, tainted *bool) bool {
 	pause(ctx, beatEvery/2+rand.N(beatEvery))
 	for try := range 3 {
@@ -196,7 +198,7 @@ func (p *provider) beat(ctx context.Context, i instance, tainted *bool) bool {
 	return ctx.Err() == nil
 }
 
-// leave deregisters, or ends without a word.
+// leave deregisters the instance, or abandons it if p.silent is set.
 func (p *provider) leave(ctx context.Context, i instance, tainted bool) {
 	p.w.book.release(i)
 	if p.silent {
@@ -209,7 +211,7 @@ func (p *provider) leave(ctx context.Context, i instance, tainted bool) {
 		n := p.w.any(p.rand)
 		if r := n.call(ctx, http.MethodDelete, "/v1/ns/instance", i.form()); r.ok() {
 			p.w.book.note("deregister")
-			if !tainted { // else a registration may still be under way
+			if !tainted { // otherwise a registration may still be in flight
 				p.w.book.isGone(i, deaths)
 			}
 			return
@@ -219,7 +221,7 @@ func (p *provider) leave(ctx context.Context, i instance, tainted bool) {
 	}
 }
 
-// listed is what a node says of a service: instance to whether it is healthy.
+// listInstances returns a node's instances of a service, mapped to whether they are healthy.
 func (n *node) listed(ctx context.Context, service string) (map[string]bool, error) {
 	r := n.call(ctx, http.MethodGet, "/v1/ns/instance/list", values("serviceName", service))
 	if !r.ok() {
@@ -232,7 +234,7 @@ func (n *node) listed(ctx context.Context, service string) (map[string]bool, err
 	return out, nil
 }
 
-// hosts reads a list of instances.
+// parseHosts decodes an instance list into a map from instance to health.
 func hosts(service string, list []byte) (map[string]bool, error) {
 	var body struct {
 		Hosts []struct {
@@ -251,7 +253,7 @@ func hosts(service string, list []byte) (map[string]bool, error) {
 	return out, nil
 }
 
-// exact says why a node does not list exactly the live instances, "" if it does.
+// findListMismatch describes how a node's lists differ from the live instances, or returns "".
 func (w *world) exact(ctx context.Context, n *node) string {
 	var wrong []string
 	for _, service := range w.names {
@@ -272,7 +274,7 @@ func complaint(who string, wrong []string) string {
 	return fmt.Sprintf("%s: %d wrong: %s", who, len(wrong), strings.Join(wrong[:min(4, len(wrong))], "; "))
 }
 
-// compare lists what is wrong with a list of a service.
+// compare returns the differences between a service's instance list and the ledger.
 func (g *ledger) compare(service string, got map[string]bool) (wrong []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -302,8 +304,8 @@ func (g *ledger) compare(service string, got map[string]bool) (wrong []string) {
 	return wrong
 }
 
-// watcher polls the lists of one node as a subscriber does. A service whose
-// instances live must never look empty.
+// pollLists polls the instance lists of one node, as a subscriber does. A service with live
+// instances must never look empty.
 func (w *world) watch(ctx context.Context, n *node) {
 	for s := 0; ctx.Err() == nil; s = (s + 1) % len(w.names) {
 		pause(ctx, 2*w.pace)
@@ -322,7 +324,7 @@ func (w *world) watch(ctx context.Context, n *node) {
 	}
 }
 
-// pause waits, or less when ctx ends.
+// pause waits for d, or until ctx is done.
 func pause(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// perCluster is how many random faults are injected into one cluster.
+// faultsPerCluster is how many random faults are injected into one cluster.
 const perCluster = 20
 
 // TestExtendedFaults is TestFaults with the full workload, longer and silent faults, and each
@@ -132,7 +132,8 @@ func newScenario(t *testing.T, kind string, seed uint64) *scenario {
 	return s
 }
 
-// startProviders starts the rollouts and the gRPC providers, and waits until those have registered.
+// startProviders starts the rollouts and the gRPC providers, and waits until the providers have
+// registered.
 func (s *scenario) startProviders() {
 	for service, share := range map[string]string{canaryService: canaryShare, darkService: darkShare} {
 		s.l.must(s.l.all()[0], http.MethodPut, "/v3/admin/governance/split",
@@ -202,7 +203,7 @@ func (s *scenario) inject(f fault) {
 	s.l.say("survived on %s: %s", s.storage, f.name)
 }
 
-// finish checks what takes too long to check after each fault.
+// finish runs the checks that are too slow to run after each fault.
 func (s *scenario) finish() {
 	s.l.t.Helper()
 	s.sets.recheck()
@@ -210,7 +211,7 @@ func (s *scenario) finish() {
 	s.settle()
 }
 
-// selected returns the faults that PHAROS_ONLY selects.
+// selectFaults returns the faults that match PHAROS_ONLY.
 func selected(all []fault) []fault {
 	return slices.DeleteFunc(all, func(f fault) bool { return !strings.Contains(f.name, os.Getenv("PHAROS_ONLY")) })
 }

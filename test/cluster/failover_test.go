@@ -15,16 +15,16 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// TestFailover kills the leader, and publishes a config at another node: a client that
-// receives "nothing was written" or "not known" asks again. It logs how long that took,
-// which TestFailoverIsQuick of raftlog judges under fake time. PHAROS_KILLS=n does it n times.
+// TestFailover kills the leader and publishes a config on another node, retrying on 503. It only
+// logs the duration; TestFailoverIsQuick in raftlog asserts it under fake time. PHAROS_KILLS sets
+// the number of kills.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	kills, err := strconv.Atoi(os.Getenv("PHAROS_KILLS"))
 	if err != nil {
 		kills = need.Size(1, 3)
 	}
-	var nodes []*node // without a proxy: a dead node refuses connections
+	var nodes []*node // no proxy, so that connecting to a dead node fails
 	for _, s := range server.StartCluster(t, 3, server.ClusterOptions{}).Nodes {
 		nodes = append(nodes, &node{Server: s, client: &http.Client{}})
 	}
@@ -43,7 +43,7 @@ func TestFailover(t *testing.T) {
 	t.Logf("from %d kills to a write: p50 %v, p90 %v, max %v", kills, took[kills/2], took[(kills-1)*9/10], took[kills-1])
 }
 
-// leaderOf waits until the first node names one of them as the leader, and returns its number.
+// waitForLeader waits until the first node reports a leader, and returns the leader's index.
 func leaderOf(t *testing.T, nodes []*node) (found int) {
 	t.Helper()
 	wait.True(t, "there is a leader", func() bool {
@@ -54,7 +54,7 @@ func leaderOf(t *testing.T, nodes []*node) (found int) {
 	return found
 }
 
-// publish writes a config, and again as long as the node has no leader.
+// publish writes a config, retrying while the node has no leader.
 func publish(t *testing.T, n *node, key string, i int) {
 	t.Helper()
 	var r reply

@@ -48,8 +48,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestAlone sees to it that the load and the checks agree with one node that
-// nothing ails.
+// TestWorkloadWithoutFaults checks that the workload and its checks pass on a healthy standalone
+// server.
 func TestAlone(t *testing.T) {
 	t.Parallel()
 	seed := seedOf(t)

@@ -16,22 +16,24 @@ import (
 
 const (
 	mb = 1 << 20
-	// leastSamples are enough to have a middle and an end.
+	// minSamples is the smallest number of samples that has a middle and an end.
 	leastSamples = 3
 )
 
-// reading is the figures of one node at one time, by their names.
+// reading holds one sample of a node's measurements, by name.
 type reading map[string]float64
 
-// gauge is a figure that the soak judges: against its bound if it has one, else against the middle of the run.
+// gauge is a measurement that the soak test evaluates. It is compared with its bound if it has one,
+// and otherwise with its value in the middle of the run.
 type gauge struct {
 	name  string
-	bound float64 // of every sample
-	slack float64 // by which the end may exceed the middle
-	// What is kept for longer than a soak lasts may add so much for each new name of a service
-	// (availability, dependencies, alarms), and for each entry of the log (history).
+	bound float64 // upper limit for every sample; 0 if there is none
+	slack float64 // how far the end may exceed the middle
+	// perName and perEntry allow for data that is retained longer than a soak lasts. They are the
+	// permitted growth per new service name (availability, dependencies, alarms) and per log entry
+	// (history).
 	perName, perEntry float64
-	process           bool // a restart resets it
+	process           bool // a restart resets the measurement
 }
 
 func allGauges() []gauge {
@@ -45,10 +47,10 @@ func allGauges() []gauge {
 		{name: "database log MB", bound: 64},
 		{name: "Raft log MB", bound: 64 + 32},
 		{name: "entries after the snapshot", bound: 2 * 8192},
-		{name: "snapshots", bound: 3},    // two, and one that is being written
+		{name: "snapshots", bound: 3},    // two, plus one being written
 		{name: "audit MB", bound: 4},     // changes and denials, each with one rotated file
-		{name: "timeline MB", bound: 32}, // rewritten at twice its contents
-		{name: "notes MB", bound: 8},     // four such files of less than 1 MB of contents
+		{name: "timeline MB", bound: 32}, // compacted at twice the size of its content
+		{name: "notes MB", bound: 8},     // four files, each with under 1 MB of content
 	}
 }
 
@@ -56,11 +58,11 @@ func allGauges() []gauge {
 type gauges struct {
 	w       *world
 	churn   *churn
-	dir     string      // of the heap profiles
-	samples [][]reading // by time and node
+	dir     string      // directory for the heap profiles
+	samples [][]reading // indexed by time, then node
 }
 
-// sample reads all nodes while no client of the churn is there.
+// sample measures all nodes while the churn is paused.
 func (g *gauges) sample() {
 	l := g.w.l
 	g.w.gate.shut(l.t)
@@ -84,7 +86,7 @@ func (g *gauges) read(n *node) reading {
 	l := g.w.l
 	n.client.CloseIdleConnections()
 	var heap reply
-	for range 2 { // each begins with a collection, and the second one empties the pools, whose compressors have megabytes
+	for range 2 { // each profile forces a GC; the second empties the pools of large compressors
 		heap = n.ask(g.w.ctx, http.MethodGet, "/v3/admin/core/profile", values("kind", "heap"), l.bearer()...)
 	}
 	page := n.ask(g.w.ctx, http.MethodGet, "/actuator/prometheus", nil, l.bearer()...)
@@ -113,7 +115,7 @@ func (g *gauges) read(n *node) reading {
 	return r
 }
 
-// disk adds up the files of a data directory by the store that they belong to.
+// diskUsage sums the file sizes in a data directory by store.
 func disk(dir string) reading {
 	r := reading{}
 	_ = fs.WalkDir(os.DirFS(dir), ".", func(path string, e fs.DirEntry, err error) error {
@@ -122,7 +124,7 @@ func disk(dir string) reading {
 			info, err = e.Info()
 		}
 		switch {
-		case err != nil: // it has been replaced meanwhile
+		case err != nil: // the file was replaced during the walk
 		case filepath.Dir(path) == "raft/snapshots":
 			r["snapshots"]++
 			if e.IsDir() {
@@ -131,7 +133,7 @@ func disk(dir string) reading {
 		case !e.IsDir():
 			r[storeOf(path)] += float64(info.Size()) / mb
 		}
-		return nil //nolint:nilerr // see above
+		return nil //nolint:nilerr // files may disappear during the walk
 	})
 	return r
 }
@@ -155,7 +157,8 @@ func storeOf(path string) string {
 	}
 }
 
-// during returns a node's values of a figure in a part of the run, given in fifths, sorted.
+// during returns the sorted values of a node's measurement in a part of the run. from and to count
+// fifths of the run.
 func (g *gauges) during(node int, name string, from, to int) []float64 {
 	var all []float64
 	first := len(g.samples) * from / 5
@@ -171,20 +174,20 @@ func (g *gauges) last(node int, name string) float64   { return median(g.during(
 
 func median(sorted []float64) float64 { return sorted[len(sorted)/2] }
 
-// limit returns what a node's figure may be, and the value that is held against that.
+// limit returns the limit for a node's measurement, and the value to compare with it.
 func (g *gauges) limit(node int, x gauge) (limit, value float64) {
 	if x.bound > 0 {
 		return x.bound, slices.Max(g.during(node, x.name, 0, 5))
 	}
 	base := g.middle(node, x.name)
-	if x.process { // a node that had just started then may catch up with the spared one
+	if x.process { // a freshly restarted node may grow to the level of the never restarted one
 		base = max(base, g.middle(g.w.spared.number, x.name))
 	}
 	more := func(name string) float64 { return g.last(node, name) - g.middle(node, name) }
 	return base + x.slack + x.perName*more("names") + x.perEntry*more("entries"), g.last(node, x.name)
 }
 
-// judge prints the table, and fails the test for each figure above its limit.
+// evaluate logs a table of the measurements, and fails the test for each that exceeds its limit.
 func (g *gauges) judge() {
 	t := g.w.l.t
 	if len(g.samples) < leastSamples {
@@ -208,14 +211,15 @@ func (g *gauges) judge() {
 				x.name, node, g.middle(node, x.name), g.last(node, x.name), slices.Max(g.during(node, x.name, 0, 5)), limit, verdict)
 		}
 	}
-	_ = table.Flush() // a Builder takes all
+	_ = table.Flush() // writes to a Builder cannot fail
 	t.Logf("%d samples; node %d was never restarted\n%s", len(g.samples), g.w.spared.number, &text)
 	if t.Failed() {
 		g.keepProfiles()
 	}
 }
 
-// keepProfiles leaves the heap profiles of the spared node, one for each sample.
+// saveProfiles copies the heap profiles of the never restarted node, one per sample, to a directory
+// that outlives the test.
 func (g *gauges) keepProfiles() {
 	dir, err := os.MkdirTemp("", "pharos-soak-")
 	if err == nil {

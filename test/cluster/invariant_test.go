@@ -27,8 +27,8 @@ func (g *ledger) hide(i instance) {
 	g.hidden[i.String()] = true
 }
 
-// pin is called after a comparison that started at began has succeeded. It turns the result into
-// requirements for all later lists.
+// pin turns the current state into requirements for all later lists. Call it after a comparison
+// that started at began has succeeded.
 func (g *ledger) pin(began time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -49,7 +49,8 @@ func (g *ledger) pin(began time.Time) {
 	}
 }
 
-// violations returns what is wrong with a list that was requested or pushed at asOf.
+// violations returns the invariants that a list breaks. asOf is when the list was requested or
+// pushed.
 func (g *ledger) violations(service string, got map[string]bool, asOf time.Time) (wrong []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

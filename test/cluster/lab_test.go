@@ -25,57 +25,57 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// callLimit is how long a client of the load waits for an answer before it asks another
-// node, as the SDKs do. An answer that comes later fails no test.
+// requestTimeout is how long a workload client waits for a response before it tries another node,
+// as the SDKs do. A slower response does not fail the test.
 const callLimit = 3 * time.Second
 
-// lab is one cluster under test: its nodes, what stands between them, and a
-// record of what was done to it.
+// harness is a cluster under test: its nodes, the network between them, and a log of the injected
+// faults.
 type lab struct {
 	t    *testing.T
-	rand *rand.Rand // of the one goroutine that makes faults
+	rand *rand.Rand // used only by the goroutine that injects faults
 	mesh *mesh
 
 	firewall  *firewall     // nil if no packets are dropped
-	pollPause time.Duration // an additional pause between two tries of until, to save CPU
+	pollPause time.Duration // extra delay between polls in waitUntil, to save CPU
 
 	cluster *server.Cluster
 	began   time.Time
 	block   uint32       // second byte of the nodes' addresses
 	net     int          // third byte of the nodes' addresses
-	small   *node        // the one on a small disk; nil where none could be made
-	used    int          // addresses taken so far
-	token   string       // of an administrator, once there is one
-	deaths  atomic.Int32 // of processes that could not hand over what they had
+	small   *node        // the node on a small disk; nil if none could be mounted
+	used    int          // number of addresses allocated
+	token   string       // the administrator's access token; empty before login
+	deaths  atomic.Int32 // number of processes killed without a graceful shutdown
 
 	mu    sync.Mutex // guards the following fields
 	nodes []*node
 	says  []string
 }
 
-// node is one member of the cluster, whatever becomes of its process.
+// node is a cluster member. It outlives restarts of its process.
 type node struct {
 	*server.Server
 
 	number int
-	known  string       // host by which others know it
-	pid    atomic.Int32 // 0: it does not run
+	known  string       // the host in the member list
+	pid    atomic.Int32 // 0 while the node is not running
 	client *http.Client
 
-	unresponsive atomic.Bool // it is paused, or has lost power
+	unresponsive atomic.Bool // the node is paused or has lost power
 }
 
-// labs counts the labs of this process. Each gets its own addresses, because a power loss drops
-// every packet of an address.
+// harnessCount counts the harnesses in this process. Each gets its own addresses, because a power
+// loss drops every packet of an address.
 var labs atomic.Uint32
 
-// newLab starts n nodes with a mesh between them.
+// newHarness starts n nodes with a mesh between them.
 func newLab(t *testing.T, n int, seed uint64, o server.ClusterOptions) *lab {
 	t.Helper()
 	return newLabBehind(t, nil, n, seed, o)
 }
 
-// newLabBehind is newLab for nodes whose packets f can drop.
+// newHarnessWithFirewall is like newHarness, but f can drop the nodes' packets.
 func newLabBehind(t *testing.T, f *firewall, n int, seed uint64, o server.ClusterOptions) *lab {
 	t.Helper()
 	need.Process(t)
@@ -106,8 +106,9 @@ func newLabBehind(t *testing.T, f *firewall, n int, seed uint64, o server.Cluste
 	return l
 }
 
-// introduced returns which node does not see n members that are up yet: before, two of them
-// can believe to own one service, and one does not receive what another wrote.
+// findIncompleteView describes a node that does not yet see n members as up, or returns "". Until
+// all do, two nodes may both consider themselves the owner of a service, and miss each other's
+// writes.
 func (l *lab) introduced(n int) string {
 	for _, x := range l.all() {
 		r := x.ask(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil)
@@ -118,14 +119,13 @@ func (l *lab) introduced(n int) string {
 	return ""
 }
 
-// address takes an address by which others are to know a node, and one to
-// listen on.
+// allocateAddresses returns a new node's advertised address and its listen address.
 func (l *lab) address() (known, host string) {
 	l.used++
 	return fmt.Sprintf("127.%d.%d.%d", l.block, l.net, l.used), fmt.Sprintf("127.%d.%d.%d", l.block, l.net+1, l.used)
 }
 
-// add makes a server a node of the lab. It does not start it.
+// add adds a server to the harness without starting it.
 func (l *lab) add(s *server.Server, known, host string) *node {
 	l.t.Helper()
 	n := &node{Server: s, known: known, client: &http.Client{
@@ -153,7 +153,7 @@ func (l *lab) all() []*node {
 	return append([]*node(nil), l.nodes...)
 }
 
-// running are the nodes whose process lives.
+// running returns the nodes whose process is running.
 func (l *lab) running() []*node {
 	var out []*node
 	for _, n := range l.all() {
@@ -202,7 +202,7 @@ func (l *lab) stop(n *node) {
 	n.client.CloseIdleConnections()
 }
 
-// bearer is the header of the administrator, if there is one.
+// bearer returns the administrator's Authorization header, or nil before login.
 func (l *lab) bearer() []string {
 	if l.token == "" {
 		return nil
@@ -228,12 +228,12 @@ func (l *lab) must(n *node, method, path string, form url.Values) string {
 	return r.body
 }
 
-// member is the address by which the cluster knows a node.
+// memberAddr returns the node's address in the member list.
 func (n *node) member() string { return fmt.Sprintf("%s:%d", n.known, n.Port) }
 
 var leading = regexp.MustCompile(`"leader":\s*\\*"([0-9.]+):(\d+)`)
 
-// leader is the node that leads the log.
+// leader waits for a Raft leader and returns it.
 func (l *lab) leader() *node {
 	l.t.Helper()
 	var found *node
@@ -256,7 +256,7 @@ func (l *lab) leader() *node {
 	return found
 }
 
-// end repairs all that stands between the nodes and stops them.
+// shutdown heals the network and stops all nodes.
 func (l *lab) end() {
 	l.mesh.heal()
 	if l.firewall != nil {
@@ -272,7 +272,7 @@ func (l *lab) end() {
 	}
 }
 
-// leave keeps the record and the nodes' logs of a failed test.
+// saveLogs saves the event log and the nodes' logs of a failed test.
 func (l *lab) leave() {
 	dir, err := os.MkdirTemp("", "pharos-faults-")
 	if err != nil {
@@ -288,7 +288,7 @@ func (l *lab) leave() {
 	l.t.Logf("the record and the nodes' logs are in %s; its end:\n%s", dir, strings.Join(l.says[max(0, len(l.says)-60):], "\n"))
 }
 
-// say notes what happened and when.
+// logf adds a timestamped line to the event log.
 func (l *lab) say(format string, args ...any) {
 	line := fmt.Sprintf("%s %7.3f ", time.Now().Format("15:04:05.000"), time.Since(l.began).Seconds()) + fmt.Sprintf(format, args...)
 	l.mu.Lock()
@@ -299,8 +299,8 @@ func (l *lab) say(format string, args ...any) {
 	}
 }
 
-// reply is what a node answered; status 0 is no answer, and sent reports whether the node
-// may have got the request then.
+// reply is the result of an HTTP request. If there was no response, status is 0, and sent reports
+// whether the node may have received the request.
 type reply struct {
 	status int
 	body   string
@@ -317,12 +317,12 @@ func (r reply) String() string {
 	return fmt.Sprintf("%d %.200q", r.status, r.body)
 }
 
-// ask sends a request whose answer a test judges, however late it comes.
+// callPatiently sends a request whose response the test checks, so it waits up to wait.Limit.
 func (n *node) ask(ctx context.Context, method, path string, form url.Values, header ...string) reply {
 	return n.callFor(ctx, wait.Limit, method, path, form, header...)
 }
 
-// call sends a request as a client of the load, which soon gives up.
+// call sends a request as a workload client, with requestTimeout.
 func (n *node) call(ctx context.Context, method, path string, form url.Values, header ...string) reply {
 	return n.callFor(ctx, callLimit, method, path, form, header...)
 }
@@ -360,8 +360,8 @@ func (n *node) send(ctx context.Context, limit time.Duration, method, path strin
 	return reply{status: res.StatusCode, body: string(b), sent: true}
 }
 
-// until waits for a condition, which says why it does not hold yet, and notes how long
-// that took.
+// waitUntil polls holds until it returns "", and logs how long that took. A nonempty result
+// explains why the condition does not hold yet.
 func (l *lab) until(what string, holds func() string) {
 	l.t.Helper()
 	began, last := time.Now(), ""
@@ -377,7 +377,8 @@ func (l *lab) until(what string, holds func() string) {
 	l.say("%s: after %v%s", what, time.Since(began).Round(10*time.Millisecond), last)
 }
 
-// rest lets a fault last under the load. No check counts on what happens meanwhile.
+// sleep lets the workload run for d, usually during a fault. No check depends on what happens
+// meanwhile.
 func rest(d time.Duration) { time.Sleep(d) }
 
 func values(pairs ...string) url.Values {

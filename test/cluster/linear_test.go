@@ -23,37 +23,37 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// history is what clients saw that write the same configs and persistent
-// instances, to be judged as one register for each of them.
+// history records the operations of clients that compete for the same configs and persistent
+// instances. Each key must behave like a linearizable register.
 type history struct {
 	w *world
 
 	mu    sync.Mutex // guards the following fields
-	turn  int        // keys are taken again after each check, so that a history stays short
+	turn  int        // part of each key; it changes after each check, to keep histories short
 	ops   []porcupine.Operation
 	total map[string]int
 }
 
-// act is what one client asked for. Kind is publish, cas, get or remove;
-// registering and deregistering an instance are publish and remove.
+// operation is a client's request. kind is publish, cas, get or remove. Registering and
+// deregistering an instance count as publish and remove.
 type act struct {
 	kind, key, value, old string
 	node                  int
 }
 
-// outcome is what it was answered.
+// outcome is the result of an operation.
 type outcome struct {
 	value            string
 	refused, unknown bool
 	text             string
 }
 
-// rivalry is how many configs, and how many instances, the clients share.
+// sharedKeys is the number of configs, and of instances, that the clients compete for.
 const rivalry = 3
 
 func newHistory(w *world) *history { return &history{w: w, total: map[string]int{}} }
 
-// contend reads and writes what others write as well.
+// contend runs random operations on the shared keys until ctx is done.
 func (h *history) contend(ctx context.Context, client int) {
 	r := rand.New(rand.NewPCG(h.w.seed, uint64(3000+client)))
 	last := map[string]string{}
@@ -87,8 +87,8 @@ func (h *history) contend(ctx context.Context, client int) {
 	}
 }
 
-// do performs one act and keeps what came of it. ok says that it took effect,
-// and value what is there then.
+// do performs an operation and records its outcome. ok reports whether it took effect, and value is
+// the key's value afterward.
 func (h *history) do(ctx context.Context, client int, n *node, a act) (value string, ok bool) {
 	a.node = n.number
 	call := time.Since(h.w.l.began).Nanoseconds()
@@ -123,7 +123,7 @@ func (h *history) do(ctx context.Context, client int, n *node, a act) (value str
 	return a.value, !o.unknown && !o.refused
 }
 
-// fate is the outcome of a write by its answer.
+// writeOutcome classifies the response to a write. successBody is the body that means success.
 func fate(r reply, yes string) outcome {
 	switch {
 	case r.ok() && r.body == yes:
@@ -137,7 +137,7 @@ func fate(r reply, yes string) outcome {
 	}
 }
 
-// page acts on a config.
+// applyToConfig performs an operation on a config.
 func (n *node) page(ctx context.Context, a act) outcome {
 	form := values("dataId", strings.ReplaceAll(a.key, " ", "-"), "group", group)
 	switch a.kind {
@@ -159,7 +159,7 @@ func (n *node) page(ctx context.Context, a act) outcome {
 	return fate(n.call(ctx, http.MethodPost, "/v1/cs/configs", form, header...), "true")
 }
 
-// instance acts on a persistent instance, whose metadata are the value.
+// applyToInstance performs an operation on a persistent instance, whose metadata holds the value.
 func (n *node) instance(ctx context.Context, a act) outcome {
 	var turn, number int
 	_, _ = fmt.Sscanf(a.key, "instance %d %d", &turn, &number)
@@ -180,12 +180,11 @@ func (n *node) instance(ctx context.Context, a act) outcome {
 	}
 }
 
-// linearizable are the headers of a read that must see every write answered
-// before it.
+// linearizable is the header of a read that must see every previously acknowledged write.
 var linearizable = []string{"Pharos-Read", "linearizable"}
 
-// close ends a turn: what is there now is read from every node, and the whole
-// must be what one register for each key could have answered.
+// finishRound reads the final values from every node, checks that the round's history is
+// linearizable, and starts a new round.
 func (h *history) close() {
 	h.w.l.t.Helper()
 	h.mu.Lock()
@@ -217,7 +216,7 @@ func (h *history) close() {
 	}
 }
 
-// same says how the nodes differ in one key.
+// findDisagreement reads a key from every node and describes how the values differ, or returns "".
 func (h *history) same(key string) string {
 	values := map[string][]int{}
 	for _, n := range h.w.l.running() {
@@ -244,7 +243,8 @@ func (h *history) same(key string) string {
 	return ""
 }
 
-// keep writes a history, and porcupine's picture of it, where they can be read.
+// save writes the nonlinearizable histories and porcupine's visualization to temporary files. It
+// returns a message that names the files.
 func (h *history) keep(ops []porcupine.Operation) string {
 	model := registers()
 	bad := map[string]bool{}
@@ -271,8 +271,8 @@ func (h *history) keep(ops []porcupine.Operation) string {
 	return fmt.Sprintf("%v, see %s and %s", bad, f.Name(), picture)
 }
 
-// registers is the model: each key is a register that may be empty. A
-// compare-and-set on an empty one writes, as Nacos has it.
+// registerModel models each key as a register that may be empty. As in Nacos, a compare-and-set on
+// an empty register may write.
 func registers() porcupine.Model {
 	return porcupine.Model{
 		Partition: func(all []porcupine.Operation) [][]porcupine.Operation {

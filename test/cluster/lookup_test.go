@@ -22,8 +22,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// TestAddressServer has nodes learn of each other from an address server, of one
-// more when it is listed later, and go on without it.
+// Nodes discover each other through an address server, pick up a node that is listed later, and
+// continue when the address server is down.
 func TestAddressServer(t *testing.T) {
 	t.Parallel()
 	var list atomic.Pointer[string]
@@ -69,8 +69,8 @@ func TestAddressServer(t *testing.T) {
 	}
 }
 
-// TestMembersByName has nodes learn of each other by a name, which gets one more
-// address later. The name is in a hosts file that only the nodes see.
+// Nodes discover each other through a DNS name that later gains an address. The name is in a hosts
+// file that only the nodes see.
 func TestMembersByName(t *testing.T) {
 	t.Parallel()
 	hosts := filepath.Join(t.TempDir(), "hosts")
@@ -91,14 +91,14 @@ func TestMembersByName(t *testing.T) {
 			host, _, _ := strings.Cut(x.Addr(), ":")
 			lines = append(lines, host+" nodes.pharos.test")
 		}
-		if err := os.WriteFile(hosts, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil { // in place: the nodes have this very file mounted
+		if err := os.WriteFile(hosts, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil { // write in place, because the nodes have this file bind-mounted
 			t.Fatal(err)
 		}
 	})
 }
 
-// withHosts is the program with a hosts file of its own, by a mount that only its
-// process sees.
+// binaryWithHosts returns a wrapper script that runs the server with its own hosts file, in a
+// private mount namespace.
 func withHosts(t *testing.T, hosts string) string {
 	t.Helper()
 	if err := os.WriteFile(hosts, nil, 0o600); err != nil {
@@ -117,7 +117,7 @@ func withHosts(t *testing.T, hosts string) string {
 	return path
 }
 
-// lookedUp is a node that is not started yet.
+// newDiscoveryNode returns an unstarted node without a static member list.
 func lookedUp(t *testing.T, o server.Options, set map[string]string) *node {
 	t.Helper()
 	o.Settings = map[string]string{"pharos.mode": "cluster", "pharos.cluster.secret": "of the nodes that are looked up"}
@@ -125,8 +125,8 @@ func lookedUp(t *testing.T, o server.Options, set map[string]string) *node {
 	return &node{Server: server.New(t, o), client: &http.Client{}}
 }
 
-// grow starts two nodes and later a third one; say tells how many of them the
-// source of the members is to list. All three then are one cluster.
+// growCluster starts two nodes and later a third, and checks that they form one cluster. announce
+// makes the discovery source list the first n nodes.
 func grow(t *testing.T, nodes []*node, say func(int)) {
 	t.Helper()
 	say(2)

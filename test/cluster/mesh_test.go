@@ -23,12 +23,12 @@ import (
 	"time"
 )
 
-// mesh stands between the nodes' peer ports. Others know a node by an address
-// on which a proxy listens; whose connection it is tells the kernel's table of
-// sockets, so that each pair of nodes has a link of its own in each direction.
+// mesh is a TCP proxy in front of each node's peer port. It listens on the advertised addresses,
+// and identifies the dialing node through the kernel's socket table. Each pair of nodes therefore
+// has a separate link in each direction.
 type mesh struct {
 	tb  testing.TB
-	pid func(node int) int // process of a node
+	pid func(node int) int // returns a node's process ID
 
 	mu     sync.Mutex // guards the following fields
 	links  map[[2]int]*link
@@ -37,22 +37,22 @@ type mesh struct {
 	wg     sync.WaitGroup
 }
 
-// weather is what a link does to the bytes that go over it.
+// impairment describes how a link degrades its traffic. The zero value is a healthy link.
 type weather struct {
-	hold  bool          // nothing arrives until the link is repaired, as when packets are lost
-	reset bool          // connections break and new ones are refused
-	delay time.Duration // each way, up to half as much more
-	loss  float64       // share of chunks that arrive late, as after being sent again
+	hold  bool          // deliver nothing until healed, as with packet loss
+	reset bool          // close existing and new connections
+	delay time.Duration // one-way latency, plus up to 50% jitter
+	loss  float64       // fraction of chunks that are delayed as if retransmitted
 }
 
-// link is the way of bytes from one node to another, whichever opened the connection.
+// link carries the bytes from one node to another, regardless of which node opened the connection.
 type link struct {
 	mu      sync.Mutex // guards the following fields
 	now     weather
-	changed chan struct{} // closed when it does
+	changed chan struct{} // closed and replaced when the impairment changes
 }
 
-// resend is how long a lost packet takes to be sent again: Linux's least.
+// retransmitDelay is the minimum TCP retransmission timeout on Linux.
 const resend = 200 * time.Millisecond
 
 func newMesh(tb testing.TB, pid func(int) int) *mesh {
@@ -62,8 +62,7 @@ func newMesh(tb testing.TB, pid func(int) int) *mesh {
 	return m
 }
 
-// front listens on the address that others know a node by and passes
-// connections on to the one that it listens on.
+// proxy listens on a node's advertised address, and forwards connections to its listen address.
 func (m *mesh) front(node int, known, behind string) {
 	m.tb.Helper()
 	l, err := net.Listen("tcp", known)
@@ -106,7 +105,7 @@ func (m *mesh) link(from, to int) *link {
 	return m.links[k]
 }
 
-// set changes the link from one node to another.
+// set sets the impairment of the link from one node to another.
 func (m *mesh) set(from, to int, w weather) {
 	l := m.link(from, to)
 	l.mu.Lock()
@@ -139,7 +138,7 @@ func (m *mesh) heal() {
 	}
 }
 
-// pipe is one connection through the mesh: opened by from.
+// pipe is a proxied connection that the node from opened to the node to.
 type pipe struct {
 	from, to int
 	a, b     net.Conn
@@ -185,14 +184,14 @@ func (l *link) state() weather {
 	return l.now
 }
 
-// chunk is some bytes and when they may arrive.
+// chunk is a piece of data with its earliest delivery time.
 type chunk struct {
 	data []byte
 	due  time.Time
 }
 
-// carry copies until the connection ends. Reading and writing are apart, so
-// that a delay is one of the way and not a limit of its rate.
+// forward copies src to dst until the connection ends. It reads and writes in separate goroutines,
+// so that a delay adds latency without limiting throughput.
 func (l *link) carry(p *pipe, dst, src net.Conn) {
 	way := make(chan chunk, 256)
 	go func() {
@@ -230,13 +229,13 @@ func (l *link) carry(p *pipe, dst, src net.Conn) {
 			return
 		}
 	}
-	if l.wait(p.ctx, time.Time{}) { // the end of a connection does not get through either
+	if l.wait(p.ctx, time.Time{}) { // a held link also holds back the close
 		p.close()
 	}
 }
 
-// wait returns when something due may arrive, and false when the connection
-// ended before.
+// wait blocks until due has passed and the link is not held. It returns false if the connection
+// ends first.
 func (l *link) wait(ctx context.Context, due time.Time) bool {
 	timer := time.NewTimer(time.Until(due))
 	defer timer.Stop()
@@ -258,7 +257,7 @@ func (l *link) wait(ctx context.Context, due time.Time) bool {
 	}
 }
 
-// dialer finds out which node opened a connection.
+// identifyDialer returns the node that opened a connection.
 func (m *mesh) dialer(c net.Conn) (node int, ok bool) {
 	addr, isTCP := c.RemoteAddr().(*net.TCPAddr)
 	if !isTCP {
@@ -270,7 +269,7 @@ func (m *mesh) dialer(c net.Conn) (node int, ok bool) {
 		inode, err = inodeOf(addr.Port, to.Port)
 	}
 	if err != nil || inode == "0" {
-		return 0, false // it has hung up already
+		return 0, false // the dialer has already disconnected
 	}
 	for node := range maxNodes {
 		if pid := m.pid(node); pid != 0 && holds(pid, inode) {
@@ -280,18 +279,18 @@ func (m *mesh) dialer(c net.Conn) (node int, ok bool) {
 	return 0, false
 }
 
-// maxNodes bounds the numbers of nodes of one test.
+// maxNodes is the largest number of nodes in one test.
 const maxNodes = 64
 
 var errNoSocket = errors.New("no such socket")
 
-// askInode asks the kernel for the inode of one local socket; see sock_diag(7).
+// inodeFromNetlink queries the kernel for the inode of a local socket; see sock_diag(7).
 func askInode(from, to *net.TCPAddr) (string, error) {
 	const (
 		byFamily = 20 // SOCK_DIAG_BY_FAMILY
 		head     = syscall.SizeofNlMsghdr
-		size     = head + 56 // with an inet_diag_req_v2
-		inodeAt  = head + 68 // in the inet_diag_msg of the answer
+		size     = head + 56 // including an inet_diag_req_v2
+		inodeAt  = head + 68 // offset in the inet_diag_msg response
 	)
 	fd, err := syscall.Socket(syscall.AF_NETLINK, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, syscall.NETLINK_INET_DIAG)
 	if err != nil {
@@ -319,8 +318,8 @@ func askInode(from, to *net.TCPAddr) (string, error) {
 	return strconv.FormatUint(uint64(binary.NativeEndian.Uint32(b[inodeAt:])), 10), nil
 }
 
-// inodeOf is for kernels that askInode cannot ask. Reading the table of all sockets is so slow
-// that on a starved machine the nodes give up and dial again faster than they are served.
+// inodeFromProc is the fallback for kernels without sock_diag. Reading the whole socket table is so
+// slow that, on an overloaded machine, nodes time out and redial faster than the mesh serves them.
 func inodeOf(local, remote int) (string, error) {
 	f, err := os.Open("/proc/net/tcp")
 	if err != nil {
@@ -338,7 +337,7 @@ func inodeOf(local, remote int) (string, error) {
 	return "", errNoSocket
 }
 
-// holds reports whether a process has the socket open.
+// hasSocket reports whether a process has the socket open.
 func holds(pid int, inode string) bool {
 	dir := filepath.Join("/proc", strconv.Itoa(pid), "fd")
 	d, err := os.Open(dir)

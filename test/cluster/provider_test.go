@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// healthCheckEvery is how often a gRPC client checks its connection.
+	// healthCheckInterval is how often a gRPC client checks its connection.
 	healthCheckEvery = 3 * time.Second
-	// retryPause is how long a gRPC client waits before it connects or sends a request again.
+	// retryDelay is how long a gRPC client waits before it reconnects or resends a request.
 	retryPause = 300 * time.Millisecond
 )
 
@@ -27,13 +27,13 @@ type rpcProvider struct {
 	id      int
 	service string
 	version string // the metadata of its instances
-	changes bool   // it replaces one of its instances now and then
+	changes bool   // occasionally replaces one of its instances
 	rand    *rand.Rand
 
 	instances []instance
-	serial    int       // of the last instance
+	serial    int       // number of the newest instance
 	leaving   *instance // replaced, but not acknowledged yet; the provider is inside the gate meanwhile
-	deaths    int32     // of nodes, before leaving was replaced
+	deaths    int32     // crash count at the time leaving was replaced
 }
 
 // provide starts a provider with a batch of the given size, and returns its first instances.
@@ -105,8 +105,8 @@ func (p *rpcProvider) serve(ctx context.Context, c *rpcConn) {
 	}
 }
 
-// excuse is called before the provider closes its connection to a node that was merely slow. The
-// node then rightly removes the instances.
+// releaseInstances stops requiring the provider's instances, before it disconnects from a node that
+// is merely slow. That node is then right to remove them.
 func (p *rpcProvider) excuse(n *node) {
 	p.w.l.say("provider %d disconnects from node %d, which is slow", p.id, n.number)
 	p.w.book.note("gRPC provider left a slow node")

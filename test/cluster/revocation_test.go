@@ -25,7 +25,7 @@ type credential struct {
 type revocations struct {
 	w        *world
 	revoked  []credential
-	attempts int                // to create a credential
+	attempts int                // number of attempts to create a credential
 	hurry    context.CancelFunc // ends the delay before the current revocations
 	done     chan struct{}      // closed when the current revocations are acknowledged
 }
@@ -96,7 +96,7 @@ func (v *revocations) revoke(c credential, r *rand.Rand) {
 	}
 }
 
-// accepted describes a revoked credential that some node does not deny, or returns "".
+// findAccepted describes a revoked credential that some node does not deny, or returns "".
 func (v *revocations) accepted() string {
 	if v.done == nil {
 		return ""
@@ -110,9 +110,10 @@ func (v *revocations) accepted() string {
 	}
 }
 
-// unexpected describes a request with one of the credentials that does not get the wanted status.
+// findUnexpected describes a request with one of the credentials that does not get the wanted
+// status, or returns "".
 func (v *revocations) unexpected(all []credential, want int) string {
-	for _, c := range slices.Backward(all) { // the newest is the most likely
+	for _, c := range slices.Backward(all) { // the newest is the most likely to fail
 		for _, n := range v.w.l.running() {
 			if r := n.call(v.w.ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+c.secret); r.status != want {
 				return fmt.Sprintf("node %d responds to %s with %v", n.number, c.name, r)

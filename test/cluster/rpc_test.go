@@ -21,7 +21,7 @@ import (
 // rpcConn is the connection of a gRPC SDK to one node.
 type rpcConn struct {
 	node   *node
-	pid    int32 // of the node when the connection was opened
+	pid    int32 // the node's process ID when the connection was opened
 	ip     string
 	conn   *grpc.ClientConn
 	closed chan struct{} // closed when the stream has ended, or the node has told the client to move
@@ -100,7 +100,7 @@ func (c *rpcConn) ok(ctx context.Context, kind, body string) bool {
 }
 
 func (c *rpcConn) close() {
-	_ = c.conn.Close() // it is not used any more
+	_ = c.conn.Close() // the connection is no longer used
 	<-c.closed
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// soakFaults are those that leave a node its data and its address.
+// soakFaults returns the faults that preserve a node's data and address.
 func soakFaults() []fault {
 	return []fault{
 		{name: "kill -9", do: killOne},
@@ -28,8 +28,9 @@ func soakFaults() []fault {
 	}
 }
 
-// TestSoak keeps three nodes under churn and a fault a minute for the time PHAROS_SOAK. What
-// they hold must not grow in the second half, and they must be equal at the end.
+// TestSoak runs three nodes under churn, with a fault every minute, for the duration in
+// PHAROS_SOAK. Their resource usage must not grow in the second half, and they must agree at the
+// end.
 func TestSoak(t *testing.T) {
 	if os.Getenv("PHAROS_SOAK") == "" {
 		need.Target(t, "soak")
@@ -60,7 +61,7 @@ func TestSoak(t *testing.T) {
 	w.l.say("the nodes are equal")
 }
 
-// soakWorld starts three nodes with an administrator, and a light load.
+// newSoakWorkload starts three nodes with an administrator and a light workload.
 func soakWorld(t *testing.T, length time.Duration) *world {
 	t.Helper()
 	seed := seedOf(t)
@@ -84,7 +85,8 @@ func soakWorld(t *testing.T, length time.Duration) *world {
 	return w
 }
 
-// fillLog fills the 8 MB of the Raft log that a node keeps in memory, so that they do not look like a leak.
+// fillLog fills the 8 MB of Raft log that a node caches in memory, so that this growth does not
+// look like a leak.
 func fillLog(l *lab) {
 	l.t.Helper()
 	const each, all = 64 << 10, 9 << 20

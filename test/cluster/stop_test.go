@@ -20,10 +20,10 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// TestStandingStill stops a node's process while clients register by it and by the others,
-// which forward to it what it owns. The clients give up, take back elsewhere what they may
-// have registered, and are answered. When the process goes on it finds what it was about to
-// send and what came for it meanwhile: none of that may bring anything back.
+// TestPausedNodeDropsAbandonedRequests pauses a node with SIGSTOP while clients register on it,
+// directly or through forwarding. The clients time out and deregister on another node. When the
+// paused node resumes, neither its pending replication nor its queued requests may bring an
+// instance back.
 func TestStandingStill(t *testing.T) {
 	t.Parallel()
 	seed := seedOf(t)
@@ -42,7 +42,7 @@ func TestStandingStill(t *testing.T) {
 	wait.True(t, "the clients are at work", func() bool { gone, _ := s.count(); return gone >= 10*clients })
 	l.say("SIGSTOP node %d", s.still.number)
 	s.still.Signal(syscall.SIGSTOP)
-	defer s.still.Signal(syscall.SIGCONT) // also after a failure, for it to end
+	defer s.still.Signal(syscall.SIGCONT) // also after a failure, so that the process can exit
 	wait.True(t, "all threads stand still", func() bool { return stopped(s.still.PID()) })
 	since := time.Now()
 	stands()
@@ -53,7 +53,7 @@ func TestStandingStill(t *testing.T) {
 	l.until("the others have told each other", func() string { return s.listed(s.awake, since) })
 	l.say("SIGCONT node %d: %d instances were deregistered, %d of them of who was not answered", s.still.number, len(s.gone), s.unsure)
 	s.still.Signal(syscall.SIGCONT)
-	// No event marks that the node has worked off all that it found.
+	// No event signals that the node has drained its backlog, so poll for a while.
 	for began := time.Now(); time.Since(began) < down; rest(100 * time.Millisecond) {
 		if why := s.listed(s.awake, since); why != "" {
 			t.Fatal(why)
@@ -62,7 +62,7 @@ func TestStandingStill(t *testing.T) {
 	l.until("no node lists anything", func() string { return s.listed(l.all(), time.Time{}) })
 }
 
-// stopped reports whether SIGSTOP has reached each thread of a process.
+// isStopped reports whether SIGSTOP has reached every thread of a process.
 func stopped(pid int) bool {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
 	return !slices.ContainsFunc(threads, func(path string) bool {
@@ -71,7 +71,7 @@ func stopped(pid int) bool {
 	})
 }
 
-// standing is a cluster of which one node stands still.
+// pauseTest is the state of a test in which one node is paused.
 type standing struct {
 	l     *lab
 	still *node
@@ -79,7 +79,7 @@ type standing struct {
 	wg    sync.WaitGroup
 
 	mu     sync.Mutex           // guards the following fields
-	gone   map[string]time.Time // to when it was asked for what was answered
+	gone   map[string]time.Time // when each successful deregistration was sent
 	unsure int
 }
 
@@ -91,8 +91,8 @@ func (s *standing) count() (gone, unsure int) {
 	return len(s.gone), s.unsure
 }
 
-// client registers one instance after the other, and takes each back by a node
-// that is awake, until ctx ends. The end of stood says that the node stands still.
+// runClient registers one instance after another, and deregisters each on a running node, until ctx
+// is done. The context paused is canceled once the node is paused.
 func (s *standing) client(ctx, stood context.Context, number int, r *rand.Rand) {
 	background := context.WithoutCancel(ctx)
 	for turn := 0; ctx.Err() == nil; turn++ {
@@ -102,11 +102,12 @@ func (s *standing) client(ctx, stood context.Context, number int, r *rand.Rand) 
 			by = s.awake[r.IntN(len(s.awake))]
 		}
 		method, path, form := http.MethodPost, "/v1/ns/instance", i.form("metadata", lasting)
-		if r.IntN(3) == 0 { // a beat that says all registers too
+		if r.IntN(3) == 0 { // a full heartbeat also registers the instance
 			method, path = http.MethodPut, "/v1/ns/instance/beat"
 			form.Set("beat", fmt.Sprintf(`{"serviceName":"DEFAULT_GROUP@@%s","cluster":"DEFAULT","ip":"%s","port":%d,"weight":1,"scheduled":true,"metadata":%s}`, i.service, i.ip, i.port, lasting))
 		}
-		// A node that runs, however slowly, may serve what its client has given up.
+		// Time out only once the node is paused. A node that is merely slow may still serve an
+		// abandoned request.
 		request, giveUp := context.WithCancel(background)
 		if patience := time.Duration(2+r.IntN(3)) * time.Second; by == s.still {
 			context.AfterFunc(stood, func() { time.AfterFunc(patience, giveUp) })
@@ -134,9 +135,9 @@ func (s *standing) client(ctx, stood context.Context, number int, r *rand.Rand) 
 	}
 }
 
-// listed says what a node lists though its deregistration was asked for after that time.
-// Writes that the stopped node has answered and not replicated reach the others when it
-// resumes.
+// findResurrected describes a listed instance whose deregistration was sent at or after the given
+// time, or returns "". Earlier ones are exempt, because writes that the paused node acknowledged
+// but did not replicate reach its peers when it resumes.
 func (s *standing) listed(nodes []*node, after time.Time) string {
 	for _, n := range nodes {
 		r := n.ask(context.Background(), http.MethodGet, "/v1/ns/instance/list", values("serviceName", stoodService))

@@ -20,7 +20,7 @@ var storageTypes = []string{"embedded", "mariadb", "postgresql"}
 // storage is the database of a cluster. The zero value is the embedded database.
 type storage struct {
 	settings map[string]string
-	addrs    []string // of the hosts in the URL
+	addrs    []string // the hosts in the database URL
 	failover func(*world)
 }
 

@@ -17,12 +17,11 @@ import (
 	"time"
 )
 
-// renewEvery is how often an SDK of the 1.x generation asks for a list that it
-// is subscribed to.
+// renewInterval is how often a 1.x SDK polls a service that it subscribes to.
 const renewEvery = 10 * time.Second
 
-// subscriber holds the list of a service as an SDK does: from pushes by UDP, and
-// from asking any node now and then.
+// subscriber maintains a service's instance list as a 1.x SDK does, from UDP pushes and by
+// periodically polling a random node.
 type subscriber struct {
 	w       *world
 	service string
@@ -33,7 +32,7 @@ type subscriber struct {
 	have map[string]bool
 }
 
-// subscribe has one subscriber for each service hold its list until the load ends.
+// subscribe starts one subscriber per service, which runs until ctx is done.
 func (w *world) subscribe(ctx context.Context) {
 	for i := range w.services {
 		conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -48,7 +47,7 @@ func (w *world) subscribe(ctx context.Context) {
 	}
 }
 
-// renew asks for the list, which subscribes for the time until the next one.
+// renew polls the instance list periodically. Each request also renews the subscription.
 func (s *subscriber) renew(ctx context.Context) {
 	port := strconv.Itoa(s.conn.LocalAddr().(*net.UDPAddr).Port)
 	for ctx.Err() == nil {
@@ -63,7 +62,7 @@ func (s *subscriber) renew(ctx context.Context) {
 	}
 }
 
-// receive takes and acknowledges what is pushed.
+// receive acknowledges and applies pushes until the socket is closed.
 func (s *subscriber) receive() {
 	buf := make([]byte, 64<<10)
 	for {
@@ -113,7 +112,8 @@ func (s *subscriber) take(list []byte, how string, asOf time.Time) {
 	s.mu.Unlock()
 }
 
-// told returns which subscriber does not hold exactly the live instances.
+// findStaleSubscriber describes a subscriber whose list differs from the live instances, or returns
+// "".
 func (w *world) told() string {
 	for _, s := range w.subscribers {
 		s.mu.Lock()

@@ -13,9 +13,9 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// TestUpgrade rolls a cluster of each release to this one under load, node by
-// node, and looks at what clients get while the versions are mixed and
-// afterwards. Then the leader is lost once: the new ones go on by themselves.
+// TestUpgrade performs a rolling upgrade from each release under load, and checks the clients' view
+// while versions are mixed and afterward. It then kills the leader, to check that the upgraded
+// nodes recover on their own.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, release := range server.Releases() {
@@ -51,8 +51,8 @@ func upgrade(t *testing.T, release, old string) {
 	w.settle()
 }
 
-// checkSplitGate checks that the upgraded node n accepts a new split only if the release that the
-// other nodes run has splits.
+// checkSplitGate checks that the upgraded node n accepts a new service rollout only if the other
+// nodes' release supports rollouts.
 func (l *lab) checkSplitGate(n *node, release string) {
 	l.t.Helper()
 	want, known := map[string]int{"66254ba": http.StatusServiceUnavailable, "9ade551c": http.StatusOK}[release]
@@ -75,8 +75,8 @@ func (l *lab) checkSplitGate(n *node, release string) {
 	}
 }
 
-// retire stops a node of an earlier build. How long that takes is no fault of this one; if
-// it takes too long it is killed, as an operator would do.
+// stopOldRelease stops a node that runs an earlier release. A slow shutdown is not a defect of the
+// current build, so the node is killed after 20 seconds, as an operator would do.
 func (l *lab) retire(n *node) {
 	l.t.Helper()
 	l.say("stop node %d", n.number)
@@ -91,7 +91,7 @@ func (l *lab) retire(n *node) {
 	n.client.CloseIdleConnections()
 }
 
-// runs reports whether a node's process is of that file.
+// runsBinary reports whether the node's process runs the given executable.
 func (n *node) runs(t *testing.T, file string) bool {
 	t.Helper()
 	running, err := os.Stat(fmt.Sprintf("/proc/%d/exe", n.PID()))

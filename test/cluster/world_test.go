@@ -18,23 +18,23 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// world is the load on a cluster and what the clients know.
+// workload is the set of simulated clients of a cluster, with the state that they expect to see.
 type world struct {
 	l         *lab
 	seed      uint64
 	services  int
-	names     []string      // of all services
-	lasts     time.Duration // how long the next fault lasts
-	extended  bool          // see load
+	names     []string      // names of all services
+	lasts     time.Duration // duration of the next fault
+	extended  bool          // see workloadOptions
 	rivalPace int
-	checks    []check // further conditions that settle waits for
+	checks    []check // additional conditions that verify waits for
 	consumers []*consumer
 	pace      time.Duration
 	gate      *gate
 	book      *ledger
 	pages     *pages
 	past      *history
-	spared    *node // see mortal; nil is none
+	spared    *node // exempt from restarts; may be nil
 
 	stop context.CancelFunc
 	wg   sync.WaitGroup
@@ -45,32 +45,33 @@ type world struct {
 
 	subscribers []*subscriber // set before the load begins
 	begun       atomic.Int32  // providers that have registered their first instance
-	lost        atomic.Bool   // no node has what was in memory, so that lists may be empty
+	lost        atomic.Bool   // all nodes lost their memory, so lists may be empty
 }
 
-// check is a condition that must hold after each fault. why returns "" if it does.
+// check is a condition that must hold after each fault. problem returns "" if it does.
 type check struct {
 	what string
 	why  func() string
 }
 
-// load says how much goes on at a time.
+// workloadOptions sets the size and speed of a workload.
 type load struct {
-	services, stable, moving int           // instances of each service
-	writers                  int           // of configs, each with a key of its own
-	rivals                   int           // clients that write the same configs and persistent instances
-	pace                     time.Duration // the unit of the pauses of writers and readers, but not of rivals
-	rivalPace                int           // multiplies the pauses of rivals; 0 counts as 1
+	services, stable, moving int           // number of services; permanent and changing instances per service
+	writers                  int           // config writers, each with its own key
+	rivals                   int           // clients that compete for the same configs and persistent instances
+	pace                     time.Duration // base delay of writers and readers, but not of rivals
+	rivalPace                int           // multiplies the delays of rivals; 0 counts as 1
 	extended                 bool          // adds gRPC consumers and the services with rollouts, and checks every list
 }
 
-// usual is the load of every run. In the long ones writers and readers are four times as fast.
+// defaultOptions returns the standard workload. Under make test-long, writers and readers are four
+// times as fast.
 func usual() load {
 	pace := need.Size(200*time.Millisecond, 50*time.Millisecond)
 	return load{services: 6, stable: 3, moving: 4, writers: 4, rivals: 4, pace: pace}
 }
 
-// newWorld begins the load.
+// newWorkload starts the clients.
 func newWorld(l *lab, seed uint64, o load) *world {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &world{
@@ -106,7 +107,7 @@ func newWorld(l *lab, seed uint64, o load) *world {
 	return w
 }
 
-// end ends the load and tells how much there was.
+// finish stops the clients and logs their operation counts.
 func (w *world) end() {
 	w.stop()
 	w.wg.Wait()
@@ -117,7 +118,7 @@ func (w *world) end() {
 	w.l.t.Logf("the load: %v", w.book.count)
 }
 
-// look has clients poll and listen on a node.
+// attachClients starts the clients that poll and listen on a node.
 func (w *world) look(n *node) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	w.mu.Lock()
@@ -133,7 +134,7 @@ func (w *world) look(n *node) {
 	w.wg.Go(func() { w.pages.listen(ctx, n) })
 }
 
-// unlook ends what look began: for a node that does not come back.
+// detachClients stops the clients that attachClients started for a node.
 func (w *world) unlook(n *node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -141,21 +142,21 @@ func (w *world) unlook(n *node) {
 	delete(w.watching, n)
 }
 
-// service names one by number, which may be that of a provider.
+// service returns the name of service i, modulo the number of services.
 func (w *world) service(i int) string { return fmt.Sprintf("svc-%d", i%w.services) }
 
-// any picks a running node, whatever ails it.
+// randomNode returns a random running node, which may be paused or partitioned.
 func (w *world) any(r *rand.Rand) *node {
 	for {
 		if up := w.l.running(); len(up) > 0 {
 			return up[r.IntN(len(up))]
 		}
-		time.Sleep(10 * time.Millisecond) // all are being started again
+		time.Sleep(10 * time.Millisecond) // all nodes are restarting
 	}
 }
 
-// settle holds the load's changes back, though not its beats and reads, and waits until
-// every running node has all that it should, and nothing else. It ends a test that has failed.
+// verify pauses writes, but not heartbeats and reads, and waits until every running node has
+// exactly the expected state. It ends the test if the test has failed.
 func (w *world) settle() {
 	w.l.t.Helper()
 	w.gate.shut(w.l.t)
@@ -187,7 +188,7 @@ func (w *world) settle() {
 	}
 }
 
-// allExact says which node does not list exactly the live instances.
+// findAnyListMismatch describes a node whose lists differ from the live instances, or returns "".
 func (w *world) allExact() string {
 	for _, n := range w.l.running() {
 		if why := w.exact(w.ctx, n); why != "" {
@@ -197,7 +198,7 @@ func (w *world) allExact() string {
 	return ""
 }
 
-// agreed says which node finds that the nodes do not have the same.
+// findDivergence describes a node whose consistency check reports a difference, or returns "".
 func (w *world) agreed() string {
 	up := w.l.running()
 	if len(up) < 2 {
@@ -212,7 +213,7 @@ func (w *world) agreed() string {
 	return ""
 }
 
-// forget waits until silent instances are listed nowhere any more.
+// waitForExpiry waits until no node lists an abandoned instance.
 func (w *world) forget() {
 	w.l.t.Helper()
 	w.gate.shut(w.l.t)
@@ -223,7 +224,7 @@ func (w *world) forget() {
 	w.l.until("who fell silent is forgotten", w.allExact)
 }
 
-// gate holds changes back while the nodes are compared.
+// gate pauses the clients' writes while the nodes are compared.
 type gate struct {
 	mu     sync.Mutex // guards the following fields
 	closed bool
@@ -233,7 +234,7 @@ type gate struct {
 
 func newGate() *gate { return &gate{change: make(chan struct{})} }
 
-// enter waits until the gate is open; false is the end of ctx.
+// enter waits until the gate is open, and enters. It returns false if ctx is done first.
 func (g *gate) enter(ctx context.Context) bool {
 	for {
 		g.mu.Lock()
@@ -252,7 +253,7 @@ func (g *gate) enter(ctx context.Context) bool {
 	}
 }
 
-// enterBeating is enter for callers that have something to do meanwhile.
+// enterBeating is like enter, but calls beat repeatedly while the gate is closed.
 func (g *gate) enterBeating(ctx context.Context, beat func() bool) bool {
 	for {
 		if g.tryEnter() {
@@ -299,7 +300,7 @@ func (g *gate) open() {
 	g.mu.Unlock()
 }
 
-// seedOf is the seed of a run: random, or PHAROS_SEED to run one again.
+// randomSeed returns a random seed, or PHAROS_SEED if that is set to repeat a run.
 func seedOf(t *testing.T) uint64 {
 	t.Helper()
 	return seedFrom(t, rand.Uint64N(1<<32))
