@@ -30,8 +30,8 @@ type divergence struct {
 func divergenceOf(t *testing.T, m *nodetest.Member) (d divergence) {
 	t.Helper()
 	status, body := m.Get("/v1/core/ops/divergence", nil)
-	answer := struct{ Data *divergence }{&d}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil || status != http.StatusOK {
+	response := struct{ Data *divergence }{&d}
+	if err := json.Unmarshal([]byte(body), &response); err != nil || status != http.StatusOK {
 		t.Fatalf("%d %s: %v", status, body, err)
 	}
 	return d
@@ -49,7 +49,7 @@ func TestNodesAgree(t *testing.T) {
 		for i := range 20 {
 			publish(t, l.Nodes[i%3], fmt.Sprint("c", i%8), fmt.Sprint("v", i))
 			for _, form := range []string{"true", "false"} {
-				name := instance(fmt.Sprintf("192.0.2.%d", i), "ephemeral", form)
+				name := instanceForm(fmt.Sprintf("192.0.2.%d", i), "ephemeral", form)
 				name.Set("serviceName", "DEFAULT_GROUP@@kind-"+form)
 				if status, body := l.Nodes[(i+1)%3].Call(http.MethodPost, "/v1/ns/instance", name); status != http.StatusOK {
 					t.Fatal(status, body)
@@ -84,11 +84,11 @@ func TestTamperedRows(t *testing.T) {
 		publish(t, l.Nodes[0], "c", "right")
 		faketime.Pass(time.Second)
 		odd := l.Nodes[2]
-		tamper(t, odd, "wrong", "2bda2998d9b0ee197da142a0447f6725")
+		tamperWithConfigs(t, odd, "wrong", "2bda2998d9b0ee197da142a0447f6725")
 		odd.Call(http.MethodPost, "/v1/cs/ops/localCache", nil) // reloads all rows
 		l.Eventually(20*time.Second, func() bool { return !divergenceOf(t, odd).Agrees })
 		faketime.Pass(time.Second) // the other nodes run their checks at the same time
-		wants(t, odd, "c", "wrong")
+		expectConfig(t, odd, "c", "wrong")
 		for i, m := range l.Nodes {
 			d := divergenceOf(t, m)
 			found := 0
@@ -114,10 +114,10 @@ func TestTamperedRows(t *testing.T) {
 				t.Errorf("%s answers %d to who asks whether it is ready", m.Addr(), status)
 			}
 		}
-		wants(t, odd, "c", "wrong") // an unready node still serves reads
-		tamper(t, odd, "right", "7c4f29407893c334a6cb7a87bf045c0d")
+		expectConfig(t, odd, "c", "wrong") // an unready node still serves reads
+		tamperWithConfigs(t, odd, "right", "7c4f29407893c334a6cb7a87bf045c0d")
 		l.Eventually(30*time.Second, func() bool { return divergenceOf(t, odd).Agrees })
-		wants(t, odd, "c", "right")
+		expectConfig(t, odd, "c", "right")
 		if d := divergenceOf(t, odd); d.Repairs["config"] < 1 || readiness(odd) != http.StatusOK {
 			t.Errorf("%+v, ready %d", d, readiness(odd))
 		}
@@ -125,7 +125,7 @@ func TestTamperedRows(t *testing.T) {
 }
 
 // tamperWithConfigs overwrites all configs directly in the database file of a running node.
-func tamper(t *testing.T, m *nodetest.Member, content, md5 string) {
+func tamperWithConfigs(t *testing.T, m *nodetest.Member, content, md5 string) {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(m.Dir(), "pharos.db")+"?_pragma=busy_timeout(5000)")
 	if err != nil {

@@ -13,17 +13,17 @@ import (
 	"github.com/pharos-registry/pharos/service/bulk"
 )
 
-type planned struct {
+type bulkPlan struct {
 	PlanID   string
 	Outcomes map[string]int
 }
 
 // callBulk posts to a bulk operation endpoint of a node.
-func bulkOn(t *testing.T, m *nodetest.Member, path string, form url.Values) (p planned, status int, body string) {
+func callBulk(t *testing.T, m *nodetest.Member, path string, form url.Values) (p bulkPlan, status int, body string) {
 	t.Helper()
 	status, body = m.Call(http.MethodPost, consolePath+"/bulk"+path, form, "X-Console", "1")
-	answer := struct{ Data any }{&p}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil && status == http.StatusOK {
+	response := struct{ Data any }{&p}
+	if err := json.Unmarshal([]byte(body), &response); err != nil && status == http.StatusOK {
 		t.Fatal(err, body)
 	}
 	return p, status, body
@@ -31,10 +31,10 @@ func bulkOn(t *testing.T, m *nodetest.Member, path string, form url.Values) (p p
 
 // A bulk plan can be applied only on the node that created it, and only until it expires. Its
 // changes reach all nodes.
-func TestPlansOfANode(t *testing.T) {
+func TestBulkPlanIsLocalToItsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		there := func(dataID string, want int) {
+		waitForStatus := func(dataID string, want int) {
 			t.Helper()
 			for _, m := range l.Nodes {
 				l.Eventually(time.Minute, func() bool {
@@ -43,25 +43,25 @@ func TestPlansOfANode(t *testing.T) {
 				})
 			}
 		}
-		plan := func(dataID string) planned {
+		plan := func(dataID string) bulkPlan {
 			t.Helper()
-			p, status, body := bulkOn(t, l.Nodes[0], "/plan", query("action", "config.delete", "selection", `[{"groupName":"G","dataId":"`+dataID+`"}]`))
+			p, status, body := callBulk(t, l.Nodes[0], "/plan", query("action", "config.delete", "selection", `[{"groupName":"G","dataId":"`+dataID+`"}]`))
 			if status != http.StatusOK {
 				t.Fatal(status, body)
 			}
 			return p
 		}
-		publishOn(t, l.Nodes[2], "b")
-		there("b", http.StatusOK)
+		publishOne(t, l.Nodes[2], "b")
+		waitForStatus("b", http.StatusOK)
 		p := plan("b")
-		if _, status, body := bulkOn(t, l.Nodes[1], "/"+p.PlanID+"/apply", nil); status != http.StatusNotFound || !strings.Contains(body, "was created on another node") {
+		if _, status, body := callBulk(t, l.Nodes[1], "/"+p.PlanID+"/apply", nil); status != http.StatusNotFound || !strings.Contains(body, "was created on another node") {
 			t.Errorf("on another node: %d %s", status, body)
 		}
-		p, status, body := bulkOn(t, l.Nodes[0], "/"+p.PlanID+"/apply", nil)
+		p, status, body := callBulk(t, l.Nodes[0], "/"+p.PlanID+"/apply", nil)
 		if status != http.StatusOK || p.Outcomes["done"] != 1 {
 			t.Fatal(status, body)
 		}
-		there("b", http.StatusNotFound)
+		waitForStatus("b", http.StatusNotFound)
 
 		// Test expiry on a single node, because three nodes would spend the simulated time on
 		// heartbeats.
@@ -69,12 +69,12 @@ func TestPlansOfANode(t *testing.T) {
 			m.Stop()
 		}
 		l = nodetest.Cluster(t, 1)
-		publishOn(t, l.Nodes[0], "a")
+		publishOne(t, l.Nodes[0], "a")
 		old := plan("a")
 		time.Sleep(bulk.Lifetime + time.Second)
-		if _, status, body := bulkOn(t, l.Nodes[0], "/"+old.PlanID+"/apply", nil); status != http.StatusGone || !strings.Contains(body, `"key":"expired"`) {
+		if _, status, body := callBulk(t, l.Nodes[0], "/"+old.PlanID+"/apply", nil); status != http.StatusGone || !strings.Contains(body, `"key":"expired"`) {
 			t.Errorf("an old plan: %d %s", status, body)
 		}
-		there("a", http.StatusOK)
+		waitForStatus("a", http.StatusOK)
 	})
 }

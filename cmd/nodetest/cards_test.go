@@ -14,7 +14,7 @@ import (
 
 // Catalog entries reach all nodes by snapshot and through the log. A dependency that one node
 // observed is visible on all nodes, even after that node restarts.
-func TestCardsAndDependencies(t *testing.T) {
+func TestCatalogAndDependenciesReplicate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const base = "/v3/admin/governance"
 		l := nodetest.New(t, 3)
@@ -54,14 +54,14 @@ func TestCardsAndDependencies(t *testing.T) {
 
 		s := dial(t, l, l.Nodes[1], "naming")
 		defer s.close()
-		s.ok("ServiceQueryRequest", inService("x", `"headers":{"app":"web"}`))
+		s.mustRequest("ServiceQueryRequest", serviceRequest("x", `"headers":{"app":"web"}`))
 		for _, path := range []string{"/v2/ns/instance/list", "/v3/client/ns/instance/list"} {
 			l.Nodes[2].Get(path, url.Values{"serviceName": {"x"}, "app": {"web"}})
 		}
 		everywhere("/card", `"queries":4,`)
-		s.ok("ConfigPublishRequest", `{"dataId":"d","group":"g","content":"a"}`)
+		s.mustRequest("ConfigPublishRequest", `{"dataId":"d","group":"g","content":"a"}`)
 		everywhere("/findings", `"unused":{"total":1,`)
-		s.ok("ConfigQueryRequest", `{"dataId":"d","group":"g"}`)
+		s.mustRequest("ConfigQueryRequest", `{"dataId":"d","group":"g"}`)
 		everywhere("/findings", `"unused":{"total":0,`)
 	})
 }

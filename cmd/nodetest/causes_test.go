@@ -15,7 +15,7 @@ import (
 
 // All nodes show why an instance is unhealthy or unchecked, although only one node probes it or
 // receives its heartbeats.
-func TestCausesOnAnyNode(t *testing.T) {
+func TestHealthCauseOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)
 		for _, m := range l.Nodes {
@@ -23,18 +23,18 @@ func TestCausesOnAnyNode(t *testing.T) {
 			m.Start()
 		}
 		l.Ready()
-		silent := instance("192.0.2.1", "metadata", "preserved.ip.delete.timeout=600000")
+		silent := instanceForm("192.0.2.1", "metadata", "preserved.ip.delete.timeout=600000")
 		if _, body := l.Nodes[0].Call(http.MethodPost, "/v1/ns/instance", silent); body != "ok" {
 			t.Fatal(body)
 		}
-		elsewhere := instance("127.0.0.9", "ephemeral", "false", "serviceName", "lasting")
+		elsewhere := instanceForm("127.0.0.9", "ephemeral", "false", "serviceName", "lasting")
 		if _, body := l.Nodes[1].Call(http.MethodPost, "/v1/ns/instance", elsewhere); body != "ok" {
 			t.Fatal(body)
 		}
 		for _, m := range l.Nodes {
 			for service, want := range map[string]string{"x": "no heartbeat for ", "lasting": "not checked: 127.0.0.9 is in a network that is denied"} {
 				l.Until(time.Minute, func() string {
-					if got := cause(m, service); !strings.HasPrefix(got, want) {
+					if got := healthCause(m, service); !strings.HasPrefix(got, want) {
 						return m.Addr() + " says of " + service + ": " + got
 					}
 					return ""
@@ -45,7 +45,7 @@ func TestCausesOnAnyNode(t *testing.T) {
 }
 
 // healthCause returns the health explanation that the console shows for a service's only instance.
-func cause(m *nodetest.Member, service string) string {
+func healthCause(m *nodetest.Member, service string) string {
 	_, body := m.Get("/v3/console/ext/instances", url.Values{"serviceName": {service}})
 	var page struct {
 		Data struct{ PageItems []struct{ Cause string } }

@@ -10,7 +10,7 @@ import (
 )
 
 // The v2 client API describes a gRPC client.
-func TestClientOfAConnection(t *testing.T) {
+func TestClientAPIDescribesGRPCClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
 		m := l.Nodes[0]

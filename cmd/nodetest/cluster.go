@@ -96,13 +96,13 @@ func (l *Lab) Ready() {
 	}
 	for _, m := range l.Nodes {
 		if m.Node != nil {
-			l.Eventually(time.Minute, func() bool { return m.trusts(running) })
+			l.Eventually(time.Minute, func() bool { return m.seesUp(running) })
 		}
 	}
 }
 
 // seesUp reports whether every running node in m's member list has the state UP.
-func (m *Member) trusts(running map[string]bool) bool {
+func (m *Member) seesUp(running map[string]bool) bool {
 	var list struct {
 		Data []struct{ Address, State string }
 	}
@@ -243,19 +243,19 @@ func (l *Lab) Eventually(within time.Duration, ok func() bool) {
 
 // Until polls problem until it returns "". If that takes longer than within, the test fails with
 // the last result.
-func (l *Lab) Until(within time.Duration, wrong func() string) {
+func (l *Lab) Until(within time.Duration, problem func() string) {
 	l.tb.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	end := time.After(within)
 	for {
-		why := wrong()
-		if why == "" {
+		reason := problem()
+		if reason == "" {
 			return
 		}
 		select {
 		case <-end:
-			l.tb.Fatalf("%s within %v", why, within)
+			l.tb.Fatalf("%s within %v", reason, within)
 		case <-tick.C:
 		}
 	}

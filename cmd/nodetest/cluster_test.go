@@ -17,9 +17,9 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 )
 
-const current = "Pharos-Read"
+const readModeHeader = "Pharos-Read"
 
-func config(id, content string) url.Values {
+func configForm(id, content string) url.Values {
 	v := url.Values{"dataId": {id}, "group": {"G"}}
 	if content != "" {
 		v.Set("content", content)
@@ -29,20 +29,20 @@ func config(id, content string) url.Values {
 
 func publish(t *testing.T, m *nodetest.Member, id, content string, header ...string) {
 	t.Helper()
-	if status, body := m.Call(http.MethodPost, "/v1/cs/configs", config(id, content), header...); body != "true" {
+	if status, body := m.Call(http.MethodPost, "/v1/cs/configs", configForm(id, content), header...); body != "true" {
 		t.Fatalf("publish %s=%s on %s: %d %s", id, content, m.Addr(), status, body)
 	}
 }
 
-func wants(t *testing.T, m *nodetest.Member, id, want string, header ...string) {
+func expectConfig(t *testing.T, m *nodetest.Member, id, want string, header ...string) {
 	t.Helper()
-	if status, body := m.Get("/v1/cs/configs", config(id, ""), header...); body != want {
+	if status, body := m.Get("/v1/cs/configs", configForm(id, ""), header...); body != want {
 		t.Errorf("%s on %s: %d %q, want %q", id, m.Addr(), status, body, want)
 	}
 }
 
 // waitForLeader waits until a node is the leader, and returns its index.
-func leader(t *testing.T, l *nodetest.Lab) (at int) {
+func waitForLeader(t *testing.T, l *nodetest.Lab) (at int) {
 	t.Helper()
 	l.Eventually(30*time.Second, func() bool {
 		for i, m := range l.Nodes {
@@ -61,7 +61,7 @@ func leader(t *testing.T, l *nodetest.Lab) (at int) {
 func TestDurableWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		lead := leader(t, l)
+		lead := waitForLeader(t, l)
 		a, b := l.Nodes[(lead+1)%3], l.Nodes[(lead+2)%3]
 
 		woken := make(chan string, 1)
@@ -71,15 +71,15 @@ func TestDurableWrites(t *testing.T) {
 		}()
 		synctest.Wait()
 		publish(t, a, "a", "1")
-		wants(t, a, "a", "1")
-		wants(t, b, "a", "1", current, "linearizable")
+		expectConfig(t, a, "a", "1")
+		expectConfig(t, b, "a", "1", readModeHeader, "linearizable")
 		began := time.Now()
 		if body := <-woken; !strings.HasPrefix(body, "a%02G%01") || time.Since(began) > time.Second {
 			t.Errorf("the long poll was answered %q after %v", body, time.Since(began))
 		}
 
 		// A cluster rejects writes with the same responses as a standalone server.
-		if status, body := a.Call(http.MethodPost, "/v1/cs/configs", config("a", "2"), "Casmd5", "0123"); status != http.StatusInternalServerError {
+		if status, body := a.Call(http.MethodPost, "/v1/cs/configs", configForm("a", "2"), "Casmd5", "0123"); status != http.StatusInternalServerError {
 			t.Errorf("stale compare-and-set: %d %s", status, body)
 		}
 		ns := url.Values{"customNamespaceId": {"n1"}, "namespaceName": {"n1"}}
@@ -93,10 +93,10 @@ func TestDurableWrites(t *testing.T) {
 		for i := range 20 {
 			publish(t, a, fmt.Sprintf("c%d", i), "x")
 		}
-		wants(t, b, "c19", "x", current, "linearizable")
+		expectConfig(t, b, "c19", "x", readModeHeader, "linearizable")
 		l.Nodes[lead].Start()
 		l.Ready()
-		wants(t, l.Nodes[lead], "c19", "x")
+		expectConfig(t, l.Nodes[lead], "c19", "x")
 		if a.Leads() == b.Leads() {
 			t.Error("two leaders, or none")
 		}
@@ -134,20 +134,20 @@ func TestNoLeader(t *testing.T) {
 		l.Nodes[1].Crash()
 		l.Nodes[2].Crash()
 		began := time.Now()
-		status, body := l.Nodes[0].Call(http.MethodPost, "/v1/cs/configs", config("a", "2"))
+		status, body := l.Nodes[0].Call(http.MethodPost, "/v1/cs/configs", configForm("a", "2"))
 		if status != http.StatusServiceUnavailable || time.Since(began) > 15*time.Second {
 			t.Errorf("publish without a majority: %d %s after %v", status, body, time.Since(began))
 		}
-		if status, body := l.Nodes[0].Get("/v1/cs/configs", config("a", ""), current, "linearizable"); status != http.StatusServiceUnavailable {
+		if status, body := l.Nodes[0].Get("/v1/cs/configs", configForm("a", ""), readModeHeader, "linearizable"); status != http.StatusServiceUnavailable {
 			t.Errorf("a linearizable read without a majority: %d %s", status, body)
 		}
-		wants(t, l.Nodes[0], "a", "1")
+		expectConfig(t, l.Nodes[0], "a", "1")
 	})
 }
 
 // A standalone server retains its data when it bootstraps a cluster. A server with its own data
 // cannot join an existing cluster.
-func TestOwnData(t *testing.T) {
+func TestExistingDataOnBootstrapAndJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)
 		alone := func(s *settings.Settings) { s.Cluster.Standalone = true }
@@ -157,13 +157,13 @@ func TestOwnData(t *testing.T) {
 		publish(t, first, "a", "mine")
 		first.Stop()
 		first.Tune(nil)
-		halfFounded(t, first.Dir())
+		leaveInterruptedBootstrap(t, first.Dir())
 		for _, m := range l.Nodes {
 			m.Start()
 		}
 		l.Ready()
 		for _, m := range l.Nodes {
-			wants(t, m, "a", "mine")
+			expectConfig(t, m, "a", "mine")
 		}
 		first.Stop()
 		first.Tune(alone)
@@ -187,7 +187,7 @@ func TestOwnData(t *testing.T) {
 
 // leaveInterruptedBootstrap creates the files that a node leaves behind if it exits while
 // converting its data into the cluster's first snapshot. No node has used that Raft log.
-func halfFounded(t *testing.T, dir string) {
+func leaveInterruptedBootstrap(t *testing.T, dir string) {
 	t.Helper()
 	dir = filepath.Join(dir, "raft")
 	err := errors.Join(
@@ -201,27 +201,27 @@ func halfFounded(t *testing.T, dir string) {
 }
 
 // A node joins through one member, and later rejoins with a new address.
-func TestMembersComeAndGo(t *testing.T) {
+func TestMemberJoinsAndChangesAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		publish(t, l.Nodes[0], "a", "1")
 		m := l.Add(nil)
 		m.Start()
 		l.Ready()
-		wants(t, m, "a", "1")
+		expectConfig(t, m, "a", "1")
 		m.Stop()
 		m.Move(9)
 		publish(t, l.Nodes[0], "a", "2")
 		m.Start()
 		l.Ready()
-		wants(t, m, "a", "2")
+		expectConfig(t, m, "a", "2")
 		publish(t, m, "a", "3")
-		wants(t, l.Nodes[0], "a", "3", current, "linearizable")
+		expectConfig(t, l.Nodes[0], "a", "3", readModeHeader, "linearizable")
 	})
 }
 
 // A request sees the effect of a write just made on another node, even if replication lags.
-func TestNewsOfAnotherNode(t *testing.T) {
+func TestRequestsSeeWritesOfOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		for _, from := range l.Nodes { // delay replication
@@ -253,7 +253,7 @@ func TestNewsOfAnotherNode(t *testing.T) {
 				t.Errorf("%s %s on %s: %d %s, want %s", step.method, step.path, m.Addr(), status, body, step.want)
 			}
 		}
-		_, body := l.Nodes[1].Get("/v1/ns/instance/list", url.Values{"serviceName": {"s"}}, current, "linearizable")
+		_, body := l.Nodes[1].Get("/v1/ns/instance/list", url.Values{"serviceName": {"s"}}, readModeHeader, "linearizable")
 		if !strings.Contains(body, "1.1.1.1") {
 			t.Errorf("an instance that was taken away elsewhere and registered again is not there: %s", body)
 		}

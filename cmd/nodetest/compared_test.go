@@ -14,39 +14,39 @@ import (
 )
 
 // comparison is the result of an on-demand consistency check.
-type comparedNow struct {
+type comparison struct {
 	Items []struct {
 		Kind, NamespaceID, GroupName, Name string
 		States                             []struct{ Address, Digest string }
 	}
 	More  bool
-	Nodes nodesAsked
+	Nodes nodeStatuses
 }
 
-func comparedOn(t *testing.T, m *nodetest.Member) (c comparedNow) {
+func compareNodes(t *testing.T, m *nodetest.Member) (c comparison) {
 	t.Helper()
-	consoleOf(t, m, "/cluster/compared", nil, &c)
+	getConsole(t, m, "/cluster/compared", nil, &c)
 	return c
 }
 
 // Any node reports a service that one node has not received, and a config row that was modified
 // directly in the database. The report includes each node's state, and names unresponsive nodes.
-func TestComparedNow(t *testing.T) {
+func TestOnDemandConsistencyCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
 		publish(t, a, "c", "right")
 		faketime.Pass(2 * time.Second)
 		for _, m := range l.Nodes {
-			if got := comparedOn(t, m); len(got.Items) != 0 || len(got.Nodes) != 3 || len(got.Nodes.silent()) != 0 {
+			if got := compareNodes(t, m); len(got.Items) != 0 || len(got.Nodes) != 3 || len(got.Nodes.unresponsive()) != 0 {
 				t.Errorf("nodes that agree, on %s: %+v", m.Addr(), got)
 			}
 		}
-		tamper(t, c, "wrong", "2bda2998d9b0ee197da142a0447f6725")
+		tamperWithConfigs(t, c, "wrong", "2bda2998d9b0ee197da142a0447f6725")
 		c.Call(http.MethodPost, "/v1/cs/ops/localCache", nil)
 		faketime.Pass(1500 * time.Millisecond)
 		for _, m := range l.Nodes {
-			got := comparedOn(t, m)
+			got := compareNodes(t, m)
 			if len(got.Items) != 1 || got.Items[0].Kind != "config" || got.Items[0].Name != "c" || got.Items[0].GroupName != "G" || got.Items[0].NamespaceID != "public" {
 				t.Fatalf("a changed row, on %s: %+v", m.Addr(), got)
 			}
@@ -58,20 +58,20 @@ func TestComparedNow(t *testing.T) {
 				t.Errorf("a changed row, on %s: %v", m.Addr(), digest)
 			}
 		}
-		tamper(t, c, "right", "7c4f29407893c334a6cb7a87bf045c0d")
-		l.Eventually(30*time.Second, func() bool { return len(comparedOn(t, c).Items) == 0 })
+		tamperWithConfigs(t, c, "right", "7c4f29407893c334a6cb7a87bf045c0d")
+		l.Eventually(30*time.Second, func() bool { return len(compareNodes(t, c).Items) == 0 })
 
 		partWithoutRelay(l, a, b, c)
 		faketime.Pass(15 * time.Second) // until a sees b as down; the partition may also start an election
 		for i := range 12 {             // a owns some of these, and cannot replicate them to b
-			name := instance(fmt.Sprintf("192.0.2.%d", i), "ephemeral", "true")
+			name := instanceForm(fmt.Sprintf("192.0.2.%d", i), "ephemeral", "true")
 			name.Set("serviceName", fmt.Sprint("DEFAULT_GROUP@@torn-", i))
 			if status, body := a.Call(http.MethodPost, "/v1/ns/instance", name); status != http.StatusOK {
 				t.Fatal(status, body)
 			}
 		}
 		faketime.Pass(1100 * time.Millisecond)
-		got := comparedOn(t, c)
+		got := compareNodes(t, c)
 		torn := 0
 		for _, x := range got.Items {
 			if x.Kind != "service" || !strings.HasPrefix(x.Name, "torn-") || x.NamespaceID != "public" || x.GroupName != "DEFAULT_GROUP" || len(x.States) != 3 {
@@ -86,13 +86,13 @@ func TestComparedNow(t *testing.T) {
 		if torn == 0 || torn != len(got.Items) {
 			t.Errorf("services that one node was not notified of: %+v", got)
 		}
-		if silent := comparedOn(t, a).Nodes.silent(); len(silent) != 1 || !strings.HasPrefix(silent[0], b.Addr()+": ") {
+		if silent := compareNodes(t, a).Nodes.unresponsive(); len(silent) != 1 || !strings.HasPrefix(silent[0], b.Addr()+": ") {
 			t.Errorf("silent for a: %v", silent)
 		}
 		l.Net.Join(a.PeerAddr(), b.PeerAddr())
 		l.Eventually(time.Minute, func() bool {
-			got := comparedOn(t, c)
-			return len(got.Items) == 0 && len(got.Nodes.silent()) == 0
+			got := compareNodes(t, c)
+			return len(got.Items) == 0 && len(got.Nodes.unresponsive()) == 0
 		})
 	})
 }
@@ -107,7 +107,7 @@ func partWithoutRelay(l *nodetest.Lab, a, b, c *nodetest.Member) {
 
 // The cluster page shows each node's view of its peers. Two partitioned nodes see each other as
 // down, while the third node sees both as up.
-func TestWhoSeesWhom(t *testing.T) {
+func TestClusterPageShowsEachNodesView(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		a, b, c := l.Nodes[0], l.Nodes[1], l.Nodes[2]
@@ -118,7 +118,7 @@ func TestWhoSeesWhom(t *testing.T) {
 					Sees           []struct{ Address, State string }
 				}
 			}
-			consoleOf(t, m, "/cluster", nil, &got)
+			getConsole(t, m, "/cluster", nil, &got)
 			for _, n := range got.Nodes {
 				if n.Error != "" {
 					out = append(out, n.Address[7:8]+" is silent")

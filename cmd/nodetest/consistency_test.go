@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// serviceFigures are the state and counts of a service that several endpoints return.
-type serviceFigures struct {
+// serviceCounts are the state and counts of a service that several endpoints return.
+type serviceCounts struct {
 	State                       string
 	Serving, Usual, Subscribers int
 }
@@ -26,7 +26,7 @@ type expectedService struct {
 	name, level        string
 	healthy, instances int
 	expected           int
-	figures            serviceFigures
+	counts             serviceCounts
 }
 
 func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
@@ -35,11 +35,11 @@ func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		first := l.Nodes[0]
 		services := []expectedService{ // by subscribers, descending
-			{"down", "bad", 0, 0, 4, serviceFigures{"down", 0, 4, 5}},
-			{"shrunk", "warn", 1, 1, 4, serviceFigures{"shrunk", 1, 4, 4}},
-			{"partly", "warn", 3, 4, 4, serviceFigures{"up", 3, 4, 3}},
-			{"scaled", "ok", 3, 3, 3, serviceFigures{"up", 3, 4, 2}},
-			{"healthy", "ok", 4, 4, 4, serviceFigures{"up", 4, 4, 1}},
+			{"down", "bad", 0, 0, 4, serviceCounts{"down", 0, 4, 5}},
+			{"shrunk", "warn", 1, 1, 4, serviceCounts{"shrunk", 1, 4, 4}},
+			{"partly", "warn", 3, 4, 4, serviceCounts{"up", 3, 4, 3}},
+			{"scaled", "ok", 3, 3, 3, serviceCounts{"up", 3, 4, 2}},
+			{"healthy", "ok", 4, 4, 4, serviceCounts{"up", 4, 4, 1}},
 		}
 		instance := func(service, n int) string {
 			return fmt.Sprintf(" /v1/ns/instance?port=80&serviceName=%s&ip=127.0.%d.%d", services[service].name, service, n+1)
@@ -49,10 +49,10 @@ func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
 			for n := range 4 {
 				send(t, first, "POST"+instance(i, n)+lasting)
 			}
-			for n := range s.figures.Subscribers {
+			for n := range s.counts.Subscribers {
 				c := dial(t, l, l.Nodes[(i+n)%3], "naming")
 				t.Cleanup(c.close)
-				c.ok("SubscribeServiceRequest", inService(s.name, `"subscribe":true,"clusters":""`))
+				c.mustRequest("SubscribeServiceRequest", serviceRequest(s.name, `"subscribe":true,"clusters":""`))
 			}
 		}
 		time.Sleep(10 * time.Second) // so that four instances become the baseline
@@ -75,63 +75,63 @@ func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
 
 		// A service that has recovered is up on every page while its alarm still fires.
 		const alarms = "/v3/admin/governance/alarm/list"
-		has(l, first, time.Minute, alarms, true, `"condition":"service_down"`)
+		waitForText(l, first, time.Minute, alarms, true, `"condition":"service_down"`)
 		for n := range 4 {
 			send(t, first, "POST"+instance(0, n)+lasting)
 		}
-		services[0] = expectedService{"down", "ok", 4, 4, 4, serviceFigures{"up", 4, 4, 5}}
+		services[0] = expectedService{"down", "ok", 4, 4, 4, serviceCounts{"up", 4, 4, 5}}
 		check()
-		has(l, first, 0, alarms, true, `"condition":"service_down"`)
+		waitForText(l, first, 0, alarms, true, `"condition":"service_down"`)
 
 		// A 1.x client subscribes on every node that it polls, but is one subscriber.
 		for _, m := range l.Nodes {
 			m.Get("/v1/ns/instance/list", query("serviceName", "healthy", "udpPort", "4000", "clientIP", "127.0.9.1"), "User-Agent", "Nacos-Java-Client:v1.4.6")
 		}
 		const list = consolePath + "/services?namespaceId=public&serviceName=healthy"
-		has(l, first, 0, list, true, `"subscribers":2`)
-		has(l, first, 0, list, false, `"ok":false`)
+		waitForText(l, first, 0, list, true, `"subscribers":2`)
+		waitForText(l, first, 0, list, false, `"ok":false`)
 		l.Nodes[2].Crash()
-		has(l, first, 0, list, true, `"ok":false`)
+		waitForText(l, first, 0, list, true, `"ok":false`)
 	})
 }
 
 func checkServicePages(t *testing.T, m *nodetest.Member, services []expectedService) {
 	t.Helper()
 	type row struct {
-		serviceFigures
+		serviceCounts
 
 		ServiceName, Name, Level, Health string
 		Healthy, Instances, Expected     int
-		SLA                              serviceFigures
+		SLA                              serviceCounts
 	}
 	var list, page struct{ PageItems []row }
 	var graph struct{ Nodes []row }
-	consoleOf(t, m, "/services", query("namespaceId", "public", "sort", "subscribers", "order", "desc"), &list)
-	consoleOf(t, m, "/topology", query("namespaceId", "public"), &graph)
+	getConsole(t, m, "/services", query("namespaceId", "public", "sort", "subscribers", "order", "desc"), &list)
+	getConsole(t, m, "/topology", query("namespaceId", "public"), &graph)
 	st.Equal(t, "services at "+m.Addr(), len(list.PageItems), len(services))
 	for i, want := range services {
-		consoleOf(t, m, "/services", query("namespaceId", "public", "details", "true", "serviceName", want.name), &page)
+		getConsole(t, m, "/services", query("namespaceId", "public", "details", "true", "serviceName", want.name), &page)
 		node := graph.Nodes[slices.IndexFunc(graph.Nodes, func(n row) bool { return n.Name == want.name })]
 		node.ServiceName, node.Level = node.Name, node.Health
 		for where, r := range map[string]row{"list": list.PageItems[i], "service page": page.PageItems[0], "topology": node} {
-			if got := (expectedService{r.ServiceName, r.Level, r.Healthy, r.Instances, r.Expected, r.serviceFigures}); got != want {
+			if got := (expectedService{r.ServiceName, r.Level, r.Healthy, r.Instances, r.Expected, r.serviceCounts}); got != want {
 				t.Errorf("%s at %s: got %+v, want %+v", where, m.Addr(), got, want)
 			}
 		}
-		if got := page.PageItems[0].SLA; got != want.figures {
-			t.Errorf("availability of %s at %s: got %+v, want %+v", want.name, m.Addr(), got, want.figures)
+		if got := page.PageItems[0].SLA; got != want.counts {
+			t.Errorf("availability of %s at %s: got %+v, want %+v", want.name, m.Addr(), got, want.counts)
 		}
 		var report struct{ Data struct{ Health sla.Health } }
 		_, body := m.Get("/v3/admin/governance/sla", query("namespaceId", "public", "serviceName", want.name))
 		st.Must(t, json.Unmarshal([]byte(body), &report))
-		st.Equal(t, "SLA report of "+want.name, report.Data.Health, sla.Health{Level: want.level, Serving: want.figures.Serving, Expected: want.expected})
+		st.Equal(t, "SLA report of "+want.name, report.Data.Health, sla.Health{Level: want.level, Serving: want.counts.Serving, Expected: want.expected})
 	}
 	var degraded struct {
 		PageItems []row
 		Summary   struct{ Degraded int }
 		Board     struct{ Counts sla.Counts }
 	}
-	consoleOf(t, m, "/services", query("namespaceId", "public", "state", "degraded", "board", "true"), &degraded)
+	getConsole(t, m, "/services", query("namespaceId", "public", "state", "degraded", "board", "true"), &degraded)
 	st.Equal(t, "degraded services", st.Join(degraded.PageItems, func(r row) string { return r.ServiceName }), "partly, shrunk")
 	st.Equal(t, "degraded in the list and the SLA view", []int{degraded.Summary.Degraded, degraded.Board.Counts.Degraded}, []int{2, 2})
 }
@@ -149,17 +149,17 @@ func checkOverviewPages(t *testing.T, m *nodetest.Member, services []expectedSer
 			Affected int
 		}
 	}
-	consoleOf(t, m, "/health-map", nil, &healthMap)
-	consoleOf(t, m, "/overview", nil, &overview)
+	getConsole(t, m, "/health-map", nil, &healthMap)
+	getConsole(t, m, "/overview", nil, &overview)
 	affected := map[string]int{}
 	for _, x := range overview.Incidents {
 		affected[x.Target.Name] = x.Affected
 	}
 	for _, s := range services {
-		if want := (cell{s.name, s.figures.State, s.level, s.figures.Serving, s.expected}); !slices.Contains(healthMap.Services, want) {
+		if want := (cell{s.name, s.counts.State, s.level, s.counts.Serving, s.expected}); !slices.Contains(healthMap.Services, want) {
 			t.Errorf("health map at %s: %+v lacks %+v", m.Addr(), healthMap.Services, want)
 		}
-		if got, listed := affected[s.name]; listed != (s.level != "ok") || listed && got != s.figures.Subscribers {
+		if got, listed := affected[s.name]; listed != (s.level != "ok") || listed && got != s.counts.Subscribers {
 			t.Errorf("incidents at %s: %v does not match %+v", m.Addr(), affected, s)
 		}
 	}
@@ -174,12 +174,12 @@ func TestClientHasTheSameNameOnAllPages(t *testing.T) {
 		// The application "test" registers boarding on one node and listens on another.
 		registry := dial(t, l, l.Nodes[0], "naming")
 		defer registry.close()
-		registry.ok("InstanceRequest", inService("boarding", `"type":"registerInstance","instance":{"ip":"10.1.0.1","port":81,"weight":1,"healthy":true,"enabled":true,"ephemeral":true}`))
-		registry.ok("SubscribeServiceRequest", inService("ticketing", `"subscribe":true,"clusters":""`))
+		registry.mustRequest("InstanceRequest", serviceRequest("boarding", `"type":"registerInstance","instance":{"ip":"10.1.0.1","port":81,"weight":1,"healthy":true,"enabled":true,"ephemeral":true}`))
+		registry.mustRequest("SubscribeServiceRequest", serviceRequest("ticketing", `"subscribe":true,"clusters":""`))
 		time.Sleep(3 * time.Second)
 		configs := dial(t, l, l.Nodes[1], "config")
 		defer configs.close()
-		configs.ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"fares","group":"G","tenant":"","md5":"0cc175b9c0f1b6a831c399e269772661"}]}`)
+		configs.mustRequest("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"fares","group":"G","tenant":"","md5":"0cc175b9c0f1b6a831c399e269772661"}]}`)
 
 		const config = "?namespaceId=public&groupName=G&dataId=fares"
 		for _, m := range l.Nodes {
@@ -191,11 +191,11 @@ func TestClientHasTheSameNameOnAllPages(t *testing.T) {
 				consolePath + "/config/convergence" + config,
 				consolePath + "/callers?namespaceId=public&serviceName=ticketing",
 			} {
-				has(l, m, 0, path, true, `"name":"boarding"`)
+				waitForText(l, m, 0, path, true, `"name":"boarding"`)
 			}
 			// Find and replace shows these dependency edges.
-			has(l, m, 0, "/v3/admin/governance/dependency?namespaceId=public&serviceName=boarding", true, `"name":"fares"`)
-			has(l, m, 0, consolePath+"/config/usedby"+config, true, `"app":"test"`)
+			waitForText(l, m, 0, "/v3/admin/governance/dependency?namespaceId=public&serviceName=boarding", true, `"name":"fares"`)
+			waitForText(l, m, 0, consolePath+"/config/usedby"+config, true, `"app":"test"`)
 		}
 	})
 }
@@ -258,11 +258,11 @@ func TestDeniedClientsShowTheMissingPermission(t *testing.T) {
 		c := dial(t, l, m, "naming")
 		defer c.close()
 		c.header = map[string]string{"accessToken": app}
-		c.ask("ConfigQueryRequest", `{"dataId":"d","group":"g","tenant":"secret"}`)
-		c.ok("SubscribeServiceRequest", `{"namespace":"hall","groupName":"g","serviceName":"s","subscribe":true}`)
+		c.request("ConfigQueryRequest", `{"dataId":"d","group":"g","tenant":"secret"}`)
+		c.mustRequest("SubscribeServiceRequest", `{"namespace":"hall","groupName":"g","serviceName":"s","subscribe":true}`)
 		expect("gRPC", admin, map[string]denial{"10.1.0.1": {"app", "secret:g:config/d", "r", ""}})
 		expect("gRPC, with a hidden resource", app, map[string]denial{"10.1.0.1": {Action: "r"}})
-		c.ask("ConfigQueryRequest", `{"dataId":"d","group":"g","tenant":"hall"}`)
+		c.request("ConfigQueryRequest", `{"dataId":"d","group":"g","tenant":"hall"}`)
 		expect("gRPC, after a success", admin, map[string]denial{})
 	})
 }

@@ -15,11 +15,11 @@ import (
 
 const consolePath = "/v3/console/ext"
 
-func consoleOf(t *testing.T, m *nodetest.Member, path string, query url.Values, out any) {
+func getConsole(t *testing.T, m *nodetest.Member, path string, query url.Values, out any) {
 	t.Helper()
 	status, body := m.Get(consolePath+path, query)
-	answer := struct{ Data any }{out}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil || status != http.StatusOK {
+	response := struct{ Data any }{out}
+	if err := json.Unmarshal([]byte(body), &response); err != nil || status != http.StatusOK {
 		t.Fatalf("%s of %s: %d %s", path, m.Addr(), status, body)
 	}
 }
@@ -32,14 +32,14 @@ func query(pairs ...string) url.Values {
 	return v
 }
 
-type nodesAsked []struct {
+type nodeStatuses []struct {
 	Address string
 	OK      bool
 	Error   string
 }
 
 // unresponsive returns the address and error of each node that did not respond.
-func (n nodesAsked) silent() (out []string) {
+func (n nodeStatuses) unresponsive() (out []string) {
 	for _, x := range n {
 		if !x.OK {
 			out = append(out, x.Address+": "+x.Error)
@@ -48,15 +48,15 @@ func (n nodesAsked) silent() (out []string) {
 	return out
 }
 
-type listenersSeen struct {
+type listenerPage struct {
 	TotalCount int
 	PageItems  []struct{ DataID, IP, Node, State string }
-	Nodes      nodesAsked
+	Nodes      nodeStatuses
 }
 
 // startLongPoll starts a long poll on m for a config with the given MD5, from a client at ip. It
 // returns once the poll is waiting.
-func listen(t *testing.T, m *nodetest.Member, ip, dataID, md5 string) {
+func startLongPoll(t *testing.T, m *nodetest.Member, ip, dataID, md5 string) {
 	t.Helper()
 	form := query("Listening-Configs", dataID+"\x02G\x02"+md5+"\x02"+"\x01")
 	go func() { // exits when the poll returns
@@ -65,7 +65,7 @@ func listen(t *testing.T, m *nodetest.Member, ip, dataID, md5 string) {
 	synctest.Wait()
 }
 
-func publishOn(t *testing.T, m *nodetest.Member, dataID string) {
+func publishOne(t *testing.T, m *nodetest.Member, dataID string) {
 	t.Helper()
 	if status, body := m.Call(http.MethodPost, "/v1/cs/configs", query("dataId", dataID, "group", "G", "content", "1")); status != http.StatusOK {
 		t.Fatal(status, body)
@@ -80,28 +80,28 @@ const md5OfOne = "c4ca4238a0b923820dcc509a6f75849b"
 func TestEveryNodeShowsAllListeners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		publishOn(t, l.Nodes[0], "a")
-		publishOn(t, l.Nodes[1], "b")
+		publishOne(t, l.Nodes[0], "a")
+		publishOne(t, l.Nodes[1], "b")
 		l.Eventually(time.Minute, func() bool {
 			status, _ := l.Nodes[2].Get("/v1/cs/configs", query("dataId", "b", "group", "G"))
 			return status == http.StatusOK
 		})
-		listen(t, l.Nodes[0], "10.9.0.1", "a", md5OfOne)
-		listen(t, l.Nodes[1], "10.9.0.2", "a", md5OfOne)
-		listen(t, l.Nodes[2], "10.9.0.1", "b", md5OfOne)
+		startLongPoll(t, l.Nodes[0], "10.9.0.1", "a", md5OfOne)
+		startLongPoll(t, l.Nodes[1], "10.9.0.2", "a", md5OfOne)
+		startLongPoll(t, l.Nodes[2], "10.9.0.1", "b", md5OfOne)
 		for _, m := range l.Nodes {
-			seen := listenersSeen{}
-			consoleOf(t, m, "/listeners", query("namespaceId", "public"), &seen)
-			want := listenersSeen{TotalCount: 3, Nodes: seen.Nodes, PageItems: []struct{ DataID, IP, Node, State string }{
+			seen := listenerPage{}
+			getConsole(t, m, "/listeners", query("namespaceId", "public"), &seen)
+			want := listenerPage{TotalCount: 3, Nodes: seen.Nodes, PageItems: []struct{ DataID, IP, Node, State string }{
 				{"a", "10.9.0.1", l.Nodes[0].Addr(), "current"},
 				{"b", "10.9.0.1", l.Nodes[2].Addr(), "current"},
 				{"a", "10.9.0.2", l.Nodes[1].Addr(), "current"},
 			}}
-			if d := cmp.Diff(want, seen); d != "" || len(seen.Nodes.silent()) != 0 || len(seen.Nodes) != 3 {
+			if d := cmp.Diff(want, seen); d != "" || len(seen.Nodes.unresponsive()) != 0 || len(seen.Nodes) != 3 {
 				t.Errorf("listeners on %s, %+v: -want +got\n%s", m.Addr(), seen.Nodes, d)
 			}
-			second := listenersSeen{}
-			consoleOf(t, m, "/listeners", query("namespaceId", "public", "pageNo", "2", "pageSize", "2"), &second)
+			second := listenerPage{}
+			getConsole(t, m, "/listeners", query("namespaceId", "public", "pageNo", "2", "pageSize", "2"), &second)
 			if second.TotalCount != 3 || len(second.PageItems) != 1 || second.PageItems[0].IP != "10.9.0.2" {
 				t.Errorf("the second page on %s: %+v", m.Addr(), second)
 			}
@@ -111,11 +111,11 @@ func TestEveryNodeShowsAllListeners(t *testing.T) {
 					Listeners int
 				}
 			}{}
-			consoleOf(t, m, "/configs", query("namespaceId", "public", "sort", "listeners", "order", "desc"), &configs)
+			getConsole(t, m, "/configs", query("namespaceId", "public", "sort", "listeners", "order", "desc"), &configs)
 			if len(configs.PageItems) != 2 || configs.PageItems[0].DataID != "a" || configs.PageItems[0].Listeners != 2 || configs.PageItems[1].Listeners != 1 {
 				t.Errorf("configs on %s: %+v", m.Addr(), configs.PageItems)
 			}
-			consoleOf(t, m, "/configs", query("namespaceId", "public"), &configs)
+			getConsole(t, m, "/configs", query("namespaceId", "public"), &configs)
 			if configs.PageItems[0].Listeners != 2 {
 				t.Errorf("configs on %s: %+v", m.Addr(), configs.PageItems)
 			}
@@ -123,9 +123,9 @@ func TestEveryNodeShowsAllListeners(t *testing.T) {
 				Tiles struct {
 					Listeners struct{ Clients, Configs int }
 				}
-				Nodes nodesAsked
+				Nodes nodeStatuses
 			}{}
-			consoleOf(t, m, "/overview", nil, &view)
+			getConsole(t, m, "/overview", nil, &view)
 			if n := view.Tiles.Listeners; n.Clients != 3 || n.Configs != 2 || len(view.Nodes) != 3 {
 				t.Errorf("overview on %s: %+v", m.Addr(), view)
 			}
@@ -153,10 +153,10 @@ func checkNacosListeners(t *testing.T, m *nodetest.Member) {
 	}
 }
 
-type clientsSeen struct {
+type clientPage struct {
 	TotalCount int
 	PageItems  []struct{ ClientID, Node, Agent string }
-	Nodes      nodesAsked
+	Nodes      nodeStatuses
 }
 
 // Every node lists each client once: a provider under its owner, and a subscriber under the node
@@ -177,33 +177,33 @@ func TestEveryNodeShowsAllClients(t *testing.T) {
 		subscriber := "10.9.1.1:4000#true"
 		for _, m := range l.Nodes {
 			l.Eventually(10*time.Second, func() bool {
-				seen := clientsSeen{}
-				consoleOf(t, m, "/clients", nil, &seen)
+				seen := clientPage{}
+				getConsole(t, m, "/clients", nil, &seen)
 				return seen.TotalCount == 5 && len(seen.PageItems) == 5
 			})
-			seen := clientsSeen{}
-			consoleOf(t, m, "/clients", query("q", "10.9.1.1"), &seen)
+			seen := clientPage{}
+			getConsole(t, m, "/clients", query("q", "10.9.1.1"), &seen)
 			if seen.TotalCount != 1 || seen.PageItems[0].Node != l.Nodes[1].Addr() || seen.PageItems[0].ClientID != subscriber {
 				t.Errorf("clients on %s: %+v", m.Addr(), seen)
 			}
 			one := struct {
 				Subscribed []struct{ ServiceName string }
 				Node       string
-				Nodes      nodesAsked
+				Nodes      nodeStatuses
 			}{}
-			consoleOf(t, m, "/client", query("clientId", subscriber), &one)
+			getConsole(t, m, "/client", query("clientId", subscriber), &one)
 			if len(one.Subscribed) != 1 || one.Node != l.Nodes[1].Addr() || len(one.Nodes) != 3 {
 				t.Errorf("the subscriber on %s: %+v", m.Addr(), one)
 			}
 			view := struct {
 				Tiles struct{ Clients, Subscribers int }
 			}{}
-			consoleOf(t, m, "/overview", nil, &view)
+			getConsole(t, m, "/overview", nil, &view)
 			drawn := struct {
 				Edges    []struct{ From, To string }
-				Answered nodesAsked
+				Answered nodeStatuses
 			}{}
-			consoleOf(t, m, "/topology", nil, &drawn)
+			getConsole(t, m, "/topology", nil, &drawn)
 			if len(drawn.Edges) != 1 || drawn.Edges[0].From != "application:shop" || drawn.Edges[0].To != "service:DEFAULT_GROUP@@s" || len(drawn.Answered) != 3 {
 				t.Errorf("the topology on %s: %+v", m.Addr(), drawn)
 			}
@@ -215,7 +215,7 @@ func TestEveryNodeShowsAllClients(t *testing.T) {
 }
 
 // Every node lists the instance events of the whole cluster, each exactly once.
-func TestEveryNodeShowsWhatHappened(t *testing.T) {
+func TestEveryNodeShowsAllInstanceEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		for i, ip := range []string{"10.9.0.1", "10.9.0.2", "10.9.0.3", "10.9.0.4"} {
@@ -229,10 +229,10 @@ func TestEveryNodeShowsWhatHappened(t *testing.T) {
 		}
 		type activity struct {
 			Items []struct{ Kind, IP string }
-			Nodes nodesAsked
+			Nodes nodeStatuses
 		}
 		at := func(m *nodetest.Member, name string) (a activity, kinds map[string]int) {
-			consoleOf(t, m, "/services/activity", query("serviceName", name), &a)
+			getConsole(t, m, "/services/activity", query("serviceName", name), &a)
 			kinds = map[string]int{}
 			for _, h := range a.Items {
 				kinds[h.Kind]++
@@ -241,7 +241,7 @@ func TestEveryNodeShowsWhatHappened(t *testing.T) {
 		}
 		for _, m := range l.Nodes {
 			for _, name := range []string{"s", "kept"} {
-				if a, kinds := at(m, name); len(a.Nodes) != 3 || len(a.Nodes.silent()) != 0 || kinds["registered"] != 4 || len(a.Items) != 4 {
+				if a, kinds := at(m, name); len(a.Nodes) != 3 || len(a.Nodes.unresponsive()) != 0 || kinds["registered"] != 4 || len(a.Items) != 4 {
 					t.Errorf("%s on %s: %+v", name, m.Addr(), a)
 				}
 			}
@@ -258,29 +258,29 @@ func TestEveryNodeShowsWhatHappened(t *testing.T) {
 
 // An unresponsive node delays console responses by no more than the peer timeout, and the responses
 // name it.
-func TestSilentNodesAreNamed(t *testing.T) {
+func TestConsoleReportsUnresponsiveNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		publishOn(t, l.Nodes[0], "a")
-		listen(t, l.Nodes[0], "10.9.0.1", "a", md5OfOne)
-		listen(t, l.Nodes[2], "10.9.0.3", "a", md5OfOne)
+		publishOne(t, l.Nodes[0], "a")
+		startLongPoll(t, l.Nodes[0], "10.9.0.1", "a", md5OfOne)
+		startLongPoll(t, l.Nodes[2], "10.9.0.3", "a", md5OfOne)
 		lost := l.Nodes[2]
 		l.Net.Isolate(lost.PeerAddr(), l.Nodes[0].PeerAddr(), l.Nodes[1].PeerAddr())
 		for range 15 { // before and after the node is marked as down
 			began := time.Now()
-			seen := listenersSeen{}
-			consoleOf(t, l.Nodes[1], "/listeners", nil, &seen)
+			seen := listenerPage{}
+			getConsole(t, l.Nodes[1], "/listeners", nil, &seen)
 			if took := time.Since(began); took > 1500*time.Millisecond {
 				t.Errorf("the answer took %v", took)
 			}
-			if silent := seen.Nodes.silent(); seen.TotalCount != 1 || len(silent) != 1 || silent[0] != lost.Addr()+": node did not respond" && silent[0] != lost.Addr()+": node is down" {
+			if silent := seen.Nodes.unresponsive(); seen.TotalCount != 1 || len(silent) != 1 || silent[0] != lost.Addr()+": node did not respond" && silent[0] != lost.Addr()+": node is down" {
 				t.Fatalf("%+v", seen)
 			}
 			<-time.After(time.Second)
 		}
-		clients := clientsSeen{}
-		consoleOf(t, l.Nodes[0], "/clients", nil, &clients)
-		if silent := clients.Nodes.silent(); len(silent) != 1 || silent[0] != lost.Addr()+": node is down" {
+		clients := clientPage{}
+		getConsole(t, l.Nodes[0], "/clients", nil, &clients)
+		if silent := clients.Nodes.unresponsive(); len(silent) != 1 || silent[0] != lost.Addr()+": node is down" {
 			t.Errorf("%+v", clients)
 		}
 		if status, body := l.Nodes[1].Get("/v1/cs/configs/listener", query("dataId", "a", "group", "G")); status != http.StatusOK || body != `{"collectStatus":200,"lisentersGroupkeyStatus":{"10.9.0.1":"`+md5OfOne+`"}}` {
@@ -294,18 +294,18 @@ func TestSilentNodesAreNamed(t *testing.T) {
 func TestRepushReachesAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		publishOn(t, l.Nodes[0], "a")
+		publishOne(t, l.Nodes[0], "a")
 		for _, m := range l.Nodes[1:] {
 			l.Eventually(time.Minute, func() bool {
 				status, _ := m.Get("/v1/cs/configs", query("dataId", "a", "group", "G"))
 				return status == http.StatusOK
 			})
 		}
-		answers := make(chan string, 2)
+		responses := make(chan string, 2)
 		for i, ip := range []string{"10.9.0.1", "10.9.0.2"} {
 			go func() {
 				_, body := l.Nodes[i].Call(http.MethodPost, "/v1/cs/configs/listener", query("Listening-Configs", "a\x02G\x02"+md5OfOne+"\x02"+"\x01"), "Long-Pulling-Timeout", "30000", "X-Forwarded-For", ip)
-				answers <- body
+				responses <- body
 			}()
 		}
 		synctest.Wait()
@@ -323,43 +323,43 @@ func TestRepushReachesAllNodes(t *testing.T) {
 		var preview struct {
 			Matched      []struct{ IP, Node string }
 			Count, Total int
-			Nodes        nodesAsked
+			Nodes        nodeStatuses
 		}
 		ask("/config/gray/preview", query("kind", "ip", "betaIps", "10.9.0.2,10.9.0.3"), &preview)
-		if preview.Total != 2 || preview.Count != 1 || preview.Matched[0].IP != "10.9.0.2" || preview.Matched[0].Node != l.Nodes[1].Addr() || len(preview.Nodes) != 3 || len(preview.Nodes.silent()) != 0 {
+		if preview.Total != 2 || preview.Count != 1 || preview.Matched[0].IP != "10.9.0.2" || preview.Matched[0].Node != l.Nodes[1].Addr() || len(preview.Nodes) != 3 || len(preview.Nodes.unresponsive()) != 0 {
 			t.Errorf("preview: %+v", preview)
 		}
 		var seen struct {
 			Clients []struct{ Address, Node, Transport string }
 		}
-		consoleOf(t, last, "/config/convergence", query("namespaceId", "public", "groupName", "G", "dataId", "a"), &seen)
+		getConsole(t, last, "/config/convergence", query("namespaceId", "public", "groupName", "G", "dataId", "a"), &seen)
 		if len(seen.Clients) != 2 {
 			t.Fatalf("who listens: %+v", seen)
 		}
 		var done struct {
 			Told    int
 			Results []struct{ Address, Node, Result string }
-			Nodes   nodesAsked
+			Nodes   nodeStatuses
 		}
 		ask("/config/repush", query("connections", seen.Clients[0].Address+","+seen.Clients[1].Address), &done)
-		if done.Told != 2 || len(done.Results) != 2 || len(done.Nodes.silent()) != 0 {
+		if done.Told != 2 || len(done.Results) != 2 || len(done.Nodes.unresponsive()) != 0 {
 			t.Errorf("repush: %+v", done)
 		}
 		for range 2 {
-			if body := <-answers; body != "a%02G%01\n" {
+			if body := <-responses; body != "a%02G%01\n" {
 				t.Errorf("a client receives %q", body)
 			}
 		}
 		s := dial(t, l, l.Nodes[1], "config")
 		defer s.close()
-		s.ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","tenant":"","md5":"`+md5OfOne+`"}]}`)
-		consoleOf(t, last, "/config/convergence", query("namespaceId", "public", "groupName", "G", "dataId", "a"), &seen)
+		s.mustRequest("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","tenant":"","md5":"`+md5OfOne+`"}]}`)
+		getConsole(t, last, "/config/convergence", query("namespaceId", "public", "groupName", "G", "dataId", "a"), &seen)
 		for _, c := range seen.Clients {
 			if c.Transport == "grpc" {
 				ask("/config/repush", query("connections", c.Address), &done)
 			}
 		}
-		if p := s.next(); p.Type != "ConfigChangeNotifyRequest" || done.Told != 1 || done.Results[0].Result != "told" {
+		if p := s.nextPush(); p.Type != "ConfigChangeNotifyRequest" || done.Told != 1 || done.Results[0].Result != "told" {
 			t.Errorf("over gRPC: %s %s, %+v", p.Type, p.Body, done)
 		}
 		ask("/config/repush", query("connections", "192.0.2.99:1"), &done)

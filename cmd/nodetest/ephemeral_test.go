@@ -15,7 +15,7 @@ import (
 
 // instanceForm returns the parameters that identify an instance of service x, plus the name and
 // value pairs in more.
-func instance(ip string, more ...string) url.Values {
+func instanceForm(ip string, more ...string) url.Values {
 	v := url.Values{"serviceName": {"DEFAULT_GROUP@@x"}, "ip": {ip}, "port": {"80"}}
 	for i := 0; i+1 < len(more); i += 2 {
 		v.Set(more[i], more[i+1])
@@ -25,7 +25,7 @@ func instance(ip string, more ...string) url.Values {
 
 // countInstances returns how many instances of service x a node lists, or -1 if the node is
 // unavailable.
-func instances(m *nodetest.Member) int {
+func countInstances(m *nodetest.Member) int {
 	if m.Node == nil {
 		return -1
 	}
@@ -37,10 +37,10 @@ func instances(m *nodetest.Member) int {
 }
 
 // waitForInstances waits until every running node lists want instances of service x.
-func everywhere(l *nodetest.Lab, want int, within time.Duration) {
+func waitForInstances(l *nodetest.Lab, want int, within time.Duration) {
 	l.Until(within, func() string {
 		for _, m := range l.Nodes {
-			if m.Node == nil || instances(m) == want {
+			if m.Node == nil || countInstances(m) == want {
 				continue
 			}
 			_, body := m.Get("/v1/ns/instance/list", url.Values{"serviceName": {"x"}})
@@ -52,7 +52,7 @@ func everywhere(l *nodetest.Lab, want int, within time.Duration) {
 
 // ownersAgree reports whether all nodes agree on the owners of n client addresses, and each node
 // owns at least one.
-func agreed(l *nodetest.Lab, n int) bool {
+func ownersAgree(l *nodetest.Lab, n int) bool {
 	owners := map[string]bool{}
 	for i := range n {
 		q := url.Values{"ip": {fmt.Sprintf("10.1.0.%d", i)}, "port": {"80"}}
@@ -72,25 +72,25 @@ func agreed(l *nodetest.Lab, n int) bool {
 func TestInstancesOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		l.Eventually(5*time.Second, func() bool { return agreed(l, 9) })
+		l.Eventually(5*time.Second, func() bool { return ownersAgree(l, 9) })
 		for i := range 9 {
 			ip := fmt.Sprintf("10.1.0.%d", i)
-			if status, body := l.Nodes[i%3].Call(http.MethodPost, "/v1/ns/instance", instance(ip)); body != "ok" {
+			if status, body := l.Nodes[i%3].Call(http.MethodPost, "/v1/ns/instance", instanceForm(ip)); body != "ok" {
 				t.Fatalf("register %s: %d %s", ip, status, body)
 			}
 		}
-		everywhere(l, 9, time.Second)
-		form := instance("10.1.1.1")
+		waitForInstances(l, 9, time.Second)
+		form := instanceForm("10.1.1.1")
 		form.Set("serviceName", "x")
 		if _, body := l.Nodes[1].Call(http.MethodPost, "/v2/ns/instance", form); !strings.Contains(body, `"data":"ok"`) {
 			t.Fatalf("register over v2: %s", body)
 		}
 		for _, m := range l.Nodes {
 			for _, path := range []string{"/v1/ns/instance/beat", "/v2/ns/instance/beat"} {
-				if _, body := m.Call(http.MethodPut, path, instance("10.1.0.1")); !strings.Contains(body, "10200") {
+				if _, body := m.Call(http.MethodPut, path, instanceForm("10.1.0.1")); !strings.Contains(body, "10200") {
 					t.Errorf("beat at %s %s: %s", m.Addr(), path, body)
 				}
-				if _, body := m.Call(http.MethodPut, path, instance("10.9.9.9")); !strings.Contains(body, "20404") {
+				if _, body := m.Call(http.MethodPut, path, instanceForm("10.9.9.9")); !strings.Contains(body, "20404") {
 					t.Errorf("beat of an unknown client at %s %s: %s", m.Addr(), path, body)
 				}
 			}
@@ -111,11 +111,11 @@ func TestInstancesOnAnyNode(t *testing.T) {
 			t.Fatalf("deregister over v2: %s", body)
 		}
 		for i := range 9 {
-			if _, body := l.Nodes[(i+1)%3].Call(http.MethodDelete, "/v1/ns/instance", instance(fmt.Sprintf("10.1.0.%d", i))); body != "ok" {
+			if _, body := l.Nodes[(i+1)%3].Call(http.MethodDelete, "/v1/ns/instance", instanceForm(fmt.Sprintf("10.1.0.%d", i))); body != "ok" {
 				t.Fatalf("deregister: %s", body)
 			}
 		}
-		everywhere(l, 0, time.Second)
+		waitForInstances(l, 0, time.Second)
 	})
 }
 
@@ -130,14 +130,14 @@ func TestInstancesOutliveANode(t *testing.T) {
 				for i := range 12 {
 					m := l.Nodes[i%2] // the third node will crash
 					ip := fmt.Sprintf("10.1.0.%d", i)
-					if status, body := m.Call(http.MethodPut, "/v1/ns/instance/beat", instance(ip)); !strings.Contains(body, "10200") {
-						if _, reg := m.Call(http.MethodPost, "/v1/ns/instance", instance(ip)); reg != "ok" {
+					if status, body := m.Call(http.MethodPut, "/v1/ns/instance/beat", instanceForm(ip)); !strings.Contains(body, "10200") {
+						if _, reg := m.Call(http.MethodPost, "/v1/ns/instance", instanceForm(ip)); reg != "ok" {
 							t.Errorf("beat of %s: %d %s, and registration: %s", ip, status, body, reg)
 						}
 					}
 				}
 				for _, m := range l.Nodes[:2] {
-					if n := instances(m); n != 12 {
+					if n := countInstances(m); n != 12 {
 						t.Errorf("%s lists %d", m.Addr(), n)
 					}
 				}
@@ -145,32 +145,32 @@ func TestInstancesOutliveANode(t *testing.T) {
 			}
 		}
 		for i := range 12 {
-			if _, body := l.Nodes[i%3].Call(http.MethodPost, "/v1/ns/instance", instance(fmt.Sprintf("10.1.0.%d", i))); body != "ok" {
+			if _, body := l.Nodes[i%3].Call(http.MethodPost, "/v1/ns/instance", instanceForm(fmt.Sprintf("10.1.0.%d", i))); body != "ok" {
 				t.Fatal(body)
 			}
 		}
-		everywhere(l, 12, time.Second)
+		waitForInstances(l, 12, time.Second)
 		l.Nodes[2].Crash()
 		for i := range 6 { // these requests must succeed whichever node was the owner
 			ip := fmt.Sprintf("10.2.0.%d", i)
-			if status, body := l.Nodes[i%2].Call(http.MethodPost, "/v1/ns/instance", instance(ip)); body != "ok" {
+			if status, body := l.Nodes[i%2].Call(http.MethodPost, "/v1/ns/instance", instanceForm(ip)); body != "ok" {
 				t.Errorf("register %s: %d %s", ip, status, body)
 			}
-			if _, body := l.Nodes[i%2].Call(http.MethodDelete, "/v1/ns/instance", instance(ip)); body != "ok" {
+			if _, body := l.Nodes[i%2].Call(http.MethodDelete, "/v1/ns/instance", instanceForm(ip)); body != "ok" {
 				t.Errorf("deregister %s: %s", ip, body)
 			}
 		}
 		faketime.Pass(time.Second) // replicas of the deregistered instances may linger until then
-		everywhere(l, 12, time.Second)
+		waitForInstances(l, 12, time.Second)
 		alive(12)
 		l.Nodes[2].Start()
 		l.Nodes[2].Ready()
-		everywhere(l, 12, time.Second)
+		waitForInstances(l, 12, time.Second)
 		alive(12)
 		l.Nodes[2].Stop()
 		alive(12)
 		faketime.Pass(30 * time.Second) // all heartbeats stop
-		everywhere(l, 0, 10*time.Second)
+		waitForInstances(l, 0, 10*time.Second)
 	})
 }
 
@@ -178,7 +178,7 @@ func TestInstancesOutliveANode(t *testing.T) {
 func TestDiscoveryNeedsNoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		leader(t, l)
+		waitForLeader(t, l)
 		publish(t, l.Nodes[0], "a", "1")
 		for _, m := range l.Nodes {
 			m.Crash()
@@ -186,15 +186,15 @@ func TestDiscoveryNeedsNoLeader(t *testing.T) {
 		m := l.Nodes[1]
 		m.Start()
 		l.Eventually(30*time.Second, func() bool {
-			_, body := m.Call(http.MethodPost, "/v1/ns/instance", instance("10.1.0.1"))
+			_, body := m.Call(http.MethodPost, "/v1/ns/instance", instanceForm("10.1.0.1"))
 			return body == "ok"
 		})
-		if n := instances(m); n != 1 {
+		if n := countInstances(m); n != 1 {
 			t.Errorf("it lists %d", n)
 		}
 		for range 12 {
 			time.Sleep(5 * time.Second)
-			if _, body := m.Call(http.MethodPut, "/v1/ns/instance/beat", instance("10.1.0.1")); !strings.Contains(body, "10200") {
+			if _, body := m.Call(http.MethodPut, "/v1/ns/instance/beat", instanceForm("10.1.0.1")); !strings.Contains(body, "10200") {
 				t.Errorf("beat: %s", body)
 			}
 		}
@@ -203,22 +203,22 @@ func TestDiscoveryNeedsNoLeader(t *testing.T) {
 
 // A node that joins right after another node has crashed lists all instances once it is ready,
 // including those that the crashed node owned.
-func TestJoiningNodeKnowsAll(t *testing.T) {
+func TestJoiningNodeLoadsAllInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		l.Eventually(5*time.Second, func() bool { return agreed(l, 9) })
+		l.Eventually(5*time.Second, func() bool { return ownersAgree(l, 9) })
 		for i := range 30 {
-			if _, body := l.Nodes[i%3].Call(http.MethodPost, "/v1/ns/instance", instance(fmt.Sprintf("10.1.0.%d", i))); body != "ok" {
+			if _, body := l.Nodes[i%3].Call(http.MethodPost, "/v1/ns/instance", instanceForm(fmt.Sprintf("10.1.0.%d", i))); body != "ok" {
 				t.Fatal(body)
 			}
 		}
-		everywhere(l, 30, time.Second)
+		waitForInstances(l, 30, time.Second)
 		l.Nodes[2].Crash()
 		time.Sleep(2 * time.Second)
 		m := l.Add(nil)
 		m.Start()
-		l.Eventually(20*time.Second, func() bool { return instances(m) >= 0 })
-		if n := instances(m); n != 30 {
+		l.Eventually(20*time.Second, func() bool { return countInstances(m) >= 0 })
+		if n := countInstances(m); n != 30 {
 			t.Errorf("it lists %d", n)
 		}
 	})
@@ -229,9 +229,9 @@ func TestJoiningNodeKnowsAll(t *testing.T) {
 func TestOperationsOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		l.Eventually(5*time.Second, func() bool { return agreed(l, 9) })
+		l.Eventually(5*time.Second, func() bool { return ownersAgree(l, 9) })
 		for i := range 12 {
-			form := instance(fmt.Sprintf("10.1.0.%d", i))
+			form := instanceForm(fmt.Sprintf("10.1.0.%d", i))
 			name := fmt.Sprintf("x%d", i)
 			form.Set("serviceName", name)
 			if _, body := l.Nodes[i%3].Call(http.MethodPost, "/v1/ns/instance", form); body != "ok" {

@@ -11,9 +11,9 @@ import (
 )
 
 // isToldToReconnect reports whether the server tells s to reconnect within 20 seconds.
-func sentAway(s *sdk) bool {
+func isToldToReconnect(s *sdk) bool {
 	for range 20 {
-		_, _ = s.try("HealthCheckRequest", `{}`)
+		_, _ = s.tryRequest("HealthCheckRequest", `{}`)
 		faketime.Pass(time.Second)
 		for len(s.pushes) > 0 {
 			if p := <-s.pushes; p.Type == "ConnectResetRequest" {
@@ -24,19 +24,19 @@ func sentAway(s *sdk) bool {
 	return false
 }
 
-func TestRemovedNodeSendsClientsAway(t *testing.T) {
+func TestRemovedNodeRedirectsClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		removed := l.Nodes[2]
 		s := dial(t, l, removed, "config")
 		defer s.close()
-		if sentAway(s) {
+		if isToldToReconnect(s) {
 			t.Fatal("a healthy node sends its client away")
 		}
 		if status, body := l.Nodes[0].Call(http.MethodPost, "/v3/admin/core/ops/raft", query("groupId", "naming_persistent_service_v2", "command", "removePeer", "value", removed.PeerAddr())); status != http.StatusOK {
 			t.Fatal(status, body)
 		}
-		if !sentAway(s) {
+		if !isToldToReconnect(s) {
 			t.Error("a removed node keeps its client")
 		}
 	})
@@ -51,7 +51,7 @@ func TestNodeWithoutQuorumKeepsClients(t *testing.T) {
 		for _, m := range l.Nodes[2:] {
 			m.Crash()
 		}
-		if sentAway(s) {
+		if isToldToReconnect(s) {
 			t.Error("the client was sent away although no node is healthier")
 		}
 		if status, body := l.Nodes[0].Get("/v1/console/health/readiness", nil); status != http.StatusOK {

@@ -10,20 +10,20 @@ import (
 
 // An application registers on one node and listens to two configs on another. It must count as one
 // active client, although it only sends keep-alive requests for a minute.
-func TestFiguresCountClientsOfGRPC(t *testing.T) {
+func TestConsoleCountsGRPCClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		publishOn(t, l.Nodes[0], "a")
-		publishOn(t, l.Nodes[0], "b")
+		publishOne(t, l.Nodes[0], "a")
+		publishOne(t, l.Nodes[0], "b")
 		naming, config := dial(t, l, l.Nodes[0], "naming"), dial(t, l, l.Nodes[1], "config")
 		defer naming.close()
 		defer config.close()
 		naming.register("s", "10.9.0.1")
 		for range 12 {
 			for _, dataID := range []string{"a", "b"} {
-				config.ok("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"`+dataID+`","group":"G","md5":"`+md5OfOne+`"}]}`)
+				config.mustRequest("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"`+dataID+`","group":"G","md5":"`+md5OfOne+`"}]}`)
 			}
-			naming.ok("HealthCheckRequest", "{}")
+			naming.mustRequest("HealthCheckRequest", "{}")
 			time.Sleep(5 * time.Second)
 		}
 		type row struct {
@@ -35,7 +35,7 @@ func TestFiguresCountClientsOfGRPC(t *testing.T) {
 			var page struct{ PageItems []row }
 			for _, path := range []string{"/instances", "/clients", "/fleet"} {
 				page.PageItems = nil
-				consoleOf(t, m, path, query("namespaceId", "public"), &page)
+				getConsole(t, m, path, query("namespaceId", "public"), &page)
 				if all := page.PageItems; len(all) != 1 || time.Since(time.UnixMilli(max(all[0].LastSeen, all[0].LastBeat))) > 15*time.Second {
 					t.Fatalf("%s of %s at %d: %+v", path, m.Addr(), time.Now().UnixMilli(), all)
 				}
@@ -48,8 +48,8 @@ func TestFiguresCountClientsOfGRPC(t *testing.T) {
 			Tiles struct{ Listeners struct{ Clients int } }
 		}
 		var chart struct{ Series map[string][]float64 }
-		consoleOf(t, l.Nodes[2], "/overview", nil, &overview)
-		consoleOf(t, l.Nodes[1], "/metrics", query("series", "listeners"), &chart)
+		getConsole(t, l.Nodes[2], "/overview", nil, &overview)
+		getConsole(t, l.Nodes[1], "/metrics", query("series", "listeners"), &chart)
 		if all := chart.Series["listeners"]; overview.Tiles.Listeners.Clients != 1 || all[len(all)-1] != 1 {
 			t.Errorf("one client listens: the tile has %d, the chart %v", overview.Tiles.Listeners.Clients, all)
 		}

@@ -15,7 +15,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func has(l *nodetest.Lab, m *nodetest.Member, within time.Duration, path string, want bool, text string) {
+func waitForText(l *nodetest.Lab, m *nodetest.Member, within time.Duration, path string, want bool, text string) {
 	l.Until(within, func() string {
 		path, query, _ := strings.Cut(path, "?")
 		values, _ := url.ParseQuery(query)
@@ -39,23 +39,23 @@ func send(t *testing.T, m *nodetest.Member, lines ...string) {
 	}
 }
 
-func TestTimelineIsTheSameOnAllNodesWithoutAMajority(t *testing.T) {
+func TestChangeHistoryWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		const timeline, lamp = "/v3/console/ext/timeline", "/v1/ns/instance?serviceName=lamp&ip=127.0.0.7&port=80&ephemeral=false"
 		send(t, l.Nodes[0], "POST "+lamp, "PUT "+lamp+"&weight=7")
-		has(l, l.Nodes[1], 0, timeline, true, `"weight":7`)
+		waitForText(l, l.Nodes[1], 0, timeline, true, `"weight":7`)
 		time.Sleep(5 * time.Second)
 		l.Nodes[0].Crash()
 		l.Nodes[1].Crash()
 		time.Sleep(10 * time.Second)
 		send(t, l.Nodes[2], "PUT /v1/ns/operator/log?logName=naming-main&logLevel=WARN")
-		has(l, l.Nodes[2], 0, timeline, true, `"weight":7`)
+		waitForText(l, l.Nodes[2], 0, timeline, true, `"weight":7`)
 		st.Must(t, os.Remove(filepath.Join(l.Nodes[0].Dir(), "timeline.bin")))
 		l.Nodes[0].Start()
-		has(l, l.Nodes[0], time.Minute, timeline, true, `"logLevel":"WARN"`)
-		has(l, l.Nodes[0], 0, timeline, true, `"weight":7`)
+		waitForText(l, l.Nodes[0], time.Minute, timeline, true, `"logLevel":"WARN"`)
+		waitForText(l, l.Nodes[0], 0, timeline, true, `"weight":7`)
 	})
 }
 
@@ -67,7 +67,7 @@ func TestAnOutageIsTheSameEverywhere(t *testing.T) {
 		const fraud, services = "/v1/ns/instance?serviceName=fraud&ip=127.0.0.7&port=80", "/v3/console/ext/services?namespaceId=public"
 		send(t, m, "POST "+fraud, "GET /v1/ns/instance/list?serviceName=fraud&app=web")
 		time.Sleep(10 * time.Second)
-		has(l, other, 0, services, true, `"serving":1,"usual":1,"state":"up"`)
+		waitForText(l, other, 0, services, true, `"serving":1,"usual":1,"state":"up"`)
 		send(t, m, "DELETE "+fraud)
 		views := map[string]string{
 			"/v3/admin/governance/alarm/list":   `"condition":"service_down"`,
@@ -77,17 +77,17 @@ func TestAnOutageIsTheSameEverywhere(t *testing.T) {
 			"/actuator/prometheus":              `pharos_alarms_firing{condition="service_down",node="",severity="error"} 1`,
 		}
 		time.Sleep(4 * time.Minute) // after which the registry has dropped the service
-		has(l, other, 0, "/v1/ns/service/list?pageNo=1&pageSize=9", false, "fraud")
-		has(l, other, 0, services, true, `"serving":0,"usual":1,"state":"down"`)
+		waitForText(l, other, 0, "/v1/ns/service/list?pageNo=1&pageSize=9", false, "fraud")
+		waitForText(l, other, 0, services, true, `"serving":0,"usual":1,"state":"down"`)
 		for path, text := range views {
-			has(l, other, 0, path, true, text)
+			waitForText(l, other, 0, path, true, text)
 		}
 
 		send(t, m, "POST /v1/ns/service?serviceName=fraud", "DELETE /v1/ns/service?serviceName=fraud")
 		time.Sleep(15 * time.Second)
-		has(l, other, 0, services, false, "fraud")
+		waitForText(l, other, 0, services, false, "fraud")
 		for path, text := range views {
-			has(l, other, 0, path, false, text)
+			waitForText(l, other, 0, path, false, text)
 		}
 	})
 }

@@ -63,9 +63,9 @@ func historyOf(t *testing.T, l *nodetest.Lab, token, kind string) (events []*tim
 func TestUnconfirmedWriteHasOneEvent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, admin := enforcing(t)
+		l, admin := startAuthCluster(t)
 		const split, orders = "/v3/admin/governance/split?serviceName=orders", "POST /v1/ns/instance?serviceName=orders&port=80&ephemeral=false"
-		at := leader(t, l)
+		at := waitForLeader(t, l)
 		old, survivor := l.Nodes[at], l.Nodes[(at+1)%3]
 		sendAs(t, old, admin, "PUT /v1/ns/operator/switches?entry=check&value=false",
 			orders+"&ip=127.0.0.7&metadata=version=1", orders+"&ip=127.0.0.8&metadata=version=2")
@@ -100,8 +100,8 @@ func TestUnconfirmedWriteHasOneEvent(t *testing.T) {
 func TestEveryNodeRecordsTheChangesThatItApplies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, admin := enforcing(t)
-		at := leader(t, l)
+		l, admin := startAuthCluster(t)
+		at := waitForLeader(t, l)
 		m, other := l.Nodes[(at+1)%3], l.Nodes[at]
 		const db = "?serviceName=db&ip=127.0.0.8&port=80&ephemeral=false"
 		const checker = "PUT /v1/ns/cluster?serviceName=db&clusterName=DEFAULT&useInstancePort4Check=true&healthChecker=%7B%22type%22:%22NONE%22%7D&checkPort="

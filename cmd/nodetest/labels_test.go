@@ -9,7 +9,7 @@ import (
 )
 
 // An SDK reads and listens to the canary version that its connection labels select.
-func TestGrayByLabels(t *testing.T) {
+func TestCanaryByLabels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
 		m := l.Nodes[0]
@@ -18,15 +18,15 @@ func TestGrayByLabels(t *testing.T) {
 		defer plain.close()
 		canary, _ := dialAs(t, l, m, "config", `"abilityTable":{},"labels":{"app_ring":"canary"}`)
 		defer canary.close()
-		carries(t, plain.ask("ConfigPublishRequest", `{`+name+`,"content":"x"}`), `"success":true`)
+		expectContains(t, plain.request("ConfigPublishRequest", `{`+name+`,"content":"x"}`), `"success":true`)
 		gray := query("dataId", "a", "groupName", "G", "content", "y", "grayName", "first", "grayVersion", "1.1.0", "grayRuleExp", "ring=canary&&AppName=test")
 		if status, body := m.Call(http.MethodPost, "/v3/admin/cs/config/gray", gray); status != http.StatusOK {
 			t.Fatal(status, body)
 		}
 		const hasX = `{"configListenContexts":[{` + name + `,"md5":"9dd4e461268c8034f5c8564e155c67a6"}]}`
-		carries(t, plain.ask("ConfigBatchListenRequest", hasX), `"changedConfigs":[]`)
-		carries(t, canary.ask("ConfigBatchListenRequest", hasX), `"dataId":"a"`)
-		carries(t, plain.ask("ConfigQueryRequest", `{`+name+`}`), `"content":"x"`)
-		carries(t, canary.ask("ConfigQueryRequest", `{`+name+`}`), `"content":"y"`, `"beta":false`)
+		expectContains(t, plain.request("ConfigBatchListenRequest", hasX), `"changedConfigs":[]`)
+		expectContains(t, canary.request("ConfigBatchListenRequest", hasX), `"dataId":"a"`)
+		expectContains(t, plain.request("ConfigQueryRequest", `{`+name+`}`), `"content":"x"`)
+		expectContains(t, canary.request("ConfigQueryRequest", `{`+name+`}`), `"content":"y"`, `"beta":false`)
 	})
 }

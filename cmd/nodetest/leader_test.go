@@ -15,16 +15,16 @@ import (
 )
 
 // leaderStatus is a node's view of the leader.
-type leading struct {
+type leaderStatus struct {
 	Needed, All bool
 	Leader      string
 	Term        uint64
 	Since       int64
 }
 
-func leadingOf(t *testing.T, m *nodetest.Member) (l leading) {
+func getLeaderStatus(t *testing.T, m *nodetest.Member) (l leaderStatus) {
 	t.Helper()
-	consoleOf(t, m, "/leader", nil, &l)
+	getConsole(t, m, "/leader", nil, &l)
 	return l
 }
 
@@ -34,17 +34,17 @@ type leaderMark struct {
 }
 
 // changeEvent is a response from the console's change feed.
-type changed struct {
+type changeEvent struct {
 	Epoch  string
 	Seq    uint64
 	Topics []string
 }
 
-func changesOf(t *testing.T, m *nodetest.Member, since changed, wait int) (c changed) {
+func pollChanges(t *testing.T, m *nodetest.Member, since changeEvent, wait int) (c changeEvent) {
 	t.Helper()
 	status, body := m.Get(consolePath+"/changes", query("epoch", since.Epoch, "seq", strconv.FormatUint(since.Seq, 10), "wait", strconv.Itoa(wait), "topics", "nodes"))
-	answer := struct{ Data *changed }{&c}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil || status != http.StatusOK {
+	response := struct{ Data *changeEvent }{&c}
+	if err := json.Unmarshal([]byte(body), &response); err != nil || status != http.StatusOK {
 		t.Fatal(status, body)
 	}
 	return c
@@ -56,45 +56,45 @@ func TestLeaderIsShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		publish(t, l.Nodes[0], "a", "1")
-		first := leader(t, l)
+		first := waitForLeader(t, l)
 		for _, m := range l.Nodes {
 			l.Eventually(5*time.Second, func() bool {
-				got := leadingOf(t, m)
+				got := getLeaderStatus(t, m)
 				return got.Needed && got.All && got.Leader == l.Nodes[first].Addr() && got.Term > 0 && got.Since > 0
 			})
 		}
 		last, other := l.Nodes[(first+1)%3], l.Nodes[(first+2)%3]
 		other.Crash()
 		time.Sleep(20 * time.Second) // let the notification of that crash pass
-		before := changesOf(t, last, changed{}, 0)
+		before := pollChanges(t, last, changeEvent{}, 0)
 		lost := time.Now()
 		// Crash partitions the node immediately, but returns only after the node's calls have timed
 		// out.
 		var crashing sync.WaitGroup
 		crashing.Go(l.Nodes[first].Crash)
-		for told := before; leadingOf(t, last).Leader != ""; {
-			if told = changesOf(t, last, told, 10); len(told.Topics) == 0 {
+		for event := before; getLeaderStatus(t, last).Leader != ""; {
+			if event = pollChanges(t, last, event, 10); len(event.Topics) == 0 {
 				t.Fatal("no subscriber is notified that the leader is lost")
 			}
 		}
 		if took := time.Since(lost); took > 5*time.Second {
 			t.Errorf("that the leader is lost is notified after %v", took)
 		}
-		if got := leadingOf(t, last); !got.Needed || time.UnixMilli(got.Since).Before(lost) {
+		if got := getLeaderStatus(t, last); !got.Needed || time.UnixMilli(got.Since).Before(lost) {
 			t.Errorf("without a leader: %+v", got)
 		}
 		crashing.Wait()
 		other.Start()
-		l.Eventually(30*time.Second, func() bool { return leadingOf(t, last).Leader != "" })
+		l.Eventually(30*time.Second, func() bool { return getLeaderStatus(t, last).Leader != "" })
 		var marks struct {
 			Releases []struct{ DataID, Kind string }
 			Leaders  []leaderMark
 		}
-		consoleOf(t, last, "/marks", query("from", strconv.FormatInt(lost.UnixMilli(), 10)), &marks)
-		if n := len(marks.Leaders); n < 2 || marks.Leaders[n-1].Leader != "" || marks.Leaders[0].Leader != leadingOf(t, last).Leader || len(marks.Releases) != 0 {
+		getConsole(t, last, "/marks", query("from", strconv.FormatInt(lost.UnixMilli(), 10)), &marks)
+		if n := len(marks.Leaders); n < 2 || marks.Leaders[n-1].Leader != "" || marks.Leaders[0].Leader != getLeaderStatus(t, last).Leader || len(marks.Releases) != 0 {
 			t.Errorf("after the loss: %+v", marks)
 		}
-		consoleOf(t, last, "/marks", nil, &marks)
+		getConsole(t, last, "/marks", nil, &marks)
 		newestFirst := func(x, y leaderMark) int { return cmp.Compare(y.At, x.At) }
 		if len(marks.Releases) != 1 || marks.Releases[0].DataID != "a" || !slices.IsSortedFunc(marks.Leaders, newestFirst) {
 			t.Errorf("of the day: %+v", marks)

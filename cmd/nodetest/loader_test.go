@@ -14,7 +14,7 @@ import (
 )
 
 // clusterLoad is a node's report of the connection counts of all nodes.
-type loads struct {
+type clusterLoad struct {
 	Total, Min, Avg, Max, MemberCount, MetricsCount int
 	Threshold                                       float64
 	Completed                                       bool
@@ -24,7 +24,7 @@ type loads struct {
 	}
 }
 
-func loadsOn(t *testing.T, m *nodetest.Member) (l loads, held map[string]string) {
+func getClusterLoad(t *testing.T, m *nodetest.Member) (l clusterLoad, held map[string]string) {
 	t.Helper()
 	status, body := m.Get("/v2/core/loader/cluster", nil)
 	if err := json.Unmarshal([]byte(body), &l); err != nil || status != http.StatusOK {
@@ -48,7 +48,7 @@ func balance(t *testing.T, m *nodetest.Member, want string, pairs ...string) {
 
 // drainRedirects consumes the clients' pending pushes, and counts the reconnect requests by target
 // address.
-func asked(all []*sdk) map[string]int {
+func drainRedirects(all []*sdk) map[string]int {
 	out := map[string]int{}
 	for _, s := range all {
 		for len(s.pushes) > 0 {
@@ -77,19 +77,19 @@ func TestConnectionsAreBalanced(t *testing.T) {
 		other := dial(t, l, l.Nodes[1], "naming")
 		defer other.close()
 		for _, m := range l.Nodes {
-			got, held := loadsOn(t, m)
-			want := loads{Total: 8, Min: 0, Avg: 2, Max: 7, MemberCount: 3, MetricsCount: 3, Threshold: 2.2, Completed: true}
+			got, held := getClusterLoad(t, m)
+			want := clusterLoad{Total: 8, Min: 0, Avg: 2, Max: 7, MemberCount: 3, MetricsCount: 3, Threshold: 2.2, Completed: true}
 			got.Threshold = float64(int(got.Threshold*1000+0.5)) / 1000
 			if d := cmp.Diff(want, got) + cmp.Diff(map[string]string{first.Addr(): "7", l.Nodes[1].Addr(): "1", l.Nodes[2].Addr(): "0"}, held); d != "" {
 				t.Errorf("loads on %s: -want +got\n%s", m.Addr(), d)
 			}
 		}
 		balance(t, l.Nodes[1], "Ok", "loaderFactor", "9")
-		if got := asked(all); len(got) != 0 {
+		if got := drainRedirects(all); len(got) != 0 {
 			t.Errorf("no node is far enough from the average, and clients are sent to %v", got)
 		}
 		balance(t, l.Nodes[1], "Ok")
-		if d := cmp.Diff(map[string]int{l.Nodes[2].Addr(): 5}, asked(append(all, other))); d != "" {
+		if d := cmp.Diff(map[string]int{l.Nodes[2].Addr(): 5}, drainRedirects(append(all, other))); d != "" {
 			t.Errorf("where clients are sent to: -want +got\n%s", d)
 		}
 		if status, body := first.Get("/v2/core/loader/smartReloadCluster", query("loaderFactor", "much")); status == http.StatusOK {
@@ -97,7 +97,7 @@ func TestConnectionsAreBalanced(t *testing.T) {
 		}
 		// An unresponsive node counts as a member, but contributes no metrics.
 		l.Nodes[2].Crash()
-		got, held := loadsOn(t, first)
+		got, held := getClusterLoad(t, first)
 		if got.MemberCount != 3 || got.MetricsCount != 2 || got.Completed || len(held) != 2 {
 			t.Errorf("with one node down: %+v %v", got, held)
 		}
@@ -105,29 +105,29 @@ func TestConnectionsAreBalanced(t *testing.T) {
 }
 
 // The console and Prometheus distinguish HTTP listeners from gRPC listeners.
-func TestListenersOfBothGenerations(t *testing.T) {
+func TestHTTPAndGRPCListenersAreDistinguished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
 		m := l.Nodes[0]
-		publishOn(t, m, "a")
-		listen(t, m, "10.9.0.1", "a", md5OfOne)
+		publishOne(t, m, "a")
+		startLongPoll(t, m, "10.9.0.1", "a", md5OfOne)
 		s := dial(t, l, m, "config")
 		defer s.close()
-		s.ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","tenant":"","md5":"`+md5OfOne+`"}]}`)
+		s.mustRequest("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","tenant":"","md5":"`+md5OfOne+`"}]}`)
 		naming := dial(t, l, m, "naming")
 		defer naming.close()
-		naming.ok("SubscribeServiceRequest", inService("s", `"subscribe":true,"clusters":""`))
+		naming.mustRequest("SubscribeServiceRequest", serviceRequest("s", `"subscribe":true,"clusters":""`))
 		seen := struct {
 			PageItems []struct{ IP, Transport string }
 		}{}
-		consoleOf(t, m, "/listeners", query("namespaceId", "public"), &seen)
+		getConsole(t, m, "/listeners", query("namespaceId", "public"), &seen)
 		want := []struct{ IP, Transport string }{{"10.1.0.1", "grpc"}, {"10.9.0.1", "poll"}}
 		if d := cmp.Diff(want, seen.PageItems); d != "" {
 			t.Errorf("listeners: -want +got\n%s", d)
 		}
 		publishTwo(t, m)
 		time.Sleep(time.Second) // both are notified, but neither reads the new content
-		consoleOf(t, m, "/listeners", query("namespaceId", "public", "state", "behind"), &seen)
+		getConsole(t, m, "/listeners", query("namespaceId", "public", "state", "behind"), &seen)
 		if d := cmp.Diff(want, seen.PageItems); d != "" {
 			t.Errorf("those that are behind: -want +got\n%s", d)
 		}

@@ -15,27 +15,27 @@ import (
 )
 
 // moveResult is the response to a request to move a client.
-type moved struct {
+type moveResult struct {
 	status   int
 	key      string
 	From, To string
 }
 
-func moveClient(t *testing.T, m *nodetest.Member, form url.Values) moved {
+func moveClient(t *testing.T, m *nodetest.Member, form url.Values) moveResult {
 	t.Helper()
-	var out moved
-	answer := struct {
+	var out moveResult
+	response := struct {
 		Data  any
 		Error struct{ Key string }
 	}{}
 	status, body := m.Call(http.MethodPost, consolePath+"/client/move", form, "X-Console", "1")
 	if status == http.StatusOK {
-		answer.Data = &out
+		response.Data = &out
 	}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil {
+	if err := json.Unmarshal([]byte(body), &response); err != nil {
 		t.Fatal(status, body)
 	}
-	out.status, out.key = status, answer.Error.Key
+	out.status, out.key = status, response.Error.Key
 	return out
 }
 
@@ -49,12 +49,12 @@ func TestClientsAreMoved(t *testing.T) {
 			time.Sleep(time.Second) // a connection ID contains the time
 			s := dial(t, l, m, "naming")
 			defer s.close()
-			s.ok("SubscribeServiceRequest", inService("s", `"subscribe":true,"clusters":""`))
+			s.mustRequest("SubscribeServiceRequest", serviceRequest("s", `"subscribe":true,"clusters":""`))
 			all = append(all, s)
 		}
-		seen := clientsSeen{}
+		seen := clientPage{}
 		l.Eventually(10*time.Second, func() bool {
-			consoleOf(t, l.Nodes[2], "/clients", nil, &seen)
+			getConsole(t, l.Nodes[2], "/clients", nil, &seen)
 			return seen.TotalCount == 3
 		})
 		on := map[string]string{} // a client ID by node
@@ -64,17 +64,17 @@ func TestClientsAreMoved(t *testing.T) {
 		first, second, third := l.Nodes[0].Addr(), l.Nodes[1].Addr(), l.Nodes[2].Addr()
 		for name, c := range map[string]struct {
 			id, to string
-			want   moved
+			want   moveResult
 		}{
-			"to the node that is named":         {on[first], second, moved{200, "", first, second}},
-			"to the one with the fewest":        {on[second], "", moved{200, "", second, third}},
-			"to where it is":                    {on[first], first, moved{status: 400, key: "invalid"}},
-			"to a stranger":                     {on[first], "10.9.9.9:8848", moved{status: 400, key: "invalid"}},
-			"a client that there is not":        {"nobody", "", moved{status: 404, key: "not_found"}},
-			"a client that does not have an id": {"", "", moved{status: 400, key: "missing"}},
+			"to the node that is named":         {on[first], second, moveResult{200, "", first, second}},
+			"to the one with the fewest":        {on[second], "", moveResult{200, "", second, third}},
+			"to where it is":                    {on[first], first, moveResult{status: 400, key: "invalid"}},
+			"to a stranger":                     {on[first], "10.9.9.9:8848", moveResult{status: 400, key: "invalid"}},
+			"a client that there is not":        {"nobody", "", moveResult{status: 404, key: "not_found"}},
+			"a client that does not have an id": {"", "", moveResult{status: 400, key: "missing"}},
 		} {
 			for _, m := range l.Nodes {
-				asked(all)
+				drainRedirects(all)
 				got := moveClient(t, m, query("clientId", c.id, "to", c.to))
 				if got != c.want {
 					t.Errorf("%s, said on %s: %+v", name, m.Addr(), got)
@@ -84,7 +84,7 @@ func TestClientsAreMoved(t *testing.T) {
 				if c.want.status == http.StatusOK {
 					want[c.want.To] = 1
 				}
-				if d := cmp.Diff(want, asked(all)); d != "" {
+				if d := cmp.Diff(want, drainRedirects(all)); d != "" {
 					t.Errorf("%s, said on %s: -want +got\n%s", name, m.Addr(), d)
 				}
 			}

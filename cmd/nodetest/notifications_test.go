@@ -92,8 +92,8 @@ func TestChangeNotificationsSurviveLeaderChangeAndRestart(t *testing.T) {
 	t.Parallel()
 	hooks := newWebhooks(t)
 	synctest.Test(t, func(t *testing.T) {
-		l, admin := enforcing(t)
-		first := leader(t, l)
+		l, admin := startAuthCluster(t)
+		first := waitForLeader(t, l)
 		m := l.Nodes[(first+1)%3]
 		sendAs(t, m, admin, "POST /v1/cs/configs?group=G&dataId=earlier&content=1", "PUT /v3/admin/governance/card?serviceName=earlier&owner=ann",
 			hooks.receiver("ops", "changes=configs,services&alarms=false"), hooks.receiver("broken", "changes=configs,services&alarms=false"))
@@ -111,7 +111,7 @@ func TestChangeNotificationsSurviveLeaderChangeAndRestart(t *testing.T) {
 				})
 			}
 		}
-		check := func(receiver string, most int) {
+		check := func(receiver string, maxCount int) {
 			t.Helper()
 			all, got := hooks.take(receiver), map[string]int{}
 			for _, n := range all {
@@ -120,7 +120,7 @@ func TestChangeNotificationsSurviveLeaderChangeAndRestart(t *testing.T) {
 				}
 			}
 			st.Equal(t, "changes sent to "+receiver, got, want)
-			st.Equal(t, fmt.Sprint(len(all), " notifications are few enough"), len(all) <= most, true)
+			st.Equal(t, fmt.Sprint(len(all), " notifications are few enough"), len(all) <= maxCount, true)
 		}
 		time.Sleep(15 * time.Second)
 		check("ops", 3)
@@ -219,12 +219,12 @@ func TestChangeNotificationContent(t *testing.T) {
 		st.Equal(t, "alarms without a subscription", st.Join(hooks.take("pager"), func(n notification) string { return n.Alarms[0].Summary }),
 			"The guard rolled back the rollout of version=2 in public/pay at 10% of traffic, because the new version's instances were unhealthy or gone")
 		sendAs(t, m, admin, "DELETE /v3/admin/governance/split?serviceName=pay")
-		l.Eventually(15*time.Second, func() bool { return !firing(t, m, admin, alarm.RolloutStopped) })
+		l.Eventually(15*time.Second, func() bool { return !isFiring(t, m, admin, alarm.RolloutStopped) })
 		st.Equal(t, "notifications for another namespace", len(hooks.take("prod")), 0)
 	})
 }
 
-func firing(t *testing.T, m *nodetest.Member, token, condition string) bool {
+func isFiring(t *testing.T, m *nodetest.Member, token, condition string) bool {
 	t.Helper()
 	return strings.Contains(sendAs(t, m, token, "GET /v3/admin/governance/alarm/list"), `"`+condition+`"`)
 }

@@ -26,10 +26,10 @@ import (
 )
 
 // listMembers returns the address and state of each member that a node lists.
-func members(t *testing.T, m *nodetest.Member) (out []string) {
+func listMembers(t *testing.T, m *nodetest.Member) (out []string) {
 	t.Helper()
 	_, body := m.Get("/v1/core/cluster/nodes", nil)
-	var answer struct {
+	var response struct {
 		Data []struct {
 			Address, State string
 			ExtendInfo     struct {
@@ -43,10 +43,10 @@ func members(t *testing.T, m *nodetest.Member) (out []string) {
 			}
 		}
 	}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil {
+	if err := json.Unmarshal([]byte(body), &response); err != nil {
 		t.Fatalf("%v: %s", err, body)
 	}
-	for _, x := range answer.Data {
+	for _, x := range response.Data {
 		out = append(out, x.Address+" "+x.State)
 		g := x.ExtendInfo.RaftMetaData.MetaDataMap["nacos_config"]
 		if g.Leader == "" || g.Term == 0 || len(g.RaftGroupMember) == 0 {
@@ -57,7 +57,7 @@ func members(t *testing.T, m *nodetest.Member) (out []string) {
 }
 
 // sendRaftCommand sends an operator's Raft command, and returns the response body.
-func order(m *nodetest.Member, command, value string) string {
+func sendRaftCommand(m *nodetest.Member, command, value string) string {
 	body := fmt.Sprintf(`{"command":%q,"value":%q}`, command, value)
 	r := httptest.NewRequest(http.MethodPost, "/nacos/v1/core/ops/raft", strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
@@ -66,49 +66,49 @@ func order(m *nodetest.Member, command, value string) string {
 	return w.Body.String()
 }
 
-func up(all ...*nodetest.Member) (out []string) {
+func upStates(all ...*nodetest.Member) (out []string) {
 	for _, m := range all {
 		out = append(out, m.Addr()+" UP")
 	}
 	return out
 }
 
-func TestOperations(t *testing.T) {
+func TestRaftCommands(t *testing.T) {
 	const done = `{"code":200,"message":null,"data":null}`
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		n := l.Nodes
-		l.Eventually(5*time.Second, func() bool { return cmp.Equal(up(n...), members(t, n[1])) })
+		l.Eventually(5*time.Second, func() bool { return cmp.Equal(upStates(n...), listMembers(t, n[1])) })
 
-		lead := leader(t, l)
+		lead := waitForLeader(t, l)
 		to := (lead + 1) % 3
-		if got := order(n[lead], "transferLeader", n[to].PeerAddr()); got != done {
+		if got := sendRaftCommand(n[lead], "transferLeader", n[to].PeerAddr()); got != done {
 			t.Errorf("transfer: %s", got)
 		}
 		l.Eventually(5*time.Second, func() bool { return n[to].Leads() })
 		publish(t, n[lead], "a", "1")
 		for _, at := range []int{0, 1} {
-			if got := order(n[0], "doSnapshot", n[at].PeerAddr()); got != done {
+			if got := sendRaftCommand(n[0], "doSnapshot", n[at].PeerAddr()); got != done {
 				t.Errorf("snapshot on %d: %s", at, got)
 			}
 		}
 		for command, value := range map[string]string{
 			"resetPeers": n[0].PeerAddr(), "changePeers": n[0].PeerAddr(), "transferLeader": "10.9.9.9:7848", "doSnapshot": "10.9.9.9:7848", "doMagic": "",
 		} {
-			if got := order(n[0], command, value); !strings.Contains(got, `"code":500`) {
+			if got := sendRaftCommand(n[0], command, value); !strings.Contains(got, `"code":500`) {
 				t.Errorf("%s %s: %s", command, value, got)
 			}
 		}
 
 		n[2].Crash()
-		if got := order(n[0], "removePeer", n[2].PeerAddr()); got != done {
+		if got := sendRaftCommand(n[0], "removePeer", n[2].PeerAddr()); got != done {
 			t.Errorf("remove: %s", got)
 		}
-		if got := order(n[0], "removePeer", "10.9.9.9:7848"); got != done {
+		if got := sendRaftCommand(n[0], "removePeer", "10.9.9.9:7848"); got != done {
 			t.Errorf("removal of an unknown member: %s", got)
 		}
 		for _, m := range n[:2] {
-			l.Eventually(5*time.Second, func() bool { return cmp.Equal(up(n[:2]...), members(t, m)) })
+			l.Eventually(5*time.Second, func() bool { return cmp.Equal(upStates(n[:2]...), listMembers(t, m)) })
 		}
 		publish(t, n[0], "a", "2")
 
@@ -117,14 +117,14 @@ func TestOperations(t *testing.T) {
 			_, body := n[2].Get("/v1/console/health/readiness", nil)
 			return strings.Contains(body, "was removed from the cluster")
 		})
-		if status, _ := n[2].Get("/v1/cs/configs", config("a", "")); status != http.StatusServiceUnavailable {
+		if status, _ := n[2].Get("/v1/cs/configs", configForm("a", "")); status != http.StatusServiceUnavailable {
 			t.Errorf("a removed node answers %d", status)
 		}
 		n[2].Stop()
 		n[2].Tune(func(s *settings.Settings) { s.Cluster.Join = []string{n[0].Addr()} })
 		n[2].Start()
 		l.Ready()
-		wants(t, n[2], "a", "2")
+		expectConfig(t, n[2], "a", "2")
 	})
 }
 
@@ -140,14 +140,14 @@ func TestWipedNode(t *testing.T) {
 		}
 		publish(t, l.Nodes[0], "b", "1")
 		m.Start()
-		if status, body := m.Get("/v1/cs/configs", config("a", "")); status == http.StatusNotFound {
+		if status, body := m.Get("/v1/cs/configs", configForm("a", "")); status == http.StatusNotFound {
 			t.Errorf("before it has what the others have: %d %s", status, body)
 		}
 		l.Ready()
-		wants(t, m, "a", "1")
+		expectConfig(t, m, "a", "1")
 		l.Nodes[2].Crash() // the wiped node is now needed for a quorum
 		publish(t, l.Nodes[0], "c", "1")
-		wants(t, m, "c", "1", current, "linearizable")
+		expectConfig(t, m, "c", "1", readModeHeader, "linearizable")
 	})
 }
 
@@ -158,11 +158,11 @@ func TestLearner(t *testing.T) {
 		m.Start()
 		l.Ready()
 		publish(t, m, "a", "1")
-		wants(t, m, "a", "1")
+		expectConfig(t, m, "a", "1")
 		l.Nodes[0].Crash() // two of three voters remain
 		publish(t, m, "a", "2")
 		l.Nodes[1].Crash() // the learner does not count toward a quorum
-		if status, body := m.Call(http.MethodPost, "/v1/cs/configs", config("a", "3")); status != http.StatusServiceUnavailable {
+		if status, body := m.Call(http.MethodPost, "/v1/cs/configs", configForm("a", "3")); status != http.StatusServiceUnavailable {
 			t.Errorf("a learner makes up a majority: %d %s", status, body)
 		}
 
@@ -175,10 +175,10 @@ func TestLearner(t *testing.T) {
 		l.Ready()
 		time.Sleep(3 * time.Second) // the leader makes one membership change per second
 		l.Nodes[0].Crash()
-		if got := order(m, "removePeer", l.Nodes[0].PeerAddr()); !strings.Contains(got, "200") {
+		if got := sendRaftCommand(m, "removePeer", l.Nodes[0].PeerAddr()); !strings.Contains(got, "200") {
 			t.Error(got)
 		}
-		l.Eventually(5*time.Second, func() bool { return cmp.Equal(up(l.Nodes[1], l.Nodes[2], m), members(t, m)) })
+		l.Eventually(5*time.Second, func() bool { return cmp.Equal(upStates(l.Nodes[1], l.Nodes[2], m), listMembers(t, m)) })
 		publish(t, m, "a", "4")
 		time.Sleep(3 * time.Second)
 		l.Nodes[1].Crash() // two of three voters remain, including m
@@ -231,12 +231,12 @@ func TestCertificates(t *testing.T) {
 		}
 		l.Ready()
 		publish(t, l.Nodes[0], "a", "1")
-		wants(t, l.Nodes[2], "a", "1", current, "linearizable")
+		expectConfig(t, l.Nodes[2], "a", "1", readModeHeader, "linearizable")
 	})
 }
 
 // A node does not start with insecure or invalid cluster settings.
-func TestRefusedStarts(t *testing.T) {
+func TestInvalidClusterSettingsAreRejected(t *testing.T) {
 	for name, tt := range map[string]struct {
 		tune func(*settings.Settings)
 		want string
@@ -271,7 +271,7 @@ func TestRefusedStarts(t *testing.T) {
 }
 
 // The Nacos server identity can replace the cluster secret.
-func TestIdentityIsASecret(t *testing.T) {
+func TestServerIdentityReplacesSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)
 		for _, m := range l.Nodes {

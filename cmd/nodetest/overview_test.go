@@ -44,8 +44,8 @@ func TestOverviewOrdersIncidentsByImpact(t *testing.T) {
 		for name, n := range map[string]int{"order": 10, "pay": 1, "mail": 1, "redis": 2, "cart": 3, "web": 1} {
 			instances("POST", name, 0, n, "")
 		}
-		publishOn(t, m, "a")
-		publishOn(t, m, "b")
+		publishOne(t, m, "a")
+		publishOne(t, m, "b")
 		clients := []*sdk{dial(t, l, m, "naming"), dial(t, l, other, "naming"), dial(t, l, other, "config")}
 		for _, c := range clients {
 			defer c.close()
@@ -53,19 +53,19 @@ func TestOverviewOrdersIncidentsByImpact(t *testing.T) {
 		wait := func(d time.Duration) {
 			for range d / (5 * time.Second) {
 				for _, c := range clients {
-					c.ok("HealthCheckRequest", "{}")
+					c.mustRequest("HealthCheckRequest", "{}")
 				}
 				time.Sleep(5 * time.Second)
 			}
 		}
 		for i, names := range [][]string{{"order"}, {"order", "pay"}} {
 			for _, name := range names {
-				clients[i].ok("SubscribeServiceRequest", `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"`+name+`","subscribe":true,"clusters":""}`)
+				clients[i].mustRequest("SubscribeServiceRequest", `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"`+name+`","subscribe":true,"clusters":""}`)
 			}
 		}
 		wait(10 * time.Second)
 		for _, id := range []string{"a", "b"} { // the client never fetches the new content
-			clients[2].ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":"`+md5OfOne+`"}]}`)
+			clients[2].mustRequest("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":"`+md5OfOne+`"}]}`)
 			send(t, m, "POST /v1/cs/configs?group=G&content=2&dataId="+id)
 		}
 		wait(135 * time.Second)
@@ -79,7 +79,7 @@ func TestOverviewOrdersIncidentsByImpact(t *testing.T) {
 		var overview live.Glance
 		incidents := func() []string {
 			overview = live.Glance{}
-			consoleOf(t, m, "/overview", query("language", "zh"), &overview)
+			getConsole(t, m, "/overview", query("language", "zh"), &overview)
 			return describeIncidents(overview.Incidents)
 		}
 		want := []string{
@@ -102,15 +102,15 @@ func TestOverviewOrdersIncidentsByImpact(t *testing.T) {
 		st.Equal(t, "services", last(overview.Trends.Services), 6)
 
 		var health live.HealthMap
-		consoleOf(t, other, "/health-map", nil, &health)
+		getConsole(t, other, "/health-map", nil, &health)
 		st.Equal(t, "health map", st.Join(health.Services, func(h live.ServiceHealth) string {
 			return fmt.Sprintf("%s %s %s %d/%d", h.Name, h.Level, h.State, h.Serving, h.Total)
 		}), "mail bad down 0/1, pay bad down 0/1, cart warn up 2/3, order warn shrunk 5/10, redis warn shrunk 1/2, web ok up 1/1")
 
 		wait(15 * time.Second)
 		st.Equal(t, "incidents after service_down fires", incidents(), want)
-		has(l, m, 0, "/v3/admin/core/doctor", true, `"alarm":"service_down"`)
-		has(l, m, 0, "/v3/admin/governance/alarm/list", false, "no_reserve")
+		waitForText(l, m, 0, "/v3/admin/core/doctor", true, `"alarm":"service_down"`)
+		waitForText(l, m, 0, "/v3/admin/governance/alarm/list", false, "no_reserve")
 
 		send(t, m, "POST /v3/admin/governance/alarm/silence?duration=1h&condition=service_down&name=mail")
 		st.Equal(t, "silenced", incidents(), append(slices.Delete(want, 1, 2), "info mail (0): out_of_traffic"))
@@ -124,13 +124,13 @@ func TestOverviewReportsFrozenClientsAndCountsHTTPClientsOnce(t *testing.T) {
 		m := l.Nodes[0]
 		incidents := func() []string {
 			var overview live.Glance
-			consoleOf(t, m, "/overview", nil, &overview)
+			getConsole(t, m, "/overview", nil, &overview)
 			return describeIncidents(overview.Incidents)
 		}
-		publishOn(t, m, "a")
+		publishOne(t, m, "a")
 		time.Sleep(time.Second)
 		frozen := dial(t, l, l.Nodes[1], "config")
-		frozen.ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","md5":"`+md5OfOne+`"}]}`)
+		frozen.mustRequest("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","md5":"`+md5OfOne+`"}]}`)
 		send(t, m, "POST /v1/cs/configs?group=G&content=2&dataId=a")
 		time.Sleep(20 * time.Second)
 		frozen.close() // the server closes the connection of a client that does not respond
@@ -142,7 +142,7 @@ func TestOverviewReportsFrozenClientsAndCountsHTTPClientsOnce(t *testing.T) {
 			n.Get("/v1/ns/instance/list", query("serviceName", "pay", "udpPort", "4000", "clientIP", "10.9.1.1"), "User-Agent", "Nacos-Java-Client:v1.4.6", "X-Forwarded-For", "10.9.1.1")
 		}
 		time.Sleep(2 * time.Second)
-		has(l, m, 0, "/v3/console/ext/fleet", true, `"state":"behind"`)
+		waitForText(l, m, 0, "/v3/console/ext/fleet", true, `"state":"behind"`)
 		st.Equal(t, "after 3 minutes", incidents(), []string{"bad pay (1): no_healthy_instance", "warn a (1): config_behind", "warn setup (0): setup_needed"})
 	})
 }
@@ -172,7 +172,7 @@ func TestOverviewReportsDeniedClientsAndMissingConfigs(t *testing.T) {
 			c := dial(t, l, m, "config")
 			c.header = map[string]string{"accessToken": token}
 			for _, id := range configs {
-				c.ask("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":""}]}`)
+				c.request("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":""}]}`)
 			}
 			return c
 		}

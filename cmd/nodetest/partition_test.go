@@ -14,7 +14,7 @@ import (
 
 // expectStableCount checks every second for d that each node lists want healthy instances of
 // service x. It calls keepAlive every five seconds, as often as SDKs send heartbeats.
-func holdsFor(t *testing.T, d time.Duration, nodes []*nodetest.Member, want int, keepAlive func()) {
+func expectStableCount(t *testing.T, d time.Duration, nodes []*nodetest.Member, want int, keepAlive func()) {
 	t.Helper()
 	for second := range int(d / time.Second) {
 		if second%5 == 0 {
@@ -31,22 +31,22 @@ func holdsFor(t *testing.T, d time.Duration, nodes []*nodetest.Member, want int,
 
 // startProviders registers one gRPC provider and several HTTP providers of service x, which all
 // talk only to m. It returns their number and a function that keeps them alive.
-func providersAt(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (count int, keepAlive func()) {
+func startProviders(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (count int, keepAlive func()) {
 	t.Helper()
 	const overHTTP = 6 // so that each node owns some
 	s := dial(t, l, m, "naming")
 	t.Cleanup(s.close)
 	s.register("x", "10.2.0.1")
 	for i := range overHTTP {
-		if status, body := m.Call(http.MethodPost, "/v1/ns/instance", instance(fmt.Sprint("10.3.0.", i))); status != http.StatusOK {
+		if status, body := m.Call(http.MethodPost, "/v1/ns/instance", instanceForm(fmt.Sprint("10.3.0.", i))); status != http.StatusOK {
 			t.Fatal(status, body)
 		}
 	}
-	everywhere(l, overHTTP+1, 5*time.Second)
+	waitForInstances(l, overHTTP+1, 5*time.Second)
 	return overHTTP + 1, func() {
-		s.ok("HealthCheckRequest", `{}`)
+		s.mustRequest("HealthCheckRequest", `{}`)
 		for i := range overHTTP {
-			m.Call(http.MethodPut, "/v1/ns/instance/beat", instance(fmt.Sprint("10.3.0.", i)))
+			m.Call(http.MethodPut, "/v1/ns/instance/beat", instanceForm(fmt.Sprint("10.3.0.", i)))
 		}
 	}
 }
@@ -58,11 +58,11 @@ func isolate(l *nodetest.Lab, m *nodetest.Member) {
 func TestPartitionKeepsProviders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		n, keepAlive := providersAt(t, l, l.Nodes[0])
+		n, keepAlive := startProviders(t, l, l.Nodes[0])
 		isolate(l, l.Nodes[0])
-		holdsFor(t, 170*time.Second, l.Nodes, n, keepAlive)
+		expectStableCount(t, 170*time.Second, l.Nodes, n, keepAlive)
 		l.Net.HealAll()
-		holdsFor(t, 45*time.Second, l.Nodes, n, keepAlive)
+		expectStableCount(t, 45*time.Second, l.Nodes, n, keepAlive)
 	})
 }
 
@@ -71,15 +71,15 @@ func TestBrokenLinkIsRelayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		a, b := l.Nodes[0], l.Nodes[1]
-		n, keepAlive := providersAt(t, l, a)
+		n, keepAlive := startProviders(t, l, a)
 		l.Net.Part(a.PeerAddr(), b.PeerAddr())
-		holdsFor(t, 4*time.Minute, l.Nodes, n, keepAlive)
+		expectStableCount(t, 4*time.Minute, l.Nodes, n, keepAlive)
 
 		late := dial(t, l, a, "naming")
 		late.register("x", "10.2.0.2")
-		holdsFor(t, 3*time.Second, l.Nodes, n+1, keepAlive)
+		expectStableCount(t, 3*time.Second, l.Nodes, n+1, keepAlive)
 		late.close()
-		holdsFor(t, 3*time.Second, l.Nodes, n, keepAlive)
+		expectStableCount(t, 3*time.Second, l.Nodes, n, keepAlive)
 		for _, m := range l.Nodes {
 			if status, body := m.Call(http.MethodPost, "/v1/cs/configs", query("dataId", "d", "group", "G", "content", m.Addr())); status != http.StatusOK {
 				t.Errorf("publish at %s: %d %s", m.Addr(), status, body)
@@ -95,7 +95,7 @@ func TestBrokenLinkIsRelayed(t *testing.T) {
 			t.Error("the doctor does not report the broken link")
 		}
 		l.Net.HealAll()
-		holdsFor(t, 20*time.Second, l.Nodes, n, keepAlive)
+		expectStableCount(t, 20*time.Second, l.Nodes, n, keepAlive)
 		if broken() {
 			t.Error("the nodes still use the relay")
 		}
@@ -113,7 +113,7 @@ func TestMovedInstanceReplacesOldEntry(t *testing.T) {
 				defer stays.close()
 				moves.register("x", "10.2.0.1")
 				stays.register("x", "10.2.0.2")
-				everywhere(l, 2, 5*time.Second)
+				waitForInstances(l, 2, 5*time.Second)
 
 				isolate(l, l.Nodes[0])
 				faketime.Pass(wait)
@@ -121,14 +121,14 @@ func TestMovedInstanceReplacesOldEntry(t *testing.T) {
 				moved := dial(t, l, l.Nodes[1], "naming")
 				defer moved.close()
 				moved.register("x", "10.2.0.1")
-				keepAlive := func() { stays.ok("HealthCheckRequest", `{}`) }
-				holdsFor(t, 5*time.Second, l.Nodes[1:], 2, keepAlive)
+				keepAlive := func() { stays.mustRequest("HealthCheckRequest", `{}`) }
+				expectStableCount(t, 5*time.Second, l.Nodes[1:], 2, keepAlive)
 
-				moved.ok("InstanceRequest", inService("x", `"type":"deregisterInstance","instance":`+at("10.2.0.1")))
-				holdsFor(t, 20*time.Second, l.Nodes[1:], 1, keepAlive) // the isolated node may still wait for the client
+				moved.mustRequest("InstanceRequest", serviceRequest("x", `"type":"deregisterInstance","instance":`+instanceJSON("10.2.0.1")))
+				expectStableCount(t, 20*time.Second, l.Nodes[1:], 1, keepAlive) // the isolated node may still wait for the client
 				l.Net.HealAll()
-				holdsFor(t, 14*time.Second, l.Nodes[1:], 1, keepAlive)
-				holdsFor(t, 10*time.Second, l.Nodes, 1, keepAlive)
+				expectStableCount(t, 14*time.Second, l.Nodes[1:], 1, keepAlive)
+				expectStableCount(t, 10*time.Second, l.Nodes, 1, keepAlive)
 			})
 		})
 	}
@@ -142,19 +142,19 @@ func TestLiveConnectionIsNotReplaced(t *testing.T) {
 		older, newer := dial(t, l, l.Nodes[0], "naming"), dial(t, l, l.Nodes[1], "naming")
 		defer older.close()
 		older.register("x", "10.2.0.1")
-		everywhere(l, 1, 5*time.Second)
+		waitForInstances(l, 1, 5*time.Second)
 		newer.register("x", "10.2.0.1")
-		keepOlder := func() { older.ok("HealthCheckRequest", `{}`) }
+		keepOlder := func() { older.mustRequest("HealthCheckRequest", `{}`) }
 		keepBoth := func() {
 			keepOlder()
-			newer.ok("HealthCheckRequest", `{}`)
+			newer.mustRequest("HealthCheckRequest", `{}`)
 		}
 		isolate(l, l.Nodes[0])
-		holdsFor(t, 20*time.Second, l.Nodes, 1, keepBoth)
+		expectStableCount(t, 20*time.Second, l.Nodes, 1, keepBoth)
 		l.Net.HealAll()
-		holdsFor(t, 15*time.Second, l.Nodes, 1, keepBoth)
+		expectStableCount(t, 15*time.Second, l.Nodes, 1, keepBoth)
 		newer.close()
-		holdsFor(t, 15*time.Second, l.Nodes, 1, keepOlder)
+		expectStableCount(t, 15*time.Second, l.Nodes, 1, keepOlder)
 	})
 }
 
@@ -164,11 +164,11 @@ func TestDeregistrationOutlivesItsNode(t *testing.T) {
 		s := dial(t, l, l.Nodes[0], "naming")
 		defer s.close()
 		s.register("x", "10.2.0.1")
-		everywhere(l, 1, 5*time.Second)
+		waitForInstances(l, 1, 5*time.Second)
 		s.register("other", "10.2.0.1") // so that replication would batch the next change
-		s.ok("InstanceRequest", inService("x", `"type":"deregisterInstance","instance":`+at("10.2.0.1")))
+		s.mustRequest("InstanceRequest", serviceRequest("x", `"type":"deregisterInstance","instance":`+instanceJSON("10.2.0.1")))
 		l.Nodes[0].Crash()
-		holdsFor(t, 5*time.Second, l.Nodes[1:], 0, func() {})
+		expectStableCount(t, 5*time.Second, l.Nodes[1:], 0, func() {})
 	})
 }
 
@@ -191,7 +191,7 @@ func TestDeregistrationDuringShutdown(t *testing.T) {
 			name := fmt.Sprint("s", i)
 			status, _ := l.Nodes[1].Call(http.MethodDelete, "/v1/ns/instance", query("serviceName", name, "ip", "10.2.0.1", "port", "80"))
 			faketime.Pass(50 * time.Millisecond)
-			if status == http.StatusOK && hosts(t, l.Nodes[1], name)+hosts(t, l.Nodes[2], name) > 0 {
+			if status == http.StatusOK && countHosts(t, l.Nodes[1], name)+countHosts(t, l.Nodes[2], name) > 0 {
 				t.Fatalf("%s is listed after its deregistration was acknowledged", name)
 			}
 		}
@@ -207,7 +207,7 @@ func TestInstanceMovedDuringPartition(t *testing.T) {
 		away, from, to := l.Nodes[0], l.Nodes[1], l.Nodes[2]
 		old := dial(t, l, from, "naming")
 		old.register("x", "10.2.0.1")
-		everywhere(l, 1, 5*time.Second)
+		waitForInstances(l, 1, 5*time.Second)
 
 		isolate(l, away)
 		faketime.Pass(10 * time.Second)
@@ -222,11 +222,11 @@ func TestInstanceMovedDuringPartition(t *testing.T) {
 		l.Net.Delay(to.PeerAddr(), away.PeerAddr(), 200*time.Millisecond)
 		for range 300 {
 			faketime.Pass(10 * time.Millisecond)
-			if hosts(t, away, "x") == 0 {
+			if countHosts(t, away, "x") == 0 {
 				t.Fatal("the node that returned lists no instance")
 			}
 		}
-		holdsFor(t, 15*time.Second, l.Nodes, 1, func() { moved.ok("HealthCheckRequest", `{}`) })
+		expectStableCount(t, 15*time.Second, l.Nodes, 1, func() { moved.mustRequest("HealthCheckRequest", `{}`) })
 	})
 }
 
@@ -247,7 +247,7 @@ func TestDeregistrationDuringRestart(t *testing.T) {
 				if !registerBatch(s, 1, ips) {
 					t.Fatal("the batch was rejected")
 				}
-				everywhere(l, count, 5*time.Second)
+				waitForInstances(l, count, 5*time.Second)
 
 				restarted := l.Nodes[0]
 				restarted.Crash()
@@ -262,7 +262,7 @@ func TestDeregistrationDuringRestart(t *testing.T) {
 					})
 				}
 				l.Ready()
-				holdsFor(t, 2*time.Second, l.Nodes, 0, func() {})
+				expectStableCount(t, 2*time.Second, l.Nodes, 0, func() {})
 			})
 		})
 	}

@@ -15,7 +15,7 @@ import (
 
 // pushTypes waits three seconds of fake time, and returns the types of the pushes that have
 // arrived.
-func (s *sdk) pushed() string {
+func (s *sdk) pushTypes() string {
 	time.Sleep(3 * time.Second)
 	var types []string
 	for len(s.pushes) > 0 {
@@ -43,7 +43,7 @@ func readAll(role string) url.Values {
 
 func TestSubscriptionsFollowPermissions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, admin := enforcing(t)
+		l, admin := startAuthCluster(t)
 		m := l.Nodes[0]
 		remove := func(path string, params url.Values) {
 			if status, body := m.Call(http.MethodDelete, path, params, "accessToken", admin); status != http.StatusOK {
@@ -63,11 +63,11 @@ func TestSubscriptionsFollowPermissions(t *testing.T) {
 		subscribe := func(m *nodetest.Member, token string) *sdk {
 			s := dial(t, l, m, "naming")
 			s.header = map[string]string{"accessToken": token}
-			s.ok("SubscribeServiceRequest", inService("app", `"subscribe":true`))
-			s.ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"group":"G","dataId":"app","md5":""}]}`)
-			s.fuzzy("Config", "public>>G>>app*", "")
-			s.fuzzy("Naming", "public>>DEFAULT_GROUP>>app*", "")
-			s.pushed()
+			s.mustRequest("SubscribeServiceRequest", serviceRequest("app", `"subscribe":true`))
+			s.mustRequest("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"group":"G","dataId":"app","md5":""}]}`)
+			s.fuzzyWatch("Config", "public>>G>>app*", "")
+			s.fuzzyWatch("Naming", "public>>DEFAULT_GROUP>>app*", "")
+			s.pushTypes()
 			return s
 		}
 		byLogin, byToken, bystander := subscribe(l.Nodes[1], ann), subscribe(l.Nodes[2], named), subscribe(l.Nodes[1], bob)
@@ -78,8 +78,8 @@ func TestSubscriptionsFollowPermissions(t *testing.T) {
 		expect := func(when, ofAnn, ofBob string) {
 			t.Helper()
 			for s, want := range map[*sdk]string{byLogin: ofAnn, byToken: ofAnn, bystander: ofBob} {
-				if got := s.pushed(); got != want || s.ended() {
-					t.Errorf("%s: got pushes %q, want %q; disconnected: %v", when, got, want, s.ended())
+				if got := s.pushTypes(); got != want || s.isClosed() {
+					t.Errorf("%s: got pushes %q, want %q; disconnected: %v", when, got, want, s.isClosed())
 				}
 			}
 		}
@@ -96,15 +96,15 @@ func TestSubscriptionsFollowPermissions(t *testing.T) {
 		expect("after the permission is back", all, "")
 
 		remove("/v1/auth/users", url.Values{"username": {"ann"}})
-		if time.Sleep(time.Second); !byLogin.ended() || !byToken.ended() || bystander.ended() {
-			t.Errorf("after ann is deleted, disconnected: her login %v, her token %v, bob %v", byLogin.ended(), byToken.ended(), bystander.ended())
+		if time.Sleep(time.Second); !byLogin.isClosed() || !byToken.isClosed() || bystander.isClosed() {
+			t.Errorf("after ann is deleted, disconnected: her login %v, her token %v, bob %v", byLogin.isClosed(), byToken.isClosed(), bystander.isClosed())
 		}
 	})
 }
 
 func TestLongPollFollowsPermissions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, admin := enforcing(t)
+		l, admin := startAuthCluster(t)
 		m := l.Nodes[0]
 		poll := func(user string) <-chan string {
 			token, response := addReader(t, m, admin, user), make(chan string, 1)

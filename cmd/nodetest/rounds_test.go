@@ -19,7 +19,7 @@ func TestListenersAreNotifiedInRounds(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
 		m := l.Nodes[0]
 		stale := func(s *sdk, id string) bool {
-			return strings.Contains(s.ok("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":""}]}`), id)
+			return strings.Contains(s.mustRequest("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":""}]}`), id)
 		}
 		all := make([]*sdk, listeners)
 		for i := range all {

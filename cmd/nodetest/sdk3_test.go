@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-func carries(t *testing.T, p rpc.Payload, texts ...string) {
+func expectContains(t *testing.T, p rpc.Payload, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if all := p.Type + " " + string(p.Body); !strings.Contains(all, text) {
@@ -27,12 +27,12 @@ func carries(t *testing.T, p rpc.Payload, texts ...string) {
 
 func (s *sdk) lock(operation, owner string) rpc.Payload {
 	s.t.Helper()
-	return s.ask("LockOperationRequest", `{"lockOperationEnum":"`+operation+`","lockInstance":{"key":"job","lockType":"REENTRANT","owner":"`+owner+
+	return s.request("LockOperationRequest", `{"lockOperationEnum":"`+operation+`","lockInstance":{"key":"job","lockType":"REENTRANT","owner":"`+owner+
 		`","expiredTime":600000,"waitTime":9223372036854775807}}`)
 }
 
 // fencingToken returns the fencing token in a lock response, or 0 if the lock was not granted.
-func fence(t *testing.T, p rpc.Payload) int64 {
+func fencingToken(t *testing.T, p rpc.Payload) int64 {
 	t.Helper()
 	var a struct {
 		Success    bool
@@ -44,9 +44,9 @@ func fence(t *testing.T, p rpc.Payload) int64 {
 	return a.LockResult.FencingToken
 }
 
-func (s *sdk) fuzzy(of, pattern, known string) rpc.Payload {
+func (s *sdk) fuzzyWatch(of, pattern, known string) rpc.Payload {
 	s.t.Helper()
-	return s.ask(of+"FuzzyWatchRequest", `{"watchType":"WATCH","groupKeyPattern":"`+pattern+`","receivedGroupKeys":[`+known+`]}`)
+	return s.request(of+"FuzzyWatchRequest", `{"watchType":"WATCH","groupKeyPattern":"`+pattern+`","receivedGroupKeys":[`+known+`]}`)
 }
 
 func TestAbilitiesByVersion(t *testing.T) {
@@ -58,10 +58,10 @@ func TestAbilitiesByVersion(t *testing.T) {
 			{`"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{}`, ``, `"allIPs"`},
 		} {
 			s, ack := dialAs(t, l, l.Nodes[0], "naming", c.setup)
-			carries(t, ack, `{"supportPersistentInstanceByGrpc":true`+c.more+`}`)
-			carries(t, s.ask("SubscribeServiceRequest", inService("s", `"subscribe":true`)), c.flag)
-			carries(t, s.next(), c.flag)
-			carries(t, s.ask("QueryMcpServerRequest", `{}`), `"errorCode":302`, "not supported")
+			expectContains(t, ack, `{"supportPersistentInstanceByGrpc":true`+c.more+`}`)
+			expectContains(t, s.request("SubscribeServiceRequest", serviceRequest("s", `"subscribe":true`)), c.flag)
+			expectContains(t, s.nextPush(), c.flag)
+			expectContains(t, s.request("QueryMcpServerRequest", `{}`), `"errorCode":302`, "not supported")
 			s.close()
 		}
 	})
@@ -81,7 +81,7 @@ func TestLockHasOneHolder(t *testing.T) {
 			var tokens [3]int64
 			var race sync.WaitGroup
 			for i, s := range clients {
-				race.Go(func() { tokens[i] = fence(t, s.lock("ACQUIRE", strconv.Itoa(i))) })
+				race.Go(func() { tokens[i] = fencingToken(t, s.lock("ACQUIRE", strconv.Itoa(i))) })
 			}
 			race.Wait()
 			won := max(tokens[0], tokens[1], tokens[2])
@@ -90,11 +90,11 @@ func TestLockHasOneHolder(t *testing.T) {
 			}
 			last = won
 			for i, s := range clients {
-				carries(t, s.lock("RELEASE", strconv.Itoa(i)), `"result":`+strconv.FormatBool(tokens[i] == won))
+				expectContains(t, s.lock("RELEASE", strconv.Itoa(i)), `"result":`+strconv.FormatBool(tokens[i] == won))
 			}
 			for i, s := range clients {
 				if tokens[i] != won {
-					s.until(`"lockKey":"job","lockType":"REENTRANT","owner":"` + strconv.Itoa(i) + `","notificationType":"AVAILABLE"`)
+					s.waitForPush(`"lockKey":"job","lockType":"REENTRANT","owner":"` + strconv.Itoa(i) + `","notificationType":"AVAILABLE"`)
 				}
 			}
 		}
@@ -113,11 +113,11 @@ func TestLockOutlivesNodes(t *testing.T) {
 		first.Tune(func(s *settings.Settings) { s.Cluster.Standalone = true })
 		first.Start()
 		synctest.Wait()
-		token := fence(t, on(first, "ACQUIRE", "a"))
+		token := fencingToken(t, on(first, "ACQUIRE", "a"))
 		first.Tune(nil)
 		held := func(when string) {
 			for _, m := range l.Nodes {
-				if m.Node != nil && (fence(t, on(m, "ACQUIRE", "b")) != 0 || fence(t, on(m, "RENEW", "a")) != token) {
+				if m.Node != nil && (fencingToken(t, on(m, "ACQUIRE", "b")) != 0 || fencingToken(t, on(m, "RENEW", "a")) != token) {
 					t.Fatalf("%s: the lock is lost on %s", when, m.Addr())
 				}
 			}
@@ -132,14 +132,14 @@ func TestLockOutlivesNodes(t *testing.T) {
 			}
 			l.Ready()
 			held(when)
-			l.Nodes[leader(t, l)].Crash()
-			leader(t, l)
+			l.Nodes[waitForLeader(t, l)].Crash()
+			waitForLeader(t, l)
 			faketime.Pass(time.Second)
 			held(when + " and a change of leader")
 		}
-		m := l.Nodes[leader(t, l)]
+		m := l.Nodes[waitForLeader(t, l)]
 		on(m, "RELEASE", "a")
-		if next := fence(t, on(m, "ACQUIRE", "b")); next <= token {
+		if next := fencingToken(t, on(m, "ACQUIRE", "b")); next <= token {
 			t.Errorf("token %d after %d", next, token)
 		}
 		for _, other := range l.Nodes {
@@ -148,7 +148,7 @@ func TestLockOutlivesNodes(t *testing.T) {
 			}
 		}
 		faketime.Pass(10 * time.Second)
-		carries(t, on(m, "RENEW", "b"), "ErrorResponse", "no leader")
+		expectContains(t, on(m, "RENEW", "b"), "ErrorResponse", "no leader")
 	})
 }
 
@@ -157,19 +157,19 @@ func TestFuzzyWatchResumesOnAnotherNode(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		old, next, w := dial(t, l, l.Nodes[0], "naming"), dial(t, l, l.Nodes[0], "naming"), dial(t, l, l.Nodes[1], "naming")
 		defer next.close()
-		w.fuzzy("Naming", "public>>*>>*", "")
+		w.fuzzyWatch("Naming", "public>>*>>*", "")
 		old.register("old", "10.2.0.1")
-		carries(t, w.next(), `"ADD_SERVICE"`, `"public@@DEFAULT_GROUP@@old"`)
+		expectContains(t, w.nextPush(), `"ADD_SERVICE"`, `"public@@DEFAULT_GROUP@@old"`)
 		w.close()
 		old.close()
 		next.register("next", "10.2.0.2")
-		l.Eventually(time.Minute, func() bool { return hosts(t, l.Nodes[2], "old") == 0 && hosts(t, l.Nodes[2], "next") == 1 })
+		l.Eventually(time.Minute, func() bool { return countHosts(t, l.Nodes[2], "old") == 0 && countHosts(t, l.Nodes[2], "next") == 1 })
 
 		w = dial(t, l, l.Nodes[2], "naming")
 		defer w.close()
-		w.fuzzy("Naming", "public>>*>>*", `"public@@DEFAULT_GROUP@@old"`)
-		carries(t, w.next(), "DIFF_SYNC", `"ADD_SERVICE","serviceKey":"public@@DEFAULT_GROUP@@next"`, `"DELETE_SERVICE","serviceKey":"public@@DEFAULT_GROUP@@old"`)
-		carries(t, w.next(), "NamingFuzzyWatchChangeNotifyRequest", "DELETE_SERVICE", "@@old")
+		w.fuzzyWatch("Naming", "public>>*>>*", `"public@@DEFAULT_GROUP@@old"`)
+		expectContains(t, w.nextPush(), "DIFF_SYNC", `"ADD_SERVICE","serviceKey":"public@@DEFAULT_GROUP@@next"`, `"DELETE_SERVICE","serviceKey":"public@@DEFAULT_GROUP@@old"`)
+		expectContains(t, w.nextPush(), "NamingFuzzyWatchChangeNotifyRequest", "DELETE_SERVICE", "@@old")
 	})
 }
 
@@ -190,21 +190,21 @@ func TestPermissionsAndLimitsOfWatchesAndLocks(t *testing.T) {
 		defer admin.close()
 		ann.header, admin.header = map[string]string{"accessToken": login(t, m, "ann", "password-ann")}, map[string]string{"accessToken": token}
 
-		carries(t, ann.fuzzy("Config", "dev>>*>>*", ""), `"errorCode":403`)
-		carries(t, ann.fuzzy("Config", "public>>*>>*", ""), `"errorCode":0`)
+		expectContains(t, ann.fuzzyWatch("Config", "dev>>*>>*", ""), `"errorCode":403`)
+		expectContains(t, ann.fuzzyWatch("Config", "public>>*>>*", ""), `"errorCode":0`)
 		for _, id := range []string{"hidden", "mine"} {
-			admin.ok("ConfigPublishRequest", `{"dataId":"`+id+`","group":"g","content":"x"}`)
+			admin.mustRequest("ConfigPublishRequest", `{"dataId":"`+id+`","group":"g","content":"x"}`)
 		}
-		carries(t, ann.next(), `"mine+g+public"`)
+		expectContains(t, ann.nextPush(), `"mine+g+public"`)
 
-		carries(t, ann.lock("ACQUIRE", "a"), "LockOperationResponse", `"errorCode":403`)
+		expectContains(t, ann.lock("ACQUIRE", "a"), "LockOperationResponse", `"errorCode":403`)
 		post(t, m, "/v1/auth/permissions", token, url.Values{"role": {"R"}, "resource": {"public:*:lock/job*"}, "action": {"w"}})
-		carries(t, ann.lock("ACQUIRE", "a"), `"result":true`)
-		carries(t, admin.lock("RELEASE", "a"), `"result":false`)
+		expectContains(t, ann.lock("ACQUIRE", "a"), `"result":true`)
+		expectContains(t, admin.lock("RELEASE", "a"), `"result":false`)
 
-		carries(t, admin.fuzzy("Config", "public>>g>>*", ""), "ConfigFuzzyWatchResponse", `"errorCode":50310`)
+		expectContains(t, admin.fuzzyWatch("Config", "public>>g>>*", ""), "ConfigFuzzyWatchResponse", `"errorCode":50310`)
 		ann.close()
 		faketime.Pass(time.Second)
-		carries(t, admin.fuzzy("Config", "public>>g>>*", ""), "ConfigFuzzyWatchResponse", `"errorCode":50311`)
+		expectContains(t, admin.fuzzyWatch("Config", "public>>g>>*", ""), "ConfigFuzzyWatchResponse", `"errorCode":50311`)
 	})
 }

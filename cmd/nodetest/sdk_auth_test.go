@@ -12,7 +12,7 @@ import (
 )
 
 // protectedRequests has one request of each type that requires a permission. All use the group g.
-var calls = []struct {
+var protectedRequests = []struct {
 	kind, body string
 	config     bool
 	write      bool
@@ -55,7 +55,7 @@ func TestAuthorizationOfEveryType(t *testing.T) {
 		naming, config := dial(t, l, m, "naming"), dial(t, l, m, "config")
 		defer naming.close()
 		defer config.close()
-		for who, may := range map[string]func(write bool) bool{
+		for user, isAllowed := range map[string]func(write bool) bool{
 			"":         func(bool) bool { return false },
 			"forged":   func(bool) bool { return false },
 			"stranger": func(bool) bool { return false },
@@ -63,39 +63,39 @@ func TestAuthorizationOfEveryType(t *testing.T) {
 			"writer":   func(bool) bool { return true },
 		} {
 			header := map[string]string{}
-			switch who {
+			switch user {
 			case "":
 			case "forged":
 				header["accessToken"] = "a.b.c"
 			default:
-				header["accessToken"] = login(t, m, who, "password-"+who)
+				header["accessToken"] = login(t, m, user, "password-"+user)
 			}
-			for _, c := range calls {
+			for _, c := range protectedRequests {
 				s := naming
 				if c.config {
 					s = config
 				}
 				s.header = header
-				p := s.ask(c.kind, c.body)
+				p := s.request(c.kind, c.body)
 				body := string(p.Body)
 				denied := strings.Contains(body, `"errorCode":403`)
-				if denied == may(c.write) {
-					t.Errorf("%q, %s: %s %s", who, c.kind, p.Type, body)
+				if denied == isAllowed(c.write) {
+					t.Errorf("%q, %s: %s %s", user, c.kind, p.Type, body)
 				}
 				if denied && (p.Type == "ErrorResponse" || !strings.Contains(body, `"resultCode":500`)) {
-					t.Errorf("%q, %s: refused with %s %s, which no SDK takes for a refusal", who, c.kind, p.Type, body)
+					t.Errorf("%q, %s: refused with %s %s, which no SDK takes for a refusal", user, c.kind, p.Type, body)
 				}
 			}
 			// Keep-alive requests need no login. Server-to-server requests are denied to every
 			// client.
-			naming.ok("HealthCheckRequest", `{}`)
+			naming.mustRequest("HealthCheckRequest", `{}`)
 			for _, kind := range []string{"ServerReloadRequest", "ServerLoaderInfoRequest", "DistroDataRequest", "MemberReportRequest", "ConfigChangeClusterSyncRequest"} {
-				if p := naming.ask(kind, `{}`); !strings.Contains(string(p.Body), `"errorCode":502`) {
-					t.Errorf("%q, %s: %s %s", who, kind, p.Type, p.Body)
+				if p := naming.request(kind, `{}`); !strings.Contains(string(p.Body), `"errorCode":502`) {
+					t.Errorf("%q, %s: %s %s", user, kind, p.Type, p.Body)
 				}
 			}
-			if p := naming.ask("NoSuchRequest", `{}`); !strings.Contains(string(p.Body), `"errorCode":302`) {
-				t.Errorf("%q, an unknown type: %s %s", who, p.Type, p.Body)
+			if p := naming.request("NoSuchRequest", `{}`); !strings.Contains(string(p.Body), `"errorCode":302`) {
+				t.Errorf("%q, an unknown type: %s %s", user, p.Type, p.Body)
 			}
 		}
 	})

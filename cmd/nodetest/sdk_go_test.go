@@ -21,11 +21,11 @@ func TestGoSDKIsRemindedOfAChange(t *testing.T) {
 		} {
 			s, _ := dialAs(t, l, l.Nodes[0], "config", `"clientVersion":"`+c.version+`","abilityTable":{}`)
 			listen := func(md5 string) {
-				s.ok("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":"`+md5+`"}]}`)
+				s.mustRequest("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":"`+md5+`"}]}`)
 			}
 			listen("")
-			s.ok("ConfigPublishRequest", `{"dataId":"`+id+`","group":"G","content":"1"}`)
-			s.until(id)
+			s.mustRequest("ConfigPublishRequest", `{"dataId":"`+id+`","group":"G","content":"1"}`)
+			s.waitForPush(id)
 			listen(c.holds)
 			time.Sleep(15 * time.Second)
 			if got := len(s.pushes); got != c.reminders {
@@ -41,8 +41,8 @@ func TestRepeatedHealthCheckWithoutSetupFails(t *testing.T) {
 		l := nodetest.Cluster(t, 1)
 		s := connect(t, l, l.Nodes[0])
 		defer func() { _ = s.conn.Close() }()
-		carries(t, s.ask("HealthCheckRequest", `{}`), `"errorCode":301`)
+		expectContains(t, s.request("HealthCheckRequest", `{}`), `"errorCode":301`)
 		time.Sleep(5 * time.Second)
-		carries(t, s.ask("HealthCheckRequest", `{}`), `"errorCode":500`)
+		expectContains(t, s.request("HealthCheckRequest", `{}`), `"errorCode":500`)
 	})
 }

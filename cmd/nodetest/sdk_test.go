@@ -19,11 +19,11 @@ import (
 )
 
 // payloadCodec is the gRPC codec for Nacos payloads.
-type wire struct{}
+type payloadCodec struct{}
 
-func (wire) Name() string { return "proto" }
+func (payloadCodec) Name() string { return "proto" }
 
-func (wire) Marshal(v any) (mem.BufferSlice, error) {
+func (payloadCodec) Marshal(v any) (mem.BufferSlice, error) {
 	p, ok := v.(*rpc.Payload)
 	if !ok {
 		return nil, errors.New("no payload")
@@ -31,7 +31,7 @@ func (wire) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.SliceBuffer(p.Append(nil))}, nil
 }
 
-func (wire) Unmarshal(b mem.BufferSlice, v any) (err error) {
+func (payloadCodec) Unmarshal(b mem.BufferSlice, v any) (err error) {
 	p, ok := v.(*rpc.Payload)
 	if !ok {
 		return errors.New("no payload")
@@ -82,12 +82,12 @@ func tryConnect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (_ *sdk, err 
 	s := &sdk{t: t, pushes: make(chan rpc.Payload, 1000), closed: make(chan struct{})}
 	s.conn, err = grpc.NewClient("passthrough:///"+grpcAddr(m),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire{})),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(payloadCodec{})),
 		grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return from.Dial(ctx, addr) }))
 	if err != nil {
 		return nil, err
 	}
-	if p, err := s.try("ServerCheckRequest", `{}`); err != nil || p.Type != "ServerCheckResponse" {
+	if p, err := s.tryRequest("ServerCheckRequest", `{}`); err != nil || p.Type != "ServerCheckResponse" {
 		return nil, errors.Join(fmt.Errorf("ServerCheck returned %q %s", p.Type, p.Body), err, s.conn.Close())
 	}
 	return s, nil
@@ -128,7 +128,7 @@ func (s *sdk) setUp(module, setup string) (p rpc.Payload, err error) {
 	if err := s.stream.SendMsg(&rpc.Payload{Type: "ConnectionSetupRequest", ClientIP: "10.1.0.1", Body: []byte(body)}); err != nil {
 		return p, err
 	}
-	go s.listen()
+	go s.receivePushes()
 	select {
 	case p = <-s.pushes:
 	case <-time.After(3 * time.Second):
@@ -140,7 +140,7 @@ func (s *sdk) setUp(module, setup string) (p rpc.Payload, err error) {
 }
 
 // receivePushes queues pushes until the stream ends, and acknowledges them unless s.silent is set.
-func (s *sdk) listen() {
+func (s *sdk) receivePushes() {
 	defer close(s.closed)
 	for {
 		var p rpc.Payload
@@ -158,7 +158,7 @@ func (s *sdk) listen() {
 	}
 }
 
-func (s *sdk) next() rpc.Payload {
+func (s *sdk) nextPush() rpc.Payload {
 	s.t.Helper()
 	select {
 	case p := <-s.pushes:
@@ -170,23 +170,23 @@ func (s *sdk) next() rpc.Payload {
 }
 
 // waitForPush consumes pushes until one contains text.
-func (s *sdk) until(text string) {
+func (s *sdk) waitForPush(text string) {
 	s.t.Helper()
-	for !strings.Contains(string(s.next().Body), text) { //nolint:revive // nextPush fails the test on a timeout
+	for !strings.Contains(string(s.nextPush().Body), text) { //nolint:revive // nextPush fails the test on a timeout
 	}
 }
 
 // request sends a unary request, and fails the test on a transport error.
-func (s *sdk) ask(kind, body string) rpc.Payload {
+func (s *sdk) request(kind, body string) rpc.Payload {
 	s.t.Helper()
-	p, err := s.try(kind, body)
+	p, err := s.tryRequest(kind, body)
 	if err != nil {
 		s.t.Fatalf("%s: %v", kind, err)
 	}
 	return p
 }
 
-func (s *sdk) try(kind, body string) (p rpc.Payload, err error) {
+func (s *sdk) tryRequest(kind, body string) (p rpc.Payload, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.t.Context()), 3*time.Second)
 	defer cancel()
 	err = s.conn.Invoke(ctx, "/Request/request", &rpc.Payload{Type: kind, ClientIP: "10.1.0.1", Headers: s.header, Body: []byte(body)}, &p)
@@ -194,9 +194,9 @@ func (s *sdk) try(kind, body string) (p rpc.Payload, err error) {
 }
 
 // mustRequest sends a request that must succeed, and returns the response body.
-func (s *sdk) ok(kind, body string) string {
+func (s *sdk) mustRequest(kind, body string) string {
 	s.t.Helper()
-	p := s.ask(kind, body)
+	p := s.request(kind, body)
 	if !strings.Contains(string(p.Body), `"resultCode":200`) {
 		s.t.Fatalf("%s %s was answered with %s %s", kind, body, p.Type, p.Body)
 	}
@@ -205,12 +205,12 @@ func (s *sdk) ok(kind, body string) string {
 
 func (s *sdk) register(service, ip string) {
 	s.t.Helper()
-	s.ok("InstanceRequest", inService(service, `"type":"registerInstance","instance":`+at(ip)))
+	s.mustRequest("InstanceRequest", serviceRequest(service, `"type":"registerInstance","instance":`+instanceJSON(ip)))
 }
 
-func at(ip string) string { return `{"ip":"` + ip + `","port":80,"clusterName":"DEFAULT"}` }
+func instanceJSON(ip string) string { return `{"ip":"` + ip + `","port":80,"clusterName":"DEFAULT"}` }
 
-func inService(name, rest string) string {
+func serviceRequest(name, rest string) string {
 	return `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"` + name + `",` + rest + `}`
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
-func TestOneListOfServices(t *testing.T) {
+func TestServiceListFiltersAndSorts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -18,11 +18,11 @@ func TestOneListOfServices(t *testing.T) {
 		send(t, m, "POST "+instance+"cart&ip=127.0.0.1"+lasting+",owner=zoe", "POST "+instance+"pay&ip=127.0.0.2"+lasting,
 			"POST "+instance+"orders&ip=127.0.0.3"+lasting, "POST "+instance+"orders&ip=127.0.0.4"+lasting, "POST "+instance+"orders&ip=127.0.0.5"+lasting,
 			"PUT /v3/admin/governance/card?serviceName=soon&lifecycle=planned&owner=ann")
-		has(l, other, time.Minute, list+"&state=up", true, `"totalCount":3`)
+		waitForText(l, other, time.Minute, list+"&state=up", true, `"totalCount":3`)
 		time.Sleep(10 * time.Second) // so that these instances become the baseline
 		send(t, m, "DELETE "+instance+"orders&ip=127.0.0.4", "DELETE "+instance+"orders&ip=127.0.0.5", "DELETE "+instance+"pay&ip=127.0.0.2")
 		const first = `"pageItems":[{"namespaceId":"public","groupName":"DEFAULT_GROUP","serviceName":`
-		has(l, other, time.Minute, list, true, `"down":1,"degraded":1`)
+		waitForText(l, other, time.Minute, list, true, `"down":1,"degraded":1`)
 		for query, texts := range map[string][]string{
 			"":                                {`"totalCount":3`},
 			"&state=shrunk":                   {`"totalCount":1`, first + `"orders"`},
@@ -42,12 +42,12 @@ func TestOneListOfServices(t *testing.T) {
 			"&details=true&lifecycle=planned": {`"totalCount":1`},
 		} {
 			for _, text := range texts {
-				has(l, other, 0, list+query, true, text)
+				waitForText(l, other, 0, list+query, true, text)
 			}
 		}
 		const alarms = "/v3/admin/governance/alarm/list?serviceName="
-		has(l, other, time.Minute, alarms+"pay", true, `"condition":"service_down"`)
-		has(l, other, 0, alarms+"cart", true, `"totalCount":0`)
+		waitForText(l, other, time.Minute, alarms+"pay", true, `"condition":"service_down"`)
+		waitForText(l, other, 0, alarms+"cart", true, `"totalCount":0`)
 	})
 }
 
@@ -62,18 +62,18 @@ func TestCallersOfAllNodes(t *testing.T) {
 		send(t, m, lookup+"web", lookup+"batch")
 		send(t, l.Nodes[1], lookup+"batch")
 		for _, text := range []string{`"totalCount":2`, `"mode":"observe","denied":1`, `"pageItems":[{"from":{"kind":"application","name":"batch"}`, `"known":1,"denied":1`, `"lookups":2`} {
-			has(l, other, 0, ext+"callers?serviceName=orders", true, text)
+			waitForText(l, other, 0, ext+"callers?serviceName=orders", true, text)
 		}
-		has(l, other, 0, ext+"callers?serviceName=orders&q=we", true, `"totalCount":1`)
-		has(l, other, 0, ext+"callers/denied", true, `"counts":{"DEFAULT_GROUP@@orders":1}`)
-		has(l, other, 0, ext+"topology?days=1", true, `"denied":"observe"`)
-		has(l, other, 0, ext+"topology?days=1&focus=application:web", false, `"denied"`)
+		waitForText(l, other, 0, ext+"callers?serviceName=orders&q=we", true, `"totalCount":1`)
+		waitForText(l, other, 0, ext+"callers/denied", true, `"counts":{"DEFAULT_GROUP@@orders":1}`)
+		waitForText(l, other, 0, ext+"topology?days=1", true, `"denied":"observe"`)
+		waitForText(l, other, 0, ext+"topology?days=1&focus=application:web", false, `"denied"`)
 
 		send(t, m, limit+"&mode=enforce", `POST /v1/cs/configs?group=SENTINEL_GROUP&dataId=orders-flow-rules&content=[{"resource":"/","count":1}]`)
 		const rules = "/v3/admin/governance/rule/list"
-		has(l, other, time.Minute, rules, true, `"totalCount":2`)
-		has(l, other, 0, rules+"?callers=true", true, "orders.condition-router")
-		has(l, other, 0, rules+"?callers=true", false, "orders-flow-rules")
-		has(l, other, 0, ext+"topology?days=1&groupBy=group", true, `"denied":"enforce"`)
+		waitForText(l, other, time.Minute, rules, true, `"totalCount":2`)
+		waitForText(l, other, 0, rules+"?callers=true", true, "orders.condition-router")
+		waitForText(l, other, 0, rules+"?callers=true", false, "orders-flow-rules")
+		waitForText(l, other, 0, ext+"topology?days=1&groupBy=group", true, `"denied":"enforce"`)
 	})
 }

@@ -19,7 +19,7 @@ const firstPassword = "the-first-one"
 
 // loginToConsole logs in to a node's console, and returns the headers that the browser sends from
 // then on.
-func enter(t *testing.T, m *nodetest.Member) []string {
+func loginToConsole(t *testing.T, m *nodetest.Member) []string {
 	t.Helper()
 	body := strings.NewReader(url.Values{"username": {"nacos"}, "password": {firstPassword}}.Encode())
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/nacos"+consolePath+"/session", body)
@@ -37,16 +37,16 @@ func enter(t *testing.T, m *nodetest.Member) []string {
 	return nil
 }
 
-type sessionsOf struct {
+type sessionPage struct {
 	TotalCount int
 	PageItems  []struct {
 		ID, Agent string
 		Current   bool
 	}
-	Nodes nodesAsked
+	Nodes nodeStatuses
 }
 
-func sessions(t *testing.T, m *nodetest.Member, browser []string) (out sessionsOf) {
+func listSessions(t *testing.T, m *nodetest.Member, browser []string) (out sessionPage) {
 	t.Helper()
 	status, body := m.Get(consolePath+"/sessions", nil, browser...)
 	if err := json.Unmarshal([]byte(body), &struct{ Data any }{&out}); err != nil || status != http.StatusOK {
@@ -75,12 +75,12 @@ func TestSessionsOfAllNodes(t *testing.T) {
 		})
 		browsers := make([][]string, len(l.Nodes))
 		for i, m := range l.Nodes {
-			browsers[i] = enter(t, m)
+			browsers[i] = loginToConsole(t, m)
 		}
 		ids := map[string]string{}
 		for i, m := range l.Nodes {
-			seen := sessions(t, m, browsers[0])
-			if seen.TotalCount != 3 || len(seen.Nodes) != 3 || len(seen.Nodes.silent()) != 0 || !seen.PageItems[0].Current {
+			seen := listSessions(t, m, browsers[0])
+			if seen.TotalCount != 3 || len(seen.Nodes) != 3 || len(seen.Nodes.unresponsive()) != 0 || !seen.PageItems[0].Current {
 				t.Fatalf("from node %d: %+v", i, seen)
 			}
 			for _, s := range seen.PageItems {
@@ -138,7 +138,7 @@ func TestSessionsOfAllNodes(t *testing.T) {
 		l.Ready()
 		check("all nodes started again", false, true, false)
 		kept("all nodes started again")
-		if seen := sessions(t, l.Nodes[2], browsers[1]); seen.TotalCount != 1 || !seen.PageItems[0].Current {
+		if seen := listSessions(t, l.Nodes[2], browsers[1]); seen.TotalCount != 1 || !seen.PageItems[0].Current {
 			t.Errorf("%+v", seen)
 		}
 		if status, body := l.Nodes[2].Call(http.MethodDelete, consolePath+"/session", nil, browsers[1]...); status != http.StatusOK {

@@ -108,7 +108,7 @@ func (s *simulation) rolloutStep(round int, st *step) change {
 // revocation creates a token, and returns the change that revokes it.
 func (s *simulation) revocation(round int) change {
 	name := fmt.Sprint("token", round)
-	secret := makeToken(s.t, s.lab.Nodes[0], s.admin, name, "1h")
+	secret := createToken(s.t, s.lab.Nodes[0], s.admin, name, "1h")
 	return newChange(change{
 		name: "a revocation", after: strconv.Itoa(http.StatusForbidden),
 		attempt: func(node int) bool {

@@ -23,7 +23,7 @@ func pause(done <-chan struct{}, d time.Duration) bool {
 }
 
 func (s *sdk) succeeds(kind, body string) bool {
-	p, err := s.try(kind, body)
+	p, err := s.tryRequest(kind, body)
 	return err == nil && strings.Contains(string(p.Body), `"resultCode":200`)
 }
 
@@ -63,7 +63,7 @@ func registerBatch(c *sdk, version int, ips []string) bool {
 	for _, ip := range ips {
 		batch = append(batch, fmt.Sprintf(`{"ip":%q,"port":80,"clusterName":"DEFAULT","metadata":{"version":"%d"}}`, ip, version))
 	}
-	return c.succeeds("BatchInstanceRequest", inService("x", `"type":"batchRegisterInstance","instances":[`+strings.Join(batch, ",")+`]`))
+	return c.succeeds("BatchInstanceRequest", serviceRequest("x", `"type":"batchRegisterInstance","instances":[`+strings.Join(batch, ",")+`]`))
 }
 
 // canarySubnet is the prefix of the addresses of the first gRPC provider.
@@ -147,7 +147,7 @@ func (s *simulation) subscribe(done <-chan struct{}, node int) {
 			s.checkList("a push", node, string(p.Body))
 		}
 	}, func(c *sdk, _ int, fresh bool) bool {
-		return !fresh || c.succeeds("SubscribeServiceRequest", inService("x", `"subscribe":true,"clusters":""`))
+		return !fresh || c.succeeds("SubscribeServiceRequest", serviceRequest("x", `"subscribe":true,"clusters":""`))
 	})
 }
 

@@ -55,7 +55,7 @@ func (s *simulation) readClock(node int) (version int, ok bool) {
 func (s *simulation) checkClock(holder string, node, version int, limit time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if st := s.current; st != nil && st.node == node && st.effect >= silences {
+	if st := s.current; st != nil && st.node == node && st.effect >= isolatesNode {
 		return
 	}
 	i := slices.IndexFunc(s.published, func(p publication) bool { return p.version > version })
@@ -76,7 +76,7 @@ func clockDigest(version int) string {
 func (s *simulation) listenOverGRPC(done <-chan struct{}, node int) {
 	version, outdated := 0, false
 	refresh := func(c *sdk) {
-		p, err := c.try("ConfigQueryRequest", `{"group":"G","dataId":"clock"}`)
+		p, err := c.tryRequest("ConfigQueryRequest", `{"group":"G","dataId":"clock"}`)
 		var response struct{ Content string }
 		if err == nil && json.Unmarshal(p.Body, &response) == nil && response.Content != "" {
 			version, _ = strconv.Atoi(response.Content)
@@ -90,7 +90,7 @@ func (s *simulation) listenOverGRPC(done <-chan struct{}, node int) {
 		}
 	}, func(c *sdk, node int, fresh bool) bool {
 		if fresh {
-			p, err := c.try("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"group":"G","dataId":"clock","md5":"`+clockDigest(version)+`"}]}`)
+			p, err := c.tryRequest("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"group":"G","dataId":"clock","md5":"`+clockDigest(version)+`"}]}`)
 			if err != nil || !strings.Contains(string(p.Body), `"resultCode":200`) {
 				return false
 			}

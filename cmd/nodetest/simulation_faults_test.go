@@ -23,31 +23,31 @@ const (
 	// noEffect suspends no guarantee.
 	noEffect effect = iota
 	// delaysReplication means that registrations and deregistrations may replicate late.
-	delays
+	delaysReplication
 	// isolatesNode extends delaysReplication: the node keeps running without peers or clients. When
 	// it returns, its configs are stale, and after holdTime it lacks the other nodes' instances.
-	silences
+	isolatesNode
 	// partitionsNode is like isolatesNode, but the node retains its clients. After holdTime, the
 	// other nodes lack its instances too.
-	partitions
+	partitionsNode
 )
 
 // step is one fault in a schedule.
 type step struct {
 	fault
 
-	node  int
-	lasts time.Duration
+	node     int
+	duration time.Duration
 }
 
-func (st *step) outlastsHold() bool { return st.effect >= silences && st.lasts >= holdTime }
+func (st *step) outlastsHold() bool { return st.effect >= isolatesNode && st.duration >= holdTime }
 
 // drawSteps returns a schedule of two faults. Consecutive seeds start with different kinds, so a
 // few seeds cover all of them.
 func drawSteps(r *rand.Rand, seed uint64) []step {
 	steps := []step{{fault: faults[seed%uint64(len(faults))]}, {fault: faults[r.IntN(len(faults))]}}
 	for i := range steps {
-		steps[i].node, steps[i].lasts = r.IntN(3), drawDuration(r)
+		steps[i].node, steps[i].duration = r.IntN(3), drawDuration(r)
 	}
 	return steps
 }
@@ -69,30 +69,30 @@ func drawDuration(r *rand.Rand) time.Duration {
 const fullDisk = "full disk"
 
 var faults = []fault{
-	{"partition", partitions, func(s *simulation, i int) func() {
+	{"partition", partitionsNode, func(s *simulation, i int) func() {
 		isolate(s.lab, s.lab.Nodes[i])
 		return s.healNetwork
 	}},
-	{"one-way partition", partitions, func(s *simulation, i int) func() {
+	{"one-way partition", partitionsNode, func(s *simulation, i int) func() {
 		for _, other := range s.lab.Nodes {
 			s.lab.Net.Cut(s.lab.Nodes[i].PeerAddr(), other.PeerAddr())
 		}
 		return s.healNetwork
 	}},
-	{"broken link", delays, func(s *simulation, i int) func() {
+	{"broken link", delaysReplication, func(s *simulation, i int) func() {
 		s.lab.Net.Part(s.lab.Nodes[i].PeerAddr(), s.lab.Nodes[(i+1)%3].PeerAddr())
 		return s.healNetwork
 	}},
 	// A synctest bubble cannot stop the timers of one node, so this is a pause as its peers and
 	// clients see it. The tests in test/cluster send SIGSTOP to real processes.
-	{"pause", silences, func(s *simulation, i int) func() {
+	{"pause", isolatesNode, func(s *simulation, i int) func() {
 		s.unplug(i)
 		return func() {
 			s.healNetwork()
-			s.setUp(i, true)
+			s.setReachable(i, true)
 		}
 	}},
-	{"power loss", delays, func(s *simulation, i int) func() {
+	{"power loss", delaysReplication, func(s *simulation, i int) func() {
 		s.unplug(i)
 		s.lab.Nodes[i].Stop()
 		return func() {
@@ -101,7 +101,7 @@ var faults = []fault{
 		}
 	}},
 	{"restart", noEffect, func(s *simulation, i int) func() {
-		s.setUp(i, false)
+		s.setReachable(i, false)
 		s.lab.Nodes[i].Stop()
 		return func() { s.start(i) }
 	}},
@@ -120,7 +120,7 @@ var faults = []fault{
 // unplug holds back all traffic of a node, without closing a connection.
 func (s *simulation) unplug(i int) {
 	m := s.lab.Nodes[i]
-	s.setUp(i, false)
+	s.setReachable(i, false)
 	isolate(s.lab, m)
 	s.lab.Net.Isolate(clientHost, grpcAddr(m), m.Addr())
 }

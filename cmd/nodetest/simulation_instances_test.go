@@ -8,7 +8,7 @@ import (
 )
 
 // expectation records when lists must or must not contain an instance.
-type tracked struct {
+type expectation struct {
 	required  time.Time // every list must contain it from this time on; zero if not required
 	forbidden time.Time // no list may contain it from this time on; zero if not forbidden
 	// pending points to required or forbidden if the change was acknowledged during a fault. That
@@ -56,7 +56,7 @@ func (s *simulation) report(state int, ips ...string) {
 		if old := s.instances[ip]; old != nil && state == registered { // registering again changes nothing
 			continue
 		}
-		in := &tracked{}
+		in := &expectation{}
 		if s.instances[ip] = in; state == unknown {
 			continue
 		}
@@ -73,7 +73,7 @@ func (s *simulation) report(state int, ips ...string) {
 // s.mu must be held.
 func (s *simulation) holdExpired(node int) bool {
 	st := s.current
-	return st != nil && min(st.lasts+healTime, time.Since(s.began)) >= holdTime && (st.effect == partitions || st.effect == silences && st.node == node)
+	return st != nil && min(st.duration+healTime, time.Since(s.began)) >= holdTime && (st.effect == partitionsNode || st.effect == isolatesNode && st.node == node)
 }
 
 // checkList checks an instance list that a client has received from a node.

@@ -36,13 +36,13 @@ type simulation struct {
 	latency time.Duration // delay of the links between nodes
 	ending  atomic.Bool   // the clients are disconnecting
 
-	mu        sync.Mutex          // guards the following fields; never held during a request
-	up        [3]*nodetest.Member // a copy of each member that clients can reach
-	current   *step               // the fault that is active or healing; nil if there is none
-	began     time.Time           // start time of the current fault
-	canaryOut bool                // the guard may have rolled the canary back, which removes it from the lists
-	instances map[string]*tracked // by IP
-	published []publication       // the acknowledged versions of the clock config, oldest first
+	mu        sync.Mutex              // guards the following fields; never held during a request
+	up        [3]*nodetest.Member     // a copy of each member that clients can reach
+	current   *step                   // the fault that is active or healing; nil if there is none
+	began     time.Time               // start time of the current fault
+	canaryOut bool                    // the guard may have rolled the canary back, which removes it from the lists
+	instances map[string]*expectation // by IP
+	published []publication           // the acknowledged versions of the clock config, oldest first
 }
 
 // TestSchedules runs seeded sequences of faults. It checks every push, and every node each second:
@@ -89,7 +89,7 @@ func simulate(t *testing.T, seed uint64) {
 
 func newSimulation(t *testing.T, steps []step, latency time.Duration) *simulation {
 	t.Helper()
-	s := &simulation{t: t, lab: nodetest.New(t, 3), latency: latency, instances: map[string]*tracked{}}
+	s := &simulation{t: t, lab: nodetest.New(t, 3), latency: latency, instances: map[string]*expectation{}}
 	s.mountDisks(steps)
 	s.healNetwork()
 	for i, m := range s.lab.Nodes {
@@ -112,12 +112,12 @@ func (s *simulation) runStep(r *rand.Rand, round int, st *step) {
 	defer disconnect()
 	time.Sleep(time.Second + time.Duration(r.Int64N(int64(5*time.Second))))
 
-	s.t.Logf("%s: %s of node %d for %v", clock(), st.name, st.node, st.lasts)
+	s.t.Logf("%s: %s of node %d for %v", clock(), st.name, st.node, st.duration)
 	s.beginFault(st)
 	var operator sync.WaitGroup
 	acknowledged := make([]bool, len(changes))
 	for i, c := range changes {
-		node, delay := r.IntN(len(s.up)), time.Duration(r.Int64N(int64(st.lasts)))
+		node, delay := r.IntN(len(s.up)), time.Duration(r.Int64N(int64(st.duration)))
 		if r.IntN(3) == 0 { // let the fault interrupt the change
 			delay = 0
 		}
@@ -131,7 +131,7 @@ func (s *simulation) runStep(r *rand.Rand, round int, st *step) {
 	time.Sleep(time.Duration(r.Int64N(int64(4*s.latency + 1))))
 
 	heal := st.inject(s, st.node)
-	time.Sleep(st.lasts)
+	time.Sleep(st.duration)
 	heal()
 	time.Sleep(healTime)
 	s.endFault()
@@ -155,10 +155,10 @@ func (s *simulation) failf(format string, args ...any) {
 
 func (s *simulation) start(i int) {
 	s.lab.Nodes[i].Start()
-	s.setUp(i, true)
+	s.setReachable(i, true)
 }
 
-func (s *simulation) setUp(i int, up bool) {
+func (s *simulation) setReachable(i int, up bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.up[i] = nil; up {

@@ -21,9 +21,9 @@ func TestPushesAreTimely(t *testing.T) {
 		defer listener.close()
 		defer subscriber.close()
 		defer provider.close()
-		listener.ok("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"a","group":"G","md5":""}]}`)
-		subscriber.ok("SubscribeServiceRequest", inService("s", `"subscribe":true`))
-		subscriber.next() // the initial list
+		listener.mustRequest("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"a","group":"G","md5":""}]}`)
+		subscriber.mustRequest("SubscribeServiceRequest", serviceRequest("s", `"subscribe":true`))
+		subscriber.nextPush() // the initial list
 		synctest.Wait()
 		listener.silent, subscriber.silent = true, true
 		publish(t, m, "a", "1")
@@ -47,7 +47,7 @@ func TestPushesAreTimely(t *testing.T) {
 func TestReturnAndStopAreTimely(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		first := leader(t, l)
+		first := waitForLeader(t, l)
 		m, other := l.Nodes[first], l.Nodes[(first+1)%3]
 		misses := func(content string, repair func()) {
 			faketime.Pass(8 * time.Second)

@@ -16,7 +16,7 @@ const tokenRoute = "/v3/console/ext/token"
 
 // startAuthCluster starts three nodes with authentication enabled, and returns the administrator's
 // access token.
-func enforcing(t *testing.T) (l *nodetest.Lab, admin string) {
+func startAuthCluster(t *testing.T) (l *nodetest.Lab, admin string) {
 	t.Helper()
 	l = nodetest.New(t, 3)
 	for _, m := range l.Nodes {
@@ -27,7 +27,7 @@ func enforcing(t *testing.T) (l *nodetest.Lab, admin string) {
 	return l, login(t, l.Nodes[0], "nacos", "the-first-one")
 }
 
-func makeToken(t *testing.T, m *nodetest.Member, admin, name, duration string) string {
+func createToken(t *testing.T, m *nodetest.Member, admin, name, duration string) string {
 	t.Helper()
 	_, body := m.Call(http.MethodPost, tokenRoute, url.Values{"name": {name}, "duration": {duration}, "scope": {`[{"resource":":*:*","action":"rw"}]`}}, "accessToken", admin)
 	_, rest, ok := strings.Cut(body, `"secret":"`)
@@ -38,7 +38,7 @@ func makeToken(t *testing.T, m *nodetest.Member, admin, name, duration string) s
 	return secret
 }
 
-func (s *sdk) ended() bool {
+func (s *sdk) isClosed() bool {
 	select {
 	case <-s.closed:
 		return true
@@ -47,10 +47,10 @@ func (s *sdk) ended() bool {
 	}
 }
 
-func TestARevokedTokenEndsOnAllNodesWithinASecond(t *testing.T) {
+func TestTokenRevocationReachesAllNodesWithinASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, admin := enforcing(t)
-		secret, other := makeToken(t, l.Nodes[0], admin, "orders", "1h"), makeToken(t, l.Nodes[0], admin, "other", "10s")
+		l, admin := startAuthCluster(t)
+		secret, other := createToken(t, l.Nodes[0], admin, "orders", "1h"), createToken(t, l.Nodes[0], admin, "other", "10s")
 		connect := func(m *nodetest.Member, password string) *sdk {
 			s := dial(t, l, m, "naming")
 			s.header = map[string]string{"accessToken": login(t, m, "anybody", password)}
@@ -69,26 +69,26 @@ func TestARevokedTokenEndsOnAllNodesWithinASecond(t *testing.T) {
 		if status, body := l.Nodes[2].Call(http.MethodDelete, tokenRoute, url.Values{"name": {"orders"}}, "accessToken", admin); status != http.StatusOK {
 			t.Fatalf("the revocation: %d %s", status, body)
 		}
-		makeToken(t, l.Nodes[2], admin, "orders", "1h") // reusing the name must not revive the old token
+		createToken(t, l.Nodes[2], admin, "orders", "1h") // reusing the name must not revive the old token
 		time.Sleep(time.Second)
 		for i, m := range l.Nodes {
-			if status, _ := m.Get("/v1/ns/instance/list", url.Values{"serviceName": {"pay"}}, "accessToken", secret); status != http.StatusForbidden || !streams[i].ended() {
-				t.Errorf("node %d: a call gets %d, and the stream has ended: %v", i, status, streams[i].ended())
+			if status, _ := m.Get("/v1/ns/instance/list", url.Values{"serviceName": {"pay"}}, "accessToken", secret); status != http.StatusForbidden || !streams[i].isClosed() {
+				t.Errorf("node %d: a call gets %d, and the stream has ended: %v", i, status, streams[i].isClosed())
 			}
 		}
-		if bystander.ended() {
+		if bystander.isClosed() {
 			t.Error("the stream of another token has ended")
 		}
-		if time.Sleep(10 * time.Second); !bystander.ended() {
+		if time.Sleep(10 * time.Second); !bystander.isClosed() {
 			t.Error("a stream outlasts the expiry of its token")
 		}
 	})
 }
 
-func TestAllNodesKnowTheLastUseOfAToken(t *testing.T) {
+func TestTokenLastUseIsReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, admin := enforcing(t)
-		secret := makeToken(t, l.Nodes[0], admin, "orders", "1h")
+		l, admin := startAuthCluster(t)
+		secret := createToken(t, l.Nodes[0], admin, "orders", "1h")
 		unused := func() bool {
 			_, body := l.Nodes[2].Get(tokenRoute+"s", nil, "accessToken", admin)
 			return !strings.Contains(body, `"lastUsed":`) || strings.Contains(body, `"lastUsed":0`)

@@ -21,7 +21,7 @@ const setSize = 12
 // the outcome of a set is unknown, the leader may complete it later, so the writer continues with
 // a new group.
 type changeSets struct {
-	w   *world
+	w   *workload
 	now chan struct{} // makes the writer skip its pause
 
 	mu     sync.Mutex // guards the following field and the groups
@@ -44,7 +44,7 @@ func (s *changeSets) write() {
 			s.groups = append(s.groups, g)
 			s.mu.Unlock()
 		}
-		if !s.apply(s.w.any(r), g) {
+		if !s.apply(s.w.randomNode(r), g) {
 			g = nil
 		}
 		s.w.gate.leave()
@@ -67,19 +67,19 @@ func (s *changeSets) apply(n *node, g *setGroup) bool {
 		changes = append(changes, fmt.Sprintf(`{"groupName":%q,"dataId":"c%d","expect":"any","type":"text","content":"%d"}`, g.name, i, version))
 	}
 	r := n.call(s.w.ctx, http.MethodPost, "/v3/console/ext/config/apply", values("namespaceId", "public", "content", "["+strings.Join(changes, ",")+"]"), s.w.l.console()...)
-	if !r.sent || refused(r) {
-		s.w.book.note("change set rejected")
+	if !r.sent || isRejected(r) {
+		s.w.ledger.countEvent("change set rejected")
 		return true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	g.sent, g.verified = version, false
 	if !r.ok() {
-		s.w.book.note("change set unknown")
-		s.w.l.say("change set %d of %s at node %d: %v", version, g.name, n.number, r)
+		s.w.ledger.countEvent("change set unknown")
+		s.w.l.logf("change set %d of %s at node %d: %v", version, g.name, n.number, r)
 		return false
 	}
-	s.w.book.note("change set")
+	s.w.ledger.countEvent("change set")
 	g.acked = version
 	var applied struct{ Data struct{ Done int } }
 	if json.Unmarshal([]byte(r.body), &applied) != nil || applied.Data.Done != setSize {
@@ -89,7 +89,7 @@ func (s *changeSets) apply(n *node, g *setGroup) bool {
 }
 
 // writeNow starts a change set immediately, so that the next fault may interrupt it.
-func (s *changeSets) hurry() {
+func (s *changeSets) writeNow() {
 	select {
 	case s.now <- struct{}{}:
 	default:
@@ -107,7 +107,7 @@ func (s *changeSets) recheck() {
 
 // findIncomplete describes a group whose configs differ from each other or from the acknowledged
 // version on some node, or returns "". The gate must be closed.
-func (s *changeSets) incomplete() string {
+func (s *changeSets) findIncomplete() string {
 	s.mu.Lock()
 	groups := slices.Clone(s.groups)
 	s.mu.Unlock()

@@ -19,19 +19,19 @@ import (
 
 // configLoad writes and reads configs that have a single writer each. The content is an increasing
 // version number, so readers can detect stale reads.
-type pages struct {
-	w *world
+type configLoad struct {
+	w *workload
 
-	mu      sync.Mutex // guards the following fields
-	acked   map[string]int
-	unknown map[string]int // a last write with an unknown outcome, by key
-	seen    map[view]int   // highest version read
-	told    map[view]int   // version that the node's listener holds
-	current []string       // the current key of each writer
+	mu       sync.Mutex // guards the following fields
+	acked    map[string]int
+	unknown  map[string]int  // a last write with an unknown outcome, by key
+	seen     map[nodeKey]int // highest version read
+	notified map[nodeKey]int // version that the node's listener holds
+	current  []string        // the current key of each writer
 }
 
 // nodeKey identifies a config as served by one node.
-type view struct {
+type nodeKey struct {
 	node int
 	key  string
 }
@@ -41,19 +41,19 @@ const (
 
 	// longPollTimeout is how long a listener waits before it starts a new poll, which also picks up
 	// new keys. The server would hold the poll for at least 9.5 s.
-	pollFor = 3 * time.Second
+	longPollTimeout = 3 * time.Second
 )
 
-func newPages(w *world, writers int) *pages {
-	return &pages{
-		w: w, acked: map[string]int{}, unknown: map[string]int{}, seen: map[view]int{}, told: map[view]int{},
+func newConfigLoad(w *workload, writers int) *configLoad {
+	return &configLoad{
+		w: w, acked: map[string]int{}, unknown: map[string]int{}, seen: map[nodeKey]int{}, notified: map[nodeKey]int{},
 		current: make([]string, writers),
 	}
 }
 
 // write publishes increasing versions of one key. When the outcome of a write is unknown, it
 // continues with a new key.
-func (p *pages) write(ctx context.Context, writer int) {
+func (p *configLoad) write(ctx context.Context, writer int) {
 	r := rand.New(rand.NewPCG(p.w.seed, uint64(2000+writer)))
 	for epoch := 0; ctx.Err() == nil; epoch++ {
 		key := fmt.Sprintf("page-%d-%d", writer, epoch)
@@ -67,7 +67,7 @@ func (p *pages) write(ctx context.Context, writer int) {
 }
 
 // publish writes one version. It returns false if the outcome is unknown or ctx is done.
-func (p *pages) publish(ctx context.Context, r *rand.Rand, key string, version int) bool {
+func (p *configLoad) publish(ctx context.Context, r *rand.Rand, key string, version int) bool {
 	for {
 		if !p.w.gate.enter(ctx) {
 			return false
@@ -75,7 +75,7 @@ func (p *pages) publish(ctx context.Context, r *rand.Rand, key string, version i
 		p.mu.Lock()
 		p.unknown[key] = version // until the response arrives
 		p.mu.Unlock()
-		a := p.w.any(r).call(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", key, "group", group, "content", strconv.Itoa(version)))
+		a := p.w.randomNode(r).call(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", key, "group", group, "content", strconv.Itoa(version)))
 		p.w.gate.leave()
 		if ctx.Err() != nil {
 			return false
@@ -85,12 +85,12 @@ func (p *pages) publish(ctx context.Context, r *rand.Rand, key string, version i
 			p.acked[key] = version
 			delete(p.unknown, key)
 			p.mu.Unlock()
-			p.w.book.note("publish")
+			p.w.ledger.countEvent("publish")
 			return true
 		}
-		p.w.book.note("publish failed")
-		if a.sent && !refused(a) {
-			p.w.l.say("publish %s version %d: %v", key, version, a)
+		p.w.ledger.countEvent("publish failed")
+		if a.sent && !isRejected(a) {
+			p.w.l.logf("publish %s version %d: %v", key, version, a)
 			pause(ctx, 200*time.Millisecond)
 			return false
 		}
@@ -102,18 +102,18 @@ func (p *pages) publish(ctx context.Context, r *rand.Rand, key string, version i
 }
 
 // isRejected reports whether a response guarantees that nothing was written.
-func refused(a reply) bool {
+func isRejected(a reply) bool {
 	return a.status == http.StatusServiceUnavailable && strings.Contains(a.body, "nothing was written")
 }
 
 // ackedVersions returns the last acknowledged version of each key.
-func (p *pages) keys() map[string]int {
+func (p *configLoad) ackedVersions() map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return maps.Clone(p.acked)
 }
 
-func (p *pages) now() []string {
+func (p *configLoad) activeKeys() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var out []string
@@ -126,7 +126,7 @@ func (p *pages) now() []string {
 }
 
 // get reads a key from a node, and fails the test if the node has already served a newer version.
-func (p *pages) get(ctx context.Context, n *node, key, how string) (version int, a reply, ok bool) {
+func (p *configLoad) get(ctx context.Context, n *node, key, how string) (version int, a reply, ok bool) {
 	floor := p.floor(n, key)
 	a = n.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", key, "group", group))
 	switch {
@@ -146,28 +146,28 @@ func (p *pages) get(ctx context.Context, n *node, key, how string) (version int,
 
 // floor returns the highest version of a key that a node has served. Call it before the request,
 // because a later response may overtake this one.
-func (p *pages) floor(n *node, key string) int {
+func (p *configLoad) floor(n *node, key string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.seen[view{n.number, key}]
+	return p.seen[nodeKey{n.number, key}]
 }
 
 // observe records a version that a node has served, and fails the test if it is below floor.
-func (p *pages) observe(n *node, key, how string, floor, version int) {
-	k := view{n.number, key}
-	p.w.book.note("config " + how)
+func (p *configLoad) observe(n *node, key, how string, floor, version int) {
+	k := nodeKey{n.number, key}
+	p.w.ledger.countEvent("config " + how)
 	p.mu.Lock()
 	p.seen[k] = max(p.seen[k], version)
 	p.mu.Unlock()
 	if version < floor {
-		p.w.l.say("OLDER: node %d gave version %d of %s after %d (%s)", n.number, version, key, floor, how)
+		p.w.l.logf("OLDER: node %d gave version %d of %s after %d (%s)", n.number, version, key, floor, how)
 		p.w.l.t.Errorf("node %d gave version %d of %s after version %d (%s)", n.number, version, key, floor, how)
 	}
 }
 
 // isLatest returns the acknowledged version of a key, and reports whether version is that one or
 // the one whose outcome is unknown.
-func (p *pages) isLatest(key string, version int) (acked int, ok bool) {
+func (p *configLoad) isLatest(key string, version int) (acked int, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maybe, open := p.unknown[key]
@@ -175,9 +175,9 @@ func (p *pages) isLatest(key string, version int) (acked int, ok bool) {
 }
 
 // read polls the current keys on one node until ctx is done.
-func (p *pages) read(ctx context.Context, n *node) {
+func (p *configLoad) read(ctx context.Context, n *node) {
 	for ctx.Err() == nil {
-		for _, key := range p.now() {
+		for _, key := range p.activeKeys() {
 			p.get(ctx, n, key, "read")
 			pause(ctx, p.w.pace)
 		}
@@ -186,19 +186,19 @@ func (p *pages) read(ctx context.Context, n *node) {
 }
 
 // listen long-polls one node for the current keys, and reads each key that changes.
-func (p *pages) listen(ctx context.Context, n *node) {
+func (p *configLoad) listen(ctx context.Context, n *node) {
 	have := map[string]int{}
 	for ctx.Err() == nil {
-		var asked strings.Builder
-		for _, key := range p.now() {
+		var listening strings.Builder
+		for _, key := range p.activeKeys() {
 			sum := ""
 			if v := have[key]; v > 0 {
 				h := md5.Sum([]byte(strconv.Itoa(v)))
 				sum = hex.EncodeToString(h[:])
 			}
-			asked.WriteString(key + "\x02" + group + "\x02" + sum + "\x01")
+			listening.WriteString(key + "\x02" + group + "\x02" + sum + "\x01")
 		}
-		a := n.callFor(ctx, pollFor, http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", asked.String()), "Long-Pulling-Timeout", "10000")
+		a := n.callWithTimeout(ctx, longPollTimeout, http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", listening.String()), "Long-Pulling-Timeout", "10000")
 		if !a.ok() {
 			pause(ctx, 50*time.Millisecond)
 			continue
@@ -212,7 +212,7 @@ func (p *pages) listen(ctx context.Context, n *node) {
 			if v, _, ok := p.get(ctx, n, key, "told"); ok {
 				have[key] = v
 				p.mu.Lock()
-				p.told[view{n.number, key}] = v
+				p.notified[nodeKey{n.number, key}] = v
 				p.mu.Unlock()
 			}
 		}
@@ -221,8 +221,8 @@ func (p *pages) listen(ctx context.Context, n *node) {
 
 // findMismatch describes an acknowledged config that a node lacks or has in another version, or
 // returns "".
-func (p *pages) complete(ctx context.Context, n *node) string {
-	for key, want := range p.keys() {
+func (p *configLoad) findMismatch(ctx context.Context, n *node) string {
+	for key, want := range p.ackedVersions() {
 		got, a, ok := p.get(ctx, n, key, "compared")
 		if !ok {
 			return fmt.Sprintf("node %d, config %s: %v", n.number, key, a)
@@ -239,17 +239,17 @@ func (p *pages) complete(ctx context.Context, n *node) string {
 
 // findStaleListener describes a listener on a running node that lacks the latest version, or
 // returns "".
-func (p *pages) heard() string {
+func (p *configLoad) findStaleListener() string {
 	for _, n := range p.w.l.running() {
 		p.w.mu.Lock()
-		_, watched := p.w.watching[n]
+		_, watched := p.w.attached[n]
 		p.w.mu.Unlock()
 		if !watched {
 			continue
 		}
-		for _, key := range p.now() {
+		for _, key := range p.activeKeys() {
 			p.mu.Lock()
-			has, want := p.told[view{n.number, key}], p.acked[key]
+			has, want := p.notified[nodeKey{n.number, key}], p.acked[key]
 			maybe, open := p.unknown[key]
 			p.mu.Unlock()
 			if has != want && (!open || has != maybe) {

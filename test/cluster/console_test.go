@@ -19,7 +19,7 @@ import (
 )
 
 // listenerPage is the console's list of listeners.
-type listenersShown struct {
+type listenerPage struct {
 	Data struct {
 		TotalCount int
 		PageItems  []struct{ DataID, Node string }
@@ -31,7 +31,7 @@ type listenersShown struct {
 }
 
 // String returns the listeners and the unresponsive nodes on one line.
-func (l listenersShown) String() string {
+func (l listenerPage) String() string {
 	var all []string
 	for _, x := range l.Data.PageItems {
 		all = append(all, x.DataID+" at "+x.Node)
@@ -46,7 +46,7 @@ func (l listenersShown) String() string {
 }
 
 // getJSON fetches a URL and decodes the response into out.
-func fetch(t *testing.T, address string, out any) {
+func getJSON(t *testing.T, address string, out any) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
@@ -69,7 +69,7 @@ func fetch(t *testing.T, address string, out any) {
 }
 
 // longPollForever repeatedly long-polls a node for a config that does not exist, until ctx is done.
-func listen(ctx context.Context, s *server.Server, dataID string) {
+func longPollForever(ctx context.Context, s *server.Server, dataID string) {
 	form := url.Values{"Listening-Configs": {dataID + "\x02G\x02\x01"}}
 	for ctx.Err() == nil {
 		r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.URL("/v1/cs/configs/listener"), strings.NewReader(form.Encode()))
@@ -95,14 +95,14 @@ func TestConsoleShowsAllNodes(t *testing.T) {
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{}).Nodes
 	var want []string
 	for i, s := range nodes {
-		go listen(t.Context(), s, fmt.Sprint("config-", i))
+		go longPollForever(t.Context(), s, fmt.Sprint("config-", i))
 		want = append(want, fmt.Sprintf("config-%d at %s", i, s.Addr()))
 	}
 	shows := func(s *server.Server, want string) {
 		t.Helper()
 		wait.Equal(t, "the listeners that "+s.Addr()+" shows", want, func() string {
-			var seen listenersShown
-			fetch(t, s.URL("/v3/console/ext/listeners"), &seen)
+			var seen listenerPage
+			getJSON(t, s.URL("/v3/console/ext/listeners"), &seen)
 			return seen.String()
 		})
 	}

@@ -16,7 +16,7 @@ import (
 // consumer is a gRPC client that stays with one node, subscribes to every service, and listens to
 // the configs that are being written. It never polls, so a lost notification leaves it outdated.
 type consumer struct {
-	w       *world
+	w       *workload
 	node    *node
 	ctx     context.Context
 	changed chan struct{} // a config notification has arrived
@@ -29,14 +29,14 @@ type consumer struct {
 }
 
 // consume runs a consumer on a node until ctx ends.
-func (w *world) consume(ctx context.Context, n *node) {
+func (w *workload) consume(ctx context.Context, n *node) {
 	c := &consumer{
 		w: w, node: n, ctx: ctx, changed: make(chan struct{}, 1),
 		lists: map[string]map[string]bool{}, pushed: map[string]bool{}, versions: map[string]int{}, stale: map[string]bool{},
 	}
 	w.consumers = append(slices.DeleteFunc(w.consumers, func(old *consumer) bool { return old.ctx.Err() != nil }), c)
 	w.wg.Go(func() {
-		for ; ctx.Err() == nil; pause(ctx, retryPause) {
+		for ; ctx.Err() == nil; pause(ctx, retryDelay) {
 			if conn, err := n.dialRPC(ctx, fmt.Sprint("10.4.0.", 1+n.number), c.handlePush); err == nil {
 				c.serve(conn)
 				conn.close()
@@ -52,11 +52,11 @@ func (w *world) consume(ctx context.Context, n *node) {
 // order to see what that node pushes when it resumes.
 func (c *consumer) serve(conn *rpcConn) {
 	unsubscribed, listening := slices.Clone(c.w.names), map[string]bool{}
-	tick := time.NewTicker(retryPause)
+	tick := time.NewTicker(retryDelay)
 	defer tick.Stop()
 	for c.node.pid.Load() == conn.pid {
 		unsubscribed = slices.DeleteFunc(unsubscribed, func(service string) bool { return c.subscribe(conn, service) })
-		for _, key := range c.w.pages.now() {
+		for _, key := range c.w.configs.activeKeys() {
 			listening[key] = listening[key] || c.listen(conn, key)
 		}
 		c.readStale(conn)
@@ -100,7 +100,7 @@ func (c *consumer) readStale(conn *rpcConn) {
 	clear(c.stale)
 	c.mu.Unlock()
 	for _, key := range keys {
-		floor := c.w.pages.floor(c.node, key)
+		floor := c.w.configs.floor(c.node, key)
 		body, err := conn.call(c.ctx, "ConfigQueryRequest", fmt.Sprintf(`{"group":%q,"tenant":"","dataId":%q}`, group, key))
 		const notFound = 300
 		var found struct {
@@ -112,7 +112,7 @@ func (c *consumer) readStale(conn *rpcConn) {
 			continue
 		}
 		version, _ := strconv.Atoi(found.Content) // 0 if the node does not have the config yet
-		c.w.pages.observe(c.node, key, "read over gRPC", floor, version)
+		c.w.configs.observe(c.node, key, "read over gRPC", floor, version)
 		c.mu.Lock()
 		c.versions[key] = version
 		c.mu.Unlock()
@@ -122,7 +122,7 @@ func (c *consumer) readStale(conn *rpcConn) {
 func (c *consumer) handlePush(kind string, body []byte) {
 	switch kind {
 	case "NotifySubscriberRequest":
-		c.w.book.note("gRPC push")
+		c.w.ledger.countEvent("gRPC push")
 		c.acceptList(body, time.Now(), true)
 	case "ConfigChangeNotifyRequest":
 		var push struct{ DataID string }
@@ -145,7 +145,7 @@ func (c *consumer) acceptList(body []byte, asOf time.Time, isPush bool) {
 		c.w.violation("node %d sent an invalid list: %s", c.node.number, body)
 		return
 	}
-	got, err := hosts(info.Name, message.ServiceInfo)
+	got, err := parseHosts(info.Name, message.ServiceInfo)
 	if err != nil {
 		c.w.violation("node %d sent an invalid list: %v", c.node.number, err)
 		return
@@ -164,12 +164,12 @@ func (c *consumer) outdated() string {
 	defer c.mu.Unlock()
 	who := fmt.Sprint("the gRPC client of node ", c.node.number)
 	for _, service := range c.w.names {
-		if why := complaint(who, c.w.book.compare(service, c.lists[service])); why != "" {
-			return why
+		if reason := formatProblems(who, c.w.ledger.compare(service, c.lists[service])); reason != "" {
+			return reason
 		}
 	}
-	for _, key := range c.w.pages.now() {
-		if want, ok := c.w.pages.isLatest(key, c.versions[key]); !ok {
+	for _, key := range c.w.configs.activeKeys() {
+		if want, ok := c.w.configs.isLatest(key, c.versions[key]); !ok {
 			return fmt.Sprintf("%s has version %d of %s, want %d", who, c.versions[key], key, want)
 		}
 	}
@@ -177,10 +177,10 @@ func (c *consumer) outdated() string {
 }
 
 // outdatedConsumer describes a consumer that is outdated, or returns "".
-func (w *world) outdatedConsumer() string {
+func (w *workload) outdatedConsumer() string {
 	for _, c := range w.consumers {
-		if why := c.outdated(); why != "" && c.ctx.Err() == nil {
-			return why
+		if reason := c.outdated(); reason != "" && c.ctx.Err() == nil {
+			return reason
 		}
 	}
 	return ""

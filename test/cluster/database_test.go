@@ -20,7 +20,7 @@ import (
 // under test can succeed. They backdate every row, which defeats the 30 s scan. They also hide the
 // group TOLD from the history, which is read every 2 s, so that only the writing node can report
 // those configs.
-var blinds = map[database.Kind][]string{database.MariaDB: {
+var maskingTriggers = map[database.Kind][]string{database.MariaDB: {
 	"CREATE TRIGGER old_insert BEFORE INSERT ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
 	"CREATE TRIGGER old_update BEFORE UPDATE ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
 	"CREATE TRIGGER unnamed BEFORE INSERT ON his_config_info FOR EACH ROW SET NEW.group_id = IF(NEW.group_id = 'TOLD', 'OTHER', NEW.group_id)",
@@ -40,8 +40,8 @@ func TestDatabase(t *testing.T) {
 func testDatabase(t *testing.T, db database.Server) {
 	t.Helper()
 	name := db.Create("nacos")
-	l := newLab(t, 3, 1, server.ClusterOptions{Settings: db.Settings(name)})
-	for _, trigger := range blinds[database.Of(db)] {
+	l := newHarness(t, 3, 1, server.ClusterOptions{Settings: db.Settings(name)})
+	for _, trigger := range maskingTriggers[database.Of(db)] {
 		if _, err := db.DB(name).ExecContext(t.Context(), trigger); err != nil {
 			t.Fatal(err)
 		}
@@ -50,15 +50,15 @@ func testDatabase(t *testing.T, db database.Server) {
 	a, b, c := l.nodes[0], l.nodes[1], l.nodes[2]
 
 	for i := range 3 { // each node notifies the next
-		l.tells(ctx, l.nodes[i], l.nodes[(i+1)%3], fmt.Sprint("first-", i))
+		l.checkPeerNotification(ctx, l.nodes[i], l.nodes[(i+1)%3], fmt.Sprint("first-", i))
 	}
-	l.hears(ctx, b, a, "formal")
-	if r := a.ask(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", "gray", "tag", "blue")); !r.ok() {
+	l.checkPropagation(ctx, b, a, "formal")
+	if r := a.callPatiently(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", "gray", "tag", "blue")); !r.ok() {
 		t.Fatal(r)
 	}
-	l.until("the copy for a tag is on all nodes", func() string {
+	l.waitUntil("the copy for a tag is on all nodes", func() string {
 		for _, n := range l.all() {
-			if r := n.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G", "tag", "blue")); r.body != "gray" {
+			if r := n.callPatiently(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G", "tag", "blue")); r.body != "gray" {
 				return fmt.Sprint("node ", n.number, ": ", r)
 			}
 		}
@@ -67,114 +67,114 @@ func testDatabase(t *testing.T, db database.Server) {
 
 	l.login(ctx)
 
-	l.say("no node can tell another anything")
+	l.logf("no node can tell another anything")
 	for _, x := range l.all() {
 		for _, y := range l.all() {
 			if x != y {
-				l.mesh.set(x.number, y.number, weather{hold: true})
+				l.mesh.set(x.number, y.number, impairment{hold: true})
 			}
 		}
 	}
 	for i := range 3 {
-		l.hears(ctx, l.nodes[(i+1)%3], l.nodes[i], fmt.Sprint("found ", i))
+		l.checkPropagation(ctx, l.nodes[(i+1)%3], l.nodes[i], fmt.Sprint("found ", i))
 	}
-	if r := a.ask(ctx, http.MethodDelete, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "true" {
+	if r := a.callPatiently(ctx, http.MethodDelete, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "true" {
 		t.Fatal(r)
 	}
-	l.until("a removal is on all nodes", func() string { return l.all404(ctx) })
+	l.waitUntil("a removal is on all nodes", func() string { return l.all404(ctx) })
 	l.mesh.heal()
-	l.tells(ctx, a, b, "healed")
+	l.checkPeerNotification(ctx, a, b, "healed")
 
 	l.kill(c)
-	l.tells(ctx, a, b, "away")
-	l.hears(ctx, b, a, "while one is away")
+	l.checkPeerNotification(ctx, a, b, "away")
+	l.checkPropagation(ctx, b, a, "while one is away")
 	l.start(c)
-	l.until("the node that was away has it", func() string {
-		if r := c.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "while one is away" {
+	l.waitUntil("the node that was away has it", func() string {
+		if r := c.callPatiently(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "while one is away" {
 			return r.String()
 		}
 		return ""
 	})
-	l.tells(ctx, b, c, "again")
+	l.checkPeerNotification(ctx, b, c, "again")
 }
 
 // checkPeerNotification checks that a listener on one node is woken by a write that only the
 // writing node can report. Lost notifications are not retried, so the write is repeated.
-func (l *lab) tells(ctx context.Context, from, to *node, dataID string) {
+func (l *harness) checkPeerNotification(ctx context.Context, from, to *node, dataID string) {
 	l.t.Helper()
-	heard, version := l.listener(ctx, to, dataID, "TOLD", ""), 0
-	l.until(fmt.Sprintf("node %d tells node %d", from.number, to.number), func() string {
-		if len(heard) > 0 {
+	notified, version := l.startLongPoll(ctx, to, dataID, "TOLD", ""), 0
+	l.waitUntil(fmt.Sprintf("node %d tells node %d", from.number, to.number), func() string {
+		if len(notified) > 0 {
 			return ""
 		}
 		version++
 		return "no news of the write that was answered " +
-			from.ask(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", dataID, "group", "TOLD", "content", strconv.Itoa(version))).String()
+			from.callPatiently(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", dataID, "group", "TOLD", "content", strconv.Itoa(version))).String()
 	})
-	if r := <-heard; !strings.Contains(r.body, dataID) {
+	if r := <-notified; !strings.Contains(r.body, dataID) {
 		l.t.Fatalf("the listener on node %d was answered %v", to.number, r)
 	}
-	if r := to.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", dataID, "group", "TOLD")); !r.ok() {
+	if r := to.callPatiently(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", dataID, "group", "TOLD")); !r.ok() {
 		l.t.Errorf("node %d reads %v", to.number, r)
 	}
 }
 
 // checkPropagation publishes on one node, and checks that a listener on another node is woken and
 // reads the content.
-func (l *lab) hears(ctx context.Context, to, from *node, content string) {
+func (l *harness) checkPropagation(ctx context.Context, to, from *node, content string) {
 	l.t.Helper()
 	page := values("dataId", "page", "group", "G")
-	var there reply
-	l.until("both have the same", func() string {
-		there = to.ask(ctx, http.MethodGet, "/v1/cs/configs", page)
-		if here := from.ask(ctx, http.MethodGet, "/v1/cs/configs", page); here.status != there.status || here.body != there.body {
-			return fmt.Sprint(here, " and ", there)
+	var target reply
+	l.waitUntil("both have the same", func() string {
+		target = to.callPatiently(ctx, http.MethodGet, "/v1/cs/configs", page)
+		if source := from.callPatiently(ctx, http.MethodGet, "/v1/cs/configs", page); source.status != target.status || source.body != target.body {
+			return fmt.Sprint(source, " and ", target)
 		}
 		return ""
 	})
 	sum := ""
-	if there.ok() {
-		sum = fmt.Sprintf("%x", md5.Sum([]byte(there.body)))
+	if target.ok() {
+		sum = fmt.Sprintf("%x", md5.Sum([]byte(target.body)))
 	}
-	heard := l.listener(ctx, to, "page", "G", sum)
-	if r := from.ask(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", content)); r.body != "true" {
+	notified := l.startLongPoll(ctx, to, "page", "G", sum)
+	if r := from.callPatiently(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", content)); r.body != "true" {
 		l.t.Fatalf("publish on node %d: %v", from.number, r)
 	}
-	if r := <-heard; !strings.Contains(r.body, "page") {
+	if r := <-notified; !strings.Contains(r.body, "page") {
 		l.t.Errorf("the listener on node %d was answered %v", to.number, r)
 	}
-	if got := to.ask(ctx, http.MethodGet, "/v1/cs/configs", page); got.body != content {
+	if got := to.callPatiently(ctx, http.MethodGet, "/v1/cs/configs", page); got.body != content {
 		l.t.Errorf("node %d reads %v, want %q", to.number, got, content)
 	}
 }
 
 // startLongPoll starts a long poll for a config, and returns once it is waiting on the node. The
 // channel receives the response.
-func (l *lab) listener(ctx context.Context, n *node, dataID, group, sum string) <-chan reply {
+func (l *harness) startLongPoll(ctx context.Context, n *node, dataID, group, sum string) <-chan reply {
 	l.t.Helper()
-	heard := make(chan reply, 1)
+	notified := make(chan reply, 1)
 	go func() {
-		heard <- n.ask(ctx, http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", dataID+"\x02"+group+"\x02"+sum+"\x01"),
+		notified <- n.callPatiently(ctx, http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", dataID+"\x02"+group+"\x02"+sum+"\x01"),
 			"Long-Pulling-Timeout", strconv.FormatInt(wait.Limit.Milliseconds(), 10))
 	}()
-	l.until("the listener waits", func() string {
-		r := n.ask(ctx, http.MethodGet, "/v1/cs/configs/listener", values("dataId", dataID, "group", group), "Authorization", "Bearer "+l.token)
+	l.waitUntil("the listener waits", func() string {
+		r := n.callPatiently(ctx, http.MethodGet, "/v1/cs/configs/listener", values("dataId", dataID, "group", group), "Authorization", "Bearer "+l.token)
 		if !strings.Contains(r.body, "127.0.0.1") {
 			return r.String()
 		}
 		return ""
 	})
-	return heard
+	return notified
 }
 
 // login creates the administrator and the user ann, and checks that logins and logouts work across
 // nodes. It stores the administrator's token in l.token.
-func (l *lab) login(ctx context.Context) {
+func (l *harness) login(ctx context.Context) {
 	l.t.Helper()
 	a, b := l.nodes[0], l.nodes[1]
 	in := func(n *node, user, password string) func() string {
 		return func() string {
-			r := n.ask(ctx, http.MethodPost, "/v1/auth/login", values("username", user, "password", password))
+			r := n.callPatiently(ctx, http.MethodPost, "/v1/auth/login", values("username", user, "password", password))
 			_, rest, found := strings.Cut(r.body, `"accessToken":"`)
 			if !r.ok() || !found {
 				return r.String()
@@ -183,27 +183,27 @@ func (l *lab) login(ctx context.Context) {
 			return ""
 		}
 	}
-	if r := a.ask(ctx, http.MethodPost, "/v1/auth/users/admin", values("password", "first")); !r.ok() {
+	if r := a.callPatiently(ctx, http.MethodPost, "/v1/auth/users/admin", values("password", "first")); !r.ok() {
 		l.t.Fatal(r)
 	}
-	l.until("the administrator that node 0 made can log in at node 1", in(b, "nacos", "first"))
+	l.waitUntil("the administrator that node 0 made can log in at node 1", in(b, "nacos", "first"))
 	admin := l.token
-	if r := b.ask(ctx, http.MethodPost, "/v1/auth/users", values("username", "ann", "password", "secret"), "Authorization", "Bearer "+admin); !r.ok() {
+	if r := b.callPatiently(ctx, http.MethodPost, "/v1/auth/users", values("username", "ann", "password", "secret"), "Authorization", "Bearer "+admin); !r.ok() {
 		l.t.Fatal(r)
 	}
-	l.until("a user that node 1 made can log in at node 0", in(a, "ann", "secret"))
+	l.waitUntil("a user that node 1 made can log in at node 0", in(a, "ann", "secret"))
 	ann := l.token
-	l.until("her token counts at node 2", func() string {
-		if r := l.nodes[2].ask(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); !r.ok() {
+	l.waitUntil("her token counts at node 2", func() string {
+		if r := l.nodes[2].callPatiently(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); !r.ok() {
 			return r.String()
 		}
 		return ""
 	})
-	if r := a.ask(ctx, http.MethodPost, "/v1/auth/logout", nil, "Authorization", "Bearer "+ann); !r.ok() {
+	if r := a.callPatiently(ctx, http.MethodPost, "/v1/auth/logout", nil, "Authorization", "Bearer "+ann); !r.ok() {
 		l.t.Fatal(r)
 	}
-	l.until("and no more when she has logged out at node 0", func() string {
-		if r := l.nodes[2].ask(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); r.ok() {
+	l.waitUntil("and no more when she has logged out at node 0", func() string {
+		if r := l.nodes[2].callPatiently(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); r.ok() {
 			return r.String()
 		}
 		return ""
@@ -211,9 +211,9 @@ func (l *lab) login(ctx context.Context) {
 	l.token = admin
 }
 
-func (l *lab) all404(ctx context.Context) string {
+func (l *harness) all404(ctx context.Context) string {
 	for _, n := range l.all() {
-		if r := n.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.status != http.StatusNotFound {
+		if r := n.callPatiently(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.status != http.StatusNotFound {
 			return fmt.Sprint("node ", n.number, ": ", r)
 		}
 	}

@@ -18,20 +18,20 @@ import (
 
 // noExpiryMetadata is for instances that will be deregistered. They never expire, so expiry cannot
 // hide a lost deregistration.
-const lasting = `{"preserved.ip.delete.timeout":"86400000"}`
+const noExpiryMetadata = `{"preserved.ip.delete.timeout":"86400000"}`
 
 // heartbeatInterval is the mean time between heartbeats. It is shorter than in the SDKs, to
 // increase the load.
-const beatEvery = 2 * time.Second
+const heartbeatInterval = 2 * time.Second
 
 // ledger records the expected state of each instance, and counts the clients' operations.
 type ledger struct {
-	mu    sync.Mutex           // guards the following fields
-	live  map[string]bool      // registered and sending heartbeats; every node must list these
-	maybe map[string]bool      // may or may not be listed; true if the instance must expire
-	gone  map[string]time.Time // when the deregistration was acknowledged; must not be listed again
-	fresh map[string]int32     // deregistered but not yet verified on all nodes; the crash count at the time
-	count map[string]int
+	mu           sync.Mutex           // guards the following fields
+	live         map[string]bool      // registered and sending heartbeats; every node must list these
+	maybe        map[string]bool      // may or may not be listed; true if the instance must expire
+	deregistered map[string]time.Time // when the deregistration was acknowledged; must not be listed again
+	unconfirmed  map[string]int32     // deregistered but not yet verified on all nodes; the crash count at the time
+	count        map[string]int
 
 	// The following fields serve the checks in invariant_test.go.
 	liveSince           map[string]time.Time
@@ -41,18 +41,18 @@ type ledger struct {
 
 func newLedger() *ledger {
 	return &ledger{
-		live: map[string]bool{}, maybe: map[string]bool{}, gone: map[string]time.Time{}, fresh: map[string]int32{}, count: map[string]int{},
+		live: map[string]bool{}, maybe: map[string]bool{}, deregistered: map[string]time.Time{}, unconfirmed: map[string]int32{}, count: map[string]int{},
 		liveSince: map[string]time.Time{}, hidden: map[string]bool{}, required: map[string]time.Time{}, forbidden: map[string]time.Time{},
 	}
 }
 
 // allowLostDeregistrations permits unconfirmed deregistrations to be lost if a node has crashed
 // since, because that node may have acknowledged them without replicating them.
-func (g *ledger) doubt(deaths int32) {
+func (g *ledger) allowLostDeregistrations(crashes int32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for i, before := range g.fresh {
-		if before != deaths {
+	for i, before := range g.unconfirmed {
+		if before != crashes {
 			g.maybe[i] = false
 		}
 	}
@@ -63,16 +63,16 @@ func (g *ledger) doubt(deaths int32) {
 func (g *ledger) confirm() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	clear(g.fresh)
+	clear(g.unconfirmed)
 }
 
-func (g *ledger) note(what string) {
+func (g *ledger) countEvent(what string) {
 	g.mu.Lock()
 	g.count[what]++
 	g.mu.Unlock()
 }
 
-func (g *ledger) isLive(i instance) {
+func (g *ledger) markLive(i instance) {
 	g.mu.Lock()
 	delete(g.maybe, i.String())
 	if !g.live[i.String()] {
@@ -81,18 +81,18 @@ func (g *ledger) isLive(i instance) {
 	g.mu.Unlock()
 }
 
-func (g *ledger) mayBe(i instance, expires bool) {
+func (g *ledger) markUncertain(i instance, expires bool) {
 	g.mu.Lock()
 	delete(g.live, i.String())
 	g.maybe[i.String()] = expires
 	g.mu.Unlock()
 }
 
-func (g *ledger) isGone(i instance, deaths int32) {
+func (g *ledger) markDeregistered(i instance, crashes int32) {
 	g.mu.Lock()
 	delete(g.live, i.String())
 	delete(g.maybe, i.String())
-	g.gone[i.String()], g.fresh[i.String()] = time.Now(), deaths
+	g.deregistered[i.String()], g.unconfirmed[i.String()] = time.Now(), crashes
 	g.mu.Unlock()
 }
 
@@ -116,7 +116,7 @@ func (i instance) form(more ...string) url.Values {
 
 // provider is a simulated client that registers one instance after another.
 type provider struct {
-	w      *world
+	w      *workload
 	name   int
 	stable bool // never replaces its first instance
 	silent bool // will abandon its current instance without deregistering
@@ -132,102 +132,102 @@ func (p *provider) run(ctx context.Context) {
 		i := instance{p.w.service(p.name), fmt.Sprintf("10.1.%d.%d", p.name/200, 1+p.name%200), 1000 + p.turn}
 		p.turn++
 		p.silent = p.rand.IntN(5) == 0
-		tainted := p.register(ctx, i)
+		inFlight := p.register(ctx, i)
 		if p.turn == 1 {
-			p.w.begun.Add(1)
+			p.w.startedProviders.Add(1)
 		}
 		p.w.gate.leave()
 		if ctx.Err() != nil {
 			return
 		}
 		for beats := 3 + p.rand.IntN(12); beats > 0 || p.stable; beats-- {
-			if !p.beat(ctx, i, &tainted) {
+			if !p.heartbeat(ctx, i, &inFlight) {
 				return
 			}
 		}
-		if !p.w.gate.enterBeating(ctx, func() bool { return p.beat(ctx, i, &tainted) }) {
+		if !p.w.gate.enterBeating(ctx, func() bool { return p.heartbeat(ctx, i, &inFlight) }) {
 			return
 		}
-		p.leave(ctx, i, tainted)
+		p.leave(ctx, i, inFlight)
 		p.w.gate.leave()
 	}
 }
 
 // register tries random nodes until one accepts the instance. It reports whether a failed attempt
 // may still be in flight.
-func (p *provider) register(ctx context.Context, i instance) (tainted bool) {
-	p.w.book.mayBe(i, false)
+func (p *provider) register(ctx context.Context, i instance) (inFlight bool) {
+	p.w.ledger.markUncertain(i, false)
 	form := i.form()
 	if !p.stable && !p.silent {
-		form.Set("metadata", lasting)
+		form.Set("metadata", noExpiryMetadata)
 	}
 	for ctx.Err() == nil {
-		r := p.w.any(p.rand).call(ctx, http.MethodPost, "/v1/ns/instance", form)
+		r := p.w.randomNode(p.rand).call(ctx, http.MethodPost, "/v1/ns/instance", form)
 		if r.ok() {
-			p.w.book.isLive(i)
-			p.w.book.note("register")
-			return tainted
+			p.w.ledger.markLive(i)
+			p.w.ledger.countEvent("register")
+			return inFlight
 		}
-		p.w.book.note("register failed")
-		tainted = tainted || r.sent
+		p.w.ledger.countEvent("register failed")
+		inFlight = inFlight || r.sent
 		pause(ctx, 50*time.Millisecond)
 	}
-	return tainted
+	return inFlight
 }
 
 // heartbeat waits about one interval and sends a heartbeat, trying up to three random nodes. It
 // registers the instance again if the node does not have it. It returns false once ctx is done.
-func (p *provider) beat(ctx context.Context, i instance, tainted *bool) bool {
-	pause(ctx, beatEvery/2+rand.N(beatEvery))
+func (p *provider) heartbeat(ctx context.Context, i instance, inFlight *bool) bool {
+	pause(ctx, heartbeatInterval/2+rand.N(heartbeatInterval))
 	for try := range 3 {
 		if ctx.Err() != nil {
 			return false
 		}
-		r := p.w.any(p.rand).call(ctx, http.MethodPut, "/v1/ns/instance/beat", i.form())
+		r := p.w.randomNode(p.rand).call(ctx, http.MethodPut, "/v1/ns/instance/beat", i.form())
 		switch {
 		case r.ok() && strings.Contains(r.body, "20404"):
-			p.w.book.note("beat: unknown instance")
-			*tainted = p.register(ctx, i) || *tainted
+			p.w.ledger.countEvent("beat: unknown instance")
+			*inFlight = p.register(ctx, i) || *inFlight
 			return ctx.Err() == nil
 		case r.ok():
-			p.w.book.note("beat")
+			p.w.ledger.countEvent("beat")
 			return true
 		}
-		p.w.book.note(fmt.Sprintf("beat failed %d", try+1))
+		p.w.ledger.countEvent(fmt.Sprintf("beat failed %d", try+1))
 	}
 	return ctx.Err() == nil
 }
 
 // leave deregisters the instance, or abandons it if p.silent is set.
-func (p *provider) leave(ctx context.Context, i instance, tainted bool) {
-	p.w.book.release(i)
+func (p *provider) leave(ctx context.Context, i instance, inFlight bool) {
+	p.w.ledger.release(i)
 	if p.silent {
-		p.w.book.mayBe(i, true)
-		p.w.book.note("ended without a word")
+		p.w.ledger.markUncertain(i, true)
+		p.w.ledger.countEvent("ended without a word")
 		return
 	}
-	deaths := p.w.l.deaths.Load()
+	crashes := p.w.l.crashes.Load()
 	for ctx.Err() == nil {
-		n := p.w.any(p.rand)
+		n := p.w.randomNode(p.rand)
 		if r := n.call(ctx, http.MethodDelete, "/v1/ns/instance", i.form()); r.ok() {
-			p.w.book.note("deregister")
-			if !tainted { // otherwise a registration may still be in flight
-				p.w.book.isGone(i, deaths)
+			p.w.ledger.countEvent("deregister")
+			if !inFlight { // otherwise a registration may still be in flight
+				p.w.ledger.markDeregistered(i, crashes)
 			}
 			return
 		}
-		p.w.book.note("deregister failed")
+		p.w.ledger.countEvent("deregister failed")
 		pause(ctx, 50*time.Millisecond)
 	}
 }
 
 // listInstances returns a node's instances of a service, mapped to whether they are healthy.
-func (n *node) listed(ctx context.Context, service string) (map[string]bool, error) {
+func (n *node) listInstances(ctx context.Context, service string) (map[string]bool, error) {
 	r := n.call(ctx, http.MethodGet, "/v1/ns/instance/list", values("serviceName", service))
 	if !r.ok() {
 		return nil, fmt.Errorf("node %d, list of %s: %v", n.number, service, r)
 	}
-	out, err := hosts(service, []byte(r.body))
+	out, err := parseHosts(service, []byte(r.body))
 	if err != nil {
 		return nil, fmt.Errorf("node %d, list of %s: %w", n.number, service, err)
 	}
@@ -235,7 +235,7 @@ func (n *node) listed(ctx context.Context, service string) (map[string]bool, err
 }
 
 // parseHosts decodes an instance list into a map from instance to health.
-func hosts(service string, list []byte) (map[string]bool, error) {
+func parseHosts(service string, list []byte) (map[string]bool, error) {
 	var body struct {
 		Hosts []struct {
 			IP      string
@@ -254,19 +254,19 @@ func hosts(service string, list []byte) (map[string]bool, error) {
 }
 
 // findListMismatch describes how a node's lists differ from the live instances, or returns "".
-func (w *world) exact(ctx context.Context, n *node) string {
+func (w *workload) findListMismatch(ctx context.Context, n *node) string {
 	var wrong []string
 	for _, service := range w.names {
-		got, err := n.listed(ctx, service)
+		got, err := n.listInstances(ctx, service)
 		if err != nil {
 			return err.Error()
 		}
-		wrong = append(wrong, w.book.compare(service, got)...)
+		wrong = append(wrong, w.ledger.compare(service, got)...)
 	}
-	return complaint(fmt.Sprintf("node %d", n.number), wrong)
+	return formatProblems(fmt.Sprintf("node %d", n.number), wrong)
 }
 
-func complaint(who string, wrong []string) string {
+func formatProblems(who string, wrong []string) string {
 	if len(wrong) == 0 {
 		return ""
 	}
@@ -290,7 +290,7 @@ func (g *ledger) compare(service string, got map[string]bool) (wrong []string) {
 	}
 	for i := range got {
 		_, may := g.maybe[i]
-		at, gone := g.gone[i]
+		at, gone := g.deregistered[i]
 		switch {
 		case g.hidden[i]:
 			wrong = append(wrong, "has "+i+", whose version is at 0%")
@@ -306,19 +306,19 @@ func (g *ledger) compare(service string, got map[string]bool) (wrong []string) {
 
 // pollLists polls the instance lists of one node, as a subscriber does. A service with live
 // instances must never look empty.
-func (w *world) watch(ctx context.Context, n *node) {
+func (w *workload) pollLists(ctx context.Context, n *node) {
 	for s := 0; ctx.Err() == nil; s = (s + 1) % len(w.names) {
 		pause(ctx, 2*w.pace)
 		service, sent := w.names[s], time.Now()
-		got, err := n.listed(ctx, service)
+		got, err := n.listInstances(ctx, service)
 		if err != nil {
-			w.book.note("list failed")
+			w.ledger.countEvent("list failed")
 			continue
 		}
-		w.book.note("list")
+		w.ledger.countEvent("list")
 		w.checkList(fmt.Sprint("an HTTP list from node ", n.number), service, got, sent)
 		if len(got) == 0 && s < w.services && ctx.Err() == nil {
-			w.l.say("EMPTY: node %d lists nothing of %s", n.number, service)
+			w.l.logf("EMPTY: node %d lists nothing of %s", n.number, service)
 			w.l.t.Errorf("node %d lists nothing of %s", n.number, service)
 		}
 	}

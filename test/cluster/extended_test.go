@@ -19,7 +19,7 @@ import (
 )
 
 // faultsPerCluster is how many random faults are injected into one cluster.
-const perCluster = 20
+const faultsPerCluster = 20
 
 // TestExtendedFaults is TestFaults with the full workload, longer and silent faults, and each
 // storage type. The long form injects each fault once.
@@ -41,15 +41,15 @@ func TestExtendedFaults(t *testing.T) {
 	} else if only != "" {
 		t.Fatalf("unknown PHAROS_STORAGE %q; use one of %v", only, kinds)
 	}
-	first := seedOf(t)
+	first := randomSeed(t)
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			if count <= 0 {
 				injectEach(t, kind, first)
 			}
-			for left, seed := count, first; left > 0; left, seed = left-perCluster, seed+1 {
-				n := min(left, perCluster)
+			for remaining, seed := count, first; remaining > 0; remaining, seed = remaining-faultsPerCluster, seed+1 {
+				n := min(remaining, faultsPerCluster)
 				if !t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { injectRandom(t, kind, seed, n) }) {
 					t.Fatalf("run it again with PHAROS_SEED=%d make faults STORAGE=%s FAULTS=%d", seed, kind, n)
 				}
@@ -89,7 +89,7 @@ func injectRandom(t *testing.T, kind string, seed uint64, count int) {
 
 // scenario is one cluster under the full workload.
 type scenario struct {
-	*world
+	*workload
 
 	storage     string
 	faults      []fault
@@ -108,27 +108,27 @@ func newScenario(t *testing.T, kind string, seed uint64) *scenario {
 	t.Helper()
 	f := newFirewall(t)
 	db := startStorage(t, kind)
-	l := newLabBehind(t, f, 3, seed, server.ClusterOptions{Settings: db.settings})
+	l := newHarnessWithFirewall(t, f, 3, seed, server.ClusterOptions{Settings: db.settings})
 	l.login(t.Context())
 
-	much := load{services: 2, stable: 2, moving: 2, writers: 2, rivals: 2, pace: 500 * time.Millisecond, rivalPace: 5, extended: true}
+	options := workloadOptions{services: 2, stable: 2, moving: 2, writers: 2, rivals: 2, pace: 500 * time.Millisecond, rivalPace: 5, extended: true}
 	if os.Getenv("PHAROS_LOAD") == "heavy" {
-		much = load{services: 6, stable: 3, moving: 4, writers: 4, rivals: 4, pace: 50 * time.Millisecond, extended: true}
+		options = workloadOptions{services: 6, stable: 3, moving: 4, writers: 4, rivals: 4, pace: 50 * time.Millisecond, extended: true}
 	}
-	l.pollPause = much.pace / 2
-	w := newWorld(l, seed, much)
+	l.pollPause = options.pace / 2
+	w := newWorkload(l, seed, options)
 	s := &scenario{
-		world: w, storage: kind, faults: selected(slices.Concat(db.faults(), silentFaults(), faults())), rand: rand.New(rand.NewPCG(seed, 2)),
+		workload: w, storage: kind, faults: selectFaults(slices.Concat(db.faults(), silentFaults(), faults())), rand: rand.New(rand.NewPCG(seed, 2)),
 		sets: &changeSets{w: w, now: make(chan struct{})}, revocations: &revocations{w: w},
 	}
 	s.startProviders()
 	w.wg.Go(s.sets.write)
 	w.checks = []check{
-		{"every change set is whole", s.sets.incomplete},
-		{"every node denies the revoked credentials", s.revocations.accepted},
+		{"every change set is whole", s.sets.findIncomplete},
+		{"every node denies the revoked credentials", s.revocations.findAccepted},
 		{"the rollouts are unchanged", s.changedRollout},
 	}
-	w.settle()
+	w.verify()
 	return s
 }
 
@@ -140,17 +140,17 @@ func (s *scenario) startProviders() {
 			values("serviceName", service, "instances", "version=2", "share", share, "guard", "none", "force", "true"))
 	}
 	dark := s.provide(0, darkService, "2", 1, false)
-	s.book.hide(dark[0])
+	s.ledger.hide(dark[0])
 	all := slices.Concat(dark,
 		s.provide(1, darkService, "1", 2, false),
 		s.provide(2, canaryService, "2", 1, false),
 		s.provide(3, canaryService, "1", 2, false),
 		s.provide(4, s.service(0), "1", 8, true),
 		s.provide(5, s.service(1), "1", 3, true))
-	s.l.until("the gRPC providers have registered", func() string {
-		s.book.mu.Lock()
-		defer s.book.mu.Unlock()
-		if i := slices.IndexFunc(all, func(i instance) bool { return s.book.liveSince[i.String()].IsZero() }); i >= 0 {
+	s.l.waitUntil("the gRPC providers have registered", func() string {
+		s.ledger.mu.Lock()
+		defer s.ledger.mu.Unlock()
+		if i := slices.IndexFunc(all, func(i instance) bool { return s.ledger.liveSince[i.String()].IsZero() }); i >= 0 {
 			return all[i].String()
 		}
 		return ""
@@ -182,36 +182,36 @@ func (s *scenario) changedRollout() string {
 
 // applies reports whether a fault can be injected. The node with the small disk may have been replaced.
 func (s *scenario) applies(f fault) bool {
-	return !f.smallDisk || s.l.small != nil && s.l.small.pid.Load() != 0
+	return !f.smallDisk || s.l.smallDiskNode != nil && s.l.smallDiskNode.pid.Load() != 0
 }
 
 // inject injects one fault, and waits until the cluster has recovered.
 func (s *scenario) inject(f fault) {
 	s.l.t.Helper()
-	between := func(least, most time.Duration) time.Duration {
-		return least + time.Duration(s.rand.Int64N(int64(most-least))).Round(time.Millisecond)
+	between := func(minDelay, maxDelay time.Duration) time.Duration {
+		return minDelay + time.Duration(s.rand.Int64N(int64(maxDelay-minDelay))).Round(time.Millisecond)
 	}
-	if s.lasts = between(2*time.Second, 10*time.Second); s.rand.IntN(6) == 0 {
-		s.lasts = between(20*time.Second, 40*time.Second) // longer than the timeouts of members and heartbeats
+	if s.faultDuration = between(2*time.Second, 10*time.Second); s.rand.IntN(6) == 0 {
+		s.faultDuration = between(20*time.Second, 40*time.Second) // longer than the timeouts of members and heartbeats
 	}
-	s.revocations.prepare(between(0, s.lasts))
-	s.l.say("---- %s, %v", f.name, s.lasts)
-	s.sets.hurry()
-	rest(between(0, 20*time.Millisecond))
-	f.do(s.world)
-	s.settle()
-	s.l.say("survived on %s: %s", s.storage, f.name)
+	s.revocations.prepare(between(0, s.faultDuration))
+	s.l.logf("---- %s, %v", f.name, s.faultDuration)
+	s.sets.writeNow()
+	sleep(between(0, 20*time.Millisecond))
+	f.inject(s.workload)
+	s.verify()
+	s.l.logf("survived on %s: %s", s.storage, f.name)
 }
 
 // finish runs the checks that are too slow to run after each fault.
 func (s *scenario) finish() {
 	s.l.t.Helper()
 	s.sets.recheck()
-	s.forget()
-	s.settle()
+	s.waitForExpiry()
+	s.verify()
 }
 
 // selectFaults returns the faults that match PHAROS_ONLY.
-func selected(all []fault) []fault {
+func selectFaults(all []fault) []fault {
 	return slices.DeleteFunc(all, func(f fault) bool { return !strings.Contains(f.name, os.Getenv("PHAROS_ONLY")) })
 }

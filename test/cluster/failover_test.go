@@ -30,7 +30,7 @@ func TestFailover(t *testing.T) {
 	}
 	var took []time.Duration
 	for i := range kills {
-		old := leaderOf(t, nodes)
+		old := waitForLeader(t, nodes)
 		other := nodes[(old+1+i%2)%3]
 		publish(t, other, "before", i)
 		began := time.Now()
@@ -44,10 +44,10 @@ func TestFailover(t *testing.T) {
 }
 
 // waitForLeader waits until the first node reports a leader, and returns the leader's index.
-func leaderOf(t *testing.T, nodes []*node) (found int) {
+func waitForLeader(t *testing.T, nodes []*node) (found int) {
 	t.Helper()
 	wait.True(t, "there is a leader", func() bool {
-		m := leading.FindStringSubmatch(nodes[0].ask(t.Context(), http.MethodGet, "/v1/core/cluster/nodes", nil).body)
+		m := leaderPattern.FindStringSubmatch(nodes[0].callPatiently(t.Context(), http.MethodGet, "/v1/core/cluster/nodes", nil).body)
 		found = slices.IndexFunc(nodes, func(n *node) bool { return m != nil && m[2] == strconv.Itoa(n.Port-1000) })
 		return found >= 0
 	})
@@ -59,7 +59,7 @@ func publish(t *testing.T, n *node, key string, i int) {
 	t.Helper()
 	var r reply
 	wait.True(t, "there is a leader to publish "+key, func() bool {
-		r = n.ask(t.Context(), http.MethodPost, "/v1/cs/configs", values("dataId", key, "group", "failover", "content", strconv.Itoa(i)))
+		r = n.callPatiently(t.Context(), http.MethodPost, "/v1/cs/configs", values("dataId", key, "group", "failover", "content", strconv.Itoa(i)))
 		return r.status != http.StatusServiceUnavailable
 	})
 	if !r.ok() {

@@ -27,38 +27,38 @@ func seedFrom(t *testing.T, own uint64) uint64 {
 //	PHAROS_SEED=n      the same draws again
 func TestFaults(t *testing.T) {
 	t.Parallel()
-	seed := seedOf(t)
-	much := usual()
+	seed := randomSeed(t)
+	options := defaultOptions()
 	if os.Getenv("PHAROS_LOAD") == "durable" {
-		much.services = 0
+		options.services = 0
 	}
-	l := newLab(t, 3, seed, server.ClusterOptions{})
-	w := newWorld(l, seed, much)
-	for _, f := range selected(faults()) {
-		if f.smallDisk && l.small == nil {
+	l := newHarness(t, 3, seed, server.ClusterOptions{})
+	w := newWorkload(l, seed, options)
+	for _, f := range selectFaults(faults()) {
+		if f.smallDisk && l.smallDiskNode == nil {
 			t.Run(f.name, func(t *testing.T) { need.Missing(t, "root's right to mount a file system") })
 			continue
 		}
-		l.say("---- %s", f.name)
-		f.do(w)
-		w.settle()
+		l.logf("---- %s", f.name)
+		f.inject(w)
+		w.verify()
 	}
 	if w.services > 0 {
-		w.forget()
+		w.waitForExpiry()
 	}
 }
 
 // TestWorkloadWithoutFaults checks that the workload and its checks pass on a healthy standalone
 // server.
-func TestAlone(t *testing.T) {
+func TestWorkloadWithoutFaults(t *testing.T) {
 	t.Parallel()
-	seed := seedOf(t)
-	l := newLab(t, 1, seed, server.ClusterOptions{Settings: map[string]string{"pharos.mode": "standalone"}})
-	w := newWorld(l, seed, usual())
+	seed := randomSeed(t)
+	l := newHarness(t, 1, seed, server.ClusterOptions{Settings: map[string]string{"pharos.mode": "standalone"}})
+	w := newWorkload(l, seed, defaultOptions())
 	wait.True(t, "the load has published and deregistered", func() bool {
-		w.book.mu.Lock()
-		defer w.book.mu.Unlock()
-		return w.book.count["publish"] >= 20 && w.book.count["deregister"] > 0
+		w.ledger.mu.Lock()
+		defer w.ledger.mu.Unlock()
+		return w.ledger.count["publish"] >= 20 && w.ledger.count["deregister"] > 0
 	})
-	w.settle()
+	w.verify()
 }

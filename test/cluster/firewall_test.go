@@ -95,7 +95,7 @@ func (f *firewall) openedBy(n *node) string { return fmt.Sprint("ct mark ", f.gr
 
 // sent matches the packets from one node to another, whichever of them opened the connection.
 func (f *firewall) sent(from, to *node) []string {
-	return []string{f.openedBy(from) + " ip daddr " + to.known, f.openedBy(to) + " ip saddr " + from.known}
+	return []string{f.openedBy(from) + " ip daddr " + to.advertised, f.openedBy(to) + " ip saddr " + from.advertised}
 }
 
 // host matches the packets to and from an IP address.

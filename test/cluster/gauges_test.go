@@ -17,7 +17,7 @@ import (
 const (
 	mb = 1 << 20
 	// minSamples is the smallest number of samples that has a middle and an end.
-	leastSamples = 3
+	minSamples = 3
 )
 
 // reading holds one sample of a node's measurements, by name.
@@ -56,7 +56,7 @@ func allGauges() []gauge {
 
 // gauges samples the nodes of a soak.
 type gauges struct {
-	w       *world
+	w       *workload
 	churn   *churn
 	dir     string      // directory for the heap profiles
 	samples [][]reading // indexed by time, then node
@@ -75,7 +75,7 @@ func (g *gauges) sample() {
 		for _, x := range allGauges() {
 			line = append(line, fmt.Sprintf("%s %.5g", x.name, rounded(r[x.name])))
 		}
-		l.say("node %d: %s; CPU %.0f s", n.number, strings.Join(line, ", "), n.CPU().Seconds())
+		l.logf("node %d: %s; CPU %.0f s", n.number, strings.Join(line, ", "), n.CPU().Seconds())
 	}
 	g.samples = append(g.samples, all)
 }
@@ -87,13 +87,13 @@ func (g *gauges) read(n *node) reading {
 	n.client.CloseIdleConnections()
 	var heap reply
 	for range 2 { // each profile forces a GC; the second empties the pools of large compressors
-		heap = n.ask(g.w.ctx, http.MethodGet, "/v3/admin/core/profile", values("kind", "heap"), l.bearer()...)
+		heap = n.callPatiently(g.w.ctx, http.MethodGet, "/v3/admin/core/profile", values("kind", "heap"), l.bearer()...)
 	}
-	page := n.ask(g.w.ctx, http.MethodGet, "/actuator/prometheus", nil, l.bearer()...)
+	page := n.callPatiently(g.w.ctx, http.MethodGet, "/actuator/prometheus", nil, l.bearer()...)
 	if !heap.ok() || !page.ok() {
 		l.t.Fatalf("node %d: profile %s; metrics %s", n.number, heap, page)
 	}
-	if n == g.w.spared {
+	if n == g.w.neverRestarted {
 		if err := os.WriteFile(filepath.Join(g.dir, fmt.Sprintf("heap-%03d", len(g.samples))), []byte(heap.body), 0o600); err != nil {
 			l.t.Fatal(err)
 		}
@@ -107,16 +107,16 @@ func (g *gauges) read(n *node) reading {
 		}
 		return v
 	}
-	r := disk(n.Dir)
+	r := diskUsage(n.Dir)
 	r["heap MB"], r["RSS MB"] = metric("go_gc_heap_live_bytes")/mb, float64(n.RSS())/mb
 	r["goroutines"], r["open files"] = metric("go_goroutines"), metric("process_open_fds")
-	r["names"], r["entries"] = float64(g.churn.names()), metric("pharos_raft_commit_index")
+	r["names"], r["entries"] = float64(g.churn.serviceCount()), metric("pharos_raft_commit_index")
 	r["entries after the snapshot"] = max(0, r["entries"]-metric("pharos_raft_snapshot_index"))
 	return r
 }
 
 // diskUsage sums the file sizes in a data directory by store.
-func disk(dir string) reading {
+func diskUsage(dir string) reading {
 	r := reading{}
 	_ = fs.WalkDir(os.DirFS(dir), ".", func(path string, e fs.DirEntry, err error) error {
 		var info fs.FileInfo
@@ -181,16 +181,16 @@ func (g *gauges) limit(node int, x gauge) (limit, value float64) {
 	}
 	base := g.middle(node, x.name)
 	if x.process { // a freshly restarted node may grow to the level of the never restarted one
-		base = max(base, g.middle(g.w.spared.number, x.name))
+		base = max(base, g.middle(g.w.neverRestarted.number, x.name))
 	}
 	more := func(name string) float64 { return g.last(node, name) - g.middle(node, name) }
 	return base + x.slack + x.perName*more("names") + x.perEntry*more("entries"), g.last(node, x.name)
 }
 
 // evaluate logs a table of the measurements, and fails the test for each that exceeds its limit.
-func (g *gauges) judge() {
+func (g *gauges) evaluate() {
 	t := g.w.l.t
-	if len(g.samples) < leastSamples {
+	if len(g.samples) < minSamples {
 		return // the test has failed already
 	}
 	var text strings.Builder
@@ -212,15 +212,15 @@ func (g *gauges) judge() {
 		}
 	}
 	_ = table.Flush() // writes to a Builder cannot fail
-	t.Logf("%d samples; node %d was never restarted\n%s", len(g.samples), g.w.spared.number, &text)
+	t.Logf("%d samples; node %d was never restarted\n%s", len(g.samples), g.w.neverRestarted.number, &text)
 	if t.Failed() {
-		g.keepProfiles()
+		g.saveProfiles()
 	}
 }
 
 // saveProfiles copies the heap profiles of the never restarted node, one per sample, to a directory
 // that outlives the test.
-func (g *gauges) keepProfiles() {
+func (g *gauges) saveProfiles() {
 	dir, err := os.MkdirTemp("", "pharos-soak-")
 	if err == nil {
 		err = os.CopyFS(dir, os.DirFS(g.dir))

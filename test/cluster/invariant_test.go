@@ -14,7 +14,7 @@ import (
 
 // release records that the client of an instance is about to remove it.
 func (g *ledger) release(i instance) {
-	g.mayBe(i, false)
+	g.markUncertain(i, false)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.required, i.String())
@@ -42,7 +42,7 @@ func (g *ledger) pin(began time.Time) {
 			add(g.required, i)
 		}
 	}
-	for i := range g.gone {
+	for i := range g.deregistered {
 		if _, doubted := g.maybe[i]; !doubted {
 			add(g.forbidden, i)
 		}
@@ -78,17 +78,17 @@ func (g *ledger) violations(service string, got map[string]bool, asOf time.Time)
 }
 
 // checkList fails the test if a list breaks an invariant.
-func (w *world) checkList(source, service string, got map[string]bool, asOf time.Time) {
-	if why := complaint(source, w.book.violations(service, got, asOf)); why != "" {
-		w.violation("%s", why)
+func (w *workload) checkList(source, service string, got map[string]bool, asOf time.Time) {
+	if reason := formatProblems(source, w.ledger.violations(service, got, asOf)); reason != "" {
+		w.violation("%s", reason)
 	}
 }
 
 // violation fails the test and adds the reason to the record, unless the clients are shutting down.
-func (w *world) violation(format string, args ...any) {
+func (w *workload) violation(format string, args ...any) {
 	if w.ctx.Err() == nil {
-		why := fmt.Sprintf(format, args...)
-		w.l.say("VIOLATION: %s", why)
-		w.l.t.Error(why)
+		reason := fmt.Sprintf(format, args...)
+		w.l.logf("VIOLATION: %s", reason)
+		w.l.t.Error(reason)
 	}
 }

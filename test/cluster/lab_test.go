@@ -27,11 +27,11 @@ import (
 
 // requestTimeout is how long a workload client waits for a response before it tries another node,
 // as the SDKs do. A slower response does not fail the test.
-const callLimit = 3 * time.Second
+const requestTimeout = 3 * time.Second
 
 // harness is a cluster under test: its nodes, the network between them, and a log of the injected
 // faults.
-type lab struct {
+type harness struct {
 	t    *testing.T
 	rand *rand.Rand // used only by the goroutine that injects faults
 	mesh *mesh
@@ -39,79 +39,79 @@ type lab struct {
 	firewall  *firewall     // nil if no packets are dropped
 	pollPause time.Duration // extra delay between polls in waitUntil, to save CPU
 
-	cluster *server.Cluster
-	began   time.Time
-	block   uint32       // second byte of the nodes' addresses
-	net     int          // third byte of the nodes' addresses
-	small   *node        // the node on a small disk; nil if none could be mounted
-	used    int          // number of addresses allocated
-	token   string       // the administrator's access token; empty before login
-	deaths  atomic.Int32 // number of processes killed without a graceful shutdown
+	cluster       *server.Cluster
+	began         time.Time
+	block         uint32       // second byte of the nodes' addresses
+	net           int          // third byte of the nodes' addresses
+	smallDiskNode *node        // the node on a small disk; nil if none could be mounted
+	used          int          // number of addresses allocated
+	token         string       // the administrator's access token; empty before login
+	crashes       atomic.Int32 // number of processes killed without a graceful shutdown
 
-	mu    sync.Mutex // guards the following fields
-	nodes []*node
-	says  []string
+	mu     sync.Mutex // guards the following fields
+	nodes  []*node
+	events []string
 }
 
 // node is a cluster member. It outlives restarts of its process.
 type node struct {
 	*server.Server
 
-	number int
-	known  string       // the host in the member list
-	pid    atomic.Int32 // 0 while the node is not running
-	client *http.Client
+	number     int
+	advertised string       // the host in the member list
+	pid        atomic.Int32 // 0 while the node is not running
+	client     *http.Client
 
 	unresponsive atomic.Bool // the node is paused or has lost power
 }
 
 // harnessCount counts the harnesses in this process. Each gets its own addresses, because a power
 // loss drops every packet of an address.
-var labs atomic.Uint32
+var harnessCount atomic.Uint32
 
 // newHarness starts n nodes with a mesh between them.
-func newLab(t *testing.T, n int, seed uint64, o server.ClusterOptions) *lab {
+func newHarness(t *testing.T, n int, seed uint64, o server.ClusterOptions) *harness {
 	t.Helper()
-	return newLabBehind(t, nil, n, seed, o)
+	return newHarnessWithFirewall(t, nil, n, seed, o)
 }
 
 // newHarnessWithFirewall is like newHarness, but f can drop the nodes' packets.
-func newLabBehind(t *testing.T, f *firewall, n int, seed uint64, o server.ClusterOptions) *lab {
+func newHarnessWithFirewall(t *testing.T, f *firewall, n int, seed uint64, o server.ClusterOptions) *harness {
 	t.Helper()
 	need.Process(t)
-	l := &lab{t: t, firewall: f, rand: rand.New(rand.NewPCG(seed, 1)), began: time.Now()}
-	l.block, l.net = 2+labs.Add(1)%250, 2*(1+os.Getpid()%120)
+	l := &harness{t: t, firewall: f, rand: rand.New(rand.NewPCG(seed, 1)), began: time.Now()}
+	l.block, l.net = 2+harnessCount.Add(1)%250, 2*(1+os.Getpid()%120)
 	o.Hosts, o.Known = nil, nil
 	for range n {
-		known, host := l.address()
+		known, host := l.allocateAddresses()
 		o.Known, o.Hosts = append(o.Known, known), append(o.Hosts, host)
 	}
 	l.cluster = server.NewCluster(t, n, o)
 	l.mesh = newMesh(t, l.pidOf)
 	for i, s := range l.cluster.Nodes {
 		x := l.add(s, o.Known[i], o.Hosts[i])
-		if i == n-1 && n > 1 && mountSmall(t, s.Dir) {
-			l.small = x
+		if i == n-1 && n > 1 && mountSmallDisk(t, s.Dir) {
+			l.smallDiskNode = x
 		}
 	}
-	t.Cleanup(l.end)
+	t.Cleanup(l.shutdown)
 	for _, x := range l.all() {
 		l.launch(x)
 	}
 	for _, x := range l.all() {
 		x.WaitReady(wait.Limit)
 	}
-	l.until("each knows that all are up", func() string { return l.introduced(n) })
-	l.say("%d nodes are ready", n)
+	l.waitUntil("each knows that all are up", func() string { return l.findIncompleteView(n) })
+	l.logf("%d nodes are ready", n)
 	return l
 }
 
 // findIncompleteView describes a node that does not yet see n members as up, or returns "". Until
 // all do, two nodes may both consider themselves the owner of a service, and miss each other's
 // writes.
-func (l *lab) introduced(n int) string {
+func (l *harness) findIncompleteView(n int) string {
 	for _, x := range l.all() {
-		r := x.ask(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil)
+		r := x.callPatiently(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil)
 		if up := strings.Count(r.body, `"state":"UP"`); n > 1 && up != n {
 			return fmt.Sprintf("node %d sees %d: %s", x.number, up, r)
 		}
@@ -120,15 +120,15 @@ func (l *lab) introduced(n int) string {
 }
 
 // allocateAddresses returns a new node's advertised address and its listen address.
-func (l *lab) address() (known, host string) {
+func (l *harness) allocateAddresses() (known, host string) {
 	l.used++
 	return fmt.Sprintf("127.%d.%d.%d", l.block, l.net, l.used), fmt.Sprintf("127.%d.%d.%d", l.block, l.net+1, l.used)
 }
 
 // add adds a server to the harness without starting it.
-func (l *lab) add(s *server.Server, known, host string) *node {
+func (l *harness) add(s *server.Server, known, host string) *node {
 	l.t.Helper()
-	n := &node{Server: s, known: known, client: &http.Client{
+	n := &node{Server: s, advertised: known, client: &http.Client{
 		Transport: &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: 5 * time.Second},
 	}}
 	l.mu.Lock()
@@ -138,23 +138,23 @@ func (l *lab) add(s *server.Server, known, host string) *node {
 	if l.firewall != nil {
 		s.Change(func(o *server.Options) { o.Group = l.firewall.group(n.number) })
 	}
-	l.front(n, known, host)
+	l.proxyPeerPort(n, known, host)
 	return n
 }
 
-func (l *lab) front(n *node, known, host string) {
+func (l *harness) proxyPeerPort(n *node, known, host string) {
 	peer := n.Port - 1000
-	l.mesh.front(n.number, fmt.Sprintf("%s:%d", known, peer), fmt.Sprintf("%s:%d", host, peer))
+	l.mesh.proxy(n.number, fmt.Sprintf("%s:%d", known, peer), fmt.Sprintf("%s:%d", host, peer))
 }
 
-func (l *lab) all() []*node {
+func (l *harness) all() []*node {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return append([]*node(nil), l.nodes...)
 }
 
 // running returns the nodes whose process is running.
-func (l *lab) running() []*node {
+func (l *harness) running() []*node {
 	var out []*node
 	for _, n := range l.all() {
 		if n.pid.Load() != 0 {
@@ -164,7 +164,7 @@ func (l *lab) running() []*node {
 	return out
 }
 
-func (l *lab) pidOf(number int) int {
+func (l *harness) pidOf(number int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if number >= len(l.nodes) {
@@ -173,37 +173,37 @@ func (l *lab) pidOf(number int) int {
 	return int(l.nodes[number].pid.Load())
 }
 
-func (l *lab) launch(n *node) {
+func (l *harness) launch(n *node) {
 	l.t.Helper()
 	n.Launch()
 	n.pid.Store(int32(n.PID()))
 }
 
 // start launches a node and waits until it is ready.
-func (l *lab) start(n *node) {
+func (l *harness) start(n *node) {
 	l.t.Helper()
 	l.launch(n)
 	n.WaitReady(wait.Limit)
-	l.say("node %d is ready after %v", n.number, n.Ready.Round(time.Millisecond))
+	l.logf("node %d is ready after %v", n.number, n.Ready.Round(time.Millisecond))
 }
 
-func (l *lab) kill(n *node) {
-	l.say("kill -9 node %d", n.number)
+func (l *harness) kill(n *node) {
+	l.logf("kill -9 node %d", n.number)
 	n.pid.Store(0)
 	n.Kill()
-	l.deaths.Add(1)
+	l.crashes.Add(1)
 	n.client.CloseIdleConnections()
 }
 
-func (l *lab) stop(n *node) {
-	l.say("stop node %d", n.number)
+func (l *harness) stop(n *node) {
+	l.logf("stop node %d", n.number)
 	n.Stop()
 	n.pid.Store(0)
 	n.client.CloseIdleConnections()
 }
 
 // bearer returns the administrator's Authorization header, or nil before login.
-func (l *lab) bearer() []string {
+func (l *harness) bearer() []string {
 	if l.token == "" {
 		return nil
 	}
@@ -211,15 +211,15 @@ func (l *lab) bearer() []string {
 }
 
 // console returns the headers of the administrator for the console API.
-func (l *lab) console() []string { return append(l.bearer(), "X-Console", "1") }
+func (l *harness) console() []string { return append(l.bearer(), "X-Console", "1") }
 
 // must sends a request as the administrator, and returns the body. It fails the test unless the
 // request succeeds. A 503 is retried, because the cluster may still be recovering.
-func (l *lab) must(n *node, method, path string, form url.Values) string {
+func (l *harness) must(n *node, method, path string, form url.Values) string {
 	l.t.Helper()
 	var r reply
 	wait.True(l.t, method+" "+path+" gets a status other than 503", func() bool {
-		r = n.ask(context.Background(), method, path, form, l.console()...)
+		r = n.callPatiently(context.Background(), method, path, form, l.console()...)
 		return r.status != http.StatusServiceUnavailable
 	})
 	if !r.ok() {
@@ -229,35 +229,35 @@ func (l *lab) must(n *node, method, path string, form url.Values) string {
 }
 
 // memberAddr returns the node's address in the member list.
-func (n *node) member() string { return fmt.Sprintf("%s:%d", n.known, n.Port) }
+func (n *node) memberAddr() string { return fmt.Sprintf("%s:%d", n.advertised, n.Port) }
 
-var leading = regexp.MustCompile(`"leader":\s*\\*"([0-9.]+):(\d+)`)
+var leaderPattern = regexp.MustCompile(`"leader":\s*\\*"([0-9.]+):(\d+)`)
 
 // leader waits for a Raft leader and returns it.
-func (l *lab) leader() *node {
+func (l *harness) leader() *node {
 	l.t.Helper()
 	var found *node
-	l.until("there is a leader", func() string {
+	l.waitUntil("there is a leader", func() string {
 		up := l.running()
 		r := up[l.rand.IntN(len(up))].call(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil, l.bearer()...)
-		m := leading.FindStringSubmatch(r.body)
+		m := leaderPattern.FindStringSubmatch(r.body)
 		if m == nil {
 			return r.String()
 		}
 		for _, n := range up {
-			if m[1] == n.known && m[2] == strconv.Itoa(n.Port-1000) {
+			if m[1] == n.advertised && m[2] == strconv.Itoa(n.Port-1000) {
 				found = n
 				return ""
 			}
 		}
 		return m[0] + " is none of the running nodes"
 	})
-	l.say("node %d leads", found.number)
+	l.logf("node %d leads", found.number)
 	return found
 }
 
 // shutdown heals the network and stops all nodes.
-func (l *lab) end() {
+func (l *harness) shutdown() {
 	l.mesh.heal()
 	if l.firewall != nil {
 		l.firewall.heal()
@@ -268,12 +268,12 @@ func (l *lab) end() {
 	}
 	wg.Wait()
 	if l.t.Failed() {
-		l.leave()
+		l.saveLogs()
 	}
 }
 
 // saveLogs saves the event log and the nodes' logs of a failed test.
-func (l *lab) leave() {
+func (l *harness) saveLogs() {
 	dir, err := os.MkdirTemp("", "pharos-faults-")
 	if err != nil {
 		l.t.Error(err)
@@ -284,15 +284,15 @@ func (l *lab) leave() {
 	for _, n := range l.nodes {
 		_ = os.WriteFile(filepath.Join(dir, fmt.Sprintf("node-%d.log", n.number)), []byte(n.Log()), 0o600)
 	}
-	_ = os.WriteFile(filepath.Join(dir, "record.txt"), []byte(strings.Join(l.says, "\n")+"\n"), 0o600)
-	l.t.Logf("the record and the nodes' logs are in %s; its end:\n%s", dir, strings.Join(l.says[max(0, len(l.says)-60):], "\n"))
+	_ = os.WriteFile(filepath.Join(dir, "record.txt"), []byte(strings.Join(l.events, "\n")+"\n"), 0o600)
+	l.t.Logf("the record and the nodes' logs are in %s; its end:\n%s", dir, strings.Join(l.events[max(0, len(l.events)-60):], "\n"))
 }
 
 // logf adds a timestamped line to the event log.
-func (l *lab) say(format string, args ...any) {
+func (l *harness) logf(format string, args ...any) {
 	line := fmt.Sprintf("%s %7.3f ", time.Now().Format("15:04:05.000"), time.Since(l.began).Seconds()) + fmt.Sprintf(format, args...)
 	l.mu.Lock()
-	l.says = append(l.says, line)
+	l.events = append(l.events, line)
 	l.mu.Unlock()
 	if testing.Verbose() {
 		fmt.Println(line)
@@ -318,16 +318,16 @@ func (r reply) String() string {
 }
 
 // callPatiently sends a request whose response the test checks, so it waits up to wait.Limit.
-func (n *node) ask(ctx context.Context, method, path string, form url.Values, header ...string) reply {
-	return n.callFor(ctx, wait.Limit, method, path, form, header...)
+func (n *node) callPatiently(ctx context.Context, method, path string, form url.Values, header ...string) reply {
+	return n.callWithTimeout(ctx, wait.Limit, method, path, form, header...)
 }
 
 // call sends a request as a workload client, with requestTimeout.
 func (n *node) call(ctx context.Context, method, path string, form url.Values, header ...string) reply {
-	return n.callFor(ctx, callLimit, method, path, form, header...)
+	return n.callWithTimeout(ctx, requestTimeout, method, path, form, header...)
 }
 
-func (n *node) callFor(ctx context.Context, limit time.Duration, method, path string, form url.Values, header ...string) reply {
+func (n *node) callWithTimeout(ctx context.Context, limit time.Duration, method, path string, form url.Values, header ...string) reply {
 	if method == http.MethodPost {
 		header = append(header, "Content-Type", "application/x-www-form-urlencoded")
 		return n.send(ctx, limit, method, path, strings.NewReader(form.Encode()), header...)
@@ -362,24 +362,24 @@ func (n *node) send(ctx context.Context, limit time.Duration, method, path strin
 
 // waitUntil polls holds until it returns "", and logs how long that took. A nonempty result
 // explains why the condition does not hold yet.
-func (l *lab) until(what string, holds func() string) {
+func (l *harness) waitUntil(what string, holds func() string) {
 	l.t.Helper()
 	began, last := time.Now(), ""
 	wait.Eventually(l.t, func() error {
-		why := holds()
-		if why == "" {
+		reason := holds()
+		if reason == "" {
 			return nil
 		}
-		last = ", at last because " + why
-		rest(l.pollPause)
-		return errors.New(what + ": " + why)
+		last = ", at last because " + reason
+		sleep(l.pollPause)
+		return errors.New(what + ": " + reason)
 	})
-	l.say("%s: after %v%s", what, time.Since(began).Round(10*time.Millisecond), last)
+	l.logf("%s: after %v%s", what, time.Since(began).Round(10*time.Millisecond), last)
 }
 
 // sleep lets the workload run for d, usually during a fault. No check depends on what happens
 // meanwhile.
-func rest(d time.Duration) { time.Sleep(d) }
+func sleep(d time.Duration) { time.Sleep(d) }
 
 func values(pairs ...string) url.Values {
 	v := url.Values{}

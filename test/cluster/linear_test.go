@@ -26,32 +26,32 @@ import (
 // history records the operations of clients that compete for the same configs and persistent
 // instances. Each key must behave like a linearizable register.
 type history struct {
-	w *world
+	w *workload
 
 	mu    sync.Mutex // guards the following fields
-	turn  int        // part of each key; it changes after each check, to keep histories short
+	round int        // part of each key; it changes after each check, to keep histories short
 	ops   []porcupine.Operation
 	total map[string]int
 }
 
 // operation is a client's request. kind is publish, cas, get or remove. Registering and
 // deregistering an instance count as publish and remove.
-type act struct {
+type operation struct {
 	kind, key, value, old string
 	node                  int
 }
 
 // outcome is the result of an operation.
 type outcome struct {
-	value            string
-	refused, unknown bool
-	text             string
+	value             string
+	rejected, unknown bool
+	text              string
 }
 
 // sharedKeys is the number of configs, and of instances, that the clients compete for.
-const rivalry = 3
+const sharedKeys = 3
 
-func newHistory(w *world) *history { return &history{w: w, total: map[string]int{}} }
+func newHistory(w *workload) *history { return &history{w: w, total: map[string]int{}} }
 
 // contend runs random operations on the shared keys until ctx is done.
 func (h *history) contend(ctx context.Context, client int) {
@@ -62,14 +62,14 @@ func (h *history) contend(ctx context.Context, client int) {
 			return
 		}
 		h.mu.Lock()
-		turn := h.turn
+		turn := h.round
 		h.mu.Unlock()
-		a := act{value: fmt.Sprintf("%d-%d-%d", turn, client, k), kind: "publish"}
+		a := operation{value: fmt.Sprintf("%d-%d-%d", turn, client, k), kind: "publish"}
 		instances := r.IntN(2) == 0
 		if instances {
-			a.key = fmt.Sprintf("instance %d %d", turn, r.IntN(rivalry))
+			a.key = fmt.Sprintf("instance %d %d", turn, r.IntN(sharedKeys))
 		} else {
-			a.key = fmt.Sprintf("config %d %d", turn, r.IntN(rivalry))
+			a.key = fmt.Sprintf("config %d %d", turn, r.IntN(sharedKeys))
 		}
 		switch c := r.IntN(10); {
 		case c < 4:
@@ -79,7 +79,7 @@ func (h *history) contend(ctx context.Context, client int) {
 		case c < 7 && !instances && last[a.key] != "":
 			a.kind, a.old = "cas", last[a.key]
 		}
-		if v, ok := h.do(ctx, client, h.w.any(r), a); ok && a.kind != "remove" {
+		if v, ok := h.do(ctx, client, h.w.randomNode(r), a); ok && a.kind != "remove" {
 			last[a.key] = v
 		}
 		h.w.gate.leave()
@@ -89,14 +89,14 @@ func (h *history) contend(ctx context.Context, client int) {
 
 // do performs an operation and records its outcome. ok reports whether it took effect, and value is
 // the key's value afterward.
-func (h *history) do(ctx context.Context, client int, n *node, a act) (value string, ok bool) {
+func (h *history) do(ctx context.Context, client int, n *node, a operation) (value string, ok bool) {
 	a.node = n.number
 	call := time.Since(h.w.l.began).Nanoseconds()
 	var o outcome
 	if strings.HasPrefix(a.key, "instance") {
-		o = n.instance(ctx, a)
+		o = n.applyToInstance(ctx, a)
 	} else {
-		o = n.page(ctx, a)
+		o = n.applyToConfig(ctx, a)
 	}
 	ret := time.Since(h.w.l.began).Nanoseconds()
 	h.mu.Lock()
@@ -111,7 +111,7 @@ func (h *history) do(ctx context.Context, client int, n *node, a act) (value str
 	case o.unknown:
 		h.total[a.kind+" unknown"]++
 		ret = math.MaxInt64 // it may take effect at any later time
-	case o.refused:
+	case o.rejected:
 		h.total[a.kind+" refused"]++
 	default:
 		h.total[a.kind]++
@@ -120,17 +120,17 @@ func (h *history) do(ctx context.Context, client int, n *node, a act) (value str
 	if a.kind == "get" {
 		return o.value, !o.unknown && o.value != ""
 	}
-	return a.value, !o.unknown && !o.refused
+	return a.value, !o.unknown && !o.rejected
 }
 
 // writeOutcome classifies the response to a write. successBody is the body that means success.
-func fate(r reply, yes string) outcome {
+func writeOutcome(r reply, successBody string) outcome {
 	switch {
-	case r.ok() && r.body == yes:
+	case r.ok() && r.body == successBody:
 		return outcome{}
 	case strings.Contains(r.body, "Cas publish fail"):
-		return outcome{refused: true}
-	case !r.sent || refused(r):
+		return outcome{rejected: true}
+	case !r.sent || isRejected(r):
 		return outcome{unknown: true, text: "not sent"}
 	default:
 		return outcome{unknown: true, text: r.String()}
@@ -138,7 +138,7 @@ func fate(r reply, yes string) outcome {
 }
 
 // applyToConfig performs an operation on a config.
-func (n *node) page(ctx context.Context, a act) outcome {
+func (n *node) applyToConfig(ctx context.Context, a operation) outcome {
 	form := values("dataId", strings.ReplaceAll(a.key, " ", "-"), "group", group)
 	switch a.kind {
 	case "get":
@@ -148,7 +148,7 @@ func (n *node) page(ctx context.Context, a act) outcome {
 		}
 		return outcome{value: r.body, unknown: !r.ok(), text: r.String()}
 	case "remove":
-		return fate(n.call(ctx, http.MethodDelete, "/v1/cs/configs", form), "true")
+		return writeOutcome(n.call(ctx, http.MethodDelete, "/v1/cs/configs", form), "true")
 	}
 	form.Set("content", a.value)
 	var header []string
@@ -156,11 +156,11 @@ func (n *node) page(ctx context.Context, a act) outcome {
 		sum := md5.Sum([]byte(a.old))
 		header = []string{"casMd5", hex.EncodeToString(sum[:])}
 	}
-	return fate(n.call(ctx, http.MethodPost, "/v1/cs/configs", form, header...), "true")
+	return writeOutcome(n.call(ctx, http.MethodPost, "/v1/cs/configs", form, header...), "true")
 }
 
 // applyToInstance performs an operation on a persistent instance, whose metadata holds the value.
-func (n *node) instance(ctx context.Context, a act) outcome {
+func (n *node) applyToInstance(ctx context.Context, a operation) outcome {
 	var turn, number int
 	_, _ = fmt.Sscanf(a.key, "instance %d %d", &turn, &number)
 	form := values("serviceName", fmt.Sprintf("persistent-%d", turn), "ip", fmt.Sprintf("10.2.0.%d", number+1), "port", "80", "ephemeral", "false")
@@ -173,10 +173,10 @@ func (n *node) instance(ctx context.Context, a act) outcome {
 		}
 		return outcome{unknown: !strings.Contains(r.body, "no ips found") && !strings.Contains(r.body, "no matched ip"), text: r.String()}
 	case "remove":
-		return fate(n.call(ctx, http.MethodDelete, "/v1/ns/instance", form), "ok")
+		return writeOutcome(n.call(ctx, http.MethodDelete, "/v1/ns/instance", form), "ok")
 	default:
 		form.Set("metadata", `{"v":"`+a.value+`"}`)
-		return fate(n.call(ctx, http.MethodPost, "/v1/ns/instance", form), "ok")
+		return writeOutcome(n.call(ctx, http.MethodPost, "/v1/ns/instance", form), "ok")
 	}
 }
 
@@ -185,17 +185,17 @@ var linearizable = []string{"Pharos-Read", "linearizable"}
 
 // finishRound reads the final values from every node, checks that the round's history is
 // linearizable, and starts a new round.
-func (h *history) close() {
+func (h *history) finishRound() {
 	h.w.l.t.Helper()
 	h.mu.Lock()
-	turn := h.turn
+	turn := h.round
 	h.mu.Unlock()
-	h.w.l.until("all nodes agree on the shared keys", func() string {
-		for k := range rivalry {
+	h.w.l.waitUntil("all nodes agree on the shared keys", func() string {
+		for k := range sharedKeys {
 			for _, kind := range []string{"config", "instance"} {
 				key := fmt.Sprintf("%s %d %d", kind, turn, k)
-				if why := h.same(key); why != "" {
-					return key + ": " + why
+				if reason := h.findDisagreement(key); reason != "" {
+					return key + ": " + reason
 				}
 			}
 		}
@@ -203,30 +203,30 @@ func (h *history) close() {
 	})
 	h.mu.Lock()
 	ops := h.ops
-	h.ops, h.turn = nil, turn+1
+	h.ops, h.round = nil, turn+1
 	h.mu.Unlock()
-	switch porcupine.CheckOperationsTimeout(registers(), ops, wait.Limit) {
+	switch porcupine.CheckOperationsTimeout(registerModel(), ops, wait.Limit) {
 	case porcupine.Illegal:
-		h.w.l.t.Errorf("turn %d: not linearizable, %d operations: %s", turn, len(ops), h.keep(ops))
-		h.w.l.say("turn %d is NOT linearizable", turn)
+		h.w.l.t.Errorf("turn %d: not linearizable, %d operations: %s", turn, len(ops), h.save(ops))
+		h.w.l.logf("turn %d is NOT linearizable", turn)
 	case porcupine.Unknown:
-		h.w.l.say("turn %d: %d operations, too many to judge", turn, len(ops))
+		h.w.l.logf("turn %d: %d operations, too many to judge", turn, len(ops))
 	default:
-		h.w.l.say("turn %d: %d operations are linearizable", turn, len(ops))
+		h.w.l.logf("turn %d: %d operations are linearizable", turn, len(ops))
 	}
 }
 
 // findDisagreement reads a key from every node and describes how the values differ, or returns "".
-func (h *history) same(key string) string {
+func (h *history) findDisagreement(key string) string {
 	values := map[string][]int{}
 	for _, n := range h.w.l.running() {
-		a := act{kind: "get", key: key}
+		a := operation{kind: "get", key: key}
 		call := time.Since(h.w.l.began).Nanoseconds()
 		var o outcome
 		if strings.HasPrefix(key, "instance") {
-			o = n.instance(h.w.ctx, a)
+			o = n.applyToInstance(h.w.ctx, a)
 		} else {
-			o = n.page(h.w.ctx, a)
+			o = n.applyToConfig(h.w.ctx, a)
 		}
 		if o.unknown {
 			return fmt.Sprintf("node %d does not answer: %s", n.number, o.text)
@@ -245,15 +245,15 @@ func (h *history) same(key string) string {
 
 // save writes the nonlinearizable histories and porcupine's visualization to temporary files. It
 // returns a message that names the files.
-func (h *history) keep(ops []porcupine.Operation) string {
-	model := registers()
+func (h *history) save(ops []porcupine.Operation) string {
+	model := registerModel()
 	bad := map[string]bool{}
 	var text strings.Builder
 	for _, part := range model.Partition(ops) {
 		if porcupine.CheckOperationsTimeout(model, part, 10*time.Second) != porcupine.Illegal {
 			continue
 		}
-		bad[part[0].Input.(act).key] = true
+		bad[part[0].Input.(operation).key] = true
 		slices.SortFunc(part, func(a, b porcupine.Operation) int { return int(a.Call - b.Call) })
 		for _, o := range part {
 			fmt.Fprintf(&text, "%12d %20d client %3d %+v -> %+v\n", o.Call, o.Return, o.ClientId, o.Input, o.Output)
@@ -273,12 +273,12 @@ func (h *history) keep(ops []porcupine.Operation) string {
 
 // registerModel models each key as a register that may be empty. As in Nacos, a compare-and-set on
 // an empty register may write.
-func registers() porcupine.Model {
+func registerModel() porcupine.Model {
 	return porcupine.Model{
 		Partition: func(all []porcupine.Operation) [][]porcupine.Operation {
 			by := map[string][]porcupine.Operation{}
 			for _, o := range all {
-				k := o.Input.(act).key
+				k := o.Input.(operation).key
 				by[k] = append(by[k], o)
 			}
 			var out [][]porcupine.Operation
@@ -289,20 +289,20 @@ func registers() porcupine.Model {
 		},
 		Init: func() any { return "" },
 		Step: func(state, in, out any) (bool, any) {
-			a, o, s := in.(act), out.(outcome), state.(string)
+			a, o, s := in.(operation), out.(outcome), state.(string)
 			switch a.kind {
 			case "get":
 				return o.value == s, s
 			case "remove":
 				return true, ""
 			case "cas":
-				if s == "" && o.refused { // only a node of an earlier release creates the config
+				if s == "" && o.rejected { // only a node of an earlier release creates the config
 					return true, s
 				}
 				if s == "" || s == a.old {
-					return o.unknown || !o.refused, a.value
+					return o.unknown || !o.rejected, a.value
 				}
-				return o.unknown || o.refused, s
+				return o.unknown || o.rejected, s
 			default:
 				return true, a.value
 			}

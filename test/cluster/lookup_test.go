@@ -45,9 +45,9 @@ func TestAddressServer(t *testing.T) {
 	}
 	var nodes []*node
 	for range 3 {
-		nodes = append(nodes, lookedUp(t, server.Options{Host: "127.0.0.1"}, set))
+		nodes = append(nodes, newDiscoveryNode(t, server.Options{Host: "127.0.0.1"}, set))
 	}
-	say := func(n int) {
+	announce := func(n int) {
 		var lines []string
 		for _, x := range nodes[:n] {
 			lines = append(lines, x.Addr())
@@ -55,12 +55,12 @@ func TestAddressServer(t *testing.T) {
 		text := strings.Join(lines, "\n")
 		list.Store(&text)
 	}
-	grow(t, nodes, say)
+	growCluster(t, nodes, announce)
 
 	addresses.Close()
 	publish(t, nodes[0], "after", 1)
 	set["nacos.core.address-server.retry"] = "2"
-	late := lookedUp(t, server.Options{Host: "127.0.0.1"}, set)
+	late := newDiscoveryNode(t, server.Options{Host: "127.0.0.1"}, set)
 	began := time.Now()
 	late.Launch()
 	wait.Receive(t, "the end of a node that cannot learn who the others are, with two tries", late.Ended())
@@ -74,7 +74,7 @@ func TestAddressServer(t *testing.T) {
 func TestMembersByName(t *testing.T) {
 	t.Parallel()
 	hosts := filepath.Join(t.TempDir(), "hosts")
-	program := withHosts(t, hosts)
+	program := binaryWithHosts(t, hosts)
 	port := server.FreePort(t)
 	subnet := 2*(1+os.Getpid()%120) + 1
 	set := map[string]string{"pharos.cluster.dns": "nodes.pharos.test:" + strconv.Itoa(port)}
@@ -83,9 +83,9 @@ func TestMembersByName(t *testing.T) {
 		host := fmt.Sprintf("127.1.%d.%d", subnet, i+1)
 		own := map[string]string{"nacos.inetutils.ip-address": host}
 		maps.Copy(own, set)
-		nodes = append(nodes, lookedUp(t, server.Options{Binary: program, Host: host, Port: port}, own))
+		nodes = append(nodes, newDiscoveryNode(t, server.Options{Binary: program, Host: host, Port: port}, own))
 	}
-	grow(t, nodes, func(n int) {
+	growCluster(t, nodes, func(n int) {
 		lines := []string{"127.0.0.1 localhost"}
 		for _, x := range nodes[:n] {
 			host, _, _ := strings.Cut(x.Addr(), ":")
@@ -99,7 +99,7 @@ func TestMembersByName(t *testing.T) {
 
 // binaryWithHosts returns a wrapper script that runs the server with its own hosts file, in a
 // private mount namespace.
-func withHosts(t *testing.T, hosts string) string {
+func binaryWithHosts(t *testing.T, hosts string) string {
 	t.Helper()
 	if err := os.WriteFile(hosts, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -118,7 +118,7 @@ func withHosts(t *testing.T, hosts string) string {
 }
 
 // newDiscoveryNode returns an unstarted node without a static member list.
-func lookedUp(t *testing.T, o server.Options, set map[string]string) *node {
+func newDiscoveryNode(t *testing.T, o server.Options, set map[string]string) *node {
 	t.Helper()
 	o.Settings = map[string]string{"pharos.mode": "cluster", "pharos.cluster.secret": "of the nodes that are looked up"}
 	maps.Copy(o.Settings, set)
@@ -127,25 +127,25 @@ func lookedUp(t *testing.T, o server.Options, set map[string]string) *node {
 
 // growCluster starts two nodes and later a third, and checks that they form one cluster. announce
 // makes the discovery source list the first n nodes.
-func grow(t *testing.T, nodes []*node, say func(int)) {
+func growCluster(t *testing.T, nodes []*node, announce func(int)) {
 	t.Helper()
-	say(2)
+	announce(2)
 	nodes[0].Launch()
 	nodes[1].Launch()
 	nodes[0].WaitReady(wait.Limit)
 	nodes[1].WaitReady(wait.Limit)
 	publish(t, nodes[0], "early", 1)
-	say(3)
+	announce(3)
 	nodes[2].Launch()
 	nodes[2].WaitReady(wait.Limit)
 	t.Logf("ready after %v, %v, %v", nodes[0].Ready, nodes[1].Ready, nodes[2].Ready)
-	if r := nodes[2].ask(t.Context(), http.MethodGet, "/v1/cs/configs", values("dataId", "early", "group", "failover")); r.body != "1" {
+	if r := nodes[2].callPatiently(t.Context(), http.MethodGet, "/v1/cs/configs", values("dataId", "early", "group", "failover")); r.body != "1" {
 		t.Errorf("the third node answers %s", r)
 	}
 	publish(t, nodes[2], "late", 1)
 	for _, n := range nodes {
 		wait.Equal(t, "members that "+n.Addr()+" sees up", len(nodes), func() int {
-			return strings.Count(n.ask(t.Context(), http.MethodGet, "/v1/core/cluster/nodes", nil).body, `"state":"UP"`)
+			return strings.Count(n.callPatiently(t.Context(), http.MethodGet, "/v1/core/cluster/nodes", nil).body, `"state":"UP"`)
 		})
 	}
 }

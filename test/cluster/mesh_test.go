@@ -30,15 +30,15 @@ type mesh struct {
 	tb  testing.TB
 	pid func(node int) int // returns a node's process ID
 
-	mu     sync.Mutex // guards the following fields
-	links  map[[2]int]*link
-	fronts []net.Listener
-	pipes  map[*pipe]struct{}
-	wg     sync.WaitGroup
+	mu        sync.Mutex // guards the following fields
+	links     map[[2]int]*link
+	listeners []net.Listener
+	pipes     map[*pipe]struct{}
+	wg        sync.WaitGroup
 }
 
 // impairment describes how a link degrades its traffic. The zero value is a healthy link.
-type weather struct {
+type impairment struct {
 	hold  bool          // deliver nothing until healed, as with packet loss
 	reset bool          // close existing and new connections
 	delay time.Duration // one-way latency, plus up to 50% jitter
@@ -48,12 +48,12 @@ type weather struct {
 // link carries the bytes from one node to another, regardless of which node opened the connection.
 type link struct {
 	mu      sync.Mutex // guards the following fields
-	now     weather
+	current impairment
 	changed chan struct{} // closed and replaced when the impairment changes
 }
 
 // retransmitDelay is the minimum TCP retransmission timeout on Linux.
-const resend = 200 * time.Millisecond
+const retransmitDelay = 200 * time.Millisecond
 
 func newMesh(tb testing.TB, pid func(int) int) *mesh {
 	tb.Helper()
@@ -63,14 +63,14 @@ func newMesh(tb testing.TB, pid func(int) int) *mesh {
 }
 
 // proxy listens on a node's advertised address, and forwards connections to its listen address.
-func (m *mesh) front(node int, known, behind string) {
+func (m *mesh) proxy(node int, known, backend string) {
 	m.tb.Helper()
 	l, err := net.Listen("tcp", known)
 	if err != nil {
 		m.tb.Fatal(err)
 	}
 	m.mu.Lock()
-	m.fronts = append(m.fronts, l)
+	m.listeners = append(m.listeners, l)
 	m.mu.Unlock()
 	m.wg.Go(func() {
 		for {
@@ -78,14 +78,14 @@ func (m *mesh) front(node int, known, behind string) {
 			if err != nil {
 				return
 			}
-			m.wg.Go(func() { m.serve(c, node, behind) })
+			m.wg.Go(func() { m.serve(c, node, backend) })
 		}
 	})
 }
 
 func (m *mesh) close() {
 	m.mu.Lock()
-	for _, l := range m.fronts {
+	for _, l := range m.listeners {
 		_ = l.Close()
 	}
 	for p := range m.pipes {
@@ -106,10 +106,10 @@ func (m *mesh) link(from, to int) *link {
 }
 
 // set sets the impairment of the link from one node to another.
-func (m *mesh) set(from, to int, w weather) {
+func (m *mesh) set(from, to int, w impairment) {
 	l := m.link(from, to)
 	l.mu.Lock()
-	l.now = w
+	l.current = w
 	close(l.changed)
 	l.changed = make(chan struct{})
 	l.mu.Unlock()
@@ -134,7 +134,7 @@ func (m *mesh) heal() {
 	}
 	m.mu.Unlock()
 	for _, k := range all {
-		m.set(k[0], k[1], weather{})
+		m.set(k[0], k[1], impairment{})
 	}
 }
 
@@ -152,13 +152,13 @@ func (p *pipe) close() {
 	_ = p.b.Close()
 }
 
-func (m *mesh) serve(a net.Conn, to int, behind string) {
-	from, ok := m.dialer(a)
+func (m *mesh) serve(a net.Conn, to int, backend string) {
+	from, ok := m.identifyDialer(a)
 	if !ok || m.link(from, to).state().reset || m.link(to, from).state().reset {
 		_ = a.Close()
 		return
 	}
-	b, err := net.Dial("tcp", behind)
+	b, err := net.Dial("tcp", backend)
 	if err != nil {
 		_ = a.Close()
 		return
@@ -169,8 +169,8 @@ func (m *mesh) serve(a net.Conn, to int, behind string) {
 	m.pipes[p] = struct{}{}
 	m.mu.Unlock()
 	var wg sync.WaitGroup
-	wg.Go(func() { m.link(from, to).carry(p, p.b, p.a) })
-	wg.Go(func() { m.link(to, from).carry(p, p.a, p.b) })
+	wg.Go(func() { m.link(from, to).forward(p, p.b, p.a) })
+	wg.Go(func() { m.link(to, from).forward(p, p.a, p.b) })
 	wg.Wait()
 	p.close()
 	m.mu.Lock()
@@ -178,10 +178,10 @@ func (m *mesh) serve(a net.Conn, to int, behind string) {
 	m.mu.Unlock()
 }
 
-func (l *link) state() weather {
+func (l *link) state() impairment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.now
+	return l.current
 }
 
 // chunk is a piece of data with its earliest delivery time.
@@ -192,7 +192,7 @@ type chunk struct {
 
 // forward copies src to dst until the connection ends. It reads and writes in separate goroutines,
 // so that a delay adds latency without limiting throughput.
-func (l *link) carry(p *pipe, dst, src net.Conn) {
+func (l *link) forward(p *pipe, dst, src net.Conn) {
 	way := make(chan chunk, 256)
 	go func() {
 		defer close(way)
@@ -206,7 +206,7 @@ func (l *link) carry(p *pipe, dst, src net.Conn) {
 					c.due = c.due.Add(rand.N(w.delay/2 + 1))
 				}
 				if rand.Float64() < w.loss {
-					c.due = c.due.Add(resend)
+					c.due = c.due.Add(retransmitDelay)
 				}
 				select {
 				case way <- c:
@@ -242,7 +242,7 @@ func (l *link) wait(ctx context.Context, due time.Time) bool {
 	late := timer.C
 	for {
 		l.mu.Lock()
-		held, changed := l.now.hold, l.changed
+		held, changed := l.current.hold, l.changed
 		l.mu.Unlock()
 		if late == nil && !held {
 			return true
@@ -258,21 +258,21 @@ func (l *link) wait(ctx context.Context, due time.Time) bool {
 }
 
 // identifyDialer returns the node that opened a connection.
-func (m *mesh) dialer(c net.Conn) (node int, ok bool) {
+func (m *mesh) identifyDialer(c net.Conn) (node int, ok bool) {
 	addr, isTCP := c.RemoteAddr().(*net.TCPAddr)
 	if !isTCP {
 		return 0, false
 	}
 	to := c.LocalAddr().(*net.TCPAddr)
-	inode, err := askInode(addr, to)
+	inode, err := inodeFromNetlink(addr, to)
 	if err != nil {
-		inode, err = inodeOf(addr.Port, to.Port)
+		inode, err = inodeFromProc(addr.Port, to.Port)
 	}
 	if err != nil || inode == "0" {
 		return 0, false // the dialer has already disconnected
 	}
 	for node := range maxNodes {
-		if pid := m.pid(node); pid != 0 && holds(pid, inode) {
+		if pid := m.pid(node); pid != 0 && hasSocket(pid, inode) {
 			return node, true
 		}
 	}
@@ -285,7 +285,7 @@ const maxNodes = 64
 var errNoSocket = errors.New("no such socket")
 
 // inodeFromNetlink queries the kernel for the inode of a local socket; see sock_diag(7).
-func askInode(from, to *net.TCPAddr) (string, error) {
+func inodeFromNetlink(from, to *net.TCPAddr) (string, error) {
 	const (
 		byFamily = 20 // SOCK_DIAG_BY_FAMILY
 		head     = syscall.SizeofNlMsghdr
@@ -320,17 +320,17 @@ func askInode(from, to *net.TCPAddr) (string, error) {
 
 // inodeFromProc is the fallback for kernels without sock_diag. Reading the whole socket table is so
 // slow that, on an overloaded machine, nodes time out and redial faster than the mesh serves them.
-func inodeOf(local, remote int) (string, error) {
+func inodeFromProc(local, remote int) (string, error) {
 	f, err := os.Open("/proc/net/tcp")
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = f.Close() }()
-	mine, its := fmt.Sprintf(":%04X", local), fmt.Sprintf(":%04X", remote)
+	localSuffix, remoteSuffix := fmt.Sprintf(":%04X", local), fmt.Sprintf(":%04X", remote)
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {
 		field := strings.Fields(lines.Text())
-		if len(field) > 9 && strings.HasSuffix(field[1], mine) && strings.HasSuffix(field[2], its) {
+		if len(field) > 9 && strings.HasSuffix(field[1], localSuffix) && strings.HasSuffix(field[2], remoteSuffix) {
 			return field[9], nil
 		}
 	}
@@ -338,7 +338,7 @@ func inodeOf(local, remote int) (string, error) {
 }
 
 // hasSocket reports whether a process has the socket open.
-func holds(pid int, inode string) bool {
+func hasSocket(pid int, inode string) bool {
 	dir := filepath.Join("/proc", strconv.Itoa(pid), "fd")
 	d, err := os.Open(dir)
 	if err != nil {

@@ -15,15 +15,15 @@ import (
 
 const (
 	// healthCheckInterval is how often a gRPC client checks its connection.
-	healthCheckEvery = 3 * time.Second
+	healthCheckInterval = 3 * time.Second
 	// retryDelay is how long a gRPC client waits before it reconnects or resends a request.
-	retryPause = 300 * time.Millisecond
+	retryDelay = 300 * time.Millisecond
 )
 
 // rpcProvider publishes the instances of one service over gRPC, as an SDK does. When its
 // connection fails, it registers them at another node.
 type rpcProvider struct {
-	w       *world
+	w       *workload
 	id      int
 	service string
 	version string // the metadata of its instances
@@ -33,11 +33,11 @@ type rpcProvider struct {
 	instances []instance
 	serial    int       // number of the newest instance
 	leaving   *instance // replaced, but not acknowledged yet; the provider is inside the gate meanwhile
-	deaths    int32     // crash count at the time leaving was replaced
+	crashes   int32     // crash count at the time leaving was replaced
 }
 
 // provide starts a provider with a batch of the given size, and returns its first instances.
-func (w *world) provide(id int, service, version string, size int, changes bool) []instance {
+func (w *workload) provide(id int, service, version string, size int, changes bool) []instance {
 	p := &rpcProvider{w: w, id: id, service: service, version: version, changes: changes, rand: rand.New(rand.NewPCG(w.seed, uint64(6000+id)))}
 	var first []instance
 	for range size {
@@ -53,7 +53,7 @@ func (p *rpcProvider) ip() string { return fmt.Sprint("10.3.0.", 1+p.id) }
 func (p *rpcProvider) newInstance() instance {
 	p.serial++
 	i := instance{p.service, p.ip(), 1000 + p.serial}
-	p.w.book.mayBe(i, false)
+	p.w.ledger.markUncertain(i, false)
 	return i
 }
 
@@ -61,13 +61,13 @@ func (p *rpcProvider) run(ctx context.Context) {
 	for turn := p.id; ctx.Err() == nil; turn++ {
 		if up := p.w.l.running(); len(up) > 0 {
 			if c, err := up[turn%len(up)].dialRPC(ctx, p.ip(), nil); err == nil {
-				p.w.l.say("provider %d connects to node %d", p.id, c.node.number)
+				p.w.l.logf("provider %d connects to node %d", p.id, c.node.number)
 				p.serve(ctx, c)
 				c.close()
 				continue
 			}
 		}
-		pause(ctx, retryPause)
+		pause(ctx, retryDelay)
 	}
 }
 
@@ -79,9 +79,9 @@ func (p *rpcProvider) serve(ctx context.Context, c *rpcConn) {
 			p.acknowledge(registered)
 			registered, pending = true, false
 		}
-		next := healthCheckEvery
+		next := healthCheckInterval
 		if pending {
-			next = retryPause
+			next = retryDelay
 		}
 		select {
 		case <-ctx.Done():
@@ -92,14 +92,14 @@ func (p *rpcProvider) serve(ctx context.Context, c *rpcConn) {
 		}
 		if _, err := c.call(ctx, "HealthCheckRequest", "{}"); err != nil {
 			if status.Code(err) == codes.DeadlineExceeded && !c.node.unresponsive.Load() && c.node.pid.Load() == c.pid {
-				p.excuse(c.node)
+				p.releaseInstances(c.node)
 			}
 			return
 		}
 		if !pending && p.changes && p.rand.IntN(4) == 0 && p.w.gate.tryEnter() {
 			k := p.rand.IntN(len(p.instances))
-			p.leaving, p.deaths = new(p.instances[k]), p.w.l.deaths.Load()
-			p.w.book.release(*p.leaving)
+			p.leaving, p.crashes = new(p.instances[k]), p.w.l.crashes.Load()
+			p.w.ledger.release(*p.leaving)
 			p.instances[k], pending = p.newInstance(), true
 		}
 	}
@@ -107,11 +107,11 @@ func (p *rpcProvider) serve(ctx context.Context, c *rpcConn) {
 
 // releaseInstances stops requiring the provider's instances, before it disconnects from a node that
 // is merely slow. That node is then right to remove them.
-func (p *rpcProvider) excuse(n *node) {
-	p.w.l.say("provider %d disconnects from node %d, which is slow", p.id, n.number)
-	p.w.book.note("gRPC provider left a slow node")
+func (p *rpcProvider) releaseInstances(n *node) {
+	p.w.l.logf("provider %d disconnects from node %d, which is slow", p.id, n.number)
+	p.w.ledger.countEvent("gRPC provider left a slow node")
 	for _, i := range p.instances {
-		p.w.book.release(i)
+		p.w.ledger.release(i)
 	}
 }
 
@@ -130,15 +130,15 @@ func (p *rpcProvider) register(ctx context.Context, c *rpcConn) bool {
 // acknowledge records a successful registration. sameConnection reports whether the connection had
 // published the previous instances. If not, a replaced instance remains until it expires.
 func (p *rpcProvider) acknowledge(sameConnection bool) {
-	p.w.book.note("gRPC register")
+	p.w.ledger.countEvent("gRPC register")
 	for _, i := range p.instances {
-		p.w.book.isLive(i)
+		p.w.ledger.markLive(i)
 	}
 	if p.leaving == nil {
 		return
 	}
 	if sameConnection {
-		p.w.book.isGone(*p.leaving, p.deaths)
+		p.w.ledger.markDeregistered(*p.leaving, p.crashes)
 	}
 	p.leaving = nil
 	p.w.gate.leave()

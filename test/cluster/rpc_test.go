@@ -37,7 +37,7 @@ func (n *node) dialRPC(ctx context.Context, ip string, pushed func(kind string, 
 		return nil, err
 	}
 	c := &rpcConn{node: n, pid: n.pid.Load(), ip: ip, conn: conn, closed: make(chan struct{})}
-	defer time.AfterFunc(callLimit, func() { _ = conn.Close() }).Stop()
+	defer time.AfterFunc(requestTimeout, func() { _ = conn.Close() }).Stop()
 	stream, err := c.setUp(ctx)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
@@ -78,7 +78,7 @@ func (c *rpcConn) setUp(ctx context.Context) (grpc.ClientStream, error) {
 
 // call sends a request and returns the body of the response, which may come with an error.
 func (c *rpcConn) call(ctx context.Context, kind, body string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var response conformance.Payload
 	if err := c.conn.Invoke(ctx, "/Request/request", &conformance.Payload{Type: kind, ClientIP: c.ip, Body: []byte(body)}, &response); err != nil {

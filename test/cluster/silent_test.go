@@ -12,27 +12,27 @@ import (
 // for the drain, they close no socket.
 func silentFaults() []fault {
 	return []fault{
-		{name: "dropped packets, one node", do: dropAround, weight: 3},
-		{name: "dropped packets, one way", do: dropOneWay},
-		{name: "dropped packets, one link", do: dropBetween, weight: 2},
-		{name: "power loss", do: func(w *world) { losePower(w, w.one()) }, weight: 2},
-		{name: "power loss of the leader", do: func(w *world) { losePower(w, w.l.leader()) }},
-		{name: "drain", do: drain},
+		{name: "dropped packets, one node", inject: dropAround, weight: 3},
+		{name: "dropped packets, one way", inject: dropOneWay},
+		{name: "dropped packets, one link", inject: dropBetween, weight: 2},
+		{name: "power loss", inject: func(w *workload) { losePower(w, w.pickNode()) }, weight: 2},
+		{name: "power loss of the leader", inject: func(w *workload) { losePower(w, w.l.leader()) }},
+		{name: "drain", inject: drain},
 	}
 }
 
 // dropFor drops the matching packets for the duration of the fault.
-func (w *world) dropFor(matches []string) {
+func (w *workload) dropFor(matches []string) {
 	w.l.firewall.drop(matches...)
-	rest(w.lasts)
-	w.l.say("heal")
+	sleep(w.faultDuration)
+	w.l.logf("heal")
 	w.l.firewall.heal()
 }
 
 // dropAround partitions a node from the other nodes. Clients and the database still reach it.
-func dropAround(w *world) {
-	n, f := w.one(), w.l.firewall
-	w.l.say("drop the packets between node %d and its peers", n.number)
+func dropAround(w *workload) {
+	n, f := w.pickNode(), w.l.firewall
+	w.l.logf("drop the packets between node %d and its peers", n.number)
 	var matches []string
 	for _, peer := range w.l.running() {
 		if peer != n {
@@ -42,9 +42,9 @@ func dropAround(w *world) {
 	w.dropFor(matches)
 }
 
-func dropOneWay(w *world) {
-	n := w.one()
-	w.l.say("drop the packets from node %d to its peers", n.number)
+func dropOneWay(w *workload) {
+	n := w.pickNode()
+	w.l.logf("drop the packets from node %d to its peers", n.number)
 	var matches []string
 	for _, peer := range w.l.running() {
 		if peer != n {
@@ -54,32 +54,32 @@ func dropOneWay(w *world) {
 	w.dropFor(matches)
 }
 
-func dropBetween(w *world) {
+func dropBetween(w *workload) {
 	up, f := w.l.running(), w.l.firewall
 	i := w.l.rand.IntN(len(up))
 	a, b := up[i], up[(i+1)%len(up)]
-	w.l.say("drop the packets between nodes %d and %d", a.number, b.number)
+	w.l.logf("drop the packets between nodes %d and %d", a.number, b.number)
 	w.dropFor(append(f.sent(a, b), f.sent(b, a)...))
 }
 
 // losePower drops all packets of a node and then kills it, so that its peers, its clients and the
 // database see their connections stay open.
-func losePower(w *world, n *node) {
-	w.l.say("node %d loses power", n.number)
+func losePower(w *workload, n *node) {
+	w.l.logf("node %d loses power", n.number)
 	n.unresponsive.Store(true)
 	defer n.unresponsive.Store(false)
 	listens, _, _ := strings.Cut(n.Addr(), ":")
-	w.l.firewall.drop(slices.Concat(host(listens), host(n.known), []string{w.l.firewall.openedBy(n)})...)
+	w.l.firewall.drop(slices.Concat(host(listens), host(n.advertised), []string{w.l.firewall.openedBy(n)})...)
 	w.l.kill(n)
-	rest(w.lasts)
+	sleep(w.faultDuration)
 	w.l.firewall.heal()
 	w.l.start(n)
 }
 
-func drain(w *world) {
-	n := w.one()
-	w.l.say("drain node %d", n.number)
+func drain(w *workload) {
+	n := w.pickNode()
+	w.l.logf("drain node %d", n.number)
 	w.l.must(n, http.MethodPut, "/v3/admin/core/drain", nil)
-	rest(w.lasts)
+	sleep(w.faultDuration)
 	w.l.must(n, http.MethodDelete, "/v3/admin/core/drain", nil)
 }

@@ -21,7 +21,7 @@ var storageTypes = []string{"embedded", "mariadb", "postgresql"}
 type storage struct {
 	settings map[string]string
 	addrs    []string // the hosts in the database URL
-	failover func(*world)
+	failover func(*workload)
 }
 
 func startStorage(t *testing.T, kind string) storage {
@@ -46,14 +46,14 @@ func (s storage) faults() []fault {
 		all = append(all, endpoint(addr)...)
 	}
 	return []fault{
-		{name: "database failover", do: s.failover, weight: 4},
-		{name: "database unresponsive", do: func(w *world) {
-			w.l.say("drop the packets of the database")
+		{name: "database failover", inject: s.failover, weight: 4},
+		{name: "database unresponsive", inject: func(w *workload) {
+			w.l.logf("drop the packets of the database")
 			w.dropFor(all)
 		}},
-		{name: "database unreachable from one node", weight: 2, do: func(w *world) {
-			n, matches := w.one(), slices.Clone(all)
-			w.l.say("drop the packets between node %d and the database", n.number)
+		{name: "database unreachable from one node", weight: 2, inject: func(w *workload) {
+			n, matches := w.pickNode(), slices.Clone(all)
+			w.l.logf("drop the packets between node %d and the database", n.number)
 			for i := range matches {
 				matches[i] += " " + w.l.firewall.openedBy(n)
 			}
@@ -76,37 +76,37 @@ func startMariaDB(t *testing.T) storage {
 	t.Helper()
 	db := mariadb.Start(t, "--bind-address=127.0.0.1,127.0.0.2")
 	addrs := []string{fmt.Sprint("127.0.0.1:", db.Port), fmt.Sprint("127.0.0.2:", db.Port)}
-	return storage{settings: settingsFor(db.Settings(db.Create("nacos")), addrs), addrs: addrs, failover: func(w *world) {
-		w.l.until("every node uses the first address", func() string { return w.l.usesDatabase(addrs[0]) })
-		w.l.say("drop the packets of %s", addrs[0])
+	return storage{settings: settingsFor(db.Settings(db.Create("nacos")), addrs), addrs: addrs, failover: func(w *workload) {
+		w.l.waitUntil("every node uses the first address", func() string { return w.l.usesDatabase(addrs[0]) })
+		w.l.logf("drop the packets of %s", addrs[0])
 		w.l.firewall.drop(endpoint(addrs[0])...)
-		rest(w.lasts)
-		w.settleAfterFailover()
-		w.l.until("every node uses the second address", func() string { return w.l.usesDatabase(addrs[1]) })
-		w.l.say("heal")
+		sleep(w.faultDuration)
+		w.verifyAfterFailover()
+		w.l.waitUntil("every node uses the second address", func() string { return w.l.usesDatabase(addrs[1]) })
+		w.l.logf("heal")
 		w.l.firewall.heal()
 	}}
 }
 
-// settleAfterFailover checks the cluster while the old database host is still silent. Healing first
+// verifyAfterFailover checks the cluster while the old database host is still silent. Healing first
 // would hide requests that wait for that host forever.
-func (w *world) settleAfterFailover() {
+func (w *workload) verifyAfterFailover() {
 	w.l.t.Helper()
 	published := func() int {
-		w.book.mu.Lock()
-		defer w.book.mu.Unlock()
-		return w.book.count["publish"]
+		w.ledger.mu.Lock()
+		defer w.ledger.mu.Unlock()
+		return w.ledger.count["publish"]
 	}
 	before := published()
 	wait.True(w.l.t, "configs are published again", func() bool { return published() >= before+3 })
-	w.settle()
+	w.verify()
 }
 
 // connectedTo matches the log line of a new database connection by its attributes, which every release has.
 var connectedTo = regexp.MustCompile(`(127\.0\.0\.\d:\d+).*public_namespace`)
 
 // usesDatabase names a node whose last connection was not to addr, or returns "".
-func (l *lab) usesDatabase(addr string) string {
+func (l *harness) usesDatabase(addr string) string {
 	for _, n := range l.running() {
 		log := n.Log()
 		start := strings.LastIndex(log[:max(0, strings.LastIndex(log, "public_namespace"))], "\n") + 1
@@ -127,18 +127,18 @@ func startPostgreSQL(t *testing.T) storage {
 	primary.RequireStandby()
 	addr := func(s *postgres.Server) string { return fmt.Sprint("127.0.0.1:", s.Port) }
 	addrs := []string{addr(primary), addr(standby)}
-	return storage{settings: settingsFor(primary.Settings(name), addrs), addrs: addrs, failover: func(w *world) {
-		w.l.say("the primary %s loses power", addr(primary))
+	return storage{settings: settingsFor(primary.Settings(name), addrs), addrs: addrs, failover: func(w *workload) {
+		w.l.logf("the primary %s loses power", addr(primary))
 		w.l.firewall.drop(endpoint(addr(primary))...)
 		primary.Kill()
-		rest(w.lasts)
+		sleep(w.faultDuration)
 		primary, standby = standby, primary
 		primary.Promote()
-		w.l.say("%s is promoted", addr(primary))
-		w.settleAfterFailover()
+		w.l.logf("%s is promoted", addr(primary))
+		w.verifyAfterFailover()
 		standby.Follow(primary)
 		w.l.firewall.heal()
 		primary.RequireStandby()
-		w.l.say("%s is rebuilt as the standby", addr(standby))
+		w.l.logf("%s is rebuilt as the standby", addr(standby))
 	}}
 }

@@ -18,12 +18,12 @@ import (
 )
 
 // renewInterval is how often a 1.x SDK polls a service that it subscribes to.
-const renewEvery = 10 * time.Second
+const renewInterval = 10 * time.Second
 
 // subscriber maintains a service's instance list as a 1.x SDK does, from UDP pushes and by
 // periodically polling a random node.
 type subscriber struct {
-	w       *world
+	w       *workload
 	service string
 	conn    *net.UDPConn
 	rand    *rand.Rand
@@ -33,7 +33,7 @@ type subscriber struct {
 }
 
 // subscribe starts one subscriber per service, which runs until ctx is done.
-func (w *world) subscribe(ctx context.Context) {
+func (w *workload) subscribe(ctx context.Context) {
 	for i := range w.services {
 		conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		if err != nil {
@@ -51,14 +51,14 @@ func (w *world) subscribe(ctx context.Context) {
 func (s *subscriber) renew(ctx context.Context) {
 	port := strconv.Itoa(s.conn.LocalAddr().(*net.UDPAddr).Port)
 	for ctx.Err() == nil {
-		n, sent := s.w.any(s.rand), time.Now()
+		n, sent := s.w.randomNode(s.rand), time.Now()
 		r := n.call(ctx, http.MethodGet, "/v1/ns/instance/list", values("serviceName", s.service, "udpPort", port, "clientIP", "127.0.0.1"), "User-Agent", "Nacos-Java-Client:v1.4.7")
 		if !r.ok() {
 			pause(ctx, 100*time.Millisecond)
 			continue
 		}
-		s.take([]byte(r.body), fmt.Sprintf("asked node %d", n.number), sent)
-		pause(ctx, renewEvery)
+		s.acceptList([]byte(r.body), fmt.Sprintf("asked node %d", n.number), sent)
+		pause(ctx, renewInterval)
 	}
 }
 
@@ -90,20 +90,20 @@ func (s *subscriber) receive() {
 			continue
 		}
 		_, _ = s.conn.WriteToUDP(fmt.Appendf(nil, `{"type": "push-ack", "lastRefTime":"%d", "data":""}`, p.LastRefTime), from)
-		s.w.book.note("push")
-		s.take([]byte(p.Data), "pushed from "+from.String(), time.Now())
+		s.w.ledger.countEvent("push")
+		s.acceptList([]byte(p.Data), "pushed from "+from.String(), time.Now())
 	}
 }
 
-func (s *subscriber) take(list []byte, how string, asOf time.Time) {
-	got, err := hosts(s.service, list)
+func (s *subscriber) acceptList(list []byte, how string, asOf time.Time) {
+	got, err := parseHosts(s.service, list)
 	if err != nil {
 		s.w.l.t.Errorf("a list of %s cannot be read (%s): %v", s.service, how, err)
 		return
 	}
 	s.w.checkList("a list for a UDP subscriber ("+how+")", s.service, got, asOf)
-	if len(got) == 0 && !s.w.lost.Load() {
-		s.w.l.say("EMPTY: a subscriber was given nothing of %s (%s)", s.service, how)
+	if len(got) == 0 && !s.w.memoryLost.Load() {
+		s.w.l.logf("EMPTY: a subscriber was given nothing of %s (%s)", s.service, how)
 		s.w.l.t.Errorf("a subscriber was given nothing of %s (%s)", s.service, how)
 		return
 	}
@@ -114,13 +114,13 @@ func (s *subscriber) take(list []byte, how string, asOf time.Time) {
 
 // findStaleSubscriber describes a subscriber whose list differs from the live instances, or returns
 // "".
-func (w *world) told() string {
+func (w *workload) findStaleSubscriber() string {
 	for _, s := range w.subscribers {
 		s.mu.Lock()
 		have := s.have
 		s.mu.Unlock()
-		if why := complaint("the subscriber of "+s.service, w.book.compare(s.service, have)); why != "" {
-			return why
+		if reason := formatProblems("the subscriber of "+s.service, w.ledger.compare(s.service, have)); reason != "" {
+			return reason
 		}
 	}
 	return ""

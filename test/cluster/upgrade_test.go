@@ -25,35 +25,35 @@ func TestUpgrade(t *testing.T) {
 
 func upgrade(t *testing.T, release, old string) {
 	t.Helper()
-	seed := seedOf(t)
-	l := newLab(t, 3, seed, server.ClusterOptions{Binary: old})
-	w := newWorld(l, seed, usual())
+	seed := randomSeed(t)
+	l := newHarness(t, 3, seed, server.ClusterOptions{Binary: old})
+	w := newWorkload(l, seed, defaultOptions())
 	for _, n := range l.all() {
-		if !n.runs(t, old) {
+		if !n.runsBinary(t, old) {
 			t.Fatalf("node %d does not run the older program", n.number)
 		}
 		n.Change(func(o *server.Options) { o.Binary = "" })
-		l.say("---- node %d is upgraded", n.number)
-		l.retire(n)
+		l.logf("---- node %d is upgraded", n.number)
+		l.stopOldRelease(n)
 		l.start(n)
-		if n.runs(t, old) {
+		if n.runsBinary(t, old) {
 			t.Fatalf("node %d still runs the older program", n.number)
 		}
-		w.settle()
+		w.verify()
 		if n == l.all()[0] {
 			l.checkSplitGate(n, release)
 		}
 	}
 	lead := l.leader()
 	l.kill(lead)
-	rest(2 * time.Second)
+	sleep(2 * time.Second)
 	l.start(lead)
-	w.settle()
+	w.verify()
 }
 
 // checkSplitGate checks that the upgraded node n accepts a new service rollout only if the other
 // nodes' release supports rollouts.
-func (l *lab) checkSplitGate(n *node, release string) {
+func (l *harness) checkSplitGate(n *node, release string) {
 	l.t.Helper()
 	want, known := map[string]int{"66254ba": http.StatusServiceUnavailable, "9ade551c": http.StatusOK}[release]
 	if !known {
@@ -62,29 +62,29 @@ func (l *lab) checkSplitGate(n *node, release string) {
 	ctx := l.t.Context()
 	for _, port := range []string{"1", "2"} {
 		instance := values("serviceName", "gated", "ip", "127.0.0.1", "port", port, "ephemeral", "false")
-		l.until("an instance is registered", func() string {
-			if r := n.ask(ctx, http.MethodPost, "/v1/ns/instance", instance, l.bearer()...); !r.ok() {
+		l.waitUntil("an instance is registered", func() string {
+			if r := n.callPatiently(ctx, http.MethodPost, "/v1/ns/instance", instance, l.bearer()...); !r.ok() {
 				return r.String()
 			}
 			return ""
 		})
 	}
 	split := values("serviceName", "gated", "instances", "127.0.0.1:1", "share", "10", "force", "true")
-	if r := n.ask(ctx, http.MethodPut, "/v3/admin/governance/split", split, l.bearer()...); r.status != want {
+	if r := n.callPatiently(ctx, http.MethodPut, "/v3/admin/governance/split", split, l.bearer()...); r.status != want {
 		l.t.Errorf("a split beside nodes of %s: %v, want status %d", release, r, want)
 	}
 }
 
 // stopOldRelease stops a node that runs an earlier release. A slow shutdown is not a defect of the
 // current build, so the node is killed after 20 seconds, as an operator would do.
-func (l *lab) retire(n *node) {
+func (l *harness) stopOldRelease(n *node) {
 	l.t.Helper()
-	l.say("stop node %d", n.number)
+	l.logf("stop node %d", n.number)
 	n.Signal(syscall.SIGTERM)
 	select {
 	case <-n.Ended():
 	case <-time.After(20 * time.Second):
-		l.say("node %d, of the earlier build, did not stop by itself", n.number)
+		l.logf("node %d, of the earlier build, did not stop by itself", n.number)
 		l.kill(n)
 	}
 	n.pid.Store(0)
@@ -92,7 +92,7 @@ func (l *lab) retire(n *node) {
 }
 
 // runsBinary reports whether the node's process runs the given executable.
-func (n *node) runs(t *testing.T, file string) bool {
+func (n *node) runsBinary(t *testing.T, file string) bool {
 	t.Helper()
 	running, err := os.Stat(fmt.Sprintf("/proc/%d/exe", n.PID()))
 	if err != nil {

@@ -19,43 +19,43 @@ import (
 )
 
 // workload is the set of simulated clients of a cluster, with the state that they expect to see.
-type world struct {
-	l         *lab
-	seed      uint64
-	services  int
-	names     []string      // names of all services
-	lasts     time.Duration // duration of the next fault
-	extended  bool          // see workloadOptions
-	rivalPace int
-	checks    []check // additional conditions that verify waits for
-	consumers []*consumer
-	pace      time.Duration
-	gate      *gate
-	book      *ledger
-	pages     *pages
-	past      *history
-	spared    *node // exempt from restarts; may be nil
+type workload struct {
+	l              *harness
+	seed           uint64
+	services       int
+	names          []string      // names of all services
+	faultDuration  time.Duration // duration of the next fault
+	extended       bool          // see workloadOptions
+	rivalPace      int
+	checks         []check // additional conditions that verify waits for
+	consumers      []*consumer
+	pace           time.Duration
+	gate           *gate
+	ledger         *ledger
+	configs        *configLoad
+	history        *history
+	neverRestarted *node // exempt from restarts; may be nil
 
 	stop context.CancelFunc
 	wg   sync.WaitGroup
 	ctx  context.Context
 
 	mu       sync.Mutex // guards the following field
-	watching map[*node]context.CancelFunc
+	attached map[*node]context.CancelFunc
 
-	subscribers []*subscriber // set before the load begins
-	begun       atomic.Int32  // providers that have registered their first instance
-	lost        atomic.Bool   // all nodes lost their memory, so lists may be empty
+	subscribers      []*subscriber // set before the load begins
+	startedProviders atomic.Int32  // providers that have registered their first instance
+	memoryLost       atomic.Bool   // all nodes lost their memory, so lists may be empty
 }
 
 // check is a condition that must hold after each fault. problem returns "" if it does.
 type check struct {
-	what string
-	why  func() string
+	what    string
+	problem func() string
 }
 
 // workloadOptions sets the size and speed of a workload.
-type load struct {
+type workloadOptions struct {
 	services, stable, moving int           // number of services; permanent and changing instances per service
 	writers                  int           // config writers, each with its own key
 	rivals                   int           // clients that compete for the same configs and persistent instances
@@ -66,17 +66,17 @@ type load struct {
 
 // defaultOptions returns the standard workload. Under make test-long, writers and readers are four
 // times as fast.
-func usual() load {
+func defaultOptions() workloadOptions {
 	pace := need.Size(200*time.Millisecond, 50*time.Millisecond)
-	return load{services: 6, stable: 3, moving: 4, writers: 4, rivals: 4, pace: pace}
+	return workloadOptions{services: 6, stable: 3, moving: 4, writers: 4, rivals: 4, pace: pace}
 }
 
 // newWorkload starts the clients.
-func newWorld(l *lab, seed uint64, o load) *world {
+func newWorkload(l *harness, seed uint64, o workloadOptions) *workload {
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &world{
-		l: l, seed: seed, services: o.services, pace: o.pace, gate: newGate(), book: newLedger(), stop: cancel, ctx: ctx,
-		watching: map[*node]context.CancelFunc{}, lasts: down, extended: o.extended, rivalPace: max(1, o.rivalPace),
+	w := &workload{
+		l: l, seed: seed, services: o.services, pace: o.pace, gate: newGate(), ledger: newLedger(), stop: cancel, ctx: ctx,
+		attached: map[*node]context.CancelFunc{}, faultDuration: faultDuration, extended: o.extended, rivalPace: max(1, o.rivalPace),
 	}
 	for i := range o.services {
 		w.names = append(w.names, w.service(i))
@@ -84,69 +84,69 @@ func newWorld(l *lab, seed uint64, o load) *world {
 	if o.extended {
 		w.names = append(w.names, canaryService, darkService)
 	}
-	w.pages = newPages(w, o.writers)
-	w.past = newHistory(w)
-	l.t.Cleanup(w.end)
+	w.configs = newConfigLoad(w, o.writers)
+	w.history = newHistory(w)
+	l.t.Cleanup(w.finish)
 	for i := range o.services * (o.stable + o.moving) {
 		p := &provider{w: w, name: i, stable: i < o.services*o.stable, rand: rand.New(rand.NewPCG(seed, uint64(1000+i)))}
 		w.wg.Go(func() { p.run(ctx) })
 	}
 	// The checks begin after the first instances exist.
-	wait.Equal(l.t, "providers with an instance", o.services*(o.stable+o.moving), func() int { return int(w.begun.Load()) })
-	w.settle()
+	wait.Equal(l.t, "providers with an instance", o.services*(o.stable+o.moving), func() int { return int(w.startedProviders.Load()) })
+	w.verify()
 	for _, n := range l.all() {
-		w.look(n)
+		w.attachClients(n)
 	}
 	w.subscribe(ctx)
 	for i := range o.writers {
-		w.wg.Go(func() { w.pages.write(ctx, i) })
+		w.wg.Go(func() { w.configs.write(ctx, i) })
 	}
 	for i := range o.rivals {
-		w.wg.Go(func() { w.past.contend(ctx, i) })
+		w.wg.Go(func() { w.history.contend(ctx, i) })
 	}
 	return w
 }
 
 // finish stops the clients and logs their operation counts.
-func (w *world) end() {
+func (w *workload) finish() {
 	w.stop()
 	w.wg.Wait()
-	w.book.mu.Lock()
-	defer w.book.mu.Unlock()
-	maps.Copy(w.book.count, w.past.total)
-	w.l.say("the load: %v", w.book.count)
-	w.l.t.Logf("the load: %v", w.book.count)
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	maps.Copy(w.ledger.count, w.history.total)
+	w.l.logf("the load: %v", w.ledger.count)
+	w.l.t.Logf("the load: %v", w.ledger.count)
 }
 
 // attachClients starts the clients that poll and listen on a node.
-func (w *world) look(n *node) {
+func (w *workload) attachClients(n *node) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	w.mu.Lock()
-	w.watching[n] = cancel
+	w.attached[n] = cancel
 	w.mu.Unlock()
 	if w.services > 0 {
-		w.wg.Go(func() { w.watch(ctx, n) })
+		w.wg.Go(func() { w.pollLists(ctx, n) })
 	}
 	if w.extended {
 		w.consume(ctx, n)
 	}
-	w.wg.Go(func() { w.pages.read(ctx, n) })
-	w.wg.Go(func() { w.pages.listen(ctx, n) })
+	w.wg.Go(func() { w.configs.read(ctx, n) })
+	w.wg.Go(func() { w.configs.listen(ctx, n) })
 }
 
 // detachClients stops the clients that attachClients started for a node.
-func (w *world) unlook(n *node) {
+func (w *workload) detachClients(n *node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.watching[n]()
-	delete(w.watching, n)
+	w.attached[n]()
+	delete(w.attached, n)
 }
 
 // service returns the name of service i, modulo the number of services.
-func (w *world) service(i int) string { return fmt.Sprintf("svc-%d", i%w.services) }
+func (w *workload) service(i int) string { return fmt.Sprintf("svc-%d", i%w.services) }
 
 // randomNode returns a random running node, which may be paused or partitioned.
-func (w *world) any(r *rand.Rand) *node {
+func (w *workload) randomNode(r *rand.Rand) *node {
 	for {
 		if up := w.l.running(); len(up) > 0 {
 			return up[r.IntN(len(up))]
@@ -157,55 +157,55 @@ func (w *world) any(r *rand.Rand) *node {
 
 // verify pauses writes, but not heartbeats and reads, and waits until every running node has
 // exactly the expected state. It ends the test if the test has failed.
-func (w *world) settle() {
+func (w *workload) verify() {
 	w.l.t.Helper()
 	w.gate.shut(w.l.t)
 	defer w.gate.open()
 	began := time.Now()
-	w.book.doubt(w.l.deaths.Load())
-	w.l.until("every node lists exactly the live instances", w.allExact)
-	w.book.confirm()
-	w.l.until("every subscriber holds exactly the live instances", w.told)
-	w.l.until("every node has every acknowledged config", func() string {
+	w.ledger.allowLostDeregistrations(w.l.crashes.Load())
+	w.l.waitUntil("every node lists exactly the live instances", w.findAnyListMismatch)
+	w.ledger.confirm()
+	w.l.waitUntil("every subscriber holds exactly the live instances", w.findStaleSubscriber)
+	w.l.waitUntil("every node has every acknowledged config", func() string {
 		for _, n := range w.l.running() {
-			if why := w.pages.complete(w.ctx, n); why != "" {
-				return why
+			if reason := w.configs.findMismatch(w.ctx, n); reason != "" {
+				return reason
 			}
 		}
-		return w.pages.heard()
+		return w.configs.findStaleListener()
 	})
 	if w.extended {
-		w.l.until("every gRPC client is up to date", w.outdatedConsumer)
-		w.book.pin(began)
+		w.l.waitUntil("every gRPC client is up to date", w.outdatedConsumer)
+		w.ledger.pin(began)
 	}
 	for _, c := range w.checks {
-		w.l.until(c.what, c.why)
+		w.l.waitUntil(c.what, c.problem)
 	}
-	w.past.close()
-	w.l.until("every node finds that all agree", w.agreed)
+	w.history.finishRound()
+	w.l.waitUntil("every node finds that all agree", w.findDivergence)
 	if w.l.t.Failed() {
 		w.l.t.FailNow()
 	}
 }
 
 // findAnyListMismatch describes a node whose lists differ from the live instances, or returns "".
-func (w *world) allExact() string {
+func (w *workload) findAnyListMismatch() string {
 	for _, n := range w.l.running() {
-		if why := w.exact(w.ctx, n); why != "" {
-			return why
+		if reason := w.findListMismatch(w.ctx, n); reason != "" {
+			return reason
 		}
 	}
 	return ""
 }
 
 // findDivergence describes a node whose consistency check reports a difference, or returns "".
-func (w *world) agreed() string {
+func (w *workload) findDivergence() string {
 	up := w.l.running()
 	if len(up) < 2 {
 		return ""
 	}
 	for _, n := range up {
-		r := n.ask(w.ctx, http.MethodGet, "/v1/core/ops/divergence", nil, w.l.bearer()...)
+		r := n.callPatiently(w.ctx, http.MethodGet, "/v1/core/ops/divergence", nil, w.l.bearer()...)
 		if !strings.Contains(r.body, `"agrees":true`) {
 			return fmt.Sprintf("node %d: %s", n.number, r)
 		}
@@ -214,14 +214,14 @@ func (w *world) agreed() string {
 }
 
 // waitForExpiry waits until no node lists an abandoned instance.
-func (w *world) forget() {
+func (w *workload) waitForExpiry() {
 	w.l.t.Helper()
 	w.gate.shut(w.l.t)
 	defer w.gate.open()
-	w.book.mu.Lock()
-	maps.DeleteFunc(w.book.maybe, func(_ string, expires bool) bool { return expires })
-	w.book.mu.Unlock()
-	w.l.until("who fell silent is forgotten", w.allExact)
+	w.ledger.mu.Lock()
+	maps.DeleteFunc(w.ledger.maybe, func(_ string, expires bool) bool { return expires })
+	w.ledger.mu.Unlock()
+	w.l.waitUntil("who fell silent is forgotten", w.findAnyListMismatch)
 }
 
 // gate pauses the clients' writes while the nodes are compared.
@@ -301,7 +301,7 @@ func (g *gate) open() {
 }
 
 // randomSeed returns a random seed, or PHAROS_SEED if that is set to repeat a run.
-func seedOf(t *testing.T) uint64 {
+func randomSeed(t *testing.T) uint64 {
 	t.Helper()
 	return seedFrom(t, rand.Uint64N(1<<32))
 }
