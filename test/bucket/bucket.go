@@ -1,5 +1,5 @@
-// Package bucket is a mock of S3 on loopback. It has the one bucket "backups" with Object Lock,
-// lists one object to a page, checks signatures, and refuses what a test tells it to.
+// Package bucket is a mock S3 server on loopback. It has a single bucket, "backups", with Object
+// Lock. It lists one object per page, verifies signatures, and rejects requests on demand.
 package bucket
 
 import (
@@ -22,18 +22,19 @@ import (
 	"testing"
 )
 
-// The credentials of its one account.
+// Credentials of the only account.
 const (
 	AccessKey = "the-access-key"
 	SecretKey = "the-secret-key"
 )
 
-// Server is a running mock. The bucket may be addressed below any path.
+// Server is a running mock. It serves the bucket under any path prefix.
 type Server struct {
 	URL    string
-	CAFile string      // with TLS, the authority of its certificate
-	Denies atomic.Bool // it refuses all requests, with an answer that repeats the access key
-	// How many of the next uploads and downloads get 503 SlowDown.
+	CAFile string      // the CA certificate file, if started with TLS
+	Denies atomic.Bool // deny all bucket requests, with a response that contains the access key
+	// SlowPuts and SlowGets are the numbers of upcoming uploads and downloads that get 503
+	// SlowDown.
 	SlowPuts, SlowGets atomic.Int32
 
 	mu      sync.Mutex // guards the following fields
@@ -50,7 +51,7 @@ func Start(tb testing.TB) *Server {
 	return b
 }
 
-// StartTLS is Start with a certificate of a private authority.
+// StartTLS is like Start, but serves TLS with a certificate from a private CA.
 func StartTLS(tb testing.TB) *Server {
 	tb.Helper()
 	b, s := unstarted(tb)

@@ -12,17 +12,18 @@ import (
 	"time"
 )
 
-// Identity is the token by which a pod gets temporary credentials.
+// Identity is the token that a pod exchanges for temporary credentials.
 const Identity = "the-token-of-the-pod"
 
 // role is the state of the temporary credentials.
 type role struct {
-	token   string // "": the account's own keys are used
+	token   string // session token; "" if the account's own keys are used
 	expires time.Time
 }
 
-// Rotate ends all credentials so far. New ones, with this time of expiry, are handed out at the
-// URL as by STS, and below /container as by the agent of a container platform.
+// Rotate invalidates all credentials, and issues temporary ones with the given expiry. They are
+// served at b.URL in the format of STS, and at /container in the format of a container credentials
+// agent.
 func (b *Server) Rotate(expires time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -42,7 +43,7 @@ func (o role) serve(w http.ResponseWriter, r *http.Request, body string) {
 	}
 }
 
-// signed reports whether a request has the account's signature of version 4.
+// hasValidSignature reports whether a request has a valid AWS Signature Version 4 for the account.
 func signed(r *http.Request) bool {
 	m := regexp.MustCompile(`Credential=` + AccessKey + `/([^,]+), ?SignedHeaders=([^,]+), ?Signature=(\w+)`).FindStringSubmatch(r.Header.Get("Authorization"))
 	if m == nil {

@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// exactHeaders are compared as they are where the reference sent them.
+// exactHeaders must match exactly if Nacos sent them.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // constant table
 var exactHeaders = []string{"content-md5", "config-type"}
 
-// keptHeaders are those of an answer that are looked at.
+// capturedHeaders are the response headers that a replay compares.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // constant table
 var keptHeaders = append(slices.Clone(exactHeaders), "content-type")
 
-// Compare lists how an answer differs from the one of the reference: status,
-// content type without its parameters, the exact headers, then the body.
+// Compare lists the differences between a response and the recorded Nacos response. It compares the
+// status, the content type without parameters, exactHeaders, and the body.
 func Compare(s *Step, got *Answer) []string {
 	want := &s.Answer
 	var out []string

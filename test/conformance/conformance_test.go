@@ -20,8 +20,8 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// TestMain lets many replays run at the same time however few processors there are: they
-// mostly listen, as long as the recorder did.
+// TestMain raises the parallelism regardless of the CPU count, because replays spend most of their
+// time waiting for events.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if err := flag.Set("test.parallel", "12"); err != nil {
@@ -30,22 +30,22 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// suite is one fresh server and what is replayed against it.
+// suite is a fresh deployment and the recordings that are replayed against it.
 type suite struct {
 	name     string
-	files    []string          // recordings in testdata, one after another
-	settings map[string]string // as the README of the recordings says
-	talk     string            // a recording of gRPC conversations, in testdata/grpc; there are no files then
-	sdk      string            // the version that the clients of talk give; "" is the recorded one
-	console  string            // a recording of the console's own port, replayed last
-	database database.Kind     // where configs live; "" is the embedded one
-	shards   int               // scenarios are dealt out to so many servers; they keep to their own names
-	skip     []string          // beginnings of the titles of scenarios that do not bind here
-	nodes    int               // of a cluster; 0 is a server that stands alone
-	repeats  bool              // another suite has the recording, and another the deployment
+	files    []string          // recordings in testdata, replayed in order
+	settings map[string]string // the settings that Nacos had during the recording
+	talk     string            // a gRPC recording in testdata/grpc, used instead of files
+	sdk      string            // the SDK version that gRPC clients report; "" for the recorded version
+	console  string            // a recording for the console port, replayed last
+	database database.Kind     // "" for embedded storage
+	shards   int               // number of servers that share the scenarios, which use disjoint names
+	skip     []string          // title prefixes of scenarios that do not apply
+	nodes    int               // cluster size; 0 for a standalone server
+	repeats  bool              // other suites cover both the recording and the deployment
 }
 
-// suites is every recording.
+// suites returns all suites.
 func suites() []suite {
 	auth := map[string]string{
 		"nacos.core.auth.enabled":                           "true",
@@ -57,7 +57,7 @@ func suites() []suite {
 	}
 	v3 := map[string]string{"nacos.core.auth.enabled": "false", "nacos.core.auth.admin.enabled": "false", "nacos.core.auth.console.enabled": "false"}
 	storage := []string{"c53 storage", "c54 storage", "c56 storage", "c57 storage", "c58 storage"} // properties of MySQL's columns
-	anyCase := []string{"c58 storage"}                                                             // MySQL's table of gray copies ignores letter case
+	anyCase := []string{"c58 storage"}                                                             // MySQL's table of canary configs is case-insensitive
 	return []suite{
 		{name: "naming", files: []string{"naming"}},
 		{name: "core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}},
@@ -82,8 +82,8 @@ func suites() []suite {
 		{name: "v3", files: []string{"v3"}, settings: v3},
 		{name: "cluster-v3", repeats: true, files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
 		{name: "v3-console", settings: v3, console: "v3-console"},
-		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // which connections go is arbitrary
-		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // which of several changes go together is a matter of time
+		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // the choice of connections to close is arbitrary
+		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // the batching of changes depends on timing
 		{name: "grpc-config", talk: "config", shards: 3},
 		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
 		{name: "cluster-grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, nodes: 3},
@@ -91,7 +91,7 @@ func suites() []suite {
 	}
 }
 
-// row is a line of the table that the test ends with.
+// row is a line of the summary table.
 type row struct {
 	suite                 string
 	steps, agreed, listed int
@@ -99,22 +99,22 @@ type row struct {
 	took                  time.Duration
 }
 
-// scoreboard collects what the suites find; they run side by side.
+// scoreboard collects the results of suites that run in parallel.
 type scoreboard struct {
 	mu      sync.Mutex // guards the following fields
 	known   *conformance.Differences
-	cluster *conformance.Differences // of one server, and those that a cluster adds
+	cluster *conformance.Differences // the standalone differences plus those of a cluster
 	rows    map[string]row
 }
 
-// TestConformance replays the recorded answers of real Nacos servers.
+// TestConformance replays the recordings of real Nacos servers.
 //
-//	PHAROS_ONLY=text        only scenarios whose title holds text
+//	PHAROS_ONLY=text        only scenarios whose title contains text
 //	PHAROS_SUITES=a,b       only these suites
-//	PHAROS_BASE=http://…    against servers that run (several with commas: one cluster)
-//	PHAROS_CONSOLE=http://… their console port, for the recording of the console
-//	PHAROS_REPORT=file      write the table there, too
-//	-v                      every difference of a step, not the first eight
+//	PHAROS_BASE=http://…    use a running server; a comma-separated list is a cluster
+//	PHAROS_CONSOLE=http://… its console port, for the console recording
+//	PHAROS_REPORT=file      also write the summary table to file
+//	-v                      show all differences of a step, not just the first eight
 func TestConformance(t *testing.T) {
 	known, err := conformance.LoadDifferences("differences.txt")
 	if err != nil {
@@ -155,8 +155,8 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// TestDifferencesNameSteps fails for a listed difference that names no
-// recorded step, as after a typing error.
+// TestDifferencesNameSteps checks that each listed difference names a recorded step, to catch
+// typos.
 func TestDifferencesNameSteps(t *testing.T) {
 	known, err := conformance.LoadDifferences("differences.txt", "differences-cluster.txt")
 	if err != nil {
@@ -184,7 +184,7 @@ func TestDifferencesNameSteps(t *testing.T) {
 	}
 }
 
-// run replays one suite: its shards side by side, each against a server of its own.
+// run replays a suite's shards in parallel, each against its own server.
 func (s suite) run(t *testing.T, board *scoreboard) {
 	t.Helper()
 	began := time.Now()
@@ -224,8 +224,8 @@ func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conf
 	switch {
 	case len(bases) > 0:
 	case s.nodes > 1:
-		// Nacos's own time: on a machine with all suites at once a leader may be silent
-		// for half a second, and a write under way is then neither done nor refused.
+		// Use the Nacos default election timeout. With all suites running, a leader may stall for
+		// half a second, which would leave the outcome of a pending write unknown.
 		set := map[string]string{"nacos.core.protocol.raft.data.election_timeout_ms": "5000"}
 		maps.Copy(set, s.all(t))
 		bases = server.StartCluster(t, s.nodes, server.ClusterOptions{Settings: set}).Bases()
@@ -245,7 +245,7 @@ func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conf
 	if s.talk != "" {
 		talks := slices.DeleteFunc(loadTalks(t, filepath.Join("testdata", "grpc", s.talk+".jsonl")),
 			func(talk conformance.Talk) bool { return !s.wants(talk.Title) })
-		for i := range talks { // servers of ours have a port and a language of their own for each other
+		for i := range talks { // drop the cluster port turns: Pharos has its own peer protocol
 			if s.sdk != "" {
 				talks[i].AsSDK(s.sdk)
 			}
@@ -272,7 +272,7 @@ func (s suite) start(t *testing.T) (srv *server.Server, consolePort int) {
 	return server.Start(t, server.Options{Settings: settings}), consolePort
 }
 
-// all are the settings of the suite and of its database.
+// prepareSettings starts the suite's database, if any, and returns the server settings.
 func (s suite) all(t *testing.T) map[string]string {
 	t.Helper()
 	settings := maps.Clone(s.settings)
@@ -284,7 +284,7 @@ func (s suite) all(t *testing.T) map[string]string {
 	return settings
 }
 
-// choose leaves out what the suite skips and what PHAROS_ONLY does not name.
+// filter removes the scenarios that the suite skips or that do not match PHAROS_ONLY.
 func (s suite) choose(all []conformance.Scenario) []conformance.Scenario {
 	return slices.DeleteFunc(all, func(sc conformance.Scenario) bool { return !s.wants(sc.Title) })
 }
@@ -294,7 +294,7 @@ func (s suite) wants(title string) bool {
 	return !skipped && strings.Contains(title, os.Getenv("PHAROS_ONLY"))
 }
 
-// deal gives a shard its scenarios, in their order.
+// selectShard returns the items that belong to a shard, in order.
 func deal[T any](all []T, shard, shards int) []T {
 	var mine []T
 	for i := range all {

@@ -11,16 +11,16 @@ import (
 	"strings"
 )
 
-// Differences are the answers that are meant to be other than the
-// reference's, and which of them were met.
+// Differences lists the steps whose responses intentionally differ from Nacos, and tracks which of
+// them differed in a replay.
 type Differences struct {
-	reason map[string]string // step id → why
-	met    map[string]bool   // listed and differing
-	agreed map[string]bool   // listed, replayed and equal
+	reason map[string]string // by step ID
+	met    map[string]bool   // listed steps that differed
+	agreed map[string]bool   // listed steps that matched
 }
 
-// LoadDifferences reads lists, one after another: "[scenario] METHOD url #
-// reason" a line. Lines that do not begin with "[" are comments.
+// LoadDifferences reads and merges lists of differences. Each line has the form "[scenario] METHOD
+// url # reason". Lines that do not begin with "[" are comments.
 func LoadDifferences(paths ...string) (*Differences, error) {
 	var all []io.Reader
 	for _, path := range paths {
@@ -34,8 +34,8 @@ func LoadDifferences(paths ...string) (*Differences, error) {
 	return ReadDifferences(io.MultiReader(all...))
 }
 
-// ReadDifferences is LoadDifferences for an open file. Every entry needs a
-// reason, and may stand there once.
+// ReadDifferences is like LoadDifferences, but reads from r. Every entry needs a reason, and may
+// appear only once.
 func ReadDifferences(r io.Reader) (*Differences, error) {
 	d := &Differences{reason: map[string]string{}, met: map[string]bool{}, agreed: map[string]bool{}}
 	lines := bufio.NewScanner(r)
@@ -60,13 +60,13 @@ func ReadDifferences(r io.Reader) (*Differences, error) {
 	return d, nil
 }
 
-// has reports whether a step is listed. A nil list is empty.
+// has reports whether a step is listed. A nil d lists nothing.
 func (d *Differences) has(s *Step) bool { return d != nil && d.reason[s.ID()] != "" }
 
 var hearsNote = regexp.MustCompile(`\(hears (\d+)\)$`)
 
-// hears returns how many things come after a turn of a conversation, if its reason ends with
-// "(hears N)" because that is not the recorded number.
+// expectedEvents returns N if the reason for a gRPC turn ends with "(hears N)". That suffix
+// overrides the recorded number of events.
 func (d *Differences) hears(s *Step) (n int, noted bool) {
 	if !d.has(s) {
 		return 0, false
@@ -79,8 +79,8 @@ func (d *Differences) hears(s *Step) (n int, noted bool) {
 	return n, err == nil
 }
 
-// Count notes the results of one replay and sorts them: how many agreed, how
-// many differ as listed, and those that differ unlisted.
+// Count records the results of one replay. It returns how many steps matched, how many differed as
+// listed, and the results that differ without being listed.
 func (d *Differences) Count(results []Result) (agreed, listed int, unlisted []Result) {
 	for _, r := range results {
 		id := r.Step.ID()
@@ -103,8 +103,7 @@ func (d *Differences) Count(results []Result) (agreed, listed int, unlisted []Re
 	return agreed, listed, unlisted
 }
 
-// Stale are the listed differences that were replayed and differed in no
-// replay that has been counted.
+// Stale returns the listed steps that were replayed, but did not differ in any counted replay.
 func (d *Differences) Stale() []string {
 	var out []string
 	for id := range d.agreed {
@@ -116,7 +115,7 @@ func (d *Differences) Stale() []string {
 	return out
 }
 
-// Unknown are the listed differences that name no step of these recordings.
+// Unknown returns the listed steps that appear in none of the recordings.
 func (d *Differences) Unknown(recordings ...[]Scenario) []string {
 	known := map[string]bool{}
 	for _, scenarios := range recordings {

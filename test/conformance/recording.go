@@ -1,9 +1,8 @@
-// Package conformance replays what real Nacos servers answered against
-// another server and tells every difference.
+// Package conformance replays requests that were recorded against real Nacos servers, and reports
+// every difference in the responses.
 //
-// A recording (testdata/*.jsonl) is a list of requests with the answer that
-// Nacos 2.5.1 or 3.0.3 gave to each. README.md in this folder says what the
-// fields of a line mean and how two answers are compared.
+// A recording (testdata/*.jsonl) is a list of requests, each with the response of Nacos 2.5.1 or
+// 3.0.3. Step and Line describe the format, and Compare describes the comparison.
 package conformance
 
 import (
@@ -14,34 +13,34 @@ import (
 	"os"
 )
 
-// maxLine bounds a line of a recording; the longest is about 200 KB.
+// maxLine is the size limit for a line of a recording. The longest is about 200 KB.
 const maxLine = 4 << 20
 
-// Scenario is a run of steps that stands by itself: what one step saves is
-// known to the later ones of the same scenario only.
+// Scenario is a self-contained sequence of steps. Values that a step saves are visible only to
+// later steps of the same scenario.
 type Scenario struct {
 	Title string
 	Steps []Step
 }
 
-// Step is one request and what the reference answered, or a pause.
+// Step is a request with its recorded Nacos response, or a pause.
 type Step struct {
 	Scenario  string            `json:"scenario"`
-	Start     bool              `json:"start"` // begins its scenario; there is no request
-	Sleep     float64           `json:"sleep"` // a pause in seconds; there is no request
+	Start     bool              `json:"start"` // starts a scenario; no request is sent
+	Sleep     float64           `json:"sleep"` // a pause in seconds; no request is sent
 	Method    string            `json:"method"`
 	URL       string            `json:"url"` // begins with "/"; {{NAME}} is a saved value, in Headers and Body too
 	Headers   map[string]string `json:"headers"`
-	Body      *string           `json:"body"`      // nil sends none
-	Save      map[string]string `json:"save"`      // name → path in this run's answer, "$" for its whole text
+	Body      *string           `json:"body"`      // nil for no body
+	Save      map[string]string `json:"save"`      // variable name to a path in the actual response; "$" is the whole text
 	Vary      []string          `json:"vary"`      // paths whose value may differ but not its JSON type; "$" is the whole body
 	Unordered []string          `json:"unordered"` // paths of lists whose order does not matter
-	Wait      float64           `json:"wait"`      // seconds for which the step is asked again until the answer agrees
+	Wait      float64           `json:"wait"`      // seconds to retry the step until the response matches
 	Answer    Answer            `json:"answer"`
 }
 
-// Answer is what a server said. JSON holds the body when it is an object or an
-// array, else Text does.
+// Answer is an HTTP response. The body is in JSON if it is an object or an array, and in Text
+// otherwise.
 type Answer struct {
 	Status  int               `json:"status"`
 	Headers map[string]string `json:"headers"` // lower-case names; only those that are compared or of interest
@@ -49,7 +48,7 @@ type Answer struct {
 	Text    string            `json:"text"`
 }
 
-// ID is how a difference is listed: "[scenario] METHOD url".
+// ID returns the step's name in lists of differences: "[scenario] METHOD url".
 func (s *Step) ID() string { return "[" + s.Scenario + "] " + s.Method + " " + s.URL }
 
 // LoadFile reads a recording from a file.
@@ -66,7 +65,7 @@ func LoadFile(path string) ([]Scenario, error) {
 	return scenarios, nil
 }
 
-// Load reads a recording: one JSON object a line.
+// Load reads a recording with one JSON object per line.
 func Load(r io.Reader) ([]Scenario, error) {
 	var all []Scenario
 	lines := bufio.NewScanner(r)

@@ -18,25 +18,25 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// maxAnswer bounds the body of an answer.
+// maxResponseSize is the size limit for a response body, in bytes.
 const maxAnswer = 16 << 20
 
-// Options say where and how a recording is replayed.
+// Options configures a replay.
 type Options struct {
-	Bases  []string     // http://host:port, without the context path; several are one cluster
-	Listed *Differences // steps whose agreement is not waited for; it is only read
+	Bases  []string     // http://host:port, without the context path; several URLs form a cluster
+	Listed *Differences // steps that are not expected to match; read-only
 }
 
-// Result is what became of one step.
+// Result is the outcome of one step.
 type Result struct {
 	Step  *Step
-	Diffs []string // empty when the answers agree
+	Diffs []string // empty if the responses match
 
-	Unheard bool // less came of a turn than is recorded or listed, which no listing excuses
+	Unheard bool // fewer events arrived than expected; fails even if the step is listed
 }
 
-// Replay sends the steps of the scenarios in order and compares the answers.
-// It ends early only with ctx.
+// Replay sends the steps of the scenarios in order and compares the responses. It stops early only
+// if ctx is done.
 func Replay(ctx context.Context, o Options, scenarios []Scenario) ([]Result, error) {
 	p := &player{opts: o, client: &http.Client{
 		Timeout:       wait.Limit,
@@ -65,18 +65,18 @@ func Replay(ctx context.Context, o Options, scenarios []Scenario) ([]Result, err
 	return out, nil
 }
 
-// player is one replay: a client and what the running scenario has saved.
+// player holds the state of one replay.
 type player struct {
 	opts   Options
 	client *http.Client
 	saved  map[string]string
-	home   string // the node that the scenario writes to
-	beat   *Step  // the step before, if that was a beat
-	failed bool   // a step has differed that is not listed
+	home   string // the node that receives the scenario's writes
+	beat   *Step  // the previous step, if it was a heartbeat
+	failed bool   // an unlisted step has differed
 }
 
-// afterFailure is the limit of a wait in a replay that has failed already, so that a fault
-// which many steps show does not take wait.Limit for each.
+// failedReplayTimeout limits each wait once a replay has failed, so that a defect that affects many
+// steps does not cost wait.Limit for each.
 const afterFailure = 3 * time.Second
 
 func (p *player) limit() time.Duration {
@@ -86,14 +86,14 @@ func (p *player) limit() time.Duration {
 	return wait.Limit
 }
 
-// begin starts a scenario. Its writes go to one node, since another one may not have the
-// ephemeral instance of the write before yet, and a write cannot be asked again.
+// begin starts a scenario. All its writes go to one node, because another node may not have the
+// ephemeral instance from the previous write yet, and writes cannot be retried.
 func (p *player) begin(number int) {
 	p.saved, p.beat, p.home = map[string]string{}, nil, p.opts.Bases[number%len(p.opts.Bases)]
 }
 
-// catchUp returns when all nodes of a cluster have applied what the log has acknowledged: any
-// of them may be the owner that a write is forwarded to.
+// catchUp waits until all nodes of a cluster have applied the committed log entries. Any node may
+// be the owner that a write is forwarded to.
 func (p *player) catchUp(ctx context.Context) {
 	if len(p.opts.Bases) == 1 {
 		return
@@ -108,22 +108,22 @@ func (p *player) catchUp(ctx context.Context) {
 
 var errDiffers = errors.New("the answers differ")
 
-// step asks, again until the answer agrees if the step may wait, and keeps what the last
-// answer has for later steps.
+// playStep sends a step's request, and retries until the response matches if the step allows
+// waiting. It saves values from the last response for later steps.
 func (p *player) step(ctx context.Context, s *Step) (diffs []string) {
 	anywhere := s.Method == http.MethodGet && len(p.opts.Bases) > 1
 	listed := p.opts.Listed.has(s)
-	if !anywhere || listed && len(s.Save) > 0 { // that is asked only once, and later steps use its answer
+	if !anywhere || listed && len(s.Save) > 0 { // a listed GET may be sent only once, and later steps use its response
 		p.catchUp(ctx)
 	}
-	limit := seconds(s.Wait) // agreement cannot end the wait of a listed step
+	limit := seconds(s.Wait) // a listed step never matches, so it waits only this long
 	if !listed && (s.Wait > 0 || anywhere) {
 		limit = p.limit()
 	}
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := wait.Poll(waiting, func() error {
-		if diffs != nil && p.beat != nil { // what a beat does wears off, so clients repeat it
+		if diffs != nil && p.beat != nil { // a heartbeat's effect expires, so repeat it as clients do
 			p.send(ctx, p.home, p.beat)
 		}
 		base := p.home
@@ -155,8 +155,7 @@ func (p *player) keep(s *Step, got *Answer) {
 	}
 }
 
-// send makes the request of a step. A request that gets no answer gives one
-// with status 0.
+// send sends a step's request. If the request fails, the result has status 0.
 func (p *player) send(ctx context.Context, base string, s *Step) *Answer {
 	req, err := p.request(ctx, base, s)
 	if err != nil {
@@ -211,12 +210,11 @@ func (p *player) request(ctx context.Context, to string, s *Step) (*http.Request
 	return req, nil
 }
 
-// target makes the URL send the recorded path and query as they are written,
-// escapes included.
+// setRawTarget makes u send the recorded path and query verbatim, including escapes.
 func target(u *url.URL, recorded string) {
 	path, query, _ := strings.Cut(recorded, "?")
 	u.RawQuery = query
-	if strings.HasPrefix(path, "//") { // which Opaque would take for a host
+	if strings.HasPrefix(path, "//") { // Opaque would treat this as a host
 		u.Path = path
 		return
 	}
@@ -234,8 +232,7 @@ func (p *player) fill(text string) string {
 	})
 }
 
-// validUTF8 puts U+FFFD in the place of each byte that is no part of a
-// character, as the recorder did.
+// validUTF8 replaces each invalid byte with U+FFFD, as the recorder did.
 func validUTF8(b []byte) string {
 	if utf8.Valid(b) {
 		return string(b)
@@ -245,7 +242,7 @@ func validUTF8(b []byte) string {
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// pause waits on the wall clock: the recorded server was given that time too.
+// pause waits in real time, as the recorder did.
 func pause(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// A server that answers from the recording itself agrees at every step.
+// A server that returns the recorded responses matches at every step.
 func TestReplayOfTheRecordingItself(t *testing.T) {
 	for _, file := range recordings(t) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
@@ -35,7 +35,7 @@ func TestReplayOfTheRecordingItself(t *testing.T) {
 	}
 }
 
-// Each kind of change to an answer is found at every step that it applies to.
+// The replay detects each kind of change to a response, at every step where it applies.
 func TestReplayFindsEveryChange(t *testing.T) {
 	changes := map[string]func(a *conformance.Answer) (changed bool){
 		"status":       func(a *conformance.Answer) bool { a.Status++; return true },
@@ -118,8 +118,8 @@ func TestCompareBodies(t *testing.T) {
 	}
 }
 
-// A step with a wait is asked again until it agrees, a saved value is sent in
-// URL, header and body, and the next scenario has forgotten it.
+// A step with a wait is retried until it matches. Saved values are substituted in the URL, headers
+// and body, and do not carry over to the next scenario.
 func TestReplayWaitsAndSaves(t *testing.T) {
 	const recording = `{"scenario":"a","start":true}
 {"scenario":"a","method":"POST","url":"/new","headers":{},"save":{"ID":"data.1.id"},"answer":{"status":200,"headers":{},"json":{"data":[{"id":"?"},{"id":7}]}},"vary":["data.*.id"]}
@@ -166,7 +166,7 @@ func TestReplayWaitsAndSaves(t *testing.T) {
 	}
 }
 
-// In a cluster a GET is asked again until it agrees, unless it is listed.
+// In a cluster, a GET is retried until it matches, unless it is a listed difference.
 func TestReplayOnACluster(t *testing.T) {
 	const recording = `{"scenario":"a","start":true}
 {"scenario":"a","method":"GET","url":"/","headers":{},"answer":{"status":200,"headers":{},"text":""}}
@@ -262,7 +262,7 @@ func steps(scenarios []conformance.Scenario) []*conformance.Step {
 	return out
 }
 
-// echo answers the requests with the recorded answers, one after another.
+// startRecordedServer starts a server that returns the recorded responses in order.
 func echo(t *testing.T, scenarios []conformance.Scenario) *httptest.Server {
 	t.Helper()
 	var mu sync.Mutex // guards next

@@ -13,32 +13,31 @@ import (
 	"strings"
 )
 
-// Talk is a recorded gRPC conversation that stands by itself.
+// Talk is a self-contained recorded gRPC conversation.
 type Talk struct {
 	Title string
 	Turns []Turn
 }
 
-// Turn is one thing that the client does, with all that came of it until it
-// did the next one.
+// Turn is one client action, with all events that followed until the next action.
 type Turn struct {
 	Do    Line
-	Waits float64 // seconds of only listening
-	Heard []Line  // what came on the streams, and the client's answers to that, in order
-	step  Step    // names the turn in lists of differences
+	Waits float64 // seconds to listen without acting
+	Heard []Line  // stream events and the client's acknowledgments, in order
+	step  Step    // identifies the turn in lists of differences
 }
 
-// Line is one line of a recorded conversation. README.md says what the fields
-// mean.
+// Line is one line of a recorded conversation: a client action (Do), an event from the server
+// (Got), or the client's acknowledgment of a push (Auto).
 type Line struct {
 	Scenario   string            `json:"scenario"`
-	Start      bool              `json:"start"` // begins its scenario
+	Start      bool              `json:"start"` // starts a scenario
 	Do         string            `json:"do"`
 	Got        string            `json:"got"` // push, end or closed
 	Auto       bool              `json:"auto"`
 	Conn       string            `json:"conn"`
 	ClientIP   string            `json:"clientIp"`
-	Stream     int               `json:"stream"` // 0 and 1 are the first one of the connection
+	Stream     int               `json:"stream"` // 0 and 1 both mean the connection's first stream
 	Type       string            `json:"type"`
 	AnswerType string            `json:"answerType"`
 	Headers    map[string]string `json:"headers"`
@@ -48,14 +47,15 @@ type Line struct {
 	Method     string            `json:"method"`
 	URL        string            `json:"url"`
 	Save       map[string]string `json:"save"`
-	Status     string            `json:"status"` // gRPC's, of an ended stream
-	T          float64           `json:"t"`      // seconds since the client did something
+	Status     string            `json:"status"` // gRPC status of an ended stream
+	T          float64           `json:"t"`      // seconds since the client's last action
 	Vary       []string          `json:"vary"`
 	Unordered  []string          `json:"unordered"`
 	Answer     *Said             `json:"answer"`
 }
 
-// Said is the answer to a unary call (GRPC is its status) or to an HTTP request.
+// Said is the recorded response to a unary call or an HTTP request. GRPC is the status of a unary
+// call.
 type Said struct {
 	GRPC   string          `json:"grpc"`
 	Type   string          `json:"type"`
@@ -64,7 +64,7 @@ type Said struct {
 	Text   string          `json:"text"`
 }
 
-// kind is what a heard line is: push, end, closed or auto.
+// kind returns the type of an event line: push, end, closed or auto.
 func (l *Line) kind() string {
 	if l.Auto {
 		return "auto"
@@ -86,8 +86,8 @@ func LoadTalks(path string) ([]Talk, error) {
 	return talks, nil
 }
 
-// ReadTalks reads a recording of conversations: one JSON object a line, of
-// which the first has what varies in all of them.
+// ReadTalks reads a recording of conversations, with one JSON object per line. The first line may
+// hold Vary and Unordered paths that apply to all lines.
 func ReadTalks(r io.Reader) ([]Talk, error) {
 	var all []Talk
 	var head Line
@@ -143,9 +143,9 @@ func (t *Talk) add(l Line) error {
 	return nil
 }
 
-// cause returns the turn that a heard line belongs to: the last one, or for the batch of a
-// fuzzy watch the one that asked for its pattern. Nacos sends that a second later, when the
-// client may have gone on.
+// causingTurn returns the index of the turn that caused an event, which is normally the last turn.
+// A fuzzy watch batch belongs to the turn that requested its pattern, because Nacos sends it a
+// second later, when the client may have moved on.
 func (t *Talk) cause(l *Line) int {
 	same := func(o Line, member string) bool {
 		return o.Conn == l.Conn && pick(o.JSON, member) == pick(l.JSON, member)
@@ -160,8 +160,8 @@ func (t *Talk) cause(l *Line) int {
 	return len(t.Turns) - 1
 }
 
-// AsSDK makes the recorder's clients, which call themselves 2.5.1 whatever they send, give
-// another version.
+// AsSDK changes the SDK version that the conversation's clients report. The recorder's clients
+// always report 2.5.1.
 func (t *Talk) AsSDK(version string) {
 	const java = "Nacos-Java-Client:v"
 	for i := range t.Turns {
@@ -171,7 +171,7 @@ func (t *Talk) AsSDK(version string) {
 	}
 }
 
-// Steps are the turns as differences.txt names them: "[scenario] number what".
+// Steps returns the turns as differences.txt names them: "[scenario] number action".
 func (t *Talk) Steps() []Step {
 	var out []Step
 	for i := range t.Turns {

@@ -25,22 +25,22 @@ const (
 	streamMethod  = "/BiRequestStream/requestBiStream"
 )
 
-// heard is what came on a stream, or what was answered by itself.
+// event is a message received on a stream, or the client's automatic acknowledgment of one.
 type heard struct {
 	Line
 
 	at time.Time
 }
 
-// caller is one HTTP/2 transport to the server, with its streams. It answers
-// pushes as SDKs do.
+// grpcClient is one HTTP/2 connection to the server, with its streams. It acknowledges pushes as
+// SDKs do.
 type caller struct {
 	clientIP string
 	cc       *grpc.ClientConn
 	end      context.CancelFunc
 	streams  []*talkStream
 	readers  sync.WaitGroup
-	dropped  atomic.Bool // closed by the client: what ends now is no news
+	dropped  atomic.Bool // the client closed the connection; later events are ignored
 
 	mu      sync.Mutex // guards the following fields
 	muted   map[string]bool
@@ -48,7 +48,7 @@ type caller struct {
 	events  []heard
 }
 
-// talkStream is one bidirectional stream of a transport.
+// talkStream is a bidirectional stream of a connection.
 type talkStream struct {
 	number int
 	mu     sync.Mutex // guards sending
@@ -57,7 +57,7 @@ type talkStream struct {
 
 var errOneTransport = errors.New("the transport has ended")
 
-// dial opens one transport; it is never replaced by another one.
+// dial opens a connection that never reconnects.
 func dial(ctx context.Context, address, clientIP string) (*caller, error) {
 	c := &caller{clientIP: clientIP, muted: map[string]bool{}, replies: map[string]Line{}}
 	var dialed atomic.Bool
@@ -91,7 +91,7 @@ func dial(ctx context.Context, address, clientIP string) (*caller, error) {
 	return c, nil
 }
 
-// close ends the transport.
+// close closes the connection and waits for its readers.
 func (c *caller) close() {
 	c.dropped.Store(true)
 	_ = c.cc.Close()
@@ -101,8 +101,8 @@ func (c *caller) close() {
 	c.readers.Wait()
 }
 
-// transportEnded is called when the server has closed the connection. The ends of its
-// streams come first.
+// transportEnded records that the server has closed the connection. The event follows the end
+// events of the connection's streams.
 func (c *caller) transportEnded() {
 	go func() {
 		c.readers.Wait()
@@ -119,7 +119,7 @@ func (c *caller) hear(l Line) {
 	c.mu.Unlock()
 }
 
-// count counts the unread events.
+// count returns the number of unread events.
 func (c *caller) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,7 +134,7 @@ func (c *caller) take() []heard {
 	return out
 }
 
-// unary makes a unary call.
+// unary sends a unary request, and returns the response and its gRPC status.
 func (c *caller) unary(ctx context.Context, method string, m *Payload) (*Payload, string) {
 	ctx, cancel := context.WithTimeout(ctx, wait.Limit)
 	defer cancel()
@@ -143,7 +143,8 @@ func (c *caller) unary(ctx context.Context, method string, m *Payload) (*Payload
 	return &reply, status.Code(err).String()
 }
 
-// stream gives the first stream, or a further one, opening it.
+// stream returns the first stream, opening it if necessary. If further is set, it opens an
+// additional stream.
 func (c *caller) stream(ctx context.Context, further bool) (*talkStream, error) {
 	if len(c.streams) > 0 && !further {
 		return c.streams[0], nil
@@ -170,7 +171,7 @@ func (s *talkStream) send(m *Payload) error {
 	return nil
 }
 
-// read notes what comes on a stream until it ends, and answers it.
+// read records and acknowledges the messages on a stream until it ends.
 func (c *caller) read(s *talkStream) {
 	for {
 		var m Payload
@@ -192,7 +193,8 @@ func (c *caller) read(s *talkStream) {
 	}
 }
 
-// replyTo is how an SDK answers a push; none answers a SetupAckRequest.
+// replyTo returns the acknowledgment that an SDK sends for a push. ok is false for muted types and
+// for SetupAckRequest, which no SDK acknowledges.
 func (c *caller) replyTo(m *Payload) (kind string, body []byte, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -204,13 +206,14 @@ func (c *caller) replyTo(m *Payload) (kind string, body []byte, ok bool) {
 		return l.AnswerType, []byte(strings.ReplaceAll(string(l.JSON), `"{{requestId}}"`, string(id))), true
 	}
 	kind = strings.TrimSuffix(m.Type, "Request") + "Response"
-	if m.Type == "NamingFuzzyWatchSyncRequest" { // as the Java SDK
+	if m.Type == "NamingFuzzyWatchSyncRequest" { // as the Java SDK does
 		kind = "NamingFuzzyWatchChangeNotifyResponse"
 	}
 	return kind, fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":%s,"success":true}`, id), true
 }
 
-// watchedConn tells when the other side has closed it.
+// watchedConn calls ended when a read first fails, such as after the peer has closed the
+// connection.
 type watchedConn struct {
 	net.Conn
 
@@ -218,11 +221,11 @@ type watchedConn struct {
 	ended func()
 }
 
-// Read is the connection's.
+// Read implements net.Conn.
 func (w *watchedConn) Read(b []byte) (int, error) {
 	n, err := w.Conn.Read(b)
 	if err != nil {
 		w.once.Do(w.ended)
 	}
-	return n, err //nolint:wrapcheck // io.EOF must stay itself
+	return n, err //nolint:wrapcheck // io.EOF must not be wrapped
 }

@@ -17,15 +17,15 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// The offsets of the ports for gRPC from the HTTP port.
+// Offsets of the gRPC ports from the HTTP port.
 const (
 	sdkOffset     = 1000
 	clusterOffset = 1001
 )
 
-// ReplayTalks plays the conversations in order against the servers whose HTTP
-// ports are those of o.Bases, each connection to the next one, and compares what
-// they say. It ends early only with ctx.
+// ReplayTalks replays gRPC conversations in order and compares the responses and pushes. o.Bases
+// gives the servers' HTTP ports, and each new connection goes to the next server. It stops early
+// only if ctx is done.
 func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error) {
 	// Closing the idle connections of a shared transport can break a request of another replay.
 	p := &player{opts: o, client: &http.Client{Timeout: wait.Limit, Transport: &http.Transport{}}}
@@ -62,20 +62,20 @@ func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error)
 	return out, nil
 }
 
-// compared reports whether anything must come of the turn.
+// hasExpectations reports whether the turn has a response, events or a listening period to compare.
 func (t *Turn) compared() bool { return t.Do.Answer != nil || len(t.Heard) > 0 || t.Waits > 0 }
 
-// endpoint is the HTTP port of a server.
+// endpoint is a server's HTTP address.
 type endpoint struct {
 	host string
 	port int
 }
 
-// talker plays one conversation.
+// talkPlayer replays one conversation.
 type talker struct {
 	*player
 	nodes   []endpoint
-	opened  int // connections
+	opened  int // number of connections opened
 	callers map[string]*caller
 }
 
@@ -85,8 +85,8 @@ func (t *talker) close() {
 	}
 }
 
-// take plays a turn, waits for what is to come of it, and compares. It listens as long as the
-// recorder did in any case, since no event marks that nothing more comes.
+// playTurn performs a turn's action, waits for the expected events, and compares them. It always
+// listens as long as the recorder did, because nothing signals that no more events will come.
 func (t *talker) take(ctx context.Context, turn *Turn) Result {
 	began := time.Now()
 	diffs := t.do(ctx, &turn.Do)
@@ -113,8 +113,8 @@ func (t *talker) take(ctx context.Context, turn *Turn) Result {
 
 var errUnheard = errors.New("more is to come")
 
-// await waits until as many things have come as the turn should bring, and reports whether
-// they have.
+// waitForEvents waits for the number of events that the turn expects, and reports whether they
+// arrived.
 func (t *talker) await(ctx context.Context, turn *Turn) bool {
 	want, noted := t.opts.Listed.hears(&turn.step)
 	if !noted {
@@ -136,7 +136,7 @@ func (t *talker) await(ctx context.Context, turn *Turn) bool {
 	return err == nil
 }
 
-// do does what the line says and compares the answer, if there is one.
+// do performs a line's action, and compares the response if there is one.
 func (t *talker) do(ctx context.Context, l *Line) []string {
 	switch l.Do {
 	case "http":
@@ -172,7 +172,7 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 	}
 }
 
-// quiet does what has no answer.
+// doWithoutResponse performs an action that has no response.
 func (t *talker) quiet(ctx context.Context, c *caller, l *Line) error {
 	switch l.Do {
 	case "stream", "newstream":
@@ -188,7 +188,7 @@ func (t *talker) quiet(ctx context.Context, c *caller, l *Line) error {
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.CloseSend() //nolint:wrapcheck // says what it is
+		return s.CloseSend() //nolint:wrapcheck // the error needs no context
 	case "drop":
 		c.close()
 		delete(t.callers, l.Conn)
@@ -215,7 +215,7 @@ func failure(err error) []string {
 
 var blanks = regexp.MustCompile(`\{\{blank:(\d+)\}\}`)
 
-// message is the payload that a line sends.
+// message builds the payload that a line sends.
 func (t *talker) message(c *caller, l *Line) *Payload {
 	body := l.Text
 	if l.JSON != nil {
@@ -235,7 +235,7 @@ func (t *talker) message(c *caller, l *Line) *Payload {
 	return &Payload{Type: l.Type, ClientIP: c.clientIP, Headers: headers, Body: []byte(t.fill(body))}
 }
 
-// answered compares the answer to a unary call and keeps what later lines need.
+// checkResponse compares the response to a unary call, and saves the values that later lines need.
 func (t *talker) answered(l *Line, reply *Payload, code string) []string {
 	for name, path := range l.Save {
 		t.saved[name] = pick(reply.Body, path)
@@ -253,7 +253,7 @@ func (t *talker) answered(l *Line, reply *Payload, code string) []string {
 	return append(diffs, l.bodies(&Answer{JSON: l.Answer.JSON, Text: l.Answer.Text}, answerOf(reply.Body))...)
 }
 
-// answerOf is a body as an Answer has it.
+// responseFromBody wraps a body in an Answer.
 func answerOf(body []byte) *Answer {
 	if isComposite(body) {
 		return &Answer{JSON: body}
@@ -283,8 +283,8 @@ func (t *talker) http(ctx context.Context, l *Line) []string {
 	return append(diffs, l.bodies(&Answer{JSON: l.Answer.JSON, Text: l.Answer.Text}, got)...)
 }
 
-// compareHeard lists how what came on a connection since the client did
-// something differs from what the reference sent.
+// compareEvents lists the differences between a connection's events since the client's last action
+// and the recorded events.
 func compareHeard(conn string, want []Line, got []heard, began time.Time) []string {
 	var diffs []string
 	for i := range max(len(want), len(got)) {
@@ -304,7 +304,7 @@ func compareHeard(conn string, want []Line, got []heard, began time.Time) []stri
 	return diffs
 }
 
-// differs compares one thing that came with the recorded one.
+// compareEvent lists the differences between a received event and the recorded line.
 func (l *Line) differs(g *heard, after time.Duration) []string {
 	if l.kind() != g.kind() || l.Type != g.Type || l.Status != g.Status {
 		return []string{fmt.Sprintf("%s %s%s, reference %s %s%s", g.kind(), g.Type, g.Status, l.kind(), l.Type, l.Status)}
@@ -316,9 +316,9 @@ func (l *Line) differs(g *heard, after time.Duration) []string {
 	if l.Got == "push" && (l.ClientIP == "*") != (g.ClientIP != "") {
 		diffs = append(diffs, fmt.Sprintf("clientIp %q, reference %q", g.ClientIP, l.ClientIP))
 	}
-	// Sooner is no fault where the reference gathers changes for half a second;
-	// what it sends seconds later is a repetition or a limit that has passed.
-	// How late these may be is asserted under fake time.
+	// An event may be somewhat early, because Nacos batches changes for half a second. An event
+	// recorded seconds later is a retry or a timeout, and must not come much sooner. Tests under
+	// fake time check the upper limits.
 	if at := seconds(l.T); after < at/2-time.Second {
 		diffs = append(diffs, fmt.Sprintf("after %v, reference %v", after.Round(10*time.Millisecond), at))
 	}

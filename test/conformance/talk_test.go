@@ -23,12 +23,11 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Whatever a server changes is found in the turn where it does so, and nowhere
-// else.
+// The replay reports each change in the turn where it occurs, and in no other turn.
 func TestReplayOfATalkFindsEveryChange(t *testing.T) {
 	const title = "c04 beta by the client's address"
 	for name, c := range map[string]struct {
-		change func(*conformance.Turn) bool // reports whether it has changed anything
+		change func(*conformance.Turn) bool // reports whether it changed anything
 		found  string
 	}{
 		"push missing": {func(u *conformance.Turn) bool {
@@ -65,7 +64,7 @@ func TestReplayOfATalkFindsEveryChange(t *testing.T) {
 				t.Fatal("nothing to change")
 			}
 			talks := load()
-			hears := 0 // each push that is left, and its answer
+			hears := 0 // each remaining push and its acknowledgment
 			for _, l := range changed[0].Turns[at].Heard {
 				if said := changed[0].Turns[at].Do.Answer; l.Got == "push" && (said == nil || said.GRPC != "Unavailable") {
 					hears += 2
@@ -119,8 +118,8 @@ func TestReadTalks(t *testing.T) {
 	}
 }
 
-// prompt takes the times out of conversations, and what comes of things that a
-// server does not see.
+// withoutDelays removes the timing from conversations, and the events of actions that a server
+// cannot observe.
 func prompt(talks []conformance.Talk) []conformance.Talk {
 	for i := range talks {
 		for j := range talks[i].Turns {
@@ -137,8 +136,8 @@ func prompt(talks []conformance.Talk) []conformance.Talk {
 	return talks
 }
 
-// parrot says what was recorded: the next answer to whatever it is asked, and
-// then the pushes.
+// fakeServer plays the server's side of a recording. It responds to any request with the next
+// recorded response, and then sends the recorded pushes.
 type parrot struct {
 	t   *testing.T
 	sdk *grpc.Server
@@ -146,16 +145,16 @@ type parrot struct {
 	mu      sync.Mutex // guards the following fields, and sending
 	turns   []conformance.Turn
 	streams map[string]*parrotStream
-	autos   map[string]int // answers to pushes that are still to come, by connection
+	autos   map[string]int // outstanding push acknowledgments, by connection
 }
 
 type parrotStream struct {
 	grpc.ServerStream
 
-	end chan error // holds how the stream ends
+	end chan error // receives the stream's final status
 }
 
-// startParrot gives the address of its HTTP port.
+// startFakeServer starts a fakeServer and returns its HTTP base URL.
 func startParrot(t *testing.T, talks []conformance.Talk) string {
 	t.Helper()
 	p := &parrot{t: t, streams: map[string]*parrotStream{}, autos: map[string]int{}}
@@ -190,11 +189,11 @@ func listenAt(t *testing.T, port int) net.Listener {
 	return l
 }
 
-// next is the turn that the client takes now. What it sends on a stream and
-// what it calls meanwhile may come in any order.
+// next waits until the next recorded turn is one of the given actions, and returns it. It must wait
+// because stream messages and unary calls may arrive in any order.
 func (p *parrot) next(do ...string) (u conformance.Turn) {
 	u.Do.Answer = &conformance.Said{GRPC: "Internal", Status: http.StatusInternalServerError}
-	if p.t.Failed() { // once it is out of step, each further turn would be waited for in vain
+	if p.t.Failed() { // once out of step, every later turn would time out
 		return u
 	}
 	if err := wait.Poll(p.t.Context(), func() error {
@@ -211,7 +210,7 @@ func (p *parrot) next(do ...string) (u conformance.Turn) {
 	return u
 }
 
-// say sends what was heard after a turn.
+// sendEvents sends the events that were recorded after a turn.
 func (p *parrot) say(heard []conformance.Line) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -278,7 +277,7 @@ func (p *parrot) serve(s grpc.ServerStream) error {
 	return err
 }
 
-// converse serves one stream until its end is recorded or the client's.
+// serveStream serves a stream until the recording or the client ends it.
 func (p *parrot) converse(s grpc.ServerStream) error {
 	ps := &parrotStream{ServerStream: s, end: make(chan error, 1)}
 	came := make(chan error)
@@ -325,7 +324,8 @@ func (p *parrot) converse(s grpc.ServerStream) error {
 	}
 }
 
-// expected reports whether what came is the answer to a push.
+// consumeAck reports whether a push acknowledgment is outstanding on the connection, and counts it
+// as received.
 func (p *parrot) expected(conn string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// The numbers of the fields of a Payload and of what is in it.
+// Protobuf field numbers of a Payload and its nested messages.
 const (
 	payloadMetadata = 2
 	payloadBody     = 3
@@ -20,18 +20,17 @@ const (
 	mapValue        = 2
 )
 
-// Payload is what is on the wire, in both directions and for every type,
-// written by hand: what is recorded is compared with what is sent, not with
-// what our own code makes of it.
+// Payload is the gRPC message that carries every request, response and push. Its encoding is
+// implemented here independently, so that the comparison does not rely on the server's codec.
 type Payload struct {
 	Type     string
 	ClientIP string
 	Headers  map[string]string
-	Body     []byte // the JSON of the type
-	Empty    bool   // it is sent with nothing in it
+	Body     []byte // JSON
+	Empty    bool   // send a message without any fields
 }
 
-// PayloadCodec has gRPC write and read a *Payload and nothing else.
+// PayloadCodec is a gRPC codec that supports only *Payload.
 type PayloadCodec struct{}
 
 var _ encoding.Codec = PayloadCodec{}
@@ -41,7 +40,7 @@ func (PayloadCodec) Name() string { return "proto" }
 
 var errNoPayload = errors.New("not a payload of a conversation")
 
-// Marshal writes a Payload.
+// Marshal encodes a *Payload.
 func (PayloadCodec) Marshal(v any) ([]byte, error) {
 	m, ok := v.(*Payload)
 	if !ok {
@@ -67,7 +66,7 @@ func appendField(b []byte, field protowire.Number, value []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(b, field, protowire.BytesType), value)
 }
 
-// Unmarshal reads into a Payload.
+// Unmarshal decodes data into a *Payload.
 func (PayloadCodec) Unmarshal(data []byte, v any) error {
 	m, ok := v.(*Payload)
 	if !ok {
@@ -114,7 +113,7 @@ func (m *Payload) metadata(field protowire.Number, value []byte) error {
 	return nil
 }
 
-// eachField calls fn with every field of a message that is a run of bytes.
+// eachField calls fn for every length-delimited field of a protobuf message.
 func eachField(data []byte, fn func(protowire.Number, []byte) error) error {
 	for len(data) > 0 {
 		field, kind, n := protowire.ConsumeTag(data)

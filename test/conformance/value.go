@@ -11,17 +11,17 @@ import (
 	"strings"
 )
 
-// alwaysVary are the members whose values differ between any two runs, at any
-// depth: times and tokens.
+// alwaysVary lists the members, at any depth, whose values differ between runs, such as times and
+// tokens.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // constant table
 var alwaysVary = []string{
 	"**.lastRefTime", "**.timestamp", "**.requestId", "**.lastModified", "**.createTime", "**.modifyTime",
 	"**.createdTime", "**.lastModifiedTime", "**.accessToken", "**.lastBeat", "**.gmtCreate", "**.gmtModified", "**.lastRefreshTime",
 }
 
-// decode reads one JSON value with its numbers as they are written: 1 and 1.0
-// are different answers to a typed client.
+// decode parses one JSON value and preserves the spelling of numbers, because 1 and 1.0 differ for
+// a typed client.
 func decode(text []byte) (any, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
@@ -50,7 +50,7 @@ func isComposite(text []byte) bool {
 	}
 }
 
-// kind names the JSON type of a value.
+// jsonType returns the name of a value's JSON type.
 func kind(v any) string {
 	switch v.(type) {
 	case nil:
@@ -68,8 +68,8 @@ func kind(v any) string {
 	}
 }
 
-// normalize decodes a body and puts "~" and the JSON type in the place of what
-// may vary, and lists without an order into one.
+// normalize decodes a body, replaces each varying value with "~" and its JSON type, and sorts the
+// unordered lists.
 func normalize(body []byte, s *Step) (any, error) {
 	v, err := decode(body)
 	if err != nil {
@@ -90,9 +90,9 @@ func normalize(body []byte, s *Step) (any, error) {
 	return v, nil
 }
 
-// walk replaces what lies at a path by what fn makes of it. "*" is every
-// member of a list or object, "**" any depth, a number a place in a list; a
-// path that leads nowhere changes nothing.
+// walk replaces each value at path with the result of fn. In a path, "*" matches every member of a
+// list or object, "**" matches any depth, and a number is a list index. A path that matches nothing
+// has no effect.
 func walk(v any, path []string, fn func(any) any) any {
 	if len(path) == 0 {
 		return fn(v)
@@ -142,7 +142,7 @@ func sorted(v any) any {
 	return slices.SortedFunc(slices.Values(list), func(a, b any) int { return strings.Compare(show(a), show(b)) })
 }
 
-// diff lists how got differs from want; at is where they are in the body.
+// diff lists the differences between got and want. at is their path in the body.
 func diff(want, got any, at string) []string {
 	switch w := want.(type) {
 	case map[string]any:
@@ -189,8 +189,8 @@ func diffLists(want, got []any, at string) []string {
 	return out
 }
 
-// same compares two values that are not both objects or both lists. Numbers
-// are equal by value, but a whole number is not a decimal fraction: 1.0 is not 1.
+// scalarsEqual compares two values that are not both objects or both lists. Numbers are compared by
+// value, but an integer never equals a decimal: 1.0 is not 1.
 func same(a, b any) bool {
 	x, ok := a.(json.Number)
 	if !ok {
@@ -219,11 +219,11 @@ func keys(m map[string]any) []string {
 	return out
 }
 
-// show is a value as JSON with sorted members, for messages and for sorting.
+// formatValue returns v as JSON with sorted keys, for messages and for sorting.
 func show(v any) string {
 	if n, ok := v.(json.Number); ok && isFraction(n) {
 		if f, err := n.Float64(); err == nil {
-			return strconv.FormatFloat(f, 'e', -1, 64) // 1.50 and 1.5 sort alike, and never like a whole number
+			return strconv.FormatFloat(f, 'e', -1, 64) // 1.50 and 1.5 sort alike, and unlike any integer
 		}
 	}
 	text, err := json.Marshal(v)
@@ -233,7 +233,7 @@ func show(v any) string {
 	return string(text)
 }
 
-// pick gives the value at a path as text, "" when there is none.
+// valueAt returns the value at a path in a JSON body as a string, or "" if there is none.
 func pick(body []byte, path string) string {
 	v, err := decode(body)
 	if err != nil {

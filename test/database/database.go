@@ -24,13 +24,13 @@ type Server interface {
 // Kind is a kind of database server.
 type Kind string
 
-// The kinds.
+// The supported kinds of database server.
 const (
 	MariaDB    Kind = "MariaDB"
 	PostgreSQL Kind = "PostgreSQL"
 )
 
-// Start makes a server for the test.
+// Start starts a server of kind k for the test.
 func (k Kind) Start(tb testing.TB) Server {
 	tb.Helper()
 	if k == PostgreSQL {
@@ -47,13 +47,14 @@ func Of(s Server) Kind {
 	return MariaDB
 }
 
-// Each runs a test on a server of each kind, side by side.
+// Each runs test against a server of each kind, in parallel.
 func Each(t *testing.T, test func(*testing.T, Server)) {
 	t.Helper()
 	each(t, false, test)
 }
 
-// EachLong is Each for a test that on a PostgreSQL only repeats what others show, and runs there in the long form.
+// EachLong is like Each, but runs the PostgreSQL variant only under make test-long. Use it if other
+// tests already cover that behavior on PostgreSQL.
 func EachLong(t *testing.T, test func(*testing.T, Server)) {
 	t.Helper()
 	each(t, true, test)

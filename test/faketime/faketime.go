@@ -1,5 +1,4 @@
-// Package faketime is what tests under fake time share: synctest bubbles with a
-// cluster in them.
+// Package faketime has helpers for tests that run a cluster in a synctest bubble.
 package faketime
 
 import (
@@ -12,10 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Meet returns when each of the members is up and has been heard by each other.
-// That they see each other is not enough: a member takes the others for up until
-// its first call to them, which may come before they listen. In a synctest bubble
-// all that follows from it has happened as well.
+// Meet waits until every member is up and has been contacted by every other member. The state Up
+// alone is not enough: a member assumes that its peers are up until its first call to them, which
+// may happen before they listen. In a synctest bubble, Meet also waits for all resulting activity.
 func Meet(tb testing.TB, members ...*cluster.Membership) {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(tb.Context(), wait.Limit)
@@ -37,7 +35,7 @@ func Meet(tb testing.TB, members ...*cluster.Membership) {
 			}
 		}
 		if inside() {
-			synctest.Wait() // for running calls, and for the subscribers of views
+			synctest.Wait() // for calls in flight, and for view subscribers
 		}
 		again = false
 		for _, m := range members {
@@ -46,11 +44,11 @@ func Meet(tb testing.TB, members ...*cluster.Membership) {
 	}
 }
 
-// inside reports whether this is a synctest bubble: its clock begins in 2000.
+// inBubble reports whether the caller runs in a synctest bubble, whose clock starts in 2000.
 func inside() bool { return time.Now().Year() < 2020 }
 
-// Pass passes time, and waits for all that happens up to and at that moment: after a plain
-// sleep the caller may run before other goroutines.
+// Pass advances fake time by d, and waits for everything that happens up to and including that
+// instant. After a plain sleep, the caller may run before other goroutines.
 func Pass(d time.Duration) {
 	time.Sleep(d) //nolint:forbidigo // fake time
 	synctest.Wait()

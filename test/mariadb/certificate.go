@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Certificate is what the server shows to TLS clients.
+// Certificate returns the server's TLS certificate.
 func (s *Server) Certificate() *x509.Certificate {
 	s.t.Helper()
 	text, err := os.ReadFile(s.certificate())
@@ -27,10 +27,11 @@ func (s *Server) Certificate() *x509.Certificate {
 	return c
 }
 
-// certificate is the file with the server's key and self-signed certificate.
+// certificatePath returns the file that holds the server's key and self-signed certificate.
 func (s *Server) certificate() string { return filepath.Join(s.dir, certificateFile) }
 
-// certify writes them to a file. The key is RSA's: a MySQL 5.7 has no other.
+// writeCertificate writes a new key and self-signed certificate to file. The key is RSA, the only
+// type that MySQL 5.7 uses.
 func (s *Server) certify(file string) {
 	s.t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -39,7 +40,7 @@ func (s *Server) certify(file string) {
 	}
 	c := x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "MySQL_Server_Auto_Generated_Server_Certificate"},
-		NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(20, 0, 0), // a template is kept
+		NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(20, 0, 0), // templates are cached indefinitely
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &c, &c, key.Public(), key)
 	if err != nil {

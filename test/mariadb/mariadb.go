@@ -1,18 +1,18 @@
-// Package mariadb starts a MariaDB server of its own for a test.
+// Package mariadb starts a private MariaDB server for a test.
 //
-//	db := mariadb.Start(t)              // leaves the test out where mariadbd is not installed
+//	db := mariadb.Start(t)              // skips the test if mariadbd is not installed
 //	db := mariadb.Start(t, "--event-scheduler=ON") // with more options for mariadbd
 //	name := db.Create("nacos")          // an empty database, utf8mb4
 //	server.Options{Settings: db.Settings(name)}
-//	db.Kill(); db.Restart()             // the database that goes away and comes back
+//	db.Kill(); db.Restart()             // a database outage
 //
-// It is as awkward as real ones are, all at once: it rolls back a transaction whose reads
-// others change (as MariaDB 11.8 does), takes no packet over 4 MB and only the TLS of a
-// MySQL 5.7, and defaults to latin1. Plain switches that off.
+// The server combines the troublesome settings of real installations. It rolls back a transaction
+// whose reads were changed concurrently (as MariaDB 11.8 does), limits packets to 4 MB, offers only
+// the TLS ciphers of MySQL 5.7, and defaults to latin1. Plain turns these settings off.
 //
-// PHAROS_TEST_MYSQL=user:password@tcp(host:port) uses a server that runs
-// already; tests that must kill it are then left out.
-// PHAROS_TEST_MYSQLD=path starts that MySQL server instead of MariaDB, as make test-mysql does.
+// PHAROS_TEST_MYSQL=user:password@tcp(host:port) uses a running server, and skips the tests that
+// must kill it. PHAROS_TEST_MYSQLD=path starts that MySQL server instead of MariaDB, as make
+// test-mysql does.
 package mariadb
 
 import (
@@ -34,19 +34,19 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// The names in the folder of a server, and in the template.
+// File names in a server's directory and in the template.
 const (
 	dataDir         = "data"
 	certificateFile = "server.pem"
 )
 
-// user and password are those of the one account that tests use.
+// Credentials of the test account.
 const (
 	user     = "nacos"
 	password = "nacos"
 )
 
-// awkward are the options that make a server one of those that people have.
+// troublesomeOptions returns the settings of real installations that clients often mishandle.
 func awkward() []string {
 	if IsMySQL() {
 		return []string{"--max-allowed-packet=4M", "--character-set-server=latin1"}
@@ -58,7 +58,7 @@ func awkward() []string {
 	}
 }
 
-// Plain are the options for a server as MariaDB 10.11 starts by itself, without TLS.
+// Plain returns options that restore the MariaDB 10.11 defaults and disable TLS.
 func Plain() []string {
 	return []string{"--loose-innodb-snapshot-isolation=OFF", "--max-allowed-packet=16M", "--character-set-server=utf8mb4", "--character-set-client-handshake", "--skip-ssl"}
 }
@@ -69,16 +69,15 @@ type Server struct {
 
 	t     testing.TB
 	dir   string
-	more  []string      // options
+	more  []string      // extra options for the server
 	cfg   *mysql.Config // the test's account, no database chosen
-	cmd   *exec.Cmd     // nil when the server was there already
-	done  chan struct{} // closed when the process has been waited for
+	cmd   *exec.Cmd     // nil for a server from PHAROS_TEST_MYSQL
+	done  chan struct{} // closed when the process has exited
 	admin *sql.DB
 }
 
-// Start makes a database server for the test and waits until it answers; options
-// are those of mariadbd. The test is left out where MariaDB is not installed, and
-// fails there with CI=true.
+// Start starts a database server with extra mariadbd options, and waits until it responds. If
+// MariaDB is not installed, the test is skipped, or fails with CI=true.
 func Start(tb testing.TB, options ...string) *Server {
 	tb.Helper()
 	need.Process(tb)
@@ -97,7 +96,7 @@ func Start(tb testing.TB, options ...string) *Server {
 	return s
 }
 
-// Create makes an empty database and gives its name back.
+// Create creates an empty database, replacing any existing one, and returns its name.
 func (s *Server) Create(name string) string {
 	s.t.Helper()
 	s.exec(s.admin, "DROP DATABASE IF EXISTS `"+name+"`")
@@ -116,15 +115,14 @@ func (s *Server) Load(name, file string) {
 	s.exec(db, string(text))
 }
 
-// DSN is the data source name of a database in the form of go-sql-driver.
+// DSN returns a database's data source name for go-sql-driver.
 func (s *Server) DSN(name string) string {
 	cfg := s.cfg.Clone()
 	cfg.DBName = name
 	return cfg.FormatDSN()
 }
 
-// DB opens a database for looking at rows; the test's cleanup closes it. It
-// takes several statements in one call.
+// DB opens a database until the test ends. The connection accepts several statements in one call.
 func (s *Server) DB(name string) *sql.DB {
 	s.t.Helper()
 	db := s.open(name)
@@ -132,8 +130,8 @@ func (s *Server) DB(name string) *sql.DB {
 	return db
 }
 
-// Settings are the keys that make Pharos use this database, as in Nacos, but with
-// timeouts that a busy machine does not reach.
+// Settings returns the Nacos-style settings that make Pharos use a database. The timeouts are long
+// enough for a busy machine.
 func (s *Server) Settings(name string) map[string]string {
 	return map[string]string{
 		"spring.datasource.platform": "mysql",
@@ -146,15 +144,15 @@ func (s *Server) Settings(name string) map[string]string {
 	}
 }
 
-// Grant makes an account that may read and write the rows of a database and nothing else. Its
-// password is its name.
+// Grant creates an account that may only read and write the rows of a database. Its password equals
+// its name.
 func (s *Server) Grant(name, account string) {
 	s.t.Helper()
 	s.exec(s.admin, fmt.Sprintf("DROP USER IF EXISTS %s@'127.0.0.1'; CREATE USER %[1]s@'127.0.0.1' IDENTIFIED BY '%[1]s'; GRANT SELECT, INSERT, UPDATE, DELETE ON `%s`.* TO %[1]s@'127.0.0.1'", account, name))
 }
 
-// Kill ends the database server as kill -9 does. It leaves the test out when the
-// server was there before the test.
+// Kill sends SIGKILL to the database server. It skips the test if the server comes from
+// PHAROS_TEST_MYSQL.
 func (s *Server) Kill() {
 	s.t.Helper()
 	if s.cmd == nil {
@@ -164,7 +162,7 @@ func (s *Server) Kill() {
 	<-s.done
 }
 
-// Restart starts a killed database server on its data and port.
+// Restart starts a killed database server with the same data and port.
 func (s *Server) Restart() {
 	s.t.Helper()
 	s.launch()
@@ -192,20 +190,20 @@ func config(addr, name, pass string) *mysql.Config {
 	c.Net, c.Addr, c.User, c.Passwd = "tcp", addr, name, pass
 	c.MultiStatements, c.ParseTime = true, true
 	c.Timeout = wait.Limit
-	_ = c.Apply(mysql.Charset("utf8mb4", "utf8mb4_general_ci")) // which cannot fail
+	_ = c.Apply(mysql.Charset("utf8mb4", "utf8mb4_general_ci")) // cannot fail
 	return c
 }
 
 func (s *Server) launch() {
 	s.t.Helper()
 	args := append([]string{
-		"--no-defaults", "--datadir=" + s.data(), "--tmpdir=" + s.dir, // a server that starts clears what others have there
+		"--no-defaults", "--datadir=" + s.data(), "--tmpdir=" + s.dir, // private, because startup deletes other servers' temporary files
 		"--socket=" + filepath.Join(s.dir, "m.sock"), "--pid-file=" + filepath.Join(s.dir, "m.pid"),
 		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--skip-name-resolve", "--log-error=" + s.logFile(),
 		"--default-time-zone=+00:00", "--max-connections=500",
 		"--ssl-cert=" + s.certificate(), "--ssl-key=" + s.certificate(),
 	}, append(cheap(), s.more...)...)
-	// The process outlives the test's context, which ends before the cleanups run.
+	// The process must outlive the test's context, which is canceled before cleanups run.
 	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), s.program(), args...)
 	cmd.SysProcAttr = diesWithParent()
 	if err := cmd.Start(); err != nil {
@@ -213,7 +211,7 @@ func (s *Server) launch() {
 	}
 	done := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // how it ended does not matter to anyone
+		_ = cmd.Wait() // the exit status does not matter
 		close(done)
 	}()
 	s.cmd, s.done = cmd, done
@@ -221,7 +219,7 @@ func (s *Server) launch() {
 	s.ping(root)
 }
 
-// ping returns when the server answers.
+// ping waits until the server responds.
 func (s *Server) ping(cfg *mysql.Config) {
 	s.t.Helper()
 	db, err := sql.Open("mysql", cfg.FormatDSN())
@@ -281,7 +279,7 @@ func (s *Server) cleanup() {
 	if s.cmd == nil {
 		return
 	}
-	_ = s.cmd.Process.Kill() // the data directory is thrown away: no need to let it end well
+	_ = s.cmd.Process.Kill() // the data is discarded, so no clean shutdown is needed
 	<-s.done
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-// The helper itself: rows survive a kill, and a database can be made twice.
+// Rows survive a kill, and creating a database again empties it.
 func TestServerSurvivesKill(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("helper")

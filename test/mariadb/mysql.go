@@ -33,7 +33,7 @@ func (s *Server) installMySQL(data string) {
 	}
 }
 
-// cheapMySQL is cheap for MySQL 8.0.30 or later.
+// lightweightMySQLOptions is the equivalent of lightweightOptions for MySQL 8.0.30 or later.
 func cheapMySQL() []string {
 	return []string{
 		"--innodb-redo-log-capacity=8M", "--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=OFF",

@@ -2,7 +2,7 @@ package mariadb
 
 import "syscall"
 
-// diesWithParent ends the database when the test process is killed.
+// diesWithParent returns attributes that kill the database when the test process dies.
 func diesWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

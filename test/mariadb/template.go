@@ -12,14 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// layout is in the name of a template. It has to grow when install makes something else.
+// templateVersion is part of a template's name. Increment it when the output of install changes.
 const layout = 1
 
-// installing lets one test of a process make the template while the others wait.
+// templateMu lets one test in a process create the template while the others wait.
 var installing sync.Mutex //nolint:gochecknoglobals // the template is shared by all tests
 
-// template returns a folder with a fresh data directory and a certificate, for a server to copy.
-// It is made once for each build of MariaDB, in the repository's .bin, for all test processes.
+// template returns a directory with fresh database files and a certificate, for a server to copy.
+// It is created once per MariaDB build, in the repository's .bin, and shared by all test processes.
 func (s *Server) template() string {
 	s.t.Helper()
 	program, err := os.Stat(s.program())
@@ -32,7 +32,7 @@ func (s *Server) template() string {
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
-	// It gets its name when it is whole, as other processes look for it meanwhile.
+	// Build under a temporary name, so that other processes never see an incomplete template.
 	own := fmt.Sprint(dir, ".", rand.Text())
 	defer func() { _ = os.RemoveAll(own) }()
 	s.install(own)
@@ -44,7 +44,7 @@ func (s *Server) template() string {
 	return dir
 }
 
-// install fills a template.
+// install creates a template in dir.
 func (s *Server) install(dir string) {
 	s.t.Helper()
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -58,19 +58,19 @@ func (s *Server) install(dir string) {
 	}
 	args := append([]string{
 		"--no-defaults", "--datadir=" + data, "--tmpdir=" + s.dir, "--auth-root-authentication-method=normal", "--skip-test-db",
-		"--force", // it would ask for this host's name, and wait where there is no DNS
+		"--force", // skip the host name lookup, which hangs without DNS
 	}, cheap()...)
 	if out, err := exec.CommandContext(s.t.Context(), need.Program(s.t, "mariadb-install-db"), args...).CombinedOutput(); err != nil {
 		s.t.Fatalf("mariadb-install-db: %v\n%s", err, out)
 	}
-	// These views for operators are half of the files.
+	// The sys schema is unused, and makes up half of the files.
 	if err := os.RemoveAll(filepath.Join(data, "sys")); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// cheap are the options of both the installation and the server. A database of a test
-// has to outlive its process, but not the machine, so it does not wait for the disk.
+// lightweightOptions returns the options for both installation and startup. They save memory and
+// disable syncing, because a test database must survive a process crash but not a machine crash.
 func cheap() []string {
 	options := []string{
 		"--innodb-log-file-size=8M", "--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=0",
@@ -82,7 +82,7 @@ func cheap() []string {
 		options = cheapMySQL()
 	}
 	if os.Getuid() == 0 {
-		return append(options, "--user=root") // without which it refuses to run
+		return append(options, "--user=root") // required to run as root
 	}
 	return options
 }

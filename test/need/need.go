@@ -1,5 +1,5 @@
-// Package need is the one place where a test is left out. It says why in words that
-// test/summary collects, and in CI a missing program or right is a failure.
+// Package need is the only place that skips tests. It words the reasons so that test/summary can
+// collect them. In CI, a missing program or privilege fails the test instead.
 package need
 
 import (
@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// scope is "check" under make check, "long" under make test-long, and empty otherwise.
+// scope returns "check" under make check, "long" under make test-long, and "" otherwise.
 func scope() string { return os.Getenv("PHAROS_TESTS") }
 
-// Process marks a test that starts a process, which make check leaves out.
+// Process marks a test that starts a process. Such tests are skipped under make check and -short.
 func Process(tb testing.TB) {
 	tb.Helper()
 	if scope() == "check" || testing.Short() {
@@ -19,7 +19,8 @@ func Process(tb testing.TB) {
 	}
 }
 
-// Long marks a test that only repeats what another shows, for make test-long.
+// Long skips the test except under make test-long. Use it for tests that only repeat what other
+// tests cover.
 func Long(tb testing.TB) {
 	tb.Helper()
 	if scope() != "long" {
@@ -27,7 +28,8 @@ func Long(tb testing.TB) {
 	}
 }
 
-// Size returns usual, or long under make test-long: a number of rounds, seeds or items.
+// Size returns long under make test-long, and usual otherwise. Use it for numbers of rounds, seeds
+// or items.
 func Size[T any](usual, long T) T {
 	if scope() == "long" {
 		return long
@@ -35,14 +37,14 @@ func Size[T any](usual, long T) T {
 	return usual
 }
 
-// Target leaves out a test that another target of make runs.
+// Target skips a test that belongs to another make target.
 func Target(tb testing.TB, target string) {
 	tb.Helper()
 	tb.Skipf("left out: make %s runs it", target)
 }
 
-// Missing leaves out a test that cannot do its job here, or fails it in CI. What completes
-// "it needs", and says how to get it.
+// Missing skips a test that lacks a prerequisite, or fails it in CI. The argument completes the
+// sentence "it needs …", and should explain how to get the prerequisite.
 func Missing(tb testing.TB, what string) {
 	tb.Helper()
 	if os.Getenv("CI") != "" {
@@ -51,11 +53,12 @@ func Missing(tb testing.TB, what string) {
 	tb.Skipf("left out: it needs %s", what)
 }
 
-// Program returns the path of a program that the test runs. It implies Process.
+// Program returns the path of a program that the test runs, or calls Missing if it is not
+// installed. It implies Process.
 func Program(tb testing.TB, name string) string {
 	tb.Helper()
 	Process(tb)
-	for _, candidate := range []string{name, "/usr/sbin/" + name} { // where Debian keeps servers, outside a user's PATH
+	for _, candidate := range []string{name, "/usr/sbin/" + name} { // Debian installs servers outside a user's PATH
 		if path, err := exec.LookPath(candidate); err == nil {
 			return path
 		}
@@ -64,7 +67,7 @@ func Program(tb testing.TB, name string) string {
 	return ""
 }
 
-// source says how to get a program.
+// installCommand returns the command that installs a program.
 func source(program string) string {
 	if program == "coredns" {
 		return "make coredns"

@@ -1,4 +1,5 @@
-// Package netns gives a test a network of its own, with loopback alone, whose settings it may change.
+// Package netns runs a test in its own network namespace, which has only a loopback interface and
+// whose sysctls the test may change.
 package netns
 
 import (
@@ -11,7 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// outside is the variable that names the network of the process that has called Enter.
+// parentNamespaceEnv is the environment variable that names the network namespace of the process
+// that called Enter.
 const outside = "PHAROS_TEST_OUTSIDE"
 
 func current() string {
@@ -24,8 +26,9 @@ func inside() bool {
 	return left != "" && now != "" && now != left
 }
 
-// Enter runs a top-level test again, in a process with a new network and the further
-// environment, and returns true there. Where it returns false the test is over.
+// Enter reruns a top-level test in a child process with a new network namespace and the extra
+// environment variables. It returns true in the child. In the parent it returns false, and the test
+// must then return.
 func Enter(t *testing.T, env ...string) bool {
 	t.Helper()
 	ip, unshare := need.Program(t, "ip"), need.Program(t, "unshare")
@@ -50,7 +53,8 @@ func Enter(t *testing.T, env ...string) bool {
 	return false
 }
 
-// Set changes a setting such as net.ipv4.ping_group_range, and never that of the machine.
+// Set sets a network sysctl such as net.ipv4.ping_group_range. It fails the test outside the
+// namespace of Enter, so it never changes the machine's settings.
 func Set(t *testing.T, name, value string) {
 	t.Helper()
 	if !inside() || !strings.HasPrefix(name, "net.") {
@@ -61,7 +65,8 @@ func Set(t *testing.T, name, value string) {
 	}
 }
 
-// AllowPing lets this process and its children send echo requests, which a new network forbids.
+// AllowPing lets this process and its children send ICMP echo requests, which a new network
+// namespace forbids.
 func AllowPing(t *testing.T) {
 	t.Helper()
 	group := strconv.Itoa(os.Getegid())

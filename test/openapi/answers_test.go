@@ -24,7 +24,7 @@ import (
 
 const formType = "application/x-www-form-urlencoded"
 
-// checker sends requests, and compares them and their answers with the document.
+// checker sends requests, and validates them and their responses against the OpenAPI document.
 type checker struct {
 	t       *testing.T
 	s       *server.Server
@@ -32,7 +32,7 @@ type checker struct {
 	schemas *jsonschema.Compiler
 
 	answers   int
-	succeeded map[string]bool // by the id of the operation
+	succeeded map[string]bool // by operation ID
 }
 
 func newChecker(t *testing.T) *checker {
@@ -43,7 +43,8 @@ func newChecker(t *testing.T) *checker {
 	doc, text := document(t, s)
 	var tree map[string]any
 	st.Must(t, json.Unmarshal(text, &tree))
-	// Clients must accept new members, but here one is a gap in the document.
+	// Clients must accept unknown members, but here an unknown member means that the document is
+	// incomplete.
 	for _, named := range tree["components"].(map[string]any)["schemas"].(map[string]any) {
 		if schema := named.(map[string]any); schema["properties"] != nil {
 			schema["additionalProperties"] = false
@@ -66,7 +67,7 @@ func (c *checker) send(method, target, body string, headers map[string]string) {
 	for name, v := range headers {
 		r.Header.Set(name, v)
 	}
-	r.Header.Del("Accept") // browsers get pages
+	r.Header.Del("Accept") // browsers would get HTML pages
 	r.Header.Del("Accept-Encoding")
 	r.Header.Set("Long-Pulling-Timeout-No-Hangup", "true")
 	resp, err := (&http.Client{Timeout: wait.Limit}).Do(r)
@@ -91,7 +92,7 @@ func (c *checker) send(method, target, body string, headers map[string]string) {
 		}
 	}
 	if strings.Contains(path, "/cs/") && media == "application/json" && !json.Valid(answer) {
-		return // a text that Nacos labels as JSON
+		return // plain text that Nacos labels as JSON
 	}
 	if err := c.compare(described, pointer, cmp.Or(media, "text/plain"), answer); err != nil {
 		c.t.Errorf("%s %.200s: %d %.300s\n%v", method, target, resp.StatusCode, answer, err)
@@ -113,7 +114,7 @@ func (c *checker) compare(described *openapi3.ResponseRef, pointer, media string
 
 func escape(key string) string { return strings.ReplaceAll(key, "/", "~1") }
 
-// parameters returns the names in the query and the form, and whether each is required.
+// parameters returns an operation's query and form parameters, and whether each is required.
 func parameters(op *openapi3.Operation) map[string]bool {
 	all := map[string]bool{}
 	for _, p := range op.Parameters {
@@ -130,7 +131,8 @@ func parameters(op *openapi3.Operation) map[string]bool {
 	return all
 }
 
-// sweep calls operations as a generated client would: with described parameters only.
+// callAll calls the operations under the given path prefixes as a generated client would, with
+// documented parameters only.
 func (c *checker) sweep(method string, below ...string) {
 	samples, err := url.ParseQuery("serviceName=orders&groupName=DEFAULT_GROUP&group=DEFAULT_GROUP&dataId=app&ip=127.0.0.1&port=80&content=a" +
 		"&pageNo=1&pageSize=10&id=1&nid=1&zone=corp.example&clientId=127.0.0.1:80%23true&clusterName=DEFAULT&namespaceId=public" +
@@ -156,7 +158,7 @@ func (c *checker) replay(recording string) {
 	st.Must(c.t, err)
 	for _, scenario := range scenarios {
 		for _, s := range scenario.Steps {
-			if !strings.Contains(s.URL, "/switches") { // one of them brings the waits back
+			if !strings.Contains(s.URL, "/switches") { // one switch would enable the waits again
 				c.send(s.Method, strings.TrimPrefix(s.URL, "/nacos"), *cmp.Or(s.Body, new("")), s.Headers)
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// document returns what a server says of itself, parsed and as it is.
+// fetchDocument returns a server's OpenAPI document, both parsed and raw.
 func document(t *testing.T, s *server.Server) (*openapi3.T, []byte) {
 	t.Helper()
 	resp, err := http.Get(s.URL("/openapi.json"))

@@ -1,4 +1,5 @@
-// Package openapi_test keeps /openapi.json equal to the source and to the server's answers.
+// Package openapi_test checks that /openapi.json matches the handlers' source and the server's
+// responses.
 package openapi_test
 
 import (
@@ -33,7 +34,7 @@ func TestHandlers(t *testing.T) {
 	}
 }
 
-// lines writes one entry a line, for diffs.
+// formatLines formats m with one entry per line, for readable diffs.
 func lines[T any](t *testing.T, m map[string]T) string {
 	t.Helper()
 	var all []string

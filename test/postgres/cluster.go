@@ -14,20 +14,20 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Cluster is a data directory of PostgreSQL and its process, on loopback.
+// Cluster is a PostgreSQL data directory and its server process, which listens on loopback.
 type Cluster struct {
-	Dir  string // empty at first; every user must be able to reach it, as PostgreSQL does not run as root
+	Dir  string // initially empty; must be reachable by all users, as PostgreSQL does not run as root
 	Port int
 
 	cmd  *exec.Cmd
-	done chan struct{} // closed when the process has been waited for
+	done chan struct{} // closed when the process has exited
 }
 
 var errMissing = errors.New("PostgreSQL (apt-get install postgresql)")
 
-// programs returns the folder of the server's programs, which Debian keeps outside the PATH.
+// binDir returns the directory of the PostgreSQL programs, which Debian installs outside the PATH.
 func programs() (string, error) {
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is sound
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(found) > 0 {
 		return filepath.Dir(found[len(found)-1]), nil
 	}
@@ -60,12 +60,13 @@ func (c *Cluster) fill(ctx context.Context, program string, args ...string) erro
 	return nil
 }
 
-// Create makes the data directory; options are those of initdb. Logins over TCP need a password.
+// Create initializes the data directory with extra initdb options. Logins over TCP require a
+// password.
 func (c *Cluster) Create(ctx context.Context, options ...string) error {
 	return c.fill(ctx, "initdb", append(options, "--encoding=UTF8", "--auth-local=trust", "--auth-host=scram-sha-256")...)
 }
 
-// Start runs the server with settings such as "fsync=off", and returns when it answers.
+// Start starts the server with settings such as "fsync=off", and waits until it responds.
 func (c *Cluster) Start(ctx context.Context, settings ...string) error {
 	args := []string{"-h", "127.0.0.1", "-p", strconv.Itoa(c.Port), "-k", c.Dir}
 	for _, s := range settings {
@@ -85,7 +86,7 @@ func (c *Cluster) Start(ctx context.Context, settings ...string) error {
 	}
 	done := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // the log says how it ended
+		_ = cmd.Wait() // the log has the exit reason
 		close(done)
 	}()
 	c.cmd, c.done = cmd, done
@@ -107,19 +108,19 @@ func (c *Cluster) Start(ctx context.Context, settings ...string) error {
 	return nil
 }
 
-// PID is the id of the process that starts all others.
+// PID returns the ID of the postmaster process.
 func (c *Cluster) PID() int { return c.cmd.Process.Pid }
 
-// Crash ends all processes at once and without a checkpoint, so that the next start has to recover.
-// A kill -9 would leave the children behind for a while, and shared memory for good.
+// Crash stops all server processes immediately and without a checkpoint, so that the next startup
+// must recover. SIGKILL would leave the children running for a while, and leak shared memory.
 func (c *Cluster) Crash() {
 	if c.cmd != nil {
-		_ = c.cmd.Process.Signal(syscall.SIGQUIT) // it may have ended
+		_ = c.cmd.Process.Signal(syscall.SIGQUIT) // the server may have exited already
 		<-c.done
 	}
 }
 
-// Run runs statements as the superuser, each in a transaction of its own.
+// Run executes statements as the superuser, each in its own transaction.
 func (c *Cluster) Run(ctx context.Context, statements ...string) error {
 	db, err := sql.Open("pgx", fmt.Sprintf("host='%s' port=%d user=postgres dbname=postgres sslmode=disable", c.Dir, c.Port))
 	if err != nil {

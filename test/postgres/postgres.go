@@ -1,8 +1,8 @@
-// Package postgres starts a PostgreSQL server of its own for a test, as package mariadb does a MariaDB.
+// Package postgres starts a private PostgreSQL server for a test, like package mariadb.
 //
-// It is as awkward as real ones are, all at once: it sorts by the rules of a language, has a time zone
-// and a style of dates that no client has, and isolates transactions more strictly by default. The tests'
-// account is no superuser.
+// The server combines the troublesome settings of real installations: a locale-specific collation,
+// an unusual time zone and date style, and a stricter default isolation level. The test account is
+// not a superuser.
 package postgres
 
 import (
@@ -29,13 +29,13 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// user and password are those of the one account that tests use.
+// Credentials of the test account.
 const (
 	user     = "nacos"
 	password = "nacos"
 )
 
-// Server is one PostgreSQL.
+// Server is a PostgreSQL server that belongs to a test.
 type Server struct {
 	Port int
 
@@ -44,8 +44,8 @@ type Server struct {
 	settings []string
 }
 
-// Start makes a database server for the test and waits until it answers; settings are such as
-// "ssl=off". The test is left out where PostgreSQL is not installed, and fails there with CI=true.
+// Start starts a database server with extra settings such as "ssl=off", and waits until it
+// responds. If PostgreSQL is not installed, the test is skipped, or fails with CI=true.
 func Start(tb testing.TB, settings ...string) *Server {
 	tb.Helper()
 	s := prepare(tb, settings)
@@ -64,9 +64,9 @@ func prepare(tb testing.TB, settings []string) *Server {
 	}
 	s := &Server{t: tb, Port: server.FreePort(tb), settings: append([]string{
 		"timezone=Asia/Kathmandu", "datestyle=SQL,DMY", "default_transaction_isolation=repeatable read", "ssl=on",
-		"fsync=off", "shared_buffers=16MB", "max_connections=200", // it has to outlive its process, but not the machine
+		"fsync=off", "shared_buffers=16MB", "max_connections=200", // the data need not survive a machine crash
 	}, settings...)}
-	dir, err := os.MkdirTemp("", "pharos-postgres-") //nolint:usetesting // only the test's user can reach that of a test
+	dir, err := os.MkdirTemp("", "pharos-postgres-") //nolint:usetesting // other users cannot reach t.TempDir
 	s.must(err)
 	s.cluster = Cluster{Dir: dir, Port: s.Port}
 	tb.Cleanup(func() {
@@ -76,7 +76,7 @@ func prepare(tb testing.TB, settings []string) *Server {
 	return s
 }
 
-// Standby starts a server that follows this one, and takes no writes until it is promoted.
+// Standby starts a replica of s, which is read-only until it is promoted.
 func (s *Server) Standby() *Server {
 	s.t.Helper()
 	other := prepare(s.t, s.settings)
@@ -116,7 +116,7 @@ func (s *Server) Admin(statements ...string) {
 	s.must(s.cluster.Run(s.t.Context(), statements...))
 }
 
-// Create makes an empty database and gives its name back.
+// Create creates an empty database, replacing any existing one, and returns its name.
 func (s *Server) Create(name string) string {
 	s.t.Helper()
 	s.Admin(`DROP DATABASE IF EXISTS "`+name+`" WITH (FORCE)`, `CREATE DATABASE "`+name+`" OWNER `+user)
@@ -132,8 +132,7 @@ func (s *Server) Load(name, file string) {
 	s.must(err)
 }
 
-// DB opens a database for looking at rows; the test's cleanup closes it. It takes several
-// statements in one call.
+// DB opens a database until the test ends. The connection accepts several statements in one call.
 func (s *Server) DB(name string) *sql.DB {
 	s.t.Helper()
 	db, err := sql.Open("pgx", fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d/%s?sslmode=disable&timezone=UTC", user, password, s.Port, name))
@@ -142,8 +141,8 @@ func (s *Server) DB(name string) *sql.DB {
 	return db
 }
 
-// Settings are the keys that make Pharos use this database, as in Nacos, but with timeouts that a busy
-// machine does not reach.
+// Settings returns the Nacos-style settings that make Pharos use a database. The timeouts are long
+// enough for a busy machine.
 func (s *Server) Settings(name string) map[string]string {
 	return map[string]string{
 		"spring.datasource.platform": "postgresql",
@@ -157,8 +156,8 @@ func (s *Server) Settings(name string) map[string]string {
 	}
 }
 
-// Grant makes an account that may read and write the rows of a database and nothing else, as Nacos's
-// script for that does. Its password is its name.
+// Grant creates an account that may only read and write the rows of a database, as the Nacos grant
+// script does. Its password equals its name.
 func (s *Server) Grant(name, account string) {
 	s.t.Helper()
 	s.Admin(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%[1]s'", account))
@@ -167,16 +166,16 @@ func (s *Server) Grant(name, account string) {
 	s.must(err)
 }
 
-// Kill ends the database server as a crash does.
+// Kill simulates a crash of the database server.
 func (s *Server) Kill() { s.cluster.Crash() }
 
-// Restart starts a killed database server on its data and port.
+// Restart starts a killed database server with the same data and port.
 func (s *Server) Restart() {
 	s.t.Helper()
 	s.must(s.cluster.Start(s.t.Context(), s.settings...))
 }
 
-// Certificate is the file with the server's self-signed certificate, which is for 127.0.0.1.
+// Certificate returns the path of the server's self-signed certificate for 127.0.0.1.
 func (s *Server) Certificate() string { return filepath.Join(s.cluster.Dir, "data", "server.crt") }
 
 func (s *Server) certify() {

@@ -8,8 +8,8 @@ import (
 
 const nobody = 65534
 
-// unprivileged gives a program and its directory to the user nobody if this process is root's. The
-// program ends when this process is killed.
+// dropPrivileges makes cmd run as nobody, and gives it its directory, if this process runs as root.
+// It also makes cmd exit when this process dies.
 func unprivileged(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGQUIT}
 	if os.Getuid() == 0 {
@@ -18,7 +18,7 @@ func unprivileged(cmd *exec.Cmd) error {
 	return handOver(cmd.Dir)
 }
 
-// handOver gives a file to the user that the programs run as.
+// chownToServer gives a file to the user that PostgreSQL runs as.
 func handOver(path string) error {
 	if os.Getuid() != 0 {
 		return nil

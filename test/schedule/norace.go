@@ -2,5 +2,5 @@
 
 package schedule
 
-// share is 1: all of the usual schedules run.
+// seedDivisor is 1 without the race detector, so all default seeds run.
 const share = 1

@@ -2,6 +2,6 @@
 
 package schedule
 
-// share is the part of the usual schedules that runs under the race detector, which takes
-// several times as long. All of them run without it.
+// seedDivisor divides the default number of seeds under the race detector, which is several times
+// slower.
 const share = 4

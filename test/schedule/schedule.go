@@ -1,5 +1,5 @@
-// Package schedule runs tests that a seed decides: thousands of random faults by
-// a make target, some in every run, and any of them once more by its seed.
+// Package schedule runs randomized tests by seed. Every test run covers a few seeds, a make target
+// covers thousands, and any failure can be reproduced from its seed.
 package schedule
 
 import (
@@ -9,11 +9,10 @@ import (
 	"testing"
 )
 
-// Each runs a schedule for one seed after the other, each as a subtest that is named after
-// it, until one fails. There are few of them, the same in every run: a random search runs
-// only on request, so that it does not fail an unrelated change. With the environment
-// variable PHAROS_SCHEDULES there are as many as it says, from a random seed on, or from
-// that of PHAROS_SEED.
+// Each calls run in a subtest for each of few consecutive seeds, and stops at the first failure.
+// The default seeds are fixed, so that a random search cannot fail an unrelated change.
+// PHAROS_SCHEDULES sets the number of seeds and selects a random first seed. PHAROS_SEED sets the
+// first seed.
 func Each(t *testing.T, few int, run func(t *testing.T, seed uint64)) {
 	t.Helper()
 	few, seed := max(few/share, 1), uint64(1)

@@ -17,14 +17,13 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// buildOnce builds the binary at the first call of a test process and gives
-// its path.
+// buildOnce builds the binary once per test process, and returns its path.
 //
-//nolint:gochecknoglobals // one build per test process is what "once" means
+//nolint:gochecknoglobals // one build per test process
 var buildOnce = sync.OnceValues(func() (string, error) { return build("pharos") })
 
-// Binary is the path of the built program. PHAROS_TEST_BINARY names one that
-// is there already, so that CI builds once for all test packages.
+// Binary returns the path of the pharos binary, building it if necessary. PHAROS_TEST_BINARY names
+// a prebuilt binary, so that CI builds once for all test packages.
 func Binary(tb testing.TB) string {
 	tb.Helper()
 	need.Process(tb)
@@ -41,7 +40,7 @@ func Binary(tb testing.TB) string {
 	return path
 }
 
-// Static is Binary, built as it is shipped: without any library of the machine.
+// Static is like Binary, but links statically, as releases do.
 func Static(tb testing.TB) string {
 	tb.Helper()
 	if os.Getenv("PHAROS_TEST_BINARY") != "" {
@@ -54,8 +53,8 @@ func Static(tb testing.TB) string {
 	return path
 }
 
-// Root returns the folder with go.mod above that of the test. The paths in a program that is
-// built with -trimpath do not tell.
+// Root returns the nearest directory at or above the working directory that contains go.mod. Source
+// paths cannot be used, because tests are built with -trimpath.
 func Root() string {
 	dir, _ := os.Getwd()
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
@@ -66,9 +65,9 @@ func Root() string {
 	return dir
 }
 
-// build leaves the binary in the repository's .bin, where one file serves all
-// test processes: each builds under its own name and renames, so that none
-// ever starts a half-written file.
+// build builds the binary into the repository's .bin directory, which all test processes share.
+// Each process builds under its own name and then renames the file, so that no test starts a partly
+// written binary.
 func build(name string, env ...string) (string, error) {
 	root := Root()
 	if err := touchSources(root); err != nil {
@@ -79,8 +78,8 @@ func build(name string, env ...string) (string, error) {
 		return "", fmt.Errorf("make %s: %w", dir, err)
 	}
 	own := filepath.Join(dir, name+"."+strconv.Itoa(os.Getpid()))
-	// With the GOFLAGS of the tests themselves (scripts/goenv), so that most packages are compiled already.
-	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", own, "./cmd/pharos") //nolint:noctx // no test to end with: the build is shared
+	// Inherit the tests' GOFLAGS (scripts/goenv), so that most packages are in the build cache.
+	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", own, "./cmd/pharos") //nolint:noctx // the build is shared, so no test's context applies
 	cmd.Dir, cmd.Env = root, append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build pharos: %w\n%s", err, strings.TrimSpace(string(out)))
@@ -92,9 +91,8 @@ func build(name string, env ...string) (string, error) {
 	return path, nil
 }
 
-// touchSources lists the folders that the binary is made of, so that "go test"
-// knows that its result depends on them: they are not among the imports of a
-// black-box test, and a cached pass of an older server would be no pass.
+// touchSources reads the binary's source directories, so that "go test" invalidates cached results
+// when they change. A black-box test does not import these packages.
 func touchSources(root string) error {
 	for _, top := range []string{"cmd", "controller", "middleware", "service", "consistency", "persistence", "ui"} {
 		err := filepath.WalkDir(filepath.Join(root, top), func(_ string, d fs.DirEntry, err error) error {
@@ -110,10 +108,9 @@ func touchSources(root string) error {
 	return nil
 }
 
-// FreePort finds an HTTP port that is free together with the ports that follow
-// from it: gRPC (+1000, +1001) and peers (−1000). It looks below the range
-// from which outgoing connections take theirs, so that a server can be started
-// again on its port. Until the test ends no other one is given any of them.
+// FreePort reserves an HTTP port and its derived ports until the test ends: gRPC (+1000, +1001) and
+// peers (−1000). It searches below the ephemeral port range, so that a server can restart on the
+// same port.
 func FreePort(tb testing.TB) int {
 	tb.Helper()
 	for range 200 {
@@ -127,9 +124,9 @@ func FreePort(tb testing.TB) int {
 	return 0
 }
 
-// reserve takes ports, or returns nil when one of them is in use, or another test
-// has it. What it holds is the UDP port of the number: servers need that of TCP,
-// and tests of other packages, which run at the same time, see it.
+// reserve reserves TCP ports, or returns nil if one is in use or already reserved. It holds the UDP
+// port of the same number, which leaves the TCP port free for the server and is visible to
+// concurrent test processes.
 func reserve(ports ...int) (release func()) {
 	var held []net.PacketConn
 	release = func() {
@@ -139,13 +136,13 @@ func reserve(ports ...int) (release func()) {
 	}
 	for _, port := range ports {
 		addr := "127.0.0.1:" + strconv.Itoa(port)
-		c, err := net.ListenPacket("udp", addr) //nolint:noctx // it takes no time
+		c, err := net.ListenPacket("udp", addr) //nolint:noctx // does not block
 		if err != nil {
 			release()
 			return nil
 		}
 		held = append(held, c)
-		l, err := net.Listen("tcp", addr) //nolint:noctx // closed at once
+		l, err := net.Listen("tcp", addr) //nolint:noctx // closed immediately
 		if err != nil {
 			release()
 			return nil

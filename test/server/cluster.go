@@ -12,28 +12,27 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// secret is by what the nodes of a test trust each other.
+// secret is the cluster secret of test clusters.
 const secret = "only the nodes of this test know it"
 
-// Cluster is a number of servers that know each other.
+// Cluster is a set of servers that list each other as members.
 type Cluster struct {
 	Nodes    []*Server
-	Settings map[string]string // of the last node, as an example for others
+	Settings map[string]string // the last node's settings, as a template for more nodes
 }
 
-// ClusterOptions say how the nodes of a cluster are started.
+// ClusterOptions configures the nodes of a cluster.
 type ClusterOptions struct {
-	Settings map[string]string // of each node
+	Settings map[string]string // applied to every node
 	Env      []string
-	Binary   string   // "" is the one that Binary gives
-	Hosts    []string // what each node listens on; empty is 127.0.0.1 for all
+	Binary   string   // defaults to the result of Binary
+	Hosts    []string // each node's listen address; defaults to 127.0.0.1
 	Root     string   // see Options
-	Known    []string // the addresses that others know the nodes by, without ports; empty is Hosts
+	Known    []string // each node's advertised address, without a port; defaults to Hosts
 }
 
-// StartCluster starts n servers with fresh data directories and waits until
-// all are ready and each knows that the others are: before, two of them can
-// believe to own one service.
+// StartCluster starts n servers with fresh data directories, and waits until all are ready and see
+// each other as up. Until then, two nodes may both consider themselves the owner of a service.
 func StartCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 	tb.Helper()
 	c := NewCluster(tb, n, o)
@@ -49,14 +48,14 @@ func StartCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 	return c
 }
 
-// WaitMembers waits until a node sees n members that are up: that one of them is
-// ready the others hear a moment later.
+// WaitMembers waits until the node sees n members as up. Peers notice that a node is ready only
+// after a short delay.
 func (s *Server) WaitMembers(n int) {
 	s.t.Helper()
 	s.await(wait.Limit, "/actuator/prometheus", fmt.Sprintf("pharos_members{state=\"UP\"} %d\n", n))
 }
 
-// NewCluster is StartCluster without starting.
+// NewCluster is like StartCluster, but does not start the servers.
 func NewCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 	tb.Helper()
 	if len(o.Hosts) == 0 {
@@ -86,7 +85,7 @@ func NewCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 	return c
 }
 
-// Bases are the addresses of all nodes: http://host:port.
+// Bases returns each node's base URL, in the form http://host:port.
 func (c *Cluster) Bases() []string {
 	var out []string
 	for _, s := range c.Nodes {

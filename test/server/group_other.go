@@ -6,5 +6,5 @@ import (
 	"os/exec"
 )
 
-// InGroup does nothing where there are no process groups.
+// InGroup does nothing on systems without process groups.
 func InGroup(*exec.Cmd) {}

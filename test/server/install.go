@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// Install copies a program into a directory page by page, for measuring its memory. Of a file
-// that was written in larger pieces, as by a linker, the system maps such pieces as a whole,
-// and all of each counts as resident, used or not.
+// Install copies a program into dir one page at a time, for memory measurements. If a file was
+// written in larger chunks, as by a linker, the kernel maps whole chunks and counts even their
+// unused pages as resident.
 func Install(program, dir string) (path string, err error) {
 	b, err := os.ReadFile(program)
 	if err != nil {

@@ -2,5 +2,5 @@
 
 package server
 
-// lock holds nothing here: two processes may then do the same work.
+// lock does nothing on this system, so two processes may duplicate work.
 func lock(string) (unlock func(), err error) { return func() {}, nil }

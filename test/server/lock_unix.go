@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// lock waits until no other caller, of any process, holds the file. A process that ends
-// gives it up.
+// lock acquires an exclusive lock on a file, across processes. The lock is also released when the
+// process exits.
 func lock(path string) (unlock func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

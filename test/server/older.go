@@ -23,8 +23,8 @@ import (
 // declaration, so it must stay on one line and contain only commits.
 const releases = "7206d32 66254ba 9ade551c"
 
-// Releases lists what upgrades are tested from. PHAROS_OLD_BINARY, a file, or else
-// PHAROS_OLD_REF, a commit or tag, names one release in place of them.
+// Releases returns the releases that upgrades are tested from. PHAROS_OLD_BINARY (a file) or else
+// PHAROS_OLD_REF (a commit or tag) replaces the list with a single release.
 func Releases() []string {
 	if path := os.Getenv("PHAROS_OLD_BINARY"); path != "" {
 		return []string{filepath.Base(path)}
@@ -35,8 +35,8 @@ func Releases() []string {
 	return strings.Fields(releases)
 }
 
-// Release returns the program of one of Releases. It is built once for all checkouts of a
-// user, since what a commit gives does not change.
+// Release returns the path of the binary for one of Releases. The build is cached per user and
+// shared between checkouts, because a commit never changes.
 func Release(tb testing.TB, commit string) string {
 	tb.Helper()
 	need.Process(tb)
@@ -60,12 +60,12 @@ func Release(tb testing.TB, commit string) string {
 	return path
 }
 
-// buildRelease builds the program of a commit from a copy of its files, unless it is there.
+// buildRelease builds the binary of a commit from an export of its files, unless it is cached.
 func buildRelease(tb testing.TB, hash string) (string, error) {
 	tb.Helper()
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		cache = filepath.Join(Root(), ".bin") // a user without a home
+		cache = filepath.Join(Root(), ".bin") // the user has no home directory
 	}
 	path := filepath.Join(cache, "pharos-test", "pharos-"+hash+"-"+runtime.GOARCH)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -84,15 +84,15 @@ func buildRelease(tb testing.TB, hash string) (string, error) {
 	for _, step := range [][]string{
 		{"git", "-C", Root(), "archive", "-o", files, hash},
 		{"tar", "-xf", files},
-		// The libraries are in the build cache, with the GOFLAGS of the environment. Our own
-		// packages are not, and compile much faster without optimisation.
+		// The dependencies are in the build cache, given the environment's GOFLAGS. The release's
+		// own packages are not, and compile much faster without optimization.
 		{
 			"go", "build", "-gcflags", "github.com/pharos-registry/pharos/...=-N -l -dwarf=false",
 			"-ldflags", "-s -w -X main.stamped=old-" + hash[:7], "-o", unfinished, "./cmd/pharos",
 		},
 	} {
 		cmd := exec.CommandContext(tb.Context(), step[0], step[1:]...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0") // static, as it was shipped
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0") // link statically, as the release did
 		if out, err := cmd.CombinedOutput(); err != nil {
 			_ = os.Remove(unfinished)
 			return "", fmt.Errorf("%s: %w\n%s", step[0], err, out)

@@ -13,19 +13,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// diesWithParent ends the server when the test process is killed, so that a
-// test that ran into its time limit leaves nothing behind.
+// diesWithParent returns attributes that kill the server when the test process dies, so that a
+// timed-out test leaves no process behind.
 func diesWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 
-// nobody is the user without rights.
+// nobody is the ID of the unprivileged user.
 const nobody = 65534
 
-// nobodysDir makes a folder in dir that the user nobody may write.
+// mkdirForNobody creates a directory in dir that the user nobody owns.
 func nobodysDir(tb testing.TB, dir string) string {
 	tb.Helper()
-	own, err := os.MkdirTemp(dir, "node") //nolint:usetesting // others come to it
+	own, err := os.MkdirTemp(dir, "node") //nolint:usetesting // must be inside dir, where another user can reach it
 	if err == nil {
 		err = os.Chown(own, nobody, nobody)
 	}
@@ -35,7 +35,7 @@ func nobodysDir(tb testing.TB, dir string) string {
 	return own
 }
 
-// confine has a command run as nobody in a root of its own, without an environment.
+// confine makes cmd run as nobody in a chroot, with an empty environment.
 func confine(cmd *exec.Cmd, root string) {
 	cmd.Path, cmd.Dir, cmd.Env = "/pharos", "/", []string{}
 	cmd.SysProcAttr.Chroot = root
@@ -47,10 +47,10 @@ func setGroup(cmd *exec.Cmd, group uint32) {
 	cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(os.Geteuid()), Gid: group}
 }
 
-// RSS is the resident memory of the process in bytes.
+// RSS returns the resident memory of a process in bytes.
 func RSS(pid int) (int64, error) { return memory(pid, "VmRSS:") }
 
-// PeakRSS is the most memory that was resident since the process began, in bytes.
+// PeakRSS returns the peak resident memory of a process in bytes.
 func PeakRSS(pid int) (int64, error) { return memory(pid, "VmHWM:") }
 
 func memory(pid int, field string) (int64, error) {
@@ -70,9 +70,10 @@ func memory(pid int, field string) (int64, error) {
 	return 0, fmt.Errorf("memory of process %d: it has ended", pid)
 }
 
-// CPU is the user and system time that the process has used.
+// CPU returns the user and system time that a process has used.
 func CPU(pid int) (time.Duration, error) {
-	// The clock that clock_getcpuclockid(3) gives; /proc counts only in steps of 10 ms.
+	// Use the clock that clock_getcpuclockid(3) returns, because /proc has a resolution of only 10
+	// ms.
 	const scheduled = 2
 	var used unix.Timespec
 	if err := unix.ClockGettime(int32(^pid<<3|scheduled), &used); err != nil {

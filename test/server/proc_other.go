@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// errNoProc is what RSS and CPU answer where there is no /proc.
+// errNoProc is returned by RSS, PeakRSS and CPU on systems without /proc.
 var errNoProc = errors.New("memory and CPU of a process are read on Linux only")
 
 func diesWithParent() *syscall.SysProcAttr { return nil }
@@ -27,11 +27,11 @@ func confine(*exec.Cmd, string) {}
 
 func setGroup(*exec.Cmd, uint32) {}
 
-// RSS is the resident memory of the process in bytes.
+// RSS is supported only on Linux.
 func RSS(int) (int64, error) { return 0, errNoProc }
 
-// PeakRSS is not known here.
+// PeakRSS is supported only on Linux.
 func PeakRSS(int) (int64, error) { return 0, errNoProc }
 
-// CPU is the user and system time that the process has used.
+// CPU is supported only on Linux.
 func CPU(int) (time.Duration, error) { return 0, errNoProc }

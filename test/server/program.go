@@ -9,15 +9,15 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// Program is another process that a test runs beside its servers.
+// Program is an auxiliary process that a test runs alongside its servers.
 type Program struct {
 	cmd   *exec.Cmd
 	log   string
 	ended chan struct{}
 }
 
-// Spawn starts a program in dir. It is killed when the test ends, and the end of its output is
-// shown if that has failed.
+// Spawn starts a program in dir, and kills it when the test ends. If the test failed, the end of
+// the program's output is logged.
 func Spawn(tb testing.TB, dir, program string, args ...string) *Program {
 	tb.Helper()
 	program = need.Program(tb, program)
@@ -32,7 +32,7 @@ func Spawn(tb testing.TB, dir, program string, args ...string) *Program {
 		tb.Fatal(err)
 	}
 	go func() {
-		_ = p.cmd.Wait() // End returns the code
+		_ = p.cmd.Wait() // End returns the exit code
 		close(p.ended)
 	}()
 	tb.Cleanup(func() {
@@ -50,9 +50,9 @@ func (p *Program) Output() string {
 	return string(b)
 }
 
-// End sends a signal, waits until the program has ended and returns its exit code.
+// End sends a signal, waits for the program to exit, and returns its exit code.
 func (p *Program) End(sig os.Signal) int {
-	_ = p.cmd.Process.Signal(sig) // it may have ended by itself
+	_ = p.cmd.Process.Signal(sig) // the program may have exited already
 	<-p.ended
 	return p.cmd.ProcessState.ExitCode()
 }

@@ -2,12 +2,11 @@
 //
 //	s := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true"}})
 //	http.Get(s.URL("/v1/ns/service/list?pageNo=1&pageSize=10"))
-//	s.Kill()    // as kill -9
-//	s.Restart() // the same data directory, ports and settings
+//	s.Kill()    // like kill -9
+//	s.Restart() // with the same data directory, ports and settings
 //
-// The binary is built once per test process. Start returns when the readiness
-// endpoint answers; the test's cleanup ends the process, and prints the end of
-// its log when the test failed.
+// The binary is built once per test process. The test's cleanup stops the server, and prints the
+// end of its log if the test failed.
 package server
 
 import (
@@ -34,31 +33,31 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Options say how a server is started. The zero value is a standalone server
-// with a data directory of its own on free ports.
+// Options configures a server. The zero value is a standalone server with a temporary data
+// directory and free ports.
 type Options struct {
-	Binary   string            // the program; "" is the one that Binary gives
-	Host     string            // address to listen on; "" is 127.0.0.1
-	Dir      string            // data directory; "" makes a temporary one
-	Port     int               // HTTP port; 0 takes a free one whose neighbours by the offsets are free too
+	Binary   string            // defaults to the result of Binary
+	Host     string            // listen address; defaults to 127.0.0.1
+	Dir      string            // data directory; defaults to a temporary directory
+	Port     int               // HTTP port; defaults to the result of FreePort
 	Settings map[string]string // keys as in application.properties, passed with --set
-	Args     []string          // further arguments, after the settings
-	Env      []string          // further environment, "KEY=value"
-	Context  string            // the context path that the settings give the server; "" is /nacos
-	Root     string            // a folder that the process has for its root, where it runs "pharos" as nobody; Dir must be below its "data"
-	Group    uint32            // the group ID of the process, which only root can set; 0 is that of the test
+	Args     []string          // extra arguments, placed after the settings
+	Env      []string          // extra environment variables, as "KEY=value"
+	Context  string            // the context path that Settings configures; defaults to /nacos
+	Root     string            // a chroot in which /pharos runs as nobody; Dir must be under Root/data
+	Group    uint32            // group ID of the process, which requires root; 0 inherits the test's
 }
 
-// Server is one running process of the binary.
+// Server is a pharos server process. It can be restarted.
 type Server struct {
-	Dir   string        // its data directory
-	Port  int           // its HTTP port
-	Ready time.Duration // about how long the last start took, for logs
+	Dir   string        // data directory
+	Port  int           // HTTP port
+	Ready time.Duration // approximate duration of the last startup, for logs
 
 	t    testing.TB
 	opts Options
 	cmd  *exec.Cmd
-	done chan struct{} // closed when the process has been waited for
+	done chan struct{} // closed when the process has exited
 	log  *logBuffer
 }
 
@@ -72,8 +71,8 @@ func Start(tb testing.TB, o Options) *Server {
 	return s
 }
 
-// New is Start without starting: for servers that Launch starts and the test
-// waits for in its own way, because they speak TLS.
+// New is like Start, but does not start the server. Use it with Launch if the test must wait for
+// readiness in its own way, such as over TLS.
 func New(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	if o.Dir == "" && o.Root != "" {
@@ -96,22 +95,22 @@ func New(tb testing.TB, o Options) *Server {
 	return s
 }
 
-// Base is the address without a path: http://127.0.0.1:port.
+// Base returns the server's URL without a path, such as http://127.0.0.1:8848.
 func (s *Server) Base() string { return "http://" + s.Addr() }
 
-// Addr is the address that it listens on: 127.0.0.1:port.
+// Addr returns the listen address as host:port.
 func (s *Server) Addr() string { return net.JoinHostPort(s.opts.Host, strconv.Itoa(s.Port)) }
 
-// Change alters what the next start is given.
+// Change modifies the options for the next start.
 func (s *Server) Change(fn func(*Options)) { fn(&s.opts) }
 
-// URL is the address of a path under the context path: URL("/v1/ns/instance").
+// URL returns the URL of a path under the context path, such as "/v1/ns/instance".
 func (s *Server) URL(path string) string { return s.Base() + s.opts.Context + path }
 
-// PID is the process id of the last start.
+// PID returns the ID of the most recently started process.
 func (s *Server) PID() int { return s.cmd.Process.Pid }
 
-// RSS is the resident memory of the process in bytes.
+// RSS returns the resident memory of the process in bytes.
 func (s *Server) RSS() int64 {
 	s.t.Helper()
 	n, err := RSS(s.PID())
@@ -121,7 +120,7 @@ func (s *Server) RSS() int64 {
 	return n
 }
 
-// CPU is the user and system time that the process has used so far.
+// CPU returns the user and system time that the process has used.
 func (s *Server) CPU() time.Duration {
 	s.t.Helper()
 	d, err := CPU(s.PID())
@@ -131,10 +130,10 @@ func (s *Server) CPU() time.Duration {
 	return d
 }
 
-// Log is what the process has written so far, of all its starts.
+// Log returns the server's output so far, across all restarts.
 func (s *Server) Log() string { return s.log.String() }
 
-// Running reports whether the process has not ended yet.
+// Running reports whether the process has not exited yet.
 func (s *Server) Running() bool {
 	select {
 	case <-s.done:
@@ -144,8 +143,7 @@ func (s *Server) Running() bool {
 	}
 }
 
-// Stop asks the process to end with SIGTERM and waits for it. Anything but
-// exit code 0 is a test error.
+// Stop sends SIGTERM and waits for the process to exit. A nonzero exit code fails the test.
 func (s *Server) Stop() {
 	s.t.Helper()
 	_ = s.cmd.Process.Signal(syscall.SIGTERM)
@@ -166,14 +164,14 @@ func (s *Server) Stop() {
 	}
 }
 
-// Kill ends the process as kill -9 does and waits until it is gone.
+// Kill sends SIGKILL and waits for the process to exit.
 func (s *Server) Kill() {
 	_ = s.cmd.Process.Kill()
 	<-s.done
 }
 
-// Restart starts the server again on the same data directory, port and
-// settings; it stops a running one first.
+// Restart starts the server again with the same data directory, port and settings, and waits until
+// it is ready. It stops a running server first.
 func (s *Server) Restart() {
 	s.t.Helper()
 	if s.Running() {
@@ -183,7 +181,7 @@ func (s *Server) Restart() {
 	s.WaitReady(wait.Limit)
 }
 
-// Ended is closed when the process has ended.
+// Ended returns a channel that is closed when the process exits.
 func (s *Server) Ended() <-chan struct{} { return s.done }
 
 // Signal sends the process a signal.
@@ -194,15 +192,14 @@ func (s *Server) Signal(sig os.Signal) {
 	}
 }
 
-// Launch starts an ended server again without waiting for it to be ready, for
-// tests of what it answers meanwhile.
+// Launch starts the server without waiting for readiness, so that tests can observe its startup.
 func (s *Server) Launch() {
 	s.t.Helper()
 	s.launch()
 }
 
-// WaitReady returns when the readiness endpoint answers 200, and fails the test when the
-// process ends, or limit or wait.Limit passes.
+// WaitReady waits until the readiness endpoint returns 200. It fails the test if the process exits,
+// or after limit or wait.Limit, whichever is shorter.
 func (s *Server) WaitReady(limit time.Duration) {
 	s.t.Helper()
 	began := time.Now()
@@ -210,7 +207,7 @@ func (s *Server) WaitReady(limit time.Duration) {
 	s.Ready = time.Since(began)
 }
 
-// await waits until the running process answers a path with 200 and a page that holds text.
+// waitForPage waits until a GET of path returns 200 with a body that contains text.
 func (s *Server) await(limit time.Duration, path, text string) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), limit)
@@ -230,9 +227,8 @@ func (s *Server) await(limit time.Duration, path, text string) {
 	}
 }
 
-// Run starts the binary with these arguments and waits until it ends by
-// itself: for subcommands, and for starts that must fail. It returns the exit
-// code and all output.
+// Run runs the binary with args until it exits, and returns the exit code and the combined output.
+// Use it for subcommands, and for startups that must fail.
 func Run(tb testing.TB, env []string, args ...string) (code int, output string) {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(tb.Context(), wait.Limit)
@@ -260,10 +256,10 @@ func (s *Server) launch() {
 	for _, k := range slices.Sorted(maps.Keys(s.opts.Settings)) {
 		args = append(args, "--set", k+"="+s.opts.Settings[k])
 	}
-	// The process outlives the test's context, which ends before the cleanups run.
+	// The process must outlive the test's context, which is canceled before cleanups run.
 	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), binary, append(args, s.opts.Args...)...)
 	cmd.Env = append(Environ(), s.opts.Env...)
-	cmd.Dir = filepath.Dir(s.Dir) // so that no conf/ folder of the working directory is found
+	cmd.Dir = filepath.Dir(s.Dir) // so that the server does not find the test's conf/ directory
 	cmd.Stdout, cmd.Stderr = s.log, s.log
 	cmd.SysProcAttr = diesWithParent()
 	if s.opts.Group != 0 {
@@ -295,9 +291,10 @@ func (s *Server) cleanup() {
 	}
 }
 
-// Environ returns the test's environment without the variables that configure tests and compilers,
-// which servers would take for settings. It limits health checks and pushes to this machine, as
-// tests register foreign addresses. The limit is a variable, which earlier versions ignore.
+// Environ returns the test's environment without the PHAROS_ and garbage collector variables, which
+// would affect the server. It restricts health checks and pushes to this machine, because tests
+// register foreign addresses. The restriction is an environment variable so that earlier releases
+// ignore it.
 func Environ() []string {
 	own := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "PHAROS_") || strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=")
@@ -305,11 +302,11 @@ func Environ() []string {
 	return append(own, "PHAROS_OUTBOUND_ALLOW="+strings.Join(thisMachine(), ","))
 }
 
-// thisMachine is loopback and the addresses of this machine's interfaces, by which
-// SDKs name themselves.
+// localAddresses returns "loopback" and this machine's interface addresses, which SDKs report as
+// their own.
 func thisMachine() []string {
 	all := []string{"loopback"}
-	addrs, _ := net.InterfaceAddrs() // of none nothing is to be allowed
+	addrs, _ := net.InterfaceAddrs() // on an error, only loopback is allowed
 	for _, a := range addrs {
 		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
 			all = append(all, n.IP.String())
@@ -318,7 +315,7 @@ func thisMachine() []string {
 	return all
 }
 
-// get returns a page that is answered with 200.
+// get returns the body at url. Any status other than 200 is an error.
 func get(ctx context.Context, url string) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
@@ -339,7 +336,7 @@ func get(ctx context.Context, url string) (string, error) {
 	return string(b), nil
 }
 
-// logBuffer keeps what the process writes.
+// logBuffer collects the output of the process. It is safe for concurrent use.
 type logBuffer struct {
 	mu  sync.Mutex // guards the following fields
 	buf bytes.Buffer

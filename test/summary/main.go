@@ -1,6 +1,6 @@
-// Command summary reads the output of "go test -json". It prints a line for each package
-// that ends, all that failed tests have said, and last what was left out and why. It fails
-// if a test did, or if none ran.
+// Command summary reads the output of "go test -json". It prints a line for each finished package,
+// the output of failed tests, and finally the skipped tests with their reasons. It fails if any
+// test failed, or if none passed.
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 
 const (
 	module = "github.com/pharos-registry/pharos/"
-	// leftOut begins the reasons that package need gives.
+	// skipPrefix starts the skip reasons of package need.
 	leftOut = "left out: "
 )
 
@@ -26,9 +26,9 @@ type event struct{ Action, Package, Test, Output string }
 
 type report struct {
 	out    io.Writer
-	said   map[string]map[string][]string // by package and test, until it has passed
-	why    map[string][]string            // the packages of the tests that were left out, by reason
-	counts map[string]int                 // of tests, by how they ended
+	said   map[string]map[string][]string // by package and test, until the test ends
+	why    map[string][]string            // the package of each skipped test, by reason
+	counts map[string]int                 // number of tests by result
 	broken []string                       // packages that failed
 	stuck  []string                       // tests that did not finish, and the goroutines that may explain why
 }
@@ -58,7 +58,7 @@ func summarize(in io.Reader, out io.Writer) (ok bool) {
 }
 
 func (r *report) printf(format string, args ...any) {
-	_, _ = fmt.Fprintf(r.out, format, args...) // there is nowhere else to say it
+	_, _ = fmt.Fprintf(r.out, format, args...) // there is nowhere to report the error
 }
 
 func (r *report) take(e event) {
@@ -102,7 +102,8 @@ func (r *report) endPackage(e event) {
 	switch own := said[""]; {
 	case e.Action == "fail":
 		r.broken = append(r.broken, e.Package)
-		// Tests that have not ended have the panic or the timeout. The package's own lines are last.
+		// The output of unfinished tests contains the panic or timeout. The package's own output
+		// comes last.
 		for _, test := range slices.Backward(slices.Sorted(maps.Keys(said))) {
 			output := strings.Join(said[test], "")
 			r.printf("%s", output)
@@ -117,7 +118,7 @@ func (r *report) endPackage(e event) {
 }
 
 func (r *report) close() {
-	for name := range r.said { // the run was ended from outside
+	for name := range r.said { // the run was interrupted
 		r.endPackage(event{Action: "fail", Package: name})
 	}
 	if len(r.why) > 0 {

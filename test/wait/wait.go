@@ -1,5 +1,5 @@
-// Package wait is how tests wait in real time: for an event, never for a duration. How
-// soon the event comes is measured by scripts/bench, or asserted under fake time.
+// Package wait lets tests wait in real time for an event, never for a fixed duration. Latency is
+// measured by scripts/bench, or asserted under fake time.
 package wait
 
 import (
@@ -10,20 +10,19 @@ import (
 	"time"
 )
 
-// Limit ends the wait for an event that never comes. It judges no speed: a slow and busy
-// machine stays far below it.
+// Limit is the timeout for an event that never happens. It is not a performance assertion: even a
+// slow, busy machine stays far below it.
 const Limit = 2 * time.Minute
 
-// The pause between two tries doubles, so that a long wait leaves the processors to what
-// is waited for.
+// The delay between attempts doubles, so that a long wait leaves the CPU to the code under test.
 const (
 	firstPause   = 2 * time.Millisecond
 	longestPause = 100 * time.Millisecond
 )
 
-// Poll calls try until it returns nil. If ctx ends or Limit passes first, it returns the
-// last error; with a ctx that has ended it tries exactly once. It is Eventually for code that
-// cannot fail a test itself.
+// Poll calls try until it returns nil. If ctx is done or Limit passes first, it returns the last
+// error. If ctx is already done, it tries exactly once. Unlike Eventually, it does not fail the
+// test.
 func Poll(ctx context.Context, try func() error) error { return poll(ctx.Done(), try) }
 
 func poll(done <-chan struct{}, try func() error) error {
@@ -53,13 +52,13 @@ func poll(done <-chan struct{}, try func() error) error {
 // never does.
 func Eventually(tb testing.TB, try func() error) {
 	tb.Helper()
-	// Not with the test's context: that has ended when its cleanups run, and they may wait too.
+	// Do not use the test's context. It is canceled before cleanups run, and they may wait too.
 	if err := poll(nil, try); err != nil {
 		tb.Fatal(err)
 	}
 }
 
-// Equal is Eventually for a value.
+// Equal waits until get returns want, like Eventually.
 func Equal[T comparable](tb testing.TB, what string, want T, get func() T) {
 	tb.Helper()
 	Eventually(tb, func() error {
@@ -70,7 +69,7 @@ func Equal[T comparable](tb testing.TB, what string, want T, get func() T) {
 	})
 }
 
-// True is Eventually for a condition.
+// True waits until holds returns true, like Eventually.
 func True(tb testing.TB, what string, holds func() bool) {
 	tb.Helper()
 	Eventually(tb, func() error {
@@ -81,7 +80,7 @@ func True(tb testing.TB, what string, holds func() bool) {
 	})
 }
 
-// Receive returns the next value of a channel, and fails the test if none comes.
+// Receive returns the next value from c. It fails the test if none arrives within Limit.
 func Receive[T any](tb testing.TB, what string, c <-chan T) (v T) {
 	tb.Helper()
 	select {

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// list evaluates expressions, or one with several results.
+// evalList evaluates a list of expressions, or a single expression with several results.
 func (f *frame) list(all []ast.Expr) (values []value) {
 	for _, e := range all {
 		tuple, ok := f.info.TypeOf(e).(*types.Tuple)
@@ -101,7 +101,7 @@ func (f *frame) object(o types.Object, owner value) value {
 
 func (f *frame) index(e *ast.IndexExpr) value {
 	x, key := f.eval(e.X), f.eval(e.Index)
-	if f.info.Types[e.Index].IsType() { // of a generic function
+	if f.info.Types[e.Index].IsType() { // instantiation of a generic function
 		return x
 	}
 	if nameOf(f.info.TypeOf(e.X)) == "http.Header" {
@@ -122,7 +122,8 @@ func (f *frame) binary(e *ast.BinaryExpr) value {
 	return nil
 }
 
-// assertion evaluates x.(T). A handler that asks for an envelope replaces it, so x is none afterwards.
+// assertion evaluates x.(T). A handler that asserts a response envelope replaces it, so x no longer
+// has that type afterward.
 func (f *frame) assertion(e *ast.TypeAssertExpr) value {
 	x, o := f.eval(e.X), f.objectOf(e.X)
 	if e.Type == nil || o == nil || !isEnvelope(f.info.TypeOf(e.Type)) {

@@ -15,12 +15,12 @@ import (
 
 const mediaJSON = "application/json"
 
-// run is the analysis of one handler, or of the route tables.
+// analysis is the state for analyzing one handler, or the route tables.
 type run struct {
 	*program
 
 	active   map[*ast.BlockStmt]bool // the call stack
-	optional bool                    // a request can succeed without getting here
+	optional bool                    // a request can succeed without reaching the current code
 	rows     []map[string]value
 
 	handler openapi.Handler
@@ -34,7 +34,7 @@ func (p *program) newRun() *run {
 	}
 }
 
-// describe analyses a handler. It returns nil if do is not a known function.
+// describe analyzes a handler. It returns nil if do is not a known function.
 func (p *program) describe(do value) *openapi.Handler {
 	p.rendered = nil
 	r := p.newRun()
@@ -58,13 +58,13 @@ func (p *program) describe(do value) *openapi.Handler {
 			add(&h.Values, r.schemas(value{a})...)
 		}
 	}
-	if len(h.Raw)+len(h.Values)+len(h.Data) > 1 { // it writes the same by itself, later or in parts
+	if len(h.Raw)+len(h.Values)+len(h.Data) > 1 { // the handler streams or defers the same responses
 		delete(h.Raw, "*/*")
 	}
 	return h
 }
 
-// raw records a middleware.Raw.
+// recordRaw records a middleware.Raw response.
 func (r *run) raw(a *atom) {
 	if s := a.fields["Status"]; len(s) == 1 && s[0].constant != nil && s[0].constant.String() != "200" {
 		return
@@ -90,7 +90,7 @@ func (r *run) raw(a *atom) {
 	}
 }
 
-// enter calls a function, or stands in for one whose meaning is known.
+// enter interprets a call. Functions with known semantics are modeled instead of interpreted.
 func (f *frame) enter(fn *function, args []value) []value {
 	if s := f.declared.Functions[fn.name]; s != nil {
 		f.rendered = s
@@ -127,7 +127,7 @@ func (r *run) callBack(v value) {
 	}
 }
 
-// reads records a call that reads a part of the request, and reports whether it is one.
+// recordRead reports whether a call reads a part of the request, and records that part if so.
 func (r *run) reads(fn *function, args []value) bool {
 	switch fn.name {
 	case "middleware.Params.Get", "middleware.Params.Lookup", "middleware.Params.Joined", "middleware.Params.Fold", "middleware.Params.Both":
@@ -157,13 +157,13 @@ func (r *run) header(names value) {
 	add(&r.handler.Headers, slices.DeleteFunc(names.texts(), generalHeader)...)
 }
 
-// generalHeader reports whether clients and proxies send a header by themselves.
+// isStandardHeader reports whether clients and proxies send a header automatically.
 func generalHeader(name string) bool {
 	return strings.HasPrefix(name, "Accept") || strings.HasPrefix(name, "X-Forwarded") ||
 		slices.Contains([]string{"Authorization", "Accesstoken", "Content-Type", "User-Agent", "Client-Version", "X-Real-Ip", "X-Console"}, name)
 }
 
-// reader records a call of a method of form.Values.
+// recordFormRead records a call to a method of form.Values.
 func (r *run) reader(fn *types.Func, args []value) {
 	sig, named := fn.Signature(), map[string]value{}
 	for i, v := range args[len(args)-sig.Params().Len():] {
@@ -192,7 +192,7 @@ func (r *run) reader(fn *types.Func, args []value) {
 	r.param(named["other"], openapi.Typed("string"), false)
 }
 
-// param records a parameter. Of several readings the most precise one counts.
+// recordParam records a parameter. If a handler reads it several times, the most precise type wins.
 func (r *run) param(names value, s schema, required bool) {
 	for _, name := range names.texts() {
 		always, set := r.set[name]
@@ -200,7 +200,7 @@ func (r *run) param(names value, s schema, required bool) {
 			continue
 		}
 		old := r.handler.Params[name]
-		if old != nil && r.optional { // it was tested for: without it nothing changes
+		if old != nil && r.optional { // a conditional read, so omitting the parameter has no effect
 			delete(s, "default")
 		}
 		if old == nil || old["type"] == "string" && (len(old) == 1 || s["type"] != "string") {

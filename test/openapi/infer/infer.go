@@ -1,9 +1,9 @@
-// Package infer finds out from their source what the handlers of HTTP routes read and return.
+// Package infer derives the parameters and responses of HTTP handlers from their source.
 //
 // It is a small abstract interpreter. It runs each function that returns routes, and then the
-// handler of each row, taking all branches and following the calls within controller/. Of any
-// other call it knows only the types. declared.json has the schemas of what is not written by
-// encoding/json.
+// handler of each route. It takes all branches and follows calls within controller/. For other
+// calls it uses only the types. declared.json holds the schemas of responses that encoding/json
+// does not produce.
 package infer
 
 import (
@@ -31,7 +31,7 @@ const module = "github.com/pharos-registry/pharos/"
 //go:embed declared.json
 var declarations []byte
 
-// program is the type-checked source, and what has been found in it.
+// program holds the type-checked source and the results of the analysis.
 type program struct {
 	info     *types.Info
 	compiled types.Importer
@@ -41,12 +41,12 @@ type program struct {
 	tables   []*ast.FuncDecl // exported functions that return routes
 
 	declared struct{ Types, Functions map[string]schema }
-	rendered schema // of raw JSON in the present handler: as declared for a function that it calls
+	rendered schema // schema of the current handler's raw JSON, as declared for a function that it calls
 	found    openapi.Handlers
-	named    map[string]types.Type // what each name in found.Schemas stands for
+	named    map[string]types.Type // the type behind each name in found.Schemas
 }
 
-// Handlers analyses the module in root.
+// Handlers analyzes the HTTP handlers of the module in root.
 func Handlers(ctx context.Context, root string) (*openapi.Handlers, error) {
 	p := &program{
 		info: &types.Info{
@@ -77,7 +77,7 @@ func Handlers(ctx context.Context, root string) (*openapi.Handlers, error) {
 	return &p.found, nil
 }
 
-// load checks the handlers from source, and takes all else from the build cache.
+// load type-checks the handlers from source, and imports all other packages from the build cache.
 func (p *program) load(ctx context.Context, root string) error {
 	list := exec.CommandContext(ctx, "go", "list", "-export", "-deps", "-json=ImportPath,Dir,GoFiles,Export", "./controller/...")
 	list.Dir, list.Stderr = root, os.Stderr
@@ -129,7 +129,7 @@ func (p *program) index(files []*ast.File) {
 	for _, file := range files {
 		for _, decl := range file.Decls {
 			f, ok := decl.(*ast.FuncDecl)
-			if !ok || file.Name.Name == "middleware" { // what that reads are credentials
+			if !ok || file.Name.Name == "middleware" { // middleware reads only credentials
 				continue
 			}
 			p.funcs[p.info.Defs[f.Name]] = f

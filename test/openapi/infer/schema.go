@@ -13,7 +13,8 @@ import (
 
 type schema = openapi.Schema
 
-// schemas returns those of what a value may be. Literals tell more than their types.
+// schemas returns a schema for each possibility of v. Literals give more precise schemas than their
+// types.
 func (p *program) schemas(v value) (all []schema) {
 	for _, a := range v {
 		t := pointee(a.typ)
@@ -55,7 +56,7 @@ func (p *program) schema(t types.Type) schema {
 	return s
 }
 
-// present is schema for values that are not nil.
+// nonNullSchema is like schema, for values that are not nil.
 func (p *program) present(t types.Type) schema {
 	t = types.Unalias(pointee(t))
 	switch name := nameOf(t); {
@@ -82,7 +83,8 @@ func (p *program) present(t types.Type) schema {
 	}
 }
 
-// object describes a struct: once under its name, if it has one of its own.
+// object describes a struct. A package-level type with a unique name is described once and then
+// referenced.
 func (p *program) object(t types.Type, s *types.Struct) schema {
 	name := nameOf(t)
 	if n, ok := t.(*types.Named); !ok || n.TypeArgs() != nil || n.Obj().Parent() != n.Obj().Pkg().Scope() || cmp.Or(p.named[name], t) != t {
@@ -97,7 +99,7 @@ func (p *program) object(t types.Type, s *types.Struct) schema {
 	return reference(name)
 }
 
-// input describes what encoding/json reads, for which no member is required.
+// inputSchema describes the JSON that encoding/json accepts for a type. No member is required.
 func (p *program) input(t types.Type) schema {
 	switch u := t.Underlying().(type) {
 	case *types.Struct:

@@ -15,7 +15,7 @@ type frame struct {
 	vars    map[types.Object]value
 	results []value
 	fails   bool // the last result is an error
-	failing bool // this is a branch that handles an error
+	failing bool // the current branch handles an error
 	left    bool // an earlier branch may have returned without an error
 }
 
@@ -58,7 +58,8 @@ func (f *frame) bind(params *ast.FieldList, args []value) []value {
 	return args
 }
 
-// walk runs statements: each branch, and the body of a loop once.
+// walk interprets statements. It runs every branch, and each loop body once or once per known
+// element.
 func (f *frame) walk(n ast.Node) {
 	if n == nil {
 		return
@@ -98,7 +99,7 @@ func (f *frame) branch(failing bool, body ast.Node) {
 	f.failing = was
 }
 
-// maybe runs code that not every successful request reaches.
+// runOptional runs code that not every successful request reaches.
 func (f *frame) maybe(code func()) {
 	was := f.optional
 	f.optional = true
@@ -118,7 +119,7 @@ func (f *frame) iterate(loop *ast.RangeStmt) {
 	}
 }
 
-// assign adds v to what a variable, a field or an entry of a map may be.
+// assign adds v to the possible values of a variable, field or map entry.
 func (f *frame) assign(to ast.Expr, v value) {
 	var (
 		owner value
@@ -158,7 +159,7 @@ func (f *frame) derivedRow(s *ast.AssignStmt) {
 	}
 }
 
-// scope returns the frame that has a variable, or else f.
+// scope returns the frame that declares a variable, or f if there is none.
 func (f *frame) scope(o types.Object) *frame {
 	for s := f; s != nil; s = s.outer {
 		if _, ok := s.vars[o]; ok {
@@ -168,7 +169,8 @@ func (f *frame) scope(o types.Object) *frame {
 	return f
 }
 
-// leave adds to the results, unless the statement returns an error for certain.
+// recordReturn adds a return statement's values to the results, unless it certainly returns an
+// error.
 func (f *frame) leave(s *ast.ReturnStmt) {
 	results := f.list(s.Results)
 	if n := len(s.Results); f.fails && n == len(f.results) {
@@ -194,8 +196,9 @@ func (f *frame) testsError(cond ast.Expr) bool {
 	}
 }
 
-// makesError recognizes a literal, a sentinel, and a constructor: a function that is not a
-// method and takes neither an error nor anything to act on.
+// makesError reports whether e is certainly a non-nil error: a literal, a sentinel, or a
+// constructor call. A constructor is a plain function that is in package service, or has no
+// interface or request argument.
 func (f *frame) makesError(e ast.Expr) bool {
 	if !isError(f.info.TypeOf(e)) {
 		return true

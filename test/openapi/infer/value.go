@@ -7,29 +7,29 @@ import (
 	"slices"
 )
 
-// value is all that an expression may be. nil is unknown; an empty one is the result of a
-// call that always fails.
+// value is the set of possible values of an expression. nil means unknown. An empty set is the
+// result of a call that always fails.
 type value []*atom
 
-// atom is one thing that an expression may be. A pointer is not told from what it points to.
+// atom is one possible value of an expression. Pointers are not distinguished from their targets.
 type atom struct {
 	typ      types.Type
 	constant constant.Value
 	function *function
-	fields   map[string]value // of a literal struct or map
-	elements []value          // of a literal slice
-	encoded  value            // of bytes: what they are the JSON of
+	fields   map[string]value // set for a struct or map literal
+	elements []value          // set for a slice literal
+	encoded  value            // for JSON bytes, the value that they encode
 }
 
-// function is something to call.
+// function is a callable value.
 type function struct {
 	name     string // package.Func or package.Type.Method
 	object   *types.Func
 	decl     *ast.FuncDecl
 	receiver value
 	literal  *ast.FuncLit
-	outer    *frame   // of a literal
-	bases    []string // of a result of middleware.Below
+	outer    *frame   // the enclosing frame of a function literal
+	bases    []string // path prefixes, for a result of middleware.Below
 }
 
 func null() value { return value{{typ: types.Typ[types.UntypedNil]}} }
@@ -46,7 +46,7 @@ func stringSlice(all []string, suffix string) value {
 	return value{slice}
 }
 
-// instantiated replaces Page[T] in the result of a generic function by what T is in a call.
+// instantiated substitutes a call's type arguments in a generic result such as Page[T].
 func (v value) instantiated(args *types.TypeList) value {
 	v = slices.Clone(v)
 	for i, a := range v {
@@ -70,7 +70,7 @@ func (v value) or(w value) value {
 	return all
 }
 
-// as returns v as the value of an expression of type t. Only an interface keeps dynamic types.
+// as converts v to the static type t. Only an interface type preserves the dynamic types.
 func (v value) as(t types.Type) value {
 	switch {
 	case t == nil, v != nil && types.IsInterface(t):
@@ -88,7 +88,7 @@ func (v value) as(t types.Type) value {
 	return v
 }
 
-// texts returns the constant strings among v.
+// constStrings returns the constant strings in v.
 func (v value) texts() (all []string) {
 	for _, a := range v {
 		if a.constant != nil && a.constant.Kind() == constant.String {
