@@ -45,7 +45,7 @@ type Server struct {
 // Start returns a mock that runs until the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	b, s := unstarted(tb)
+	b, s := newUnstarted(tb)
 	s.Start()
 	b.URL = s.URL
 	return b
@@ -54,7 +54,7 @@ func Start(tb testing.TB) *Server {
 // StartTLS is like Start, but serves TLS with a certificate from a private CA.
 func StartTLS(tb testing.TB) *Server {
 	tb.Helper()
-	b, s := unstarted(tb)
+	b, s := newUnstarted(tb)
 	s.StartTLS()
 	b.URL, b.CAFile = s.URL, filepath.Join(tb.TempDir(), "ca.pem")
 	if err := os.WriteFile(b.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600); err != nil {
@@ -63,7 +63,7 @@ func StartTLS(tb testing.TB) *Server {
 	return b
 }
 
-func unstarted(tb testing.TB) (*Server, *httptest.Server) {
+func newUnstarted(tb testing.TB) (*Server, *httptest.Server) {
 	tb.Helper()
 	b := &Server{objects: map[string][]byte{}}
 	s := httptest.NewUnstartedServer(http.HandlerFunc(b.serve))
@@ -72,7 +72,7 @@ func unstarted(tb testing.TB) (*Server, *httptest.Server) {
 	return b, s
 }
 
-func refuse(w http.ResponseWriter, status int, code, message string) {
+func writeError(w http.ResponseWriter, status int, code, message string) {
 	http.Error(w, "<Error><Code>"+code+"</Code><Message>"+message+"</Message></Error>", status)
 }
 
@@ -83,12 +83,12 @@ func (b *Server) serve(w http.ResponseWriter, r *http.Request) {
 	switch _, key, inBucket := strings.Cut(r.URL.Path, "/backups/"); {
 	case !inBucket:
 		b.role.serve(w, r, string(body))
-	case b.Denies.Load(), !signed(r), r.Header.Get("X-Amz-Content-Sha256") != fmt.Sprintf("%x", sha256.Sum256(body)):
-		refuse(w, http.StatusForbidden, "AccessDenied", AccessKey+" may not do that")
+	case b.Denies.Load(), !hasValidSignature(r), r.Header.Get("X-Amz-Content-Sha256") != fmt.Sprintf("%x", sha256.Sum256(body)):
+		writeError(w, http.StatusForbidden, "AccessDenied", AccessKey+" may not do that")
 	case r.Header.Get("X-Amz-Security-Token") != b.role.token:
-		refuse(w, http.StatusBadRequest, "ExpiredToken", "The provided token has expired.")
+		writeError(w, http.StatusBadRequest, "ExpiredToken", "The provided token has expired.")
 	case r.Method == http.MethodPut && b.SlowPuts.Add(-1) >= 0, r.Method == http.MethodGet && key != "" && b.SlowGets.Add(-1) >= 0:
-		refuse(w, http.StatusServiceUnavailable, "SlowDown", "Please reduce your request rate.")
+		writeError(w, http.StatusServiceUnavailable, "SlowDown", "Please reduce your request rate.")
 	case key == "":
 		b.list(w, r.URL.Query().Get("continuation-token"))
 	default:
@@ -99,14 +99,14 @@ func (b *Server) serve(w http.ResponseWriter, r *http.Request) {
 func (b *Server) object(w http.ResponseWriter, r *http.Request, key string, body []byte) {
 	switch sum := md5.Sum(body); {
 	case r.Method == http.MethodPut && r.Header.Get("Content-Md5") != base64.StdEncoding.EncodeToString(sum[:]):
-		refuse(w, http.StatusBadRequest, "InvalidRequest", "Content-MD5 is required for Put Object requests with Object Lock parameters")
+		writeError(w, http.StatusBadRequest, "InvalidRequest", "Content-MD5 is required for Put Object requests with Object Lock parameters")
 	case r.Method == http.MethodPut:
 		b.objects[key] = body
 	case r.Method == http.MethodDelete:
 		delete(b.objects, key)
 		w.WriteHeader(http.StatusNoContent)
 	case b.objects[key] == nil:
-		refuse(w, http.StatusNotFound, "NoSuchKey", "The specified key does not exist.")
+		writeError(w, http.StatusNotFound, "NoSuchKey", "The specified key does not exist.")
 	default:
 		w.Header().Set("Last-Modified", "Sat, 01 Jan 2000 00:00:00 GMT")
 		_, _ = w.Write(b.objects[key])

@@ -39,12 +39,12 @@ func (o role) serve(w http.ResponseWriter, r *http.Request, body string) {
 			`<AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey><SessionToken>%s</SessionToken><Expiration>%s</Expiration>`+
 			`</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`, AccessKey, SecretKey, o.token, until)
 	default:
-		refuse(w, http.StatusForbidden, "InvalidIdentityToken", "The token is not known.")
+		writeError(w, http.StatusForbidden, "InvalidIdentityToken", "The token is not known.")
 	}
 }
 
 // hasValidSignature reports whether a request has a valid AWS Signature Version 4 for the account.
-func signed(r *http.Request) bool {
+func hasValidSignature(r *http.Request) bool {
 	m := regexp.MustCompile(`Credential=` + AccessKey + `/([^,]+), ?SignedHeaders=([^,]+), ?Signature=(\w+)`).FindStringSubmatch(r.Header.Get("Authorization"))
 	if m == nil {
 		return false

@@ -14,7 +14,7 @@ var exactHeaders = []string{"content-md5", "config-type"}
 // capturedHeaders are the response headers that a replay compares.
 //
 //nolint:gochecknoglobals // constant table
-var keptHeaders = append(slices.Clone(exactHeaders), "content-type")
+var capturedHeaders = append(slices.Clone(exactHeaders), "content-type")
 
 // Compare lists the differences between a response and the recorded Nacos response. It compares the
 // status, the content type without parameters, exactHeaders, and the body.

@@ -42,7 +42,7 @@ type suite struct {
 	shards   int               // number of servers that share the scenarios, which use disjoint names
 	skip     []string          // title prefixes of scenarios that do not apply
 	nodes    int               // cluster size; 0 for a standalone server
-	repeats  bool              // other suites cover both the recording and the deployment
+	longOnly bool              // other suites cover both the recording and the deployment
 }
 
 // suites returns all suites.
@@ -63,31 +63,31 @@ func suites() []suite {
 		{name: "core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}},
 		{name: "config", files: []string{"config"}},
 		{name: "config-storage", files: []string{"config-mysql"}, skip: storage},
-		{name: "config-mariadb", repeats: true, files: []string{"config"}, database: database.MariaDB},
+		{name: "config-mariadb", longOnly: true, files: []string{"config"}, database: database.MariaDB},
 		{name: "config-storage-mariadb", files: []string{"config-mysql"}, database: database.MariaDB},
 		{name: "auth", files: []string{"auth"}, settings: auth},
 		{name: "config-postgresql", files: []string{"config"}, database: database.PostgreSQL},
 		{name: "config-storage-postgresql", files: []string{"config-mysql"}, skip: anyCase, database: database.PostgreSQL},
 		{name: "auth-postgresql", files: []string{"auth"}, settings: auth, database: database.PostgreSQL},
-		{name: "cluster-config-postgresql", repeats: true, files: []string{"config-mysql"}, skip: anyCase, database: database.PostgreSQL, nodes: 3},
-		{name: "cluster-auth-postgresql", repeats: true, files: []string{"auth"}, settings: auth, database: database.PostgreSQL, nodes: 3},
-		{name: "v3-postgresql", repeats: true, files: []string{"v3"}, settings: v3, database: database.PostgreSQL},
+		{name: "cluster-config-postgresql", longOnly: true, files: []string{"config-mysql"}, skip: anyCase, database: database.PostgreSQL, nodes: 3},
+		{name: "cluster-auth-postgresql", longOnly: true, files: []string{"auth"}, settings: auth, database: database.PostgreSQL, nodes: 3},
+		{name: "v3-postgresql", longOnly: true, files: []string{"v3"}, settings: v3, database: database.PostgreSQL},
 		{name: "cluster-naming", files: []string{"naming"}, nodes: 3},
-		{name: "cluster-core", repeats: true, files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}, nodes: 3},
+		{name: "cluster-core", longOnly: true, files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}, nodes: 3},
 		{name: "cluster-config", files: []string{"config"}, nodes: 3},
-		{name: "cluster-config-storage", repeats: true, files: []string{"config-mysql"}, skip: storage, nodes: 3},
-		{name: "cluster-auth", repeats: true, files: []string{"auth"}, settings: auth, nodes: 3},
-		{name: "cluster-config-mariadb", repeats: true, files: []string{"config-mysql"}, database: database.MariaDB, nodes: 3},
-		{name: "cluster-auth-mariadb", repeats: true, files: []string{"auth"}, settings: auth, database: database.MariaDB, nodes: 3},
+		{name: "cluster-config-storage", longOnly: true, files: []string{"config-mysql"}, skip: storage, nodes: 3},
+		{name: "cluster-auth", longOnly: true, files: []string{"auth"}, settings: auth, nodes: 3},
+		{name: "cluster-config-mariadb", longOnly: true, files: []string{"config-mysql"}, database: database.MariaDB, nodes: 3},
+		{name: "cluster-auth-mariadb", longOnly: true, files: []string{"auth"}, settings: auth, database: database.MariaDB, nodes: 3},
 		{name: "v3", files: []string{"v3"}, settings: v3},
-		{name: "cluster-v3", repeats: true, files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
+		{name: "cluster-v3", longOnly: true, files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
 		{name: "v3-console", settings: v3, console: "v3-console"},
 		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // the choice of connections to close is arbitrary
 		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // the batching of changes depends on timing
 		{name: "grpc-config", talk: "config", shards: 3},
 		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
 		{name: "cluster-grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, nodes: 3},
-		{name: "cluster-grpc-v3-mariadb", repeats: true, talk: "v3", sdk: "3.0.3", settings: v3, database: database.MariaDB, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
+		{name: "cluster-grpc-v3-mariadb", longOnly: true, talk: "v3", sdk: "3.0.3", settings: v3, database: database.MariaDB, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
 	}
 }
 
@@ -133,7 +133,7 @@ func TestConformance(t *testing.T) {
 			}
 			t.Run(s.name, func(t *testing.T) {
 				need.Process(t)
-				if s.repeats && len(wanted) == 0 {
+				if s.longOnly && len(wanted) == 0 {
 					need.Long(t)
 				}
 				if os.Getenv("PHAROS_BASE") == "" {
@@ -227,7 +227,7 @@ func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conf
 		// Use the Nacos default election timeout. With all suites running, a leader may stall for
 		// half a second, which would leave the outcome of a pending write unknown.
 		set := map[string]string{"nacos.core.protocol.raft.data.election_timeout_ms": "5000"}
-		maps.Copy(set, s.all(t))
+		maps.Copy(set, s.prepareSettings(t))
 		bases = server.StartCluster(t, s.nodes, server.ClusterOptions{Settings: set}).Bases()
 	default:
 		srv, consolePort := s.start(t)
@@ -239,12 +239,12 @@ func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conf
 	}
 	var scenarios []conformance.Scenario
 	for _, f := range s.files {
-		scenarios = append(scenarios, s.choose(load(t, filepath.Join("testdata", f+".jsonl")))...)
+		scenarios = append(scenarios, s.filter(load(t, filepath.Join("testdata", f+".jsonl")))...)
 	}
 	opts.Bases = bases
 	if s.talk != "" {
 		talks := slices.DeleteFunc(loadTalks(t, filepath.Join("testdata", "grpc", s.talk+".jsonl")),
-			func(talk conformance.Talk) bool { return !s.wants(talk.Title) })
+			func(talk conformance.Talk) bool { return !s.includes(talk.Title) })
 		for i := range talks { // drop the cluster port turns: Pharos has its own peer protocol
 			if s.sdk != "" {
 				talks[i].AsSDK(s.sdk)
@@ -254,12 +254,12 @@ func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conf
 				talks[i].Turns = turns[:at]
 			}
 		}
-		return playTalks(t, opts, deal(talks, shard, shards))
+		return playTalks(t, opts, selectShard(talks, shard, shards))
 	}
-	results := play(t, opts, deal(scenarios, shard, shards))
+	results := play(t, opts, selectShard(scenarios, shard, shards))
 	if s.console != "" && shard == 0 && len(console) > 0 {
 		opts.Bases = console
-		results = append(results, play(t, opts, s.choose(load(t, filepath.Join("testdata", s.console+".jsonl"))))...)
+		results = append(results, play(t, opts, s.filter(load(t, filepath.Join("testdata", s.console+".jsonl"))))...)
 	}
 	return results
 }
@@ -268,12 +268,12 @@ func (s suite) start(t *testing.T) (srv *server.Server, consolePort int) {
 	t.Helper()
 	consolePort = server.FreePort(t)
 	settings := map[string]string{"nacos.console.port": strconv.Itoa(consolePort)}
-	maps.Copy(settings, s.all(t))
+	maps.Copy(settings, s.prepareSettings(t))
 	return server.Start(t, server.Options{Settings: settings}), consolePort
 }
 
 // prepareSettings starts the suite's database, if any, and returns the server settings.
-func (s suite) all(t *testing.T) map[string]string {
+func (s suite) prepareSettings(t *testing.T) map[string]string {
 	t.Helper()
 	settings := maps.Clone(s.settings)
 	if s.database != "" {
@@ -285,24 +285,24 @@ func (s suite) all(t *testing.T) map[string]string {
 }
 
 // filter removes the scenarios that the suite skips or that do not match PHAROS_ONLY.
-func (s suite) choose(all []conformance.Scenario) []conformance.Scenario {
-	return slices.DeleteFunc(all, func(sc conformance.Scenario) bool { return !s.wants(sc.Title) })
+func (s suite) filter(all []conformance.Scenario) []conformance.Scenario {
+	return slices.DeleteFunc(all, func(sc conformance.Scenario) bool { return !s.includes(sc.Title) })
 }
 
-func (s suite) wants(title string) bool {
+func (s suite) includes(title string) bool {
 	skipped := slices.ContainsFunc(s.skip, func(p string) bool { return strings.HasPrefix(title, p) })
 	return !skipped && strings.Contains(title, os.Getenv("PHAROS_ONLY"))
 }
 
 // selectShard returns the items that belong to a shard, in order.
-func deal[T any](all []T, shard, shards int) []T {
-	var mine []T
+func selectShard[T any](all []T, shard, shards int) []T {
+	var selected []T
 	for i := range all {
 		if i%shards == shard {
-			mine = append(mine, all[i])
+			selected = append(selected, all[i])
 		}
 	}
-	return mine
+	return selected
 }
 
 func play(t *testing.T, o conformance.Options, scenarios []conformance.Scenario) []conformance.Result {

@@ -14,9 +14,9 @@ import (
 // Differences lists the steps whose responses intentionally differ from Nacos, and tracks which of
 // them differed in a replay.
 type Differences struct {
-	reason map[string]string // by step ID
-	met    map[string]bool   // listed steps that differed
-	agreed map[string]bool   // listed steps that matched
+	reason   map[string]string // by step ID
+	differed map[string]bool   // listed steps that differed
+	matched  map[string]bool   // listed steps that matched
 }
 
 // LoadDifferences reads and merges lists of differences. Each line has the form "[scenario] METHOD
@@ -37,7 +37,7 @@ func LoadDifferences(paths ...string) (*Differences, error) {
 // ReadDifferences is like LoadDifferences, but reads from r. Every entry needs a reason, and may
 // appear only once.
 func ReadDifferences(r io.Reader) (*Differences, error) {
-	d := &Differences{reason: map[string]string{}, met: map[string]bool{}, agreed: map[string]bool{}}
+	d := &Differences{reason: map[string]string{}, differed: map[string]bool{}, matched: map[string]bool{}}
 	lines := bufio.NewScanner(r)
 	for n := 1; lines.Scan(); n++ {
 		line := lines.Text()
@@ -63,15 +63,15 @@ func ReadDifferences(r io.Reader) (*Differences, error) {
 // has reports whether a step is listed. A nil d lists nothing.
 func (d *Differences) has(s *Step) bool { return d != nil && d.reason[s.ID()] != "" }
 
-var hearsNote = regexp.MustCompile(`\(hears (\d+)\)$`)
+var eventCountPattern = regexp.MustCompile(`\(hears (\d+)\)$`)
 
 // expectedEvents returns N if the reason for a gRPC turn ends with "(hears N)". That suffix
 // overrides the recorded number of events.
-func (d *Differences) hears(s *Step) (n int, noted bool) {
+func (d *Differences) expectedEvents(s *Step) (n int, noted bool) {
 	if !d.has(s) {
 		return 0, false
 	}
-	m := hearsNote.FindStringSubmatch(d.reason[s.ID()])
+	m := eventCountPattern.FindStringSubmatch(d.reason[s.ID()])
 	if m == nil {
 		return 0, false
 	}
@@ -91,11 +91,11 @@ func (d *Differences) Count(results []Result) (agreed, listed int, unlisted []Re
 		case len(r.Diffs) == 0:
 			agreed++
 			if known {
-				d.agreed[id] = true
+				d.matched[id] = true
 			}
 		case known:
 			listed++
-			d.met[id] = true
+			d.differed[id] = true
 		default:
 			unlisted = append(unlisted, r)
 		}
@@ -106,8 +106,8 @@ func (d *Differences) Count(results []Result) (agreed, listed int, unlisted []Re
 // Stale returns the listed steps that were replayed, but did not differ in any counted replay.
 func (d *Differences) Stale() []string {
 	var out []string
-	for id := range d.agreed {
-		if !d.met[id] {
+	for id := range d.matched {
+		if !d.differed[id] {
 			out = append(out, id)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 // maxResponseSize is the size limit for a response body, in bytes.
-const maxAnswer = 16 << 20
+const maxResponseSize = 16 << 20
 
 // Options configures a replay.
 type Options struct {
@@ -55,7 +55,7 @@ func Replay(ctx context.Context, o Options, scenarios []Scenario) ([]Result, err
 				}
 				continue
 			}
-			diffs := p.step(ctx, s)
+			diffs := p.playStep(ctx, s)
 			if err := ctx.Err(); err != nil {
 				return out, fmt.Errorf("replay %s: %w", s.ID(), err)
 			}
@@ -67,21 +67,21 @@ func Replay(ctx context.Context, o Options, scenarios []Scenario) ([]Result, err
 
 // player holds the state of one replay.
 type player struct {
-	opts   Options
-	client *http.Client
-	saved  map[string]string
-	home   string // the node that receives the scenario's writes
-	beat   *Step  // the previous step, if it was a heartbeat
-	failed bool   // an unlisted step has differed
+	opts          Options
+	client        *http.Client
+	saved         map[string]string
+	writeNode     string // the node that receives the scenario's writes
+	lastHeartbeat *Step  // the previous step, if it was a heartbeat
+	failed        bool   // an unlisted step has differed
 }
 
 // failedReplayTimeout limits each wait once a replay has failed, so that a defect that affects many
 // steps does not cost wait.Limit for each.
-const afterFailure = 3 * time.Second
+const failedReplayTimeout = 3 * time.Second
 
-func (p *player) limit() time.Duration {
+func (p *player) timeout() time.Duration {
 	if p.failed {
-		return afterFailure
+		return failedReplayTimeout
 	}
 	return wait.Limit
 }
@@ -89,7 +89,7 @@ func (p *player) limit() time.Duration {
 // begin starts a scenario. All its writes go to one node, because another node may not have the
 // ephemeral instance from the previous write yet, and writes cannot be retried.
 func (p *player) begin(number int) {
-	p.saved, p.beat, p.home = map[string]string{}, nil, p.opts.Bases[number%len(p.opts.Bases)]
+	p.saved, p.lastHeartbeat, p.writeNode = map[string]string{}, nil, p.opts.Bases[number%len(p.opts.Bases)]
 }
 
 // catchUp waits until all nodes of a cluster have applied the committed log entries. Any node may
@@ -110,7 +110,7 @@ var errDiffers = errors.New("the answers differ")
 
 // playStep sends a step's request, and retries until the response matches if the step allows
 // waiting. It saves values from the last response for later steps.
-func (p *player) step(ctx context.Context, s *Step) (diffs []string) {
+func (p *player) playStep(ctx context.Context, s *Step) (diffs []string) {
 	anywhere := s.Method == http.MethodGet && len(p.opts.Bases) > 1
 	listed := p.opts.Listed.has(s)
 	if !anywhere || listed && len(s.Save) > 0 { // a listed GET may be sent only once, and later steps use its response
@@ -118,39 +118,39 @@ func (p *player) step(ctx context.Context, s *Step) (diffs []string) {
 	}
 	limit := seconds(s.Wait) // a listed step never matches, so it waits only this long
 	if !listed && (s.Wait > 0 || anywhere) {
-		limit = p.limit()
+		limit = p.timeout()
 	}
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := wait.Poll(waiting, func() error {
-		if diffs != nil && p.beat != nil { // a heartbeat's effect expires, so repeat it as clients do
-			p.send(ctx, p.home, p.beat)
+		if diffs != nil && p.lastHeartbeat != nil { // a heartbeat's effect expires, so repeat it as clients do
+			p.send(ctx, p.writeNode, p.lastHeartbeat)
 		}
-		base := p.home
+		base := p.writeNode
 		if anywhere {
 			base = p.opts.Bases[rand.IntN(len(p.opts.Bases))]
 		}
 		got := p.send(ctx, base, s)
-		p.keep(s, got)
+		p.saveValues(s, got)
 		if diffs = Compare(s, got); len(diffs) > 0 {
 			return errDiffers
 		}
 		return nil
 	})
 	p.failed = p.failed || err != nil && !listed
-	p.beat = nil
+	p.lastHeartbeat = nil
 	if strings.Contains(s.URL, "/instance/beat") {
-		p.beat = s
+		p.lastHeartbeat = s
 	}
 	return diffs
 }
 
-func (p *player) keep(s *Step, got *Answer) {
+func (p *player) saveValues(s *Step, got *Answer) {
 	for name, path := range s.Save {
 		if path == "$" {
 			p.saved[name] = got.Text
 		} else {
-			p.saved[name] = pick(got.JSON, path)
+			p.saved[name] = valueAt(got.JSON, path)
 		}
 	}
 }
@@ -166,12 +166,12 @@ func (p *player) send(ctx context.Context, base string, s *Step) *Answer {
 		return &Answer{Text: "no answer: " + err.Error()}
 	}
 	defer func() { _ = r.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxAnswer))
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxResponseSize))
 	if err != nil {
 		return &Answer{Text: "no answer: " + err.Error()}
 	}
 	a := &Answer{Status: r.StatusCode, Headers: map[string]string{}}
-	for _, h := range keptHeaders {
+	for _, h := range capturedHeaders {
 		if v := r.Header.Values(h); len(v) > 0 {
 			a.Headers[h] = v[len(v)-1]
 		}
@@ -193,16 +193,16 @@ func (p *player) request(ctx context.Context, to string, s *Step) (*http.Request
 	}
 	var body io.Reader = http.NoBody
 	if s.Body != nil {
-		body = bytes.NewReader([]byte(p.fill(*s.Body)))
+		body = bytes.NewReader([]byte(p.expand(*s.Body)))
 	}
 	req, err := http.NewRequestWithContext(ctx, s.Method, base.String(), body)
 	if err != nil {
 		return nil, fmt.Errorf("request: %w", err)
 	}
-	target(req.URL, p.fill(s.URL))
+	setRawTarget(req.URL, p.expand(s.URL))
 	req.Header.Set("User-Agent", "pharos-conformance")
 	for k, v := range s.Headers {
-		req.Header.Set(k, p.fill(v))
+		req.Header.Set(k, p.expand(v))
 	}
 	if s.Body != nil && req.Header.Get("Content-Type") == "" {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -211,7 +211,7 @@ func (p *player) request(ctx context.Context, to string, s *Step) (*http.Request
 }
 
 // setRawTarget makes u send the recorded path and query verbatim, including escapes.
-func target(u *url.URL, recorded string) {
+func setRawTarget(u *url.URL, recorded string) {
 	path, query, _ := strings.Cut(recorded, "?")
 	u.RawQuery = query
 	if strings.HasPrefix(path, "//") { // Opaque would treat this as a host
@@ -223,7 +223,7 @@ func target(u *url.URL, recorded string) {
 
 var variable = regexp.MustCompile(`\{\{(\w+)\}\}`)
 
-func (p *player) fill(text string) string {
+func (p *player) expand(text string) string {
 	return variable.ReplaceAllStringFunc(text, func(m string) string {
 		if v, ok := p.saved[m[2:len(m)-2]]; ok {
 			return v

@@ -22,7 +22,7 @@ func TestReplayOfTheRecordingItself(t *testing.T) {
 	for _, file := range recordings(t) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			scenarios := load(t, file)
-			results := play(t, conformance.Options{Bases: []string{echo(t, scenarios).URL}}, scenarios)
+			results := play(t, conformance.Options{Bases: []string{startRecordedServer(t, scenarios).URL}}, scenarios)
 			for _, r := range results {
 				if len(r.Diffs) > 0 {
 					t.Error(describe(r))
@@ -73,7 +73,7 @@ func TestReplayFindsEveryChange(t *testing.T) {
 				for _, s := range steps(scenarios) {
 					s.Wait = 0
 				}
-				for i, r := range play(t, conformance.Options{Bases: []string{echo(t, changed).URL}}, scenarios) {
+				for i, r := range play(t, conformance.Options{Bases: []string{startRecordedServer(t, changed).URL}}, scenarios) {
 					if found := len(r.Diffs) > 0; touched[i] && !found {
 						t.Errorf("not found: %s", r.Step.ID())
 					}
@@ -173,10 +173,10 @@ func TestReplayOnACluster(t *testing.T) {
 {"scenario":"a","method":"PUT","url":"/","headers":{},"answer":{"status":200,"headers":{},"text":""}}
 {"scenario":"a","method":"GET","url":"/listed","headers":{},"answer":{"status":200,"headers":{},"text":""}}
 `
-	asked := map[string]int{}
+	requests := map[string]int{}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Content-Type"] = nil
-		if asked[r.Method+r.URL.Path]++; asked[r.Method+r.URL.Path] == 1 {
+		if requests[r.Method+r.URL.Path]++; requests[r.Method+r.URL.Path] == 1 {
 			w.WriteHeader(http.StatusNotFound)
 		}
 	}))
@@ -185,13 +185,13 @@ func TestReplayOnACluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	results := play(t, conformance.Options{Bases: []string{srv.URL, srv.URL}, Listed: listing(t, "[a] GET /listed # meant")}, scenarios)
+	results := play(t, conformance.Options{Bases: []string{srv.URL, srv.URL}, Listed: parseDifferences(t, "[a] GET /listed # meant")}, scenarios)
 	if len(results[0].Diffs) != 0 || len(results[1].Diffs) != 1 || len(results[2].Diffs) != 1 {
 		t.Errorf("%q, %q, %q", results[0].Diffs, results[1].Diffs, results[2].Diffs)
 	}
 }
 
-func listing(t *testing.T, text string) *conformance.Differences {
+func parseDifferences(t *testing.T, text string) *conformance.Differences {
 	t.Helper()
 	d, err := conformance.ReadDifferences(strings.NewReader(text))
 	if err != nil {
@@ -216,7 +216,7 @@ func TestReplayWithoutServer(t *testing.T) {
 
 func TestDifferences(t *testing.T) {
 	list := "a comment\n[s] GET /a # meant\n[s] GET /b # meant too\n[s] GET /c # never replayed\n"
-	d := listing(t, list)
+	d := parseDifferences(t, list)
 	step := func(url string) *conformance.Step { return &conformance.Step{Scenario: "s", Method: "GET", URL: url} }
 	agreed, listed, unlisted := d.Count([]conformance.Result{
 		{Step: step("/a"), Diffs: []string{"x"}}, {Step: step("/a")}, {Step: step("/b")}, {Step: step("/d"), Diffs: []string{"y"}},
@@ -263,7 +263,7 @@ func steps(scenarios []conformance.Scenario) []*conformance.Step {
 }
 
 // startRecordedServer starts a server that returns the recorded responses in order.
-func echo(t *testing.T, scenarios []conformance.Scenario) *httptest.Server {
+func startRecordedServer(t *testing.T, scenarios []conformance.Scenario) *httptest.Server {
 	t.Helper()
 	var mu sync.Mutex // guards next
 	next := 0

@@ -128,7 +128,7 @@ func (t *Talk) add(l Line) error {
 		if last < 0 {
 			return fmt.Errorf("%s before anything was done", l.kind())
 		}
-		u := &t.Turns[t.cause(&l)]
+		u := &t.Turns[t.causingTurn(&l)]
 		u.Heard = append(u.Heard, l)
 	case "wait":
 		if last < 0 {
@@ -146,9 +146,9 @@ func (t *Talk) add(l Line) error {
 // causingTurn returns the index of the turn that caused an event, which is normally the last turn.
 // A fuzzy watch batch belongs to the turn that requested its pattern, because Nacos sends it a
 // second later, when the client may have moved on.
-func (t *Talk) cause(l *Line) int {
+func (t *Talk) causingTurn(l *Line) int {
 	same := func(o Line, member string) bool {
-		return o.Conn == l.Conn && pick(o.JSON, member) == pick(l.JSON, member)
+		return o.Conn == l.Conn && valueAt(o.JSON, member) == valueAt(l.JSON, member)
 	}
 	batch := func(o Line) bool { return strings.HasSuffix(o.Type, "FuzzyWatchSyncRequest") }
 	answered := func(o Line) bool { return batch(o) && same(o, "requestId") }

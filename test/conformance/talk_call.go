@@ -26,7 +26,7 @@ const (
 )
 
 // event is a message received on a stream, or the client's automatic acknowledgment of one.
-type heard struct {
+type event struct {
 	Line
 
 	at time.Time
@@ -34,10 +34,10 @@ type heard struct {
 
 // grpcClient is one HTTP/2 connection to the server, with its streams. It acknowledges pushes as
 // SDKs do.
-type caller struct {
+type grpcClient struct {
 	clientIP string
 	cc       *grpc.ClientConn
-	end      context.CancelFunc
+	cancel   context.CancelFunc
 	streams  []*talkStream
 	readers  sync.WaitGroup
 	dropped  atomic.Bool // the client closed the connection; later events are ignored
@@ -45,7 +45,7 @@ type caller struct {
 	mu      sync.Mutex // guards the following fields
 	muted   map[string]bool
 	replies map[string]Line
-	events  []heard
+	events  []event
 }
 
 // talkStream is a bidirectional stream of a connection.
@@ -55,19 +55,19 @@ type talkStream struct {
 	grpc.ClientStream
 }
 
-var errOneTransport = errors.New("the transport has ended")
+var errNoReconnect = errors.New("the transport has ended")
 
 // dial opens a connection that never reconnects.
-func dial(ctx context.Context, address, clientIP string) (*caller, error) {
-	c := &caller{clientIP: clientIP, muted: map[string]bool{}, replies: map[string]Line{}}
+func dial(ctx context.Context, address, clientIP string) (*grpcClient, error) {
+	c := &grpcClient{clientIP: clientIP, muted: map[string]bool{}, replies: map[string]Line{}}
 	var dialed atomic.Bool
 	cc, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithDisableRetry(), grpc.WithIdleTimeout(0),
-		grpc.WithDefaultCallOptions(grpc.ForceCodec(PayloadCodec{}), grpc.MaxCallRecvMsgSize(maxAnswer), grpc.MaxCallSendMsgSize(2*maxAnswer)),
+		grpc.WithDefaultCallOptions(grpc.ForceCodec(PayloadCodec{}), grpc.MaxCallRecvMsgSize(maxResponseSize), grpc.MaxCallSendMsgSize(2*maxResponseSize)),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			if dialed.Swap(true) {
-				return nil, errOneTransport
+				return nil, errNoReconnect
 			}
 			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
 			if err != nil {
@@ -92,41 +92,41 @@ func dial(ctx context.Context, address, clientIP string) (*caller, error) {
 }
 
 // close closes the connection and waits for its readers.
-func (c *caller) close() {
+func (c *grpcClient) close() {
 	c.dropped.Store(true)
 	_ = c.cc.Close()
-	if c.end != nil {
-		c.end()
+	if c.cancel != nil {
+		c.cancel()
 	}
 	c.readers.Wait()
 }
 
 // transportEnded records that the server has closed the connection. The event follows the end
 // events of the connection's streams.
-func (c *caller) transportEnded() {
+func (c *grpcClient) transportEnded() {
 	go func() {
 		c.readers.Wait()
-		c.hear(Line{Got: "closed"})
+		c.recordEvent(Line{Got: "closed"})
 	}()
 }
 
-func (c *caller) hear(l Line) {
+func (c *grpcClient) recordEvent(l Line) {
 	if c.dropped.Load() {
 		return
 	}
 	c.mu.Lock()
-	c.events = append(c.events, heard{Line: l, at: time.Now()})
+	c.events = append(c.events, event{Line: l, at: time.Now()})
 	c.mu.Unlock()
 }
 
 // count returns the number of unread events.
-func (c *caller) count() int {
+func (c *grpcClient) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.events)
 }
 
-func (c *caller) take() []heard {
+func (c *grpcClient) drainEvents() []event {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := c.events
@@ -135,7 +135,7 @@ func (c *caller) take() []heard {
 }
 
 // unary sends a unary request, and returns the response and its gRPC status.
-func (c *caller) unary(ctx context.Context, method string, m *Payload) (*Payload, string) {
+func (c *grpcClient) unary(ctx context.Context, method string, m *Payload) (*Payload, string) {
 	ctx, cancel := context.WithTimeout(ctx, wait.Limit)
 	defer cancel()
 	var reply Payload
@@ -145,12 +145,12 @@ func (c *caller) unary(ctx context.Context, method string, m *Payload) (*Payload
 
 // stream returns the first stream, opening it if necessary. If further is set, it opens an
 // additional stream.
-func (c *caller) stream(ctx context.Context, further bool) (*talkStream, error) {
+func (c *grpcClient) stream(ctx context.Context, further bool) (*talkStream, error) {
 	if len(c.streams) > 0 && !further {
 		return c.streams[0], nil
 	}
-	if c.end == nil {
-		ctx, c.end = context.WithCancel(ctx)
+	if c.cancel == nil {
+		ctx, c.cancel = context.WithCancel(ctx)
 	}
 	s, err := c.cc.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, streamMethod)
 	if err != nil {
@@ -172,33 +172,33 @@ func (s *talkStream) send(m *Payload) error {
 }
 
 // read records and acknowledges the messages on a stream until it ends.
-func (c *caller) read(s *talkStream) {
+func (c *grpcClient) read(s *talkStream) {
 	for {
 		var m Payload
 		if err := s.RecvMsg(&m); err != nil {
 			if errors.Is(err, io.EOF) {
 				err = nil
 			}
-			c.hear(Line{Got: "end", Stream: s.number, Status: status.Code(err).String()})
+			c.recordEvent(Line{Got: "end", Stream: s.number, Status: status.Code(err).String()})
 			return
 		}
-		c.hear(Line{Got: "push", Stream: s.number, Type: m.Type, ClientIP: m.ClientIP, JSON: m.Body})
+		c.recordEvent(Line{Got: "push", Stream: s.number, Type: m.Type, ClientIP: m.ClientIP, JSON: m.Body})
 		kind, body, ok := c.replyTo(&m)
 		if !ok {
 			continue
 		}
 		if s.send(&Payload{Type: kind, ClientIP: c.clientIP, Body: body}) == nil {
-			c.hear(Line{Auto: true, Stream: s.number, Type: kind, JSON: body})
+			c.recordEvent(Line{Auto: true, Stream: s.number, Type: kind, JSON: body})
 		}
 	}
 }
 
 // replyTo returns the acknowledgment that an SDK sends for a push. ok is false for muted types and
 // for SetupAckRequest, which no SDK acknowledges.
-func (c *caller) replyTo(m *Payload) (kind string, body []byte, ok bool) {
+func (c *grpcClient) replyTo(m *Payload) (kind string, body []byte, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	id, err := json.Marshal(pick(m.Body, "requestId"))
+	id, err := json.Marshal(valueAt(m.Body, "requestId"))
 	if err != nil || c.muted[m.Type] || m.Type == "SetupAckRequest" {
 		return "", nil, false
 	}

@@ -44,16 +44,16 @@ func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error)
 	}
 	var out []Result
 	for i := range talks {
-		t := &talker{player: p, nodes: nodes, callers: map[string]*caller{}}
+		t := &talkPlayer{player: p, nodes: nodes, clients: map[string]*grpcClient{}}
 		p.begin(i)
 		for j := range talks[i].Turns {
 			turn := &talks[i].Turns[j]
-			r := t.take(ctx, turn)
+			r := t.playTurn(ctx, turn)
 			if err := ctx.Err(); err != nil {
 				t.close()
 				return out, fmt.Errorf("replay %s: %w", turn.step.ID(), err)
 			}
-			if turn.compared() || len(r.Diffs) > 0 || r.Unheard {
+			if turn.hasExpectations() || len(r.Diffs) > 0 || r.Unheard {
 				out = append(out, r)
 			}
 		}
@@ -63,7 +63,7 @@ func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error)
 }
 
 // hasExpectations reports whether the turn has a response, events or a listening period to compare.
-func (t *Turn) compared() bool { return t.Do.Answer != nil || len(t.Heard) > 0 || t.Waits > 0 }
+func (t *Turn) hasExpectations() bool { return t.Do.Answer != nil || len(t.Heard) > 0 || t.Waits > 0 }
 
 // endpoint is a server's HTTP address.
 type endpoint struct {
@@ -72,22 +72,22 @@ type endpoint struct {
 }
 
 // talkPlayer replays one conversation.
-type talker struct {
+type talkPlayer struct {
 	*player
 	nodes   []endpoint
 	opened  int // number of connections opened
-	callers map[string]*caller
+	clients map[string]*grpcClient
 }
 
-func (t *talker) close() {
-	for _, c := range t.callers {
+func (t *talkPlayer) close() {
+	for _, c := range t.clients {
 		c.close()
 	}
 }
 
 // playTurn performs a turn's action, waits for the expected events, and compares them. It always
 // listens as long as the recorder did, because nothing signals that no more events will come.
-func (t *talker) take(ctx context.Context, turn *Turn) Result {
+func (t *talkPlayer) playTurn(ctx context.Context, turn *Turn) Result {
 	began := time.Now()
 	diffs := t.do(ctx, &turn.Do)
 	if turn.Waits > 0 {
@@ -99,36 +99,36 @@ func (t *talker) take(ctx context.Context, turn *Turn) Result {
 	for _, l := range turn.Heard {
 		want[l.Conn] = append(want[l.Conn], l)
 	}
-	whole := t.await(ctx, turn)
-	for name, c := range t.callers {
-		diffs = append(diffs, compareHeard(name, want[name], c.take(), began)...)
+	whole := t.waitForEvents(ctx, turn)
+	for name, c := range t.clients {
+		diffs = append(diffs, compareEvents(name, want[name], c.drainEvents(), began)...)
 		delete(want, name)
 	}
 	for name, lines := range want {
-		diffs = append(diffs, compareHeard(name, lines, nil, began)...)
+		diffs = append(diffs, compareEvents(name, lines, nil, began)...)
 	}
 	slices.Sort(diffs)
 	return Result{Step: &turn.step, Diffs: diffs, Unheard: !whole}
 }
 
-var errUnheard = errors.New("more is to come")
+var errEventsPending = errors.New("more is to come")
 
 // waitForEvents waits for the number of events that the turn expects, and reports whether they
 // arrived.
-func (t *talker) await(ctx context.Context, turn *Turn) bool {
-	want, noted := t.opts.Listed.hears(&turn.step)
+func (t *talkPlayer) waitForEvents(ctx context.Context, turn *Turn) bool {
+	want, noted := t.opts.Listed.expectedEvents(&turn.step)
 	if !noted {
 		want = len(turn.Heard)
 	}
-	ctx, cancel := context.WithTimeout(ctx, t.limit())
+	ctx, cancel := context.WithTimeout(ctx, t.timeout())
 	defer cancel()
 	err := wait.Poll(ctx, func() error {
 		got := 0
-		for _, c := range t.callers {
+		for _, c := range t.clients {
 			got += c.count()
 		}
 		if got < want {
-			return errUnheard
+			return errEventsPending
 		}
 		return nil
 	})
@@ -137,7 +137,7 @@ func (t *talker) await(ctx context.Context, turn *Turn) bool {
 }
 
 // do performs a line's action, and compares the response if there is one.
-func (t *talker) do(ctx context.Context, l *Line) []string {
+func (t *talkPlayer) do(ctx context.Context, l *Line) []string {
 	switch l.Do {
 	case "http":
 		return t.http(ctx, l)
@@ -152,10 +152,10 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 		if err != nil {
 			return []string{err.Error()}
 		}
-		t.callers[l.Conn] = c
+		t.clients[l.Conn] = c
 		return nil
 	}
-	c := t.callers[l.Conn]
+	c := t.clients[l.Conn]
 	if c == nil {
 		return []string{"connection " + l.Conn + " is not open"}
 	}
@@ -163,17 +163,17 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 	case "request":
 		t.catchUp(ctx)
 		reply, code := c.unary(ctx, requestMethod, t.message(c, l))
-		return t.answered(l, reply, code)
+		return t.checkResponse(l, reply, code)
 	case "call":
 		reply, code := c.unary(ctx, l.URL, &Payload{Empty: true})
-		return t.answered(l, reply, code)
+		return t.checkResponse(l, reply, code)
 	default:
-		return failure(t.quiet(ctx, c, l))
+		return errorAsDiffs(t.doWithoutResponse(ctx, c, l))
 	}
 }
 
 // doWithoutResponse performs an action that has no response.
-func (t *talker) quiet(ctx context.Context, c *caller, l *Line) error {
+func (t *talkPlayer) doWithoutResponse(ctx context.Context, c *grpcClient, l *Line) error {
 	switch l.Do {
 	case "stream", "newstream":
 		s, err := c.stream(ctx, l.Do == "newstream")
@@ -191,7 +191,7 @@ func (t *talker) quiet(ctx context.Context, c *caller, l *Line) error {
 		return s.CloseSend() //nolint:wrapcheck // the error needs no context
 	case "drop":
 		c.close()
-		delete(t.callers, l.Conn)
+		delete(t.clients, l.Conn)
 	case "mute", "unmute", "reply":
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -206,7 +206,7 @@ func (t *talker) quiet(ctx context.Context, c *caller, l *Line) error {
 	return nil
 }
 
-func failure(err error) []string {
+func errorAsDiffs(err error) []string {
 	if err == nil {
 		return nil
 	}
@@ -216,7 +216,7 @@ func failure(err error) []string {
 var blanks = regexp.MustCompile(`\{\{blank:(\d+)\}\}`)
 
 // message builds the payload that a line sends.
-func (t *talker) message(c *caller, l *Line) *Payload {
+func (t *talkPlayer) message(c *grpcClient, l *Line) *Payload {
 	body := l.Text
 	if l.JSON != nil {
 		body = string(l.JSON)
@@ -230,15 +230,15 @@ func (t *talker) message(c *caller, l *Line) *Payload {
 	})
 	headers := map[string]string{}
 	for k, v := range l.Headers {
-		headers[k] = t.fill(v)
+		headers[k] = t.expand(v)
 	}
-	return &Payload{Type: l.Type, ClientIP: c.clientIP, Headers: headers, Body: []byte(t.fill(body))}
+	return &Payload{Type: l.Type, ClientIP: c.clientIP, Headers: headers, Body: []byte(t.expand(body))}
 }
 
 // checkResponse compares the response to a unary call, and saves the values that later lines need.
-func (t *talker) answered(l *Line, reply *Payload, code string) []string {
+func (t *talkPlayer) checkResponse(l *Line, reply *Payload, code string) []string {
 	for name, path := range l.Save {
-		t.saved[name] = pick(reply.Body, path)
+		t.saved[name] = valueAt(reply.Body, path)
 	}
 	switch {
 	case l.Answer.GRPC != code:
@@ -250,42 +250,42 @@ func (t *talker) answered(l *Line, reply *Payload, code string) []string {
 	if reply.Type != l.Answer.Type {
 		diffs = append(diffs, fmt.Sprintf("type %s, reference %s", reply.Type, l.Answer.Type))
 	}
-	return append(diffs, l.bodies(&Answer{JSON: l.Answer.JSON, Text: l.Answer.Text}, answerOf(reply.Body))...)
+	return append(diffs, l.compareBodies(&Answer{JSON: l.Answer.JSON, Text: l.Answer.Text}, responseFromBody(reply.Body))...)
 }
 
 // responseFromBody wraps a body in an Answer.
-func answerOf(body []byte) *Answer {
+func responseFromBody(body []byte) *Answer {
 	if isComposite(body) {
 		return &Answer{JSON: body}
 	}
 	return &Answer{Text: validUTF8(body)}
 }
 
-func (l *Line) bodies(want, got *Answer) []string {
+func (l *Line) compareBodies(want, got *Answer) []string {
 	if slices.Contains(l.Vary, "$") {
 		return nil
 	}
 	return compareBodies(&Step{Vary: l.Vary, Unordered: l.Unordered}, want, got)
 }
 
-func (t *talker) http(ctx context.Context, l *Line) []string {
+func (t *talkPlayer) http(ctx context.Context, l *Line) []string {
 	s := &Step{Method: l.Method, URL: l.URL, Headers: l.Headers}
 	if l.Text != "" {
 		s.Body = &l.Text
 	}
 	t.catchUp(ctx)
-	got := t.send(ctx, t.home, s)
-	t.keep(&Step{Save: l.Save}, got)
+	got := t.send(ctx, t.writeNode, s)
+	t.saveValues(&Step{Save: l.Save}, got)
 	var diffs []string
 	if got.Status != l.Answer.Status {
 		diffs = append(diffs, fmt.Sprintf("status %d, reference %d", got.Status, l.Answer.Status))
 	}
-	return append(diffs, l.bodies(&Answer{JSON: l.Answer.JSON, Text: l.Answer.Text}, got)...)
+	return append(diffs, l.compareBodies(&Answer{JSON: l.Answer.JSON, Text: l.Answer.Text}, got)...)
 }
 
 // compareEvents lists the differences between a connection's events since the client's last action
 // and the recorded events.
-func compareHeard(conn string, want []Line, got []heard, began time.Time) []string {
+func compareEvents(conn string, want []Line, got []event, began time.Time) []string {
 	var diffs []string
 	for i := range max(len(want), len(got)) {
 		switch {
@@ -296,7 +296,7 @@ func compareHeard(conn string, want []Line, got []heard, began time.Time) []stri
 			diffs = append(diffs, fmt.Sprintf("%s: extra %s %s%s after %v: %.160s", conn, g.kind(), g.Type, g.Status,
 				g.at.Sub(began).Round(10*time.Millisecond), g.JSON))
 		default:
-			for _, d := range want[i].differs(&got[i], got[i].at.Sub(began)) {
+			for _, d := range want[i].compareEvent(&got[i], got[i].at.Sub(began)) {
 				diffs = append(diffs, fmt.Sprintf("%s, %d: %s", conn, i+1, d))
 			}
 		}
@@ -305,7 +305,7 @@ func compareHeard(conn string, want []Line, got []heard, began time.Time) []stri
 }
 
 // compareEvent lists the differences between a received event and the recorded line.
-func (l *Line) differs(g *heard, after time.Duration) []string {
+func (l *Line) compareEvent(g *event, after time.Duration) []string {
 	if l.kind() != g.kind() || l.Type != g.Type || l.Status != g.Status {
 		return []string{fmt.Sprintf("%s %s%s, reference %s %s%s", g.kind(), g.Type, g.Status, l.kind(), l.Type, l.Status)}
 	}
@@ -325,5 +325,5 @@ func (l *Line) differs(g *heard, after time.Duration) []string {
 	if len(l.JSON) == 0 || bytes.Equal(l.JSON, g.JSON) {
 		return diffs
 	}
-	return append(diffs, l.bodies(&Answer{JSON: l.JSON}, answerOf(g.JSON))...)
+	return append(diffs, l.compareBodies(&Answer{JSON: l.JSON}, responseFromBody(g.JSON))...)
 }

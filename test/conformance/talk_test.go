@@ -24,34 +24,34 @@ import (
 )
 
 // The replay reports each change in the turn where it occurs, and in no other turn.
-func TestReplayOfATalkFindsEveryChange(t *testing.T) {
+func TestGRPCReplayFindsEveryChange(t *testing.T) {
 	const title = "c04 beta by the client's address"
 	for name, c := range map[string]struct {
 		change func(*conformance.Turn) bool // reports whether it changed anything
 		found  string
 	}{
 		"push missing": {func(u *conformance.Turn) bool {
-			was := len(u.Heard)
+			before := len(u.Heard)
 			u.Heard = slices.DeleteFunc(u.Heard, func(l conformance.Line) bool { return l.Type == "ConfigChangeNotifyRequest" })
-			return len(u.Heard) < was
+			return len(u.Heard) < before
 		}, "no push ConfigChangeNotifyRequest"},
 		"push of another type": {changePush(func(l *conformance.Line) { l.Type += "X" }), "push ConfigChangeNotifyRequestX"},
 		"push without address": {changePush(func(l *conformance.Line) { l.ClientIP = "" }), `clientIp ""`},
 		"push with more in it": {changePush(func(l *conformance.Line) { l.JSON = json.RawMessage(`{"dataId":"c04"}`) }), "missing"},
 		"answer of another type": {func(u *conformance.Turn) bool {
-			return changeAnswer(u, func(a *conformance.Said) { a.Type = "ErrorResponse" })
+			return changeResponse(u, func(a *conformance.Said) { a.Type = "ErrorResponse" })
 		}, "type ErrorResponse"},
 		"another answer": {func(u *conformance.Turn) bool {
-			return changeAnswer(u, func(a *conformance.Said) { a.JSON = json.RawMessage(`{"resultCode":0}`) })
+			return changeResponse(u, func(a *conformance.Said) { a.JSON = json.RawMessage(`{"resultCode":0}`) })
 		}, "$.resultCode: 0"},
 		"no answer": {func(u *conformance.Turn) bool {
-			return changeAnswer(u, func(a *conformance.Said) { a.GRPC = "Unavailable" })
+			return changeResponse(u, func(a *conformance.Said) { a.GRPC = "Unavailable" })
 		}, "gRPC status Unavailable"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			load := func() []conformance.Talk {
-				return slices.DeleteFunc(prompt(loadTalks(t, filepath.Join("testdata", "grpc", "config.jsonl"))),
+				return slices.DeleteFunc(withoutDelays(loadTalks(t, filepath.Join("testdata", "grpc", "config.jsonl"))),
 					func(talk conformance.Talk) bool { return talk.Title != title })
 			}
 			changed, at := load(), -1
@@ -64,18 +64,18 @@ func TestReplayOfATalkFindsEveryChange(t *testing.T) {
 				t.Fatal("nothing to change")
 			}
 			talks := load()
-			hears := 0 // each remaining push and its acknowledgment
+			eventCount := 0 // each remaining push and its acknowledgment
 			for _, l := range changed[0].Turns[at].Heard {
-				if said := changed[0].Turns[at].Do.Answer; l.Got == "push" && (said == nil || said.GRPC != "Unavailable") {
-					hears += 2
+				if response := changed[0].Turns[at].Do.Answer; l.Got == "push" && (response == nil || response.GRPC != "Unavailable") {
+					eventCount += 2
 				}
 			}
-			listed := listing(t, fmt.Sprintf("%s # changed (hears %d)", talks[0].Steps()[at].ID(), hears))
-			for _, r := range playTalks(t, conformance.Options{Bases: []string{startParrot(t, changed)}, Listed: listed}, talks) {
-				switch here := r.Step.ID() == talks[0].Steps()[at].ID(); {
-				case here && !strings.Contains(strings.Join(r.Diffs, "\n"), c.found):
+			listed := parseDifferences(t, fmt.Sprintf("%s # changed (hears %d)", talks[0].Steps()[at].ID(), eventCount))
+			for _, r := range playTalks(t, conformance.Options{Bases: []string{startFakeServer(t, changed)}, Listed: listed}, talks) {
+				switch isChanged := r.Step.ID() == talks[0].Steps()[at].ID(); {
+				case isChanged && !strings.Contains(strings.Join(r.Diffs, "\n"), c.found):
 					t.Errorf("not found: %q", r.Diffs)
-				case !here && len(r.Diffs) > 0:
+				case !isChanged && len(r.Diffs) > 0:
 					t.Error(describe(r))
 				}
 			}
@@ -93,7 +93,7 @@ func changePush(change func(*conformance.Line)) func(*conformance.Turn) bool {
 	}
 }
 
-func changeAnswer(u *conformance.Turn, change func(*conformance.Said)) bool {
+func changeResponse(u *conformance.Turn, change func(*conformance.Said)) bool {
 	if u.Do.Do != "request" {
 		return false
 	}
@@ -120,7 +120,7 @@ func TestReadTalks(t *testing.T) {
 
 // withoutDelays removes the timing from conversations, and the events of actions that a server
 // cannot observe.
-func prompt(talks []conformance.Talk) []conformance.Talk {
+func withoutDelays(talks []conformance.Talk) []conformance.Talk {
 	for i := range talks {
 		for j := range talks[i].Turns {
 			u := &talks[i].Turns[j]
@@ -138,26 +138,26 @@ func prompt(talks []conformance.Talk) []conformance.Talk {
 
 // fakeServer plays the server's side of a recording. It responds to any request with the next
 // recorded response, and then sends the recorded pushes.
-type parrot struct {
+type fakeServer struct {
 	t   *testing.T
 	sdk *grpc.Server
 
-	mu      sync.Mutex // guards the following fields, and sending
-	turns   []conformance.Turn
-	streams map[string]*parrotStream
-	autos   map[string]int // outstanding push acknowledgments, by connection
+	mu          sync.Mutex // guards the following fields, and sending
+	turns       []conformance.Turn
+	streams     map[string]*fakeStream
+	pendingAcks map[string]int // outstanding push acknowledgments, by connection
 }
 
-type parrotStream struct {
+type fakeStream struct {
 	grpc.ServerStream
 
 	end chan error // receives the stream's final status
 }
 
 // startFakeServer starts a fakeServer and returns its HTTP base URL.
-func startParrot(t *testing.T, talks []conformance.Talk) string {
+func startFakeServer(t *testing.T, talks []conformance.Talk) string {
 	t.Helper()
-	p := &parrot{t: t, streams: map[string]*parrotStream{}, autos: map[string]int{}}
+	p := &fakeServer{t: t, streams: map[string]*fakeStream{}, pendingAcks: map[string]int{}}
 	for i := range talks {
 		for _, u := range talks[i].Turns {
 			if slices.Contains([]string{"request", "call", "stream", "newstream", "half", "http"}, u.Do.Do) {
@@ -191,7 +191,7 @@ func listenAt(t *testing.T, port int) net.Listener {
 
 // next waits until the next recorded turn is one of the given actions, and returns it. It must wait
 // because stream messages and unary calls may arrive in any order.
-func (p *parrot) next(do ...string) (u conformance.Turn) {
+func (p *fakeServer) next(do ...string) (u conformance.Turn) {
 	u.Do.Answer = &conformance.Said{GRPC: "Internal", Status: http.StatusInternalServerError}
 	if p.t.Failed() { // once out of step, every later turn would time out
 		return u
@@ -211,12 +211,12 @@ func (p *parrot) next(do ...string) (u conformance.Turn) {
 }
 
 // sendEvents sends the events that were recorded after a turn.
-func (p *parrot) say(heard []conformance.Line) {
+func (p *fakeServer) sendEvents(heard []conformance.Line) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range heard {
 		if l.Auto {
-			p.autos[l.Conn]++
+			p.pendingAcks[l.Conn]++
 		}
 	}
 	for _, l := range heard {
@@ -247,18 +247,18 @@ func statusNamed(name string) error {
 	return status.Error(codes.Internal, "no such status: "+name)
 }
 
-func (p *parrot) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+func (p *fakeServer) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	u := p.next("http")
 	w.WriteHeader(u.Do.Answer.Status)
 	if _, err := w.Write(append(u.Do.Answer.JSON, u.Do.Answer.Text...)); err != nil {
 		p.t.Errorf("answer: %v", err)
 	}
-	p.say(u.Heard)
+	p.sendEvents(u.Heard)
 }
 
-func (p *parrot) serve(s grpc.ServerStream) error {
+func (p *fakeServer) serve(s grpc.ServerStream) error {
 	if method, _ := grpc.MethodFromServerStream(s); method == "/BiRequestStream/requestBiStream" {
-		return p.converse(s)
+		return p.serveStream(s)
 	}
 	var m conformance.Payload
 	if err := s.RecvMsg(&m); err != nil {
@@ -273,14 +273,14 @@ func (p *parrot) serve(s grpc.ServerStream) error {
 		return statusNamed(a.GRPC)
 	}
 	err := s.SendMsg(&conformance.Payload{Type: a.Type, Body: append(a.JSON, a.Text...)})
-	p.say(u.Heard)
+	p.sendEvents(u.Heard)
 	return err
 }
 
 // serveStream serves a stream until the recording or the client ends it.
-func (p *parrot) converse(s grpc.ServerStream) error {
-	ps := &parrotStream{ServerStream: s, end: make(chan error, 1)}
-	came := make(chan error)
+func (p *fakeServer) serveStream(s grpc.ServerStream) error {
+	ps := &fakeStream{ServerStream: s, end: make(chan error, 1)}
+	received := make(chan error)
 	done := make(chan struct{})
 	defer close(done)
 	go func() {
@@ -288,7 +288,7 @@ func (p *parrot) converse(s grpc.ServerStream) error {
 			var m conformance.Payload
 			err = s.RecvMsg(&m)
 			select {
-			case came <- err:
+			case received <- err:
 			case <-done:
 				return
 			}
@@ -298,14 +298,14 @@ func (p *parrot) converse(s grpc.ServerStream) error {
 		select {
 		case err := <-ps.end:
 			return err
-		case err := <-came:
+		case err := <-received:
 			switch {
 			case errors.Is(err, io.EOF):
-				p.say(p.next("half").Heard)
+				p.sendEvents(p.next("half").Heard)
 				return <-ps.end
 			case err != nil:
 				return err
-			case p.expected(name):
+			case p.consumeAck(name):
 				continue
 			}
 		}
@@ -317,21 +317,21 @@ func (p *parrot) converse(s grpc.ServerStream) error {
 				number = "2"
 			}
 			p.mu.Lock()
-			p.streams[name+number], p.autos[name] = ps, 0
+			p.streams[name+number], p.pendingAcks[name] = ps, 0
 			p.mu.Unlock()
 		}
-		p.say(u.Heard)
+		p.sendEvents(u.Heard)
 	}
 }
 
 // consumeAck reports whether a push acknowledgment is outstanding on the connection, and counts it
 // as received.
-func (p *parrot) expected(conn string) bool {
+func (p *fakeServer) consumeAck(conn string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.autos[conn] == 0 {
+	if p.pendingAcks[conn] == 0 {
 		return false
 	}
-	p.autos[conn]--
+	p.pendingAcks[conn]--
 	return true
 }

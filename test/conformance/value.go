@@ -51,7 +51,7 @@ func isComposite(text []byte) bool {
 }
 
 // jsonType returns the name of a value's JSON type.
-func kind(v any) string {
+func jsonType(v any) string {
 	switch v.(type) {
 	case nil:
 		return "null"
@@ -77,7 +77,7 @@ func normalize(body []byte, s *Step) (any, error) {
 	}
 	for _, path := range slices.Concat(alwaysVary, s.Vary) {
 		if path != "$" {
-			v = walk(v, strings.Split(path, "."), func(x any) any { return "~" + kind(x) })
+			v = walk(v, strings.Split(path, "."), func(x any) any { return "~" + jsonType(x) })
 		}
 	}
 	for _, path := range s.Unordered {
@@ -139,7 +139,7 @@ func sorted(v any) any {
 	if !ok {
 		return v
 	}
-	return slices.SortedFunc(slices.Values(list), func(a, b any) int { return strings.Compare(show(a), show(b)) })
+	return slices.SortedFunc(slices.Values(list), func(a, b any) int { return strings.Compare(formatValue(a), formatValue(b)) })
 }
 
 // diff lists the differences between got and want. at is their path in the body.
@@ -154,11 +154,11 @@ func diff(want, got any, at string) []string {
 			return diffLists(w, g, at)
 		}
 	default:
-		if same(want, got) {
+		if scalarsEqual(want, got) {
 			return nil
 		}
 	}
-	return []string{fmt.Sprintf("%s: %.120s, reference has %.120s", at, show(got), show(want))}
+	return []string{fmt.Sprintf("%s: %.120s, reference has %.120s", at, formatValue(got), formatValue(want))}
 }
 
 func diffObjects(want, got map[string]any, at string) []string {
@@ -167,12 +167,12 @@ func diffObjects(want, got map[string]any, at string) []string {
 		if g, ok := got[k]; ok {
 			out = append(out, diff(want[k], g, at+"."+k)...)
 		} else {
-			out = append(out, fmt.Sprintf("%s.%s: missing (reference has %.80s)", at, k, show(want[k])))
+			out = append(out, fmt.Sprintf("%s.%s: missing (reference has %.80s)", at, k, formatValue(want[k])))
 		}
 	}
 	for _, k := range keys(got) {
 		if _, ok := want[k]; !ok {
-			out = append(out, fmt.Sprintf("%s.%s: extra (%.80s)", at, k, show(got[k])))
+			out = append(out, fmt.Sprintf("%s.%s: extra (%.80s)", at, k, formatValue(got[k])))
 		}
 	}
 	return out
@@ -191,10 +191,10 @@ func diffLists(want, got []any, at string) []string {
 
 // scalarsEqual compares two values that are not both objects or both lists. Numbers are compared by
 // value, but an integer never equals a decimal: 1.0 is not 1.
-func same(a, b any) bool {
+func scalarsEqual(a, b any) bool {
 	x, ok := a.(json.Number)
 	if !ok {
-		return kind(a) == kind(b) && a == b
+		return jsonType(a) == jsonType(b) && a == b
 	}
 	y, ok := b.(json.Number)
 	if !ok || isFraction(x) != isFraction(y) {
@@ -220,7 +220,7 @@ func keys(m map[string]any) []string {
 }
 
 // formatValue returns v as JSON with sorted keys, for messages and for sorting.
-func show(v any) string {
+func formatValue(v any) string {
 	if n, ok := v.(json.Number); ok && isFraction(n) {
 		if f, err := n.Float64(); err == nil {
 			return strconv.FormatFloat(f, 'e', -1, 64) // 1.50 and 1.5 sort alike, and unlike any integer
@@ -234,7 +234,7 @@ func show(v any) string {
 }
 
 // valueAt returns the value at a path in a JSON body as a string, or "" if there is none.
-func pick(body []byte, path string) string {
+func valueAt(body []byte, path string) string {
 	v, err := decode(body)
 	if err != nil {
 		return ""
@@ -261,6 +261,6 @@ func pick(body []byte, path string) string {
 	case string:
 		return x
 	default:
-		return show(x)
+		return formatValue(x)
 	}
 }

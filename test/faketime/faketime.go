@@ -34,7 +34,7 @@ func Meet(tb testing.TB, members ...*cluster.Membership) {
 				tb.Fatalf("%s sees %v", m.Self(), v.Members)
 			}
 		}
-		if inside() {
+		if inBubble() {
 			synctest.Wait() // for calls in flight, and for view subscribers
 		}
 		again = false
@@ -45,7 +45,7 @@ func Meet(tb testing.TB, members ...*cluster.Membership) {
 }
 
 // inBubble reports whether the caller runs in a synctest bubble, whose clock starts in 2000.
-func inside() bool { return time.Now().Year() < 2020 }
+func inBubble() bool { return time.Now().Year() < 2020 }
 
 // Pass advances fake time by d, and waits for everything that happens up to and including that
 // instant. After a plain sleep, the caller may run before other goroutines.

@@ -15,7 +15,7 @@ import (
 // Certificate returns the server's TLS certificate.
 func (s *Server) Certificate() *x509.Certificate {
 	s.t.Helper()
-	text, err := os.ReadFile(s.certificate())
+	text, err := os.ReadFile(s.certificatePath())
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -28,11 +28,11 @@ func (s *Server) Certificate() *x509.Certificate {
 }
 
 // certificatePath returns the file that holds the server's key and self-signed certificate.
-func (s *Server) certificate() string { return filepath.Join(s.dir, certificateFile) }
+func (s *Server) certificatePath() string { return filepath.Join(s.dir, certificateFile) }
 
 // writeCertificate writes a new key and self-signed certificate to file. The key is RSA, the only
 // type that MySQL 5.7 uses.
-func (s *Server) certify(file string) {
+func (s *Server) writeCertificate(file string) {
 	s.t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {

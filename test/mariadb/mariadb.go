@@ -47,7 +47,7 @@ const (
 )
 
 // troublesomeOptions returns the settings of real installations that clients often mishandle.
-func awkward() []string {
+func troublesomeOptions() []string {
 	if IsMySQL() {
 		return []string{"--max-allowed-packet=4M", "--character-set-server=latin1"}
 	}
@@ -67,13 +67,13 @@ func Plain() []string {
 type Server struct {
 	Port int
 
-	t     testing.TB
-	dir   string
-	more  []string      // extra options for the server
-	cfg   *mysql.Config // the test's account, no database chosen
-	cmd   *exec.Cmd     // nil for a server from PHAROS_TEST_MYSQL
-	done  chan struct{} // closed when the process has exited
-	admin *sql.DB
+	t       testing.TB
+	dir     string
+	options []string      // extra options for the server
+	cfg     *mysql.Config // the test's account, no database chosen
+	cmd     *exec.Cmd     // nil for a server from PHAROS_TEST_MYSQL
+	done    chan struct{} // closed when the process has exited
+	admin   *sql.DB
 }
 
 // Start starts a database server with extra mariadbd options, and waits until it responds. If
@@ -82,16 +82,16 @@ func Start(tb testing.TB, options ...string) *Server {
 	tb.Helper()
 	need.Process(tb)
 	if dsn := os.Getenv("PHAROS_TEST_MYSQL"); dsn != "" {
-		return existing(tb, dsn)
+		return connectExisting(tb, dsn)
 	}
-	s := &Server{t: tb, Port: server.FreePort(tb), dir: tb.TempDir(), more: append(awkward(), options...)}
+	s := &Server{t: tb, Port: server.FreePort(tb), dir: tb.TempDir(), options: append(troublesomeOptions(), options...)}
 	s.cfg = config("127.0.0.1:"+strconv.Itoa(s.Port), user, password)
 	if err := os.CopyFS(s.dir, os.DirFS(s.template())); err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(s.cleanup)
 	s.launch()
-	s.makeAccount()
+	s.createAccount()
 	s.admin = s.open("")
 	return s
 }
@@ -168,7 +168,7 @@ func (s *Server) Restart() {
 	s.launch()
 }
 
-func existing(tb testing.TB, dsn string) *Server {
+func connectExisting(tb testing.TB, dsn string) *Server {
 	tb.Helper()
 	given, err := mysql.ParseDSN(dsn + "/")
 	if err != nil {
@@ -201,8 +201,8 @@ func (s *Server) launch() {
 		"--socket=" + filepath.Join(s.dir, "m.sock"), "--pid-file=" + filepath.Join(s.dir, "m.pid"),
 		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--skip-name-resolve", "--log-error=" + s.logFile(),
 		"--default-time-zone=+00:00", "--max-connections=500",
-		"--ssl-cert=" + s.certificate(), "--ssl-key=" + s.certificate(),
-	}, append(cheap(), s.more...)...)
+		"--ssl-cert=" + s.certificatePath(), "--ssl-key=" + s.certificatePath(),
+	}, append(lightweightOptions(), s.options...)...)
 	// The process must outlive the test's context, which is canceled before cleanups run.
 	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), s.program(), args...)
 	cmd.SysProcAttr = diesWithParent()
@@ -240,7 +240,7 @@ func (s *Server) ping(cfg *mysql.Config) {
 	}
 }
 
-func (s *Server) makeAccount() {
+func (s *Server) createAccount() {
 	s.t.Helper()
 	db, err := sql.Open("mysql", config(s.cfg.Addr, "root", "").FormatDSN())
 	if err != nil {

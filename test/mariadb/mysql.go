@@ -27,14 +27,14 @@ func (s *Server) installMySQL(data string) {
 	if err := os.WriteFile(script, []byte("CREATE USER root@'127.0.0.1';\nGRANT ALL ON *.* TO root@'127.0.0.1' WITH GRANT OPTION;\n"), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
-	args := append([]string{"--no-defaults", "--initialize-insecure", "--datadir=" + data, "--tmpdir=" + s.dir, "--init-file=" + script}, cheap()...)
+	args := append([]string{"--no-defaults", "--initialize-insecure", "--datadir=" + data, "--tmpdir=" + s.dir, "--init-file=" + script}, lightweightOptions()...)
 	if out, err := exec.CommandContext(s.t.Context(), s.program(), args...).CombinedOutput(); err != nil {
 		s.t.Fatalf("mysqld --initialize-insecure: %v\n%s", err, out)
 	}
 }
 
 // lightweightMySQLOptions is the equivalent of lightweightOptions for MySQL 8.0.30 or later.
-func cheapMySQL() []string {
+func lightweightMySQLOptions() []string {
 	return []string{
 		"--innodb-redo-log-capacity=8M", "--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=OFF",
 		"--innodb-flush-log-at-trx-commit=2", "--innodb-flush-method=nosync", "--sync-binlog=0",

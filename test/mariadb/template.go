@@ -13,10 +13,10 @@ import (
 )
 
 // templateVersion is part of a template's name. Increment it when the output of install changes.
-const layout = 1
+const templateVersion = 1
 
 // templateMu lets one test in a process create the template while the others wait.
-var installing sync.Mutex //nolint:gochecknoglobals // the template is shared by all tests
+var templateMu sync.Mutex //nolint:gochecknoglobals // the template is shared by all tests
 
 // template returns a directory with fresh database files and a certificate, for a server to copy.
 // It is created once per MariaDB build, in the repository's .bin, and shared by all test processes.
@@ -26,9 +26,9 @@ func (s *Server) template() string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	dir := filepath.Join(server.Root(), ".bin", "test", fmt.Sprintf("mariadb-%d-%d-%d", layout, program.Size(), program.ModTime().Unix()))
-	installing.Lock()
-	defer installing.Unlock()
+	dir := filepath.Join(server.Root(), ".bin", "test", fmt.Sprintf("mariadb-%d-%d-%d", templateVersion, program.Size(), program.ModTime().Unix()))
+	templateMu.Lock()
+	defer templateMu.Unlock()
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
@@ -50,7 +50,7 @@ func (s *Server) install(dir string) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		s.t.Fatal(err)
 	}
-	s.certify(filepath.Join(dir, certificateFile))
+	s.writeCertificate(filepath.Join(dir, certificateFile))
 	data := filepath.Join(dir, dataDir)
 	if IsMySQL() {
 		s.installMySQL(data)
@@ -59,7 +59,7 @@ func (s *Server) install(dir string) {
 	args := append([]string{
 		"--no-defaults", "--datadir=" + data, "--tmpdir=" + s.dir, "--auth-root-authentication-method=normal", "--skip-test-db",
 		"--force", // skip the host name lookup, which hangs without DNS
-	}, cheap()...)
+	}, lightweightOptions()...)
 	if out, err := exec.CommandContext(s.t.Context(), need.Program(s.t, "mariadb-install-db"), args...).CombinedOutput(); err != nil {
 		s.t.Fatalf("mariadb-install-db: %v\n%s", err, out)
 	}
@@ -71,7 +71,7 @@ func (s *Server) install(dir string) {
 
 // lightweightOptions returns the options for both installation and startup. They save memory and
 // disable syncing, because a test database must survive a process crash but not a machine crash.
-func cheap() []string {
+func lightweightOptions() []string {
 	options := []string{
 		"--innodb-log-file-size=8M", "--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=0",
 		"--innodb-data-file-path=ibdata1:6M:autoextend", "--innodb-temp-data-file-path=ibtmp1:4M:autoextend",
@@ -79,7 +79,7 @@ func cheap() []string {
 		"--innodb-flush-log-at-trx-commit=2", "--loose-innodb-flush-method=nosync", "--loose-debug-no-sync",
 	}
 	if IsMySQL() {
-		options = cheapMySQL()
+		options = lightweightMySQLOptions()
 	}
 	if os.Getuid() == 0 {
 		return append(options, "--user=root") // required to run as root

@@ -63,12 +63,12 @@ func Program(tb testing.TB, name string) string {
 			return path
 		}
 	}
-	Missing(tb, name+" ("+source(name)+")")
+	Missing(tb, name+" ("+installCommand(name)+")")
 	return ""
 }
 
 // installCommand returns the command that installs a program.
-func source(program string) string {
+func installCommand(program string) string {
 	if program == "coredns" {
 		return "make coredns"
 	}

@@ -14,16 +14,16 @@ import (
 
 // parentNamespaceEnv is the environment variable that names the network namespace of the process
 // that called Enter.
-const outside = "PHAROS_TEST_OUTSIDE"
+const parentNamespaceEnv = "PHAROS_TEST_OUTSIDE"
 
-func current() string {
+func currentNamespace() string {
 	name, _ := os.Readlink("/proc/self/ns/net")
 	return name
 }
 
-func inside() bool {
-	left, now := os.Getenv(outside), current()
-	return left != "" && now != "" && now != left
+func inOwnNamespace() bool {
+	parent, now := os.Getenv(parentNamespaceEnv), currentNamespace()
+	return parent != "" && now != "" && now != parent
 }
 
 // Enter reruns a top-level test in a child process with a new network namespace and the extra
@@ -32,18 +32,18 @@ func inside() bool {
 func Enter(t *testing.T, env ...string) bool {
 	t.Helper()
 	ip, unshare := need.Program(t, "ip"), need.Program(t, "unshare")
-	if inside() {
+	if inOwnNamespace() {
 		if out, err := exec.CommandContext(t.Context(), ip, "link", "set", "lo", "up").CombinedOutput(); err != nil {
 			t.Fatalf("ip: %v: %s", err, out)
 		}
 		return true
 	}
 	for _, flags := range []string{"-n", "-rn"} {
-		if current() == "" || exec.CommandContext(t.Context(), unshare, flags, "test", "-w", "/proc/sys/net/ipv4/ping_group_range").Run() != nil {
+		if currentNamespace() == "" || exec.CommandContext(t.Context(), unshare, flags, "test", "-w", "/proc/sys/net/ipv4/ping_group_range").Run() != nil {
 			continue
 		}
 		cmd := exec.CommandContext(t.Context(), unshare, flags, os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
-		cmd.Env = append(append(os.Environ(), env...), outside+"="+current())
+		cmd.Env = append(append(os.Environ(), env...), parentNamespaceEnv+"="+currentNamespace())
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
 			t.Fatalf("in its own network: %v\n%s", err, out)
 		}
@@ -57,7 +57,7 @@ func Enter(t *testing.T, env ...string) bool {
 // namespace of Enter, so it never changes the machine's settings.
 func Set(t *testing.T, name, value string) {
 	t.Helper()
-	if !inside() || !strings.HasPrefix(name, "net.") {
+	if !inOwnNamespace() || !strings.HasPrefix(name, "net.") {
 		t.Fatalf("%s is not a setting of the test's own network: call Enter first", name)
 	}
 	if err := os.WriteFile("/proc/sys/"+strings.ReplaceAll(name, ".", "/"), []byte(value), 0o600); err != nil {

@@ -31,7 +31,7 @@ type checker struct {
 	doc     *openapi3.T
 	schemas *jsonschema.Compiler
 
-	answers   int
+	responses int
 	succeeded map[string]bool // by operation ID
 }
 
@@ -40,7 +40,7 @@ func newChecker(t *testing.T) *checker {
 	s := server.Start(t, server.Options{Settings: map[string]string{
 		"nacos.core.auth.admin.enabled": "false", "nacos.core.auth.console.enabled": "false", "nacos.prometheus.metrics.enabled": "true",
 	}})
-	doc, text := document(t, s)
+	doc, text := fetchDocument(t, s)
 	var tree map[string]any
 	st.Must(t, json.Unmarshal(text, &tree))
 	// Clients must accept unknown members, but here an unknown member means that the document is
@@ -57,7 +57,7 @@ func newChecker(t *testing.T) *checker {
 
 func (c *checker) send(method, target, body string, headers map[string]string) {
 	path, query, _ := strings.Cut(target, "?")
-	op := find(c.doc, method, path)
+	op := findOperation(c.doc, method, path)
 	if op == nil {
 		return
 	}
@@ -73,14 +73,14 @@ func (c *checker) send(method, target, body string, headers map[string]string) {
 	resp, err := (&http.Client{Timeout: wait.Limit}).Do(r)
 	st.Must(c.t, err)
 	defer func() { _ = resp.Body.Close() }()
-	var answer []byte
+	var response []byte
 	media, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
 	if media != "text/event-stream" {
-		answer, err = io.ReadAll(resp.Body)
+		response, err = io.ReadAll(resp.Body)
 		st.Must(c.t, err)
 	}
 
-	c.answers++
+	c.responses++
 	described, pointer := op.Responses.Default(), "/components/responses/Error"
 	if resp.StatusCode == http.StatusOK {
 		described, pointer = op.Responses.Status(http.StatusOK), "/paths/"+escape(path)+"/"+strings.ToLower(method)+"/responses/200"
@@ -91,15 +91,15 @@ func (c *checker) send(method, target, body string, headers map[string]string) {
 			}
 		}
 	}
-	if strings.Contains(path, "/cs/") && media == "application/json" && !json.Valid(answer) {
+	if strings.Contains(path, "/cs/") && media == "application/json" && !json.Valid(response) {
 		return // plain text that Nacos labels as JSON
 	}
-	if err := c.compare(described, pointer, cmp.Or(media, "text/plain"), answer); err != nil {
-		c.t.Errorf("%s %.200s: %d %.300s\n%v", method, target, resp.StatusCode, answer, err)
+	if err := c.compare(described, pointer, cmp.Or(media, "text/plain"), response); err != nil {
+		c.t.Errorf("%s %.200s: %d %.300s\n%v", method, target, resp.StatusCode, response, err)
 	}
 }
 
-func (c *checker) compare(described *openapi3.ResponseRef, pointer, media string, answer []byte) error {
+func (c *checker) compare(described *openapi3.ResponseRef, pointer, media string, response []byte) error {
 	if described == nil || described.Value.Content.Get(media) == nil {
 		return fmt.Errorf("no such answer in %s is described", media)
 	}
@@ -108,7 +108,7 @@ func (c *checker) compare(described *openapi3.ResponseRef, pointer, media string
 	}
 	schema, err := c.schemas.Compile("urn:api#" + pointer + "/content/" + escape(media) + "/schema")
 	st.Must(c.t, err)
-	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(answer))
+	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(response))
 	return cmp.Or(err, schema.Validate(v))
 }
 
@@ -133,14 +133,14 @@ func parameters(op *openapi3.Operation) map[string]bool {
 
 // callAll calls the operations under the given path prefixes as a generated client would, with
 // documented parameters only.
-func (c *checker) sweep(method string, below ...string) {
+func (c *checker) callAll(method string, prefixes ...string) {
 	samples, err := url.ParseQuery("serviceName=orders&groupName=DEFAULT_GROUP&group=DEFAULT_GROUP&dataId=app&ip=127.0.0.1&port=80&content=a" +
 		"&pageNo=1&pageSize=10&id=1&nid=1&zone=corp.example&clientId=127.0.0.1:80%23true&clusterName=DEFAULT&namespaceId=public" +
 		"&username=ann&password=Sample-pw-1&role=staff&resource=:*:*&action=r&search=accurate&owner=ann&allow=app:web&target=99&topics=cluster")
 	st.Must(c.t, err)
-	for _, prefix := range below {
+	for _, prefix := range prefixes {
 		for _, path := range slices.Sorted(maps.Keys(c.doc.Paths.Map())) {
-			op, query := find(c.doc, method, path), url.Values{}
+			op, query := findOperation(c.doc, method, path), url.Values{}
 			if op == nil || !strings.HasPrefix(path, prefix) {
 				continue
 			}
@@ -165,18 +165,18 @@ func (c *checker) replay(recording string) {
 	}
 }
 
-func TestAnswers(t *testing.T) {
+func TestResponsesMatchDocument(t *testing.T) {
 	t.Parallel()
 	c := newChecker(t)
 	data := []string{"/v3/client/", "/v3/admin/cs/config", "/v3/console/ext/config", "/v3/admin/dns/", "/v3/admin/governance/", "/v3/auth/"}
-	c.sweep(http.MethodPost, data...)
-	c.sweep(http.MethodPut, data...)
-	c.sweep(http.MethodGet, "/")
-	c.sweep(http.MethodDelete, data...)
+	c.callAll(http.MethodPost, data...)
+	c.callAll(http.MethodPut, data...)
+	c.callAll(http.MethodGet, "/")
+	c.callAll(http.MethodDelete, data...)
 	for _, recording := range []string{"naming", "config", "v3", "v3-console", "core"} {
 		c.replay(recording)
 	}
-	t.Logf("%d answers, with a success of %d operations", c.answers, len(c.succeeded))
+	t.Logf("%d answers, with a success of %d operations", c.responses, len(c.succeeded))
 	if len(c.succeeded) < 250 {
 		t.Error("too few operations have succeeded for the test to mean much")
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // fetchDocument returns a server's OpenAPI document, both parsed and raw.
-func document(t *testing.T, s *server.Server) (*openapi3.T, []byte) {
+func fetchDocument(t *testing.T, s *server.Server) (*openapi3.T, []byte) {
 	t.Helper()
 	resp, err := http.Get(s.URL("/openapi.json"))
 	st.Must(t, err)
@@ -31,14 +31,14 @@ func document(t *testing.T, s *server.Server) (*openapi3.T, []byte) {
 
 func TestDocument(t *testing.T) {
 	t.Parallel()
-	doc, _ := document(t, server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true", "nacos.prometheus.metrics.enabled": "true"}}))
+	doc, _ := fetchDocument(t, server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true", "nacos.prometheus.metrics.enabled": "true"}}))
 	st.Must(t, doc.Validate(t.Context()))
 
 	table, err := os.ReadFile("../../cmd/node/testdata/routes.txt")
 	st.Must(t, err)
 	variable := regexp.MustCompile(`:(\w+)`)
 	for _, row := range regexp.MustCompile(`(?m)^(/[^\s*?]*) +(\w+) +\w+ +(\w+)`).FindAllStringSubmatch(string(table), -1) {
-		switch op := find(doc, strings.Replace(row[2], "ANY", "GET", 1), variable.ReplaceAllString(row[1], "{$1}")); {
+		switch op := findOperation(doc, strings.Replace(row[2], "ANY", "GET", 1), variable.ReplaceAllString(row[1], "{$1}")); {
 		case op == nil || op.Extensions["x-undescribed"] != nil:
 			t.Errorf("%s %s is not described: see TestHandlers; its row needs a Method, a Path and a Do", row[2], row[1])
 		case len(*op.Security) == 0 != (row[3] == "everybody"):
@@ -67,7 +67,7 @@ func TestDocument(t *testing.T) {
 		{"POST", "/v1/cs/configs/listener", `"in":"header","name":"Long-Pulling-Timeout"`},
 		{"GET", "/v3/admin/core/doctor", "permission to read `nacos/admin`"},
 	} {
-		if got, _ := json.Marshal(find(doc, c[0], c[1])); !bytes.Contains(got, []byte(c[2])) {
+		if got, _ := json.Marshal(findOperation(doc, c[0], c[1])); !bytes.Contains(got, []byte(c[2])) {
 			t.Errorf("%s %s lacks %s: %s", c[0], c[1], c[2], got)
 		}
 	}
@@ -101,14 +101,14 @@ func undescribed(op *openapi3.Operation) (missing []string) {
 
 func TestDocumentFollowsSettings(t *testing.T) {
 	t.Parallel()
-	doc, _ := document(t, server.Start(t, server.Options{Context: "/registry", Settings: map[string]string{
+	doc, _ := fetchDocument(t, server.Start(t, server.Options{Context: "/registry", Settings: map[string]string{
 		"server.servlet.contextPath": "/registry", "nacos.functionMode": "naming",
 	}}))
 	st.Equal(t, "server", doc.Servers[0].URL, "/registry")
-	st.Equal(t, "has configs", find(doc, "GET", "/v1/cs/configs") != nil, false)
+	st.Equal(t, "has configs", findOperation(doc, "GET", "/v1/cs/configs") != nil, false)
 }
 
-func find(doc *openapi3.T, method, path string) *openapi3.Operation {
+func findOperation(doc *openapi3.T, method, path string) *openapi3.Operation {
 	if item := doc.Paths.Value(path); item != nil {
 		return item.Operations()[method]
 	}

@@ -23,7 +23,7 @@ func TestHandlers(t *testing.T) {
 	const file = "../../controller/openapi/handlers.json"
 	h, err := infer.Handlers(t.Context(), "../..")
 	st.Must(t, err)
-	want := fmt.Sprintf("{\"routes\": {\n%s\n}, \"schemas\": {\n%s\n}}\n", lines(t, h.Routes), lines(t, h.Schemas))
+	want := fmt.Sprintf("{\"routes\": {\n%s\n}, \"schemas\": {\n%s\n}}\n", formatLines(t, h.Routes), formatLines(t, h.Schemas))
 	if *update {
 		st.Must(t, os.WriteFile(file, []byte(want), 0o600))
 	}
@@ -35,7 +35,7 @@ func TestHandlers(t *testing.T) {
 }
 
 // formatLines formats m with one entry per line, for readable diffs.
-func lines[T any](t *testing.T, m map[string]T) string {
+func formatLines[T any](t *testing.T, m map[string]T) string {
 	t.Helper()
 	var all []string
 	for _, key := range slices.Sorted(maps.Keys(m)) {

@@ -26,7 +26,7 @@ type Cluster struct {
 var errMissing = errors.New("PostgreSQL (apt-get install postgresql)")
 
 // binDir returns the directory of the PostgreSQL programs, which Debian installs outside the PATH.
-func programs() (string, error) {
+func binDir() (string, error) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(found) > 0 {
 		return filepath.Dir(found[len(found)-1]), nil
@@ -40,16 +40,16 @@ func programs() (string, error) {
 }
 
 func (c *Cluster) command(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {
-	dir, err := programs()
+	dir, err := binDir()
 	if err != nil {
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(dir, program), append(args, "-D", filepath.Join(c.Dir, "data"))...)
 	cmd.Dir, cmd.Env = c.Dir, []string{"LC_ALL=C"}
-	return cmd, unprivileged(cmd)
+	return cmd, dropPrivileges(cmd)
 }
 
-func (c *Cluster) fill(ctx context.Context, program string, args ...string) error {
+func (c *Cluster) initDataDir(ctx context.Context, program string, args ...string) error {
 	cmd, err := c.command(ctx, program, append(args, "--no-sync", "-U", "postgres")...)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (c *Cluster) fill(ctx context.Context, program string, args ...string) erro
 // Create initializes the data directory with extra initdb options. Logins over TCP require a
 // password.
 func (c *Cluster) Create(ctx context.Context, options ...string) error {
-	return c.fill(ctx, "initdb", append(options, "--encoding=UTF8", "--auth-local=trust", "--auth-host=scram-sha-256")...)
+	return c.initDataDir(ctx, "initdb", append(options, "--encoding=UTF8", "--auth-local=trust", "--auth-host=scram-sha-256")...)
 }
 
 // Start starts the server with settings such as "fsync=off", and waits until it responds.

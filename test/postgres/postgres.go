@@ -50,7 +50,7 @@ func Start(tb testing.TB, settings ...string) *Server {
 	tb.Helper()
 	s := prepare(tb, settings)
 	s.must(s.cluster.Create(tb.Context(), "--locale-provider=icu", "--icu-locale=en-US", "--wal-segsize=1"))
-	s.certify()
+	s.writeCertificate()
 	s.Restart()
 	s.Admin(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'", user, password))
 	return s
@@ -59,7 +59,7 @@ func Start(tb testing.TB, settings ...string) *Server {
 func prepare(tb testing.TB, settings []string) *Server {
 	tb.Helper()
 	need.Process(tb)
-	if _, err := programs(); err != nil {
+	if _, err := binDir(); err != nil {
 		need.Missing(tb, err.Error())
 	}
 	s := &Server{t: tb, Port: server.FreePort(tb), settings: append([]string{
@@ -89,7 +89,7 @@ func (s *Server) Standby() *Server {
 func (s *Server) Follow(primary *Server) {
 	s.t.Helper()
 	s.must(os.RemoveAll(filepath.Join(s.cluster.Dir, "data")))
-	s.must(s.cluster.fill(s.t.Context(), "pg_basebackup", "-h", primary.cluster.Dir, "-p", strconv.Itoa(primary.Port), "--write-recovery-conf", "--checkpoint=fast"))
+	s.must(s.cluster.initDataDir(s.t.Context(), "pg_basebackup", "-h", primary.cluster.Dir, "-p", strconv.Itoa(primary.Port), "--write-recovery-conf", "--checkpoint=fast"))
 	s.Restart()
 }
 
@@ -178,7 +178,7 @@ func (s *Server) Restart() {
 // Certificate returns the path of the server's self-signed certificate for 127.0.0.1.
 func (s *Server) Certificate() string { return filepath.Join(s.cluster.Dir, "data", "server.crt") }
 
-func (s *Server) certify() {
+func (s *Server) writeCertificate() {
 	s.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	s.must(err)
@@ -194,7 +194,7 @@ func (s *Server) certify() {
 		strings.TrimSuffix(s.Certificate(), "crt") + "key": {Type: "PRIVATE KEY", Bytes: private},
 	} {
 		s.must(os.WriteFile(file, pem.EncodeToMemory(block), 0o600))
-		s.must(handOver(file))
+		s.must(chownToServer(file))
 	}
 }
 

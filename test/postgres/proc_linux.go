@@ -10,16 +10,16 @@ const nobody = 65534
 
 // dropPrivileges makes cmd run as nobody, and gives it its directory, if this process runs as root.
 // It also makes cmd exit when this process dies.
-func unprivileged(cmd *exec.Cmd) error {
+func dropPrivileges(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGQUIT}
 	if os.Getuid() == 0 {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
 	}
-	return handOver(cmd.Dir)
+	return chownToServer(cmd.Dir)
 }
 
 // chownToServer gives a file to the user that PostgreSQL runs as.
-func handOver(path string) error {
+func chownToServer(path string) error {
 	if os.Getuid() != 0 {
 		return nil
 	}

@@ -4,6 +4,6 @@ package postgres
 
 import "os/exec"
 
-func unprivileged(*exec.Cmd) error { return nil }
+func dropPrivileges(*exec.Cmd) error { return nil }
 
-func handOver(string) error { return nil }
+func chownToServer(string) error { return nil }

@@ -3,4 +3,4 @@
 package schedule
 
 // seedDivisor is 1 without the race detector, so all default seeds run.
-const share = 1
+const seedDivisor = 1

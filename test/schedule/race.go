@@ -4,4 +4,4 @@ package schedule
 
 // seedDivisor divides the default number of seeds under the race detector, which is several times
 // slower.
-const share = 4
+const seedDivisor = 4

@@ -15,7 +15,7 @@ import (
 // first seed.
 func Each(t *testing.T, few int, run func(t *testing.T, seed uint64)) {
 	t.Helper()
-	few, seed := max(few/share, 1), uint64(1)
+	few, seed := max(few/seedDivisor, 1), uint64(1)
 	if n, err := strconv.Atoi(os.Getenv("PHAROS_SCHEDULES")); err == nil {
 		few, seed = n, rand.Uint64N(1<<32)
 	}

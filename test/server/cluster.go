@@ -52,7 +52,7 @@ func StartCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 // after a short delay.
 func (s *Server) WaitMembers(n int) {
 	s.t.Helper()
-	s.await(wait.Limit, "/actuator/prometheus", fmt.Sprintf("pharos_members{state=\"UP\"} %d\n", n))
+	s.waitForPage(wait.Limit, "/actuator/prometheus", fmt.Sprintf("pharos_members{state=\"UP\"} %d\n", n))
 }
 
 // NewCluster is like StartCluster, but does not start the servers.

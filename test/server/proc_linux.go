@@ -23,7 +23,7 @@ func diesWithParent() *syscall.SysProcAttr {
 const nobody = 65534
 
 // mkdirForNobody creates a directory in dir that the user nobody owns.
-func nobodysDir(tb testing.TB, dir string) string {
+func mkdirForNobody(tb testing.TB, dir string) string {
 	tb.Helper()
 	own, err := os.MkdirTemp(dir, "node") //nolint:usetesting // must be inside dir, where another user can reach it
 	if err == nil {

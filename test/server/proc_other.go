@@ -17,7 +17,7 @@ var errNoProc = errors.New("memory and CPU of a process are read on Linux only")
 
 func diesWithParent() *syscall.SysProcAttr { return nil }
 
-func nobodysDir(tb testing.TB, _ string) string {
+func mkdirForNobody(tb testing.TB, _ string) string {
 	tb.Helper()
 	need.Missing(tb, "Linux, to give a process a root of its own")
 	return ""

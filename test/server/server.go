@@ -76,7 +76,7 @@ func Start(tb testing.TB, o Options) *Server {
 func New(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	if o.Dir == "" && o.Root != "" {
-		o.Dir = nobodysDir(tb, filepath.Join(o.Root, "data"))
+		o.Dir = mkdirForNobody(tb, filepath.Join(o.Root, "data"))
 	}
 	if o.Dir == "" {
 		o.Dir = tb.TempDir()
@@ -203,12 +203,12 @@ func (s *Server) Launch() {
 func (s *Server) WaitReady(limit time.Duration) {
 	s.t.Helper()
 	began := time.Now()
-	s.await(limit, "/v1/console/health/readiness", "")
+	s.waitForPage(limit, "/v1/console/health/readiness", "")
 	s.Ready = time.Since(began)
 }
 
 // waitForPage waits until a GET of path returns 200 with a body that contains text.
-func (s *Server) await(limit time.Duration, path, text string) {
+func (s *Server) waitForPage(limit time.Duration, path, text string) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), limit)
 	defer cancel()
@@ -299,12 +299,12 @@ func Environ() []string {
 	own := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "PHAROS_") || strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=")
 	})
-	return append(own, "PHAROS_OUTBOUND_ALLOW="+strings.Join(thisMachine(), ","))
+	return append(own, "PHAROS_OUTBOUND_ALLOW="+strings.Join(localAddresses(), ","))
 }
 
 // localAddresses returns "loopback" and this machine's interface addresses, which SDKs report as
 // their own.
-func thisMachine() []string {
+func localAddresses() []string {
 	all := []string{"loopback"}
 	addrs, _ := net.InterfaceAddrs() // on an error, only loopback is allowed
 	for _, a := range addrs {

@@ -18,19 +18,19 @@ import (
 const (
 	module = "github.com/pharos-registry/pharos/"
 	// skipPrefix starts the skip reasons of package need.
-	leftOut = "left out: "
+	skipPrefix = "left out: "
 )
 
 // event is a line of the input: see "go doc cmd/test2json".
 type event struct{ Action, Package, Test, Output string }
 
 type report struct {
-	out    io.Writer
-	said   map[string]map[string][]string // by package and test, until the test ends
-	why    map[string][]string            // the package of each skipped test, by reason
-	counts map[string]int                 // number of tests by result
-	broken []string                       // packages that failed
-	stuck  []string                       // tests that did not finish, and the goroutines that may explain why
+	out     io.Writer
+	output  map[string]map[string][]string // by package and test, until the test ends
+	skipped map[string][]string            // the package of each skipped test, by reason
+	counts  map[string]int                 // number of tests by result
+	failed  []string                       // packages that failed
+	stuck   []string                       // tests that did not finish, and the goroutines that may explain why
 }
 
 func main() {
@@ -40,12 +40,12 @@ func main() {
 }
 
 func summarize(in io.Reader, out io.Writer) (ok bool) {
-	r := report{out: out, said: map[string]map[string][]string{}, why: map[string][]string{}, counts: map[string]int{}}
+	r := report{out: out, output: map[string]map[string][]string{}, skipped: map[string][]string{}, counts: map[string]int{}}
 	for lines := bufio.NewReader(in); ; {
 		line, err := lines.ReadString('\n')
 		if e := (event{}); json.Unmarshal([]byte(line), &e) == nil {
 			e.Package = strings.TrimPrefix(e.Package, module)
-			r.take(e)
+			r.handleEvent(e)
 		} else {
 			r.printf("%s", line)
 		}
@@ -54,23 +54,23 @@ func summarize(in io.Reader, out io.Writer) (ok bool) {
 		}
 	}
 	r.close()
-	return len(r.broken) == 0 && r.counts["pass"] > 0
+	return len(r.failed) == 0 && r.counts["pass"] > 0
 }
 
 func (r *report) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.out, format, args...) // there is nowhere to report the error
 }
 
-func (r *report) take(e event) {
+func (r *report) handleEvent(e event) {
 	switch e.Action {
 	case "build-output":
 		r.printf("%s", e.Output)
 	case "output":
-		if r.said[e.Package] == nil {
-			r.said[e.Package] = map[string][]string{}
+		if r.output[e.Package] == nil {
+			r.output[e.Package] = map[string][]string{}
 		}
 		if !strings.HasPrefix(e.Output, "=== ") {
-			r.said[e.Package][e.Test] = append(r.said[e.Package][e.Test], e.Output)
+			r.output[e.Package][e.Test] = append(r.output[e.Package][e.Test], e.Output)
 		}
 	case "pass", "fail", "skip":
 		if e.Test == "" {
@@ -82,30 +82,30 @@ func (r *report) take(e event) {
 }
 
 func (r *report) endTest(e event) {
-	said := strings.Join(r.said[e.Package][e.Test], "")
-	delete(r.said[e.Package], e.Test)
+	output := strings.Join(r.output[e.Package][e.Test], "")
+	delete(r.output[e.Package], e.Test)
 	r.counts[e.Action]++
 	switch e.Action {
 	case "fail":
-		r.printf("--- in %s:\n%s", e.Package, said)
+		r.printf("--- in %s:\n%s", e.Package, output)
 	case "skip":
-		if _, reason, found := strings.Cut(said, leftOut); found {
+		if _, reason, found := strings.Cut(output, skipPrefix); found {
 			reason, _, _ = strings.Cut(reason, "\n")
-			r.why[reason] = append(r.why[reason], e.Package)
+			r.skipped[reason] = append(r.skipped[reason], e.Package)
 		}
 	}
 }
 
 func (r *report) endPackage(e event) {
-	said := r.said[e.Package]
-	delete(r.said, e.Package)
-	switch own := said[""]; {
+	outputs := r.output[e.Package]
+	delete(r.output, e.Package)
+	switch own := outputs[""]; {
 	case e.Action == "fail":
-		r.broken = append(r.broken, e.Package)
+		r.failed = append(r.failed, e.Package)
 		// The output of unfinished tests contains the panic or timeout. The package's own output
 		// comes last.
-		for _, test := range slices.Backward(slices.Sorted(maps.Keys(said))) {
-			output := strings.Join(said[test], "")
+		for _, test := range slices.Backward(slices.Sorted(maps.Keys(outputs))) {
+			output := strings.Join(outputs[test], "")
 			r.printf("%s", output)
 			if strings.Contains(output, "\ngoroutine ") {
 				r.stuck = append(r.stuck, "Did not finish: "+e.Package+" "+test)
@@ -118,24 +118,24 @@ func (r *report) endPackage(e event) {
 }
 
 func (r *report) close() {
-	for name := range r.said { // the run was interrupted
+	for name := range r.output { // the run was interrupted
 		r.endPackage(event{Action: "fail", Package: name})
 	}
-	if len(r.why) > 0 {
+	if len(r.skipped) > 0 {
 		r.printf("\nLeft out:\n")
 	}
-	for _, reason := range slices.Sorted(maps.Keys(r.why)) {
-		n := len(r.why[reason])
-		slices.Sort(r.why[reason])
-		packages := slices.Compact(r.why[reason])
+	for _, reason := range slices.Sorted(maps.Keys(r.skipped)) {
+		n := len(r.skipped[reason])
+		slices.Sort(r.skipped[reason])
+		packages := slices.Compact(r.skipped[reason])
 		where := strings.Join(packages, ", ")
 		if len(packages) > 3 {
 			where = fmt.Sprint(len(packages), " packages")
 		}
 		r.printf("%5d in %s: %s\n", n, where, reason)
 	}
-	if len(r.broken) > 0 {
-		r.printf("\nFAIL: %s\n", strings.Join(r.broken, " "))
+	if len(r.failed) > 0 {
+		r.printf("\nFAIL: %s\n", strings.Join(r.failed, " "))
 		for _, line := range r.stuck {
 			r.printf("%s\n", line)
 		}

@@ -16,8 +16,8 @@ const Limit = 2 * time.Minute
 
 // The delay between attempts doubles, so that a long wait leaves the CPU to the code under test.
 const (
-	firstPause   = 2 * time.Millisecond
-	longestPause = 100 * time.Millisecond
+	minDelay = 2 * time.Millisecond
+	maxDelay = 100 * time.Millisecond
 )
 
 // Poll calls try until it returns nil. If ctx is done or Limit passes first, it returns the last
@@ -27,7 +27,7 @@ func Poll(ctx context.Context, try func() error) error { return poll(ctx.Done(),
 
 func poll(done <-chan struct{}, try func() error) error {
 	end := time.Now().Add(Limit)
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for pause := minDelay; ; pause = min(2*pause, maxDelay) {
 		last := time.Now().After(end)
 		err := try()
 		if err == nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // evalList evaluates a list of expressions, or a single expression with several results.
-func (f *frame) list(all []ast.Expr) (values []value) {
+func (f *frame) evalList(all []ast.Expr) (values []value) {
 	for _, e := range all {
 		tuple, ok := f.info.TypeOf(e).(*types.Tuple)
 		if !ok {
@@ -105,7 +105,7 @@ func (f *frame) index(e *ast.IndexExpr) value {
 		return x
 	}
 	if nameOf(f.info.TypeOf(e.X)) == "http.Header" {
-		f.header(key)
+		f.recordHeader(key)
 	}
 	return x.element()
 }
@@ -113,11 +113,11 @@ func (f *frame) index(e *ast.IndexExpr) value {
 func (f *frame) binary(e *ast.BinaryExpr) value {
 	x := f.eval(e.X)
 	if e.Op == token.LAND || e.Op == token.LOR {
-		f.maybe(func() { f.eval(e.Y) })
+		f.runOptional(func() { f.eval(e.Y) })
 		return nil
 	}
-	if a, b := x.texts(), f.eval(e.Y).texts(); e.Op == token.ADD && len(a) == 1 && len(b) == 1 {
-		return text(a[0] + b[0])
+	if a, b := x.constStrings(), f.eval(e.Y).constStrings(); e.Op == token.ADD && len(a) == 1 && len(b) == 1 {
+		return stringValue(a[0] + b[0])
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (f *frame) assertion(e *ast.TypeAssertExpr) value {
 	matches := func(a *atom) bool { return types.Identical(a.typ, f.info.TypeOf(e.Type)) }
 	f.scope(o).vars[o] = slices.DeleteFunc(slices.Clone(x), matches)
 	never := value{{fields: map[string]value{"Data": {}}}}
-	return never.or(slices.DeleteFunc(slices.Clone(x), func(a *atom) bool { return !matches(a) }))
+	return never.union(slices.DeleteFunc(slices.Clone(x), func(a *atom) bool { return !matches(a) }))
 }
 
 func (f *frame) literal(e *ast.CompositeLit) *atom {
@@ -149,7 +149,7 @@ func (f *frame) literal(e *ast.CompositeLit) *atom {
 			a.fields[s.Field(i).Name()] = f.eval(element)
 		case keyed:
 			v := f.eval(pair.Value)
-			for _, key := range f.eval(pair.Key).texts() {
+			for _, key := range f.eval(pair.Key).constStrings() {
 				a.fields[key] = v
 			}
 		default:
@@ -163,7 +163,7 @@ func (f *frame) literal(e *ast.CompositeLit) *atom {
 }
 
 func (f *frame) call(e *ast.CallExpr) []value {
-	callee, args := f.info.Types[e.Fun], f.list(e.Args)
+	callee, args := f.info.Types[e.Fun], f.evalList(e.Args)
 	if callee.IsType() {
 		return args
 	}
@@ -184,8 +184,8 @@ func (f *frame) call(e *ast.CallExpr) []value {
 
 // apply calls each function that callee may be.
 func (f *frame) apply(callee value, args []value) (results []value) {
-	was := f.optional
-	f.optional = was || len(callee) > 1
+	saved := f.optional
+	f.optional = saved || len(callee) > 1
 	for _, a := range callee {
 		if a.function == nil {
 			continue
@@ -194,9 +194,9 @@ func (f *frame) apply(callee value, args []value) (results []value) {
 			if i == len(results) {
 				results = append(results, nil)
 			}
-			results[i] = results[i].or(v)
+			results[i] = results[i].union(v)
 		}
 	}
-	f.optional = was
+	f.optional = saved
 	return results
 }

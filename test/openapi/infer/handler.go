@@ -16,7 +16,7 @@ import (
 const mediaJSON = "application/json"
 
 // analysis is the state for analyzing one handler, or the route tables.
-type run struct {
+type analysis struct {
 	*program
 
 	active   map[*ast.BlockStmt]bool // the call stack
@@ -27,8 +27,8 @@ type run struct {
 	set     map[string]bool // parameters that the handler sets itself, and whether it always does
 }
 
-func (p *program) newRun() *run {
-	return &run{
+func (p *program) newAnalysis() *analysis {
+	return &analysis{
 		program: p, active: map[*ast.BlockStmt]bool{}, set: map[string]bool{},
 		handler: openapi.Handler{Params: map[string]schema{}, Raw: map[string][]schema{}},
 	}
@@ -37,8 +37,8 @@ func (p *program) newRun() *run {
 // describe analyzes a handler. It returns nil if do is not a known function.
 func (p *program) describe(do value) *openapi.Handler {
 	p.rendered = nil
-	r := p.newRun()
-	results := (&frame{run: r}).apply(do, []value{nil})
+	r := p.newAnalysis()
+	results := (&frame{analysis: r}).apply(do, []value{nil})
 	if results == nil {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (p *program) describe(do value) *openapi.Handler {
 		case "middleware.Answered":
 			h.Raw["*/*"] = []schema{}
 		case "middleware.Raw":
-			r.raw(a)
+			r.recordRaw(a)
 		case "dialect.Result":
 			add(&h.Data, r.schemas(a.fields["Data"].as(types.NewInterfaceType(nil, nil)))...)
 		default:
@@ -65,11 +65,11 @@ func (p *program) describe(do value) *openapi.Handler {
 }
 
 // recordRaw records a middleware.Raw response.
-func (r *run) raw(a *atom) {
+func (r *analysis) recordRaw(a *atom) {
 	if s := a.fields["Status"]; len(s) == 1 && s[0].constant != nil && s[0].constant.String() != "200" {
 		return
 	}
-	all := a.fields["ContentType"].element().texts()
+	all := a.fields["ContentType"].element().constStrings()
 	if all == nil {
 		all = []string{"*/*"}
 	}
@@ -96,30 +96,30 @@ func (f *frame) enter(fn *function, args []value) []value {
 		f.rendered = s
 	}
 	switch {
-	case f.reads(fn, args):
+	case f.recordRead(fn, args):
 		return nil
 	case fn.name == "middleware.Request.Reply":
 		return args
 	case fn.name == "dialect.JSON", fn.name == "json.Marshal":
 		return []value{{{encoded: args[0]}}}
 	case fn.name == "middleware.Below":
-		return []value{{{function: &function{bases: args[0].element().texts()}}}}
+		return []value{{{function: &function{bases: args[0].element().constStrings()}}}}
 	case fn.name == "card.Fields":
 		return []value{stringSlice(card.Fields(), "")}
 	case fn.name == "intention.Fields":
 		return []value{stringSlice(intention.Fields(), "")}
 	case fn.bases != nil:
-		return []value{stringSlice(fn.bases, strings.Join(args[0].texts(), ""))}
+		return []value{stringSlice(fn.bases, strings.Join(args[0].constStrings(), ""))}
 	case fn.decl == nil && fn.literal == nil:
 		for _, callback := range args {
-			f.maybe(func() { f.callBack(callback) })
+			f.runOptional(func() { f.callBack(callback) })
 		}
 	}
 	return f.invoke(fn, args)
 }
 
 // callBack runs a function literal that is passed to unknown code.
-func (r *run) callBack(v value) {
+func (r *analysis) callBack(v value) {
 	for _, a := range v {
 		if a.function != nil && a.function.literal != nil {
 			r.invoke(a.function, nil)
@@ -128,43 +128,43 @@ func (r *run) callBack(v value) {
 }
 
 // recordRead reports whether a call reads a part of the request, and records that part if so.
-func (r *run) reads(fn *function, args []value) bool {
+func (r *analysis) recordRead(fn *function, args []value) bool {
 	switch fn.name {
 	case "middleware.Params.Get", "middleware.Params.Lookup", "middleware.Params.Joined", "middleware.Params.Fold", "middleware.Params.Both":
-		r.param(args[0], openapi.Typed("string"), false)
+		r.recordParam(args[0], openapi.Typed("string"), false)
 	case "middleware.Params.File":
-		add(&r.handler.Files, args[0].texts()...)
+		add(&r.handler.Files, args[0].constStrings()...)
 	case "middleware.Params.Set":
-		for _, name := range args[0].texts() {
+		for _, name := range args[0].constStrings() {
 			r.set[name] = r.set[name] || !r.optional
 		}
 	case "middleware.Request.Header", "http.Header.Get":
-		r.header(args[0])
+		r.recordHeader(args[0])
 	case "form.ReadJSON":
-		r.handler.Body = r.input(pointee(args[1][0].typ))
+		r.handler.Body = r.inputSchema(pointee(args[1][0].typ))
 	case "form.Values.Port":
-		r.param(text("port"), schema{"type": "integer", "minimum": 0, "maximum": 65535}, true)
+		r.recordParam(stringValue("port"), schema{"type": "integer", "minimum": 0, "maximum": 65535}, true)
 	default:
 		if !strings.HasPrefix(fn.name, "form.Values.") {
 			return false
 		}
-		r.reader(fn.object, args)
+		r.recordFormRead(fn.object, args)
 	}
 	return true
 }
 
-func (r *run) header(names value) {
-	add(&r.handler.Headers, slices.DeleteFunc(names.texts(), generalHeader)...)
+func (r *analysis) recordHeader(names value) {
+	add(&r.handler.Headers, slices.DeleteFunc(names.constStrings(), isStandardHeader)...)
 }
 
 // isStandardHeader reports whether clients and proxies send a header automatically.
-func generalHeader(name string) bool {
+func isStandardHeader(name string) bool {
 	return strings.HasPrefix(name, "Accept") || strings.HasPrefix(name, "X-Forwarded") ||
 		slices.Contains([]string{"Authorization", "Accesstoken", "Content-Type", "User-Agent", "Client-Version", "X-Real-Ip", "X-Console"}, name)
 }
 
 // recordFormRead records a call to a method of form.Values.
-func (r *run) reader(fn *types.Func, args []value) {
+func (r *analysis) recordFormRead(fn *types.Func, args []value) {
 	sig, named := fn.Signature(), map[string]value{}
 	for i, v := range args[len(args)-sig.Params().Len():] {
 		named[sig.Params().At(i).Name()] = v
@@ -178,7 +178,7 @@ func (r *run) reader(fn *types.Func, args []value) {
 	} else if nameOf(result) == "time.Time" {
 		s = basic(types.Typ[types.Int64])
 	}
-	if slices.Contains(named["kind"].texts(), "int") {
+	if slices.Contains(named["kind"].constStrings(), "int") {
 		s["type"] = "integer"
 	}
 	if def := named["def"]; len(def) == 1 && def[0].constant != nil && def[0].constant.String() != `""` {
@@ -188,13 +188,13 @@ func (r *run) reader(fn *types.Func, args []value) {
 		}
 	}
 	required := []string{"Required", "Declared", "Present", "Field", "FullText", "DeclaredInt", "PrimitiveInt", "Long", "IDs"}
-	r.param(named["name"], s, slices.Contains(required, fn.Name()))
-	r.param(named["other"], openapi.Typed("string"), false)
+	r.recordParam(named["name"], s, slices.Contains(required, fn.Name()))
+	r.recordParam(named["other"], openapi.Typed("string"), false)
 }
 
 // recordParam records a parameter. If a handler reads it several times, the most precise type wins.
-func (r *run) param(names value, s schema, required bool) {
-	for _, name := range names.texts() {
+func (r *analysis) recordParam(names value, s schema, required bool) {
+	for _, name := range names.constStrings() {
 		always, set := r.set[name]
 		if always || name == "" {
 			continue

@@ -62,14 +62,14 @@ func Handlers(ctx context.Context, root string) (*openapi.Handlers, error) {
 	if err := p.load(ctx, root); err != nil {
 		return nil, err
 	}
-	tables := p.newRun()
+	tables := p.newAnalysis()
 	for _, decl := range p.tables {
 		tables.invoke(&function{decl: decl}, nil)
 	}
 	for _, row := range tables.rows {
 		h := p.describe(row["Do"])
-		for _, method := range row["Method"].texts() {
-			for _, path := range append(row["Path"].texts(), row["Paths"].element().texts()...) {
+		for _, method := range row["Method"].constStrings() {
+			for _, path := range append(row["Path"].constStrings(), row["Paths"].element().constStrings()...) {
 				p.found.Routes[method+" "+path] = h
 			}
 		}

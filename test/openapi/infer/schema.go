@@ -36,7 +36,7 @@ func (p *program) schemas(v value) (all []schema) {
 		case a.typ == t: // not the address of a literal, which is never nil
 			add(&all, p.schema(t))
 		default:
-			add(&all, p.present(t))
+			add(&all, p.nonNullSchema(t))
 		}
 	}
 	return all
@@ -44,7 +44,7 @@ func (p *program) schemas(v value) (all []schema) {
 
 // schema describes what encoding/json writes for a type.
 func (p *program) schema(t types.Type) schema {
-	s := p.present(t)
+	s := p.nonNullSchema(t)
 	switch t.Underlying().(type) {
 	case *types.Pointer, *types.Slice, *types.Map:
 		if name, ok := s["type"].(string); ok {
@@ -57,7 +57,7 @@ func (p *program) schema(t types.Type) schema {
 }
 
 // nonNullSchema is like schema, for values that are not nil.
-func (p *program) present(t types.Type) schema {
+func (p *program) nonNullSchema(t types.Type) schema {
 	t = types.Unalias(pointee(t))
 	switch name := nameOf(t); {
 	case p.declared.Types[name] != nil && p.named[name] == nil:
@@ -100,15 +100,15 @@ func (p *program) object(t types.Type, s *types.Struct) schema {
 }
 
 // inputSchema describes the JSON that encoding/json accepts for a type. No member is required.
-func (p *program) input(t types.Type) schema {
+func (p *program) inputSchema(t types.Type) schema {
 	switch u := t.Underlying().(type) {
 	case *types.Struct:
 		properties, _ := p.members(u)
 		return openapi.Object(properties)
 	case *types.Slice:
-		return schema{"type": "array", "items": p.input(u.Elem())}
+		return schema{"type": "array", "items": p.inputSchema(u.Elem())}
 	default:
-		return p.present(t)
+		return p.nonNullSchema(t)
 	}
 }
 
@@ -126,7 +126,7 @@ func (p *program) members(s *types.Struct) (properties map[string]schema, requir
 		case strings.Contains(options, "string"):
 			properties[name] = openapi.Typed("string")
 		case strings.Contains(options, "omit"):
-			properties[name] = p.present(f.Type())
+			properties[name] = p.nonNullSchema(f.Type())
 		default:
 			properties[name], required = p.schema(f.Type()), append(required, name)
 		}

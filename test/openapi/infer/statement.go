@@ -9,19 +9,19 @@ import (
 
 // frame is one call of a function.
 type frame struct {
-	*run
+	*analysis
 
-	outer   *frame
-	vars    map[types.Object]value
-	results []value
-	fails   bool // the last result is an error
-	failing bool // the current branch handles an error
-	left    bool // an earlier branch may have returned without an error
+	outer           *frame
+	vars            map[types.Object]value
+	results         []value
+	returnsError    bool // the last result is an error
+	inErrorBranch   bool // the current branch handles an error
+	mayHaveReturned bool // an earlier branch may have returned without an error
 }
 
 // invoke runs a function and returns its results, nil if they are unknown.
-func (r *run) invoke(fn *function, args []value) []value {
-	f, code := &frame{run: r, outer: fn.outer, vars: map[types.Object]value{}}, fn.literal
+func (r *analysis) invoke(fn *function, args []value) []value {
+	f, code := &frame{analysis: r, outer: fn.outer, vars: map[types.Object]value{}}, fn.literal
 	if d := fn.decl; d != nil {
 		code = &ast.FuncLit{Type: d.Type, Body: d.Body}
 		if d.Recv != nil {
@@ -36,7 +36,7 @@ func (r *run) invoke(fn *function, args []value) []value {
 	}
 	f.bind(code.Type.Params, args)
 	if out := code.Type.Results; out != nil {
-		f.results, f.fails = slices.Repeat([]value{{}}, out.NumFields()), isError(r.info.TypeOf(out.List[len(out.List)-1].Type))
+		f.results, f.returnsError = slices.Repeat([]value{{}}, out.NumFields()), isError(r.info.TypeOf(out.List[len(out.List)-1].Type))
 	}
 	optional := r.optional
 	r.active[code.Body] = true
@@ -68,18 +68,18 @@ func (f *frame) walk(n ast.Node) {
 		switch n := n.(type) {
 		case *ast.AssignStmt:
 			f.derivedRow(n)
-			for i, v := range f.list(n.Rhs) {
+			for i, v := range f.evalList(n.Rhs) {
 				f.assign(n.Lhs[i], v)
 			}
 		case *ast.ReturnStmt:
-			f.leave(n)
+			f.recordReturn(n)
 		case *ast.IfStmt:
 			f.walk(n.Init)
 			f.eval(n.Cond)
 			f.branch(f.testsError(n.Cond), n.Body)
 			f.branch(false, n.Else)
 		case *ast.CaseClause:
-			f.maybe(func() { f.list(n.List) })
+			f.runOptional(func() { f.evalList(n.List) })
 			f.branch(len(n.List) == 1 && f.testsError(n.List[0]), &ast.BlockStmt{List: n.Body})
 		case *ast.RangeStmt:
 			f.iterate(n)
@@ -93,18 +93,18 @@ func (f *frame) walk(n ast.Node) {
 }
 
 func (f *frame) branch(failing bool, body ast.Node) {
-	was := f.failing
-	f.failing = was || failing
-	f.maybe(func() { f.walk(body) })
-	f.failing = was
+	saved := f.inErrorBranch
+	f.inErrorBranch = saved || failing
+	f.runOptional(func() { f.walk(body) })
+	f.inErrorBranch = saved
 }
 
 // runOptional runs code that not every successful request reaches.
-func (f *frame) maybe(code func()) {
-	was := f.optional
+func (f *frame) runOptional(code func()) {
+	saved := f.optional
 	f.optional = true
 	code()
-	f.optional = was || f.left
+	f.optional = saved || f.mayHaveReturned
 }
 
 func (f *frame) iterate(loop *ast.RangeStmt) {
@@ -130,17 +130,17 @@ func (f *frame) assign(to ast.Expr, v value) {
 		if o := f.info.Defs[to]; o != nil {
 			f.vars[o] = v
 		} else if o := f.info.Uses[to]; o != nil {
-			f.scope(o).vars[o] = f.eval(to).or(v)
+			f.scope(o).vars[o] = f.eval(to).union(v)
 		}
 	case *ast.SelectorExpr:
 		owner, names = f.eval(to.X), []string{to.Sel.Name}
 	case *ast.IndexExpr:
-		owner, names = f.eval(to.X), f.eval(to.Index).texts()
+		owner, names = f.eval(to.X), f.eval(to.Index).constStrings()
 	}
 	for _, a := range owner {
 		for _, name := range names {
 			if a.fields != nil {
-				a.fields[name] = a.fields[name].or(v)
+				a.fields[name] = a.fields[name].union(v)
 			}
 		}
 	}
@@ -155,7 +155,7 @@ func (f *frame) derivedRow(s *ast.AssignStmt) {
 		}
 	}
 	if path, ok := fields["Path"].(*ast.BinaryExpr); ok && fields["Do"] != nil {
-		f.rows = append(f.rows, map[string]value{"Method": text("*"), "Path": f.eval(path.Y), "Do": f.eval(fields["Do"])})
+		f.rows = append(f.rows, map[string]value{"Method": stringValue("*"), "Path": f.eval(path.Y), "Do": f.eval(fields["Do"])})
 	}
 }
 
@@ -171,16 +171,16 @@ func (f *frame) scope(o types.Object) *frame {
 
 // recordReturn adds a return statement's values to the results, unless it certainly returns an
 // error.
-func (f *frame) leave(s *ast.ReturnStmt) {
-	results := f.list(s.Results)
-	if n := len(s.Results); f.fails && n == len(f.results) {
-		if last := s.Results[n-1]; !f.info.Types[last].IsNil() && (f.failing || f.makesError(last)) {
+func (f *frame) recordReturn(s *ast.ReturnStmt) {
+	results := f.evalList(s.Results)
+	if n := len(s.Results); f.returnsError && n == len(f.results) {
+		if last := s.Results[n-1]; !f.info.Types[last].IsNil() && (f.inErrorBranch || f.makesError(last)) {
 			return
 		}
 	}
-	f.left = f.left || !f.failing
+	f.mayHaveReturned = f.mayHaveReturned || !f.inErrorBranch
 	for i, v := range results {
-		f.results[i] = f.results[i].or(v)
+		f.results[i] = f.results[i].union(v)
 	}
 }
 

@@ -34,14 +34,14 @@ type function struct {
 
 func null() value { return value{{typ: types.Typ[types.UntypedNil]}} }
 
-func text(s string) value {
+func stringValue(s string) value {
 	return value{{typ: types.Typ[types.String], constant: constant.MakeString(s)}}
 }
 
 func stringSlice(all []string, suffix string) value {
 	slice := &atom{}
 	for _, s := range all {
-		slice.elements = append(slice.elements, text(s+suffix))
+		slice.elements = append(slice.elements, stringValue(s+suffix))
 	}
 	return value{slice}
 }
@@ -60,7 +60,7 @@ func (v value) instantiated(args *types.TypeList) value {
 	return v
 }
 
-func (v value) or(w value) value {
+func (v value) union(w value) value {
 	all := append(value{}, v...)
 	for _, a := range w {
 		if !slices.Contains(all, a) {
@@ -89,7 +89,7 @@ func (v value) as(t types.Type) value {
 }
 
 // constStrings returns the constant strings in v.
-func (v value) texts() (all []string) {
+func (v value) constStrings() (all []string) {
 	for _, a := range v {
 		if a.constant != nil && a.constant.Kind() == constant.String {
 			all = append(all, constant.StringVal(a.constant))
@@ -104,7 +104,7 @@ func (v value) field(name string) value {
 		if a.fields[name] == nil {
 			return nil
 		}
-		all = all.or(a.fields[name])
+		all = all.union(a.fields[name])
 	}
 	return all
 }
@@ -113,7 +113,7 @@ func (v value) field(name string) value {
 func (v value) element() (all value) {
 	for _, a := range v {
 		for _, e := range a.elements {
-			all = all.or(e)
+			all = all.union(e)
 		}
 	}
 	return all
