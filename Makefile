@@ -26,7 +26,7 @@ API       := $(BIN)/apidiff-$(API_AT)
 ALONE     := $(CURDIR)/scripts/alone
 MYSQL_AT  := 9.6.0
 MYSQLD    ?= $(BIN)/mysql-$(MYSQL_AT)/bin/mysqld
-RELEASES  := $(shell sed -n 's/^const releases = "\(.*\)"/\1/p' test/server/older.go)
+RELEASES  := $(shell sed -n 's/^const releases = "\(.*\)"/\1/p' test/server/releases.go)
 
 export GOFLAGS     := $(shell . scripts/goenv 2>/dev/null; echo "$$GOFLAGS")
 export CGO_ENABLED := 0
