@@ -114,7 +114,7 @@ test('a canary for one client is approved by its diff from the main version, and
   await dialog.getByRole('radio', { name: 'Some clients first' }).check();
   await dialog.getByRole('checkbox', { name: 'Number' }).check();
   await dialog.getByLabel('Number of clients').fill('31');
-  await dialog.locator('input[aria-invalid] + [role=alert]').getByText('count:31').waitFor();
+  await dialog.locator('input[aria-invalid] + [role=alert]').getByText('Enter a number no greater than 30.').waitFor();
   await dialog.getByLabel('Number of clients').fill('1');
   await dialog.getByText('Affects 1 of 30 clients').waitFor();
   await press(dialog, 'Submit for approval');
