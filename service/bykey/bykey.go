@@ -1,6 +1,6 @@
-// Package bykey works on single values of configs: it finds one in all namespaces, replaces it, and
-// copies keys from one namespace to another. It keeps nothing between calls, so that any node can
-// answer each. No answer and no error has a secret in it.
+// Package bykey implements find and replace for config values across namespaces, and copies keys
+// from one namespace to another. It is stateless, so any node can serve any request. Search
+// results, key comparisons and errors never contain secrets.
 package bykey
 
 import (
@@ -18,14 +18,14 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Why something that was found cannot be changed.
+// Reasons why a search result cannot be changed.
 const (
-	lockedRights  = "rights"  // the caller may not write the config
-	lockedSecrets = "secrets" // it has secrets that they may not see, which a change could uncover
-	lockedFormat  = "format"  // it is not read as keys
-	lockedChanged = "changed" // it is not the version that was seen
-	lockedUnsafe  = "unsafe"  // the value would not read back as it was typed
-	lockedInvalid = "invalid" // the result fails the check of contents
+	lockedRights  = "rights"  // the caller lacks write permission
+	lockedSecrets = "secrets" // a change could expose secrets that the caller may not see
+	lockedFormat  = "format"  // the content cannot be parsed into keys
+	lockedChanged = "changed" // the config changed after the caller read it
+	lockedUnsafe  = "unsafe"  // clients would not read the value as entered
+	lockedInvalid = "invalid" // the result fails content validation
 )
 
 func refusal(locked string, c Copy) error {
@@ -54,16 +54,16 @@ type Service struct {
 	admit   func(config.Key) error
 }
 
-// New returns a Service. admit refuses the configs that need an approval. Without a masker,
-// excerpts are masked by the default words.
+// New returns a Service. admit returns an error for a config that requires approval. If masker is
+// nil, excerpts are masked with the default keywords.
 func New(configs *config.Service, use *usage.Service, masker *mask.Masker, admit func(config.Key) error) *Service {
 	if masker == nil {
-		masker, _ = mask.New(mask.DefaultKeys()) // they are valid
+		masker, _ = mask.New(mask.DefaultKeys()) // the default keywords are valid
 	}
 	return &Service{configs, use, masker, admit}
 }
 
-// Copy names a version of a config, or of one of its gray copies.
+// Copy identifies one version of a config: its stable content, or its rollout if Gray is set.
 type Copy struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
@@ -76,7 +76,7 @@ func (c Copy) key() config.Key {
 	return config.Key{Tenant: config.Namespace(c.Namespace), Group: c.Group, DataID: c.DataID}
 }
 
-// compare puts a config before its gray copies.
+// compare orders copies by config, with the stable content before its rollouts.
 func (c Copy) compare(o Copy) int {
 	return cmp.Or(cmp.Compare(c.Namespace, o.Namespace), cmp.Compare(c.DataID, o.DataID), cmp.Compare(c.Group, o.Group), cmp.Compare(c.Gray, o.Gray))
 }
@@ -85,7 +85,7 @@ func maskedFor(who *bulk.Actor, k config.Key) bool {
 	return who.Secrets.Masks() && !who.Secrets.MayReveal(k)
 }
 
-// locked returns why the caller cannot change a config with this content, "" if they can.
+// lockReason returns the reason why the caller cannot change a config with this content, or "".
 func (s *Service) locked(who *bulk.Actor, k config.Key, content string) string {
 	switch {
 	case !who.Viewer.Allows(config.Resource(k), auth.Write):
@@ -96,8 +96,8 @@ func (s *Service) locked(who *bulk.Actor, k config.Key, content string) string {
 	return ""
 }
 
-// Limits in bytes: of what is searched for or put in, of the text on either side of an excerpt, and
-// of its middle.
+// Size limits in bytes: for a search or replacement value, for the context on each side of a match
+// in an excerpt, and for the match itself.
 const (
 	maxValue  = 4096
 	around    = 80
@@ -121,7 +121,8 @@ func merged(a, b []span) []span {
 	return slices.SortedFunc(slices.Values(slices.Concat(a, b)), func(x, y span) int { return cmp.Compare(x[0], y[0]) })
 }
 
-// veiled returns a part of a text with a token for each of the hidden spans, which are sorted.
+// maskRange returns text[from:to], truncated, with each hidden span replaced by the mask token.
+// hidden must be sorted.
 func veiled(text string, from, to int, hidden []span) string {
 	var b strings.Builder
 	end := min(to, from+maxMiddle+2*around)
@@ -140,7 +141,7 @@ func veiled(text string, from, to int, hidden []span) string {
 	return strings.ToValidUTF8(b.String(), "")
 }
 
-// excerpt is veiled with the rest of the line on either side.
+// excerpt is like maskRange, but includes context from the same line on both sides.
 func excerpt(text string, from, to int, hidden []span) string {
 	left, right := excerptBounds(text, from, to)
 	return strings.Trim(veiled(text, left, right, hidden), indentation)

@@ -44,7 +44,7 @@ func (s stage) actor(who auth.Viewer) *bulk.Actor {
 	}}
 }
 
-// everywhere searches a value, and chooses all hits.
+// chooseAllHits searches for a value and returns a replacement of all its hits.
 func (s stage) everywhere(who *bulk.Actor, value, with string) (*bykey.Found, *bykey.Replacement) {
 	s.t.Helper()
 	r := &bykey.Replacement{Query: keypaths.Query{Value: value}, With: with}

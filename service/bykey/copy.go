@@ -12,42 +12,46 @@ import (
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
-// Limits of a copy: its keys, and the bytes that are read for them, which is the target once for each.
+// Limits on a key copy: the number of keys, and the total bytes parsed. The target is reparsed once
+// per key.
 const (
 	maxKeys = 200
 	maxRead = 16 << 20
 )
 
-// Transfer copies keys of a config to the one of that name in another namespace.
+// Transfer is a request to copy keys from a config to its counterpart in another namespace.
 type Transfer struct {
 	Source, Target Copy
 	Paths          []string
 }
 
-// Key is a key that differs, with its values as they are written and their secrets hidden.
+// Key is a key that differs between two configs. Its values are shown as written, with secrets
+// masked.
 type Key struct {
 	Path   string  `json:"path"`
-	Source *string `json:"source"` // nil if it is missing there
+	Source *string `json:"source"` // nil if the config lacks the key
 	Target *string `json:"target"`
-	Fixed  bool    `json:"fixed"` // it cannot be copied by itself
+	Fixed  bool    `json:"fixed"` // the key cannot be copied individually
 }
 
-// Compared has the keys in which two configs differ.
+// Compared lists the keys that differ between two configs.
 type Compared struct {
 	Keys      []Key  `json:"keys"`
 	Total     int    `json:"total"`
-	Locked    string `json:"locked,omitempty"` // why there are none
+	Locked    string `json:"locked,omitempty"` // the reason why keys cannot be compared
 	SourceMD5 string `json:"sourceMd5"`
 	TargetMD5 string `json:"targetMd5"`
 }
 
-// Copied is the target before and after a Transfer, with its secrets hidden.
+// Copied is the target's content before and after a Transfer. Secrets are masked if masking is
+// enabled.
 type Copied struct {
 	Before string `json:"before"`
 	After  string `json:"after"`
 }
 
-// sides are the contents of a Transfer.
+// transferContents holds the source and target content of a Transfer. A non-empty locked is the
+// reason why keys cannot be copied.
 type sides struct{ source, target, format, typ, locked string }
 
 func (s *Service) sides(ctx context.Context, who *bulk.Actor, t *Transfer) (x sides, _ error) {
@@ -70,7 +74,7 @@ func (s *Service) sides(ctx context.Context, who *bulk.Actor, t *Transfer) (x si
 	return x, nil
 }
 
-// Compare returns the keys that a Transfer could copy, and those that only its target has.
+// Compare returns the keys that a Transfer could copy, and the keys that only its target has.
 func (s *Service) Compare(ctx context.Context, who *bulk.Actor, t *Transfer) (*Compared, error) {
 	x, err := s.sides(ctx, who, t)
 	if err != nil || x.locked != "" {
@@ -98,7 +102,7 @@ func (s *Service) valuesOf(text string) func(*span) *string {
 	}
 }
 
-// transferred returns the target's content before and after a Transfer.
+// planTransfer validates a Transfer and returns the target's content before and after it.
 func (s *Service) transferred(ctx context.Context, who *bulk.Actor, t *Transfer) (before, after string, _ error) {
 	x, err := s.sides(ctx, who, t)
 	switch {
@@ -123,7 +127,7 @@ func (s *Service) transferred(ctx context.Context, who *bulk.Actor, t *Transfer)
 	return x.target, after, nil
 }
 
-// PreviewCopy checks a Transfer, and writes nothing.
+// PreviewCopy returns the result of a Transfer without writing it.
 func (s *Service) PreviewCopy(ctx context.Context, who *bulk.Actor, t *Transfer) (*Copied, error) {
 	before, after, err := s.transferred(ctx, who, t)
 	if err != nil {
@@ -135,7 +139,8 @@ func (s *Service) PreviewCopy(ctx context.Context, who *bulk.Actor, t *Transfer)
 	return &Copied{before, after}, nil
 }
 
-// Copy makes a Transfer between the versions that were seen.
+// Copy applies a Transfer as a change set. It fails if the source or the target no longer has the
+// given MD5.
 func (s *Service) Copy(ctx context.Context, who *bulk.Actor, t *Transfer) (*config.Applied, error) {
 	k := t.Target.key()
 	if err := cmp.Or(config.CheckKey(k), who.May(config.Resource(k), auth.Write)); err != nil {

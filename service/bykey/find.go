@@ -19,42 +19,43 @@ import (
 // Limits of a search.
 const (
 	maxHits  = 1000
-	maxUsers = 50 // of one config
+	maxUsers = 50 // per config
 	maxTime  = 20 * time.Second
 )
 
-// Hit is a place in a copy. Its index there names it, for the same query and version.
+// Hit is one match in a config. Its index in Match.Hits identifies it, for the same query and
+// config version.
 type Hit struct {
 	Line    int    `json:"line"`
 	Path    string `json:"path"`
 	Snippet string `json:"snippet"`
-	Fixed   bool   `json:"fixed"` // it is no value, and cannot be replaced
+	Fixed   bool   `json:"fixed"` // the match is not a value, so it cannot be replaced
 	// Parts is the snippet split into the text before the occurrence, the occurrence, and the text after
 	// it. It is nil if the query has no Match, or if the occurrence is a secret.
 	Parts *[3]string `json:"parts,omitempty"`
 
-	discreet string // Snippet without the value that was searched for
+	discreet string // Snippet with the search value masked
 }
 
-// Match is a copy with its hits.
+// Match is a config version and its hits.
 type Match struct {
 	Copy
 
 	Hits   []Hit                  `json:"hits"`
 	Locked string                 `json:"locked,omitempty"`
-	UsedBy peers.Rows[usage.Edge] `json:"usedBy"` // of the config, the latest first
+	UsedBy peers.Rows[usage.Edge] `json:"usedBy"` // the config's clients, most recent first
 }
 
 // Found is the result of a search.
 type Found struct {
 	Items     []*Match `json:"items"`
-	Secret    bool     `json:"secret"`    // the value is a secret somewhere, and so is hidden everywhere
-	Truncated bool     `json:"truncated"` // there may be more
-	Searched  int      `json:"searched"`  // copies
-	Masked    int      `json:"masked"`    // those of them whose secrets were left out
-	Unread    int      `json:"unread"`    // copies that are encrypted, or cannot be opened
-	Since     int64    `json:"since"`     // unix ms from when on UsedBy is known
-	Partial   bool     `json:"partial"`   // UsedBy may lack somebody: a node has not answered, or had no room
+	Secret    bool     `json:"secret"`    // the value is a secret in some config, so it is masked in all results
+	Truncated bool     `json:"truncated"` // a limit was reached, so there may be more hits
+	Searched  int      `json:"searched"`  // number of config versions searched
+	Masked    int      `json:"masked"`    // number of those searched with their secrets masked
+	Unread    int      `json:"unread"`    // number of versions that are encrypted or unreadable
+	Since     int64    `json:"since"`     // start of the period that UsedBy covers, in Unix milliseconds
+	Partial   bool     `json:"partial"`   // UsedBy may be incomplete: a node did not respond or dropped data
 
 	Match string `json:"match,omitempty"` // the Match of the query; version 0.3.0 ignores it and returns none
 }
@@ -79,8 +80,9 @@ type search struct {
 	ends time.Time
 }
 
-// Find searches all copies of the configs that the caller may read, in one namespace or, if that is
-// nil, in all. Where secrets are masked for them it searches the masked text, which tells nothing of those.
+// Find searches the stable content and rollouts of all configs that the caller may read. A nil
+// tenant searches all namespaces. If the caller may not reveal a config's secrets, Find searches
+// the masked text, so that a search cannot confirm a guessed secret.
 func (s *Service) Find(ctx context.Context, who *bulk.Actor, tenant *string, q keypaths.Query) (*Found, error) {
 	if err := checkQuery(q); err != nil {
 		return nil, err
@@ -166,8 +168,8 @@ func (f *search) look(k config.Key, gray, content string) {
 	}
 }
 
-// valueSpans returns the places to hide if the value of a query is a secret. They include the
-// occurrences inside longer words.
+// valueSpans returns the ranges to mask if the search value is a secret. They include occurrences
+// inside longer words.
 func valueSpans(typ, name, text string, q keypaths.Query) (all []span) {
 	hits := keypaths.Find(typ, name, text, q, maxHits+1)
 	if q.Match != keypaths.MatchValue {
@@ -180,7 +182,8 @@ func valueSpans(typ, name, text string, q keypaths.Query) (all []span) {
 	return all
 }
 
-// addUsers asks for all namespaces at once, so that a node that does not answer is waited for once.
+// addUsers fills in UsedBy. It queries all namespaces concurrently, so that an unresponsive node
+// causes only one timeout.
 func (f *search) addUsers(ctx context.Context) {
 	reports := map[string]*usage.Report{}
 	var asking sync.WaitGroup

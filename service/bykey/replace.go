@@ -15,14 +15,14 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-// Limits of a replacement: those of one namespace are what a draft holds.
+// Limits on a replacement. The per-namespace limits match the capacity of a change request.
 const (
 	maxCopies   = 200
 	maxBytes    = 4 << 20
 	maxAllBytes = 32 << 20
 )
 
-// Chosen is a copy as it was seen, with the indexes of the hits that are to be replaced.
+// Chosen is a config version from a search result, with the indexes of the hits to replace.
 type Chosen struct {
 	Copy
 
@@ -32,28 +32,29 @@ type Chosen struct {
 	Occurrences []int `json:"occurrences,omitempty"`
 }
 
-// Replacement puts a value in the place of chosen hits of a query.
+// Replacement is a request to replace the chosen hits of a query with a new value.
 type Replacement struct {
 	Query  keypaths.Query
 	With   string
 	Chosen []Chosen
 }
 
-// Line is one change, with its secrets hidden.
+// Line is one changed line, with its secrets masked.
 type Line struct {
 	Line   int    `json:"line"`
 	Before string `json:"before"`
 	After  string `json:"after"`
 }
 
-// Change is what a replacement does to one copy.
+// Change is the effect of a replacement on one config version.
 type Change struct {
 	Copy
 
-	Lines   []Line `json:"lines"` // none if it has the new value already
+	Lines   []Line `json:"lines"` // empty if the config already has the new value
 	Problem string `json:"problem,omitempty"`
-	Review  bool   `json:"review"` // it needs an approval
-	// Outdates has the gray copies that would lack this change of the formal one, and so could not be promoted.
+	Review  bool   `json:"review"` // the change requires approval
+	// Outdates lists the rollouts that would lack this change to the stable content, and so could
+	// no longer be promoted.
 	Outdates []string `json:"outdates"`
 
 	before, after string
@@ -61,10 +62,10 @@ type Change struct {
 	edits         []keypaths.Edit
 }
 
-// Plan is what a replacement would do.
+// Plan is the preview of a replacement.
 type Plan struct {
 	Changes []*Change `json:"changes"`
-	Secret  bool      `json:"secret"` // it changes a secret, so both values are hidden everywhere
+	Secret  bool      `json:"secret"` // a secret changes, so the old and new values are masked everywhere
 }
 
 func (r *Replacement) check() error {
@@ -96,7 +97,8 @@ func (r *Replacement) check() error {
 	return nil
 }
 
-// Preview plans and checks a replacement in any number of namespaces, and writes nothing.
+// Preview validates a replacement in any number of namespaces and returns its effects, without
+// writing.
 func (s *Service) Preview(ctx context.Context, who *bulk.Actor, r *Replacement) (*Plan, error) {
 	p, err := s.plan(ctx, who, r)
 	if err != nil {
@@ -136,7 +138,8 @@ func (s *Service) plan(ctx context.Context, who *bulk.Actor, r *Replacement) (*P
 	return p, nil
 }
 
-// read returns a copy that the caller may read, nil if there is none or a client has encrypted it.
+// read checks the caller's read permission and returns a config version. It returns nil if the
+// version does not exist or a client encrypted it.
 func (s *Service) read(ctx context.Context, who *bulk.Actor, c Copy) (*config.Text, error) {
 	if err := cmp.Or(config.CheckKey(c.key()), who.May(config.Resource(c.key()), auth.Read)); err != nil {
 		return nil, err
@@ -218,7 +221,8 @@ func (s *Service) findOutdated(ctx context.Context, p *Plan, formal *Change) err
 	return nil
 }
 
-// Replace makes a replacement in one namespace as a change set, or nothing of it if a copy has a problem.
+// Replace applies a replacement in one namespace as a change set. It writes nothing if any chosen
+// config has a problem.
 func (s *Service) Replace(ctx context.Context, who *bulk.Actor, tenant string, r *Replacement) (*config.Applied, error) {
 	for _, c := range r.Chosen {
 		if c.key().Tenant != tenant {
@@ -252,12 +256,12 @@ func (s *Service) Replace(ctx context.Context, who *bulk.Actor, tenant string, r
 	return set.Apply(ctx)
 }
 
-// In reports whether a text has the old or the new value in it.
+// In reports whether text contains the old or the new value.
 func (r *Replacement) In(text string) bool {
 	return r.Query.Value != "" && strings.Contains(text, r.Query.Value) || r.With != "" && strings.Contains(text, r.With)
 }
 
-// publish writes over the version that was seen. A gray copy keeps its rule.
+// publish writes content if the config still has the MD5 in c. A rollout retains its rule.
 func (s *Service) publish(ctx context.Context, who *bulk.Actor, c Copy, content string) error {
 	p := config.Publish{Key: c.key(), Content: content, CASMD5: c.MD5, Present: true, By: who.By}
 	if c.Gray == "" {

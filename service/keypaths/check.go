@@ -15,14 +15,15 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// Fault is a place at which a client could not read a text.
+// Fault is a syntax error or warning in a config's content.
 type Fault struct {
-	Line  int // from 1; 0 if it is not known
+	Line  int // 1-based; 0 if unknown
 	Cause string
 }
 
-// Check returns the first fault of a config's text, or none. It reads YAML, JSON, properties, XML
-// and TOML by the type or else the name, and finds the marks of a merge conflict in any text.
+// Check returns the first syntax error in a config's content, or nil. It parses YAML, JSON,
+// properties, XML and TOML, as selected by the config's type or else its file extension. It detects
+// merge conflict markers in any format.
 func Check(kind, name, text string) []Fault {
 	text = strings.TrimPrefix(text, "\ufeff")
 	f := conflictMarks(text)
@@ -34,14 +35,14 @@ func Check(kind, name, text string) []Fault {
 	if f == nil {
 		return nil
 	}
-	const most = 200 // a parser may quote a whole line
+	const most = 200 // a parser error may quote a whole line
 	if len(f.Cause) > most {
 		f.Cause = strings.ToValidUTF8(f.Cause[:most], "") + "…"
 	}
 	return []Fault{*f}
 }
 
-// Warnings returns what a user should know about a text that passes Check.
+// Warnings returns non-fatal problems in content that passes Check.
 func Warnings(kind, name, text string) []Fault {
 	switch syntax(kind, name) {
 	case "json":
@@ -90,7 +91,7 @@ func checkJSON(text string) *Fault {
 func checkYAML(text string) *Fault {
 	in := yaml.NewDecoder(strings.NewReader(text))
 	for {
-		var doc yaml.Node // which expands no alias
+		var doc yaml.Node // decoding into a Node does not expand aliases
 		switch err := in.Decode(&doc); {
 		case errors.Is(err, io.EOF):
 			return misplacedTab(text)
@@ -104,7 +105,8 @@ func checkYAML(text string) *Fault {
 	}
 }
 
-// duplicateKey finds what Spring and Go refuse, and what others read in different ways.
+// findDuplicateKey reports the first duplicate mapping key. Spring and Go reject duplicates, and
+// other parsers disagree on which value wins.
 func duplicateKey(n *yaml.Node) *Fault {
 	seen := map[string]int{}
 	for i, c := range n.Content {
@@ -121,7 +123,8 @@ func duplicateKey(n *yaml.Node) *Fault {
 	return nil
 }
 
-// checkProperties finds the one thing that java.util.Properties refuses.
+// checkProperties finds a malformed \u escape, which is the only syntax that java.util.Properties
+// rejects.
 func checkProperties(text string) *Fault {
 	number, goesOn := 0, false
 	for line := range strings.Lines(text) {
@@ -141,8 +144,8 @@ func checkProperties(text string) *Fault {
 
 func checkXML(text string) *Fault {
 	in := xml.NewDecoder(strings.NewReader(text))
-	in.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // the text is decoded already
-	in.Strict = !strings.Contains(text, "<!DOCTYPE")                                    // which may declare entities
+	in.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // the text is already decoded
+	in.Strict = !strings.Contains(text, "<!DOCTYPE")                                    // a DOCTYPE may declare entities
 	for rooted := false; ; {
 		token, err := in.Token()
 		_, element := token.(xml.StartElement)
@@ -153,7 +156,7 @@ func checkXML(text string) *Fault {
 		if errors.Is(err, io.EOF) && !rooted {
 			return &Fault{1, "invalid XML: missing root element"}
 		}
-		if err != nil { // the end, or a version of XML that this reader lacks
+		if err != nil { // EOF, or an XML version that the decoder does not support
 			return nil
 		}
 	}

@@ -13,7 +13,7 @@ import (
 func TestCheck(t *testing.T) {
 	for _, x := range []struct {
 		kind, name, text string
-		line             int // 0: it is sound
+		line             int // 0 if the text is valid
 		cause            string
 	}{
 		{"", "a.yaml", "a: 1\n---\nb: ${c:d}\n", 0, ""},
@@ -41,7 +41,7 @@ func TestCheck(t *testing.T) {
 		{"html", "a.json", "{", 0, ""},
 		{"", "notes", "{ [ <", 0, ""},
 	} {
-		// As editors save it: plain, with a byte order mark, and with the line ends of Windows.
+		// Try the text as is, with a byte order mark, and with Windows line endings.
 		for _, text := range []string{x.text, "\ufeff" + x.text, strings.ReplaceAll(x.text, "\n", "\r\n")} {
 			got := keypaths.Check(x.kind, x.name, text)
 			if x.line == 0 && got != nil || x.line != 0 && (got == nil || got[0].Line != x.line || !strings.Contains(got[0].Cause, x.cause)) {

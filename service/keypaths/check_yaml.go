@@ -2,7 +2,7 @@ package keypaths
 
 import "strings"
 
-// misplacedTab finds a tab that YAML allows but SnakeYAML, the parser of Spring, rejects. SnakeYAML
+// findMisplacedTab finds a tab that YAML allows but SnakeYAML, Spring's parser, rejects. SnakeYAML
 // accepts tabs only in comments, inside scalars, and at the end of an unquoted scalar.
 func misplacedTab(text string) *Fault {
 	if !strings.Contains(text, "\t") {
@@ -38,7 +38,7 @@ type tabScanner struct {
 	at, found int
 }
 
-// syntax advances to end through text that contains no scalars.
+// scanSyntax advances to end through text that contains no scalars.
 func (s *tabScanner) syntax(end int) {
 	for ; s.at < end && s.found < 0; s.at++ {
 		switch s.text[s.at] {
@@ -54,7 +54,7 @@ func (s *tabScanner) scalar(from, to int, how style) {
 	s.syntax(from)
 	switch how {
 	case block:
-		s.syntax(s.until(from, "\r\n")) // the header
+		s.syntax(s.until(from, "\r\n")) // the block scalar's header line
 		to = s.skip(to, spaces)
 	case plain:
 		for at := from; at < to && s.found < 0; at++ {

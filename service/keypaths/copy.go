@@ -10,25 +10,26 @@ import (
 	"strings"
 )
 
-// Difference is a key that two texts do not have alike.
+// Difference is a key that has different values in two texts, or exists in only one of them.
 type Difference struct {
 	Path           string
-	Source, Target *[2]int // from where to where its value stands; nil if the key is missing
-	Fixed          bool    // Copy refuses it
+	Source, Target *[2]int // byte range of the value; nil if the key is missing
+	Fixed          bool    // Copy cannot copy this key
 }
 
-// pair is two texts of one format.
+// treePair holds the parsed source and target of a key copy. Both have the same format.
 type pair struct {
 	source, target *tree
-	from, to       map[string]*node     // their nodes by ID
-	lists          map[string]listMatch // by the ID of the list
-	exact          map[string]bool      // relaxed paths that one text has in several spellings, which then stay distinct
+	from, to       map[string]*node     // nodes of the source and the target, by ID
+	lists          map[string]listMatch // by list ID
+	exact          map[string]bool      // relaxed paths that have several spellings in one text; those spellings stay distinct
 }
 
-// propertyDocuments matches the line by which Spring divides properties into documents.
+// propertyDocumentSeparator matches the line at which Spring splits a properties file into
+// documents.
 var propertyDocuments = regexp.MustCompile(`(?m)^[#!]---\s*$`)
 
-// profile matches the keys that say when a document applies.
+// profileKey matches the Spring keys that control when a document is active.
 var profile = regexp.MustCompile(`^(?:#\d+\.)?spring\.(?:profiles$|profiles\[|config\.activate\.)`)
 
 func readPair(format, source, target string) (*pair, error) {
@@ -36,7 +37,7 @@ func readPair(format, source, target string) (*pair, error) {
 	if p.source == nil || p.target == nil || format == "xml" {
 		return nil, ErrUnread
 	}
-	// Documents are known by their position, which means nothing unless both texts have the same ones.
+	// Documents are matched by position, which is valid only if both texts have the same documents.
 	if format == "properties" && propertyDocuments.MatchString(source+"\n"+target) || !slices.Equal(p.source.documents(), p.target.documents()) {
 		return nil, ErrUnread
 	}
@@ -44,7 +45,8 @@ func readPair(format, source, target string) (*pair, error) {
 	return p, nil
 }
 
-// documents describes the documents of a text that has several.
+// documentSignature lists the roots and profile keys of a multi-document text. It returns nil for a
+// single document.
 func (t *tree) documents() (all []string) {
 	several := false
 	for _, n := range t.nodes {
@@ -58,13 +60,13 @@ func (t *tree) documents() (all []string) {
 	return all
 }
 
-// leaf reports whether a node is copied as one value.
+// isLeaf reports whether the node is copied as one value.
 func (n *node) leaf() bool { return len(n.members) == 0 || n.whole }
 
-// locked reports whether a node or anything inside it is tied.
+// containsPinned reports whether the node or any of its descendants is pinned.
 func (n *node) locked() bool { return n.tied || slices.ContainsFunc(n.members, (*node).locked) }
 
-// meaning is the same for two nodes that clients read alike.
+// canonical returns a string that is equal for two nodes if clients read the same value from them.
 func (n *node) meaning() string {
 	switch {
 	case n.style >= object:
@@ -91,8 +93,9 @@ func leaves(nodes map[string]*node) map[string]string {
 	return all
 }
 
-// Differences returns the keys in which two texts of a Format differ, in the order of the source,
-// and then those that only the target has. It returns ErrUnread if their keys cannot be matched.
+// Differences returns the keys that differ between two texts of the given Format: first in source
+// order, then the keys that only the target has. It returns ErrUnread if the keys cannot be
+// matched.
 //
 // In YAML and properties, keys match in any spelling that Spring accepts. List items match by id,
 // name or resource. A list whose items have moved and have no such identity is a single difference.
@@ -122,8 +125,9 @@ func Differences(format, source, target string) ([]Difference, error) {
 	return all, nil
 }
 
-// place returns the node of the target that gets a leaf of the source, nil if none can. missing has
-// the nodes that lead from there to the leaf, and is empty if the target has the key.
+// findDestination returns the target node that receives a source leaf, or nil if the leaf cannot be
+// copied. missing is the chain of source nodes to create under it, and is empty if the target has
+// the key.
 func (p *pair) place(leaf *node) (at *node, missing []*node) {
 	n := leaf
 	for ; n != nil && p.to[n.id] == nil; n = n.parent {
@@ -142,10 +146,12 @@ func (p *pair) place(leaf *node) (at *node, missing []*node) {
 	return at, missing
 }
 
-// Copy gives target the values that source has at these paths, and adds the keys that it lacks. All
-// else of it stays byte for byte. It returns ErrUnsafe, with the path, unless the result, read again,
-// differs by just that. It reads the target once for each path. A key of a new list item brings the
-// id, name or resource of that item with it.
+// Copy sets the given paths in target to their values in source, adding any missing keys. All other
+// bytes of target are preserved. Copying a key of a new list item also copies the item's id, name
+// or resource.
+//
+// Copy reparses the target after each path, and returns ErrUnsafe with the path if anything else
+// changed.
 func Copy(format, source, target string, paths []string) (string, error) {
 	p, err := readPair(format, source, target)
 	if err != nil {
@@ -173,7 +179,8 @@ func Copy(format, source, target string, paths []string) (string, error) {
 	return p.target.text, nil
 }
 
-// addItems creates the list items around a node that the target lacks, by copying their identities.
+// addItems creates the enclosing list items of n that the target lacks, by copying their identity
+// keys.
 func (p *pair) addItems(n *node) bool {
 	if n.parent == nil || p.to[n.id] != nil {
 		return true
@@ -197,7 +204,7 @@ func (p *pair) copy(leaf *node) bool {
 	var s splice
 	if len(missing) > 0 {
 		s = t.insertion(at, p.position(at, missing[0]), missing, p.value(leaf, at.flow))
-		delete(want, at.id) // if it was empty
+		delete(want, at.id) // an empty container is no longer a leaf
 	} else {
 		s = p.overwrite(at, leaf)
 	}

@@ -116,7 +116,8 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// generator writes and reads texts with libraries that know nothing of the code under test.
+// generator writes and parses random texts with libraries that are independent of the code under
+// test.
 type generator struct {
 	*rand.Rand
 
@@ -192,7 +193,7 @@ func (g generator) replaces(text string) {
 	g.t.Helper()
 	q, with, want := keypaths.Query{Value: "old", Match: []string{keypaths.MatchValue, keypaths.MatchSubstring}[g.IntN(2)]}, "n"+g.value(), g.read(text)
 	if g.format == "properties" {
-		with = strings.ReplaceAll(with, "😀", "") // the library does not join surrogates, as Java does
+		with = strings.ReplaceAll(with, "😀", "") // unlike Java, the library does not join surrogate pairs
 	} else if g.IntN(2) == 0 {
 		with = strings.TrimSpace(g.value()) + "1"
 	}
@@ -253,7 +254,7 @@ func TestXMLReadsBackAsTyped(t *testing.T) {
 	}
 }
 
-// FuzzEdit looks for a text that makes a reader panic, or that is changed beyond what was chosen.
+// FuzzEdit checks that no text makes a parser panic, and that Copy changes only the chosen key.
 func FuzzEdit(f *testing.F) {
 	for _, text := range []string{"a: &x [old, {b: 'old'}]\nc: *x\nd: >-\n  old\n---\n? e\n: !!str\n", `{"a":["old",{}]}`, "a=old\\\n b\nc", "<a b='old'>old</a>"} {
 		f.Add(text, "a: {b: 1}\n")

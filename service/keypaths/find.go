@@ -18,25 +18,26 @@ const (
 	MatchWord = "word"
 )
 
-// Query finds values. With both Key and Value, it finds Value under the keys that match.
+// Query searches a config by key, by value, or both. With both, it finds Value under the keys that
+// match Key.
 type Query struct {
-	Key   string // a part of the path, in any spelling that Spring accepts
-	Value string // a part of the value, exactly; "" is the whole value of the key
+	Key   string // a substring of the path, in any spelling that Spring accepts
+	Value string // an exact substring of the value; "" selects the key's whole value
 	Match string // MatchValue, MatchSubstring or MatchWord
 }
 
-// Hit is a place that a Query has found.
+// Hit is one match of a Query. From and To are byte offsets in the text.
 type Hit struct {
 	From, To int
-	Path     string // "" in a comment, and in a text without keys
-	Fixed    bool   // it is no value, and so cannot be replaced
+	Path     string // empty in a comment, or if the text has no keys
+	Fixed    bool   // the match is not a value, so it cannot be replaced
 
 	node *node
-	at   occurrence // in the value of node, or in the text if node is nil
+	at   occurrence // offsets in node's value, or in the text if node is nil
 }
 
-// Find returns the first hits in a config's text, at most so many. It also finds a value that is
-// written with escapes, or over several lines.
+// Find returns up to limit hits in a config's content. It also finds values that are written with
+// escapes or across several lines.
 func Find(kind, name, text string, q Query, most int) []Hit {
 	if !q.possible(text) {
 		return nil
@@ -44,7 +45,7 @@ func Find(kind, name, text string, q Query, most int) []Hit {
 	return q.find(parse(syntax(kind, name), text), text, most)
 }
 
-// possible spares most texts the parser.
+// mayMatch is a cheap prefilter that avoids parsing most texts.
 func (q Query) possible(text string) bool {
 	if q.Value != "" {
 		return strings.Contains(text, q.Value) || strings.ContainsAny(text, `\&%`) || strings.ContainsAny(q.Value, " '")
@@ -68,8 +69,8 @@ func (q Query) matchesKey(s string) (matches, respelled bool) {
 	return key != "" && strings.Contains(foldKey(s), key), true
 }
 
-// find returns hits in the order of the text. Keys in another spelling come last, so that the other
-// hits have the same indexes as in version 0.3.0.
+// find returns hits in text order. Keys in another spelling come last, so that the other hits have
+// the same indexes as in version 0.3.0.
 func (q Query) find(t *tree, text string, most int) []Hit {
 	if t == nil && q.Key != "" {
 		return q.inLines(text, most)
@@ -118,8 +119,8 @@ func (q Query) inNode(t *tree, n *node, most int) (hits []Hit) {
 	return hits
 }
 
-// locate returns where occurrences in the value of a node are written in the text. It returns nil
-// if escapes or line breaks make that uncertain.
+// locate maps occurrences in a node's decoded value to byte ranges in the text. It returns nil if
+// escapes or line breaks make the mapping uncertain.
 func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 	raw := t.text[n.from:n.to]
 	var part, spelled string
@@ -141,7 +142,7 @@ func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 	return places
 }
 
-// inLines finds the lines that name a key, in a text whose keys are not known.
+// findInLines finds the lines that contain q.Key, for a text that cannot be parsed into keys.
 func (q Query) inLines(text string, most int) []Hit {
 	var hits, others []Hit
 	at := 0
@@ -172,7 +173,8 @@ func (q Query) inLine(line string, at int) (hits []Hit) {
 	return hits
 }
 
-// outside finds the value where it is in none of the nodes that were found.
+// findOutsideNodes finds the occurrences of q.Value outside the nodes in found, such as in comments
+// and keys.
 func (q Query) outside(t *tree, text string, found []Hit, most int) (hits []Hit) {
 	for _, o := range q.occurrences(text) {
 		for len(found) > 0 && found[0].node.to <= o.from {
@@ -189,7 +191,7 @@ func (t *tree) inComment(at int) bool {
 	if t.format == "json" {
 		return t.bare[at] != t.text[at]
 	}
-	from := 0 // the end of the last value before it
+	from := 0 // the end of the last value before at
 	for _, n := range t.nodes {
 		if n.start <= at && len(n.members) == 0 {
 			from = n.to

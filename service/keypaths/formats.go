@@ -14,8 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// properties reads a text as java.util.Properties does, except that escapes stay as they
-// are.
+// addProperties adds the entries of a properties file. Escapes are not decoded.
 func (k keys) properties(text string) bool {
 	var line strings.Builder
 	for raw := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
@@ -81,7 +80,7 @@ func (k keys) value(path string, v any, depth int) bool {
 	}
 	switch v := v.(type) {
 	case map[string]any:
-		for _, name := range slices.Sorted(maps.Keys(v)) { // sorted, as two names may have the same path
+		for _, name := range slices.Sorted(maps.Keys(v)) { // sorted, because two names can yield the same path
 			if !k.value(below(path, name), v[name], depth+1) {
 				return false
 			}
@@ -123,8 +122,8 @@ func (k keys) yaml(text string) bool {
 	}
 }
 
-// node reads a node of YAML. An alias is a value by itself: what it refers to has its own
-// keys, and repeating that may multiply the size.
+// addYAMLNode adds the keys under a YAML node. An alias is stored as a value and not expanded: its
+// anchor has its own keys, and expansion could multiply the size.
 func (k keys) node(path string, n *yaml.Node, depth int) bool {
 	if depth > maxDepth {
 		return false
@@ -153,8 +152,8 @@ func (k keys) node(path string, n *yaml.Node, depth int) bool {
 	}
 }
 
-// scalar reads a value. A document that is a text without any key is not a YAML config,
-// and an empty one has no keys.
+// addYAMLScalar adds a scalar. A first document that is a bare scalar is not a YAML config, unless
+// it is empty.
 func (k keys) scalar(path string, n *yaml.Node) bool {
 	if path == "" {
 		return n.ShortTag() == "!!null"

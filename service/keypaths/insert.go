@@ -12,7 +12,7 @@ type splice struct {
 	raw      string
 }
 
-// eol returns the line ending of the first line.
+// eol returns the line ending of the first line, or "\n" if there is none.
 func (t *tree) eol() string {
 	switch rest := t.text[t.until(0, "\r\n"):]; {
 	case strings.HasPrefix(rest, "\r\n"):
@@ -23,7 +23,8 @@ func (t *tree) eol() string {
 	return "\n"
 }
 
-// value returns a node of the source as the target can take it: in one line.
+// inlineValue formats a source node on one line, for insertion into the target. flow reports
+// whether the destination is inside brackets.
 func (p *pair) value(n *node, flow bool) string {
 	raw := p.source.text[n.from:n.to]
 	switch oneLine := n.style != block && !strings.ContainsAny(raw, "\r\n"); {
@@ -52,7 +53,8 @@ func (n *node) brackets(members []string) string {
 	return "[" + strings.Join(members, ", ") + "]"
 }
 
-// overwrite replaces a value of the target with a value or a whole list of the source.
+// overwrite returns the splice that replaces the target node at with the source node n, which is a
+// scalar or a whole list.
 func (p *pair) overwrite(at, n *node) splice {
 	s, t := p.source, p.target
 	switch {
@@ -85,9 +87,9 @@ func reindent(raw, from, to, eol string) string {
 	return strings.Join(lines, eol)
 }
 
-// position returns the index that a new member gets in a node of the target. A list item that is
+// insertionIndex returns the index of a new member within a target node. A list item that is
 // matched by identity goes before the same item as in the source, because the order of routes and
-// rules matters. Anything else goes last.
+// rules matters. Any other member goes last.
 func (p *pair) position(in, member *node) int {
 	if in.style == list && p.lists[in.id].key != "" {
 		siblings := member.parent.members
@@ -100,7 +102,8 @@ func (p *pair) position(in, member *node) int {
 	return len(in.members)
 }
 
-// insertion adds the missing nodes to another node, as its member with the given index.
+// insertBlock returns the splice that adds the chain of missing nodes to in, at the given member
+// index.
 func (t *tree) insertion(in *node, index int, missing []*node, value string) splice {
 	eol, end := t.eol(), len(t.text)
 	switch {
@@ -114,7 +117,7 @@ func (t *tree) insertion(in *node, index int, missing []*node, value string) spl
 	const step = 2
 	var b strings.Builder
 	for i, n := range missing {
-		if i == 0 || missing[i-1].name != "" { // what follows a dash stays in its line
+		if i == 0 || missing[i-1].name != "" { // a node after a dash stays on the dash's line
 			b.WriteString(eol + strings.Repeat(" ", in.column+i*step))
 		} else {
 			b.WriteString(" ")

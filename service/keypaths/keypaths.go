@@ -1,6 +1,6 @@
-// Package keypaths reads the formats of configs. It finds their faults, compares two versions
-// by their keys, independent of the order of lines, white space and comments, and changes single
-// values without writing the rest again.
+// Package keypaths parses config formats into key paths such as a.b[0].c. It checks syntax, and
+// compares two versions by key, ignoring line order, white space and comments. It also finds,
+// replaces and copies single values while preserving the rest of the text.
 package keypaths
 
 import (
@@ -10,8 +10,7 @@ import (
 	"strings"
 )
 
-// Limits of what is read as keys: bytes of a text, number of keys, levels of nesting, and
-// bytes of the path to a key.
+// Parsing limits: text size in bytes, number of keys, nesting depth, and key path length in bytes.
 const (
 	MaxText  = 1 << 20
 	MaxKeys  = 20_000
@@ -19,17 +18,17 @@ const (
 	maxPath  = 1024
 )
 
-// ErrUnread is returned for a text that cannot be read as keys: it has another format, is
-// invalid, or too large.
+// ErrUnread means that a text cannot be parsed into keys because it is invalid, too large or in an
+// unsupported format.
 var ErrUnread = errors.New("the content cannot be parsed into keys")
 
-// Changes has the paths of keys that differ, sorted.
+// Changes holds the sorted paths of the keys that differ between two versions.
 type Changes struct {
 	Added, Removed, Changed []string
 }
 
-// Format returns how the text of a config is read, "" if it has no keys. It depends on
-// the type, or on the ending of the name if the type does not decide it.
+// Format returns a config's key-value format: "yaml", "properties", "json", or "" for any other. If
+// the config's type is empty or "text", the extension of its name decides.
 func Format(kind, name string) string {
 	switch kind = strings.ToLower(kind); kind {
 	case "yaml", "properties", "json":
@@ -47,11 +46,11 @@ func Format(kind, name string) string {
 	return ""
 }
 
-// ending returns what follows the last dot of a name, in lower case.
+// extension returns the file extension of name, in lower case and without the dot.
 func ending(name string) string { return strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")) }
 
-// Compare returns by which keys after differs from before, both in the same Format. It
-// returns ErrUnread if one of them cannot be read as keys.
+// Compare returns the keys that differ between before and after, which have the given Format. It
+// returns ErrUnread if either text cannot be parsed into keys.
 func Compare(format, before, after string) (Changes, error) {
 	old, err := flatten(format, before)
 	if err != nil {
@@ -101,17 +100,17 @@ func flatten(format, text string) (map[string]string, error) {
 	return k, nil
 }
 
-// keys has the values of a text by their paths. Each value is preceded by its kind, so
-// that the number 1 and the text "1" differ.
+// valuesByPath maps key paths to values. JSON and YAML values are prefixed with their type, so that
+// the number 1 and the string "1" differ.
 type keys map[string]string
 
-// put stores a value. It returns false if there are too many.
+// put stores a value. It returns false if there are too many keys or the path is too long.
 func (k keys) put(path, value string) bool {
 	k[path] = value
 	return len(k) <= MaxKeys && len(path) <= maxPath
 }
 
-// below returns the path of a member.
+// joinPath returns the path of the member name under path.
 func below(path, name string) string {
 	if path == "" {
 		return name

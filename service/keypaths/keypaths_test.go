@@ -88,7 +88,7 @@ func TestFormat(t *testing.T) {
 	}
 }
 
-// FuzzCompare: whatever it is, a text equals itself.
+// FuzzCompare checks that every text equals itself.
 func FuzzCompare(f *testing.F) {
 	for _, s := range []string{"a: 1\n---\nb: [1, {c: *x}]", "a=1\\\nb", `{"a":[{},[]]}`, "? a\n: &x b\n"} {
 		f.Add(s)

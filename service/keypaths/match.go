@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-// relaxed returns a path in the form in which Spring compares keys: maxPoolSize, max-pool-size and
+// relaxedPath normalizes a path as Spring's relaxed binding does: maxPoolSize, max-pool-size and
 // MAX_POOL_SIZE are equal. Text in brackets is literal.
 func relaxed(path string) string {
 	bracketed := false
@@ -30,15 +30,15 @@ func withoutIndexes(path string) string { return listIndex.ReplaceAllString(path
 // identityKeys returns the keys that can identify a list item, in order of preference.
 func identityKeys() []string { return []string{"id", "name", "resource"} }
 
-// listMatch says how the items of a source list correspond to those of the target list. The zero
-// value matches them by position.
+// listMatch describes how the items of a source list correspond to the items of the target list.
+// The zero value matches them by position.
 type listMatch struct {
 	key     string         // the key that identifies an item
 	numbers map[string]int // a number for each value of that key, starting at 1
 	whole   bool           // the items cannot be matched, so the list is copied as one value
 }
 
-// match assigns IDs to the nodes of both texts, so that corresponding nodes have the same ID.
+// matchNodes assigns IDs to the nodes of both texts, so that corresponding nodes have the same ID.
 func (p *pair) match() {
 	p.lists, p.exact = map[string]listMatch{}, map[string]bool{}
 	for _, t := range []*tree{p.source, p.target} {
@@ -66,7 +66,7 @@ func (p *pair) match() {
 	}
 }
 
-// index returns the nodes of a text by ID. Of two nodes with the same ID, the later one counts.
+// index returns a tree's nodes by ID. If two nodes have the same ID, the later one wins.
 func (p *pair) index(t *tree) map[string]*node {
 	all := make(map[string]*node, len(t.nodes))
 	for _, n := range t.nodes {
@@ -74,13 +74,13 @@ func (p *pair) index(t *tree) map[string]*node {
 			continue
 		}
 		n.whole = n.style == list && p.lists[n.id].whole
-		n.tied = n.tied || all[n.id] != nil && n.style != property // parsers disagree on which one counts
+		n.tied = n.tied || all[n.id] != nil && n.style != property // parsers disagree on which duplicate wins
 		all[n.id] = n
 	}
 	return all
 }
 
-// idOf returns "" for a node inside a list whose items are not matched.
+// idOf returns the ID of n, or "" if n is inside a list whose items are not matched.
 func (p *pair) idOf(n *node) string {
 	prefix, name := "$", n.path
 	if n.parent != nil {
@@ -167,7 +167,7 @@ func summaries(items []*node) []itemSummary {
 	return all
 }
 
-// shifted reports whether the same position may hold unrelated items in two lists.
+// isShifted reports whether the same position may hold unrelated items in two lists.
 func shifted(source, target []itemSummary) bool {
 	inTarget := map[string]bool{}
 	for _, item := range target {
@@ -183,8 +183,8 @@ func shifted(source, target []itemSummary) bool {
 	return false
 }
 
-// lockShiftedProperties prevents copying the keys of a shifted list in properties, where the
-// position of an item is part of each key.
+// pinShiftedProperties prevents copying the keys of a shifted list in a properties file, where an
+// item's position is part of each key.
 func (p *pair) lockShiftedProperties() {
 	target := propertyLists(p.target)
 	for name, items := range propertyLists(p.source) {

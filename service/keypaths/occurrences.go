@@ -82,8 +82,8 @@ func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
 	return fields
 }
 
-// spell returns a replacement as it must be written at this occurrence of old. It returns false if
-// the field cannot hold the replacement.
+// encodeReplacement returns the replacement as it must be written at this occurrence of old. It
+// returns false if the URL field cannot hold the replacement.
 func (o occurrence) spell(old, with string) (string, bool) {
 	f := o.field
 	if !f.encoded {
@@ -189,12 +189,14 @@ func encodedOccurrences(s, value string, fields []urlField) (all []occurrence) {
 	return all
 }
 
-// isWordChar excludes Chinese characters, because Chinese has no spaces between words.
+// isWordChar reports whether c can be part of a word. Chinese characters are excluded, because
+// Chinese has no spaces between words.
 func isWordChar(c rune) bool {
 	return c == '_' || unicode.IsDigit(c) || unicode.IsLetter(c) && !unicode.Is(unicode.Han, c)
 }
 
-// wordChars returns the test for characters that continue a value. A colon continues an IPv6 address.
+// wordCharFunc returns the predicate for characters that extend value into a longer word. A colon
+// extends an IPv6 address.
 func wordChars(value string) func(rune) bool {
 	if addr, err := netip.ParseAddr(value); err == nil && addr.Is6() {
 		return func(c rune) bool { return c == ':' || isWordChar(c) }

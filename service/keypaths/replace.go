@@ -17,13 +17,15 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// ErrUnsafe is returned for a change after which a client would read anything else than was asked for.
+// ErrUnsafe means that a change was rejected because clients would not read exactly the requested
+// result.
 var ErrUnsafe = errors.New("the change cannot be applied safely")
 
-// Edit says that the bytes From to To of a text became NewFrom to NewTo of the next one.
+// Edit records that the bytes From..To of the old text became the bytes NewFrom..NewTo of the new
+// text.
 type Edit struct{ From, To, NewFrom, NewTo int }
 
-// syntax is Format for all that have a syntax.
+// syntaxOf is like Format, but also recognizes XML, TOML and HTML.
 func syntax(kind, name string) string {
 	if kind = strings.ToLower(kind); kind == "" || kind == "text" {
 		kind = ending(name)
@@ -31,12 +33,14 @@ func syntax(kind, name string) string {
 	return map[string]string{"yaml": "yaml", "yml": "yaml", "json": "json", "properties": "properties", "xml": "xml", "toml": "toml", "html": "html"}[kind]
 }
 
-// harmless matches what needs no quoting in any syntax.
+// safeUnquoted matches values that need no quoting in any format.
 var harmless = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
 
-// Replace puts a value in the place of the hits with these indexes, which ascend. All other bytes
-// stay, except for the quotes that the value needs. Inside a URL, the value is percent-encoded. It
-// returns ErrUnsafe unless the result, parsed again, differs by exactly that.
+// Replace replaces the chosen hits of q with a new value. chosen holds ascending indexes into the
+// result of Find. All other bytes are preserved, except for quotes that the value needs. Inside a
+// URL, the value is percent-encoded.
+//
+// Replace reparses the result, and returns ErrUnsafe if anything else changed.
 func Replace(kind, name, text string, q Query, chosen []int, with string) (string, []Edit, error) {
 	format := syntax(kind, name)
 	t := parse(format, text)
@@ -67,8 +71,8 @@ func Replace(kind, name, text string, q Query, chosen []int, with string) (strin
 	return b.String(), edits, nil
 }
 
-// selectHits returns the chosen hits in the order of the text, grouped by value. It returns nil if
-// one of them does not exist or cannot be replaced.
+// selectHits returns the chosen hits in text order, grouped by node. It returns nil if a chosen hit
+// does not exist or cannot be replaced.
 func selectHits(hits []Hit, chosen []int) (groups [][]Hit) {
 	for k, i := range chosen {
 		switch {
@@ -137,7 +141,8 @@ func (t *tree) rewrite(n *node, all []occurrence, old, with string) (splice, boo
 	return splice{n.from, n.to, t.written(n)}, true
 }
 
-// written returns the whole value of a node, in its style if that can hold it.
+// formatValue returns the source text for a node's value. It preserves the node's style if that
+// style can represent the value, and otherwise uses double quotes.
 func (t *tree) written(n *node) string {
 	raw := t.escaped(n.style, n.value)
 	switch n.style {
@@ -159,9 +164,9 @@ func (t *tree) written(n *node) string {
 }
 
 var (
-	// literal matches booleans and decimal numbers.
+	// boolOrNumber matches booleans and decimal numbers.
 	literal = regexp.MustCompile(`^(?:true|false|-?(?:0|[1-9]\d{0,17})(?:\.\d+)?)$`)
-	// oldYAML matches the scalars that are not strings in YAML 1.1, which Spring reads.
+	// yaml11NonString matches the scalars that are not strings in YAML 1.1, which Spring reads.
 	oldYAML = regexp.MustCompile(`^(?i:y|n|yes|no|on|off|=|<<|\d{4}-\d\d?-\d\d?(?:[t ]+\d\d?:\d\d:\d\d.*)?|` +
 		`[-+]?(?:0x[\da-f_]+|0b[01_]+|(?:\d[\d_]*(?::[0-5]?\d)*(?:\.[\d_]*)?|\.[\d_]+)(?:e[-+]?\d+)?))$`)
 )
@@ -172,16 +177,16 @@ func printsAsTyped(raw string) bool {
 	if !strings.Contains(raw, ".") {
 		return raw != "-0"
 	}
-	number, _ := strconv.ParseFloat(raw, 64) // it matches literal
+	number, _ := strconv.ParseFloat(raw, 64) // raw matches boolOrNumber
 	size := math.Abs(number)
 	return strconv.FormatFloat(number, 'f', -1, 64) == strings.TrimSuffix(raw, ".0") && (size == 0 || size >= 1e-3 && size < 1e7)
 }
 
-// means reports whether raw, in the place of a node, is read as its value.
+// decodesToValue reports whether raw, written at the position of n, would be parsed as n.value.
 func (t *tree) means(n *node, raw string) bool {
 	switch {
 	case n.style == block || n.style == cdata:
-		return true // only the whole text can tell
+		return true // only reparsing the whole text can verify these
 	case n.style == markup:
 		return html.UnescapeString(raw) == n.value
 	case n.style == property:
@@ -198,7 +203,7 @@ func (t *tree) means(n *node, raw string) bool {
 	return yaml.Unmarshal([]byte(raw), &doc) == nil && len(doc.Content) == 1 && doc.Content[0].ShortTag() == strTag && doc.Content[0].Value == n.value
 }
 
-// escaped returns a part of a value as a style writes it.
+// escape escapes a part of a value for the given style.
 func (t *tree) escaped(s style, value string) string {
 	switch s {
 	case single:
@@ -207,7 +212,7 @@ func (t *tree) escaped(s style, value string) string {
 		return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "'", "&apos;").Replace(value)
 	case double:
 		return backslashed(value, `"\`, false)
-	case property: // a text in ASCII may be read as Latin-1
+	case property: // keep an ASCII file ASCII, because Java may read it as Latin-1
 		return backslashed(value, `\`, !strings.ContainsFunc(t.text, func(c rune) bool { return c > unicode.MaxASCII }))
 	default:
 		return value
@@ -219,7 +224,7 @@ func backslashed(value, special string, ascii bool) string {
 	for _, c := range value {
 		switch {
 		case strings.ContainsRune(special, c):
-			b = append(b, '\\', byte(c)) //nolint:gosec // it is ASCII
+			b = append(b, '\\', byte(c)) //nolint:gosec // c is ASCII
 		case c == '\n':
 			b = append(b, `\n`...)
 		case unicode.IsControl(c), strings.ContainsRune("\u2028\u2029\ufeff\ufffe\uffff", c), ascii && c > unicode.MaxASCII:

@@ -20,7 +20,7 @@ const (
 	strTag = "!!str"
 )
 
-// style is how a node is written.
+// style is the syntax in which a node is written. The scalar styles come before alias.
 type style uint8
 
 const (
@@ -36,39 +36,39 @@ const (
 	list
 )
 
-// node is a value, or what holds values, with its place in the text.
+// node is a scalar, alias, object or list, with its byte offsets in the text.
 type node struct {
 	path     string
-	name     string // its key as it is written
-	start    int    // of the key, or of the value if it has none
-	from, to int    // of the value
+	name     string // the key as written, including quotes
+	start    int    // offset of the key, or of the value if there is no key
+	from, to int    // byte range of the value
 	style    style
-	tag      string // the type of a value, as YAML calls it
-	value    string // as a client reads it
-	gap      string // what must stand before a value where none is written yet
+	tag      string // the value's YAML type tag, such as !!str
+	value    string // the decoded value
+	gap      string // separator to insert before a new value if the key has none
 
 	parent  *node
 	members []*node
-	flow    bool // its members stand between brackets
-	column  int  // of its members, if they do not
-	merges  bool // it takes members from an anchor
-	tied    bool // other keys depend on it, or it has more to it than its value
+	flow    bool // the members are written in brackets
+	column  int  // indentation of the members, unless flow is set
+	merges  bool // the mapping has a YAML merge key (<<)
+	tied    bool // unsafe to copy or overwrite, such as an anchor, alias, tagged value or duplicate
 
-	id    string // equal for corresponding nodes of a pair; "" inside a list that is copied whole
-	whole bool   // it is a list that is copied as one value
+	id    string // equal for corresponding nodes of a treePair; "" inside a list that is copied whole
+	whole bool   // the node is a list that is copied as one value
 }
 
 func (n *node) scalar() bool { return n.style < alias }
 
-// tree has the nodes of a text in the order in which they begin. Unlike keys it knows where
-// each one stands, so that it can be changed without writing the rest again.
+// tree holds the nodes of a text in source order. Unlike valuesByPath, it records their offsets, so
+// that one value can be edited without reformatting the rest.
 type tree struct {
 	format, text string
 	bare         string // for JSON, the text with spaces instead of comments
 	nodes        []*node
 }
 
-// parse returns nil for a text that cannot be read as keys.
+// parse returns the tree of a text, or nil if the text cannot be parsed into keys.
 func parse(format, text string) *tree {
 	read := map[string]func(*tree, int) bool{"yaml": (*tree).yaml, "json": (*tree).json, "properties": (*tree).properties, "xml": (*tree).xml}[format]
 	t := &tree{format: format, text: text}
@@ -78,7 +78,7 @@ func parse(format, text string) *tree {
 	return t
 }
 
-// add returns false if there are too many nodes.
+// add appends a node. It returns false if there are too many nodes or the path is too long.
 func (t *tree) add(n *node) bool {
 	if t.nodes = append(t.nodes, n); n.parent != nil {
 		n.parent.members = append(n.parent.members, n)
@@ -86,12 +86,12 @@ func (t *tree) add(n *node) bool {
 	return len(t.nodes) <= 2*MaxKeys && len(n.path) <= maxPath
 }
 
-// skip returns the first offset from at on that has none of these bytes.
+// skip returns the offset of the first byte at or after at that is not in set.
 func (t *tree) skip(at int, set string) int {
 	return len(t.text) - len(strings.TrimLeft(t.text[at:], set))
 }
 
-// until returns the first offset from at on that has one of these bytes, or else the end.
+// until returns the offset of the first byte at or after at that is in set, or the text's length.
 func (t *tree) until(at int, set string) int {
 	if i := strings.IndexAny(t.text[at:], set); i >= 0 {
 		return at + i
@@ -103,7 +103,7 @@ func (t *tree) lineStart(at int) int { return strings.LastIndexAny(t.text[:at], 
 
 func element(of *node) string { return of.path + "[" + strconv.Itoa(len(of.members)) + "]" }
 
-// skipBare is like skip, but also skips JSON comments.
+// skipUncommented is like skip, but treats JSON comments as spaces.
 func (t *tree) skipBare(at int, set string) int {
 	return len(t.bare) - len(strings.TrimLeft(t.bare[at:], set))
 }
@@ -116,7 +116,7 @@ func (t *tree) json(begin int) bool {
 	in.UseNumber()
 	return t.jsonValue(func() (json.Token, int, int) {
 		from := t.skipBare(begin+int(in.InputOffset()), spaces+",:")
-		token, _ := in.Token() // the text is valid
+		token, _ := in.Token() // the text was validated above
 		return token, from, begin + int(in.InputOffset())
 	}, &node{}, 0)
 }
@@ -211,10 +211,10 @@ func unescaped(raw string) string {
 
 var attribute = regexp.MustCompile(`([^\s=]+)\s*=\s*("[^"]*"|'[^']*')`)
 
-// xml reads the texts of elements as a.b, and their attributes as a.b@c.
+// parseXML adds element content under paths such as a.b, and attributes under paths such as a.b@c.
 func (t *tree) xml(begin int) bool {
 	in := xml.NewDecoder(strings.NewReader(t.text[begin:]))
-	in.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // the text is decoded already
+	in.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // the text is already decoded
 	in.Strict = !strings.Contains(t.text, "<!DOCTYPE")
 	for open, ok := []string{""}, true; ok; {
 		from := begin + int(in.InputOffset())

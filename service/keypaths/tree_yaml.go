@@ -10,11 +10,12 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// yamlReader finds the places of YAML's nodes, of which the parser tells only line and column.
+// yamlReader computes the byte offsets of YAML nodes, for which the parser reports only a line and
+// a column.
 type yamlReader struct {
 	*tree
 
-	at, line, column int // a cursor; nodes come in the order of the text
+	at, line, column int // the cursor; it only moves forward
 	aliased          map[*yaml.Node]bool
 }
 
@@ -48,7 +49,7 @@ func (r *yamlReader) noteAliases(y *yaml.Node) {
 	}
 }
 
-// offset moves the cursor to a node.
+// seek advances the cursor to y and returns its byte offset.
 func (r *yamlReader) offset(y *yaml.Node) int {
 	for r.at < len(r.text) && (r.line < y.Line || r.line == y.Line && r.column < y.Column) {
 		c, size := utf8.DecodeRuneInString(r.text[r.at:])
@@ -60,8 +61,8 @@ func (r *yamlReader) offset(y *yaml.Node) int {
 	return r.at
 }
 
-// behind returns the first offset from at on that is neither in set nor in a word that begins with
-// one of words, nor in a comment.
+// skipTrivia advances from at past comments, bytes in set, and words that start with a byte in
+// prefixes, such as anchors and tags. It returns the new offset.
 func (r *yamlReader) behind(at int, set, words string) int {
 	for at = r.skip(at, set); at < len(r.text); at = r.skip(at, set) {
 		switch c := r.text[at]; {
@@ -142,7 +143,7 @@ func (r *yamlReader) scalar(y *yaml.Node, n *node) bool {
 		return r.quoted(n, '\'')
 	case y.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
 		n.style, n.to = block, r.until(n.from, "\r\n")
-		n.tied = n.tied || strings.Contains(r.text[n.from:n.to], "#") // the comment would go with the value
+		n.tied = n.tied || strings.Contains(r.text[n.from:n.to], "#") // replacing the value would drop the header's comment
 	}
 	for word := range strings.FieldsFuncSeq(y.Value, func(c rune) bool { return strings.ContainsRune(spaces, c) }) {
 		at := r.skip(n.to, spaces)
@@ -154,7 +155,8 @@ func (r *yamlReader) scalar(y *yaml.Node, n *node) bool {
 	return true
 }
 
-// quoted finds the end of a value in quotes.
+// scanQuoted sets n.to to the end of a quoted scalar, and reports whether it found the closing
+// quote.
 func (r *yamlReader) quoted(n *node, quote byte) bool {
 	for at := n.from + 1; r.text[n.from] == quote && at < len(r.text); at++ {
 		switch {

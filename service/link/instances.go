@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// Instance is an instance of a service. The kind of its key says whether it is ephemeral.
+// Instance is a service instance. Key.Kind distinguishes ephemeral from persistent instances.
 type Instance struct {
 	Key              transfer.Key
 	Weight           float64
@@ -18,7 +18,7 @@ type Instance struct {
 	Metadata         map[string]string
 }
 
-// Registry has the instances of a side.
+// Registry reads and writes the instances of one side.
 type Registry interface {
 	Instances(ctx context.Context, namespace string) ([]Instance, error)
 	Register(ctx context.Context, in Instance) error
@@ -26,31 +26,32 @@ type Registry interface {
 	Renew(ctx context.Context, in Instance) error
 }
 
-// census is the ephemeral instances of a side.
+// inventory classifies the ephemeral instances of one side.
 type census struct {
-	own     map[transfer.Key]Instance // the healthy ones that its clients have registered
-	mirrors map[transfer.Key]Instance // of the other side
-	strays  map[transfer.Key]Instance // mirrors that the rules do not carry; they may be another link's
-	others  map[transfer.Key]bool     // as own, for what the rules do not carry
+	own     map[transfer.Key]Instance // selected, healthy instances that the side's own clients registered
+	mirrors map[transfer.Key]Instance // selected mirrors of the other side's instances
+	strays  map[transfer.Key]Instance // mirrors that the rules do not select; they may belong to another link
+	others  map[transfer.Key]bool     // like own, but not selected by the rules
 	unseen  []Difference
 }
 
-// step is a difference between instances, with the call that ends it, or nil if that has to wait.
+// mirrorStep is an instance difference and the call that fixes it. do is nil if the fix must wait.
 type step struct {
 	in  Instance
 	do  func(context.Context, Instance) error
 	why string
 }
 
-// mirrorer mirrors ephemeral instances. It knows its mirrors by their marks, and by its state.
+// mirrorer mirrors ephemeral instances. It recognizes its mirrors by their origin metadata and from
+// the state file. Its arrays are indexed by side.
 type mirrorer struct {
 	*Link
 
 	spaces  []string
-	heard   [2]time.Time                  // when a side was last listed
-	renewed [2]time.Time                  // when the mirrors at a side were
-	orphans [2]map[transfer.Key]time.Time // mirrors at a side, since when their origin does not list them
-	mine    [2]map[transfer.Key]bool      // the mirrors that it keeps at a side, as the state has them
+	heard   [2]time.Time                  // time of the last successful listing
+	renewed [2]time.Time                  // time of the last mirror heartbeats
+	orphans [2]map[transfer.Key]time.Time // for each stale mirror, when it was first found stale
+	mine    [2]map[transfer.Key]bool      // the mirrors that this link manages, as recorded in the state file
 }
 
 func newMirrorer(l *Link) *mirrorer {
@@ -118,7 +119,8 @@ func (m *mirrorer) list(ctx context.Context, side int) (*census, error) {
 	return c, nil
 }
 
-// mirrorOf returns the mirror of an instance. Its long time-outs keep it when this process dies.
+// mirrorOf returns the mirror of an instance. Long heartbeat timeouts keep the mirror registered if
+// this process dies.
 func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
 	meta, timeout := map[string]string{}, m.timeout()
 	maps.Copy(meta, in.Metadata)
@@ -127,8 +129,8 @@ func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
 	return in
 }
 
-// plan returns the steps for the mirrors at a side, and how many are right. origin is nil if
-// the other side has not answered.
+// plan returns the steps that update the mirrors on a side, and the number of mirrors that are up
+// to date. origin is nil if the other side did not respond.
 func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int) {
 	if origin == nil {
 		if time.Since(m.heard[1-side]) < m.rules.Hold {
@@ -138,12 +140,12 @@ func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int
 		origin = &census{}
 	}
 	stale := maps.Clone(here.mirrors)
-	for k, in := range here.strays { // no link wants one whose original is gone
+	for k, in := range here.strays { // remove our own, and any whose original no longer exists
 		if m.mine[side][k] || m.feeds(side) && origin.others != nil && !origin.others[k] {
 			stale[k] = in
 		}
 	}
-	served := map[transfer.Key]bool{} // services that have an instance here without the stale mirrors
+	served := map[transfer.Key]bool{} // services that have an instance on this side other than stale mirrors
 	for k, in := range here.own {
 		if in.Enabled {
 			served[k.As(transfer.Service, "")] = true
@@ -155,7 +157,7 @@ func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int
 		}
 		delete(stale, k)
 		want, has := m.mirrorOf(in, 1-side), here.mirrors[k]
-		if has.Healthy && has.Enabled && float32(has.Weight) == float32(want.Weight) && maps.Equal(has.Metadata, want.Metadata) { // r-nacos keeps 32 bits
+		if has.Healthy && has.Enabled && float32(has.Weight) == float32(want.Weight) && maps.Equal(has.Metadata, want.Metadata) { // r-nacos stores weights as float32
 			served[k.As(transfer.Service, "")] = true
 			same++
 			continue
@@ -165,8 +167,9 @@ func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int
 	return append(steps, m.retire(side, stale, served)...), same
 }
 
-// retire removes a mirror when the second listing in a row lacks its original. The last ones of
-// a service wait longer: a server that has restarted is empty until its clients return.
+// planRemovals removes a mirror once it is stale in two consecutive listings. The last mirrors of a
+// service wait for the grace period, because a restarted server is empty until its clients
+// reconnect.
 func (m *mirrorer) retire(side int, stale map[transfer.Key]Instance, served map[transfer.Key]bool) (steps []*step) {
 	orphans := map[transfer.Key]time.Time{}
 	for k, in := range stale {
@@ -186,7 +189,8 @@ func (m *mirrorer) retire(side int, stale map[transfer.Key]Instance, served map[
 	return steps
 }
 
-// apply takes the steps at a side, and renews its other mirrors if they are due.
+// apply executes the steps on a side, and sends heartbeats for the side's other mirrors if they are
+// due.
 func (m *mirrorer) apply(ctx context.Context, side int, here *census, steps []*step) error {
 	if m.state == nil {
 		return nil

@@ -7,14 +7,15 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// kinds returns the durable kinds that the link carries.
+// replicatedKinds returns the durable kinds that the link replicates.
 func (l *Link) kinds() []transfer.Kind {
 	return slices.DeleteFunc(append(transfer.Durable(), transfer.Governing), func(k transfer.Kind) bool {
 		return l.rules.selection(k) == nil || !slices.Contains(l.sides[from].Kinds, k) || l.obstacle(k) != ""
 	})
 }
 
-// obstacle says why a kind that the source has cannot be carried, "" if it can.
+// unsupportedReason returns the reason why a kind of the source cannot be replicated, or "" if it
+// can.
 func (l *Link) obstacle(k transfer.Kind) string {
 	const accounts = "users, roles and permissions: "
 	switch src, dst := l.sides[from], l.sides[to]; {
@@ -24,9 +25,9 @@ func (l *Link) obstacle(k transfer.Kind) string {
 		return accounts + "the Pharos API does not return password hashes (use --from-db or a backup to copy them)"
 	case k.IsAccount() && len(l.rules.Namespaces) > 0:
 		return accounts + "they are copied only when all namespaces are selected"
-	case k.IsAccount() && dst.Anonymous: // the first administrator would lock the link out
+	case k.IsAccount() && dst.Anonymous: // creating the first administrator would lock the link out
 		return accounts + "copying them requires logging in to the target as an administrator"
-	case k.IsSetting() && !dst.Pharos: // Nacos would fix the kind of the service
+	case k.IsSetting() && !dst.Pharos: // on Nacos, a write would fix the service as ephemeral or persistent
 		return "service and cluster settings: they can only be written to a Pharos target"
 	case !slices.Contains(dst.Kinds, k):
 		return "records of kind " + string(k) + ": the target does not support them"
@@ -34,7 +35,7 @@ func (l *Link) obstacle(k transfer.Kind) string {
 	return ""
 }
 
-// Limits says, for people, what the link does not carry although the rules ask for it.
+// Limits returns human-readable descriptions of the data that the link does not replicate.
 func (l *Link) Limits() []string {
 	src, dst := l.sides[from], l.sides[to]
 	all := slices.Clone(src.Limits)

@@ -1,10 +1,11 @@
-// Package link keeps two servers equal, for a migration or between data centres.
+// Package link keeps two servers in sync, for a migration or for replication between data centers.
+// Each server is a side of the link.
 //
-// Durable records are merged three ways, against the digest that both sides last had. So a copy
-// is not copied back, a deletion is told from a creation, and no clocks are compared. Listings
-// only say which records to read: what is written rests on reads of the record itself.
+// Durable records use a three-way merge against the digest that both sides last shared. This
+// prevents echoes, distinguishes deletions from creations, and needs no clocks. Listings only
+// select the records to read. Every write is based on reads of the record itself.
 //
-// Ephemeral instances belong to the server that their client talks to. The other side gets
+// Ephemeral instances belong to the server that their client connects to. The other side gets
 // mirrors, which are marked with their origin and are never mirrored again.
 package link
 
@@ -23,68 +24,71 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// ErrDown marks the errors that concern a whole side. They end a round; others concern one record.
+// ErrDown marks an error that affects a whole side, and aborts the current sync round. Other errors
+// affect only one record.
 var ErrDown = errors.New("unavailable")
 
-// Source has durable records. It is safe for concurrent use, as is a Registry.
+// Source reads durable records. A Source or a Registry must be safe for concurrent use.
 type Source interface {
 	Namespaces(ctx context.Context) ([]string, error)
-	// List may return more than it is asked for.
+	// List may also return entries outside the requested namespaces and kinds.
 	List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error)
-	// Get returns nil only if the source has said that there is no such record.
+	// Get returns a nil record and no error only if the source confirms that the record does not
+	// exist.
 	Get(ctx context.Context, k transfer.Key) (transfer.Record, error)
 	History(ctx context.Context, k transfer.Key) ([]transfer.Version, error)
 }
 
-// Side is one end of a link.
+// Side is one of the two servers of a link.
 type Side struct {
 	Source
 
 	Name      string
 	Product   string
-	Put       func(context.Context, transfer.Change) error // nil if it is read-only
-	Registry  Registry                                     // nil if it has no instances
-	Beat      time.Duration                                // how often its mirrors need a heartbeat
-	Kinds     []transfer.Kind                              // the durable ones that it has
-	Lacks     []string                                     // fields that it has not
-	BetaOnly  bool                                         // it shows no other gray releases
-	NoTOML    bool                                         // it stores the type toml as text
-	Partial   bool                                         // what it lacks has not been deleted
-	Pharos    bool                                         // it takes history and accounts, and its reads are linearizable
-	Anonymous bool                                         // it is called without a login
-	Limits    []string                                     // what it cannot give, for people
+	Put       func(context.Context, transfer.Change) error // nil if the side is read-only
+	Registry  Registry                                     // nil if the side has no instances
+	Beat      time.Duration                                // heartbeat interval for mirrors on this side
+	Kinds     []transfer.Kind                              // supported durable kinds
+	Lacks     []string                                     // unsupported record fields
+	BetaOnly  bool                                         // the API exposes no rollouts other than beta releases
+	NoTOML    bool                                         // the side stores the config type toml as text
+	Partial   bool                                         // the data is incomplete, so a missing record is not a deletion
+	Pharos    bool                                         // the side accepts history and accounts, and its reads are linearizable
+	Anonymous bool                                         // the link does not log in
+	Limits    []string                                     // human-readable descriptions of data that the side cannot export
 
-	Identity func() persistence.Identity        // of its stores at the last List; nil if it tells none
-	Count    func(context.Context) (int, error) // of the instances in all namespaces; nil if Namespaces lists all that have one
+	Identity func() persistence.Identity        // identifies the side's stores as of the last List; nil if unsupported
+	Count    func(context.Context) (int, error) // counts the instances in all namespaces; nil if Namespaces already covers them
 }
 
-// The indexes of the sides.
+// Indexes of the source and the target in per-side arrays.
 const (
 	from = 0
 	to   = 1
 )
 
-// parallel is how many records are worked on at once.
+// maxParallel limits the number of records that are processed concurrently.
 const parallel = 8
 
-// Link joins two sides.
+// Link synchronizes two sides.
 type Link struct {
 	rules Rules
 	sides [2]*Side
-	state *State // nil only compares
+	state *State // nil in compare-only mode
 	log   *slog.Logger
 
 	mu     sync.Mutex // guards the following fields
 	status Status
-	parts  [2]outcome // of records and of instances
+	parts  [2]outcome // latest results for records (0) and instances (1)
 }
 
-// New returns a link. Without a state it compares and writes nothing.
+// New returns a Link. If state is nil, the link only compares and never writes.
 func New(source, target *Side, rules Rules, state *State, log *slog.Logger) *Link {
 	return &Link{rules: rules, sides: [2]*Side{source, target}, state: state, log: log}
 }
 
-// Once copies until nothing is left to write, or compares once.
+// Once runs a one-time sync, repeating until nothing is left to write. In compare-only mode it
+// compares once.
 func (l *Link) Once(ctx context.Context) error {
 	const rounds = 10 // a source that keeps changing must not keep the command running
 	m := newMerger(l)
@@ -107,10 +111,11 @@ func (l *Link) Once(ctx context.Context) error {
 	return out.err
 }
 
-// Run follows both sides until ctx ends. Mirrors stay, so that consumers do not notice a restart.
+// Run syncs continuously until ctx is canceled. It leaves mirrors registered, so that callers do
+// not notice a restart.
 func (l *Link) Run(ctx context.Context) {
 	rounds := []func(context.Context) outcome{newMerger(l).round}
-	if l.mirrors() { // apart, so that instances do not wait for a long copy
+	if l.mirrors() { // a separate loop, so that a long copy does not delay instances
 		rounds = append(rounds, newMirrorer(l).round)
 	}
 	var wg sync.WaitGroup
@@ -131,7 +136,8 @@ func (l *Link) mirrors() bool {
 	return l.rules.Mirror && l.rules.Services != nil && l.sides[from].Registry != nil && l.sides[to].Registry != nil
 }
 
-// namespaces returns the chosen namespaces, or else the known ones and those of the sides that answer.
+// namespaces returns the namespaces that the rules select. If the rules select all, it returns
+// known plus the namespaces of the sides that respond.
 func (l *Link) namespaces(ctx context.Context, known []string) ([]string, [2]error) {
 	if len(l.rules.Namespaces) > 0 {
 		return l.rules.Namespaces, [2]error{}
@@ -142,7 +148,7 @@ func (l *Link) namespaces(ctx context.Context, known []string) ([]string, [2]err
 	return slices.Compact(all), errs
 }
 
-// both asks the two sides at once.
+// callBoth calls fetch for both sides concurrently, and prefixes each error with the side's name.
 func both[T any](l *Link, ask func(side int) (T, error)) (out [2]T, errs [2]error) {
 	var wg sync.WaitGroup
 	for i, s := range l.sides {
@@ -156,7 +162,8 @@ func both[T any](l *Link, ask func(side int) (T, error)) (out [2]T, errs [2]erro
 	return out, errs
 }
 
-// each calls do for all items, until one finds a side down.
+// forEachParallel calls do for all items concurrently. It stops at ErrDown or when ctx is canceled,
+// and ignores other errors.
 func each[T any](ctx context.Context, items []T, do func(T) error) error {
 	g, running := errgroup.WithContext(ctx)
 	g.SetLimit(parallel)

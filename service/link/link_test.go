@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// memory is a server with faults. Tests change it between rounds.
+// fakeServer is an in-memory server with injectable faults. Tests modify it between rounds.
 type memory struct {
 	mu        sync.Mutex // guards the maps
 	configs   map[string]string
@@ -119,7 +119,8 @@ func linked(t *testing.T, direction, conflict string, fn func(pair)) {
 	})
 }
 
-// settles runs the link as a new process does, and checks x on both sides and the differences.
+// syncAndExpect runs the link as a new process would, and checks "x on a|x on b|number of
+// differences".
 func (p pair) settles(want string) {
 	p.t.Helper()
 	_ = p.Once(p.t.Context())
@@ -192,13 +193,14 @@ func TestAWipedServerDeletesNothing(t *testing.T) {
 		clear(p.a.configs)
 		p.settles("|1|3")
 		p.a.set("y", "1")
-		p.settles("|1|2") // what was held stays held
+		p.settles("|1|2") // deletions on hold stay on hold
 		p.rules.MaxDeletions = 3
 		p.settles("||0")
 	})
 }
 
-// Whatever fails, a side never has its own configs changed, and in the end the other has them.
+// Under any faults, the link never changes a side's own configs, and eventually copies them to the
+// other side.
 func TestRandomFaults(t *testing.T) {
 	for seed := range uint64(4) {
 		linked(t, Both, Manual, func(p pair) {
@@ -265,20 +267,20 @@ func TestMirrors(t *testing.T) {
 }
 
 func TestAnotherStoreDeletesNothing(t *testing.T) {
-	for _, limit := range []int{0, 1, 100} { // a limit that stood before is no decision
+	for _, limit := range []int{0, 1, 100} { // a limit that was set earlier does not confirm the deletions
 		linked(t, Both, FromWins, func(p pair) {
 			id := persistence.Identity{Embedded: "log", Rows: "first"}
 			p.rules.MaxDeletions, p.sides[from].Identity = limit, func() persistence.Identity { return id }
 			p.a.configs = map[string]string{"x": "1", "y": "1", "z": "1"}
 			p.settles("1|1|0")
-			id = persistence.Identity{} // as an older node answers
+			id = persistence.Identity{} // an older node reports no identity
 			p.settles("1|1|0")
 			id.Rows = "second"
 			p.a.set("x", "")
 			p.settles("|1|1")
 			p.settles("|1|1")
 			if limit != 1 {
-				p.a.set("y", "") // the new store had it, so this is a deletion
+				p.a.set("y", "") // the new store had y, so this is a real deletion
 				p.settles("|1|1")
 			}
 			p.rules.MaxDeletions = 2

@@ -8,8 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// identify holds the records of a store whose place another one has taken: what that one lacks,
-// nobody has deleted. An identity that is not known says nothing, as in a rolling upgrade.
+// checkIdentity detects that a side's data store was replaced, and puts deletions of its records on
+// hold: a record that the new store lacks was lost, not deleted. An empty identity, which occurs
+// during a rolling upgrade, is ignored.
 func (m *merger) identify(side *Side) error {
 	if m.state == nil || side.Identity == nil {
 		return nil
@@ -20,7 +21,7 @@ func (m *merger) identify(side *Side) error {
 	if err != nil || now == old {
 		return err
 	}
-	stored, err := m.state.load() // also those that the present rules do not carry
+	stored, err := m.state.load() // includes records that the current rules do not select
 	if err != nil {
 		return err
 	}
@@ -47,7 +48,8 @@ func storeOf(k transfer.Key, id persistence.Identity) string {
 	return id.Rows
 }
 
-// missing returns the items that a side has lost or deleted, and whether these are all that it had.
+// missingItems returns the items that a side has lost or deleted, and whether no other synced
+// records remain.
 func (m *merger) missing() (all []*item, emptied bool) {
 	emptied = true
 	for k, it := range m.items {
@@ -55,16 +57,17 @@ func (m *merger) missing() (all []*item, emptied bool) {
 		case it.verdict == doomed:
 			all = append(all, it)
 		case it.Base == "" || k.Kind.IsSetting():
-		case !listed && it.verdict == unsettled: // else failed reads would let a loss pass in portions
+		case !listed && it.verdict == unsettled: // count failed reads too, or a large loss could pass the limit in small batches
 			all = append(all, it)
-		case listed && !k.Kind.IsAccount(): // a new server has an administrator, too
+		case listed && !k.Kind.IsAccount(): // accounts do not count, because a new server also has an administrator
 			emptied = false
 		}
 	}
 	return all, emptied
 }
 
-// deletions returns the doomed items that are not held. Too many at once are held from then on.
+// allowedDeletions returns the pending deletions that are not on hold. If a round has too many
+// deletions, it puts all of them on hold until an operator confirms them.
 func (m *merger) deletions() (map[transfer.Kind][]*item, error) {
 	missing, emptied := m.missing()
 	limit, tooMany := m.rules.MaxDeletions, m.rules.tooMany(len(missing), emptied)

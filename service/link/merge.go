@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// merge reads one record from both sides and writes the side that is behind.
+// merge reads one record from both sides and updates the outdated side.
 func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, error) {
 	now, errs := both(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
 	if err := cmp.Or(errs[:]...); err != nil {
@@ -34,7 +34,7 @@ func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, 
 		return v, nil
 	case m.state == nil:
 		return unsettled, nil
-	case now[winner] == nil && it.stamps[winner] != "": // the listing and the read must agree
+	case now[winner] == nil && it.stamps[winner] != "": // delete only if the listing and the read agree
 		return unsettled, nil
 	case now[winner] == nil && !mayDelete:
 		return doomed, nil
@@ -42,7 +42,7 @@ func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, 
 	return written, m.write(ctx, it, now, winner)
 }
 
-// digest returns that of what both sides can hold of a record.
+// digest returns the digest of the parts of a record that both sides can store.
 func (m *merger) digest(r transfer.Record) string {
 	if r["type"] == "toml" && (m.sides[from].NoTOML || m.sides[to].NoTOML) {
 		r = maps.Clone(r)
@@ -51,10 +51,12 @@ func (m *merger) digest(r transfer.Record) string {
 	return r.Digest(m.ignored...)
 }
 
-// health is the field that a persistent instance has where its server does not check it.
+// healthField is the field that a persistent instance has if its server does not run a health check
+// for it.
 const health = "healthy"
 
-// comparableHealth leaves out the health if one side checks it by itself.
+// comparableHealth removes healthField if only one side has it, because the other side runs its own
+// health check.
 func comparableHealth(now [2]transfer.Record) [2]transfer.Record {
 	for i, r := range now {
 		if other := now[1-i]; r[health] != "" && other != nil && other[health] == "" {
@@ -65,8 +67,9 @@ func comparableHealth(now [2]transfer.Record) [2]transfer.Record {
 	return now
 }
 
-// withHealth returns the ancestor for records whose health has begun to count, which is no change
-// of theirs. The target's may be left over from a check, so if both are unchanged the source's counts.
+// rebaseHealth updates an ancestor whose digest was computed without healthField, so that the
+// field's appearance is not treated as a change. If both records are otherwise unchanged, the
+// source wins, because the target's health may be left over from a check.
 func (m *merger) withHealth(a ancestor, now [2]transfer.Record) ancestor {
 	for _, r := range []transfer.Record{now[to], now[from]} {
 		if r[health] != "" && r.Digest(slices.Concat(m.ignored, []string{health})...) == a.Base {
@@ -77,7 +80,7 @@ func (m *merger) withHealth(a ancestor, now [2]transfer.Record) ancestor {
 	return a
 }
 
-// advance returns the ancestor after a read that has found these digests.
+// advanceAncestor returns the new ancestor after a read has found the given digests.
 func (m *merger) advance(a ancestor, has [2]string) ancestor {
 	if has[from] == has[to] {
 		return ancestor{Base: has[from]}
@@ -90,10 +93,12 @@ func (m *merger) advance(a ancestor, has [2]string) ancestor {
 	return a
 }
 
-// decide returns the side whose value counts if the verdict is written.
+// decide returns the verdict for a record that differs. If the verdict is written, winner is the
+// side to copy from.
 func (m *merger) decide(it *item, has [2]string) (winner int, _ verdict) {
 	kind := it.key.Kind
-	// Servers drop the settings of an empty service by themselves, so absence says nothing there.
+	// Servers discard the settings of an empty service automatically, so missing settings are not a
+	// deletion.
 	twoWay := m.rules.selection(kind).Direction == Both && m.sides[from].Put != nil && !kind.IsSetting()
 	switch {
 	case !twoWay && has[from] == "" && (it.Base == "" || m.sides[from].Partial || kind.IsSetting()):
@@ -113,7 +118,7 @@ func (m *merger) decide(it *item, has [2]string) (winner int, _ verdict) {
 	return from, unsettled
 }
 
-// describe says how two records differ, without their values.
+// describe explains how two records differ, without revealing their values.
 func (m *merger) describe(now [2]transfer.Record) string {
 	var fields []string
 	for i, r := range now {
@@ -171,7 +176,8 @@ func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, wi
 	}
 	it.why = "was just copied to " + dst.Name
 	if !dst.Pharos || it.key.Kind.IsNaming() {
-		// Neither a stale read nor a value that the server has mangled may pass for a new change.
+		// Read the record back, so that a stale read or a value that the server altered is not
+		// mistaken for a new change.
 		if r, err := dst.Get(ctx, it.key); err != nil || m.digest(r) != sent {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// The metadata that keep a mirror without heartbeats.
+// Nacos metadata keys that set how long an instance survives without heartbeats.
 const (
 	beatTimeout   = "preserved.heart.beat.timeout"
 	deleteTimeout = "preserved.ip.delete.timeout"
@@ -17,10 +17,10 @@ const (
 
 func (m *mirrorer) timeout() string { return strconv.FormatInt(m.rules.Hold.Milliseconds(), 10) }
 
-// feeds reports whether the rules want mirrors at a side.
+// mirrorsTo reports whether the rules mirror instances to a side.
 func (m *mirrorer) feeds(side int) bool { return side == to || m.rules.Services.Direction == Both }
 
-// recall reads, once, which mirrors the link has left at the sides.
+// loadManaged loads the link's mirrors from the state file, on the first successful call only.
 func (m *mirrorer) recall() error {
 	for i, side := range m.sides {
 		if m.mine[i] != nil {
@@ -35,7 +35,8 @@ func (m *mirrorer) recall() error {
 	return nil
 }
 
-// withMine adds the namespaces that have mirrors of the link, which the rules may have dropped.
+// withManagedNamespaces adds the namespaces that contain this link's mirrors, which the rules may
+// no longer select.
 func (m *mirrorer) withMine(spaces []string) []string {
 	all := slices.Clone(spaces)
 	for _, mine := range m.mine {
@@ -47,7 +48,8 @@ func (m *mirrorer) withMine(spaces []string) []string {
 	return slices.Compact(all)
 }
 
-// remember notes the mirrors at a side that the link answers for, before the steps are taken.
+// saveManaged records the mirrors that the link manages on a side. It runs before the steps are
+// executed.
 func (m *mirrorer) remember(side int, here *census, steps []*step) error {
 	now := map[transfer.Key]bool{}
 	for k := range here.mirrors {
@@ -70,9 +72,9 @@ func (m *mirrorer) remember(side int, here *census, steps []*step) error {
 	return nil
 }
 
-// remarked gives a mirror of the link the mark that somebody has edited away. A provider that has
-// moved to its address differs by the time-outs. The mirror counts as unhealthy, so that it is
-// registered again.
+// restoreOrigin restores the origin metadata of a managed mirror if a user has edited it. The
+// timeouts distinguish a mirror from a real provider at the same address. The result is marked
+// unhealthy, so that the mirror is registered again.
 func (m *mirrorer) remarked(side int, in Instance) Instance {
 	origin := m.sides[1-side].Name
 	if !m.mine[side][in.Key] || in.Metadata[naming.MetaOrigin] == origin || in.Metadata[beatTimeout] != m.timeout() || in.Metadata[deleteTimeout] != m.timeout() {

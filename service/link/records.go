@@ -14,42 +14,42 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// verdict is what the last look at a record has found.
+// verdict is the result of the last merge of a record.
 type verdict uint8
 
 const (
-	unsettled verdict = iota // it is read in every round
+	unsettled verdict = iota // not in sync; reread in every round
 	absent
 	equal
 	kept
 	written
-	doomed // to be deleted, once the deletions of the round are counted
+	doomed // to be deleted if the round's deletions are within the limit
 )
 
-// item is a key that either side lists or the state has.
+// item is the sync state of a record that is listed by either side or stored in the state file.
 type item struct {
 	ancestor
 
 	key      transfer.Key
 	listed   bool
-	stamps   [2]string // in the listings of this round
-	read     [2]string // the stamps when it was last read
+	stamps   [2]string // each side's stamp in this round's listings
+	read     [2]string // the stamps at the last read
 	readAt   time.Time
 	verdict  verdict
 	why      string
-	refusals int // in a row
+	refusals int // consecutive failed merges
 }
 
-// merger keeps the durable records equal.
+// merger synchronizes the durable records.
 type merger struct {
 	*Link
 
 	kinds   []transfer.Kind
 	ignored []string
 	items   map[transfer.Key]*item
-	spaces  int               // that the last round has looked at
-	unknown []Difference      // those of them that neither side has
-	hints   map[string]string // for these, by their ids
+	spaces  int               // number of namespaces in the last round
+	unknown []Difference      // selected namespaces that neither side has
+	hints   map[string]string // advice for unknown namespaces, by ID
 }
 
 func newMerger(l *Link) *merger {
@@ -66,7 +66,7 @@ func (m *merger) round(ctx context.Context) outcome {
 	if out.err = m.list(ctx); out.err != nil {
 		return out
 	}
-	out.rest = min(3*time.Since(out.began), 10*time.Second) // Nacos lists configs with their contents
+	out.rest = min(3*time.Since(out.began), 10*time.Second) // listing is expensive, because Nacos includes config content
 	due := m.due()
 	for _, kind := range m.kinds {
 		if out.err = m.mergeAll(ctx, due[kind], false); out.err != nil {
@@ -97,7 +97,7 @@ func (m *merger) round(ctx context.Context) outcome {
 	return out
 }
 
-// list brings the items up to date with the listings of both sides.
+// refreshItems updates the items from the listings of both sides.
 func (m *merger) list(ctx context.Context) (err error) {
 	if m.items == nil {
 		if m.items, err = m.state.load(); err != nil {
@@ -137,8 +137,8 @@ func (m *merger) list(ctx context.Context) (err error) {
 	return err
 }
 
-// orphan reports whether k is a role that Nacos has kept of a deleted user. A later user of
-// that name would inherit it.
+// isOrphanedRole reports whether k is a role binding that Nacos retained for a deleted user. If it
+// were copied, a new user with that name would inherit it.
 func (m *merger) orphan(k transfer.Key) bool {
 	if k.Kind != transfer.Role || strings.HasPrefix(k.Part, "LDAP_") {
 		return false
@@ -147,8 +147,8 @@ func (m *merger) orphan(k transfer.Key) bool {
 	return user == nil || user.stamps[from] == ""
 }
 
-// due returns the items to read: those that have changed or differ, and some of the others in
-// turn, as the listings of Nacos do not show every change.
+// dueItems returns the items to read in this round: all that changed or differ, plus a rotating
+// sample of the others, because Nacos listings do not reveal every change.
 func (m *merger) due() map[transfer.Kind][]*item {
 	const audited, notWithin = 20, 5 * time.Second
 	const attempts, backOff = 3, 30 * time.Second

@@ -12,46 +12,47 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// The directions.
+// Replication directions.
 const (
 	Forward = "forward"
 	Both    = "both"
 )
 
-// The rules for a record that has changed on both sides.
+// Conflict policies, for a record that has changed on both sides.
 const (
 	FromWins = "from"
 	ToWins   = "to"
-	Manual   = "manual" // both stay, and are a difference
+	Manual   = "manual" // keep both values and report a difference
 )
 
-// Selection chooses configs or services.
+// Selection selects the configs, services or records to replicate, and their direction.
 type Selection struct {
 	Direction string   `yaml:"direction"`
-	Match     []string `yaml:"match"` // patterns of GROUP/NAME; none is all
+	Match     []string `yaml:"match"` // GROUP/NAME patterns; empty selects all
 }
 
-// Rules say what a link carries, and how.
+// Rules configures what a link replicates, and how.
 type Rules struct {
-	Namespaces   []string      `yaml:"namespaces"` // none is all
-	Configs      *Selection    `yaml:"configs"`    // nil is none, as for the next
+	Namespaces   []string      `yaml:"namespaces"` // empty selects all
+	Configs      *Selection    `yaml:"configs"`    // a nil Selection selects nothing
 	Services     *Selection    `yaml:"services"`
-	Records      *Selection    `yaml:"records"` // cards, intentions and objectives, between two Pharos
+	Records      *Selection    `yaml:"records"` // catalog entries, intentions and objectives; both sides must be Pharos
 	Conflict     string        `yaml:"conflict"`
-	MaxDeletions int           `yaml:"maxDeletions"` // 0 is the default: see tooMany
+	MaxDeletions int           `yaml:"maxDeletions"` // per round; 0 uses the defaults of tooManyDeletions
 	Interval     time.Duration `yaml:"interval"`
-	Grace        time.Duration `yaml:"grace"` // before the last mirrors of a service are removed
-	Hold         time.Duration `yaml:"hold"`  // of mirrors without word from their origin
+	Grace        time.Duration `yaml:"grace"` // grace period before the last mirrors of a service are removed
+	Hold         time.Duration `yaml:"hold"`  // how long mirrors survive while their origin is unreachable
 
 	Accounts, History, Mirror bool `yaml:"-"`
 }
 
-// Defaults returns the default times.
+// Defaults returns Rules with the default durations.
 func Defaults() Rules {
 	return Rules{Interval: time.Second, Grace: 10 * time.Second, Hold: time.Hour}
 }
 
-// Settle checks the rules and spells the namespaces as keys do.
+// Settle normalizes and validates the rules. It sorts the namespaces, and converts "public" to ""
+// as in transfer.Key.
 func (r *Rules) Settle() error {
 	for i, id := range r.Namespaces {
 		if id == service.NamespaceID("") {
@@ -65,7 +66,7 @@ func (r *Rules) Settle() error {
 	return errors.Join(all...)
 }
 
-// Check calls fail for each fault of the rules, with the path of its key in their YAML.
+// Check calls fail for each validation error, with the YAML path of the invalid key.
 func (r *Rules) Check(fail func(cause string, path ...string)) {
 	if r.Configs == nil && r.Services == nil && r.Records == nil {
 		fail("nothing to replicate; specify configs, services or records, each with a direction")
@@ -109,7 +110,7 @@ func (s *Selection) matches(k transfer.Key) bool {
 	})
 }
 
-// selection returns what is carried of a kind, nil if nothing.
+// selection returns the Selection for a kind, or nil if the kind is not replicated.
 func (r *Rules) selection(k transfer.Kind) *Selection {
 	switch {
 	case k.IsConfig():
@@ -131,7 +132,8 @@ func (r *Rules) selects(k transfer.Key) bool {
 	return s != nil && s.matches(k) && (len(r.Namespaces) == 0 || slices.Contains(r.Namespaces, k.Namespace))
 }
 
-// tooMany reports whether so many deletions at once look like a server that has lost its data.
+// tooManyDeletions reports whether the number of deletions in one round suggests that a server has
+// lost its data.
 func (r *Rules) tooMany(deletions int, emptied bool) bool {
 	const usual, few = 20, 2
 	if r.MaxDeletions > 0 {

@@ -15,31 +15,33 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// ancestor is what a link remembers of a record.
+// ancestor is the persistent sync state of a record: the common ancestor for the three-way merge.
 type ancestor struct {
-	Base string `json:"base,omitempty"` // the digest that both sides last had
+	Base string `json:"base,omitempty"` // the digest that both sides last shared
 
-	// A write is noted before it is sent. Otherwise a copy whose answer was lost would look
-	// like a creation, and return to a side that has deleted the record since.
-	SentTo string `json:"sentTo,omitempty"` // the name of the side
-	Sent   string `json:"sent,omitempty"`   // the digest
+	// A write is recorded before it is sent. Otherwise a copy whose response was lost would look
+	// like a creation, and be copied back to a side that has since deleted the record.
+	SentTo string `json:"sentTo,omitempty"` // name of the destination side
+	Sent   string `json:"sent,omitempty"`   // digest of the sent record
 
 	hold
 }
 
-// hold keeps a record from being deleted. It ends when both sides have the record alike.
+// hold blocks the deletion of a record. It is cleared when both sides agree on the record.
 type hold struct {
 	Held  bool `json:"held,omitempty"`
-	Limit int  `json:"limit,omitempty"` // of deletions at that time: only another one is a decision
+	Limit int  `json:"limit,omitempty"` // MaxDeletions when the hold began; only a different value confirms the deletion
 }
 
-// State is the file in which a link keeps digests. One process at a time has it open.
+// State is a link's state file, which stores record digests, store identities and mirrors. Only one
+// process can open it at a time.
 type State struct {
 	db     *bbolt.DB
 	bucket []byte
 }
 
-// OpenState opens the state of the link between two sides, which is the same in both directions.
+// OpenState opens the state file for the sides named a and b. The order of the names does not
+// matter.
 func OpenState(path, a, b string) (*State, error) {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: time.Millisecond})
 	if errors.Is(err, bolterrors.ErrTimeout) {
@@ -84,7 +86,7 @@ func (s *State) load() (map[transfer.Key]*item, error) {
 	return all, nil
 }
 
-// save gives an item another ancestor, on the disk first.
+// save persists a new ancestor and then assigns it to the item. It does nothing if s is nil.
 func (s *State) save(it *item, a ancestor) error {
 	if s == nil || it.ancestor == a {
 		return nil
@@ -111,7 +113,7 @@ func (s *State) put(tx *bbolt.Tx, key transfer.Key, a ancestor) error {
 	return b.Put(k, []byte(transfer.JSON(a)))
 }
 
-// hold gives a hold to the items that have none, in one transaction.
+// addHolds sets h on the items that are not on hold yet, in one transaction.
 func (s *State) hold(items []*item, h hold) error {
 	items = slices.DeleteFunc(slices.Clone(items), func(it *item) bool { return it.Held })
 	if s == nil || len(items) == 0 {
@@ -136,13 +138,14 @@ func (s *State) hold(items []*item, h hold) error {
 	return nil
 }
 
-// The buckets beside that of the records, whose name OpenState expects to come first.
+// Names of the auxiliary buckets. The \xff prefix sorts them after the record bucket, which
+// OpenState expects to be first.
 const (
-	identities = "\xffidentities"  // by the name of a side
-	mirrorsAt  = "\xffmirrors at " // then the name of a side; it has only keys
+	identities = "\xffidentities"  // keyed by side name
+	mirrorsAt  = "\xffmirrors at " // followed by the side name; values are empty
 )
 
-// identity returns what a side last said of its stores.
+// identity returns the store identity that a side last reported.
 func (s *State) identity(side string) (id persistence.Identity, _ error) {
 	err := s.db.View(func(tx *bbolt.Tx) error {
 		if b := tx.Bucket([]byte(identities)); b != nil && b.Get([]byte(side)) != nil {
@@ -163,7 +166,7 @@ func (s *State) setIdentity(side string, id persistence.Identity) error {
 	}))
 }
 
-// mirrors returns the mirrors that the link keeps at a side.
+// mirrors returns the mirrors that the link manages on a side.
 func (s *State) mirrors(side string) (map[transfer.Key]bool, error) {
 	all := map[transfer.Key]bool{}
 	if s == nil {
@@ -184,7 +187,7 @@ func (s *State) mirrors(side string) (map[transfer.Key]bool, error) {
 	return all, stateDown(err)
 }
 
-// setMirrors replaces the mirrors old by now.
+// setMirrors updates a side's stored mirror set from old to next.
 func (s *State) setMirrors(side string, old, now map[transfer.Key]bool) error {
 	if s == nil || maps.Equal(old, now) {
 		return nil

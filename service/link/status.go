@@ -10,27 +10,27 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// Difference is a record or an instance that the sides do not have alike.
+// Difference is a record or instance that differs between the sides.
 type Difference struct {
 	What string `json:"what"`
 	Why  string `json:"why"`
 }
 
-// Status is what the last rounds have found.
+// Status is the result of the latest sync rounds.
 type Status struct {
-	Up          bool                  `json:"up"` // both sides have answered; otherwise the rest may be old
+	Up          bool                  `json:"up"` // both sides responded; otherwise the other fields may be stale
 	Error       string                `json:"error,omitempty"`
-	Compared    time.Time             `json:"compared,omitzero"` // when the last whole comparison began
-	Namespaces  int                   `json:"namespaces"`        // that were looked at
+	Compared    time.Time             `json:"compared,omitzero"` // start of the last complete comparison
+	Namespaces  int                   `json:"namespaces"`        // number of namespaces compared
 	Equal       map[transfer.Kind]int `json:"equal"`
 	Differences []Difference          `json:"differences"`
-	Kept        []Difference          `json:"kept"`                // at the target, as the rules want it
-	Providers   map[string]int        `json:"providers,omitempty"` // ephemeral instances that are no mirrors, by side
-	Writes      int                   `json:"writes"`              // since the start, as the next
-	Conflicts   int                   `json:"conflicts"`           // values that the rule has overwritten
+	Kept        []Difference          `json:"kept"`                // differences that the rules preserve on the target
+	Providers   map[string]int        `json:"providers,omitempty"` // number of ephemeral instances by side, excluding mirrors
+	Writes      int                   `json:"writes"`              // writes since startup
+	Conflicts   int                   `json:"conflicts"`           // conflicts resolved by overwriting since startup
 }
 
-// outcome is the result of a round.
+// roundResult is the result of one sync round.
 type outcome struct {
 	err               error
 	began             time.Time
@@ -38,11 +38,11 @@ type outcome struct {
 	equal             map[transfer.Kind]int
 	differences, kept []Difference
 	providers         map[string]int
-	again             bool          // it has written, so another round may find less
-	rest              time.Duration // that the servers are due after it
+	again             bool          // the round wrote records, so another round may find fewer differences
+	rest              time.Duration // minimum pause before the next round, to limit server load
 }
 
-// publish records an outcome and reports whether it is news.
+// recordResult stores a round's result, and reports whether the status changed enough to log it.
 func (l *Link) publish(part int, out outcome) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,7 +63,7 @@ func (l *Link) count(counter *int) {
 	*counter++
 }
 
-// Status returns the present status.
+// Status returns the current status.
 func (l *Link) Status() Status {
 	l.mu.Lock()
 	s, records, instances := l.status, l.parts[0], l.parts[1]

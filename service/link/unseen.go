@@ -11,8 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// unknownNamespaces returns the chosen namespaces that neither side declares or uses: that they are
-// equal must not pass for a finished move. lists are the listings of the round.
+// unknownNamespaces returns the selected namespaces that neither side declares or uses. They are
+// reported as differences, so that a mistyped ID does not look like a finished migration. lists
+// holds this round's listings.
 func (m *merger) unknownNamespaces(ctx context.Context, lists [2][]transfer.Entry) ([]Difference, error) {
 	var unknown []Difference
 	for _, id := range m.rules.Namespaces {
@@ -35,7 +36,7 @@ func (m *merger) unknownNamespaces(ctx context.Context, lists [2][]transfer.Entr
 	return unknown, nil
 }
 
-// knows reports whether a side declares a namespace, or has instances in it.
+// hasNamespace reports whether a side declares a namespace or has instances in it.
 func (s *Side) knows(ctx context.Context, id string) (bool, error) {
 	all, err := s.Namespaces(ctx)
 	if found := slices.Contains(all, id); found || err != nil || s.Registry == nil {
@@ -45,10 +46,11 @@ func (s *Side) knows(ctx context.Context, id string) (bool, error) {
 	return len(instances) > 0, err
 }
 
-// hint says what to give in place of a text that is not the id of a namespace.
+// namespaceHint returns advice for a value that is not a namespace ID, such as a namespace's
+// display name.
 func (m *merger) hint(ctx context.Context, text string) string {
 	for _, side := range m.sides {
-		all, _ := side.Namespaces(ctx) // the general hint will do
+		all, _ := side.Namespaces(ctx) // on error, fall back to the generic hint
 		for _, id := range all {
 			if r, _ := side.Get(ctx, transfer.Key{Kind: transfer.Namespace, Namespace: id}); r["namespaceName"] == text {
 				return "this is a namespace name, so use its ID instead: " + id
@@ -58,15 +60,16 @@ func (m *merger) hint(ctx context.Context, text string) string {
 	return "specify the namespace ID, or omit the namespace to select all namespaces"
 }
 
-// instances lists those of a side in some namespaces. If these are meant to be all, it also counts
-// the instances elsewhere: Nacos takes them in any namespace, and lists only the declared ones.
+// listInstances lists a side's instances in the given namespaces. If the rules select all
+// namespaces, it also reports instances that it could not list: Nacos accepts instances in any
+// namespace, but lists only declared namespaces.
 func (l *Link) instances(ctx context.Context, side *Side, spaces []string) (all []Instance, unseen []Difference, _ error) {
 	count := func() (int, error) {
 		if side.Count == nil || len(l.rules.Namespaces) > 0 {
 			return 0, nil
 		}
 		n, err := side.Count(ctx)
-		if !errors.Is(err, ErrDown) { // Limits warns of a server that does not count
+		if !errors.Is(err, ErrDown) { // Limits already warns about a server that cannot count
 			err = nil
 		}
 		return n, err
@@ -80,7 +83,7 @@ func (l *Link) instances(ctx context.Context, side *Side, spaces []string) (all 
 	if err != nil || before <= len(all) {
 		return all, nil, err
 	}
-	after, err := count() // some may just have left
+	after, err := count() // recount, because instances may have just deregistered
 	if n := min(before, after) - len(all); n > 0 {
 		unseen = []Difference{{"instances on " + side.Name, fmt.Sprintf(
 			"the server reports %d more instances than could be listed, probably in namespaces that were never created; create those namespaces on that server, or list every namespace with --namespace", n)}}
@@ -88,7 +91,8 @@ func (l *Link) instances(ctx context.Context, side *Side, spaces []string) (all 
 	return all, unseen, err
 }
 
-// survey is the round of instances for a link that mirrors none: it only looks for unseen ones.
+// checkUnlisted replaces the mirroring round if the link does not mirror. It only reports instances
+// that cannot be listed.
 func (l *Link) survey(ctx context.Context) outcome {
 	out, src := outcome{began: time.Now()}, l.sides[from]
 	if src.Count == nil || src.Registry == nil || len(l.rules.Namespaces) > 0 || !slices.Contains(l.kinds(), transfer.Persistent) {

@@ -8,10 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// maxCredentials limits how far the scanner looks for the other end of a user name and password.
+// maxCredentialsLength limits, in bytes, how far the scanner looks for the other end of a user name
+// and password.
 const maxCredentials = 4096
 
-// connections finds the passwords in URLs and connection strings. It hides only the password,
+// connectionScanner finds the passwords in URLs and connection strings. It hides only the password,
 // so the host stays visible and the enclosing value keeps its quotes.
 type connections struct {
 	m     *Masker
@@ -23,18 +24,19 @@ type connections struct {
 	rest []byte
 
 	line   string // the current line, including its continuation lines
-	offset int    // of line in text
+	offset int    // offset of line in text
 	values []value
 }
 
-// value is the extent of a value in a line, without its quotes.
+// valueRange is the extent of a value in a line, without its quotes.
 type value struct {
 	from, to int
 	closed   bool // a delimiter marks the end, so the value cannot continue on the next line
 }
 
-// inConnections returns the passwords of the connection strings in text, and a copy of text of
-// the same length for the other scanners. A parameter whose end is uncertain is left to them.
+// findInConnections returns the passwords of the connection strings in text, and a copy of text of
+// the same length for the other scanners. A parameter whose end is uncertain is left to those
+// scanners.
 func (m *Masker) inConnections(text string, bare bool) (_ []span, rest string) {
 	c := connections{m: m, text: text, bare: bare && !strings.Contains(text, "\n")}
 	start, end := 0, 0
@@ -69,7 +71,7 @@ func (c *connections) scanLine(from, to int) {
 	}
 }
 
-// delimited matches a quoted string at the start of a value, or the content of an XML element.
+// delimitedValue matches a quoted string at the start of a value, or the content of an XML element.
 var delimited = regexp.MustCompile(`(?s)(?:^|[\s=:,(\[{])(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)')|<!\[CDATA\[((?:[^<]|<[^!])*?)\]\]>|>([^<>]+)</`)
 
 func delimitedValues(line string) (values []value) {
@@ -99,7 +101,7 @@ func (c *connections) hide(from, to int) {
 	}
 }
 
-// claim keeps the other scanners from finding secret words in a part of the line.
+// claim prevents the other scanners from finding secret words in a part of the line.
 func (c *connections) claim(from, to int) {
 	part := c.line[from:to]
 	for _, at := range slices.Concat(c.m.word.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
@@ -207,7 +209,7 @@ var (
 // scanAddresses hides the password in user:password@tcp(host)/db, user:password@host:port and
 // user/password@host:port.
 func (c *connections) scanAddresses() {
-	previous, from := -1, -1 // of the previous address and its password
+	previous, from := -1, -1 // offsets of the previous address and its password
 	for _, at := range address.FindAllStringSubmatchIndex(c.line, -1) {
 		start := max(c.valueAt(at[0]).from, previous, at[0]-maxCredentials)
 		word := start + strings.LastIndexAny(c.line[start:at[0]], " \t\n") + 1

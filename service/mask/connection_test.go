@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// marked matches the secrets of a test input, which are written between « and ».
+// markedSecret matches the secrets of a test input, which are written between « and ».
 var marked = regexp.MustCompile(`(?s)«(.*?)»`)
 
 func plain(input string) string  { return marked.ReplaceAllString(input, "$1") }

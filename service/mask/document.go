@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// inJSON finds the secrets of a text that is one JSON document. It returns false for any
-// other text.
+// findInJSON finds the secrets in a valid JSON object or array. It returns false for any other
+// text.
 func (m *Masker) inJSON(text string) ([]span, bool) {
 	if t := strings.TrimLeft(text, " \t\r\n"); t == "" || t[0] != '{' && t[0] != '[' || !json.Valid([]byte(text)) {
 		return nil, false
@@ -20,19 +20,19 @@ func (m *Masker) inJSON(text string) ([]span, bool) {
 	return w.spans, true
 }
 
-// level is an object or an array that is being read.
+// jsonFrame is the state of an object or array that is being read.
 type level struct {
 	from   int
 	path   string
 	object bool
-	key    string // of the next value
+	key    string // the key of the next value
 	keyed  bool   // the next token is a value, not a key
-	hidden bool   // all of it is secret
-	names  bool   // a member names a secret that the others hold
-	values []span // of its members, in case one does so
+	hidden bool   // the whole container is secret
+	names  bool   // a member names a secret, so the value members are secret
+	values []span // the value members, to hide if namesSecret is set
 }
 
-// jsonWalk reads a document token by token.
+// jsonScanner reads a JSON document token by token and collects its secrets.
 type jsonWalk struct {
 	m     *Masker
 	text  string
@@ -42,10 +42,10 @@ type jsonWalk struct {
 	at    int // the end of the last token
 }
 
-// next reads a token; false at the end.
+// next processes one token. It returns false at the end of the document.
 func (w *jsonWalk) next() bool {
 	t, err := w.in.Token()
-	if err != nil { // the end: the document is valid
+	if err != nil { // must be EOF, because the document is valid
 		return false
 	}
 	from := w.at
@@ -83,7 +83,7 @@ func (w *jsonWalk) top() *level {
 	return &w.open[len(w.open)-1]
 }
 
-// place returns the path of the next value, and whether it is secret.
+// nextPath returns the path of the next value, and whether that value is secret.
 func (w *jsonWalk) place() (path string, hidden bool) {
 	top := w.top()
 	if top == nil {
@@ -103,7 +103,7 @@ func (w *jsonWalk) place() (path string, hidden bool) {
 func (w *jsonWalk) begin(object bool, from int) {
 	path, hidden := w.place()
 	if top := w.top(); top != nil {
-		if top.object && hidden && !top.hidden { // all of it is one secret, whose end is not known yet
+		if top.object && hidden && !top.hidden { // the container is one secret; closeContainer sets its end
 			w.spans = append(w.spans, span{from: from, to: -1, path: path, quote: `"`})
 		}
 		top.keyed = false
@@ -131,7 +131,7 @@ func (w *jsonWalk) end() {
 	}
 }
 
-// value handles a value that is neither an object nor an array.
+// handleScalar handles a value that is neither an object nor an array.
 func (w *jsonWalk) value(t string, from int) {
 	path, hidden := w.place()
 	raw := w.text[from:w.at]
@@ -184,13 +184,13 @@ func (w *jsonWalk) hideParts(t string, from int, path string, parts []span) {
 	}
 }
 
-// within reports whether a string value contains secrets itself.
+// containsSecrets reports whether a string value has secrets inside it, as an embedded config can.
 func (m *Masker) within(value string) bool {
 	return m.suspicious(value) && len(joined(value, append(m.inLines(value), m.inMarkup(value)...))) > 0
 }
 
-// isNaming reports whether a member of that name has the name of what another member
-// holds, as in {"name": "DB_PASSWORD", "value": "…"}.
+// isNameKey reports whether a member with this key names the value of a sibling, as "name" does in
+// {"name": "DB_PASSWORD", "value": "…"}.
 func isNaming(key string) bool {
 	switch strings.ToLower(key) {
 	case "name", "key", "id", "property":
@@ -199,7 +199,8 @@ func isNaming(key string) bool {
 	return false
 }
 
-// isHolding reports whether a member of that name is the one that holds it.
+// isValueKey reports whether a member with this key holds the value that a sibling names. See
+// isNameKey.
 func isHolding(key string) bool {
 	switch strings.ToLower(key) {
 	case "value", "val", "values", "default", "content", "data", "text":

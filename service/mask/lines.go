@@ -7,38 +7,38 @@ import (
 	"unicode"
 )
 
-// armour begins a PEM block.
+// pemHeader starts a PEM block.
 const armour = "-----BEGIN"
 
-// liner reads a text line by line.
+// lineScanner finds secrets line by line, without knowing the text's format.
 type liner struct {
 	m        *Masker
 	text     string
 	lines    []line
-	depth    int // of brackets that are open before the line
+	depth    int // number of brackets open before the current line
 	spans    []span
-	searched int // the last line that beside has searched
+	searched int // the last line that hideSiblingValues has searched
 }
 
-// line is one line of a text, without its end.
+// line describes one line of a text, excluding its newline.
 type line struct {
 	from, to int
-	column   int    // where its first name begins, after the dashes of a list
-	dashed   bool   // it has such a dash
-	blank    bool   // it is empty
-	comment  bool   // it is only a comment, in most formats
-	name     string // its key, if the value is in the following lines
+	column   int    // column of the first key, after any list dashes
+	dashed   bool   // the line starts with a list dash
+	blank    bool   // the line has only white space
+	comment  bool   // the line starts with #, a comment in most formats
+	name     string // the line's key, if its value is on the following lines
 	parent   int    // the closest earlier line with less indentation, or -1
-	section  string // the INI or TOML section that contains it
+	section  string // the enclosing INI or TOML section
 }
 
-// inLines finds the secrets of a text in any format that has lines: properties, YAML,
-// TOML, INI, invalid JSON, scripts, and prose.
+// findInLines finds the secrets in any line-based format: properties, YAML, TOML, INI, invalid
+// JSON, scripts and prose.
 func (m *Masker) inLines(text string) []span {
 	l := liner{m: m, text: text, lines: splitLines(text)}
 	for i := 0; i < len(l.lines); i++ {
 		last := l.line(i)
-		for ; ; i++ { // of hidden lines only the brackets matter for what follows
+		for ; ; i++ { // skip the hidden lines, but still count their brackets
 			if n := &l.lines[i]; !n.comment {
 				l.depth = max(0, l.depth+nesting(text[n.from:n.to]))
 			}
@@ -50,13 +50,13 @@ func (m *Masker) inLines(text string) []span {
 	return l.spans
 }
 
-// nesting returns how many brackets a text opens and does not close.
+// netBrackets returns the number of opening brackets in t minus the number of closing brackets.
 func nesting(t string) int {
 	return strings.Count(t, "{") + strings.Count(t, "[") - strings.Count(t, "}") - strings.Count(t, "]")
 }
 
-// line looks for a secret that begins in a line, and returns the last line that is hidden
-// because of it.
+// scanLine hides a secret that starts on line i. It returns the last line of that secret, or i if
+// there is none.
 func (l *liner) line(i int) int {
 	n := &l.lines[i]
 	t := l.text[n.from:n.to]
@@ -102,22 +102,22 @@ func (l *liner) suffixValue(i int, t string) (name string, from int) {
 	return l.m.findSuffix(suffixEntry, t, l.parentName(i))
 }
 
-// holding matches an entry whose name is in another entry beside it.
+// valueEntry matches a key such as "value:", whose meaning is given by a sibling such as "name:".
 var holding = regexp.MustCompile(`(?i)(?:^|[\s{,"'<-])(?:value|val|values|default|content|data|text)["']?[ \t]*[:=]`)
 
-// beside hides the values beside an entry that has the name of a secret: those behind at
-// in its line, or in the lines of the same block.
+// hideSiblingValues hides the value entries that belong to an entry such as "name: DB_PASSWORD". It
+// searches line i after offset at, and the following lines of the same block.
 func (l *liner) beside(i, at int, path string) {
 	n := &l.lines[i]
 	if open := strings.LastIndexByte(l.text[n.from:n.from+at], '<'); open >= 0 {
 		if tag := wellFormedTag.FindStringIndex(l.text[n.from+open:]); tag != nil && at <= open+tag[1] {
-			return // inMarkup hides the values and keeps the tag intact
+			return // findInMarkup hides the values and keeps the tag intact
 		}
 	}
 	if rest := l.text[n.from+at : n.to]; holding.MatchString(rest) {
 		l.hide(i, n.from+at, i, path)
 	}
-	if i < l.searched { // its block is part of an earlier block
+	if i < l.searched { // this block is part of a block that was already searched
 		return
 	}
 	var last int
@@ -135,11 +135,11 @@ func (l *liner) beside(i, at int, path string) {
 	}
 }
 
-// escaped matches a name with characters that are written as numbers or with a needless
-// backslash, and its separator.
+// escapedKey matches a key that contains a numeric escape or a redundant backslash, and its
+// separator.
 var escaped = regexp.MustCompile(`^[^:=\n]*\\[A-Za-z][^:=\n]*[:=]`)
 
-// escape matches such a character.
+// escapeSequence matches one escape in such a key.
 var escape = regexp.MustCompile(`\\(?:u[0-9A-Fa-f]{4}|U[0-9A-Fa-f]{8}|x[0-9A-Fa-f]{2}|.)`)
 
 func unescaped(name string) string {
@@ -151,7 +151,8 @@ func unescaped(name string) string {
 	})
 }
 
-// value returns where the first secret value of a line begins, -1 if there is none.
+// findSecretValue returns the offset and key name of the first secret value in line t. The offset
+// is -1 if there is none.
 func (l *liner) value(t string) (from int, path string) {
 	from = -1
 	if at := l.m.key.FindStringIndex(t); at != nil {
@@ -168,7 +169,7 @@ func (l *liner) value(t string) (from int, path string) {
 	return from, path
 }
 
-// nameAt returns the name that contains the word at i.
+// nameAt returns the key name that contains offset i.
 func nameAt(t string, i int) string {
 	part := func(r rune) bool { return !strings.ContainsRune(" \t\"'`,;{}()<>=:?&|#!\\", r) }
 	from := strings.LastIndexFunc(t[:i], func(r rune) bool { return !part(r) }) + 1
@@ -179,7 +180,8 @@ func nameAt(t string, i int) string {
 	return t[from : i+to]
 }
 
-// hide adds a span from an offset to the end of a line.
+// hide adds a span from offset from in line i to the end of line last. It returns the last line
+// that it covers.
 func (l *liner) hide(i, from, last int, path string) int {
 	s := span{from: from, to: l.lines[last].to, path: path}
 	v := strings.TrimLeft(l.text[s.from:s.to], " \t")
@@ -198,7 +200,8 @@ func (l *liner) hide(i, from, last int, path string) int {
 	return max(i, last)
 }
 
-// armoured hides a PEM block, to its end mark or to the end of the text.
+// hidePEM hides a PEM block through its END line, or through the end of the text if that line is
+// missing.
 func (l *liner) armoured(i, at int) int {
 	last := i
 	for last < len(l.lines)-1 && !strings.Contains(l.text[l.lines[last].from:l.lines[last].to], "-----END") {
@@ -207,10 +210,10 @@ func (l *liner) armoured(i, at int) int {
 	return l.hide(i, l.lines[i].from+at, last, "private key")
 }
 
-// head matches the beginning of another section.
+// sectionHeader matches an INI or TOML section header.
 var head = regexp.MustCompile(`^[ \t]*\[+[\w.\-"' :/@$]*[A-Za-z_][\w.\-"' :/@$]*\]+[ \t]*(?:[#;].*)?$`)
 
-// sectionEnd returns the last line of the section that begins in a line.
+// sectionEnd returns the last line of the section that starts on line i.
 func (l *liner) sectionEnd(i int) int {
 	last := i
 	for last+1 < len(l.lines) && !head.MatchString(l.text[l.lines[last+1].from:l.lines[last+1].to]) {
@@ -219,9 +222,9 @@ func (l *liner) sectionEnd(i int) int {
 	return last
 }
 
-// block returns the last of the lines after i that are indented by more than column,
-// including blank ones and comments. With dashes, list items that begin in the column
-// belong to it as well.
+// blockEnd returns the last line of the block after line i that is indented by more than column.
+// Blank lines and comments do not end the block. With dashes, list items that start in that column
+// are included.
 func (l *liner) block(i, column int, dashes bool) int {
 	last := i
 	for j := i + 1; j < len(l.lines); j++ {
@@ -234,7 +237,7 @@ func (l *liner) block(i, column int, dashes bool) int {
 			at = n.column - len(strings.TrimLeft(l.text[n.from:n.from+n.column], " \t"))
 		}
 		if at <= column && (!dashes || !n.dashed || at < column) {
-			if n.comment { // which may be in a block, or after it
+			if n.comment { // an unindented comment can be inside the block
 				continue
 			}
 			break
@@ -244,10 +247,10 @@ func (l *liner) block(i, column int, dashes bool) int {
 	return last
 }
 
-// heredoc matches the beginning of a value that ends with a line of its own.
+// heredoc matches the start of a here document and captures its delimiter.
 var heredoc = regexp.MustCompile(`^<<[-~]?[ \t]*["']?(\w+)["']?`)
 
-// end returns the last line of a value that begins at from in line i.
+// lastValueLine returns the last line of the value that starts at offset from in line i.
 func (l *liner) end(i, from int) int {
 	n := &l.lines[i]
 	v := strings.TrimSpace(l.text[from:n.to])
@@ -259,7 +262,7 @@ func (l *liner) end(i, from int) int {
 		}
 		return min(last, len(l.lines)-1)
 	}
-	bare := v == "" || strings.IndexByte("#!&|>", v[0]) >= 0 // the value is in the next lines
+	bare := v == "" || strings.IndexByte("#!&|>", v[0]) >= 0 // the value is on the following lines
 	last := i
 	switch {
 	case indent >= 0: // a commented-out value can only continue in comments
@@ -277,18 +280,18 @@ func (l *liner) end(i, from int) int {
 	return last
 }
 
-// continued reports whether a line ends with a backslash that is not escaped itself.
+// isContinued reports whether a line ends with an unescaped backslash.
 func continued(t string) bool {
 	t = strings.TrimRight(t, "\r")
 	return (len(t)-len(strings.TrimRight(t, `\`)))%2 == 1
 }
 
-// entry matches a line that begins with a name of its own.
+// entryStart matches a line that starts with a key.
 var entry = regexp.MustCompile(`^[ \t]*["']?[\w.-]+["']?(?:[ \t]*[:=][ \t]|[ \t]+[:=]|:$)`)
 
-// closed returns the line in which the quotes and brackets are closed that a value opens
-// at from in line i, the last line if they never are. A value without any that is itself
-// in brackets extends to what may end it.
+// closingLine returns the line that closes the quotes and brackets of the value at offset from in
+// line i, or the last line if they are never closed. An unquoted value inside brackets extends to
+// the next delimiter or key.
 func (l *liner) closed(i, from int) int {
 	inner := l.depth+nesting(l.text[l.lines[i].from:from]) > 0
 	v := strings.TrimLeft(l.text[from:l.lines[i].to], " \t")
@@ -310,15 +313,15 @@ func (l *liner) closed(i, from int) int {
 	return len(l.lines) - 1
 }
 
-// reader follows quotes and brackets through a value.
+// nestingTracker tracks the open quotes and brackets of a value.
 type reader struct {
-	quote    string // that is open
-	brackets bool   // they count: the value begins with one
+	quote    string // the open quote, or ""
+	brackets bool   // count brackets, because the value starts with a bracket, tag or anchor
 	depth    int
 }
 
 func (r *reader) read(t string) {
-	open := true // a quote here begins a string
+	open := true // a quote at this position starts a string
 	for k := 0; k < len(t); k++ {
 		if r.quote != "" {
 			k += r.quoted(t[k:])
@@ -347,7 +350,8 @@ func (r *reader) read(t string) {
 	}
 }
 
-// quoted reads a character of a quoted text, and returns how many further ones it has read.
+// readQuoted consumes the first byte of t inside a quoted string, and returns the number of
+// additional bytes to skip.
 func (r *reader) quoted(t string) int {
 	switch {
 	case t[0] == '\\' && r.quote[0] != '\'':

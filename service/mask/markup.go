@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// inMarkup finds the secrets of elements: the content of an element with a secret name,
-// and the whole of one with an attribute that has such a name.
+// findInMarkup finds the secrets in XML or HTML. It hides the content of an element with a secret
+// name. If an attribute's value is a secret name, it hides the element's content and its other
+// attributes.
 func (m *Masker) inMarkup(text string) []span {
 	if !strings.Contains(text, "<") {
 		return nil
 	}
 	var spans []span
-	covered := 0 // elements that begin before it are hidden already, so that a hostile text is not searched repeatedly
+	covered := 0 // elements before this offset are already hidden; skipping them avoids quadratic time
 	for _, at := range m.element.FindAllStringSubmatchIndex(text, -1) {
 		name := text[at[2]:at[3]]
 		if at[0] >= covered && m.isSecret("", name) && text[at[1]-2] != '/' {
@@ -73,8 +74,8 @@ func attributeValues(text string, from, to int, path string) (spans []span) {
 	return spans
 }
 
-// closing returns where the element ends that begins before from: at its end tag, or at
-// the end of the text if there is none. A nested element of the same name ends first.
+// findEndTag returns the offset of the end tag of the element whose content starts at from, or the
+// text's length if there is none. It skips nested elements with the same name.
 func closing(text string, from int, name string) int {
 	at, depth := from, 1
 	for {
@@ -84,10 +85,10 @@ func closing(text string, from int, name string) int {
 		}
 		i += at
 		if at = i + len(name); at == len(text) || text[at] != '>' && text[at] != '/' && !isSpace(text[at]) {
-			continue // with another name, or without one
+			continue // a longer name, or the end of the text
 		}
 		switch {
-		case text[i-2:i] == "</": // there are at least two characters before, those of the tag
+		case text[i-2:i] == "</": // i >= 2, because the start tag precedes it
 			if depth--; depth == 0 {
 				return i - 2
 			}

@@ -12,44 +12,43 @@ import (
 	"unicode"
 )
 
-// Token replaces a secret. It is a valid word in all formats, and nothing that is written
-// by chance.
+// Token is the placeholder for a masked secret. It is a valid bare word in all formats, and is
+// unlikely to occur by chance.
 const Token = "___MASKED___"
 
-// Holds reports whether a text contains a token, as it was read with its secrets hidden.
+// Holds reports whether text contains Token, which suggests that it was copied from masked content.
 func Holds(text string) bool { return strings.Contains(text, Token) }
 
-// Limits of the keys: their number, and their letters and digits.
+// Limits on the keywords: their number, and the letters and digits in each.
 const (
 	MaxKeys   = 64
 	MinLetter = 3
 	MaxLetter = 64
 )
 
-// DefaultKeys returns the parts of names that make a value secret.
+// DefaultKeys returns the default keywords. A value is secret if its key name contains one.
 func DefaultKeys() []string {
 	return []string{"password", "passwd", "pwd", "passphrase", "secret", "token", "credential", "apiKey", "accessKey", "privateKey"}
 }
 
-// ErrKeys is returned for a list of keys that is too long or has an invalid one.
+// ErrKeys is returned for a keyword list that is empty, too long or has an invalid keyword.
 var ErrKeys = errors.New("expected 1 to 64 keywords, each consisting of 3 to 64 letters and digits")
 
-// Masker hides the values of keys whose names contain one of its words. It is
-// case-insensitive, and ignores "-", "_", "." and spaces between letters. With any
-// words, it also hides private keys, passwords in connection strings, and well-known names
-// that end in "pass" or "key".
+// Masker hides the values of keys whose names contain one of its keywords. Matching ignores case,
+// and "-", "_", "." and spaces between letters. Regardless of the keywords, it also hides private
+// keys, passwords in connection strings, and well-known names that end in "pass" or "key".
 type Masker struct {
-	word    *regexp.Regexp // one of the words
-	key     *regexp.Regexp // a name with one in it, and its separator
-	first   *regexp.Regexp // such a name that only white space separates from it
-	named   *regexp.Regexp // an entry that has the name of what the entries beside it hold
-	asked   *regexp.Regexp // a key that YAML marks as one
-	section *regexp.Regexp // the head of a section of that name
-	element *regexp.Regexp // a tag of that name
-	tagged  *regexp.Regexp // a tag with an attribute that has that name
+	word    *regexp.Regexp // any keyword
+	key     *regexp.Regexp // a secret name and its separator
+	first   *regexp.Regexp // a secret name that starts a line, followed by white space
+	named   *regexp.Regexp // an entry whose value is a secret name, as in "name: DB_PASSWORD"
+	asked   *regexp.Regexp // a secret name as an explicit YAML key ("? password")
+	section *regexp.Regexp // a section header with a secret name
+	element *regexp.Regexp // any start tag
+	tagged  *regexp.Regexp // a tag with a secret name as an attribute value
 }
 
-// New returns a Masker for these words.
+// New returns a Masker for the given keywords.
 func New(keys []string) (*Masker, error) {
 	if len(keys) == 0 || len(keys) > MaxKeys {
 		return nil, ErrKeys
@@ -72,7 +71,7 @@ func New(keys []string) (*Masker, error) {
 		words = append(words, strings.Join(letters, `[-_. ]?`))
 	}
 	word := `(?i:` + strings.Join(words, "|") + `)`
-	const rest = `[\pL\pN_.$@/*\[\]-]*` // the rest of a name
+	const rest = `[\pL\pN_.$@/*\[\]-]*` // the rest of a name after the keyword
 	return &Masker{
 		word:    regexp.MustCompile(word),
 		key:     regexp.MustCompile(word + rest + `(?:[ \t]*\([^()\n]*\))?[\\"'\x60]*[ \t]*(?:[:=]=?>?|[+?]=)`),
@@ -85,28 +84,28 @@ func New(keys []string) (*Masker, error) {
 	}, nil
 }
 
-// Place is a secret in a text.
+// Place is a secret and its location.
 type Place struct {
-	Line int    // from 1, in the text in which it is hidden
-	Path string // the names of the keys that lead to it, as far as they are known
+	Line int    // 1-based line in the masked text
+	Path string // the secret's key path, as far as it is known
 	// Value is the secret.
 	Value string
 }
 
-// Text is a text with its secrets hidden.
+// Text is a masked text and the secrets that were removed from it.
 type Text struct {
 	Shown  string
 	Places []Place
 }
 
-// span is a part of a text that is secret.
+// span is the byte range of a secret.
 type span struct {
 	from, to int
 	path     string
-	quote    string // the quotes that the token needs
+	quote    string // the quote to put around the token, if any
 }
 
-// Hide hides the secrets of a text.
+// Hide replaces each secret in text with Token.
 func (m *Masker) Hide(text string) Text {
 	if !m.suspicious(text) {
 		return Text{Shown: text}
@@ -114,7 +113,7 @@ func (m *Masker) Hide(text string) Text {
 	return replaced(text, m.spans(text))
 }
 
-// Spans returns from where to where the secrets of a text stand, in order.
+// Spans returns the byte ranges of the secrets in text, in order.
 func (m *Masker) Spans(text string) (all [][2]int) {
 	if m.suspicious(text) {
 		for _, s := range m.spans(text) {
@@ -135,14 +134,13 @@ func (m *Masker) spans(text string) []span {
 	return joined(text, spans)
 }
 
-// suspicious reports whether a text may have a secret at all. Most have none, and need
-// only this check.
+// mayHaveSecrets is a cheap prefilter. Most texts have no secrets, and need only this check.
 func (m *Masker) suspicious(text string) bool {
 	return strings.ContainsAny(text, `@\`) || strings.Contains(text, armour) || m.word.MatchString(text) || suffixWord.MatchString(text)
 }
 
-// joined sorts spans, joins those that overlap, and removes white space at their ends,
-// and empty ones.
+// mergeSpans sorts spans, trims white space from their ends, drops empty spans and merges
+// overlapping ones.
 func joined(text string, spans []span) []span {
 	slices.SortStableFunc(spans, func(a, b span) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
 	out := []span{}

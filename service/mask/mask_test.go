@@ -84,8 +84,8 @@ func TestHide(t *testing.T) {
 	}
 }
 
-// TestNothingLeaks is texts that are hard to read: whatever else is hidden with
-// them, no part of a secret is shown.
+// TestNothingLeaks checks that no part of a secret is shown in texts that are hard to parse. Hiding
+// too much is allowed.
 func TestNothingLeaks(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
@@ -155,7 +155,7 @@ func TestNothingLeaks(t *testing.T) {
 	}
 }
 
-// TestTooMuchIsNotHidden is what has to be seen beside secrets.
+// TestNeighborsStayVisible checks that entries next to a secret are not masked.
 func TestTooMuchIsNotHidden(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
@@ -188,7 +188,7 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// FuzzHide: no text is too strange, and each secret has its token in its line.
+// FuzzHide checks that Hide never panics, and that each secret's reported line contains its token.
 func FuzzHide(f *testing.F) {
 	for _, s := range []string{
 		"password: |\n  x\n", `{"token":[{"a":"b"}]}`, "<password>x</password>", "[secret]\na=1\n", "? password\n: x", "token=<<E\nx\nE\n", "a: &x 1\npassword: *x",
@@ -215,8 +215,7 @@ func FuzzHide(f *testing.F) {
 	})
 }
 
-// FuzzWritten: a secret that a program has written as YAML or JSON is not shown,
-// whatever is in it.
+// FuzzWritten checks that any secret is hidden after it is marshaled as YAML or JSON.
 func FuzzWritten(f *testing.F) {
 	for _, s := range []string{"hunter2", "two\nlines", "a: b\n# c", "  indented\n\nand not", "quote \" and ' and `", "- dash\n- dash", "trailing\n\n", "tab\tbed", "[open", "{\"a\":1}", "\\"} {
 		f.Add(s)
@@ -226,16 +225,16 @@ func FuzzWritten(f *testing.F) {
 		const sign = "QzQ"
 		lines := strings.Split(strings.ToValidUTF8(secret, "?"), "\n")
 		for i := range lines {
-			lines[i] += sign // each line of it can be identified
+			lines[i] += sign // marks each line, so that a partial leak is detected
 		}
 		v := map[string]any{"a": 1, "db": map[string]any{"host": "h", "password": strings.Join(lines, "\n"), "user": "u"}, "list": []any{map[string]any{"token": strings.Join(lines, "\n")}}, "z": "end"}
 		y, err := yaml.Marshal(v)
 		if err != nil {
-			return // no document has such a secret
+			return // the secret cannot be marshaled
 		}
 		j, err := json.MarshalIndent(v, "", " ")
 		if err != nil {
-			return // no document has such a secret
+			return // the secret cannot be marshaled
 		}
 		for _, text := range []string{string(y), string(j)} {
 			if got := m.Hide(text).Shown; strings.Contains(got, sign) || !strings.Contains(got, "host") {

@@ -54,7 +54,7 @@ func newLine(text string, from, to int) line {
 	return n
 }
 
-// parent matches a line with a name and no value.
+// parentKey matches a line that has a key but no inline value.
 var parent = regexp.MustCompile(`^(?:-[ \t]+)*["']?([^\s"':#][^:#]*?)["']?[ \t]*:[ \t]*(?:[|>&!#].*)?$`)
 
 // path prefixes name with the names of the keys that enclose line i, according to the indentation.

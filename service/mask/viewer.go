@@ -9,36 +9,37 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Viewer shows configs to one user: without their secrets, unless the user may see them.
+// Viewer shows configs to one user. It masks their secrets unless the user has permission to reveal
+// them.
 type Viewer struct {
-	masker *Masker // nil: nothing is hidden
-	hide   bool    // the user may see secrets only when they ask for them
+	masker *Masker // nil if masking is disabled
+	hide   bool    // mask secrets even if the user may reveal them
 	allows func(auth.Resource, auth.Action) bool
-	tell   func(secrets auth.Resource, paths []string) // may be nil
+	tell   func(secrets auth.Resource, paths []string) // called when secrets are revealed; may be nil
 }
 
-// Viewer returns the viewer for a user, whose permissions allows knows. With hide, secrets
-// that the user may see are hidden too. m may be nil: then nothing is hidden.
+// Viewer returns the Viewer for a user whose permissions are checked by allows. If hide is set,
+// secrets are masked even if the user may reveal them. A nil m disables masking.
 func (m *Masker) Viewer(allows func(auth.Resource, auth.Action) bool, hide bool) Viewer {
 	return Viewer{masker: m, hide: hide, allows: allows}
 }
 
-// Telling returns a viewer that calls tell whenever it shows secrets, with their paths.
+// Telling returns a copy of v that calls onReveal with the key paths whenever it reveals secrets.
 func (v Viewer) Telling(tell func(secrets auth.Resource, paths []string)) Viewer {
 	v.tell = tell
 	return v
 }
 
-// Masks reports whether secrets are hidden at all.
+// Masks reports whether masking is enabled.
 func (v Viewer) Masks() bool { return v.masker != nil }
 
 // MayReveal reports whether the user may see the secrets of a config.
 func (v Viewer) MayReveal(k config.Key) bool { return v.allows(config.Secrets(k), auth.Read) }
 
-// Hides reports whether the user gets a config without its secrets.
+// Hides reports whether the config's secrets are masked for this user.
 func (v Viewer) Hides(k config.Key) bool { return v.masker != nil && (v.hide || !v.MayReveal(k)) }
 
-// Show returns the content of a config as the user may see it.
+// Show returns a config's content, masked if Hides reports true.
 func (v Viewer) Show(k config.Key, content string) string {
 	if content == "" || v.masker == nil {
 		return content
@@ -57,7 +58,7 @@ func (v Viewer) Show(k config.Key, content string) string {
 	return content
 }
 
-// ShowAny is Show for content that may be nil.
+// ShowAny is like Show, but accepts nil content.
 func (v Viewer) ShowAny(k config.Key, content *string) *string {
 	if content == nil {
 		return nil
@@ -66,18 +67,20 @@ func (v Viewer) ShowAny(k config.Key, content *string) *string {
 	return &s
 }
 
-// Text returns the content of a config with its secrets hidden, and where they are.
+// Text masks content regardless of the user's permissions, and returns the locations of its
+// secrets.
 func (v Viewer) Text(content string) Text { return v.masker.Hide(content) }
 
-// Finds reports whether a config has a text that the user searches for, as far as they may
-// see it: a search must not reveal a secret.
+// Finds reports whether content contains the search text in a part that the user may see. A search
+// must not reveal a secret.
 func (v Viewer) Finds(k config.Key, content, text []byte) bool {
 	return bytes.Contains(content, text) &&
 		(v.masker == nil || v.MayReveal(k) || strings.Contains(v.masker.Hide(string(content)).Shown, string(text)))
 }
 
-// MayCopy returns nil if the user may copy a config. If it has secrets they must be allowed
-// to see them, as they may see those of the copy. ask decides, and returns the refusal.
+// MayCopy returns nil if the user may copy a config. A config with secrets requires the permission
+// to reveal them, because the user may be able to read the copy's secrets. authorize checks one
+// permission.
 func (v Viewer) MayCopy(ctx context.Context, configs *config.Service, k config.Key, ask func(auth.Resource, auth.Action) error) error {
 	if err := ask(config.Resource(k), auth.Read); err != nil || v.masker == nil || v.MayReveal(k) {
 		return err

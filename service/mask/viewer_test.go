@@ -23,7 +23,7 @@ func TestViewer(t *testing.T) {
 			who            auth.Viewer
 			hide           bool
 			shown          string
-			secrets, plain bool // they may search and copy these
+			secrets, plain bool // whether the user may search or copy secrets, and copy a plain config
 		}{
 			"no masker":       {nil, reader, true, text, true, true},
 			"reader":          {c.Masker, reader, false, hidden, false, true},

@@ -11,12 +11,12 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxYAML limits the texts that are parsed as YAML, in bytes. For larger ones only the
-// indentation is used.
+// maxYAML is the size in bytes of the largest text that is parsed as YAML. Larger texts are masked
+// by indentation only.
 const maxYAML = 1 << 20
 
-// inYAML finds the secrets of a YAML text that its lines alone do not show: behind an
-// alias, beside a key that comes later, or under a key in an unusual form.
+// findInYAML finds the YAML secrets that the line scanner misses: values behind an alias, values
+// whose name entry comes later, and values under keys with unusual syntax.
 func (m *Masker) inYAML(text string, known []span) []span {
 	if len(text) > maxYAML {
 		return nil
@@ -28,7 +28,7 @@ func (m *Masker) inYAML(text string, known []span) []span {
 		var doc yaml.Node
 		if err := in.Decode(&doc); err != nil {
 			if !errors.Is(err, io.EOF) {
-				return nil // not YAML: only its lines count
+				return nil // not YAML; rely on the line scanner
 			}
 			break
 		}
@@ -42,7 +42,7 @@ func (m *Masker) inYAML(text string, known []span) []span {
 	return w.spans
 }
 
-// offsets returns where the lines of a text begin.
+// lineOffsets returns the offset at which each line starts.
 func offsets(text string) []int {
 	out := []int{0}
 	for i := range len(text) {
@@ -58,12 +58,12 @@ type yamlWalk struct {
 	text   string
 	lines  []int
 	known  []span
-	starts []int // of all nodes, as they are written
+	starts []int // start offsets of all nodes, sorted
 	seen   map[*yaml.Node]bool
 	spans  []span
 }
 
-// order records where nodes begin.
+// recordStarts records the start offsets of n and its descendants.
 func (w *yamlWalk) order(n *yaml.Node) {
 	if n.Kind != yaml.DocumentNode {
 		w.starts = append(w.starts, w.offset(n))
@@ -73,7 +73,7 @@ func (w *yamlWalk) order(n *yaml.Node) {
 	}
 }
 
-// offset returns where a node begins in the text.
+// offset returns the byte offset at which n starts.
 func (w *yamlWalk) offset(n *yaml.Node) int {
 	if n.Line < 1 || n.Line > len(w.lines) {
 		return len(w.text)
@@ -93,7 +93,7 @@ func (w *yamlWalk) walk(n *yaml.Node, path string, hidden bool) {
 			w.hide(n, path)
 		}
 	case yaml.AliasNode:
-		if hidden && n.Alias != nil && !w.seen[n.Alias] { // only once, as it may lead back to itself
+		if hidden && n.Alias != nil && !w.seen[n.Alias] { // visit once, because an alias can be cyclic
 			w.seen[n.Alias] = true
 			w.walk(n.Alias, path, true)
 		}
@@ -122,8 +122,7 @@ func (w *yamlWalk) mapping(n *yaml.Node, path string, hidden bool) {
 	}
 }
 
-// hide hides a value whose lines do not show that it is secret: everything up to the next
-// value.
+// hide hides everything from n up to the next node, unless the other scanners already cover n.
 func (w *yamlWalk) hide(n *yaml.Node, path string) {
 	from := w.offset(n)
 	i, _ := slices.BinarySearchFunc(w.known, from+1, func(s span, at int) int { return cmp.Compare(s.from, at) })
@@ -134,7 +133,7 @@ func (w *yamlWalk) hide(n *yaml.Node, path string) {
 	if i, _ := slices.BinarySearch(w.starts, from+1); i < len(w.starts) {
 		to = w.starts[i]
 	}
-	if cut := strings.LastIndexByte(w.text[from:to], '\n'); cut >= 0 { // the next one is on another line
+	if cut := strings.LastIndexByte(w.text[from:to], '\n'); cut >= 0 { // the next node is on a later line
 		to = from + cut
 	}
 	w.spans = append(w.spans, span{from: from, to: to, path: path})

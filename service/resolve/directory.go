@@ -11,41 +11,40 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Scheme says what the names of services end with, and what their short forms leave out.
+// Scheme defines the DNS names of services: their suffix, and the defaults for short names.
 type Scheme struct {
 	Suffix    string // canonical, such as "nacos."
-	Namespace string // of names without one
-	Group     string // of names without one
+	Namespace string // the default for names that omit the namespace
+	Group     string // the default for names that omit the group
 }
 
-// NameServer returns the name of the servers themselves.
+// NameServer returns the DNS name of the name servers.
 func (s Scheme) NameServer() string { return nameServer + "." + s.Suffix }
 
 const nameServer = "ns.dns"
 
-// Directory knows which service has which name and which addresses. Several goroutines may
-// use it.
+// Directory indexes services by DNS name and by instance address. It is safe for concurrent use.
 type Directory struct {
 	Scheme
 
-	mu        sync.RWMutex // guards the following fields, and the addresses of listings
+	mu        sync.RWMutex // guards the following fields and serviceEntry.addresses
 	byKey     map[naming.Key]*listing
-	byName    map[string][]*listing // by each form of the service's own name, and by its unique label
+	byName    map[string][]*listing // by each spelling of the service name, and by unique label
 	byAddress map[netip.Addr][]*listing
-	inner     map[string]int // names that have others below them, and how many
-	endings   map[string]int // each form of group.namespace that has services, and how many
+	inner     map[string]int // reference counts of the names that have subdomains
+	endings   map[string]int // number of services for each spelling of group.namespace
 }
 
-// listing is a service in a Directory.
+// serviceEntry is a service in a Directory.
 type listing struct {
 	key                       naming.Key
 	service, group, namespace spelling
 	unique                    string
 	addresses                 []netip.Addr         // sorted
-	pool                      atomic.Pointer[pool] // of its latest View
+	pool                      atomic.Pointer[pool] // cached pool of the latest View
 }
 
-// NewDirectory returns a Directory without services.
+// NewDirectory returns an empty Directory.
 func NewDirectory(s Scheme) *Directory {
 	return &Directory{
 		Scheme: s, byKey: map[naming.Key]*listing{}, byName: map[string][]*listing{},
@@ -77,7 +76,7 @@ func (d *Directory) Put(k naming.Key, instances []*naming.Instance) {
 	d.place(l, slices.Compact(addresses))
 }
 
-// Remove removes a service, if it is there.
+// Remove removes a service, if it exists.
 func (d *Directory) Remove(k naming.Key) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -94,7 +93,7 @@ func (d *Directory) Remove(k naming.Key) {
 	d.place(l, nil)
 }
 
-// Keys returns all services, in no order.
+// Keys returns the keys of all services, in unspecified order.
 func (d *Directory) Keys() []naming.Key {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -107,7 +106,7 @@ func unlist[K comparable](m map[K][]*listing, k K, l *listing) {
 	}
 }
 
-// place replaces the addresses of l. d.mu is held.
+// setAddresses replaces the addresses of l with a sorted list. d.mu must be held.
 func (d *Directory) place(l *listing, addresses []netip.Addr) {
 	for _, a := range l.addresses {
 		if _, stays := slices.BinarySearchFunc(addresses, a, netip.Addr.Compare); !stays {
@@ -122,8 +121,8 @@ func (d *Directory) place(l *listing, addresses []netip.Addr) {
 	l.addresses = addresses
 }
 
-// countInner counts the names above those of l. They must exist too: resolvers take NXDOMAIN
-// to hold for everything below a name (RFC 8020). d.mu is held.
+// countParents adds delta to the reference counts of all ancestors of l's names. They must exist,
+// because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be held.
 func (d *Directory) countInner(l *listing, by int) {
 	for _, name := range d.compose(l, l.service.forms(), l.group.forms(), l.namespace.forms()) {
 		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
@@ -134,7 +133,8 @@ func (d *Directory) countInner(l *listing, by int) {
 	}
 }
 
-// countEndings counts what the complete names of l end with. d.mu is held.
+// countQualifiers adds delta to the count of each spelling of l's group.namespace. d.mu must be
+// held.
 func (d *Directory) countEndings(l *listing, by int) {
 	for _, g := range l.group.forms() {
 		for _, n := range l.namespace.forms() {
@@ -146,22 +146,23 @@ func (d *Directory) countEndings(l *listing, by int) {
 	}
 }
 
-// complete reports whether a name ends in a group and a namespace. It then belongs to that
-// namespace with all names below it, also while its service is away: whoever may register
-// elsewhere cannot take it with a service that has dots in its name. d.mu is held.
+// isQualified reports whether a name ends in a group and a namespace. Such a name and its
+// subdomains belong to that namespace even while the service is absent, so that a service with a
+// dotted name in another namespace cannot hijack them. d.mu must be held.
 func (d *Directory) complete(name string) bool {
 	rest, _ := cutLast(name)
 	service, group := cutLast(rest)
 	return service != "" && (group == "default-group" || group == "default_group" || d.endings[name[len(service)+1:]] > 0)
 }
 
-// cutLast returns a name without its last label, and that label.
+// cutLastLabel splits a name before its last label.
 func cutLast(name string) (rest, last string) {
 	dot := strings.LastIndexByte(name, '.')
 	return name[:max(dot, 0)], name[dot+1:]
 }
 
-// compose returns the names that these forms give for l, without the suffix, short ones first.
+// composeNames returns the names of l for the given spellings, without the suffix. Short forms come
+// first.
 func (d *Directory) compose(l *listing, services, groups, namespaces []string) (names []string) {
 	home := l.key.Namespace == d.Namespace
 	for _, s := range services {
@@ -180,15 +181,16 @@ func (d *Directory) compose(l *listing, services, groups, namespaces []string) (
 	return names
 }
 
-// find returns what a name without the suffix asks for, and whether other names are below it.
+// find resolves a name without the suffix to a target, and reports whether the name has subdomains.
 func (d *Directory) find(name string) (t target, inner bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.parse(name), d.inner[name] > 0
 }
 
-// lookUp tries the readings of a name, that with the longest name of a service first; a complete
-// name has only one. It returns nil if two services fit equally well. d.mu is held.
+// lookUp tries to read a name as service, service.group and service.group.namespace, in that order.
+// A qualified name has only the last form. It returns nil if no service matches or two match
+// equally well. d.mu must be held.
 func (d *Directory) lookUp(name string, complete bool) *listing {
 	if looksUnique(name) {
 		if at := slices.IndexFunc(d.byName[name], func(l *listing) bool { return l.unique == name }); at >= 0 {
@@ -212,7 +214,8 @@ func (d *Directory) lookUp(name string, complete bool) *listing {
 	return nil
 }
 
-// best returns the service that fits one reading best; "" is the default group or namespace.
+// bestMatch returns the best matching service, or nil for a tie, and whether any service matched.
+// An empty group or namespace means the default.
 func (d *Directory) best(service, group, namespace string) (best *listing, claimed bool) {
 	part := func(s *spelling, asked string, isDefault bool) int {
 		switch {
@@ -231,7 +234,8 @@ func (d *Directory) best(service, group, namespace string) (best *listing, claim
 		if within == noMatch || space == noMatch {
 			continue
 		}
-		// The namespace counts first, as the rest is up to whoever registers.
+		// The namespace match takes priority, because any provider can choose its group and service
+		// name.
 		if rank := space*exactly*exactly + within; rank > top {
 			top, best = rank, l
 		} else if rank == top {
@@ -241,8 +245,8 @@ func (d *Directory) best(service, group, namespace string) (best *listing, claim
 	return best, top > 0
 }
 
-// Names returns the absolute names that resolve to a service now, from the shortest to the
-// unique one. There are none for a service that is not in the directory.
+// Names returns the absolute names that currently resolve to a service, from the shortest name to
+// the unique name. It returns nil for a service that is not in the directory.
 func (d *Directory) Names(k naming.Key) []string {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -265,7 +269,7 @@ func (d *Directory) listing(k naming.Key) *listing {
 	return d.byKey[k]
 }
 
-// at returns the services that have an instance at an address.
+// servicesAt returns the services that have an instance at an address.
 func (d *Directory) at(a netip.Addr) []*listing {
 	d.mu.RLock()
 	defer d.mu.RUnlock()

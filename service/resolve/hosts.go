@@ -8,17 +8,17 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Hosts knows the addresses of host names that other servers answer for.
+// Hosts resolves host names that other DNS servers serve.
 type Hosts interface {
-	// Addresses returns those of an absolute name, none if they are not known. It must not block: it
-	// returns a *PendingError, and no other one, if they are worth waiting for.
+	// Addresses returns the addresses of an absolute name, or none if they are unknown. It must not
+	// block. The only error is a *PendingError, which means that a lookup is in progress.
 	Addresses(name string) ([]netip.Addr, error)
 }
 
-// addressesOf answers a question for A, AAAA or CNAME. Instances with a host name are answered
-// with the addresses of that: resolvers cache a CNAME for all types, which would hide the other
-// instances and the SRV records, and some do not follow it. A CNAME is the last resort of a service
-// of which no address is known.
+// answerAddresses handles an A, AAAA or CNAME query for a service. It replaces host name instances
+// with their addresses, because resolvers cache a CNAME for all types, which would hide the other
+// instances and the SRV records, and some resolvers do not follow it. It returns a CNAME only if no
+// address is known.
 func (r *Resolver) addressesOf(q *Question, p *pool) Answer {
 	if !p.named {
 		return Answer{Records: r.addresses(q, p)}
@@ -37,9 +37,9 @@ func (r *Resolver) addressesOf(q *Question, p *pool) Answer {
 	return Answer{Records: []dns.RR{first[0].item.record(q.Name, p.ttl)}}
 }
 
-// flatten returns p with the addresses of its host names in their place. Those of one family
-// divide the share of their instance. Beside instances with addresses a host gets no family that
-// these lack, or it would have all clients that prefer that one.
+// flatten returns a copy of p with host names replaced by their addresses. A host's addresses in
+// each family split its weight. If p has IP instances, hosts get only the address families that
+// those have. Otherwise a host would receive all clients that prefer the other family.
 func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
 	flat = p.only(func(e *endpoint) bool { return e.ip != nil && e.share > 0 })
 	at, kinds := map[netip.Addr]int{}, map[uint16]bool{}
@@ -54,7 +54,7 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
 			}
 			found, err := r.host(q, host.IP, kind)
 			if err != nil {
-				pending = err // the other hosts are looked up meanwhile
+				pending = err // continue, so that the other lookups start too
 			}
 			for _, a := range found {
 				if _, known := at[a]; !known {
@@ -67,8 +67,8 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
 	return flat, pending
 }
 
-// host returns the addresses of one type that a host name has for the client of q. Its error is a
-// *PendingError. The hosts of a service that is itself a host are not looked up, which ends loops.
+// resolveHost returns a host name's A or AAAA addresses for the client of q. The only error is a
+// *PendingError. Host lookups are not nested, which prevents loops.
 func (r *Resolver) host(q *Question, name string, kind uint16) (found []netip.Addr, err error) {
 	if q.forHost {
 		return nil, nil

@@ -15,20 +15,20 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// Keys of a service's metadata that override settings.
+// Service metadata keys that override the server's DNS settings.
 const (
 	MetaTTL     = "dns.ttl"     // seconds
-	MetaAnswers = "dns.answers" // records in an answer; 0 is all
+	MetaAnswers = "dns.answers" // maximum records per response; 0 means all
 )
 
-// pool has the instances of a service that receive traffic. It is built once for each View,
-// unless it depends on the question, and never changed.
+// pool holds the instances of a service that receive traffic. It is immutable, and is cached per
+// View unless it depends on the query.
 type pool struct {
 	view      *naming.View
 	endpoints []endpoint // sorted by address
 	ttl       uint32
 	most      int
-	named     bool // the address of some instance of the service is a host name
+	named     bool // some instance has a host name as its address
 }
 
 // endpoint is an instance with its parsed address.
@@ -36,7 +36,7 @@ type endpoint struct {
 	*naming.Instance
 
 	ip    net.IP  // 4 or 16 bytes; nil if the address is a host name
-	share float64 // the weights of all instances at this address, in the first of them; else 0
+	share float64 // total weight of the instances at this address, on the first of them; 0 on the others
 }
 
 func (e *endpoint) addr() netip.Addr {
@@ -44,7 +44,7 @@ func (e *endpoint) addr() netip.Addr {
 	return a
 }
 
-// kind returns the type of the record that has the address.
+// recordType returns the record type for the endpoint's address: A, AAAA or CNAME.
 func (e *endpoint) kind() uint16 {
 	switch len(e.ip) {
 	case net.IPv4len:
@@ -56,7 +56,8 @@ func (e *endpoint) kind() uint16 {
 	}
 }
 
-// poolOf returns the instances of v that an SDK would call. l may be nil.
+// poolOf returns the instances of v that an SDK would call. l holds the cached pool, and may be
+// nil.
 func (r *Resolver) poolOf(l *listing, v *naming.View, clusters string, client netip.Addr) *pool {
 	shared := l != nil && clusters == "" && (r.o.Labels == nil || !v.Selector().Label)
 	if shared {
@@ -90,7 +91,7 @@ func isName(host string) bool {
 	return err == nil && name == dns.CanonicalName(host)
 }
 
-// override returns a number of a service's metadata, def if it has no valid one.
+// metadataInt returns an integer from a service's metadata, or def if it is missing or invalid.
 func override(v *naming.View, key string, def int) int {
 	text, _ := v.Metadata().Get(key)
 	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n <= zones.MaxTTL {
@@ -99,24 +100,25 @@ func override(v *naming.View, key string, def int) int {
 	return def
 }
 
-// only returns p with the endpoints that keep accepts.
+// filter returns a copy of p with the endpoints for which keep returns true.
 func (p *pool) only(keep func(*endpoint) bool) *pool {
 	some := *p
 	some.endpoints = slices.DeleteFunc(slices.Clone(p.endpoints), func(e endpoint) bool { return !keep(&e) })
 	return &some
 }
 
-// lot is a candidate with its place in an answer.
+// candidate is an item with a random sort key for weighted shuffling.
 type lot[T any] struct {
 	item T
 	far  bool // not in the client's zone
 	at   float64
 }
 
-// draw returns a lot. Sorted by exponential variates with the weights as rates, each candidate
-// is first with the probability of its share, and so on for those that remain.
+// newCandidate draws the sort key from an exponential distribution whose rate is weight. After
+// sorting, each candidate is first with a probability proportional to its weight, and the same
+// holds for the remaining positions.
 func draw[T any](item T, weight float64) lot[T] {
-	return lot[T]{item: item, at: rand.ExpFloat64() / weight} //nolint:gosec // spreads load
+	return lot[T]{item: item, at: rand.ExpFloat64() / weight} //nolint:gosec // load balancing needs no secure randomness
 }
 
 func sortLots[T any](lots []lot[T]) {
@@ -132,8 +134,9 @@ func sortLots[T any](lots []lot[T]) {
 	})
 }
 
-// order appends the endpoints of p in the order of an answer: those of the client's zone
-// first, and at random by weight. Those of weight 0 are left out.
+// orderEndpoints appends the endpoints of p in response order: the client's zone first, and
+// shuffled by weight within each part. It omits endpoints of weight 0 and applies the response
+// limit.
 func (r *Resolver) order(lots []lot[*endpoint], p *pool, client netip.Addr, weight func(*endpoint) float64) []lot[*endpoint] {
 	zone := ""
 	if r.o.Labels != nil && r.o.ZoneLabel != "" {
@@ -157,8 +160,8 @@ func (r *Resolver) order(lots []lot[*endpoint], p *pool, client netip.Addr, weig
 	return lots
 }
 
-// scale returns the factor that makes the weights of p whole numbers of 16 bits: the least
-// power of ten that does, else the one that loses least.
+// weightScale returns the factor that converts the weights of p to 16-bit integers. It is the
+// smallest power of ten that is exact, or else the largest factor that fits.
 func (p *pool) scale() float64 {
 	largest := 0.0
 	for i := range p.endpoints {

@@ -10,10 +10,10 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// gather is how long further changes are collected after the directory was updated.
+// batchDelay is how long changes accumulate between directory updates.
 const gather = 20 * time.Millisecond
 
-// Registry is the Source of a server, and keeps a Directory up to date with it.
+// Registry adapts a server's naming service to Source, and keeps a Directory in sync with it.
 type Registry struct {
 	naming    *naming.Service
 	directory *Directory
@@ -22,11 +22,11 @@ type Registry struct {
 
 	mu       sync.Mutex // guards the following fields
 	changed  map[naming.Key]struct{}
-	complete bool // the directory has what the registry had when it became ready
+	complete bool // the directory's initial load has finished
 }
 
-// Follow returns the Source for the services of a registry. Those of the namespaces that shows
-// accepts get names. Call it before the registry runs.
+// Follow returns a Registry that observes n. Only services in namespaces for which isExposed
+// returns true get DNS names. Call it before n starts.
 func Follow(n *naming.Service, d *Directory, shows func(namespace string) bool) *Registry {
 	r := &Registry{naming: n, directory: d, shows: shows, wake: make(chan struct{}, 1), changed: map[naming.Key]struct{}{}}
 	n.Observe(func(_ string, keys []naming.Key) { r.note(keys...) })
@@ -34,11 +34,11 @@ func Follow(n *naming.Service, d *Directory, shows func(namespace string) bool) 
 	return r
 }
 
-// note has services updated.
+// markChanged queues services for a directory update.
 func (r *Registry) note(keys ...naming.Key) {
 	r.mu.Lock()
 	for _, k := range keys {
-		if _, known := r.changed[k]; !known { // a key may share the memory of its request
+		if _, known := r.changed[k]; !known { // clone the key, which may share memory with a request
 			r.changed[naming.Key{Namespace: strings.Clone(k.Namespace), Group: strings.Clone(k.Group), Service: strings.Clone(k.Service)}] = struct{}{}
 		}
 	}
@@ -49,7 +49,7 @@ func (r *Registry) note(keys ...naming.Key) {
 	}
 }
 
-// Run updates the directory until ctx ends.
+// Run updates the directory until ctx is canceled.
 func (r *Registry) Run(ctx context.Context) error {
 	again := time.NewTimer(0)
 	defer again.Stop()
@@ -76,7 +76,8 @@ func (r *Registry) Run(ctx context.Context) error {
 	}
 }
 
-// fill adds the services that the directory lacks when the registry becomes ready.
+// loadInitial adds the services that are missing from the directory once the naming service is
+// ready.
 func (r *Registry) fill() {
 	for _, v := range r.naming.Shown(func(k naming.Key) bool { return r.shows(k.Namespace) && r.directory.listing(k) == nil }) {
 		r.directory.Put(v.Key, v.Instances)

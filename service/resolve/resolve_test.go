@@ -22,7 +22,7 @@ import (
 
 var scheme = resolve.Scheme{Suffix: "nacos.", Namespace: "public", Group: "G"}
 
-// lab is a resolver on a real registry, in fake time.
+// fixture is a resolver on a real registry, with a fake clock.
 type lab struct {
 	*st.Node
 
@@ -58,7 +58,7 @@ func (l *lab) add(name, ip string, changes ...func(*naming.Registration)) {
 	time.Sleep(50 * time.Millisecond)
 }
 
-// hosts knows one name of another server, with two addresses of IPv4 and one of IPv6.
+// fakeHosts resolves one external name to two IPv4 addresses and one IPv6 address.
 type hosts struct{}
 
 func (hosts) Addresses(name string) ([]netip.Addr, error) {
@@ -68,7 +68,7 @@ func (hosts) Addresses(name string) ([]netip.Addr, error) {
 	return []netip.Addr{netip.MustParseAddr("10.7.0.1"), netip.MustParseAddr("10.7.0.2"), netip.MustParseAddr("fd07::1")}, nil
 }
 
-// ask asks "name [type [client]]".
+// query resolves a query of the form "name [type [client]]".
 func (l *lab) ask(question string) resolve.Answer {
 	w := strings.Fields(question)
 	w = append(w, []string{"A", "10.9.9.9"}[len(w)-1:]...)
@@ -83,7 +83,7 @@ func values(records []dns.RR) string {
 	return strings.Join(slices.Sorted(slices.Values(all)), ", ")
 }
 
-// want checks lines of "question -> sorted values, or the code".
+// expect checks lines of the form "query -> sorted values or response code".
 func (l *lab) want(table string) {
 	l.t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(table)) {
@@ -164,7 +164,8 @@ func TestCompleteNamesStayInTheirNamespace(t *testing.T) {
 	})
 }
 
-// Whatever services are called, each has a valid host name, and every name shown is its own.
+// For any set of service names, each service has a valid host name, and each listed name resolves
+// to its own service.
 func TestNoTwoServicesShareAName(t *testing.T) {
 	run(t, func(l *lab) {
 		r, parts := rand.New(rand.NewPCG(1, 2)), []string{"a", "A", "G", "-", "_", ".", ":", "é", "public", strings.Repeat("x", 62)}

@@ -1,5 +1,5 @@
-// Package resolve answers DNS questions from services and managed zones: which name is which
-// service, and which of its instances a client gets in which order. It knows no sockets.
+// Package resolve answers DNS queries for services and managed zones. It maps names to services,
+// and selects and orders the instances for each client. It performs no network I/O.
 package resolve
 
 import (
@@ -15,75 +15,77 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// Source has the instances of services: the registry of a server, or the cache of an agent.
-// Its methods are called for each question and must not block; they may return a *PendingError.
+// Source provides the instances of services, from a server's registry or an agent's cache. Its
+// methods are called for each query and must not block. They may return a *PendingError.
 type Source interface {
-	// View returns a service, the same pointer for as long as it has not changed.
+	// View returns a service. It returns the same pointer until the service changes.
 	View(naming.Key) (*naming.View, error)
-	// Complete returns an error if a service may exist although the Directory lacks it.
+	// Complete returns an error if the Directory may be missing services.
 	Complete() error
 }
 
-// PendingError says that a Source is fetching what was asked for: ask again after Done.
+// PendingError means that a Source is still fetching the data. Retry the query after Done is
+// closed.
 type PendingError struct{ Done <-chan struct{} }
 
-// Error says what is waited for.
+// Error implements the error interface.
 func (*PendingError) Error() string { return "still waiting for a response from the registry" }
 
-// Options are what a Resolver needs. Directory and Source are required.
+// Options configures a Resolver. Directory and Source are required.
 type Options struct {
 	Directory *Directory
 	Source    Source
 	Zones     *zones.Service
 	Labels    naming.Labels
 	Servers   func() []netip.Addr          // the addresses of the name servers
-	Asked     func(naming.Key, netip.Addr) // is told of each question for a service, and must not block
+	Asked     func(naming.Key, netip.Addr) // called for each query for a service; must not block
 
-	// Hidden reports whether a client may not see a service; lookup is false if the client has not
-	// asked for it by name. It may be nil, and must not block.
+	// Hidden reports whether a service is hidden from a client. lookup is false for reverse and
+	// trial queries. Hidden may be nil, and must not block.
 	Hidden func(k naming.Key, client netip.Addr, lookup bool) bool
 
-	TTL       int      // seconds, of the records of services
-	Answers   int      // records of a service in one answer; 0 is all
-	ZoneLabel string   // the label, or key of metadata, by which instances are near a client
-	TXT       []string // the keys of metadata that TXT records show; "*" is all
+	TTL       int      // TTL of service records, in seconds
+	Answers   int      // maximum service records per response; 0 means all
+	ZoneLabel string   // label or metadata key that identifies the zone of a client or instance
+	TXT       []string // metadata keys to publish in TXT records; "*" means all
 	Bare      bool     // services of the default group also resolve without the suffix
 }
 
-// Resolver answers questions. Several goroutines may use it.
+// Resolver answers DNS queries. It is safe for concurrent use.
 type Resolver struct {
 	o   Options
-	soa []dns.RR // of the suffix
+	soa []dns.RR // SOA record of the service suffix
 }
 
 // New returns a Resolver.
 func New(o Options) *Resolver {
 	d := o.Directory
-	return &Resolver{o, []dns.RR{zones.SOA(d.Suffix, d.NameServer(), 1, uint32(o.TTL))}} //nolint:gosec // settings bound it
+	return &Resolver{o, []dns.RR{zones.SOA(d.Suffix, d.NameServer(), 1, uint32(o.TTL))}} //nolint:gosec // the settings limit the TTL
 }
 
-// Question is a question of the class IN.
+// Question is a DNS query of class IN.
 type Question struct {
-	Name   string // absolute, in any case, which the answer keeps
+	Name   string // absolute; the response preserves its letter case
 	Type   uint16
 	Client netip.Addr // without a zone, and not IPv4-mapped
-	Room   int        // more records than these need not be built; 0 is no limit
-	Trial  bool       // an operator asks what Client would get
+	Room   int        // maximum number of records worth building; 0 means no limit
+	Trial  bool       // a test query, in which an operator simulates Client
 
 	Scratch *Scratch // may be nil
-	Hosts   Hosts    // nil: only host names of this server have addresses
+	Hosts   Hosts    // if nil, only host names that this server serves are resolved
 
-	forHost bool // it asks for the host name of an instance
+	forHost bool // this is a nested query for an instance's host name
 }
 
-// Scratch is memory for the records of a usual answer, which is valid until the Scratch is used
-// again. Garbage is what a question costs most: each collection walks the whole registry.
+// Scratch is a reusable buffer for the records of a typical response. The response is valid until
+// the Scratch is reused. Allocation is the main cost of a query, because each garbage collection
+// scans the whole registry.
 type Scratch struct {
 	records [32]dns.RR
 	a       [32]dns.A
 }
 
-// room returns how many of n records to build.
+// recordLimit returns how many of n records to build.
 func (q *Question) room(n int) int {
 	if q.Room > 0 {
 		return min(n, q.Room)
@@ -95,30 +97,30 @@ func (q *Question) header(kind uint16, ttl uint32) dns.RR_Header {
 	return dns.RR_Header{Name: q.Name, Rrtype: kind, Class: dns.ClassINET, Ttl: ttl}
 }
 
-// Answer is the answer to a Question. Its records may be shared: do not change them.
+// Answer is the response to a Question. Its records may be shared, and must not be modified.
 type Answer struct {
 	Rcode                          int
 	Records, Authority, Additional []dns.RR
-	// Foreign is the name that other servers have to answer: that of the question, or the
-	// target of the last CNAME in Records. It is "" if the answer is whole.
+	// Foreign is the name to forward upstream: the query name, or the target of the last CNAME in
+	// Records. It is empty if the response is complete.
 	Foreign string
-	// Borrowed is a reverse name that is answered only because an instance has its address. If
-	// another server has records for it, those take the place of the PTR records.
+	// Borrowed is a reverse name that resolves only because an instance has its address. If an
+	// upstream server has records for the name, they replace the PTR records.
 	Borrowed string
 	Err      error // the cause of SERVFAIL
 }
 
 func failure(err error) Answer { return Answer{Rcode: dns.RcodeServerFailure, Err: err} }
 
-// maxChain limits the CNAME records that are followed.
+// maxCNAMEChain limits the number of CNAME records that are followed.
 const maxChain = 8
 
 var errLoop = errors.New("CNAME records form a loop or a chain longer than 8 records")
 
-// Resolve answers a question, and follows CNAME records as far as their targets are ours.
+// Resolve answers a query. It follows CNAME records as long as this server serves their targets.
 func (r *Resolver) Resolve(q Question) Answer {
 	if q.Type == dns.TypeANY {
-		q.Type = dns.TypeA // RFC 8482, 4.1: one set of records will do
+		q.Type = dns.TypeA // one record set is sufficient (RFC 8482, section 4.1)
 	}
 	var chain []dns.RR
 	for range maxChain + 1 {
@@ -137,7 +139,7 @@ func (r *Resolver) Resolve(q Question) Answer {
 	return failure(errLoop)
 }
 
-// step answers for one name.
+// resolveName answers a query for one name, without following CNAME records.
 func (r *Resolver) step(q *Question) Answer {
 	name, d := lower(q.Name), r.o.Directory
 	if zones.Below(name, d.Suffix) {
@@ -165,7 +167,7 @@ func (r *Resolver) step(q *Question) Answer {
 	return Answer{Foreign: q.Name}
 }
 
-// inSuffix answers for a name of the services' zone; name is without the suffix.
+// answerInSuffix answers a query under the service suffix. name excludes the suffix.
 func (r *Resolver) inSuffix(q *Question, name string) Answer {
 	d := r.o.Directory
 	switch name {
@@ -187,7 +189,7 @@ func (r *Resolver) inSuffix(q *Question, name string) Answer {
 	return a
 }
 
-// apex answers with the SOA and NS records that every zone has.
+// answerApex answers with the SOA or NS record that every zone apex has.
 func (r *Resolver) apex(q *Question, soa dns.RR) Answer {
 	switch ttl := soa.Header().Ttl; q.Type {
 	case dns.TypeSOA:
@@ -215,15 +217,15 @@ func (r *Resolver) servers(q *Question) (records []dns.RR) {
 	return records
 }
 
-// owned returns a copy of a record with another name and TTL.
+// copyRecord returns a copy of rr with the given name and TTL.
 func owned(rr dns.RR, name string, ttl uint32) dns.RR {
 	rr = dns.Copy(rr)
 	rr.Header().Name, rr.Header().Ttl = name, ttl
 	return rr
 }
 
-// reverse answers for the address of an instance that receives traffic; ok is false for other
-// names.
+// answerReverse answers a reverse query for the address of an instance that receives traffic. ok is
+// false for all other names.
 func (r *Resolver) reverse(q *Question, name string) (a Answer, ok bool) {
 	addr := parseReverse(name)
 	if !addr.IsValid() {

@@ -15,21 +15,21 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// target is what a name asks for: [_port._tcp.][cluster. or address.]service.
+// target is a parsed service name of the form [_port._tcp.][cluster. or address.]service.
 type target struct {
 	key     naming.Key
-	listing *listing // nil for a service that has no names, but an alias
+	listing *listing // nil if no service matches, or an alias refers to a service outside the directory
 	cluster string
 	address netip.Addr
 	proto   bool   // the name begins with _tcp or _udp, after the port if it has one
 	port    string // a name or a number
 }
 
-// parse reads a name without the suffix. The target has no listing if no service is meant.
-// d.mu is held.
+// parse parses a name without the suffix. The target's entry is nil if no service matches. d.mu
+// must be held.
 func (d *Directory) parse(name string) (t target) {
 	complete := d.complete(name)
-	// The name of an instance comes first, so that no service can take it.
+	// Instance names take priority, so that no service can hijack them.
 	if t.listing = d.instance(name, complete, &t); t.listing == nil {
 		t.listing = d.lookUp(name, complete)
 	}
@@ -47,8 +47,8 @@ func (d *Directory) parse(name string) (t target) {
 	return t
 }
 
-// instance returns the service of a name that begins with an address, and notes that in t.
-// d.mu is held.
+// lookUpInstance returns the service of a name that starts with an address label, and stores the
+// address in t. d.mu must be held.
 func (d *Directory) instance(name string, complete bool, t *target) *listing {
 	first, rest, ok := strings.Cut(name, ".")
 	if !ok || !strings.Contains(first, "-") {
@@ -64,7 +64,7 @@ func (d *Directory) instance(name string, complete bool, t *target) *listing {
 	return l
 }
 
-// cutPort returns a name without the labels of RFC 2782, and notes them in t.
+// cutPort removes the leading _port and _proto labels (RFC 2782) from name, and records them in t.
 func (t *target) cutPort(name string) string {
 	isProto := func(l string) bool { return l == "_tcp" || l == "_udp" }
 	first, afterFirst, _ := strings.Cut(name, ".")
@@ -81,7 +81,7 @@ func (t *target) cutPort(name string) string {
 	}
 }
 
-// hostName returns the most readable name that resolves to an instance now.
+// hostName returns the most readable name that currently resolves to an instance.
 func (d *Directory) hostName(k naming.Key, a netip.Addr) string {
 	for _, domain := range d.Names(k) {
 		name := addressLabel(a) + "." + domain
@@ -92,9 +92,9 @@ func (d *Directory) hostName(k naming.Key, a netip.Addr) string {
 	return addressLabel(a) + "." + UniqueLabel(k) + "." + d.Suffix
 }
 
-// targetDomain returns the name below which the targets of SRV records are. Clients resolve those
-// later, so it is one that no other service can take: the unique name, unless the service has a
-// single label that is spelled as it was registered.
+// targetDomain returns the parent domain of a service's SRV targets. Clients resolve targets later,
+// so no other service must be able to claim it. It is the unique name, unless the service is in the
+// default namespace and group and its name is already a valid label.
 func (d *Directory) targetDomain(k naming.Key) string {
 	own := k.Namespace == d.Namespace && k.Group == d.Group && k.Service == label(k.Service)
 	if own && len(k.Service) <= maxLabel && !looksUnique(k.Service) {
@@ -125,8 +125,8 @@ func (r *Resolver) poolFor(q *Question, t *target) (*pool, error) {
 	return p, nil
 }
 
-// service answers for a service. Without an instance that receives traffic its name does not
-// exist, as in Nacos 3.3.
+// answerService answers a query for a service. As in Nacos 3.3, it returns NXDOMAIN if no instance
+// receives traffic.
 func (r *Resolver) service(q *Question, t target) Answer {
 	if r.o.Hidden != nil && r.o.Hidden(t.key, q.Client, !q.Trial) {
 		return Answer{Rcode: dns.RcodeNameError}
@@ -153,7 +153,7 @@ func (r *Resolver) service(q *Question, t target) Answer {
 	}
 }
 
-// addresses returns the A or AAAA records of a pool without host names.
+// addressRecords returns the A or AAAA records of a pool that has no host names.
 func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
 	var few [32]lot[*endpoint]
 	lots := r.order(few[:0], p, q.Client, func(e *endpoint) float64 {
@@ -176,7 +176,7 @@ func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
 	return records
 }
 
-// record returns the record with the address of e.
+// record returns the A, AAAA or CNAME record for e.
 func (e *endpoint) record(name string, ttl uint32) dns.RR {
 	switch h := (dns.RR_Header{Name: name, Rrtype: e.kind(), Class: dns.ClassINET, Ttl: ttl}); h.Rrtype {
 	case dns.TypeA:
@@ -190,8 +190,8 @@ func (e *endpoint) record(name string, ttl uint32) dns.RR {
 
 func byWeight(e *endpoint) float64 { return e.Weight }
 
-// locations answers with SRV records and the addresses of their targets. Instances outside
-// the client's zone have priority 1 if it has some.
+// answerSRV answers with SRV records and the addresses of their targets. If the client's zone has
+// instances, the instances outside it get priority 1.
 func (r *Resolver) locations(q *Question, p *pool, t *target) (a Answer) {
 	lots, scale, domain := r.order(nil, p, q.Client, byWeight), p.scale(), r.o.Directory.targetDomain(t.key)
 	ports := map[string][]uint16{} // by target
@@ -216,8 +216,8 @@ func (r *Resolver) locations(q *Question, p *pool, t *target) (a Answer) {
 	return a
 }
 
-// portOf returns the port in the metadata NAME_port, as in the gRPC_port of Spring's gRPC
-// starter, else that of the instance.
+// portOf returns the port in the metadata key NAME_port, such as the gRPC_port that Spring's gRPC
+// starter sets. It defaults to the instance's port.
 func (e *endpoint) portOf(name string) uint16 {
 	for _, m := range e.Metadata.Pairs() {
 		if key, ok := strings.CutSuffix(m.Name, "_port"); ok && name != "" && lower(key) == name {
@@ -229,8 +229,8 @@ func (e *endpoint) portOf(name string) uint16 {
 	return e.Port
 }
 
-// texts returns a TXT record for each instance that has some of the chosen metadata, with a
-// string for each entry (RFC 6763, 6.3). An entry that is too long for one is left out.
+// txtRecords returns a TXT record for each instance that has published metadata, with one string
+// per entry (RFC 6763, section 6.3). Entries longer than 255 bytes are omitted.
 func (r *Resolver) texts(q *Question, p *pool) (records []dns.RR) {
 	const maxString = 255
 	all := slices.Contains(r.o.TXT, "*")

@@ -9,14 +9,14 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Lengths in a name, in characters (RFC 1035, 2.3.4).
+// Length limits of DNS names (RFC 1035, section 2.3.4).
 const (
 	maxLabel = 63
-	maxName  = 254 // with its final dot
+	maxName  = 254 // including the final dot
 )
 
-// label returns a text as one label of a host name: in lower case, with a hyphen for every
-// other character than a letter or a digit of ASCII, and none at its ends.
+// toLabel converts text to a lowercase host name label. It replaces each character other than an
+// ASCII letter or digit with a hyphen, and trims hyphens from both ends.
 func label(text string) string {
 	return strings.Trim(strings.Map(func(r rune) rune {
 		switch {
@@ -30,14 +30,15 @@ func label(text string) string {
 	}, text), "-")
 }
 
-// spelling is how a service, a group or a namespace is written in a name.
+// spelling holds the forms of a service, group or namespace name in DNS.
 type spelling struct {
-	host    string // as a host name; "" if that is not possible
-	literal string // as registered, in lower case: Nacos 3.3 answers to that
-	exact   bool   // literal is what was registered
+	host    string // converted to a valid host name; "" if that is impossible
+	literal string // the registered name in lower case, which Nacos 3.3 resolves
+	exact   bool   // the registered name was already in lower case
 }
 
-// spell returns the spelling of a text. Only the name of a service may have several labels.
+// newSpelling returns the spelling of text. If dots is set, which is only for service names, dots
+// separate labels.
 func spell(text string, dots bool) spelling {
 	s := spelling{literal: lower(text)}
 	s.exact = s.literal == text
@@ -54,7 +55,7 @@ func spell(text string, dots bool) spelling {
 	return s
 }
 
-// lower returns a text with the letters of ASCII in lower case, as DNS compares names.
+// lowerASCII converts only ASCII letters to lower case, which is how DNS compares names.
 func lower(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
@@ -64,7 +65,7 @@ func lower(text string) string {
 	}, text)
 }
 
-// How closely a part of a name matches what was registered.
+// Match quality between a part of a query name and a registered name, from worst to best.
 const (
 	noMatch = iota
 	withHyphens
@@ -96,29 +97,29 @@ func (s *spelling) forms() []string {
 // digestLength is the number of hexadecimal digits in a unique label.
 const digestLength = 16
 
-// UniqueLabel returns the label that no other service has: the start of its name, "--", and
-// the first 16 digits of the SHA-256 of namespace##group@@service.
+// UniqueLabel returns a label that identifies one service: a prefix of its name, "--", and the
+// first 16 hex digits of the SHA-256 of namespace##group@@service.
 func UniqueLabel(k naming.Key) string {
 	sum := sha256.Sum256([]byte(k.Namespace + "##" + k.Grouped()))
 	start := label(k.Service)
 	start = strings.TrimRight(start[:min(len(start), maxLabel-digestLength-2)], "-")
-	if len(start) <= 2 { // hyphens in the third and fourth place are reserved (RFC 5890, 2.3.1)
+	if len(start) <= 2 { // hyphens in positions 3 and 4 are reserved (RFC 5890, section 2.3.1)
 		start = "svc" + start
 	}
 	return start + "--" + hex.EncodeToString(sum[:digestLength/2])
 }
 
-// looksUnique reports whether a name has the form of a unique label. Such names are reserved,
-// so that no service can take that of another one, even while the other is away.
+// looksUnique reports whether a name has the form of a unique label. Such names are reserved, so
+// that no service can hijack another service's label, even while that service is absent.
 func looksUnique(name string) bool {
 	at := len(name) - digestLength
 	return at > 2 && name[at-2:at] == "--" && strings.Trim(name[at:], "0123456789abcdef") == ""
 }
 
-// addressLabel returns the label of an instance: its address with hyphens.
+// addressLabel returns the label of an instance, which is its address with hyphens as separators.
 func addressLabel(a netip.Addr) string { return label(a.StringExpanded()) }
 
-// parseAddressLabel reads what addressLabel returns. The address is not valid for other labels.
+// parseAddressLabel is the inverse of addressLabel. It returns the zero Addr for other labels.
 func parseAddressLabel(l string) netip.Addr {
 	a, err := netip.ParseAddr(strings.ReplaceAll(l, "-", "."))
 	if err != nil {
@@ -127,14 +128,15 @@ func parseAddressLabel(l string) netip.Addr {
 	return a
 }
 
-// addressOf returns the address of an instance, which is not valid if it is a host name.
+// addressOf returns the IP address of an instance, or the zero Addr if the instance has a host
+// name.
 func addressOf(in *naming.Instance) netip.Addr {
 	a, _ := netip.ParseAddr(strings.Trim(in.IP, "[]"))
 	return a.Unmap().WithZone("")
 }
 
-// parseReverse returns the address of a name below in-addr.arpa or ip6.arpa. It is not valid
-// for other names.
+// parseReverse returns the address of a name under in-addr.arpa or ip6.arpa, or the zero Addr for
+// other names.
 func parseReverse(name string) netip.Addr {
 	if rest, ok := strings.CutSuffix(name, ".in-addr.arpa."); ok {
 		if a, err := netip.ParseAddr(rest); err == nil && a.Is4() {

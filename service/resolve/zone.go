@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// inZone answers for a name of a managed zone; name is in lower case.
+// answerInZone answers a query in a managed zone. name must be in lower case.
 func (r *Resolver) inZone(q *Question, z *zones.Zone, name string) Answer {
 	if !z.Allows(q.Client) {
 		return Answer{Rcode: dns.RcodeRefused}
@@ -33,20 +33,21 @@ func (r *Resolver) inZone(q *Question, z *zones.Zone, name string) Answer {
 	return a
 }
 
-// encloses reports whether another zone of this server is below a name, which then exists.
+// enclosesZone reports whether the service suffix or a managed zone is under name. If so, the name
+// exists.
 func (r *Resolver) encloses(name string) bool {
 	return zones.Below(r.o.Directory.Suffix, name) || r.o.Zones.AnyBelow(name)
 }
 
-// entries answers from the entries of one name and view. If the checks of all addresses fail,
-// all are answered: the checks may be what is broken.
+// answerEntries builds a response from the entries of one name and view. If all health checks fail,
+// it returns all addresses, because the checks themselves may be broken.
 func (r *Resolver) entries(q *Question, z *zones.Zone, entries []*zones.Entry) (a Answer) {
 	down := r.o.Zones.Checks.Down
 	if slices.ContainsFunc(entries, func(e *zones.Entry) bool { return !down(e) }) {
 		entries = slices.DeleteFunc(entries, down)
 	}
 	var lots []lot[*zones.Entry]
-	ttl := uint32(zones.MaxTTL) // one for the whole set (RFC 2181, 5.2)
+	ttl := uint32(zones.MaxTTL) // a record set has one TTL (RFC 2181, section 5.2)
 	for _, e := range entries {
 		if e.Kind == q.Type || e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone {
 			lots, ttl = append(lots, draw(e, e.Weight)), min(ttl, z.TTLOf(e))
@@ -57,7 +58,7 @@ func (r *Resolver) entries(q *Question, z *zones.Zone, entries []*zones.Entry) (
 		switch e := l.item; {
 		case e.RR != nil && e.Kind != dns.TypeCNAME:
 			a.Records = append(a.Records, owned(e.RR, q.Name, ttl))
-		case len(a.Records) > 0: // of another view that fits as well
+		case len(a.Records) > 0: // skip a CNAME or alias from another view that matches equally well
 		case e.Kind == dns.TypeCNAME:
 			return Answer{Records: []dns.RR{owned(e.RR, q.Name, ttl)}}
 		default:
@@ -69,7 +70,8 @@ func (r *Resolver) entries(q *Question, z *zones.Zone, entries []*zones.Entry) (
 	return a
 }
 
-// alias answers with the instances of a service, and with its TTL unless the record has one.
+// answerAlias answers with the instances of an alias's service. It uses the service's TTL unless
+// the record sets one.
 func (r *Resolver) alias(q *Question, z *zones.Zone, e *zones.Entry) Answer {
 	a := r.service(q, target{key: e.Service, listing: r.o.Directory.listing(e.Service)})
 	if e.TTL != nil {
@@ -80,7 +82,7 @@ func (r *Resolver) alias(q *Question, z *zones.Zone, e *zones.Entry) Answer {
 	return a
 }
 
-// Names returns the absolute names that resolve to a service: its own, see Directory.Names,
+// Names returns the absolute names that resolve to a service: its own names (see Directory.Names)
 // and its aliases in managed zones.
 func (r *Resolver) Names(k naming.Key) (own, aliases []string) {
 	if r.o.Zones != nil {

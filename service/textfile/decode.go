@@ -16,17 +16,19 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Decode stores a value of Documents in what into points to, by the yaml tags of its fields. What
-// the value does not name stays as it is. The error is Faults, with every unknown or repeated key
-// and every value of a wrong type; all else is stored even then. A leading zero means nothing.
+// Decode stores a node from Documents in the value that into points to, using the fields' yaml
+// tags. Fields that the node omits are unchanged. A leading zero does not make a number octal.
+//
+// The error is a Faults that lists unknown keys, duplicate keys and type mismatches. All valid
+// values are stored even if there is an error.
 func Decode(name string, n *yaml.Node, into any) error {
 	d := decoder{file: name}
 	d.value(n, reflect.ValueOf(into).Elem(), "the file")
 	return d.faults.Err()
 }
 
-// decoder leaves only single values to the YAML library, which needs quadratic time for a mapping,
-// and knows unknown keys only while it parses.
+// decoder walks mappings and lists itself, and uses the YAML library only for scalars. The library
+// needs quadratic time for a mapping, and detects unknown keys only while it parses.
 type decoder struct {
 	file   string
 	faults Faults
@@ -53,7 +55,7 @@ func isNull(n *yaml.Node) bool {
 	return n.Kind != yaml.MappingNode && n.Kind != yaml.SequenceNode && n.ShortTag() == "!!null"
 }
 
-// value stores n in v. Messages call it what.
+// decodeValue stores n in v. label names the value in error messages.
 func (d *decoder) value(n *yaml.Node, v reflect.Value, what string) {
 	n = resolved(n)
 	switch kind := v.Kind(); {
@@ -104,7 +106,7 @@ func scalar(n yaml.Node, v reflect.Value) bool {
 	if tag := n.ShortTag(); v.Kind() != reflect.String && (tag == "!!int" || tag == "!!float") {
 		n.Tag, n.Value = "", leadingZeros.ReplaceAllString(n.Value, "$1$2")
 		if f, err := strconv.ParseFloat(n.Value, 64); err == nil && f != math.Trunc(f) && (v.CanInt() || v.CanUint()) {
-			return false // the library would cut the fraction off
+			return false // the library would truncate the fraction
 		}
 	}
 	return n.Decode(v.Addr().Interface()) == nil
@@ -147,7 +149,8 @@ func found(n *yaml.Node, v reflect.Value) string {
 
 type member struct{ key, value *yaml.Node }
 
-// members returns the entries of a mapping, and after them those that it takes over with <<.
+// members returns the entries of a mapping, followed by the entries that it inherits through the
+// merge key <<.
 func (d *decoder) members(n *yaml.Node) (all []member) {
 	var bases []*yaml.Node
 	lines := map[string]int{}
@@ -187,7 +190,7 @@ func (d *decoder) record(n *yaml.Node, v reflect.Value) {
 			continue
 		}
 		name := clip(m.key.Value)
-		if quoted := strconv.Quote(name); quoted != `"`+name+`"` || name == "" { // it has what cannot be seen
+		if quoted := strconv.Quote(name); quoted != `"`+name+`"` || name == "" { // quote names that are empty or have invisible characters
 			name = quoted
 		}
 		d.fail(m.key, "unknown key %s; valid keys are %s", name, strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
@@ -225,7 +228,7 @@ func (d *decoder) mapping(n *yaml.Node, v reflect.Value) {
 
 func (d *decoder) list(n *yaml.Node, v reflect.Value, what string) {
 	items := n.Content
-	if v.Type().Elem().Kind() == reflect.String { // a text that is commented out behind its dash
+	if v.Type().Elem().Kind() == reflect.String { // drop items that are commented out after their dash
 		items = slices.DeleteFunc(slices.Clone(items), func(c *yaml.Node) bool { return isNull(resolved(c)) })
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(items), len(items)))

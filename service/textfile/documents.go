@@ -16,18 +16,18 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// The bounds of a text of YAML or JSON. Those of its values hold with all aliases expanded.
+// Limits on a YAML or JSON text. The value count and depth are measured with all aliases expanded.
 const (
 	maxBytes  = 16 << 20
 	maxValues = 2_000_000
 	maxDepth  = 100
-	maxKeys   = 10_000    // of one mapping
-	maxSought = 256 << 10 // of a text that is parsed again and again to find the line of its fault
+	maxKeys   = 10_000    // per mapping
+	maxSought = 256 << 10 // largest text, in bytes, that is reparsed to locate an error's line
 )
 
-// Documents returns the top value of each document of a text that has one. The text is YAML, or
-// JSON if it begins as JSON; that may have comments and trailing commas. A named file may also be
-// YAML between brackets that only begins as JSON.
+// Documents returns the root node of each non-empty document in text. The text is parsed as JSON,
+// with comments and trailing commas allowed, if IsJSON reports true, and otherwise as YAML. If name
+// is not empty, flow-style YAML that only starts like JSON is also accepted.
 func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err error) {
 	if len(text) > maxBytes {
 		return nil, Fault{File: name, Cause: fmt.Sprintf("the content is larger than %d MiB; split it into smaller parts", maxBytes>>20)}
@@ -55,7 +55,7 @@ func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err e
 	return docs, nil
 }
 
-// Document is Documents for a text that must have exactly one.
+// Document is like Documents, but requires exactly one document.
 func Document(ctx context.Context, name, text string) (*yaml.Node, error) {
 	switch docs, err := Documents(ctx, name, text); {
 	case err != nil:
@@ -69,8 +69,8 @@ func Document(ctx context.Context, name, text string) (*yaml.Node, error) {
 	}
 }
 
-// plainFlow reports whether YAML cannot be JSON with a slip or a comment that it has misread: all
-// that is not in quotes is one word, and every key has a value.
+// isPlainFlow reports whether n is intentional flow-style YAML, and not JSON with a typo or a
+// comment: every unquoted scalar is one word, and every key has a value.
 func plainFlow(n *yaml.Node) bool {
 	if n.Kind == yaml.ScalarNode && n.Style == 0 {
 		return n.Value != "" && !strings.ContainsAny(n.Value, " \n\"'*") && !strings.HasPrefix(n.Value, "//")
@@ -82,7 +82,7 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// until returns a reader that fails once ctx has ended, which stops a parser.
+// contextReader returns a reader of text that fails after ctx is canceled, which stops the parser.
 func until(ctx context.Context, text string) io.Reader {
 	const step = 64 << 10
 	r := strings.NewReader(text)
@@ -112,7 +112,7 @@ func parseYAML(ctx context.Context, text string) ([]*yaml.Node, error) {
 
 func decodeYAML(in io.Reader) (docs []*yaml.Node, err error) {
 	for d := yaml.NewDecoder(in); ; {
-		var doc yaml.Node // which expands no alias
+		var doc yaml.Node // decoding into a Node does not expand aliases
 		switch err := d.Decode(&doc); {
 		case errors.Is(err, io.EOF):
 			return docs, nil
@@ -126,9 +126,9 @@ func decodeYAML(in io.Reader) (docs []*yaml.Node, err error) {
 
 const indentation = "check the indentation, and quote any string that contains \": \""
 
-// advice has plain words for the parser's problems, by a part of their text.
+// yamlHints maps substrings of the YAML parser's errors to plain-language advice.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // a constant table
 var advice = [][2]string{
 	{"tab character", "indent with spaces, not tabs"},
 	{"cannot start any token", "indent with spaces, not tabs, and quote any string that starts with @, % or `"},
@@ -186,11 +186,12 @@ func explainYAML(name, text string, err error, open func(string) io.Reader) Faul
 	return f
 }
 
-// faultyLine returns the first line with which a text fails as the whole does. The parser itself
-// names the start of the enclosing block, and often the line before that.
+// findErrorLine returns the first line at which a prefix of text fails with the same error as the
+// whole text. The parser itself reports the start of the enclosing block, or often the line before
+// it.
 func faultyLine(text string, open func(string) io.Reader) int {
 	failure := func(end int) string {
-		_, err := decodeYAML(open("\n" + text[:end])) // the parser takes a block in the first line for none
+		_, err := decodeYAML(open("\n" + text[:end])) // the parser ignores the position of a block on the first line
 		return fmt.Sprint(err)
 	}
 	var ends []int
@@ -204,8 +205,8 @@ func faultyLine(text string, open func(string) io.Reader) int {
 }
 
 // misindentedLine returns the line to fix when parsing fails at the given line. If the first entry
-// of a block lacks a space, parsing fails only at the second entry. Of those two lines, the one
-// whose indentation is rarer in the text is at fault.
+// of a block lacks a space, parsing fails only at the second entry. Of those two lines, the line
+// whose indentation is rarer in the text is wrong.
 func misindentedLine(text string, failed int) int {
 	type entry struct{ line, indent, key int }
 	var entries []entry // up to the line that failed
@@ -232,10 +233,12 @@ func misindentedLine(text string, failed int) int {
 	return failed
 }
 
-// jsonComment matches a comment of JSON in what YAML has taken for a text, but no path such as /**/a.
+// jsonComment matches a JSON comment that YAML has parsed as a string. It does not match a path
+// such as /**/a.
 var jsonComment = regexp.MustCompile(`(^|\s)(/\*[^/*][^/]*\*/|//\s)|^//\S*\s`)
 
-// bounds counts what a tree expands to: aliases may repeat or contain themselves.
+// limitChecker enforces the size limits on a tree with its aliases expanded. Aliases can be
+// repeated or cyclic.
 type bounds struct {
 	file          string
 	values, bytes int
@@ -264,8 +267,8 @@ func (b *bounds) check(n *yaml.Node, depth int, inBrackets bool) error {
 	return nil
 }
 
-// Line returns the line of a value below n, by a path of keys and indexes. For a value that is
-// missing it is the line of what should hold it.
+// Line returns the line of the value at a path of keys and indexes under n. If the value is
+// missing, it returns the line of the closest existing ancestor.
 func Line(n *yaml.Node, path ...string) int {
 	line := n.Line
 	for _, name := range path {

@@ -1,5 +1,6 @@
-// Package textfile reads the files that people write: it decodes their text, parses YAML and JSON
-// within bounds, and reports each fault with the file, the line and a cause in plain words.
+// Package textfile reads hand-edited files. It decodes their character encoding, parses YAML and
+// JSON with size limits, and reports each error with a file name, a line number and a
+// plain-language cause.
 package textfile
 
 import (
@@ -9,12 +10,12 @@ import (
 	"strings"
 )
 
-// Fault is a place in a file that cannot be taken.
+// Fault is an error at a location in a file.
 //
-//nolint:errname // the word of the manual
+//nolint:errname // a released name
 type Fault struct {
-	File  string // may be missing
-	Line  int    // from 1; 0 if it is not known
+	File  string // may be empty
+	Line  int    // 1-based; 0 if unknown
 	Cause string
 }
 
@@ -31,14 +32,14 @@ func (f Fault) Error() string {
 	return f.Cause
 }
 
-// Faults is an error with several faults.
+// Faults is an error that lists several Fault values.
 //
-//nolint:errname // the word of the manual
+//nolint:errname // a released name
 type Faults []Fault
 
 const maxShown = 50
 
-// Error returns a line for each of the first faults.
+// Error returns one line per fault, up to a limit, followed by the number of omitted faults.
 func (all Faults) Error() string {
 	var lines []string
 	for _, f := range all[:min(len(all), maxShown)] {
@@ -50,7 +51,7 @@ func (all Faults) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Err returns the faults in the order of their lines, each once, and nil if there is none.
+// Err returns the faults sorted by file and line and without duplicates, or nil if there are none.
 func (all Faults) Err() error {
 	if len(all) == 0 {
 		return nil
@@ -60,13 +61,13 @@ func (all Faults) Err() error {
 	})))
 }
 
-// lineAt returns the line of a byte. A line ends with LF, CRLF or CR.
+// lineAt returns the 1-based line number of a byte offset. Lines end with LF, CRLF or CR.
 func lineAt(text string, offset int) int {
 	before := text[:min(max(offset, 0), len(text))]
 	return 1 + strings.Count(before, "\n") + strings.Count(before, "\r") - strings.Count(before, "\r\n")
 }
 
-// clip shortens what a message quotes from a file.
+// truncate shortens file content that is quoted in an error message.
 func clip(s string) string {
 	const most = 80
 	if len(s) <= most {

@@ -12,16 +12,16 @@ import (
 
 const spaces = " \t\r\n"
 
-// IsJSON reports whether a text begins as JSON does: after its brackets comes a quote or a
-// comment. YAML between brackets, such as [{a: 1}], does not.
+// IsJSON reports whether text starts like JSON: its opening brackets are followed by a quote or a
+// comment. Flow-style YAML such as [{a: 1}] does not.
 func IsJSON(text string) bool {
 	text = strings.TrimLeft(strings.TrimPrefix(text, markUTF8), spaces)
 	rest := strings.TrimLeft(text, "[]{},"+spaces)
 	return strings.HasPrefix(rest, "//") || strings.HasPrefix(rest, "/*") || rest != text && strings.HasPrefix(rest, `"`)
 }
 
-// JSON returns strict JSON for JSON that may have comments, trailing commas or a byte-order mark.
-// Every value stays in its line.
+// JSON converts JSON that may have comments, trailing commas or a byte order mark to strict JSON.
+// Line numbers are preserved.
 func JSON(name, text string) ([]byte, error) {
 	text = strings.TrimPrefix(text, markUTF8)
 	b := []byte(text)
@@ -41,7 +41,7 @@ func JSON(name, text string) ([]byte, error) {
 	case at >= len(b):
 	case b[at] == '\n' || b[at] == '\r':
 		at, cause = len(bytes.TrimRight(b[:at], spaces)), "unexpected line break inside a value; check for an unclosed quote"
-	case b[at] > '~': // the library would name one byte of the character
+	case b[at] > '~': // the library would report only one byte of the character
 		cause = "unexpected character " + strconv.QuoteRune([]rune(clip(text[at:]) + " ")[0]) + "; use ASCII quotes, commas and spaces"
 	case b[at] == '#':
 		cause = "comments must start with //, not #"
@@ -71,10 +71,10 @@ func BlankJSONComments(text string) string {
 	return string(b)
 }
 
-// blankExtras overwrites comments and trailing commas with spaces, and leaves all judgement to
-// encoding/json, which bounds the depth. It returns the start of a comment without an end, or -1.
+// blankExtras overwrites comments and trailing commas with spaces. It leaves validation, including
+// the depth limit, to encoding/json. It returns the offset of an unclosed comment, or -1.
 func blankExtras(b []byte) int {
-	comma, last := -1, byte('[') // a comma after a value, and the last byte that counts
+	comma, last := -1, byte('[') // offset of a comma after a value, and the last significant byte
 	for i := 0; i < len(b); i++ {
 		c := b[i]
 		switch size := commentSize(b[i:]); {
@@ -99,7 +99,8 @@ func blankExtras(b []byte) int {
 	return -1
 }
 
-// commentSize returns the size of the comment with which b begins: 0 for none, -1 if it is open.
+// commentSize returns the length of the comment at the start of b: 0 if there is none, or -1 if it
+// is unclosed.
 func commentSize(b []byte) int {
 	switch {
 	case bytes.HasPrefix(b, []byte("//")):
@@ -134,8 +135,8 @@ func endOfString(b []byte, start int) int {
 	return i
 }
 
-// jsonTree builds the tree that YAML has from strict JSON, which a parser of YAML would not
-// always take: it knows neither \/ nor pairs of \u.
+// jsonTree builds a yaml.Node tree from strict JSON. The YAML parser cannot be used, because it
+// rejects \/ and \u surrogate pairs.
 type jsonTree struct {
 	tokens     *json.Decoder
 	text       string

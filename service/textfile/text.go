@@ -11,14 +11,15 @@ import (
 	"unicode/utf8"
 )
 
-// The byte-order marks that show the encoding of a file.
+// Byte order marks.
 const (
 	markUTF8    = "\xef\xbb\xbf"
 	markUTF16LE = "\xff\xfe"
 	markUTF16BE = "\xfe\xff"
 )
 
-// Read returns the Text of a file of at most limit bytes. It ends with ctx, also on a pipe.
+// Read reads a file of at most limit bytes and decodes it with Text. It returns when ctx is
+// canceled, even if path is a pipe.
 func Read(ctx context.Context, path string, limit int64) (string, error) {
 	type result struct {
 		b   []byte
@@ -26,7 +27,7 @@ func Read(ctx context.Context, path string, limit int64) (string, error) {
 	}
 	done := make(chan result, 1)
 	go func() { // opening a pipe cannot be interrupted
-		f, err := os.Open(path) //nolint:gosec // the file that the user names
+		f, err := os.Open(path) //nolint:gosec // the user chooses the file
 		if err != nil {
 			done <- result{nil, err}
 			return
@@ -34,7 +35,7 @@ func Read(ctx context.Context, path string, limit int64) (string, error) {
 		stop := context.AfterFunc(ctx, func() { _ = f.Close() })
 		b, err := io.ReadAll(io.LimitReader(f, limit+1))
 		if stop() {
-			_ = f.Close() // it was only read
+			_ = f.Close() // the file was only read
 		}
 		done <- result{b, err}
 	}()
@@ -54,8 +55,9 @@ func Read(ctx context.Context, path string, limit int64) (string, error) {
 	return Text(path, r.b)
 }
 
-// Text returns a file as text: from UTF-8, or from the encoding of its mark. Line ends stay as
-// they are. Any other encoding is a Fault, as wrongly guessed characters would be stored for good.
+// Text decodes a file as UTF-8, or as UTF-16 if it has that byte order mark. Line endings are
+// preserved. Any other encoding is a Fault, because a wrong guess would store corrupted characters
+// permanently.
 func Text(name string, b []byte) (string, error) {
 	switch {
 	case bytes.HasPrefix(b, []byte(markUTF16LE)):
@@ -99,8 +101,8 @@ func fromUTF16(name string, b []byte, order binary.ByteOrder) (string, error) {
 	return string(out), nil
 }
 
-// NotUTF8 returns the probable encoding of a text and the cure, as a sentence without its
-// subject. For UTF-8 it returns "".
+// NotUTF8 describes the probable encoding of b and how to fix it, as a sentence without a subject,
+// such as "is UTF-16; save it as UTF-8". It returns "" for UTF-8.
 func NotUTF8(b []byte) string {
 	switch {
 	case bytes.HasPrefix(b, []byte(markUTF16LE)), bytes.HasPrefix(b, []byte(markUTF16BE)):
@@ -116,7 +118,7 @@ func NotUTF8(b []byte) string {
 	}
 }
 
-// wide reports whether every other byte is nearly always zero, as in Latin text in
+// looksLikeUTF16 reports whether nearly every second byte is zero, as in Latin text encoded in
 // UTF-16.
 func wide(b []byte) bool {
 	if len(b) < 4 || len(b)%2 != 0 || bytes.IndexByte(b, 0) < 0 {
@@ -132,8 +134,8 @@ func wide(b []byte) bool {
 	return max(zeros[0], zeros[1]) > half*9/10 && min(zeros[0], zeros[1]) <= half/10
 }
 
-// chinese reports whether all characters outside ASCII are pairs of GBK, and most of them
-// in common use.
+// looksLikeGBK reports whether all non-ASCII bytes form GBK pairs, and most pairs are in the common
+// range.
 func chinese(b []byte) bool {
 	pairs, common := 0, 0
 	for i := 0; i < len(b); i++ {

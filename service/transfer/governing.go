@@ -11,7 +11,7 @@ import (
 
 func carried(t doctable.Any) bool { return t.Kind().Portable && !t.Kind().OwnCluster }
 
-// portable returns the table of a kind that may be carried, nil if there is none.
+// portableTable returns the table of a record kind that can be replicated, or nil.
 func (s *Server) portable(kind string) doctable.Any {
 	if t := s.Records.Find(kind); t != nil && carried(t) {
 		return t
@@ -30,8 +30,8 @@ func (s *Server) currentRecords(ctx context.Context) error {
 	return s.CurrentRecords(ctx)
 }
 
-// ListRecords lists the portable records, such as cards and intentions. List leaves them out, as
-// most links do not carry them.
+// ListRecords lists the portable records, such as catalog entries and intentions. List omits them
+// because most links do not replicate them. Entries is omitted if the checksum equals known.
 func (s *Server) ListRecords(ctx context.Context, known string) (l Listing, err error) {
 	if err := s.currentRecords(ctx); err != nil {
 		return l, err
@@ -60,7 +60,8 @@ func (s *Server) getRecord(ctx context.Context, k Key) (Record, error) {
 	return recordOf(s.portable(k.Part).Read(k.record())), err
 }
 
-// putRecord compares and sets. Intentions come without their rules, which are carried as configs.
+// putRecord writes a record with compare-and-set. An intention is written without its generated
+// rules, which are replicated as configs.
 func (s *Server) putRecord(ctx context.Context, c Change, author string) error {
 	if err := s.currentRecords(ctx); err != nil {
 		return err

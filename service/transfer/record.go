@@ -1,5 +1,6 @@
-// Package transfer has the records that servers exchange in a migration or a replication, and
-// reads and writes those of this server. Package link decides what is copied where.
+// Package transfer defines the records that servers exchange in a migration or replication, and
+// reads and writes this server's records. Package link decides what to copy, and in which
+// direction.
 package transfer
 
 import (
@@ -20,39 +21,39 @@ import (
 // Kind is a type of record.
 type Kind string
 
-// The kinds, with what their keys hold.
+// The record kinds. Each comment lists the Key fields that the kind uses.
 const (
 	Namespace  Kind = "namespace"  // Namespace
 	Config     Kind = "config"     // Namespace, Group, Name
-	Gray       Kind = "gray"       // as Config; Part is the name of the release
+	Gray       Kind = "gray"       // like Config; Part is the rollout name
 	Service    Kind = "service"    // Namespace, Group, Name
-	Cluster    Kind = "cluster"    // as Service; Part is the cluster
-	Persistent Kind = "persistent" // as Service; Part is cluster/ip:port
-	Ephemeral  Kind = "instance"   // as Persistent
-	Governing  Kind = "record"     // as Service; Part is the kind of the record, such as card
+	Cluster    Kind = "cluster"    // like Service; Part is the cluster name
+	Persistent Kind = "persistent" // like Service; Part is cluster/ip:port
+	Ephemeral  Kind = "instance"   // like Persistent
+	Governing  Kind = "record"     // like Service; Part is the doctable kind, such as card
 	User       Kind = "user"       // Name
 	Role       Kind = "role"       // Name; Part is the user
 	Permission Kind = "permission" // Group is the role, Name the resource, Part the action
 )
 
-// Durable returns the kinds that Nacos and Pharos both store, each after those that it depends on.
+// Durable returns the kinds that both Nacos and Pharos store, in dependency order.
 func Durable() []Kind {
 	return []Kind{Namespace, Config, Gray, Service, Cluster, Persistent, User, Role, Permission}
 }
 
-// IsAccount reports whether k belongs to access control.
+// IsAccount reports whether k is a user, role or permission.
 func (k Kind) IsAccount() bool { return k == User || k == Role || k == Permission }
 
-// IsConfig reports whether k belongs to the configuration centre.
+// IsConfig reports whether k is a config or a config rollout.
 func (k Kind) IsConfig() bool { return k == Config || k == Gray }
 
-// IsSetting reports whether k is a setting of a service.
+// IsSetting reports whether k holds the settings of a service or of one of its clusters.
 func (k Kind) IsSetting() bool { return k == Service || k == Cluster }
 
 // IsNaming reports whether k belongs to service discovery.
 func (k Kind) IsNaming() bool { return k.IsSetting() || k == Persistent || k == Ephemeral }
 
-// Key names a record. The public namespace is "".
+// Key identifies a record. The public namespace is "".
 type Key struct {
 	Kind      Kind   `json:"kind"`
 	Namespace string `json:"namespace,omitempty"`
@@ -61,7 +62,7 @@ type Key struct {
 	Part      string `json:"part,omitempty"`
 }
 
-// String returns the key for people.
+// String returns a human-readable form of the key.
 func (k Key) String() string {
 	parts := []string{service.NamespaceID(k.Namespace), k.Group, k.Name, k.Part}
 	if k.Kind.IsAccount() {
@@ -85,12 +86,12 @@ func ConfigKey(k config.Key) Key {
 	return Key{Kind: Config, Namespace: k.Tenant, Group: k.Group, Name: k.DataID}
 }
 
-// Record is the value of a key; nil is none. Its fields are named as the parameters of Nacos
-// that set them, and an empty field equals a missing one.
+// Record is the value of a key. Nil means that the record does not exist. Fields are named after
+// the Nacos API parameters that set them, and an empty field equals a missing field.
 type Record map[string]string
 
-// Digest returns a digest of all fields but the ignored ones, "" for no record. It is the same
-// for the spellings that servers have for one value.
+// Digest returns a digest of all fields except the ignored ones, or "" for a nil record. It first
+// normalizes the type, tags and rollout rule, which servers format differently.
 func (r Record) Digest(ignored ...string) string {
 	if r == nil {
 		return ""
@@ -105,20 +106,21 @@ func (r Record) Digest(ignored ...string) string {
 	return Sum(c)
 }
 
-// MD5 returns the digest of the content as clients know it, "" for no record.
+// MD5 returns the MD5 of the content, as Nacos clients compute it, or "" for a nil record.
 func (r Record) MD5() string {
 	if r == nil {
 		return ""
 	}
-	sum := md5.Sum([]byte(r["content"])) //nolint:gosec // as above
+	sum := md5.Sum([]byte(r["content"])) //nolint:gosec // the Nacos protocol requires MD5
 	return hex.EncodeToString(sum[:])
 }
 
-// UserRecord returns a user. Users are compared by the fingerprint, which is of no use for
-// guessing a password, as it hides the salt.
+// UserRecord returns the record of a user with the given password hash. Users are compared by a
+// fingerprint of the hash. The fingerprint hides the salt, so it cannot be used to guess the
+// password.
 func UserRecord(hash string) Record { return Record{"hash": hash, "fingerprint": Sum(hash)} }
 
-// JSON returns plain data as JSON, with the keys of maps in order.
+// JSON encodes plain data as JSON, with map keys sorted.
 func JSON(v any) string {
 	b, _ := json.Marshal(v) // plain data always encodes
 	return string(b)
@@ -138,26 +140,26 @@ type Entry struct {
 	Stamp string `json:"stamp"`
 }
 
-// Version is a row of the history of a config.
+// Version is an entry in a config's history.
 type Version = persistence.History
 
-// Change is a write.
+// Change is a request to create, update or delete a record.
 type Change struct {
 	Key     Key       `json:"-"`
-	Record  Record    `json:"record"`            // nil deletes
-	Expect  string    `json:"expect"`            // the MD5 of the record that it replaces
-	Origin  string    `json:"origin"`            // the name of the server that it comes from
-	History []Version `json:"history,omitempty"` // of a new config, oldest first
+	Record  Record    `json:"record"`            // nil deletes the record
+	Expect  string    `json:"expect"`            // MD5 of the record to replace; "" if it must not exist
+	Origin  string    `json:"origin"`            // name of the source server
+	History []Version `json:"history,omitempty"` // history of a new config, oldest first
 }
 
-// The limits of the history of one config, which is written in one transaction.
+// Limits on the imported history of one config, which is written in one transaction.
 const (
 	MaxVersions     = 500
-	MaxHistoryBytes = 8 << 20 // as JSON
+	MaxHistoryBytes = 8 << 20 // measured as JSON
 )
 
-// Newest reads versions, which ids has newest first, up to the limits, and returns them oldest
-// first. read returns nil for one that has been purged meanwhile.
+// Newest reads the newest versions up to the history limits, and returns them oldest first. ids
+// must be sorted newest first. read returns nil for a version that was purged after it was listed.
 func Newest[T any](ids []T, read func(T) (*Version, error)) (all []Version, _ error) {
 	size := len("[]")
 	for _, id := range ids[:min(len(ids), MaxVersions)] {
@@ -178,5 +180,5 @@ func Newest[T any](ids []T, read func(T) (*Version, error)) (all []Version, _ er
 	return all, nil
 }
 
-// Text returns the text of a column that may be NULL.
+// Text returns the value of a nullable column, or "" for NULL.
 func Text(s *string) string { return *cmp.Or(s, new("")) }

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Rows reads records from a database with the tables of Nacos.
+// Rows reads records from a database with the Nacos schema.
 type Rows struct{ DB *persistence.DB }
 
 // Namespaces lists the namespaces that are declared or have configs.
@@ -49,7 +49,7 @@ func (r Rows) List(ctx context.Context, _ []string, _ []Kind) ([]Entry, error) {
 	return all, err
 }
 
-// directory lists the namespaces and accounts.
+// listNamespacesAndAccounts lists the namespaces, users, roles and permissions.
 func (r Rows) directory(ctx context.Context) (all []Entry, _ error) {
 	var every persistence.Match
 	tenants, err := r.DB.Tenants(ctx)
@@ -74,8 +74,8 @@ func (r Rows) directory(ctx context.Context) (all []Entry, _ error) {
 	return all, errors.Join(errUsers, errRoles, err)
 }
 
-// Get reads a record, nil if there is none. Configs never come from the copy that a server
-// keeps for outages of its external database: an old value would be taken for a change.
+// Get reads a record, or returns nil if it does not exist. It never reads configs from the read
+// cache that covers external database outages, because a stale value would look like a change.
 func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 	switch k.Kind {
 	case Namespace:
@@ -116,7 +116,8 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 	}
 }
 
-// member returns the record of a row that is all key.
+// presenceRecord returns an empty record if rows contains row, and nil otherwise. It is for kinds
+// whose key is the whole row.
 func member[T comparable](rows []T, row T) Record {
 	if slices.Contains(rows, row) {
 		return Record{}

@@ -22,15 +22,15 @@ import (
 // MaxOrigin limits the name of a server, in bytes.
 const MaxOrigin = 100
 
-// Server reads and writes the records of this server, except those of service discovery, for
-// which the API of Nacos suffices.
+// Server reads and writes this server's records. It excludes services and instances, for which the
+// Nacos API is sufficient.
 type Server struct {
 	Rows           Rows
 	Write          func(context.Context, persistence.Op) (persistence.Result, error)
-	Gate           func(config.Key) error      // refuses a config that needs a review, before its history is written
+	Gate           func(config.Key) error      // rejects a config that requires approval, before its history is written
 	Current        func(context.Context) error // waits for the writes of other nodes; may be nil
-	CurrentRecords func(context.Context) error // the same for Records, which are never in an external database
-	Config         *config.Service             // nil if it is switched off, as is the next
+	CurrentRecords func(context.Context) error // like Current, for Records, which are never in an external database
+	Config         *config.Service             // Config and Naming are nil if disabled
 	Naming         *naming.Service
 	Spaces         *namespace.Service
 	Auth           *auth.Service
@@ -56,15 +56,16 @@ func (s *Server) Namespaces(ctx context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(all)), service.Stored(err)
 }
 
-// Listing is all keys of a server.
+// Listing holds the keys of all records on a server, and their checksum.
 type Listing struct {
 	Sum     string  `json:"sum"`
-	Entries []Entry `json:"entries"` // left out for a caller who knows the sum
+	Entries []Entry `json:"entries"` // omitted if the caller already has this checksum
 
-	Identity persistence.Identity `json:"identity,omitzero"` // of the stores that have them
+	Identity persistence.Identity `json:"identity,omitzero"` // identifies the stores that hold the records
 }
 
-// List lists all records. Configs come from memory.
+// List lists all namespaces, accounts and configs. Configs are read from memory. Entries is omitted
+// if the checksum equals known.
 func (s *Server) List(ctx context.Context, known string) (l Listing, err error) {
 	if err := s.current(ctx); err != nil {
 		return l, err
@@ -85,10 +86,10 @@ func (s *Server) List(ctx context.Context, known string) (l Listing, err error) 
 }
 
 func (l *Listing) sum(known string) {
-	var sum uint64 // independent of the order
+	var sum uint64 // addition makes the sum independent of order
 	for _, e := range l.Entries {
 		h := fnv.New64a()
-		_, _ = h.Write([]byte(e.String() + e.Stamp)) // to memory
+		_, _ = h.Write([]byte(e.String() + e.Stamp)) // a hash write never fails
 		sum += h.Sum64()
 	}
 	if l.Sum = strconv.FormatUint(sum, 16); l.Sum == known {
@@ -97,7 +98,7 @@ func (l *Listing) sum(known string) {
 }
 
 func appendConfigs(all []Entry, cache *config.Cache) []Entry {
-	for k := range maps.Collect(cache.Digests) { // also those that have only gray releases
+	for k := range maps.Collect(cache.Digests) { // includes configs that have only rollouts
 		it := cache.Get(k)
 		if it != nil && it.Formal != nil {
 			all = append(all, Entry{ConfigKey(k), Sum(it.Formal)})
@@ -109,7 +110,8 @@ func appendConfigs(all []Entry, cache *config.Cache) []Entry {
 	return all
 }
 
-// current fails if reads could be stale: without a leader, or while an external database is away.
+// ensureCurrent fails if reads could be stale, because there is no leader or the external database
+// is unreachable.
 func (s *Server) current(ctx context.Context) error {
 	if s.Current == nil {
 		_, err := s.Rows.DB.LastHistory(ctx)
@@ -133,7 +135,8 @@ func (s *Server) check(k Key) error {
 	return service.Errorf(service.BadParam, "invalid key; specify a supported kind (namespace, config, gray, record, user, role or permission) and all of its key fields")
 }
 
-// Get reads a record with every write that the cluster has answered. A user has no hash.
+// Get reads a record. The read reflects every write that the cluster has acknowledged. A user's
+// password hash is omitted.
 func (s *Server) Get(ctx context.Context, k Key) (Record, error) {
 	if err := cmp.Or(s.check(k), s.current(ctx)); err != nil {
 		return nil, err
@@ -152,11 +155,11 @@ func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
 		return nil, err
 	}
 	all, err := s.Rows.History(ctx, k)
-	start := s.Config.HistoryStart(ctx, k.config().Tenant) // the other server could not tell a deleted namespace's versions apart
+	start := s.Config.HistoryStart(ctx, k.config().Tenant) // excludes a deleted namespace's versions, which the other server could not recognize
 	return slices.DeleteFunc(all, func(v Version) bool { return start.Excludes(&v) }), service.Stored(err)
 }
 
-// Put makes a change. Configs and gray releases are compared and set.
+// Put applies a change. Configs and rollouts are written with compare-and-set.
 func (s *Server) Put(ctx context.Context, c Change, by config.Author) error {
 	k, r := c.Key, c.Record
 	if err := s.check(k); err != nil {
@@ -225,7 +228,7 @@ func (s *Server) publish(ctx context.Context, c Change, by config.Author) error 
 	if err := cmp.Or(s.Config.CheckNamed(p.Key, p.Content), p.CheckAbout(), s.Gate(p.Key)); err != nil {
 		return err
 	}
-	// The history comes first, so that no interruption leaves a config without it.
+	// Import the history first, so that an interruption cannot leave the config without it.
 	if err := s.importHistory(ctx, p.Key, c.History); err != nil {
 		return err
 	}

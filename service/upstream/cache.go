@@ -13,31 +13,31 @@ import (
 )
 
 const (
-	maxTTL     = 3600            // seconds for which an answer is fresh at most
-	staleFor   = 24 * time.Hour  // how long after that it is better than none
-	staleAfter = time.Second     // how long a client waits for a fresh one then
-	staleTTL   = 5               // seconds, of a stale answer
-	retryAfter = 5 * time.Second // how long stale answers are given at once after a failure
-	overhead   = 200             // bytes of an entry beside its key and message, roughly
+	maxTTL     = 3600            // longest time that a response stays fresh, in seconds
+	staleFor   = 24 * time.Hour  // how long an expired response may still be served
+	staleAfter = time.Second     // how long to wait for a refresh before serving a stale response
+	staleTTL   = 5               // TTL of a stale response, in seconds
+	retryAfter = 5 * time.Second // how long after a failure stale responses are served without a query
+	overhead   = 200             // approximate bytes per entry, excluding its key and message
 )
 
-// cached is an answer as it came.
+// cacheEntry is an upstream response in wire format.
 type cached struct {
 	wire   []byte
 	at     time.Time
 	ttl    uint32       // seconds
-	failed atomic.Int64 // unix ns when it could last not be renewed
+	failed atomic.Int64 // time of the last failed refresh, in Unix nanoseconds
 }
 
 func newCache(bytes int64) service.Cache[string, *cached] {
 	return otter.Must(&otter.Options[string, *cached]{
 		MaximumWeight: uint64(max(bytes, 1)),
-		Weigher:       func(key string, c *cached) uint32 { return uint32(len(key) + cap(c.wire) + overhead) }, //nolint:gosec // a message is small
+		Weigher:       func(key string, c *cached) uint32 { return uint32(len(key) + cap(c.wire) + overhead) }, //nolint:gosec // DNS messages are small
 	})
 }
 
-// newCached prepares an answer for the cache. A negative one is kept for as long as its SOA
-// record says, and not at all without one (RFC 2308, 5).
+// newCacheEntry prepares a response for the cache. A negative response gets its TTL from its SOA
+// record, and is not cached without one (RFC 2308, section 5).
 func newCached(m *dns.Msg) (c *cached, err error) {
 	m.Extra = slices.DeleteFunc(m.Extra, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeOPT })
 	c = &cached{at: time.Now()}
@@ -61,12 +61,13 @@ func (c *cached) expires() time.Time { return c.at.Add(time.Duration(c.ttl) * ti
 
 func (c *cached) usable() bool { return c != nil && time.Since(c.expires()) < staleFor }
 
-// due reports whether the servers are to be asked again.
+// needsRefresh reports whether the entry has expired and no refresh has failed recently.
 func (c *cached) due() bool {
 	return time.Since(c.expires()) >= 0 && time.Since(time.Unix(0, c.failed.Load())) >= retryAfter
 }
 
-// answer returns the message with the TTLs that remain, and the name in the client's case.
+// response returns the cached message with the remaining TTLs, and with name in the client's letter
+// case.
 func (c *cached) answer(name string) (*dns.Msg, error) {
 	m := new(dns.Msg)
 	if err := m.Unpack(c.wire); err != nil {

@@ -1,5 +1,5 @@
-// Package upstream forwards DNS questions that are not ours to other servers, and caches their
-// answers.
+// Package upstream forwards DNS queries for external names to other servers, and caches their
+// responses.
 package upstream
 
 import (
@@ -20,14 +20,14 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// Payload is the largest UDP message, in bytes: it fits the smallest MTU of IPv6, 1,280.
+// Payload is the maximum UDP message size in bytes. It fits in the minimum IPv6 MTU of 1,280 bytes.
 const Payload = 1232
 
-// Rules are the servers (host:port) for each zone (canonical; "." is all others).
+// Rules maps canonical zone names to their servers (host:port). The zone "." is the default.
 type Rules map[string][]string
 
-// ParseRules reads a list of servers: host, host:port or [ipv6]:port, each for all names or,
-// written zone=server, for those of a zone.
+// ParseRules parses a list of servers, each written as host, host:port or [ipv6]:port. The form
+// zone=server restricts a server to one zone.
 func ParseRules(list []string) (Rules, error) {
 	rules := Rules{}
 	for _, item := range list {
@@ -53,29 +53,29 @@ func ParseRules(list []string) (Rules, error) {
 	return rules, nil
 }
 
-// Options are what a Forwarder needs.
+// Options configures a Forwarder.
 type Options struct {
 	Rules   Rules
-	Timeout time.Duration // for one server; all together get twice as long
-	Cache   int64         // bytes; 0 is none
+	Timeout time.Duration // per server; the total for all servers is twice as long
+	Cache   int64         // cache size in bytes; 0 disables caching
 	// Tried is called after each exchange with a server; it may be nil.
 	Tried func(server string, took time.Duration, err error)
 }
 
-// Forwarder asks upstream servers. Several goroutines may use it.
+// Forwarder queries upstream servers. It is safe for concurrent use.
 type Forwarder struct {
 	o      Options
 	groups map[string]*group // by zone
 	cache  service.Cache[string, *cached]
-	// Equal questions share one exchange. That also ends every loop: a question that comes
-	// back waits for itself until its time is over, and is not sent again.
+	// Identical queries share one exchange. This also breaks forwarding loops: a query that comes
+	// back waits for its own exchange until the timeout, and is not forwarded again.
 	flights singleflight.Group
 }
 
-// group has the servers of a zone.
+// serverGroup holds the upstream servers of one zone.
 type group struct {
 	servers []string
-	first   atomic.Int64 // the one to try first; it moves on when that fails
+	first   atomic.Int64 // index of the server to try first; advances when that server fails
 }
 
 // New returns a Forwarder.
@@ -96,12 +96,12 @@ func (f *Forwarder) groupOf(name string) *group {
 	return f.groups["."]
 }
 
-// Covers reports whether there is a server for an absolute name.
+// Covers reports whether an upstream server is configured for an absolute name.
 func (f *Forwarder) Covers(name string) bool { return f.groupOf(name) != nil }
 
-// Question is a question of the class IN.
+// Question is a DNS query of class IN.
 type Question struct {
-	Name             string // absolute; Covers accepts it
+	Name             string // absolute; Covers must report true for it
 	Type             uint16
 	DNSSEC           bool // the DO bit
 	CheckingDisabled bool
@@ -111,8 +111,8 @@ func (q Question) key() string {
 	return fmt.Sprint(strings.ToLower(q.Name), " ", q.Type, q.DNSSEC, q.CheckingDisabled)
 }
 
-// Ask returns an answer with NOERROR or NXDOMAIN, which the caller may change. While no server
-// answers, an expired one of the cache will do (RFC 8767).
+// Ask returns a NOERROR or NXDOMAIN response, which the caller may modify. If no server responds in
+// time, it serves an expired response from the cache (RFC 8767).
 func (f *Forwarder) Ask(ctx context.Context, q Question) (*dns.Msg, error) {
 	key := q.key()
 	old, _ := f.cache.GetIfPresent(key)
@@ -149,7 +149,7 @@ func (f *Forwarder) Ask(ctx context.Context, q Question) (*dns.Msg, error) {
 	return old.answer(q.Name)
 }
 
-// exchange tries the servers in turn.
+// exchange tries the zone's servers in turn until one returns a usable response.
 func (f *Forwarder) exchange(ctx context.Context, q Question) (m *dns.Msg, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*f.o.Timeout)
 	defer cancel()
@@ -172,13 +172,14 @@ func (f *Forwarder) exchange(ctx context.Context, q Question) (m *dns.Msg, err e
 	return nil, fmt.Errorf("query to upstream DNS servers failed: %w", err)
 }
 
-// try asks one server. A new port and id for each question make answers hard to forge.
+// queryServer queries one server. Each query uses a new source port and ID, which makes responses
+// hard to forge.
 func (f *Forwarder) try(ctx context.Context, server string, q Question) (*dns.Msg, error) {
 	ask := new(dns.Msg).SetQuestion(strings.ToLower(q.Name), q.Type).SetEdns0(Payload, q.DNSSEC)
 	ask.CheckingDisabled = q.CheckingDisabled
 	c := dns.Client{Timeout: f.o.Timeout}
 	m, _, err := c.ExchangeContext(ctx, ask, server)
-	if err == nil && m.Rcode == dns.RcodeFormatError { // a server without EDNS
+	if err == nil && m.Rcode == dns.RcodeFormatError { // the server may not support EDNS
 		ask.Extra = nil
 		m, _, err = c.ExchangeContext(ctx, ask, server)
 	}

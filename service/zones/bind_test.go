@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// author writes zone files in the many ways that the format allows.
+// fileGenerator generates random zone files that use the many forms of the syntax.
 type author struct{ *rand.Rand }
 
 func (a author) pick(among ...string) string { return among[a.IntN(len(among))] }
@@ -54,7 +54,7 @@ func (a author) line(n int) string {
 	}
 }
 
-// file returns a zone file. One in five has a slip.
+// file returns a zone file. One file in five contains an error.
 func (a author) file() string {
 	lines := []string{
 		a.pick("", "$TTL 120", "$ORIGIN corp.example."),
@@ -79,12 +79,12 @@ func compared(owner string, ttl uint32, rr dns.RR) string {
 	return fmt.Sprintln(strings.ToLower(owner), ttl, dns.Type(rr.Header().Rrtype), value)
 }
 
-// compiled returns the records that BIND makes of a file, but for the SOA.
+// compileWithBIND returns the records that BIND reads from a file, except for the SOA.
 func compiled(t *testing.T, program, text string) (records []string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "zone")
 	st.Must(t, os.WriteFile(file, []byte(text), 0o600))
-	// Without its checks of hosts, BIND looks no name up.
+	// Disable the host checks, so that BIND performs no DNS lookups.
 	out, err := exec.CommandContext(t.Context(), program, "-q", "-i", "none", "-k", "ignore", "-n", "ignore", "-o", "-", corp.Name, file).Output()
 	if err != nil {
 		t.Fatalf("BIND refuses a file that is taken: %v\n%s", err, text)
@@ -99,8 +99,8 @@ func compiled(t *testing.T, program, text string) (records []string) {
 	return records
 }
 
-// A file gives the records that BIND gives, or is refused. One that BIND takes with a name that
-// has the zone twice is among the refused.
+// A file must either be rejected or yield the same records as in BIND. Unlike BIND, Pharos rejects
+// names that repeat the zone name.
 func TestBesideBIND(t *testing.T) {
 	program := need.Program(t, "named-compilezone")
 	files, taken := need.Size[uint64](150, 1000), uint64(0)

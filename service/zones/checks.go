@@ -9,14 +9,14 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 )
 
-// Checks checks the addresses that have a check. Each node that answers DNS does so itself:
-// its answers then follow failures even while the cluster has no leader.
+// Checks runs the health checks of address records. Each node that serves DNS runs its own checks,
+// so its responses reflect failures even while the cluster has no leader.
 type Checks struct {
 	scheduler *health.Scheduler
 	all       atomic.Pointer[map[health.Key]*checked]
 }
 
-// checked is the state of one check. An address is healthy until a check fails.
+// checkState is the state of one health check. An address is healthy until a check fails.
 type checked struct {
 	target health.Target
 	down   atomic.Bool
@@ -51,10 +51,11 @@ func newChecks(s *Service) *Checks {
 	return c
 }
 
-// Run checks until ctx ends.
+// Run runs the health checks until ctx is canceled.
 func (c *Checks) Run(ctx context.Context) error { return c.scheduler.Run(ctx) }
 
-// follow makes the checks those of the zones. Records with one address and check share a state.
+// syncTargets updates the set of health checks to match zones. Records with the same address and
+// check share their state.
 func (c *Checks) follow(zones map[string]*Zone) {
 	old, next := *c.all.Load(), map[health.Key]*checked{}
 	for _, z := range zones {
@@ -84,7 +85,7 @@ func targetOf(e *Entry) health.Target {
 	return health.Target{Key: keyOf(e), IP: e.Value, Port: port, Type: strings.ToUpper(kind), Address: health.Address(e.Value, int(port)), Path: path}
 }
 
-// Down reports whether the check of an entry fails.
+// Down reports whether the health check of e is failing.
 func (c *Checks) Down(e *Entry) bool {
 	if e.Check == "" {
 		return false
@@ -93,7 +94,7 @@ func (c *Checks) Down(e *Entry) bool {
 	return x != nil && x.down.Load()
 }
 
-// Cause returns why the check of an entry fails or cannot be made, else "".
+// Cause returns the reason why the health check of e fails or cannot run, or "".
 func (c *Checks) Cause(e *Entry) string {
 	port, _ := e.checkTarget()
 	text, _ := c.scheduler.Cause(keyOf(e), e.Value, port, !c.Down(e))

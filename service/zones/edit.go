@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Permit returns an error unless the author of an alias may read its service, whose
-// addresses the alias publishes.
+// Permit is the permission check for alias records. It returns an error unless the author may read
+// the service, because an alias publishes the service's addresses.
 type Permit func(naming.Key) error
 
 func (p Permit) entry(e *Entry) error {
@@ -24,7 +24,7 @@ func (p Permit) entry(e *Entry) error {
 	return nil
 }
 
-// existing returns an edit that needs its zone.
+// requireZone wraps an edit so that it fails with NotFound if the zone does not exist.
 func existing(do func(old *Zone) (*Zone, error)) edit {
 	return func(name string, old *Zone) (*Zone, error) {
 		if old == nil {
@@ -34,7 +34,7 @@ func existing(do func(old *Zone) (*Zone, error)) edit {
 	}
 }
 
-// Create creates a zone without records.
+// Create creates an empty zone.
 func (s *Service) Create(ctx context.Context, name string, set Settings) error {
 	return s.change(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
 		if old != nil {
@@ -44,7 +44,7 @@ func (s *Service) Create(ctx context.Context, name string, set Settings) error {
 	})
 }
 
-// Update changes the settings of a zone. set may be called several times.
+// Update changes a zone's settings. set is called again if the write conflicts and is retried.
 func (s *Service) Update(ctx context.Context, ref Ref, set func(*Settings)) error {
 	return s.change(ctx, ref, existing(func(old *Zone) (*Zone, error) {
 		next := old.Settings
@@ -53,13 +53,13 @@ func (s *Service) Update(ctx context.Context, ref Ref, set func(*Settings)) erro
 	}))
 }
 
-// Remove removes a zone with its records.
+// Remove deletes a zone and its records.
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
 	return s.change(ctx, ref, existing(func(*Zone) (*Zone, error) { return nil, nil }))
 }
 
-// PutRecord changes the record with an id, or adds one of weight 1 if id is "". set may be
-// called several times.
+// PutRecord updates the record with the given ID, or adds a record of weight 1 if id is empty. set
+// is called again if the write conflicts and is retried.
 func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*Record), may Permit) (e *Entry, err error) {
 	err = s.change(ctx, ref, existing(func(old *Zone) (*Zone, error) {
 		entries, at := append(slices.Clone(old.Entries), &Entry{Record: Record{Weight: 1}}), len(old.Entries)
@@ -87,7 +87,7 @@ func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*R
 	return e, err
 }
 
-// RemoveRecord removes the record with an id.
+// RemoveRecord deletes the record with the given ID.
 func (s *Service) RemoveRecord(ctx context.Context, ref Ref, id string) error {
 	return s.change(ctx, ref, existing(func(old *Zone) (*Zone, error) {
 		at, err := old.index(id)
@@ -106,20 +106,20 @@ func (z *Zone) index(id string) (int, error) {
 	return at, nil
 }
 
-// Import is a zone file and what to do with it.
+// Import is a request to import a zone file.
 type Import struct {
 	Ref
 
 	File    []byte
-	Replace bool // records that the file lacks are removed, and its settings apply
-	DryRun  bool // nothing is written
+	Replace bool // remove records that are not in the file, and apply the file's settings
+	DryRun  bool // report the result without writing
 	May     Permit
 
-	FileName        string // what messages call the file
-	SkipUnsupported bool   // records that a zone cannot have are left out; mistakes are still refused
+	FileName        string // the file's name in messages
+	SkipUnsupported bool   // skip unsupported records; invalid records are still rejected
 }
 
-// Imported counts the records of an import.
+// Imported counts the records of an import by outcome.
 type Imported struct {
 	Added     int `json:"added"`
 	Changed   int `json:"changed"`
@@ -127,25 +127,25 @@ type Imported struct {
 	Unchanged int `json:"unchanged"`
 }
 
-// Report says what an import has done, or would do.
+// Report describes the result of an import or of its dry run.
 type Report struct {
 	Imported
 
-	Created  bool     `json:"created,omitempty"`  // there was no such zone
-	Near     string   `json:"near,omitempty"`     // of a created zone: another one that may have been meant
-	Skipped  []string `json:"skipped,omitempty"`  // each with its line and cause
-	Warnings []string `json:"warnings,omitempty"` // about records that are taken, and may not do what they did
-	Before   []string `json:"before,omitempty"`   // of a dry run: the records that would go or change
-	After    []string `json:"after,omitempty"`    // and those that would come, or what they would change to
+	Created  bool     `json:"created,omitempty"`  // the zone did not exist
+	Near     string   `json:"near,omitempty"`     // if Created, an existing zone with a similar name
+	Skipped  []string `json:"skipped,omitempty"`  // skipped records, each with its line and cause
+	Warnings []string `json:"warnings,omitempty"` // imported records that may behave differently in Pharos
+	Before   []string `json:"before,omitempty"`   // dry run only: records that would be removed or changed
+	After    []string `json:"after,omitempty"`    // dry run only: added records, and the new form of changed records
 }
 
-// Import is ImportFile for those who need only the counts.
+// Import is like ImportFile, but returns only the counts.
 func (s *Service) Import(ctx context.Context, in Import) (Imported, error) {
 	r, err := s.ImportFile(ctx, in)
 	return r.Imported, err
 }
 
-// ImportFile stores all records of a zone file, or none. It creates the zone if there is none.
+// ImportFile imports a zone file atomically. It creates the zone if necessary.
 func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err error) {
 	err = s.change(ctx, in.Ref, func(name string, old *Zone) (*Zone, error) {
 		base := old
@@ -177,12 +177,12 @@ func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err erro
 	return r, err
 }
 
-// near returns the zone that a name is most likely a slip for, "" if there is none.
+// similarZone returns the existing zone for which name is most likely a typo, or "".
 func (s *Service) near(name string) (near string) {
-	least := 3 // slips
+	least := 3 // only edit distances below this count
 	for _, z := range s.List() {
 		n := slips(name, z.Name)
-		if strings.HasPrefix(z.Name, name) || strings.HasPrefix(name, z.Name) { // labels are missing at the end
+		if strings.HasPrefix(z.Name, name) || strings.HasPrefix(name, z.Name) { // one name lacks the other's trailing labels
 			n = min(n, 2)
 		}
 		if n < least {
@@ -192,7 +192,7 @@ func (s *Service) near(name string) (near string) {
 	return near
 }
 
-// slips returns the Levenshtein distance of two names.
+// editDistance returns the Levenshtein distance between two names.
 func slips(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
@@ -211,7 +211,8 @@ func slips(a, b string) int {
 	return row[len(b)]
 }
 
-// merge adds the records of old that file lacks to it, unless they are to be removed.
+// mergeRecords counts the differences between file and old. Unless remove is set, it adds the
+// records that only old has to file.
 func merge(file, old *Zone, remove bool) (Imported, error) {
 	n, byID := Imported{}, map[string]*Entry{}
 	for _, e := range file.Entries {

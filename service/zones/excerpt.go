@@ -9,13 +9,14 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Excerpt is the part of a zone that a change has replaced, or has put in its place.
+// Excerpt holds the settings and records that a change touched, either before or after the change.
 type Excerpt struct {
 	Settings *Settings `json:"settings,omitempty"`
 	Records  []Record  `json:"records,omitempty"`
 }
 
-// Beyond returns what z has and other lacks. Either may be nil; for a nil z it returns nil.
+// Beyond returns the set difference of z and other: the settings and records of z that other lacks.
+// Either zone may be nil. It returns nil if z is nil.
 func (z *Zone) Beyond(other *Zone) *Excerpt {
 	if z == nil {
 		return nil
@@ -35,7 +36,7 @@ func (z *Zone) Beyond(other *Zone) *Excerpt {
 	return x
 }
 
-// Has reports whether a zone, which may be nil, is still as a change from before to after has left it.
+// Has reports whether the change from before to after is still in effect in z, which may be nil.
 func (z *Zone) Has(before, after *Excerpt) bool {
 	if z == nil || after == nil {
 		return z == nil && after == nil
@@ -48,7 +49,8 @@ func (z *Zone) Has(before, after *Excerpt) bool {
 	return (after.Settings == nil || reflect.DeepEqual(*after.Settings, z.Settings)) && (before != nil || len(z.Entries) == len(after.Records))
 }
 
-// Revert undoes a change, and leaves what others have changed in the rest of the zone.
+// Revert undoes a change and preserves later changes to the rest of the zone. It fails with
+// Conflict if the changed part was modified again.
 func (s *Service) Revert(ctx context.Context, name string, before, after *Excerpt) error {
 	return s.change(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
 		if !old.Has(before, after) {
@@ -62,7 +64,7 @@ func (s *Service) Revert(ctx context.Context, name string, before, after *Excerp
 			return slices.ContainsFunc(after.Records, func(r Record) bool { return reflect.DeepEqual(e.Record, r) })
 		})
 		for _, r := range before.Records {
-			if Below(r.Name+".", name) { // as in decode
+			if Below(r.Name+".", name) { // a stored name without a final dot is relative, as in decode
 				r.Name += "." + name
 			}
 			e, err := newEntry(name, r)

@@ -14,17 +14,17 @@ import (
 	"github.com/miekg/dns"
 )
 
-// What RFC 1035 has no field for stands in a comment behind its record, which other servers
-// ignore: "; pharos: weight=3 networks=10.0.0.0/8 check=tcp:80". An alias is a TXT record
-// whose comment names the service.
+// optionsMarker starts the Pharos options in a record's comment, which other servers ignore: ";
+// pharos: weight=3 networks=10.0.0.0/8 check=tcp:80". They hold attributes that RFC 1035 has no
+// field for. An alias is written as a TXT record whose options name the service.
 const marker = "pharos:"
 
-// negativeTTL is how long resolvers may cache that a name or a type does not exist, in
-// seconds. It is short because services come and go.
+// negativeTTL is how long resolvers may cache a negative response, in seconds. It is short because
+// services are created and removed often.
 const negativeTTL = 5
 
-// SOA returns the SOA record of a zone. The times for secondaries are customary ones: there
-// are no zone transfers.
+// SOA returns the SOA record of a zone. The timers for secondary servers are conventional values,
+// because Pharos does not support zone transfers.
 func SOA(zone, nameServer string, serial, ttl uint32) *dns.SOA {
 	ttl = min(ttl, negativeTTL)
 	return &dns.SOA{
@@ -33,13 +33,14 @@ func SOA(zone, nameServer string, serial, ttl uint32) *dns.SOA {
 	}
 }
 
-// isOurs reports whether an SOA record is one that SOA has made.
+// isPharosSOA reports whether soa looks like a record that SOA generated.
 func isOurs(soa *dns.SOA) bool {
 	ours := SOA("", "", 0, negativeTTL)
 	return strings.HasPrefix(soa.Mbox, ours.Mbox) && soa.Refresh == ours.Refresh && soa.Retry == ours.Retry && soa.Expire == ours.Expire && soa.Minttl <= ours.Minttl
 }
 
-// SOA returns the SOA record of z. nameServer is its server unless it has an NS record.
+// SOA returns the SOA record of z. The primary server is the zone's first NS record, or else
+// nameServer.
 func (z *Zone) SOA(nameServer string) *dns.SOA {
 	soa := SOA(z.Name, nameServer, z.Serial, z.TTLOf(&Entry{}))
 	for _, e := range slices.Backward(z.names[z.Name]) {
@@ -55,15 +56,15 @@ func (z *Zone) File(nameServer string) []byte {
 	var b bytes.Buffer
 	w := tabwriter.NewWriter(&b, 0, 0, 1, ' ', 0)
 	line := func(name, ttl, kind, value string, notes ...string) {
-		_, _ = fmt.Fprintf(w, "%s\t%s\tIN\t%s\t%s%s\n", name, ttl, kind, value, comment(notes)) // to memory
+		_, _ = fmt.Fprintf(w, "%s\t%s\tIN\t%s\t%s%s\n", name, ttl, kind, value, comment(notes)) // writes to memory
 	}
 	fmt.Fprintf(&b, "$ORIGIN %s\n$TTL %d\n", z.Name, z.TTL)
 	line("@", "", "SOA", valueOf(z.SOA(nameServer)), "networks", strings.Join(z.Networks, ","), "comment", z.Comment)
 	if !slices.ContainsFunc(z.names[z.Name], func(e *Entry) bool { return e.Kind == dns.TypeNS }) {
-		line("@", "", "NS", nameServer, "implicit", "true") // other servers refuse a zone without one
+		line("@", "", "NS", nameServer, "implicit", "true") // other servers reject a zone without an NS record
 	}
 	for _, e := range z.sorted() {
-		ttl, pinned := "", "" // a file cannot tell a record's own TTL from the same one of the zone
+		ttl, pinned := "", "" // ttl=own marks an explicit TTL that equals the zone's default
 		if e.TTL != nil {
 			ttl = strconv.Itoa(*e.TTL)
 		}
@@ -73,7 +74,7 @@ func (z *Zone) File(nameServer string) []byte {
 		kind, value, notes := e.spelled()
 		line(e.Name, ttl, kind, value, append(notes, "ttl", pinned)...)
 	}
-	_ = w.Flush() // to memory
+	_ = w.Flush() // writes to memory
 	return b.Bytes()
 }
 
@@ -83,7 +84,7 @@ func (z *Zone) sorted() []*Entry {
 	})
 }
 
-// spelled returns the type, the value and the notes that e has in a file.
+// fileFields returns the type, value and option pairs with which e is written in a zone file.
 func (e *Entry) spelled() (kind, value string, notes []string) {
 	kind, value, alias, weight := e.Type, e.Value, "", ""
 	if kind == TypeService {
@@ -95,8 +96,8 @@ func (e *Entry) spelled() (kind, value string, notes []string) {
 	return kind, value, []string{"service", alias, "weight", weight, "networks", strings.Join(e.Networks, ","), "check", e.Check}
 }
 
-// linesBeyond returns the records that z has and other lacks or has otherwise, each in one
-// spelling and with the TTL that clients get.
+// diffLines returns the records of z that are missing or different in other, as canonical zone file
+// lines with their effective TTLs.
 func (z *Zone) linesBeyond(other *Zone) (lines []string) {
 	for _, e := range z.sorted() {
 		if !slices.ContainsFunc(other.names[e.Owner], func(o *Entry) bool { return o.ID == e.ID && alike(z, e, other, o) }) {
@@ -107,14 +108,16 @@ func (z *Zone) linesBeyond(other *Zone) (lines []string) {
 	return lines
 }
 
-// alike reports whether two entries with one id have the same effect in their zones.
+// sameEffect reports whether two entries with the same ID have the same effective TTL, weight and
+// health check.
 func alike(z *Zone, e *Entry, other *Zone, o *Entry) bool {
 	return z.TTLOf(e) == other.TTLOf(o) && e.Weight == o.Weight && e.Check == o.Check
 }
 
 var unsafeInNote = regexp.MustCompile(`[%;\pZ\pC]`)
 
-// comment returns the comment for pairs of a name and a value; blank values are left out.
+// formatOptions returns the zone file comment for a list of name-value pairs. It omits empty
+// values.
 func comment(pairs []string) string {
 	var b strings.Builder
 	for p := range slices.Chunk(pairs, 2) {
@@ -128,10 +131,10 @@ func comment(pairs []string) string {
 	return " ; " + marker + b.String()
 }
 
-// notesOf reads what comment has written.
+// parseOptions parses the output of formatOptions. It rejects names that are not in known.
 func notesOf(comment string, known ...string) (map[string]string, error) {
 	notes := map[string]string{}
-	for part := range strings.SplitSeq(comment, ";") { // a record of several lines has a comment for each
+	for part := range strings.SplitSeq(comment, ";") { // a multi-line record can have a comment on each line
 		text, ours := strings.CutPrefix(strings.TrimSpace(part), marker)
 		if !ours {
 			continue
@@ -148,12 +151,13 @@ func notesOf(comment string, known ...string) (map[string]string, error) {
 	return notes, nil
 }
 
-// words returns the words of a zone file, in lower case.
+// splitWords returns the words of a zone file, in lower case.
 func words(text string) []string {
 	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r <= ' ' || strings.ContainsRune("();", r) })
 }
 
-// doubledIn returns the names that a file spells out with the zone twice.
+// explicitDoubledNames returns the names that the file writes in full with the zone name repeated.
+// Such names are intentional.
 func doubledIn(text, zone string) map[string]bool {
 	spelled := map[string]bool{}
 	for _, w := range words(text) {
@@ -164,8 +168,8 @@ func doubledIn(text, zone string) map[string]bool {
 	return spelled
 }
 
-// checkDots refuses a name or a target that has got the zone twice for lack of a final dot. It is
-// not corrected, as other servers read the same file with the doubled name.
+// checkDots rejects an owner or target that repeats the zone name because it lacks a final dot. The
+// name is not corrected, because other servers would read the same file with the doubled name.
 func checkDots(rr dns.RR, zone string, spelled map[string]bool) error {
 	names := rr.Header().Name
 	if hasTarget(rr.Header().Rrtype) {
@@ -179,7 +183,7 @@ func checkDots(rr dns.RR, zone string, spelled map[string]bool) error {
 	return nil
 }
 
-// hasTarget reports whether the values of a type end in a name.
+// hasTarget reports whether the values of a record type end in a domain name.
 func hasTarget(kind uint16) bool {
 	return slices.Contains([]uint16{dns.TypeCNAME, dns.TypeSRV, dns.TypeMX, dns.TypePTR, dns.TypeNS}, kind)
 }

@@ -14,17 +14,17 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// unsupportedError is about a record that another server may have, and a zone cannot. It can be
-// skipped, unlike a mistake, after which nobody knows what the file was to say.
+// unsupportedError marks a valid record that Pharos does not support. An import can skip it,
+// whereas a syntax error leaves the file's meaning unknown.
 type unsupportedError struct{ error }
 
-// finalError is a mistake after which the rest of a file is not read.
+// fatalError marks an error that stops the parsing of a zone file.
 type finalError struct{ error }
 
-// maxRemarks limits each list of what is said about the lines of a file.
+// maxMessages limits the length of a messageList.
 const maxRemarks = 1000
 
-// remarks is such a list.
+// messageList collects errors or warnings about the lines of a zone file.
 type remarks struct {
 	lines []string
 	count int
@@ -32,7 +32,7 @@ type remarks struct {
 }
 
 func (m *remarks) add(f textfile.Fault) {
-	if f == m.last { // the records of a $GENERATE
+	if f == m.last { // the records of one $GENERATE repeat the same message
 		return
 	}
 	if m.last, m.count = f, m.count+1; m.count <= maxRemarks {
@@ -47,28 +47,28 @@ func (m *remarks) list() []string {
 	return m.lines
 }
 
-// reader has the state of a file that is being read.
+// fileParser holds the state of a zone file that is being parsed.
 type reader struct {
 	in      Import
 	z       *Zone
-	spelled map[string]bool   // see doubledIn
-	known   map[string]*Entry // by folded
-	sets    map[string]*rrset // by name and type
+	spelled map[string]bool   // see explicitDoubledNames
+	known   map[string]*Entry // by foldedID
+	sets    map[string]*rrset // by owner and type
 
 	at                         statement
 	origin, owner              string
 	defaultTTL, lastTTL        *int
-	run                        int  // counts the changes of the owner, also of its capitals
-	records, generated         int  // the work so far; the second in bytes
-	exported                   bool // by Pharos
-	cloudflare                 bool // it is such an export, and has not been warned of its TTLs
+	run                        int  // number of owner changes so far, including changes of letter case
+	records, generated         int  // records parsed, and bytes expanded by $GENERATE
+	exported                   bool // Pharos exported the file
+	cloudflare                 bool // the file is a Cloudflare export, and the TTL warning is still pending
 	mistakes                   int
 	refused, skipped, warnings remarks
 }
 
-// parse reads a zone file into a new zone that has the name and the settings of base, and notes
-// in report what there is to say of its lines. An SOA record at the start of the file may change
-// the settings of a zone that is created or replaced.
+// parse parses a zone file into a new zone with the name and settings of base, and adds skipped
+// lines and warnings to report. If the zone is created or replaced, an SOA record at the start of
+// the file can change its settings.
 func parse(base *Zone, in Import, report *Report) (*Zone, error) {
 	if len(in.File) > MaxBytes {
 		return nil, service.Errorf(service.TooLarge, "a zone file is limited to %d bytes", MaxBytes)
@@ -78,7 +78,7 @@ func parse(base *Zone, in Import, report *Report) (*Zone, error) {
 	if err != nil {
 		return nil, err
 	}
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimSuffix(text, "\x1a")) // Ctrl-Z ends a file of DOS
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimSuffix(text, "\x1a")) // Ctrl-Z marks the end of a DOS file
 	r := &reader{in: in, origin: base.Name, spelled: doubledIn(text, base.Name), known: map[string]*Entry{}, sets: map[string]*rrset{}}
 	if r.z, err = newZone(base.Name, base.Settings, nil); err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (r *reader) fault(cause string) textfile.Fault {
 	return textfile.Fault{File: r.in.FileName, Line: r.at.line, Cause: cause}
 }
 
-// note keeps what is wrong with the current statement, if anything is.
+// recordError records err against the current statement, as rejected or skipped. It ignores nil.
 func (r *reader) note(err error) {
 	switch _, unsupported := errors.AsType[unsupportedError](err); {
 	case err == nil:
@@ -178,7 +178,7 @@ func (r *reader) statement() error {
 	return r.record(h)
 }
 
-// absolute returns a name of the file in full.
+// absoluteName resolves a name against the current origin.
 func (r *reader) absolute(name string) string {
 	switch {
 	case name == "@":
@@ -190,7 +190,8 @@ func (r *reader) absolute(name string) string {
 	}
 }
 
-// ownerOf is absolute for the name of a record. Route 53 writes the * of a wildcard in octal.
+// ownerOf is like absoluteName, but also decodes the octal escape with which Route 53 writes a
+// wildcard.
 func (r *reader) ownerOf(word string) string {
 	name := r.absolute(word)
 	if rest, ok := strings.CutPrefix(name, `\052.`); ok {
@@ -223,26 +224,27 @@ func (r *reader) directive(name string, args []string) error {
 	return err
 }
 
-// head is a record whose value is not read yet.
+// rawRecord is a record whose value has not been parsed yet.
 type head struct {
 	owner     string
-	ttl       *int // nil if the file has named none so far
+	ttl       *int // nil if the file has not specified a TTL so far
 	kind      string
 	value     []string
 	generated bool
 }
 
-// foreignTypes are those that providers have made up.
+// foreignTypes lists provider-specific and obsolete record types. They are reported as unsupported
+// instead of unknown.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // a constant table
 var foreignTypes = []string{"ALIAS", "ANAME", "WINS", "WINSR", "WKS", "A6"}
 
-// head reads what follows the name of a record.
+// parseFields parses the TTL, class and type that follow a record's owner name.
 func (r *reader) head(words []string) (h head, err error) {
 	class := ""
 	for ; len(words) > 0 && h.kind == ""; words = words[1:] {
 		switch word := strings.ToUpper(words[0]); {
-		case strings.HasPrefix(word, "[AGE:") && strings.HasSuffix(word, "]"): // when Windows last saw the record
+		case strings.HasPrefix(word, "[AGE:") && strings.HasSuffix(word, "]"): // a Windows DNS aging timestamp
 		case h.ttl == nil && word[0] >= '0' && word[0] <= '9':
 			ttl, err := seconds(words[0])
 			if err != nil {
@@ -261,7 +263,7 @@ func (r *reader) head(words []string) (h head, err error) {
 
 func (h *head) check(class string) error {
 	var number uint16
-	if _, err := fmt.Sscanf(h.kind, "TYPE%d", &number); err == nil { // RFC 3597
+	if _, err := fmt.Sscanf(h.kind, "TYPE%d", &number); err == nil { // the generic type syntax of RFC 3597
 		h.kind = dns.Type(number).String()
 	}
 	switch {
@@ -292,7 +294,7 @@ func (r *reader) generate(args []string) error {
 		return err
 	}
 	template := strings.Join(h.value, " ")
-	if len(h.value) == 1 && template[0] == '"' { // the quotes only hold a value of several words together
+	if len(h.value) == 1 && template[0] == '"' { // the quotes only group a multi-word value
 		template = strings.ReplaceAll(template[1:len(template)-1], `\"`, `"`)
 	}
 	for n := first; n <= last; n += step {

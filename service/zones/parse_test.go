@@ -13,7 +13,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// linesOf returns the numbers of the lines of the file z that remarks name.
+// lineNumbers returns the line numbers of file "z" that the messages mention.
 func linesOf(remarks ...string) string {
 	found := regexp.MustCompile(`(?m)^z:(\d+): `).FindAllStringSubmatch(strings.Join(remarks, "\n"), -1)
 	return strings.ReplaceAll(st.Join(found, func(m []string) string { return m[1] }), ",", "")
@@ -75,7 +75,7 @@ func TestMistakesAreListedAndNotSkipped(t *testing.T) {
 		"$GENERATE 2-1 a A 10.0.0.$\n$GENERATE 1-2 a${1 A 10.0.0.$":    "1 2",
 		"$GENERATE 1-2 a TXT \"\"\n$GENERATE 1-2 a${-2} A 10.0.0.$":    "1 2",
 		"other. SOA a b 1 2 3 4 5\na.other. A 10.0.0\n":                "1",
-		"a SPF x\nb.other. A 10.0.0.1\n":                               "1 2", // nothing would be left
+		"a SPF x\nb.other. A 10.0.0.1\n":                               "1 2", // all records would be skipped
 		"a A 10.0.0.1\nb TXT \"\xc5\xe4\"":                             "2",
 		`{"ResourceRecordSets":[` + set + ",\n" + set[:30]:             "2",
 		`{"ResourceRecordSets":[` + set + "],\n" + `"NextToken":"ab"}`: "2",
@@ -102,7 +102,7 @@ func TestDryRunComparesRecords(t *testing.T) {
 	st.Equal(t, "report", r, Report{Imported: Imported{Changed: 1, Unchanged: 3}, Before: []string{"d 60 IN A 10.0.0.1"}, After: []string{"d 5 IN A 10.0.0.1"}})
 }
 
-// Records of one name may have several TTLs here, and an export brings them back.
+// Pharos allows different TTLs for the records of one name, and they survive an export and import.
 func TestExportKeepsSeveralTTLs(t *testing.T) {
 	z, err := parsed("a 30 A 10.0.0.1 ; pharos: ttl=own\na 40 A 10.0.0.2")
 	st.Must(t, err)

@@ -15,9 +15,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// record adds a record of the file to the zone.
+// addRecord parses a record's value and adds the record to the zone.
 func (r *reader) record(h head) error {
-	if r.records++; r.records > 2*MaxRecords { // $GENERATE can repeat one record, which the zone would not count
+	if r.records++; r.records > 2*MaxRecords { // $GENERATE can produce duplicates, which the zone's limit does not count
 		return finalError{fmt.Errorf("a zone is limited to %d records", MaxRecords)}
 	}
 	value := strings.Join(h.value, " ")
@@ -66,7 +66,7 @@ func (r *reader) entry(h head, value string, notes map[string]string) (*Entry, e
 		record.Type, record.Value = TypeService, alias
 	}
 	e, err := newEntry(r.z.Name, record)
-	if err != nil && len(notes) == 0 { // with notes it was written for Pharos, and is a mistake
+	if err != nil && len(notes) == 0 { // a record with options was written for Pharos, so its errors cannot be skipped
 		return nil, unsupportedError{err}
 	}
 	return e, err
@@ -77,7 +77,7 @@ func (r *reader) add(e *Entry, ownTTL bool) error {
 		r.z.setTTL(e, *e.TTL)
 	}
 	switch err := r.z.add(e); {
-	case errors.Is(err, errDuplicate): // RFC 2181, 5: duplicates are one record
+	case errors.Is(err, errDuplicate): // duplicates are one record (RFC 2181, section 5)
 		return nil
 	case err != nil && len(r.z.Entries) >= MaxRecords:
 		return finalError{err}
@@ -86,14 +86,15 @@ func (r *reader) add(e *Entry, ownTTL bool) error {
 	}
 }
 
-// setTTL lets an entry that is not published yet follow the zone, if that has its TTL.
+// setTTL sets the TTL of an unpublished entry. If ttl equals the zone's default, the entry inherits
+// the default instead.
 func (z *Zone) setTTL(e *Entry, ttl int) {
 	if e.TTL = &ttl; ttl == z.TTL {
 		e.TTL = nil
 	}
 }
 
-// folded is like the ID, but the same however the target is capitalised.
+// foldedID is like the ID, but ignores the letter case of the target name.
 func (e *Entry) folded() string {
 	if !hasTarget(e.Kind) {
 		return e.ID
@@ -101,7 +102,8 @@ func (e *Entry) folded() string {
 	return fmt.Sprintln(e.Owner, e.Type, strings.ToLower(e.Value), e.Networks)
 }
 
-// respell gives e the capitals with which the zone or the file has the same record already.
+// reuseSpelling gives e the letter case of an equal record in the zone or earlier in the file, so
+// that both have the same ID.
 func (r *reader) respell(e *Entry) {
 	if twin := r.known[e.folded()]; twin != nil {
 		e.ID, e.Value, e.RR = twin.ID, twin.Value, twin.RR
@@ -109,14 +111,14 @@ func (r *reader) respell(e *Entry) {
 	r.known[e.folded()] = e
 }
 
-// rrset has the records of one name and type, which have one TTL (RFC 2181, 5.2).
+// rrset holds the records of one name and type, which share a TTL (RFC 2181, section 5.2).
 type rrset struct {
 	ttl, run int
 	entries  []*Entry
 }
 
-// shareTTL chooses among several TTLs as BIND does: the first while the name stays the same, and
-// the later one if the file comes back to the name.
+// unifyTTL resolves conflicting TTLs in a record set as BIND does. The first TTL wins among
+// consecutive records of an owner, and the later TTL wins if the file returns to that owner.
 func (r *reader) shareTTL(e *Entry, generated bool) {
 	key := e.Owner + " " + e.Type
 	set := cmp.Or(r.sets[key], &rrset{ttl: *e.TTL, run: -1})
@@ -140,7 +142,8 @@ func (r *reader) shareTTL(e *Entry, generated bool) {
 
 var routing = regexp.MustCompile(`\bAWS routing=.*`)
 
-// warnOfProvider warns of what a provider does with a record beyond what the record says.
+// warnProviderFeatures warns about Route 53 and Cloudflare features that the import does not
+// reproduce.
 func (r *reader) warnOfProvider(e *Entry) {
 	comment := strings.Join(r.at.comments, " ")
 	if policy := routing.FindString(comment); policy != "" {
@@ -159,7 +162,7 @@ func (r *reader) warnOfProvider(e *Entry) {
 func (r *reader) soa(h head, soa *dns.SOA) error {
 	name := h.owner
 	if written := strings.ToLower(r.at.words[0]); !r.at.indented && strings.Contains(written, ".") || written+"." == r.z.Name {
-		name = dns.Fqdn(written) // Cloudflare leaves out the final dot
+		name = dns.Fqdn(written) // Cloudflare omits the final dot
 	}
 	switch {
 	case h.owner == r.z.Name || name == r.z.Name:
@@ -168,7 +171,7 @@ func (r *reader) soa(h head, soa *dns.SOA) error {
 	default:
 		return finalError{fmt.Errorf("the file is for zone %.80s, but is being imported into zone %s", name, r.z.Name)}
 	}
-	if h.ttl == nil { // before RFC 2308 the last field was the default, and Windows still writes it so
+	if h.ttl == nil { // before RFC 2308 the last field was the default TTL, and Windows still uses it that way
 		h.ttl = new(int(min(soa.Minttl, math.MaxInt32)))
 		r.defaultTTL = h.ttl
 	}
@@ -177,7 +180,7 @@ func (r *reader) soa(h head, soa *dns.SOA) error {
 	if err != nil || !r.in.Replace || r.records > 1 {
 		return err
 	}
-	// A file that names no networks does not open a restricted zone to all.
+	// A file without a networks option must not open a restricted zone to all clients.
 	set := Settings{TTL: min(*h.ttl, MaxTTL), Networks: r.z.Networks, Comment: cmp.Or(notes["comment"], r.z.Comment)}
 	if list := notes["networks"]; list != "" {
 		set.Networks = service.Items(list)

@@ -19,34 +19,35 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// TypeService is the type of an alias: its name resolves as a service of the registry does.
+// TypeService is the type of an alias record, whose name resolves to the instances of a service.
 const TypeService = "SERVICE"
 
-// Types lists the types that a record may have.
+// Types returns the supported record types.
 func Types() []string {
 	return []string{"A", "AAAA", "CNAME", TypeService, "SRV", "TXT", "MX", "PTR", "NS", "CAA"}
 }
 
-// Record is a record as people write it, and as it is stored.
+// Record is a DNS record in the form that users write and Pharos stores.
 type Record struct {
-	Name     string   `json:"name"` // below the zone: "www", "*.dev", or "@" for the zone itself; or in full
+	Name     string   `json:"name"` // relative ("www", "*.dev", or "@" for the apex) or fully qualified
 	Type     string   `json:"type"`
-	Value    string   `json:"value"`              // as in a zone file; of an alias [namespace##][group@@]service
-	TTL      *int     `json:"ttl,omitempty"`      // seconds; nil is that of the zone
-	Weight   float64  `json:"weight"`             // its share of first places; 0 takes it out of answers
-	Networks []string `json:"networks,omitempty"` // its view: the clients that get it; none is all
-	Check    string   `json:"check,omitempty"`    // of an address: tcp:PORT or http:PORT/PATH
+	Value    string   `json:"value"`              // in zone file syntax; for an alias, [namespace##][group@@]service
+	TTL      *int     `json:"ttl,omitempty"`      // in seconds; nil inherits the zone's TTL
+	Weight   float64  `json:"weight"`             // relative chance of being listed first; 0 omits the record from responses
+	Networks []string `json:"networks,omitempty"` // the view: client networks that receive the record; empty means all
+	Check    string   `json:"check,omitempty"`    // health check of an address: tcp:PORT or http:PORT/PATH
 }
 
-// Entry is a valid record in the form in which answers need it. It is never changed.
+// Entry is a validated record, parsed for use in responses. It is immutable once its zone is
+// published.
 type Entry struct {
-	Record // in its canonical spelling
+	Record // in canonical form
 
-	ID      string     // follows from name, type, value and view
+	ID      string     // a hash of the name, type, value and view
 	Owner   string     // the absolute name, in lower case
-	Kind    uint16     // the number of its type, dns.TypeNone for an alias
+	Kind    uint16     // the numeric record type; dns.TypeNone for an alias
 	RR      dns.RR     // nil for an alias
-	Service naming.Key // of an alias
+	Service naming.Key // the target of an alias
 
 	view egress.Networks
 }
@@ -56,10 +57,10 @@ var (
 	check  = regexp.MustCompile(`^(?:tcp:(\d{1,5})|http:(\d{1,5})(/[!-~]*)?)$`)
 )
 
-// maxName is the length of the longest name with its final dot (RFC 1035, 2.3.4).
+// maxName is the maximum length of a name, including its final dot (RFC 1035, section 2.3.4).
 const maxName = 254
 
-// Canonical returns a domain name in lower case and with its final dot.
+// Canonical validates a domain name and returns it in lower case with a final dot.
 func Canonical(name string) (string, error) {
 	s := dns.Fqdn(strings.ToLower(strings.TrimSpace(name)))
 	if len(s) > maxName || !domain.MatchString(s) {
@@ -68,7 +69,7 @@ func Canonical(name string) (string, error) {
 	return s, nil
 }
 
-// Suffix is Canonical for the suffix of services, which has to leave room for their names.
+// Suffix is like Canonical for the service domain suffix, which must leave room for service names.
 func Suffix(name string) (string, error) {
 	const most = 128
 	if name = strings.Trim(name, "."); len(name) > most {
@@ -77,13 +78,13 @@ func Suffix(name string) (string, error) {
 	return Canonical(name)
 }
 
-// Below reports whether name is zone or below it. Both are canonical.
+// Below reports whether name equals zone or is a subdomain of it. Both must be canonical.
 func Below(name, zone string) bool {
 	rest, ok := strings.CutSuffix(name, zone)
 	return ok && (rest == "" || zone == "." || strings.HasSuffix(rest, ".") && !strings.HasSuffix(rest, `\.`))
 }
 
-// Parent returns an absolute name without its first label, "" for a top-level domain.
+// Parent returns an absolute name without its first label, or "" for a top-level domain.
 func Parent(name string) string {
 	next, end := dns.NextLabel(name, 0)
 	if end {
@@ -92,7 +93,7 @@ func Parent(name string) string {
 	return name[next:]
 }
 
-// newEntry checks a record of a zone.
+// newEntry validates and parses a record of the named zone.
 func newEntry(zone string, r Record) (*Entry, error) {
 	e := &Entry{Record: r}
 	e.Type, e.Value = strings.ToUpper(strings.TrimSpace(r.Type)), strings.TrimSpace(r.Value)
@@ -110,11 +111,12 @@ func newEntry(zone string, r Record) (*Entry, error) {
 	return e, nil
 }
 
-// doubled reports whether an absolute name ends in its zone twice, as one does that lacked its
-// final dot.
+// isDoubled reports whether an absolute name ends in its zone name twice, which usually results
+// from a missing final dot.
 func doubled(name, zone string) bool { return Below(name, zone+zone) }
 
-// readName takes a name that ends in its zone for the full one, with or without the final dot.
+// parseName sets e.Owner and normalizes e.Name. A name that ends in the zone name is treated as
+// fully qualified, with or without the final dot.
 func (e *Entry) readName(zone string) error {
 	name := strings.ToLower(strings.TrimSpace(e.Name))
 	switch {
@@ -134,7 +136,7 @@ func (e *Entry) readName(zone string) error {
 	e.Owner, e.Name = name, strings.TrimSuffix(name, "."+zone)
 	if name == zone {
 		e.Name = "@"
-	} else if doubled(name, zone) { // its short form would be read as another name
+	} else if doubled(name, zone) { // the relative form would be parsed as a different name
 		e.Name = name
 	}
 	return nil
@@ -155,7 +157,7 @@ func (e *Entry) readValue(zone string) error {
 	case e.Type == "TXT" && !strings.HasPrefix(e.Value, `"`):
 		e.Value = `"` + Escape(e.Value) + `"`
 	}
-	// Names in a value are absolute, with or without the final dot, as people type them.
+	// Names in a value are always absolute, because users often omit the final dot.
 	rr, err := dns.NewRR("x. 0 IN " + e.Type + " " + e.Value)
 	if err != nil || rr == nil || !usable(rr) {
 		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", e.Value, e.Type, example(e.Type))
@@ -167,8 +169,8 @@ func (e *Entry) readValue(zone string) error {
 	return nil
 }
 
-// usable reports whether a record can be sent and read back. The parser also accepts the
-// empty values of dynamic updates.
+// roundTrips reports whether a record can be packed, and printed and reparsed without change. It
+// also rejects the empty values that the parser accepts for dynamic updates.
 func usable(rr dns.RR) bool {
 	if _, err := dns.PackRR(rr, make([]byte, 2*dns.Len(rr)), 0, nil, false); err != nil || rr.Header().Rdlength == 0 {
 		return false
@@ -179,7 +181,7 @@ func usable(rr dns.RR) bool {
 
 func valueOf(rr dns.RR) string { return strings.TrimPrefix(rr.String(), rr.Header().String()) }
 
-// Escape returns a text as it stands between the quotes of a TXT record.
+// Escape escapes text for use between the quotes of a TXT record.
 func Escape(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, `\`, `\\`), `"`, `\"`)
 }
@@ -238,9 +240,10 @@ func (e *Entry) readOptions() (err error) {
 	return err
 }
 
-// checkTarget returns the port and the path of the check; the port is 0 without a valid one.
+// checkTarget returns the port and path of the health check. The port is 0 if the check is missing
+// or invalid.
 func (e *Entry) checkTarget() (port uint16, path string) {
-	const maxPath = 201 // not in the pattern, where each repetition takes memory
+	const maxPath = 201 // not in the regexp, where a counted repetition costs memory
 	m := check.FindStringSubmatch(e.Check)
 	if m == nil || len(m[3]) > maxPath {
 		return 0, ""
@@ -259,14 +262,14 @@ func checkTTL(ttl int) error {
 	return nil
 }
 
-// readNetworks returns a list of networks in its canonical order, and parsed.
+// parseNetworks returns a network list in canonical form, and its parsed form.
 func readNetworks(list []string) ([]string, egress.Networks, error) {
 	if len(list) > MaxNetworks {
 		return nil, egress.Networks{}, fmt.Errorf("networks is limited to %d entries", MaxNetworks)
 	}
 	var out []string
 	for _, s := range list {
-		s, _, _ = strings.Cut(s, "%") // the zone of an IPv6 address does not count
+		s, _, _ = strings.Cut(s, "%") // ignore an IPv6 zone
 		out = append(out, strings.ToLower(strings.TrimSpace(s)))
 	}
 	slices.Sort(out)
@@ -274,8 +277,8 @@ func readNetworks(list []string) ([]string, egress.Networks, error) {
 	return slices.Compact(out), parsed, err
 }
 
-// fit returns how closely the view fits a client: -1 not at all, 0 without a view, else
-// more for a smaller network.
+// viewScore returns how closely the entry's view matches a client: -1 for no match, 0 if the entry
+// has no view, and a higher score for a longer prefix.
 func (e *Entry) fit(client netip.Addr) int {
 	if len(e.Networks) == 0 {
 		return 0
@@ -286,8 +289,8 @@ func (e *Entry) fit(client netip.Addr) int {
 	return -1
 }
 
-// competes reports whether the view of e takes part in the choice for a type of question. A
-// and AAAA count as one, so that a view with IPv4 alone hides the IPv6 address of a wider one.
+// competes reports whether e takes part in view selection for a query type. A and AAAA count as one
+// type, so that an IPv4-only view hides the IPv6 address of a wider view.
 func (e *Entry) competes(qtype uint16) bool {
 	address := qtype == dns.TypeA || qtype == dns.TypeAAAA
 	switch e.Kind {
@@ -302,7 +305,8 @@ func (e *Entry) competes(qtype uint16) bool {
 	}
 }
 
-// excludes reports whether o cannot stand beside e, under one name and in one view.
+// conflictsWith reports whether e is a CNAME or alias that cannot coexist with o, which has the
+// same name, in the same view.
 func (e *Entry) excludes(o *Entry) bool {
 	return e.Kind != o.Kind && (e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone) && e.competes(o.Kind) && slices.Equal(e.Networks, o.Networks)
 }

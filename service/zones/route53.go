@@ -18,7 +18,7 @@ type recordSet struct {
 	Name          string      `json:"Name"`
 	Type          string      `json:"Type"`
 	TTL           json.Number `json:"TTL"`
-	SetIdentifier string      `json:"SetIdentifier"` // every routing policy has one
+	SetIdentifier string      `json:"SetIdentifier"` // set for every routing policy
 	Failover      string      `json:"Failover"`
 	Weight        json.Number `json:"Weight"`
 	AliasTarget   struct {
@@ -31,7 +31,8 @@ type recordSet struct {
 
 var errNotRoute53 = errors.New("unsupported JSON format; expected the complete output of \"aws route53 list-resource-record-sets\"")
 
-// listing reads that output, or the bare list that a --query leaves of it.
+// route53Parser parses the output of "aws route53 list-resource-record-sets", or the bare list that
+// its --query option produces.
 type listing struct {
 	*json.Decoder
 
@@ -40,7 +41,7 @@ type listing struct {
 	all          []statement
 }
 
-// route53 returns the statements that the JSON of Route 53 stands for. Its names are absolute.
+// parseRoute53 converts a Route 53 JSON export to zone file statements with absolute names.
 func route53(text string) iter.Seq[statement] {
 	l := &listing{Decoder: json.NewDecoder(strings.NewReader(text)), text: text, line: 1}
 	err := l.document()
@@ -60,7 +61,7 @@ func (l *listing) nextLine() int {
 	return l.line
 }
 
-// broken explains an error of the decoder.
+// explainJSONError converts a JSON decoder error to a message for the user. It returns nil for nil.
 func broken(err error) error {
 	if _, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return errNotRoute53
@@ -117,7 +118,7 @@ func (l *listing) sets() error {
 
 var octal = regexp.MustCompile(`\\[0-3][0-7][0-7]|\\.`)
 
-// decimal rewrites the escapes of Route 53 as those of a zone file.
+// octalToDecimal converts the octal escapes of Route 53 to the decimal escapes of a zone file.
 func decimal(text string) string {
 	return octal.ReplaceAllStringFunc(text, func(escape string) string {
 		if n, err := strconv.ParseUint(escape[1:], 8, 8); err == nil && len(escape) > 2 {

@@ -11,19 +11,20 @@ import (
 	"strings"
 )
 
-// statement is a record or a directive of a zone file. Files are split here and not by the DNS
-// library, which stops at the first fault, lets a quote run over lines, and has other TTLs than BIND.
+// statement is a record or directive in a zone file. This package splits files itself, because the
+// DNS library stops at the first error, lets a quote span lines, and assigns TTLs differently from
+// BIND.
 type statement struct {
-	line     int      // its first one
-	indented bool     // it has the name of the record above
-	words    []string // with their quotes and escapes
+	line     int      // the first line
+	indented bool     // the statement inherits the previous record's owner
+	words    []string // including quotes and escapes
 	comments []string
 	err      error
 
-	open int // parentheses
+	open int // number of unclosed parentheses
 }
 
-// statements splits a zone file as RFC 1035, 5.1 says.
+// splitStatements splits a zone file as specified in RFC 1035, section 5.1.
 func statements(text string) iter.Seq[statement] {
 	return func(yield func(statement) bool) {
 		s, n := statement{}, 0
@@ -42,7 +43,7 @@ func statements(text string) iter.Seq[statement] {
 	}
 }
 
-// scan adds a line to s.
+// scan appends the words and the comment of one line to s.
 func (s *statement) scan(line string) {
 	for line != "" {
 		n := 1
@@ -74,8 +75,8 @@ func (s *statement) scan(line string) {
 	}
 }
 
-// until returns the index of the first of some characters that is not escaped. Without one it
-// returns the length of text, or one more if that ends within an escape.
+// indexUnescaped returns the index of the first unescaped byte of text that is in stops. If there
+// is none, it returns len(text), or len(text)+1 if text ends inside an escape.
 func until(text, stops string) (i int) {
 	for ; i < len(text) && strings.IndexByte(stops, text[i]) < 0; i++ {
 		if text[i] == '\\' {
@@ -85,7 +86,7 @@ func until(text, stops string) (i int) {
 	return i
 }
 
-// seconds reads a TTL such as 300 or 1h30m.
+// parseTTL converts a TTL such as 300 or 1h30m to seconds.
 func seconds(word string) (total int, err error) {
 	units := map[byte]float64{'s': 1, 'm': 60, 'h': 3600, 'd': 86400, 'w': 604800}
 	sum := 0.0
@@ -110,10 +111,10 @@ var (
 	modifier = regexp.MustCompile(`^\$(?:\{([-+]?\d{1,9})(?:,(\d{1,2})(?:,([doxXnN]))?)?\})?$`)
 )
 
-// rangeOf reads the range of a $GENERATE.
+// parseRange parses the range of a $GENERATE directive.
 func rangeOf(word string) (first, last, step int, err error) {
 	if m := numbers.FindStringSubmatch(word); m != nil {
-		first, _ = strconv.Atoi(m[1]) // the pattern has checked them
+		first, _ = strconv.Atoi(m[1]) // the regexp has validated the numbers
 		last, _ = strconv.Atoi(m[2])
 		step, _ = strconv.Atoi(cmp.Or(m[3], "1"))
 	}
@@ -123,7 +124,7 @@ func rangeOf(word string) (first, last, step int, err error) {
 	return first, last, step, err
 }
 
-// expand puts a number in place of each $ and ${offset,width,base} in a template of $GENERATE.
+// expandTemplate substitutes n for each $ and ${offset,width,base} in a $GENERATE template.
 func expand(template string, n int) (text string, err error) {
 	text = counter.ReplaceAllStringFunc(template, func(found string) string {
 		if found == "$$" {
@@ -137,7 +138,7 @@ func expand(template string, n int) (text string, err error) {
 			err = fmt.Errorf("invalid $GENERATE modifier %.40q; expected ${offset,width,base}, such as ${0,3,d}", found)
 			return ""
 		}
-		offset, _ := strconv.Atoi(m[1]) // 0 if it is missing
+		offset, _ := strconv.Atoi(m[1]) // 0 if omitted
 		width, _ := strconv.Atoi(m[2])
 		if n+offset < 0 {
 			err = fmt.Errorf("$GENERATE modifier %s produces a negative number", found)
@@ -151,7 +152,8 @@ func expand(template string, n int) (text string, err error) {
 	return text, err
 }
 
-// nibbles writes a number as the labels of ip6.arpa do. The dots count for the width.
+// formatNibbles formats n as reversed, dot-separated hex digits, as in ip6.arpa. The dots count
+// toward width.
 func nibbles(n, width int, upper bool) string {
 	digits := "0123456789abcdef"
 	if upper {
@@ -168,7 +170,7 @@ func nibbles(n, width int, upper bool) string {
 	return string(b)
 }
 
-// valueWords splits a value that stood between quotes, or in a JSON string.
+// splitValue splits a record value from a $GENERATE template or a JSON string into words.
 func valueWords(value string) ([]string, error) {
 	var s statement
 	if s.scan(value); s.open > 0 || strings.ContainsAny(value, "\r\n") {

@@ -17,22 +17,22 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
-	DB       *persistence.DB // the embedded one
+	DB       *persistence.DB // the embedded database
 	Write    func(context.Context, persistence.Op) (persistence.Result, error)
-	Current  func(context.Context) error // waits for the writes of other nodes; nil: there are none
-	Reserved string                      // the canonical suffix of services, below which no zone may be
+	Current  func(context.Context) error // waits for other nodes' writes to be applied; nil on a standalone server
+	Reserved string                      // the canonical service suffix; zones under it are rejected
 	Probes   map[string]health.Probe
 	Switches func() health.Switches
 	Log      *slog.Logger
 }
 
-// Service has the zones in memory, fed by the database, and the operations on them.
+// Service manages zones. It serves them from memory, and updates them by observing database writes.
 type Service struct {
 	o      Options
-	all    atomic.Pointer[map[string]*Zone] // replaced by the database's observers, one at a time
-	turn   chan struct{}                    // writers of this node queue here rather than conflict
+	all    atomic.Pointer[map[string]*Zone] // copy-on-write; database observers replace it one at a time
+	turn   chan struct{}                    // serializes this node's writers, so that they do not conflict
 	Checks *Checks
 }
 
@@ -49,7 +49,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	return s, s.Reload(ctx)
 }
 
-// Reload reads all zones again, after a snapshot has replaced the database.
+// Reload reloads all zones. Call it after a snapshot has replaced the database.
 func (s *Service) Reload(ctx context.Context) error {
 	rows, err := s.o.DB.Zones(ctx)
 	if err != nil {
@@ -59,7 +59,8 @@ func (s *Service) Reload(ctx context.Context) error {
 	return nil
 }
 
-// install publishes next, with the rows applied to it.
+// publish applies rows to next and makes next the current set of zones. A row with an empty body
+// deletes its zone.
 func (s *Service) install(next map[string]*Zone, rows ...persistence.Zone) {
 	for _, row := range rows {
 		delete(next, row.Name)
@@ -85,7 +86,7 @@ func decode(row persistence.Zone) (*Zone, error) {
 	}
 	entries := make([]*Entry, len(doc.Records))
 	for i, r := range doc.Records {
-		if Below(r.Name+".", row.Name) { // stored names without a final dot are below the zone
+		if Below(r.Name+".", row.Name) { // a stored name without a final dot is relative to the zone
 			r.Name += "." + row.Name
 		}
 		if entries[i], err = newEntry(row.Name, r); err != nil {
@@ -111,7 +112,7 @@ func encode(z *Zone) (string, error) {
 	return string(b), err
 }
 
-// Enclosing returns the closest zone at or above a name in lower case, nil if there is none.
+// Enclosing returns the most specific zone that contains a lowercase name, or nil.
 func (s *Service) Enclosing(name string) *Zone {
 	for all := *s.all.Load(); name != ""; name = Parent(name) {
 		if z := all[name]; z != nil {
@@ -121,7 +122,7 @@ func (s *Service) Enclosing(name string) *Zone {
 	return nil
 }
 
-// AnyBelow reports whether there is a zone at or below a name in lower case.
+// AnyBelow reports whether any zone equals a lowercase name or is a subdomain of it.
 func (s *Service) AnyBelow(name string) bool {
 	for zone := range *s.all.Load() {
 		if Below(zone, name) {
@@ -131,12 +132,12 @@ func (s *Service) AnyBelow(name string) bool {
 	return false
 }
 
-// List returns the zones as this node has them, by name.
+// List returns this node's zones, sorted by name.
 func (s *Service) List() []*Zone {
 	return slices.SortedFunc(maps.Values(*s.all.Load()), func(a, b *Zone) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// Get returns a zone as this node has it, or an error of the code NotFound.
+// Get returns this node's version of a zone, or a NotFound error.
 func (s *Service) Get(name string) (*Zone, error) {
 	name, err := Canonical(name)
 	if err != nil {
@@ -152,7 +153,8 @@ func missing(zone string) error {
 	return service.Errorf(service.NotFound, "zone %s not found; create it first", zone)
 }
 
-// invalid returns the caller's error for what a check has found.
+// asBadParam converts a validation error to a BadParam error. It returns nil and service errors
+// unchanged.
 func invalid(err error) error {
 	if _, ok := errors.AsType[*service.Error](err); ok || err == nil {
 		return err
@@ -160,19 +162,20 @@ func invalid(err error) error {
 	return service.Errorf(service.BadParam, "%s", err)
 }
 
-// Ref names the zone of a change.
+// Ref identifies the zone to change.
 type Ref struct {
 	Name   string
-	Serial uint32 // the change is refused with Conflict if the zone has another one; 0 is any
+	Serial uint32 // expected serial; a mismatch is a Conflict error, and 0 matches any
 }
 
-// edit returns what a zone becomes. nil is no zone, before and after.
+// editFunc computes a zone's new state. A nil argument or result means that the zone does not
+// exist. Returning old writes nothing.
 type edit func(name string, old *Zone) (*Zone, error)
 
-// attempts is how often a change is made again that another node has overtaken.
+// maxAttempts limits how often a change is tried when it conflicts with writes from other nodes.
 const attempts = 16
 
-// change stores what do makes of a zone.
+// modify applies do to a zone and stores the result, retrying on conflicts.
 func (s *Service) change(ctx context.Context, ref Ref, do edit) error {
 	name, err := Canonical(ref.Name)
 	if err != nil {
@@ -215,7 +218,8 @@ func (s *Service) attempt(ctx context.Context, ref Ref, do edit) error {
 	}
 	z, err := do(ref.Name, old)
 	if err == nil && z != nil {
-		// From the clock, so that a zone that is removed and created again does not count from 1.
+		// The serial is based on the clock, so that a deleted and recreated zone does not restart
+		// at 1.
 		op.Serial = max(op.Expect+1, uint32(time.Now().Unix())) //nolint:gosec // fits until 2106
 		op.Body, err = encode(z)
 	}

@@ -1,5 +1,5 @@
-// Package zones has the DNS zones that people manage: their records, views and health
-// checks, and zone files.
+// Package zones manages user-defined DNS zones: their records, views and health checks, and the
+// import and export of zone files.
 package zones
 
 import (
@@ -12,50 +12,50 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// The limits. A change writes its whole zone as one entry of the replicated log, which
-// makes it atomic and keeps zones small.
+// Zone limits. Each change writes the whole zone as one Raft log entry. This makes changes atomic,
+// but requires zones to be small.
 const (
 	MaxZones    = 256
-	MaxRecords  = 5000    // of a zone
-	MaxPerName  = 256     // records of one name
-	MaxBytes    = 1 << 20 // of a stored zone, and of a zone file
-	MaxValue    = 4096    // bytes of a record's value
-	MaxNetworks = 32      // of a view or a zone
-	MaxTTL      = 604800  // seconds: a week, the cap that RFC 8767 recommends
-	maxComment  = 256     // characters
+	MaxRecords  = 5000    // per zone
+	MaxPerName  = 256     // records per name
+	MaxBytes    = 1 << 20 // size of a stored zone or a zone file
+	MaxValue    = 4096    // size of a record's value, in bytes
+	MaxNetworks = 32      // per view or zone
+	MaxTTL      = 604800  // in seconds: one week, the cap that RFC 8767 recommends
+	maxComment  = 256     // in characters
 )
 
-// DefaultTTL is the TTL of a zone that names none, in seconds.
+// DefaultTTL is the TTL in seconds of a zone that does not specify one.
 const DefaultTTL = 60
 
 // Settings are the properties of a zone apart from its records.
 type Settings struct {
-	TTL      int      `json:"ttl"`                // seconds, for records without their own
-	Networks []string `json:"networks,omitempty"` // the clients that may ask; none is all
+	TTL      int      `json:"ttl"`                // default TTL of the records, in seconds
+	Networks []string `json:"networks,omitempty"` // client networks that may query the zone; empty means all
 	Comment  string   `json:"comment,omitempty"`
 }
 
-// document is a zone as it is stored.
+// document is the stored JSON form of a zone.
 type document struct {
 	Settings
 
 	Records []Record `json:"records"`
 }
 
-// Zone is a zone at one moment. It is never changed once it is published.
+// Zone is a snapshot of a zone. It is immutable once published.
 type Zone struct {
 	Settings
 
 	Name    string // canonical
-	Serial  uint32 // grows with each change
+	Serial  uint32 // increases with each change
 	Entries []*Entry
 
 	allowed egress.Networks
 	names   map[string][]*Entry // by owner
-	inner   map[string]bool     // the names that have others below them
+	inner   map[string]bool     // the apex, and names that have subdomains
 }
 
-// newZone returns a zone with these entries.
+// newZone validates the settings and entries, and returns a zone with them.
 func newZone(name string, s Settings, entries []*Entry) (z *Zone, err error) {
 	z = &Zone{Name: name, Settings: s, names: map[string][]*Entry{}, inner: map[string]bool{name: true}}
 	if err := checkTTL(s.TTL); err != nil {
@@ -98,21 +98,21 @@ func (z *Zone) add(e *Entry) error {
 	return nil
 }
 
-// Allows reports whether a client may ask for names of the zone.
+// Allows reports whether a client may query the zone.
 func (z *Zone) Allows(client netip.Addr) bool {
 	return len(z.Networks) == 0 || z.allowed.Contains(client)
 }
 
-// TTLOf returns the TTL of an entry in seconds.
+// TTLOf returns the effective TTL of an entry, in seconds.
 func (z *Zone) TTLOf(e *Entry) uint32 {
 	if e.TTL != nil {
 		return uint32(*e.TTL) //nolint:gosec // at most MaxTTL
 	}
-	return uint32(z.TTL) //nolint:gosec // as above
+	return uint32(z.TTL) //nolint:gosec // at most MaxTTL
 }
 
-// Find returns the entries of the closest view that may answer a question, and whether the
-// name exists for this client. Wildcards match as RFC 4592 says. name is in lower case.
+// Find returns the entries for a query from the view that best matches the client, and whether the
+// name exists for that client. Wildcards follow RFC 4592. name must be in lower case.
 func (z *Zone) Find(name string, qtype uint16, client netip.Addr) (found []*Entry, exists bool) {
 	if !z.has(name, client) {
 		encloser := Parent(name)

@@ -87,7 +87,7 @@ func TestRefusedFiles(t *testing.T) {
 	}
 }
 
-// What a file gives can be stored, loaded, exported and imported again, and stays the same.
+// A parsed zone must be unchanged after it is stored, loaded, exported and imported.
 func FuzzFile(f *testing.F) {
 	f.Add(sample(f))
 	f.Add("a TXT " + strings.Repeat("x", 600) + "\nb AAAA ::ffff:1.2.3.4\nin MX 0 .")
@@ -146,7 +146,8 @@ func TestFullNameIsNotDoubled(t *testing.T) {
 	}
 }
 
-// A record that was stored with the zone twice keeps its name, beside the one that was meant.
+// A stored record whose name repeats the zone name stays distinct from the record with the intended
+// name.
 func TestDoubledNameThatIsStored(t *testing.T) {
 	z, err := decode(persistence.Zone{Name: corp.Name, Body: `{"ttl":60,"records":[
 		{"name":"db","type":"A","value":"10.0.0.1","weight":1}, {"name":"db.corp.example","type":"A","value":"10.0.0.1","weight":1}]}`})
@@ -162,7 +163,7 @@ func TestDoubledNameThatIsStored(t *testing.T) {
 	}
 }
 
-// A change that another node overtakes is made again on top of the other one.
+// A change that conflicts with another node's write is reapplied on top of that write.
 func TestOvertaken(t *testing.T) {
 	s := open(t)
 	other, err := New(t.Context(), s.o)

@@ -1,7 +1,7 @@
-// Package merge combines two sets of changes to a config's content, line by line.
+// Package merge performs a line-based three-way merge of config content.
 //
-// It uses the diff of go-udiff, but not its Merge function, which accepts overlapping deletions
-// and different insertions at the same position instead of reporting a conflict.
+// It uses the diff of go-udiff, but not its Merge function, which accepts overlapping deletions and
+// different insertions at the same position instead of reporting a conflict.
 package merge
 
 import (
@@ -120,7 +120,8 @@ func hasMixedEndings(text string) bool {
 	return n > 0 && n < strings.Count(text, "\n")
 }
 
-// split returns the lines of a text. Unless the endings are uniform, lines keep their carriage returns.
+// splitLines splits a text into lines. Unless the line endings are uniform, lines keep their
+// carriage returns.
 func split(text string, uniform bool) (d document) {
 	if text == "" {
 		return d
@@ -205,7 +206,7 @@ func (d *differ) alignKeys(region hunk) {
 	pairUntil(region.End)
 }
 
-// keys returns the part of each line before its first colon or equals sign.
+// lineKeys returns the part of each line before its first colon or equals sign.
 func keys(lines []string) []string {
 	out := slices.Clone(lines)
 	for i, line := range lines {
@@ -220,7 +221,7 @@ func keys(lines []string) []string {
 type side struct {
 	lines  []string
 	hunks  []hunk
-	offset int // the lines that its merged hunks have added
+	offset int // net number of lines that the merged hunks have added
 }
 
 func (s *side) pop() hunk {
@@ -244,7 +245,7 @@ func (m *merger) next() (first, second *side) {
 }
 
 func (m *merger) merge() (out []string, _ *ConflictError) {
-	done := 0 // lines of the base
+	done := 0 // number of base lines processed
 	for len(m.current.hunks)+len(m.other.hunks) > 0 {
 		first, second := m.next()
 		start := first.hunks[0].Start
@@ -278,7 +279,7 @@ func (m *merger) extend(end int) int {
 	return end
 }
 
-// collide reports whether two hunks cannot be applied independently. x does not start after y.
+// collides reports whether two hunks cannot be applied independently. x must not start after y.
 func (m *merger) collide(x hunk, xs *side, y hunk, ys *side) bool {
 	if y.Start != x.End {
 		return y.Start < x.End
