@@ -20,27 +20,27 @@ import (
 
 // Reasons why a search result cannot be changed.
 const (
-	lockedRights  = "rights"  // the caller lacks write permission
-	lockedSecrets = "secrets" // a change could expose secrets that the caller may not see
-	lockedFormat  = "format"  // the content cannot be parsed into keys
-	lockedChanged = "changed" // the config changed after the caller read it
-	lockedUnsafe  = "unsafe"  // clients would not read the value as entered
-	lockedInvalid = "invalid" // the result fails content validation
+	lockedPermission = "rights"  // the caller lacks write permission
+	lockedSecrets    = "secrets" // a change could expose secrets that the caller may not see
+	lockedFormat     = "format"  // the content cannot be parsed into keys
+	lockedChanged    = "changed" // the config changed after the caller read it
+	lockedUnsafe     = "unsafe"  // clients would not read the value as entered
+	lockedInvalid    = "invalid" // the result fails content validation
 )
 
-func refusal(locked string, c Copy) error {
+func lockedError(locked string, c Copy) error {
 	code, text := service.BadParam, map[string]string{ //nolint:gosec // messages, not credentials
-		lockedFormat:  "cannot match keys between the source and target configs; copy the whole config instead",
-		lockedUnsafe:  "the new value cannot be inserted so that clients read it exactly as entered; edit the config directly",
-		lockedInvalid: "the resulting content would fail validation; edit the config directly",
-		lockedChanged: "the config was modified or deleted by another request; reload it and try again",
-		lockedRights:  "you do not have permission to modify this config",
-		lockedSecrets: "the config contains secrets that you do not have permission to view",
+		lockedFormat:     "cannot match keys between the source and target configs; copy the whole config instead",
+		lockedUnsafe:     "the new value cannot be inserted so that clients read it exactly as entered; edit the config directly",
+		lockedInvalid:    "the resulting content would fail validation; edit the config directly",
+		lockedChanged:    "the config was modified or deleted by another request; reload it and try again",
+		lockedPermission: "you do not have permission to modify this config",
+		lockedSecrets:    "the config contains secrets that you do not have permission to view",
 	}[locked]
 	switch locked {
 	case lockedChanged:
 		code = service.Conflict
-	case lockedRights, lockedSecrets:
+	case lockedPermission, lockedSecrets:
 		code = service.Forbidden
 	}
 	return service.Errorf(code, "%s: %s; nothing was written", strings.TrimSpace(c.Group+"/"+c.DataID+" "+c.Gray), text)
@@ -81,16 +81,16 @@ func (c Copy) compare(o Copy) int {
 	return cmp.Or(cmp.Compare(c.Namespace, o.Namespace), cmp.Compare(c.DataID, o.DataID), cmp.Compare(c.Group, o.Group), cmp.Compare(c.Gray, o.Gray))
 }
 
-func maskedFor(who *bulk.Actor, k config.Key) bool {
-	return who.Secrets.Masks() && !who.Secrets.MayReveal(k)
+func isMaskedFor(actor *bulk.Actor, k config.Key) bool {
+	return actor.Secrets.Masks() && !actor.Secrets.MayReveal(k)
 }
 
 // lockReason returns the reason why the caller cannot change a config with this content, or "".
-func (s *Service) locked(who *bulk.Actor, k config.Key, content string) string {
+func (s *Service) lockReason(actor *bulk.Actor, k config.Key, content string) string {
 	switch {
-	case !who.Viewer.Allows(config.Resource(k), auth.Write):
-		return lockedRights
-	case maskedFor(who, k) && len(s.masker.Spans(content)) > 0:
+	case !actor.Viewer.Allows(config.Resource(k), auth.Write):
+		return lockedPermission
+	case isMaskedFor(actor, k) && len(s.masker.Spans(content)) > 0:
 		return lockedSecrets
 	}
 	return ""
@@ -99,9 +99,9 @@ func (s *Service) locked(who *bulk.Actor, k config.Key, content string) string {
 // Size limits in bytes: for a search or replacement value, for the context on each side of a match
 // in an excerpt, and for the match itself.
 const (
-	maxValue  = 4096
-	around    = 80
-	maxMiddle = 400
+	maxValue       = 4096
+	maxContext     = 80
+	maxMatchLength = 400
 )
 
 func checkValue(what, value string) error {
@@ -117,15 +117,15 @@ func overlaps(spans []span, from, to int) bool {
 	return slices.ContainsFunc(spans, func(s span) bool { return s[0] < to && from < s[1] })
 }
 
-func merged(a, b []span) []span {
+func mergeSpans(a, b []span) []span {
 	return slices.SortedFunc(slices.Values(slices.Concat(a, b)), func(x, y span) int { return cmp.Compare(x[0], y[0]) })
 }
 
 // maskRange returns text[from:to], truncated, with each hidden span replaced by the mask token.
 // hidden must be sorted.
-func veiled(text string, from, to int, hidden []span) string {
+func maskRange(text string, from, to int, hidden []span) string {
 	var b strings.Builder
-	end := min(to, from+maxMiddle+2*around)
+	end := min(to, from+maxMatchLength+2*maxContext)
 	for _, s := range hidden {
 		if s[1] <= from || s[0] >= end || s[0] == s[1] {
 			continue
@@ -144,7 +144,7 @@ func veiled(text string, from, to int, hidden []span) string {
 // excerpt is like maskRange, but includes context from the same line on both sides.
 func excerpt(text string, from, to int, hidden []span) string {
 	left, right := excerptBounds(text, from, to)
-	return strings.Trim(veiled(text, left, right, hidden), indentation)
+	return strings.Trim(maskRange(text, left, right, hidden), indentation)
 }
 
 const indentation = " \t\ufeff"
@@ -156,11 +156,11 @@ func excerptParts(text string, from, to int, hidden []span) *[3]string {
 		return nil
 	}
 	left, right := excerptBounds(text, from, to)
-	return &[3]string{strings.TrimLeft(veiled(text, left, from, hidden), indentation), veiled(text, from, to, nil), veiled(text, to, right, hidden)}
+	return &[3]string{strings.TrimLeft(maskRange(text, left, from, hidden), indentation), maskRange(text, from, to, nil), maskRange(text, to, right, hidden)}
 }
 
 func excerptBounds(text string, from, to int) (left, right int) {
-	left, right = max(0, from-around), min(len(text), to+around)
+	left, right = max(0, from-maxContext), min(len(text), to+maxContext)
 	left += strings.LastIndexAny(text[left:from], "\r\n") + 1
 	if i := strings.IndexAny(text[to:right], "\r\n"); i >= 0 {
 		right = to + i

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-type stage struct {
+type fixture struct {
 	*bykey.Service
 
 	t *testing.T
@@ -25,19 +25,19 @@ type stage struct {
 	n *servicetest.Node
 }
 
-func run(t *testing.T, test func(*testing.T, stage)) {
+func run(t *testing.T, test func(*testing.T, fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)
 		n := c.Nodes[0]
 		use := usage.New(usage.Options{Queries: usage.NewQueries(), Config: n.Config, Peers: n.Peers, File: filepath.Join(t.TempDir(), "usage")})
-		test(t, stage{bykey.New(n.Config, use, c.Masker, func(config.Key) error { return nil }), t, c, n})
+		test(t, fixture{bykey.New(n.Config, use, c.Masker, func(config.Key) error { return nil }), t, c, n})
 	})
 }
 
-func (s stage) actor(who auth.Viewer) *bulk.Actor {
-	return &bulk.Actor{Viewer: who, Secrets: s.c.Masker.Viewer(who.Allows, false), May: func(r auth.Resource, do auth.Action) error {
-		if who.Allows(r, do) {
+func (s fixture) actor(actor auth.Viewer) *bulk.Actor {
+	return &bulk.Actor{Viewer: actor, Secrets: s.c.Masker.Viewer(actor.Allows, false), May: func(r auth.Resource, do auth.Action) error {
+		if actor.Allows(r, do) {
 			return nil
 		}
 		return service.Errorf(service.Forbidden, "no")
@@ -45,10 +45,10 @@ func (s stage) actor(who auth.Viewer) *bulk.Actor {
 }
 
 // chooseAllHits searches for a value and returns a replacement of all its hits.
-func (s stage) everywhere(who *bulk.Actor, value, with string) (*bykey.Found, *bykey.Replacement) {
+func (s fixture) chooseAllHits(actor *bulk.Actor, value, with string) (*bykey.Found, *bykey.Replacement) {
 	s.t.Helper()
 	r := &bykey.Replacement{Query: keypaths.Query{Value: value}, With: with}
-	found, err := s.Find(s.t.Context(), who, nil, r.Query)
+	found, err := s.Find(s.t.Context(), actor, nil, r.Query)
 	servicetest.Must(s.t, err)
 	for _, m := range found.Items {
 		c := bykey.Chosen{Copy: m.Copy}
@@ -60,7 +60,7 @@ func (s stage) everywhere(who *bulk.Actor, value, with string) (*bykey.Found, *b
 	return found, r
 }
 
-func (s stage) content(k config.Key) string {
+func (s fixture) content(k config.Key) string {
 	s.t.Helper()
 	text, err := s.n.Config.Text(s.t.Context(), k, "")
 	servicetest.Must(s.t, err)
@@ -72,28 +72,28 @@ func asJSON(v ...any) string {
 	return string(b)
 }
 
-func TestGrayStaysPromotable(t *testing.T) {
+func TestRolloutStaysPromotable(t *testing.T) {
 	t.Parallel()
-	run(t, func(t *testing.T, s stage) {
+	run(t, func(t *testing.T, s fixture) {
 		t.Helper()
-		k, who := servicetest.Config("dev", "a.yaml"), s.actor(auth.Viewer{})
+		k, actor := servicetest.Config("dev", "a.yaml"), s.actor(auth.Viewer{})
 		s.n.Publish(k, "password: hunter2\nurl: db://u:hunter2@one\n")
 		servicetest.Must(t, s.n.Config.Publish(t.Context(), config.Publish{Key: k, BetaIPs: "10.0.0.1", Content: "password: hunter2\nurl: db://u:hunter2@two\n"}))
-		found, r := s.everywhere(who, "hunter2", "fresh #1")
-		plan, err := s.Preview(t.Context(), who, r)
+		found, r := s.chooseAllHits(actor, "hunter2", "fresh #1")
+		plan, err := s.Preview(t.Context(), actor, r)
 		servicetest.Must(t, err)
 		if shown := asJSON(found, plan); len(found.Items) != 2 || len(plan.Changes[0].Outdates) > 0 || strings.Contains(shown, "hunter2") || strings.Contains(shown, "fresh") {
 			t.Fatal(shown)
 		}
-		alone, err := s.Preview(t.Context(), who, &bykey.Replacement{Query: r.Query, With: r.With, Chosen: r.Chosen[:1]})
+		alone, err := s.Preview(t.Context(), actor, &bykey.Replacement{Query: r.Query, With: r.With, Chosen: r.Chosen[:1]})
 		servicetest.Must(t, err)
 		servicetest.Equal(t, "without the gray copy", alone.Changes[0].Outdates, []string{"beta"})
 
-		who.By.Note = "hunter2 has leaked"
-		_, err = s.Replace(t.Context(), who, "dev", r)
+		actor.By.Note = "hunter2 has leaked"
+		_, err = s.Replace(t.Context(), actor, "dev", r)
 		servicetest.Refused(t, "a note with the secret", err, service.BadParam)
-		who.By.Note = ""
-		_, err = s.Replace(t.Context(), who, "dev", r)
+		actor.By.Note = ""
+		_, err = s.Replace(t.Context(), actor, "dev", r)
 		servicetest.Must(t, err)
 		_, err = s.n.Config.Promote(t.Context(), k, "beta", "", config.ExpectAny, config.Author{})
 		servicetest.Must(t, err)
@@ -103,66 +103,66 @@ func TestGrayStaysPromotable(t *testing.T) {
 
 func TestOneOccurrenceIsReplacedAndSecretsStayHidden(t *testing.T) {
 	t.Parallel()
-	run(t, func(t *testing.T, s stage) {
+	run(t, func(t *testing.T, s fixture) {
 		t.Helper()
-		k, who := servicetest.Config("dev", "a.yaml"), s.actor(auth.Viewer{})
+		k, actor := servicetest.Config("dev", "a.yaml"), s.actor(auth.Viewer{})
 		s.n.Publish(k, "nodes: db,db2,db\npassword: hunter2\nnote: hunter2 hunter2x\n")
-		secret, err := s.Find(t.Context(), who, nil, keypaths.Query{Value: "hunter2", Match: keypaths.MatchWord})
+		secret, err := s.Find(t.Context(), actor, nil, keypaths.Query{Value: "hunter2", Match: keypaths.MatchWord})
 		if servicetest.Must(t, err); strings.Contains(asJSON(secret), "hunter2") {
 			t.Error(asJSON(secret))
 		}
 
 		r := &bykey.Replacement{Query: keypaths.Query{Value: "db", Match: keypaths.MatchWord}, With: "new"}
-		found, err := s.Find(t.Context(), who, nil, r.Query)
+		found, err := s.Find(t.Context(), actor, nil, r.Query)
 		servicetest.Must(t, err)
 		servicetest.Equal(t, "second hit", *found.Items[0].Hits[1].Parts, [3]string{"nodes: db,db2,", "db", ""})
 		r.Chosen = []bykey.Chosen{{Copy: found.Items[0].Copy, Hits: []int{1}}}
-		_, err = s.Replace(t.Context(), who, "dev", r)
+		_, err = s.Replace(t.Context(), actor, "dev", r)
 		servicetest.Refused(t, "hits instead of occurrences", err, service.BadParam)
 		r.Chosen[0].Occurrences = []int{1}
-		_, err = s.Replace(t.Context(), who, "dev", r)
+		_, err = s.Replace(t.Context(), actor, "dev", r)
 		servicetest.Must(t, err)
 		servicetest.Equal(t, "content", s.content(k), "nodes: db,db2,new\npassword: hunter2\nnote: hunter2 hunter2x\n")
 	})
 }
 
-func TestNothingIsWrittenOverAnotherVersion(t *testing.T) {
+func TestConflictWritesNothing(t *testing.T) {
 	t.Parallel()
-	run(t, func(t *testing.T, s stage) {
+	run(t, func(t *testing.T, s fixture) {
 		t.Helper()
-		a, b, who := servicetest.Config("dev", "a"), servicetest.Config("dev", "b"), s.actor(auth.Viewer{})
+		a, b, actor := servicetest.Config("dev", "a"), servicetest.Config("dev", "b"), s.actor(auth.Viewer{})
 		s.n.Publish(a, "old")
 		s.n.Publish(b, "old")
-		_, r := s.everywhere(who, "old", "new")
+		_, r := s.chooseAllHits(actor, "old", "new")
 		s.n.Publish(b, "old, and more")
-		_, err := s.Replace(t.Context(), who, "dev", r)
+		_, err := s.Replace(t.Context(), actor, "dev", r)
 		servicetest.Refused(t, "overtaken", err, service.Conflict)
 		servicetest.Equal(t, "the other one", s.content(a), "old")
 	})
 }
 
-func TestMaskedSecretsCannotBeFoundOut(t *testing.T) {
+func TestMaskedSecretsCannotBeGuessed(t *testing.T) {
 	t.Parallel()
-	run(t, func(t *testing.T, s stage) {
+	run(t, func(t *testing.T, s fixture) {
 		t.Helper()
-		k, who := servicetest.Config("dev", "a.yaml"), s.actor(s.c.User("rw", "dev:*:config/*", "test:*:config/*"))
+		k, actor := servicetest.Config("dev", "a.yaml"), s.actor(s.c.User("rw", "dev:*:config/*", "test:*:config/*"))
 		s.n.Publish(k, "host: one\npassword: hunter2\n")
 		s.n.Publish(servicetest.Config("test", "a.yaml"), "host: two\n")
 		s.n.Publish(servicetest.Config("prod", "a.yaml"), "host: hunter2\n")
 		servicetest.Must(t, s.n.Config.Publish(t.Context(), config.Publish{Key: servicetest.Config("dev", "sealed"), Content: "hunter2", EncryptedKey: "k"}))
-		right, _ := s.everywhere(who, "hunter2", "")
-		wrong, _ := s.everywhere(who, "hunter3", "")
+		right, _ := s.chooseAllHits(actor, "hunter2", "")
+		wrong, _ := s.chooseAllHits(actor, "hunter3", "")
 		servicetest.Equal(t, "a right guess", asJSON(right), asJSON(wrong))
 		servicetest.Equal(t, "searched, masked, unread", []int{right.Searched, right.Masked, right.Unread}, []int{2, 1, 1})
 
-		found, r := s.everywhere(who, "one", "three")
+		found, r := s.chooseAllHits(actor, "one", "three")
 		servicetest.Equal(t, "locked", found.Items[0].Locked, "secrets")
-		_, err := s.Replace(t.Context(), who, "dev", r)
+		_, err := s.Replace(t.Context(), actor, "dev", r)
 		servicetest.Refused(t, "beside a secret", err, service.Forbidden)
 
 		transfer := &bykey.Transfer{Source: found.Items[0].Copy, Target: found.Items[0].Copy, Paths: []string{"password"}}
 		transfer.Target.Namespace, transfer.Target.MD5 = "test", config.Digest("host: two\n")
-		_, err = s.Copy(t.Context(), who, transfer)
+		_, err = s.Copy(t.Context(), actor, transfer)
 		servicetest.Refused(t, "a copy of a secret", err, service.Forbidden)
 		compared, err := s.Compare(t.Context(), s.actor(auth.Viewer{}), transfer)
 		if servicetest.Must(t, err); len(compared.Keys) != 2 || strings.Contains(asJSON(compared), "hunter2") {

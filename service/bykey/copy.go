@@ -15,8 +15,8 @@ import (
 // Limits on a key copy: the number of keys, and the total bytes parsed. The target is reparsed once
 // per key.
 const (
-	maxKeys = 200
-	maxRead = 16 << 20
+	maxKeys        = 200
+	maxParsedBytes = 16 << 20
 )
 
 // Transfer is a request to copy keys from a config to its counterpart in another namespace.
@@ -52,19 +52,21 @@ type Copied struct {
 
 // transferContents holds the source and target content of a Transfer. A non-empty locked is the
 // reason why keys cannot be copied.
-type sides struct{ source, target, format, typ, locked string }
+type transferContents struct{ source, target, format, typ, locked string }
 
-func (s *Service) sides(ctx context.Context, who *bulk.Actor, t *Transfer) (x sides, _ error) {
-	source, err := s.read(ctx, who, t.Source)
+func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transfer) (x transferContents, _ error) {
+	source, err := s.read(ctx, actor, t.Source)
 	if err != nil {
 		return x, err
 	}
-	target, err := s.read(ctx, who, t.Target)
+	target, err := s.read(ctx, actor, t.Target)
 	if err != nil || source == nil || target == nil {
-		return sides{locked: lockedFormat}, err
+		return transferContents{locked: lockedFormat}, err
 	}
-	x = sides{source: string(source.Content), target: string(target.Content), format: keypaths.Format(target.Type, t.Target.DataID), typ: target.Type}
-	hides := func(c Copy, content string) bool { return maskedFor(who, c.key()) && len(s.masker.Spans(content)) > 0 }
+	x = transferContents{source: string(source.Content), target: string(target.Content), format: keypaths.Format(target.Type, t.Target.DataID), typ: target.Type}
+	hides := func(c Copy, content string) bool {
+		return isMaskedFor(actor, c.key()) && len(s.masker.Spans(content)) > 0
+	}
 	switch {
 	case x.format == "" || x.format != keypaths.Format(source.Type, t.Source.DataID):
 		x.locked = lockedFormat
@@ -75,8 +77,8 @@ func (s *Service) sides(ctx context.Context, who *bulk.Actor, t *Transfer) (x si
 }
 
 // Compare returns the keys that a Transfer could copy, and the keys that only its target has.
-func (s *Service) Compare(ctx context.Context, who *bulk.Actor, t *Transfer) (*Compared, error) {
-	x, err := s.sides(ctx, who, t)
+func (s *Service) Compare(ctx context.Context, actor *bulk.Actor, t *Transfer) (*Compared, error) {
+	x, err := s.readContents(ctx, actor, t)
 	if err != nil || x.locked != "" {
 		return &Compared{Keys: []Key{}, Locked: x.locked}, err
 	}
@@ -85,55 +87,55 @@ func (s *Service) Compare(ctx context.Context, who *bulk.Actor, t *Transfer) (*C
 	if unread != nil {
 		out.Locked = lockedFormat
 	}
-	source, target := s.valuesOf(x.source), s.valuesOf(x.target)
+	source, target := s.valueFormatter(x.source), s.valueFormatter(x.target)
 	for _, d := range all[:min(len(all), maxHits)] {
 		out.Keys = append(out.Keys, Key{d.Path, source(d.Source), target(d.Target), d.Fixed})
 	}
 	return out, nil
 }
 
-func (s *Service) valuesOf(text string) func(*span) *string {
+func (s *Service) valueFormatter(text string) func(*span) *string {
 	secrets := s.masker.Spans(text)
 	return func(at *span) *string {
 		if at == nil {
 			return nil
 		}
-		return new(veiled(text, at[0], at[1], secrets))
+		return new(maskRange(text, at[0], at[1], secrets))
 	}
 }
 
 // planTransfer validates a Transfer and returns the target's content before and after it.
-func (s *Service) transferred(ctx context.Context, who *bulk.Actor, t *Transfer) (before, after string, _ error) {
-	x, err := s.sides(ctx, who, t)
+func (s *Service) planTransfer(ctx context.Context, actor *bulk.Actor, t *Transfer) (before, after string, _ error) {
+	x, err := s.readContents(ctx, actor, t)
 	switch {
 	case err != nil:
 		return "", "", err
 	case x.locked != "":
-		return "", "", refusal(x.locked, t.Target)
+		return "", "", lockedError(x.locked, t.Target)
 	case config.Digest(x.source) != t.Source.MD5 || config.Digest(x.target) != t.Target.MD5:
-		return "", "", refusal(lockedChanged, t.Target)
+		return "", "", lockedError(lockedChanged, t.Target)
 	}
-	if most := min(maxKeys, maxRead/max(len(x.source), len(x.target), 1)); len(t.Paths) == 0 || len(t.Paths) > most {
-		return "", "", service.Errorf(service.BadParam, "select 1 to %d keys, or copy the whole config", most)
+	if limit := min(maxKeys, maxParsedBytes/max(len(x.source), len(x.target), 1)); len(t.Paths) == 0 || len(t.Paths) > limit {
+		return "", "", service.Errorf(service.BadParam, "select 1 to %d keys, or copy the whole config", limit)
 	}
 	switch after, err = keypaths.Copy(x.format, x.source, x.target, t.Paths); {
 	case errors.Is(err, keypaths.ErrUnsafe):
 		return "", "", service.Errorf(service.BadParam, "%.300s; if the key is a list item, also select the preceding items, or edit the config directly", err.Error())
 	case err != nil:
-		return "", "", refusal(lockedFormat, t.Target)
-	case !s.sound(t.Target.key(), x.typ, after):
-		return "", "", refusal(lockedInvalid, t.Target)
+		return "", "", lockedError(lockedFormat, t.Target)
+	case !s.isValid(t.Target.key(), x.typ, after):
+		return "", "", lockedError(lockedInvalid, t.Target)
 	}
 	return x.target, after, nil
 }
 
 // PreviewCopy returns the result of a Transfer without writing it.
-func (s *Service) PreviewCopy(ctx context.Context, who *bulk.Actor, t *Transfer) (*Copied, error) {
-	before, after, err := s.transferred(ctx, who, t)
+func (s *Service) PreviewCopy(ctx context.Context, actor *bulk.Actor, t *Transfer) (*Copied, error) {
+	before, after, err := s.planTransfer(ctx, actor, t)
 	if err != nil {
 		return nil, err
 	}
-	if who.Secrets.Masks() {
+	if actor.Secrets.Masks() {
 		before, after = s.masker.Hide(before).Shown, s.masker.Hide(after).Shown
 	}
 	return &Copied{before, after}, nil
@@ -141,19 +143,19 @@ func (s *Service) PreviewCopy(ctx context.Context, who *bulk.Actor, t *Transfer)
 
 // Copy applies a Transfer as a change set. It fails if the source or the target no longer has the
 // given MD5.
-func (s *Service) Copy(ctx context.Context, who *bulk.Actor, t *Transfer) (*config.Applied, error) {
+func (s *Service) Copy(ctx context.Context, actor *bulk.Actor, t *Transfer) (*config.Applied, error) {
 	k := t.Target.key()
-	if err := cmp.Or(config.CheckKey(k), who.May(config.Resource(k), auth.Write)); err != nil {
+	if err := cmp.Or(config.CheckKey(k), actor.May(config.Resource(k), auth.Write)); err != nil {
 		return nil, err
 	}
-	_, after, err := s.transferred(ctx, who, t)
+	_, after, err := s.planTransfer(ctx, actor, t)
 	if err != nil {
 		return nil, err
 	}
-	set := s.configs.NewSet("copy", k.Tenant, who.By)
-	if err := s.publish(set.Plan(ctx), who, t.Target, after); err != nil {
+	set := s.configs.NewSet("copy", k.Tenant, actor.By)
+	if err := s.publish(set.Plan(ctx), actor, t.Target, after); err != nil {
 		return nil, err
 	}
 	out, err := set.Apply(ctx)
-	return out, cmp.Or(err, overtaken(set.Writes[0].Err, t.Target))
+	return out, cmp.Or(err, mapConflict(set.Writes[0].Err, t.Target))
 }

@@ -18,9 +18,9 @@ import (
 
 // Limits of a search.
 const (
-	maxHits  = 1000
-	maxUsers = 50 // per config
-	maxTime  = 20 * time.Second
+	maxHits       = 1000
+	maxUsers      = 50 // per config
+	searchTimeout = 20 * time.Second
 )
 
 // Hit is one match in a config. Its index in Match.Hits identifies it, for the same query and
@@ -34,7 +34,7 @@ type Hit struct {
 	// it. It is nil if the query has no Match, or if the occurrence is a secret.
 	Parts *[3]string `json:"parts,omitempty"`
 
-	discreet string // Snippet with the search value masked
+	maskedSnippet string // Snippet with the search value masked
 }
 
 // Match is a config version and its hits.
@@ -74,27 +74,27 @@ type search struct {
 	*Service
 	Found
 
-	who  *bulk.Actor
-	q    keypaths.Query
-	hits int
-	ends time.Time
+	who      *bulk.Actor
+	q        keypaths.Query
+	hits     int
+	deadline time.Time
 }
 
 // Find searches the stable content and rollouts of all configs that the caller may read. A nil
 // tenant searches all namespaces. If the caller may not reveal a config's secrets, Find searches
 // the masked text, so that a search cannot confirm a guessed secret.
-func (s *Service) Find(ctx context.Context, who *bulk.Actor, tenant *string, q keypaths.Query) (*Found, error) {
+func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q keypaths.Query) (*Found, error) {
 	if err := checkQuery(q); err != nil {
 		return nil, err
 	}
-	f := &search{Service: s, Found: Found{Items: []*Match{}, Match: q.Match}, who: who, q: q, ends: time.Now().Add(maxTime)}
+	f := &search{Service: s, Found: Found{Items: []*Match{}, Match: q.Match}, who: actor, q: q, deadline: time.Now().Add(searchTimeout)}
 	if err := f.run(ctx, tenant); err != nil {
 		return nil, err
 	}
 	slices.SortFunc(f.Items, func(a, b *Match) int { return a.compare(b.Copy) })
 	for _, m := range f.Items {
 		for i := 0; f.Secret && i < len(m.Hits); i++ {
-			m.Hits[i].Snippet, m.Hits[i].Parts = m.Hits[i].discreet, nil
+			m.Hits[i].Snippet, m.Hits[i].Parts = m.Hits[i].maskedSnippet, nil
 		}
 	}
 	f.addUsers(ctx)
@@ -109,7 +109,7 @@ func (f *search) run(ctx context.Context, tenant *string) error {
 	for _, x := range found {
 		f.Unread += 1 + len(x.Item.Grays())
 	}
-	err := f.configs.SearchCopies(ctx, found, func(x config.Found, gray string, content []byte) { f.look(*x.Key, gray, string(content)) })
+	err := f.configs.SearchCopies(ctx, found, func(x config.Found, gray string, content []byte) { f.searchConfig(*x.Key, gray, string(content)) })
 	if err != nil {
 		return err
 	}
@@ -120,14 +120,14 @@ func (f *search) run(ctx context.Context, tenant *string) error {
 		for _, g := range f.configs.Cache().Get(k).Grays() {
 			f.Unread++
 			if t, err := f.configs.Text(ctx, k, g.Gray); err == nil && t != nil {
-				f.look(k, g.Gray, string(t.Content))
+				f.searchConfig(k, g.Gray, string(t.Content))
 			}
 		}
 	}
 	return nil
 }
 
-func (f *search) look(k config.Key, gray, content string) {
+func (f *search) searchConfig(k config.Key, gray, content string) {
 	c := f.configs.Copy(k, gray)
 	if c != nil && c.EncryptedKey != "" {
 		return
@@ -135,12 +135,12 @@ func (f *search) look(k config.Key, gray, content string) {
 	if f.Unread--; c == nil {
 		return
 	}
-	if f.Truncated = f.Truncated || time.Now().After(f.ends); f.Truncated {
+	if f.Truncated = f.Truncated || time.Now().After(f.deadline); f.Truncated {
 		return
 	}
 	f.Searched++
 	text := content
-	if maskedFor(f.who, k) {
+	if isMaskedFor(f.who, k) {
 		if text = f.masker.Hide(content).Shown; text != content {
 			f.Masked++
 		}
@@ -150,14 +150,14 @@ func (f *search) look(k config.Key, gray, content string) {
 		return
 	}
 	secrets := f.masker.Spans(text)
-	discreet := merged(secrets, valueSpans(c.Type, k.DataID, text, f.q))
+	discreet := mergeSpans(secrets, valueSpans(c.Type, k.DataID, text, f.q))
 	if f.Truncated = f.hits+len(hits) > maxHits; f.Truncated {
 		hits = hits[:maxHits-f.hits]
 	}
-	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: f.locked(f.who, k, content)}
+	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: f.lockReason(f.who, k, content)}
 	for _, h := range hits {
 		f.Secret = f.Secret || f.q.Value != "" && overlaps(secrets, h.From, h.To)
-		hit := Hit{Line: lineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, discreet: excerpt(text, h.From, h.To, discreet)}
+		hit := Hit{Line: lineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, maskedSnippet: excerpt(text, h.From, h.To, discreet)}
 		if f.q.Match != keypaths.MatchValue && f.q.Value != "" {
 			hit.Parts = excerptParts(text, h.From, h.To, secrets)
 		}
@@ -186,15 +186,15 @@ func valueSpans(typ, name, text string, q keypaths.Query) (all []span) {
 // causes only one timeout.
 func (f *search) addUsers(ctx context.Context) {
 	reports := map[string]*usage.Report{}
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, m := range f.Items {
 		if reports[m.Namespace] == nil {
 			r := new(usage.Report)
 			reports[m.Namespace] = r
-			asking.Go(func() { *r = *f.usage.Report(ctx, m.Namespace, usage.MaxDays, f.who.Viewer) })
+			wg.Go(func() { *r = *f.usage.Report(ctx, m.Namespace, usage.MaxDays, f.who.Viewer) })
 		}
 	}
-	asking.Wait()
+	wg.Wait()
 	for _, m := range f.Items {
 		r, to := reports[m.Namespace], usage.OfConfig(m.key())
 		edges := r.Where(func(e *usage.Edge) bool { return e.To == to })

@@ -99,13 +99,13 @@ func (r *Replacement) check() error {
 
 // Preview validates a replacement in any number of namespaces and returns its effects, without
 // writing.
-func (s *Service) Preview(ctx context.Context, who *bulk.Actor, r *Replacement) (*Plan, error) {
-	p, err := s.plan(ctx, who, r)
+func (s *Service) Preview(ctx context.Context, actor *bulk.Actor, r *Replacement) (*Plan, error) {
+	p, err := s.plan(ctx, actor, r)
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range p.Changes {
-		s.describe(c, r.Query, p.Secret)
+		s.addLines(c, r.Query, p.Secret)
 		if c.Gray == "" && len(c.edits) > 0 {
 			if err := s.findOutdated(ctx, p, c); err != nil {
 				return nil, err
@@ -115,13 +115,13 @@ func (s *Service) Preview(ctx context.Context, who *bulk.Actor, r *Replacement) 
 	return p, nil
 }
 
-func (s *Service) plan(ctx context.Context, who *bulk.Actor, r *Replacement) (*Plan, error) {
+func (s *Service) plan(ctx context.Context, actor *bulk.Actor, r *Replacement) (*Plan, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
 	p, copies, size, all := &Plan{}, map[string]int{}, map[string]int{}, 0
 	for _, chosen := range r.Chosen {
-		c, err := s.change(ctx, who, r, chosen)
+		c, err := s.planChange(ctx, actor, r, chosen)
 		if err != nil {
 			return nil, err
 		}
@@ -140,8 +140,8 @@ func (s *Service) plan(ctx context.Context, who *bulk.Actor, r *Replacement) (*P
 
 // read checks the caller's read permission and returns a config version. It returns nil if the
 // version does not exist or a client encrypted it.
-func (s *Service) read(ctx context.Context, who *bulk.Actor, c Copy) (*config.Text, error) {
-	if err := cmp.Or(config.CheckKey(c.key()), who.May(config.Resource(c.key()), auth.Read)); err != nil {
+func (s *Service) read(ctx context.Context, actor *bulk.Actor, c Copy) (*config.Text, error) {
+	if err := cmp.Or(config.CheckKey(c.key()), actor.May(config.Resource(c.key()), auth.Read)); err != nil {
 		return nil, err
 	}
 	t, err := s.configs.Text(ctx, c.key(), c.Gray)
@@ -151,10 +151,10 @@ func (s *Service) read(ctx context.Context, who *bulk.Actor, c Copy) (*config.Te
 	return t, nil
 }
 
-func (s *Service) change(ctx context.Context, who *bulk.Actor, r *Replacement, chosen Chosen) (*Change, error) {
+func (s *Service) planChange(ctx context.Context, actor *bulk.Actor, r *Replacement, chosen Chosen) (*Change, error) {
 	k := chosen.key()
 	c := &Change{Copy: chosen.Copy, Lines: []Line{}, Outdates: []string{}, Review: s.admit(k) != nil}
-	t, err := s.read(ctx, who, c.Copy)
+	t, err := s.read(ctx, actor, c.Copy)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +162,7 @@ func (s *Service) change(ctx context.Context, who *bulk.Actor, r *Replacement, c
 		c.Problem = lockedChanged
 		return c, nil
 	}
-	if c.Problem = s.locked(who, k, string(t.Content)); c.Problem != "" {
+	if c.Problem = s.lockReason(actor, k, string(t.Content)); c.Problem != "" {
 		return c, nil
 	}
 	c.before, c.typ = string(t.Content), t.Type
@@ -170,7 +170,7 @@ func (s *Service) change(ctx context.Context, who *bulk.Actor, r *Replacement, c
 	switch {
 	case err != nil:
 		c.Problem = lockedUnsafe
-	case !s.sound(k, t.Type, after):
+	case !s.isValid(k, t.Type, after):
 		c.Problem = lockedInvalid
 	case after != c.before:
 		c.after, c.edits = after, edits
@@ -178,22 +178,22 @@ func (s *Service) change(ctx context.Context, who *bulk.Actor, r *Replacement, c
 	return c, nil
 }
 
-func (s *Service) sound(k config.Key, typ, content string) bool {
+func (s *Service) isValid(k config.Key, typ, content string) bool {
 	return s.configs.CheckNamed(k, content) == nil && s.configs.Readable(k, typ, content)
 }
 
-func (s *Service) describe(c *Change, q keypaths.Query, secret bool) {
+func (s *Service) addLines(c *Change, q keypaths.Query, secret bool) {
 	if len(c.edits) == 0 {
 		return
 	}
 	before, after := s.masker.Spans(c.before), s.masker.Spans(c.after)
 	if secret {
-		var was, now []span
+		var oldSpans, newSpans []span
 		for _, e := range c.edits {
-			was, now = append(was, span{e.From, e.To}), append(now, span{e.NewFrom, e.NewTo})
+			oldSpans, newSpans = append(oldSpans, span{e.From, e.To}), append(newSpans, span{e.NewFrom, e.NewTo})
 		}
-		before = merged(before, append(was, valueSpans(c.typ, c.DataID, c.before, q)...))
-		after = merged(after, append(now, valueSpans(c.typ, c.DataID, c.after, q)...))
+		before = mergeSpans(before, append(oldSpans, valueSpans(c.typ, c.DataID, c.before, q)...))
+		after = mergeSpans(after, append(newSpans, valueSpans(c.typ, c.DataID, c.after, q)...))
 	}
 	for _, e := range c.edits {
 		c.Lines = append(c.Lines, Line{lineAt(c.before, e.From), excerpt(c.before, e.From, e.To, before), excerpt(c.after, e.NewFrom, e.NewTo, after)})
@@ -223,32 +223,32 @@ func (s *Service) findOutdated(ctx context.Context, p *Plan, formal *Change) err
 
 // Replace applies a replacement in one namespace as a change set. It writes nothing if any chosen
 // config has a problem.
-func (s *Service) Replace(ctx context.Context, who *bulk.Actor, tenant string, r *Replacement) (*config.Applied, error) {
+func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string, r *Replacement) (*config.Applied, error) {
 	for _, c := range r.Chosen {
 		if c.key().Tenant != tenant {
 			return nil, service.Errorf(service.BadParam, "a change set cannot span namespaces; send a separate request for each namespace")
 		}
-		if err := who.May(config.Resource(c.key()), auth.Write); err != nil {
+		if err := actor.May(config.Resource(c.key()), auth.Write); err != nil {
 			return nil, err
 		}
 	}
-	p, err := s.plan(ctx, who, r)
+	p, err := s.plan(ctx, actor, r)
 	if err != nil {
 		return nil, err
 	}
-	if p.Secret && r.In(who.By.Note) {
+	if p.Secret && r.In(actor.By.Note) {
 		return nil, service.Errorf(service.BadParam, "the note contains the old or new secret; remove the secret, because notes are stored in the history")
 	}
 	if run := service.DryRunOf(ctx); run != nil && p.Secret {
 		run.Conceal(r.Query.Value, r.With)
 	}
-	set := s.configs.NewSet("replace", tenant, who.By)
+	set := s.configs.NewSet("replace", tenant, actor.By)
 	for _, c := range p.Changes {
 		if c.Problem != "" {
-			return nil, refusal(c.Problem, c.Copy)
+			return nil, lockedError(c.Problem, c.Copy)
 		}
 		if len(c.edits) > 0 {
-			if err := s.publish(set.Plan(ctx), who, c.Copy, c.after); err != nil {
+			if err := s.publish(set.Plan(ctx), actor, c.Copy, c.after); err != nil {
 				return nil, err
 			}
 		}
@@ -262,25 +262,25 @@ func (r *Replacement) In(text string) bool {
 }
 
 // publish writes content if the config still has the MD5 in c. A rollout retains its rule.
-func (s *Service) publish(ctx context.Context, who *bulk.Actor, c Copy, content string) error {
-	p := config.Publish{Key: c.key(), Content: content, CASMD5: c.MD5, Present: true, By: who.By}
+func (s *Service) publish(ctx context.Context, actor *bulk.Actor, c Copy, content string) error {
+	p := config.Publish{Key: c.key(), Content: content, CASMD5: c.MD5, Present: true, By: actor.By}
 	if c.Gray == "" {
-		return overtaken(s.configs.Publish(ctx, p), c)
+		return mapConflict(s.configs.Publish(ctx, p), c)
 	}
 	g, err := s.configs.Gray(ctx, p.Key, c.Gray)
 	if g == nil || err != nil {
-		return cmp.Or(err, refusal(lockedChanged, c))
+		return cmp.Or(err, lockedError(lockedChanged, c))
 	}
 	rule, err := persistence.ParseGrayRule(g.Rule)
 	if err != nil {
 		return service.Stored(err)
 	}
-	return overtaken(s.configs.PublishGray(ctx, p, c.Gray, rule), c)
+	return mapConflict(s.configs.PublishGray(ctx, p, c.Gray, rule), c)
 }
 
-func overtaken(err error, c Copy) error {
+func mapConflict(err error, c Copy) error {
 	if config.Overtook(err) {
-		return refusal(lockedChanged, c)
+		return lockedError(lockedChanged, c)
 	}
 	return err
 }

@@ -26,25 +26,25 @@ type Fault struct {
 // merge conflict markers in any format.
 func Check(kind, name, text string) []Fault {
 	text = strings.TrimPrefix(text, "\ufeff")
-	f := conflictMarks(text)
+	f := findConflictMarker(text)
 	if f == nil {
-		if read := readerOf(kind, name); read != nil {
+		if read := checkerFor(kind, name); read != nil {
 			f = read(text)
 		}
 	}
 	if f == nil {
 		return nil
 	}
-	const most = 200 // a parser error may quote a whole line
-	if len(f.Cause) > most {
-		f.Cause = strings.ToValidUTF8(f.Cause[:most], "") + "…"
+	const maxCauseLength = 200 // a parser error may quote a whole line
+	if len(f.Cause) > maxCauseLength {
+		f.Cause = strings.ToValidUTF8(f.Cause[:maxCauseLength], "") + "…"
 	}
 	return []Fault{*f}
 }
 
 // Warnings returns non-fatal problems in content that passes Check.
 func Warnings(kind, name, text string) []Fault {
-	switch syntax(kind, name) {
+	switch syntaxOf(kind, name) {
 	case "json":
 		bare := textfile.BlankJSONComments(text)
 		for i := range len(text) {
@@ -60,9 +60,9 @@ func Warnings(kind, name, text string) []Fault {
 	return nil
 }
 
-func readerOf(kind, name string) func(string) *Fault {
+func checkerFor(kind, name string) func(string) *Fault {
 	if kind = strings.ToLower(kind); kind == "" || kind == "text" {
-		kind = ending(name)
+		kind = extension(name)
 	}
 	return map[string]func(string) *Fault{
 		"yaml": checkYAML, "yml": checkYAML, "json": checkJSON, "properties": checkProperties, "xml": checkXML, "toml": checkTOML,
@@ -73,7 +73,7 @@ func lineAt(text string, offset int) int {
 	return 1 + strings.Count(text[:min(max(offset, 0), len(text))], "\n")
 }
 
-func conflictMarks(text string) *Fault {
+func findConflictMarker(text string) *Fault {
 	if i := strings.Index("\n"+text, "\n<<<<<<< "); i >= 0 && strings.Contains(text[i:], "\n>>>>>>> ") {
 		return &Fault{lineAt(text, i), "unresolved merge conflict marker"}
 	}
@@ -94,12 +94,12 @@ func checkYAML(text string) *Fault {
 		var doc yaml.Node // decoding into a Node does not expand aliases
 		switch err := in.Decode(&doc); {
 		case errors.Is(err, io.EOF):
-			return misplacedTab(text)
+			return findMisplacedTab(text)
 		case err != nil:
 			f := textfile.YAMLFault(text, err)
 			return &Fault{f.Line, f.Cause}
 		}
-		if f := duplicateKey(&doc); f != nil {
+		if f := findDuplicateKey(&doc); f != nil {
 			return f
 		}
 	}
@@ -107,7 +107,7 @@ func checkYAML(text string) *Fault {
 
 // findDuplicateKey reports the first duplicate mapping key. Spring and Go reject duplicates, and
 // other parsers disagree on which value wins.
-func duplicateKey(n *yaml.Node) *Fault {
+func findDuplicateKey(n *yaml.Node) *Fault {
 	seen := map[string]int{}
 	for i, c := range n.Content {
 		if n.Kind == yaml.MappingNode && i%2 == 0 && c.Kind == yaml.ScalarNode && c.Value != "<<" {
@@ -116,7 +116,7 @@ func duplicateKey(n *yaml.Node) *Fault {
 			}
 			seen[c.Value] = c.Line
 		}
-		if f := duplicateKey(c); f != nil {
+		if f := findDuplicateKey(c); f != nil {
 			return f
 		}
 	}

@@ -4,7 +4,7 @@ import "strings"
 
 // findMisplacedTab finds a tab that YAML allows but SnakeYAML, Spring's parser, rejects. SnakeYAML
 // accepts tabs only in comments, inside scalars, and at the end of an unquoted scalar.
-func misplacedTab(text string) *Fault {
+func findMisplacedTab(text string) *Fault {
 	if !strings.Contains(text, "\t") {
 		return nil
 	}
@@ -17,15 +17,15 @@ func misplacedTab(text string) *Fault {
 		switch {
 		case n.name == "":
 		case n.name[0] == '"' || n.name[0] == '\'':
-			s.scalar(n.start, n.start+len(n.name), double)
+			s.scanScalar(n.start, n.start+len(n.name), doubleQuoted)
 		default:
-			s.scalar(n.start, n.start+len(n.name), plain)
+			s.scanScalar(n.start, n.start+len(n.name), plain)
 		}
-		if n.scalar() && n.from < n.to {
-			s.scalar(n.from, n.to, n.style)
+		if n.isScalar() && n.from < n.to {
+			s.scanScalar(n.from, n.to, n.style)
 		}
 	}
-	if s.syntax(len(text)); s.found < 0 {
+	if s.scanSyntax(len(text)); s.found < 0 {
 		return nil
 	}
 	return &Fault{lineAt(text, s.found), "invalid YAML: Spring cannot read a tab here; replace it with a space"}
@@ -39,7 +39,7 @@ type tabScanner struct {
 }
 
 // scanSyntax advances to end through text that contains no scalars.
-func (s *tabScanner) syntax(end int) {
+func (s *tabScanner) scanSyntax(end int) {
 	for ; s.at < end && s.found < 0; s.at++ {
 		switch s.text[s.at] {
 		case '#':
@@ -50,11 +50,11 @@ func (s *tabScanner) syntax(end int) {
 	}
 }
 
-func (s *tabScanner) scalar(from, to int, how style) {
-	s.syntax(from)
+func (s *tabScanner) scanScalar(from, to int, how style) {
+	s.scanSyntax(from)
 	switch how {
 	case block:
-		s.syntax(s.until(from, "\r\n")) // the block scalar's header line
+		s.scanSyntax(s.until(from, "\r\n")) // the block scalar's header line
 		to = s.skip(to, spaces)
 	case plain:
 		for at := from; at < to && s.found < 0; at++ {

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
-const refused = "refused"
+const rejected = "refused"
 
 func replaceAll(format, text string, q keypaths.Query, with string) string {
 	var chosen []int
@@ -26,7 +26,7 @@ func replaceAll(format, text string, q keypaths.Query, with string) string {
 	}
 	after, _, err := keypaths.Replace(format, "", text, q, chosen, with)
 	if err != nil {
-		return refused
+		return rejected
 	}
 	return after
 }
@@ -43,18 +43,18 @@ func TestReplace(t *testing.T) {
 		{"yaml", "a: |\n  x\n  old\nb: 1\n", "", "old", "#\"", "a: |\n  x\n  #\"\nb: 1\n"},
 		{"yaml", "a: \"\\x6fld\"\n", "", "old", "new", "a: \"new\"\n"},
 		{"yaml", "a:\n  port: 80 # why\n  none:\nb: 80\n", "A.", "", "81", "a:\n  port: 81 # why\n  none: 81\nb: 80\n"},
-		{"yaml", "old: 1\n", "", "old", "new", refused},
+		{"yaml", "old: 1\n", "", "old", "new", rejected},
 		{"json", "\ufeff{\"a\" :\t[\"x\\/old\", 1, {}]}", "", "x/old", `"\`, "\ufeff{\"a\" :\t[\"\\\"\\\\\", 1, {}]}"},
 		{"json", `{"a":80,"b":80}`, "b", "80", "x", `{"a":80,"b":"x"}`},
 		{"properties", "#old\r\na = x,\\\r\n   old\r\nb:o\\\n ld\n", "", "old", ` \中`, "# \\中\r\na = x, \\\\\\u4e2d\r\nb:\\ \\\\\\u4e2d\n"},
 		{"properties", "a = x,\\\r\n   old,\\\r\n   y", "", "old", "new", "a = x,\\\r\n   new,\\\r\n   y"},
 		{"properties", "a\nb=1", "a", "", "x", "a=x\nb=1"},
-		{"properties", "a=old\n", "", "a=old", "b", refused},
+		{"properties", "a=old\n", "", "a=old", "b", rejected},
 		{"xml", "<a b='old'><!--c--> old <d><![CDATA[old]]></d><e/></a>", "", "old", "<'&", "<a b='&lt;&apos;&amp;'><!--c--> &lt;&apos;&amp; <d><![CDATA[<'&]]></d><e/></a>"},
 		{"xml", "<a>x&amp;y</a>", "", "x&y", "z", "<a>z</a>"},
-		{"xml", "<a><![CDATA[old]]></a>", "", "old", "]]>", refused},
+		{"xml", "<a><![CDATA[old]]></a>", "", "old", "]]>", rejected},
 		{"toml", "a = \"old\"\n", "", "old", "new", "a = \"new\"\n"},
-		{"toml", "a = \"old\"\n", "", "old", `\t`, refused},
+		{"toml", "a = \"old\"\n", "", "old", `\t`, rejected},
 		{"text", "old old", "", "old", `"`, `" "`},
 		{"yaml", "a: 10.0.0.1:80,10.0.0.12:80,10.0.0.1:81\n", "", "10.0.0.1", "db", "a: db:80,10.0.0.12:80,db:81\n"},
 		{"yaml", "a: 10.0.0.12\n", "", "10.0.0.1", "10.0.5.1", "a: 10.0.5.12\n"},
@@ -74,15 +74,15 @@ func TestCopy(t *testing.T) {
 		{"yaml", "l: [a, {b: 1, c: 2}]\n", "l:\n- a\n", "l[1].c l[1].b", "l:\n- a\n- b: 1\n  c: 2\n"},
 		{"yaml", "a: |\n  x\n  y\n", "a: 1\n", "a", "a: \"x\\ny\\n\"\n"},
 		{"yaml", "a: 1\n---\na: 2\n", "a: 3\n---\na: 4\n", "#2.a", "a: 3\n---\na: 2\n"},
-		{"yaml", "a: 1\n---\nspring.profiles: dev\na: 2\n", "a: 1\n---\nspring.profiles: prod\na: 4\n", "#2.a", refused},
-		{"yaml", "a: 2\nb: 1\n", "a: &x 1\nb: *x\n", "a", refused},
-		{"yaml", "a: &x 1\nb: *x\n", "a: 1\n", "b", refused},
-		{"yaml", "b: {p: {y: 1}}\n", "a: &x {p: {z: 1}}\nb:\n  <<: *x\n", "b.p.y", refused},
-		{"yaml", "l: [a, b, c]\n", "l: [a]\n", "l[2]", refused},
-		{"yaml", "a: 1\n", "a: {b: 1}\n", "a", refused},
+		{"yaml", "a: 1\n---\nspring.profiles: dev\na: 2\n", "a: 1\n---\nspring.profiles: prod\na: 4\n", "#2.a", rejected},
+		{"yaml", "a: 2\nb: 1\n", "a: &x 1\nb: *x\n", "a", rejected},
+		{"yaml", "a: &x 1\nb: *x\n", "a: 1\n", "b", rejected},
+		{"yaml", "b: {p: {y: 1}}\n", "a: &x {p: {z: 1}}\nb:\n  <<: *x\n", "b.p.y", rejected},
+		{"yaml", "l: [a, b, c]\n", "l: [a]\n", "l[2]", rejected},
+		{"yaml", "a: 1\n", "a: {b: 1}\n", "a", rejected},
 		{"json", `{"a":{"b":[1]},"c":"2"}`, "{\r\n\t\"c\": 1\r\n}", "a.b[0] c", "{\r\n\t\"c\": \"2\",\r\n\t\"a\": {\"b\": [1]}\r\n}"},
 		{"properties", "a=1,\\\n  2\nb : 3\n", "\ufeffa=0\r\n#c\r\na = x\\\r\n y\r\n", "a b", "\ufeffa=0\r\n#c\r\na = 1,2\r\nb=3\r\n"},
-		{"properties", "b=1\n", "a=1\\", "b", refused},
+		{"properties", "b=1\n", "a=1\\", "b", rejected},
 		// Spring's relaxed spelling.
 		{"yaml", "dataSource:\n  maxPoolSize: 50\n  x: 1\n", "data-source:\n  max-pool-size: 10\n", "dataSource.maxPoolSize dataSource.x", "data-source:\n  max-pool-size: 50\n  x: 1\n"},
 		{"properties", "a.maxSize=5\n", "a.max_size=1\n", "a.maxSize", "a.max_size=5\n"},
@@ -97,18 +97,18 @@ func TestCopy(t *testing.T) {
 		{"yaml", "l:\n- x # new\n- a\n", "l:\r\n  - a\r\nb: 1\r\n", "l", "l:\r\n  - x # new\r\n  - a\r\nb: 1\r\n"},
 		{"yaml", "l: [x, {a: 1}]\n", "l:\n- a: 1\n", "l", "l:\n- x\n- {a: 1}\n"},
 		{"yaml", "l:\n- x,y\n- a\n", "l: [a]\n", "l", "l: [\"x,y\", a]\n"},
-		{"yaml", "l: [x, a]\n", "l: [a]\n", "l[0]", refused},
-		{"properties", "r[0].id=a\nr[1].id=b\n", "r[0].id=b\n", "r[1].id", refused},
+		{"yaml", "l: [x, a]\n", "l: [a]\n", "l[0]", rejected},
+		{"properties", "r[0].id=a\nr[1].id=b\n", "r[0].id=b\n", "r[1].id", rejected},
 		{"properties", "r[0].id=a\nr[0].u=1\nr[1].id=b\n", "r[0].id=a\n", "r[0].u", "r[0].id=a\nr[0].u=1\n"},
 		// JSON with comments.
 		{"json", `{"l":[2, /* s */ 1]}`, `{"l":[1]}`, "l", `{"l":[2, 1]}`},
 		{"json", `{"l":[2, /* s */ 1]}`, `{"l":[1]} // t`, "l", `{"l":[2, /* s */ 1]} // t`},
 		{"json", "{/* s */\"a\": 2, \"b\": 3}", "{\n  \"a\": 1 // why\n}", "a b", "{\n  \"a\": 2, // why\n  \"b\": 3\n}"},
-		{"properties", "a=1\n", "a=2\n#---\na=3\n", "a", refused},
+		{"properties", "a=1\n", "a=2\n#---\na=3\n", "a", rejected},
 	} {
 		got, err := keypaths.Copy(c.format, c.source, c.target, strings.Fields(c.paths))
 		if errors.Is(err, keypaths.ErrUnsafe) || errors.Is(err, keypaths.ErrUnread) {
-			got = refused
+			got = rejected
 		}
 		if got != c.want {
 			t.Errorf("%q:\n got %q\nwant %q", c.target, got, c.want)
@@ -189,7 +189,7 @@ func (g generator) read(text string) map[string]any {
 	return flat
 }
 
-func (g generator) replaces(text string) {
+func (g generator) checkReplace(text string) {
 	g.t.Helper()
 	q, with, want := keypaths.Query{Value: "old", Match: []string{keypaths.MatchValue, keypaths.MatchSubstring}[g.IntN(2)]}, "n"+g.value(), g.read(text)
 	if g.format == "properties" {
@@ -212,7 +212,7 @@ func (g generator) replaces(text string) {
 	}
 }
 
-func (g generator) copies(source, target string) {
+func (g generator) checkCopy(source, target string) {
 	g.t.Helper()
 	from, want := g.read(source), g.read(target)
 	differences, _ := keypaths.Differences(g.format, source, target)
@@ -233,8 +233,8 @@ func TestOnlyChosenKeysChange(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(1500) {
 		g := generator{rand.New(rand.NewPCG(seed, 0)), t, []string{"yaml", "json", "properties"}[seed%3]}
-		g.replaces(g.text())
-		g.copies(g.text(), g.text())
+		g.checkReplace(g.text())
+		g.checkCopy(g.text(), g.text())
 	}
 }
 

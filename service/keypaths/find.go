@@ -38,15 +38,15 @@ type Hit struct {
 
 // Find returns up to limit hits in a config's content. It also finds values that are written with
 // escapes or across several lines.
-func Find(kind, name, text string, q Query, most int) []Hit {
-	if !q.possible(text) {
+func Find(kind, name, text string, q Query, limit int) []Hit {
+	if !q.mayMatch(text) {
 		return nil
 	}
-	return q.find(parse(syntax(kind, name), text), text, most)
+	return q.find(parse(syntaxOf(kind, name), text), text, limit)
 }
 
 // mayMatch is a cheap prefilter that avoids parsing most texts.
-func (q Query) possible(text string) bool {
+func (q Query) mayMatch(text string) bool {
 	if q.Value != "" {
 		return strings.Contains(text, q.Value) || strings.ContainsAny(text, `\&%`) || strings.ContainsAny(q.Value, " '")
 	}
@@ -71,33 +71,33 @@ func (q Query) matchesKey(s string) (matches, respelled bool) {
 
 // find returns hits in text order. Keys in another spelling come last, so that the other hits have
 // the same indexes as in version 0.3.0.
-func (q Query) find(t *tree, text string, most int) []Hit {
+func (q Query) find(t *tree, text string, limit int) []Hit {
 	if t == nil && q.Key != "" {
-		return q.inLines(text, most)
+		return q.findInLines(text, limit)
 	}
 	var hits, others []Hit
 	for _, n := range cmp.Or(t, &tree{}).nodes {
 		switch matches, respelled := q.matchesKey(n.path); {
 		case !matches || len(n.members) > 0:
 		case respelled:
-			others = append(others, q.inNode(t, n, most-len(others))...)
+			others = append(others, q.findInNode(t, n, limit-len(others))...)
 		default:
-			hits = append(hits, q.inNode(t, n, most-len(hits))...)
+			hits = append(hits, q.findInNode(t, n, limit-len(hits))...)
 		}
 	}
 	if q.Key == "" {
-		hits = append(hits, q.outside(t, text, hits, most)...)
+		hits = append(hits, q.findOutsideNodes(t, text, hits, limit)...)
 		slices.SortStableFunc(hits, func(a, b Hit) int { return cmp.Compare(a.From, b.From) })
 	}
 	hits = append(hits, others...)
-	return hits[:min(len(hits), most)]
+	return hits[:min(len(hits), limit)]
 }
 
-func (q Query) inNode(t *tree, n *node, most int) (hits []Hit) {
-	if most <= 0 {
+func (q Query) findInNode(t *tree, n *node, limit int) (hits []Hit) {
+	if limit <= 0 {
 		return nil
 	}
-	h, raw := Hit{From: n.from, To: n.to, Path: n.path, Fixed: !n.scalar(), node: n}, t.text[n.from:n.to]
+	h, raw := Hit{From: n.from, To: n.to, Path: n.path, Fixed: !n.isScalar(), node: n}, t.text[n.from:n.to]
 	if q.Match == MatchValue || q.Value == "" {
 		if !strings.Contains(n.value, q.Value) {
 			return nil
@@ -108,7 +108,7 @@ func (q Query) inNode(t *tree, n *node, most int) (hits []Hit) {
 		return []Hit{h}
 	}
 	all := q.occurrences(n.value)
-	all = all[:min(len(all), most)]
+	all = all[:min(len(all), limit)]
 	places := t.locate(n, all)
 	for i, o := range all {
 		if h.at = o; places != nil {
@@ -129,7 +129,7 @@ func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 		if next := n.value[o.from:o.to]; next != part {
 			part, spelled, inValue, inRaw = next, next, indexes(n.value, next), indexes(raw, next)
 			if len(inRaw) != len(inValue) {
-				spelled = t.escaped(n.style, part)
+				spelled = t.escape(n.style, part)
 				inRaw = indexes(raw, spelled)
 			}
 		}
@@ -143,23 +143,23 @@ func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 }
 
 // findInLines finds the lines that contain q.Key, for a text that cannot be parsed into keys.
-func (q Query) inLines(text string, most int) []Hit {
+func (q Query) findInLines(text string, limit int) []Hit {
 	var hits, others []Hit
 	at := 0
 	for line := range strings.Lines(text) {
 		switch matches, respelled := q.matchesKey(line); {
-		case matches && respelled && len(others) < most:
-			others = append(others, q.inLine(line, at)...)
-		case matches && !respelled && len(hits) < most:
-			hits = append(hits, q.inLine(line, at)...)
+		case matches && respelled && len(others) < limit:
+			others = append(others, q.findInLine(line, at)...)
+		case matches && !respelled && len(hits) < limit:
+			hits = append(hits, q.findInLine(line, at)...)
 		}
 		at += len(line)
 	}
 	hits = append(hits, others...)
-	return hits[:min(len(hits), most)]
+	return hits[:min(len(hits), limit)]
 }
 
-func (q Query) inLine(line string, at int) (hits []Hit) {
+func (q Query) findInLine(line string, at int) (hits []Hit) {
 	if q.Value == "" {
 		return []Hit{{From: at, To: at, Fixed: true}}
 	}
@@ -175,12 +175,12 @@ func (q Query) inLine(line string, at int) (hits []Hit) {
 
 // findOutsideNodes finds the occurrences of q.Value outside the nodes in found, such as in comments
 // and keys.
-func (q Query) outside(t *tree, text string, found []Hit, most int) (hits []Hit) {
+func (q Query) findOutsideNodes(t *tree, text string, found []Hit, limit int) (hits []Hit) {
 	for _, o := range q.occurrences(text) {
 		for len(found) > 0 && found[0].node.to <= o.from {
 			found = found[1:]
 		}
-		if len(hits) < most && (len(found) == 0 || found[0].node.from >= o.to) {
+		if len(hits) < limit && (len(found) == 0 || found[0].node.from >= o.to) {
 			hits = append(hits, Hit{From: o.from, To: o.to, Fixed: t != nil && !t.inComment(o.from), at: o})
 		}
 	}
@@ -189,7 +189,7 @@ func (q Query) outside(t *tree, text string, found []Hit, most int) (hits []Hit)
 
 func (t *tree) inComment(at int) bool {
 	if t.format == "json" {
-		return t.bare[at] != t.text[at]
+		return t.uncommented[at] != t.text[at]
 	}
 	from := 0 // the end of the last value before at
 	for _, n := range t.nodes {

@@ -15,7 +15,7 @@ import (
 )
 
 // addProperties adds the entries of a properties file. Escapes are not decoded.
-func (k keys) properties(text string) bool {
+func (k valuesByPath) addProperties(text string) bool {
 	var line strings.Builder
 	for raw := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
 		part := strings.TrimLeft(raw, " \t\f")
@@ -45,7 +45,7 @@ func continued(line string) (string, bool) {
 	return line[:len(line)-1], true
 }
 
-func (k keys) property(line string) bool {
+func (k valuesByPath) property(line string) bool {
 	end := 0
 	for end < len(line) && !strings.ContainsRune("=: \t\f", rune(line[end])) {
 		if line[end] == '\\' {
@@ -61,7 +61,7 @@ func (k keys) property(line string) bool {
 	return k.put(line[:end], value)
 }
 
-func (k keys) json(text string) bool {
+func (k valuesByPath) addJSON(text string) bool {
 	in := json.NewDecoder(strings.NewReader(textfile.BlankJSONComments(text)))
 	in.UseNumber()
 	var v any
@@ -71,24 +71,24 @@ func (k keys) json(text string) bool {
 	if _, err := in.Token(); !errors.Is(err, io.EOF) {
 		return false
 	}
-	return k.value("", v, 0)
+	return k.addJSONValue("", v, 0)
 }
 
-func (k keys) value(path string, v any, depth int) bool {
+func (k valuesByPath) addJSONValue(path string, v any, depth int) bool {
 	if depth > maxDepth {
 		return false
 	}
 	switch v := v.(type) {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(v)) { // sorted, because two names can yield the same path
-			if !k.value(below(path, name), v[name], depth+1) {
+			if !k.addJSONValue(joinPath(path, name), v[name], depth+1) {
 				return false
 			}
 		}
 		return len(v) > 0 || k.put(path, "{}")
 	case []any:
 		for i, member := range v {
-			if !k.value(path+"["+strconv.Itoa(i)+"]", member, depth+1) {
+			if !k.addJSONValue(path+"["+strconv.Itoa(i)+"]", member, depth+1) {
 				return false
 			}
 		}
@@ -104,7 +104,7 @@ func (k keys) value(path string, v any, depth int) bool {
 	}
 }
 
-func (k keys) yaml(text string) bool {
+func (k valuesByPath) addYAML(text string) bool {
 	in := yaml.NewDecoder(strings.NewReader(text))
 	for i := 0; ; i++ {
 		var doc yaml.Node
@@ -116,7 +116,7 @@ func (k keys) yaml(text string) bool {
 		if i > 0 {
 			path = "#" + strconv.Itoa(i+1)
 		}
-		if err != nil || !k.node(path, &doc, 0) {
+		if err != nil || !k.addYAMLNode(path, &doc, 0) {
 			return false
 		}
 	}
@@ -124,23 +124,23 @@ func (k keys) yaml(text string) bool {
 
 // addYAMLNode adds the keys under a YAML node. An alias is stored as a value and not expanded: its
 // anchor has its own keys, and expansion could multiply the size.
-func (k keys) node(path string, n *yaml.Node, depth int) bool {
+func (k valuesByPath) addYAMLNode(path string, n *yaml.Node, depth int) bool {
 	if depth > maxDepth {
 		return false
 	}
 	switch n.Kind {
 	case yaml.DocumentNode:
-		return len(n.Content) == 0 || k.node(path, n.Content[0], depth)
+		return len(n.Content) == 0 || k.addYAMLNode(path, n.Content[0], depth)
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
-			if !k.node(below(path, n.Content[i].Value), n.Content[i+1], depth+1) {
+			if !k.addYAMLNode(joinPath(path, n.Content[i].Value), n.Content[i+1], depth+1) {
 				return false
 			}
 		}
 		return len(n.Content) > 0 || k.put(path, "{}")
 	case yaml.SequenceNode:
 		for i, c := range n.Content {
-			if !k.node(path+"["+strconv.Itoa(i)+"]", c, depth+1) {
+			if !k.addYAMLNode(path+"["+strconv.Itoa(i)+"]", c, depth+1) {
 				return false
 			}
 		}
@@ -148,13 +148,13 @@ func (k keys) node(path string, n *yaml.Node, depth int) bool {
 	case yaml.AliasNode:
 		return k.put(path, "*"+n.Value)
 	default:
-		return k.scalar(path, n)
+		return k.addYAMLScalar(path, n)
 	}
 }
 
 // addYAMLScalar adds a scalar. A first document that is a bare scalar is not a YAML config, unless
 // it is empty.
-func (k keys) scalar(path string, n *yaml.Node) bool {
+func (k valuesByPath) addYAMLScalar(path string, n *yaml.Node) bool {
 	if path == "" {
 		return n.ShortTag() == "!!null"
 	}

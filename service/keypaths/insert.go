@@ -25,28 +25,28 @@ func (t *tree) eol() string {
 
 // inlineValue formats a source node on one line, for insertion into the target. flow reports
 // whether the destination is inside brackets.
-func (p *pair) value(n *node, flow bool) string {
+func (p *treePair) inlineValue(n *node, flow bool) string {
 	raw := p.source.text[n.from:n.to]
 	switch oneLine := n.style != block && !strings.ContainsAny(raw, "\r\n"); {
 	case n.style >= object:
 		members := make([]string, len(n.members))
 		for i, m := range n.members {
-			if members[i] = p.value(m, true); m.name != "" {
+			if members[i] = p.inlineValue(m, true); m.name != "" {
 				members[i] = m.name + ": " + members[i]
 			}
 		}
-		return n.brackets(members)
+		return n.formatFlow(members)
 	case n.style == property && (!oneLine || strings.IndexAny(raw, "=:") == 0):
-		return p.source.written(n)
+		return p.source.formatValue(n)
 	case n.gap == " ":
 		return "null"
 	case !oneLine, flow && n.style == plain && n.tag == strTag && strings.ContainsAny(raw, ",[]{}:?"):
-		return `"` + p.source.escaped(double, n.value) + `"`
+		return `"` + p.source.escape(doubleQuoted, n.value) + `"`
 	}
 	return raw
 }
 
-func (n *node) brackets(members []string) string {
+func (n *node) formatFlow(members []string) string {
 	if n.style == object {
 		return "{" + strings.Join(members, ", ") + "}"
 	}
@@ -55,15 +55,15 @@ func (n *node) brackets(members []string) string {
 
 // overwrite returns the splice that replaces the target node at with the source node n, which is a
 // scalar or a whole list.
-func (p *pair) overwrite(at, n *node) splice {
+func (p *treePair) overwrite(at, n *node) splice {
 	s, t := p.source, p.target
 	switch {
-	case n.whole && t.format == "json" && t.bare == t.text && s.bare[n.from:n.to] != s.text[n.from:n.to]:
-		return splice{at.from, at.to, p.value(n, true)} // the target's clients may reject comments
-	case n.whole && t.format == "json":
+	case n.copyWhole && t.format == "json" && t.uncommented == t.text && s.uncommented[n.from:n.to] != s.text[n.from:n.to]:
+		return splice{at.from, at.to, p.inlineValue(n, true)} // the target's clients may reject comments
+	case n.copyWhole && t.format == "json":
 		return splice{at.from, at.to, reindent(s.text[n.from:n.to], "", "", t.eol())}
-	case !n.whole || at.flow:
-		return splice{at.from, at.to, at.gap + p.value(n, at.parent != nil && at.parent.flow)}
+	case !n.copyWhole || at.flow:
+		return splice{at.from, at.to, at.gap + p.inlineValue(n, at.parent != nil && at.parent.flow)}
 	}
 	indent, end := strings.Repeat(" ", at.column), t.until(at.to, "\r\n")
 	if !n.flow {
@@ -71,7 +71,7 @@ func (p *pair) overwrite(at, n *node) splice {
 	}
 	items := make([]string, len(n.members))
 	for i, m := range n.members {
-		items[i] = "- " + p.value(m, false)
+		items[i] = "- " + p.inlineValue(m, false)
 	}
 	return splice{at.from, end, strings.Join(items, t.eol()+indent)}
 }
@@ -90,11 +90,11 @@ func reindent(raw, from, to, eol string) string {
 // insertionIndex returns the index of a new member within a target node. A list item that is
 // matched by identity goes before the same item as in the source, because the order of routes and
 // rules matters. Any other member goes last.
-func (p *pair) position(in, member *node) int {
+func (p *treePair) insertionIndex(in, member *node) int {
 	if in.style == list && p.lists[in.id].key != "" {
 		siblings := member.parent.members
 		for _, next := range siblings[slices.Index(siblings, member)+1:] {
-			if m := p.to[next.id]; m != nil && m.parent == in {
+			if m := p.targetNodes[next.id]; m != nil && m.parent == in {
 				return slices.Index(in.members, m)
 			}
 		}
@@ -102,13 +102,13 @@ func (p *pair) position(in, member *node) int {
 	return len(in.members)
 }
 
-// insertBlock returns the splice that adds the chain of missing nodes to in, at the given member
+// insertMember returns the splice that adds the chain of missing nodes to in, at the given member
 // index.
-func (t *tree) insertion(in *node, index int, missing []*node, value string) splice {
+func (t *tree) insertMember(in *node, index int, missing []*node, value string) splice {
 	eol, end := t.eol(), len(t.text)
 	switch {
 	case in.flow:
-		return t.inBrackets(in, index, missing, value)
+		return t.insertInFlow(in, index, missing, value)
 	case in.style == property && strings.TrimRight(t.text, "\r\n") == t.text:
 		return splice{end, end, eol + missing[0].name + "=" + value}
 	case in.style == property:
@@ -140,7 +140,7 @@ func (t *tree) insertion(in *node, index int, missing []*node, value string) spl
 	return splice{end, end, raw}
 }
 
-func (t *tree) inBrackets(in *node, index int, missing []*node, raw string) splice {
+func (t *tree) insertInFlow(in *node, index int, missing []*node, raw string) splice {
 	for i, n := range slices.Backward(missing) {
 		brackets := "[]"
 		if n.name != "" {
@@ -162,7 +162,7 @@ func (t *tree) inBrackets(in *node, index int, missing []*node, raw string) spli
 	// A JSON comment at the end of the neighbor's line stays on that line.
 	end := t.until(neighbor.to, "\r\n")
 	if rest := t.text[neighbor.to:end]; t.format == "json" && strings.ContainsAny(space, "\r\n") && strings.Count(rest, "/*") <= strings.Count(rest, "*/") {
-		switch strings.TrimSpace(t.bare[neighbor.to:end]) {
+		switch strings.TrimSpace(t.uncommented[neighbor.to:end]) {
 		case "":
 			return splice{neighbor.to, end, "," + rest + space + raw}
 		case ",":

@@ -37,7 +37,7 @@ func Format(kind, name string) string {
 	default:
 		return ""
 	}
-	switch end := ending(name); end {
+	switch end := extension(name); end {
 	case "yml", "yaml":
 		return "yaml"
 	case "json", "properties":
@@ -47,7 +47,7 @@ func Format(kind, name string) string {
 }
 
 // extension returns the file extension of name, in lower case and without the dot.
-func ending(name string) string { return strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")) }
+func extension(name string) string { return strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")) }
 
 // Compare returns the keys that differ between before and after, which have the given Format. It
 // returns ErrUnread if either text cannot be parsed into keys.
@@ -56,21 +56,21 @@ func Compare(format, before, after string) (Changes, error) {
 	if err != nil {
 		return Changes{}, err
 	}
-	now, err := flatten(format, after)
+	updated, err := flatten(format, after)
 	if err != nil {
 		return Changes{}, err
 	}
 	var c Changes
-	for path, value := range now {
-		switch was, ok := old[path]; {
+	for path, value := range updated {
+		switch oldValue, ok := old[path]; {
 		case !ok:
 			c.Added = append(c.Added, path)
-		case was != value:
+		case oldValue != value:
 			c.Changed = append(c.Changed, path)
 		}
 	}
 	for path := range old {
-		if _, ok := now[path]; !ok {
+		if _, ok := updated[path]; !ok {
 			c.Removed = append(c.Removed, path)
 		}
 	}
@@ -84,15 +84,15 @@ func flatten(format, text string) (map[string]string, error) {
 	if len(text) > MaxText {
 		return nil, ErrUnread
 	}
-	k, text := keys{}, strings.TrimPrefix(text, bom)
+	k, text := valuesByPath{}, strings.TrimPrefix(text, bom)
 	var ok bool
 	switch format {
 	case "properties":
-		ok = k.properties(text)
+		ok = k.addProperties(text)
 	case "json":
-		ok = k.json(text)
+		ok = k.addJSON(text)
 	case "yaml":
-		ok = k.yaml(text)
+		ok = k.addYAML(text)
 	}
 	if !ok {
 		return nil, ErrUnread
@@ -102,16 +102,16 @@ func flatten(format, text string) (map[string]string, error) {
 
 // valuesByPath maps key paths to values. JSON and YAML values are prefixed with their type, so that
 // the number 1 and the string "1" differ.
-type keys map[string]string
+type valuesByPath map[string]string
 
 // put stores a value. It returns false if there are too many keys or the path is too long.
-func (k keys) put(path, value string) bool {
+func (k valuesByPath) put(path, value string) bool {
 	k[path] = value
 	return len(k) <= MaxKeys && len(path) <= maxPath
 }
 
 // joinPath returns the path of the member name under path.
-func below(path, name string) string {
+func joinPath(path, name string) string {
 	if path == "" {
 		return name
 	}

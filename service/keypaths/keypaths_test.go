@@ -50,7 +50,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-func TestUnread(t *testing.T) {
+func TestCompareRejectsUnparsableText(t *testing.T) {
 	t.Parallel()
 	many := strings.Builder{}
 	for i := range keypaths.MaxKeys + 1 {

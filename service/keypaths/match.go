@@ -10,7 +10,7 @@ import (
 
 // relaxedPath normalizes a path as Spring's relaxed binding does: maxPoolSize, max-pool-size and
 // MAX_POOL_SIZE are equal. Text in brackets is literal.
-func relaxed(path string) string {
+func relaxedPath(path string) string {
 	bracketed := false
 	return strings.Map(func(c rune) rune {
 		switch bracketed = c == '[' || bracketed && c != ']'; {
@@ -39,12 +39,12 @@ type listMatch struct {
 }
 
 // matchNodes assigns IDs to the nodes of both texts, so that corresponding nodes have the same ID.
-func (p *pair) match() {
+func (p *treePair) matchNodes() {
 	p.lists, p.exact = map[string]listMatch{}, map[string]bool{}
 	for _, t := range []*tree{p.source, p.target} {
 		spellings := map[string]string{}
 		for _, n := range t.nodes {
-			key := relaxed(n.path)
+			key := relaxedPath(n.path)
 			if other, ok := spellings[key]; ok && other != n.path {
 				p.exact[withoutIndexes(key)] = true
 			}
@@ -52,36 +52,36 @@ func (p *pair) match() {
 		}
 	}
 	for pending := true; pending; { // each round matches one more level of nested lists
-		p.from, p.to, pending = p.index(p.source), p.index(p.target), false
-		for _, nodes := range []map[string]*node{p.from, p.to} {
+		p.sourceNodes, p.targetNodes, pending = p.index(p.source), p.index(p.target), false
+		for _, nodes := range []map[string]*node{p.sourceNodes, p.targetNodes} {
 			for id, n := range nodes {
 				if _, done := p.lists[id]; n.style == list && !done {
-					p.lists[id], pending = matchLists(p.from[id].items(), p.to[id].items()), true
+					p.lists[id], pending = matchLists(p.sourceNodes[id].items(), p.targetNodes[id].items()), true
 				}
 			}
 		}
 	}
 	if p.source.format == "properties" {
-		p.lockShiftedProperties()
+		p.pinShiftedProperties()
 	}
 }
 
 // index returns a tree's nodes by ID. If two nodes have the same ID, the later one wins.
-func (p *pair) index(t *tree) map[string]*node {
+func (p *treePair) index(t *tree) map[string]*node {
 	all := make(map[string]*node, len(t.nodes))
 	for _, n := range t.nodes {
 		if n.id = p.idOf(n); n.id == "" {
 			continue
 		}
-		n.whole = n.style == list && p.lists[n.id].whole
-		n.tied = n.tied || all[n.id] != nil && n.style != property // parsers disagree on which duplicate wins
+		n.copyWhole = n.style == list && p.lists[n.id].whole
+		n.pinned = n.pinned || all[n.id] != nil && n.style != property // parsers disagree on which duplicate wins
 		all[n.id] = n
 	}
 	return all
 }
 
 // idOf returns the ID of n, or "" if n is inside a list whose items are not matched.
-func (p *pair) idOf(n *node) string {
+func (p *treePair) idOf(n *node) string {
 	prefix, name := "$", n.path
 	if n.parent != nil {
 		prefix, name = n.parent.id, n.path[len(n.parent.path):]
@@ -100,10 +100,10 @@ func (p *pair) idOf(n *node) string {
 	switch {
 	case p.source.format == "json": // most JSON is not read by Spring
 		return prefix + name
-	case len(p.exact) > 0 && p.exact[withoutIndexes(relaxed(n.path))]:
-		return prefix + relaxed(name) + "~" + withoutIndexes(n.path)
+	case len(p.exact) > 0 && p.exact[withoutIndexes(relaxedPath(n.path))]:
+		return prefix + relaxedPath(name) + "~" + withoutIndexes(n.path)
 	}
-	return prefix + relaxed(name)
+	return prefix + relaxedPath(name)
 }
 
 func (n *node) items() []*node {
@@ -115,8 +115,8 @@ func (n *node) items() []*node {
 
 // member returns the scalar that an object has under a key, or nil.
 func (n *node) member(key string) *node {
-	path := below(n.path, key)
-	if i := slices.IndexFunc(n.members, func(m *node) bool { return m.path == path && m.scalar() }); i >= 0 {
+	path := joinPath(n.path, key)
+	if i := slices.IndexFunc(n.members, func(m *node) bool { return m.path == path && m.isScalar() }); i >= 0 {
 		return n.members[i]
 	}
 	return nil
@@ -135,7 +135,7 @@ func matchLists(source, target []*node) listMatch {
 			return listMatch{key: key, numbers: numbers}
 		}
 	}
-	return listMatch{whole: shifted(summaries(source), summaries(target))}
+	return listMatch{whole: isShifted(summarizeItems(source), summarizeItems(target))}
 }
 
 // numberItems adds the identities of items to numbers. It reports whether each item has a unique one.
@@ -156,10 +156,10 @@ func numberItems(numbers map[string]int, items []*node, key string) bool {
 // itemSummary is the content of a list item and its identity, which may be empty or not unique.
 type itemSummary struct{ content, identity string }
 
-func summaries(items []*node) []itemSummary {
+func summarizeItems(items []*node) []itemSummary {
 	all := make([]itemSummary, len(items))
 	for i, item := range items {
-		all[i].content = item.meaning()
+		all[i].content = item.canonical()
 		for _, key := range identityKeys() {
 			all[i].identity += item.identity(key)
 		}
@@ -168,7 +168,7 @@ func summaries(items []*node) []itemSummary {
 }
 
 // isShifted reports whether the same position may hold unrelated items in two lists.
-func shifted(source, target []itemSummary) bool {
+func isShifted(source, target []itemSummary) bool {
 	inTarget := map[string]bool{}
 	for _, item := range target {
 		inTarget[item.content] = true
@@ -185,15 +185,15 @@ func shifted(source, target []itemSummary) bool {
 
 // pinShiftedProperties prevents copying the keys of a shifted list in a properties file, where an
 // item's position is part of each key.
-func (p *pair) lockShiftedProperties() {
+func (p *treePair) pinShiftedProperties() {
 	target := propertyLists(p.target)
 	for name, items := range propertyLists(p.source) {
-		if !shifted(propertySummaries(name, items), propertySummaries(name, target[name])) {
+		if !isShifted(propertySummaries(name, items), propertySummaries(name, target[name])) {
 			continue
 		}
 		for _, item := range items {
 			for _, n := range item {
-				n.tied = true
+				n.pinned = true
 			}
 		}
 	}

@@ -84,7 +84,7 @@ func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
 
 // encodeReplacement returns the replacement as it must be written at this occurrence of old. It
 // returns false if the URL field cannot hold the replacement.
-func (o occurrence) spell(old, with string) (string, bool) {
+func (o occurrence) encodeReplacement(old, with string) (string, bool) {
 	f := o.field
 	if !f.encoded {
 		return with, !strings.ContainsAny(with, f.separator)
@@ -100,11 +100,11 @@ func (o occurrence) spell(old, with string) (string, bool) {
 		case c < utf8.RuneSelf && (isWordChar(rune(c)) || strings.Contains(f.safe, token)):
 			return token
 		}
-		return percentEncoded(token)
+		return percentEncode(token)
 	}), true
 }
 
-func percentEncoded(s string) string {
+func percentEncode(s string) string {
 	var b []byte
 	for i := range len(s) {
 		b = fmt.Appendf(b, "%%%02X", s[i])
@@ -164,7 +164,7 @@ func (q Query) occurrences(s string) []occurrence {
 		all = append(all, o)
 	}
 	slices.SortStableFunc(all, func(a, b occurrence) int { return cmp.Compare(a.from, b.from) })
-	end, inWord := 0, wordChars(q.Value)
+	end, inWord := 0, wordCharFunc(q.Value)
 	return slices.DeleteFunc(all, func(o occurrence) bool {
 		if o.from < end || q.Match == MatchWord && !o.isWord(s, inWord) {
 			return true
@@ -197,7 +197,7 @@ func isWordChar(c rune) bool {
 
 // wordCharFunc returns the predicate for characters that extend value into a longer word. A colon
 // extends an IPv6 address.
-func wordChars(value string) func(rune) bool {
+func wordCharFunc(value string) func(rune) bool {
 	if addr, err := netip.ParseAddr(value); err == nil && addr.Is6() {
 		return func(c rune) bool { return c == ':' || isWordChar(c) }
 	}
@@ -221,7 +221,7 @@ func (o occurrence) isWord(s string, inWord func(rune) bool) bool {
 
 // preferWords returns the occurrences that are whole words, or all of them if none is.
 func (q Query) preferWords(s string, all []occurrence) []occurrence {
-	inWord := wordChars(q.Value)
+	inWord := wordCharFunc(q.Value)
 	if words := slices.DeleteFunc(slices.Clone(all), func(o occurrence) bool { return !o.isWord(s, inWord) }); len(words) > 0 {
 		return words
 	}

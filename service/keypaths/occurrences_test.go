@@ -32,9 +32,9 @@ func TestReplaceWholeWordsAndURLFields(t *testing.T) {
 		{"x://h?ssl=false", "ssl=false", "ssl=true&a=b", "x://h?ssl=true&a=b"},
 		{"x://u:old@h", "old", "${DB_PASSWORD}", "x://u:${DB_PASSWORD}@h"},
 		{"jdbc:mariadb://h/d?password=old", "old", "w@9", "jdbc:mariadb://h/d?password=w@9"},
-		{"jdbc:mariadb://h/d?password=old", "old", "w&9", refused},
+		{"jdbc:mariadb://h/d?password=old", "old", "w&9", rejected},
 		{"jdbc:sqlserver://h;password=old;a=b", "old", "w@9&", "jdbc:sqlserver://h;password=w@9&;a=b"},
-		{"jdbc:sqlserver://h;password=old;a=b", "old", "w;9", refused},
+		{"jdbc:sqlserver://h;password=old;a=b", "old", "w;9", rejected},
 	} {
 		for format, prefix := range map[string]string{"yaml": "a: ", "properties": "a=", "text": ""} {
 			if got := replaceAll(format, prefix+c.value, keypaths.Query{Value: c.old, Match: keypaths.MatchWord}, c.with); strings.TrimPrefix(got, prefix) != c.want {

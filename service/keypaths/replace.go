@@ -26,15 +26,15 @@ var ErrUnsafe = errors.New("the change cannot be applied safely")
 type Edit struct{ From, To, NewFrom, NewTo int }
 
 // syntaxOf is like Format, but also recognizes XML, TOML and HTML.
-func syntax(kind, name string) string {
+func syntaxOf(kind, name string) string {
 	if kind = strings.ToLower(kind); kind == "" || kind == "text" {
-		kind = ending(name)
+		kind = extension(name)
 	}
 	return map[string]string{"yaml": "yaml", "yml": "yaml", "json": "json", "properties": "properties", "xml": "xml", "toml": "toml", "html": "html"}[kind]
 }
 
 // safeUnquoted matches values that need no quoting in any format.
-var harmless = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
+var safeUnquoted = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
 
 // Replace replaces the chosen hits of q with a new value. chosen holds ascending indexes into the
 // result of Find. All other bytes are preserved, except for quotes that the value needs. Inside a
@@ -42,9 +42,9 @@ var harmless = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
 //
 // Replace reparses the result, and returns ErrUnsafe if anything else changed.
 func Replace(kind, name, text string, q Query, chosen []int, with string) (string, []Edit, error) {
-	format := syntax(kind, name)
+	format := syntaxOf(kind, name)
 	t := parse(format, text)
-	if len(chosen) == 0 || t == nil && format != "" && !harmless.MatchString(with) {
+	if len(chosen) == 0 || t == nil && format != "" && !safeUnquoted.MatchString(with) {
 		return "", nil, ErrUnsafe
 	}
 	groups := selectHits(q.find(t, text, slices.Max(chosen)+1), chosen)
@@ -65,7 +65,7 @@ func Replace(kind, name, text string, q Query, chosen []int, with string) (strin
 		at = s.to
 	}
 	b.WriteString(text[at:])
-	if t != nil && !t.readsAs(parse(format, b.String())) {
+	if t != nil && !t.hasSameValues(parse(format, b.String())) {
 		return "", nil, ErrUnsafe
 	}
 	return b.String(), edits, nil
@@ -88,7 +88,7 @@ func selectHits(hits []Hit, chosen []int) (groups [][]Hit) {
 	return groups
 }
 
-func (t *tree) readsAs(other *tree) bool {
+func (t *tree) hasSameValues(other *tree) bool {
 	return other != nil && slices.EqualFunc(t.nodes, other.nodes, func(a, b *node) bool { return a.path == b.path && a.value == b.value })
 }
 
@@ -98,11 +98,11 @@ func (t *tree) replacement(hits []Hit, q Query, with string) (splice, bool) {
 	n := hits[0].node
 	switch {
 	case n == nil:
-		raw, ok := hits[0].at.spell(q.Value, with)
+		raw, ok := hits[0].at.encodeReplacement(q.Value, with)
 		return splice{hits[0].From, hits[0].To, raw}, ok
 	case q.Value == "":
 		n.value = with
-		return splice{n.from, n.to, n.gap + t.written(n)}, true
+		return splice{n.from, n.to, n.gap + t.formatValue(n)}, true
 	case q.Match == MatchValue:
 		return t.rewrite(n, q.preferWords(n.value, q.occurrences(n.value)), q.Value, with)
 	}
@@ -120,7 +120,7 @@ func (t *tree) rewrite(n *node, all []occurrence, old, with string) (splice, boo
 	inValue, inText := 0, n.from
 	escaped := map[string]string{}
 	for i, o := range all {
-		part, ok := o.spell(old, with)
+		part, ok := o.encodeReplacement(old, with)
 		if !ok || value.Len() > MaxText {
 			return splice{}, false
 		}
@@ -129,22 +129,22 @@ func (t *tree) rewrite(n *node, all []occurrence, old, with string) (splice, boo
 			continue
 		}
 		if escaped[part] == "" {
-			escaped[part] = t.escaped(n.style, part)
+			escaped[part] = t.escape(n.style, part)
 		}
 		raw.WriteString(t.text[inText:places[i][0]] + escaped[part])
 		inText = places[i][1]
 	}
 	n.value = value.String() + n.value[inValue:]
-	if places != nil && t.means(n, raw.String()+t.text[inText:n.to]) {
+	if places != nil && t.decodesToValue(n, raw.String()+t.text[inText:n.to]) {
 		return splice{places[0][0], inText, raw.String()[places[0][0]-n.from:]}, true
 	}
-	return splice{n.from, n.to, t.written(n)}, true
+	return splice{n.from, n.to, t.formatValue(n)}, true
 }
 
 // formatValue returns the source text for a node's value. It preserves the node's style if that
 // style can represent the value, and otherwise uses double quotes.
-func (t *tree) written(n *node) string {
-	raw := t.escaped(n.style, n.value)
+func (t *tree) formatValue(n *node) string {
+	raw := t.escape(n.style, n.value)
 	switch n.style {
 	case property:
 		if strings.IndexAny(raw, " =:") == 0 {
@@ -153,21 +153,21 @@ func (t *tree) written(n *node) string {
 		return raw
 	case markup, cdata:
 		return raw
-	case single:
+	case singleQuoted:
 		raw = "'" + raw + "'"
 	default:
 	}
-	if n.style <= single && t.means(n, raw) {
+	if n.style <= singleQuoted && t.decodesToValue(n, raw) {
 		return raw
 	}
-	return `"` + t.escaped(double, n.value) + `"`
+	return `"` + t.escape(doubleQuoted, n.value) + `"`
 }
 
 var (
 	// boolOrNumber matches booleans and decimal numbers.
-	literal = regexp.MustCompile(`^(?:true|false|-?(?:0|[1-9]\d{0,17})(?:\.\d+)?)$`)
+	boolOrNumber = regexp.MustCompile(`^(?:true|false|-?(?:0|[1-9]\d{0,17})(?:\.\d+)?)$`)
 	// yaml11NonString matches the scalars that are not strings in YAML 1.1, which Spring reads.
-	oldYAML = regexp.MustCompile(`^(?i:y|n|yes|no|on|off|=|<<|\d{4}-\d\d?-\d\d?(?:[t ]+\d\d?:\d\d:\d\d.*)?|` +
+	yaml11NonString = regexp.MustCompile(`^(?i:y|n|yes|no|on|off|=|<<|\d{4}-\d\d?-\d\d?(?:[t ]+\d\d?:\d\d:\d\d.*)?|` +
 		`[-+]?(?:0x[\da-f_]+|0b[01_]+|(?:\d[\d_]*(?::[0-5]?\d)*(?:\.[\d_]*)?|\.[\d_]+)(?:e[-+]?\d+)?))$`)
 )
 
@@ -183,7 +183,7 @@ func printsAsTyped(raw string) bool {
 }
 
 // decodesToValue reports whether raw, written at the position of n, would be parsed as n.value.
-func (t *tree) means(n *node, raw string) bool {
+func (t *tree) decodesToValue(n *node, raw string) bool {
 	switch {
 	case n.style == block || n.style == cdata:
 		return true // only reparsing the whole text can verify these
@@ -191,12 +191,12 @@ func (t *tree) means(n *node, raw string) bool {
 		return html.UnescapeString(raw) == n.value
 	case n.style == property:
 		return strings.IndexAny(raw, " =:") != 0 && unescaped(raw) == n.value
-	case n.style == plain && n.tag != strTag && literal.MatchString(raw):
+	case n.style == plain && n.tag != strTag && boolOrNumber.MatchString(raw):
 		return t.format == "json" || printsAsTyped(raw)
 	case t.format == "json":
 		var value string
-		return n.style == double && json.Unmarshal([]byte(raw), &value) == nil && value == n.value
-	case n.style == plain && (oldYAML.MatchString(raw) || n.parent.flow && strings.ContainsAny(raw, ",[]{}:?")):
+		return n.style == doubleQuoted && json.Unmarshal([]byte(raw), &value) == nil && value == n.value
+	case n.style == plain && (yaml11NonString.MatchString(raw) || n.parent.flow && strings.ContainsAny(raw, ",[]{}:?")):
 		return false
 	}
 	var doc yaml.Node
@@ -204,22 +204,22 @@ func (t *tree) means(n *node, raw string) bool {
 }
 
 // escape escapes a part of a value for the given style.
-func (t *tree) escaped(s style, value string) string {
+func (t *tree) escape(s style, value string) string {
 	switch s {
-	case single:
+	case singleQuoted:
 		return strings.ReplaceAll(value, "'", "''")
 	case markup:
 		return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "'", "&apos;").Replace(value)
-	case double:
-		return backslashed(value, `"\`, false)
+	case doubleQuoted:
+		return backslashEscape(value, `"\`, false)
 	case property: // keep an ASCII file ASCII, because Java may read it as Latin-1
-		return backslashed(value, `\`, !strings.ContainsFunc(t.text, func(c rune) bool { return c > unicode.MaxASCII }))
+		return backslashEscape(value, `\`, !strings.ContainsFunc(t.text, func(c rune) bool { return c > unicode.MaxASCII }))
 	default:
 		return value
 	}
 }
 
-func backslashed(value, special string, ascii bool) string {
+func backslashEscape(value, special string, ascii bool) string {
 	var b []byte
 	for _, c := range value {
 		switch {

@@ -25,8 +25,8 @@ type style uint8
 
 const (
 	plain style = iota
-	single
-	double
+	singleQuoted
+	doubleQuoted
 	block
 	property
 	markup
@@ -47,30 +47,30 @@ type node struct {
 	value    string // the decoded value
 	gap      string // separator to insert before a new value if the key has none
 
-	parent  *node
-	members []*node
-	flow    bool // the members are written in brackets
-	column  int  // indentation of the members, unless flow is set
-	merges  bool // the mapping has a YAML merge key (<<)
-	tied    bool // unsafe to copy or overwrite, such as an anchor, alias, tagged value or duplicate
+	parent      *node
+	members     []*node
+	flow        bool // the members are written in brackets
+	column      int  // indentation of the members, unless flow is set
+	hasMergeKey bool // the mapping has a YAML merge key (<<)
+	pinned      bool // unsafe to copy or overwrite, such as an anchor, alias, tagged value or duplicate
 
-	id    string // equal for corresponding nodes of a treePair; "" inside a list that is copied whole
-	whole bool   // the node is a list that is copied as one value
+	id        string // equal for corresponding nodes of a treePair; "" inside a list that is copied whole
+	copyWhole bool   // the node is a list that is copied as one value
 }
 
-func (n *node) scalar() bool { return n.style < alias }
+func (n *node) isScalar() bool { return n.style < alias }
 
 // tree holds the nodes of a text in source order. Unlike valuesByPath, it records their offsets, so
 // that one value can be edited without reformatting the rest.
 type tree struct {
 	format, text string
-	bare         string // for JSON, the text with spaces instead of comments
+	uncommented  string // for JSON, the text with spaces instead of comments
 	nodes        []*node
 }
 
 // parse returns the tree of a text, or nil if the text cannot be parsed into keys.
 func parse(format, text string) *tree {
-	read := map[string]func(*tree, int) bool{"yaml": (*tree).yaml, "json": (*tree).json, "properties": (*tree).properties, "xml": (*tree).xml}[format]
+	read := map[string]func(*tree, int) bool{"yaml": (*tree).parseYAML, "json": (*tree).parseJSON, "properties": (*tree).parseProperties, "xml": (*tree).parseXML}[format]
 	t := &tree{format: format, text: text}
 	if read == nil || len(text) > MaxText || !read(t, len(text)-len(strings.TrimPrefix(text, bom))) {
 		return nil
@@ -101,27 +101,27 @@ func (t *tree) until(at int, set string) int {
 
 func (t *tree) lineStart(at int) int { return strings.LastIndexAny(t.text[:at], "\r\n") + 1 }
 
-func element(of *node) string { return of.path + "[" + strconv.Itoa(len(of.members)) + "]" }
+func nextItemPath(of *node) string { return of.path + "[" + strconv.Itoa(len(of.members)) + "]" }
 
 // skipUncommented is like skip, but treats JSON comments as spaces.
-func (t *tree) skipBare(at int, set string) int {
-	return len(t.bare) - len(strings.TrimLeft(t.bare[at:], set))
+func (t *tree) skipUncommented(at int, set string) int {
+	return len(t.uncommented) - len(strings.TrimLeft(t.uncommented[at:], set))
 }
 
-func (t *tree) json(begin int) bool {
-	if t.bare = textfile.BlankJSONComments(t.text); !json.Valid([]byte(t.bare[begin:])) {
+func (t *tree) parseJSON(begin int) bool {
+	if t.uncommented = textfile.BlankJSONComments(t.text); !json.Valid([]byte(t.uncommented[begin:])) {
 		return false
 	}
-	in := json.NewDecoder(strings.NewReader(t.bare[begin:]))
+	in := json.NewDecoder(strings.NewReader(t.uncommented[begin:]))
 	in.UseNumber()
-	return t.jsonValue(func() (json.Token, int, int) {
-		from := t.skipBare(begin+int(in.InputOffset()), spaces+",:")
+	return t.parseJSONValue(func() (json.Token, int, int) {
+		from := t.skipUncommented(begin+int(in.InputOffset()), spaces+",:")
 		token, _ := in.Token() // the text was validated above
 		return token, from, begin + int(in.InputOffset())
 	}, &node{}, 0)
 }
 
-func (t *tree) jsonValue(next func() (token json.Token, from, to int), n *node, depth int) bool {
+func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *node, depth int) bool {
 	var token json.Token
 	if token, n.from, n.to = next(); n.name == "" {
 		n.start = n.from
@@ -131,7 +131,7 @@ func (t *tree) jsonValue(next func() (token json.Token, from, to int), n *node, 
 	}
 	switch v := token.(type) {
 	case string:
-		n.style, n.tag, n.value = double, strTag, v
+		n.style, n.tag, n.value = doubleQuoted, strTag, v
 		return true
 	case json.Delim:
 		if n.style, n.flow = list, true; v == '{' {
@@ -141,14 +141,14 @@ func (t *tree) jsonValue(next func() (token json.Token, from, to int), n *node, 
 		n.value = t.text[n.from:n.to]
 		return true
 	}
-	for end := n.to; !strings.ContainsRune("]}", rune(t.bare[t.skipBare(end, spaces)])); {
-		m := &node{parent: n, path: element(n)}
+	for end := n.to; !strings.ContainsRune("]}", rune(t.uncommented[t.skipUncommented(end, spaces)])); {
+		m := &node{parent: n, path: nextItemPath(n)}
 		if n.style == object {
 			key, from, to := next()
 			name, _ := key.(string)
-			m.path, m.name, m.start = below(n.path, name), t.text[from:to], from
+			m.path, m.name, m.start = joinPath(n.path, name), t.text[from:to], from
 		}
-		if !t.jsonValue(next, m, depth+1) {
+		if !t.parseJSONValue(next, m, depth+1) {
 			return false
 		}
 		end = m.to
@@ -169,7 +169,7 @@ var (
 	propertyEscape = regexp.MustCompile(joint + `|(?:\\u[0-9a-fA-F]{4})+|\\.`)
 )
 
-func (t *tree) properties(begin int) bool {
+func (t *tree) parseProperties(begin int) bool {
 	const between = spaces + "\f"
 	for at := t.skip(begin, between); at < len(t.text); at = t.skip(at, between) {
 		if t.text[at] == '#' || t.text[at] == '!' {
@@ -209,10 +209,10 @@ func unescaped(raw string) string {
 	})
 }
 
-var attribute = regexp.MustCompile(`([^\s=]+)\s*=\s*("[^"]*"|'[^']*')`)
+var xmlAttribute = regexp.MustCompile(`([^\s=]+)\s*=\s*("[^"]*"|'[^']*')`)
 
 // parseXML adds element content under paths such as a.b, and attributes under paths such as a.b@c.
-func (t *tree) xml(begin int) bool {
+func (t *tree) parseXML(begin int) bool {
 	in := xml.NewDecoder(strings.NewReader(t.text[begin:]))
 	in.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // the text is already decoded
 	in.Strict = !strings.Contains(t.text, "<!DOCTYPE")
@@ -225,21 +225,21 @@ func (t *tree) xml(begin int) bool {
 		path, to := open[len(open)-1], begin+int(in.InputOffset())
 		switch v := token.(type) {
 		case xml.StartElement:
-			path = below(path, v.Name.Local)
+			path = joinPath(path, v.Name.Local)
 			open, ok = append(open, path), len(open) <= maxDepth && len(path) <= maxPath
-			for _, m := range attribute.FindAllStringSubmatchIndex(t.text[from:to], -1) {
-				ok = ok && t.markup(path+"@"+t.text[from+m[2]:from+m[3]], from+m[4]+1, from+m[5]-1)
+			for _, m := range xmlAttribute.FindAllStringSubmatchIndex(t.text[from:to], -1) {
+				ok = ok && t.addMarkup(path+"@"+t.text[from+m[2]:from+m[3]], from+m[4]+1, from+m[5]-1)
 			}
 		case xml.EndElement:
 			open = open[:len(open)-1]
 		case xml.CharData:
-			ok = t.characters(path, from, to)
+			ok = t.addCharData(path, from, to)
 		}
 	}
 	return false
 }
 
-func (t *tree) characters(path string, from, to int) bool {
+func (t *tree) addCharData(path string, from, to int) bool {
 	const opens, closes = "<![CDATA[", "]]>"
 	raw := strings.Trim(t.text[from:to], spaces)
 	if strings.HasPrefix(raw, opens) && strings.HasSuffix(raw, closes) {
@@ -247,9 +247,9 @@ func (t *tree) characters(path string, from, to int) bool {
 		return t.add(&node{path: path, start: from, from: from, to: to, style: cdata, tag: strTag, value: t.text[from:to]})
 	}
 	from = t.skip(from, spaces)
-	return raw == "" || t.markup(path, from, from+len(raw))
+	return raw == "" || t.addMarkup(path, from, from+len(raw))
 }
 
-func (t *tree) markup(path string, from, to int) bool {
+func (t *tree) addMarkup(path string, from, to int) bool {
 	return t.add(&node{path: path, start: from, from: from, to: to, style: markup, tag: strTag, value: html.UnescapeString(t.text[from:to])})
 }

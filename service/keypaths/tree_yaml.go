@@ -19,7 +19,7 @@ type yamlReader struct {
 	aliased          map[*yaml.Node]bool
 }
 
-func (t *tree) yaml(begin int) bool {
+func (t *tree) parseYAML(begin int) bool {
 	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}}
 	in := yaml.NewDecoder(strings.NewReader(t.text[begin:]))
 	for i := 1; ; i++ {
@@ -34,23 +34,23 @@ func (t *tree) yaml(begin int) bool {
 		if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
 			continue
 		}
-		if r.noteAliases(&doc); !r.read(doc.Content[0], root, 0) || root.scalar() {
+		if r.collectAliases(&doc); !r.read(doc.Content[0], root, 0) || root.isScalar() {
 			return false
 		}
 	}
 }
 
-func (r *yamlReader) noteAliases(y *yaml.Node) {
+func (r *yamlReader) collectAliases(y *yaml.Node) {
 	if y.Alias != nil {
 		r.aliased[y.Alias] = true
 	}
 	for _, c := range y.Content {
-		r.noteAliases(c)
+		r.collectAliases(c)
 	}
 }
 
 // seek advances the cursor to y and returns its byte offset.
-func (r *yamlReader) offset(y *yaml.Node) int {
+func (r *yamlReader) seek(y *yaml.Node) int {
 	for r.at < len(r.text) && (r.line < y.Line || r.line == y.Line && r.column < y.Column) {
 		c, size := utf8.DecodeRuneInString(r.text[r.at:])
 		r.at, r.column = r.at+size, r.column+1
@@ -63,12 +63,12 @@ func (r *yamlReader) offset(y *yaml.Node) int {
 
 // skipTrivia advances from at past comments, bytes in set, and words that start with a byte in
 // prefixes, such as anchors and tags. It returns the new offset.
-func (r *yamlReader) behind(at int, set, words string) int {
+func (r *yamlReader) skipTrivia(at int, set, prefixes string) int {
 	for at = r.skip(at, set); at < len(r.text); at = r.skip(at, set) {
 		switch c := r.text[at]; {
 		case c == '#':
 			at = r.until(at, "\r\n")
-		case strings.IndexByte(words, c) >= 0:
+		case strings.IndexByte(prefixes, c) >= 0:
 			at = r.until(at, spaces)
 		default:
 			return at
@@ -78,40 +78,40 @@ func (r *yamlReader) behind(at int, set, words string) int {
 }
 
 func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
-	if n.from = r.offset(y); n.name == "" {
+	if n.from = r.seek(y); n.name == "" {
 		n.start = n.from
 	}
-	n.tied = n.tied || r.aliased[y] || y.Style&yaml.TaggedStyle != 0 || n.parent != nil && n.parent.tied
+	n.pinned = n.pinned || r.aliased[y] || y.Style&yaml.TaggedStyle != 0 || n.parent != nil && n.parent.pinned
 	if depth > maxDepth || !r.add(n) {
 		return false
 	}
 	switch y.Kind {
 	case yaml.AliasNode:
-		n.style, n.value, n.tied, n.to = alias, "*"+y.Value, true, n.from+1+len(y.Value)
+		n.style, n.value, n.pinned, n.to = alias, "*"+y.Value, true, n.from+1+len(y.Value)
 		return n.to <= len(r.text)
 	case yaml.ScalarNode:
-		return r.scalar(y, n)
+		return r.readScalar(y, n)
 	default:
-		return r.members(y, n, depth)
+		return r.readMembers(y, n, depth)
 	}
 }
 
-func (r *yamlReader) members(y *yaml.Node, n *node, depth int) bool {
-	n.from = r.behind(n.from, spaces, "&!")
+func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
+	n.from = r.skipTrivia(n.from, spaces, "&!")
 	n.style, n.flow, n.to = list, y.Style&yaml.FlowStyle != 0, n.from+1
 	n.column = len(strings.TrimPrefix(r.text[r.lineStart(n.from):n.from], bom))
 	if y.Kind == yaml.MappingNode {
 		n.style = object
 	}
 	for i := 0; i < len(y.Content); i++ {
-		m := &node{parent: n, path: element(n)}
+		m := &node{parent: n, path: nextItemPath(n)}
 		if n.style == object {
 			key, k := y.Content[i], &node{}
-			if k.from = r.offset(key); key.Kind != yaml.ScalarNode || !r.scalar(key, k) || k.from == k.to {
+			if k.from = r.seek(key); key.Kind != yaml.ScalarNode || !r.readScalar(key, k) || k.from == k.to {
 				return false
 			}
-			m.path, m.name, m.start, m.tied = below(n.path, key.Value), r.text[k.from:k.to], k.from, key.Value == "<<"
-			n.merges, n.column = n.merges || m.tied, key.Column-1
+			m.path, m.name, m.start, m.pinned = joinPath(n.path, key.Value), r.text[k.from:k.to], k.from, key.Value == "<<"
+			n.hasMergeKey, n.column = n.hasMergeKey || m.pinned, key.Column-1
 			i++
 		}
 		if !r.read(y.Content[i], m, depth+1) {
@@ -119,31 +119,31 @@ func (r *yamlReader) members(y *yaml.Node, n *node, depth int) bool {
 		}
 		n.to = m.to
 	}
-	if end := r.behind(min(n.to, len(r.text)), spaces+",", ""); n.flow && end < len(r.text) && strings.IndexByte("]}", r.text[end]) >= 0 {
+	if end := r.skipTrivia(min(n.to, len(r.text)), spaces+",", ""); n.flow && end < len(r.text) && strings.IndexByte("]}", r.text[end]) >= 0 {
 		n.to = end + 1
 	}
 	return n.to <= len(r.text)
 }
 
-func (r *yamlReader) scalar(y *yaml.Node, n *node) bool {
+func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 	n.tag, n.value = y.ShortTag(), y.Value
 	if y.Value == "" && y.Style&^yaml.TaggedStyle == 0 {
-		n.to, n.gap, n.tied = n.from, " ", n.tied || y.Anchor != ""
+		n.to, n.gap, n.pinned = n.from, " ", n.pinned || y.Anchor != ""
 		return true
 	}
-	if n.from = r.behind(n.from, spaces, "&!"); n.from == len(r.text) {
+	if n.from = r.skipTrivia(n.from, spaces, "&!"); n.from == len(r.text) {
 		return false
 	}
 	switch n.to = n.from; {
 	case y.Style&yaml.DoubleQuotedStyle != 0:
-		n.style = double
-		return r.quoted(n, '"')
+		n.style = doubleQuoted
+		return r.scanQuoted(n, '"')
 	case y.Style&yaml.SingleQuotedStyle != 0:
-		n.style = single
-		return r.quoted(n, '\'')
+		n.style = singleQuoted
+		return r.scanQuoted(n, '\'')
 	case y.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
 		n.style, n.to = block, r.until(n.from, "\r\n")
-		n.tied = n.tied || strings.Contains(r.text[n.from:n.to], "#") // replacing the value would drop the header's comment
+		n.pinned = n.pinned || strings.Contains(r.text[n.from:n.to], "#") // replacing the value would drop the header's comment
 	}
 	for word := range strings.FieldsFuncSeq(y.Value, func(c rune) bool { return strings.ContainsRune(spaces, c) }) {
 		at := r.skip(n.to, spaces)
@@ -157,7 +157,7 @@ func (r *yamlReader) scalar(y *yaml.Node, n *node) bool {
 
 // scanQuoted sets n.to to the end of a quoted scalar, and reports whether it found the closing
 // quote.
-func (r *yamlReader) quoted(n *node, quote byte) bool {
+func (r *yamlReader) scanQuoted(n *node, quote byte) bool {
 	for at := n.from + 1; r.text[n.from] == quote && at < len(r.text); at++ {
 		switch {
 		case quote == '"' && r.text[at] == '\\', quote == '\'' && strings.HasPrefix(r.text[at:], "''"):

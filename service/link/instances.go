@@ -27,19 +27,19 @@ type Registry interface {
 }
 
 // inventory classifies the ephemeral instances of one side.
-type census struct {
-	own     map[transfer.Key]Instance // selected, healthy instances that the side's own clients registered
-	mirrors map[transfer.Key]Instance // selected mirrors of the other side's instances
-	strays  map[transfer.Key]Instance // mirrors that the rules do not select; they may belong to another link
-	others  map[transfer.Key]bool     // like own, but not selected by the rules
-	unseen  []Difference
+type inventory struct {
+	own               map[transfer.Key]Instance // selected, healthy instances that the side's own clients registered
+	mirrors           map[transfer.Key]Instance // selected mirrors of the other side's instances
+	unselectedMirrors map[transfer.Key]Instance // mirrors that the rules do not select; they may belong to another link
+	unselectedOwn     map[transfer.Key]bool     // like own, but not selected by the rules
+	unlisted          []Difference
 }
 
 // mirrorStep is an instance difference and the call that fixes it. do is nil if the fix must wait.
-type step struct {
-	in  Instance
-	do  func(context.Context, Instance) error
-	why string
+type mirrorStep struct {
+	in     Instance
+	do     func(context.Context, Instance) error
+	reason string
 }
 
 // mirrorer mirrors ephemeral instances. It recognizes its mirrors by their origin metadata and from
@@ -47,137 +47,137 @@ type step struct {
 type mirrorer struct {
 	*Link
 
-	spaces  []string
-	heard   [2]time.Time                  // time of the last successful listing
-	renewed [2]time.Time                  // time of the last mirror heartbeats
-	orphans [2]map[transfer.Key]time.Time // for each stale mirror, when it was first found stale
-	mine    [2]map[transfer.Key]bool      // the mirrors that this link manages, as recorded in the state file
+	namespaceIDs []string
+	listedAt     [2]time.Time                  // time of the last successful listing
+	renewedAt    [2]time.Time                  // time of the last mirror heartbeats
+	staleSince   [2]map[transfer.Key]time.Time // for each stale mirror, when it was first found stale
+	managed      [2]map[transfer.Key]bool      // the mirrors that this link manages, as recorded in the state file
 }
 
 func newMirrorer(l *Link) *mirrorer {
-	return &mirrorer{Link: l, heard: [2]time.Time{time.Now(), time.Now()}}
+	return &mirrorer{Link: l, listedAt: [2]time.Time{time.Now(), time.Now()}}
 }
 
-func (m *mirrorer) round(ctx context.Context) outcome {
-	out := outcome{began: time.Now(), equal: map[transfer.Kind]int{}, providers: map[string]int{}}
-	if out.err = m.recall(); out.err != nil {
+func (m *mirrorer) runRound(ctx context.Context) roundResult {
+	out := roundResult{start: time.Now(), equal: map[transfer.Kind]int{}, providers: map[string]int{}}
+	if out.err = m.loadManaged(); out.err != nil {
 		return out
 	}
-	spaces, errs := m.namespaces(ctx, m.spaces)
-	m.spaces = m.withMine(spaces)
-	found, failed := both(m.Link, func(i int) (*census, error) {
+	spaces, errs := m.namespaces(ctx, m.namespaceIDs)
+	m.namespaceIDs = m.withManagedNamespaces(spaces)
+	found, failed := callBoth(m.Link, func(i int) (*inventory, error) {
 		if errs[i] != nil {
 			return nil, errs[i]
 		}
-		return m.list(ctx, i)
+		return m.takeInventory(ctx, i)
 	})
 	out.err = cmp.Or(errs[from], errs[to], failed[from], failed[to])
-	for side, here := range found {
-		if here == nil {
-			m.orphans[side] = nil
+	for side, local := range found {
+		if local == nil {
+			m.staleSince[side] = nil
 			continue
 		}
-		out.providers[m.sides[side].Name] = len(here.own)
-		out.differences = append(out.differences, here.unseen...)
-		steps, same := m.plan(side, here, found[1-side])
-		if err := m.remember(side, here, steps); err != nil {
+		out.providers[m.sides[side].Name] = len(local.own)
+		out.differences = append(out.differences, local.unlisted...)
+		steps, same := m.plan(side, local, found[1-side])
+		if err := m.saveManaged(side, local, steps); err != nil {
 			out.err = err
 			return out
 		}
 		out.equal[transfer.Ephemeral] += same
-		out.err = cmp.Or(out.err, m.apply(ctx, side, here, steps))
+		out.err = cmp.Or(out.err, m.apply(ctx, side, local, steps))
 		for _, s := range steps {
-			out.differences = append(out.differences, Difference{s.in.Key.String(), s.why})
+			out.differences = append(out.differences, Difference{s.in.Key.String(), s.reason})
 		}
 	}
 	return out
 }
 
-func (m *mirrorer) list(ctx context.Context, side int) (*census, error) {
-	all, unseen, err := m.instances(ctx, m.sides[side], m.spaces)
+func (m *mirrorer) takeInventory(ctx context.Context, side int) (*inventory, error) {
+	all, unlisted, err := m.listInstances(ctx, m.sides[side], m.namespaceIDs)
 	if err != nil {
 		return nil, err
 	}
-	c := &census{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, strays: map[transfer.Key]Instance{}, others: map[transfer.Key]bool{}, unseen: unseen}
+	c := &inventory{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, unselectedMirrors: map[transfer.Key]Instance{}, unselectedOwn: map[transfer.Key]bool{}, unlisted: unlisted}
 	for _, in := range all {
-		in = m.remarked(side, in)
+		in = m.restoreOrigin(side, in)
 		mirror, selected := in.Metadata[naming.MetaOrigin] == m.sides[1-side].Name, m.rules.selects(in.Key)
 		switch {
 		case in.Key.Kind != transfer.Ephemeral:
-		case mirror && selected && m.feeds(side):
+		case mirror && selected && m.mirrorsTo(side):
 			c.mirrors[in.Key] = in
 		case mirror:
-			c.strays[in.Key] = in
+			c.unselectedMirrors[in.Key] = in
 		case in.Metadata[naming.MetaOrigin] != "" || !in.Healthy:
 		case selected:
 			c.own[in.Key] = in
 		default:
-			c.others[in.Key] = true
+			c.unselectedOwn[in.Key] = true
 		}
 	}
-	m.heard[side] = time.Now()
+	m.listedAt[side] = time.Now()
 	return c, nil
 }
 
 // mirrorOf returns the mirror of an instance. Long heartbeat timeouts keep the mirror registered if
 // this process dies.
 func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
-	meta, timeout := map[string]string{}, m.timeout()
+	meta, timeout := map[string]string{}, m.timeoutMillis()
 	maps.Copy(meta, in.Metadata)
-	meta[naming.MetaOrigin], meta[beatTimeout], meta[deleteTimeout] = m.sides[origin].Name, timeout, timeout
+	meta[naming.MetaOrigin], meta[beatTimeoutKey], meta[deleteTimeoutKey] = m.sides[origin].Name, timeout, timeout
 	in.Metadata = meta
 	return in
 }
 
 // plan returns the steps that update the mirrors on a side, and the number of mirrors that are up
 // to date. origin is nil if the other side did not respond.
-func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int) {
+func (m *mirrorer) plan(side int, local, origin *inventory) (steps []*mirrorStep, same int) {
 	if origin == nil {
-		if time.Since(m.heard[1-side]) < m.rules.Hold {
-			m.orphans[side] = nil
+		if time.Since(m.listedAt[1-side]) < m.rules.Hold {
+			m.staleSince[side] = nil
 			return nil, 0
 		}
-		origin = &census{}
+		origin = &inventory{}
 	}
-	stale := maps.Clone(here.mirrors)
-	for k, in := range here.strays { // remove our own, and any whose original no longer exists
-		if m.mine[side][k] || m.feeds(side) && origin.others != nil && !origin.others[k] {
+	stale := maps.Clone(local.mirrors)
+	for k, in := range local.unselectedMirrors { // remove our own, and any whose original no longer exists
+		if m.managed[side][k] || m.mirrorsTo(side) && origin.unselectedOwn != nil && !origin.unselectedOwn[k] {
 			stale[k] = in
 		}
 	}
 	served := map[transfer.Key]bool{} // services that have an instance on this side other than stale mirrors
-	for k, in := range here.own {
+	for k, in := range local.own {
 		if in.Enabled {
 			served[k.As(transfer.Service, "")] = true
 		}
 	}
 	for k, in := range origin.own {
-		if _, moved := here.own[k]; moved || !in.Enabled || !m.feeds(side) {
+		if _, moved := local.own[k]; moved || !in.Enabled || !m.mirrorsTo(side) {
 			continue
 		}
 		delete(stale, k)
-		want, has := m.mirrorOf(in, 1-side), here.mirrors[k]
+		want, has := m.mirrorOf(in, 1-side), local.mirrors[k]
 		if has.Healthy && has.Enabled && float32(has.Weight) == float32(want.Weight) && maps.Equal(has.Metadata, want.Metadata) { // r-nacos stores weights as float32
 			served[k.As(transfer.Service, "")] = true
 			same++
 			continue
 		}
-		steps = append(steps, &step{want, m.sides[side].Registry.Register, "mirror is missing or does not match the instance on " + m.sides[1-side].Name})
+		steps = append(steps, &mirrorStep{want, m.sides[side].Registry.Register, "mirror is missing or does not match the instance on " + m.sides[1-side].Name})
 	}
-	return append(steps, m.retire(side, stale, served)...), same
+	return append(steps, m.planRemovals(side, stale, served)...), same
 }
 
 // planRemovals removes a mirror once it is stale in two consecutive listings. The last mirrors of a
 // service wait for the grace period, because a restarted server is empty until its clients
 // reconnect.
-func (m *mirrorer) retire(side int, stale map[transfer.Key]Instance, served map[transfer.Key]bool) (steps []*step) {
+func (m *mirrorer) planRemovals(side int, stale map[transfer.Key]Instance, served map[transfer.Key]bool) (steps []*mirrorStep) {
 	orphans := map[transfer.Key]time.Time{}
 	for k, in := range stale {
-		s := &step{in: in, why: "original instance no longer exists on " + m.sides[1-side].Name}
-		if !m.rules.selects(k) || !m.feeds(side) {
-			s.why = "mirror is no longer selected for replication"
+		s := &mirrorStep{in: in, reason: "original instance no longer exists on " + m.sides[1-side].Name}
+		if !m.rules.selects(k) || !m.mirrorsTo(side) {
+			s.reason = "mirror is no longer selected for replication"
 		}
-		since, again := m.orphans[side][k]
+		since, again := m.staleSince[side][k]
 		if !again {
 			since = time.Now()
 		} else if served[k.As(transfer.Service, "")] || time.Since(since) >= m.rules.Grace {
@@ -185,35 +185,35 @@ func (m *mirrorer) retire(side int, stale map[transfer.Key]Instance, served map[
 		}
 		orphans[k], steps = since, append(steps, s)
 	}
-	m.orphans[side] = orphans
+	m.staleSince[side] = orphans
 	return steps
 }
 
 // apply executes the steps on a side, and sends heartbeats for the side's other mirrors if they are
 // due.
-func (m *mirrorer) apply(ctx context.Context, side int, here *census, steps []*step) error {
+func (m *mirrorer) apply(ctx context.Context, side int, local *inventory, steps []*mirrorStep) error {
 	if m.state == nil {
 		return nil
 	}
-	dst, others := m.sides[side], maps.Clone(here.mirrors)
-	var due []*step
+	dst, others := m.sides[side], maps.Clone(local.mirrors)
+	var due []*mirrorStep
 	for _, s := range steps {
 		if s.do != nil {
 			due = append(due, s)
 			delete(others, s.in.Key)
-			m.count(&m.status.Writes)
+			m.increment(&m.status.Writes)
 		}
 	}
-	if time.Since(m.renewed[side]) >= dst.Beat {
-		m.renewed[side] = time.Now()
+	if time.Since(m.renewedAt[side]) >= dst.Beat {
+		m.renewedAt[side] = time.Now()
 		for _, in := range others {
-			due = append(due, &step{in: in, do: dst.Registry.Renew})
+			due = append(due, &mirrorStep{in: in, do: dst.Registry.Renew})
 		}
 	}
-	return each(ctx, due, func(s *step) error {
+	return forEachParallel(ctx, due, func(s *mirrorStep) error {
 		err := s.do(ctx, s.in)
 		if err != nil {
-			s.why = dst.Name + ": " + err.Error()
+			s.reason = dst.Name + ": " + err.Error()
 		}
 		return err
 	})

@@ -8,15 +8,15 @@ import (
 )
 
 // replicatedKinds returns the durable kinds that the link replicates.
-func (l *Link) kinds() []transfer.Kind {
+func (l *Link) replicatedKinds() []transfer.Kind {
 	return slices.DeleteFunc(append(transfer.Durable(), transfer.Governing), func(k transfer.Kind) bool {
-		return l.rules.selection(k) == nil || !slices.Contains(l.sides[from].Kinds, k) || l.obstacle(k) != ""
+		return l.rules.selection(k) == nil || !slices.Contains(l.sides[from].Kinds, k) || l.unsupportedReason(k) != ""
 	})
 }
 
 // unsupportedReason returns the reason why a kind of the source cannot be replicated, or "" if it
 // can.
-func (l *Link) obstacle(k transfer.Kind) string {
+func (l *Link) unsupportedReason(k transfer.Kind) string {
 	const accounts = "users, roles and permissions: "
 	switch src, dst := l.sides[from], l.sides[to]; {
 	case k.IsAccount() && !dst.Pharos:
@@ -40,8 +40,8 @@ func (l *Link) Limits() []string {
 	src, dst := l.sides[from], l.sides[to]
 	all := slices.Clone(src.Limits)
 	for _, k := range src.Kinds {
-		if why := l.obstacle(k); why != "" && l.rules.selection(k) != nil && !slices.Contains(all, why) {
-			all = append(all, why)
+		if reason := l.unsupportedReason(k); reason != "" && l.rules.selection(k) != nil && !slices.Contains(all, reason) {
+			all = append(all, reason)
 		}
 	}
 	if dst.BetaOnly && !src.BetaOnly {

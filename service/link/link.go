@@ -68,7 +68,7 @@ const (
 )
 
 // maxParallel limits the number of records that are processed concurrently.
-const parallel = 8
+const maxParallel = 8
 
 // Link synchronizes two sides.
 type Link struct {
@@ -77,9 +77,9 @@ type Link struct {
 	state *State // nil in compare-only mode
 	log   *slog.Logger
 
-	mu     sync.Mutex // guards the following fields
-	status Status
-	parts  [2]outcome // latest results for records (0) and instances (1)
+	mu      sync.Mutex // guards the following fields
+	status  Status
+	results [2]roundResult // latest results for records (0) and instances (1)
 }
 
 // New returns a Link. If state is nil, the link only compares and never writes.
@@ -93,46 +93,46 @@ func (l *Link) Once(ctx context.Context) error {
 	const rounds = 10 // a source that keeps changing must not keep the command running
 	m := newMerger(l)
 	for range rounds {
-		out := m.round(ctx)
-		if l.publish(0, out); out.err != nil {
+		out := m.runRound(ctx)
+		if l.recordResult(0, out); out.err != nil {
 			return out.err
 		}
-		if !out.again {
+		if !out.wrote {
 			break
 		}
-		pause(ctx, l.rules.Interval/10)
+		sleep(ctx, l.rules.Interval/10)
 	}
-	round := newMirrorer(l).round
-	if !l.mirrors() {
-		round = l.survey
+	round := newMirrorer(l).runRound
+	if !l.isMirroring() {
+		round = l.checkUnlisted
 	}
 	out := round(ctx)
-	l.publish(1, out)
+	l.recordResult(1, out)
 	return out.err
 }
 
 // Run syncs continuously until ctx is canceled. It leaves mirrors registered, so that callers do
 // not notice a restart.
 func (l *Link) Run(ctx context.Context) {
-	rounds := []func(context.Context) outcome{newMerger(l).round}
-	if l.mirrors() { // a separate loop, so that a long copy does not delay instances
-		rounds = append(rounds, newMirrorer(l).round)
+	rounds := []func(context.Context) roundResult{newMerger(l).runRound}
+	if l.isMirroring() { // a separate loop, so that a long copy does not delay instances
+		rounds = append(rounds, newMirrorer(l).runRound)
 	}
 	var wg sync.WaitGroup
 	for part, round := range rounds {
 		wg.Go(func() {
 			for out := round(ctx); ctx.Err() == nil; out = round(ctx) {
-				if l.publish(part, out) {
+				if l.recordResult(part, out) {
 					l.logStatus()
 				}
-				pause(ctx, max(l.rules.Interval, out.rest))
+				sleep(ctx, max(l.rules.Interval, out.minPause))
 			}
 		})
 	}
 	wg.Wait()
 }
 
-func (l *Link) mirrors() bool {
+func (l *Link) isMirroring() bool {
 	return l.rules.Mirror && l.rules.Services != nil && l.sides[from].Registry != nil && l.sides[to].Registry != nil
 }
 
@@ -142,18 +142,18 @@ func (l *Link) namespaces(ctx context.Context, known []string) ([]string, [2]err
 	if len(l.rules.Namespaces) > 0 {
 		return l.rules.Namespaces, [2]error{}
 	}
-	found, errs := both(l, func(i int) ([]string, error) { return l.sides[i].Namespaces(ctx) })
+	found, errs := callBoth(l, func(i int) ([]string, error) { return l.sides[i].Namespaces(ctx) })
 	all := slices.Concat([]string{""}, known, found[from], found[to])
 	slices.Sort(all)
 	return slices.Compact(all), errs
 }
 
 // callBoth calls fetch for both sides concurrently, and prefixes each error with the side's name.
-func both[T any](l *Link, ask func(side int) (T, error)) (out [2]T, errs [2]error) {
+func callBoth[T any](l *Link, fetch func(side int) (T, error)) (out [2]T, errs [2]error) {
 	var wg sync.WaitGroup
 	for i, s := range l.sides {
 		wg.Go(func() {
-			if out[i], errs[i] = ask(i); errs[i] != nil {
+			if out[i], errs[i] = fetch(i); errs[i] != nil {
 				errs[i] = fmt.Errorf("%s: %w", s.Name, errs[i])
 			}
 		})
@@ -164,9 +164,9 @@ func both[T any](l *Link, ask func(side int) (T, error)) (out [2]T, errs [2]erro
 
 // forEachParallel calls do for all items concurrently. It stops at ErrDown or when ctx is canceled,
 // and ignores other errors.
-func each[T any](ctx context.Context, items []T, do func(T) error) error {
+func forEachParallel[T any](ctx context.Context, items []T, do func(T) error) error {
 	g, running := errgroup.WithContext(ctx)
-	g.SetLimit(parallel)
+	g.SetLimit(maxParallel)
 	for _, item := range items {
 		g.Go(func() error {
 			if running.Err() != nil {
@@ -181,7 +181,7 @@ func each[T any](ctx context.Context, items []T, do func(T) error) error {
 	return g.Wait()
 }
 
-func pause(ctx context.Context, d time.Duration) {
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):

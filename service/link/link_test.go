@@ -19,12 +19,12 @@ import (
 )
 
 // fakeServer is an in-memory server with injectable faults. Tests modify it between rounds.
-type memory struct {
+type fakeServer struct {
 	mu        sync.Mutex // guards the maps
 	configs   map[string]string
 	instances map[transfer.Key]Instance
 
-	down, emptyList, emptyRead, lostAnswer, lostWrite bool
+	down, emptyList, emptyRead, lostResponse, lostWrite bool
 }
 
 func failIf(b bool) error {
@@ -34,11 +34,13 @@ func failIf(b bool) error {
 	return nil
 }
 
-func (m *memory) Namespaces(context.Context) ([]string, error) { return nil, failIf(m.down) }
+func (m *fakeServer) Namespaces(context.Context) ([]string, error) { return nil, failIf(m.down) }
 
-func (m *memory) History(context.Context, transfer.Key) ([]transfer.Version, error) { return nil, nil }
+func (m *fakeServer) History(context.Context, transfer.Key) ([]transfer.Version, error) {
+	return nil, nil
+}
 
-func (m *memory) List(context.Context, []string, []transfer.Kind) (all []transfer.Entry, _ error) {
+func (m *fakeServer) List(context.Context, []string, []transfer.Kind) (all []transfer.Entry, _ error) {
 	for name, v := range m.configs {
 		if !m.emptyList {
 			all = append(all, transfer.Entry{Key: transfer.Key{Kind: transfer.Config, Group: "G", Name: name}, Stamp: v})
@@ -47,7 +49,7 @@ func (m *memory) List(context.Context, []string, []transfer.Kind) (all []transfe
 	return all, nil
 }
 
-func (m *memory) Get(_ context.Context, k transfer.Key) (r transfer.Record, _ error) {
+func (m *fakeServer) Get(_ context.Context, k transfer.Key) (r transfer.Record, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if v, ok := m.configs[k.Name]; ok && !m.emptyRead {
@@ -56,7 +58,7 @@ func (m *memory) Get(_ context.Context, k transfer.Key) (r transfer.Record, _ er
 	return r, nil
 }
 
-func (m *memory) set(name, v string) {
+func (m *fakeServer) set(name, v string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.configs[name] = v; v == "" {
@@ -64,41 +66,41 @@ func (m *memory) set(name, v string) {
 	}
 }
 
-func (m *memory) put(_ context.Context, c transfer.Change) error {
+func (m *fakeServer) put(_ context.Context, c transfer.Change) error {
 	if !m.lostWrite {
 		m.set(c.Key.Name, c.Record["content"])
 	}
-	return failIf(m.lostAnswer)
+	return failIf(m.lostResponse)
 }
 
-func (m *memory) Instances(context.Context, string) ([]Instance, error) {
+func (m *fakeServer) Instances(context.Context, string) ([]Instance, error) {
 	return slices.Collect(maps.Values(m.instances)), nil
 }
 
-func (m *memory) Register(_ context.Context, in Instance) error {
+func (m *fakeServer) Register(_ context.Context, in Instance) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.instances[in.Key] = in
 	return nil
 }
 
-func (m *memory) Deregister(_ context.Context, in Instance) error {
+func (m *fakeServer) Deregister(_ context.Context, in Instance) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.instances, in.Key)
 	return nil
 }
 
-func (m *memory) Renew(context.Context, Instance) error { return nil }
+func (m *fakeServer) Renew(context.Context, Instance) error { return nil }
 
-type pair struct {
+type fixture struct {
 	*Link
 
 	t    *testing.T
-	a, b *memory
+	a, b *fakeServer
 }
 
-func linked(t *testing.T, direction, conflict string, fn func(pair)) {
+func withLink(t *testing.T, direction, conflict string, fn func(fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		state, err := OpenState(filepath.Join(t.TempDir(), "state"), "a", "b")
@@ -107,21 +109,21 @@ func linked(t *testing.T, direction, conflict string, fn func(pair)) {
 		}
 		defer func() { _ = state.Close() }()
 		state.db.NoSync = true
-		side := func(name string) (*memory, *Side) {
-			m := &memory{configs: map[string]string{}, instances: map[transfer.Key]Instance{}}
+		side := func(name string) (*fakeServer, *Side) {
+			m := &fakeServer{configs: map[string]string{}, instances: map[transfer.Key]Instance{}}
 			return m, &Side{Source: m, Name: name, Put: m.put, Registry: m, Kinds: transfer.Durable()}
 		}
 		rules := Defaults()
 		rules.Configs, rules.Services, rules.Conflict = &Selection{Direction: direction}, &Selection{Direction: direction}, conflict
 		a, source := side("a")
 		b, target := side("b")
-		fn(pair{New(source, target, rules, state, slog.New(slog.DiscardHandler)), t, a, b})
+		fn(fixture{New(source, target, rules, state, slog.New(slog.DiscardHandler)), t, a, b})
 	})
 }
 
 // syncAndExpect runs the link as a new process would, and checks "x on a|x on b|number of
 // differences".
-func (p pair) settles(want string) {
+func (p fixture) syncAndExpect(want string) {
 	p.t.Helper()
 	_ = p.Once(p.t.Context())
 	if got := fmt.Sprintf("%s|%s|%d", p.a.configs["x"], p.b.configs["x"], len(p.Status().Differences)); got != want {
@@ -148,54 +150,54 @@ func TestMerge(t *testing.T) {
 		{Forward, Manual, "1", "", "1", "||0"},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
-			linked(t, c.direction, c.conflict, func(p pair) {
+			withLink(t, c.direction, c.conflict, func(p fixture) {
 				p.a.set("x", c.base)
-				p.settles(c.base + "|" + c.base + "|0")
+				p.syncAndExpect(c.base + "|" + c.base + "|0")
 				p.a.set("x", c.a)
 				p.b.set("x", c.b)
-				p.settles(c.want)
+				p.syncAndExpect(c.want)
 			})
 		})
 	}
 }
 
-func TestFaultsAreNoDeletions(t *testing.T) {
-	linked(t, Both, ToWins, func(p pair) {
+func TestFaultsAreNotDeletions(t *testing.T) {
+	withLink(t, Both, ToWins, func(p fixture) {
 		p.a.set("x", "1")
 		p.b.lostWrite = true
-		p.settles("1||1")
+		p.syncAndExpect("1||1")
 		p.b.lostWrite = false
-		p.settles("1|1|0")
+		p.syncAndExpect("1|1|0")
 		p.a.down = true
-		p.settles("1|1|0")
+		p.syncAndExpect("1|1|0")
 		p.a.down, p.a.emptyList = false, true
-		p.settles("1|1|0")
+		p.syncAndExpect("1|1|0")
 		p.a.emptyList, p.a.emptyRead = false, true
-		p.settles("1|1|1")
+		p.syncAndExpect("1|1|1")
 	})
 }
 
-func TestALostAnswerResurrectsNothing(t *testing.T) {
-	linked(t, Both, ToWins, func(p pair) {
+func TestLostResponseResurrectsNothing(t *testing.T) {
+	withLink(t, Both, ToWins, func(p fixture) {
 		p.a.set("x", "1")
-		p.b.lostAnswer = true
-		p.settles("1|1|0")
+		p.b.lostResponse = true
+		p.syncAndExpect("1|1|0")
 		p.a.set("x", "")
-		p.b.lostAnswer = false
-		p.settles("||0")
+		p.b.lostResponse = false
+		p.syncAndExpect("||0")
 	})
 }
 
 func TestAWipedServerDeletesNothing(t *testing.T) {
-	linked(t, Both, FromWins, func(p pair) {
+	withLink(t, Both, FromWins, func(p fixture) {
 		p.a.configs = map[string]string{"x": "1", "y": "1", "z": "1"}
-		p.settles("1|1|0")
+		p.syncAndExpect("1|1|0")
 		clear(p.a.configs)
-		p.settles("|1|3")
+		p.syncAndExpect("|1|3")
 		p.a.set("y", "1")
-		p.settles("|1|2") // deletions on hold stay on hold
+		p.syncAndExpect("|1|2") // deletions on hold stay on hold
 		p.rules.MaxDeletions = 3
-		p.settles("||0")
+		p.syncAndExpect("||0")
 	})
 }
 
@@ -203,13 +205,13 @@ func TestAWipedServerDeletesNothing(t *testing.T) {
 // other side.
 func TestRandomFaults(t *testing.T) {
 	for seed := range uint64(4) {
-		linked(t, Both, Manual, func(p pair) {
+		withLink(t, Both, Manual, func(p fixture) {
 			p.rules.MaxDeletions = 10
 			r, m, want := rand.New(rand.NewPCG(seed, 0)), newMerger(p.Link), map[string]string{}
 			for step := range 100 {
-				for i, s := range []*memory{p.a, p.b} {
+				for i, s := range []*fakeServer{p.a, p.b} {
 					fault := r.IntN(8)
-					s.down, s.emptyList, s.lostAnswer, s.lostWrite = fault == 0, fault == 1, fault == 2, fault == 3
+					s.down, s.emptyList, s.lostResponse, s.lostWrite = fault == 0, fault == 1, fault == 2, fault == 3
 					name := fmt.Sprint(i, r.IntN(2))
 					if s.configs[name] != want[name] {
 						p.t.Fatalf("seed %d, step %d: %s is %q, want %q", seed, step, name, s.configs[name], want[name])
@@ -217,12 +219,12 @@ func TestRandomFaults(t *testing.T) {
 					want[name] = []string{"", "1", "2"}[r.IntN(3)]
 					s.set(name, want[name])
 				}
-				if m.round(p.t.Context()); r.IntN(4) == 0 {
+				if m.runRound(p.t.Context()); r.IntN(4) == 0 {
 					m = newMerger(p.Link)
 				}
 			}
-			*p.a, *p.b = memory{configs: p.a.configs}, memory{configs: p.b.configs}
-			p.settles("||0")
+			*p.a, *p.b = fakeServer{configs: p.a.configs}, fakeServer{configs: p.b.configs}
+			p.syncAndExpect("||0")
 			if maps.DeleteFunc(want, func(_, v string) bool { return v == "" }); !maps.Equal(p.a.configs, want) || !maps.Equal(p.b.configs, want) {
 				p.t.Errorf("seed %d: %v and %v, want %v", seed, p.a.configs, p.b.configs, want)
 			}
@@ -231,12 +233,12 @@ func TestRandomFaults(t *testing.T) {
 }
 
 func TestMirrors(t *testing.T) {
-	linked(t, Both, Manual, func(p pair) {
+	withLink(t, Both, Manual, func(p fixture) {
 		m := newMirrorer(p.Link)
 		after := func(d time.Duration, what string, a, b int) {
 			p.t.Helper()
 			faketime.Pass(d)
-			if m.round(p.t.Context()); len(p.a.instances) != a || len(p.b.instances) != b {
+			if m.runRound(p.t.Context()); len(p.a.instances) != a || len(p.b.instances) != b {
 				p.t.Fatalf("%s: %v and %v", what, p.a.instances, p.b.instances)
 			}
 		}
@@ -266,47 +268,47 @@ func TestMirrors(t *testing.T) {
 	})
 }
 
-func TestAnotherStoreDeletesNothing(t *testing.T) {
+func TestReplacedStoreDeletesNothing(t *testing.T) {
 	for _, limit := range []int{0, 1, 100} { // a limit that was set earlier does not confirm the deletions
-		linked(t, Both, FromWins, func(p pair) {
+		withLink(t, Both, FromWins, func(p fixture) {
 			id := persistence.Identity{Embedded: "log", Rows: "first"}
 			p.rules.MaxDeletions, p.sides[from].Identity = limit, func() persistence.Identity { return id }
 			p.a.configs = map[string]string{"x": "1", "y": "1", "z": "1"}
-			p.settles("1|1|0")
+			p.syncAndExpect("1|1|0")
 			id = persistence.Identity{} // an older node reports no identity
-			p.settles("1|1|0")
+			p.syncAndExpect("1|1|0")
 			id.Rows = "second"
 			p.a.set("x", "")
-			p.settles("|1|1")
-			p.settles("|1|1")
+			p.syncAndExpect("|1|1")
+			p.syncAndExpect("|1|1")
 			if limit != 1 {
 				p.a.set("y", "") // the new store had y, so this is a real deletion
-				p.settles("|1|1")
+				p.syncAndExpect("|1|1")
 			}
 			p.rules.MaxDeletions = 2
-			p.settles("||0")
+			p.syncAndExpect("||0")
 		})
 	}
 }
 
-func TestATypeThatASideCannotKeep(t *testing.T) {
-	linked(t, Both, Manual, func(p pair) {
+func TestUnsupportedTOMLTypeIsPreserved(t *testing.T) {
+	withLink(t, Both, Manual, func(p fixture) {
 		p.sides[from].NoTOML = true
-		m, now := newMerger(p.Link), [2]transfer.Record{{"content": "1", "type": "text"}, {"content": "1", "type": "toml"}}
-		c, err := m.change(p.t.Context(), transfer.Key{Kind: transfer.Config}, now, from)
-		if err != nil || c.Record["type"] != "toml" || m.digest(now[from]) != m.digest(now[to]) {
+		m, current := newMerger(p.Link), [2]transfer.Record{{"content": "1", "type": "text"}, {"content": "1", "type": "toml"}}
+		c, err := m.buildChange(p.t.Context(), transfer.Key{Kind: transfer.Config}, current, from)
+		if err != nil || c.Record["type"] != "toml" || m.digest(current[from]) != m.digest(current[to]) {
 			p.t.Errorf("it differs, or is lost: %+v, %v", c, err)
 		}
 	})
 }
 
-func TestALinkKnowsItsMirrors(t *testing.T) {
-	linked(t, Both, Manual, func(p pair) {
+func TestLinkRecognizesItsMirrors(t *testing.T) {
+	withLink(t, Both, Manual, func(p fixture) {
 		restart := func(what string, a, b int) {
 			p.t.Helper()
 			m := newMirrorer(p.Link)
 			for range 3 {
-				m.round(p.t.Context())
+				m.runRound(p.t.Context())
 				faketime.Pass(p.rules.Grace)
 			}
 			if len(p.a.instances) != a || len(p.b.instances) != b {

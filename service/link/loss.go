@@ -11,14 +11,14 @@ import (
 // checkIdentity detects that a side's data store was replaced, and puts deletions of its records on
 // hold: a record that the new store lacks was lost, not deleted. An empty identity, which occurs
 // during a rolling upgrade, is ignored.
-func (m *merger) identify(side *Side) error {
+func (m *merger) checkIdentity(side *Side) error {
 	if m.state == nil || side.Identity == nil {
 		return nil
 	}
 	old, err := m.state.identity(side.Name)
-	said := side.Identity()
-	now := persistence.Identity{Embedded: cmp.Or(said.Embedded, old.Embedded), Rows: cmp.Or(said.Rows, old.Rows)}
-	if err != nil || now == old {
+	reported := side.Identity()
+	current := persistence.Identity{Embedded: cmp.Or(reported.Embedded, old.Embedded), Rows: cmp.Or(reported.Rows, old.Rows)}
+	if err != nil || current == old {
 		return err
 	}
 	stored, err := m.state.load() // includes records that the current rules do not select
@@ -27,18 +27,18 @@ func (m *merger) identify(side *Side) error {
 	}
 	var doubtful []*item
 	for k, it := range stored {
-		if was := storeOf(k, old); was != "" && was != storeOf(k, now) {
+		if oldStore := storeOf(k, old); oldStore != "" && oldStore != storeOf(k, current) {
 			it = cmp.Or(m.items[k], it)
-			it.verdict, doubtful = unsettled, append(doubtful, it)
+			it.verdict, doubtful = unresolved, append(doubtful, it)
 		}
 	}
 	if len(doubtful) > 0 {
 		m.log.Warn("server's data store was replaced; deletions of records missing from it are on hold until confirmed with --max-deletions", "side", side.Name)
 	}
-	if err := m.state.hold(doubtful, hold{true, m.rules.MaxDeletions}); err != nil {
+	if err := m.state.addHolds(doubtful, hold{true, m.rules.MaxDeletions}); err != nil {
 		return err
 	}
-	return m.state.setIdentity(side.Name, now)
+	return m.state.setIdentity(side.Name, current)
 }
 
 func storeOf(k transfer.Key, id persistence.Identity) string {
@@ -50,14 +50,14 @@ func storeOf(k transfer.Key, id persistence.Identity) string {
 
 // missingItems returns the items that a side has lost or deleted, and whether no other synced
 // records remain.
-func (m *merger) missing() (all []*item, emptied bool) {
+func (m *merger) missingItems() (all []*item, emptied bool) {
 	emptied = true
 	for k, it := range m.items {
 		switch listed := it.stamps[from] != "" && it.stamps[to] != ""; {
-		case it.verdict == doomed:
+		case it.verdict == pendingDeletion:
 			all = append(all, it)
 		case it.Base == "" || k.Kind.IsSetting():
-		case !listed && it.verdict == unsettled: // count failed reads too, or a large loss could pass the limit in small batches
+		case !listed && it.verdict == unresolved: // count failed reads too, or a large loss could pass the limit in small batches
 			all = append(all, it)
 		case listed && !k.Kind.IsAccount(): // accounts do not count, because a new server also has an administrator
 			emptied = false
@@ -68,18 +68,18 @@ func (m *merger) missing() (all []*item, emptied bool) {
 
 // allowedDeletions returns the pending deletions that are not on hold. If a round has too many
 // deletions, it puts all of them on hold until an operator confirms them.
-func (m *merger) deletions() (map[transfer.Kind][]*item, error) {
-	missing, emptied := m.missing()
-	limit, tooMany := m.rules.MaxDeletions, m.rules.tooMany(len(missing), emptied)
+func (m *merger) allowedDeletions() (map[transfer.Kind][]*item, error) {
+	missing, emptied := m.missingItems()
+	limit, tooMany := m.rules.MaxDeletions, m.rules.tooManyDeletions(len(missing), emptied)
 	if tooMany {
-		if err := m.state.hold(missing, hold{true, limit}); err != nil {
+		if err := m.state.addHolds(missing, hold{true, limit}); err != nil {
 			return nil, err
 		}
 	}
 	due := map[transfer.Kind][]*item{}
 	for _, it := range missing {
 		switch decided := limit > 0 && limit != it.Limit; {
-		case it.verdict != doomed:
+		case it.verdict != pendingDeletion:
 		case !tooMany && (!it.Held || decided):
 			due[it.key.Kind] = append(due[it.key.Kind], it)
 		default:
@@ -87,7 +87,7 @@ func (m *merger) deletions() (map[transfer.Kind][]*item, error) {
 			if enough == it.Limit {
 				enough++
 			}
-			it.why += fmt.Sprintf("; deletion is on hold because it may be due to data loss (%d on hold); confirm the deletions with --max-deletions %d, or delete the state file to copy the records back", len(missing), enough)
+			it.reason += fmt.Sprintf("; deletion is on hold because it may be due to data loss (%d on hold); confirm the deletions with --max-deletions %d, or delete the state file to copy the records back", len(missing), enough)
 		}
 	}
 	return due, nil

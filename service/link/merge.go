@@ -13,33 +13,33 @@ import (
 
 // merge reads one record from both sides and updates the outdated side.
 func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, error) {
-	now, errs := both(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
+	current, errs := callBoth(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
 	if err := cmp.Or(errs[:]...); err != nil {
-		return unsettled, err
+		return unresolved, err
 	}
-	now = comparableHealth(now)
-	has := [2]string{m.digest(now[from]), m.digest(now[to])}
-	if err := m.state.save(it, m.advance(m.withHealth(it.ancestor, now), has)); err != nil {
-		return unsettled, err
+	current = comparableHealth(current)
+	digests := [2]string{m.digest(current[from]), m.digest(current[to])}
+	if err := m.state.save(it, m.advanceAncestor(m.rebaseHealth(it.ancestor, current), digests)); err != nil {
+		return unresolved, err
 	}
-	if has == [2]string{} {
+	if digests == [2]string{} {
 		return absent, nil
-	} else if has[from] == has[to] {
+	} else if digests[from] == digests[to] {
 		return equal, nil
 	}
-	it.why = m.describe(now)
-	winner, v := m.decide(it, has)
+	it.reason = m.describe(current)
+	winner, v := m.decide(it, digests)
 	switch {
 	case v != written:
 		return v, nil
 	case m.state == nil:
-		return unsettled, nil
-	case now[winner] == nil && it.stamps[winner] != "": // delete only if the listing and the read agree
-		return unsettled, nil
-	case now[winner] == nil && !mayDelete:
-		return doomed, nil
+		return unresolved, nil
+	case current[winner] == nil && it.stamps[winner] != "": // delete only if the listing and the read agree
+		return unresolved, nil
+	case current[winner] == nil && !mayDelete:
+		return pendingDeletion, nil
 	}
-	return written, m.write(ctx, it, now, winner)
+	return written, m.write(ctx, it, current, winner)
 }
 
 // digest returns the digest of the parts of a record that both sides can store.
@@ -48,31 +48,31 @@ func (m *merger) digest(r transfer.Record) string {
 		r = maps.Clone(r)
 		r["type"] = "text"
 	}
-	return r.Digest(m.ignored...)
+	return r.Digest(m.ignoredFields...)
 }
 
 // healthField is the field that a persistent instance has if its server does not run a health check
 // for it.
-const health = "healthy"
+const healthField = "healthy"
 
 // comparableHealth removes healthField if only one side has it, because the other side runs its own
 // health check.
-func comparableHealth(now [2]transfer.Record) [2]transfer.Record {
-	for i, r := range now {
-		if other := now[1-i]; r[health] != "" && other != nil && other[health] == "" {
-			now[i] = maps.Clone(r)
-			delete(now[i], health)
+func comparableHealth(current [2]transfer.Record) [2]transfer.Record {
+	for i, r := range current {
+		if other := current[1-i]; r[healthField] != "" && other != nil && other[healthField] == "" {
+			current[i] = maps.Clone(r)
+			delete(current[i], healthField)
 		}
 	}
-	return now
+	return current
 }
 
 // rebaseHealth updates an ancestor whose digest was computed without healthField, so that the
 // field's appearance is not treated as a change. If both records are otherwise unchanged, the
 // source wins, because the target's health may be left over from a check.
-func (m *merger) withHealth(a ancestor, now [2]transfer.Record) ancestor {
-	for _, r := range []transfer.Record{now[to], now[from]} {
-		if r[health] != "" && r.Digest(slices.Concat(m.ignored, []string{health})...) == a.Base {
+func (m *merger) rebaseHealth(a ancestor, current [2]transfer.Record) ancestor {
+	for _, r := range []transfer.Record{current[to], current[from]} {
+		if r[healthField] != "" && r.Digest(slices.Concat(m.ignoredFields, []string{healthField})...) == a.Base {
 			a.Base = m.digest(r)
 			break
 		}
@@ -81,12 +81,12 @@ func (m *merger) withHealth(a ancestor, now [2]transfer.Record) ancestor {
 }
 
 // advanceAncestor returns the new ancestor after a read has found the given digests.
-func (m *merger) advance(a ancestor, has [2]string) ancestor {
-	if has[from] == has[to] {
-		return ancestor{Base: has[from]}
+func (m *merger) advanceAncestor(a ancestor, digests [2]string) ancestor {
+	if digests[from] == digests[to] {
+		return ancestor{Base: digests[from]}
 	}
 	for i, s := range m.sides {
-		if a.SentTo == s.Name && a.Sent == has[i] {
+		if a.SentTo == s.Name && a.Sent == digests[i] {
 			return ancestor{Base: a.Sent, hold: a.hold}
 		}
 	}
@@ -95,17 +95,17 @@ func (m *merger) advance(a ancestor, has [2]string) ancestor {
 
 // decide returns the verdict for a record that differs. If the verdict is written, winner is the
 // side to copy from.
-func (m *merger) decide(it *item, has [2]string) (winner int, _ verdict) {
+func (m *merger) decide(it *item, digests [2]string) (winner int, _ verdict) {
 	kind := it.key.Kind
 	// Servers discard the settings of an empty service automatically, so missing settings are not a
 	// deletion.
 	twoWay := m.rules.selection(kind).Direction == Both && m.sides[from].Put != nil && !kind.IsSetting()
 	switch {
-	case !twoWay && has[from] == "" && (it.Base == "" || m.sides[from].Partial || kind.IsSetting()):
+	case !twoWay && digests[from] == "" && (it.Base == "" || m.sides[from].Partial || kind.IsSetting()):
 		return to, kept
-	case has[to] == it.Base, kind.IsSetting() && has[to] == "":
+	case digests[to] == it.Base, kind.IsSetting() && digests[to] == "":
 		return from, written
-	case twoWay && (has[from] == it.Base || m.rules.Conflict == ToWins):
+	case twoWay && (digests[from] == it.Base || m.rules.Conflict == ToWins):
 		return to, written
 	case kind.IsAccount(), m.rules.Conflict == ToWins: // never lock the target's users out
 		return to, kept
@@ -113,20 +113,20 @@ func (m *merger) decide(it *item, has [2]string) (winner int, _ verdict) {
 		return from, written
 	}
 	if m.state != nil {
-		it.why += "; this is a conflict, so make the record identical on both servers or configure which server wins conflicts"
+		it.reason += "; this is a conflict, so make the record identical on both servers or configure which server wins conflicts"
 	}
-	return from, unsettled
+	return from, unresolved
 }
 
 // describe explains how two records differ, without revealing their values.
-func (m *merger) describe(now [2]transfer.Record) string {
+func (m *merger) describe(current [2]transfer.Record) string {
 	var fields []string
-	for i, r := range now {
+	for i, r := range current {
 		if r == nil {
 			return "exists only on " + m.sides[1-i].Name
 		}
 		for name, v := range r {
-			if m.digest(transfer.Record{name: v}) != m.digest(transfer.Record{name: now[1-i][name]}) {
+			if m.digest(transfer.Record{name: v}) != m.digest(transfer.Record{name: current[1-i][name]}) {
 				fields = append(fields, strings.Replace(name, "fingerprint", "password", 1))
 			}
 		}
@@ -135,9 +135,9 @@ func (m *merger) describe(now [2]transfer.Record) string {
 	return "differs in " + strings.Join(slices.Compact(fields), ", ")
 }
 
-func (m *merger) change(ctx context.Context, k transfer.Key, now [2]transfer.Record, winner int) (c transfer.Change, err error) {
-	src, old := m.sides[winner], now[1-winner]
-	c = transfer.Change{Key: k, Record: maps.Clone(now[winner]), Expect: old.MD5(), Origin: src.Name}
+func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]transfer.Record, winner int) (c transfer.Change, err error) {
+	src, old := m.sides[winner], current[1-winner]
+	c = transfer.Change{Key: k, Record: maps.Clone(current[winner]), Expect: old.MD5(), Origin: src.Name}
 	for _, name := range src.Lacks {
 		if c.Record != nil && old[name] != "" {
 			c.Record[name] = old[name]
@@ -157,9 +157,9 @@ func (m *merger) change(ctx context.Context, k transfer.Key, now [2]transfer.Rec
 	return c, err
 }
 
-func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, winner int) error {
-	dst, sent, old := m.sides[1-winner], m.digest(now[winner]), m.digest(now[1-winner])
-	c, err := m.change(ctx, it.key, now, winner)
+func (m *merger) write(ctx context.Context, it *item, current [2]transfer.Record, winner int) error {
+	dst, sent, old := m.sides[1-winner], m.digest(current[winner]), m.digest(current[1-winner])
+	c, err := m.buildChange(ctx, it.key, current, winner)
 	if err != nil {
 		return fmt.Errorf("failed to read config history from %s: %w", c.Origin, err)
 	}
@@ -169,12 +169,12 @@ func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, wi
 	if err := dst.Put(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", dst.Name, err)
 	}
-	m.count(&m.status.Writes)
+	m.increment(&m.status.Writes)
 	if old != it.Base && !it.key.Kind.IsSetting() {
-		m.count(&m.status.Conflicts)
+		m.increment(&m.status.Conflicts)
 		m.log.Warn("conflict resolved by overwriting one server's record", "record", it.key.String(), "winner", c.Origin)
 	}
-	it.why = "was just copied to " + dst.Name
+	it.reason = "was just copied to " + dst.Name
 	if !dst.Pharos || it.key.Kind.IsNaming() {
 		// Read the record back, so that a stale read or a value that the server altered is not
 		// mistaken for a new change.

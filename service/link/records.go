@@ -18,62 +18,62 @@ import (
 type verdict uint8
 
 const (
-	unsettled verdict = iota // not in sync; reread in every round
+	unresolved verdict = iota // not in sync; reread in every round
 	absent
 	equal
 	kept
 	written
-	doomed // to be deleted if the round's deletions are within the limit
+	pendingDeletion // to be deleted if the round's deletions are within the limit
 )
 
 // item is the sync state of a record that is listed by either side or stored in the state file.
 type item struct {
 	ancestor
 
-	key      transfer.Key
-	listed   bool
-	stamps   [2]string // each side's stamp in this round's listings
-	read     [2]string // the stamps at the last read
-	readAt   time.Time
-	verdict  verdict
-	why      string
-	refusals int // consecutive failed merges
+	key        transfer.Key
+	listed     bool
+	stamps     [2]string // each side's stamp in this round's listings
+	readStamps [2]string // the stamps at the last read
+	readAt     time.Time
+	verdict    verdict
+	reason     string
+	failures   int // consecutive failed merges
 }
 
 // merger synchronizes the durable records.
 type merger struct {
 	*Link
 
-	kinds   []transfer.Kind
-	ignored []string
-	items   map[transfer.Key]*item
-	spaces  int               // number of namespaces in the last round
-	unknown []Difference      // selected namespaces that neither side has
-	hints   map[string]string // advice for unknown namespaces, by ID
+	kinds          []transfer.Kind
+	ignoredFields  []string
+	items          map[transfer.Key]*item
+	namespaceCount int               // number of namespaces in the last round
+	unknown        []Difference      // selected namespaces that neither side has
+	hints          map[string]string // advice for unknown namespaces, by ID
 }
 
 func newMerger(l *Link) *merger {
-	return &merger{Link: l, kinds: l.kinds(), ignored: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks), hints: map[string]string{}}
+	return &merger{Link: l, kinds: l.replicatedKinds(), ignoredFields: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks), hints: map[string]string{}}
 }
 
-func (m *merger) carries(k transfer.Key) bool {
+func (m *merger) replicates(k transfer.Key) bool {
 	hidden := k.Kind == transfer.Gray && k.Part != persistence.BetaName && (m.sides[from].BetaOnly || m.sides[to].BetaOnly)
 	return !hidden && slices.Contains(m.kinds, k.Kind) && m.rules.selects(k)
 }
 
-func (m *merger) round(ctx context.Context) outcome {
-	out := outcome{began: time.Now(), equal: map[transfer.Kind]int{}}
-	if out.err = m.list(ctx); out.err != nil {
+func (m *merger) runRound(ctx context.Context) roundResult {
+	out := roundResult{start: time.Now(), equal: map[transfer.Kind]int{}}
+	if out.err = m.refreshItems(ctx); out.err != nil {
 		return out
 	}
-	out.rest = min(3*time.Since(out.began), 10*time.Second) // listing is expensive, because Nacos includes config content
-	due := m.due()
+	out.minPause = min(3*time.Since(out.start), 10*time.Second) // listing is expensive, because Nacos includes config content
+	due := m.dueItems()
 	for _, kind := range m.kinds {
 		if out.err = m.mergeAll(ctx, due[kind], false); out.err != nil {
 			return out
 		}
 	}
-	if due, out.err = m.deletions(); out.err != nil {
+	if due, out.err = m.allowedDeletions(); out.err != nil {
 		return out
 	}
 	for _, kind := range slices.Backward(m.kinds) {
@@ -81,24 +81,24 @@ func (m *merger) round(ctx context.Context) outcome {
 			return out
 		}
 	}
-	out.spaces, out.differences = m.spaces-len(m.unknown), m.unknown
+	out.namespaceCount, out.differences = m.namespaceCount-len(m.unknown), m.unknown
 	for k, it := range m.items {
 		switch it.verdict {
 		case absent:
 		case equal:
 			out.equal[k.Kind]++
 		case kept:
-			out.kept = append(out.kept, Difference{k.String(), it.why})
+			out.kept = append(out.kept, Difference{k.String(), it.reason})
 		default:
-			out.differences = append(out.differences, Difference{k.String(), it.why})
-			out.again = out.again || it.verdict == written
+			out.differences = append(out.differences, Difference{k.String(), it.reason})
+			out.wrote = out.wrote || it.verdict == written
 		}
 	}
 	return out
 }
 
 // refreshItems updates the items from the listings of both sides.
-func (m *merger) list(ctx context.Context) (err error) {
+func (m *merger) refreshItems(ctx context.Context) (err error) {
 	if m.items == nil {
 		if m.items, err = m.state.load(); err != nil {
 			return err
@@ -112,12 +112,12 @@ func (m *merger) list(ctx context.Context) (err error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
-	lists, errs := both(m.Link, func(i int) ([]transfer.Entry, error) { return m.sides[i].List(ctx, spaces, m.kinds) })
+	lists, errs := callBoth(m.Link, func(i int) ([]transfer.Entry, error) { return m.sides[i].List(ctx, spaces, m.kinds) })
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
 	for _, side := range m.sides {
-		if err := m.identify(side); err != nil {
+		if err := m.checkIdentity(side); err != nil {
 			return err
 		}
 	}
@@ -130,16 +130,16 @@ func (m *merger) list(ctx context.Context) (err error) {
 		}
 	}
 	maps.DeleteFunc(m.items, func(k transfer.Key, it *item) bool {
-		return !m.carries(k) || it.ancestor == ancestor{} && (!it.listed || m.orphan(k))
+		return !m.replicates(k) || it.ancestor == ancestor{} && (!it.listed || m.isOrphanedRole(k))
 	})
-	m.spaces = len(spaces)
+	m.namespaceCount = len(spaces)
 	m.unknown, err = m.unknownNamespaces(ctx, lists)
 	return err
 }
 
 // isOrphanedRole reports whether k is a role binding that Nacos retained for a deleted user. If it
 // were copied, a new user with that name would inherit it.
-func (m *merger) orphan(k transfer.Key) bool {
+func (m *merger) isOrphanedRole(k transfer.Key) bool {
 	if k.Kind != transfer.Role || strings.HasPrefix(k.Part, "LDAP_") {
 		return false
 	}
@@ -149,23 +149,23 @@ func (m *merger) orphan(k transfer.Key) bool {
 
 // dueItems returns the items to read in this round: all that changed or differ, plus a rotating
 // sample of the others, because Nacos listings do not reveal every change.
-func (m *merger) due() map[transfer.Kind][]*item {
-	const audited, notWithin = 20, 5 * time.Second
+func (m *merger) dueItems() map[transfer.Kind][]*item {
+	const maxSampled, minSampleInterval = 20, 5 * time.Second
 	const attempts, backOff = 3, 30 * time.Second
 	due := map[transfer.Kind][]*item{}
 	var rest []*item
 	for k, it := range m.items {
-		if it.refusals >= attempts && it.stamps == it.read && time.Since(it.readAt) < backOff {
+		if it.failures >= attempts && it.stamps == it.readStamps && time.Since(it.readAt) < backOff {
 			continue
 		}
-		if it.stamps != it.read || it.verdict == unsettled || it.verdict >= written {
+		if it.stamps != it.readStamps || it.verdict == unresolved || it.verdict >= written {
 			due[k.Kind] = append(due[k.Kind], it)
-		} else if time.Since(it.readAt) > notWithin {
+		} else if time.Since(it.readAt) > minSampleInterval {
 			rest = append(rest, it)
 		}
 	}
 	slices.SortFunc(rest, func(a, b *item) int { return a.readAt.Compare(b.readAt) })
-	for _, it := range rest[:min(len(rest), audited)] {
+	for _, it := range rest[:min(len(rest), maxSampled)] {
 		due[it.key.Kind] = append(due[it.key.Kind], it)
 	}
 	return due
@@ -174,15 +174,15 @@ func (m *merger) due() map[transfer.Kind][]*item {
 func (m *merger) mergeAll(ctx context.Context, items []*item, mayDelete bool) error {
 	const progressEvery = 500
 	var done atomic.Int64
-	return each(ctx, items, func(it *item) (err error) {
-		it.read, it.readAt = it.stamps, time.Now()
+	return forEachParallel(ctx, items, func(it *item) (err error) {
+		it.readStamps, it.readAt = it.stamps, time.Now()
 		if it.verdict, err = m.merge(ctx, it, mayDelete); err != nil {
-			it.verdict, it.why = unsettled, err.Error()
+			it.verdict, it.reason = unresolved, err.Error()
 		}
 		if err != nil && !errors.Is(err, ErrDown) {
-			it.refusals++
-		} else if it.verdict != doomed {
-			it.refusals = 0
+			it.failures++
+		} else if it.verdict != pendingDeletion {
+			it.failures = 0
 		}
 		if n := done.Add(1); n%progressEvery == 0 {
 			m.log.Info("sync in progress", "kind", it.key.Kind, "done", n, "of", len(items))

@@ -49,7 +49,7 @@ func OpenState(path, a, b string) (*State, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("failed to open state file %s: %w", path, err)
 	}
-	db.MaxBatchSize, db.MaxBatchDelay = parallel, time.Millisecond
+	db.MaxBatchSize, db.MaxBatchDelay = maxParallel, time.Millisecond
 	s := &State{db, []byte(min(a, b) + " and " + max(a, b))}
 	err = db.Update(func(tx *bbolt.Tx) error {
 		if other, _ := tx.Cursor().First(); other != nil && tx.Bucket(s.bucket) == nil {
@@ -92,13 +92,13 @@ func (s *State) save(it *item, a ancestor) error {
 		return nil
 	}
 	if err := s.db.Batch(func(tx *bbolt.Tx) error { return s.put(tx, it.key, a) }); err != nil {
-		return stateDown(err)
+		return wrapStateError(err)
 	}
 	it.ancestor = a
 	return nil
 }
 
-func stateDown(err error) error {
+func wrapStateError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -114,7 +114,7 @@ func (s *State) put(tx *bbolt.Tx, key transfer.Key, a ancestor) error {
 }
 
 // addHolds sets h on the items that are not on hold yet, in one transaction.
-func (s *State) hold(items []*item, h hold) error {
+func (s *State) addHolds(items []*item, h hold) error {
 	items = slices.DeleteFunc(slices.Clone(items), func(it *item) bool { return it.Held })
 	if s == nil || len(items) == 0 {
 		return nil
@@ -130,7 +130,7 @@ func (s *State) hold(items []*item, h hold) error {
 		return nil
 	})
 	if err != nil {
-		return stateDown(err)
+		return wrapStateError(err)
 	}
 	for _, it := range items {
 		it.hold = h
@@ -141,24 +141,24 @@ func (s *State) hold(items []*item, h hold) error {
 // Names of the auxiliary buckets. The \xff prefix sorts them after the record bucket, which
 // OpenState expects to be first.
 const (
-	identities = "\xffidentities"  // keyed by side name
-	mirrorsAt  = "\xffmirrors at " // followed by the side name; values are empty
+	identityBucket     = "\xffidentities"  // keyed by side name
+	mirrorBucketPrefix = "\xffmirrors at " // followed by the side name; values are empty
 )
 
 // identity returns the store identity that a side last reported.
 func (s *State) identity(side string) (id persistence.Identity, _ error) {
 	err := s.db.View(func(tx *bbolt.Tx) error {
-		if b := tx.Bucket([]byte(identities)); b != nil && b.Get([]byte(side)) != nil {
+		if b := tx.Bucket([]byte(identityBucket)); b != nil && b.Get([]byte(side)) != nil {
 			return json.Unmarshal(b.Get([]byte(side)), &id)
 		}
 		return nil
 	})
-	return id, stateDown(err)
+	return id, wrapStateError(err)
 }
 
 func (s *State) setIdentity(side string, id persistence.Identity) error {
-	return stateDown(s.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists([]byte(identities))
+	return wrapStateError(s.db.Update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucketIfNotExists([]byte(identityBucket))
 		if err != nil {
 			return err
 		}
@@ -173,7 +173,7 @@ func (s *State) mirrors(side string) (map[transfer.Key]bool, error) {
 		return all, nil
 	}
 	err := s.db.View(func(tx *bbolt.Tx) error {
-		b := tx.Bucket([]byte(mirrorsAt + side))
+		b := tx.Bucket([]byte(mirrorBucketPrefix + side))
 		if b == nil {
 			return nil
 		}
@@ -184,22 +184,22 @@ func (s *State) mirrors(side string) (map[transfer.Key]bool, error) {
 			return err
 		})
 	})
-	return all, stateDown(err)
+	return all, wrapStateError(err)
 }
 
-// setMirrors updates a side's stored mirror set from old to next.
-func (s *State) setMirrors(side string, old, now map[transfer.Key]bool) error {
-	if s == nil || maps.Equal(old, now) {
+// setMirrors updates a side's stored mirror set from old to current.
+func (s *State) setMirrors(side string, old, current map[transfer.Key]bool) error {
+	if s == nil || maps.Equal(old, current) {
 		return nil
 	}
-	return stateDown(s.db.Update(func(tx *bbolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists([]byte(mirrorsAt + side))
+	return wrapStateError(s.db.Update(func(tx *bbolt.Tx) error {
+		b, err := tx.CreateBucketIfNotExists([]byte(mirrorBucketPrefix + side))
 		for k := range old {
-			if err == nil && !now[k] {
+			if err == nil && !current[k] {
 				err = b.Delete([]byte(transfer.JSON(k)))
 			}
 		}
-		for k := range now {
+		for k := range current {
 			if err == nil && !old[k] {
 				err = b.Put([]byte(transfer.JSON(k)), []byte{})
 			}

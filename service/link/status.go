@@ -31,33 +31,33 @@ type Status struct {
 }
 
 // roundResult is the result of one sync round.
-type outcome struct {
+type roundResult struct {
 	err               error
-	began             time.Time
-	spaces            int
+	start             time.Time
+	namespaceCount    int
 	equal             map[transfer.Kind]int
 	differences, kept []Difference
 	providers         map[string]int
-	again             bool          // the round wrote records, so another round may find fewer differences
-	rest              time.Duration // minimum pause before the next round, to limit server load
+	wrote             bool          // the round wrote records, so another round may find fewer differences
+	minPause          time.Duration // minimum pause before the next round, to limit server load
 }
 
 // recordResult stores a round's result, and reports whether the status changed enough to log it.
-func (l *Link) publish(part int, out outcome) bool {
+func (l *Link) recordResult(part int, out roundResult) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	old := l.parts[part]
+	old := l.results[part]
 	if out.err != nil {
-		l.parts[part].err = out.err
-		return old.err == nil && l.parts[1-part].err == nil
+		l.results[part].err = out.err
+		return old.err == nil && l.results[1-part].err == nil
 	}
-	if l.parts[part] = out; l.parts[1-part].err != nil {
+	if l.results[part] = out; l.results[1-part].err != nil {
 		return false
 	}
-	return old.err != nil || old.began.IsZero() || len(old.differences) != len(out.differences) || !maps.Equal(old.providers, out.providers)
+	return old.err != nil || old.start.IsZero() || len(old.differences) != len(out.differences) || !maps.Equal(old.providers, out.providers)
 }
 
-func (l *Link) count(counter *int) {
+func (l *Link) increment(counter *int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	*counter++
@@ -66,23 +66,23 @@ func (l *Link) count(counter *int) {
 // Status returns the current status.
 func (l *Link) Status() Status {
 	l.mu.Lock()
-	s, records, instances := l.status, l.parts[0], l.parts[1]
+	s, records, instances := l.status, l.results[0], l.results[1]
 	l.mu.Unlock()
-	if s.Compared = records.began; l.mirrors() && instances.began.Before(s.Compared) {
-		s.Compared = instances.began
+	if s.Compared = records.start; l.isMirroring() && instances.start.Before(s.Compared) {
+		s.Compared = instances.start
 	}
 	if err := cmp.Or(records.err, instances.err); err != nil {
 		s.Error = err.Error()
 	}
 	s.Up, s.Providers, s.Equal = s.Error == "" && !s.Compared.IsZero(), instances.providers, map[transfer.Kind]int{}
-	s.Namespaces = records.spaces
+	s.Namespaces = records.namespaceCount
 	maps.Copy(s.Equal, records.equal)
 	maps.Copy(s.Equal, instances.equal)
-	s.Differences, s.Kept = sorted(records.differences, instances.differences), sorted(records.kept)
+	s.Differences, s.Kept = sortDifferences(records.differences, instances.differences), sortDifferences(records.kept)
 	return s
 }
 
-func sorted(lists ...[]Difference) []Difference {
+func sortDifferences(lists ...[]Difference) []Difference {
 	all := append([]Difference{}, slices.Concat(lists...)...)
 	slices.SortFunc(all, func(a, b Difference) int { return cmp.Compare(a.What, b.What) })
 	return all

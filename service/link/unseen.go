@@ -21,7 +21,7 @@ func (m *merger) unknownNamespaces(ctx context.Context, lists [2][]transfer.Entr
 		if id == "" || slices.ContainsFunc(lists[from], listed) || slices.ContainsFunc(lists[to], listed) {
 			continue
 		}
-		known, errs := both(m.Link, func(i int) (bool, error) { return m.sides[i].knows(ctx, id) })
+		known, errs := callBoth(m.Link, func(i int) (bool, error) { return m.sides[i].hasNamespace(ctx, id) })
 		if err := cmp.Or(errs[:]...); err != nil {
 			return nil, err
 		}
@@ -29,7 +29,7 @@ func (m *merger) unknownNamespaces(ctx context.Context, lists [2][]transfer.Entr
 			continue
 		}
 		if m.hints[id] == "" {
-			m.hints[id] = m.hint(ctx, id)
+			m.hints[id] = m.namespaceHint(ctx, id)
 		}
 		unknown = append(unknown, Difference{transfer.Key{Kind: transfer.Namespace, Namespace: id}.String(), "not found on either server; " + m.hints[id]})
 	}
@@ -37,7 +37,7 @@ func (m *merger) unknownNamespaces(ctx context.Context, lists [2][]transfer.Entr
 }
 
 // hasNamespace reports whether a side declares a namespace or has instances in it.
-func (s *Side) knows(ctx context.Context, id string) (bool, error) {
+func (s *Side) hasNamespace(ctx context.Context, id string) (bool, error) {
 	all, err := s.Namespaces(ctx)
 	if found := slices.Contains(all, id); found || err != nil || s.Registry == nil {
 		return found, err
@@ -48,7 +48,7 @@ func (s *Side) knows(ctx context.Context, id string) (bool, error) {
 
 // namespaceHint returns advice for a value that is not a namespace ID, such as a namespace's
 // display name.
-func (m *merger) hint(ctx context.Context, text string) string {
+func (m *merger) namespaceHint(ctx context.Context, text string) string {
 	for _, side := range m.sides {
 		all, _ := side.Namespaces(ctx) // on error, fall back to the generic hint
 		for _, id := range all {
@@ -63,7 +63,7 @@ func (m *merger) hint(ctx context.Context, text string) string {
 // listInstances lists a side's instances in the given namespaces. If the rules select all
 // namespaces, it also reports instances that it could not list: Nacos accepts instances in any
 // namespace, but lists only declared namespaces.
-func (l *Link) instances(ctx context.Context, side *Side, spaces []string) (all []Instance, unseen []Difference, _ error) {
+func (l *Link) listInstances(ctx context.Context, side *Side, spaces []string) (all []Instance, unlisted []Difference, _ error) {
 	count := func() (int, error) {
 		if side.Count == nil || len(l.rules.Namespaces) > 0 {
 			return 0, nil
@@ -85,22 +85,22 @@ func (l *Link) instances(ctx context.Context, side *Side, spaces []string) (all 
 	}
 	after, err := count() // recount, because instances may have just deregistered
 	if n := min(before, after) - len(all); n > 0 {
-		unseen = []Difference{{"instances on " + side.Name, fmt.Sprintf(
+		unlisted = []Difference{{"instances on " + side.Name, fmt.Sprintf(
 			"the server reports %d more instances than could be listed, probably in namespaces that were never created; create those namespaces on that server, or list every namespace with --namespace", n)}}
 	}
-	return all, unseen, err
+	return all, unlisted, err
 }
 
 // checkUnlisted replaces the mirroring round if the link does not mirror. It only reports instances
 // that cannot be listed.
-func (l *Link) survey(ctx context.Context) outcome {
-	out, src := outcome{began: time.Now()}, l.sides[from]
-	if src.Count == nil || src.Registry == nil || len(l.rules.Namespaces) > 0 || !slices.Contains(l.kinds(), transfer.Persistent) {
+func (l *Link) checkUnlisted(ctx context.Context) roundResult {
+	out, src := roundResult{start: time.Now()}, l.sides[from]
+	if src.Count == nil || src.Registry == nil || len(l.rules.Namespaces) > 0 || !slices.Contains(l.replicatedKinds(), transfer.Persistent) {
 		return out
 	}
 	spaces, errs := l.namespaces(ctx, nil)
 	if out.err = cmp.Or(errs[:]...); out.err == nil {
-		_, out.differences, out.err = l.instances(ctx, src, spaces)
+		_, out.differences, out.err = l.listInstances(ctx, src, spaces)
 	}
 	return out
 }

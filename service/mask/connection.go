@@ -10,26 +10,26 @@ import (
 
 // maxCredentialsLength limits, in bytes, how far the scanner looks for the other end of a user name
 // and password.
-const maxCredentials = 4096
+const maxCredentialsLength = 4096
 
 // connectionScanner finds the passwords in URLs and connection strings. It hides only the password,
 // so the host stays visible and the enclosing value keeps its quotes.
-type connections struct {
-	m     *Masker
-	text  string
-	bare  bool // text is a single decoded value, not a document
-	spans []span
+type connectionScanner struct {
+	m       *Masker
+	text    string
+	isValue bool // text is a single decoded value, not a document
+	spans   []span
 	// rest is a copy of text in which the secret words of connection strings are misspelled, so
 	// that the line scanner does not mistake them for keys and hide the rest of the line.
 	rest []byte
 
 	line   string // the current line, including its continuation lines
 	offset int    // offset of line in text
-	values []value
+	values []valueRange
 }
 
 // valueRange is the extent of a value in a line, without its quotes.
-type value struct {
+type valueRange struct {
 	from, to int
 	closed   bool // a delimiter marks the end, so the value cannot continue on the next line
 }
@@ -37,11 +37,11 @@ type value struct {
 // findInConnections returns the passwords of the connection strings in text, and a copy of text of
 // the same length for the other scanners. A parameter whose end is uncertain is left to those
 // scanners.
-func (m *Masker) inConnections(text string, bare bool) (_ []span, rest string) {
-	c := connections{m: m, text: text, bare: bare && !strings.Contains(text, "\n")}
+func (m *Masker) findInConnections(text string, bare bool) (_ []span, rest string) {
+	c := connectionScanner{m: m, text: text, isValue: bare && !strings.Contains(text, "\n")}
 	start, end := 0, 0
 	for line := range strings.Lines(text) {
-		if end += len(line); end < len(text) && continued(strings.TrimSuffix(line, "\n")) {
+		if end += len(line); end < len(text) && isContinued(strings.TrimSuffix(line, "\n")) {
 			continue
 		}
 		c.scanLine(start, end)
@@ -53,7 +53,7 @@ func (m *Masker) inConnections(text string, bare bool) (_ []span, rest string) {
 	return c.spans, string(c.rest)
 }
 
-func (c *connections) scanLine(from, to int) {
+func (c *connectionScanner) scanLine(from, to int) {
 	c.line, c.offset = strings.TrimRight(c.text[from:to], " \t\r\n"), from
 	if !strings.ContainsAny(c.line, "@=/") {
 		return
@@ -72,29 +72,29 @@ func (c *connections) scanLine(from, to int) {
 }
 
 // delimitedValue matches a quoted string at the start of a value, or the content of an XML element.
-var delimited = regexp.MustCompile(`(?s)(?:^|[\s=:,(\[{])(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)')|<!\[CDATA\[((?:[^<]|<[^!])*?)\]\]>|>([^<>]+)</`)
+var delimitedValue = regexp.MustCompile(`(?s)(?:^|[\s=:,(\[{])(?:"((?:[^"\\]|\\.)*)"|'((?:[^']|'')*)')|<!\[CDATA\[((?:[^<]|<[^!])*?)\]\]>|>([^<>]+)</`)
 
-func delimitedValues(line string) (values []value) {
+func delimitedValues(line string) (values []valueRange) {
 	if !strings.ContainsAny(line, `"'<`) {
 		return nil
 	}
-	for _, at := range delimited.FindAllStringSubmatchIndex(line, -1) {
+	for _, at := range delimitedValue.FindAllStringSubmatchIndex(line, -1) {
 		i := 2 + slices.IndexFunc(at[2:], func(n int) bool { return n >= 0 })
-		values = append(values, value{at[i], at[i+1], true})
+		values = append(values, valueRange{at[i], at[i+1], true})
 	}
 	return values
 }
 
 // valueAt returns the delimited value that contains offset i, or else the whole line.
-func (c *connections) valueAt(i int) value {
-	n, _ := slices.BinarySearchFunc(c.values, i, func(v value, i int) int { return cmp.Compare(v.to, i+1) })
+func (c *connectionScanner) valueAt(i int) valueRange {
+	n, _ := slices.BinarySearchFunc(c.values, i, func(v valueRange, i int) int { return cmp.Compare(v.to, i+1) })
 	if n < len(c.values) && c.values[n].from <= i {
 		return c.values[n]
 	}
-	return value{0, len(c.line), c.bare}
+	return valueRange{0, len(c.line), c.isValue}
 }
 
-func (c *connections) hide(from, to int) {
+func (c *connectionScanner) hide(from, to int) {
 	c.spans = append(c.spans, span{from: c.offset + from, to: c.offset + to})
 	if !strings.ContainsAny(c.line[from:to], "= \t") { // otherwise it may include the key of another secret
 		c.claim(from, to)
@@ -102,9 +102,9 @@ func (c *connections) hide(from, to int) {
 }
 
 // claim prevents the other scanners from finding secret words in a part of the line.
-func (c *connections) claim(from, to int) {
+func (c *connectionScanner) claim(from, to int) {
 	part := c.line[from:to]
-	for _, at := range slices.Concat(c.m.word.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
+	for _, at := range slices.Concat(c.m.keyword.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
 		if c.rest == nil {
 			c.rest = []byte(c.text)
 		}
@@ -129,11 +129,11 @@ var (
 )
 
 // scanURLs hides the password in scheme://user:password@host.
-func (c *connections) scanURLs() {
+func (c *connectionScanner) scanURLs() {
 	urls := urlScheme.FindAllStringSubmatchIndex(c.line, -1)
 	for i, at := range urls {
 		from, v := at[1], c.valueAt(at[0])
-		to := max(from, min(v.to, from+maxCredentials))
+		to := max(from, min(v.to, from+maxCredentialsLength))
 		if i+1 < len(urls) {
 			to = min(to, urls[i+1][0])
 		}
@@ -159,7 +159,7 @@ func isToken(scheme, user string) bool {
 // hideUserinfo hides a password that starts at from and ends at an "@" before to, and reports
 // whether there is one. Real files rarely percent-encode passwords, so a password can contain
 // any character, including "@".
-func (c *connections) hideUserinfo(from, to int, v value) bool {
+func (c *connectionScanner) hideUserinfo(from, to int, v valueRange) bool {
 	t := c.line[from:to]
 	if !v.closed {
 		t, _, _ = strings.Cut(t, " #")
@@ -188,11 +188,11 @@ func (c *connections) hideUserinfo(from, to int, v value) bool {
 var oracleUser = regexp.MustCompile(`(?i)(?:oracle\\?:(?:thin|oci8?)\\?:|\bsqlplus\s+(?:-\w+\s+)*)[^\s/@]+/`)
 
 // scanOracle hides the password in jdbc:oracle:thin:user/password@database.
-func (c *connections) scanOracle() {
+func (c *connectionScanner) scanOracle() {
 	end := len(c.line)
 	for _, at := range slices.Backward(oracleUser.FindAllStringIndex(c.line, -1)) {
 		v := c.valueAt(at[0])
-		c.hideUserinfo(at[1], max(at[1], min(v.to, end, at[1]+maxCredentials)), v)
+		c.hideUserinfo(at[1], max(at[1], min(v.to, end, at[1]+maxCredentialsLength)), v)
 		end = at[0]
 	}
 }
@@ -208,10 +208,10 @@ var (
 
 // scanAddresses hides the password in user:password@tcp(host)/db, user:password@host:port and
 // user/password@host:port.
-func (c *connections) scanAddresses() {
+func (c *connectionScanner) scanAddresses() {
 	previous, from := -1, -1 // offsets of the previous address and its password
 	for _, at := range address.FindAllStringSubmatchIndex(c.line, -1) {
-		start := max(c.valueAt(at[0]).from, previous, at[0]-maxCredentials)
+		start := max(c.valueAt(at[0]).from, previous, at[0]-maxCredentialsLength)
 		word := start + strings.LastIndexAny(c.line[start:at[0]], " \t\n") + 1
 		switch credentials := c.line[word:at[0]]; {
 		case word == previous && !strings.Contains(credentials, ","): // the previous match was part of the password
@@ -254,7 +254,7 @@ var (
 )
 
 // scanParameters hides the values of secret parameters: ?password=x&, ;password=x; and so on.
-func (c *connections) scanParameters() {
+func (c *connectionScanner) scanParameters() {
 	firstSeparator, done := strings.IndexAny(c.line, "=:<"), 0
 	for _, at := range parameter.FindAllStringSubmatchIndex(c.line, -1) {
 		name, from := at[2], at[1]
@@ -275,8 +275,8 @@ func (c *connections) scanParameters() {
 }
 
 // separatorAfter returns the pattern that ends a parameter, judging by the separator before its name.
-func (c *connections) separatorAfter(name int, v value) *regexp.Regexp {
-	before := c.line[max(v.from, name-maxCredentials):name]
+func (c *connectionScanner) separatorAfter(name int, v valueRange) *regexp.Regexp {
+	before := c.line[max(v.from, name-maxCredentialsLength):name]
 	trimmed := strings.TrimRight(before, " \t\r\n\\")
 	switch {
 	case strings.HasSuffix(before, "?"), strings.HasSuffix(before, "&"), strings.HasSuffix(before, "&amp;"):
@@ -293,7 +293,7 @@ func (c *connections) separatorAfter(name int, v value) *regexp.Regexp {
 
 // hideParameter hides the parameter value that starts at from and returns its end. It returns
 // -1 if the end is uncertain.
-func (c *connections) hideParameter(from int, v value, next *regexp.Regexp) int {
+func (c *connectionScanner) hideParameter(from int, v valueRange, next *regexp.Regexp) int {
 	t := c.line[from:v.to]
 	if at := quotedParam.FindStringSubmatchIndex(t); at != nil && (t[0] != '{' || next == nextSemicolon) {
 		i := 2 + slices.IndexFunc(at[2:], func(n int) bool { return n >= 0 })

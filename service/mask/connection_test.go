@@ -11,16 +11,16 @@ import (
 )
 
 // markedSecret matches the secrets of a test input, which are written between « and ».
-var marked = regexp.MustCompile(`(?s)«(.*?)»`)
+var markedSecret = regexp.MustCompile(`(?s)«(.*?)»`)
 
-func plain(input string) string  { return marked.ReplaceAllString(input, "$1") }
-func masked(input string) string { return marked.ReplaceAllString(input, Token) }
+func withoutMarks(input string) string { return markedSecret.ReplaceAllString(input, "$1") }
+func masked(input string) string       { return markedSecret.ReplaceAllString(input, Token) }
 
 // checkMarked checks that exactly the marked parts of input are hidden.
 func checkMarked(t *testing.T, m *Masker, input string) {
 	t.Helper()
-	if got := m.Hide(plain(input)).Shown; got != masked(input) {
-		t.Errorf("Hide(%q)\n got %q\nwant %q", plain(input), got, masked(input))
+	if got := m.Hide(withoutMarks(input)).Shown; got != masked(input) {
+		t.Errorf("Hide(%q)\n got %q\nwant %q", withoutMarks(input), got, masked(input))
 	}
 }
 
@@ -90,7 +90,7 @@ func connectionStrings() []string {
 // document that is written with the token as the password, so it is also valid.
 func TestConnectionStrings(t *testing.T) {
 	t.Parallel()
-	m := masker(t)
+	m := newTestMasker(t)
 	encode := func(marshal func(any) ([]byte, error), v any) string {
 		b, err := marshal(v)
 		if err != nil {
@@ -130,7 +130,7 @@ var xmlText = strings.NewReplacer("&", "&amp;", "<", "&lt;")
 
 func TestConnectionStringSyntax(t *testing.T) {
 	t.Parallel()
-	m := masker(t)
+	m := newTestMasker(t)
 	for _, input := range []string{
 		`url=mongodb\://shop\:«hunter2»@db\:27017/shop`,
 		`url=jdbc\:mysql\://db/shop?password\=«hunter2»&useSSL\=true`,
@@ -156,7 +156,7 @@ func FuzzURLPassword(f *testing.F) {
 	for _, s := range []string{"hunter2", "p@ss", `a"b'c`, "a #b", "<&>", `\`, "a/b?c=d"} {
 		f.Add(s)
 	}
-	m := masker(f)
+	m := newTestMasker(f)
 	// Such a password makes the URL ambiguous: it reads as another URL, or as a host and its query.
 	ambiguous := regexp.MustCompile(`://|@.*[\s?;&]|[^ -~]`)
 	f.Fuzz(func(t *testing.T, password string) {

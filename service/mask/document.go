@@ -9,11 +9,11 @@ import (
 
 // findInJSON finds the secrets in a valid JSON object or array. It returns false for any other
 // text.
-func (m *Masker) inJSON(text string) ([]span, bool) {
+func (m *Masker) findInJSON(text string) ([]span, bool) {
 	if t := strings.TrimLeft(text, " \t\r\n"); t == "" || t[0] != '{' && t[0] != '[' || !json.Valid([]byte(text)) {
 		return nil, false
 	}
-	w := jsonWalk{m: m, text: text, in: json.NewDecoder(strings.NewReader(text))}
+	w := jsonScanner{m: m, text: text, in: json.NewDecoder(strings.NewReader(text))}
 	w.in.UseNumber()
 	for w.next() {
 	}
@@ -21,29 +21,29 @@ func (m *Masker) inJSON(text string) ([]span, bool) {
 }
 
 // jsonFrame is the state of an object or array that is being read.
-type level struct {
-	from   int
-	path   string
-	object bool
-	key    string // the key of the next value
-	keyed  bool   // the next token is a value, not a key
-	hidden bool   // the whole container is secret
-	names  bool   // a member names a secret, so the value members are secret
-	values []span // the value members, to hide if namesSecret is set
+type jsonFrame struct {
+	from         int
+	path         string
+	object       bool
+	key          string // the key of the next value
+	expectsValue bool   // the next token is a value, not a key
+	hidden       bool   // the whole container is secret
+	namesSecret  bool   // a member names a secret, so the value members are secret
+	values       []span // the value members, to hide if namesSecret is set
 }
 
 // jsonScanner reads a JSON document token by token and collects its secrets.
-type jsonWalk struct {
+type jsonScanner struct {
 	m     *Masker
 	text  string
 	in    *json.Decoder
-	open  []level
+	stack []jsonFrame
 	spans []span
 	at    int // the end of the last token
 }
 
 // next processes one token. It returns false at the end of the document.
-func (w *jsonWalk) next() bool {
+func (w *jsonScanner) next() bool {
 	t, err := w.in.Token()
 	if err != nil { // must be EOF, because the document is valid
 		return false
@@ -56,35 +56,35 @@ func (w *jsonWalk) next() bool {
 	switch t := t.(type) {
 	case json.Delim:
 		if t == '{' || t == '[' {
-			w.begin(t == '{', from)
+			w.openContainer(t == '{', from)
 		} else {
-			w.end()
+			w.closeContainer()
 		}
 	case string:
-		if top := w.top(); top != nil && top.object && !top.keyed {
-			top.key, top.keyed = t, true
+		if top := w.top(); top != nil && top.object && !top.expectsValue {
+			top.key, top.expectsValue = t, true
 			if !top.hidden && strings.Contains(t, "@") {
-				passwords, _ := w.m.inConnections(t, true)
+				passwords, _ := w.m.findInConnections(t, true)
 				w.hideParts(t, from, top.path, passwords)
 			}
 			return true
 		}
-		w.value(t, from)
+		w.handleScalar(t, from)
 	default: // a number, a boolean or null
-		w.value("", from)
+		w.handleScalar("", from)
 	}
 	return true
 }
 
-func (w *jsonWalk) top() *level {
-	if len(w.open) == 0 {
+func (w *jsonScanner) top() *jsonFrame {
+	if len(w.stack) == 0 {
 		return nil
 	}
-	return &w.open[len(w.open)-1]
+	return &w.stack[len(w.stack)-1]
 }
 
 // nextPath returns the path of the next value, and whether that value is secret.
-func (w *jsonWalk) place() (path string, hidden bool) {
+func (w *jsonScanner) nextPath() (path string, hidden bool) {
 	top := w.top()
 	if top == nil {
 		return "", false
@@ -100,25 +100,25 @@ func (w *jsonWalk) place() (path string, hidden bool) {
 	return path, hidden
 }
 
-func (w *jsonWalk) begin(object bool, from int) {
-	path, hidden := w.place()
+func (w *jsonScanner) openContainer(object bool, from int) {
+	path, hidden := w.nextPath()
 	if top := w.top(); top != nil {
 		if top.object && hidden && !top.hidden { // the container is one secret; closeContainer sets its end
 			w.spans = append(w.spans, span{from: from, to: -1, path: path, quote: `"`})
 		}
-		top.keyed = false
+		top.expectsValue = false
 	}
-	w.open = append(w.open, level{from: from, path: path, object: object, hidden: hidden})
+	w.stack = append(w.stack, jsonFrame{from: from, path: path, object: object, hidden: hidden})
 }
 
-func (w *jsonWalk) end() {
+func (w *jsonScanner) closeContainer() {
 	top := *w.top()
-	w.open = w.open[:len(w.open)-1]
-	if top.names {
+	w.stack = w.stack[:len(w.stack)-1]
+	if top.namesSecret {
 		w.spans = append(w.spans, top.values...)
 	}
 	outer := w.top()
-	if outer != nil && outer.object && !top.hidden && isHolding(outer.key) {
+	if outer != nil && outer.object && !top.hidden && isValueKey(outer.key) {
 		outer.values = append(outer.values, span{top.from, w.at, top.path, `"`})
 	}
 	if top.hidden && (outer == nil || !outer.hidden) {
@@ -132,19 +132,19 @@ func (w *jsonWalk) end() {
 }
 
 // handleScalar handles a value that is neither an object nor an array.
-func (w *jsonWalk) value(t string, from int) {
-	path, hidden := w.place()
+func (w *jsonScanner) handleScalar(t string, from int) {
+	path, hidden := w.nextPath()
 	raw := w.text[from:w.at]
 	s := span{from, w.at, path, `"`}
 	top := w.top()
 	if top != nil {
-		defer func() { top.keyed = false }()
+		defer func() { top.expectsValue = false }()
 	}
 	var passwords []span
-	if !hidden && w.m.suspicious(t) {
+	if !hidden && w.m.mayHaveSecrets(t) {
 		var rest string
-		passwords, rest = w.m.inConnections(t, true)
-		hidden = w.m.within(rest)
+		passwords, rest = w.m.findInConnections(t, true)
+		hidden = w.m.containsSecrets(rest)
 	}
 	if !hidden {
 		w.hideParts(t, from, path, passwords)
@@ -153,15 +153,15 @@ func (w *jsonWalk) value(t string, from int) {
 	case raw == "null" || raw == `""` || top != nil && top.hidden: // empty, or hidden together with its object
 	case hidden:
 		w.spans = append(w.spans, s)
-	case top != nil && top.object && isNaming(top.key) && w.m.isSecret("", t):
-		top.names = true
-	case top != nil && top.object && isHolding(top.key):
+	case top != nil && top.object && isNameKey(top.key) && w.m.isSecret("", t):
+		top.namesSecret = true
+	case top != nil && top.object && isValueKey(top.key):
 		top.values = append(top.values, s)
 	}
 }
 
 // hideParts hides parts of the decoded string t, whose opening quote is at from.
-func (w *jsonWalk) hideParts(t string, from int, path string, parts []span) {
+func (w *jsonScanner) hideParts(t string, from int, path string, parts []span) {
 	decoded, raw := 0, from+1
 	rawOffset := func(offset int) int {
 		for decoded < offset {
@@ -179,19 +179,19 @@ func (w *jsonWalk) hideParts(t string, from int, path string, parts []span) {
 		}
 		return raw
 	}
-	for _, s := range joined(t, parts) {
+	for _, s := range mergeSpans(t, parts) {
 		w.spans = append(w.spans, span{from: rawOffset(s.from), to: rawOffset(s.to), path: path})
 	}
 }
 
 // containsSecrets reports whether a string value has secrets inside it, as an embedded config can.
-func (m *Masker) within(value string) bool {
-	return m.suspicious(value) && len(joined(value, append(m.inLines(value), m.inMarkup(value)...))) > 0
+func (m *Masker) containsSecrets(value string) bool {
+	return m.mayHaveSecrets(value) && len(mergeSpans(value, append(m.findInLines(value), m.findInMarkup(value)...))) > 0
 }
 
 // isNameKey reports whether a member with this key names the value of a sibling, as "name" does in
 // {"name": "DB_PASSWORD", "value": "…"}.
-func isNaming(key string) bool {
+func isNameKey(key string) bool {
 	switch strings.ToLower(key) {
 	case "name", "key", "id", "property":
 		return true
@@ -201,7 +201,7 @@ func isNaming(key string) bool {
 
 // isValueKey reports whether a member with this key holds the value that a sibling names. See
 // isNameKey.
-func isHolding(key string) bool {
+func isValueKey(key string) bool {
 	switch strings.ToLower(key) {
 	case "value", "val", "values", "default", "content", "data", "text":
 		return true

@@ -8,10 +8,10 @@ import (
 )
 
 // pemHeader starts a PEM block.
-const armour = "-----BEGIN"
+const pemHeader = "-----BEGIN"
 
 // lineScanner finds secrets line by line, without knowing the text's format.
-type liner struct {
+type lineScanner struct {
 	m        *Masker
 	text     string
 	lines    []line
@@ -34,13 +34,13 @@ type line struct {
 
 // findInLines finds the secrets in any line-based format: properties, YAML, TOML, INI, invalid
 // JSON, scripts and prose.
-func (m *Masker) inLines(text string) []span {
-	l := liner{m: m, text: text, lines: splitLines(text)}
+func (m *Masker) findInLines(text string) []span {
+	l := lineScanner{m: m, text: text, lines: splitLines(text)}
 	for i := 0; i < len(l.lines); i++ {
-		last := l.line(i)
+		last := l.scanLine(i)
 		for ; ; i++ { // skip the hidden lines, but still count their brackets
 			if n := &l.lines[i]; !n.comment {
-				l.depth = max(0, l.depth+nesting(text[n.from:n.to]))
+				l.depth = max(0, l.depth+netBrackets(text[n.from:n.to]))
 			}
 			if i >= last {
 				break
@@ -51,49 +51,49 @@ func (m *Masker) inLines(text string) []span {
 }
 
 // netBrackets returns the number of opening brackets in t minus the number of closing brackets.
-func nesting(t string) int {
+func netBrackets(t string) int {
 	return strings.Count(t, "{") + strings.Count(t, "[") - strings.Count(t, "}") - strings.Count(t, "]")
 }
 
 // scanLine hides a secret that starts on line i. It returns the last line of that secret, or i if
 // there is none.
-func (l *liner) line(i int) int {
+func (l *lineScanner) scanLine(i int) int {
 	n := &l.lines[i]
 	t := l.text[n.from:n.to]
-	if at := strings.Index(t, armour); at >= 0 && strings.Contains(t, "PRIVATE KEY") {
-		return l.armoured(i, at)
+	if at := strings.Index(t, pemHeader); at >= 0 && strings.Contains(t, "PRIVATE KEY") {
+		return l.hidePEM(i, at)
 	}
 	hasSuffix := suffixWord.MatchString(t)
-	if !hasSuffix && !strings.Contains(t, `\`) && !l.m.word.MatchString(t) { // most lines need only this check
+	if !hasSuffix && !strings.Contains(t, `\`) && !l.m.keyword.MatchString(t) { // most lines need only this check
 		return i
 	}
 	if l.m.section.MatchString(t) {
 		return l.hide(i, n.to, l.sectionEnd(i), strings.Trim(strings.TrimSpace(t), "[]"))
 	}
-	if l.m.asked.MatchString(t) {
-		return l.hide(i, n.to, l.block(i, n.column-1, true), l.m.word.FindString(t))
+	if l.m.explicitKey.MatchString(t) {
+		return l.hide(i, n.to, l.blockEnd(i, n.column-1, true), l.m.keyword.FindString(t))
 	}
-	if at := l.m.named.FindStringIndex(t); at != nil {
-		l.beside(i, at[1], l.path(i, l.m.word.FindString(t)))
+	if at := l.m.nameEntry.FindStringIndex(t); at != nil {
+		l.hideSiblingValues(i, at[1], l.path(i, l.m.keyword.FindString(t)))
 	}
-	from, path := l.value(t)
+	from, path := l.findSecretValue(t)
 	if hasSuffix {
 		if name, end := l.m.findSuffix(suffixReference, t, ""); end >= 0 {
-			l.beside(i, end-1, l.path(i, name))
+			l.hideSiblingValues(i, end-1, l.path(i, name))
 		}
 		if name, at := l.suffixValue(i, t); at >= 0 && (from < 0 || at < from) {
 			from, path = at, name
 		}
 	}
 	if from >= 0 {
-		return l.hide(i, n.from+from, l.end(i, n.from+from), l.path(i, path))
+		return l.hide(i, n.from+from, l.lastValueLine(i, n.from+from), l.path(i, path))
 	}
 	return i
 }
 
 // suffixValue returns the first secret name in line i that ends in "pass" or "key", and the
 // offset of its value in t. The offset is -1 if there is no such name.
-func (l *liner) suffixValue(i int, t string) (name string, from int) {
+func (l *lineScanner) suffixValue(i int, t string) (name string, from int) {
 	if at := suffixDirective.FindStringSubmatchIndex(t); at != nil {
 		if name = t[at[2]:at[3]]; !forwarding.MatchString(name) && l.m.hasSecretSuffix("", name) {
 			return name, at[3]
@@ -103,18 +103,18 @@ func (l *liner) suffixValue(i int, t string) (name string, from int) {
 }
 
 // valueEntry matches a key such as "value:", whose meaning is given by a sibling such as "name:".
-var holding = regexp.MustCompile(`(?i)(?:^|[\s{,"'<-])(?:value|val|values|default|content|data|text)["']?[ \t]*[:=]`)
+var valueEntry = regexp.MustCompile(`(?i)(?:^|[\s{,"'<-])(?:value|val|values|default|content|data|text)["']?[ \t]*[:=]`)
 
 // hideSiblingValues hides the value entries that belong to an entry such as "name: DB_PASSWORD". It
 // searches line i after offset at, and the following lines of the same block.
-func (l *liner) beside(i, at int, path string) {
+func (l *lineScanner) hideSiblingValues(i, at int, path string) {
 	n := &l.lines[i]
 	if open := strings.LastIndexByte(l.text[n.from:n.from+at], '<'); open >= 0 {
 		if tag := wellFormedTag.FindStringIndex(l.text[n.from+open:]); tag != nil && at <= open+tag[1] {
 			return // findInMarkup hides the values and keeps the tag intact
 		}
 	}
-	if rest := l.text[n.from+at : n.to]; holding.MatchString(rest) {
+	if rest := l.text[n.from+at : n.to]; valueEntry.MatchString(rest) {
 		l.hide(i, n.from+at, i, path)
 	}
 	if i < l.searched { // this block is part of a block that was already searched
@@ -124,26 +124,26 @@ func (l *liner) beside(i, at int, path string) {
 	if indent := l.commentIndent(i); indent >= 0 {
 		last = l.commentBlock(i, indent-1, false)
 	} else {
-		last = l.block(i, n.column-1, false)
+		last = l.blockEnd(i, n.column-1, false)
 	}
 	l.searched = last
 	for j := i + 1; j <= last; j++ {
-		if at := holding.FindStringIndex(l.text[l.lines[j].from:l.lines[j].to]); at != nil {
+		if at := valueEntry.FindStringIndex(l.text[l.lines[j].from:l.lines[j].to]); at != nil {
 			from := l.lines[j].from + at[1]
-			j = l.hide(j, from, l.end(j, from), path)
+			j = l.hide(j, from, l.lastValueLine(j, from), path)
 		}
 	}
 }
 
 // escapedKey matches a key that contains a numeric escape or a redundant backslash, and its
 // separator.
-var escaped = regexp.MustCompile(`^[^:=\n]*\\[A-Za-z][^:=\n]*[:=]`)
+var escapedKey = regexp.MustCompile(`^[^:=\n]*\\[A-Za-z][^:=\n]*[:=]`)
 
 // escapeSequence matches one escape in such a key.
-var escape = regexp.MustCompile(`\\(?:u[0-9A-Fa-f]{4}|U[0-9A-Fa-f]{8}|x[0-9A-Fa-f]{2}|.)`)
+var escapeSequence = regexp.MustCompile(`\\(?:u[0-9A-Fa-f]{4}|U[0-9A-Fa-f]{8}|x[0-9A-Fa-f]{2}|.)`)
 
-func unescaped(name string) string {
-	return escape.ReplaceAllStringFunc(name, func(e string) string {
+func unescapeKey(name string) string {
+	return escapeSequence.ReplaceAllStringFunc(name, func(e string) string {
 		if n, err := strconv.ParseUint(e[2:], 16, 32); err == nil && n <= unicode.MaxRune {
 			return string(rune(n))
 		}
@@ -153,16 +153,16 @@ func unescaped(name string) string {
 
 // findSecretValue returns the offset and key name of the first secret value in line t. The offset
 // is -1 if there is none.
-func (l *liner) value(t string) (from int, path string) {
+func (l *lineScanner) findSecretValue(t string) (from int, path string) {
 	from = -1
 	if at := l.m.key.FindStringIndex(t); at != nil {
 		from, path = at[1], nameAt(t, at[0])
 	}
-	if at := l.m.first.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) && at[1] < len(t) && t[at[1]] != ':' && t[at[1]] != '=' {
-		from, path = at[1], nameAt(t, l.m.word.FindStringIndex(t)[0])
+	if at := l.m.directive.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) && at[1] < len(t) && t[at[1]] != ':' && t[at[1]] != '=' {
+		from, path = at[1], nameAt(t, l.m.keyword.FindStringIndex(t)[0])
 	}
-	if at := escaped.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
-		if name := unescaped(t[:at[1]-1]); l.m.word.MatchString(name) {
+	if at := escapedKey.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
+		if name := unescapeKey(t[:at[1]-1]); l.m.keyword.MatchString(name) {
 			from, path = at[1], strings.Trim(name, ` "'`)
 		}
 	}
@@ -182,7 +182,7 @@ func nameAt(t string, i int) string {
 
 // hide adds a span from offset from in line i to the end of line last. It returns the last line
 // that it covers.
-func (l *liner) hide(i, from, last int, path string) int {
+func (l *lineScanner) hide(i, from, last int, path string) int {
 	s := span{from: from, to: l.lines[last].to, path: path}
 	v := strings.TrimLeft(l.text[s.from:s.to], " \t")
 	if v != "" && (v[0] == '"' || v[0] == '\'') {
@@ -202,7 +202,7 @@ func (l *liner) hide(i, from, last int, path string) int {
 
 // hidePEM hides a PEM block through its END line, or through the end of the text if that line is
 // missing.
-func (l *liner) armoured(i, at int) int {
+func (l *lineScanner) hidePEM(i, at int) int {
 	last := i
 	for last < len(l.lines)-1 && !strings.Contains(l.text[l.lines[last].from:l.lines[last].to], "-----END") {
 		last++
@@ -211,12 +211,12 @@ func (l *liner) armoured(i, at int) int {
 }
 
 // sectionHeader matches an INI or TOML section header.
-var head = regexp.MustCompile(`^[ \t]*\[+[\w.\-"' :/@$]*[A-Za-z_][\w.\-"' :/@$]*\]+[ \t]*(?:[#;].*)?$`)
+var sectionHeader = regexp.MustCompile(`^[ \t]*\[+[\w.\-"' :/@$]*[A-Za-z_][\w.\-"' :/@$]*\]+[ \t]*(?:[#;].*)?$`)
 
 // sectionEnd returns the last line of the section that starts on line i.
-func (l *liner) sectionEnd(i int) int {
+func (l *lineScanner) sectionEnd(i int) int {
 	last := i
-	for last+1 < len(l.lines) && !head.MatchString(l.text[l.lines[last+1].from:l.lines[last+1].to]) {
+	for last+1 < len(l.lines) && !sectionHeader.MatchString(l.text[l.lines[last+1].from:l.lines[last+1].to]) {
 		last++
 	}
 	return last
@@ -225,7 +225,7 @@ func (l *liner) sectionEnd(i int) int {
 // blockEnd returns the last line of the block after line i that is indented by more than column.
 // Blank lines and comments do not end the block. With dashes, list items that start in that column
 // are included.
-func (l *liner) block(i, column int, dashes bool) int {
+func (l *lineScanner) blockEnd(i, column int, dashes bool) int {
 	last := i
 	for j := i + 1; j < len(l.lines); j++ {
 		n := &l.lines[j]
@@ -251,7 +251,7 @@ func (l *liner) block(i, column int, dashes bool) int {
 var heredoc = regexp.MustCompile(`^<<[-~]?[ \t]*["']?(\w+)["']?`)
 
 // lastValueLine returns the last line of the value that starts at offset from in line i.
-func (l *liner) end(i, from int) int {
+func (l *lineScanner) lastValueLine(i, from int) int {
 	n := &l.lines[i]
 	v := strings.TrimSpace(l.text[from:n.to])
 	indent := l.commentIndent(i)
@@ -266,36 +266,36 @@ func (l *liner) end(i, from int) int {
 	last := i
 	switch {
 	case indent >= 0: // a commented-out value can only continue in comments
-		var in reader
+		var in nestingTracker
 		if in.read(v); in.quote != "" {
 			indent = 0 // an open quote can continue at any indentation
 		}
 		last = l.commentBlock(i, indent, bare)
 	case !strings.Contains(l.text[n.from:from], " #"): // a comment at the end of a line does not continue
-		last = max(l.block(i, n.column, bare), l.closed(i, from))
+		last = max(l.blockEnd(i, n.column, bare), l.closingLine(i, from))
 	}
-	for last+1 < len(l.lines) && continued(l.text[l.lines[last].from:l.lines[last].to]) {
+	for last+1 < len(l.lines) && isContinued(l.text[l.lines[last].from:l.lines[last].to]) {
 		last++
 	}
 	return last
 }
 
 // isContinued reports whether a line ends with an unescaped backslash.
-func continued(t string) bool {
+func isContinued(t string) bool {
 	t = strings.TrimRight(t, "\r")
 	return (len(t)-len(strings.TrimRight(t, `\`)))%2 == 1
 }
 
 // entryStart matches a line that starts with a key.
-var entry = regexp.MustCompile(`^[ \t]*["']?[\w.-]+["']?(?:[ \t]*[:=][ \t]|[ \t]+[:=]|:$)`)
+var entryStart = regexp.MustCompile(`^[ \t]*["']?[\w.-]+["']?(?:[ \t]*[:=][ \t]|[ \t]+[:=]|:$)`)
 
 // closingLine returns the line that closes the quotes and brackets of the value at offset from in
 // line i, or the last line if they are never closed. An unquoted value inside brackets extends to
 // the next delimiter or key.
-func (l *liner) closed(i, from int) int {
-	inner := l.depth+nesting(l.text[l.lines[i].from:from]) > 0
+func (l *lineScanner) closingLine(i, from int) int {
+	inner := l.depth+netBrackets(l.text[l.lines[i].from:from]) > 0
 	v := strings.TrimLeft(l.text[from:l.lines[i].to], " \t")
-	in := reader{brackets: v != "" && strings.IndexByte("{[!&", v[0]) >= 0}
+	in := nestingTracker{brackets: v != "" && strings.IndexByte("{[!&", v[0]) >= 0}
 	for j := i; j < len(l.lines); j++ {
 		t := l.text[max(from, l.lines[j].from):l.lines[j].to]
 		in.read(t)
@@ -306,7 +306,7 @@ func (l *liner) closed(i, from int) int {
 			return j
 		case strings.TrimSpace(l.text[from:l.lines[j].to]) == "": // the value begins in a later line
 			continue
-		case strings.ContainsAny(t, ",}]\"'"), j+1 < len(l.lines) && entry.MatchString(l.text[l.lines[j+1].from:l.lines[j+1].to]):
+		case strings.ContainsAny(t, ",}]\"'"), j+1 < len(l.lines) && entryStart.MatchString(l.text[l.lines[j+1].from:l.lines[j+1].to]):
 			return j
 		}
 	}
@@ -314,17 +314,17 @@ func (l *liner) closed(i, from int) int {
 }
 
 // nestingTracker tracks the open quotes and brackets of a value.
-type reader struct {
+type nestingTracker struct {
 	quote    string // the open quote, or ""
 	brackets bool   // count brackets, because the value starts with a bracket, tag or anchor
 	depth    int
 }
 
-func (r *reader) read(t string) {
+func (r *nestingTracker) read(t string) {
 	open := true // a quote at this position starts a string
 	for k := 0; k < len(t); k++ {
 		if r.quote != "" {
-			k += r.quoted(t[k:])
+			k += r.readQuoted(t[k:])
 			continue
 		}
 		switch c := t[k]; c {
@@ -352,7 +352,7 @@ func (r *reader) read(t string) {
 
 // readQuoted consumes the first byte of t inside a quoted string, and returns the number of
 // additional bytes to skip.
-func (r *reader) quoted(t string) int {
+func (r *nestingTracker) readQuoted(t string) int {
 	switch {
 	case t[0] == '\\' && r.quote[0] != '\'':
 		return 1

@@ -10,20 +10,20 @@ import (
 // findInMarkup finds the secrets in XML or HTML. It hides the content of an element with a secret
 // name. If an attribute's value is a secret name, it hides the element's content and its other
 // attributes.
-func (m *Masker) inMarkup(text string) []span {
+func (m *Masker) findInMarkup(text string) []span {
 	if !strings.Contains(text, "<") {
 		return nil
 	}
 	var spans []span
 	covered := 0 // elements before this offset are already hidden; skipping them avoids quadratic time
-	for _, at := range m.element.FindAllStringSubmatchIndex(text, -1) {
+	for _, at := range m.startTag.FindAllStringSubmatchIndex(text, -1) {
 		name := text[at[2]:at[3]]
 		if at[0] >= covered && m.isSecret("", name) && text[at[1]-2] != '/' {
-			covered = closing(text, at[1], name)
+			covered = findEndTag(text, at[1], name)
 			spans = append(spans, span{from: at[1], to: covered, path: name})
 		}
 	}
-	tags := m.tagged.FindAllStringSubmatchIndex(text, -1)
+	tags := m.namingTag.FindAllStringSubmatchIndex(text, -1)
 	for _, at := range suffixTag.FindAllStringSubmatchIndex(text, -1) {
 		if m.hasSecretSuffix("", text[at[6]:at[7]]) {
 			tags = append(tags, at)
@@ -36,14 +36,14 @@ func (m *Masker) inMarkup(text string) []span {
 			continue
 		}
 		name, end := text[at[2]:at[3]], at[5]
-		path := m.word.FindString(text[at[4]:at[5]])
+		path := m.keyword.FindString(text[at[4]:at[5]])
 		if len(at) > 6 {
 			path = text[at[6]:at[7]]
 		}
 		if text[end-1] == '/' {
 			end--
 		} else {
-			covered = closing(text, at[1], name)
+			covered = findEndTag(text, at[1], name)
 			spans = append(spans, span{from: at[1], to: covered, path: path})
 		}
 		if wellFormedTag.MatchString(text[at[0]:at[1]]) {
@@ -67,7 +67,7 @@ var (
 func attributeValues(text string, from, to int, path string) (spans []span) {
 	t := text[from:to]
 	for _, at := range attribute.FindAllStringSubmatchIndex(t, -1) {
-		if !isNaming(t[at[2]:at[3]]) {
+		if !isNameKey(t[at[2]:at[3]]) {
 			spans = append(spans, span{from: from + at[4] + 1, to: from + at[5] - 1, path: path})
 		}
 	}
@@ -76,7 +76,7 @@ func attributeValues(text string, from, to int, path string) (spans []span) {
 
 // findEndTag returns the offset of the end tag of the element whose content starts at from, or the
 // text's length if there is none. It skips nested elements with the same name.
-func closing(text string, from int, name string) int {
+func findEndTag(text string, from int, name string) int {
 	at, depth := from, 1
 	for {
 		i := strings.Index(text[at:], name)

@@ -38,14 +38,14 @@ var ErrKeys = errors.New("expected 1 to 64 keywords, each consisting of 3 to 64 
 // and "-", "_", "." and spaces between letters. Regardless of the keywords, it also hides private
 // keys, passwords in connection strings, and well-known names that end in "pass" or "key".
 type Masker struct {
-	word    *regexp.Regexp // any keyword
-	key     *regexp.Regexp // a secret name and its separator
-	first   *regexp.Regexp // a secret name that starts a line, followed by white space
-	named   *regexp.Regexp // an entry whose value is a secret name, as in "name: DB_PASSWORD"
-	asked   *regexp.Regexp // a secret name as an explicit YAML key ("? password")
-	section *regexp.Regexp // a section header with a secret name
-	element *regexp.Regexp // any start tag
-	tagged  *regexp.Regexp // a tag with a secret name as an attribute value
+	keyword     *regexp.Regexp // any keyword
+	key         *regexp.Regexp // a secret name and its separator
+	directive   *regexp.Regexp // a secret name that starts a line, followed by white space
+	nameEntry   *regexp.Regexp // an entry whose value is a secret name, as in "name: DB_PASSWORD"
+	explicitKey *regexp.Regexp // a secret name as an explicit YAML key ("? password")
+	section     *regexp.Regexp // a section header with a secret name
+	startTag    *regexp.Regexp // any start tag
+	namingTag   *regexp.Regexp // a tag with a secret name as an attribute value
 }
 
 // New returns a Masker for the given keywords.
@@ -73,14 +73,14 @@ func New(keys []string) (*Masker, error) {
 	word := `(?i:` + strings.Join(words, "|") + `)`
 	const rest = `[\pL\pN_.$@/*\[\]-]*` // the rest of a name after the keyword
 	return &Masker{
-		word:    regexp.MustCompile(word),
-		key:     regexp.MustCompile(word + rest + `(?:[ \t]*\([^()\n]*\))?[\\"'\x60]*[ \t]*(?:[:=]=?>?|[+?]=)`),
-		first:   regexp.MustCompile(`^[ \t]*(?:-[ \t]+|export[ \t]+|set[ \t]+)*[^\s:=<>]*` + word + `[^\s:=<>]*[ \t]+`),
-		named:   regexp.MustCompile(`(?:^|[\s{,<"'-])(?i:name|key|id|property)["']?[ \t]*[:=][ \t]*["']?[^"'\s,:=]*` + word + `[^"'\s,]*["']?`),
-		asked:   regexp.MustCompile(`^[ \t]*(?:-[ \t]+)*\?[ \t].*` + word),
-		section: regexp.MustCompile(`^[ \t]*\[+[^\[\]\n,]*` + word + `[^\[\]\n,]*\]+[ \t]*(?:[#;].*)?$`),
-		element: regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(?:\s[^<>]*)?>`),
-		tagged:  regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(\s[^<>]*["'][^"'<>]*` + word + `[^"'<>]*["'][^<>]*)>`),
+		keyword:     regexp.MustCompile(word),
+		key:         regexp.MustCompile(word + rest + `(?:[ \t]*\([^()\n]*\))?[\\"'\x60]*[ \t]*(?:[:=]=?>?|[+?]=)`),
+		directive:   regexp.MustCompile(`^[ \t]*(?:-[ \t]+|export[ \t]+|set[ \t]+)*[^\s:=<>]*` + word + `[^\s:=<>]*[ \t]+`),
+		nameEntry:   regexp.MustCompile(`(?:^|[\s{,<"'-])(?i:name|key|id|property)["']?[ \t]*[:=][ \t]*["']?[^"'\s,:=]*` + word + `[^"'\s,]*["']?`),
+		explicitKey: regexp.MustCompile(`^[ \t]*(?:-[ \t]+)*\?[ \t].*` + word),
+		section:     regexp.MustCompile(`^[ \t]*\[+[^\[\]\n,]*` + word + `[^\[\]\n,]*\]+[ \t]*(?:[#;].*)?$`),
+		startTag:    regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(?:\s[^<>]*)?>`),
+		namingTag:   regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(\s[^<>]*["'][^"'<>]*` + word + `[^"'<>]*["'][^<>]*)>`),
 	}, nil
 }
 
@@ -107,41 +107,41 @@ type span struct {
 
 // Hide replaces each secret in text with Token.
 func (m *Masker) Hide(text string) Text {
-	if !m.suspicious(text) {
+	if !m.mayHaveSecrets(text) {
 		return Text{Shown: text}
 	}
-	return replaced(text, m.spans(text))
+	return replaceSpans(text, m.findSecrets(text))
 }
 
 // Spans returns the byte ranges of the secrets in text, in order.
 func (m *Masker) Spans(text string) (all [][2]int) {
-	if m.suspicious(text) {
-		for _, s := range m.spans(text) {
+	if m.mayHaveSecrets(text) {
+		for _, s := range m.findSecrets(text) {
 			all = append(all, [2]int{s.from, s.to})
 		}
 	}
 	return all
 }
 
-func (m *Masker) spans(text string) []span {
-	spans, ok := m.inJSON(text)
+func (m *Masker) findSecrets(text string) []span {
+	spans, ok := m.findInJSON(text)
 	if !ok {
-		passwords, rest := m.inConnections(text, false)
-		spans = append(m.inLines(rest), m.inMarkup(rest)...)
-		spans = append(spans, m.inYAML(text, spans)...)
+		passwords, rest := m.findInConnections(text, false)
+		spans = append(m.findInLines(rest), m.findInMarkup(rest)...)
+		spans = append(spans, m.findInYAML(text, spans)...)
 		spans = append(spans, withPaths(text, passwords)...)
 	}
-	return joined(text, spans)
+	return mergeSpans(text, spans)
 }
 
 // mayHaveSecrets is a cheap prefilter. Most texts have no secrets, and need only this check.
-func (m *Masker) suspicious(text string) bool {
-	return strings.ContainsAny(text, `@\`) || strings.Contains(text, armour) || m.word.MatchString(text) || suffixWord.MatchString(text)
+func (m *Masker) mayHaveSecrets(text string) bool {
+	return strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || m.keyword.MatchString(text) || suffixWord.MatchString(text)
 }
 
 // mergeSpans sorts spans, trims white space from their ends, drops empty spans and merges
 // overlapping ones.
-func joined(text string, spans []span) []span {
+func mergeSpans(text string, spans []span) []span {
 	slices.SortStableFunc(spans, func(a, b span) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
 	out := []span{}
 	for _, s := range spans {
@@ -165,7 +165,7 @@ func joined(text string, spans []span) []span {
 
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
-func replaced(text string, spans []span) Text {
+func replaceSpans(text string, spans []span) Text {
 	var b strings.Builder
 	out := Text{Places: make([]Place, 0, len(spans))}
 	at, line := 0, 1

@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-func masker(tb testing.TB) *Masker {
+func newTestMasker(tb testing.TB) *Masker {
 	tb.Helper()
 	m, err := New(DefaultKeys())
 	if err != nil {
@@ -66,7 +66,7 @@ func TestHide(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := masker(t).Hide(c.text)
+			got := newTestMasker(t).Hide(c.text)
 			if d := cmp.Diff(c.want, got.Shown); d != "" {
 				t.Errorf("-want +got\n%s", d)
 			}
@@ -148,7 +148,7 @@ func TestNothingLeaks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := masker(t).Hide(text); strings.Contains(got.Shown, "LEAK") || len(got.Places) == 0 {
+			if got := newTestMasker(t).Hide(text); strings.Contains(got.Shown, "LEAK") || len(got.Places) == 0 {
 				t.Errorf("%q is shown as %q", text, got.Shown)
 			}
 		})
@@ -156,21 +156,21 @@ func TestNothingLeaks(t *testing.T) {
 }
 
 // TestNeighborsStayVisible checks that entries next to a secret are not masked.
-func TestTooMuchIsNotHidden(t *testing.T) {
+func TestNeighborsStayVisible(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"password: x # don't\nSEEN: 1\n", "a: [1, 2]\npassword: p@ss(word\nSEEN: 1\n", "password: x\n\n# SEEN\nb: 1\n",
 		"name: token-service\nSEEN: 1\nb: SEEN\n", "spring.application.name=token-service\nSEEN=1\n", "a:\n- token: x\n  SEEN: 1\n- b: SEEN\n",
 		"db {\n  password = x\n  SEEN = 1\n}\n", "passwords=[\n'a',\n]\nSEEN=1\n", "password=it's\nSEEN=1\n",
 	} {
-		got := masker(t).Hide(text).Shown
+		got := newTestMasker(t).Hide(text).Shown
 		if strings.Count(got, "SEEN") != strings.Count(text, "SEEN") || !strings.Contains(got, Token) && strings.Contains(text, "x") {
 			t.Errorf("%q is shown as %q", text, got)
 		}
 	}
 }
 
-func TestKeys(t *testing.T) {
+func TestKeywords(t *testing.T) {
 	t.Parallel()
 	for name, keys := range map[string][]string{
 		"none": nil, "short": {"pw"}, "long": {strings.Repeat("x", 65)}, "a pattern": {"pass.*"}, "many": slices.Repeat([]string{"word"}, MaxKeys+1), "spaces": {"   "},
@@ -197,7 +197,7 @@ func FuzzHide(f *testing.F) {
 	} {
 		f.Add(s)
 	}
-	m := masker(f)
+	m := newTestMasker(f)
 	f.Fuzz(func(t *testing.T, text string) {
 		got := m.Hide(text)
 		if n := strings.Count(got.Shown, Token) - strings.Count(text, Token); !Holds(text) && n != len(got.Places) {
@@ -220,7 +220,7 @@ func FuzzWritten(f *testing.F) {
 	for _, s := range []string{"hunter2", "two\nlines", "a: b\n# c", "  indented\n\nand not", "quote \" and ' and `", "- dash\n- dash", "trailing\n\n", "tab\tbed", "[open", "{\"a\":1}", "\\"} {
 		f.Add(s)
 	}
-	m := masker(f)
+	m := newTestMasker(f)
 	f.Fuzz(func(t *testing.T, secret string) {
 		const sign = "QzQ"
 		lines := strings.Split(strings.ToValidUTF8(secret, "?"), "\n")
@@ -245,7 +245,7 @@ func FuzzWritten(f *testing.F) {
 }
 
 func BenchmarkHide(b *testing.B) {
-	m := masker(b)
+	m := newTestMasker(b)
 	var text strings.Builder
 	for i := range 500 {
 		text.WriteString("section" + strings.Repeat("x", i%7) + ":\n  host: example.com\n  password: hunter2\n  port: 8080\n")

@@ -42,7 +42,7 @@ var (
 // isSecret reports whether the value of the key name is secret. parent is the path of the
 // enclosing key, and may be empty.
 func (m *Masker) isSecret(parent, name string) bool {
-	return m.word.MatchString(name) || m.hasSecretSuffix(parent, name)
+	return m.keyword.MatchString(name) || m.hasSecretSuffix(parent, name)
 }
 
 // hasSecretSuffix reports whether name ends in "pass" or "key" and denotes a secret.
@@ -62,7 +62,7 @@ func (m *Masker) hasSecretSuffix(parent, name string) bool {
 		return false
 	}
 	return secretKinds.MatchString(kind) ||
-		m.word.MatchString(kind+"key") || // apiKey, also if "key" is nested under "api"
+		m.keyword.MatchString(kind+"key") || // apiKey, also if "key" is nested under "api"
 		strings.HasSuffix(strings.ToLower(stem), "apiv3") ||
 		slices.ContainsFunc(splitWords(stem), cryptoWords.MatchString)
 }

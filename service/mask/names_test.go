@@ -7,7 +7,7 @@ import (
 
 func TestKeyNames(t *testing.T) {
 	t.Parallel()
-	m := masker(t)
+	m := newTestMasker(t)
 	check := func(path, value string) {
 		parent, name, _ := strings.Cut(path, ".")
 		for _, format := range []string{
@@ -45,7 +45,7 @@ func TestKeyNames(t *testing.T) {
 
 func TestEnclosingSyntaxStaysVisible(t *testing.T) {
 	t.Parallel()
-	m := masker(t)
+	m := newTestMasker(t)
 	for _, input := range []string{
 		"env: [{token: «hunter2»}]\nport: 1\n",
 		"db = { user = \"app\", password = \"«hunter2»\" }\n",
@@ -58,7 +58,7 @@ func TestEnclosingSyntaxStaysVisible(t *testing.T) {
 
 func TestCommentedSecretKeepsNeighborsVisible(t *testing.T) {
 	t.Parallel()
-	m := masker(t)
+	m := newTestMasker(t)
 	for _, input := range []string{
 		"redis:\n#  password: «old»\n  host: cache\n  port: 6379\n",
 		"redis:\n#  password:\n  host: cache\n",

@@ -14,7 +14,7 @@ func splitLines(text string) (lines []line) {
 	for t := range strings.Lines(text) {
 		n := newLine(text, from, from+len(strings.TrimSuffix(t, "\n")))
 		from += len(t)
-		if t = strings.TrimSpace(t); strings.HasPrefix(t, "[") && head.MatchString(t) {
+		if t = strings.TrimSpace(t); strings.HasPrefix(t, "[") && sectionHeader.MatchString(t) {
 			section, _, _ = strings.Cut(strings.TrimLeft(t, "["), "]")
 		}
 		depth := sort.Search(len(open), func(i int) bool { return lines[open[i]].column >= n.column })
@@ -25,7 +25,7 @@ func splitLines(text string) (lines []line) {
 		if !n.blank && !n.comment {
 			open = append(open[:depth], len(lines))
 			if strings.Contains(t, ":") {
-				if p := parent.FindStringSubmatch(t); p != nil {
+				if p := parentKey.FindStringSubmatch(t); p != nil {
 					n.name = p[1]
 				}
 			}
@@ -55,10 +55,10 @@ func newLine(text string, from, to int) line {
 }
 
 // parentKey matches a line that has a key but no inline value.
-var parent = regexp.MustCompile(`^(?:-[ \t]+)*["']?([^\s"':#][^:#]*?)["']?[ \t]*:[ \t]*(?:[|>&!#].*)?$`)
+var parentKey = regexp.MustCompile(`^(?:-[ \t]+)*["']?([^\s"':#][^:#]*?)["']?[ \t]*:[ \t]*(?:[|>&!#].*)?$`)
 
 // path prefixes name with the names of the keys that enclose line i, according to the indentation.
-func (l *liner) path(i int, name string) string {
+func (l *lineScanner) path(i int, name string) string {
 	const maxDepth = 20
 	for j, depth := l.lines[i].parent, 0; j >= 0 && depth < maxDepth; j, depth = l.lines[j].parent, depth+1 {
 		if p := l.lines[j].name; p != "" {
@@ -69,7 +69,7 @@ func (l *liner) path(i int, name string) string {
 }
 
 // parentName returns the name of the key or the section that directly encloses line i.
-func (l *liner) parentName(i int) string {
+func (l *lineScanner) parentName(i int) string {
 	n := &l.lines[i]
 	if n.parent < 0 {
 		return n.section
@@ -82,10 +82,10 @@ var leadingKey = regexp.MustCompile(`^[\s#-]*["'<]?([\pL\pN_.\[\]-]+)["']?[ \t]*
 
 // withPaths sorts the passwords of connection strings, and gives each the path of its line's key.
 func withPaths(text string, passwords []span) []span {
-	if passwords = joined(text, passwords); len(passwords) == 0 {
+	if passwords = mergeSpans(text, passwords); len(passwords) == 0 {
 		return nil
 	}
-	l := liner{text: text, lines: splitLines(text)}
+	l := lineScanner{text: text, lines: splitLines(text)}
 	i, path := 0, ""
 	for k, s := range passwords {
 		for l.lines[i].to < s.from {
@@ -107,7 +107,7 @@ func withPaths(text string, passwords []span) []span {
 var commentMark = regexp.MustCompile(`^[ \t]*(?:#+|//|;)[ \t]*`)
 
 // commentIndent returns the column of the content of line i if that line is a comment, or else -1.
-func (l *liner) commentIndent(i int) int {
+func (l *lineScanner) commentIndent(i int) int {
 	if mark := commentMark.FindString(l.text[l.lines[i].from:l.lines[i].to]); mark != "" {
 		return len(mark)
 	}
@@ -116,7 +116,7 @@ func (l *liner) commentIndent(i int) int {
 
 // commentBlock returns the last of the comment lines after line i whose content is indented
 // by more than column. With dashes, list items that start in that column are included.
-func (l *liner) commentBlock(i, column int, dashes bool) int {
+func (l *lineScanner) commentBlock(i, column int, dashes bool) int {
 	for ; i+1 < len(l.lines); i++ {
 		indent := l.commentIndent(i + 1)
 		item := dashes && indent == column && strings.HasPrefix(l.text[l.lines[i+1].from+indent:], "- ")
@@ -139,7 +139,7 @@ func valueEnd(t string, from int) int {
 	if from >= len(t) {
 		return from
 	}
-	for open := nesting(t[:from]); open > 0 && len(t) > from && strings.IndexByte("}]", t[len(t)-1]) >= 0; open-- {
+	for open := netBrackets(t[:from]); open > 0 && len(t) > from && strings.IndexByte("}]", t[len(t)-1]) >= 0; open-- {
 		t = t[:max(from, len(strings.TrimRight(t[:len(t)-1], " \t")))]
 	}
 	return len(t)

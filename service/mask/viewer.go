@@ -12,10 +12,10 @@ import (
 // Viewer shows configs to one user. It masks their secrets unless the user has permission to reveal
 // them.
 type Viewer struct {
-	masker *Masker // nil if masking is disabled
-	hide   bool    // mask secrets even if the user may reveal them
-	allows func(auth.Resource, auth.Action) bool
-	tell   func(secrets auth.Resource, paths []string) // called when secrets are revealed; may be nil
+	masker   *Masker // nil if masking is disabled
+	hide     bool    // mask secrets even if the user may reveal them
+	allows   func(auth.Resource, auth.Action) bool
+	onReveal func(secrets auth.Resource, paths []string) // called when secrets are revealed; may be nil
 }
 
 // Viewer returns the Viewer for a user whose permissions are checked by allows. If hide is set,
@@ -25,8 +25,8 @@ func (m *Masker) Viewer(allows func(auth.Resource, auth.Action) bool, hide bool)
 }
 
 // Telling returns a copy of v that calls onReveal with the key paths whenever it reveals secrets.
-func (v Viewer) Telling(tell func(secrets auth.Resource, paths []string)) Viewer {
-	v.tell = tell
+func (v Viewer) Telling(onReveal func(secrets auth.Resource, paths []string)) Viewer {
+	v.onReveal = onReveal
 	return v
 }
 
@@ -48,12 +48,12 @@ func (v Viewer) Show(k config.Key, content string) string {
 	if v.Hides(k) {
 		return t.Shown
 	}
-	if v.tell != nil && len(t.Places) > 0 {
+	if v.onReveal != nil && len(t.Places) > 0 {
 		paths := make([]string, len(t.Places))
 		for i, p := range t.Places {
 			paths[i] = p.Path
 		}
-		v.tell(config.Secrets(k), paths)
+		v.onReveal(config.Secrets(k), paths)
 	}
 	return content
 }
@@ -81,13 +81,13 @@ func (v Viewer) Finds(k config.Key, content, text []byte) bool {
 // MayCopy returns nil if the user may copy a config. A config with secrets requires the permission
 // to reveal them, because the user may be able to read the copy's secrets. authorize checks one
 // permission.
-func (v Viewer) MayCopy(ctx context.Context, configs *config.Service, k config.Key, ask func(auth.Resource, auth.Action) error) error {
-	if err := ask(config.Resource(k), auth.Read); err != nil || v.masker == nil || v.MayReveal(k) {
+func (v Viewer) MayCopy(ctx context.Context, configs *config.Service, k config.Key, authorize func(auth.Resource, auth.Action) error) error {
+	if err := authorize(config.Resource(k), auth.Read); err != nil || v.masker == nil || v.MayReveal(k) {
 		return err
 	}
 	c, err := configs.Text(ctx, k, "")
 	if err != nil || c == nil || len(v.masker.Hide(string(c.Content)).Places) == 0 {
 		return err
 	}
-	return ask(config.Secrets(k), auth.Read)
+	return authorize(config.Secrets(k), auth.Read)
 }

@@ -17,11 +17,11 @@ const maxYAML = 1 << 20
 
 // findInYAML finds the YAML secrets that the line scanner misses: values behind an alias, values
 // whose name entry comes later, and values under keys with unusual syntax.
-func (m *Masker) inYAML(text string, known []span) []span {
+func (m *Masker) findInYAML(text string, known []span) []span {
 	if len(text) > maxYAML {
 		return nil
 	}
-	w := yamlWalk{m: m, text: text, lines: offsets(text), known: joined(text, known), seen: map[*yaml.Node]bool{}}
+	w := yamlScanner{m: m, text: text, lines: lineOffsets(text), known: mergeSpans(text, known), seen: map[*yaml.Node]bool{}}
 	in := yaml.NewDecoder(strings.NewReader(text))
 	var docs []*yaml.Node
 	for {
@@ -32,7 +32,7 @@ func (m *Masker) inYAML(text string, known []span) []span {
 			}
 			break
 		}
-		w.order(&doc)
+		w.recordStarts(&doc)
 		docs = append(docs, &doc)
 	}
 	slices.Sort(w.starts)
@@ -43,7 +43,7 @@ func (m *Masker) inYAML(text string, known []span) []span {
 }
 
 // lineOffsets returns the offset at which each line starts.
-func offsets(text string) []int {
+func lineOffsets(text string) []int {
 	out := []int{0}
 	for i := range len(text) {
 		if text[i] == '\n' {
@@ -53,7 +53,7 @@ func offsets(text string) []int {
 	return out
 }
 
-type yamlWalk struct {
+type yamlScanner struct {
 	m      *Masker
 	text   string
 	lines  []int
@@ -64,17 +64,17 @@ type yamlWalk struct {
 }
 
 // recordStarts records the start offsets of n and its descendants.
-func (w *yamlWalk) order(n *yaml.Node) {
+func (w *yamlScanner) recordStarts(n *yaml.Node) {
 	if n.Kind != yaml.DocumentNode {
 		w.starts = append(w.starts, w.offset(n))
 	}
 	for _, c := range n.Content {
-		w.order(c)
+		w.recordStarts(c)
 	}
 }
 
 // offset returns the byte offset at which n starts.
-func (w *yamlWalk) offset(n *yaml.Node) int {
+func (w *yamlScanner) offset(n *yaml.Node) int {
 	if n.Line < 1 || n.Line > len(w.lines) {
 		return len(w.text)
 	}
@@ -86,7 +86,7 @@ func (w *yamlWalk) offset(n *yaml.Node) int {
 	return at
 }
 
-func (w *yamlWalk) walk(n *yaml.Node, path string, hidden bool) {
+func (w *yamlScanner) walk(n *yaml.Node, path string, hidden bool) {
 	switch n.Kind {
 	case yaml.ScalarNode:
 		if hidden && n.Value != "" && n.Tag != "!!null" {
@@ -98,7 +98,7 @@ func (w *yamlWalk) walk(n *yaml.Node, path string, hidden bool) {
 			w.walk(n.Alias, path, true)
 		}
 	case yaml.MappingNode:
-		w.mapping(n, path, hidden)
+		w.walkMapping(n, path, hidden)
 	default:
 		for _, c := range n.Content {
 			w.walk(c, path, hidden)
@@ -106,11 +106,11 @@ func (w *yamlWalk) walk(n *yaml.Node, path string, hidden bool) {
 	}
 }
 
-func (w *yamlWalk) mapping(n *yaml.Node, path string, hidden bool) {
-	beside := false
+func (w *yamlScanner) walkMapping(n *yaml.Node, path string, hidden bool) {
+	namesSecret := false
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, v := n.Content[i], n.Content[i+1]
-		beside = beside || isNaming(k.Value) && v.Kind == yaml.ScalarNode && w.m.isSecret("", v.Value)
+		namesSecret = namesSecret || isNameKey(k.Value) && v.Kind == yaml.ScalarNode && w.m.isSecret("", v.Value)
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, v := n.Content[i], n.Content[i+1]
@@ -118,12 +118,12 @@ func (w *yamlWalk) mapping(n *yaml.Node, path string, hidden bool) {
 		if path != "" {
 			to = path + "." + to
 		}
-		w.walk(v, to, hidden || w.m.isSecret(path, k.Value) || beside && isHolding(k.Value))
+		w.walk(v, to, hidden || w.m.isSecret(path, k.Value) || namesSecret && isValueKey(k.Value))
 	}
 }
 
 // hide hides everything from n up to the next node, unless the other scanners already cover n.
-func (w *yamlWalk) hide(n *yaml.Node, path string) {
+func (w *yamlScanner) hide(n *yaml.Node, path string) {
 	from := w.offset(n)
 	i, _ := slices.BinarySearchFunc(w.known, from+1, func(s span, at int) int { return cmp.Compare(s.from, at) })
 	if i > 0 && from < w.known[i-1].to {

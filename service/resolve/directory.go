@@ -27,16 +27,16 @@ const nameServer = "ns.dns"
 type Directory struct {
 	Scheme
 
-	mu        sync.RWMutex // guards the following fields and serviceEntry.addresses
-	byKey     map[naming.Key]*listing
-	byName    map[string][]*listing // by each spelling of the service name, and by unique label
-	byAddress map[netip.Addr][]*listing
-	inner     map[string]int // reference counts of the names that have subdomains
-	endings   map[string]int // number of services for each spelling of group.namespace
+	mu         sync.RWMutex // guards the following fields and serviceEntry.addresses
+	byKey      map[naming.Key]*serviceEntry
+	byName     map[string][]*serviceEntry // by each spelling of the service name, and by unique label
+	byAddress  map[netip.Addr][]*serviceEntry
+	parents    map[string]int // reference counts of the names that have subdomains
+	qualifiers map[string]int // number of services for each spelling of group.namespace
 }
 
 // serviceEntry is a service in a Directory.
-type listing struct {
+type serviceEntry struct {
 	key                       naming.Key
 	service, group, namespace spelling
 	unique                    string
@@ -47,8 +47,8 @@ type listing struct {
 // NewDirectory returns an empty Directory.
 func NewDirectory(s Scheme) *Directory {
 	return &Directory{
-		Scheme: s, byKey: map[naming.Key]*listing{}, byName: map[string][]*listing{},
-		byAddress: map[netip.Addr][]*listing{}, inner: map[string]int{"dns": 1}, endings: map[string]int{},
+		Scheme: s, byKey: map[naming.Key]*serviceEntry{}, byName: map[string][]*serviceEntry{},
+		byAddress: map[netip.Addr][]*serviceEntry{}, parents: map[string]int{"dns": 1}, qualifiers: map[string]int{},
 	}
 }
 
@@ -65,15 +65,15 @@ func (d *Directory) Put(k naming.Key, instances []*naming.Instance) {
 	defer d.mu.Unlock()
 	l := d.byKey[k]
 	if l == nil {
-		l = &listing{key: k, service: spell(k.Service, true), group: spell(k.Group, false), namespace: spell(k.Namespace, false), unique: UniqueLabel(k)}
+		l = &serviceEntry{key: k, service: newSpelling(k.Service, true), group: newSpelling(k.Group, false), namespace: newSpelling(k.Namespace, false), unique: UniqueLabel(k)}
 		d.byKey[k] = l
 		for _, name := range append(l.service.forms(), l.unique) {
 			d.byName[name] = append(d.byName[name], l)
 		}
-		d.countInner(l, 1)
-		d.countEndings(l, 1)
+		d.countParents(l, 1)
+		d.countQualifiers(l, 1)
 	}
-	d.place(l, slices.Compact(addresses))
+	d.setAddresses(l, slices.Compact(addresses))
 }
 
 // Remove removes a service, if it exists.
@@ -86,11 +86,11 @@ func (d *Directory) Remove(k naming.Key) {
 	}
 	delete(d.byKey, k)
 	for _, name := range append(l.service.forms(), l.unique) {
-		unlist(d.byName, name, l)
+		removeFromIndex(d.byName, name, l)
 	}
-	d.countInner(l, -1)
-	d.countEndings(l, -1)
-	d.place(l, nil)
+	d.countParents(l, -1)
+	d.countQualifiers(l, -1)
+	d.setAddresses(l, nil)
 }
 
 // Keys returns the keys of all services, in unspecified order.
@@ -100,17 +100,17 @@ func (d *Directory) Keys() []naming.Key {
 	return slices.Collect(maps.Keys(d.byKey))
 }
 
-func unlist[K comparable](m map[K][]*listing, k K, l *listing) {
-	if m[k] = slices.DeleteFunc(m[k], func(o *listing) bool { return o == l }); len(m[k]) == 0 {
+func removeFromIndex[K comparable](m map[K][]*serviceEntry, k K, l *serviceEntry) {
+	if m[k] = slices.DeleteFunc(m[k], func(o *serviceEntry) bool { return o == l }); len(m[k]) == 0 {
 		delete(m, k)
 	}
 }
 
 // setAddresses replaces the addresses of l with a sorted list. d.mu must be held.
-func (d *Directory) place(l *listing, addresses []netip.Addr) {
+func (d *Directory) setAddresses(l *serviceEntry, addresses []netip.Addr) {
 	for _, a := range l.addresses {
 		if _, stays := slices.BinarySearchFunc(addresses, a, netip.Addr.Compare); !stays {
-			unlist(d.byAddress, a, l)
+			removeFromIndex(d.byAddress, a, l)
 		}
 	}
 	for _, a := range addresses {
@@ -123,11 +123,11 @@ func (d *Directory) place(l *listing, addresses []netip.Addr) {
 
 // countParents adds delta to the reference counts of all ancestors of l's names. They must exist,
 // because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be held.
-func (d *Directory) countInner(l *listing, by int) {
-	for _, name := range d.compose(l, l.service.forms(), l.group.forms(), l.namespace.forms()) {
+func (d *Directory) countParents(l *serviceEntry, delta int) {
+	for _, name := range d.composeNames(l, l.service.forms(), l.group.forms(), l.namespace.forms()) {
 		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
-			if d.inner[above] += by; d.inner[above] == 0 {
-				delete(d.inner, above)
+			if d.parents[above] += delta; d.parents[above] == 0 {
+				delete(d.parents, above)
 			}
 		}
 	}
@@ -135,12 +135,12 @@ func (d *Directory) countInner(l *listing, by int) {
 
 // countQualifiers adds delta to the count of each spelling of l's group.namespace. d.mu must be
 // held.
-func (d *Directory) countEndings(l *listing, by int) {
+func (d *Directory) countQualifiers(l *serviceEntry, delta int) {
 	for _, g := range l.group.forms() {
 		for _, n := range l.namespace.forms() {
 			ending := g + "." + n
-			if d.endings[ending] += by; d.endings[ending] == 0 {
-				delete(d.endings, ending)
+			if d.qualifiers[ending] += delta; d.qualifiers[ending] == 0 {
+				delete(d.qualifiers, ending)
 			}
 		}
 	}
@@ -149,21 +149,21 @@ func (d *Directory) countEndings(l *listing, by int) {
 // isQualified reports whether a name ends in a group and a namespace. Such a name and its
 // subdomains belong to that namespace even while the service is absent, so that a service with a
 // dotted name in another namespace cannot hijack them. d.mu must be held.
-func (d *Directory) complete(name string) bool {
-	rest, _ := cutLast(name)
-	service, group := cutLast(rest)
-	return service != "" && (group == "default-group" || group == "default_group" || d.endings[name[len(service)+1:]] > 0)
+func (d *Directory) isQualified(name string) bool {
+	rest, _ := cutLastLabel(name)
+	service, group := cutLastLabel(rest)
+	return service != "" && (group == "default-group" || group == "default_group" || d.qualifiers[name[len(service)+1:]] > 0)
 }
 
 // cutLastLabel splits a name before its last label.
-func cutLast(name string) (rest, last string) {
+func cutLastLabel(name string) (rest, last string) {
 	dot := strings.LastIndexByte(name, '.')
 	return name[:max(dot, 0)], name[dot+1:]
 }
 
 // composeNames returns the names of l for the given spellings, without the suffix. Short forms come
 // first.
-func (d *Directory) compose(l *listing, services, groups, namespaces []string) (names []string) {
+func (d *Directory) composeNames(l *serviceEntry, services, groups, namespaces []string) (names []string) {
 	home := l.key.Namespace == d.Namespace
 	for _, s := range services {
 		if home && l.key.Group == d.Group {
@@ -185,23 +185,23 @@ func (d *Directory) compose(l *listing, services, groups, namespaces []string) (
 func (d *Directory) find(name string) (t target, inner bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return d.parse(name), d.inner[name] > 0
+	return d.parse(name), d.parents[name] > 0
 }
 
 // lookUp tries to read a name as service, service.group and service.group.namespace, in that order.
 // A qualified name has only the last form. It returns nil if no service matches or two match
 // equally well. d.mu must be held.
-func (d *Directory) lookUp(name string, complete bool) *listing {
+func (d *Directory) lookUp(name string, qualified bool) *serviceEntry {
 	if looksUnique(name) {
-		if at := slices.IndexFunc(d.byName[name], func(l *listing) bool { return l.unique == name }); at >= 0 {
+		if at := slices.IndexFunc(d.byName[name], func(l *serviceEntry) bool { return l.unique == name }); at >= 0 {
 			return d.byName[name][at]
 		}
 		return nil
 	}
 	group, namespace := "", ""
 	for range 3 {
-		if !complete || namespace != "" {
-			if l, claimed := d.best(name, group, namespace); claimed {
+		if !qualified || namespace != "" {
+			if l, claimed := d.bestMatch(name, group, namespace); claimed {
 				return l
 			}
 		}
@@ -216,13 +216,13 @@ func (d *Directory) lookUp(name string, complete bool) *listing {
 
 // bestMatch returns the best matching service, or nil for a tie, and whether any service matched.
 // An empty group or namespace means the default.
-func (d *Directory) best(service, group, namespace string) (best *listing, claimed bool) {
-	part := func(s *spelling, asked string, isDefault bool) int {
+func (d *Directory) bestMatch(service, group, namespace string) (best *serviceEntry, claimed bool) {
+	part := func(s *spelling, queried string, isDefault bool) int {
 		switch {
-		case asked != "":
-			return s.match(asked)
+		case queried != "":
+			return s.match(queried)
 		case isDefault:
-			return exactly
+			return exactMatch
 		default:
 			return noMatch
 		}
@@ -236,7 +236,7 @@ func (d *Directory) best(service, group, namespace string) (best *listing, claim
 		}
 		// The namespace match takes priority, because any provider can choose its group and service
 		// name.
-		if rank := space*exactly*exactly + within; rank > top {
+		if rank := space*exactMatch*exactMatch + within; rank > top {
 			top, best = rank, l
 		} else if rank == top {
 			best = nil
@@ -255,22 +255,22 @@ func (d *Directory) Names(k naming.Key) []string {
 		return nil
 	}
 	var names []string
-	for _, name := range append(d.compose(l, []string{l.service.host}, []string{l.group.host}, []string{l.namespace.host}), l.unique) {
-		if whole := name + "." + d.Suffix; len(whole) <= maxName && !strings.Contains("."+whole, "..") && d.parse(name) == (target{key: k, listing: l}) {
+	for _, name := range append(d.composeNames(l, []string{l.service.host}, []string{l.group.host}, []string{l.namespace.host}), l.unique) {
+		if whole := name + "." + d.Suffix; len(whole) <= maxName && !strings.Contains("."+whole, "..") && d.parse(name) == (target{key: k, entry: l}) {
 			names = append(names, whole)
 		}
 	}
 	return names
 }
 
-func (d *Directory) listing(k naming.Key) *listing {
+func (d *Directory) entry(k naming.Key) *serviceEntry {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.byKey[k]
 }
 
 // servicesAt returns the services that have an instance at an address.
-func (d *Directory) at(a netip.Addr) []*listing {
+func (d *Directory) servicesAt(a netip.Addr) []*serviceEntry {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return slices.Clone(d.byAddress[a])

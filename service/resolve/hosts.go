@@ -19,18 +19,18 @@ type Hosts interface {
 // with their addresses, because resolvers cache a CNAME for all types, which would hide the other
 // instances and the SRV records, and some resolvers do not follow it. It returns a CNAME only if no
 // address is known.
-func (r *Resolver) addressesOf(q *Question, p *pool) Answer {
-	if !p.named {
-		return Answer{Records: r.addresses(q, p)}
+func (r *Resolver) answerAddresses(q *Question, p *pool) Answer {
+	if !p.hasHostNames {
+		return Answer{Records: r.addressRecords(q, p)}
 	}
 	flat, err := r.flatten(q, p)
 	switch {
 	case err != nil:
-		return failure(err)
+		return serverFailure(err)
 	case len(flat.endpoints) > 0:
-		return Answer{Records: r.addresses(q, flat)}
+		return Answer{Records: r.addressRecords(q, flat)}
 	}
-	first := r.order(nil, p, q.Client, func(e *endpoint) float64 { return e.share })
+	first := r.orderEndpoints(nil, p, q.Client, func(e *endpoint) float64 { return e.addressWeight })
 	if len(first) == 0 {
 		return Answer{}
 	}
@@ -41,18 +41,18 @@ func (r *Resolver) addressesOf(q *Question, p *pool) Answer {
 // each family split its weight. If p has IP instances, hosts get only the address families that
 // those have. Otherwise a host would receive all clients that prefer the other family.
 func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
-	flat = p.only(func(e *endpoint) bool { return e.ip != nil && e.share > 0 })
+	flat = p.filter(func(e *endpoint) bool { return e.ip != nil && e.addressWeight > 0 })
 	at, kinds := map[netip.Addr]int{}, map[uint16]bool{}
 	for i := range flat.endpoints {
 		e := &flat.endpoints[i]
-		at[e.addr()], kinds[e.kind()] = i, true
+		at[e.addr()], kinds[e.recordType()] = i, true
 	}
 	for _, host := range p.endpoints {
 		for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
-			if host.ip != nil || host.share == 0 || len(kinds) > 0 && !kinds[kind] {
+			if host.ip != nil || host.addressWeight == 0 || len(kinds) > 0 && !kinds[kind] {
 				continue
 			}
-			found, err := r.host(q, host.IP, kind)
+			found, err := r.resolveHost(q, host.IP, kind)
 			if err != nil {
 				pending = err // continue, so that the other lookups start too
 			}
@@ -60,7 +60,7 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
 				if _, known := at[a]; !known {
 					at[a], flat.endpoints = len(flat.endpoints), append(flat.endpoints, endpoint{Instance: host.Instance, ip: a.AsSlice()})
 				}
-				flat.endpoints[at[a]].share += host.share / float64(len(found))
+				flat.endpoints[at[a]].addressWeight += host.addressWeight / float64(len(found))
 			}
 		}
 	}
@@ -69,11 +69,11 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pending error) {
 
 // resolveHost returns a host name's A or AAAA addresses for the client of q. The only error is a
 // *PendingError. Host lookups are not nested, which prevents loops.
-func (r *Resolver) host(q *Question, name string, kind uint16) (found []netip.Addr, err error) {
-	if q.forHost {
+func (r *Resolver) resolveHost(q *Question, name string, kind uint16) (found []netip.Addr, err error) {
+	if q.hostLookup {
 		return nil, nil
 	}
-	a := r.Resolve(Question{Name: dns.CanonicalName(name), Type: kind, Client: q.Client, Trial: q.Trial || kind != q.Type, forHost: true})
+	a := r.Resolve(Question{Name: dns.CanonicalName(name), Type: kind, Client: q.Client, Trial: q.Trial || kind != q.Type, hostLookup: true})
 	if _, pending := errors.AsType[*PendingError](a.Err); pending {
 		return nil, a.Err
 	}

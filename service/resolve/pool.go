@@ -24,19 +24,19 @@ const (
 // pool holds the instances of a service that receive traffic. It is immutable, and is cached per
 // View unless it depends on the query.
 type pool struct {
-	view      *naming.View
-	endpoints []endpoint // sorted by address
-	ttl       uint32
-	most      int
-	named     bool // some instance has a host name as its address
+	view         *naming.View
+	endpoints    []endpoint // sorted by address
+	ttl          uint32
+	maxAnswers   int
+	hasHostNames bool // some instance has a host name as its address
 }
 
 // endpoint is an instance with its parsed address.
 type endpoint struct {
 	*naming.Instance
 
-	ip    net.IP  // 4 or 16 bytes; nil if the address is a host name
-	share float64 // total weight of the instances at this address, on the first of them; 0 on the others
+	ip            net.IP  // 4 or 16 bytes; nil if the address is a host name
+	addressWeight float64 // total weight of the instances at this address, on the first of them; 0 on the others
 }
 
 func (e *endpoint) addr() netip.Addr {
@@ -45,7 +45,7 @@ func (e *endpoint) addr() netip.Addr {
 }
 
 // recordType returns the record type for the endpoint's address: A, AAAA or CNAME.
-func (e *endpoint) kind() uint16 {
+func (e *endpoint) recordType() uint16 {
 	switch len(e.ip) {
 	case net.IPv4len:
 		return dns.TypeA
@@ -58,7 +58,7 @@ func (e *endpoint) kind() uint16 {
 
 // poolOf returns the instances of v that an SDK would call. l holds the cached pool, and may be
 // nil.
-func (r *Resolver) poolOf(l *listing, v *naming.View, clusters string, client netip.Addr) *pool {
+func (r *Resolver) poolOf(l *serviceEntry, v *naming.View, clusters string, client netip.Addr) *pool {
 	shared := l != nil && clusters == "" && (r.o.Labels == nil || !v.Selector().Label)
 	if shared {
 		if p := l.pool.Load(); p != nil && p.view == v {
@@ -67,18 +67,18 @@ func (r *Resolver) poolOf(l *listing, v *naming.View, clusters string, client ne
 	}
 	hosts, _ := v.Select(clusters, false, client.String(), r.o.Labels)
 	p := &pool{view: v, endpoints: make([]endpoint, 0, len(hosts))}
-	p.ttl, p.most = uint32(override(v, MetaTTL, r.o.TTL)), override(v, MetaAnswers, r.o.Answers) //nolint:gosec // at most MaxTTL
+	p.ttl, p.maxAnswers = uint32(metadataInt(v, MetaTTL, r.o.TTL)), metadataInt(v, MetaAnswers, r.o.Answers) //nolint:gosec // at most MaxTTL
 	first := 0
 	for _, in := range hosts {
 		e := endpoint{Instance: in, ip: addressOf(in).AsSlice()}
-		if !in.Healthy || in.Weight <= 0 || e.ip == nil && !isName(in.IP) {
+		if !in.Healthy || in.Weight <= 0 || e.ip == nil && !isHostName(in.IP) {
 			continue
 		}
 		if p.endpoints = append(p.endpoints, e); p.endpoints[first].IP != in.IP {
 			first = len(p.endpoints) - 1
 		}
-		p.endpoints[first].share += in.Weight
-		p.named = p.named || e.ip == nil
+		p.endpoints[first].addressWeight += in.Weight
+		p.hasHostNames = p.hasHostNames || e.ip == nil
 	}
 	if shared {
 		l.pool.Store(p)
@@ -86,13 +86,13 @@ func (r *Resolver) poolOf(l *listing, v *naming.View, clusters string, client ne
 	return p
 }
 
-func isName(host string) bool {
+func isHostName(host string) bool {
 	name, err := zones.Canonical(host)
 	return err == nil && name == dns.CanonicalName(host)
 }
 
 // metadataInt returns an integer from a service's metadata, or def if it is missing or invalid.
-func override(v *naming.View, key string, def int) int {
+func metadataInt(v *naming.View, key string, def int) int {
 	text, _ := v.Metadata().Get(key)
 	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n <= zones.MaxTTL {
 		return n
@@ -101,32 +101,32 @@ func override(v *naming.View, key string, def int) int {
 }
 
 // filter returns a copy of p with the endpoints for which keep returns true.
-func (p *pool) only(keep func(*endpoint) bool) *pool {
+func (p *pool) filter(keep func(*endpoint) bool) *pool {
 	some := *p
 	some.endpoints = slices.DeleteFunc(slices.Clone(p.endpoints), func(e endpoint) bool { return !keep(&e) })
 	return &some
 }
 
 // candidate is an item with a random sort key for weighted shuffling.
-type lot[T any] struct {
-	item T
-	far  bool // not in the client's zone
-	at   float64
+type candidate[T any] struct {
+	item    T
+	remote  bool // not in the client's zone
+	sortKey float64
 }
 
 // newCandidate draws the sort key from an exponential distribution whose rate is weight. After
 // sorting, each candidate is first with a probability proportional to its weight, and the same
 // holds for the remaining positions.
-func draw[T any](item T, weight float64) lot[T] {
-	return lot[T]{item: item, at: rand.ExpFloat64() / weight} //nolint:gosec // load balancing needs no secure randomness
+func newCandidate[T any](item T, weight float64) candidate[T] {
+	return candidate[T]{item: item, sortKey: rand.ExpFloat64() / weight} //nolint:gosec // load balancing needs no secure randomness
 }
 
-func sortLots[T any](lots []lot[T]) {
-	slices.SortFunc(lots, func(a, b lot[T]) int {
+func sortCandidates[T any](candidates []candidate[T]) {
+	slices.SortFunc(candidates, func(a, b candidate[T]) int {
 		switch {
-		case a.far == b.far:
-			return cmp.Compare(a.at, b.at)
-		case a.far:
+		case a.remote == b.remote:
+			return cmp.Compare(a.sortKey, b.sortKey)
+		case a.remote:
 			return 1
 		default:
 			return -1
@@ -137,7 +137,7 @@ func sortLots[T any](lots []lot[T]) {
 // orderEndpoints appends the endpoints of p in response order: the client's zone first, and
 // shuffled by weight within each part. It omits endpoints of weight 0 and applies the response
 // limit.
-func (r *Resolver) order(lots []lot[*endpoint], p *pool, client netip.Addr, weight func(*endpoint) float64) []lot[*endpoint] {
+func (r *Resolver) orderEndpoints(candidates []candidate[*endpoint], p *pool, client netip.Addr, weight func(*endpoint) float64) []candidate[*endpoint] {
 	zone := ""
 	if r.o.Labels != nil && r.o.ZoneLabel != "" {
 		zone = r.o.Labels(client.String())[r.o.ZoneLabel]
@@ -145,30 +145,30 @@ func (r *Resolver) order(lots []lot[*endpoint], p *pool, client netip.Addr, weig
 	for i := range p.endpoints {
 		e := &p.endpoints[i]
 		if w := weight(e); w > 0 {
-			l := draw(e, w)
+			l := newCandidate(e, w)
 			if zone != "" {
 				own, _ := e.Metadata.Get(r.o.ZoneLabel)
-				l.far = cmp.Or(r.o.Labels(e.IP)[r.o.ZoneLabel], own) != zone
+				l.remote = cmp.Or(r.o.Labels(e.IP)[r.o.ZoneLabel], own) != zone
 			}
-			lots = append(lots, l)
+			candidates = append(candidates, l)
 		}
 	}
-	sortLots(lots)
-	if p.most > 0 {
-		lots = lots[:min(len(lots), p.most)]
+	sortCandidates(candidates)
+	if p.maxAnswers > 0 {
+		candidates = candidates[:min(len(candidates), p.maxAnswers)]
 	}
-	return lots
+	return candidates
 }
 
 // weightScale returns the factor that converts the weights of p to 16-bit integers. It is the
 // smallest power of ten that is exact, or else the largest factor that fits.
-func (p *pool) scale() float64 {
+func (p *pool) weightScale() float64 {
 	largest := 0.0
 	for i := range p.endpoints {
 		largest = max(largest, p.endpoints[i].Weight)
 	}
-	const tolerance, most = 1e-6, 1e9
-	for factor := 1.0; factor*largest <= math.MaxUint16 && factor < most; factor *= 10 {
+	const tolerance, maxFactor = 1e-6, 1e9
+	for factor := 1.0; factor*largest <= math.MaxUint16 && factor < maxFactor; factor *= 10 {
 		if !slices.ContainsFunc(p.endpoints, func(e endpoint) bool {
 			w := e.Weight * factor
 			return math.Abs(w-math.Round(w)) > tolerance*w
@@ -176,5 +176,5 @@ func (p *pool) scale() float64 {
 			return factor
 		}
 	}
-	return min(math.MaxUint16/largest, most)
+	return min(math.MaxUint16/largest, maxFactor)
 }

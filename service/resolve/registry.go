@@ -11,13 +11,13 @@ import (
 )
 
 // batchDelay is how long changes accumulate between directory updates.
-const gather = 20 * time.Millisecond
+const batchDelay = 20 * time.Millisecond
 
 // Registry adapts a server's naming service to Source, and keeps a Directory in sync with it.
 type Registry struct {
 	naming    *naming.Service
 	directory *Directory
-	shows     func(namespace string) bool
+	isExposed func(namespace string) bool
 	wake      chan struct{}
 
 	mu       sync.Mutex // guards the following fields
@@ -27,15 +27,15 @@ type Registry struct {
 
 // Follow returns a Registry that observes n. Only services in namespaces for which isExposed
 // returns true get DNS names. Call it before n starts.
-func Follow(n *naming.Service, d *Directory, shows func(namespace string) bool) *Registry {
-	r := &Registry{naming: n, directory: d, shows: shows, wake: make(chan struct{}, 1), changed: map[naming.Key]struct{}{}}
-	n.Observe(func(_ string, keys []naming.Key) { r.note(keys...) })
-	n.ObserveNames(func(k naming.Key) { r.note(k) })
+func Follow(n *naming.Service, d *Directory, isExposed func(namespace string) bool) *Registry {
+	r := &Registry{naming: n, directory: d, isExposed: isExposed, wake: make(chan struct{}, 1), changed: map[naming.Key]struct{}{}}
+	n.Observe(func(_ string, keys []naming.Key) { r.markChanged(keys...) })
+	n.ObserveNames(func(k naming.Key) { r.markChanged(k) })
 	return r
 }
 
 // markChanged queues services for a directory update.
-func (r *Registry) note(keys ...naming.Key) {
+func (r *Registry) markChanged(keys ...naming.Key) {
 	r.mu.Lock()
 	for _, k := range keys {
 		if _, known := r.changed[k]; !known { // clone the key, which may share memory with a request
@@ -59,9 +59,9 @@ func (r *Registry) Run(ctx context.Context) error {
 			return nil
 		case <-again.C:
 			if r.naming.Ready() {
-				r.fill()
+				r.loadInitial()
 			} else {
-				again.Reset(gather)
+				again.Reset(batchDelay)
 			}
 		case <-r.wake:
 			r.mu.Lock()
@@ -71,15 +71,15 @@ func (r *Registry) Run(ctx context.Context) error {
 			for k := range keys {
 				r.update(k)
 			}
-			<-time.After(gather)
+			<-time.After(batchDelay)
 		}
 	}
 }
 
 // loadInitial adds the services that are missing from the directory once the naming service is
 // ready.
-func (r *Registry) fill() {
-	for _, v := range r.naming.Shown(func(k naming.Key) bool { return r.shows(k.Namespace) && r.directory.listing(k) == nil }) {
+func (r *Registry) loadInitial() {
+	for _, v := range r.naming.Shown(func(k naming.Key) bool { return r.isExposed(k.Namespace) && r.directory.entry(k) == nil }) {
 		r.directory.Put(v.Key, v.Instances)
 	}
 	r.mu.Lock()
@@ -88,7 +88,7 @@ func (r *Registry) fill() {
 }
 
 func (r *Registry) update(k naming.Key) {
-	if v := r.naming.View(k); v.Exists && r.shows(k.Namespace) {
+	if v := r.naming.View(k); v.Exists && r.isExposed(k.Namespace) {
 		r.directory.Put(v.Key, v.Instances)
 	} else {
 		r.directory.Remove(k)

@@ -23,14 +23,14 @@ import (
 var scheme = resolve.Scheme{Suffix: "nacos.", Namespace: "public", Group: "G"}
 
 // fixture is a resolver on a real registry, with a fake clock.
-type lab struct {
+type fixture struct {
 	*st.Node
 
 	t *testing.T
 	o resolve.Options
 }
 
-func run(t *testing.T, test func(*lab)) {
+func run(t *testing.T, test func(*fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := st.New(t, 1)
@@ -42,7 +42,7 @@ func run(t *testing.T, test func(*lab)) {
 		go func() { ended <- source.Run(t.Context()) }()
 		t.Cleanup(func() { st.Must(t, <-ended) })
 		c.Start()
-		test(&lab{c.Nodes[0], t, resolve.Options{Directory: d, Source: source, Zones: z, TTL: 5}})
+		test(&fixture{c.Nodes[0], t, resolve.Options{Directory: d, Source: source, Zones: z, TTL: 5}})
 	})
 }
 
@@ -53,15 +53,15 @@ func key(name string) naming.Key {
 	return st.Service("public", name)
 }
 
-func (l *lab) add(name, ip string, changes ...func(*naming.Registration)) {
+func (l *fixture) add(name, ip string, changes ...func(*naming.Registration)) {
 	l.Register(key(name), ip, append([]func(*naming.Registration){func(r *naming.Registration) { r.Port = 80 }}, changes...)...)
 	time.Sleep(50 * time.Millisecond)
 }
 
 // fakeHosts resolves one external name to two IPv4 addresses and one IPv6 address.
-type hosts struct{}
+type fakeHosts struct{}
 
-func (hosts) Addresses(name string) ([]netip.Addr, error) {
+func (fakeHosts) Addresses(name string) ([]netip.Addr, error) {
 	if name != "legacy.example." {
 		return nil, nil
 	}
@@ -69,10 +69,10 @@ func (hosts) Addresses(name string) ([]netip.Addr, error) {
 }
 
 // query resolves a query of the form "name [type [client]]".
-func (l *lab) ask(question string) resolve.Answer {
+func (l *fixture) query(question string) resolve.Answer {
 	w := strings.Fields(question)
 	w = append(w, []string{"A", "10.9.9.9"}[len(w)-1:]...)
-	return resolve.New(l.o).Resolve(resolve.Question{Name: dns.Fqdn(w[0]), Type: dns.StringToType[w[1]], Client: netip.MustParseAddr(w[2]), Hosts: hosts{}})
+	return resolve.New(l.o).Resolve(resolve.Question{Name: dns.Fqdn(w[0]), Type: dns.StringToType[w[1]], Client: netip.MustParseAddr(w[2]), Hosts: fakeHosts{}})
 }
 
 func values(records []dns.RR) string {
@@ -84,11 +84,11 @@ func values(records []dns.RR) string {
 }
 
 // expect checks lines of the form "query -> sorted values or response code".
-func (l *lab) want(table string) {
+func (l *fixture) expect(table string) {
 	l.t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(table)) {
 		question, want, _ := strings.Cut(strings.TrimSpace(line), " -> ")
-		a := l.ask(question)
+		a := l.query(question)
 		got := values(a.Records)
 		switch {
 		case a.Foreign != "":
@@ -102,13 +102,13 @@ func (l *lab) want(table string) {
 }
 
 func TestNames(t *testing.T) {
-	run(t, func(l *lab) {
+	run(t, func(l *fixture) {
 		for i, name := range []string{"orders", "shop@@orders", "prod##MY_GROUP@@orders", "hello.grpc", "grpc@@hello", "a-b", "a_b", "A:B", "Twin", "TWIN", "providers:com.Demo:1.0:", "订单"} {
 			l.add(name, fmt.Sprint("10.0.0.", i))
 		}
 		l.add(resolve.UniqueLabel(key("away")), "10.0.0.99")
 		l.o.Bare = true
-		l.want(`
+		l.expect(`
 			orders.nacos -> 10.0.0.0
 			ORDERS.G.Public.NACOS -> 10.0.0.0
 			orders -> 10.0.0.0
@@ -131,14 +131,14 @@ func TestNames(t *testing.T) {
 			nacos NS -> ns.dns.nacos.
 			nacos SOA -> ns.dns.nacos. hostmaster.ns.dns.nacos. 1 3600 600 86400 5`)
 		for name, want := range map[string]string{"A:B": "10.0.0.7", "Twin": "10.0.0.8", "订单": "10.0.0.11", "away": "NXDOMAIN"} {
-			l.want(resolve.UniqueLabel(key(name)) + ".nacos -> " + want)
+			l.expect(resolve.UniqueLabel(key(name)) + ".nacos -> " + want)
 		}
-		st.Equal(t, "the case of the question", l.ask("oRdErS.nacos").Records[0].Header().Name, "oRdErS.nacos.")
+		st.Equal(t, "the case of the question", l.query("oRdErS.nacos").Records[0].Header().Name, "oRdErS.nacos.")
 	})
 }
 
-func TestCompleteNamesStayInTheirNamespace(t *testing.T) {
-	run(t, func(l *lab) {
+func TestQualifiedNamesStayInTheirNamespace(t *testing.T) {
+	run(t, func(l *fixture) {
 		l.add("hall##SHOP@@pay", "10.0.0.1")
 		l.add("hall##SHOP@@other", "10.0.0.2")
 		l.add("s", "10.0.0.3")
@@ -149,7 +149,7 @@ func TestCompleteNamesStayInTheirNamespace(t *testing.T) {
 		} {
 			l.add(name, "10.6.6.6")
 		}
-		l.want(`
+		l.expect(`
 			pay.shop.hall.nacos -> 10.0.0.1
 			10-0-0-1.pay.shop.hall.nacos -> 10.0.0.1
 			default.pay.shop.hall.nacos -> 10.0.0.1
@@ -158,7 +158,7 @@ func TestCompleteNamesStayInTheirNamespace(t *testing.T) {
 			10-0-0-3.s.nacos -> 10.0.0.3
 			pay.shop.hall.g.public.nacos -> 10.6.6.6`)
 		for _, name := range []string{"away.shop.hall", "pay.default-group.empty"} {
-			st.Equal(t, name, values(l.ask(name+".nacos").Records), "")
+			st.Equal(t, name, values(l.query(name+".nacos").Records), "")
 		}
 		st.Equal(t, "names that are shown", l.o.Directory.Names(key("pay.shop.hall"))[0], "pay.shop.hall.g.nacos.")
 	})
@@ -167,7 +167,7 @@ func TestCompleteNamesStayInTheirNamespace(t *testing.T) {
 // For any set of service names, each service has a valid host name, and each listed name resolves
 // to its own service.
 func TestNoTwoServicesShareAName(t *testing.T) {
-	run(t, func(l *lab) {
+	run(t, func(l *fixture) {
 		r, parts := rand.New(rand.NewPCG(1, 2)), []string{"a", "A", "G", "-", "_", ".", ":", "é", "public", strings.Repeat("x", 62)}
 		word := func(most int) string {
 			var s strings.Builder
@@ -190,18 +190,18 @@ func TestNoTwoServicesShareAName(t *testing.T) {
 			st.Equal(t, "it has a name", len(names) > 0, true)
 			for _, name := range names {
 				st.Equal(t, name+" is a host name", host.MatchString(name), true)
-				l.want(name + " -> " + ip)
+				l.expect(name + " -> " + ip)
 			}
 		}
 		for k := range all {
 			l.o.Directory.Remove(k)
 		}
-		l.want("public.nacos -> NXDOMAIN")
+		l.expect("public.nacos -> NXDOMAIN")
 	})
 }
 
 func TestRecords(t *testing.T) {
-	run(t, func(l *lab) {
+	run(t, func(l *fixture) {
 		l.o.TXT = []string{"v"}
 		l.add("s", "10.0.0.1", func(r *naming.Registration) {
 			r.Weight, r.Metadata = 0.25, `{"gRPC_port":"9000","v":"a\"b\\","secret":"x"}`
@@ -217,7 +217,7 @@ func TestRecords(t *testing.T) {
 		l.add("wide", "a.example", func(r *naming.Registration) { r.Weight = 0.01 })
 		l.add("wide", "b.example", func(r *naming.Registration) { r.Weight = 10000 })
 		six, _ := dns.ReverseAddr("fd00::1")
-		l.want(`
+		l.expect(`
 			s.nacos -> 10.0.0.1
 			s.nacos ANY -> 10.0.0.1
 			s.nacos AAAA -> NOERROR
@@ -241,18 +241,18 @@ func TestRecords(t *testing.T) {
 			loop.nacos -> SERVFAIL
 			fd00-0000-0000-0000-0000-0000-0000-0001.six.nacos AAAA -> fd00::1
 			` + six + ` PTR -> fd00-0000-0000-0000-0000-0000-0000-0001.six.nacos.`)
-		st.Equal(t, "glue", values(l.ask("s.nacos SRV").Additional), "10.0.0.1")
+		st.Equal(t, "glue", values(l.query("s.nacos SRV").Additional), "10.0.0.1")
 	})
 }
 
-func TestHostNameTakesItsShare(t *testing.T) {
-	run(t, func(l *lab) {
+func TestHostNameInstanceKeepsItsWeight(t *testing.T) {
+	run(t, func(l *fixture) {
 		for _, ip := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "Legacy.example", "unknown.example"} {
 			l.add("s", ip)
 		}
 		l.add("only", "legacy.example")
 		l.add("only", "unknown.example")
-		l.want(`
+		l.expect(`
 			s.nacos -> 10.0.0.1, 10.0.0.2, 10.0.0.3, 10.7.0.1, 10.7.0.2
 			s.nacos AAAA -> NOERROR
 			s.nacos CNAME -> NOERROR
@@ -261,7 +261,7 @@ func TestHostNameTakesItsShare(t *testing.T) {
 			only.nacos SRV -> 0 1 80 legacy.example., 0 1 80 unknown.example.`)
 		first := 0
 		for range 4000 {
-			if strings.HasPrefix(values(l.ask("s.nacos").Records[:1]), "10.7.") {
+			if strings.HasPrefix(values(l.query("s.nacos").Records[:1]), "10.7.") {
 				first++
 			}
 		}
@@ -271,19 +271,19 @@ func TestHostNameTakesItsShare(t *testing.T) {
 	})
 }
 
-func TestLabelsOfTheClient(t *testing.T) {
-	run(t, func(l *lab) {
+func TestClientLabels(t *testing.T) {
+	run(t, func(l *fixture) {
 		l.o.ZoneLabel = "zone"
 		l.o.Labels = func(ip string) map[string]string { return map[string]string{"zone": strings.Split(ip, ".")[1]} }
 		l.add("s", "10.1.0.1")
 		l.add("s", "10.2.0.1", func(r *naming.Registration) { r.Weight = 9999 })
-		l.want("s.nacos SRV 10.1.0.9 -> 0 1 80 10-1-0-1.s.nacos., 1 9999 80 10-2-0-1.s.nacos.")
+		l.expect("s.nacos SRV 10.1.0.9 -> 0 1 80 10-1-0-1.s.nacos., 1 9999 80 10-2-0-1.s.nacos.")
 		st.Must(t, l.Naming.UpdateService(l.t.Context(), &naming.Spec{Key: key("s"), Metadata: "dns.answers=1,dns.ttl=77"}))
-		st.Equal(t, "one answer", fmt.Sprint(l.ask("s.nacos A 10.1.0.9").Records), "[s.nacos.\t77\tIN\tA\t10.1.0.1]")
+		st.Equal(t, "one answer", fmt.Sprint(l.query("s.nacos A 10.1.0.9").Records), "[s.nacos.\t77\tIN\tA\t10.1.0.1]")
 		st.Must(t, l.Naming.UpdateService(l.t.Context(), &naming.Spec{
 			Key: key("s"), Metadata: "dns.answers=0", Selector: `{"type":"label","expression":"CONSUMER.label.zone = PROVIDER.label.zone"}`,
 		}))
-		l.want(`
+		l.expect(`
 			s.nacos A 10.1.0.9 -> 10.1.0.1
 			s.nacos A 10.2.0.9 -> 10.2.0.1
 			s.nacos A 10.3.0.9 -> 10.1.0.1, 10.2.0.1`)
@@ -291,7 +291,7 @@ func TestLabelsOfTheClient(t *testing.T) {
 }
 
 func TestZones(t *testing.T) {
-	run(t, func(l *lab) {
+	run(t, func(l *fixture) {
 		l.add("s", "10.0.0.1")
 		_, err := l.o.Zones.Import(l.t.Context(), zones.Import{Ref: zones.Ref{Name: "z"}, May: func(naming.Key) error { return nil }, File: []byte(`
 www      A     192.0.2.1
@@ -309,7 +309,7 @@ ping     CNAME pong
 pong     CNAME ping`)})
 		st.Must(t, err)
 		st.Must(t, l.o.Zones.Create(l.t.Context(), "closed.sub.z", zones.Settings{Networks: []string{"10.1.0.0/16"}}))
-		l.want(`
+		l.expect(`
 			WWW.z -> 192.0.2.1
 			www.z AAAA -> 2001:db8::1
 			www.z A 10.1.0.9 -> 10.1.0.1

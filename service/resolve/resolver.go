@@ -74,7 +74,7 @@ type Question struct {
 	Scratch *Scratch // may be nil
 	Hosts   Hosts    // if nil, only host names that this server serves are resolved
 
-	forHost bool // this is a nested query for an instance's host name
+	hostLookup bool // this is a nested query for an instance's host name
 }
 
 // Scratch is a reusable buffer for the records of a typical response. The response is valid until
@@ -86,7 +86,7 @@ type Scratch struct {
 }
 
 // recordLimit returns how many of n records to build.
-func (q *Question) room(n int) int {
+func (q *Question) recordLimit(n int) int {
 	if q.Room > 0 {
 		return min(n, q.Room)
 	}
@@ -110,10 +110,10 @@ type Answer struct {
 	Err      error // the cause of SERVFAIL
 }
 
-func failure(err error) Answer { return Answer{Rcode: dns.RcodeServerFailure, Err: err} }
+func serverFailure(err error) Answer { return Answer{Rcode: dns.RcodeServerFailure, Err: err} }
 
 // maxCNAMEChain limits the number of CNAME records that are followed.
-const maxChain = 8
+const maxCNAMEChain = 8
 
 var errLoop = errors.New("CNAME records form a loop or a chain longer than 8 records")
 
@@ -123,8 +123,8 @@ func (r *Resolver) Resolve(q Question) Answer {
 		q.Type = dns.TypeA // one record set is sufficient (RFC 8482, section 4.1)
 	}
 	var chain []dns.RR
-	for range maxChain + 1 {
-		a := r.step(&q)
+	for range maxCNAMEChain + 1 {
+		a := r.resolveName(&q)
 		if len(a.Records) == 1 && q.Type != dns.TypeCNAME {
 			if alias, ok := a.Records[0].(*dns.CNAME); ok {
 				chain, q.Name = append(chain, alias), alias.Target
@@ -136,14 +136,14 @@ func (r *Resolver) Resolve(q Question) Answer {
 		}
 		return a
 	}
-	return failure(errLoop)
+	return serverFailure(errLoop)
 }
 
 // resolveName answers a query for one name, without following CNAME records.
-func (r *Resolver) step(q *Question) Answer {
-	name, d := lower(q.Name), r.o.Directory
+func (r *Resolver) resolveName(q *Question) Answer {
+	name, d := lowerASCII(q.Name), r.o.Directory
 	if zones.Below(name, d.Suffix) {
-		a := r.inSuffix(q, strings.TrimSuffix(strings.TrimSuffix(name, d.Suffix), "."))
+		a := r.answerInSuffix(q, strings.TrimSuffix(strings.TrimSuffix(name, d.Suffix), "."))
 		if len(a.Records) == 0 && a.Err == nil {
 			a.Authority = r.soa
 		}
@@ -151,37 +151,37 @@ func (r *Resolver) step(q *Question) Answer {
 	}
 	if r.o.Zones != nil {
 		if z := r.o.Zones.Enclosing(name); z != nil {
-			return r.inZone(q, z, name)
+			return r.answerInZone(q, z, name)
 		}
 	}
-	if a, ok := r.reverse(q, name); ok {
+	if a, ok := r.answerReverse(q, name); ok {
 		a.Borrowed = q.Name
 		return a
 	}
 	if r.o.Bare {
 		bare := strings.TrimSuffix(name, ".")
-		if t, _ := d.find(bare); t.listing != nil && t.listing.service.match(bare) != noMatch {
-			return r.service(q, t)
+		if t, _ := d.find(bare); t.entry != nil && t.entry.service.match(bare) != noMatch {
+			return r.answerService(q, t)
 		}
 	}
 	return Answer{Foreign: q.Name}
 }
 
 // answerInSuffix answers a query under the service suffix. name excludes the suffix.
-func (r *Resolver) inSuffix(q *Question, name string) Answer {
+func (r *Resolver) answerInSuffix(q *Question, name string) Answer {
 	d := r.o.Directory
 	switch name {
 	case "":
-		return r.apex(q, r.soa[0])
+		return r.answerApex(q, r.soa[0])
 	case nameServer:
-		return Answer{Records: r.servers(q)}
+		return Answer{Records: r.nameServerRecords(q)}
 	}
 	t, inner := d.find(name)
 	a := Answer{Rcode: dns.RcodeNameError}
-	if t.listing != nil {
-		a = r.service(q, t)
+	if t.entry != nil {
+		a = r.answerService(q, t)
 	} else if err := r.o.Source.Complete(); err != nil && !inner {
-		return failure(err)
+		return serverFailure(err)
 	}
 	if inner && a.Rcode == dns.RcodeNameError {
 		a.Rcode = dns.RcodeSuccess
@@ -190,27 +190,27 @@ func (r *Resolver) inSuffix(q *Question, name string) Answer {
 }
 
 // answerApex answers with the SOA or NS record that every zone apex has.
-func (r *Resolver) apex(q *Question, soa dns.RR) Answer {
+func (r *Resolver) answerApex(q *Question, soa dns.RR) Answer {
 	switch ttl := soa.Header().Ttl; q.Type {
 	case dns.TypeSOA:
-		return Answer{Records: []dns.RR{owned(soa, q.Name, ttl)}}
+		return Answer{Records: []dns.RR{copyRecord(soa, q.Name, ttl)}}
 	case dns.TypeNS:
 		name := r.o.Directory.NameServer()
 		return Answer{
 			Records:    []dns.RR{&dns.NS{Hdr: q.header(dns.TypeNS, ttl), Ns: name}},
-			Additional: append(r.servers(&Question{Name: name, Type: dns.TypeA}), r.servers(&Question{Name: name, Type: dns.TypeAAAA})...),
+			Additional: append(r.nameServerRecords(&Question{Name: name, Type: dns.TypeA}), r.nameServerRecords(&Question{Name: name, Type: dns.TypeAAAA})...),
 		}
 	default:
 		return Answer{}
 	}
 }
 
-func (r *Resolver) servers(q *Question) (records []dns.RR) {
+func (r *Resolver) nameServerRecords(q *Question) (records []dns.RR) {
 	if r.o.Servers == nil {
 		return nil
 	}
 	for _, a := range r.o.Servers() {
-		if e := (endpoint{ip: a.AsSlice()}); e.kind() == q.Type {
+		if e := (endpoint{ip: a.AsSlice()}); e.recordType() == q.Type {
 			records = append(records, e.record(q.Name, r.soa[0].Header().Ttl))
 		}
 	}
@@ -218,7 +218,7 @@ func (r *Resolver) servers(q *Question) (records []dns.RR) {
 }
 
 // copyRecord returns a copy of rr with the given name and TTL.
-func owned(rr dns.RR, name string, ttl uint32) dns.RR {
+func copyRecord(rr dns.RR, name string, ttl uint32) dns.RR {
 	rr = dns.Copy(rr)
 	rr.Header().Name, rr.Header().Ttl = name, ttl
 	return rr
@@ -226,15 +226,15 @@ func owned(rr dns.RR, name string, ttl uint32) dns.RR {
 
 // answerReverse answers a reverse query for the address of an instance that receives traffic. ok is
 // false for all other names.
-func (r *Resolver) reverse(q *Question, name string) (a Answer, ok bool) {
+func (r *Resolver) answerReverse(q *Question, name string) (a Answer, ok bool) {
 	addr := parseReverse(name)
 	if !addr.IsValid() {
 		return a, false
 	}
 	var names []string
 	ttl := uint32(math.MaxUint32)
-	for _, l := range r.o.Directory.at(addr) {
-		p, err := r.poolFor(q, &target{listing: l, key: l.key, address: addr})
+	for _, l := range r.o.Directory.servicesAt(addr) {
+		p, err := r.poolFor(q, &target{entry: l, key: l.key, address: addr})
 		if err == nil && len(p.endpoints) > 0 && (r.o.Hidden == nil || !r.o.Hidden(l.key, q.Client, false)) {
 			names, ttl = append(names, r.o.Directory.hostName(l.key, addr)), min(ttl, p.ttl)
 		}

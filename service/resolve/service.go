@@ -18,7 +18,7 @@ import (
 // target is a parsed service name of the form [_port._tcp.][cluster. or address.]service.
 type target struct {
 	key     naming.Key
-	listing *listing // nil if no service matches, or an alias refers to a service outside the directory
+	entry   *serviceEntry // nil if no service matches, or an alias refers to a service outside the directory
 	cluster string
 	address netip.Addr
 	proto   bool   // the name begins with _tcp or _udp, after the port if it has one
@@ -28,33 +28,33 @@ type target struct {
 // parse parses a name without the suffix. The target's entry is nil if no service matches. d.mu
 // must be held.
 func (d *Directory) parse(name string) (t target) {
-	complete := d.complete(name)
+	qualified := d.isQualified(name)
 	// Instance names take priority, so that no service can hijack them.
-	if t.listing = d.instance(name, complete, &t); t.listing == nil {
-		t.listing = d.lookUp(name, complete)
+	if t.entry = d.lookUpInstance(name, qualified, &t); t.entry == nil {
+		t.entry = d.lookUp(name, qualified)
 	}
-	if t.listing == nil {
+	if t.entry == nil {
 		if name = t.cutPort(name); t.proto {
-			t.listing = cmp.Or(d.instance(name, complete, &t), d.lookUp(name, complete))
+			t.entry = cmp.Or(d.lookUpInstance(name, qualified, &t), d.lookUp(name, qualified))
 		}
 	}
-	if first, rest, ok := strings.Cut(name, "."); ok && t.listing == nil {
-		t.listing, t.cluster = d.lookUp(rest, complete), first
+	if first, rest, ok := strings.Cut(name, "."); ok && t.entry == nil {
+		t.entry, t.cluster = d.lookUp(rest, qualified), first
 	}
-	if t.listing != nil {
-		t.key = t.listing.key
+	if t.entry != nil {
+		t.key = t.entry.key
 	}
 	return t
 }
 
 // lookUpInstance returns the service of a name that starts with an address label, and stores the
 // address in t. d.mu must be held.
-func (d *Directory) instance(name string, complete bool, t *target) *listing {
+func (d *Directory) lookUpInstance(name string, qualified bool, t *target) *serviceEntry {
 	first, rest, ok := strings.Cut(name, ".")
 	if !ok || !strings.Contains(first, "-") {
 		return nil
 	}
-	l := d.lookUp(rest, complete)
+	l := d.lookUp(rest, qualified)
 	if l == nil {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (d *Directory) hostName(k naming.Key, a netip.Addr) string {
 // so no other service must be able to claim it. It is the unique name, unless the service is in the
 // default namespace and group and its name is already a valid label.
 func (d *Directory) targetDomain(k naming.Key) string {
-	own := k.Namespace == d.Namespace && k.Group == d.Group && k.Service == label(k.Service)
+	own := k.Namespace == d.Namespace && k.Group == d.Group && k.Service == toLabel(k.Service)
 	if own && len(k.Service) <= maxLabel && !looksUnique(k.Service) {
 		return k.Service + "." + d.Suffix
 	}
@@ -111,23 +111,23 @@ func (r *Resolver) poolFor(q *Question, t *target) (*pool, error) {
 	}
 	var clusters []string
 	if t.cluster != "" {
-		if clusters = slices.DeleteFunc(v.Clusters(), func(c string) bool { return lower(c) != t.cluster }); len(clusters) == 0 {
+		if clusters = slices.DeleteFunc(v.Clusters(), func(c string) bool { return lowerASCII(c) != t.cluster }); len(clusters) == 0 {
 			return &pool{}, nil
 		}
 	}
-	p := r.poolOf(t.listing, v, strings.Join(clusters, ","), q.Client)
+	p := r.poolOf(t.entry, v, strings.Join(clusters, ","), q.Client)
 	if t.address.IsValid() {
-		p = p.only(func(e *endpoint) bool { return e.addr() == t.address })
+		p = p.filter(func(e *endpoint) bool { return e.addr() == t.address })
 	}
 	if t.port != "" && strings.Trim(t.port, "0123456789") == "" {
-		p = p.only(func(e *endpoint) bool { return strconv.Itoa(int(e.Port)) == t.port })
+		p = p.filter(func(e *endpoint) bool { return strconv.Itoa(int(e.Port)) == t.port })
 	}
 	return p, nil
 }
 
 // answerService answers a query for a service. As in Nacos 3.3, it returns NXDOMAIN if no instance
 // receives traffic.
-func (r *Resolver) service(q *Question, t target) Answer {
+func (r *Resolver) answerService(q *Question, t target) Answer {
 	if r.o.Hidden != nil && r.o.Hidden(t.key, q.Client, !q.Trial) {
 		return Answer{Rcode: dns.RcodeNameError}
 	}
@@ -137,40 +137,40 @@ func (r *Resolver) service(q *Question, t target) Answer {
 	p, err := r.poolFor(q, &t)
 	switch {
 	case err != nil:
-		return failure(err)
+		return serverFailure(err)
 	case len(p.endpoints) == 0:
 		return Answer{Rcode: dns.RcodeNameError}
 	case q.Type == dns.TypeSRV && (!t.proto || t.port != ""):
-		return r.locations(q, p, &t)
+		return r.answerSRV(q, p, &t)
 	case t.proto:
 		return Answer{}
 	case q.Type == dns.TypeTXT:
-		return Answer{Records: r.texts(q, p)}
+		return Answer{Records: r.txtRecords(q, p)}
 	case q.Type == dns.TypeA, q.Type == dns.TypeAAAA, q.Type == dns.TypeCNAME:
-		return r.addressesOf(q, p)
+		return r.answerAddresses(q, p)
 	default:
 		return Answer{}
 	}
 }
 
 // addressRecords returns the A or AAAA records of a pool that has no host names.
-func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
-	var few [32]lot[*endpoint]
-	lots := r.order(few[:0], p, q.Client, func(e *endpoint) float64 {
-		if e.kind() == q.Type {
-			return e.share
+func (r *Resolver) addressRecords(q *Question, p *pool) []dns.RR {
+	var few [32]candidate[*endpoint]
+	candidates := r.orderEndpoints(few[:0], p, q.Client, func(e *endpoint) float64 {
+		if e.recordType() == q.Type {
+			return e.addressWeight
 		}
 		return 0
 	})
-	lots = lots[:q.room(len(lots))]
-	if s := q.Scratch; s != nil && q.Type == dns.TypeA && len(lots) <= len(s.a) {
-		for i, l := range lots {
+	candidates = candidates[:q.recordLimit(len(candidates))]
+	if s := q.Scratch; s != nil && q.Type == dns.TypeA && len(candidates) <= len(s.a) {
+		for i, l := range candidates {
 			s.a[i], s.records[i] = dns.A{Hdr: q.header(dns.TypeA, p.ttl), A: l.item.ip}, &s.a[i]
 		}
-		return s.records[:len(lots)]
+		return s.records[:len(candidates)]
 	}
-	records := make([]dns.RR, len(lots))
-	for i, l := range lots {
+	records := make([]dns.RR, len(candidates))
+	for i, l := range candidates {
 		records[i] = l.item.record(q.Name, p.ttl)
 	}
 	return records
@@ -178,7 +178,7 @@ func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
 
 // record returns the A, AAAA or CNAME record for e.
 func (e *endpoint) record(name string, ttl uint32) dns.RR {
-	switch h := (dns.RR_Header{Name: name, Rrtype: e.kind(), Class: dns.ClassINET, Ttl: ttl}); h.Rrtype {
+	switch h := (dns.RR_Header{Name: name, Rrtype: e.recordType(), Class: dns.ClassINET, Ttl: ttl}); h.Rrtype {
 	case dns.TypeA:
 		return &dns.A{Hdr: h, A: e.ip}
 	case dns.TypeAAAA:
@@ -192,13 +192,13 @@ func byWeight(e *endpoint) float64 { return e.Weight }
 
 // answerSRV answers with SRV records and the addresses of their targets. If the client's zone has
 // instances, the instances outside it get priority 1.
-func (r *Resolver) locations(q *Question, p *pool, t *target) (a Answer) {
-	lots, scale, domain := r.order(nil, p, q.Client, byWeight), p.scale(), r.o.Directory.targetDomain(t.key)
+func (r *Resolver) answerSRV(q *Question, p *pool, t *target) (a Answer) {
+	candidates, scale, domain := r.orderEndpoints(nil, p, q.Client, byWeight), p.weightScale(), r.o.Directory.targetDomain(t.key)
 	ports := map[string][]uint16{} // by target
-	for _, l := range lots {
+	for _, l := range candidates {
 		e := l.item
 		srv := &dns.SRV{Hdr: q.header(dns.TypeSRV, p.ttl), Weight: uint16(max(1, math.Round(e.Weight*scale))), Port: e.portOf(t.port)}
-		if l.far != lots[0].far {
+		if l.remote != candidates[0].remote {
 			srv.Priority = 1
 		}
 		if e.ip == nil {
@@ -220,7 +220,7 @@ func (r *Resolver) locations(q *Question, p *pool, t *target) (a Answer) {
 // starter sets. It defaults to the instance's port.
 func (e *endpoint) portOf(name string) uint16 {
 	for _, m := range e.Metadata.Pairs() {
-		if key, ok := strings.CutSuffix(m.Name, "_port"); ok && name != "" && lower(key) == name {
+		if key, ok := strings.CutSuffix(m.Name, "_port"); ok && name != "" && lowerASCII(key) == name {
 			if port, err := strconv.ParseUint(m.Value, 10, 16); err == nil {
 				return uint16(port)
 			}
@@ -231,10 +231,10 @@ func (e *endpoint) portOf(name string) uint16 {
 
 // txtRecords returns a TXT record for each instance that has published metadata, with one string
 // per entry (RFC 6763, section 6.3). Entries longer than 255 bytes are omitted.
-func (r *Resolver) texts(q *Question, p *pool) (records []dns.RR) {
+func (r *Resolver) txtRecords(q *Question, p *pool) (records []dns.RR) {
 	const maxString = 255
 	all := slices.Contains(r.o.TXT, "*")
-	for _, l := range r.order(nil, p, q.Client, byWeight) {
+	for _, l := range r.orderEndpoints(nil, p, q.Client, byWeight) {
 		e := l.item
 		var texts []string
 		add := func(name, value string) {

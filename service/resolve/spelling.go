@@ -17,7 +17,7 @@ const (
 
 // toLabel converts text to a lowercase host name label. It replaces each character other than an
 // ASCII letter or digit with a hyphen, and trims hyphens from both ends.
-func label(text string) string {
+func toLabel(text string) string {
 	return strings.Trim(strings.Map(func(r rune) rune {
 		switch {
 		case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
@@ -39,15 +39,15 @@ type spelling struct {
 
 // newSpelling returns the spelling of text. If dots is set, which is only for service names, dots
 // separate labels.
-func spell(text string, dots bool) spelling {
-	s := spelling{literal: lower(text)}
+func newSpelling(text string, dots bool) spelling {
+	s := spelling{literal: lowerASCII(text)}
 	s.exact = s.literal == text
 	labels := []string{text}
 	if dots {
 		labels = strings.Split(text, ".")
 	}
 	for i, l := range labels {
-		if labels[i] = label(l); labels[i] == "" || len(labels[i]) > maxLabel {
+		if labels[i] = toLabel(l); labels[i] == "" || len(labels[i]) > maxLabel {
 			return s
 		}
 	}
@@ -56,7 +56,7 @@ func spell(text string, dots bool) spelling {
 }
 
 // lowerASCII converts only ASCII letters to lower case, which is how DNS compares names.
-func lower(text string) string {
+func lowerASCII(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
 			return r - 'A' + 'a'
@@ -68,19 +68,19 @@ func lower(text string) string {
 // Match quality between a part of a query name and a registered name, from worst to best.
 const (
 	noMatch = iota
-	withHyphens
-	apartFromCase
-	exactly
+	hyphenatedMatch
+	caseInsensitiveMatch
+	exactMatch
 )
 
 func (s *spelling) match(part string) int {
 	switch {
 	case part == s.literal && s.exact:
-		return exactly
+		return exactMatch
 	case part == s.literal:
-		return apartFromCase
+		return caseInsensitiveMatch
 	case part == s.host:
-		return withHyphens
+		return hyphenatedMatch
 	default:
 		return noMatch
 	}
@@ -101,7 +101,7 @@ const digestLength = 16
 // first 16 hex digits of the SHA-256 of namespace##group@@service.
 func UniqueLabel(k naming.Key) string {
 	sum := sha256.Sum256([]byte(k.Namespace + "##" + k.Grouped()))
-	start := label(k.Service)
+	start := toLabel(k.Service)
 	start = strings.TrimRight(start[:min(len(start), maxLabel-digestLength-2)], "-")
 	if len(start) <= 2 { // hyphens in positions 3 and 4 are reserved (RFC 5890, section 2.3.1)
 		start = "svc" + start
@@ -117,7 +117,7 @@ func looksUnique(name string) bool {
 }
 
 // addressLabel returns the label of an instance, which is its address with hyphens as separators.
-func addressLabel(a netip.Addr) string { return label(a.StringExpanded()) }
+func addressLabel(a netip.Addr) string { return toLabel(a.StringExpanded()) }
 
 // parseAddressLabel is the inverse of addressLabel. It returns the zero Addr for other labels.
 func parseAddressLabel(l string) netip.Addr {

@@ -10,20 +10,20 @@ import (
 )
 
 // answerInZone answers a query in a managed zone. name must be in lower case.
-func (r *Resolver) inZone(q *Question, z *zones.Zone, name string) Answer {
+func (r *Resolver) answerInZone(q *Question, z *zones.Zone, name string) Answer {
 	if !z.Allows(q.Client) {
 		return Answer{Rcode: dns.RcodeRefused}
 	}
 	entries, exists := z.Find(name, q.Type, q.Client)
-	a := r.entries(q, z, entries)
+	a := r.answerEntries(q, z, entries)
 	if len(a.Records) > 0 || a.Err != nil {
 		return a
 	}
 	soa := z.SOA(r.o.Directory.NameServer())
 	if name == z.Name {
-		a = r.apex(q, soa)
+		a = r.answerApex(q, soa)
 	} else if !exists {
-		if a, exists = r.reverse(q, name); !exists && !r.encloses(name) {
+		if a, exists = r.answerReverse(q, name); !exists && !r.enclosesZone(name) {
 			a.Rcode = dns.RcodeNameError
 		}
 	}
@@ -35,34 +35,34 @@ func (r *Resolver) inZone(q *Question, z *zones.Zone, name string) Answer {
 
 // enclosesZone reports whether the service suffix or a managed zone is under name. If so, the name
 // exists.
-func (r *Resolver) encloses(name string) bool {
+func (r *Resolver) enclosesZone(name string) bool {
 	return zones.Below(r.o.Directory.Suffix, name) || r.o.Zones.AnyBelow(name)
 }
 
 // answerEntries builds a response from the entries of one name and view. If all health checks fail,
 // it returns all addresses, because the checks themselves may be broken.
-func (r *Resolver) entries(q *Question, z *zones.Zone, entries []*zones.Entry) (a Answer) {
+func (r *Resolver) answerEntries(q *Question, z *zones.Zone, entries []*zones.Entry) (a Answer) {
 	down := r.o.Zones.Checks.Down
 	if slices.ContainsFunc(entries, func(e *zones.Entry) bool { return !down(e) }) {
 		entries = slices.DeleteFunc(entries, down)
 	}
-	var lots []lot[*zones.Entry]
+	var candidates []candidate[*zones.Entry]
 	ttl := uint32(zones.MaxTTL) // a record set has one TTL (RFC 2181, section 5.2)
 	for _, e := range entries {
 		if e.Kind == q.Type || e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone {
-			lots, ttl = append(lots, draw(e, e.Weight)), min(ttl, z.TTLOf(e))
+			candidates, ttl = append(candidates, newCandidate(e, e.Weight)), min(ttl, z.TTLOf(e))
 		}
 	}
-	sortLots(lots)
-	for _, l := range lots {
+	sortCandidates(candidates)
+	for _, l := range candidates {
 		switch e := l.item; {
 		case e.RR != nil && e.Kind != dns.TypeCNAME:
-			a.Records = append(a.Records, owned(e.RR, q.Name, ttl))
+			a.Records = append(a.Records, copyRecord(e.RR, q.Name, ttl))
 		case len(a.Records) > 0: // skip a CNAME or alias from another view that matches equally well
 		case e.Kind == dns.TypeCNAME:
-			return Answer{Records: []dns.RR{owned(e.RR, q.Name, ttl)}}
+			return Answer{Records: []dns.RR{copyRecord(e.RR, q.Name, ttl)}}
 		default:
-			if found := r.alias(q, z, e); len(found.Records) > 0 || found.Err != nil {
+			if found := r.answerAlias(q, z, e); len(found.Records) > 0 || found.Err != nil {
 				return found
 			}
 		}
@@ -72,8 +72,8 @@ func (r *Resolver) entries(q *Question, z *zones.Zone, entries []*zones.Entry) (
 
 // answerAlias answers with the instances of an alias's service. It uses the service's TTL unless
 // the record sets one.
-func (r *Resolver) alias(q *Question, z *zones.Zone, e *zones.Entry) Answer {
-	a := r.service(q, target{key: e.Service, listing: r.o.Directory.listing(e.Service)})
+func (r *Resolver) answerAlias(q *Question, z *zones.Zone, e *zones.Entry) Answer {
+	a := r.answerService(q, target{key: e.Service, entry: r.o.Directory.entry(e.Service)})
 	if e.TTL != nil {
 		for _, rr := range a.Records {
 			rr.Header().Ttl = z.TTLOf(e)

@@ -23,7 +23,7 @@ import (
 // values are stored even if there is an error.
 func Decode(name string, n *yaml.Node, into any) error {
 	d := decoder{file: name}
-	d.value(n, reflect.ValueOf(into).Elem(), "the file")
+	d.decodeValue(n, reflect.ValueOf(into).Elem(), "the file")
 	return d.faults.Err()
 }
 
@@ -35,16 +35,16 @@ type decoder struct {
 }
 
 func (d *decoder) fail(n *yaml.Node, format string, args ...any) {
-	const most = 1000
-	if len(d.faults) < most {
+	const maxFaults = 1000
+	if len(d.faults) < maxFaults {
 		d.faults = append(d.faults, Fault{d.file, n.Line, fmt.Sprintf(format, args...)})
 	}
 }
 
-func resolved(n *yaml.Node) *yaml.Node {
+func resolveNode(n *yaml.Node) *yaml.Node {
 	switch {
 	case n.Kind == yaml.DocumentNode && len(n.Content) > 0:
-		return resolved(n.Content[0])
+		return resolveNode(n.Content[0])
 	case n.Alias != nil:
 		return n.Alias
 	}
@@ -56,8 +56,8 @@ func isNull(n *yaml.Node) bool {
 }
 
 // decodeValue stores n in v. label names the value in error messages.
-func (d *decoder) value(n *yaml.Node, v reflect.Value, what string) {
-	n = resolved(n)
+func (d *decoder) decodeValue(n *yaml.Node, v reflect.Value, label string) {
+	n = resolveNode(n)
 	switch kind := v.Kind(); {
 	case v.Type() == reflect.TypeFor[yaml.Node]():
 		v.Set(reflect.ValueOf(*n))
@@ -69,30 +69,30 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, what string) {
 		if v.IsNil() {
 			v.Set(reflect.New(v.Type().Elem()))
 		}
-		d.value(n, v.Elem(), what)
-	case readsItself(v):
+		d.decodeValue(n, v.Elem(), label)
+	case hasUnmarshaler(v):
 		if err := n.Decode(v.Addr().Interface()); err != nil {
-			d.fail(n, "%s: %v", what, err)
+			d.fail(n, "%s: %v", label, err)
 		}
 	case kind == reflect.Interface && n.Kind != yaml.ScalarNode:
 		typed := reflect.ValueOf(new([]any)).Elem()
 		if n.Kind == yaml.MappingNode {
 			typed = reflect.ValueOf(new(map[string]any)).Elem()
 		}
-		d.value(n, typed, what)
+		d.decodeValue(n, typed, label)
 		v.Set(typed)
 	case kind == reflect.Struct && n.Kind == yaml.MappingNode:
-		d.record(n, v)
+		d.decodeStruct(n, v)
 	case kind == reflect.Map && n.Kind == yaml.MappingNode:
-		d.mapping(n, v)
+		d.decodeMap(n, v)
 	case kind == reflect.Slice && n.Kind == yaml.SequenceNode:
-		d.list(n, v, what)
-	case n.Kind != yaml.ScalarNode || !scalar(*n, v):
-		d.fail(n, "%s must be %s, not %s", what, wanted(v.Type()), found(n, v))
+		d.decodeList(n, v, label)
+	case n.Kind != yaml.ScalarNode || !decodeScalar(*n, v):
+		d.fail(n, "%s must be %s, not %s", label, describeType(v.Type()), describeValue(n, v))
 	}
 }
 
-func readsItself(v reflect.Value) bool {
+func hasUnmarshaler(v reflect.Value) bool {
 	switch v.Addr().Interface().(type) {
 	case yaml.Unmarshaler, encoding.TextUnmarshaler:
 		return true
@@ -102,7 +102,7 @@ func readsItself(v reflect.Value) bool {
 
 var leadingZeros = regexp.MustCompile(`^([-+]?)0[0_]*([0-9][0-9_]*)$`)
 
-func scalar(n yaml.Node, v reflect.Value) bool {
+func decodeScalar(n yaml.Node, v reflect.Value) bool {
 	if tag := n.ShortTag(); v.Kind() != reflect.String && (tag == "!!int" || tag == "!!float") {
 		n.Tag, n.Value = "", leadingZeros.ReplaceAllString(n.Value, "$1$2")
 		if f, err := strconv.ParseFloat(n.Value, 64); err == nil && f != math.Trunc(f) && (v.CanInt() || v.CanUint()) {
@@ -112,7 +112,7 @@ func scalar(n yaml.Node, v reflect.Value) bool {
 	return n.Decode(v.Addr().Interface()) == nil
 }
 
-func wanted(t reflect.Type) string {
+func describeType(t reflect.Type) string {
 	switch zero := reflect.Zero(t); {
 	case t == reflect.TypeFor[time.Duration]():
 		return "a duration such as 2s"
@@ -132,19 +132,19 @@ func wanted(t reflect.Type) string {
 	return "a string"
 }
 
-func found(n *yaml.Node, v reflect.Value) string {
+func describeValue(n *yaml.Node, v reflect.Value) string {
 	switch _, notNumber := strconv.ParseFloat(n.Value, 64); {
 	case n.Kind == yaml.MappingNode:
 		return "a mapping"
 	case n.Kind == yaml.SequenceNode:
 		return "a list"
 	case n.ShortTag() != "!!str":
-		return clip(n.Value)
+		return truncate(n.Value)
 	case notNumber == nil && v.Type() != reflect.TypeFor[time.Duration]() && (v.CanInt() || v.CanUint() || v.CanFloat()),
 		v.Kind() == reflect.Bool && (n.Value == "true" || n.Value == "false"):
-		return strconv.Quote(clip(n.Value)) + "; remove the quotes"
+		return strconv.Quote(truncate(n.Value)) + "; remove the quotes"
 	}
-	return strconv.Quote(clip(n.Value))
+	return strconv.Quote(truncate(n.Value))
 }
 
 type member struct{ key, value *yaml.Node }
@@ -155,25 +155,25 @@ func (d *decoder) members(n *yaml.Node) (all []member) {
 	var bases []*yaml.Node
 	lines := map[string]int{}
 	for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
-		key, value := resolved(n.Content[i]), n.Content[i+1]
+		key, value := resolveNode(n.Content[i]), n.Content[i+1]
 		switch first, repeated := lines[key.Value]; {
 		case key.Kind != yaml.ScalarNode:
 			d.fail(key, "a key must be a string; quote any value that starts with { or [")
-		case key.ShortTag() == "!!merge" && resolved(value).Kind == yaml.SequenceNode:
-			bases = append(bases, resolved(value).Content...)
+		case key.ShortTag() == "!!merge" && resolveNode(value).Kind == yaml.SequenceNode:
+			bases = append(bases, resolveNode(value).Content...)
 		case key.ShortTag() == "!!merge":
 			bases = append(bases, value)
 		case repeated:
-			d.fail(key, "key %s is already defined on line %d", clip(key.Value), first)
+			d.fail(key, "key %s is already defined on line %d", truncate(key.Value), first)
 		default:
 			all, lines[key.Value] = append(all, member{key, value}), key.Line
 		}
 	}
 	for _, base := range bases {
-		if resolved(base).Kind != yaml.MappingNode {
+		if resolveNode(base).Kind != yaml.MappingNode {
 			d.fail(base, "the merge key << requires a mapping or an alias of a mapping, such as *name")
 		}
-		for _, m := range d.members(resolved(base)) {
+		for _, m := range d.members(resolveNode(base)) {
 			if _, own := lines[m.key.Value]; !own {
 				all, lines[m.key.Value] = append(all, m), m.key.Line
 			}
@@ -182,14 +182,14 @@ func (d *decoder) members(n *yaml.Node) (all []member) {
 	return all
 }
 
-func (d *decoder) record(n *yaml.Node, v reflect.Value) {
+func (d *decoder) decodeStruct(n *yaml.Node, v reflect.Value) {
 	fields := fieldsOf(v)
 	for _, m := range d.members(n) {
 		if field, ok := fields[m.key.Value]; ok {
-			d.value(m.value, field, m.key.Value)
+			d.decodeValue(m.value, field, m.key.Value)
 			continue
 		}
-		name := clip(m.key.Value)
+		name := truncate(m.key.Value)
 		if quoted := strconv.Quote(name); quoted != `"`+name+`"` || name == "" { // quote names that are empty or have invisible characters
 			name = quoted
 		}
@@ -210,7 +210,7 @@ func fieldsOf(v reflect.Value) map[string]reflect.Value {
 	return fields
 }
 
-func (d *decoder) mapping(n *yaml.Node, v reflect.Value) {
+func (d *decoder) decodeMap(n *yaml.Node, v reflect.Value) {
 	if v.IsNil() {
 		v.Set(reflect.MakeMap(v.Type()))
 	}
@@ -219,25 +219,25 @@ func (d *decoder) mapping(n *yaml.Node, v reflect.Value) {
 		if key.Kind() == reflect.String {
 			key.SetString(m.key.Value)
 		} else {
-			d.value(m.key, key, "the key")
+			d.decodeValue(m.key, key, "the key")
 		}
-		d.value(m.value, value, clip(m.key.Value))
+		d.decodeValue(m.value, value, truncate(m.key.Value))
 		v.SetMapIndex(key, value)
 	}
 }
 
-func (d *decoder) list(n *yaml.Node, v reflect.Value, what string) {
+func (d *decoder) decodeList(n *yaml.Node, v reflect.Value, label string) {
 	items := n.Content
 	if v.Type().Elem().Kind() == reflect.String { // drop items that are commented out after their dash
-		items = slices.DeleteFunc(slices.Clone(items), func(c *yaml.Node) bool { return isNull(resolved(c)) })
+		items = slices.DeleteFunc(slices.Clone(items), func(c *yaml.Node) bool { return isNull(resolveNode(c)) })
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(items), len(items)))
-	what = "an item of " + what
+	label = "an item of " + label
 	for i, c := range items {
 		item := v.Index(i)
-		if isNull(resolved(c)) && item.Kind() != reflect.Interface && item.Type() != reflect.TypeFor[yaml.Node]() {
-			d.fail(c, "%s is empty", what)
+		if isNull(resolveNode(c)) && item.Kind() != reflect.Interface && item.Type() != reflect.TypeFor[yaml.Node]() {
+			d.fail(c, "%s is empty", label)
 		}
-		d.value(c, item, what)
+		d.decodeValue(c, item, label)
 	}
 }

@@ -18,11 +18,11 @@ import (
 
 // Limits on a YAML or JSON text. The value count and depth are measured with all aliases expanded.
 const (
-	maxBytes  = 16 << 20
-	maxValues = 2_000_000
-	maxDepth  = 100
-	maxKeys   = 10_000    // per mapping
-	maxSought = 256 << 10 // largest text, in bytes, that is reparsed to locate an error's line
+	maxBytes        = 16 << 20
+	maxValues       = 2_000_000
+	maxDepth        = 100
+	maxKeys         = 10_000    // per mapping
+	maxReparseBytes = 256 << 10 // largest text, in bytes, that is reparsed to locate an error's line
 )
 
 // Documents returns the root node of each non-empty document in text. The text is parsed as JSON,
@@ -32,9 +32,9 @@ func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err e
 	if len(text) > maxBytes {
 		return nil, Fault{File: name, Cause: fmt.Sprintf("the content is larger than %d MiB; split it into smaller parts", maxBytes>>20)}
 	}
-	if text = strings.TrimPrefix(text, markUTF8); IsJSON(text) {
+	if text = strings.TrimPrefix(text, bomUTF8); IsJSON(text) {
 		if docs, err = parseJSON(ctx, name, text); err != nil && name != "" {
-			if flow, notYAML := parseYAML(ctx, text); notYAML == nil && len(flow) == 1 && plainFlow(flow[0]) {
+			if flow, notYAML := parseYAML(ctx, text); notYAML == nil && len(flow) == 1 && isPlainFlow(flow[0]) {
 				docs, err = flow, nil
 			}
 		}
@@ -46,7 +46,7 @@ func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err e
 	} else if err != nil {
 		return nil, err
 	}
-	b := bounds{file: name}
+	b := limitChecker{file: name}
 	for _, n := range docs {
 		if err := b.check(n, 0, false); err != nil {
 			return nil, err
@@ -71,11 +71,11 @@ func Document(ctx context.Context, name, text string) (*yaml.Node, error) {
 
 // isPlainFlow reports whether n is intentional flow-style YAML, and not JSON with a typo or a
 // comment: every unquoted scalar is one word, and every key has a value.
-func plainFlow(n *yaml.Node) bool {
+func isPlainFlow(n *yaml.Node) bool {
 	if n.Kind == yaml.ScalarNode && n.Style == 0 {
 		return n.Value != "" && !strings.ContainsAny(n.Value, " \n\"'*") && !strings.HasPrefix(n.Value, "//")
 	}
-	return !slices.ContainsFunc(n.Content, func(c *yaml.Node) bool { return !plainFlow(c) })
+	return !slices.ContainsFunc(n.Content, func(c *yaml.Node) bool { return !isPlainFlow(c) })
 }
 
 type readerFunc func([]byte) (int, error)
@@ -83,7 +83,7 @@ type readerFunc func([]byte) (int, error)
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 // contextReader returns a reader of text that fails after ctx is canceled, which stops the parser.
-func until(ctx context.Context, text string) io.Reader {
+func contextReader(ctx context.Context, text string) io.Reader {
 	const step = 64 << 10
 	r := strings.NewReader(text)
 	return readerFunc(func(p []byte) (int, error) {
@@ -100,14 +100,14 @@ func parseJSON(ctx context.Context, name, text string) ([]*yaml.Node, error) {
 		return nil, err
 	}
 	t := jsonTree{text: string(b), line: 1}
-	t.tokens = json.NewDecoder(until(ctx, t.text))
+	t.tokens = json.NewDecoder(contextReader(ctx, t.text))
 	t.tokens.UseNumber()
 	n, err := t.next()
 	return []*yaml.Node{n}, err
 }
 
 func parseYAML(ctx context.Context, text string) ([]*yaml.Node, error) {
-	return decodeYAML(until(ctx, text))
+	return decodeYAML(contextReader(ctx, text))
 }
 
 func decodeYAML(in io.Reader) (docs []*yaml.Node, err error) {
@@ -124,18 +124,18 @@ func decodeYAML(in io.Reader) (docs []*yaml.Node, err error) {
 	}
 }
 
-const indentation = "check the indentation, and quote any string that contains \": \""
+const indentationHint = "check the indentation, and quote any string that contains \": \""
 
 // yamlHints maps substrings of the YAML parser's errors to plain-language advice.
 //
 //nolint:gochecknoglobals // a constant table
-var advice = [][2]string{
+var yamlHints = [][2]string{
 	{"tab character", "indent with spaces, not tabs"},
 	{"cannot start any token", "indent with spaces, not tabs, and quote any string that starts with @, % or `"},
-	{"mapping values are not allowed", indentation},
-	{"expected key", indentation},
-	{"expected '-' indicator", indentation},
-	{"block sequence entries", indentation},
+	{"mapping values are not allowed", indentationHint},
+	{"expected key", indentationHint},
+	{"expected '-' indicator", indentationHint},
+	{"block sequence entries", indentationHint},
 	{"expected ':'", "a key must be followed by a colon and a space"},
 	{"expected ',' or ']'", "a comma or the closing ] is missing"},
 	{"expected ',' or '}'", "a comma or the closing } is missing"},
@@ -153,7 +153,7 @@ func YAMLFault(text string, err error) Fault {
 }
 
 func yamlFault(ctx context.Context, name, text string, err error) error {
-	return explainYAML(name, text, err, func(s string) io.Reader { return until(ctx, s) })
+	return explainYAML(name, text, err, func(s string) io.Reader { return contextReader(ctx, s) })
 }
 
 func explainYAML(name, text string, err error, open func(string) io.Reader) Fault {
@@ -164,20 +164,20 @@ func explainYAML(name, text string, err error, open func(string) io.Reader) Faul
 	if _, none := fmt.Sscanf(f.Cause, "line %d:", &f.Line); none == nil {
 		_, f.Cause, _ = strings.Cut(f.Cause, ": ")
 	}
-	if len(text) <= maxSought {
-		f.Line = faultyLine(text, open)
+	if len(text) <= maxReparseBytes {
+		f.Line = findErrorLine(text, open)
 	}
-	for _, a := range advice {
+	for _, a := range yamlHints {
 		if strings.Contains(f.Cause, a[0]) {
 			f.Cause = a[1]
 			break
 		}
 	}
-	if f.Cause == indentation && len(text) <= maxSought {
+	if f.Cause == indentationHint && len(text) <= maxReparseBytes {
 		f.Line = misindentedLine(text, f.Line)
 	}
 	if strings.HasPrefix(f.Cause, "unknown anchor") {
-		f.Cause = clip(f.Cause) + "; define the anchor earlier with &, or quote any string that starts with *"
+		f.Cause = truncate(f.Cause) + "; define the anchor earlier with &, or quote any string that starts with *"
 	}
 	if strings.ContainsAny(text, "\u00a0\u3000") {
 		f.Cause += "; also check for non-breaking or full-width spaces"
@@ -189,7 +189,7 @@ func explainYAML(name, text string, err error, open func(string) io.Reader) Faul
 // findErrorLine returns the first line at which a prefix of text fails with the same error as the
 // whole text. The parser itself reports the start of the enclosing block, or often the line before
 // it.
-func faultyLine(text string, open func(string) io.Reader) int {
+func findErrorLine(text string, open func(string) io.Reader) int {
 	failure := func(end int) string {
 		_, err := decodeYAML(open("\n" + text[:end])) // the parser ignores the position of a block on the first line
 		return fmt.Sprint(err)
@@ -239,12 +239,12 @@ var jsonComment = regexp.MustCompile(`(^|\s)(/\*[^/*][^/]*\*/|//\s)|^//\S*\s`)
 
 // limitChecker enforces the size limits on a tree with its aliases expanded. Aliases can be
 // repeated or cyclic.
-type bounds struct {
+type limitChecker struct {
 	file          string
 	values, bytes int
 }
 
-func (b *bounds) check(n *yaml.Node, depth int, inBrackets bool) error {
+func (b *limitChecker) check(n *yaml.Node, depth int, inBrackets bool) error {
 	b.values++
 	b.bytes += len(n.Value)
 	switch {
@@ -273,7 +273,7 @@ func Line(n *yaml.Node, path ...string) int {
 	line := n.Line
 	for _, name := range path {
 		var next *yaml.Node
-		n = resolved(n)
+		n = resolveNode(n)
 		if i, err := strconv.Atoi(name); err == nil && n.Kind == yaml.SequenceNode && i >= 0 && i < len(n.Content) {
 			next, line = n.Content[i], n.Content[i].Line
 		}

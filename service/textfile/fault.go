@@ -37,16 +37,16 @@ func (f Fault) Error() string {
 //nolint:errname // a released name
 type Faults []Fault
 
-const maxShown = 50
+const maxShownFaults = 50
 
 // Error returns one line per fault, up to a limit, followed by the number of omitted faults.
 func (all Faults) Error() string {
 	var lines []string
-	for _, f := range all[:min(len(all), maxShown)] {
+	for _, f := range all[:min(len(all), maxShownFaults)] {
 		lines = append(lines, strings.ReplaceAll(f.Error(), "\n", " "))
 	}
-	if len(all) > maxShown {
-		lines = append(lines, fmt.Sprintf("and %d more", len(all)-maxShown))
+	if len(all) > maxShownFaults {
+		lines = append(lines, fmt.Sprintf("and %d more", len(all)-maxShownFaults))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -68,10 +68,10 @@ func lineAt(text string, offset int) int {
 }
 
 // truncate shortens file content that is quoted in an error message.
-func clip(s string) string {
-	const most = 80
-	if len(s) <= most {
+func truncate(s string) string {
+	const maxLength = 80
+	if len(s) <= maxLength {
 		return s
 	}
-	return strings.ToValidUTF8(s[:most], "") + "…"
+	return strings.ToValidUTF8(s[:maxLength], "") + "…"
 }

@@ -15,7 +15,7 @@ const spaces = " \t\r\n"
 // IsJSON reports whether text starts like JSON: its opening brackets are followed by a quote or a
 // comment. Flow-style YAML such as [{a: 1}] does not.
 func IsJSON(text string) bool {
-	text = strings.TrimLeft(strings.TrimPrefix(text, markUTF8), spaces)
+	text = strings.TrimLeft(strings.TrimPrefix(text, bomUTF8), spaces)
 	rest := strings.TrimLeft(text, "[]{},"+spaces)
 	return strings.HasPrefix(rest, "//") || strings.HasPrefix(rest, "/*") || rest != text && strings.HasPrefix(rest, `"`)
 }
@@ -23,7 +23,7 @@ func IsJSON(text string) bool {
 // JSON converts JSON that may have comments, trailing commas or a byte order mark to strict JSON.
 // Line numbers are preserved.
 func JSON(name, text string) ([]byte, error) {
-	text = strings.TrimPrefix(text, markUTF8)
+	text = strings.TrimPrefix(text, bomUTF8)
 	b := []byte(text)
 	if open := blankExtras(b); open >= 0 {
 		return nil, Fault{name, lineAt(text, open), "invalid JSON: the comment that starts here is missing its closing */"}
@@ -42,7 +42,7 @@ func JSON(name, text string) ([]byte, error) {
 	case b[at] == '\n' || b[at] == '\r':
 		at, cause = len(bytes.TrimRight(b[:at], spaces)), "unexpected line break inside a value; check for an unclosed quote"
 	case b[at] > '~': // the library would report only one byte of the character
-		cause = "unexpected character " + strconv.QuoteRune([]rune(clip(text[at:]) + " ")[0]) + "; use ASCII quotes, commas and spaces"
+		cause = "unexpected character " + strconv.QuoteRune([]rune(truncate(text[at:]) + " ")[0]) + "; use ASCII quotes, commas and spaces"
 	case b[at] == '#':
 		cause = "comments must start with //, not #"
 	case strings.Contains(cause, "after object key:value pair"), strings.Contains(cause, "after array element"):
@@ -62,7 +62,7 @@ func BlankJSONComments(text string) string {
 		case size < 0:
 			return string(b)
 		case size > 0:
-			blank(b[i : i+size])
+			blankOut(b[i : i+size])
 			i += size - 1
 		case b[i] == '"':
 			i = endOfString(b, i)
@@ -81,7 +81,7 @@ func blankExtras(b []byte) int {
 		case size < 0:
 			return i
 		case size > 0:
-			blank(b[i : i+size])
+			blankOut(b[i : i+size])
 			i += size - 1
 			continue
 		case strings.IndexByte(spaces, c) >= 0:
@@ -117,7 +117,7 @@ func commentSize(b []byte) int {
 	return 0
 }
 
-func blank(b []byte) {
+func blankOut(b []byte) {
 	for i, c := range b {
 		if c != '\n' && c != '\r' {
 			b[i] = ' '

@@ -13,9 +13,9 @@ import (
 
 // Byte order marks.
 const (
-	markUTF8    = "\xef\xbb\xbf"
-	markUTF16LE = "\xff\xfe"
-	markUTF16BE = "\xfe\xff"
+	bomUTF8    = "\xef\xbb\xbf"
+	bomUTF16LE = "\xff\xfe"
+	bomUTF16BE = "\xfe\xff"
 )
 
 // Read reads a file of at most limit bytes and decodes it with Text. It returns when ctx is
@@ -60,14 +60,14 @@ func Read(ctx context.Context, path string, limit int64) (string, error) {
 // permanently.
 func Text(name string, b []byte) (string, error) {
 	switch {
-	case bytes.HasPrefix(b, []byte(markUTF16LE)):
+	case bytes.HasPrefix(b, []byte(bomUTF16LE)):
 		return fromUTF16(name, b[2:], binary.LittleEndian)
-	case bytes.HasPrefix(b, []byte(markUTF16BE)):
+	case bytes.HasPrefix(b, []byte(bomUTF16BE)):
 		return fromUTF16(name, b[2:], binary.BigEndian)
 	}
-	b = bytes.TrimPrefix(b, []byte(markUTF8))
-	why := NotUTF8(b)
-	if why == "" {
+	b = bytes.TrimPrefix(b, []byte(bomUTF8))
+	problem := NotUTF8(b)
+	if problem == "" {
 		return string(b), nil
 	}
 	at := 0
@@ -78,7 +78,7 @@ func Text(name string, b []byte) (string, error) {
 		}
 		at += size
 	}
-	return "", Fault{name, lineAt(string(b), at), "the file " + why}
+	return "", Fault{name, lineAt(string(b), at), "the file " + problem}
 }
 
 func fromUTF16(name string, b []byte, order binary.ByteOrder) (string, error) {
@@ -105,13 +105,13 @@ func fromUTF16(name string, b []byte, order binary.ByteOrder) (string, error) {
 // such as "is UTF-16; save it as UTF-8". It returns "" for UTF-8.
 func NotUTF8(b []byte) string {
 	switch {
-	case bytes.HasPrefix(b, []byte(markUTF16LE)), bytes.HasPrefix(b, []byte(markUTF16BE)):
+	case bytes.HasPrefix(b, []byte(bomUTF16LE)), bytes.HasPrefix(b, []byte(bomUTF16BE)):
 		return "is UTF-16; save it as UTF-8"
-	case wide(b):
+	case looksLikeUTF16(b):
 		return "is UTF-16 without a byte order mark; save it as UTF-8"
 	case utf8.Valid(b):
 		return ""
-	case chinese(b):
+	case looksLikeGBK(b):
 		return "is not UTF-8 (it appears to be GBK or a similar encoding); save it as UTF-8"
 	default:
 		return "is not UTF-8 (it may use a legacy encoding such as Windows-1252); save it as UTF-8"
@@ -120,7 +120,7 @@ func NotUTF8(b []byte) string {
 
 // looksLikeUTF16 reports whether nearly every second byte is zero, as in Latin text encoded in
 // UTF-16.
-func wide(b []byte) bool {
+func looksLikeUTF16(b []byte) bool {
 	if len(b) < 4 || len(b)%2 != 0 || bytes.IndexByte(b, 0) < 0 {
 		return false
 	}
@@ -136,7 +136,7 @@ func wide(b []byte) bool {
 
 // looksLikeGBK reports whether all non-ASCII bytes form GBK pairs, and most pairs are in the common
 // range.
-func chinese(b []byte) bool {
+func looksLikeGBK(b []byte) bool {
 	pairs, common := 0, 0
 	for i := 0; i < len(b); i++ {
 		if b[i] < 0x80 {

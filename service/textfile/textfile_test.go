@@ -51,7 +51,7 @@ const (
 	cleanJSON = "[{\n\t\"name\": \"订单\\/\\ud83d\\ude00\",\n\t\"port\": 443,\n\t\"on\": true,\n\t\"labels\": {\"v\": 1.10}\n}]\n"
 )
 
-func TestWaysToSaveAFile(t *testing.T) {
+func TestEncodingsAndSyntaxVariants(t *testing.T) {
 	files := []string{
 		strings.Replace(cleanYAML, "443", "0443", 1), strings.Replace(cleanYAML, "true", "yes", 1), "---\n# a\n" + cleanYAML + "---\n",
 		"- {<<: [{port: 443}, {port: 1, on: false}], on: true, name: 订单/😀, labels: {v: 1.10}}",
@@ -69,7 +69,7 @@ func TestWaysToSaveAFile(t *testing.T) {
 	}
 }
 
-var faulty = [][2]string{
+var invalidFiles = [][2]string{
 	{"- name: a\n- name: \xb6\xa9\xb5\xa5\n", "f:2: the file is not UTF-8 (it appears to be GBK"},
 	{utf16(unicode.LittleEndian, unicode.IgnoreBOM, "- name: a\n"), "f:1: the file is UTF-16 without a byte order mark"},
 	{"\xff\xfea\x00\n\x00b", "f:2: the file starts with a UTF-16 byte order mark"},
@@ -95,15 +95,15 @@ var faulty = [][2]string{
 	{"&a [*a]", "f:1: the value refers to itself"},
 }
 
-func TestFaults(t *testing.T) {
-	for _, c := range faulty {
+func TestErrorMessages(t *testing.T) {
+	for _, c := range invalidFiles {
 		if _, err := read(t.Context(), c[0]); !strings.Contains(fmt.Sprint(err), c[1]) {
 			t.Errorf("%q: %v\nwant %s", c[0], err, c[1])
 		}
 	}
 }
 
-func TestBounds(t *testing.T) {
+func TestLimits(t *testing.T) {
 	var keys, aliases strings.Builder
 	for i := range 60_000 {
 		fmt.Fprintf(&keys, "k%d: v\n", i)
@@ -163,7 +163,7 @@ func TestRead(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	f.Add(cleanYAML)
 	f.Add(cleanJSON)
-	for _, c := range faulty {
+	for _, c := range invalidFiles {
 		f.Add(c[0])
 	}
 	f.Fuzz(func(t *testing.T, file string) {

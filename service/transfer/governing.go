@@ -9,21 +9,21 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-func carried(t doctable.Any) bool { return t.Kind().Portable && !t.Kind().OwnCluster }
+func isPortable(t doctable.Any) bool { return t.Kind().Portable && !t.Kind().OwnCluster }
 
 // portableTable returns the table of a record kind that can be replicated, or nil.
-func (s *Server) portable(kind string) doctable.Any {
-	if t := s.Records.Find(kind); t != nil && carried(t) {
+func (s *Server) portableTable(kind string) doctable.Any {
+	if t := s.Records.Find(kind); t != nil && isPortable(t) {
 		return t
 	}
 	return nil
 }
 
-func (k Key) record() doctable.Key {
+func (k Key) recordKey() doctable.Key {
 	return doctable.Key{Namespace: service.NamespaceID(k.Namespace), Group: k.Group, Name: k.Name}
 }
 
-func (s *Server) currentRecords(ctx context.Context) error {
+func (s *Server) ensureRecordsCurrent(ctx context.Context) error {
 	if s.CurrentRecords == nil {
 		return nil
 	}
@@ -33,18 +33,18 @@ func (s *Server) currentRecords(ctx context.Context) error {
 // ListRecords lists the portable records, such as catalog entries and intentions. List omits them
 // because most links do not replicate them. Entries is omitted if the checksum equals known.
 func (s *Server) ListRecords(ctx context.Context, known string) (l Listing, err error) {
-	if err := s.currentRecords(ctx); err != nil {
+	if err := s.ensureRecordsCurrent(ctx); err != nil {
 		return l, err
 	}
 	for _, t := range s.Records.Tables() {
-		if !carried(t) {
+		if !isPortable(t) {
 			continue
 		}
 		for k, revision := range t.Keys {
 			l.Entries = append(l.Entries, Entry{Key{Governing, config.Namespace(k.Namespace), k.Group, k.Name, t.Kind().Name}, strconv.FormatInt(revision, 10)})
 		}
 	}
-	l.sum(known)
+	l.setChecksum(known)
 	return l, nil
 }
 
@@ -56,21 +56,21 @@ func recordOf(text doctable.Text) Record {
 }
 
 func (s *Server) getRecord(ctx context.Context, k Key) (Record, error) {
-	err := s.currentRecords(ctx)
-	return recordOf(s.portable(k.Part).Read(k.record())), err
+	err := s.ensureRecordsCurrent(ctx)
+	return recordOf(s.portableTable(k.Part).Read(k.recordKey())), err
 }
 
 // putRecord writes a record with compare-and-set. An intention is written without its generated
 // rules, which are replicated as configs.
 func (s *Server) putRecord(ctx context.Context, c Change, author string) error {
-	if err := s.currentRecords(ctx); err != nil {
+	if err := s.ensureRecordsCurrent(ctx); err != nil {
 		return err
 	}
-	t := s.portable(c.Key.Part)
-	old := t.Read(c.Key.record())
+	t := s.portableTable(c.Key.Part)
+	old := t.Read(c.Key.recordKey())
 	if recordOf(old).MD5() != c.Expect {
 		return &config.OvertakenError{}
 	}
-	_, err := t.Write(ctx, doctable.Ref{Key: c.Key.record(), Revision: &old.Revision, Author: author}, []byte(c.Record["content"]))
+	_, err := t.Write(ctx, doctable.Ref{Key: c.Key.recordKey(), Revision: &old.Revision, Author: author}, []byte(c.Record["content"]))
 	return err
 }

@@ -30,7 +30,7 @@ func (r Rows) Namespaces(ctx context.Context) ([]string, error) {
 // List lists the records of all namespaces.
 func (r Rows) List(ctx context.Context, _ []string, _ []Kind) ([]Entry, error) {
 	const page = 5000
-	all, err := r.directory(ctx)
+	all, err := r.listNamespacesAndAccounts(ctx)
 	for after, more := int64(0), true; more && err == nil; {
 		var rows []persistence.ConfigInfo
 		rows, err = r.DB.ConfigPage(ctx, after, page, false)
@@ -50,7 +50,7 @@ func (r Rows) List(ctx context.Context, _ []string, _ []Kind) ([]Entry, error) {
 }
 
 // listNamespacesAndAccounts lists the namespaces, users, roles and permissions.
-func (r Rows) directory(ctx context.Context) (all []Entry, _ error) {
+func (r Rows) listNamespacesAndAccounts(ctx context.Context) (all []Entry, _ error) {
 	var every persistence.Match
 	tenants, err := r.DB.Tenants(ctx)
 	if err != nil {
@@ -109,16 +109,16 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 		return UserRecord(u.Password), err
 	case Role:
 		p, err := r.DB.Roles(ctx, persistence.Match{Text: k.Part}, persistence.Match{}, 1, math.MaxInt32)
-		return member(p.Items, persistence.Role{Role: k.Name, User: k.Part}), err
+		return presenceRecord(p.Items, persistence.Role{Role: k.Name, User: k.Part}), err
 	default:
 		p, err := r.DB.Permissions(ctx, persistence.Match{Text: k.Group}, 1, math.MaxInt32)
-		return member(p.Items, persistence.Permission{Role: k.Group, Resource: k.Name, Action: k.Part}), err
+		return presenceRecord(p.Items, persistence.Permission{Role: k.Group, Resource: k.Name, Action: k.Part}), err
 	}
 }
 
 // presenceRecord returns an empty record if rows contains row, and nil otherwise. It is for kinds
 // whose key is the whole row.
-func member[T comparable](rows []T, row T) Record {
+func presenceRecord[T comparable](rows []T, row T) Record {
 	if slices.Contains(rows, row) {
 		return Record{}
 	}

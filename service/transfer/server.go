@@ -67,10 +67,10 @@ type Listing struct {
 // List lists all namespaces, accounts and configs. Configs are read from memory. Entries is omitted
 // if the checksum equals known.
 func (s *Server) List(ctx context.Context, known string) (l Listing, err error) {
-	if err := s.current(ctx); err != nil {
+	if err := s.ensureCurrent(ctx); err != nil {
 		return l, err
 	}
-	if l.Entries, err = s.Rows.directory(ctx); err != nil {
+	if l.Entries, err = s.Rows.listNamespacesAndAccounts(ctx); err != nil {
 		return l, service.Stored(err)
 	}
 	if s.Identity != nil {
@@ -81,11 +81,11 @@ func (s *Server) List(ctx context.Context, known string) (l Listing, err error) 
 	if s.Config != nil {
 		l.Entries = appendConfigs(l.Entries, s.Config.Cache())
 	}
-	l.sum(known)
+	l.setChecksum(known)
 	return l, nil
 }
 
-func (l *Listing) sum(known string) {
+func (l *Listing) setChecksum(known string) {
 	var sum uint64 // addition makes the sum independent of order
 	for _, e := range l.Entries {
 		h := fnv.New64a()
@@ -112,7 +112,7 @@ func appendConfigs(all []Entry, cache *config.Cache) []Entry {
 
 // ensureCurrent fails if reads could be stale, because there is no leader or the external database
 // is unreachable.
-func (s *Server) current(ctx context.Context) error {
+func (s *Server) ensureCurrent(ctx context.Context) error {
 	if s.Current == nil {
 		_, err := s.Rows.DB.LastHistory(ctx)
 		return service.Stored(err)
@@ -120,7 +120,7 @@ func (s *Server) current(ctx context.Context) error {
 	return s.Current(ctx)
 }
 
-func (s *Server) check(k Key) error {
+func (s *Server) checkKey(k Key) error {
 	switch {
 	case k.Kind.IsConfig() && s.Config == nil:
 		return service.Errorf(service.BadParam, "configs are disabled on this server; check the nacos.functionMode setting")
@@ -128,7 +128,7 @@ func (s *Server) check(k Key) error {
 		return service.Errorf(service.BadParam, "namespace ID public is reserved for the default namespace; on the source server, move that namespace's data to the default namespace first")
 	case k.Kind.IsConfig():
 		return config.CheckKey(k.config())
-	case k.Kind == Governing && s.portable(k.Part) != nil, k.Kind == Namespace && strings.TrimSpace(k.Namespace) != "", k.Kind == User && k.Name != "",
+	case k.Kind == Governing && s.portableTable(k.Part) != nil, k.Kind == Namespace && strings.TrimSpace(k.Namespace) != "", k.Kind == User && k.Name != "",
 		k.Kind == Role && k.Name != "" && k.Part != "", k.Kind == Permission && k.Group != "" && k.Name != "":
 		return nil
 	}
@@ -138,7 +138,7 @@ func (s *Server) check(k Key) error {
 // Get reads a record. The read reflects every write that the cluster has acknowledged. A user's
 // password hash is omitted.
 func (s *Server) Get(ctx context.Context, k Key) (Record, error) {
-	if err := cmp.Or(s.check(k), s.current(ctx)); err != nil {
+	if err := cmp.Or(s.checkKey(k), s.ensureCurrent(ctx)); err != nil {
 		return nil, err
 	}
 	if k.Kind == Governing {
@@ -151,7 +151,7 @@ func (s *Server) Get(ctx context.Context, k Key) (Record, error) {
 
 // History reads the newest versions of a config.
 func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
-	if err := cmp.Or(s.check(k.As(Config, "")), s.current(ctx)); err != nil {
+	if err := cmp.Or(s.checkKey(k.As(Config, "")), s.ensureCurrent(ctx)); err != nil {
 		return nil, err
 	}
 	all, err := s.Rows.History(ctx, k)
@@ -160,21 +160,21 @@ func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
 }
 
 // Put applies a change. Configs and rollouts are written with compare-and-set.
-func (s *Server) Put(ctx context.Context, c Change, by config.Author) error {
+func (s *Server) Put(ctx context.Context, c Change, author config.Author) error {
 	k, r := c.Key, c.Record
-	if err := s.check(k); err != nil {
+	if err := s.checkKey(k); err != nil {
 		return err
 	}
-	by.Note = persistence.ArrivalNote + c.Origin
+	author.Note = persistence.ArrivalNote + c.Origin
 	switch {
 	case c.Origin == "" || len(c.Origin) > MaxOrigin:
 		return service.Errorf(service.BadParam, "origin must be 1 to %d bytes long", MaxOrigin)
 	case k.Kind == Governing:
-		return s.putRecord(ctx, c, by.User)
+		return s.putRecord(ctx, c, author.User)
 	case r == nil:
-		return s.remove(ctx, c, by)
+		return s.remove(ctx, c, author)
 	case k.Kind.IsConfig():
-		return s.publish(ctx, c, by)
+		return s.publish(ctx, c, author)
 	case k.Kind == Namespace && c.Expect == "":
 		return s.Spaces.Create(ctx, k.Namespace, r["namespaceName"], new(r["namespaceDesc"]))
 	case k.Kind == Namespace:
@@ -187,12 +187,12 @@ func (s *Server) Put(ctx context.Context, c Change, by config.Author) error {
 	return auth.Importer{To: s.Auth}.Permission(ctx, k.Group, k.Name, k.Part)
 }
 
-func (s *Server) remove(ctx context.Context, c Change, by config.Author) error {
+func (s *Server) remove(ctx context.Context, c Change, author config.Author) error {
 	switch k := c.Key; k.Kind {
 	case Config:
-		return s.Config.RemoveExactly(ctx, k.config(), c.Expect, by)
+		return s.Config.RemoveExactly(ctx, k.config(), c.Expect, author)
 	case Gray:
-		return s.Config.RemoveGray(ctx, k.config(), k.Part, c.Expect, by)
+		return s.Config.RemoveGray(ctx, k.config(), k.Part, c.Expect, author)
 	case Namespace:
 		return s.Spaces.Remove(ctx, k.Namespace)
 	case User:
@@ -204,7 +204,7 @@ func (s *Server) remove(ctx context.Context, c Change, by config.Author) error {
 	}
 }
 
-func (s *Server) publish(ctx context.Context, c Change, by config.Author) error {
+func (s *Server) publish(ctx context.Context, c Change, author config.Author) error {
 	r := c.Record
 	field := func(name string) *string {
 		if r[name] == "" && c.Expect == "" {
@@ -214,7 +214,7 @@ func (s *Server) publish(ctx context.Context, c Change, by config.Author) error 
 	}
 	p := config.Publish{
 		Key: c.Key.config(), Content: r["content"], EncryptedKey: r["encryptedDataKey"],
-		CASMD5: c.Expect, Absent: c.Expect == "", Present: c.Expect != "", By: by,
+		CASMD5: c.Expect, Absent: c.Expect == "", Present: c.Expect != "", By: author,
 	}
 	if c.Key.Kind == Gray {
 		rule, err := persistence.ParseGrayRule(r["rule"])

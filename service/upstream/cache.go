@@ -13,34 +13,34 @@ import (
 )
 
 const (
-	maxTTL     = 3600            // longest time that a response stays fresh, in seconds
-	staleFor   = 24 * time.Hour  // how long an expired response may still be served
-	staleAfter = time.Second     // how long to wait for a refresh before serving a stale response
-	staleTTL   = 5               // TTL of a stale response, in seconds
-	retryAfter = 5 * time.Second // how long after a failure stale responses are served without a query
-	overhead   = 200             // approximate bytes per entry, excluding its key and message
+	maxTTL         = 3600            // longest time that a response stays fresh, in seconds
+	staleWindow    = 24 * time.Hour  // how long an expired response may still be served
+	refreshTimeout = time.Second     // how long to wait for a refresh before serving a stale response
+	staleTTL       = 5               // TTL of a stale response, in seconds
+	retryDelay     = 5 * time.Second // how long after a failure stale responses are served without a query
+	entryOverhead  = 200             // approximate bytes per entry, excluding its key and message
 )
 
 // cacheEntry is an upstream response in wire format.
-type cached struct {
-	wire   []byte
-	at     time.Time
-	ttl    uint32       // seconds
-	failed atomic.Int64 // time of the last failed refresh, in Unix nanoseconds
+type cacheEntry struct {
+	wire     []byte
+	storedAt time.Time
+	ttl      uint32       // seconds
+	failedAt atomic.Int64 // time of the last failed refresh, in Unix nanoseconds
 }
 
-func newCache(bytes int64) service.Cache[string, *cached] {
-	return otter.Must(&otter.Options[string, *cached]{
+func newCache(bytes int64) service.Cache[string, *cacheEntry] {
+	return otter.Must(&otter.Options[string, *cacheEntry]{
 		MaximumWeight: uint64(max(bytes, 1)),
-		Weigher:       func(key string, c *cached) uint32 { return uint32(len(key) + cap(c.wire) + overhead) }, //nolint:gosec // DNS messages are small
+		Weigher:       func(key string, c *cacheEntry) uint32 { return uint32(len(key) + cap(c.wire) + entryOverhead) }, //nolint:gosec // DNS messages are small
 	})
 }
 
 // newCacheEntry prepares a response for the cache. A negative response gets its TTL from its SOA
 // record, and is not cached without one (RFC 2308, section 5).
-func newCached(m *dns.Msg) (c *cached, err error) {
+func newCacheEntry(m *dns.Msg) (c *cacheEntry, err error) {
 	m.Extra = slices.DeleteFunc(m.Extra, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeOPT })
-	c = &cached{at: time.Now()}
+	c = &cacheEntry{storedAt: time.Now()}
 	if len(m.Answer) > 0 && m.Rcode == dns.RcodeSuccess {
 		c.ttl = maxTTL
 	}
@@ -57,23 +57,23 @@ func newCached(m *dns.Msg) (c *cached, err error) {
 	return c, err
 }
 
-func (c *cached) expires() time.Time { return c.at.Add(time.Duration(c.ttl) * time.Second) }
+func (c *cacheEntry) expires() time.Time { return c.storedAt.Add(time.Duration(c.ttl) * time.Second) }
 
-func (c *cached) usable() bool { return c != nil && time.Since(c.expires()) < staleFor }
+func (c *cacheEntry) isUsable() bool { return c != nil && time.Since(c.expires()) < staleWindow }
 
 // needsRefresh reports whether the entry has expired and no refresh has failed recently.
-func (c *cached) due() bool {
-	return time.Since(c.expires()) >= 0 && time.Since(time.Unix(0, c.failed.Load())) >= retryAfter
+func (c *cacheEntry) needsRefresh() bool {
+	return time.Since(c.expires()) >= 0 && time.Since(time.Unix(0, c.failedAt.Load())) >= retryDelay
 }
 
 // response returns the cached message with the remaining TTLs, and with name in the client's letter
 // case.
-func (c *cached) answer(name string) (*dns.Msg, error) {
+func (c *cacheEntry) response(name string) (*dns.Msg, error) {
 	m := new(dns.Msg)
 	if err := m.Unpack(c.wire); err != nil {
 		return nil, err
 	}
-	age := uint32(time.Since(c.at).Seconds())
+	age := uint32(time.Since(c.storedAt).Seconds())
 	for _, rr := range slices.Concat(m.Answer, m.Ns, m.Extra) {
 		h := rr.Header()
 		if age > 0 && age >= h.Ttl {

@@ -65,29 +65,29 @@ type Options struct {
 // Forwarder queries upstream servers. It is safe for concurrent use.
 type Forwarder struct {
 	o      Options
-	groups map[string]*group // by zone
-	cache  service.Cache[string, *cached]
+	groups map[string]*serverGroup // by zone
+	cache  service.Cache[string, *cacheEntry]
 	// Identical queries share one exchange. This also breaks forwarding loops: a query that comes
 	// back waits for its own exchange until the timeout, and is not forwarded again.
 	flights singleflight.Group
 }
 
 // serverGroup holds the upstream servers of one zone.
-type group struct {
+type serverGroup struct {
 	servers []string
 	first   atomic.Int64 // index of the server to try first; advances when that server fails
 }
 
 // New returns a Forwarder.
 func New(o Options) *Forwarder {
-	f := &Forwarder{o: o, groups: map[string]*group{}, cache: newCache(o.Cache)}
+	f := &Forwarder{o: o, groups: map[string]*serverGroup{}, cache: newCache(o.Cache)}
 	for zone, servers := range o.Rules {
-		f.groups[zone] = &group{servers: servers}
+		f.groups[zone] = &serverGroup{servers: servers}
 	}
 	return f
 }
 
-func (f *Forwarder) groupOf(name string) *group {
+func (f *Forwarder) groupOf(name string) *serverGroup {
 	for name = strings.ToLower(name); name != ""; name = zones.Parent(name) {
 		if g := f.groups[name]; g != nil {
 			return g
@@ -116,19 +116,19 @@ func (q Question) key() string {
 func (f *Forwarder) Ask(ctx context.Context, q Question) (*dns.Msg, error) {
 	key := q.key()
 	old, _ := f.cache.GetIfPresent(key)
-	var impatient <-chan time.Time
-	if old.usable() {
-		if !old.due() {
-			return old.answer(q.Name)
+	var serveStale <-chan time.Time
+	if old.isUsable() {
+		if !old.needsRefresh() {
+			return old.response(q.Name)
 		}
-		impatient = time.After(staleAfter)
+		serveStale = time.After(refreshTimeout)
 	}
 	flight := f.flights.DoChan(key, func() (any, error) {
 		m, err := f.exchange(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		c, err := newCached(m)
+		c, err := newCacheEntry(m)
 		if err == nil && c.ttl > 0 && f.o.Cache > 0 {
 			f.cache.Set(key, c)
 		} else {
@@ -138,15 +138,15 @@ func (f *Forwarder) Ask(ctx context.Context, q Question) (*dns.Msg, error) {
 	})
 	select {
 	case r := <-flight:
-		if c, ok := r.Val.(*cached); ok && r.Err == nil {
-			return c.answer(q.Name)
-		} else if impatient == nil {
+		if c, ok := r.Val.(*cacheEntry); ok && r.Err == nil {
+			return c.response(q.Name)
+		} else if serveStale == nil {
 			return nil, r.Err
 		}
-	case <-impatient:
+	case <-serveStale:
 	}
-	old.failed.Store(time.Now().UnixNano())
-	return old.answer(q.Name)
+	old.failedAt.Store(time.Now().UnixNano())
+	return old.response(q.Name)
 }
 
 // exchange tries the zone's servers in turn until one returns a usable response.
@@ -157,7 +157,7 @@ func (f *Forwarder) exchange(ctx context.Context, q Question) (m *dns.Msg, err e
 	first, n := g.first.Load(), int64(len(g.servers))
 	for i := range n {
 		at, began := (first+i)%n, time.Now()
-		m, err = f.try(ctx, g.servers[at], q)
+		m, err = f.queryServer(ctx, g.servers[at], q)
 		if f.o.Tried != nil {
 			f.o.Tried(g.servers[at], time.Since(began), err)
 		}
@@ -174,18 +174,18 @@ func (f *Forwarder) exchange(ctx context.Context, q Question) (m *dns.Msg, err e
 
 // queryServer queries one server. Each query uses a new source port and ID, which makes responses
 // hard to forge.
-func (f *Forwarder) try(ctx context.Context, server string, q Question) (*dns.Msg, error) {
-	ask := new(dns.Msg).SetQuestion(strings.ToLower(q.Name), q.Type).SetEdns0(Payload, q.DNSSEC)
-	ask.CheckingDisabled = q.CheckingDisabled
+func (f *Forwarder) queryServer(ctx context.Context, server string, q Question) (*dns.Msg, error) {
+	query := new(dns.Msg).SetQuestion(strings.ToLower(q.Name), q.Type).SetEdns0(Payload, q.DNSSEC)
+	query.CheckingDisabled = q.CheckingDisabled
 	c := dns.Client{Timeout: f.o.Timeout}
-	m, _, err := c.ExchangeContext(ctx, ask, server)
+	m, _, err := c.ExchangeContext(ctx, query, server)
 	if err == nil && m.Rcode == dns.RcodeFormatError { // the server may not support EDNS
-		ask.Extra = nil
-		m, _, err = c.ExchangeContext(ctx, ask, server)
+		query.Extra = nil
+		m, _, err = c.ExchangeContext(ctx, query, server)
 	}
 	if m != nil && m.Truncated {
 		c.Net = "tcp"
-		m, _, err = c.ExchangeContext(ctx, ask, server)
+		m, _, err = c.ExchangeContext(ctx, query, server)
 	}
 	switch {
 	case err != nil:

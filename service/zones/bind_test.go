@@ -17,16 +17,16 @@ import (
 )
 
 // fileGenerator generates random zone files that use the many forms of the syntax.
-type author struct{ *rand.Rand }
+type fileGenerator struct{ *rand.Rand }
 
-func (a author) pick(among ...string) string { return among[a.IntN(len(among))] }
+func (a fileGenerator) pick(among ...string) string { return among[a.IntN(len(among))] }
 
-func (a author) head() string {
+func (a fileGenerator) head() string {
 	ttl := a.pick("", "", "", "0", "30", "300", "1h", "1H30m", "1w")
 	return a.pick(ttl, ttl+" IN", "in\t"+ttl)
 }
 
-func (a author) value() string {
+func (a fileGenerator) value() string {
 	target := a.pick("www", "Mail", "mail", "@", "a.b", "host.example.net.", "db.corp.example.")
 	return a.pick(
 		fmt.Sprintf("A 10.0.0.%d", a.IntN(4)), fmt.Sprintf("a\t10.0.1.%d", a.IntN(4)), `TYPE1 \# 4 0a000001`,
@@ -36,7 +36,7 @@ func (a author) value() string {
 	)
 }
 
-func (a author) line(n int) string {
+func (a fileGenerator) line(n int) string {
 	switch a.IntN(14) {
 	case 0:
 		return a.pick("$TTL 45", "$ttl 2h ; from here on", "", `; a "comment (`, " \t")
@@ -55,7 +55,7 @@ func (a author) line(n int) string {
 }
 
 // file returns a zone file. One file in five contains an error.
-func (a author) file() string {
+func (a fileGenerator) file() string {
 	lines := []string{
 		a.pick("", "$TTL 120", "$ORIGIN corp.example."),
 		a.pick("@", "corp.example.") + " " + a.head() + " SOA ns.example.net. admin (\n 1 2h 1h 1w\n " + a.pick("3600", "10m") + " ) ; default TTL",
@@ -71,7 +71,7 @@ func (a author) file() string {
 	return strings.ReplaceAll(strings.Join(lines, "\n")+"\n", "\n", a.pick("\n", "\r\n"))
 }
 
-func compared(owner string, ttl uint32, rr dns.RR) string {
+func comparableLine(owner string, ttl uint32, rr dns.RR) string {
 	value := valueOf(rr)
 	if hasTarget(rr.Header().Rrtype) {
 		value = strings.ToLower(value)
@@ -80,7 +80,7 @@ func compared(owner string, ttl uint32, rr dns.RR) string {
 }
 
 // compileWithBIND returns the records that BIND reads from a file, except for the SOA.
-func compiled(t *testing.T, program, text string) (records []string) {
+func compileWithBIND(t *testing.T, program, text string) (records []string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "zone")
 	st.Must(t, os.WriteFile(file, []byte(text), 0o600))
@@ -92,7 +92,7 @@ func compiled(t *testing.T, program, text string) (records []string) {
 	p := dns.NewZoneParser(strings.NewReader(string(out)), "", "")
 	for rr, ok := p.Next(); ok; rr, ok = p.Next() {
 		if h := rr.Header(); h.Rrtype != dns.TypeSOA {
-			records = append(records, compared(h.Name, h.Ttl, rr))
+			records = append(records, comparableLine(h.Name, h.Ttl, rr))
 		}
 	}
 	st.Must(t, p.Err())
@@ -105,17 +105,17 @@ func TestBesideBIND(t *testing.T) {
 	program := need.Program(t, "named-compilezone")
 	files, taken := need.Size[uint64](150, 1000), uint64(0)
 	for seed := range files {
-		text := author{rand.New(rand.NewPCG(seed, 0))}.file()
-		z, err := parsed(text)
+		text := fileGenerator{rand.New(rand.NewPCG(seed, 0))}.file()
+		z, err := parseText(text)
 		if err != nil {
 			continue
 		}
 		taken++
 		var got []string
 		for _, e := range z.Entries {
-			got = append(got, compared(e.Owner, z.TTLOf(e), e.RR))
+			got = append(got, comparableLine(e.Owner, z.TTLOf(e), e.RR))
 		}
-		want := compiled(t, program, text)
+		want := compileWithBIND(t, program, text)
 		slices.Sort(got)
 		if slices.Sort(want); !slices.Equal(got, want) {
 			t.Fatalf("seed %d:\n%s\ngives\n%s\nand in BIND\n%s", seed, text, got, want)

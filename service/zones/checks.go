@@ -13,22 +13,22 @@ import (
 // so its responses reflect failures even while the cluster has no leader.
 type Checks struct {
 	scheduler *health.Scheduler
-	all       atomic.Pointer[map[health.Key]*checked]
+	all       atomic.Pointer[map[health.Key]*checkState]
 }
 
 // checkState is the state of one health check. An address is healthy until a check fails.
-type checked struct {
+type checkState struct {
 	target health.Target
 	down   atomic.Bool
 }
 
-func keyOf(e *Entry) health.Key {
+func checkKeyOf(e *Entry) health.Key {
 	return health.Key{Namespace: "DNS", Group: e.Check, Service: e.Value}
 }
 
 func newChecks(s *Service) *Checks {
 	c := &Checks{}
-	c.all.Store(&map[health.Key]*checked{})
+	c.all.Store(&map[health.Key]*checkState{})
 	c.scheduler = health.New(health.Options{
 		Services: func(yield func(health.Key) bool) { maps.Keys(*c.all.Load())(yield) },
 		Targets: func(k health.Key) []health.Target {
@@ -56,21 +56,21 @@ func (c *Checks) Run(ctx context.Context) error { return c.scheduler.Run(ctx) }
 
 // syncTargets updates the set of health checks to match zones. Records with the same address and
 // check share their state.
-func (c *Checks) follow(zones map[string]*Zone) {
-	old, next := *c.all.Load(), map[health.Key]*checked{}
+func (c *Checks) syncTargets(zones map[string]*Zone) {
+	old, next := *c.all.Load(), map[health.Key]*checkState{}
 	for _, z := range zones {
 		for _, e := range z.Entries {
 			if e.Check == "" {
 				continue
 			}
-			k := keyOf(e)
+			k := checkKeyOf(e)
 			if next[k] = old[k]; next[k] == nil {
-				next[k] = &checked{target: targetOf(e)}
+				next[k] = &checkState{target: targetOf(e)}
 			}
 		}
 	}
 	c.all.Store(&next)
-	for _, m := range []map[health.Key]*checked{old, next} {
+	for _, m := range []map[health.Key]*checkState{old, next} {
 		for k := range m {
 			if old[k] != next[k] {
 				c.scheduler.Changed(k)
@@ -82,7 +82,7 @@ func (c *Checks) follow(zones map[string]*Zone) {
 func targetOf(e *Entry) health.Target {
 	kind, _, _ := strings.Cut(e.Check, ":")
 	port, path := e.checkTarget()
-	return health.Target{Key: keyOf(e), IP: e.Value, Port: port, Type: strings.ToUpper(kind), Address: health.Address(e.Value, int(port)), Path: path}
+	return health.Target{Key: checkKeyOf(e), IP: e.Value, Port: port, Type: strings.ToUpper(kind), Address: health.Address(e.Value, int(port)), Path: path}
 }
 
 // Down reports whether the health check of e is failing.
@@ -90,13 +90,13 @@ func (c *Checks) Down(e *Entry) bool {
 	if e.Check == "" {
 		return false
 	}
-	x := (*c.all.Load())[keyOf(e)]
+	x := (*c.all.Load())[checkKeyOf(e)]
 	return x != nil && x.down.Load()
 }
 
 // Cause returns the reason why the health check of e fails or cannot run, or "".
 func (c *Checks) Cause(e *Entry) string {
 	port, _ := e.checkTarget()
-	text, _ := c.scheduler.Cause(keyOf(e), e.Value, port, !c.Down(e))
+	text, _ := c.scheduler.Cause(checkKeyOf(e), e.Value, port, !c.Down(e))
 	return text
 }

@@ -14,7 +14,7 @@ import (
 // the service, because an alias publishes the service's addresses.
 type Permit func(naming.Key) error
 
-func (p Permit) entry(e *Entry) error {
+func (p Permit) checkEntry(e *Entry) error {
 	if e.Type != TypeService {
 		return nil
 	}
@@ -25,10 +25,10 @@ func (p Permit) entry(e *Entry) error {
 }
 
 // requireZone wraps an edit so that it fails with NotFound if the zone does not exist.
-func existing(do func(old *Zone) (*Zone, error)) edit {
+func requireZone(do func(old *Zone) (*Zone, error)) editFunc {
 	return func(name string, old *Zone) (*Zone, error) {
 		if old == nil {
-			return nil, missing(name)
+			return nil, zoneNotFound(name)
 		}
 		return do(old)
 	}
@@ -36,7 +36,7 @@ func existing(do func(old *Zone) (*Zone, error)) edit {
 
 // Create creates an empty zone.
 func (s *Service) Create(ctx context.Context, name string, set Settings) error {
-	return s.change(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
+	return s.modify(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
 		if old != nil {
 			return nil, service.Errorf(service.Conflict, "zone %s already exists", name).Keyed("exists")
 		}
@@ -46,7 +46,7 @@ func (s *Service) Create(ctx context.Context, name string, set Settings) error {
 
 // Update changes a zone's settings. set is called again if the write conflicts and is retried.
 func (s *Service) Update(ctx context.Context, ref Ref, set func(*Settings)) error {
-	return s.change(ctx, ref, existing(func(old *Zone) (*Zone, error) {
+	return s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		next := old.Settings
 		set(&next)
 		return newZone(old.Name, next, old.Entries)
@@ -55,13 +55,13 @@ func (s *Service) Update(ctx context.Context, ref Ref, set func(*Settings)) erro
 
 // Remove deletes a zone and its records.
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
-	return s.change(ctx, ref, existing(func(*Zone) (*Zone, error) { return nil, nil }))
+	return s.modify(ctx, ref, requireZone(func(*Zone) (*Zone, error) { return nil, nil }))
 }
 
 // PutRecord updates the record with the given ID, or adds a record of weight 1 if id is empty. set
 // is called again if the write conflicts and is retried.
 func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*Record), may Permit) (e *Entry, err error) {
-	err = s.change(ctx, ref, existing(func(old *Zone) (*Zone, error) {
+	err = s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		entries, at := append(slices.Clone(old.Entries), &Entry{Record: Record{Weight: 1}}), len(old.Entries)
 		if id != "" {
 			entries = entries[:at]
@@ -74,7 +74,7 @@ func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*R
 		if e, err = newEntry(old.Name, r); err != nil {
 			return nil, err
 		}
-		if err := may.entry(e); err != nil {
+		if err := may.checkEntry(e); err != nil {
 			return nil, err
 		}
 		entries[at] = e
@@ -89,7 +89,7 @@ func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, set func(*R
 
 // RemoveRecord deletes the record with the given ID.
 func (s *Service) RemoveRecord(ctx context.Context, ref Ref, id string) error {
-	return s.change(ctx, ref, existing(func(old *Zone) (*Zone, error) {
+	return s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		at, err := old.index(id)
 		if err != nil {
 			return nil, err
@@ -147,30 +147,30 @@ func (s *Service) Import(ctx context.Context, in Import) (Imported, error) {
 
 // ImportFile imports a zone file atomically. It creates the zone if necessary.
 func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err error) {
-	err = s.change(ctx, in.Ref, func(name string, old *Zone) (*Zone, error) {
+	err = s.modify(ctx, in.Ref, func(name string, old *Zone) (*Zone, error) {
 		base := old
 		if r = (Report{}); old == nil {
 			base = &Zone{Name: name, Settings: Settings{TTL: DefaultTTL}}
-			r.Created, r.Near = true, s.near(name)
+			r.Created, r.Near = true, s.similarZone(name)
 		}
 		file, err := parse(base, in, &r)
 		if err != nil {
 			return nil, err
 		}
-		if r.Imported, err = merge(file, base, in.Replace); err != nil {
+		if r.Imported, err = mergeRecords(file, base, in.Replace); err != nil {
 			return nil, err
 		}
 		if r.Removed > 0 && len(r.Skipped) > 0 {
-			const why = "existing records cannot be removed while lines are skipped, because a skipped line may define one of those records; delete the skipped lines from the file, or import without removing records"
+			const reason = "existing records cannot be removed while lines are skipped, because a skipped line may define one of those records; delete the skipped lines from the file, or import without removing records"
 			if !in.DryRun {
-				return nil, service.Errorf(service.BadParam, why)
+				return nil, service.Errorf(service.BadParam, reason)
 			}
-			r.Warnings = append(r.Warnings, "The import would be rejected: "+why+".")
+			r.Warnings = append(r.Warnings, "The import would be rejected: "+reason+".")
 		}
 		if !in.DryRun {
 			return file, nil
 		}
-		r.Before, r.After = base.linesBeyond(file), file.linesBeyond(base)
+		r.Before, r.After = base.diffLines(file), file.diffLines(base)
 		_, err = encode(file)
 		return old, err
 	})
@@ -178,22 +178,22 @@ func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err erro
 }
 
 // similarZone returns the existing zone for which name is most likely a typo, or "".
-func (s *Service) near(name string) (near string) {
-	least := 3 // only edit distances below this count
+func (s *Service) similarZone(name string) (near string) {
+	minDistance := 3 // only edit distances below this count
 	for _, z := range s.List() {
-		n := slips(name, z.Name)
+		n := editDistance(name, z.Name)
 		if strings.HasPrefix(z.Name, name) || strings.HasPrefix(name, z.Name) { // one name lacks the other's trailing labels
 			n = min(n, 2)
 		}
-		if n < least {
-			least, near = n, strings.TrimSuffix(z.Name, ".")
+		if n < minDistance {
+			minDistance, near = n, strings.TrimSuffix(z.Name, ".")
 		}
 	}
 	return near
 }
 
 // editDistance returns the Levenshtein distance between two names.
-func slips(a, b string) int {
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
@@ -213,7 +213,7 @@ func slips(a, b string) int {
 
 // mergeRecords counts the differences between file and old. Unless remove is set, it adds the
 // records that only old has to file.
-func merge(file, old *Zone, remove bool) (Imported, error) {
+func mergeRecords(file, old *Zone, remove bool) (Imported, error) {
 	n, byID := Imported{}, map[string]*Entry{}
 	for _, e := range file.Entries {
 		byID[e.ID] = e
@@ -226,7 +226,7 @@ func merge(file, old *Zone, remove bool) (Imported, error) {
 			if err := file.add(o); err != nil {
 				return n, err
 			}
-		case alike(file, e, old, o):
+		case sameEffect(file, e, old, o):
 			n.Unchanged++
 		default:
 			n.Changed++

@@ -52,7 +52,7 @@ func (z *Zone) Has(before, after *Excerpt) bool {
 // Revert undoes a change and preserves later changes to the rest of the zone. It fails with
 // Conflict if the changed part was modified again.
 func (s *Service) Revert(ctx context.Context, name string, before, after *Excerpt) error {
-	return s.change(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
+	return s.modify(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
 		if !old.Has(before, after) {
 			return nil, service.Errorf(service.Conflict, "cannot undo this change because zone %s was modified afterward", name)
 		}

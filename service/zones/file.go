@@ -17,7 +17,7 @@ import (
 // optionsMarker starts the Pharos options in a record's comment, which other servers ignore: ";
 // pharos: weight=3 networks=10.0.0.0/8 check=tcp:80". They hold attributes that RFC 1035 has no
 // field for. An alias is written as a TXT record whose options name the service.
-const marker = "pharos:"
+const optionsMarker = "pharos:"
 
 // negativeTTL is how long resolvers may cache a negative response, in seconds. It is short because
 // services are created and removed often.
@@ -34,7 +34,7 @@ func SOA(zone, nameServer string, serial, ttl uint32) *dns.SOA {
 }
 
 // isPharosSOA reports whether soa looks like a record that SOA generated.
-func isOurs(soa *dns.SOA) bool {
+func isPharosSOA(soa *dns.SOA) bool {
 	ours := SOA("", "", 0, negativeTTL)
 	return strings.HasPrefix(soa.Mbox, ours.Mbox) && soa.Refresh == ours.Refresh && soa.Retry == ours.Retry && soa.Expire == ours.Expire && soa.Minttl <= ours.Minttl
 }
@@ -55,15 +55,15 @@ func (z *Zone) SOA(nameServer string) *dns.SOA {
 func (z *Zone) File(nameServer string) []byte {
 	var b bytes.Buffer
 	w := tabwriter.NewWriter(&b, 0, 0, 1, ' ', 0)
-	line := func(name, ttl, kind, value string, notes ...string) {
-		_, _ = fmt.Fprintf(w, "%s\t%s\tIN\t%s\t%s%s\n", name, ttl, kind, value, comment(notes)) // writes to memory
+	line := func(name, ttl, kind, value string, options ...string) {
+		_, _ = fmt.Fprintf(w, "%s\t%s\tIN\t%s\t%s%s\n", name, ttl, kind, value, formatOptions(options)) // writes to memory
 	}
 	fmt.Fprintf(&b, "$ORIGIN %s\n$TTL %d\n", z.Name, z.TTL)
 	line("@", "", "SOA", valueOf(z.SOA(nameServer)), "networks", strings.Join(z.Networks, ","), "comment", z.Comment)
 	if !slices.ContainsFunc(z.names[z.Name], func(e *Entry) bool { return e.Kind == dns.TypeNS }) {
 		line("@", "", "NS", nameServer, "implicit", "true") // other servers reject a zone without an NS record
 	}
-	for _, e := range z.sorted() {
+	for _, e := range z.sortedEntries() {
 		ttl, pinned := "", "" // ttl=own marks an explicit TTL that equals the zone's default
 		if e.TTL != nil {
 			ttl = strconv.Itoa(*e.TTL)
@@ -71,21 +71,21 @@ func (z *Zone) File(nameServer string) []byte {
 		if ttl == strconv.Itoa(z.TTL) {
 			pinned = "own"
 		}
-		kind, value, notes := e.spelled()
-		line(e.Name, ttl, kind, value, append(notes, "ttl", pinned)...)
+		kind, value, options := e.fileFields()
+		line(e.Name, ttl, kind, value, append(options, "ttl", pinned)...)
 	}
 	_ = w.Flush() // writes to memory
 	return b.Bytes()
 }
 
-func (z *Zone) sorted() []*Entry {
+func (z *Zone) sortedEntries() []*Entry {
 	return slices.SortedFunc(slices.Values(z.Entries), func(a, b *Entry) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Value, b.Value), cmp.Compare(a.ID, b.ID))
 	})
 }
 
 // fileFields returns the type, value and option pairs with which e is written in a zone file.
-func (e *Entry) spelled() (kind, value string, notes []string) {
+func (e *Entry) fileFields() (kind, value string, options []string) {
 	kind, value, alias, weight := e.Type, e.Value, "", ""
 	if kind == TypeService {
 		kind, value, alias = "TXT", `"alias of a service"`, e.Value
@@ -98,11 +98,11 @@ func (e *Entry) spelled() (kind, value string, notes []string) {
 
 // diffLines returns the records of z that are missing or different in other, as canonical zone file
 // lines with their effective TTLs.
-func (z *Zone) linesBeyond(other *Zone) (lines []string) {
-	for _, e := range z.sorted() {
-		if !slices.ContainsFunc(other.names[e.Owner], func(o *Entry) bool { return o.ID == e.ID && alike(z, e, other, o) }) {
-			kind, value, notes := e.spelled()
-			lines = append(lines, fmt.Sprintf("%s %d IN %s %s%s", e.Name, z.TTLOf(e), kind, value, comment(notes)))
+func (z *Zone) diffLines(other *Zone) (lines []string) {
+	for _, e := range z.sortedEntries() {
+		if !slices.ContainsFunc(other.names[e.Owner], func(o *Entry) bool { return o.ID == e.ID && sameEffect(z, e, other, o) }) {
+			kind, value, options := e.fileFields()
+			lines = append(lines, fmt.Sprintf("%s %d IN %s %s%s", e.Name, z.TTLOf(e), kind, value, formatOptions(options)))
 		}
 	}
 	return lines
@@ -110,32 +110,32 @@ func (z *Zone) linesBeyond(other *Zone) (lines []string) {
 
 // sameEffect reports whether two entries with the same ID have the same effective TTL, weight and
 // health check.
-func alike(z *Zone, e *Entry, other *Zone, o *Entry) bool {
+func sameEffect(z *Zone, e *Entry, other *Zone, o *Entry) bool {
 	return z.TTLOf(e) == other.TTLOf(o) && e.Weight == o.Weight && e.Check == o.Check
 }
 
-var unsafeInNote = regexp.MustCompile(`[%;\pZ\pC]`)
+var unsafeInOption = regexp.MustCompile(`[%;\pZ\pC]`)
 
 // formatOptions returns the zone file comment for a list of name-value pairs. It omits empty
 // values.
-func comment(pairs []string) string {
+func formatOptions(pairs []string) string {
 	var b strings.Builder
 	for p := range slices.Chunk(pairs, 2) {
 		if p[1] != "" {
-			b.WriteString(" " + p[0] + "=" + unsafeInNote.ReplaceAllStringFunc(p[1], url.PathEscape))
+			b.WriteString(" " + p[0] + "=" + unsafeInOption.ReplaceAllStringFunc(p[1], url.PathEscape))
 		}
 	}
 	if b.Len() == 0 {
 		return ""
 	}
-	return " ; " + marker + b.String()
+	return " ; " + optionsMarker + b.String()
 }
 
 // parseOptions parses the output of formatOptions. It rejects names that are not in known.
-func notesOf(comment string, known ...string) (map[string]string, error) {
-	notes := map[string]string{}
+func parseOptions(comment string, known ...string) (map[string]string, error) {
+	options := map[string]string{}
 	for part := range strings.SplitSeq(comment, ";") { // a multi-line record can have a comment on each line
-		text, ours := strings.CutPrefix(strings.TrimSpace(part), marker)
+		text, ours := strings.CutPrefix(strings.TrimSpace(part), optionsMarker)
 		if !ours {
 			continue
 		}
@@ -145,38 +145,38 @@ func notesOf(comment string, known ...string) (map[string]string, error) {
 			if err != nil || value == "" || !slices.Contains(known, name) {
 				return nil, fmt.Errorf("invalid option %.60q in \"pharos:\" comment; expected name=value, where name is one of %s", word, strings.Join(known, ", "))
 			}
-			notes[name] = value
+			options[name] = value
 		}
 	}
-	return notes, nil
+	return options, nil
 }
 
 // splitWords returns the words of a zone file, in lower case.
-func words(text string) []string {
+func splitWords(text string) []string {
 	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r <= ' ' || strings.ContainsRune("();", r) })
 }
 
 // explicitDoubledNames returns the names that the file writes in full with the zone name repeated.
 // Such names are intentional.
-func doubledIn(text, zone string) map[string]bool {
-	spelled := map[string]bool{}
-	for _, w := range words(text) {
-		if doubled(w, zone) {
-			spelled[w] = true
+func explicitDoubledNames(text, zone string) map[string]bool {
+	explicit := map[string]bool{}
+	for _, w := range splitWords(text) {
+		if isDoubled(w, zone) {
+			explicit[w] = true
 		}
 	}
-	return spelled
+	return explicit
 }
 
 // checkDots rejects an owner or target that repeats the zone name because it lacks a final dot. The
 // name is not corrected, because other servers would read the same file with the doubled name.
-func checkDots(rr dns.RR, zone string, spelled map[string]bool) error {
+func checkDots(rr dns.RR, zone string, explicit map[string]bool) error {
 	names := rr.Header().Name
 	if hasTarget(rr.Header().Rrtype) {
 		names += " " + valueOf(rr)
 	}
-	for _, name := range words(names) {
-		if doubled(name, zone) && !spelled[name] {
+	for _, name := range splitWords(names) {
+		if isDoubled(name, zone) && !explicit[name] {
 			return fmt.Errorf("%s repeats the zone name; end fully qualified names and $ORIGIN with a dot, or write the repeated name in full if you intend it", name)
 		}
 	}

@@ -19,51 +19,51 @@ import (
 type unsupportedError struct{ error }
 
 // fatalError marks an error that stops the parsing of a zone file.
-type finalError struct{ error }
+type fatalError struct{ error }
 
 // maxMessages limits the length of a messageList.
-const maxRemarks = 1000
+const maxMessages = 1000
 
 // messageList collects errors or warnings about the lines of a zone file.
-type remarks struct {
+type messageList struct {
 	lines []string
 	count int
 	last  textfile.Fault
 }
 
-func (m *remarks) add(f textfile.Fault) {
+func (m *messageList) add(f textfile.Fault) {
 	if f == m.last { // the records of one $GENERATE repeat the same message
 		return
 	}
-	if m.last, m.count = f, m.count+1; m.count <= maxRemarks {
+	if m.last, m.count = f, m.count+1; m.count <= maxMessages {
 		m.lines = append(m.lines, f.Error())
 	}
 }
 
-func (m *remarks) list() []string {
-	if m.count > maxRemarks {
-		return append(m.lines, fmt.Sprintf("and %d more", m.count-maxRemarks))
+func (m *messageList) list() []string {
+	if m.count > maxMessages {
+		return append(m.lines, fmt.Sprintf("and %d more", m.count-maxMessages))
 	}
 	return m.lines
 }
 
 // fileParser holds the state of a zone file that is being parsed.
-type reader struct {
-	in      Import
-	z       *Zone
-	spelled map[string]bool   // see explicitDoubledNames
-	known   map[string]*Entry // by foldedID
-	sets    map[string]*rrset // by owner and type
+type fileParser struct {
+	in              Import
+	z               *Zone
+	explicitDoubled map[string]bool   // see explicitDoubledNames
+	known           map[string]*Entry // by foldedID
+	sets            map[string]*rrset // by owner and type
 
-	at                         statement
-	origin, owner              string
-	defaultTTL, lastTTL        *int
-	run                        int  // number of owner changes so far, including changes of letter case
-	records, generated         int  // records parsed, and bytes expanded by $GENERATE
-	exported                   bool // Pharos exported the file
-	cloudflare                 bool // the file is a Cloudflare export, and the TTL warning is still pending
-	mistakes                   int
-	refused, skipped, warnings remarks
+	stmt                        statement
+	origin, owner               string
+	defaultTTL, lastTTL         *int
+	ownerRun                    int  // number of owner changes so far, including changes of letter case
+	records, generated          int  // records parsed, and bytes expanded by $GENERATE
+	exported                    bool // Pharos exported the file
+	cloudflare                  bool // the file is a Cloudflare export, and the TTL warning is still pending
+	errorCount                  int
+	rejected, skipped, warnings messageList
 }
 
 // parse parses a zone file into a new zone with the name and settings of base, and adds skipped
@@ -79,107 +79,107 @@ func parse(base *Zone, in Import, report *Report) (*Zone, error) {
 		return nil, err
 	}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimSuffix(text, "\x1a")) // Ctrl-Z marks the end of a DOS file
-	r := &reader{in: in, origin: base.Name, spelled: doubledIn(text, base.Name), known: map[string]*Entry{}, sets: map[string]*rrset{}}
+	r := &fileParser{in: in, origin: base.Name, explicitDoubled: explicitDoubledNames(text, base.Name), known: map[string]*Entry{}, sets: map[string]*rrset{}}
 	if r.z, err = newZone(base.Name, base.Settings, nil); err != nil {
 		return nil, err
 	}
 	for _, e := range base.Entries {
-		r.known[e.folded()] = e
+		r.known[e.foldedID()] = e
 	}
-	all := statements(text)
+	all := splitStatements(text)
 	if strings.IndexAny(strings.TrimSpace(text), "{[") == 0 {
-		all, r.origin = route53(text), "."
+		all, r.origin = parseRoute53(text), "."
 	}
 	r.cloudflare = strings.Contains(text, "cf_tags=") || strings.Contains(text, ".ns.cloudflare.com")
-	if err := r.readAll(all); err != nil {
+	if err := r.parseAll(all); err != nil {
 		return nil, err
 	}
 	report.Skipped, report.Warnings = r.skipped.list(), r.warnings.list()
 	return r.z, nil
 }
 
-func (r *reader) readAll(all iter.Seq[statement]) error {
-	for r.at = range all {
-		err := r.statement()
+func (r *fileParser) parseAll(all iter.Seq[statement]) error {
+	for r.stmt = range all {
+		err := r.parseStatement()
 		if service.Is(err, service.Forbidden) {
 			return err
 		}
-		r.note(err)
-		if _, final := errors.AsType[finalError](err); final {
+		r.recordError(err)
+		if _, final := errors.AsType[fatalError](err); final {
 			break
 		}
 	}
-	refuse := func(list *remarks, summary string) error {
+	reject := func(list *messageList, summary string) error {
 		return service.Errorf(service.BadParam, "%s", strings.Join(append(list.list(), "nothing was written: "+summary), "\n"))
 	}
 	switch {
-	case r.mistakes > 0:
-		return refuse(&r.refused, "fix the errors in the zone file; only unsupported records can be skipped")
-	case r.refused.count > 0:
-		return refuse(&r.refused, "remove the unsupported records from the zone file, or skip them with skipUnsupported=true")
+	case r.errorCount > 0:
+		return reject(&r.rejected, "fix the errors in the zone file; only unsupported records can be skipped")
+	case r.rejected.count > 0:
+		return reject(&r.rejected, "remove the unsupported records from the zone file, or skip them with skipUnsupported=true")
 	case r.skipped.count > 0 && len(r.z.Entries) == 0:
-		return refuse(&r.skipped, "all records in the zone file would be skipped")
+		return reject(&r.skipped, "all records in the zone file would be skipped")
 	case r.records == 0:
 		return textfile.Fault{File: r.in.FileName, Cause: "the zone file has no records"}
 	}
 	return nil
 }
 
-func (r *reader) fault(cause string) textfile.Fault {
-	return textfile.Fault{File: r.in.FileName, Line: r.at.line, Cause: cause}
+func (r *fileParser) fault(cause string) textfile.Fault {
+	return textfile.Fault{File: r.in.FileName, Line: r.stmt.line, Cause: cause}
 }
 
 // recordError records err against the current statement, as rejected or skipped. It ignores nil.
-func (r *reader) note(err error) {
+func (r *fileParser) recordError(err error) {
 	switch _, unsupported := errors.AsType[unsupportedError](err); {
 	case err == nil:
 	case !unsupported:
-		r.mistakes++
-		r.refused.add(r.fault(err.Error()))
+		r.errorCount++
+		r.rejected.add(r.fault(err.Error()))
 	case r.in.SkipUnsupported:
 		r.skipped.add(r.fault(err.Error()))
 	default:
-		r.refused.add(r.fault(err.Error()))
+		r.rejected.add(r.fault(err.Error()))
 	}
 }
 
-func (r *reader) warnf(format string, args ...any) {
+func (r *fileParser) warnf(format string, args ...any) {
 	r.warnings.add(r.fault(fmt.Sprintf(format, args...)))
 }
 
-func (r *reader) statement() error {
-	words := r.at.words
+func (r *fileParser) parseStatement() error {
+	words := r.stmt.words
 	switch {
 	case len(words) == 0:
-		return r.at.err
-	case strings.HasPrefix(words[0], "$") && !r.at.indented:
-		if r.at.err != nil {
-			return r.at.err
+		return r.stmt.err
+	case strings.HasPrefix(words[0], "$") && !r.stmt.indented:
+		if r.stmt.err != nil {
+			return r.stmt.err
 		}
-		return r.directive(strings.ToUpper(words[0]), words[1:])
+		return r.parseDirective(strings.ToUpper(words[0]), words[1:])
 	case strings.HasPrefix(words[0], "#") || strings.HasPrefix(words[0], "//"):
 		return errors.New("comments must start with a semicolon (;)")
-	case !r.at.indented:
+	case !r.stmt.indented:
 		if owner := r.ownerOf(words[0]); owner != r.owner {
-			r.owner, r.run = owner, r.run+1
+			r.owner, r.ownerRun = owner, r.ownerRun+1
 		}
 		words = words[1:]
 	case r.owner == "":
 		return errors.New("the first record has no name; remove the leading whitespace, or start the line with @")
 	}
-	if r.at.err != nil {
-		return r.at.err
+	if r.stmt.err != nil {
+		return r.stmt.err
 	}
-	h, err := r.head(words)
+	h, err := r.parseFields(words)
 	if err != nil {
 		return err
 	}
 	h.owner = strings.ToLower(r.owner)
-	return r.record(h)
+	return r.addRecord(h)
 }
 
 // absoluteName resolves a name against the current origin.
-func (r *reader) absolute(name string) string {
+func (r *fileParser) absoluteName(name string) string {
 	switch {
 	case name == "@":
 		return r.origin
@@ -192,8 +192,8 @@ func (r *reader) absolute(name string) string {
 
 // ownerOf is like absoluteName, but also decodes the octal escape with which Route 53 writes a
 // wildcard.
-func (r *reader) ownerOf(word string) string {
-	name := r.absolute(word)
+func (r *fileParser) ownerOf(word string) string {
+	name := r.absoluteName(word)
 	if rest, ok := strings.CutPrefix(name, `\052.`); ok {
 		r.warnf(`\052 is treated as the wildcard *, as in Route 53; BIND would read it as the character 4`)
 		return "*." + rest
@@ -201,7 +201,7 @@ func (r *reader) ownerOf(word string) string {
 	return name
 }
 
-func (r *reader) directive(name string, args []string) error {
+func (r *fileParser) parseDirective(name string, args []string) error {
 	switch {
 	case name == "$GENERATE":
 		return r.generate(args)
@@ -212,20 +212,20 @@ func (r *reader) directive(name string, args []string) error {
 	case len(args) != 1:
 		return fmt.Errorf("%s requires exactly one value", name)
 	case name == "$ORIGIN":
-		origin := r.absolute(args[0])
+		origin := r.absoluteName(args[0])
 		if _, ok := dns.IsDomainName(origin); !ok {
-			return finalError{fmt.Errorf("invalid domain name %.80q", args[0])}
+			return fatalError{fmt.Errorf("invalid domain name %.80q", args[0])}
 		}
 		r.origin = origin
 		return nil
 	}
-	ttl, err := seconds(args[0])
+	ttl, err := parseTTL(args[0])
 	r.defaultTTL = &ttl
 	return err
 }
 
 // rawRecord is a record whose value has not been parsed yet.
-type head struct {
+type rawRecord struct {
 	owner     string
 	ttl       *int // nil if the file has not specified a TTL so far
 	kind      string
@@ -240,13 +240,13 @@ type head struct {
 var foreignTypes = []string{"ALIAS", "ANAME", "WINS", "WINSR", "WKS", "A6"}
 
 // parseFields parses the TTL, class and type that follow a record's owner name.
-func (r *reader) head(words []string) (h head, err error) {
+func (r *fileParser) parseFields(words []string) (h rawRecord, err error) {
 	class := ""
 	for ; len(words) > 0 && h.kind == ""; words = words[1:] {
 		switch word := strings.ToUpper(words[0]); {
 		case strings.HasPrefix(word, "[AGE:") && strings.HasSuffix(word, "]"): // a Windows DNS aging timestamp
 		case h.ttl == nil && word[0] >= '0' && word[0] <= '9':
-			ttl, err := seconds(words[0])
+			ttl, err := parseTTL(words[0])
 			if err != nil {
 				return h, err
 			}
@@ -261,7 +261,7 @@ func (r *reader) head(words []string) (h head, err error) {
 	return h, h.check(class)
 }
 
-func (h *head) check(class string) error {
+func (h *rawRecord) check(class string) error {
 	var number uint16
 	if _, err := fmt.Sscanf(h.kind, "TYPE%d", &number); err == nil { // the generic type syntax of RFC 3597
 		h.kind = dns.Type(number).String()
@@ -281,15 +281,15 @@ func (h *head) check(class string) error {
 	return nil
 }
 
-func (r *reader) generate(args []string) error {
+func (r *fileParser) generate(args []string) error {
 	if len(args) < 2 {
 		return errors.New("incomplete $GENERATE directive; expected $GENERATE RANGE NAME [TTL] TYPE VALUE")
 	}
-	first, last, step, err := rangeOf(args[0])
+	first, last, step, err := parseRange(args[0])
 	if err != nil {
 		return err
 	}
-	h, err := r.head(args[2:])
+	h, err := r.parseFields(args[2:])
 	if err != nil {
 		return err
 	}
@@ -300,7 +300,7 @@ func (r *reader) generate(args []string) error {
 	for n := first; n <= last; n += step {
 		err := r.generateOne(h, args[1], template, n)
 		if _, unsupported := errors.AsType[unsupportedError](err); unsupported {
-			r.note(err)
+			r.recordError(err)
 		} else if err != nil {
 			return err
 		}
@@ -308,16 +308,16 @@ func (r *reader) generate(args []string) error {
 	return nil
 }
 
-func (r *reader) generateOne(h head, name, template string, n int) error {
-	owner, badName := expand(name, n)
-	value, badValue := expand(template, n)
+func (r *fileParser) generateOne(h rawRecord, name, template string, n int) error {
+	owner, badName := expandTemplate(name, n)
+	value, badValue := expandTemplate(template, n)
 	if r.generated += len(name) + len(template) + len(owner) + len(value); r.generated > 4*MaxBytes {
-		return finalError{fmt.Errorf("a zone is limited to %d bytes; split it into smaller zones", MaxBytes)}
+		return fatalError{fmt.Errorf("a zone is limited to %d bytes; split it into smaller zones", MaxBytes)}
 	}
-	words, err := valueWords(value)
+	words, err := splitValue(value)
 	if err := cmp.Or(badName, badValue, err); err != nil {
 		return err
 	}
-	h.owner, h.value, h.generated = strings.ToLower(r.absolute(owner)), words, true
-	return r.record(h)
+	h.owner, h.value, h.generated = strings.ToLower(r.absoluteName(owner)), words, true
+	return r.addRecord(h)
 }

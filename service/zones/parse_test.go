@@ -14,17 +14,17 @@ import (
 )
 
 // lineNumbers returns the line numbers of file "z" that the messages mention.
-func linesOf(remarks ...string) string {
+func lineNumbers(remarks ...string) string {
 	found := regexp.MustCompile(`(?m)^z:(\d+): `).FindAllStringSubmatch(strings.Join(remarks, "\n"), -1)
 	return strings.ReplaceAll(st.Join(found, func(m []string) string { return m[1] }), ",", "")
 }
 
 func dryRun(t *testing.T, s *Service, text string, skip bool) (Report, error) {
 	t.Helper()
-	return s.ImportFile(t.Context(), Import{Ref: corp, File: []byte(text), FileName: "z", Replace: true, DryRun: true, SkipUnsupported: skip, May: anyService})
+	return s.ImportFile(t.Context(), Import{Ref: corp, File: []byte(text), FileName: "z", Replace: true, DryRun: true, SkipUnsupported: skip, May: allowAll})
 }
 
-func savedAs(text string) map[string]string {
+func fileVariants(text string) map[string]string {
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
 	wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
 	return map[string]string{
@@ -33,7 +33,7 @@ func savedAs(text string) map[string]string {
 	}
 }
 
-func TestExportsOfProviders(t *testing.T) {
+func TestProviderExports(t *testing.T) {
 	s := open(t)
 	for file, want := range map[string]struct {
 		skipped, warnings string
@@ -49,21 +49,21 @@ func TestExportsOfProviders(t *testing.T) {
 	} {
 		b, err := os.ReadFile("testdata/" + file)
 		st.Must(t, err)
-		for way, text := range savedAs(string(b)) {
+		for way, text := range fileVariants(string(b)) {
 			name := file + ", " + way
 			_, err := dryRun(t, s, text, false)
 			st.Refused(t, name, err, service.BadParam)
-			st.Equal(t, name+": refused", linesOf(service.Text(err)), want.skipped)
+			st.Equal(t, name+": refused", lineNumbers(service.Text(err)), want.skipped)
 			r, err := dryRun(t, s, text, true)
 			st.Must(t, err)
-			st.Equal(t, name+": skipped", linesOf(r.Skipped...), want.skipped)
-			st.Equal(t, name+": warnings", linesOf(r.Warnings...), want.warnings)
+			st.Equal(t, name+": skipped", lineNumbers(r.Skipped...), want.skipped)
+			st.Equal(t, name+": warnings", lineNumbers(r.Warnings...), want.warnings)
 			st.Equal(t, name, r.After, want.records)
 		}
 	}
 }
 
-func TestMistakesAreListedAndNotSkipped(t *testing.T) {
+func TestErrorsAreListedAndNotSkipped(t *testing.T) {
 	s := open(t)
 	const set = `{"Name":"a.corp.example.","Type":"A","TTL":1,"ResourceRecords":[{"Value":"10.0.0.1"}]}`
 	for text, want := range map[string]string{
@@ -83,19 +83,19 @@ func TestMistakesAreListedAndNotSkipped(t *testing.T) {
 	} {
 		_, err := dryRun(t, s, text, true)
 		st.Refused(t, text, err, service.BadParam)
-		st.Equal(t, text, linesOf(service.Text(err)), want)
+		st.Equal(t, text, lineNumbers(service.Text(err)), want)
 	}
 }
 
-func TestRemarksAreBounded(t *testing.T) {
-	r, err := dryRun(t, open(t), "a A 10.0.0.1\n"+strings.Repeat("a NSEC b A\n", maxRemarks+7), true)
+func TestMessagesAreLimited(t *testing.T) {
+	r, err := dryRun(t, open(t), "a A 10.0.0.1\n"+strings.Repeat("a NSEC b A\n", maxMessages+7), true)
 	st.Must(t, err)
-	st.Equal(t, "the last", r.Skipped[maxRemarks:], []string{"and 7 more"})
+	st.Equal(t, "the last", r.Skipped[maxMessages:], []string{"and 7 more"})
 }
 
 func TestDryRunComparesRecords(t *testing.T) {
 	s := open(t)
-	_, err := s.Import(t.Context(), Import{Ref: corp, File: []byte("a 60 AAAA 2001:db8::1\nb 60 CNAME a\nc 60 TXT x\nd 60 A 10.0.0.1"), May: anyService})
+	_, err := s.Import(t.Context(), Import{Ref: corp, File: []byte("a 60 AAAA 2001:db8::1\nb 60 CNAME a\nc 60 TXT x\nd 60 A 10.0.0.1"), May: allowAll})
 	st.Must(t, err)
 	r, err := dryRun(t, s, "$TTL 1m\nC.corp.example. IN TXT \"x\"\nb CNAME A.Corp.Example.\na AAAA 2001:DB8:0::1\nd 5 A 10.0.0.1", false)
 	st.Must(t, err)
@@ -104,18 +104,18 @@ func TestDryRunComparesRecords(t *testing.T) {
 
 // Pharos allows different TTLs for the records of one name, and they survive an export and import.
 func TestExportKeepsSeveralTTLs(t *testing.T) {
-	z, err := parsed("a 30 A 10.0.0.1 ; pharos: ttl=own\na 40 A 10.0.0.2")
+	z, err := parseText("a 30 A 10.0.0.1 ; pharos: ttl=own\na 40 A 10.0.0.2")
 	st.Must(t, err)
-	again, err := parsed(string(z.File("ns.")))
+	again, err := parseText(string(z.File("ns.")))
 	st.Must(t, err)
-	st.Equal(t, "records", again.linesBeyond(&Zone{}), []string{"a 30 IN A 10.0.0.1", "a 40 IN A 10.0.0.2"})
+	st.Equal(t, "records", again.diffLines(&Zone{}), []string{"a 30 IN A 10.0.0.1", "a 40 IN A 10.0.0.2"})
 }
 
-func TestImportNamesANearZone(t *testing.T) {
+func TestImportSuggestsSimilarZone(t *testing.T) {
 	s := open(t)
 	st.Must(t, s.Create(t.Context(), corp.Name, Settings{}))
 	for name, want := range map[string]string{"corp.exmaple": "true corp.example", "corp": "true corp.example", "shop.test": "true ", "corp.example": "false "} {
-		r, err := s.ImportFile(t.Context(), Import{Ref: Ref{Name: name}, File: []byte("a A 10.0.0.1"), DryRun: true, May: anyService})
+		r, err := s.ImportFile(t.Context(), Import{Ref: Ref{Name: name}, File: []byte("a A 10.0.0.1"), DryRun: true, May: allowAll})
 		st.Must(t, err)
 		st.Equal(t, name, fmt.Sprintf("%t %s", r.Created, r.Near), want)
 	}
@@ -123,7 +123,7 @@ func TestImportNamesANearZone(t *testing.T) {
 
 func TestSkippingRemovesNothing(t *testing.T) {
 	s := open(t)
-	in := Import{Ref: corp, File: []byte("a 60 A 127.0.0.1\n"), Replace: true, SkipUnsupported: true, May: anyService}
+	in := Import{Ref: corp, File: []byte("a 60 A 127.0.0.1\n"), Replace: true, SkipUnsupported: true, May: allowAll}
 	if _, err := s.ImportFile(t.Context(), in); err != nil {
 		t.Fatal(err)
 	}

@@ -16,63 +16,63 @@ import (
 )
 
 // addRecord parses a record's value and adds the record to the zone.
-func (r *reader) record(h head) error {
+func (r *fileParser) addRecord(h rawRecord) error {
 	if r.records++; r.records > 2*MaxRecords { // $GENERATE can produce duplicates, which the zone's limit does not count
-		return finalError{fmt.Errorf("a zone is limited to %d records", MaxRecords)}
+		return fatalError{fmt.Errorf("a zone is limited to %d records", MaxRecords)}
 	}
 	value := strings.Join(h.value, " ")
 	rr, ok := dns.NewZoneParser(strings.NewReader(". 0 IN "+h.kind+" "+value+"\n"), r.origin, "").Next()
 	if !ok || value == "" || h.kind == "SOA" && len(h.value) != soaFields {
-		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", value, h.kind, example(h.kind))
+		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", value, h.kind, exampleValue(h.kind))
 	}
 	if soa, ok := rr.(*dns.SOA); ok {
-		return r.soa(h, soa)
+		return r.handleSOA(h, soa)
 	}
 	rr.Header().Name = h.owner
-	if err := checkDots(rr, r.z.Name, r.spelled); err != nil {
+	if err := checkDots(rr, r.z.Name, r.explicitDoubled); err != nil {
 		return err
 	}
-	notes, err := notesOf(strings.Join(r.at.comments, " "), "service", "weight", "networks", "check", "ttl", "implicit")
-	if err != nil || h.kind == "NS" && notes["implicit"] == "true" {
+	options, err := parseOptions(strings.Join(r.stmt.comments, " "), "service", "weight", "networks", "check", "ttl", "implicit")
+	if err != nil || h.kind == "NS" && options["implicit"] == "true" {
 		return err
 	}
-	e, err := r.entry(h, valueOf(rr), notes)
+	e, err := r.buildEntry(h, valueOf(rr), options)
 	if err != nil {
 		return err
 	}
-	if err := r.in.May.entry(e); err != nil {
+	if err := r.in.May.checkEntry(e); err != nil {
 		return err
 	}
-	if len(notes) == 0 && !r.exported {
-		r.warnOfProvider(e)
-		r.respell(e)
-		r.shareTTL(e, h.generated)
+	if len(options) == 0 && !r.exported {
+		r.warnProviderFeatures(e)
+		r.reuseSpelling(e)
+		r.unifyTTL(e, h.generated)
 	}
-	return r.add(e, notes["ttl"] == "own")
+	return r.add(e, options["ttl"] == "own")
 }
 
 const soaFields = 7
 
-func (r *reader) entry(h head, value string, notes map[string]string) (*Entry, error) {
-	weight, err := strconv.ParseFloat(cmp.Or(notes["weight"], "1"), 64)
+func (r *fileParser) buildEntry(h rawRecord, value string, options map[string]string) (*Entry, error) {
+	weight, err := strconv.ParseFloat(cmp.Or(options["weight"], "1"), 64)
 	if err != nil {
-		return nil, fmt.Errorf("weight %.20q is not a number", notes["weight"])
+		return nil, fmt.Errorf("weight %.20q is not a number", options["weight"])
 	}
 	record := Record{
 		Name: h.owner, Type: h.kind, Value: value, TTL: cmp.Or(h.ttl, new(r.z.TTL)),
-		Weight: weight, Networks: service.Items(notes["networks"]), Check: notes["check"],
+		Weight: weight, Networks: service.Items(options["networks"]), Check: options["check"],
 	}
-	if alias := notes["service"]; alias != "" {
+	if alias := options["service"]; alias != "" {
 		record.Type, record.Value = TypeService, alias
 	}
 	e, err := newEntry(r.z.Name, record)
-	if err != nil && len(notes) == 0 { // a record with options was written for Pharos, so its errors cannot be skipped
+	if err != nil && len(options) == 0 { // a record with options was written for Pharos, so its errors cannot be skipped
 		return nil, unsupportedError{err}
 	}
 	return e, err
 }
 
-func (r *reader) add(e *Entry, ownTTL bool) error {
+func (r *fileParser) add(e *Entry, ownTTL bool) error {
 	if !ownTTL {
 		r.z.setTTL(e, *e.TTL)
 	}
@@ -80,7 +80,7 @@ func (r *reader) add(e *Entry, ownTTL bool) error {
 	case errors.Is(err, errDuplicate): // duplicates are one record (RFC 2181, section 5)
 		return nil
 	case err != nil && len(r.z.Entries) >= MaxRecords:
-		return finalError{err}
+		return fatalError{err}
 	default:
 		return err
 	}
@@ -95,7 +95,7 @@ func (z *Zone) setTTL(e *Entry, ttl int) {
 }
 
 // foldedID is like the ID, but ignores the letter case of the target name.
-func (e *Entry) folded() string {
+func (e *Entry) foldedID() string {
 	if !hasTarget(e.Kind) {
 		return e.ID
 	}
@@ -104,11 +104,11 @@ func (e *Entry) folded() string {
 
 // reuseSpelling gives e the letter case of an equal record in the zone or earlier in the file, so
 // that both have the same ID.
-func (r *reader) respell(e *Entry) {
-	if twin := r.known[e.folded()]; twin != nil {
+func (r *fileParser) reuseSpelling(e *Entry) {
+	if twin := r.known[e.foldedID()]; twin != nil {
 		e.ID, e.Value, e.RR = twin.ID, twin.Value, twin.RR
 	}
-	r.known[e.folded()] = e
+	r.known[e.foldedID()] = e
 }
 
 // rrset holds the records of one name and type, which share a TTL (RFC 2181, section 5.2).
@@ -119,11 +119,11 @@ type rrset struct {
 
 // unifyTTL resolves conflicting TTLs in a record set as BIND does. The first TTL wins among
 // consecutive records of an owner, and the later TTL wins if the file returns to that owner.
-func (r *reader) shareTTL(e *Entry, generated bool) {
+func (r *fileParser) unifyTTL(e *Entry, generated bool) {
 	key := e.Owner + " " + e.Type
 	set := cmp.Or(r.sets[key], &rrset{ttl: *e.TTL, run: -1})
 	if own, other := *e.TTL, set.ttl; own != other {
-		if set.run != r.run {
+		if set.run != r.ownerRun {
 			set.ttl = own
 		}
 		for _, o := range set.entries {
@@ -132,7 +132,7 @@ func (r *reader) shareTTL(e *Entry, generated bool) {
 		r.warnf("the %s records of %s have different TTLs (%d and %d); using %d for all of them, as BIND does", e.Type, e.Name, other, own, set.ttl)
 	}
 	if e.TTL = new(set.ttl); !generated {
-		set.run, r.lastTTL = r.run, e.TTL
+		set.run, r.lastTTL = r.ownerRun, e.TTL
 	}
 	r.sets[key] = set
 	if len(set.entries) < MaxPerName && !slices.ContainsFunc(set.entries, func(o *Entry) bool { return o.ID == e.ID }) {
@@ -140,13 +140,13 @@ func (r *reader) shareTTL(e *Entry, generated bool) {
 	}
 }
 
-var routing = regexp.MustCompile(`\bAWS routing=.*`)
+var routingComment = regexp.MustCompile(`\bAWS routing=.*`)
 
 // warnProviderFeatures warns about Route 53 and Cloudflare features that the import does not
 // reproduce.
-func (r *reader) warnOfProvider(e *Entry) {
-	comment := strings.Join(r.at.comments, " ")
-	if policy := routing.FindString(comment); policy != "" {
+func (r *fileParser) warnProviderFeatures(e *Entry) {
+	comment := strings.Join(r.stmt.comments, " ")
+	if policy := routingComment.FindString(comment); policy != "" {
 		r.warnf("Route 53 routing policy is ignored (%.120s), so all %s records of %s receive equal traffic, including standby records; "+
 			"to set a weight, add a comment such as \"; pharos: weight=0\"", policy, e.Type, e.Name)
 	}
@@ -159,30 +159,30 @@ func (r *reader) warnOfProvider(e *Entry) {
 	}
 }
 
-func (r *reader) soa(h head, soa *dns.SOA) error {
+func (r *fileParser) handleSOA(h rawRecord, soa *dns.SOA) error {
 	name := h.owner
-	if written := strings.ToLower(r.at.words[0]); !r.at.indented && strings.Contains(written, ".") || written+"." == r.z.Name {
+	if written := strings.ToLower(r.stmt.words[0]); !r.stmt.indented && strings.Contains(written, ".") || written+"." == r.z.Name {
 		name = dns.Fqdn(written) // Cloudflare omits the final dot
 	}
 	switch {
 	case h.owner == r.z.Name || name == r.z.Name:
-	case doubled(name, r.z.Name):
-		return finalError{fmt.Errorf("%.80s repeats the zone name; end $ORIGIN with a dot", name)}
+	case isDoubled(name, r.z.Name):
+		return fatalError{fmt.Errorf("%.80s repeats the zone name; end $ORIGIN with a dot", name)}
 	default:
-		return finalError{fmt.Errorf("the file is for zone %.80s, but is being imported into zone %s", name, r.z.Name)}
+		return fatalError{fmt.Errorf("the file is for zone %.80s, but is being imported into zone %s", name, r.z.Name)}
 	}
 	if h.ttl == nil { // before RFC 2308 the last field was the default TTL, and Windows still uses it that way
 		h.ttl = new(int(min(soa.Minttl, math.MaxInt32)))
 		r.defaultTTL = h.ttl
 	}
-	r.exported = isOurs(soa)
-	notes, err := notesOf(strings.Join(r.at.comments, " "), "networks", "comment")
+	r.exported = isPharosSOA(soa)
+	options, err := parseOptions(strings.Join(r.stmt.comments, " "), "networks", "comment")
 	if err != nil || !r.in.Replace || r.records > 1 {
 		return err
 	}
 	// A file without a networks option must not open a restricted zone to all clients.
-	set := Settings{TTL: min(*h.ttl, MaxTTL), Networks: r.z.Networks, Comment: cmp.Or(notes["comment"], r.z.Comment)}
-	if list := notes["networks"]; list != "" {
+	set := Settings{TTL: min(*h.ttl, MaxTTL), Networks: r.z.Networks, Comment: cmp.Or(options["comment"], r.z.Comment)}
+	if list := options["networks"]; list != "" {
 		set.Networks = service.Items(list)
 	}
 	checked, err := newZone(r.z.Name, set, nil)

@@ -53,8 +53,8 @@ type Entry struct {
 }
 
 var (
-	domain = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)+$`)
-	check  = regexp.MustCompile(`^(?:tcp:(\d{1,5})|http:(\d{1,5})(/[!-~]*)?)$`)
+	domainPattern = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)+$`)
+	checkPattern  = regexp.MustCompile(`^(?:tcp:(\d{1,5})|http:(\d{1,5})(/[!-~]*)?)$`)
 )
 
 // maxName is the maximum length of a name, including its final dot (RFC 1035, section 2.3.4).
@@ -63,7 +63,7 @@ const maxName = 254
 // Canonical validates a domain name and returns it in lower case with a final dot.
 func Canonical(name string) (string, error) {
 	s := dns.Fqdn(strings.ToLower(strings.TrimSpace(name)))
-	if len(s) > maxName || !domain.MatchString(s) {
+	if len(s) > maxName || !domainPattern.MatchString(s) {
 		return "", fmt.Errorf("invalid domain name %.80q: a name is limited to 253 characters, and each label to 63 ASCII letters, digits, hyphens or underscores", name)
 	}
 	return s, nil
@@ -71,9 +71,9 @@ func Canonical(name string) (string, error) {
 
 // Suffix is like Canonical for the service domain suffix, which must leave room for service names.
 func Suffix(name string) (string, error) {
-	const most = 128
-	if name = strings.Trim(name, "."); len(name) > most {
-		return "", fmt.Errorf("suffix is limited to %d characters", most)
+	const maxLength = 128
+	if name = strings.Trim(name, "."); len(name) > maxLength {
+		return "", fmt.Errorf("suffix is limited to %d characters", maxLength)
 	}
 	return Canonical(name)
 }
@@ -97,13 +97,13 @@ func Parent(name string) string {
 func newEntry(zone string, r Record) (*Entry, error) {
 	e := &Entry{Record: r}
 	e.Type, e.Value = strings.ToUpper(strings.TrimSpace(r.Type)), strings.TrimSpace(r.Value)
-	if err := e.readName(zone); err != nil {
+	if err := e.parseName(zone); err != nil {
 		return nil, err
 	}
-	if err := e.readValue(zone); err != nil {
+	if err := e.parseValue(zone); err != nil {
 		return nil, err
 	}
-	if err := e.readOptions(); err != nil {
+	if err := e.validateOptions(); err != nil {
 		return nil, err
 	}
 	sum := sha256.Sum256(fmt.Appendln(nil, e.Owner, e.Type, e.Value, e.Networks))
@@ -113,11 +113,11 @@ func newEntry(zone string, r Record) (*Entry, error) {
 
 // isDoubled reports whether an absolute name ends in its zone name twice, which usually results
 // from a missing final dot.
-func doubled(name, zone string) bool { return Below(name, zone+zone) }
+func isDoubled(name, zone string) bool { return Below(name, zone+zone) }
 
 // parseName sets e.Owner and normalizes e.Name. A name that ends in the zone name is treated as
 // fully qualified, with or without the final dot.
-func (e *Entry) readName(zone string) error {
+func (e *Entry) parseName(zone string) error {
 	name := strings.ToLower(strings.TrimSpace(e.Name))
 	switch {
 	case name == "@":
@@ -127,7 +127,7 @@ func (e *Entry) readName(zone string) error {
 	case !strings.HasSuffix(name, "."):
 		name += "." + zone
 	}
-	if plain := strings.TrimPrefix(name, "*."); len(name) > maxName || !domain.MatchString(plain) {
+	if plain := strings.TrimPrefix(name, "*."); len(name) > maxName || !domainPattern.MatchString(plain) {
 		return fmt.Errorf("invalid record name %.80q; use a name such as www, *.dev or @, with each label limited to 63 ASCII letters, digits, hyphens or underscores", e.Name)
 	}
 	if !Below(name, zone) {
@@ -136,13 +136,13 @@ func (e *Entry) readName(zone string) error {
 	e.Owner, e.Name = name, strings.TrimSuffix(name, "."+zone)
 	if name == zone {
 		e.Name = "@"
-	} else if doubled(name, zone) { // the relative form would be parsed as a different name
+	} else if isDoubled(name, zone) { // the relative form would be parsed as a different name
 		e.Name = name
 	}
 	return nil
 }
 
-func (e *Entry) readValue(zone string) error {
+func (e *Entry) parseValue(zone string) error {
 	switch {
 	case !slices.Contains(Types(), e.Type):
 		return fmt.Errorf("record type %.20q is not supported; use one of %s", e.Type, strings.Join(Types(), ", "))
@@ -153,14 +153,14 @@ func (e *Entry) readValue(zone string) error {
 	case e.Type == "CNAME" && e.Owner == zone:
 		return errors.New("the zone apex (@) cannot have a CNAME record; use A or AAAA records, or an alias of type SERVICE")
 	case e.Type == TypeService:
-		return e.readAlias()
+		return e.parseAlias()
 	case e.Type == "TXT" && !strings.HasPrefix(e.Value, `"`):
 		e.Value = `"` + Escape(e.Value) + `"`
 	}
 	// Names in a value are always absolute, because users often omit the final dot.
 	rr, err := dns.NewRR("x. 0 IN " + e.Type + " " + e.Value)
-	if err != nil || rr == nil || !usable(rr) {
-		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", e.Value, e.Type, example(e.Type))
+	if err != nil || rr == nil || !roundTrips(rr) {
+		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", e.Value, e.Type, exampleValue(e.Type))
 	}
 	e.RR, e.Kind, e.Value = rr, rr.Header().Rrtype, valueOf(rr)
 	if len(e.Value) > MaxValue {
@@ -171,7 +171,7 @@ func (e *Entry) readValue(zone string) error {
 
 // roundTrips reports whether a record can be packed, and printed and reparsed without change. It
 // also rejects the empty values that the parser accepts for dynamic updates.
-func usable(rr dns.RR) bool {
+func roundTrips(rr dns.RR) bool {
 	if _, err := dns.PackRR(rr, make([]byte, 2*dns.Len(rr)), 0, nil, false); err != nil || rr.Header().Rdlength == 0 {
 		return false
 	}
@@ -186,7 +186,7 @@ func Escape(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, `\`, `\\`), `"`, `\"`)
 }
 
-func example(kind string) string {
+func exampleValue(kind string) string {
 	switch kind {
 	case "A":
 		return "192.0.2.7"
@@ -207,7 +207,7 @@ func example(kind string) string {
 	}
 }
 
-func (e *Entry) readAlias() error {
+func (e *Entry) parseAlias() error {
 	namespace, name, ok := strings.Cut(e.Value, "##")
 	if !ok {
 		namespace, name = naming.DefaultNamespace, e.Value
@@ -225,7 +225,7 @@ func (e *Entry) readAlias() error {
 	return nil
 }
 
-func (e *Entry) readOptions() (err error) {
+func (e *Entry) validateOptions() (err error) {
 	switch port, _ := e.checkTarget(); {
 	case e.TTL != nil && checkTTL(*e.TTL) != nil:
 		return checkTTL(*e.TTL)
@@ -236,7 +236,7 @@ func (e *Entry) readOptions() (err error) {
 	case e.Check != "" && port == 0:
 		return fmt.Errorf("invalid health check %.80q; use a value such as tcp:5432 or http:8080/health", e.Check)
 	}
-	e.Networks, e.view, err = readNetworks(e.Networks)
+	e.Networks, e.view, err = parseNetworks(e.Networks)
 	return err
 }
 
@@ -244,7 +244,7 @@ func (e *Entry) readOptions() (err error) {
 // or invalid.
 func (e *Entry) checkTarget() (port uint16, path string) {
 	const maxPath = 201 // not in the regexp, where a counted repetition costs memory
-	m := check.FindStringSubmatch(e.Check)
+	m := checkPattern.FindStringSubmatch(e.Check)
 	if m == nil || len(m[3]) > maxPath {
 		return 0, ""
 	}
@@ -263,7 +263,7 @@ func checkTTL(ttl int) error {
 }
 
 // parseNetworks returns a network list in canonical form, and its parsed form.
-func readNetworks(list []string) ([]string, egress.Networks, error) {
+func parseNetworks(list []string) ([]string, egress.Networks, error) {
 	if len(list) > MaxNetworks {
 		return nil, egress.Networks{}, fmt.Errorf("networks is limited to %d entries", MaxNetworks)
 	}
@@ -279,7 +279,7 @@ func readNetworks(list []string) ([]string, egress.Networks, error) {
 
 // viewScore returns how closely the entry's view matches a client: -1 for no match, 0 if the entry
 // has no view, and a higher score for a longer prefix.
-func (e *Entry) fit(client netip.Addr) int {
+func (e *Entry) viewScore(client netip.Addr) int {
 	if len(e.Networks) == 0 {
 		return 0
 	}
@@ -307,6 +307,6 @@ func (e *Entry) competes(qtype uint16) bool {
 
 // conflictsWith reports whether e is a CNAME or alias that cannot coexist with o, which has the
 // same name, in the same view.
-func (e *Entry) excludes(o *Entry) bool {
+func (e *Entry) conflictsWith(o *Entry) bool {
 	return e.Kind != o.Kind && (e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone) && e.competes(o.Kind) && slices.Equal(e.Networks, o.Networks)
 }

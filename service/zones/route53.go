@@ -33,7 +33,7 @@ var errNotRoute53 = errors.New("unsupported JSON format; expected the complete o
 
 // route53Parser parses the output of "aws route53 list-resource-record-sets", or the bare list that
 // its --query option produces.
-type listing struct {
+type route53Parser struct {
 	*json.Decoder
 
 	text         string
@@ -42,9 +42,9 @@ type listing struct {
 }
 
 // parseRoute53 converts a Route 53 JSON export to zone file statements with absolute names.
-func route53(text string) iter.Seq[statement] {
-	l := &listing{Decoder: json.NewDecoder(strings.NewReader(text)), text: text, line: 1}
-	err := l.document()
+func parseRoute53(text string) iter.Seq[statement] {
+	l := &route53Parser{Decoder: json.NewDecoder(strings.NewReader(text)), text: text, line: 1}
+	err := l.parseDocument()
 	if _, end := l.Token(); err == nil && !errors.Is(end, io.EOF) {
 		err = errNotRoute53
 	}
@@ -55,14 +55,14 @@ func route53(text string) iter.Seq[statement] {
 }
 
 // nextLine returns the line of the next value.
-func (l *listing) nextLine() int {
+func (l *route53Parser) nextLine() int {
 	next := max(l.offset, len(l.text)-len(strings.TrimLeft(l.text[l.InputOffset():], ", \t\n")))
 	l.offset, l.line = next, l.line+strings.Count(l.text[l.offset:next], "\n")
 	return l.line
 }
 
 // explainJSONError converts a JSON decoder error to a message for the user. It returns nil for nil.
-func broken(err error) error {
+func explainJSONError(err error) error {
 	if _, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return errNotRoute53
 	}
@@ -72,16 +72,16 @@ func broken(err error) error {
 	return nil
 }
 
-func (l *listing) document() error {
+func (l *route53Parser) parseDocument() error {
 	if strings.HasPrefix(strings.TrimSpace(l.text), "[") {
-		return l.sets()
+		return l.parseRecordSets()
 	}
 	_, err := l.Token()
 	for err == nil && l.More() {
 		var key json.Token
 		if key, err = l.Token(); key != "ResourceRecordSets" {
 			err = cmp.Or(err, l.Decode(new(json.RawMessage)))
-		} else if err := l.sets(); err != nil {
+		} else if err := l.parseRecordSets(); err != nil {
 			return err
 		}
 		if key == "NextToken" || key == "NextRecordName" {
@@ -89,7 +89,7 @@ func (l *listing) document() error {
 		}
 	}
 	if _, end := l.Token(); err != nil || end != nil {
-		return broken(cmp.Or(err, end))
+		return explainJSONError(cmp.Or(err, end))
 	}
 	if len(l.all) == 0 {
 		return errNotRoute53
@@ -97,15 +97,15 @@ func (l *listing) document() error {
 	return nil
 }
 
-func (l *listing) sets() error {
+func (l *route53Parser) parseRecordSets() error {
 	if start, err := l.Token(); start != json.Delim('[') {
-		return cmp.Or(broken(err), errNotRoute53)
+		return cmp.Or(explainJSONError(err), errNotRoute53)
 	}
 	for l.More() {
 		var set recordSet
 		line := l.nextLine()
 		if err := l.Decode(&set); err != nil {
-			return broken(err)
+			return explainJSONError(err)
 		}
 		if set.Name == "" || set.Type == "" || len(set.ResourceRecords) == 0 && set.AliasTarget.DNSName == "" {
 			return errNotRoute53
@@ -113,14 +113,14 @@ func (l *listing) sets() error {
 		l.all = append(l.all, set.statements(line)...)
 	}
 	_, err := l.Token()
-	return broken(err)
+	return explainJSONError(err)
 }
 
-var octal = regexp.MustCompile(`\\[0-3][0-7][0-7]|\\.`)
+var octalEscape = regexp.MustCompile(`\\[0-3][0-7][0-7]|\\.`)
 
 // octalToDecimal converts the octal escapes of Route 53 to the decimal escapes of a zone file.
-func decimal(text string) string {
-	return octal.ReplaceAllStringFunc(text, func(escape string) string {
+func octalToDecimal(text string) string {
+	return octalEscape.ReplaceAllStringFunc(text, func(escape string) string {
 		if n, err := strconv.ParseUint(escape[1:], 8, 8); err == nil && len(escape) > 2 {
 			return fmt.Sprintf(`\%03d`, n)
 		}
@@ -139,7 +139,7 @@ func (set *recordSet) statements(line int) (all []statement) {
 		comments = []string{"; AWS routing=" + strings.ReplaceAll(policy, ";", ",")}
 	}
 	for _, record := range set.ResourceRecords {
-		value, err := valueWords(decimal(record.Value))
+		value, err := splitValue(octalToDecimal(record.Value))
 		words := append([]string{name, cmp.Or(set.TTL.String(), "IN"), set.Type}, value...)
 		all = append(all, statement{line: line, words: words, comments: comments, err: err})
 	}

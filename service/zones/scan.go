@@ -21,22 +21,22 @@ type statement struct {
 	comments []string
 	err      error
 
-	open int // number of unclosed parentheses
+	openParens int // number of unclosed parentheses
 }
 
 // splitStatements splits a zone file as specified in RFC 1035, section 5.1.
-func statements(text string) iter.Seq[statement] {
+func splitStatements(text string) iter.Seq[statement] {
 	return func(yield func(statement) bool) {
 		s, n := statement{}, 0
 		for line := range strings.SplitSeq(text, "\n") {
-			if n++; s.open == 0 {
+			if n++; s.openParens == 0 {
 				s = statement{line: n, indented: strings.IndexAny(line, " \t") == 0}
 			}
-			if s.scan(line); s.open == 0 && (len(s.words) > 0 || s.err != nil) && !yield(s) {
+			if s.scan(line); s.openParens == 0 && (len(s.words) > 0 || s.err != nil) && !yield(s) {
 				return
 			}
 		}
-		if s.open > 0 {
+		if s.openParens > 0 {
 			s.err = cmp.Or(s.err, errors.New("missing closing parenthesis; add it, or check whether the file is truncated"))
 			yield(s)
 		}
@@ -53,19 +53,19 @@ func (s *statement) scan(line string) {
 			s.comments = append(s.comments, line)
 			return
 		case '(':
-			s.open++
+			s.openParens++
 		case ')':
-			if s.open--; s.open < 0 {
-				s.open, s.err = 0, errors.New("closing parenthesis has no matching opening parenthesis")
+			if s.openParens--; s.openParens < 0 {
+				s.openParens, s.err = 0, errors.New("closing parenthesis has no matching opening parenthesis")
 			}
 		case '"':
-			if n = 2 + until(line[1:], `"`); n > len(line) {
-				s.open, s.err = max(0, s.open-strings.Count(line, ")")), errors.New("missing closing quotation mark on this line")
+			if n = 2 + indexUnescaped(line[1:], `"`); n > len(line) {
+				s.openParens, s.err = max(0, s.openParens-strings.Count(line, ")")), errors.New("missing closing quotation mark on this line")
 				return
 			}
 			s.words = append(s.words, line[:n])
 		default:
-			if n = until(line, " \t;()\""); n > len(line) {
+			if n = indexUnescaped(line, " \t;()\""); n > len(line) {
 				s.err = errors.New("a backslash cannot continue a line; enclose a multi-line record in parentheses")
 				return
 			}
@@ -77,7 +77,7 @@ func (s *statement) scan(line string) {
 
 // indexUnescaped returns the index of the first unescaped byte of text that is in stops. If there
 // is none, it returns len(text), or len(text)+1 if text ends inside an escape.
-func until(text, stops string) (i int) {
+func indexUnescaped(text, stops string) (i int) {
 	for ; i < len(text) && strings.IndexByte(stops, text[i]) < 0; i++ {
 		if text[i] == '\\' {
 			i++
@@ -87,7 +87,7 @@ func until(text, stops string) (i int) {
 }
 
 // parseTTL converts a TTL such as 300 or 1h30m to seconds.
-func seconds(word string) (total int, err error) {
+func parseTTL(word string) (total int, err error) {
 	units := map[byte]float64{'s': 1, 'm': 60, 'h': 3600, 'd': 86400, 'w': 604800}
 	sum := 0.0
 	for rest := strings.ToLower(word); rest != ""; {
@@ -106,14 +106,14 @@ func seconds(word string) (total int, err error) {
 }
 
 var (
-	numbers  = regexp.MustCompile(`^(\d{1,9})-(\d{1,9})(?:/(\d{1,9}))?$`)
-	counter  = regexp.MustCompile(`\\.|\$\$|\$\{[^}]*\}?|\$`)
-	modifier = regexp.MustCompile(`^\$(?:\{([-+]?\d{1,9})(?:,(\d{1,2})(?:,([doxXnN]))?)?\})?$`)
+	generateRange       = regexp.MustCompile(`^(\d{1,9})-(\d{1,9})(?:/(\d{1,9}))?$`)
+	generatePlaceholder = regexp.MustCompile(`\\.|\$\$|\$\{[^}]*\}?|\$`)
+	generateModifier    = regexp.MustCompile(`^\$(?:\{([-+]?\d{1,9})(?:,(\d{1,2})(?:,([doxXnN]))?)?\})?$`)
 )
 
 // parseRange parses the range of a $GENERATE directive.
-func rangeOf(word string) (first, last, step int, err error) {
-	if m := numbers.FindStringSubmatch(word); m != nil {
+func parseRange(word string) (first, last, step int, err error) {
+	if m := generateRange.FindStringSubmatch(word); m != nil {
 		first, _ = strconv.Atoi(m[1]) // the regexp has validated the numbers
 		last, _ = strconv.Atoi(m[2])
 		step, _ = strconv.Atoi(cmp.Or(m[3], "1"))
@@ -125,15 +125,15 @@ func rangeOf(word string) (first, last, step int, err error) {
 }
 
 // expandTemplate substitutes n for each $ and ${offset,width,base} in a $GENERATE template.
-func expand(template string, n int) (text string, err error) {
-	text = counter.ReplaceAllStringFunc(template, func(found string) string {
+func expandTemplate(template string, n int) (text string, err error) {
+	text = generatePlaceholder.ReplaceAllStringFunc(template, func(found string) string {
 		if found == "$$" {
 			return "$"
 		}
 		if found[0] == '\\' {
 			return found
 		}
-		m := modifier.FindStringSubmatch(found)
+		m := generateModifier.FindStringSubmatch(found)
 		if m == nil {
 			err = fmt.Errorf("invalid $GENERATE modifier %.40q; expected ${offset,width,base}, such as ${0,3,d}", found)
 			return ""
@@ -145,7 +145,7 @@ func expand(template string, n int) (text string, err error) {
 			return ""
 		}
 		if strings.EqualFold(m[3], "n") {
-			return nibbles(n+offset, width, m[3] == "N")
+			return formatNibbles(n+offset, width, m[3] == "N")
 		}
 		return fmt.Sprintf("%0*"+cmp.Or(m[3], "d"), width, n+offset)
 	})
@@ -154,7 +154,7 @@ func expand(template string, n int) (text string, err error) {
 
 // formatNibbles formats n as reversed, dot-separated hex digits, as in ip6.arpa. The dots count
 // toward width.
-func nibbles(n, width int, upper bool) string {
+func formatNibbles(n, width int, upper bool) string {
 	digits := "0123456789abcdef"
 	if upper {
 		digits = strings.ToUpper(digits)
@@ -171,9 +171,9 @@ func nibbles(n, width int, upper bool) string {
 }
 
 // splitValue splits a record value from a $GENERATE template or a JSON string into words.
-func valueWords(value string) ([]string, error) {
+func splitValue(value string) ([]string, error) {
 	var s statement
-	if s.scan(value); s.open > 0 || strings.ContainsAny(value, "\r\n") {
+	if s.scan(value); s.openParens > 0 || strings.ContainsAny(value, "\r\n") {
 		return nil, fmt.Errorf("value %.80q must be a single line with balanced parentheses", value)
 	}
 	return s.words, s.err

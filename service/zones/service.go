@@ -30,20 +30,20 @@ type Options struct {
 
 // Service manages zones. It serves them from memory, and updates them by observing database writes.
 type Service struct {
-	o      Options
-	all    atomic.Pointer[map[string]*Zone] // copy-on-write; database observers replace it one at a time
-	turn   chan struct{}                    // serializes this node's writers, so that they do not conflict
-	Checks *Checks
+	o         Options
+	all       atomic.Pointer[map[string]*Zone] // copy-on-write; database observers replace it one at a time
+	writeLock chan struct{}                    // serializes this node's writers, so that they do not conflict
+	Checks    *Checks
 }
 
 // New loads the zones. Call it before the first write to the database.
 func New(ctx context.Context, o Options) (*Service, error) {
-	s := &Service{o: o, turn: make(chan struct{}, 1)}
+	s := &Service{o: o, writeLock: make(chan struct{}, 1)}
 	s.all.Store(&map[string]*Zone{})
 	s.Checks = newChecks(s)
 	o.DB.Observe(func(op persistence.Op, _ persistence.Result) {
 		if put, ok := op.(persistence.PutZone); ok {
-			s.install(maps.Clone(*s.all.Load()), put.Zone)
+			s.publish(maps.Clone(*s.all.Load()), put.Zone)
 		}
 	})
 	return s, s.Reload(ctx)
@@ -55,13 +55,13 @@ func (s *Service) Reload(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("failed to load DNS zones: %w", err)
 	}
-	s.install(map[string]*Zone{}, rows...)
+	s.publish(map[string]*Zone{}, rows...)
 	return nil
 }
 
 // publish applies rows to next and makes next the current set of zones. A row with an empty body
 // deletes its zone.
-func (s *Service) install(next map[string]*Zone, rows ...persistence.Zone) {
+func (s *Service) publish(next map[string]*Zone, rows ...persistence.Zone) {
 	for _, row := range rows {
 		delete(next, row.Name)
 		if row.Body == "" {
@@ -75,7 +75,7 @@ func (s *Service) install(next map[string]*Zone, rows ...persistence.Zone) {
 		next[row.Name] = z
 	}
 	s.all.Store(&next)
-	s.Checks.follow(next)
+	s.Checks.syncTargets(next)
 }
 
 func decode(row persistence.Zone) (*Zone, error) {
@@ -141,21 +141,21 @@ func (s *Service) List() []*Zone {
 func (s *Service) Get(name string) (*Zone, error) {
 	name, err := Canonical(name)
 	if err != nil {
-		return nil, invalid(err)
+		return nil, asBadParam(err)
 	}
 	if z := (*s.all.Load())[name]; z != nil {
 		return z, nil
 	}
-	return nil, missing(name)
+	return nil, zoneNotFound(name)
 }
 
-func missing(zone string) error {
+func zoneNotFound(zone string) error {
 	return service.Errorf(service.NotFound, "zone %s not found; create it first", zone)
 }
 
 // asBadParam converts a validation error to a BadParam error. It returns nil and service errors
 // unchanged.
-func invalid(err error) error {
+func asBadParam(err error) error {
 	if _, ok := errors.AsType[*service.Error](err); ok || err == nil {
 		return err
 	}
@@ -170,26 +170,26 @@ type Ref struct {
 
 // editFunc computes a zone's new state. A nil argument or result means that the zone does not
 // exist. Returning old writes nothing.
-type edit func(name string, old *Zone) (*Zone, error)
+type editFunc func(name string, old *Zone) (*Zone, error)
 
 // maxAttempts limits how often a change is tried when it conflicts with writes from other nodes.
-const attempts = 16
+const maxAttempts = 16
 
 // modify applies do to a zone and stores the result, retrying on conflicts.
-func (s *Service) change(ctx context.Context, ref Ref, do edit) error {
+func (s *Service) modify(ctx context.Context, ref Ref, do editFunc) error {
 	name, err := Canonical(ref.Name)
 	if err != nil {
-		return invalid(err)
+		return asBadParam(err)
 	}
 	ref.Name = name
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.writeLock <- struct{}{}:
+		defer func() { <-s.writeLock }()
 	case <-ctx.Done():
 		return service.Wrap(service.Unavailable, ctx.Err(), "timed out waiting for other zone changes to finish; this change was not saved")
 	}
-	for range attempts {
-		switch err := s.attempt(ctx, ref, do); {
+	for range maxAttempts {
+		switch err := s.tryModify(ctx, ref, do); {
 		case errors.Is(err, persistence.ErrTooMany):
 			return service.Errorf(service.TooLarge, "a server is limited to %d zones", MaxZones)
 		case !errors.Is(err, persistence.ErrConflict):
@@ -199,7 +199,7 @@ func (s *Service) change(ctx context.Context, ref Ref, do edit) error {
 	return service.Errorf(service.Conflict, "zone %s is being modified concurrently, so this change was not saved; try again", name)
 }
 
-func (s *Service) attempt(ctx context.Context, ref Ref, do edit) error {
+func (s *Service) tryModify(ctx context.Context, ref Ref, do editFunc) error {
 	if s.o.Current != nil {
 		if err := s.o.Current(ctx); err != nil {
 			return err
@@ -224,7 +224,7 @@ func (s *Service) attempt(ctx context.Context, ref Ref, do edit) error {
 		op.Body, err = encode(z)
 	}
 	if err != nil || z == old {
-		return invalid(err)
+		return asBadParam(err)
 	}
 	_, err = s.o.Write(ctx, op)
 	return err

@@ -52,19 +52,19 @@ type Zone struct {
 
 	allowed egress.Networks
 	names   map[string][]*Entry // by owner
-	inner   map[string]bool     // the apex, and names that have subdomains
+	parents map[string]bool     // the apex, and names that have subdomains
 }
 
 // newZone validates the settings and entries, and returns a zone with them.
 func newZone(name string, s Settings, entries []*Entry) (z *Zone, err error) {
-	z = &Zone{Name: name, Settings: s, names: map[string][]*Entry{}, inner: map[string]bool{name: true}}
+	z = &Zone{Name: name, Settings: s, names: map[string][]*Entry{}, parents: map[string]bool{name: true}}
 	if err := checkTTL(s.TTL); err != nil {
 		return nil, err
 	}
 	if utf8.RuneCountInString(s.Comment) > maxComment || !utf8.ValidString(s.Comment) {
 		return nil, fmt.Errorf("comment must be valid UTF-8 and is limited to %d characters", maxComment)
 	}
-	if z.Networks, z.allowed, err = readNetworks(s.Networks); err != nil {
+	if z.Networks, z.allowed, err = parseNetworks(s.Networks); err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
@@ -84,7 +84,7 @@ func (z *Zone) add(e *Entry) error {
 		if o.ID == e.ID {
 			return errDuplicate
 		}
-		if e.excludes(o) || o.excludes(e) {
+		if e.conflictsWith(o) || o.conflictsWith(e) {
 			return fmt.Errorf("%s cannot have both %s and %s records for the same client networks", e.Owner, o.Type, e.Type)
 		}
 	}
@@ -93,7 +93,7 @@ func (z *Zone) add(e *Entry) error {
 	}
 	z.Entries, z.names[e.Owner] = append(z.Entries, e), append(others, e)
 	for name := Parent(e.Owner); len(name) > len(z.Name); name = Parent(name) {
-		z.inner[name] = true
+		z.parents[name] = true
 	}
 	return nil
 }
@@ -114,18 +114,18 @@ func (z *Zone) TTLOf(e *Entry) uint32 {
 // Find returns the entries for a query from the view that best matches the client, and whether the
 // name exists for that client. Wildcards follow RFC 4592. name must be in lower case.
 func (z *Zone) Find(name string, qtype uint16, client netip.Addr) (found []*Entry, exists bool) {
-	if !z.has(name, client) {
+	if !z.hasName(name, client) {
 		encloser := Parent(name)
-		for encloser != "" && !z.has(encloser, client) {
+		for encloser != "" && !z.hasName(encloser, client) {
 			encloser = Parent(encloser)
 		}
-		if name = "*." + encloser; !z.has(name, client) {
+		if name = "*." + encloser; !z.hasName(name, client) {
 			return nil, false
 		}
 	}
 	best := 0
 	for _, e := range z.names[name] {
-		fit := e.fit(client)
+		fit := e.viewScore(client)
 		if fit < best || e.Weight == 0 || !e.competes(qtype) {
 			continue
 		}
@@ -137,6 +137,6 @@ func (z *Zone) Find(name string, qtype uint16, client netip.Addr) (found []*Entr
 	return found, true
 }
 
-func (z *Zone) has(name string, client netip.Addr) bool {
-	return z.inner[name] || slices.ContainsFunc(z.names[name], func(e *Entry) bool { return e.fit(client) >= 0 })
+func (z *Zone) hasName(name string, client netip.Addr) bool {
+	return z.parents[name] || slices.ContainsFunc(z.names[name], func(e *Entry) bool { return e.viewScore(client) >= 0 })
 }

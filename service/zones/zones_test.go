@@ -19,7 +19,7 @@ import (
 
 var corp = Ref{Name: "corp.example."}
 
-func anyService(naming.Key) error { return nil }
+func allowAll(naming.Key) error { return nil }
 
 func sample(tb testing.TB) string {
 	tb.Helper()
@@ -40,15 +40,15 @@ func open(t *testing.T) *Service {
 	return s
 }
 
-func parsed(text string) (*Zone, error) {
-	return parse(&Zone{Name: corp.Name, Settings: Settings{TTL: DefaultTTL}}, Import{File: []byte(text), Replace: true, May: anyService}, &Report{})
+func parseText(text string) (*Zone, error) {
+	return parse(&Zone{Name: corp.Name, Settings: Settings{TTL: DefaultTTL}}, Import{File: []byte(text), Replace: true, May: allowAll}, &Report{})
 }
 
-func TestFileAsPeopleSaveIt(t *testing.T) {
+func TestFileEncodings(t *testing.T) {
 	text := sample(t)
 	wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
 	for name, file := range map[string]string{"plain": text, "Notepad": "\ufeff" + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\r\n"), "UTF-16": wide} {
-		z, err := parsed(file)
+		z, err := parseText(file)
 		st.Must(t, err)
 		st.Equal(t, name, z.Settings, Settings{TTL: 300, Networks: []string{"private"}, Comment: "总部 zone"})
 		st.Equal(t, name, z.Entries[4].Record, Record{"db", "A", "127.0.0.2", new(30), 2.5, []string{"10.0.0.0/8", "loopback"}, "http:80/a;b"})
@@ -57,7 +57,7 @@ func TestFileAsPeopleSaveIt(t *testing.T) {
 	}
 }
 
-func TestRefusedFiles(t *testing.T) {
+func TestInvalidFilesAreRejected(t *testing.T) {
 	for line, want := range map[string]string{
 		"b A 10.0.0":                          `line 2: invalid value "10.0.0"`,
 		"b A":                                 "line 2: record has no value",
@@ -81,7 +81,7 @@ func TestRefusedFiles(t *testing.T) {
 		"$GENERATE 1-65000 h$ 1 A 10.0.0.1":   "a zone is limited to 5000 records",
 		"$GENERATE 1-65000 same 1 A 10.0.0.1": "a zone is limited to 5000 records",
 	} {
-		if _, err := parsed("a A 10.0.0.1\n" + line + "\n"); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := parseText("a A 10.0.0.1\n" + line + "\n"); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %s", line, err, want)
 		}
 	}
@@ -92,7 +92,7 @@ func FuzzFile(f *testing.F) {
 	f.Add(sample(f))
 	f.Add("a TXT " + strings.Repeat("x", 600) + "\nb AAAA ::ffff:1.2.3.4\nin MX 0 .")
 	f.Fuzz(func(t *testing.T, text string) {
-		z, err := parsed(text)
+		z, err := parseText(text)
 		if err != nil {
 			return
 		}
@@ -102,9 +102,9 @@ func FuzzFile(f *testing.F) {
 		}
 		loaded, err := decode(persistence.Zone{Name: z.Name, Body: body})
 		st.Must(t, err)
-		again, err := parsed(string(loaded.File("ns.")))
+		again, err := parseText(string(loaded.File("ns.")))
 		st.Must(t, err)
-		n, err := merge(again, z, true)
+		n, err := mergeRecords(again, z, true)
 		st.Must(t, err)
 		st.Equal(t, "records", n, Imported{Unchanged: len(z.Entries)})
 		st.Equal(t, "settings", again.Settings, z.Settings)
@@ -124,7 +124,7 @@ func TestImport(t *testing.T) {
 		{Import{File: []byte(two)}, Imported{Added: 1, Changed: 1}, 10},
 		{Import{File: []byte(two), Replace: true}, Imported{Unchanged: 2, Removed: 8}, 2},
 	} {
-		step.in.Ref, step.in.May = corp, anyService
+		step.in.Ref, step.in.May = corp, allowAll
 		n, err := s.Import(t.Context(), step.in)
 		st.Must(t, errors.Join(err, s.Reload(t.Context())))
 		st.Equal(t, "counts", n, step.want)
@@ -140,7 +140,7 @@ func TestFullNameIsNotDoubled(t *testing.T) {
 	s := open(t)
 	st.Must(t, s.Create(t.Context(), corp.Name, Settings{}))
 	for name, want := range map[string]string{"DB.corp.example": "db", "corp.example": "@", "*.corp.example": "*", "mycorp.example": "mycorp.example"} {
-		e, err := s.PutRecord(t.Context(), corp, "", func(r *Record) { r.Name, r.Type, r.Value = name, "A", "10.0.0.1" }, anyService)
+		e, err := s.PutRecord(t.Context(), corp, "", func(r *Record) { r.Name, r.Type, r.Value = name, "A", "10.0.0.1" }, allowAll)
 		st.Must(t, err)
 		st.Equal(t, name, e.Name, want)
 	}
@@ -156,7 +156,7 @@ func TestDoubledNameThatIsStored(t *testing.T) {
 	st.Must(t, err)
 	stored, err := decode(persistence.Zone{Name: corp.Name, Body: body})
 	st.Must(t, err)
-	imported, err := parsed(string(z.File("ns.")))
+	imported, err := parseText(string(z.File("ns.")))
 	st.Must(t, err)
 	for _, z := range []*Zone{z, stored, imported} {
 		st.Equal(t, "names", []string{z.Entries[0].Name, z.Entries[1].Name}, []string{"db", "db.corp.example.corp.example."})
@@ -164,7 +164,7 @@ func TestDoubledNameThatIsStored(t *testing.T) {
 }
 
 // A change that conflicts with another node's write is reapplied on top of that write.
-func TestOvertaken(t *testing.T) {
+func TestConflictingChangeIsRetried(t *testing.T) {
 	s := open(t)
 	other, err := New(t.Context(), s.o)
 	st.Must(t, errors.Join(err, s.Create(t.Context(), "Corp.Example", Settings{})))

@@ -40,7 +40,7 @@ func (c *ConflictError) Error() string { return c.Reason }
 
 // Differing returns a conflict that covers everything between the common first and last lines of two texts.
 func Differing(reason, current, other string) *ConflictError {
-	a, b := split(current, false).lines, split(other, false).lines
+	a, b := splitLines(current, false).lines, splitLines(other, false).lines
 	from, endA, endB := 0, len(a), len(b)
 	for from < min(endA, endB) && a[from] == b[from] {
 		from++
@@ -91,7 +91,7 @@ func Lines(base, current, other string) (string, *ConflictError) {
 		return "", &ConflictError{Reason: fmt.Sprintf("content with more than %d lines cannot be merged", maxLines)}
 	}
 	uniform := !slices.ContainsFunc(texts, hasMixedEndings)
-	b, c, o := split(base, uniform), split(current, uniform), split(other, uniform)
+	b, c, o := splitLines(base, uniform), splitLines(current, uniform), splitLines(other, uniform)
 	m := merger{base: b.lines, current: side{lines: c.lines}, other: side{lines: o.lines}}
 	m.current.hunks, m.other.hunks = diff(b.lines, c.lines), diff(b.lines, o.lines)
 	lines, conflict := m.merge()
@@ -122,7 +122,7 @@ func hasMixedEndings(text string) bool {
 
 // splitLines splits a text into lines. Unless the line endings are uniform, lines keep their
 // carriage returns.
-func split(text string, uniform bool) (d document) {
+func splitLines(text string, uniform bool) (d document) {
 	if text == "" {
 		return d
 	}
@@ -163,18 +163,18 @@ type differ struct {
 	hunks  []hunk
 }
 
-func size(h hunk) int { return h.End - h.Start + h.ReplEnd - h.ReplStart }
+func hunkSize(h hunk) int { return h.End - h.Start + h.ReplEnd - h.ReplStart }
 
-func within(outer, h hunk) hunk {
+func offsetHunk(outer, h hunk) hunk {
 	return hunk{Start: outer.Start + h.Start, End: outer.Start + h.End, ReplStart: outer.ReplStart + h.ReplStart, ReplEnd: outer.ReplStart + h.ReplEnd}
 }
 
 // compare adds the hunks of a region. The library bounds its search, and returns the part that it
 // did not reach as one hunk, so large hunks are compared again.
 func (d *differ) compare(region hunk) {
-	d.budget -= size(region)
+	d.budget -= hunkSize(region)
 	for _, h := range lcs.DiffLines(d.a[region.Start:region.End], d.b[region.ReplStart:region.ReplEnd]) {
-		if h = within(region, h); size(h) > coarseLines && size(h) < size(region) && d.budget > 0 {
+		if h = offsetHunk(region, h); hunkSize(h) > coarseLines && hunkSize(h) < hunkSize(region) && d.budget > 0 {
 			d.compare(h)
 		} else {
 			d.alignKeys(h)
@@ -196,9 +196,9 @@ func (d *differ) alignKeys(region hunk) {
 			}
 		}
 	}
-	if size(region) > 2 { // otherwise one line replaces another
-		for _, h := range lcs.DiffLines(keys(d.a[i:region.End]), keys(d.b[j:region.ReplEnd])) {
-			h = within(region, h)
+	if hunkSize(region) > 2 { // otherwise one line replaces another
+		for _, h := range lcs.DiffLines(lineKeys(d.a[i:region.End]), lineKeys(d.b[j:region.ReplEnd])) {
+			h = offsetHunk(region, h)
 			pairUntil(h.Start)
 			d.hunks, i, j = append(d.hunks, h), h.End, h.ReplEnd
 		}
@@ -207,7 +207,7 @@ func (d *differ) alignKeys(region hunk) {
 }
 
 // lineKeys returns the part of each line before its first colon or equals sign.
-func keys(lines []string) []string {
+func lineKeys(lines []string) []string {
 	out := slices.Clone(lines)
 	for i, line := range lines {
 		if n := strings.IndexAny(line, ":="); n >= 0 {
@@ -253,7 +253,7 @@ func (m *merger) merge() (out []string, _ *ConflictError) {
 		c, o := Excerpt{From: start + m.current.offset}, Excerpt{From: start + m.other.offset}
 		h := first.pop()
 		done = h.End
-		if len(second.hunks) == 0 || !m.collide(h, first, second.hunks[0], second) {
+		if len(second.hunks) == 0 || !m.collides(h, first, second.hunks[0], second) {
 			out = append(out, first.lines[h.ReplStart:h.ReplEnd]...)
 			continue
 		}
@@ -280,7 +280,7 @@ func (m *merger) extend(end int) int {
 }
 
 // collides reports whether two hunks cannot be applied independently. x must not start after y.
-func (m *merger) collide(x hunk, xs *side, y hunk, ys *side) bool {
+func (m *merger) collides(x hunk, xs *side, y hunk, ys *side) bool {
 	if y.Start != x.End {
 		return y.Start < x.End
 	}
