@@ -30,7 +30,7 @@
 //	  config       configs, config rollouts, history and change sets
 //	  listeners    the listeners of each config
 //	  keypaths     config formats: key paths and syntax errors
-//	  internal     merge: the three-way merge of config content
+//	  internal     merge: the three-way merge of config content; properties: the .properties scanner
 //	  mask         secret masking
 //	  review       change requests and approvals
 //	  shared       cache updates for servers that share a database

@@ -12,6 +12,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/service/internal/properties"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
@@ -126,18 +127,8 @@ func findDuplicateKey(n *yaml.Node) *Fault {
 // checkProperties finds a malformed \u escape, which is the only syntax that java.util.Properties
 // rejects.
 func checkProperties(text string) *Fault {
-	number, goesOn := 0, false
-	for line := range strings.Lines(text) {
-		number++
-		if line = strings.Trim(line, " \t\f\r\n"); !goesOn && (strings.HasPrefix(line, "#") || strings.HasPrefix(line, "!")) {
-			continue
-		}
-		line, goesOn = continued(line)
-		for _, escape := range strings.Split(strings.ReplaceAll(line, `\\`, "--"), `\u`)[1:] {
-			if len(escape) < 4 && !goesOn || strings.Trim(escape[:min(len(escape), 4)], "0123456789abcdefABCDEF") != "" {
-				return &Fault{number, `invalid properties: \u needs four hex digits; write a backslash as \\`}
-			}
-		}
+	if at := properties.InvalidEscape(text); at >= 0 {
+		return &Fault{lineAt(text, at), `invalid properties: \u needs four hex digits; write a backslash as \\`}
 	}
 	return nil
 }

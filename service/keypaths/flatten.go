@@ -11,54 +11,18 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/service/internal/properties"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // addProperties adds the entries of a properties file. Escapes are not decoded.
 func (k valuesByPath) addProperties(text string) bool {
-	var line strings.Builder
-	for raw := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
-		part := strings.TrimLeft(raw, " \t\f")
-		if line.Len() == 0 && (part == "" || part[0] == '#' || part[0] == '!') {
-			continue
-		}
-		if whole, goesOn := continued(part); goesOn {
-			line.WriteString(whole)
-			continue
-		}
-		line.WriteString(part)
-		if !k.property(line.String()) {
+	for e := range properties.Entries(text) {
+		if !k.put(properties.Join(e.RawKey), properties.Join(e.RawValue)) {
 			return false
 		}
-		line.Reset()
 	}
-	return line.Len() == 0 || k.property(line.String())
-}
-
-// continued reports whether a line continues in the next one because an odd number of
-// backslashes is at its end. It returns the line without the last one.
-func continued(line string) (string, bool) {
-	n := len(line) - len(strings.TrimRight(line, `\`))
-	if n%2 == 0 {
-		return line, false
-	}
-	return line[:len(line)-1], true
-}
-
-func (k valuesByPath) property(line string) bool {
-	end := 0
-	for end < len(line) && !strings.ContainsRune("=: \t\f", rune(line[end])) {
-		if line[end] == '\\' {
-			end++
-		}
-		end++
-	}
-	end = min(end, len(line))
-	value := strings.TrimLeft(line[end:], " \t\f")
-	if value != "" && (value[0] == '=' || value[0] == ':') {
-		value = strings.TrimLeft(value[1:], " \t\f")
-	}
-	return k.put(line[:end], value)
+	return true
 }
 
 func (k valuesByPath) addJSON(text string) bool {

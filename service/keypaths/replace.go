@@ -15,6 +15,8 @@ import (
 	"unicode/utf16"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/internal/properties"
 )
 
 // ErrUnsafe means that a change was rejected because clients would not read exactly the requested
@@ -190,7 +192,7 @@ func (t *tree) decodesToValue(n *node, raw string) bool {
 	case n.style == markup:
 		return html.UnescapeString(raw) == n.value
 	case n.style == property:
-		return strings.IndexAny(raw, " =:") != 0 && unescaped(raw) == n.value
+		return strings.IndexAny(raw, " =:") != 0 && properties.Unescape(raw) == n.value
 	case n.style == plain && n.tag != strTag && boolOrNumber.MatchString(raw):
 		return t.format == "json" || printsAsTyped(raw)
 	case t.format == "json":

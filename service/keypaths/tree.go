@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
+	"github.com/pharos-registry/pharos/service/internal/properties"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
@@ -157,56 +157,20 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 	return true
 }
 
-// The parts of properties. A backslash at the end of a line joins the next one, without its indentation.
-const (
-	joint = `\\(?:\r\n|\r|\n|$)[ \t\f]*`
-	blank = `(?:[ \t\f]|` + joint + `)*`
-)
-
-var (
-	propertyLine   = regexp.MustCompile(`^((?:` + joint + `|\\.|[^\\=: \t\f\r\n])*)(` + blank + `(?:[=:]` + blank + `)?)((?:` + joint + `|\\.|[^\\\r\n])*)`)
-	propertyJoint  = regexp.MustCompile(joint)
-	propertyEscape = regexp.MustCompile(joint + `|(?:\\u[0-9a-fA-F]{4})+|\\.`)
-)
-
 func (t *tree) parseProperties(begin int) bool {
-	const between = spaces + "\f"
-	for at := t.skip(begin, between); at < len(t.text); at = t.skip(at, between) {
-		if t.text[at] == '#' || t.text[at] == '!' {
-			at = t.until(at, "\r\n")
-			continue
+	for e := range properties.Entries(t.text[begin:]) {
+		n := &node{
+			path: properties.Join(e.RawKey), name: e.RawKey, start: begin + e.Start, from: begin + e.ValueStart, to: begin + e.End,
+			style: property, tag: strTag, value: properties.Unescape(e.RawValue),
 		}
-		m := propertyLine.FindStringSubmatch(t.text[at:])
-		n := &node{name: m[1], start: at, from: at + len(m[1]) + len(m[2]), to: at + len(m[0]), style: property, tag: strTag, value: unescaped(m[3])}
-		if n.path = propertyJoint.ReplaceAllString(m[1], ""); m[2] == "" {
+		if e.ValueStart == e.Start+len(e.RawKey) {
 			n.gap = "="
 		}
-		if at = n.to; m[0] == "" || !t.add(n) {
+		if !t.add(n) {
 			return false
 		}
 	}
 	return true
-}
-
-// unescaped returns a value of properties as Java reads it.
-func unescaped(raw string) string {
-	return propertyEscape.ReplaceAllStringFunc(raw, func(e string) string {
-		switch {
-		case len(e) == 1 || e[1] == '\r' || e[1] == '\n':
-			return ""
-		case e[1] == 'u' && len(e) > 2:
-			var units []uint16
-			for hex := range strings.SplitSeq(e[2:], `\u`) {
-				unit, _ := strconv.ParseUint(hex, 16, 16) // the pattern has checked it
-				units = append(units, uint16(unit))
-			}
-			return string(utf16.Decode(units))
-		}
-		if i := strings.IndexByte("tnrf", e[1]); i >= 0 {
-			return "\t\n\r\f"[i : i+1]
-		}
-		return e[1:]
-	})
 }
 
 var xmlAttribute = regexp.MustCompile(`([^\s=]+)\s*=\s*("[^"]*"|'[^']*')`)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/service/internal/properties"
 )
 
 // maxCredentialsLength limits, in bytes, how far the scanner looks for the other end of a user name
@@ -41,7 +43,7 @@ func (m *Masker) findInConnections(text string, bare bool) (_ []span, rest strin
 	c := connectionScanner{m: m, text: text, isValue: bare && !strings.Contains(text, "\n")}
 	start, end := 0, 0
 	for line := range strings.Lines(text) {
-		if end += len(line); end < len(text) && isContinued(strings.TrimSuffix(line, "\n")) {
+		if end += len(line); end < len(text) && properties.IsContinued(line) {
 			continue
 		}
 		c.scanLine(start, end)

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/pharos-registry/pharos/service/internal/properties"
 )
 
 // pemHeader starts a PEM block.
@@ -274,16 +276,10 @@ func (l *lineScanner) lastValueLine(i, from int) int {
 	case !strings.Contains(l.text[n.from:from], " #"): // a comment at the end of a line does not continue
 		last = max(l.blockEnd(i, n.column, bare), l.closingLine(i, from))
 	}
-	for last+1 < len(l.lines) && isContinued(l.text[l.lines[last].from:l.lines[last].to]) {
+	for last+1 < len(l.lines) && properties.IsContinued(l.text[l.lines[last].from:l.lines[last].to]) {
 		last++
 	}
 	return last
-}
-
-// isContinued reports whether a line ends with an unescaped backslash.
-func isContinued(t string) bool {
-	t = strings.TrimRight(t, "\r")
-	return (len(t)-len(strings.TrimRight(t, `\`)))%2 == 1
 }
 
 // entryStart matches a line that starts with a key.
