@@ -2,6 +2,7 @@ package mask
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -186,7 +187,7 @@ func (w *jsonScanner) hideParts(t string, from int, path string, parts []span) {
 
 // containsSecrets reports whether a string value has secrets inside it, as an embedded config can.
 func (m *Masker) containsSecrets(value string) bool {
-	return m.mayHaveSecrets(value) && len(mergeSpans(value, append(m.findInLines(value), m.findInMarkup(value)...))) > 0
+	return m.mayHaveSecrets(value) && len(mergeSpans(value, slices.Concat(m.findInLines(value), m.findInMarkup(value), m.findInProperties(value)))) > 0
 }
 
 // isNameKey reports whether a member with this key names the value of a sibling, as "name" does in

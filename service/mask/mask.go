@@ -130,6 +130,7 @@ func (m *Masker) findSecrets(text string) []span {
 		spans = append(m.findInLines(rest), m.findInMarkup(rest)...)
 		spans = append(spans, m.findInYAML(text, spans)...)
 		spans = append(spans, withPaths(text, passwords)...)
+		spans = append(spans, m.findInProperties(text)...)
 	}
 	return mergeSpans(text, spans)
 }

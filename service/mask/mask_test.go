@@ -123,6 +123,7 @@ func TestNothingLeaks(t *testing.T) {
 		"properties, Windows":                 "password=LEAK\\\r\nLEAK\r\nuser=me\r\n",
 		"properties, no value at first":       "password=\\\nLEAK\\\nLEAK\n",
 		"properties, a colon":                 "password : LEAK\ntoken\tLEAK\n",
+		"properties, a continued key":         "pass\\\n  word=LEAK\ntoken\\\n  = LEAK\n",
 		"environment":                         "export API_KEY='LEAK\nLEAK'\nA=1\n",
 		"a here-document":                     "token = <<EOF\nLEAK\n  LEAK\nEOF\nx = 1\n",
 		"a quote that never ends":             "password: \"LEAK\nLEAK: LEAK\nLEAK\n",
