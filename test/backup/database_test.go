@@ -33,7 +33,8 @@ func TestDatabase(t *testing.T) {
 	database.Each(t, testDatabase)
 }
 
-// A backup takes all facts from either kind of database to the other, whose ids go on after them.
+// A backup moves all data from either kind of database to the other, and new IDs continue after the
+// restored IDs.
 func TestMoveBetweenDatabases(t *testing.T) {
 	t.Parallel()
 	my, pg := database.MariaDB.Start(t), database.PostgreSQL.Start(t)
@@ -46,7 +47,7 @@ func TestMoveBetweenDatabases(t *testing.T) {
 		s.do("POST"+config+"app&config_tags=c&content="+strconv.Itoa(i), "POST"+config+"new"+strconv.Itoa(i)+"&content=😀")
 	}
 
-	// The same without a backup, from the tables to a running server.
+	// Migrate without a backup, directly from the database tables to a running server.
 	fresh, from := start(t, empty(my, "fourth")), empty(pg, "plain")
 	from["pharos.auth.admin.password"] = password
 	plain := enter(t, server.Start(t, server.Options{Settings: from})).fill()
@@ -89,7 +90,8 @@ func testDatabase(t *testing.T, m database.Server) {
 	}
 }
 
-// killedRestore interrupts a restore at each stage: creating the tables, before the commit, and after it.
+// restoreWithInterruptions interrupts a restore at each stage: while it creates the tables, before
+// the commit, and after the commit. It returns a server with the restored data.
 func killedRestore(t *testing.T, m database.Server, file string) *site {
 	t.Helper()
 	set, dir, db := sealed(empty(m, "backup_target")), t.TempDir(), m.DB("backup_target")
@@ -99,14 +101,14 @@ func killedRestore(t *testing.T, m database.Server, file string) *site {
 	}
 	st.Must(t, openExternal(t, set).Close())
 	waiting := "pg_stat_activity WHERE query LIKE 'INSERT INTO users%' AND wait_event_type = 'Lock'"
-	if database.Of(m) == database.MariaDB { // PostgreSQL creates all tables or none
+	if database.Of(m) == database.MariaDB { // PostgreSQL creates the tables atomically
 		waiting = "information_schema.processlist WHERE db = DATABASE() AND info LIKE 'INSERT INTO users%'"
 		_, err := db.Exec("DROP TABLE roles, permissions")
 		st.Must(t, err)
 	}
 	blocker, err := db.Begin()
 	st.Must(t, err)
-	_, err = blocker.Exec("INSERT INTO users VALUES ('ann', '', TRUE)") // the last table
+	_, err = blocker.Exec("INSERT INTO users VALUES ('ann', '', TRUE)") // users is restored last
 	st.Must(t, err)
 	p := server.Spawn(t, dir, server.Binary(t), flags(dir, set, "restore", file)...)
 	wait.True(t, "the last insert", func() bool { return count(waiting) > 0 })
@@ -126,7 +128,8 @@ func killedRestore(t *testing.T, m database.Server, file string) *site {
 	return enter(t, server.Start(t, server.Options{Dir: dir, Settings: set}))
 }
 
-// The databases of real Nacos servers have other tables, and other names for the public namespace.
+// checkNacosDatabaseImage checks the backup image of a database that Nacos wrote. Such a database
+// has different tables and a different ID for the public namespace.
 func imageOfNacos(t *testing.T, m database.Server, version string) {
 	t.Helper()
 	ctx, dir, name := t.Context(), t.TempDir(), "backup_"+strings.ReplaceAll(version, ".", "_")

@@ -7,7 +7,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// The Git mirror and links hold deletions when a server tells another store than before.
+// A restore must change the store ID, because the Git mirror and replication links suspend
+// deletions when they see a new ID.
 func TestARestoredServerIsAnotherStore(t *testing.T) {
 	t.Parallel()
 	store := func(s *site) string {

@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// delays returns how long after the first sign of work each round kills. Any outcome is valid
-// that is whole.
+// killDelays returns, for each round, the delay between the start of an operation and the kill. The
+// operation may finish or not, but it must not leave a partial result.
 func delays() (all []time.Duration) {
 	rounds, _ := strconv.Atoi(os.Getenv("PHAROS_KILLS"))
 	for i := range max(rounds, need.Size(1, 20)) {
@@ -31,7 +31,8 @@ func present(dir, pattern string) bool {
 	return len(found) > 0
 }
 
-// interrupt kills the server during a request, starts it again, and reports whether the request was cut off.
+// killDuring kills the server during a request and restarts it. It reports whether the request was
+// interrupted.
 func (s *site) interrupt(request string, delay time.Duration, begun func() bool) bool {
 	answered := make(chan int, 1)
 	go func() {
@@ -56,7 +57,7 @@ func killBackups(t *testing.T, s *site) {
 			s.do("GET "+ext+"/backups/verify?backup="+b.Name, "DELETE "+ext+"/backups?backup="+b.Name)
 		}
 		if len(all) > 0 {
-			s.Restart() // which drops what was unpacked
+			s.Restart() // a restart removes unpacked backups
 		}
 	}
 }
@@ -72,7 +73,7 @@ func killNamespaceRestores(t *testing.T, s *site) {
 	}
 	write("good")
 	undo := "POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + s.create()
-	begun := func() bool { // a long poll, so that the kill follows the first write closely
+	begun := func() bool { // long-poll, so that the kill closely follows the first write
 		return s.do(fmt.Sprintf("POST /v1/cs/configs/listener?Listening-Configs=k0%%02G%%02%x%%02shop%%01", md5.Sum([]byte("bad")))) != ""
 	}
 	for _, delay := range delays() {

@@ -1,4 +1,4 @@
-// Package backup tests backups, restores and the time machine from outside.
+// Package backup contains black-box tests of backups, restores and point-in-time restore.
 package backup
 
 import (
@@ -33,7 +33,7 @@ const (
 
 type keys = map[string]string
 
-// sealed returns settings with encryption at rest.
+// withEncryption merges the given settings into settings that enable encryption at rest.
 func sealed(more ...keys) keys {
 	key := base64.StdEncoding.EncodeToString([]byte("the key of the sample of backups"))
 	all := keys{sealKey: key, "nacos.core.auth.plugin.nacos.token.secret.key": key}
@@ -43,7 +43,7 @@ func sealed(more ...keys) keys {
 	return all
 }
 
-// site is a server with its administrator logged in.
+// adminSession is a test server with a logged-in administrator.
 type site struct {
 	*server.Server
 
@@ -70,7 +70,8 @@ func start(t *testing.T, set keys) *site {
 	return enter(t, server.Start(t, server.Options{Settings: sealed(set, keys{"pharos.auth.admin.password": password})}))
 }
 
-// try makes a request such as "GET /path?a=b".
+// try sends a request such as "GET /path?a=b" and returns the status and body. The status is 0 if
+// there is no response.
 func (s *site) try(line string) (int, string) {
 	method, path, _ := strings.Cut(line, " ")
 	form := ""
@@ -80,7 +81,7 @@ func (s *site) try(line string) (int, string) {
 	req, _ := http.NewRequest(method, s.URL(path), strings.NewReader(form))
 	req.Header = http.Header{"Authorization": {"Bearer " + s.token}, "X-Console": {"1"}, "Content-Type": {"application/x-www-form-urlencoded"}}
 	req.Header.Set("Long-Pulling-Timeout", strconv.FormatInt(wait.Limit.Milliseconds(), 10))
-	req.Close = true // servers are killed
+	req.Close = true // tests kill servers, so do not reuse connections
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return 0, err.Error()
@@ -90,7 +91,8 @@ func (s *site) try(line string) (int, string) {
 	return resp.StatusCode, string(b)
 }
 
-// do makes requests that must succeed, if need be after an election, and returns the last answer.
+// do sends requests that must succeed and returns the last response body. It retries on 503, which
+// occurs during a leader election.
 func (s *site) do(lines ...string) (body string) {
 	s.t.Helper()
 	for _, line := range lines {
@@ -112,7 +114,7 @@ const (
 	first  = " /v1/ns/instance" + orders + "&ephemeral=false&ip=127.0.0.1&port=1"
 )
 
-// fill writes one of everything.
+// seed writes one record of every kind.
 func (s *site) fill() *site {
 	s.t.Helper()
 	s.do("PUT /v1/ns/operator/switches?entry=check&value=false",
@@ -138,7 +140,8 @@ func (s *site) fill() *site {
 	return s
 }
 
-// shop returns what clients get of that namespace, without ids and times.
+// dumpShop returns the contents of the namespace "shop" as clients see them, without IDs and
+// timestamps.
 func (s *site) shop() string {
 	s.t.Helper()
 	all := s.read(config+"app&show=all", config+"app&tag=blue", config+"cipher-aes-db&show=all", " /v1/ns/service"+orders, first,
@@ -146,7 +149,8 @@ func (s *site) shop() string {
 	return regexp.MustCompile(`"(id|\w+Time|createUser|revision|modified\w*)":[^,}]*`).ReplaceAllString(all, "")
 }
 
-// facts returns all that fill has written, with ids, and with times to the second, as a MySQL keeps them.
+// dumpAll returns everything that seed wrote, including IDs. Timestamps are truncated to seconds,
+// the precision of MySQL.
 func (s *site) facts() string {
 	s.t.Helper()
 	const page = "?search=accurate&pageNo=1&pageSize=99"
@@ -166,7 +170,7 @@ func (s *site) read(paths ...string) string {
 	return all.String()
 }
 
-// ballast adds data that takes a while to copy.
+// addBallast publishes a large config, so that a backup takes long enough to be interrupted.
 func (s *site) ballast() {
 	b := make([]byte, len(delays())<<16)
 	_, _ = rand.Read(b)
@@ -194,7 +198,7 @@ func flags(dir string, set keys, args ...string) []string {
 	return append(args, "--data", dir)
 }
 
-// restore runs pharos storage restore, which must print want.
+// restore runs "pharos storage restore" and checks that the output contains want.
 func restore(t *testing.T, want, dir string, set keys, args ...string) {
 	t.Helper()
 	code, out := server.Run(t, nil, append([]string{"restore"}, flags(dir, set, args...)...)...)
@@ -203,7 +207,7 @@ func restore(t *testing.T, want, dir string, set keys, args ...string) {
 	}
 }
 
-// restored returns a new server with the data of a backup.
+// startFromBackup restores a backup into a new data directory and starts a server on it.
 func restored(t *testing.T, set keys, args ...string) *site {
 	t.Helper()
 	dir := t.TempDir()

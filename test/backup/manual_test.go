@@ -11,7 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// blocks returns the code blocks of the manual that are in the language and start with prefix.
+// codeBlocks returns the concatenated code blocks of docs/storage.md that are in language and start
+// with prefix.
 func blocks(t *testing.T, language, prefix string) string {
 	t.Helper()
 	page, err := os.ReadFile(server.Root() + "/docs/storage.md")

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// ofRoot returns the files below a directory that belong to root.
+// filesOwnedByRoot returns the paths under dir that root owns.
 func ofRoot(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	st.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, _ fs.DirEntry, err error) error {
@@ -42,7 +42,8 @@ func TestRootLeavesFilesToTheOwner(t *testing.T) {
 	restore(t, "Restored", dir, sealed(), sample())
 	same(t, ofRoot(t, dir), []string{"foreign"})
 
-	// Both fail, as there is neither a log nor a MySQL, but only after they have opened the database.
+	// Both commands fail, because there is no Raft log and no MySQL server, but they open the
+	// embedded database first.
 	port := strconv.Itoa(server.FreePort(t))
 	closed := "127.0.0.1:" + port
 	for command, set := range map[string]keys{

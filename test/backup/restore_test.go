@@ -21,8 +21,9 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// underLoad saves a backup while writers count up, each in a config, then in an instance, then in
-// another config. check fails unless a server has the state of one moment during the backup.
+// backupUnderLoad saves a backup while each of several writers stores an increasing counter in a
+// config, an instance and a second config, in that order. The returned function checks that a
+// restored server has a consistent snapshot from a single moment during the backup.
 func underLoad(t *testing.T, s *site) (file string, check func(*site)) {
 	t.Helper()
 	const counter, instance = " /v1/cs/configs?group=load&dataId=", " /v1/ns/instance?ephemeral=false&ip=127.0.0.1&port=1&serviceName=s"
@@ -63,7 +64,8 @@ func underLoad(t *testing.T, s *site) (file string, check func(*site)) {
 	}
 }
 
-// damageAndRestore changes all of a namespace, then deletes it, and restores it each time.
+// damageAndRestore modifies everything in a namespace and restores it, then deletes the namespace
+// and restores it again.
 func damageAndRestore(t *testing.T, s *site) {
 	t.Helper()
 	want, undo := s.shop(), "POST "+ext+"/timemachine/restore?namespaceId=shop&backup="+s.create()
@@ -100,7 +102,7 @@ func TestEmbedded(t *testing.T) {
 
 	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: sealed(inBucket(bucket.Start(t).URL))})
 	restore(t, "Restored", c.Nodes[2].Dir, c.Settings, file)
-	for _, i := range []int{2, 1} { // two empty nodes would be a majority by themselves
+	for _, i := range []int{2, 1} { // the two empty nodes would form a quorum without the data
 		c.Nodes[i].Launch()
 	}
 	c.Nodes[1].WaitReady(wait.Limit)
@@ -132,7 +134,8 @@ func member(t *testing.T, file, name string) []byte {
 
 var newSample = flag.String("sample", "", "write a backup of this version to that file")
 
-// The samples are never replaced: a new format adds one.
+// Every backup format must stay restorable. Never replace a sample backup; add a sample for each
+// new format.
 func TestSamplesOfAllFormats(t *testing.T) {
 	t.Parallel()
 	if *newSample != "" {
@@ -169,5 +172,5 @@ func TestUnusableBackups(t *testing.T) {
 		st.Must(t, os.WriteFile(file, data, 0o600))
 		restore(t, want, dir, nil, file)
 	}
-	restore(t, "Restored", dir, nil, sample(), "--without-keys") // so none has left anything
+	restore(t, "Restored", dir, nil, sample(), "--without-keys") // succeeds only if the failed restores left no data
 }

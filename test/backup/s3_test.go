@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// inBucket returns the settings for backups in a store at a URL.
+// s3Settings returns the settings that store backups in the S3-compatible service at url.
 func inBucket(url string) keys {
 	return keys{
 		"pharos.backup.target": "s3://backups/pharos/prod", "pharos.backup.s3.endpoint": url,
@@ -24,7 +24,8 @@ func inBucket(url string) keys {
 	}
 }
 
-// scheduled starts a server with the settings of the manual, but with a backup each second.
+// startWithScheduledBackups starts a server with the manual's backup settings, except that it backs
+// up every second.
 func scheduled(t *testing.T, url string) *site {
 	t.Helper()
 	set := keys{}

@@ -1,5 +1,5 @@
-// Package badinput sends a running server what no client should send: it must say what is
-// wrong, change nothing and go on serving. scripts/bench (abuse) measures the memory that it takes.
+// Package badinput sends invalid requests to a running server. The server must report the error,
+// change nothing and keep serving. The abuse benchmark in scripts/bench measures the memory use.
 package badinput
 
 import (
@@ -11,14 +11,15 @@ import (
 	"strings"
 )
 
-// Archive is an import file that lies about itself, or unfolds to very much.
+// Archive is a config import file that is malformed or decompresses to a very large size.
 type Archive struct {
 	Name   string
 	Bytes  []byte
-	Growth int // MB by which a server may grow
+	Growth int // allowed growth of the server's memory, in MB
 }
 
-// Archives returns such files. One of them has so many large entries, and one so many empty ones.
+// Archives returns the invalid import files. large is the entry count of the archive with 20 MB
+// entries, and empty is the entry count of the archive with empty entries.
 func Archives(large, empty int) []Archive {
 	const meta = ".metadata.yml"
 	listing := func(dataID string) file { return file{name: meta, text: "metadata:\n" + entry(dataID)} }
@@ -36,16 +37,17 @@ func Archives(large, empty int) []Archive {
 	}
 }
 
-// file is an entry of an archive.
+// zipEntry is a file in a test archive.
 type file struct {
 	name, text string
-	unfolds    uint64 // the size of a text that is deflated, or 0
-	sum        uint32 // of what it unfolds to
+	unfolds    uint64 // uncompressed size if text is deflated, otherwise 0
+	sum        uint32 // CRC-32 of the uncompressed data
 }
 
 func entry(dataID string) string { return "- dataId: " + dataID + "\n  group: G\n  type: text\n" }
 
-// pack ignores errors, as it writes valid entries to memory.
+// buildZip returns an archive of files. It ignores errors, because it writes valid entries to
+// memory.
 func pack(files ...file) []byte {
 	var buf bytes.Buffer
 	z := zip.NewWriter(&buf)
@@ -62,7 +64,7 @@ func pack(files ...file) []byte {
 	return buf.Bytes()
 }
 
-// many returns n copies of a file, behind the metadata that lists them.
+// repeatEntry returns a metadata file that lists n configs, followed by n copies of f.
 func many(n int, f file) []file {
 	var meta strings.Builder
 	meta.WriteString("metadata:\n")
@@ -77,8 +79,8 @@ func many(n int, f file) []file {
 	return files
 }
 
-// billion is YAML that unfolds to a billion texts where references are followed
-// blindly.
+// billionLaughsYAML returns YAML that expands to billions of strings in a parser that does not
+// limit alias expansion.
 func billion() string {
 	var b strings.Builder
 	b.WriteString("a: &a [x,x,x,x,x,x,x,x,x]\n")
@@ -88,12 +90,13 @@ func billion() string {
 	return b.String() + "metadata: *j\n"
 }
 
-// zeros returns a file of so many megabytes of zeros. It compresses one megabyte and repeats
-// its blocks: gigabytes would take a minute.
+// zerosEntry returns a deflated entry that holds the given number of megabytes of zeros. It
+// compresses one megabyte and repeats the result, because compressing gigabytes would take a
+// minute.
 func zeros(name string, megabytes int) file {
 	var out bytes.Buffer
 	mega := make([]byte, 1<<20)
-	w, _ := flate.NewWriter(&out, flate.BestSpeed) // the level is valid, and memory takes all
+	w, _ := flate.NewWriter(&out, flate.BestSpeed) // the level is valid, and writes to memory cannot fail
 	_, _ = w.Write(mega)
 	_ = w.Flush()
 	blocks := out.String()

@@ -76,7 +76,7 @@ func TestBadConfigs(t *testing.T) {
 	}
 }
 
-// Archives that lie about themselves import nothing.
+// A malformed or oversized archive must import nothing.
 func TestBadArchives(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
@@ -118,7 +118,7 @@ func importArchive(t *testing.T, s *server.Server, archive []byte) (status int, 
 	return exchange(t, s, req)
 }
 
-// publish writes what bad requests could spoil.
+// seedConfig publishes a config, so that tests can check that invalid requests leave it unchanged.
 func publish(t *testing.T, s *server.Server) {
 	t.Helper()
 	r := postForm(t, s.URL("/v1/cs/configs"), "dataId=good-config&group=G&content=good")
@@ -128,7 +128,7 @@ func publish(t *testing.T, s *server.Server) {
 	}
 }
 
-// configState is every config that the server knows.
+// configState returns all configs on the server.
 func configState(t *testing.T, s *server.Server) any {
 	t.Helper()
 	return getJSON(t, s.URL("/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=500"))

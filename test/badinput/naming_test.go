@@ -15,17 +15,17 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// request is one bad request of a table.
+// badRequest is a test case with a request that the server must reject.
 type request struct {
 	name         string
-	method, path string            // path below the context path
-	form         map[string]string // over the parameters of a good registration; "-" leaves one out
-	body         string            // instead of a form, when set
-	contentType  string            // of body
-	lenient      bool              // a 5xx is tolerated: Nacos answers so, and clients look at it
+	method, path string            // path is relative to the context path
+	form         map[string]string // overrides validRegistration; "-" omits a parameter
+	body         string            // if set, sent instead of the form
+	contentType  string            // content type of body
+	lenient      bool              // allow 500 and 501, which Nacos returns and clients rely on
 }
 
-// good is a registration that is accepted.
+// validRegistration returns the parameters of a registration that the server accepts.
 func good() map[string]string {
 	return map[string]string{"serviceName": "bad-svc", "groupName": "DEFAULT_GROUP", "ip": "10.50.0.9", "port": "8080", "ephemeral": "true"}
 }
@@ -121,7 +121,7 @@ func TestBadWrites(t *testing.T) {
 	}
 }
 
-// labels is a selector by n labels, each another one.
+// labelSelector returns a service selector with n distinct labels.
 func labels(n int) string {
 	var b strings.Builder
 	for i := range n {
@@ -135,8 +135,8 @@ func labels(n int) string {
 
 const formType = "application/x-www-form-urlencoded"
 
-// mustBeRefused sends the request and looks at the answer: a client error with
-// a short text that tells nothing of the server's inside.
+// mustBeRejected sends the request and checks that the response is a client error with a short
+// message that reveals no server internals.
 func (r request) mustBeRefused(t *testing.T, s *server.Server) {
 	t.Helper()
 	body, contentType := r.body, r.contentType
@@ -164,7 +164,7 @@ func (r request) mustBeRefused(t *testing.T, s *server.Server) {
 	checkText(t, text)
 }
 
-// checkText holds an error's text against what a client may see.
+// checkErrorText checks that an error message is short and reveals no server internals.
 func checkText(t *testing.T, text string) {
 	t.Helper()
 	if len(text) > 4<<10 {
@@ -189,8 +189,8 @@ func (r request) encode() string {
 	return v.Encode()
 }
 
-// seed registers what bad requests could spoil: a persistent instance, which
-// needs no beats.
+// seedInstance registers an instance, so that tests can check that invalid requests leave it
+// unchanged. The instance is persistent, so it needs no heartbeats.
 func seed(t *testing.T, s *server.Server) {
 	t.Helper()
 	form := good()
@@ -222,7 +222,7 @@ func postForm(t *testing.T, target, body string) *http.Response {
 	return r
 }
 
-// snapshot is what the server knows: its services, and the seeded instance.
+// namingState returns the server's service list and the seeded service and instance.
 func snapshot(t *testing.T, s *server.Server) map[string]any {
 	t.Helper()
 	state := map[string]any{}
@@ -243,7 +243,7 @@ func getJSON(t *testing.T, target string) any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req) // as a new client would
+	r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req) // use a new connection, as a new client would
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -257,13 +257,13 @@ func getJSON(t *testing.T, target string) any {
 		t.Fatalf("%s: %d %s", target, r.StatusCode, text)
 	}
 	if m, ok := v.(map[string]any); ok {
-		delete(m, "lastRefTime") // the time of the answer
+		delete(m, "lastRefTime") // differs in every response
 		delete(m, "checksum")
 	}
 	return v
 }
 
-// alive fails the test when the server does not answer a good request.
+// checkAlive fails the test unless the server responds to a valid request.
 func alive(t *testing.T, s *server.Server) {
 	t.Helper()
 	if v, ok := getJSON(t, s.URL("/v1/ns/service/list?pageNo=1&pageSize=1")).(map[string]any); !ok || v["count"] == nil {

@@ -21,8 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Bytes that are no HTTP, or begin to be, are refused or cut off, and leave
-// the server as it was.
+// The server must reject malformed HTTP or close the connection, and its state must not change.
 func TestBrokenHTTP(t *testing.T) {
 	t.Parallel()
 	const head = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"
@@ -63,7 +62,7 @@ func TestBrokenHTTP(t *testing.T) {
 	}
 }
 
-// A form above the limit is refused, chunked or not.
+// A form that exceeds the size limit is rejected, whether or not it is chunked.
 func TestLargeForms(t *testing.T) {
 	t.Parallel()
 	const begin, size = "serviceName=bad-svc&ip=10.50.0.9&port=80&metadata=", 10 << 20
@@ -83,15 +82,15 @@ func TestLargeForms(t *testing.T) {
 	alive(t, s)
 }
 
-// The beginnings of requests that a client never finishes.
+// These are prefixes of requests that the client never completes.
 const (
 	halfHead      = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nX-Slow: "
 	announcedBody = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\nContent-Length: 10000000\r\n\r\nserviceName="
 )
 
-// Connections that never finish their request do not keep others from being served. The
-// timeouts are far away, so the good request cannot have waited for their end. It is not
-// parallel: together with the next test it would open more files than a process may.
+// Connections with incomplete requests must not block other clients. The timeouts are one hour, so
+// the valid request cannot succeed by outwaiting those connections. The test is not parallel,
+// because together with the next test it would exceed the open file limit.
 func TestUnfinishedRequestsHoldNobodyUp(t *testing.T) {
 	s := server.Start(t, timeouts("1h"))
 	hold(t, s, need.Size(1000, 10_000), halfHead)
@@ -99,8 +98,8 @@ func TestUnfinishedRequestsHoldNobodyUp(t *testing.T) {
 	alive(t, s)
 }
 
-// They are cut off in the end. One byte now and then does not keep a request alive either: not
-// in the headers, and not in the body.
+// The server eventually closes connections with incomplete requests, even if the client keeps
+// trickling header or body bytes.
 func TestUnfinishedRequestsAreCutOff(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, timeouts("1s"))
@@ -118,20 +117,20 @@ func TestUnfinishedRequestsAreCutOff(t *testing.T) {
 			t.Fatalf("connection %d is still open", i)
 		}
 	}
-	s.WaitReady(wait.Limit) // it asks again, as the timeouts hold for good requests too
+	s.WaitReady(wait.Limit) // retries, because the short timeouts also apply to valid requests
 }
 
-// timeouts gives clients so much time for the head of a request, and for its body.
+// withTimeouts returns server options that set the header and body timeouts to d.
 func timeouts(d string) server.Options {
 	return server.Options{Settings: map[string]string{"pharos.limits.header-timeout": d, "pharos.limits.body-timeout": d}}
 }
 
-// speak sends bytes and then the end of the stream. It returns the first answer's status and
-// text, or 0 when the server hangs up.
+// sendRaw sends raw and half-closes the connection. It returns the status and body of the first
+// response, or status 0 if the server closes the connection without responding.
 func speak(t *testing.T, s *server.Server, raw string) (status int, text string) {
 	t.Helper()
 	conn := dial(t, s)
-	go func() { // the server may hang up meanwhile
+	go func() { // the server may close the connection during the write
 		_, _ = io.WriteString(conn, raw)
 		if tcp, ok := conn.(*net.TCPConn); ok {
 			_ = tcp.CloseWrite()
@@ -140,8 +139,8 @@ func speak(t *testing.T, s *server.Server, raw string) (status int, text string)
 	return answer(t, conn)
 }
 
-// exchange sends a request and returns the answer. Unlike an http.Client it also gets that of
-// a server that hangs up before all is sent.
+// roundTrip sends a request and returns the response. Unlike an http.Client, it receives the
+// response even if the server closes the connection before the whole request is sent.
 func exchange(t *testing.T, s *server.Server, req *http.Request) (status int, text string) {
 	t.Helper()
 	conn := dial(t, s)
@@ -182,7 +181,7 @@ func dial(t *testing.T, s *server.Server) net.Conn {
 	return conn
 }
 
-// hold opens connections and sends the beginning of a request on each.
+// openStalledConns opens n connections and sends an incomplete request on each.
 func hold(t *testing.T, s *server.Server, n int, begin string) []net.Conn {
 	t.Helper()
 	conns := make([]net.Conn, n)
@@ -195,7 +194,7 @@ func hold(t *testing.T, s *server.Server, n int, begin string) []net.Conn {
 	return conns
 }
 
-// cutOff reports whether the server hangs up before the time.
+// isClosedBy reports whether the server closes c before the given time.
 func cutOff(c net.Conn, until time.Time) bool {
 	if err := c.SetReadDeadline(until); err != nil {
 		return true
@@ -204,7 +203,7 @@ func cutOff(c net.Conn, until time.Time) bool {
 	return !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// letters is an endless form value.
+// endlessReader returns an unlimited number of 'x' bytes.
 type letters struct{}
 
 // Read implements io.Reader.

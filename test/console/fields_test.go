@@ -2,7 +2,8 @@ package console
 
 import "strings"
 
-// reads are the fields that the pages of Nacos 2.5.1 read, by what they ask for.
+// fieldsReadByNacos2 returns the response fields that the Nacos 2.5.1 console reads, by handler
+// key.
 func reads() map[string][]string {
 	rows := func(names string) []string {
 		out := []string{"totalCount", "pageNumber", "pagesAvailable"}
@@ -67,7 +68,7 @@ func reads() map[string][]string {
 	}
 }
 
-// reads3 are the fields that the pages of Nacos 3.1 read.
+// fieldsReadByNacos3 returns the response fields that the Nacos 3.1 console reads, by handler key.
 func reads3() map[string][]string {
 	data := func(names string) []string {
 		out := []string{"code", "message"}

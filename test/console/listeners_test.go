@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// poller is a client of the HTTP generation at an address of its own.
+// poller is a long-polling (Nacos 1.x) config client with a chosen source address.
 type poller struct {
 	http.Client
 
@@ -45,7 +45,8 @@ func (p *poller) ask(ctx context.Context, method, path, body string) (string, er
 	return string(b), err
 }
 
-// follow listens to a config as an SDK does: it waits, and fetches what changed.
+// follow listens to a config as an SDK does: it long-polls and fetches the config after each
+// change.
 func (p *poller) follow(ctx context.Context) {
 	digest := ""
 	for ctx.Err() == nil {
@@ -60,8 +61,8 @@ func (p *poller) follow(ctx context.Context) {
 	}
 }
 
-// TestEveryPollerIsOneListener: a client that polls over a new connection each
-// time is counted once, also after changes that follow each other at once.
+// A client counts as one listener even if it opens a new connection for each poll, and even after
+// changes in quick succession.
 func TestEveryPollerIsOneListener(t *testing.T) {
 	t.Parallel()
 	for name, once := range map[string]bool{"a connection for each request": true, "connections that stay": false} {
@@ -87,8 +88,8 @@ func TestEveryPollerIsOneListener(t *testing.T) {
 	}
 }
 
-// counted waits until the console says that all five clients have the newest
-// version. It must never speak of more.
+// awaitListenerCounts waits until the console API reports that all five clients have the latest
+// version. It fails if the API ever reports more than five.
 func counted(t *testing.T, console *poller) {
 	t.Helper()
 	wait.Eventually(t, func() error {

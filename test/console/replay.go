@@ -1,5 +1,5 @@
-// Package console replays against a server what the front-ends of Nacos send, as
-// it was recorded from unmodified ones in a browser.
+// Package console replays requests against Pharos that were recorded in a browser from unmodified
+// Nacos consoles.
 package console
 
 import (
@@ -10,17 +10,17 @@ import (
 	"strings"
 )
 
-// Request is one request of a front-end.
+// Request is a recorded console request.
 type Request struct {
 	Step    string            `json:"step"`
 	Method  string            `json:"method"`
-	Path    string            `json:"path"` // below the context path
+	Path    string            `json:"path"` // relative to the context path
 	Query   map[string]string `json:"query"`
 	Headers map[string]string `json:"headers"`
 	Body    string            `json:"body"`
 }
 
-// Load reads a recording.
+// Load reads the requests from a recording file.
 func Load(file string) ([]Request, error) {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -34,15 +34,15 @@ func Load(file string) ([]Request, error) {
 	}
 	out := rec.Requests[:0]
 	for _, r := range rec.Requests {
-		if r.Method != "" { // the rest are notes of the recorder
+		if r.Method != "" { // entries without a method are recorder notes
 			out = append(out, r)
 		}
 	}
 	return out, nil
 }
 
-// kind is what a request asks for: its method and path, and the parameters by
-// which Nacos tells handlers of one path apart.
+// handlerKey identifies the handler of a request. It consists of the method, the path, and the
+// parameters that Nacos uses to choose between handlers of the same path.
 func (r *Request) kind() string {
 	var k strings.Builder
 	k.WriteString(r.Method + " " + r.Path)
@@ -54,8 +54,8 @@ func (r *Request) kind() string {
 	return k.String()
 }
 
-// Lacks is what an answer lacks of the fields that a page reads, "" for nothing.
-// A field is a path: names and, of lists, numbers, with points between them.
+// Lacks describes the first of fields that is missing from a decoded JSON response, or returns ""
+// if all are present. A field is a dot-separated path of object keys and array indexes.
 func Lacks(answer any, fields []string) string {
 	for _, f := range fields {
 		if err := walk(answer, f); err != nil {

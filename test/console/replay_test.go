@@ -16,21 +16,21 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// front is a front-end with a user logged in.
+// consoleSession simulates a Nacos console with a logged-in administrator.
 type front struct {
 	t        *testing.T
 	s        *server.Server
-	base     string // with a slash at the end
-	password string // of the administrator
+	base     string // ends with a slash
+	password string // the administrator's password
 	token    string
-	login    string // the whole answer to the login, which the old pages send as a header
+	login    string // the full login response, which old consoles send as a header
 
-	config, other, nid, md5 string // of app.yaml and b.json as they are now
+	config, other, nid, md5 string // IDs of app.yaml and b.json; history ID and MD5 of app.yaml
 }
 
 const password = "Front-end-1"
 
-// absent is a config that a page looks for to see that it is not there.
+// missingDataID names a config that the console looks up to verify that it does not exist yet.
 const absent = "new.yaml"
 
 func newFront(t *testing.T) *front {
@@ -44,7 +44,7 @@ func newFront(t *testing.T) *front {
 	return f
 }
 
-// enter logs in.
+// logIn logs in as the administrator and stores the token.
 func (f *front) enter() {
 	f.t.Helper()
 	status, body := f.send(http.MethodPost, "v1/auth/users/login", "username=nacos&password="+f.password, nil)
@@ -57,7 +57,8 @@ func (f *front) enter() {
 	f.token, f.login = a.Token, string(body)
 }
 
-// send sends a form, or with headers whatever they say.
+// send sends a request and returns the status and body. The body is a form unless header sets
+// another content type.
 func (f *front) send(method, path, body string, header http.Header) (int, []byte) {
 	f.t.Helper()
 	r, err := http.NewRequestWithContext(f.t.Context(), method, f.base+path, strings.NewReader(body))
@@ -92,13 +93,13 @@ func (f *front) must(method, path, body string) []byte {
 	return b
 }
 
-// prepare makes what the pages were recorded on, as far as it is not there.
+// resetFixtures recreates the data that existed when the requests were recorded.
 func (f *front) prepare() {
 	f.t.Helper()
 	const app, beta = "v1/cs/configs?dataId=app.yaml&group=DEFAULT_GROUP", "&beta=true"
 	type row struct{ ID, MD5 string }
 	show := func(q string) (r row) {
-		_ = json.Unmarshal(f.must(http.MethodGet, "v1/cs/configs?show=all&group=DEFAULT_GROUP&dataId="+q, ""), &r) // nothing is no row
+		_ = json.Unmarshal(f.must(http.MethodGet, "v1/cs/configs?show=all&group=DEFAULT_GROUP&dataId="+q, ""), &r) // an empty body means that the config is missing
 		return r
 	}
 	if show("app.yaml").ID == "" {
@@ -136,7 +137,8 @@ func (f *front) prepare() {
 	f.send(http.MethodPost, "v1/auth/permissions", "role=dev&resource=dev:*:*&action=r", nil)
 }
 
-// fill puts the ids and digests of this server in the place of the recorder's.
+// substituteIDs replaces the recorded IDs, digests and credentials in r with the values of this
+// server.
 func (f *front) fill(r *Request) {
 	q := maps.Clone(r.Query)
 	put := func(name, v string) {
@@ -161,8 +163,8 @@ func (f *front) fill(r *Request) {
 	).Replace(r.Body)
 }
 
-// header is that of a request, with the token and the login in the place of the
-// recorder's.
+// header returns the headers of r, with the recorded token, login response and digest replaced by
+// current values.
 func (f *front) header(r *Request) http.Header {
 	h := http.Header{}
 	for k, v := range r.Headers {
@@ -178,7 +180,7 @@ func (f *front) header(r *Request) http.Header {
 	return h
 }
 
-// archive is an import of one config, as a browser sends it.
+// importForm returns a multipart form that imports one config, and its content type.
 func archive(t *testing.T) (body, kind string) {
 	t.Helper()
 	var z, form bytes.Buffer
@@ -210,12 +212,13 @@ func archive(t *testing.T) (body, kind string) {
 	return form.String(), m.FormDataContentType()
 }
 
-// unsupported reports whether a request is for what this server does not have, and says so.
+// isUnsupported reports whether path is an endpoint that Pharos must report as not supported.
 func unsupported(path string) bool {
 	return strings.Contains(path, "v3/console/ai/") || path == "v3/console/core/cluster/server/leave"
 }
 
-// replay sends one request and says what is wrong with the answer.
+// replay sends a recorded request. It returns a description of the problem with the response, or ""
+// if there is none.
 func (f *front) replay(r Request, fields map[string][]string) string {
 	f.t.Helper()
 	f.fill(&r)
@@ -235,7 +238,7 @@ func (f *front) replay(r Request, fields map[string][]string) string {
 	}
 	status, body := f.send(r.Method, path, r.Body, h)
 	var answer any
-	_ = json.Unmarshal(body, &answer) // texts are no JSON
+	_ = json.Unmarshal(body, &answer) // some responses are plain text
 	switch {
 	case unsupported(r.Path):
 		if m, ok := answer.(map[string]any); !ok || status != http.StatusNotImplemented || m["code"] != 40001.0 || !strings.Contains(string(body), "not supported") {
@@ -262,15 +265,15 @@ func (f *front) replay(r Request, fields map[string][]string) string {
 	return ""
 }
 
-// refused are the requests that this server refuses for good reason: the set-up on
-// which they were recorded allows no other answer.
+// isExpectedRejection reports whether Pharos is right to reject r, given the data that the requests
+// were recorded with.
 func refused(r *Request) bool {
 	switch {
-	case r.Method == http.MethodDelete && strings.HasSuffix(r.Path, "ns/service"): // there are instances
+	case r.Method == http.MethodDelete && strings.HasSuffix(r.Path, "ns/service"): // the service has instances
 		return true
-	case r.Method == http.MethodDelete && r.Query["namespaceId"] == "dev": // there are configs; Nacos would leave them behind unseen
+	case r.Method == http.MethodDelete && r.Query["namespaceId"] == "dev": // the namespace has configs, which Nacos would orphan
 		return true
-	case strings.Contains(r.Path, "auth/permission") && strings.Contains(r.Body, "ROLE_ADMIN"): // has all permissions
+	case strings.Contains(r.Path, "auth/permission") && strings.Contains(r.Body, "ROLE_ADMIN"): // the role already has all permissions
 		return true
 	}
 	return false
@@ -292,7 +295,7 @@ func play(t *testing.T, file string, fields map[string][]string) {
 		if wrong := f.replay(r, fields); wrong != "" {
 			t.Errorf("request %d (%s): %s %s %v %.200s: %s", i, r.Step, r.Method, r.Path, r.Query, r.Body, wrong)
 		}
-		if strings.Contains(r.Body, "newPassword=") { // the token is void now
+		if strings.Contains(r.Body, "newPassword=") { // a password change revokes the token
 			_, value, _ := strings.Cut(r.Body, "newPassword=")
 			if strings.Contains(r.Body, "username=nacos") {
 				f.password = value
@@ -309,16 +312,13 @@ func play(t *testing.T, file string, fields map[string][]string) {
 	t.Logf("%d requests of %d kinds", len(all), len(seen))
 }
 
-// reading reports whether a request changes nothing.
+// isReadOnly reports whether r leaves the server's data unchanged.
 func reading(r *Request) bool { return r.Method == http.MethodGet }
 
-// TestFrontEnd251 replays what the console of Nacos 2.5.1 sends.
 func TestFrontEnd251(t *testing.T) { play(t, "2.5.1.json", reads()) }
 
-// TestFrontEnd31 replays what the console of Nacos 3.1 sends.
 func TestFrontEnd31(t *testing.T) { play(t, "3.1.json", reads3()) }
 
-// TestLacks is the test of the test.
 func TestLacks(t *testing.T) {
 	var v any
 	if err := json.Unmarshal([]byte(`{"a":[{"b":null}],"c":1}`), &v); err != nil {

@@ -65,7 +65,8 @@ services:
 	equal(t, "listed after the end", listed(), false)
 }
 
-// PHAROS_OUTAGE=5m is the long form; cmd/agent has an hour of it in fake time.
+// Set PHAROS_OUTAGE=5m for a longer outage. The cmd/agent tests cover a one-hour outage in fake
+// time.
 func TestAgentOutlivesServers(t *testing.T) {
 	t.Parallel()
 	outage, err := time.ParseDuration(cmp.Or(os.Getenv("PHAROS_OUTAGE"), "3s"))
@@ -79,7 +80,7 @@ func TestAgentOutlivesServers(t *testing.T) {
 	resolves(t, local, "orders.nacos", "10.0.0.1")
 	wait.Equal(t, "instances on disk", 2, func() int { return strings.Count(read(dir, "agent-state/services.json"), "10.0.0.") })
 	n.Kill()
-	// No event marks the end of an outage in which nothing may change.
+	// The answer must not change during the outage, so there is no event to wait for.
 	for end := time.Now().Add(outage); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		resolvesNow(t, local, "orders.nacos", "10.0.0.1")
 	}
@@ -136,7 +137,7 @@ configs:
 	a = agent(t, dir)
 	logged("config not found")
 	publish("a", "3")
-	reloads("1x2x3x") // none for the start
+	reloads("1x2x3x") // restarting the agent did not trigger a reload
 
 	broken := write(t, dir, "broken", "")
 	publish("b", "y")

@@ -11,8 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// page writes the files that a page of the docs shows into a new directory, and returns its
-// commands, each with its output behind it. A name with #Heading behind it selects one section.
+// loadPage writes the files shown on a manual page to a new directory. It returns the page's
+// commands, each followed by its expected output. A name of the form PAGE#Heading selects one
+// section.
 func page(t *testing.T, name string) (dir string, commands []string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -42,7 +43,8 @@ func runPage(t *testing.T, name string) {
 	runCommands(t, dir, commands)
 }
 
-// runCommands runs each command until it prints the lines that follow it, in which … matches any text.
+// runCommands retries each command until it prints the expected lines that follow it. In those
+// lines, … matches any text.
 func runCommands(t *testing.T, dir string, commands []string) {
 	t.Helper()
 	for _, c := range commands {
@@ -62,7 +64,7 @@ func TestPageOfDNS(t *testing.T) {
 	}
 }
 
-// large is more instances than one datagram has room for.
+// largeServiceSize is an instance count whose records do not fit in one UDP datagram.
 const large = 120
 
 func seed(n *node) {
@@ -76,7 +78,7 @@ func seed(n *node) {
 	resolves(n.t, n.dns, "10-1-0-119.large.nacos", "10.1.0.119")
 }
 
-// Programs find services through resolv.conf and their own resolvers.
+// Applications resolve services through resolv.conf and their language's standard resolver.
 func TestSystemResolvers(t *testing.T) {
 	if !isolated(t, "dig", "getent", "java", "python3") {
 		return
@@ -90,9 +92,9 @@ func TestSystemResolvers(t *testing.T) {
 		"getent hosts none.nacos":                                     "exit status 2",
 		"dig +short orders.nacos AAAA @::1":                           "fd00::7",
 		"dig +short orders.nacos @::1 +tcp":                           "10.0.0.7",
-		"dig +short orders.nacos @127.0.0.9":                          "10.0.0.7", // the reply has to come from there
+		"dig +short orders.nacos @127.0.0.9":                          "10.0.0.7", // the reply must come from the queried address
 		"dig orders.nacos | grep -c 'COOKIE.*good'":                   "1",
-		"dig orders.nacos @192.0.2.1 | grep -c REFUSED":               "1", // this machine, but no private address
+		"dig orders.nacos @192.0.2.1 | grep -c REFUSED":               "1", // a local address that is not private
 		"python3 testdata/lookup.py":                                  "['10.0.0.7', 'fd00::7'] 120",
 		"java -XX:TieredStopAtLevel=1 testdata/Lookup.java":           "10.0.0.8 120 0 1 80 orders.nacos.",
 	} {
@@ -107,7 +109,7 @@ func TestSystemResolvers(t *testing.T) {
 	equal(t, "the target", strings.ReplaceAll(hosts[0], ".", "-")+".large.nacos.", all[0].Target)
 }
 
-// Resolvers forward the zone with the configuration that the docs give.
+// Forwarding resolvers must work with the configuration shown in the manual.
 func TestForwardingResolvers(t *testing.T) {
 	t.Parallel()
 	for program, args := range map[string][]string{

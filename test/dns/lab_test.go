@@ -1,4 +1,4 @@
-// Package dns tests the DNS server and the agent of the built program with real clients.
+// Package dns tests the DNS server and the agent in the pharos binary with real clients.
 package dns
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// node is a server that answers DNS.
+// dnsNode is a test server with DNS enabled.
 type node struct {
 	*server.Server
 
@@ -29,7 +29,8 @@ type node struct {
 	dns string // host:port
 }
 
-// freeAddress returns an address for UDP and TCP. FreePort holds the UDP port of 127.0.0.1.
+// freeAddress returns an address that is free for UDP and TCP. It uses 127.0.0.2 because
+// server.FreePort holds the UDP port on 127.0.0.1.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	return "127.0.0.2:" + strconv.Itoa(server.FreePort(t))
@@ -74,14 +75,14 @@ func (n *node) call(method, target string) string {
 	return body
 }
 
-// register registers an instance that needs no beats for an hour.
+// register registers an instance that needs no heartbeats for an hour.
 func (n *node) register(service, ip string, more ...string) {
 	n.t.Helper()
 	n.call("POST", "/v1/ns/instance?port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&serviceName="+
 		service+"&ip="+ip+"&"+strings.Join(more, "&"))
 }
 
-// exchange sends a message from an address, "" for any.
+// exchange sends a DNS query from the source IP address from, or from any address if from is empty.
 func exchange(network, from, to string, m *dns.Msg) (*dns.Msg, error) {
 	c := dns.Client{Net: network, Timeout: wait.Limit}
 	if from != "" {
@@ -93,7 +94,8 @@ func exchange(network, from, to string, m *dns.Msg) (*dns.Msg, error) {
 
 func question(name string) *dns.Msg { return new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeA) }
 
-// summary returns the sorted values of a reply, or its code if it has none.
+// summarize returns the sorted record values of a reply, or the response code if the reply has no
+// records.
 func summary(m *dns.Msg, err error) string {
 	if err != nil {
 		return err.Error()
@@ -110,13 +112,13 @@ func summary(m *dns.Msg, err error) string {
 
 func lookup(at, name string) string { return summary(exchange("udp", "", at, question(name))) }
 
-// resolves waits for an answer.
+// awaitAnswer waits until name resolves to want.
 func resolves(t *testing.T, at, name, want string) {
 	t.Helper()
 	wait.Equal(t, name+" at "+at, want, func() string { return lookup(at, name) })
 }
 
-// resolvesNow expects it to the first question.
+// checkAnswer checks that name resolves to want on the first query.
 func resolvesNow(t *testing.T, at, name, want string) {
 	t.Helper()
 	equal(t, name+" at "+at, lookup(at, name), want)
@@ -156,7 +158,7 @@ func read(dir, name string) string {
 	return string(b)
 }
 
-// shell returns the output of a command line, and its error if it has failed.
+// runShell returns the output of a command line, followed by the error if the command failed.
 func shell(t *testing.T, dir, line string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
@@ -168,8 +170,9 @@ func shell(t *testing.T, dir, line string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// isolated runs a test again with a network and mounts of its own, where the default ports are
-// free and /etc/resolv.conf names 127.0.0.1. It reports whether this is that second run.
+// enterNamespaces reruns the test in new network and mount namespaces, where the default ports are
+// free and /etc/resolv.conf points to 127.0.0.1. It returns true in the child process and false in
+// the parent.
 func isolated(t *testing.T, programs ...string) bool {
 	t.Helper()
 	const inside = "DNS_TEST_ISOLATED"

@@ -14,7 +14,7 @@ func TestPageOfTraffic(t *testing.T) {
 	}
 }
 
-// A DNS query is a dependency too, and its caller is known only by address.
+// A DNS query is recorded as a dependency, with the caller identified only by its address.
 func TestDNSQueriesAreDependencies(t *testing.T) {
 	if isolated(t, "dig", "curl") {
 		runCommands(t, t.TempDir(), []string{

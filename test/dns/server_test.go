@@ -23,7 +23,7 @@ import (
 
 const zoneAPI, recordAPI = "/v3/admin/dns/zone?zone=corp.example", "/v3/admin/dns/record?zone=corp.example&"
 
-// The tolerance, one point at 100,000 draws, is over six standard deviations of a share.
+// The tolerance, one percentage point at 100,000 lookups, is more than six standard deviations.
 func TestWeights(t *testing.T) {
 	t.Parallel()
 	const window = 50
@@ -113,7 +113,7 @@ func TestManagedZone(t *testing.T) {
 
 const password = "a-long-password-1"
 
-// login creates the administrator and returns their token as a parameter.
+// login creates the administrator and returns an access token as a query parameter.
 func (n *node) login() string {
 	n.call("POST", "/v3/auth/user/admin?password="+password)
 	var s struct{ AccessToken string }
@@ -167,7 +167,7 @@ func TestForwarding(t *testing.T) {
 		return regexp.MustCompile(`\nnacos_dns_forward_queries_total .*`).FindString(up.call("GET", "/actuator/prometheus"))
 	})
 	up.Kill()
-	resolvesNow(t, own, "db.far", "10.0.0.1") // stale: the loop took longer than its TTL
+	resolvesNow(t, own, "db.far", "10.0.0.1") // served stale: the TTL expired during the loop
 	resolvesNow(t, own, "new.far", "SERVFAIL")
 
 	itself := withDNS(t, server.New(t, server.Options{}), dead, on, to+dead)
@@ -175,7 +175,7 @@ func TestForwarding(t *testing.T) {
 	contains(t, itself.Log(), "is this DNS server's own address")
 }
 
-// A host keeps the reverse name that the upstream server has for it.
+// A reverse lookup prefers the PTR record of the upstream server.
 func TestReverseNameThatIsForwarded(t *testing.T) {
 	t.Parallel()
 	up := start(t, freeAddress(t))
@@ -219,7 +219,7 @@ func TestThreeNodes(t *testing.T) {
 		n.WaitReady(wait.Limit)
 		n.WaitMembers(3)
 	}
-	// A write that a change of leader has left unconfirmed is repeated.
+	// Retry writes whose outcome is unknown because of a leader change.
 	create := func(n *node, target string) {
 		wait.True(t, target, func() bool {
 			status, body := n.try("POST", target)
@@ -242,7 +242,7 @@ func TestThreeNodes(t *testing.T) {
 	for i, n := range nodes {
 		same(resolves, nodes...)
 		n.Kill()
-		for range 30 { // the answers stay while the others notice the loss
+		for range 30 { // answers must not change while the other nodes detect the failure
 			same(resolvesNow, nodes[(i+1)%3], nodes[(i+2)%3])
 			time.Sleep(100 * time.Millisecond)
 		}

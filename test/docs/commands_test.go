@@ -15,16 +15,18 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// notRun has the pages, folders and PAGE#Section below docs whose transcripts no test runs, each with the reason.
+// exemptPages lists the pages, directories and PAGE#Section entries under docs whose transcripts no
+// test runs, each with the reason.
 var notRun = map[string]string{
 	"zh/": "their commands are kept equal to those of the English pages",
 }
 
-// opened finds where a test names a page to run: "dns.md", "docs/cli.md", "reference/dns-records.md",
-// or a section such as "quickstart.md#Ports".
+// pageReference matches a string literal in a test that names a page to run, such as "dns.md",
+// "docs/cli.md", "reference/dns-records.md" or the section "quickstart.md#Ports".
 var opened = regexp.MustCompile(`"(?:[./]*docs/)?((?:reference/)?[\w-]+\.md(?:#[^"]+)?)"`)
 
-// unrun returns the transcripts below docs whose page or section no suite names.
+// untestedTranscripts returns the locations of transcripts under docs whose page or section no test
+// refers to.
 func unrun(t *testing.T, root fs.FS) (faults []string) {
 	t.Helper()
 	run := map[string]bool{}
@@ -67,7 +69,7 @@ func TestUnrunTranscriptsAreFound(t *testing.T) {
 	}
 }
 
-// These pages show calls without their answers, so each only has to succeed.
+// These pages show curl commands without their responses, so each command only has to succeed.
 func TestCallsSucceed(t *testing.T) {
 	need.Program(t, "curl")
 	call := regexp.MustCompile(`(?m)^ *(?:TOKEN=\$\()?curl .*(?:localhost|127\.0\.0\.1):8848(?:.*\\\n)*.*`)

@@ -1,4 +1,5 @@
-// Package docs_test checks the Markdown pages: their links lead somewhere, and a test runs their commands.
+// Package docs_test checks that the links in Markdown pages resolve and that a test runs the pages'
+// commands.
 package docs_test
 
 import (
@@ -25,10 +26,10 @@ var (
 	named    = regexp.MustCompile(`<a (?:id|name)="([^"]+)"`)
 )
 
-// A mention is a link, or a block of commands, and where it stands.
+// A pageItem is a link or a transcript, with its line number.
 type mention struct {
 	line int
-	text string // the target of a link; the section of a block
+	text string // the link target, or the section that contains the transcript
 }
 
 type page struct {
@@ -36,7 +37,8 @@ type page struct {
 	links, transcripts []mention
 }
 
-// files returns the texts of the files whose names end so, but for those of tools and builds.
+// readFiles returns the contents of all files with the given suffix, by path. It skips tool, data
+// and build directories.
 func files(t *testing.T, root fs.FS, ending string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -89,7 +91,7 @@ func parse(text string) *page {
 	return p
 }
 
-// prose notes the anchors and links of a line that is no code.
+// scanLine records the anchors and links in a line outside code blocks.
 func (p *page) prose(number int, line string) {
 	if m := heading.FindStringSubmatch(line); m != nil {
 		anchor := slug(m[2])
@@ -107,7 +109,7 @@ func (p *page) prose(number int, line string) {
 	}
 }
 
-// slug is the anchor that GitHub gives a heading.
+// slug returns the anchor that GitHub generates for a heading.
 func slug(title string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -120,7 +122,8 @@ func slug(title string) string {
 	}, linkText.ReplaceAllString(title, "$1"))
 }
 
-// resolve returns the file and the anchor of a link, and no file for one that leaves the repository.
+// resolve returns the file and anchor that a link points to. The file is empty for an external
+// link.
 func resolve(from, link string) (file, anchor string) {
 	u, err := url.Parse(link)
 	switch {
@@ -175,7 +178,8 @@ func TestBrokenLinksAreFound(t *testing.T) {
 	}
 }
 
-// The pictures are in every package and, once renewed, stay in every clone.
+// Images must be used and small, because every release package contains them and every old version
+// stays in the Git history.
 func TestPicturesAreShownAndSmall(t *testing.T) {
 	root, shown, size := os.DirFS("../.."), map[string]bool{}, 0
 	for name, p := range pages(t, root) {

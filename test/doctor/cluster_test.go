@@ -16,7 +16,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// leaderFirst returns the nodes of a cluster of three.
+// leaderFirst returns the nodes of a three-node cluster, starting with the leader.
 func leaderFirst(l *nodetest.Lab) (a, b, c *nodetest.Member) {
 	var i int
 	l.Eventually(time.Minute, func() bool {
@@ -26,7 +26,8 @@ func leaderFirst(l *nodetest.Lab) (a, b, c *nodetest.Member) {
 	return l.Nodes[i], l.Nodes[(i+1)%3], l.Nodes[(i+2)%3]
 }
 
-// Each fault is planted in a sound cluster, found, and cured; then nothing is found.
+// Each fault is injected into a healthy cluster. The doctor must report it, and must report nothing
+// after the fix.
 func TestFaultsOfACluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := start(t, 3, plain)
@@ -141,7 +142,7 @@ func TestDrain(t *testing.T) {
 
 		st.Must(t, moves.Close())
 		st.Must(t, dies.Close())
-		listed("moves", 1, 5*time.Second) // SDKs register again some seconds after they have moved
+		listed("moves", 1, 5*time.Second) // SDKs re-register a few seconds after they reconnect
 		provide(c, "moves")
 		listed("moves", 1, 15*time.Second)
 		listed("dies", 0, 0)

@@ -24,7 +24,7 @@ func reasons(e explain.Explanation) string {
 
 func digest(content string) string { return fmt.Sprintf("%x", md5.Sum([]byte(content))) }
 
-// Each verdict is compared with what such a client is answered.
+// Each explanation must agree with the instance list that the described client actually receives.
 func TestExplainInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		labels := filepath.Join(t.TempDir(), "labels")

@@ -13,7 +13,7 @@ func TestSignOfNacosStopsOnlyAFirstStart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	st.Must(t, os.Mkdir(filepath.Join(dir, "derby-data"), 0o700))
-	for _, command := range [][]string{nil, nil, {"preflight"}} { // a container is started again and again
+	for _, command := range [][]string{nil, nil, {"preflight"}} { // the error must persist, because containers restart repeatedly
 		code, out := server.Run(t, nil, append(command, "--bind", "127.0.0.1", "--data", dir)...)
 		st.Equal(t, "refused", code != 0, true)
 		contains(t, out, "derby-data", "pharos.data.ignore-derby")

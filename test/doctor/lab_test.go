@@ -1,5 +1,6 @@
-// Package doctor_test plants faults and checks the doctor's findings. It also tests docs/monitoring.md and docs/troubleshooting.md.
-// Faults between nodes are planted in fake time, so the load of the machine does not matter.
+// Package doctor_test injects faults and checks the doctor's findings. It also tests
+// docs/monitoring.md and docs/troubleshooting.md. Cluster faults run in fake time, so machine load
+// does not affect them.
 package doctor_test
 
 import (
@@ -22,7 +23,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// plain is a node without a login, on a disk that may be full.
+// skipBaselineChecks disables the doctor checks that any test node would trigger: authentication,
+// free disk space and production readiness.
 func plain(s *settings.Settings) {
 	s.Doctor = settings.Doctor{Skip: strings.Split("auth_open,management_open,"+forProduction, ",")}
 }
@@ -38,7 +40,7 @@ func start(t *testing.T, size int, tune func(*settings.Settings)) *nodetest.Lab 
 	return l
 }
 
-// try makes a request such as "GET /path?query".
+// try sends a request such as "GET /path?query" and returns the status and body.
 func try(m *nodetest.Member, request string, header ...string) (status int, body string) {
 	method, target, _ := strings.Cut(request, " ")
 	path, query, _ := strings.Cut(target, "?")
@@ -62,7 +64,8 @@ func data[T any](t *testing.T, m *nodetest.Member, request string, header ...str
 	return answer.Data
 }
 
-// expect fails unless these checks and no others are found, the first with that cure.
+// checkFindings checks that exactly the given checks have findings, and that the fix of the first
+// finding contains the expected text.
 func expect(t *testing.T, found doctor.Findings, checks, cure string) {
 	t.Helper()
 	if got := checksOf(found); got != checks || checks != "" && !strings.Contains(found[0].Cure, cure) {
@@ -93,7 +96,7 @@ func (codec) Unmarshal(b []byte, v any) (err error) {
 	return err
 }
 
-// sdk is a client of gRPC at sdkIP, with the label zone=east.
+// sdkClient is a gRPC client with the address sdkIP and the label zone=east.
 type sdk struct {
 	*grpc.ClientConn
 
@@ -103,7 +106,7 @@ type sdk struct {
 
 const sdkIP = "10.1.0.1"
 
-// connect returns nil if the node does not accept the client.
+// connect connects an SDK client to m. It returns nil if the node rejects the connection.
 func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdk {
 	t.Helper()
 	return connectBy(t, l.Net.Host(sdkIP+":5000").Dial, strings.Replace(m.Addr(), "8848", "9848", 1), module)

@@ -23,7 +23,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// drainExample follows the manual's transcripts, because it takes a node out of service.
+// drainExample runs after the manual's transcripts, because it takes a node out of service.
 const drainExample = "```console\n" + `$ pharos drain 127.0.0.1:8858
 drain of node "127.0.0.1:8858" started
 127.0.0.1:8858 is drained.
@@ -31,7 +31,7 @@ $ pharos drain 127.0.0.1:8858 --undo
 drain of node "127.0.0.1:8858" canceled
 127.0.0.1:8858 accepts clients again.` + "\n```"
 
-// manual returns a page of the manual, or one section for a name such as PAGE#Heading.
+// readManual returns a page of the manual, or one section for a name of the form PAGE#Heading.
 func manual(t *testing.T, name string) string {
 	t.Helper()
 	file, heading, ok := strings.Cut(name, "#")
@@ -76,7 +76,7 @@ func TestManual(t *testing.T) {
 	slices.SortFunc(c.Nodes, func(a, b *server.Server) int { return strings.Compare(a.Addr(), b.Addr()) })
 	first, dir := c.Nodes[0], t.TempDir()
 	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "pharos")))
-	// A busy machine may cause an election at any time, so each command may be repeated.
+	// Retry each command, because a busy machine can cause an election at any time.
 	run := func(command, want string) {
 		t.Helper()
 		wait.Equal(t, command, want, func() string {
@@ -122,7 +122,8 @@ func TestDrainThatDoesNotEnd(t *testing.T) {
 	st.Equal(t, "exit status", code, 1)
 }
 
-// A cluster with logins and no skipped check: sound, bundled, and then without a quorum.
+// This test examines a cluster with authentication and all checks enabled: while it is healthy,
+// through a support bundle, and after it loses quorum.
 func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	key := base64.StdEncoding.EncodeToString([]byte("0f3a9c1e7b5d2486a1c3e5f70b9d8642"))
@@ -131,7 +132,7 @@ func TestSecuredCluster(t *testing.T) {
 		minFree: "0", "nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password,
 		"pharos.cluster.secret": "canary-of-the-cluster", "nacos.core.auth.ldap.password": "canary",
 		"nacos.core.auth.plugin.nacos.token.secret.key": key, "pharos.config.encryption.key": key,
-		"pharos.naming.cmdb.url": "http://" + silent + "/canary?key=canary", // also in a warning
+		"pharos.naming.cmdb.url": "http://" + silent + "/canary?key=canary", // this URL also appears in a warning
 		"db.url.0":               "jdbc:mysql://(host=db, password = canary)/nacos",
 		"embeddedStorage":        "true",
 	}})

@@ -27,7 +27,7 @@ func promtool(t *testing.T, args ...string) {
 
 var update = flag.Bool("update", false, "write the rules of the conditions again")
 
-// generated ends the part of the rules that is written by hand.
+// generatedMarker separates the handwritten rules in alerts.yml from the generated rules.
 const generated = "writes the rest of this file.\n"
 
 func TestRulesFollowTheConditions(t *testing.T) {
@@ -70,8 +70,8 @@ func TestAlerts(t *testing.T) {
 	promtool(t, "check", "config", write(t, filepath.Join(dir, "prometheus.yml"), example))
 }
 
-// queriesHaveData evaluates each query of the dashboard, and each selector of the alerts, on
-// the series that a node exposes.
+// checkQueriesHaveData checks that each dashboard query and each alert selector matches a series in
+// the metrics that a node exposes.
 func queriesHaveData(t *testing.T, exposed string) {
 	t.Helper()
 	var dashboard struct {
@@ -88,7 +88,7 @@ func queriesHaveData(t *testing.T, exposed string) {
 	type object = map[string]any
 	var series, tests []object
 	for line := range strings.Lines(exposed + "up 1\n") {
-		if line[0] == '#' || strings.HasPrefix(line, "http_") && !strings.Contains(line, `/v1/cs/configs"`) { // one route is enough
+		if line[0] == '#' || strings.HasPrefix(line, "http_") && !strings.Contains(line, `/v1/cs/configs"`) { // one endpoint is enough
 			continue
 		}
 		name, labels, _ := strings.Cut(line[:strings.LastIndexByte(line, ' ')], "{")

@@ -34,23 +34,26 @@ const (
 	password = "A-long-pass-42"
 	minFree  = "pharos.doctor.min-free-disk"
 
-	// forProduction are the notes that any server gets which was not set up for production.
+	// productionChecks lists the checks that report on any server that is not set up for
+	// production.
 	forProduction = "single_node,no_backups,backups_beside_data,no_receiver"
 )
 
-// noName has a label that is too long, so it fails to resolve without a query.
+// unresolvableHost has a label that is too long, so resolving it fails without a DNS query.
 var noName = strings.Repeat("x", 64) + ".invalid"
 
 type keys = map[string]string
 
-// with returns the settings of a server without a login, on a disk that may be full, and more.
+// baseSettings adds more to settings that disable the doctor checks for authentication, free disk
+// space and production readiness.
 func with(more keys) keys {
 	set := keys{minFree: "0", "pharos.doctor.skip": "auth_open,no_admin," + forProduction}
 	maps.Copy(set, more)
 	return set
 }
 
-// finds runs pharos doctor until it finds these checks, and returns its exit status.
+// awaitFindings runs "pharos doctor" until exactly the given checks have findings, and returns the
+// exit status.
 func finds(t *testing.T, address, checks, cure string, env ...string) (code int) {
 	t.Helper()
 	var r doctor.Report
@@ -58,7 +61,7 @@ func finds(t *testing.T, address, checks, cure string, env ...string) (code int)
 		var out string
 		code, out = server.Run(t, env, "doctor", "--server", address, "--timeout", "20s", "-o", "json")
 		r = doctor.Report{}
-		if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&r); err != nil { // net/http may log
+		if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&r); err != nil { // skip any net/http log lines
 			t.Fatalf("%v: %s", err, out)
 		}
 		if checksOf(r.Findings) != checks {
@@ -110,7 +113,8 @@ func TestTheWayToAServer(t *testing.T) {
 	finds(t, s.URL(""), "server_down", "pharos preflight")
 }
 
-// certify writes a certificate that is valid for a year, until some days from now, and its key.
+// writeCertificate writes a one-year certificate that expires in the given number of days, and its
+// key, to a single file. It returns the path.
 func certify(t *testing.T, days int) string {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(nil)
@@ -148,8 +152,9 @@ func TestCertificates(t *testing.T) {
 	finds(t, s.URL(""), "certificate_invalid certificate_files", "Renew")
 }
 
-// wrapped returns a program that runs the server behind a shell command. Tests that call it are
-// not parallel: a process that another one forks meanwhile would keep the file busy.
+// writeWrapper writes a script that starts the server through a shell command. Callers must not be
+// parallel tests: a concurrent fork would inherit the open file, and running the script would fail
+// with ETXTBSY.
 func wrapped(t *testing.T, command string) string {
 	t.Helper()
 	return write(t, filepath.Join(t.TempDir(), "pharos"), fmt.Sprintf("#!/bin/sh\n%s %q \"$@\"\n", command, server.Binary(t)))
@@ -169,20 +174,20 @@ func TestSmallDisk(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	s := server.Start(t, server.Options{Binary: wrapped(t, "ulimit -n 612 && exec"), Settings: with(nil)}) // leaves 100 connections
+	s := server.Start(t, server.Options{Binary: wrapped(t, "ulimit -n 612 && exec"), Settings: with(nil)}) // allows 100 connections
 	finds(t, s.URL(""), "open_files", "LimitNOFILE")
 	occupy := func(n int) {
 		for range n {
 			c, err := net.Dial("tcp", s.Addr())
 			st.Must(t, err)
 			t.Cleanup(func() { _ = c.Close() })
-			_, _ = c.Write([]byte("GET /nacos/actuator/health HTTP/1.1\r\nHost: x\r\n\r\n")) // the last ones are refused
+			_, _ = c.Write([]byte("GET /nacos/actuator/health HTTP/1.1\r\nHost: x\r\n\r\n")) // the last connections are rejected
 		}
 	}
 	occupy(75)
 	finds(t, s.URL(""), "open_files connections_high", "LimitNOFILE")
 	wait.Equal(t, "connections_refused with its cure", true, func() bool {
-		occupy(25) // each time: the server may have freed that of the last doctor since
+		occupy(25) // the previous doctor run may have freed a connection
 		_, out := server.Run(t, nil, "doctor", "--server", s.URL(""))
 		return strings.Contains(out, "ERROR connections_refused") && strings.Contains(out, "Raise pharos.limits.connections")
 	})
@@ -236,7 +241,7 @@ func testDatabase(t *testing.T, db database.Server) {
 func TestClusterThatNeverForms(t *testing.T) {
 	t.Parallel()
 	port, frozen := server.FreePort(t), server.FreePort(t)
-	listen(t, frozen) // the kernel accepts for a stopped process, too
+	listen(t, frozen) // simulates a stopped process, for which the kernel still accepts
 	listen(t, frozen-1000)
 	s := server.New(t, server.Options{Port: port, Settings: with(keys{
 		"nacos.member.list": local(port) + "," + local(frozen) + "," + noName, "pharos.cluster.secret": password,

@@ -47,7 +47,8 @@ func TestNotesForProduction(t *testing.T) {
 	}
 }
 
-// The commands of the page run in one shell, as a reader types them, but for the build and on free ports.
+// The page's commands run in one shell as a reader would type them, except that the build is
+// skipped and free ports are used.
 func TestChecklist(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "openssl")
@@ -70,7 +71,8 @@ func TestChecklist(t *testing.T) {
 	dir := t.TempDir()
 	st.Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
 	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "bin", "pharos")))
-	// The disk may be full, and a busy machine must not cause an election, as no command is repeated.
+	// Ignore low disk space. A busy machine must not cause an election, because no command is
+	// retried.
 	env := append(server.Environ(), "XDG_CONFIG_HOME="+dir, "WEBHOOK="+hook.URL, "PHAROS_BIND=127.0.0.1", "NACOS_CONSOLE_PORT=0",
 		"PHAROS_DOCTOR_MIN_FREE_DISK=0", "NACOS_CORE_PROTOCOL_RAFT_DATA_ELECTION_TIMEOUT_MS=2000")
 	startShell(t, dir, env, script.String())
@@ -84,7 +86,8 @@ func TestChecklist(t *testing.T) {
 	})
 }
 
-// startShell returns when a script has succeeded. What it left in the background ends with the test.
+// startShell runs a script and returns when it has succeeded. The script's background processes run
+// until the test ends.
 func startShell(t *testing.T, dir string, env []string, script string) {
 	t.Helper()
 	log, err := os.Create(filepath.Join(dir, "output"))
@@ -95,7 +98,7 @@ func startShell(t *testing.T, dir string, env []string, script string) {
 	server.InGroup(cmd)
 	st.Must(t, cmd.Start())
 	t.Cleanup(func() {
-		_, _ = cmd.Wait(), log.Close() // the end of the test has killed it
+		_, _ = cmd.Wait(), log.Close() // the test context has killed the script
 		if !t.Failed() {
 			return
 		}

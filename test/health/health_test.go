@@ -1,5 +1,5 @@
-// Package health_test has the real binary check real servers: what answers is
-// listed as healthy, what does not is not.
+// Package health_test runs the health checks of the pharos binary against real servers. A
+// responsive instance must be listed as healthy, and an unresponsive instance as unhealthy.
 package health_test
 
 import (
@@ -23,12 +23,12 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// patient is something to check that the test can make ill.
+// checkTarget is an instance whose health check the test can make fail.
 type patient struct {
 	name    string
-	checker string // the healthChecker of its cluster; "" leaves the default
+	checker string // healthChecker JSON of its cluster; "" selects the default
 	port    int
-	ill     func() // makes it fail from now on
+	ill     func() // makes all further checks fail
 }
 
 func listen(tb testing.TB) (net.Listener, int) {
@@ -49,7 +49,7 @@ func tcp(tb testing.TB) patient {
 	return patient{name: "tcp", port: port, ill: func() { _ = l.Close() }}
 }
 
-// accept treats each connection with fn until l is closed.
+// acceptLoop calls fn for each connection until l is closed.
 func accept(l net.Listener, fn func(net.Conn)) {
 	for {
 		c, err := l.Accept()
@@ -81,7 +81,7 @@ func overHTTP(tb testing.TB) patient {
 	return patient{
 		name: "http", port: port,
 		checker: `{"type":"HTTP","path":"/ready","headers":"X-Probe:pharos","expectedResponseCode":200}`,
-		ill:     func() { <-status; status <- http.StatusServiceUnavailable }, // soft: three of them
+		ill:     func() { <-status; status <- http.StatusServiceUnavailable }, // a soft failure, which must occur three times
 	}
 }
 
@@ -112,7 +112,8 @@ func overGRPC(tb testing.TB) patient {
 	}
 }
 
-// custom is checked by a program that looks for a file.
+// customTarget returns a target and its check command, which succeeds as long as a marker file
+// exists.
 func custom(tb testing.TB) (p patient, command string) {
 	tb.Helper()
 	dir := tb.TempDir()
@@ -127,7 +128,7 @@ func custom(tb testing.TB) (p patient, command string) {
 	return patient{name: "custom", port: 9, checker: `{"type":"CUSTOM"}`, ill: func() { _ = os.Remove(well) }}, script
 }
 
-// client calls the server.
+// apiClient sends HTTP requests to the server under test.
 type client struct {
 	tb  testing.TB
 	srv *server.Server
@@ -153,7 +154,7 @@ func (c *client) call(method, path string, form url.Values) []byte {
 
 func (p *patient) service() string { return "DEFAULT_GROUP@@health-" + p.name }
 
-// register makes the instance known, as unhealthy, and says how it is checked.
+// register registers p as an unhealthy persistent instance and configures its health checker.
 func (c *client) register(p *patient) {
 	c.tb.Helper()
 	c.call(http.MethodPost, "/v1/ns/instance", url.Values{
@@ -168,8 +169,8 @@ func (c *client) register(p *patient) {
 	}
 }
 
-// healthy is what an operator sees of the instance: lists would show a service
-// of which all are ill as healthy.
+// isHealthy returns the health of p from the catalog API. The client API is not suitable, because
+// it reports all instances as healthy when every instance of a service is unhealthy.
 func (c *client) healthy(p *patient) bool {
 	c.tb.Helper()
 	var got struct {
@@ -186,7 +187,7 @@ func (c *client) healthy(p *patient) bool {
 	return got.List[0].Healthy
 }
 
-// await waits until all of them are so.
+// awaitHealth waits until every target has the given health.
 func (c *client) await(patients []patient, healthy bool) {
 	c.tb.Helper()
 	for _, p := range patients {
@@ -200,7 +201,7 @@ func TestChecks(t *testing.T) {
 	patients := []patient{tcp(t), overHTTP(t), redis(t), overGRPC(t), mine}
 	srv := server.Start(t, server.Options{Settings: map[string]string{"pharos.naming.check.command": command}})
 	c := &client{t, srv}
-	// As often as it may be, so that the test is over soon.
+	// Use the shortest allowed check intervals to keep the test fast.
 	for _, entry := range []string{"tcpHealthParams", "httpHealthParams", "mysqlHealthParams"} {
 		c.call(http.MethodPut, "/v1/ns/operator/switches", url.Values{"entry": {entry}, "value": {`{"max":3000,"min":500,"factor":0.5}`}})
 	}
@@ -222,7 +223,7 @@ func TestChecks(t *testing.T) {
 		"serviceName": {none.service()}, "ip": {"127.0.0.1"}, "port": {"9"}, "healthy": {"true"},
 	})
 	srv.Kill()
-	srv.Restart() // what was found is durable
+	srv.Restart() // health status must survive a restart
 	c.await([]patient{none}, true)
 	for _, p := range patients {
 		if c.healthy(&p) {
@@ -234,7 +235,7 @@ func TestChecks(t *testing.T) {
 	}
 }
 
-// TestCustomNeedsTheOperator: a registration alone runs nothing.
+// A registration alone must not run a command. Only the operator's settings enable custom checks.
 func TestCustomNeedsTheOperator(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})

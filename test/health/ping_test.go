@@ -16,7 +16,7 @@ import (
 
 const pingAdvice = "add the group to the sysctl net.ipv4.ping_group_range"
 
-// says waits until a text has the words.
+// awaitSubstring waits until the result of text contains words.
 func says(t *testing.T, words string, text func() string) {
 	t.Helper()
 	wait.Eventually(t, func() error {

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// grpcOffset is the distance from the HTTP port at which SDKs expect gRPC.
+// grpcOffset is the offset from the HTTP port to the port where SDKs expect gRPC.
 const grpcOffset = 1000
 
 func loopback(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
@@ -42,7 +42,7 @@ func startBalancer(t *testing.T, nodes []*server.Server) string {
 	return loopback(port)
 }
 
-// relay connects a client to the first node that accepts, until either side closes.
+// relay proxies a client connection to the first reachable node until either side closes.
 func relay(ctx context.Context, client net.Conn, nodes []*server.Server, offset int) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -62,10 +62,11 @@ func relay(ctx context.Context, client net.Conn, nodes []*server.Server, offset 
 	}
 }
 
-// portBlock is how many ports in a row a driver gets.
+// portBlock is the number of consecutive ports reserved for each driver.
 const portBlock = 10
 
-// freeBlock returns the first of portBlock free ports, not below from.
+// findFreePortBlock returns the first port of a block of portBlock free ports, searching upward
+// from the port from.
 func freeBlock(t *testing.T, from int) int {
 	t.Helper()
 	for port := from; port < from+portBlock; port++ {
@@ -73,7 +74,7 @@ func freeBlock(t *testing.T, from int) int {
 		switch {
 		case err == nil:
 			_ = l.Close()
-		case port >= 20000: // where the servers' ports begin
+		case port >= 20000: // test servers use the ports from 20000
 			t.Fatal(err)
 		default:
 			from = port + 1

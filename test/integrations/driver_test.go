@@ -18,24 +18,26 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// grace is how long a driver may take to end by itself before it is killed, which is no failure.
+// stopGracePeriod is how long a driver has to exit before it is killed. Being killed does not fail
+// the test.
 const grace = 3 * time.Second
 
-// report is what a driver has printed: the rest of its lines, by their first word.
+// driverOutput holds a driver's protocol lines. It maps the first word of each line to the
+// remainders of those lines.
 type report map[string][]string
 
-// driver is the running program of one product.
+// driver is a running process that exercises one product.
 type driver struct {
 	*product
 
 	site    *site
-	work    string // its home directory
+	work    string // home directory of the process
 	env     []string
 	stdin   io.WriteCloser
 	kill    context.CancelFunc
 	ended   chan struct{}
-	changed int   // how often its peers and configs were changed
-	err     error // the first failure, after which it takes no further part
+	changed int   // number of changes made to its peers and configs
+	err     error // first failure; later steps are skipped
 
 	mu   sync.Mutex // guards the following field
 	said report
@@ -43,14 +45,15 @@ type driver struct {
 
 func (d *driver) log() string { return d.work + ".log" }
 
-// lines returns the rest of all lines that began with a word.
+// lines returns the remainders of all protocol lines that start with word.
 func (d *driver) lines(word string) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.said[word])
 }
 
-// last returns the newest of lines, or "".
+// last returns the remainder of the latest protocol line that starts with word, or "" if there is
+// none.
 func (d *driver) last(word string) string {
 	if all := d.lines(word); len(all) > 0 {
 		return all[len(all)-1]
@@ -58,7 +61,8 @@ func (d *driver) last(word string) string {
 	return ""
 }
 
-// launch starts the process. Its output goes to the log, and its lines with "@ " also to said.
+// launch starts the process. All output goes to the log, and lines that start with "@ " are also
+// recorded in d.output.
 func (d *driver) launch(ctx context.Context) error {
 	if err := errors.Join(os.RemoveAll(d.work), os.MkdirAll(d.work, 0o755)); err != nil {
 		return err
@@ -80,7 +84,7 @@ func (d *driver) launch(ctx context.Context) error {
 	d.ended = make(chan struct{})
 	go func() {
 		_ = cmd.Wait()
-		_ = cmd.Cancel() // the children that it left
+		_ = cmd.Cancel() // kill any remaining children
 		_, _ = fmt.Fprintf(log, "[%v]\n", cmd.ProcessState)
 		_, _ = log.Close(), w.Close()
 	}()
@@ -117,7 +121,7 @@ func (d *driver) stop() {
 	<-d.ended
 }
 
-// whileRunning runs a step with a context that ends when the process does.
+// whileRunning runs step with a context that is canceled when the process exits.
 func (d *driver) whileRunning(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -134,7 +138,8 @@ func (d *driver) whileRunning(ctx context.Context, step func(context.Context) er
 	return nil
 }
 
-// awaitReady provides the peers and configs that the driver asks for until it is ready.
+// awaitReady waits until the driver is ready. Meanwhile it creates the peers and configs that the
+// driver requests.
 func (d *driver) awaitReady(ctx context.Context) error {
 	provided := 0
 	started := func() error {
@@ -151,7 +156,7 @@ func (d *driver) awaitReady(ctx context.Context) error {
 		return nil
 	}
 	err := wait.Poll(ctx, started)
-	if err != nil { // The start of Spring is computing, not waiting, and gets twice the time.
+	if err != nil { // Spring's startup is CPU-bound, so it gets a second time limit
 		err = wait.Poll(ctx, started)
 	}
 	if err != nil {
@@ -167,19 +172,20 @@ func (d *driver) awaitReady(ctx context.Context) error {
 	return nil
 }
 
-// fields splits a line into a group, a name and the rest.
+// splitLine splits a protocol line into a group, a name and the remainder.
 func fields(line string) (group, name, rest string) {
 	group, rest, _ = strings.Cut(line, " ")
 	name, rest, _ = strings.Cut(rest, " ")
 	return group, name, rest
 }
 
-// wanted returns what the product has to see now. Each change adds a peer and removes one.
+// expectedState returns the peer ports and the config value that the product should see now. Each
+// change adds one peer and removes another.
 func (d *driver) wanted() (ports []int, config string) {
 	return d.site.ports[d.changed : d.changed+2], strconv.Itoa(d.changed + 1)
 }
 
-// provide writes what is wanted to the server.
+// applyState writes the expected peers and configs to the server.
 func (d *driver) provide(ctx context.Context) error {
 	var errs []error
 	ports, config := d.wanted()
@@ -200,7 +206,7 @@ func (d *driver) provide(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// follows changes the peers and the configs, and waits until the product has seen that.
+// checkFollowsChange changes the peers and configs, and waits until the product reports the change.
 func (d *driver) follows(ctx context.Context) error {
 	d.changed++
 	if err := d.provide(ctx); err != nil {
@@ -219,7 +225,8 @@ func (d *driver) follows(ctx context.Context) error {
 	})
 }
 
-// registered waits until every living node has a healthy instance of the product's services.
+// checkRegistered waits until every live node lists a healthy instance of each service that the
+// product registered.
 func (d *driver) registered(ctx context.Context) error {
 	return wait.Poll(ctx, func() error {
 		for _, line := range d.lines("registered") {
@@ -236,7 +243,7 @@ func (d *driver) registered(ctx context.Context) error {
 	})
 }
 
-// passes has the driver run its own checks.
+// runChecks makes the driver run its product-specific checks, and returns their failures.
 func (d *driver) passes(ctx context.Context) error {
 	earlier := len(d.lines("ok"))
 	if _, err := io.WriteString(d.stdin, "check\n"); err != nil {

@@ -1,4 +1,4 @@
-// Package integrations runs products that speak to Nacos, unmodified, against the built server.
+// Package integrations runs unmodified products that use Nacos against the pharos binary.
 package integrations
 
 import (
@@ -18,8 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// A Dubbo consumer keeps its provider while all servers are killed and started again, and loses
-// one that dies while they are down.
+// A Dubbo consumer must keep a live provider while all servers are killed and restarted, and must
+// drop a provider that dies during the outage.
 func TestDubboOverRestarts(t *testing.T) {
 	restarts, _ := strconv.Atoi(os.Getenv("PHAROS_RESTARTS"))
 	if restarts == 0 {
@@ -82,8 +82,9 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 	}
 }
 
-// awaitDubboClients waits until both providers have registered and the consumer has subscribed, and returns
-// their client ids. Former ids do not count, as a restarted server recalls what those had registered.
+// awaitDubboClients waits until both providers have registered and the consumer has subscribed, and
+// returns their client IDs. It ignores the IDs in former, because a restarted server restores those
+// clients' registrations from its checkpoint.
 func awaitDubboClients(t *testing.T, nodes []*server.Server, former []string) []string {
 	t.Helper()
 	var ids []string
@@ -99,11 +100,11 @@ func awaitDubboClients(t *testing.T, nodes []*server.Server, former []string) []
 	return ids
 }
 
-// clientsOf returns the ids of the clients that publish a service or subscribe to it.
+// clientsOf returns the IDs of the clients that publish or subscribe to a service.
 func clientsOf(t *testing.T, node *server.Server, name string) []string {
 	t.Helper()
 	get := func(path string, form ...string) []byte {
-		body, _ := new(site).call(t.Context(), node, http.MethodGet, "/v2/ns/client/"+path, form...) // a client may have left
+		body, _ := new(site).call(t.Context(), node, http.MethodGet, "/v2/ns/client/"+path, form...) // the client may have disconnected
 		return body
 	}
 	var all struct{ Data []string }

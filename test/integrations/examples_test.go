@@ -23,9 +23,10 @@ const (
 	goExample     = examplePrefix + "go"
 )
 
-// examples returns the programs of docs/connect.md. They are prepared like products, but speak no protocol.
+// examples returns the example programs of docs/connect.md. They are built like products, but do
+// not use the driver protocol.
 func examples() []*product {
-	// A first call in a JVM on a busy machine can take longer than the SDK's 3 s.
+	// On a busy machine, a JVM's first call can exceed the SDK's default timeout of 3 s.
 	const grpc = " -Dnacos.remote.client.grpc."
 	const java = `cd "$WORK"; exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m -Duser.home="$WORK" -Djava.io.tmpdir="$WORK"` +
 		grpc + "timeout=100000" + grpc + "server.check.timeout=100000" + grpc + "channel.capability.negotiation.timeout=100000"
@@ -53,7 +54,7 @@ func connectPage(t *testing.T) string {
 	return string(text)
 }
 
-// All code of the page stands below a link to its file, and is that file.
+// Each code block on the page must follow a link to its source file and be identical to that file.
 func TestExamplesAreThoseOfThePage(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)(?:\\(\\.\\./test/integrations/([^)]+)\\):\n\n)?```(\\w+)\n(.*?)```").FindAllStringSubmatch(connectPage(t), -1)
 	var shown []string
@@ -74,7 +75,8 @@ func TestExamplesAreThoseOfThePage(t *testing.T) {
 	}
 }
 
-// Each program gets three nodes, and only the account and the permissions that the page gives it.
+// Each example runs against three nodes, with only the account and permissions that the page
+// creates.
 func TestExamples(t *testing.T) {
 	for _, p := range slices.DeleteFunc(selected(t), func(p *product) bool { return !p.isExample() }) {
 		t.Run(p.ID, func(t *testing.T) {
@@ -90,12 +92,12 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// tryExample runs an example with the password of its account or, if withToken is set, with a token.
+// runExample runs an example with its account's password, or with a token if withToken is set.
 func tryExample(t *testing.T, p *product, withToken bool) {
 	t.Helper()
 	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password,
-		"nacos.core.protocol.raft.data.election_timeout_ms": "2000", // the page's commands are not repeated
+		"nacos.core.protocol.raft.data.election_timeout_ms": "2000", // the page's commands are not retried
 	}})
 	work, port := t.TempDir(), server.FreePort(t)
 	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(work, "pharos")))
@@ -142,7 +144,7 @@ func tryExample(t *testing.T, p *product, withToken bool) {
 		}
 		return err
 	}
-	if wait.Poll(t.Context(), registered) != nil { // The start of a JVM is computing, not waiting, and gets twice the time.
+	if wait.Poll(t.Context(), registered) != nil { // JVM startup is CPU-bound, so it gets a second time limit
 		wait.Eventually(t, registered)
 	}
 	if p.ID == dubboExample {
@@ -155,7 +157,7 @@ func tryExample(t *testing.T, p *product, withToken bool) {
 	shows("config: greeting=welcome")
 }
 
-// commandsBelow returns the first block of commands below a heading of the page.
+// commandsUnder returns the first shell block under a heading of docs/connect.md.
 func commandsBelow(t *testing.T, heading string) string {
 	t.Helper()
 	m := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(connectPage(t))
@@ -165,20 +167,21 @@ func commandsBelow(t *testing.T, heading string) string {
 	return m[1]
 }
 
-// startExample runs a program until the test ends, and returns a function that waits until it shows a text.
+// startExample runs an example until the test ends. The returned function waits until the example
+// outputs the given text.
 func startExample(t *testing.T, p *product, env []string, port int) (shows func(text string)) {
 	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "output"))
 	st.Must(t, err)
 	output := func() []byte {
-		b, _ := os.ReadFile(log.Name()) // it is open
+		b, _ := os.ReadFile(log.Name()) // the file was created above
 		return b
 	}
 	cmd := p.command(t.Context(), p.Run, env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	st.Must(t, cmd.Start())
 	t.Cleanup(func() {
-		_, _ = cmd.Wait(), log.Close() // the end of the test has killed it
+		_, _ = cmd.Wait(), log.Close() // the test context has killed the process
 		if t.Failed() {
 			t.Logf("the end of its output:\n%s", tail(output()))
 		}
@@ -194,7 +197,7 @@ func startExample(t *testing.T, p *product, env []string, port int) (shows func(
 	}
 }
 
-// homePage returns what a web application answers, or "" while it starts.
+// homePage returns the home page of a web application, or "" while the application is starting.
 func homePage(t *testing.T, port int) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, fmt.Sprint("http://127.0.0.1:", port), http.NoBody)
@@ -204,6 +207,6 @@ func homePage(t *testing.T, port int) string {
 		return ""
 	}
 	defer func() { _ = resp.Body.Close() }()
-	body, _ := io.ReadAll(resp.Body) // it is asked again
+	body, _ := io.ReadAll(resp.Body) // the caller retries
 	return string(body)
 }

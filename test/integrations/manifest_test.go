@@ -25,15 +25,15 @@ type product struct {
 	CI, Admin, Single, Replay       bool
 	Nodes                           int
 
-	dir string // of the manifest, relative to this package
+	dir string // directory of the manifest, relative to this package
 }
 
 func (p *product) does(ability string) bool { return slices.Contains(p.Does, ability) }
 
-// out is the directory for what the product's preparation builds.
+// outputDir returns the directory for the product's build output.
 func (p *product) out() string { return filepath.Join(server.Root(), ".bin", "integrations", p.dir) }
 
-// command returns a script of the manifest, ready to run.
+// command returns a command that runs script with bash in the manifest's directory.
 func (p *product) command(ctx context.Context, script string, env ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", script)
 	cmd.Dir = p.dir
@@ -43,7 +43,7 @@ func (p *product) command(ctx context.Context, script string, env ...string) *ex
 	return cmd
 }
 
-// products reads all manifests.
+// loadProducts returns the products of all manifests.
 func products(t *testing.T) []*product {
 	t.Helper()
 	var all []*product
@@ -70,7 +70,8 @@ func products(t *testing.T) []*product {
 	return all
 }
 
-// selected returns the products and examples that PHAROS_PRODUCTS names, and leaves the test out if it is unset.
+// selectedProducts returns the products and examples that PHAROS_PRODUCTS names. It skips the test
+// if the variable is unset.
 func selected(t *testing.T) []*product {
 	t.Helper()
 	which := os.Getenv("PHAROS_PRODUCTS")
@@ -116,7 +117,7 @@ func TestManifests(t *testing.T) {
 	}
 }
 
-// TestPrepare downloads and builds, so that TestProducts needs no network.
+// TestPrepare downloads and builds the products, so that TestProducts needs no network.
 func TestPrepare(t *testing.T) {
 	done := map[[2]string]bool{}
 	for _, p := range selected(t) {

@@ -12,7 +12,8 @@ import (
 
 const pagePath = "../../docs/reference/compatibility.md"
 
-// intro has ' for the backquote, which a raw string cannot hold.
+// intro is the introduction of the compatibility page. It uses ' for the backquote, which a raw
+// string cannot contain.
 const intro = `# Compatibility
 
 This page lists the SDKs, frameworks, gateways and tools that are tested against Pharos. 'make integrations' generates it from the test results; do not edit it.
@@ -33,7 +34,7 @@ Rows marked *replay* are weaker evidence, because the product itself did not run
 Products are not restarted after the failure. Unless noted, they log in as a user with read and write permission on the default namespace.
 `
 
-// page renders the results of one node and of three.
+// renderPage renders the compatibility page from the one-node and three-node results.
 func page(all []*product, one, three map[string]result) string {
 	all = slices.SortedStableFunc(slices.Values(all), func(a, b *product) int {
 		return cmp.Compare(strings.ToLower(a.Product), strings.ToLower(b.Product))
@@ -70,7 +71,8 @@ func row(p *product, one, three result) string {
 	return "| " + strings.Join(cells, " | ") + " |\n"
 }
 
-// The committed page is that of a green run of the present manifests. Only the versions need a run.
+// The committed page must match a successful run of the current manifests. Only the version column
+// requires an actual run.
 func TestPage(t *testing.T) {
 	text, err := os.ReadFile(pagePath)
 	if err != nil {

@@ -19,20 +19,21 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// parsers is the program that reads texts with the Java parsers. Like an example, it has no manifest.
+// parserProduct returns the program that parses samples with the Java parsers. Like the examples,
+// it has no manifest.
 func parsers() *product {
 	return &product{ID: "parsers", dir: "java/rules", Prepare: "./build parsers", Run: "exec ./run parsers Parsers"}
 }
 
-// reading is what Pharos makes of a sample.
+// pharosResult is the result of parsing a sample with Pharos.
 type reading struct {
 	sample
 	problems []string
-	differs  func(java any) string // describes the first difference from the values that Pharos reads, or returns ""
-	written  bool                  // Pharos wrote the text, so it must have no problems
+	differs  func(java any) string // describes the first difference from Pharos's values, or returns ""
+	written  bool                  // Pharos generated the sample, so it must be valid
 }
 
-// javaResult is what the Java parsers make of a sample.
+// javaResult is the result of parsing a sample with the Java parsers.
 type javaResult struct {
 	Error  string
 	Values []any // one for each parser
@@ -75,7 +76,8 @@ func TestParsers(t *testing.T) {
 	}
 }
 
-// disagreements returns lines in the form that the exceptions match.
+// disagreements describes how the Pharos and Java results differ, in the format that the exception
+// patterns match.
 func (r reading) disagreements(java javaResult) (all []string) {
 	failure := ""
 	if java.Error != "" {
@@ -113,7 +115,8 @@ func runParsers(t *testing.T, readings []reading) (results []javaResult) {
 	return results
 }
 
-// readRules reads each rule. If the rule API can rewrite a rule that has problems, it also reads the result.
+// parseRules parses each rule sample. If the rule API can rewrite a sample, parseRules also parses
+// the rewritten rule.
 func readRules(t *testing.T, samples []sample) (all []reading) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -223,7 +226,7 @@ func scalarText(v any) string {
 	return fmt.Sprint(v)
 }
 
-// readConfigs checks each config, and expects Java to find the same keys.
+// parseConfigs validates each config sample. Java is expected to find the same keys as Pharos.
 func readConfigs(samples []sample) (all []reading) {
 	for _, s := range samples {
 		if s.isRule() {

@@ -11,9 +11,9 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// sample is a text that both Pharos and the Java parsers read.
+// sample is a document that both Pharos and the Java parsers parse.
 type sample struct {
-	Kind string `json:"kind"` // a kind of rule, or the format of a config
+	Kind string `json:"kind"` // a rule kind or a config format
 	Text string `json:"text"`
 
 	dataID string
@@ -23,7 +23,7 @@ func (s sample) isRule() bool { return strings.Contains(s.Kind, "-") }
 
 func (s sample) with(text string) sample { s.Text = text; return s }
 
-// syntax describes how to vary the texts of one format.
+// syntax describes how to generate variants of the samples in one format.
 type syntax struct {
 	entry     *regexp.Regexp // its groups are the indentation, key, separator and value
 	values    []string
@@ -56,7 +56,7 @@ func (s sample) syntax() syntax {
 	}
 }
 
-// variants returns the texts that differ from s by one change.
+// variants returns the samples that differ from s by one edit.
 func (s sample) variants() []sample {
 	syntax, all := s.syntax(), []sample{s.with("\ufeff" + s.Text)}
 	for _, edit := range syntax.edits {
@@ -78,7 +78,8 @@ func (s sample) variants() []sample {
 	return all
 }
 
-// generate returns the valid texts, all their variants, and a seeded choice of variants of variants.
+// generateSamples returns the valid samples, and a list of all samples: the valid samples, their
+// variants, and a seeded random selection of variants of variants.
 func generate(t *testing.T, seed uint64) (valid, all []sample) {
 	t.Helper()
 	const pairsPerText = 25

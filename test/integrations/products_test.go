@@ -17,10 +17,10 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// changes is how often the scenario changes what a product follows.
+// changeCount is the number of times that the scenario changes a product's peers and configs.
 const changes = 4
 
-// result is how a product did on one topology.
+// result is the outcome for one product on one topology.
 type result struct {
 	version string
 	passed  bool
@@ -40,7 +40,7 @@ func TestProducts(t *testing.T) {
 	if !ok {
 		t.Fatal("PHAROS_NODES is neither 1 nor 3")
 	}
-	// The short form takes both topologies at once: the scenario waits most of its time.
+	// The short form runs both topologies in parallel, because the scenario mostly waits.
 	short := os.Getenv("PHAROS_PRODUCTS") == "ci" && need.Size(true, false)
 	var results []map[string]result
 	for _, nodes := range topologies {
@@ -62,7 +62,7 @@ func TestProducts(t *testing.T) {
 	}
 }
 
-// judge reports each product as a subtest.
+// reportResults reports each product as a subtest and returns the results by product ID.
 func judge(t *testing.T, drivers []*driver) map[string]result {
 	t.Helper()
 	results := map[string]result{}
@@ -71,7 +71,7 @@ func judge(t *testing.T, drivers []*driver) map[string]result {
 		t.Run(d.ID, func(t *testing.T) {
 			t.Log(d.last("version"))
 			if d.err != nil {
-				out, _ := os.ReadFile(d.log()) // none if it did not start
+				out, _ := os.ReadFile(d.log()) // the log is missing if the driver did not start
 				t.Errorf("%v\nthe end of %s:\n%s", d.err, d.log(), tail(out))
 			}
 		})
@@ -79,7 +79,8 @@ func judge(t *testing.T, drivers []*driver) map[string]result {
 	return results
 }
 
-// scenario takes all products through a fault of the same servers, and returns their ended drivers.
+// runScenario runs all products against the same servers before and after a node failure. It
+// returns their stopped drivers.
 func scenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*driver {
 	t.Helper()
 	s := startSite(t, nodes)
@@ -91,7 +92,8 @@ func scenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*dri
 		d.err = d.launch(t.Context())
 		d.take(t, "at the start", d.awaitReady)
 		<-starting
-		// A product may see the first change by its first read. The second it has to follow.
+		// A product might see the first change through its initial read, so only the second change
+		// proves that it receives updates.
 		d.take(t, "before the fault", d.registered, d.follows, d.follows, d.passes)
 	})
 	if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.err == nil }) {
@@ -107,9 +109,10 @@ func scenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*dri
 	awaitCount(t, s, witness.service, 1)
 	each(drivers, func(d *driver) { d.take(t, "right after the fault", d.follows) })
 
-	// A restarted server recalls its instances, and replicas outlive their node. Without their client
-	// both stay healthy for about 15 s. The witness, silent since the fault, is removed after 30 s:
-	// what is healthy then, the product itself has confirmed.
+	// A restarted server restores its instances from a checkpoint, and replicas outlive their owner
+	// node. In both cases, an instance without a client stays healthy for about 15 s. The witness
+	// instance sends no heartbeats and is removed after 30 s, so any instance that is still healthy
+	// by then has been confirmed by its product.
 	awaitCount(t, s, witness.service, 0)
 	each(drivers, func(d *driver) { d.take(t, "after the fault", d.follows, d.passes, d.registered) })
 	return drivers
@@ -134,7 +137,7 @@ func newDrivers(t *testing.T, s *site, all []*product, random *rand.Rand) []*dri
 	return drivers
 }
 
-// take runs steps until one fails.
+// runSteps runs steps in order. It records the first failure in d.err and kills the driver.
 func (d *driver) take(t *testing.T, when string, steps ...func(context.Context) error) {
 	t.Helper()
 	for _, step := range steps {
@@ -149,7 +152,7 @@ func (d *driver) take(t *testing.T, when string, steps ...func(context.Context) 
 	}
 }
 
-// each runs fn for all drivers at once.
+// forEachDriver calls fn concurrently for all drivers and waits for the calls to return.
 func each(drivers []*driver, fn func(*driver)) {
 	var wg sync.WaitGroup
 	for _, d := range drivers {
@@ -158,7 +161,7 @@ func each(drivers []*driver, fn func(*driver)) {
 	wg.Wait()
 }
 
-// awaitCount waits until a service has that many instances on every living node.
+// awaitCount waits until every live node lists want instances of a service.
 func awaitCount(t *testing.T, s *site, of service, want int) {
 	t.Helper()
 	for _, node := range s.alive() {

@@ -26,7 +26,7 @@ const (
 	password      = "Integrations-2026"
 )
 
-// service names a service of the default namespace.
+// service identifies a service in the default namespace.
 type service struct{ group, name string }
 
 // peer is an instance on 127.0.0.1 that the harness registers.
@@ -40,19 +40,20 @@ func (p peer) form(more ...string) []string {
 	return append([]string{"groupName", p.group, "serviceName", p.group + "@@" + p.name, "ip", "127.0.0.1", "port", strconv.Itoa(p.port)}, more...)
 }
 
-// site is the servers under test, and the harness's own client of them.
+// deployment is the set of servers under test, together with the harness's HTTP client state.
 type site struct {
 	nodes []*server.Server
-	front string // one address for all nodes
-	ports []int  // for peers, ascending
-	token string // of the administrator
+	front string // a single address that reaches all nodes
+	ports []int  // peer ports, in ascending order
+	token string // the administrator's access token
 
 	mu      sync.Mutex // guards the following fields
 	living  []*server.Server
 	beating map[peer]bool
 }
 
-// startSite starts n nodes with authorization, an administrator and a user for applications.
+// startDeployment starts n nodes with authentication, and creates an administrator and an
+// application user.
 func startSite(t *testing.T, n int) *site {
 	t.Helper()
 	s, settings := &site{beating: map[peer]bool{}}, map[string]string{
@@ -109,7 +110,7 @@ func (s *site) makeUsers(t *testing.T) {
 	}
 }
 
-// addresses returns what a product is told of the servers.
+// addresses returns the value of NACOS_ADDR for a product.
 func (s *site) addresses(p *product, random *rand.Rand) string {
 	if p.Single {
 		return s.front
@@ -127,7 +128,7 @@ func (s *site) alive() []*server.Server {
 	return s.living
 }
 
-// fault kills a random node. A standalone server is started again.
+// killRandomNode kills a random node. It restarts the node only if it is a standalone server.
 func (s *site) fault(t *testing.T, random *rand.Rand) {
 	t.Helper()
 	i := random.IntN(len(s.nodes))
@@ -142,7 +143,7 @@ func (s *site) fault(t *testing.T, random *rand.Rand) {
 	s.living = slices.Concat(s.nodes[:i], s.nodes[i+1:])
 }
 
-// call sends one request. form is pairs of name and value.
+// call sends a request and returns the response body. form holds alternating names and values.
 func (s *site) call(ctx context.Context, node *server.Server, method, path string, form ...string) ([]byte, error) {
 	query := url.Values{}
 	for pair := range slices.Chunk(form, 2) {
@@ -169,7 +170,7 @@ func (s *site) call(ctx context.Context, node *server.Server, method, path strin
 	return body, err
 }
 
-// write repeats a request until it succeeds, as there may be an election.
+// write retries a request until it succeeds, because a leader election may be in progress.
 func (s *site) write(ctx context.Context, method, path string, form ...string) error {
 	return wait.Poll(ctx, func() error {
 		_, err := s.call(ctx, s.alive()[0], method, path, form...)
@@ -193,7 +194,7 @@ func (s *site) keepAlive(p peer, on bool) {
 	s.beating[p] = on
 }
 
-// beat sends the heartbeats of the peers until ctx ends.
+// sendHeartbeats sends heartbeats for the peers until ctx is canceled.
 func (s *site) beat(ctx context.Context) {
 	for {
 		select {
@@ -206,14 +207,15 @@ func (s *site) beat(ctx context.Context) {
 		s.mu.Unlock()
 		for p, on := range peers {
 			if on {
-				_, _ = s.call(ctx, s.alive()[0], http.MethodPut, "/v1/ns/instance/beat", p.form()...) // the next one makes up for it
+				_, _ = s.call(ctx, s.alive()[0], http.MethodPut, "/v1/ns/instance/beat", p.form()...) // the next heartbeat is the retry
 			}
 		}
 	}
 }
 
-// count returns how many instances a service has, and how many are healthy. It asks the catalog, as
-// the protection threshold can make unhealthy instances look healthy in the list for clients.
+// countInstances returns the total and healthy instance counts of a service. It uses the catalog
+// API, because the protection threshold can make unhealthy instances look healthy in the client
+// API.
 func (s *site) count(ctx context.Context, node *server.Server, of service) (all, healthy int, err error) {
 	body, err := s.call(ctx, node, http.MethodGet, "/v1/ns/catalog/services", "withInstances", "false", "pageNo", "1", "pageSize", "500")
 	if err != nil {

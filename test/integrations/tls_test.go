@@ -21,8 +21,8 @@ import (
 type tlsTrial struct {
 	dir     string   // the directory of the trial
 	env     []string // for the pharos command, which is logged in as the administrator
-	address string   // what the manual's commands export as NACOS_ADDR
-	options string   // and as JAVA_TOOL_OPTIONS
+	address string   // NACOS_ADDR, as exported by the manual's commands
+	options string   // JAVA_TOOL_OPTIONS, as exported by the manual's commands
 	nodes   []int
 }
 

@@ -14,7 +14,8 @@ import (
 
 const module = "github.com/pharos-registry/pharos/"
 
-// imports calls fn with each of our packages that a file of the product below a folder imports.
+// forEachImport calls fn for each import of a Pharos package in the non-test files under folder. It
+// also calls fn once per file with an empty import path.
 func imports(t *testing.T, folder string, fn func(file, imported string)) {
 	t.Helper()
 	for name, text := range sources(t) {
@@ -34,7 +35,7 @@ func imports(t *testing.T, folder string, fn func(file, imported string)) {
 	}
 }
 
-// second returns x of a path such as service/x/y.go, "" for service/y.go or service.
+// subpackageOf returns x for a path such as service/x/y.go, and "" for service/y.go or service.
 func second(name string) string {
 	if parts := strings.Split(name, "/"); len(parts) > 1 && path.Ext(parts[1]) != ".go" {
 		return parts[1]
@@ -77,7 +78,7 @@ func TestHandlersKnowNoSibling(t *testing.T) {
 	})
 }
 
-// TestCommentsCiteOnlyWhatIsHere refuses the names of documents that a reader cannot open.
+// Comments may cite only documents that are in this repository.
 func TestCommentsCiteOnlyWhatIsHere(t *testing.T) {
 	cited := regexp.MustCompile(`//.*?\b([\w-]+\.md)\b`)
 	for name, text := range sources(t) {

@@ -1,5 +1,5 @@
-// Package layout_test limits the size of files, packages and types. It holds the imports of
-// services and handlers to their rules; those between top-level folders are in .golangci.yml.
+// Package layout_test limits the size of files, packages and types, and enforces the import rules
+// for services and handlers. The import rules between top-level directories are in .golangci.yml.
 package layout_test
 
 import (
@@ -21,7 +21,7 @@ const (
 	maxDeps         = 10   // fields per Deps struct, in the same packages
 )
 
-// sources returns the Go files that the go command sees, by their paths from the root.
+// sources returns the contents of the repository's Go files, keyed by path relative to the root.
 func sources(t *testing.T) map[string][]byte {
 	t.Helper()
 	root, all := os.DirFS("../.."), map[string][]byte{}

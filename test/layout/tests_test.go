@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestTestsTellTheTruth refuses the ways in which a test passes without having done its job.
+// Tests must not skip silently or depend on machine load, because they could then pass without
+// checking anything.
 func TestTestsTellTheTruth(t *testing.T) {
 	skips := regexp.MustCompile(`\b(t|tb|b|f)\.Skip(f|Now)?\(|\btesting\.Short\(`)
 	load := regexp.MustCompile(`/proc/load[a]vg`)

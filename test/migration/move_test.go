@@ -19,7 +19,8 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
-// thereAndBack takes the steps of the manual.
+// migrateAndRollBack follows the manual's migration steps. hidden matches the endpoints that the
+// simulated Nacos server lacks.
 func thereAndBack(t *testing.T, hidden string) {
 	t.Helper()
 	old, fresh, d := start(t, nil), start(t, nil), newDesk(t)
@@ -81,7 +82,8 @@ func thereAndBack(t *testing.T, hidden string) {
 	contains(t, old.do("GET /v1/ns/instance/list?serviceName=db"), `"weight":4.0`)
 }
 
-// The mover dies with writes that the target has made and not answered.
+// The migration process is killed while the target has applied writes but has not yet responded to
+// them.
 func TestKilledMover(t *testing.T) {
 	t.Parallel()
 	const configs, answered, inFlight = 30, 5, 8
@@ -107,7 +109,8 @@ func TestKilledMover(t *testing.T) {
 	wait.Equal(t, "unanswered writes", inFlight, unanswered.Load)
 	mover.End(os.Kill)
 
-	// What has arrived is edited at the source: that is no conflict, answered or not.
+	// Editing an already migrated config at the source must not cause a conflict, whether or not
+	// its write was acknowledged.
 	versions := map[int]int{}
 	for i := range configs {
 		versions[i] = 3
@@ -150,7 +153,7 @@ func TestRefusals(t *testing.T) {
 	}
 	old.guarded()
 	d.run("migrate --from "+old.URL(""), 5, "administrator")
-	d = newDesk(t, "PHAROS_FROM_PASSWORD="+password) // the manual's file names no user
+	d = newDesk(t, "PHAROS_FROM_PASSWORD="+password) // the manual's file sets no user
 	d.write("link.yaml", manual(t, "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr())[0])
 	d.run("replicate link.yaml --check", 7, "namespace shop: not found on either server")
 	fresh.do("POST /v1/console/namespaces?customNamespaceId=id-7&namespaceName=shop")

@@ -40,7 +40,7 @@ func TestBrokenLink(t *testing.T) {
 	must(t, err)
 	status := func() (s link.Status) {
 		b, _ := monitor.Download(t.Context(), "/status", nil)
-		_ = json.Unmarshal(b, &s) // it is not up before it listens
+		_ = json.Unmarshal(b, &s) // Up stays false until the monitor is listening
 		return s
 	}
 	settled := func() (s link.Status) {

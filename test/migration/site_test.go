@@ -1,4 +1,4 @@
-// Package migration tests pharos migrate and pharos replicate between real processes.
+// Package migration tests "pharos migrate" and "pharos replicate" between real server processes.
 package migration
 
 import (
@@ -27,7 +27,7 @@ import (
 
 const (
 	password = "the target's password"
-	patient  = "NACOS_NAMING_CLIENT_EXPIRED_TIME=900000" // see instance
+	patient  = "NACOS_NAMING_CLIENT_EXPIRED_TIME=900000" // test providers send no heartbeats
 )
 
 func must(t *testing.T, err error) {
@@ -46,7 +46,7 @@ func contains(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// site is a server and its client.
+// site is a test server and a client for it.
 type site struct {
 	*server.Server
 
@@ -66,7 +66,7 @@ func start(t *testing.T, settings map[string]string) site {
 	return siteOf(t, server.Start(t, server.Options{Settings: settings, Env: []string{patient}}), "")
 }
 
-// guarded returns the site once it has an administrator.
+// withAdmin creates the administrator and returns a site whose client logs in as that user.
 func (s site) guarded() site {
 	s.do("POST /v3/auth/user/admin?password=" + password)
 	return siteOf(s.t, s.Server, "nacos")
@@ -80,7 +80,8 @@ func (s site) try(request string) (string, error) {
 	return string(b), err
 }
 
-// do makes a request, again while a cluster elects a leader.
+// do sends a request that must succeed and returns the response body. It retries during a leader
+// election.
 func (s site) do(request string) (answer string) {
 	s.t.Helper()
 	var err error
@@ -94,11 +95,12 @@ func (s site) do(request string) (answer string) {
 
 const (
 	config = " /v1/cs/configs?group=DEFAULT_GROUP&dataId="
-	// The providers of these tests send no heartbeats.
+	// The instance has long timeouts, because test providers send no heartbeats.
 	instance = ` /v1/ns/instance?metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}&port=80&serviceName=`
 )
 
-// has waits for the content of a config, "" for none.
+// awaitConfig waits until a config has the content want. An empty want means that the config must
+// not exist.
 func (s site) has(name, want string) {
 	s.t.Helper()
 	wait.Equal(s.t, name, want, func() string {
@@ -110,7 +112,8 @@ func (s site) has(name, want string) {
 	})
 }
 
-// hosts returns what a consumer gets, with a * behind mirrors.
+// hosts returns the healthy IP addresses of a service. Instances mirrored from another server have
+// a trailing *.
 func (s site) hosts(service string) (string, error) {
 	text, err := s.try("GET /v1/ns/instance/list?healthyOnly=true&serviceName=" + service)
 	var list struct{ Hosts []client.Instance }
@@ -134,7 +137,8 @@ func (s site) lists(service, want string) {
 	})
 }
 
-// consume fails the test if a service is ever empty from now on.
+// checkNeverEmpty polls a service in the background, and fails the test if the instance list is
+// ever empty.
 func (s site) consume(service string) {
 	var wg sync.WaitGroup
 	s.t.Cleanup(wg.Wait)
@@ -148,21 +152,23 @@ func (s site) consume(service string) {
 	})
 }
 
-// behind returns the host and port of a proxy, whose filter may pass a request on.
+// startProxy starts a proxy for s and returns its host:port. filter handles each request and calls
+// next to forward it.
 func (s site) behind(filter func(w http.ResponseWriter, r *http.Request, next http.Handler)) string {
 	next := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()})
 	next.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // else an early answer may close it under the proxy
+		body, _ := io.ReadAll(r.Body) // an early response could close the body while the proxy reads it
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		r.Header["X-Forwarded-For"] = nil // the proxy adds none then, so that callers stay local
+		r.Header["X-Forwarded-For"] = nil // nil stops the proxy from adding it, so callers count as local
 		filter(w, r, next)
 	}))
 	s.t.Cleanup(proxy.Close)
 	return proxy.Listener.Addr().String()
 }
 
-// asNacos hides the routes that a Nacos lacks. The others answer as recorded: see test/conformance.
+// asNacos starts a proxy that imitates Nacos by hiding the endpoints that match hidden.
+// test/conformance verifies that the remaining endpoints respond as Nacos does.
 func (s site) asNacos(hidden string) string {
 	lacks := regexp.MustCompile(hidden)
 	return s.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -173,7 +179,7 @@ func (s site) asNacos(hidden string) string {
 	})
 }
 
-// desk is where the commands run.
+// workspace is the home directory and environment in which pharos commands run.
 type desk struct {
 	t   *testing.T
 	dir string
@@ -186,7 +192,7 @@ func newDesk(t *testing.T, env ...string) desk {
 	return desk{t, dir, append(env, "HOME="+dir)}
 }
 
-// run runs a command that must end with a status and print some texts.
+// run runs a pharos command and checks its exit status and that its output contains each of texts.
 func (d desk) run(line string, status int, texts ...string) {
 	d.t.Helper()
 	cmd := exec.CommandContext(d.t.Context(), server.Binary(d.t), strings.Fields(line)...)
@@ -208,7 +214,8 @@ func (d desk) write(name, text string) {
 	must(d.t, os.WriteFile(name, []byte(text), 0o600))
 }
 
-// manual returns the blocks of the manual in a language, with other addresses.
+// manualBlocks returns the code blocks of docs/migration.md in a language. replace holds pairs of
+// old and new strings.
 func manual(t *testing.T, language string, replace ...string) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/migration.md"))

@@ -17,7 +17,8 @@ func longHistory() map[string]string {
 	return map[string]string{"nacos.config.retention.days": "36500"}
 }
 
-// Databases that real Nacos servers wrote are moved to an empty MySQL, and compared in SQL.
+// Databases written by real Nacos servers are migrated to an empty MySQL database and compared with
+// SQL queries.
 func TestDatabases(t *testing.T) {
 	t.Parallel()
 	db := mariadb.Start(t, mariadb.Plain()...)
@@ -62,7 +63,7 @@ func column(t *testing.T, db *mariadb.Server, name, query string) (all []string)
 	return all
 }
 
-// testdata/derby is of a Nacos 2.5.1, exported as the manual says.
+// testdata/derby was exported from Nacos 2.5.1 as the manual describes.
 func TestExports(t *testing.T) {
 	t.Parallel()
 	const content = "a: \"中\",\r\nb: 2\n"
@@ -81,7 +82,7 @@ func TestExports(t *testing.T) {
 	d.write("zips/copy/export.zip", fresh.do("GET /v1/cs/configs?exportV2=true&tenant=shop&ids="))
 	d.run("migrate --from zips", 0, "not transferred: config history, config rollouts", "equal: namespace 1, config 1")
 	fresh.has("app.yaml&tenant=copy", content)
-	fresh.has("app.yaml&tenant=shop", content) // this export lacks it
+	fresh.has("app.yaml&tenant=shop", content) // kept, although this export does not contain it
 
 	d.write("derby/config_info.csv", `1,"cut off`)
 	d.run("migrate --from derby", 1, "config_info.csv")

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// asNacos20 shows a site as a Nacos 2.0, whose list of namespaces has no descriptions.
+// asNacos20 starts a proxy that imitates Nacos 2.0, whose namespace list has no descriptions.
 func (s site) asNacos20() string {
 	description := regexp.MustCompile(`"namespaceDesc":"[^"]*"`)
 	return s.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
@@ -52,7 +52,7 @@ func TestHealthThatWasSetByHand(t *testing.T) {
 		old.do("PUT /v1/ns/health/instance?serviceName=db&port=80&ip=" + ip + "&healthy=" + healthy)
 	}
 	old.do("POST" + instance + "db&ip=127.0.0.2&ephemeral=false")
-	d.run(line, 0) // while both check it
+	d.run(line, 0) // both servers still run health checks at this point
 	old.do(`PUT /v1/ns/cluster?serviceName=db&clusterName=DEFAULT&checkPort=80&useInstancePort4Check=true&healthChecker={"type":"NONE"}`)
 	old.do("POST" + instance + "db&ip=127.0.0.3&ephemeral=false")
 	set("127.0.0.2", "true")
@@ -66,7 +66,8 @@ func TestHealthThatWasSetByHand(t *testing.T) {
 	fresh.lists("db", "127.0.0.3")
 }
 
-// asNacos3 shows a site as a Nacos 3, whose publish erases the fields that it is not given.
+// asNacos3 starts a proxy that imitates Nacos 3, where a publish clears the fields that the request
+// omits.
 func (s site) asNacos3() string {
 	return s.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if strings.Contains(r.URL.Path, "/transfer/") {

@@ -25,7 +25,8 @@ func clientOf(t *testing.T, s *server.Server) *client.Client {
 	return c
 }
 
-// interrupt calls kill once the first config of an apply is there, and expects all on survivor.
+// killDuringApply starts "pharos config apply" and calls kill as soon as the first config exists.
+// All configs must then appear on survivor.
 func (d *desk) interrupt(group string, survivor *server.Server, kill func(*server.Program)) {
 	const files = 500
 	for i := range files {
@@ -42,7 +43,8 @@ func (d *desk) interrupt(group string, survivor *server.Server, kill func(*serve
 	wait.Equal(d.t, "configs", files, count)
 }
 
-// TestJournal of service/config stops at each write; here real processes die.
+// This test kills real processes. The journal tests in service/config simulate a crash at every
+// write.
 func TestApplySurvivesKill(t *testing.T) {
 	t.Parallel()
 	for victim, kill := range map[string]func(*server.Server, *server.Program){

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// lasting is the metadata of an instance that needs no beats for an hour.
+// longTTLMetadata is the metadata of an instance that needs no heartbeats for an hour.
 const lasting = "preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
 
 func must(t *testing.T, err error) {
@@ -21,7 +21,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestClient calls a server through cmd/client.
+// TestClient tests cmd/client against a real server.
 func TestClient(t *testing.T) {
 	t.Parallel()
 	const password = "first password"
@@ -61,7 +61,7 @@ func TestClient(t *testing.T) {
 	})
 
 	t.Run("lists", func(t *testing.T) {
-		for port := range 501 { // more than a page
+		for port := range 501 { // more than one page
 			send(t, http.MethodPost, "/v1/ns/instance?metadata="+lasting+"&serviceName=a.b&ip=127.0.0.1&port="+strconv.Itoa(port+1))
 		}
 		send(t, http.MethodPost, "/v1/ns/instance?metadata="+lasting+"&serviceName=a.b&ip=127.0.0.2&port=1&clusterName=east")

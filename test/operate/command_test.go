@@ -13,13 +13,13 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// shell runs commands for one server.
+// shell runs pharos commands with a fixed environment.
 type shell struct {
 	t   *testing.T
 	env []string
 }
 
-// run returns what a command prints. It fails the test if the command does not succeed.
+// run returns the output of a command. It fails the test if the command fails.
 func (s *shell) run(stdin string, args ...string) string {
 	s.t.Helper()
 	out, err := s.try(stdin, args...)
@@ -36,7 +36,7 @@ func (s *shell) try(stdin string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// TestCommands drives a server with a login from the shell.
+// TestCommands runs pharos commands against a server that requires authentication.
 func TestCommands(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true"}})
@@ -107,7 +107,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestCommandErrors shows what a wrong command says.
+// TestCommandErrors checks the error messages of invalid commands.
 func TestCommandErrors(t *testing.T) {
 	t.Parallel()
 	sh := &shell{t, []string{"PHAROS_SERVER=http://127.0.0.1:" + strconv.Itoa(server.FreePort(t))}}
@@ -117,9 +117,9 @@ func TestCommandErrors(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"config":                          "pharos.",                                               // the settings, as ever
-		"config drop a":                   "available commands: apply, delete",                     // all verbs
-		"config get":                      "missing argument NAME (usage: pharos config get NAME)", // its own arguments
+		"config":                          "pharos.",                                               // still prints the settings
+		"config drop a":                   "available commands: apply, delete",                     // lists the subcommands
+		"config get":                      "missing argument NAME (usage: pharos config get NAME)", // shows the usage
 		"config get a --server localhost": "http://127.0.0.1:8848/nacos",
 		"service list":                    "refused",
 		"config set a - --type yml":       "must be one of yaml",

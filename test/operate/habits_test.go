@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// TestHabits begins with a new server.
+// TestCommandsOnNewServer runs a transcript that starts with an empty server.
 func TestHabits(t *testing.T) {
 	t.Parallel()
 	transcript, err := os.ReadFile("testdata/habits.txt")
@@ -19,7 +19,8 @@ func TestHabits(t *testing.T) {
 	newDesk(t, server.Start(t, server.Options{})).play(string(transcript))
 }
 
-// Behind a proxy, a caller is on another machine.
+// The server treats a caller behind a proxy as remote, so creating the administrator requires the
+// one-time code.
 func TestFirstLoginFromElsewhere(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// desk is a user's home directory, with pharos in the path.
+// workspace is a user's home directory, with pharos on the PATH.
 type desk struct {
 	t      *testing.T
 	server *server.Server
@@ -32,7 +32,7 @@ func newDesk(t *testing.T, s *server.Server) *desk {
 	return d
 }
 
-// guarded returns a desk for a server that needs a login.
+// newAuthWorkspace returns a workspace for a new server that requires authentication.
 func guarded(t *testing.T) *desk {
 	t.Helper()
 	need.Program(t, "git")
@@ -53,8 +53,8 @@ func (d *desk) env() []string {
 	return []string{"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"), "PASSWORD=" + password, "PHAROS_SERVER=" + d.server.URL("")}
 }
 
-// play runs the commands of a transcript, each of which must succeed and print the lines behind
-// it. There, … is any text within a line.
+// runTranscript runs the commands of a transcript. Each command must succeed and print the lines
+// that follow it, in which … matches any text within a line.
 func (d *desk) play(transcript string) {
 	d.t.Helper()
 	transcript = regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(transcript, "")

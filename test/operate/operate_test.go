@@ -1,5 +1,5 @@
-// Package operate tests what an operator does to a cluster from a shell: looks,
-// takes a member out, and brings a cluster back that lost its majority.
+// Package operate tests operator tasks through the command line, such as inspecting a cluster,
+// removing a member and recovering from a lost quorum.
 package operate
 
 import (
@@ -19,7 +19,8 @@ import (
 
 const secret = "the secret of this test"
 
-// member starts a node: the first of a cluster, or one that joins it.
+// startMember starts a node that joins the cluster of first. If first is nil, the node starts a new
+// cluster.
 func member(t *testing.T, first *server.Server) *server.Server {
 	t.Helper()
 	port := server.FreePort(t)
@@ -34,7 +35,7 @@ func member(t *testing.T, first *server.Server) *server.Server {
 	})
 }
 
-// pharos runs a command and returns what it prints, and whether it succeeded.
+// runPharos runs a pharos command and returns its output and whether it succeeded.
 func pharos(t *testing.T, args ...string) (string, bool) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), server.Binary(t), args...)
@@ -43,9 +44,8 @@ func pharos(t *testing.T, args ...string) (string, bool) {
 	return string(out), err == nil
 }
 
-// publish writes a config. It repeats a write that the server refuses because there is no
-// leader: the node that was killed may have been it, and on a busy machine an election takes
-// time.
+// publish writes a config, and retries while the cluster has no leader. The killed node may have
+// been the leader, and an election can be slow on a busy machine.
 func publish(t *testing.T, s *server.Server, content string) {
 	t.Helper()
 	c, err := client.New(client.Options{Server: s.URL("")})
@@ -84,10 +84,10 @@ func TestOperator(t *testing.T) {
 	if out, ok := pharos(t, "cluster", "remove", third.Addr(), "--join", first.Addr()); ok {
 		t.Errorf("removed twice: %s", out)
 	}
-	publish(t, first, "2") // two of two are there, of three they would be as well
+	publish(t, first, "2") // both remaining nodes are up, which is a quorum
 	table(t, func(text string) bool { return !strings.Contains(text, third.Addr()) }, "--join", first.Addr())
 
-	// The majority is lost.
+	// Lose the quorum.
 	second.Kill()
 	recovery := []string{"recover", "--port", strconv.Itoa(first.Port), "--data", first.Dir, "--set", "nacos.member.list=" + first.Addr()}
 	if out, ok := pharos(t, recovery...); ok || !strings.Contains(out, "in use by process") {
@@ -102,7 +102,7 @@ func TestOperator(t *testing.T) {
 	if out, ok := pharos(t, append(recovery, "--yes", "--last-index", last[1]+"0")...); ok || !strings.Contains(out, "last index does not match") {
 		t.Errorf("recovery with another index: %s", out)
 	}
-	second.Launch() // alone it is not ready, but it answers its peers
+	second.Launch() // not ready without a quorum, but responds to peers
 	answers(t, second)
 	if out, ok := pharos(t, append(recovery, "--yes", "--last-index", last[1])...); ok || !strings.Contains(out, "a quorum is still reachable") {
 		t.Errorf("recovery while a majority is alive: %s", out)
@@ -116,8 +116,8 @@ func TestOperator(t *testing.T) {
 	table(t, func(text string) bool { return strings.Count(text, "Leader") == 1 }, "--join", first.Addr())
 }
 
-// table asks how all nodes are until the answer is as it should be: the others receive a
-// change a moment later, and on a busy machine a leader may just have lost its place.
+// awaitClusterStatus retries "pharos cluster status" until the output satisfies the predicate.
+// Changes reach other nodes with a delay, and a busy machine can cause an election.
 func table(t *testing.T, holds func(string) bool, where ...string) {
 	t.Helper()
 	wait.Eventually(t, func() error {
@@ -128,7 +128,7 @@ func table(t *testing.T, holds func(string) bool, where ...string) {
 	})
 }
 
-// answers waits until a node that cannot be ready is there.
+// awaitLiveness waits until s responds to HTTP requests. The node does not have to be ready.
 func answers(t *testing.T, s *server.Server) {
 	t.Helper()
 	wait.Eventually(t, func() error {

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// image is an unpacked image.
+// image is an unpacked container image.
 type image struct {
 	root, tag  string
 	Entrypoint []string
@@ -42,15 +42,16 @@ const (
 	gateway = subnet + "1"
 )
 
-// network is a bridge with a name server. It gives no address twice.
+// network is a Linux bridge with a DNS server for container names. It never reuses an IP address.
 type network struct {
-	names sync.Map // the address of each running container
+	names sync.Map // IP address of each running container, by name
 	used  int
 }
 
 func newNetwork(t *testing.T) *network {
 	t.Helper()
-	// Without an address of its own a bridge takes that of a port, and changes it when that goes.
+	// Set a fixed MAC address. Otherwise the bridge uses the address of one of its ports, and
+	// changes it when that port is removed.
 	host(t).run("ip link add pods address 02:00:00:00:00:01 type bridge; ip address add " + gateway + "/24 dev pods; ip link set pods up")
 	t.Cleanup(func() { host(t).run("ip link delete pods") })
 	conn, err := net.ListenPacket("udp", gateway+":53")
@@ -72,19 +73,19 @@ func (n *network) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	_ = w.WriteMsg(answer)
 }
 
-// container is an image that runs in namespaces, with a read-only root.
+// container runs an image in Linux namespaces, with a read-only root file system.
 type container struct {
 	image          image
-	name           string // in DNS; the first label is the host name
+	name           string // DNS name; the first label is the host name
 	env            []string
-	volume, target string // a directory, made from the image if it is missing, and where it is mounted
+	volume, target string // host directory (copied from the image if missing) and its mount point
 
-	// start sets these.
+	// network.start sets the following fields.
 	ip   string
-	pid  string // a shell expression for the id of the server's process
-	exec string // the start of a line that runs a command in it
+	pid  string // shell expression for the server's process ID
+	exec string // command prefix that runs a command in the container
 	stop func(syscall.Signal)
-	out  bytes.Buffer // all that it has printed; read it after stop
+	out  bytes.Buffer // all output; read only after stop
 }
 
 func (n *network) start(t *testing.T, c *container) {
@@ -112,7 +113,7 @@ func (n *network) start(t *testing.T, c *container) {
 		if cmd.ProcessState != nil {
 			return
 		}
-		_ = cmd.Process.Signal(sig) // Wait tells if it has ended before
+		_ = cmd.Process.Signal(sig) // Wait reports an earlier exit
 		defer time.AfterFunc(wait.Limit, func() { _ = cmd.Process.Kill() }).Stop()
 		if err := cmd.Wait(); err != nil && sig != syscall.SIGKILL {
 			t.Errorf("%s: %v", c.name, err)

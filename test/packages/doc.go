@@ -1,3 +1,3 @@
-// Package packages tries the files that scripts/package builds, by the commands of
-// docs/install.md. The make targets packages-check and packages-trial run it.
+// Package packages tests the release files that scripts/package builds, using the commands in
+// docs/install.md. The make targets packages-check and packages-trial run these tests.
 package packages

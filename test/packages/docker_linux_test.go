@@ -13,18 +13,18 @@ import (
 	"testing"
 )
 
-// engine stands in for the docker commands of the manual.
+// fakeDocker emulates the docker commands that the manual uses.
 type engine struct {
 	t       *testing.T
 	net     *network
-	files   map[string]image // what can be loaded
-	images  map[string]image // by tag
+	files   map[string]image // images that "docker load" can load, by file name
+	images  map[string]image // loaded images, by tag
 	volumes string
 	running []*container
 	proxies []*http.Server
 }
 
-// service has the arguments of docker run.
+// runSpec holds the arguments of "docker run".
 type service struct {
 	Name, Image, Volume string
 	Env, Ports          []string
@@ -93,7 +93,8 @@ func (e *engine) down() {
 	e.running, e.proxies = nil, nil
 }
 
-// testDocker follows the manual for a compose file, or without one for the image.
+// testDocker follows the manual's Docker Compose steps for file, or the plain Docker steps if file
+// is empty.
 func testDocker(t *testing.T, n *network, file string, last, next release) {
 	t.Helper()
 	page := manual(t, "Run with Docker", 2)

@@ -20,7 +20,7 @@ func testFiles(t *testing.T, r release) {
 	sh.prints(query+`--dump | awk '$1 == "/usr/bin/pharos" { print $4 }'`, sum)
 	sh.prints(`dpkg-deb -f $LINUX.deb Version; `+query+`--qf '%{EVR}'`, "1.0.0~rc.10-1\n1.0.0~rc.10-1")
 	sh.prints(query+"--configfiles", sh.run(`cat "$T/deb/DEBIAN/conffiles"`))
-	// The examples of the packaged settings name keys that exist.
+	// The commented-out examples in the packaged settings file must use existing keys.
 	sh.run(`"$T/$LINUX/pharos" config >"$T/keys"
 		keys=$(grep -oP '^#\K[^ =]+' "$T/deb/etc/pharos/application.properties")
 		for key in $keys; do grep -F "$key" "$T/keys"; done`)
@@ -32,8 +32,8 @@ func testFiles(t *testing.T, r release) {
 	sh.run(`grep pkg:npm/react@ $LINUX.cdx.json; grep 'Mozilla Public License' "$T/$LINUX/THIRD-PARTY.txt"`)
 }
 
-// testVersions makes releases of a tiny program in a repository of its own. The program prints
-// the values that scripts/build links in.
+// testVersions builds releases of a stub program in a temporary Git repository. The program prints
+// the version values that scripts/build links in.
 func testVersions(t *testing.T) {
 	t.Helper()
 	sh := host(t).with("FROM="+server.Root(), "LEVEL=1", "VERSION=", "OUT=", "BINARY=", "GIT_CONFIG_GLOBAL=/dev/null")
@@ -61,7 +61,7 @@ func testVersions(t *testing.T) {
 	sh.run("umask 077; OUT=dist/again scripts/package linux/amd64; diff dist/{1.2.3,again}/SHA256SUMS")
 	sh.with("VERSION=v1.2.2-rc.1").prints(packed, "# Pharos 1.2.2-rc.1\nold\nstamped=1.2.2-rc.1 commit="+commit)
 
-	// A source archive, unpacked inside another repository.
+	// Build from a source archive that is unpacked inside another repository.
 	sh.prints("git archive --prefix=dist/source/ HEAD | tar -x; cd dist/source; "+packed, "# Pharos 1.2.3"+notes+"\nstamped= commit=")
 	sh.run("! go version -m dist/source/dist/pharos_1.2.3_linux_amd64/pharos | grep vcs.revision")
 
@@ -69,7 +69,8 @@ func testVersions(t *testing.T) {
 	sh.with("VERSION=2.0.0-dev.1").prints(packed, "# Pharos 2.0.0-dev.1"+notes+"\nstamped=2.0.0-dev.1 commit="+commit+".dirty")
 }
 
-// testPlatforms has other tools read the files, and runs the program for arm64.
+// testPlatforms checks that third-party tools can read the files of all platforms, and runs the
+// arm64 binary in an emulator.
 func testPlatforms(t *testing.T, r release) {
 	t.Helper()
 	dir := t.TempDir()

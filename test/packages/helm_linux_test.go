@@ -26,13 +26,14 @@ func testValues(t *testing.T, r release) {
 	sh.run("helm template *.tgz" + allValues() + " --set 'maintenance.enabled=true,maintenance.args={recover,--last-index,7}' | grep -F '\"--last-index\", \"7\"'")
 }
 
-// testEffects sets each value alone, and finds it where Kubernetes looks for it.
+// testValueEffects sets each chart value separately and checks its effect on the rendered
+// Kubernetes objects.
 func testEffects(t *testing.T, r release) {
 	t.Helper()
 	sh, without := host(t).in(r), map[string]string{}
 	for name, e := range effects {
 		flags := "--set '" + e.beside + "'"
-		if e.filter == "" { // generated secrets differ each time
+		if e.filter == "" { // generated secrets differ in each rendering
 			flags = "--set existingSecret=own"
 		}
 		if without[flags] == "" {
@@ -54,7 +55,8 @@ func testEffects(t *testing.T, r release) {
 	}
 }
 
-// objects renders the chart, and returns its objects by kind as JSON, without the headless service.
+// renderObjects renders the chart and returns the objects as JSON, keyed by kind. It omits the
+// headless service.
 func (s shell) objects(flags string) string {
 	s.t.Helper()
 	all := map[string]any{}
@@ -70,7 +72,8 @@ func (s shell) objects(flags string) string {
 	return string(text)
 }
 
-// testHelm uses a real API server, for its schemas and its admission of pods.
+// testHelm installs the chart on a real API server, which validates the schemas and applies pod
+// security admission.
 func testHelm(t *testing.T, last, next release) {
 	t.Helper()
 	dir := t.TempDir()

@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// boot starts systemd in a clean Debian that sees the files of the releases, and returns
-// root's shell there.
+// bootDebian starts systemd in a clean Debian system with access to the release files, and returns
+// a root shell in that system.
 func boot(t *testing.T, last, next release) shell {
 	t.Helper()
 	need.Program(t, "bwrap")
@@ -20,10 +20,11 @@ func boot(t *testing.T, last, next release) shell {
 	cmd.Stderr = t.Output()
 	must(t, cmd.Start())
 	t.Cleanup(func() {
-		_ = cmd.Wait() // killed
+		_ = cmd.Wait() // the test context has killed the process
 		outside.await(`find "$CGROUP" -depth -type d -delete`)
 	})
-	// Until it runs systemd, the process may still have this machine's root.
+	// Wait until the process runs systemd. Before that, it may still use the host's root file
+	// system.
 	const pid = `jq '."child-pid"' "$T/info"`
 	outside.await(`grep -x systemd "/proc/$(` + pid + `)/comm"`)
 	sh := shell{
@@ -51,7 +52,7 @@ func testArchive(t *testing.T, last, next release) {
 	machine.prints("rm -r ~/pharos; find / -xdev -path /tmp -prune -o -name '*pharos*' -print -prune | sort", "/root/pharos-data\n/root/pharos.log")
 }
 
-// The formats, in the order of their commands in the manual.
+// The package formats are numbered in the order of their commands in the manual.
 const (
 	deb = iota
 	rpm
@@ -67,7 +68,7 @@ func testService(t *testing.T, format int, last, next release) {
 			t.Log(sh.run("journalctl -n 40"))
 		}
 	}()
-	if format == rpm { // its database does not know what Debian has installed
+	if format == rpm { // the RPM database does not list Debian's packages
 		sh.run(`cd /root; printf '%s\n' 'Name: base' 'Version: 1' 'Release: 1' 'Summary: base' 'License: none' \
 			'Provides: /bin/sh /usr/sbin/useradd /usr/sbin/groupadd' %description %files >base.spec
 			rpmbuild -bb base.spec; rpm -i rpmbuild/RPMS/*/base*.rpm`)

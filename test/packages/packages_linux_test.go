@@ -66,11 +66,12 @@ func prepared(name string) string { return filepath.Join(server.Root(), ".bin/pa
 // release is the output of one run of scripts/package.
 type release struct {
 	version, dir string
-	stamp        string // what its program prints as its version
+	stamp        string // the version that the binary reports
 	image        image
 }
 
-// build packs a program, or builds for all platforms if binary is empty.
+// buildRelease packages binary for linux/amd64. If binary is empty, it builds and packages all
+// platforms.
 func build(t *testing.T, version, binary string) release {
 	t.Helper()
 	r := release{version: version, dir: t.TempDir(), stamp: version}
@@ -85,13 +86,13 @@ func build(t *testing.T, version, binary string) release {
 	return r
 }
 
-// shell runs command lines.
+// shell runs bash command lines in a fixed directory and environment.
 type shell struct {
 	t      *testing.T
 	dir    string
 	env    []string
-	enter  []string                      // the command that leads into another root
-	docker func(sh shell, args []string) // takes the place of that command in play
+	enter  []string                      // command prefix that enters another root file system
+	docker func(sh shell, args []string) // replaces the docker command in runTranscript
 }
 
 func host(t *testing.T) shell {
@@ -104,16 +105,16 @@ func (s shell) with(env ...string) shell {
 	return s
 }
 
-// in returns the shell of a user who follows the manual for a release.
+// forRelease returns a shell in the release's directory, with the variables that the manual uses.
 func (s shell) in(r release) shell {
 	s.dir = r.dir
 	return s.with("VERSION="+r.version, "PHAROS_PASSWORD="+password, "REGISTRY=registry.test", "LINUX=pharos_"+r.version+"_linux_amd64")
 }
 
-// try returns the standard output of a line. The error has its standard error.
+// try runs line and returns its standard output. The error includes the standard error.
 func (s shell) try(line string) (string, error) {
 	args := append(slices.Clip(s.enter), "bash", "-eo", "pipefail", "-c", `cd "$0"; `+line, s.dir)
-	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), args[0], args[1:]...) // cleanups run lines too
+	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), args[0], args[1:]...) // cleanup functions also run commands
 	var stderr bytes.Buffer
 	cmd.Env, cmd.Stderr = s.env, &stderr
 	out, err := cmd.Output()
@@ -149,13 +150,14 @@ func (s shell) await(line string) {
 	wait.Eventually(s.t, func() error { _, err := s.try(line); return err })
 }
 
-// decode reads the JSON or YAML that a line prints.
+// decode runs line and decodes its JSON or YAML output.
 func (s shell) decode(line string, into any) {
 	s.t.Helper()
 	must(s.t, yaml.Unmarshal([]byte(s.run(line)), into))
 }
 
-// play runs a transcript, compares the outputs that it shows, and returns the last one.
+// runTranscript runs the commands of a transcript and checks any output that the transcript shows.
+// It returns the output of the last command.
 func (s shell) play(transcript string) (out string) {
 	s.t.Helper()
 	for _, command := range strings.Split("\n"+strings.ReplaceAll(transcript, "\\\n", ""), "\n$ ")[1:] {
@@ -169,7 +171,8 @@ func (s shell) play(transcript string) (out string) {
 	return out
 }
 
-// manual returns the transcripts of a section. Their count is checked, so that none goes untested.
+// manualTranscripts returns the transcripts in a section of docs/install.md. It checks their count,
+// so that a new transcript cannot go untested.
 func manual(t *testing.T, heading string, count int) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/install.md"))
@@ -190,14 +193,15 @@ const (
 	instance = "/v1/ns/instance -d 'serviceName=orders&ip=127.0.0.1&port=8848&ephemeral=false'"
 )
 
-// write stores a config and a persistent instance.
+// writeTestData stores a config and a persistent instance.
 func (s shell) write() {
 	s.t.Helper()
 	s.play(manual(s.t, "Verify the installation", 2)[0])
 	s.await(curl + instance)
 }
 
-// read finds what write has stored, the administrator and the console.
+// checkTestData checks that the data from writeTestData exists, that the administrator can log in,
+// and that the console is served.
 func (s shell) read() {
 	s.t.Helper()
 	s.play(manual(s.t, "Verify the installation", 2)[1])
@@ -206,7 +210,7 @@ func (s shell) read() {
 	s.run(curl + "/ | grep '<script'")
 }
 
-// runs checks the version of a process.
+// checkVersion checks that the process pid runs the binary of release r.
 func (s shell) runs(pid any, r release) {
 	s.t.Helper()
 	s.prints(fmt.Sprintf("/proc/%v/exe version | cut -d' ' -f2", pid), r.stamp)

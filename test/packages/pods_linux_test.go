@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// manifest has what the tests need of a StatefulSet, a Job or a Service.
+// manifest holds the fields of a StatefulSet, Job or Service that the tests use.
 type manifest struct {
 	Kind     string
 	Metadata struct{ Name, Namespace string }
@@ -60,7 +60,7 @@ func (p probe) line(c *container) string {
 	return fmt.Sprintf("curl -sS --fail-with-body -m 30 %s://%s:%d%s", p.HTTPGet.Scheme, c.ip, p.HTTPGet.Port, p.HTTPGet.Path)
 }
 
-// statefulSet stands in for the controller and the kubelets.
+// statefulSet emulates the Kubernetes StatefulSet controller and the kubelets.
 type statefulSet struct {
 	manifest
 
@@ -70,7 +70,7 @@ type statefulSet struct {
 	volumes string
 	release release
 	pods    [3]*container
-	written int // configs
+	written int // number of configs written so far
 }
 
 func (s *statefulSet) render(r release, values string) {
@@ -79,7 +79,7 @@ func (s *statefulSet) render(r release, values string) {
 	for doc := range strings.SplitSeq(host(s.t).in(r).run("helm template shop pharos-$VERSION.tgz -n prod --set existingSecret=own,"+values), "\n---\n") {
 		var tree any
 		must(s.t, yaml.Unmarshal([]byte(doc), &tree))
-		text, err := json.Marshal(tree) // unlike YAML, JSON matches the names of fields in any case
+		text, err := json.Marshal(tree) // unlike YAML, JSON matches field names case-insensitively
 		must(s.t, err)
 		var m manifest
 		must(s.t, json.Unmarshal(text, &m))
@@ -132,7 +132,7 @@ func (s *statefulSet) awaitReady(i int) {
 	}
 }
 
-// createFrom creates the pods from an ordinal on, as the policy says.
+// createFrom creates the pods with ordinals from first upward, following the pod management policy.
 func (s *statefulSet) createFrom(first int) {
 	for i := first; i < s.Spec.Replicas; i++ {
 		if s.create(i); s.Spec.PodManagementPolicy == "OrderedReady" {
@@ -142,7 +142,7 @@ func (s *statefulSet) createFrom(first int) {
 	s.check()
 }
 
-// roll replaces the first count pods, the last one first.
+// rollingUpdate replaces the first count pods in reverse ordinal order.
 func (s *statefulSet) roll(count int) {
 	for i := count - 1; i >= 0; i-- {
 		s.pods[i].stop(syscall.SIGTERM)
@@ -152,7 +152,8 @@ func (s *statefulSet) roll(count int) {
 	}
 }
 
-// check writes a config, and finds all configs so far on each pod, and no other members than the pods.
+// checkCluster writes a config. It then checks that every pod has all configs written so far, and
+// that the cluster members are exactly the pods.
 func (s *statefulSet) check() {
 	sh, pods := host(s.t), s.pods[:s.Spec.Replicas]
 	s.written++
@@ -182,7 +183,8 @@ func testPods(t *testing.T, n *network, policy string, last, next release) {
 	host(t).await("curl -fsS -m 30 " + s.pods[2].ip + ":8848/nacos/v1/auth/login -d 'username=nacos&password=" + password + "'")
 }
 
-// testMaintenance restores a backup by the steps of the manual, and asks each pod's DNS for a service.
+// testMaintenance restores a backup as the manual describes, and resolves a service through each
+// pod's DNS server.
 func testMaintenance(t *testing.T, n *network, r release) {
 	t.Helper()
 	const values = "dns=true,env.PHAROS_DNS_ALLOW=any,env.PHAROS_OUTBOUND_ALLOW=none"
@@ -193,7 +195,7 @@ func testMaintenance(t *testing.T, n *network, r release) {
 	}
 	claim := s.job.Volumes[0].PersistentVolumeClaim.ClaimName
 	sh.run(fmt.Sprintf("install -D -m 644 '%s/test/backup/testdata/format-1.zip' '%s/%s/old.zip'", server.Root(), s.volumes, claim))
-	s.start(s.job, "job", claim).stop(0) // no signal: it ends by itself
+	s.start(s.job, "job", claim).stop(0) // signal 0: wait for the job to exit
 	s.render(r, values+",maintenance.enabled=true,maintenance.serve=true")
 	s.create(0)
 	s.awaitReady(0)
@@ -206,7 +208,7 @@ func testMaintenance(t *testing.T, n *network, r release) {
 	}
 }
 
-// testRescue runs recover and migrate by the steps of the manual.
+// testRecoverAndMigrate runs the recover and migrate commands as the manual describes.
 func testRescue(t *testing.T, n *network, r release) {
 	t.Helper()
 	const values = "replicas=3"
@@ -217,15 +219,16 @@ func testRescue(t *testing.T, n *network, r release) {
 	s.migrate(values)
 }
 
-// runJob runs a command as the chart's job, and returns what it printed.
+// runJob runs a command as the chart's maintenance job and returns its output.
 func (s *statefulSet) runJob(values, args string) string {
 	s.render(s.release, values+",maintenance.enabled=true,'maintenance.args={"+args+"}'")
 	c := s.start(s.job, "job", s.job.Volumes[0].PersistentVolumeClaim.ClaimName)
-	c.stop(0) // no signal: it ends by itself
+	c.stop(0) // signal 0: wait for the job to exit
 	return c.out.String()
 }
 
-// recoverAlone loses two volumes of three, and recovers from that of the first pod.
+// recoverFromFirstPod deletes two of the three volumes and recovers the cluster from the first
+// pod's volume.
 func (s *statefulSet) recoverAlone(values string) {
 	for _, c := range s.pods {
 		c.stop(syscall.SIGKILL)
@@ -244,7 +247,7 @@ func (s *statefulSet) recoverAlone(values string) {
 	s.createFrom(1)
 }
 
-// migrate moves the cluster to a MySQL.
+// migrate moves the cluster's data to a MySQL database.
 func (s *statefulSet) migrate(values string) {
 	const account = "CREATE USER pods@'" + subnet + "%' IDENTIFIED BY 'secret';\nGRANT ALL ON nacos.* TO pods@'" + subnet + "%';\n"
 	setup := filepath.Join(s.t.TempDir(), "account.sql")
@@ -273,7 +276,7 @@ func testScale(t *testing.T, n *network, r release) {
 	s := &statefulSet{t: t, net: n, volumes: t.TempDir()}
 	s.render(r, "replicas=1")
 	s.createFrom(0)
-	for range 2 { // the second time, the name of a removed member returns
+	for range 2 { // the second round reuses the name of a removed member
 		before := s.Spec.Replicas
 		s.render(r, "replicas=3")
 		s.createFrom(before)

@@ -8,8 +8,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// effect is what a value of the chart does. The filter is one of jq, over the rendered objects by
-// their kind, and gives the value unless gives says otherwise. A value without a filter changes nothing.
+// valueEffect describes how setting a chart value changes the rendered objects. filter is a jq
+// filter over the objects, keyed by kind. It must return want, or value if want is empty. An empty
+// filter means that the value changes nothing. requires holds other values that must also be set.
 type effect struct{ value, filter, gives, beside string }
 
 const (
@@ -67,15 +68,16 @@ var effects = map[string]effect{
 	"volumes":                   {value: `[{"name":"tls"}]`, filter: "[" + ofPod + ".volumes[]?, .Job.spec.template.spec.volumes[1:][] | .name]", gives: `["tls","tls"]`, beside: withJob},
 	"volumeMounts":              {value: `[{"name":"tls","mountPath":"/tls"}]`, filter: ofContainer + ".volumeMounts[1:]"},
 
-	// Helm passes these to a chart that is part of another.
+	// Helm passes these values to a subchart.
 	"enabled": {value: `true`},
 	"global":  {value: `{"a":"b"}`},
 }
 
-// schema has what the test needs of a JSON schema.
+// schema holds the part of a JSON schema that the test uses.
 type schema struct{ Properties map[string]schema }
 
-// names lists the values of a schema, and those that only the defaults have.
+// valueNames returns the dotted names of all values in the schema, and of any values that appear
+// only in defaults.
 func (s schema) names(prefix string, defaults map[string]any) (all []string) {
 	for name := range defaults {
 		if _, ok := s.Properties[name]; !ok {

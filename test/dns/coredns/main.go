@@ -1,5 +1,5 @@
-// Command coredns is CoreDNS with the plugins that tests and the benchmark use. All of its
-// plugins would take many minutes to build.
+// Command coredns is CoreDNS with only the plugins that the tests and the benchmark use. Building
+// all plugins would take many minutes.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Package driver reads the harness's environment and speaks its line protocol.
+// Package driver reads the harness's environment variables and implements its line protocol.
 package driver
 
 import (
@@ -13,17 +13,18 @@ import (
 	"time"
 )
 
-// Env is what the harness tells a driver.
+// Env holds the settings that the harness passes to a driver.
 type Env struct {
 	Name, Username, Password, Work string
 	Port                           uint64
 	Servers                        []netip.AddrPort
 }
 
-// Checks are a product's own checks by name. Each must be repeatable.
+// Checks maps names to product-specific checks. Each check must be repeatable.
 type Checks map[string]func() error
 
-// Run reports the linked version of the SDK's module, calls start and serves its checks until stdin ends.
+// Run reports the linked version of the module sdk and calls start. It then runs the returned
+// checks on request until standard input is closed.
 func Run(sdk string, start func(Env) Checks) {
 	env := Env{
 		Name: os.Getenv("NAME"), Work: os.Getenv("WORK"),
@@ -59,13 +60,13 @@ func (c Checks) run() {
 	}
 }
 
-// Say prints one line for the harness.
+// Say prints one protocol line for the harness.
 func Say(words ...string) {
 	Must(fmt.Fprintln(os.Stdout, "@", strings.Join(words, " ")))
 }
 
-// Eventually repeats a read until it succeeds, and returns its last error shortly before the
-// harness gives up.
+// Eventually retries read until it succeeds. It returns the last error shortly before the harness
+// would time out.
 func Eventually(read func() error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
 	defer cancel()

@@ -23,7 +23,8 @@ func newConfigs(env driver.Env) configs {
 	return configs{driver.Must(clients.NewConfigClient(settings(env, constant.ClientConfig{})))}
 }
 
-// get recognizes a missing config by the error's text, as dubbo-go does.
+// get returns the content of a config, or "" if the config is missing. Like dubbo-go, it detects a
+// missing config by the error message.
 func (c configs) get(group, dataID string) (string, error) {
 	content, err := c.GetConfig(vo.ConfigParam{Group: group, DataId: dataID})
 	if err != nil && strings.Contains(err.Error(), "config data not exist") {
@@ -53,7 +54,8 @@ func (c configs) reads(group, dataID, want string) error {
 	})
 }
 
-// compareAndSet uses random content, because the SDK answers a failed read from its snapshot.
+// compareAndSet checks that a write with a stale MD5 is rejected. It uses random content, because
+// the SDK falls back to its local snapshot when a read fails.
 func (c configs) compareAndSet(group, dataID string) error {
 	config := vo.ConfigParam{Group: group, DataId: dataID, Content: rand.Text()}
 	if err := accepted(c.PublishConfig(config)); err != nil {

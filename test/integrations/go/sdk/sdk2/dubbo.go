@@ -41,7 +41,8 @@ func dubbo(env driver.Env) driver.Checks {
 	}
 }
 
-// interfaceRegistry ends with an empty list, which must be pushed too.
+// interfaceRegistry registers and deregisters a Dubbo interface provider. The final, empty instance
+// list must also be pushed.
 func interfaceRegistry(names naming, port uint64) error {
 	service := "providers:" + dubboInterface + "::"
 	provider := instance(service, port)

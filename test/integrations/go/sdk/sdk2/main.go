@@ -40,7 +40,7 @@ func sdk(env driver.Env) driver.Checks {
 	}
 }
 
-// settings adds the harness's servers, credentials and directory to a product's own settings.
+// settings adds the harness's servers, credentials and work directory to a product's client config.
 func settings(env driver.Env, own constant.ClientConfig) vo.NacosClientParam {
 	own.Username, own.Password, own.LogDir, own.CacheDir = env.Username, env.Password, env.Work, env.Work
 	all := vo.NacosClientParam{ClientConfig: &own}

@@ -32,7 +32,7 @@ func instance(service string, port uint64) vo.RegisterInstanceParam {
 	}
 }
 
-// accepted folds the SDK's two ways to report a failed write into one.
+// accepted converts the SDK's two ways of reporting a failed write into a single error.
 func accepted(ok bool, err error) error {
 	if err == nil && !ok {
 		return errors.New("write refused")
@@ -71,7 +71,8 @@ func (n naming) watch(service string) {
 	driver.ExitOn(n.Subscribe(&vo.SubscribeParam{GroupName: group, ServiceName: service, SubscribeCallback: report}))
 }
 
-// poll has no callback: it relies on pushes to keep the SDK's cache current.
+// poll reports a service's instances by polling the SDK's cache, which pushes keep up to date. It
+// registers no callback.
 func (n naming) poll(service string) {
 	driver.Say("watching", group, service)
 	query := vo.SelectInstancesParam{GroupName: group, ServiceName: service, Clusters: []string{cluster}, HealthyOnly: true}
@@ -87,7 +88,7 @@ func (n naming) poll(service string) {
 	}()
 }
 
-// finds waits until the service consists of exactly these instances, in order of port.
+// finds waits until the service has exactly the instances in want, which must be sorted by port.
 func (n naming) finds(service string, want ...vo.RegisterInstanceParam) error {
 	return driver.Eventually(func() error {
 		got, err := n.SelectAllInstances(vo.SelectAllInstancesParam{GroupName: group, ServiceName: service})
@@ -102,7 +103,8 @@ func (n naming) finds(service string, want ...vo.RegisterInstanceParam) error {
 	})
 }
 
-// same rejects null metadata, because Kratos writes into the map that it receives.
+// same reports whether got matches want. Null metadata does not match, because Kratos writes to the
+// map that it receives.
 func same(got model.Instance, want vo.RegisterInstanceParam) bool {
 	return got.Healthy && got.Enable && got.Port == want.Port && got.Weight == want.Weight &&
 		got.Metadata != nil && maps.Equal(got.Metadata, want.Metadata)

@@ -32,8 +32,8 @@ func kratos(env driver.Env) driver.Checks {
 	return driver.Checks{"weight and metadata": func() error { return names.finds(self.ServiceName, self) }}
 }
 
-// goZero replays zrpc/registry/nacos of zero-contrib at dc194d0. It names no cluster,
-// and its resolver has a client of its own, which calls the default namespace "public".
+// goZero replays zrpc/registry/nacos of zero-contrib at dc194d0. The plugin sets no cluster name,
+// and its resolver uses a separate client that calls the default namespace "public".
 func goZero(env driver.Env) driver.Checks {
 	newNaming(env, constant.ClientConfig{}).announce(instance(env.Name+".rpc", env.Port))
 	newNaming(env, constant.ClientConfig{NamespaceId: "public"}).watch(env.Name + "-peer.rpc")
