@@ -18,15 +18,15 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// subscriber is the UDP socket of an SDK.
+// subscriber simulates the UDP push socket of a 1.x SDK.
 type subscriber struct {
 	tb   testing.TB
 	conn *net.UDPConn
 	got  chan push
-	mute bool // does not acknowledge
+	mute bool // if set, pushes are not acknowledged
 }
 
-// push is what an SDK reads out of a datagram.
+// push is a received push datagram, decoded as an SDK would decode it.
 type push struct {
 	at          time.Time
 	raw         []byte
@@ -125,13 +125,13 @@ func (p *push) decode() error {
 	return json.Unmarshal([]byte(p.data), &p.service)
 }
 
-// next returns the next push.
+// next waits for the next push and returns it.
 func (s *subscriber) next() push {
 	s.tb.Helper()
 	return wait.Receive(s.tb, "a push", s.got)
 }
 
-// quiet holds that nothing comes for a while.
+// expectNoPush fails the test if a push arrives within d.
 func (s *subscriber) quiet(d time.Duration) {
 	s.tb.Helper()
 	select {
@@ -141,7 +141,7 @@ func (s *subscriber) quiet(d time.Duration) {
 	}
 }
 
-// call makes a request as a 1.x SDK does and returns the answer's body.
+// call sends a request as a 1.x SDK does and returns the response body.
 func call(tb testing.TB, s *server.Server, method, path string, form url.Values, agent string) string {
 	tb.Helper()
 	req, err := http.NewRequestWithContext(tb.Context(), method, s.URL(path)+"?"+form.Encode(), http.NoBody)
@@ -171,7 +171,7 @@ func (s *subscriber) subscribe(srv *server.Server, service, clusters, agent stri
 	}, agent)
 }
 
-// lasting is the metadata of an instance that needs no beats for an hour.
+// longTTLMetadata is the metadata of an instance that needs no heartbeats for an hour.
 const lasting = "preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
 
 func instance(service, ip string, more ...string) url.Values {

@@ -1,5 +1,5 @@
-// Package push_test asks the real binary, as SDKs do, what a subscriber hears of a change.
-// How soon it hears is measured by scripts/bench (notice).
+// Package push_test checks the UDP pushes that the pharos binary sends to subscribers. The notice
+// benchmark in scripts/bench measures push latency.
 package push_test
 
 import (
@@ -19,10 +19,10 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// window is how long changes are collected after a push.
+// coalesceWindow is how long the server collects further changes after a push.
 const window = 50 * time.Millisecond
 
-// TestToldOfEachWrite: a new, a changed and a deregistered instance.
+// A subscriber receives a push when an instance is registered, changed or deregistered.
 func TestToldOfEachWrite(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
@@ -30,14 +30,14 @@ func TestToldOfEachWrite(t *testing.T) {
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), java)
 	s := listen(t, false)
 
-	// A new subscription is notified once without a change, after half a second.
+	// A new subscription receives one initial push after half a second.
 	began := time.Now()
 	s.subscribe(srv, svc, "", java)
 	last := s.next()
 	if d := last.at.Sub(began); d < 480*time.Millisecond {
 		t.Errorf("the first push came after %v, want half a second", d)
 	}
-	s.subscribe(srv, svc, "", java) // a poll that is no new subscription
+	s.subscribe(srv, svc, "", java) // renewing the subscription triggers no push
 	s.quiet(800 * time.Millisecond)
 
 	for _, step := range []struct {
@@ -71,7 +71,7 @@ func TestToldOfEachWrite(t *testing.T) {
 	})
 }
 
-// TestBurst: many writes at once are pushed in few datagrams, at most one in each window.
+// A burst of writes is coalesced into at most one datagram per window.
 func TestBurst(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
@@ -98,7 +98,8 @@ func TestBurst(t *testing.T) {
 	}
 }
 
-// TestWhoIsTold: by clusters, by agent, by the switch.
+// A push is filtered by the subscriber's clusters, and goes only to subscribers of that service
+// whose user agent supports UDP pushes.
 func TestWhoIsTold(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
@@ -122,8 +123,8 @@ func TestWhoIsTold(t *testing.T) {
 	php.quiet(0)
 }
 
-// TestSwitchedOff: what changes while pushes are off is pushed when they are on again, and
-// the operator's figures say so.
+// Changes made while pushes are disabled are pushed when they are enabled again, and the push
+// statistics count them.
 func TestSwitchedOff(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
@@ -138,7 +139,7 @@ func TestSwitchedOff(t *testing.T) {
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), java)
 	s.quiet(1500 * time.Millisecond)
 	late := listen(t, false)
-	late.subscribe(srv, svc, "", java) // is not taken up
+	late.subscribe(srv, svc, "", java) // ignored while pushes are disabled
 	turn("true")
 	if p := s.next(); len(p.service.Hosts) != 1 {
 		t.Errorf("received %s", p.data)
@@ -157,8 +158,8 @@ func TestSwitchedOff(t *testing.T) {
 	})
 }
 
-// TestLabels: subscribers of one service see what their own labels let them see,
-// and a changed file of labels counts for the next push.
+// A label selector filters the instances by each subscriber's labels. A change to the label file
+// applies to the next push.
 func TestLabels(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "labels")
@@ -201,8 +202,7 @@ func TestLabels(t *testing.T) {
 	}
 }
 
-// TestSentOnceMore: the same bytes again after 10 s without acknowledgement, and
-// no third time.
+// An unacknowledged push is retransmitted unchanged after 10 s, and only once.
 func TestSentOnceMore(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
@@ -218,5 +218,5 @@ func TestSentOnceMore(t *testing.T) {
 	if !bytes.Equal(first.raw, second.raw) {
 		t.Errorf("sent %q, then %q", first.raw, second.raw)
 	}
-	s.quiet(need.Size(0, 12*time.Second)) // controller/udp shows the same in fake time
+	s.quiet(need.Size(0, 12*time.Second)) // controller/udp also tests this in fake time
 }

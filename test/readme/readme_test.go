@@ -21,7 +21,7 @@ func read(t *testing.T, name string) string {
 	return string(b)
 }
 
-// found returns the first group of each match.
+// submatches returns the first capture group of each match of pattern.
 func found(pattern, text string) (all []string) {
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
@@ -41,7 +41,7 @@ func pagesOf(t *testing.T, dir string) (names []string) {
 	return names
 }
 
-// linksOf returns the pages that a text links to, without anchors and with the given prefix removed.
+// linksOf returns the pages that text links to, without anchors and with prefix removed.
 func linksOf(text, prefix string) []string {
 	return found(`\]\((?:`+regexp.QuoteMeta(prefix)+`)?([\w./-]+\.md)[#)]`, text)
 }

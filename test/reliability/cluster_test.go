@@ -21,11 +21,12 @@ import (
 
 const (
 	api = "/v3/admin/governance"
-	// instance needs no beats for an hour.
+	// instance holds the parameters of an instance that needs no heartbeats for an hour.
 	instance = "ip=127.0.0.1&port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&serviceName="
 )
 
-// webhook starts a receiver. Call it outside of fake time.
+// startWebhook starts an alarm receiver and returns its inbox and URL. It must be called outside
+// the synctest bubble.
 func webhook(t *testing.T) (*inbox, string) {
 	t.Helper()
 	b := new(inbox)
@@ -73,7 +74,8 @@ func TestCluster(t *testing.T) {
 	b, hook := webhook(t)
 	synctest.Test(t, func(t *testing.T) {
 		l := cluster(t)
-		// Which alarms share a message depends on the phases of the nodes.
+		// Compare alarms instead of messages, because the grouping into messages depends on the
+		// timing of the nodes.
 		expect := func(within time.Duration, want ...string) (last message) {
 			t.Helper()
 			faketime.Pass(within)
@@ -107,14 +109,14 @@ func TestCluster(t *testing.T) {
 			}
 		}
 
-		first.Crash() // its successor repeats nothing
+		first.Crash() // the next sender must not repeat the alarm
 		expect(15 * time.Second)
 		register(instance + "a&healthy=false")
 		second := sender(expect(45*time.Second, "firing service_down a"))
 		register(instance + "a")
 		expect(100*time.Second, "firing node_lagging "+first.Addr(), "resolved service_down a")
 
-		second.Crash() // the last one has no leader
+		second.Crash() // the remaining node has no leader
 		expect(15 * time.Second)
 		register(instance + "b&healthy=false")
 		if m := expect(3*time.Minute, "firing no_leader", "firing node_lagging "+second.Addr(), "firing service_down b"); !strings.Contains(m.Text, "cannot reach a quorum") {
@@ -144,7 +146,8 @@ func TestCluster(t *testing.T) {
 	})
 }
 
-// Both sides of a long partition report an outage; once it has healed, there is one alarm.
+// Both sides of a long partition report an outage. After the partition heals, only one alarm
+// remains.
 func TestPartition(t *testing.T) {
 	b, hook := webhook(t)
 	synctest.Test(t, func(t *testing.T) {

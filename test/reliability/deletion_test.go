@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// The instance of the quick start sends no heartbeats. Its alarm outlives the service's entry in the
-// registry, until an operator deletes the service.
+// The quick start's instance sends no heartbeats. Its alarm keeps firing after the empty service is
+// cleaned up, until an operator deletes the service.
 func TestDeletingCleanedUpServiceClearsAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := cluster(t)

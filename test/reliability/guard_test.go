@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// The chosen side stays healthy here, so only the alarm can make the guards act.
+// The canary instances stay healthy in this test, so only the alarm can trigger the rollout guards.
 func TestGuardOfASplitObeysAnAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := cluster(t)
@@ -52,7 +52,8 @@ func TestGuardOfASplitObeysAnAlarm(t *testing.T) {
 		everywhere("unguarded", `"state":"rising"`)
 		everywhere("well", `"state":"rising"`)
 
-		// Whoever goes on knows of the alarm, so it does not stop the rollout again.
+		// An operator who resumes the rollout has seen the alarm, so the same alarm must not stop
+		// it again.
 		call(t, l.Nodes[2], http.MethodPut, api+"/split", "share=20&serviceName=back")
 		faketime.Pass(30 * time.Second)
 		everywhere("back", `"state":"steady"`)

@@ -1,5 +1,5 @@
-// Package reliability tests availability and alarms together: on a cluster of whole nodes in fake
-// time, and by the examples of the documentation.
+// Package reliability tests availability tracking and alarms together. It uses clusters of complete
+// nodes in fake time, and runs the manual's examples.
 package reliability
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// Fake time wakes goroutines a million times, which is much cheaper on one thread.
+// Fake time causes about a million goroutine wakeups, which are much cheaper on a single thread.
 func TestMain(m *testing.M) {
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400)
@@ -27,7 +27,7 @@ type message struct {
 	Alarms      []alarm.View
 }
 
-// inbox has the messages that receivers have got.
+// inbox collects the messages that a webhook receives.
 type inbox struct {
 	mu  sync.Mutex // guards the following field
 	all []message
@@ -50,7 +50,7 @@ func brief(v alarm.View) string {
 	return strings.TrimSpace(v.State + " " + v.Condition + " " + v.Subject.Name)
 }
 
-// expect passes time, in which exactly these messages have to come.
+// expect advances fake time by within, and checks that exactly the messages in want arrived.
 func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []message {
 	t.Helper()
 	faketime.Pass(within)

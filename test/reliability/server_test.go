@@ -27,7 +27,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// until waits for a text like want, in which … stands for anything within a line.
+// awaitMatch waits until the result of get matches want, in which … matches any text within a
+// line.
 func until(t *testing.T, what, want string, get func() string) {
 	t.Helper()
 	like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
@@ -39,7 +40,8 @@ func until(t *testing.T, what, want string, get func() string) {
 	})
 }
 
-// shell starts a server, and returns a function that repeats a command until it has an output.
+// startWithShell starts a server. The returned function retries a shell command until its output
+// matches want.
 func shell(t *testing.T) (*server.Server, func(line, want string)) {
 	t.Helper()
 	need.Program(t, "curl")
@@ -58,7 +60,8 @@ func shell(t *testing.T) (*server.Server, func(line, want string)) {
 
 const curl = "curl -s localhost:8848/nacos"
 
-// blocks returns the code blocks in a language from the section PAGE#Heading of the manual, joined.
+// codeBlocks returns the concatenated code blocks in a language from the manual section
+// PAGE#Heading.
 func blocks(t *testing.T, section, language string) string {
 	t.Helper()
 	file, heading, _ := strings.Cut(section, "#")
@@ -85,7 +88,7 @@ func TestDocumentedExamples(t *testing.T) {
 	var sent []message
 	for _, command := range strings.Split(commands, "\n$ ")[1:] {
 		line, want, _ := strings.Cut(strings.ReplaceAll(command, "http://localhost:9000", hook), "\n")
-		if line == "pharos alarm list" { // the alarm takes seconds to fire, and each attempt would be a process
+		if line == "pharos alarm list" { // wait first: the alarm takes seconds to fire, and each retry starts a process
 			wait.True(t, "a message", func() bool { sent = b.take(); return len(sent) > 0 })
 			run(curl+api+"/alarm/list", `…"state":"firing","condition":"service_down",…"notified":…`)
 		}
@@ -109,7 +112,8 @@ func TestDocumentedExamples(t *testing.T) {
 	}
 }
 
-// An instance fails its health check, and a subscriber acknowledges the push.
+// The availability report must include the time to detect a failed health check and the time until
+// a subscriber acknowledges a push.
 func TestTimings(t *testing.T) {
 	t.Parallel()
 	app, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})

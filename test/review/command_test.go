@@ -34,8 +34,8 @@ func TestMirrorEdgeCases(t *testing.T) {
 	newDesk(t).play(read(t, "test/review/testdata/mirror.txt"))
 }
 
-// Each publish is one commit with its own content: beyond a page of history, with two mirrors at
-// once, and through a restart of the server.
+// Each publish must become exactly one commit with its own content, even with more than one page of
+// history, two concurrent mirrors and a server restart.
 func TestMirrorMissesNothing(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
@@ -78,7 +78,8 @@ config "a" published
 config "b" published
 Pushed …; new config changes: 2.`)
 	d.s = newDesk(t).s
-	// A publish is known by its number and its second, which those of the first server must not have.
+	// The mirror identifies a publish by its history ID and timestamp, so use up the IDs that the
+	// first server assigned.
 	d.play(`$ pharos namespace create other >/dev/null 2>&1; for c in a b; do echo 1 | pharos config set $c - -n other; done
 config "a" published
 config "b" published

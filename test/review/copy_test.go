@@ -21,7 +21,7 @@ const (
 	putZone       = "POST /v3/admin/dns/zone?zone="
 )
 
-// copied counts the rows of the copy that have a text, in which % is a wildcard.
+// countCopyRows counts the rows of the recovery copy that contain text, in which % is a wildcard.
 func copied(db database.Server, text string) (n int) {
 	conn := db.DB("nacos")
 	defer func() { _ = conn.Close() }()
@@ -39,7 +39,8 @@ func awaitLog(t *testing.T, s *server.Server, text string) {
 	wait.True(t, "the log says "+text, func() bool { return strings.Contains(s.Log(), text) })
 }
 
-// reviewed starts a server on an external database, with a namespace that needs reviews.
+// startWithApproval starts a server on an external database, with a namespace that requires
+// approval.
 func reviewed(t *testing.T, set map[string]string) (*server.Server, caller) {
 	t.Helper()
 	s := server.Start(t, server.Options{Settings: set})
@@ -103,13 +104,14 @@ func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
 		}
 	}
 
-	// A second living server, also when it restarts while the first one is down.
+	// A second server must not overwrite the copy, even if it restarts while the first server is
+	// down.
 	second := server.Start(t, server.Options{Settings: set})
 	first.Stop()
 	second.Restart()
 	foreign(second, "second.example")
 
-	// An older state of the same directory.
+	// A server with an older state of the same data directory must not overwrite the copy.
 	older := filepath.Join(t.TempDir(), "older")
 	must(t, os.CopyFS(older, os.DirFS(first.Dir)))
 	first.Restart()
@@ -117,7 +119,8 @@ func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
 	first.Stop()
 	foreign(server.Start(t, server.Options{Settings: set, Dir: older}), "older.example")
 
-	// The old directory, after another server has begun from the copy.
+	// The original data directory must not overwrite the copy after another server was restored
+	// from it.
 	heir := server.Start(t, server.Options{Settings: set})
 	caller{t: t, s: heir}.logIn("nacos").want(putZone+"heir.example", "^200")
 	heir.Stop()
@@ -204,7 +207,7 @@ func TestCopyWithoutTheRightToCreateTables(t *testing.T) {
 func testCopyWithoutTheRightToCreateTables(t *testing.T, db database.Server) {
 	t.Helper()
 	set := db.Settings(db.Create("nacos"))
-	server.Start(t, server.Options{Settings: set}).Stop() // it creates the tables of Nacos
+	server.Start(t, server.Options{Settings: set}).Stop() // creates the Nacos tables
 	db.Grant("nacos", "narrow")
 	s, admin := reviewed(t, with(with(set, "db.user.0", "narrow"), "db.password.0", "narrow"))
 	admin.until(askDoctor, "copy_failing.*lacks permission to create tables")

@@ -16,7 +16,7 @@ const (
 	app           = "/v1/cs/configs?tenant=prod&group=G&dataId=app"
 )
 
-// wipe stops a server and empties its data directory.
+// wipeDataDir stops a server and empties its data directory.
 func wipe(t *testing.T, s *server.Server) {
 	t.Helper()
 	if s.Running() {
@@ -71,7 +71,7 @@ func testNodesThatStartAlone(t *testing.T, db database.Server) {
 	nodes[1].Stop()
 	nodes[0].Stop()
 
-	// The last node has missed the policy.
+	// The last node was down when the approval policy was set.
 	nodes[2].Launch()
 	last := caller{t, nodes[2], admin.token}
 	last.until("GET "+app, "^200 old")
@@ -81,7 +81,7 @@ func testNodesThatStartAlone(t *testing.T, db database.Server) {
 	nodes[1].Launch()
 	last.until("POST "+app+"&content=new", "^403.*require approval")
 
-	// One node is replaced, then all are.
+	// Replace one node, and then all nodes.
 	for _, s := range nodes {
 		s.WaitReady(wait.Limit)
 	}
@@ -90,7 +90,7 @@ func testNodesThatStartAlone(t *testing.T, db database.Server) {
 	if strings.Contains(nodes[2].Log(), beganFromCopy) {
 		t.Errorf("a replaced node did not get its data from the others:\n%s", nodes[2].Log())
 	}
-	for _, policy := range []string{"prod", "later"} { // the new log is copied too
+	for _, policy := range []string{"prod", "later"} { // the second round checks that the new Raft log is copied too
 		awaitCopy(t, db, "reviewed namespace%"+policy)
 		for _, s := range nodes {
 			s.Kill()

@@ -1,4 +1,4 @@
-// Package review tests approvals and the Git mirror on built servers.
+// Package review tests approvals and the Git mirror against the pharos binary.
 package review
 
 import (
@@ -31,14 +31,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// caller is a server as one user calls it.
+// caller sends requests to a server as one user.
 type caller struct {
 	t     *testing.T
 	s     *server.Server
 	token string
 }
 
-// call sends "METHOD target", with a body behind a further space. It returns the status and the answer.
+// call sends a request of the form "METHOD target" or "METHOD target body". It returns the status
+// and the response body, separated by a space.
 func (c caller) call(request string) string {
 	parts := append(strings.SplitN(request, " ", 3), "")
 	req, err := http.NewRequestWithContext(c.t.Context(), parts[0], c.s.URL(parts[1]), strings.NewReader(parts[2]))
@@ -58,7 +59,8 @@ func (c caller) call(request string) string {
 	return fmt.Sprintf("%d %s", res.StatusCode, b)
 }
 
-// want returns the last group of the pattern, which the answer must match.
+// expect sends a request and checks that the response matches pattern. It returns the last capture
+// group.
 func (c caller) want(request, pattern string) string {
 	c.t.Helper()
 	answer := c.call(request)
@@ -69,7 +71,7 @@ func (c caller) want(request, pattern string) string {
 	return match[len(match)-1]
 }
 
-// until is want with repetitions.
+// await is like expect, but retries the request until the response matches.
 func (c caller) until(request, pattern string) (last string) {
 	c.t.Helper()
 	wait.Equal(c.t, request, pattern, func() string {
@@ -87,10 +89,11 @@ func (c caller) logIn(user string) caller {
 	return c
 }
 
-// team creates the namespace prod, the administrator, and a user who may write there.
+// createUsers creates the namespace prod, the administrator, and the user bob, who can write to
+// prod.
 func team(t *testing.T, s *server.Server) (admin, bob caller) {
 	t.Helper()
-	const done = "^200|exist|already" // an election may take the answer of a write that was made
+	const done = "^200|exist|already" // an election can lose the response to a successful write
 	admin = caller{t: t, s: s}
 	admin.until("POST /v3/auth/user/admin?password="+password, "^200|^409")
 	admin = admin.logIn("nacos")
@@ -101,7 +104,7 @@ func team(t *testing.T, s *server.Server) (admin, bob caller) {
 	return admin, caller{t: t, s: s}.logIn("bob")
 }
 
-// desk is a user's home directory, with pharos in the path.
+// workspace is a user's home directory, with pharos on the PATH.
 type desk struct {
 	caller
 
@@ -130,8 +133,8 @@ func (d desk) run(line string) string {
 	return strings.TrimSpace(fmt.Sprint(string(out), cmp.Or[any](err, "")))
 }
 
-// play runs the commands of a transcript. Each must print the lines behind it, in which … is any
-// text. A failure adds a line with the exit status.
+// runTranscript runs the commands of a transcript. Each command must print the lines that follow
+// it, in which … matches any text. A failed command also prints its exit status.
 func (d desk) play(transcript string) {
 	d.t.Helper()
 	commands := strings.Split("\n"+regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(transcript, ""), "\n$ ")[1:]

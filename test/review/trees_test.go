@@ -12,7 +12,8 @@ func TestTrees(t *testing.T) {
 	}
 }
 
-// A large backlog takes few commits, has every version, and is not committed twice.
+// A large backlog is batched into a few commits that contain every version, and is not committed
+// twice.
 func TestMirrorJoinsABacklog(t *testing.T) {
 	t.Parallel()
 	newDesk(t).play(`$ git init -q --bare r.git; mkdir -p t/G; for v in 1 2; do for i in {1..260}; do echo v$v >t/G/$i; done; pharos config apply t --yes --timeout 5m >/dev/null; done

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// Without the event, a watch sees the service only when its long poll expires.
+// Without the event, a watch would see the service only when its long poll expires.
 func TestServiceWithoutInstancesHasAnEvent(t *testing.T) {
 	t.Parallel()
 	c := caller{t: t, s: server.Start(t, server.Options{})}

@@ -31,7 +31,8 @@ const (
 	draftID = `"draftId":"(\w+)`
 )
 
-// ways has a request for each way to change a config. prepare fills in the placeholders.
+// writeRequests returns a request for each way to change a config. prepareRequest fills in the
+// placeholders.
 func ways() []string {
 	return []string{
 		"POST /v1/cs/configs?content=new&" + v1,
@@ -80,7 +81,7 @@ func ways() []string {
 	}
 }
 
-// aborts has a request for each way to abort a rollout, which requires no approval.
+// abortRequests returns a request for each way to abort a rollout, which requires no approval.
 func aborts() []string {
 	return []string{
 		"DELETE /v1/cs/configs?tag=t&" + v1,
@@ -94,7 +95,8 @@ func aborts() []string {
 
 const intention = "/v3/admin/governance/intention?namespaceId=prod&serviceName=web"
 
-// prepare resets the configs of prod, and completes a request.
+// prepareRequest resets the configs in the namespace prod, and returns the request with its
+// placeholders filled in.
 func prepare(c caller, way string) string {
 	c.t.Helper()
 	c.call("DELETE " + policy)
@@ -128,13 +130,14 @@ func prepare(c caller, way string) string {
 	).Replace(way)
 }
 
-// state describes the configs of prod, without ids and times.
+// configState describes the configs in the namespace prod, without IDs and timestamps.
 func state(c caller) string {
 	all := c.call("GET "+ext+"/config?"+v3) + c.call("GET "+ext+"/configs?namespaceId=prod&sort=dataId")
 	return strings.Join(regexp.MustCompile(`"(content|md5|type|desc|tags|name|rule|expr|addresses)":("[^"]+"|\[[^]]+)`).FindAllString(all, -1), " ")
 }
 
-// Each way except an abort is rejected. Where it can be proposed, the approved draft does what the write would have done.
+// Every direct write except a rollout abort must be rejected. If a write can be proposed, the
+// approved change request must have the same effect as the direct write.
 func TestNoWayAround(t *testing.T) {
 	t.Parallel()
 	admin, bob := team(t, server.Start(t, server.Options{}))
@@ -163,7 +166,7 @@ func TestNoWayAround(t *testing.T) {
 		}
 	}
 	for _, row := range regexp.MustCompile(`(?m)^(\S+)/propose +(\S+)`).FindAllStringSubmatch(routes, -1) {
-		if route := row[2] + " " + row[1]; !proposed[route] && row[1] != ext+"/timeline/undo" { // cmd/node proposes an undo
+		if route := row[2] + " " + row[1]; !proposed[route] && row[1] != ext+"/timeline/undo" { // the cmd/node tests cover proposing an undo
 			t.Errorf("%s can be proposed: add it to ways", route)
 		}
 	}
@@ -215,7 +218,8 @@ func TestWaysAreComplete(t *testing.T) {
 	}
 }
 
-// A policy and a draft are replicated, and outlive the node that took them.
+// Approval policies and change requests are replicated, so they survive the failure of the node
+// that accepted them.
 func TestClusterOnADatabase(t *testing.T) {
 	t.Parallel()
 	database.EachLong(t, testClusterOnADatabase)
@@ -266,7 +270,8 @@ func (codec) Unmarshal(b []byte, v any) (err error) {
 	return err
 }
 
-// overGRPC connects as an SDK of 2.x.
+// connectGRPC connects as a 2.x SDK. The returned function sends a request and returns the response
+// body.
 func overGRPC(c caller) func(kind, body string) string {
 	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", c.s.Port+1000),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))

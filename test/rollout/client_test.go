@@ -24,12 +24,12 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// client listens to one config from an address of its own, as an SDK of its generation does.
+// client listens to one config from its own IP address, as an SDK of the given major version does.
 type client struct {
 	ip         string
 	generation int
 	content    atomic.Pointer[string]
-	changes    atomic.Int64 // of its content
+	changes    atomic.Int64 // number of content changes
 }
 
 func (c *client) has() string {
@@ -50,7 +50,7 @@ func (c *client) dialer() *net.Dialer {
 	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(c.ip)}}
 }
 
-// follow listens at a node until ctx ends or a call fails.
+// follow listens to the config on s until ctx is canceled or a call fails.
 func (c *client) follow(ctx context.Context, s *server.Server) error {
 	if c.generation == 1 {
 		return c.poll(ctx, s)
@@ -129,7 +129,7 @@ func (c *client) stream(ctx context.Context, conn *grpc.ClientConn) error {
 	return err
 }
 
-// catchUp listens, and reads until the server finds nothing stale.
+// catchUp sends listen requests and fetches the config until the server reports no further change.
 func (c *client) catchUp(ctx context.Context, conn *grpc.ClientConn, name string) error {
 	for {
 		var answer rpc.Payload
@@ -148,7 +148,7 @@ func (c *client) catchUp(ctx context.Context, conn *grpc.ClientConn, name string
 	}
 }
 
-// wire is the codec of an SDK.
+// payloadCodec is the gRPC codec for Nacos payloads.
 type wire struct{}
 
 func (wire) Name() string { return "proto" }

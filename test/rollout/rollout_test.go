@@ -1,7 +1,7 @@
 //go:build linux
 
-// Package rollout_test rolls a config out to listeners of three SDK generations on three nodes.
-// Only Linux lets them take any address of 127.0.0.0/8.
+// Package rollout_test rolls out a config to listeners of three SDK major versions on three nodes.
+// It requires Linux, where clients can bind to any address in 127.0.0.0/8.
 package rollout_test
 
 import (
@@ -29,7 +29,7 @@ type fleet struct {
 	clients []*client
 }
 
-// do calls a node about the config, and returns the answer.
+// do sends a request for the test config to a node and returns the response body.
 func (f *fleet) do(node int, method, path string, pairs ...string) string {
 	f.t.Helper()
 	form := url.Values{"groupName": {"G"}, "dataId": {"app"}}
@@ -43,7 +43,8 @@ func (f *fleet) do(node int, method, path string, pairs ...string) string {
 	return body
 }
 
-// connect has each client listen at a node, which shift chooses, until stop is called.
+// connect distributes the clients over the nodes, where they listen until stop is called. shift
+// rotates the assignment.
 func (f *fleet) connect(shift int) (stop func()) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var all sync.WaitGroup
@@ -59,7 +60,7 @@ func (f *fleet) connect(shift int) (stop func()) {
 	return stop
 }
 
-// holding returns the addresses of the clients with a content.
+// clientsWith returns the sorted addresses of the clients that have the given content.
 func (f *fleet) holding(content string) (ips []string) {
 	for _, c := range f.clients {
 		if c.has() == content {
@@ -70,7 +71,8 @@ func (f *fleet) holding(content string) (ips []string) {
 	return ips
 }
 
-// preview returns who would get a rollout, once all clients listen.
+// preview waits until all clients are listening, and returns the addresses that the rollout rule
+// list would select.
 func (f *fleet) preview(list string) (ips []string) {
 	f.t.Helper()
 	var answer struct {
@@ -81,7 +83,7 @@ func (f *fleet) preview(list string) (ips []string) {
 	}
 	wait.Equal(f.t, "listeners", len(f.clients), func() int {
 		answer.Data.Matched = nil
-		_ = json.Unmarshal([]byte(f.do(2, http.MethodPost, ext+"/gray/preview", "kind", "ip", "betaIps", list)), &answer) // else the total is wrong
+		_ = json.Unmarshal([]byte(f.do(2, http.MethodPost, ext+"/gray/preview", "kind", "ip", "betaIps", list)), &answer) // an error leaves the total wrong
 		return answer.Data.Total
 	})
 	for _, one := range answer.Data.Matched {
@@ -91,7 +93,8 @@ func (f *fleet) preview(list string) (ips []string) {
 	return ips
 }
 
-// reaches waits until just these clients have the new content, and the list of rollouts says so.
+// awaitCanaries waits until exactly the clients at ips have the new content, and the rollout list
+// reports the same counts.
 func (f *fleet) reaches(ips ...string) {
 	f.t.Helper()
 	wait.Equal(f.t, "who has it", fmt.Sprint(ips, len(f.clients)-len(ips)), func() string { return fmt.Sprint(f.holding("new"), len(f.holding("old"))) })
@@ -101,7 +104,7 @@ func (f *fleet) reaches(ips ...string) {
 				Rollouts []struct{ Total, Chosen, Have int }
 			}
 		}
-		_ = json.Unmarshal([]byte(f.do(1, http.MethodGet, ext+"/rollouts")), &answer) // else the list is empty
+		_ = json.Unmarshal([]byte(f.do(1, http.MethodGet, ext+"/rollouts")), &answer) // an error leaves the list empty
 		return fmt.Sprint(answer.Data.Rollouts)
 	})
 }
@@ -125,7 +128,8 @@ func (f *fleet) widen(list string) {
 	f.do(1, http.MethodPost, ext+"/gray/widen", "betaIps", list)
 }
 
-// steady fails if a client has changed its content more often than once, to the new one.
+// checkNoFlapping fails the test if any client has changed its content other than once from old to
+// new.
 func (f *fleet) steady() {
 	f.t.Helper()
 	for _, c := range f.clients {

@@ -1,4 +1,4 @@
-// Package rules runs the example of the documentation of rules against the built server.
+// Package rules runs the manual's traffic rule example against the pharos binary.
 package rules
 
 import (

@@ -1,4 +1,3 @@
-// Package sdk runs real, unmodified Nacos clients (Java, Go, Node, Python)
-// against the real binary. Its tests are in the _test files; README.md tells
-// how to run them and how a client's program reports.
+// Package sdk runs unmodified Nacos SDKs (Java, Go, Node.js and Python) against the pharos binary.
+// README.md describes how to run the tests and the output protocol of the client programs.
 package sdk

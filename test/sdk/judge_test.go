@@ -7,13 +7,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestJudge sees to it that a program which says too little does not pass.
+// A program that reports too few checks must not pass.
 func TestJudge(t *testing.T) {
 	s := suite{checks: []string{"a", "b"}}
 	for _, c := range []struct {
 		name  string
 		found []finding
-		want  []string // what each complaint must mention
+		want  []string // a substring of each expected problem
 	}{
 		{"all well", []finding{{"a", "ok", ""}, {"b", "ok", ""}}, nil},
 		{"excuse", []finding{{"a", "ok", ""}, {"b", "n/a", "no push"}}, []string{"b: no push"}},

@@ -17,22 +17,21 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// finding is what a program reported of one check.
+// checkResult is the result that a program reported for one check.
 type finding struct {
 	check, result, detail string
 }
 
-// program is one run of a language's client.
+// program is one run of the client program for a language.
 type program struct {
 	suite    suite
 	language string
 	env      []string
-	does     map[string]func() // what a program may ask for
+	does     map[string]func() // server actions that the program can request
 }
 
-// run starts the program, prints its findings as they come and does what it
-// asks for. Everything else that it says goes to a log, whose end is shown
-// when something failed.
+// run runs the program, prints its check results as they arrive, and performs the server actions
+// that it requests. All other output goes to a log, whose tail is shown on failure.
 func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]finding, error) {
 	t.Helper()
 	log, err := os.Create(filepath.Join(logDir(t), strings.ReplaceAll(t.Name(), "/", "-")+".log"))
@@ -61,7 +60,7 @@ func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]fi
 	switch {
 	case ctx.Err() != nil:
 		err = fmt.Errorf("%s did not end within %v", p.language, p.suite.limit)
-	case err != nil && failed: // the code says what the findings say
+	case err != nil && failed: // the exit code only repeats the failed checks
 		err = nil
 	case err == nil && failed:
 		err = errors.New(p.language + " ended with code 0 after a failed check")
@@ -75,7 +74,7 @@ func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]fi
 func (p *program) read(out io.Reader, in, log io.Writer) []finding {
 	var found []finding
 	lines := bufio.NewScanner(out)
-	lines.Buffer(nil, 4<<20) // an SDK may print what it got
+	lines.Buffer(nil, 4<<20) // an SDK may print a large config
 	for lines.Scan() {
 		line := lines.Text()
 		field := strings.SplitN(line, "\t", 4)
@@ -86,7 +85,7 @@ func (p *program) read(out io.Reader, in, log io.Writer) []finding {
 			fmt.Printf("%-7s %-7s %-4s %-32s %s\n", p.suite.name, p.language, f.result, f.check, f.detail)
 		case field[0] == "@ask" && len(field) == 2 && p.does[field[1]] != nil:
 			p.does[field[1]]()
-			_, _ = io.WriteString(in, "done\n") // a program that is gone shows in its exit code
+			_, _ = io.WriteString(in, "done\n") // an early exit shows in the exit code
 		default:
 			_, _ = fmt.Fprintln(log, line)
 		}
@@ -95,8 +94,7 @@ func (p *program) read(out io.Reader, in, log io.Writer) []finding {
 	return found
 }
 
-// judge says what is wrong with a program's findings: failures, and checks that
-// were not made.
+// findProblems describes the failed, duplicate, unknown and missing checks in a program's results.
 func (s suite) judge(found []finding) []string {
 	var wrong []string
 	made := map[string]bool{}
@@ -117,7 +115,7 @@ func (s suite) judge(found []finding) []string {
 	return wrong
 }
 
-// logDir is a folder that git ignores.
+// logDir creates and returns the log directory, which Git ignores.
 func logDir(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(server.Root(), "test", ".cache", "sdk", "logs")

@@ -16,25 +16,26 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// A suite is a list of checks that every language's program makes.
+// A suite is a list of checks that the program for each language performs.
 type suite struct {
 	name    string
-	limit   time.Duration // ends a program that hangs; 0 is programLimit
-	checks  []string      // in the order of the table
-	second  []string      // the checks that programs with SDKs of the 2.x generation make; none: they are left out
-	token   int           // seconds that a token lives
+	limit   time.Duration // kills a hung program; 0 means programTimeout
+	checks  []string      // checks for 1.x SDKs, in table order
+	second  []string      // checks for 2.x SDKs; if empty, those SDKs are skipped
+	token   int           // token lifetime in seconds
 	options server.Options
-	setup   func(*testing.T, *server.Server, suite) []string // gives the programs' further environment
-	nodes   int                                              // of a cluster; 0 is one server that stands alone
-	without string                                           // a language that has no program for the suite
-	only    []string                                         // the languages that have one; none: all
+	setup   func(*testing.T, *server.Server, suite) []string // returns extra environment variables
+	nodes   int                                              // cluster size; 0 means a standalone server
+	without string                                           // a language to skip
+	only    []string                                         // the languages to run; empty means all
 }
 
-// programLimit ends a program that hangs. The longest takes a little more than a minute.
+// programTimeout is the default time after which a hung program is killed. The slowest program
+// takes slightly over a minute.
 const programLimit = 3 * wait.Limit
 
-// TestMain lets many programs run at the same time however few processors
-// there are: they wait most of the time.
+// TestMain raises the test parallelism regardless of the CPU count, because the programs mostly
+// wait.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if err := flag.Set("test.parallel", "12"); err != nil {
@@ -43,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// asked leaves a test out unless the SDK suites are asked for.
+// requireSDKTests skips the test unless PHAROS_SDK is set.
 func asked(t *testing.T) {
 	t.Helper()
 	if os.Getenv("PHAROS_SDK") == "" {
@@ -51,8 +52,7 @@ func asked(t *testing.T) {
 	}
 }
 
-// TestPrepare downloads and builds what the suites need, so that they can then run
-// without a network.
+// TestPrepare downloads and builds the client programs, so that the suites need no network.
 func TestPrepare(t *testing.T) {
 	asked(t)
 	for _, l := range languages() {
@@ -82,7 +82,8 @@ func TestNaming(t *testing.T) {
 func TestConfig(t *testing.T) {
 	run(t, suite{
 		name: "config",
-		// A dozen changes that are each found only by the next long poll, after 30 s, do not fit in.
+		// The suite exceeds this timeout if its dozen changes are each noticed only when a 30 s
+		// long poll expires.
 		limit: 2 * wait.Limit,
 		checks: []string{
 			"publish", "get: absent", "cas", "namespace", "told: changed", "unicode", "100 KB",
@@ -112,11 +113,11 @@ func TestAuth(t *testing.T) {
 	})
 }
 
-// TestCluster has each client know three nodes and loses one after the other.
+// TestCluster gives each client three node addresses, and kills and restarts each node in turn.
 func TestCluster(t *testing.T) {
 	run(t, suite{
 		name:  "cluster",
-		nodes: 3, without: "python", // which asks one node only
+		nodes: 3, without: "python", // the Python SDK uses only one node
 		checks: []string{
 			"register", "publish", "node 1 lost", "node 1 back", "node 2 lost", "node 2 back", "node 3 lost", "node 3 back",
 			"listener told", "never an empty list", "deregister",
@@ -124,8 +125,8 @@ func TestCluster(t *testing.T) {
 	})
 }
 
-// TestClusterConnected does the same with clients that are connected to one of the
-// nodes and have their instances there.
+// TestClusterConnected is like TestCluster, but for gRPC clients, whose instances belong to their
+// connection to one node.
 func TestClusterConnected(t *testing.T) {
 	run(t, suite{
 		name:  "cluster",
@@ -137,10 +138,10 @@ func TestClusterConnected(t *testing.T) {
 	})
 }
 
-// TestRestart kills the only server, or all nodes of a cluster at once, and starts them
-// again: a consumer that asks for its provider every 50 ms always has it, and one that
-// died meanwhile goes within its time-out. PHAROS_RESTARTS says how often, 2 by
-// default.
+// TestRestart kills and restarts a standalone server, or all nodes of a cluster together. A
+// consumer that looks up its provider every 50 ms must always find it, and a provider that dies
+// during the outage must be removed within its timeout. PHAROS_RESTARTS sets the number of
+// restarts; the default is 2.
 func TestRestart(t *testing.T) {
 	together(t)
 	checks, all := []string{"register", "restarts", "dead provider gone", "never without the other one"}, []string{"java", "java2", "go2"}
@@ -153,7 +154,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// together lets a suite run beside the others, unless durations are judged.
+// parallelUnlessTimed marks the test as parallel unless TIMED enables the latency checks.
 func together(t *testing.T) {
 	t.Helper()
 	if os.Getenv("TIMED") == "" {
@@ -161,8 +162,8 @@ func together(t *testing.T) {
 	}
 }
 
-// run gives each language a fresh server and its program, all at the same
-// time, and prints the table of what they found.
+// runSuite runs the programs of all languages in parallel, each against its own server, and prints
+// a table of the results.
 func run(t *testing.T, s suite) {
 	t.Helper()
 	asked(t)
@@ -211,7 +212,7 @@ func runOne(t *testing.T, s suite, name string, command []string) []finding {
 	}
 	env := append(os.Environ(), "NACOS_SERVER="+strings.Join(addresses, ","), "SDK_WORK="+t.TempDir(),
 		"NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1", "PYTHONDONTWRITEBYTECODE=1",
-		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC") // too short a life for the second compiler to pay
+		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC") // the C2 compiler does not pay off in a short run
 	if s.setup != nil {
 		env = append(env, s.setup(t, servers[0], s)...)
 	}

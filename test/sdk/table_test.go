@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// table is language × check × result, printed when all programs have ended.
+// table holds the result of each check by language. It is printed after all programs have exited.
 type table struct {
 	suite suite
 

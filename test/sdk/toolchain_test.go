@@ -17,16 +17,16 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// language is one client project beside this file.
+// language describes a client project in a subdirectory of this package.
 type language struct {
 	name  string
-	tools []string // programs without which it cannot run
+	tools []string // required executables
 
-	second bool   // an SDK of the 2.x generation, which speaks gRPC
-	shares string // another project whose files it uses, too
+	second bool   // whether the SDK is 2.x and uses gRPC
+	shares string // another project whose sources this project uses
 
-	prepare [][]string                    // commands that install what the lock files name, and compile
-	command func(project string) []string // starts the program of a prepared project
+	prepare [][]string                    // commands that install the pinned dependencies and compile
+	command func(project string) []string // returns the command line for a built project
 }
 
 func languages() []language {
@@ -63,8 +63,9 @@ func languages() []language {
 	}
 }
 
-// ready prepares a copy of the project unless that is done, and returns its command. The
-// copy is in the user's cache under a digest of its files and tools, where every clone finds it.
+// ensureBuilt builds a copy of the project if necessary, and returns its command line. The copy is
+// in the user's cache directory, keyed by a digest of the sources and tools, so all clones of the
+// repository share it.
 func (l language) ready(t *testing.T) []string {
 	t.Helper()
 	digest, files := sha256.New(), l.files(t)
@@ -86,16 +87,17 @@ func (l language) ready(t *testing.T) []string {
 	return l.command(filepath.Join(link, l.name))
 }
 
-// build prepares files in a new folder and only then links to it, so that nobody finds half of
-// one. Renaming would not do: a virtual environment of Python knows its path.
+// build builds files in a new directory and then creates link, so that other processes never see a
+// partial build. It cannot rename the directory instead, because a Python virtual environment
+// embeds its path.
 func (l language) build(t *testing.T, files fs.FS, link string) {
 	t.Helper()
 	t.Logf("preparing the %s client in %s", l.name, link)
 	must(t, os.MkdirAll(filepath.Dir(link), 0o755))
-	dir, err := os.MkdirTemp(filepath.Dir(link), filepath.Base(link)+".") //nolint:usetesting // it outlives the test
+	dir, err := os.MkdirTemp(filepath.Dir(link), filepath.Base(link)+".") //nolint:usetesting // the directory outlives the test
 	must(t, err)
 	defer func() {
-		if linked, _ := os.Readlink(link); linked != dir { // it has failed, or another one was faster
+		if linked, _ := os.Readlink(link); linked != dir { // the build failed, or a concurrent build finished first
 			_ = os.RemoveAll(dir)
 		}
 	}()
@@ -109,14 +111,14 @@ func (l language) build(t *testing.T, files fs.FS, link string) {
 		}
 	}
 	if _, err := os.Stat(link); err != nil {
-		_ = os.Remove(link) // one whose folder was cleared away
+		_ = os.Remove(link) // remove a dangling link
 	}
 	if err := os.Symlink(dir, link); !errors.Is(err, fs.ErrExist) {
 		must(t, err)
 	}
 }
 
-// files reads the sources of the project, and of the one that it shares.
+// readSources reads the sources of the project and of the project that it shares sources with.
 func (l language) files(t *testing.T) fstest.MapFS {
 	t.Helper()
 	files, here := fstest.MapFS{}, os.DirFS(".")

@@ -15,25 +15,25 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// How long a token lives in the auth suite. The Java and the Go SDK log in again
-// after nine tenths of it, Java looking every 5 s: 11 s lets both be in time, and
-// makes a client that is late show under make timed. Java's second generation may take
-// fourteen fifteenths, in whole seconds; once it is late, it waits for a minute.
+// These are the token lifetimes in the auth suite. The Java and Go SDKs log in again after 90% of
+// the lifetime, and Java checks every 5 s. With 11 s both are in time, and "make timed" detects a
+// late client. The Java 2.x SDK may wait for 14/15 of the lifetime, in whole seconds, and waits
+// another minute if it is late.
 const (
 	tokenSeconds       = 11
 	secondTokenSeconds = 16
 )
 
-// admin talks to the management API as the first administrator.
+// admin calls the admin API as the first administrator.
 type admin struct {
 	t     *testing.T
 	srv   *server.Server
 	token string
 }
 
-// makeUsers sets up the accounts that the programs use: one that may do all in
-// the public namespace, one that may read there, one without any role, and one
-// whose password the programs get wrong.
+// createUsers creates the accounts that the programs use, and returns them as environment
+// variables: a writer and a reader for the public namespace, a user without roles, and a user with
+// a wrong password.
 func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 	t.Helper()
 	const password = "Sdk-check-2024"
@@ -57,7 +57,8 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 	if err := json.Unmarshal([]byte(a.post("/v3/console/ext/token", "name", "reader", "scope", `[{"resource":":*:*","action":"r"}]`)), &named); err != nil {
 		t.Fatalf("the token of the reader: %v", err)
 	}
-	// Only now, or the administrator's token could end in the middle of all this.
+	// Shorten the token lifetime last, so that the administrator's token does not expire during the
+	// setup.
 	srv.Change(func(o *server.Options) {
 		o.Settings = maps.Clone(o.Settings)
 		o.Settings["nacos.core.auth.plugin.nacos.token.expire.seconds"] = strconv.Itoa(s.token)
@@ -72,8 +73,8 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 	}
 }
 
-// putOffPolls tells SDKs to keep their lists for an hour, so that what a subscriber is told
-// was pushed. Java asks each minute even so, which is too seldom for its program to end.
+// disablePolling makes SDKs cache instance lists for an hour, so that any update must come from a
+// push. The Java SDK still polls every minute, which is too slow for its program to finish in time.
 func putOffPolls(t *testing.T, srv *server.Server, _ suite) []string {
 	t.Helper()
 	(&admin{t: t, srv: srv}).send(http.MethodPut, "/v1/ns/operator/switches", "entry", "pushCacheMillis", "value", "3600000")

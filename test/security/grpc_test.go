@@ -20,8 +20,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// check asks a server over gRPC whether it is there, as SDKs do first. It returns
-// the serial number of the server's certificate, 0 where there is none.
+// grpcServerCheck sends a ServerCheckRequest, as SDKs do when they connect. It returns the serial
+// number of the server's certificate, or 0 without TLS.
 func check(t *testing.T, port int, creds credentials.TransportCredentials) (serial int64, err error) {
 	t.Helper()
 	cc, err := grpc.NewClient("passthrough:///"+net.JoinHostPort("127.0.0.1", strconv.Itoa(port)),
@@ -44,9 +44,8 @@ func check(t *testing.T, port int, creds credentials.TransportCredentials) (seri
 	return serial, err
 }
 
-// The port of gRPC speaks the TLS of the HTTP port. Beside it clients without
-// TLS are served, as Nacos does, unless that is switched off or certificates of
-// clients are required.
+// The gRPC port uses the same TLS settings as the HTTP port. Like Nacos, it also accepts plaintext,
+// unless that is disabled or client certificates are required.
 func TestTLSOfGRPC(t *testing.T) {
 	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)
@@ -63,7 +62,7 @@ func TestTLSOfGRPC(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		keys          map[string]string
-		plain, nobody bool // may come without TLS, and without a certificate
+		plain, nobody bool // whether clients without TLS, or without a certificate, are accepted
 	}{
 		"as it is":              {nil, true, true},
 		"TLS alone":             {map[string]string{"nacos.remote.server.rpc.tls.compatibility": "false"}, false, true},

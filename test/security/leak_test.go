@@ -121,7 +121,7 @@ func (l *leakTest) startServer() {
 		"dataId": {"sample.yaml"}, "group": {"DEFAULT_GROUP"}, "type": {"yaml"}, "content": {"password: " + l.marker("the password in a config")},
 	})
 
-	// A start that fails reports the database's URL.
+	// A failed startup reports the database URL.
 	_, out := server.Run(l.t, nil, "preflight", "--data", l.t.TempDir(), "--set", "spring.sql.init.platform=mysql", "--set", "db.user.0=u",
 		"--set", "db.url.0=jdbc:mysql://"+down+"/db?password="+l.marker("the password in db.url.0"), "--set", "db.password.0="+l.marker("db.password.0"))
 	l.collect("the output of preflight", out)

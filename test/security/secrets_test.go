@@ -70,8 +70,8 @@ const (
 	tokenSecret   = "aGlkZGVuLXRva2VuLXNlY3JldC0wMTIzNDU2Nzg5YWJjZGVmZ2hpams="
 )
 
-// A life of a server with every kind of secret in every place that takes one:
-// none of them is in its log, its access log, its audit log or its answers.
+// This test passes every kind of secret to a server in every supported way. No secret may appear in
+// the server log, the access log, the audit log or a response.
 func TestSecretsAreMasked(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{
@@ -141,7 +141,7 @@ func TestSecretsAreMasked(t *testing.T) {
 	}
 }
 
-// checkModes looks that what the data directory holds is its owner's alone.
+// checkFileModes checks that only the owner can access the sensitive files in the data directory.
 func checkModes(t *testing.T, dir string) {
 	t.Helper()
 	for _, pattern := range []string{"pharos.db*", "audit*.log", "secrets/*"} {
@@ -167,7 +167,7 @@ const (
 	md5Two = "b8a9f715dbb64fd5c56e7783c6820a61"
 )
 
-// checkAudit looks at what was recorded, as JSON and as CSV.
+// checkAudit checks the audit records in both JSON and CSV format.
 func checkAudit(t *testing.T, s *server.Server, by map[string]string, answers *strings.Builder) {
 	t.Helper()
 	status, body := call(t, http.MethodGet, s.URL("/v1/auth/audit"), url.Values{"limit": {"1000"}}, by)
@@ -207,8 +207,7 @@ func checkAudit(t *testing.T, s *server.Server, by map[string]string, answers *s
 	}
 }
 
-// A token that was made void stays so when the server starts again, and one
-// that was not stays good.
+// After a restart, revoked tokens must stay revoked and other tokens must stay valid.
 func TestTokensAcrossRestart(t *testing.T) {
 	t.Parallel()
 	t.Run("SQLite", func(t *testing.T) {
@@ -263,8 +262,8 @@ func tokensAcrossRestart(t *testing.T, set map[string]string) {
 	check("after a restart")
 }
 
-// From another address of this machine the first administrator needs the code
-// that the log shows.
+// Creating the first administrator from a non-loopback address requires the one-time code from the
+// log.
 func TestFirstAdministratorFromElsewhere(t *testing.T) {
 	t.Parallel()
 	need.Process(t)
@@ -290,8 +289,8 @@ func TestFirstAdministratorFromElsewhere(t *testing.T) {
 	login(t, s, "nacos", adminPassword)
 }
 
-// codeInLog waits for the line with the one-time code, which is written after
-// the port is open, and returns the code.
+// awaitSetupCode returns the one-time code from the log. It has to wait, because the server logs
+// the code after it opens the port.
 func codeInLog(t *testing.T, s *server.Server) (code string) {
 	t.Helper()
 	wait.True(t, "the log shows a code", func() (whole bool) {
@@ -302,7 +301,7 @@ func codeInLog(t *testing.T, s *server.Server) (code string) {
 	return code
 }
 
-// address is one of this machine's that is not loopback.
+// nonLoopbackIP returns a non-loopback IPv4 address of this machine.
 func address(t *testing.T) string {
 	t.Helper()
 	all, err := net.InterfaceAddrs()

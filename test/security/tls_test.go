@@ -1,5 +1,5 @@
-// Package security_test looks at the real binary from outside: TLS, the first
-// administrator, secrets in what it writes, and tokens across a restart.
+// Package security_test contains black-box tests of TLS, the creation of the first administrator,
+// secret masking, and token revocation across restarts.
 package security_test
 
 import (
@@ -26,7 +26,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// authority signs certificates.
+// testCA is a certificate authority for tests.
 type authority struct {
 	key  *ecdsa.PrivateKey
 	cert *x509.Certificate
@@ -89,8 +89,8 @@ func write(t *testing.T, path string, b []byte) {
 
 const liveness = "/nacos/v1/console/health/liveness"
 
-// get asks for a path over TLS and returns the answer and the serial number of
-// the server's certificate; err is that of the handshake.
+// getOverTLS requests path over HTTPS. It returns the response status and header, and the serial
+// number of the server's certificate. A failed handshake is returned as err.
 func get(t *testing.T, port int, path string, cfg *tls.Config) (status int, header http.Header, serial int64, err error) {
 	t.Helper()
 	c := &http.Client{Transport: &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true, ForceAttemptHTTP2: true}, Timeout: wait.Limit}
@@ -106,7 +106,7 @@ func get(t *testing.T, port int, path string, cfg *tls.Config) (status int, head
 	return r.StatusCode, r.Header, r.TLS.PeerCertificates[0].SerialNumber.Int64(), nil
 }
 
-// startTLS starts a server that speaks TLS and waits until it does.
+// startTLS starts a server with TLS enabled and waits until it responds over HTTPS.
 func startTLS(t *testing.T, port int, keys map[string]string, ready *tls.Config) *server.Server {
 	t.Helper()
 	keys["pharos.tls.enabled"] = "true"
@@ -130,7 +130,7 @@ func pool(pems ...[]byte) *x509.CertPool {
 	return p
 }
 
-// A certificate of one's own is served, and a renewed one without a restart.
+// The server uses the configured certificate, and loads a renewed certificate without a restart.
 func TestOwnCertificate(t *testing.T) {
 	t.Parallel()
 	ca, dir, port := newAuthority(t), t.TempDir(), server.FreePort(t)
@@ -153,7 +153,7 @@ func TestOwnCertificate(t *testing.T) {
 	if serial, err := check(t, port+1000, credentials.NewTLS(trust)); err != nil || serial != 11 {
 		t.Fatalf("over gRPC: serial %d, %v", serial, err)
 	}
-	// Half of a renewal changes nothing, the whole does.
+	// The old certificate stays in use until both the certificate and the key are replaced.
 	cert, key = ca.issue(t, 12)
 	write(t, certFile, cert)
 	write(t, keyFile, key)
@@ -174,12 +174,12 @@ func TestOwnCertificate(t *testing.T) {
 	}
 }
 
-// Without a certificate one is made: the clients can be configured to trust its file, and
-// its key is its owner's alone.
+// Without a configured certificate, the server generates one. Clients can trust the certificate
+// file, and only the owner can read the key.
 func TestGeneratedCertificate(t *testing.T) {
 	t.Parallel()
 	port := server.FreePort(t)
-	s := startTLS(t, port, map[string]string{}, &tls.Config{InsecureSkipVerify: true}) // to see that it is up
+	s := startTLS(t, port, map[string]string{}, &tls.Config{InsecureSkipVerify: true}) // only for the startup check
 	b, err := os.ReadFile(filepath.Join(s.Dir, "secrets", "tls.crt"))
 	if err != nil {
 		t.Fatal(err)
@@ -196,13 +196,14 @@ func TestGeneratedCertificate(t *testing.T) {
 	}
 }
 
-// Client certificates, where they are required, and where they are not.
+// Client certificates can be required or optional. A certificate from another CA is rejected in
+// both cases.
 func TestClientCertificates(t *testing.T) {
 	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)
 	for name, c := range map[string]struct {
 		required      string
-		bare, foreign bool // may a client without one, or with one of another authority?
+		bare, foreign bool // whether a client without a certificate, or with one from another CA, is accepted
 	}{
 		"required": {"true", false, false},
 		"optional": {"false", true, false},
@@ -223,7 +224,7 @@ func TestClientCertificates(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					// Sent whatever authorities the server names.
+					// Send the certificate regardless of which CAs the server lists.
 					cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 				}
 				return cfg

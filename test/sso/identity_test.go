@@ -75,7 +75,8 @@ func TestRenameAcrossNodes(t *testing.T) {
 	has(t, "the approval by a colleague", request(t, n[2], dev("bob", "18"), http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id), `"reviewer":"OIDC_bob"`)
 }
 
-// Release 9ade551c created a user for each name of a subject, and took Okta's login name for a subject.
+// Release 9ade551c created a separate user for each name of a subject, and treated Okta's login
+// name as the subject.
 func TestUpgradeLinksNames(t *testing.T) {
 	t.Parallel()
 	p := sso.Start(t)

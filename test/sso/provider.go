@@ -1,5 +1,5 @@
-// Package sso has a small identity provider for tests. It refuses what a real one does: a wrong
-// secret, redirect URI or verifier, and a code that was used before.
+// Package sso provides a small OpenID Connect identity provider for tests. Like a real provider, it
+// rejects a wrong client secret, redirect URI or PKCE verifier, and a reused authorization code.
 package sso
 
 import (
@@ -21,13 +21,13 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// The client that the provider knows.
+// Client and Secret are the credentials of the only OAuth client that the provider accepts.
 const (
 	Client = "pharos"
 	Secret = "hidden client/secret+1"
 )
 
-// Claims are the payload of a token. A claim that is nil is left out.
+// Claims is the payload of a token. Claims with a nil value are omitted.
 type Claims map[string]any
 
 // Keys in Claims that configure the provider instead of being claims.
@@ -41,28 +41,28 @@ const (
 	UserInfo = "#userinfo"
 )
 
-// Provider is an identity provider on loopback.
+// Provider is an identity provider that listens on a loopback address.
 type Provider struct {
 	*httptest.Server
 
-	Down          atomic.Bool  // it answers 503
-	UserInfoReads atomic.Int64 // how often UserInfo was requested
-	KeyReads      atomic.Int64 // how often its keys were fetched
+	Down          atomic.Bool  // if set, all requests get status 503
+	UserInfoReads atomic.Int64 // number of UserInfo requests
+	KeyReads      atomic.Int64 // number of key set requests
 
 	tb       testing.TB
 	mu       sync.Mutex        // guards the following fields
-	keys     []jose.JSONWebKey // the last one signs
+	keys     []jose.JSONWebKey // the last key signs new tokens
 	grants   map[string]*grant // by code
 	userInfo map[string]any    // by access token
 }
 
-// grant is a login that has begun.
+// grant is a login in progress.
 type grant struct {
 	asked url.Values
-	who   Claims // nil until somebody has logged in
+	who   Claims // nil until the user has logged in
 }
 
-// Start starts a provider with one key. It ends with the test.
+// Start starts a provider with one signing key. The provider stops when the test ends.
 func Start(tb testing.TB) *Provider {
 	tb.Helper()
 	p := &Provider{tb: tb, grants: map[string]*grant{}, userInfo: map[string]any{}}
@@ -72,7 +72,7 @@ func Start(tb testing.TB) *Provider {
 	return p
 }
 
-// Rotate signs with a new key from here on, and returns it.
+// Rotate adds a new key, which signs all further tokens, and returns it.
 func (p *Provider) Rotate() jose.JSONWebKey {
 	private, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -84,14 +84,14 @@ func (p *Provider) Rotate() jose.JSONWebKey {
 	return p.keys[len(p.keys)-1]
 }
 
-// Withdraw forgets all keys but the one that signs.
+// Withdraw removes all keys except the current signing key.
 func (p *Provider) Withdraw() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.keys = p.keys[len(p.keys)-1:]
 }
 
-// Token returns a token of a user that is valid, unless the claims say otherwise.
+// Token returns a valid token for user. The claims in c override the defaults.
 func (p *Provider) Token(user string, c Claims) string {
 	p.mu.Lock()
 	key := p.keys[len(p.keys)-1]
@@ -99,7 +99,7 @@ func (p *Provider) Token(user string, c Claims) string {
 	return p.Sign(jose.SigningKey{Algorithm: jose.RS256, Key: key}, user, c)
 }
 
-// Sign is Token with any key.
+// Sign is like Token, but signs with the given key.
 func (p *Provider) Sign(key jose.SigningKey, user string, c Claims) string {
 	now := time.Now()
 	all := Claims{"iss": p.URL, "aud": Client, "sub": "id of " + user, "preferred_username": user, "iat": now.Unix(), "exp": now.Add(time.Hour).Unix(), "jti": rand.Text()}
@@ -118,7 +118,7 @@ func (p *Provider) Sign(key jose.SigningKey, user string, c Claims) string {
 	if err != nil {
 		p.tb.Fatal(err)
 	}
-	text, _ := signed.CompactSerialize() // it has one signature
+	text, _ := signed.CompactSerialize() // cannot fail with a single signature
 	p.setUserInfo(text, all["sub"], c[UserInfo])
 	return text
 }
@@ -150,7 +150,7 @@ func (p *Provider) serveUserInfo(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// LogIn is a user at the address that a server has sent their browser to. It returns the callback.
+// LogIn simulates a user who logs in at the authorization URL at. It returns the callback URL.
 func (p *Provider) LogIn(at, user string, c Claims) string {
 	u, err := url.Parse(at)
 	if err != nil {
@@ -167,7 +167,7 @@ func (p *Provider) LogIn(at, user string, c Claims) string {
 	return asked.Get("redirect_uri") + "?" + url.Values{"code": {code}, "state": {asked.Get("state")}}.Encode()
 }
 
-// Confirm is a user who enters the code of a device.
+// Confirm simulates a user who logs in and approves a device or authorization code.
 func (p *Provider) Confirm(code, user string, c Claims) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

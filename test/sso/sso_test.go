@@ -41,7 +41,7 @@ func settings(p *sso.Provider, more map[string]string) map[string]string {
 	return all
 }
 
-// browser keeps cookies, and follows no redirect.
+// browser is an HTTP client that stores cookies and does not follow redirects.
 type browser struct {
 	t *testing.T
 	http.Client
@@ -49,11 +49,12 @@ type browser struct {
 
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
-	jar, _ := cookiejar.New(nil) // it cannot fail
+	jar, _ := cookiejar.New(nil) // cannot fail
 	return &browser{t, http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 }
 
-// call returns the status, and the target of a redirect or else the body. header has names and values.
+// call returns the response status, and the redirect target or the body. header holds alternating
+// names and values.
 func (b *browser) call(method, at string, header ...string) (int, string) {
 	b.t.Helper()
 	req, err := http.NewRequestWithContext(b.t.Context(), method, at, http.NoBody)
@@ -94,7 +95,7 @@ func auditOf(s *server.Server) string {
 	return string(done) + string(denied)
 }
 
-// Each step reaches another node, as behind a balancer.
+// Each step of the login reaches a different node, as it can behind a load balancer.
 func TestLoginAcrossNodes(t *testing.T) {
 	t.Parallel()
 	p := sso.Start(t)

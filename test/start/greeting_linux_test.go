@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// terminal returns the two ends of a new pseudo-terminal.
+// openTerminal returns the two ends of a new pseudo-terminal.
 func terminal(t *testing.T) (screen, device *os.File) {
 	t.Helper()
 	fd, err := syscall.Open("/dev/ptmx", syscall.O_RDWR|syscall.O_NOCTTY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)

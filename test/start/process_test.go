@@ -16,14 +16,14 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// process is a server whose every argument the test chose.
+// process is a server process that gets only the arguments that the test passes.
 type process struct {
 	t      *testing.T
 	cmd    *exec.Cmd
 	stderr *bufio.Reader
 }
 
-// start runs the program in dir and leaves it running.
+// startProcess starts the pharos binary in dir and returns without waiting for it.
 func start(t *testing.T, dir string, env []string, args ...string) *process {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), server.Binary(t), args...)
@@ -39,7 +39,7 @@ func start(t *testing.T, dir string, env []string, args ...string) *process {
 	return &process{t: t, cmd: cmd, stderr: bufio.NewReader(out)}
 }
 
-// record is the next line of the log.
+// nextLogRecord reads and decodes the next log line.
 func (p *process) record() map[string]any {
 	p.t.Helper()
 	line, err := p.stderr.ReadString('\n')
@@ -53,8 +53,8 @@ func (p *process) record() map[string]any {
 	return m
 }
 
-// serving skips the log up to the line that says what is served; it counts
-// the warnings before it.
+// awaitStartup reads the log up to the startup record. It returns that record and the warnings
+// before it.
 func (p *process) serving() (said map[string]any, warnings []string) {
 	p.t.Helper()
 	for {
@@ -68,14 +68,14 @@ func (p *process) serving() (said map[string]any, warnings []string) {
 	}
 }
 
-// terminate asks the process to end and returns its exit code.
+// terminate sends SIGTERM, waits for the process to exit, and returns its exit code.
 func (p *process) terminate() int {
 	p.t.Helper()
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		p.t.Fatal(err)
 	}
 	_, _ = io.Copy(io.Discard, p.stderr)
-	_ = p.cmd.Wait() // the code says it
+	_ = p.cmd.Wait() // the caller checks the exit code
 	return p.cmd.ProcessState.ExitCode()
 }
 
@@ -97,7 +97,7 @@ func answers(t *testing.T, url string) string {
 	return strconv.Itoa(r.StatusCode) + " " + string(b)
 }
 
-// awaitRefusal returns when nothing listens on the port any more.
+// awaitPortClosed waits until connections to port are refused.
 func awaitRefusal(t *testing.T, port int) {
 	t.Helper()
 	wait.True(t, "the port is closed", func() bool {

@@ -1,4 +1,4 @@
-// Package start tests how the built program starts, refuses to start, and stops.
+// Package start tests the startup, startup errors and shutdown of the pharos binary.
 package start
 
 import (
@@ -18,8 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// TestNothingSet starts the program as a newcomer does. Its ports are fixed, so
-// it runs before the parallel tests.
+// TestStartWithDefaults starts the binary without any settings. It uses the default ports, so it is
+// not a parallel test.
 func TestNothingSet(t *testing.T) {
 	need.Process(t)
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", ":8848")
@@ -31,7 +31,7 @@ func TestNothingSet(t *testing.T) {
 	p := start(t, dir, nil)
 	said, warnings := p.serving()
 	urls := []string{"http://127.0.0.1:8848/nacos/v1/console/health/liveness"}
-	if !slices.ContainsFunc(warnings, aboutConsolePort) { // else a test beside this one has taken it
+	if !slices.ContainsFunc(warnings, aboutConsolePort) { // another test may be using port 8080
 		urls = append(urls, "http://127.0.0.1:8080/v1/console/health/liveness")
 	}
 	if w := slices.DeleteFunc(warnings, aboutConsolePort); len(w) > 0 {
@@ -59,7 +59,7 @@ func TestNothingSet(t *testing.T) {
 	}
 }
 
-// aboutConsolePort tells the warning that the additional port is taken.
+// isConsolePortWarning reports whether warning is about the console port being in use.
 func aboutConsolePort(warning string) bool { return strings.Contains(warning, "console port") }
 
 func TestTwoServersByPortAndData(t *testing.T) {
@@ -76,7 +76,7 @@ func TestTwoServersByPortAndData(t *testing.T) {
 			}
 		}()
 	}
-	// At most one of them has got 8080: a test beside this one may have it too.
+	// At most one server gets port 8080. Neither does if another test is using it.
 	if len(warnings) == 0 || len(warnings) > 2 || slices.ContainsFunc(warnings, func(w string) bool { return !aboutConsolePort(w) }) {
 		t.Errorf("warnings %q, want one about the console port", warnings)
 	}
@@ -87,8 +87,8 @@ func TestTwoServersByPortAndData(t *testing.T) {
 	}
 }
 
-// TestRefusals are starts that must fail with exit code 1 and one line that
-// says what is wrong and what to do.
+// A failed startup must print a single line that explains the problem and the fix. The exit code is
+// 1, or 2 for a usage error.
 func TestRefusals(t *testing.T) {
 	busy, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -108,7 +108,7 @@ func TestRefusals(t *testing.T) {
 		name string
 		args []string
 		env  []string
-		want []string // parts of the line
+		want []string // substrings of the error message
 	}{
 		{"port in use", []string{"--bind", "127.0.0.1", "--port", busyPort, "--data", t.TempDir()}, nil, []string{"address already in use", "--port"}},
 		{"address of another machine", []string{"--bind", "192.0.2.2", "--data", t.TempDir()}, nil, []string{"192.0.2.2", "--bind"}},
@@ -128,7 +128,7 @@ func TestRefusals(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			code, out := server.Run(t, tt.env, tt.args...)
 			want := 1
-			if strings.HasPrefix(tt.name, "unknown ") || tt.name == "value in a flag" { // the command line is wrong
+			if strings.HasPrefix(tt.name, "unknown ") || tt.name == "value in a flag" { // usage error
 				want = 2
 			}
 			if code != want || strings.Count(out, "\n") != 1 || !strings.HasPrefix(out, "pharos: ") {
@@ -192,8 +192,8 @@ func contains(line string, parts []string) bool {
 	return true
 }
 
-// Earlier versions stood alone in each pod of Nacos's Helm chart, as they did not
-// read its variables. What such a server has stored is served on.
+// Earlier releases ran standalone in each pod of the Nacos Helm chart, because they ignored its
+// environment variables. A pod with such data must stay standalone and keep serving the data.
 func TestPodWithDataGoesOnAlone(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
@@ -220,14 +220,15 @@ func TestPodWithDataGoesOnAlone(t *testing.T) {
 	}
 }
 
-// Kubernetes makes the next pod of a StatefulSet when this one is ready: a node that
-// waits for members of which there is no name says so to probes, and 503 to clients.
+// Kubernetes creates the next pod of a StatefulSet only when the previous pod is ready. A node that
+// waits for members whose names do not resolve must therefore pass the readiness probe, while it
+// returns 503 to clients.
 func TestFirstPodOfAStatefulSet(t *testing.T) {
 	t.Parallel()
 	port := server.FreePort(t)
 	s := server.New(t, server.Options{Port: port, Settings: map[string]string{
 		"pharos.mode": "cluster", "pharos.cluster.secret": "only this test knows it", "nacos.inetutils.ip-address": "127.0.0.1",
-		"nacos.member.list": "127.0.0.1:" + strconv.Itoa(port) + ",nacos-1-.none:8848,nacos-2-.none:8848", // a host name cannot end in a dash
+		"nacos.member.list": "127.0.0.1:" + strconv.Itoa(port) + ",nacos-1-.none:8848,nacos-2-.none:8848", // a label that ends in a dash never resolves
 	}})
 	s.Launch()
 	s.WaitReady(wait.Limit)
@@ -258,8 +259,7 @@ func TestIgnoredKeysAreLoggedOnce(t *testing.T) {
 	}
 }
 
-// TestDrain sends SIGTERM while a request is under way: it is answered, then
-// the process ends with code 0.
+// After SIGTERM, the server must complete an in-flight request and then exit with code 0.
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.limits.drain": wait.Limit.String()}})
@@ -268,7 +268,7 @@ func TestDrain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	// The body is late, so the handler waits for it.
+	// Withhold the body, so that the handler blocks on it.
 	_, err = io.WriteString(conn, "POST /nacos/v1/core/cluster/switch/lookup HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n")
 	if err != nil {
 		t.Fatal(err)
@@ -283,7 +283,7 @@ func TestDrain(t *testing.T) {
 	if _, err := io.WriteString(conn, "a=b"); err != nil {
 		t.Fatal(err)
 	}
-	_, _ = r.ReadString('\n') // the end of 100 Continue
+	_, _ = r.ReadString('\n') // the blank line after 100 Continue
 	if line, err := r.ReadString('\n'); err != nil || !strings.HasPrefix(line, "HTTP/1.1 ") {
 		t.Errorf("the request under way was answered %q, %v", line, err)
 	}
@@ -295,7 +295,7 @@ func TestFunctionMode(t *testing.T) {
 	const naming, config = "/v1/ns/instance/list?serviceName=a", "/v1/cs/configs?dataId=a&group=b"
 	for _, tt := range []struct {
 		function string
-		want     map[string]string // path to status
+		want     map[string]string // expected status by path
 	}{
 		{"all", map[string]string{naming: "200", config: "404"}}, // no such config
 		{"naming", map[string]string{naming: "200", config: "404"}},

@@ -20,14 +20,14 @@ import (
 func TestUnwritableDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555)); err != nil { // anybody may enter it
+	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555)); err != nil { // let any user enter the directory
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, server.Binary(t), "--data", dir)
 	cmd.Dir, cmd.Env = dir, server.Environ()
-	if os.Getuid() == 0 { // who may write everywhere
+	if os.Getuid() == 0 { // root can write everywhere
 		asNobody(t, cmd)
 	}
 	b, err := cmd.CombinedOutput()
@@ -40,8 +40,8 @@ func TestUnwritableDirectory(t *testing.T) {
 	}
 }
 
-// asNobody has a command run by the user without rights. The program is handed over as an
-// open file, as the folders above it may be closed to that user.
+// runAsNobody configures cmd to run as the user nobody. It passes the binary as an open file,
+// because that user may lack access to the binary's parent directories.
 func asNobody(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	const nobody = 65534

@@ -12,7 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// lookups returns, for each way to learn of orders, whether it does.
+// visibilityByAPI reports, for each discovery API, whether it reveals the service orders to the
+// caller.
 func lookups(n node, s *subscriber) map[string]bool {
 	seen := map[string]bool{}
 	for _, path := range []string{
@@ -61,7 +62,7 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 		change         string
 		sees, resolves bool
 	}{
-		{"allow=app:web,address:10.1.0.1", true, true}, // the address that all callers claim
+		{"allow=app:web,address:10.1.0.1", true, true}, // all callers claim this address
 		{"mode=enforce", false, false},
 		{"allow=app:web,user:ann", true, false},
 		{"default=allow&deny=app:batch", false, true},
@@ -90,7 +91,7 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 		t.Error("an allowed subscriber was sent an empty list")
 	}
 	admin.until("GET", governance+"/intention/denied?serviceName=orders", `"address":"127.0.0.1","user":"ann","app":"batch","lookups":\d+,"subscribed":true`)
-	ann.until("PUT", policy+"allow=app:web&dubbo=orders", "^403") // she may not write configs
+	ann.until("PUT", policy+"allow=app:web&dubbo=orders", "^403") // ann has no permission to write configs
 
 	admin.Kill()
 	admin.Restart()

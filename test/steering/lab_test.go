@@ -1,4 +1,5 @@
-// Package steering tests traffic plans and intentions on built servers, over all protocols.
+// Package steering tests rollout plans and intentions against the pharos binary, over all
+// protocols.
 package steering
 
 import (
@@ -35,7 +36,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// until waits for a text that matches.
+// awaitMatch waits until the result of get matches pattern, and returns the submatches.
 func until(t *testing.T, pattern string, get func() string) (match []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
@@ -49,7 +50,7 @@ func until(t *testing.T, pattern string, get func() string) (match []string) {
 	return match
 }
 
-// node is a server as one user calls it.
+// caller sends requests to a server as one user.
 type node struct {
 	*server.Server
 
@@ -62,11 +63,11 @@ func logIn(t *testing.T, s *server.Server, user string) node {
 	return node{s, t, node{s, t, ""}.until("POST", "/v1/auth/users/login?password="+password+"&username="+user, `"accessToken":"([^"]+)`)[1]}
 }
 
-// call returns the status and the body.
+// call sends a request and returns the status and the response body, separated by a space.
 func (n node) call(method, target string) string {
 	req, _ := http.NewRequestWithContext(n.t.Context(), method, n.URL(target), http.NoBody)
 	req.Header = http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Accesstoken": {n.token}, "X-Console": {"1"}}
-	if n.token != "" { // the first administrator is not made through a proxy
+	if n.token != "" { // creating the first administrator requires a direct local request
 		req.Header.Set("X-Forwarded-For", "10.1.0.1")
 	}
 	res, err := http.DefaultClient.Do(req)
@@ -85,15 +86,15 @@ func (n node) until(method, target, pattern string) []string {
 
 func (n node) ok(method, target string) { n.t.Helper(); n.until(method, target, "^200") }
 
-// register registers an instance of orders that needs no beats for an hour.
+// register registers an instance of the service orders that needs no heartbeats for an hour.
 func (n node) register(params string) {
 	n.t.Helper()
 	n.ok("POST", "/v1/ns/instance?serviceName=orders&port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&"+params)
 }
 
-// subscriber keeps its pushes, and acknowledges them only when told to.
+// subscriber records pushes. It acknowledges the latest push only when acknowledge is called.
 type subscriber struct {
-	ask func(kind, fields string) string // over gRPC
+	ask func(kind, fields string) string // sends a gRPC request; nil for UDP subscribers
 
 	mu     sync.Mutex
 	pushes []string
@@ -125,7 +126,7 @@ func (s *subscriber) acknowledge() {
 	}
 }
 
-// overUDP subscribes as an SDK of 1.x. poll renews the subscription.
+// subscribeUDP subscribes to the service orders as a 1.x SDK. Calling poll renews the subscription.
 func (n node) overUDP(app string) (s *subscriber, poll func() string) {
 	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	must(n.t, err)
@@ -170,7 +171,7 @@ func (codec) Unmarshal(b []byte, v any) (err error) {
 	return err
 }
 
-// overGRPC subscribes as an SDK of 2.x.
+// subscribeGRPC subscribes to the service orders as a 2.x SDK.
 func (n node) overGRPC(app string) *subscriber {
 	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", n.Port+1000),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))

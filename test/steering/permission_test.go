@@ -7,7 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// Handlers ignore the third part of a name, so it must not satisfy a permission.
+// Handlers ignore the third @@-separated part of a service name, so that part must not satisfy a
+// permission.
 func TestThirdPartOfANameGrantsNothing(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{

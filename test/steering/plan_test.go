@@ -42,7 +42,7 @@ func TestSwapSurvivesKilledLeader(t *testing.T) {
 		}
 	}
 
-	// However late the kill comes, the plan cannot have ended: nobody has acknowledged.
+	// The plan cannot finish before the kill, because no subscriber has acknowledged a push yet.
 	leader.until("POST", governance+"/plan?serviceName=orders&kind=swap&instances=10.0.0.8:80&seconds=3&timeout=0&grace=0", `"id":1|plan 1 is`)
 	t.Log("killed at", until(t, `"step":[1-4]`, progress()))
 	leader.Kill()

@@ -14,14 +14,15 @@ import (
 
 const split = governance + "/split?serviceName=orders"
 
-// version registers an instance of orders. Those of version 2 are disabled, and in 10.0.2.0/24.
+// registerVersion registers an instance of the service orders. Version 2 instances are disabled and
+// have addresses in 10.0.2.0/24.
 func (n node) version(version, host string) {
 	n.t.Helper()
 	n.ok("POST", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0."+version+"."+host+"&enabled="+strconv.FormatBool(version != "2")+
 		"&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000,version="+version)
 }
 
-// weights returns those of a list or a push.
+// weights returns the space-separated weights in an instance list or a push.
 func weights(list string) string {
 	var all []string
 	for _, m := range regexp.MustCompile(`"weight":(\d+)`).FindAllStringSubmatch(list, -1) {

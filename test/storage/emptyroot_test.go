@@ -24,16 +24,15 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// emptyRoot is a root that is read-only and holds nothing but the program and a
-// folder "data", which may be written: an image FROM scratch with
-// readOnlyRootFilesystem.
+// mountEmptyRoot returns a read-only root directory that contains only the binary and a writable
+// directory "data". It resembles a FROM scratch image with readOnlyRootFilesystem.
 func emptyRoot(t *testing.T) string {
 	t.Helper()
 	need.Process(t)
 	root, data := t.TempDir(), t.TempDir()
 	program, err := os.ReadFile(server.Static(t))
 	if err == nil {
-		syscall.ForkLock.RLock() // a child of another test would inherit the open file, and the program be busy
+		syscall.ForkLock.RLock() // a concurrent fork would inherit the open file and cause ETXTBSY
 		err = errors.Join(os.WriteFile(filepath.Join(root, "pharos"), program, 0o755), os.Mkdir(filepath.Join(root, "data"), 0o755),
 			os.Chmod(root, 0o755), os.Chmod(data, 0o777))
 		syscall.ForkLock.RUnlock()
@@ -61,9 +60,9 @@ func emptyRoot(t *testing.T) string {
 	return root
 }
 
-// TestEmptyRoot has a cluster of three work where nothing can be written but the
-// data directory, as nobody: what takes room of its own, such as the removal of
-// much at once or sealing, takes it there.
+// A three-node cluster must work as the user nobody when only the data directory is writable.
+// Operations that need temporary space, such as bulk deletion and encryption at rest, must use that
+// directory.
 func TestEmptyRoot(t *testing.T) {
 	t.Parallel()
 	c := server.StartCluster(t, 3, server.ClusterOptions{Root: emptyRoot(t)})
@@ -116,7 +115,7 @@ func TestEmptyRoot(t *testing.T) {
 	}
 }
 
-// TestZonesOfAnEmptyRoot has db.url and TZ name a time zone where the system knows none.
+// Time zone names in db.url and TZ must work on a system without a time zone database.
 func TestZonesOfAnEmptyRoot(t *testing.T) {
 	t.Parallel()
 	root := emptyRoot(t)
@@ -126,7 +125,7 @@ func TestZonesOfAnEmptyRoot(t *testing.T) {
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Chroot: root}
 	cmd.Env = []string{"TZ=Asia/Shanghai", "PHAROS_NOTHING=is logged"}
 	said, err := cmd.CombinedOutput()
-	if err == nil || !bytes.Contains(said, []byte("connection refused")) { // there is no database: it came as far as that
+	if err == nil || !bytes.Contains(said, []byte("connection refused")) { // the URL was parsed, and only the connection failed
 		t.Errorf("%v: %s", err, said)
 	}
 	if !bytes.Contains(said, []byte("+08:00")) {
@@ -134,7 +133,7 @@ func TestZonesOfAnEmptyRoot(t *testing.T) {
 	}
 }
 
-// idsOf gives the ids of the configs that a pattern finds.
+// findConfigIDs returns the IDs of the configs whose data ID matches a pattern.
 func idsOf(t *testing.T, s *server.Server, dataID string) []string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet,

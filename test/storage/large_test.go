@@ -24,11 +24,11 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// More than a server keeps in memory is written, read after a restart, exported and imported.
-// scripts/bench (stored) measures the memory that it takes.
+// This test writes more config content than the server caches in memory, reads it after a restart,
+// and exports and imports it. The stored benchmark in scripts/bench measures the memory use.
 func TestLargeContents(t *testing.T) {
 	t.Parallel()
-	const configs, size = 66, 1 << 20 // more than a page may have
+	const configs, size = 66, 1 << 20 // exceeds the size limit of a result page
 	set := map[string]string{"pharos.limits.upload": "2GB", "maxContent": "4MB"}
 	s := server.Start(t, server.Options{Settings: set})
 	all(t, configs, func(c client, i int) (int, string) { return c.publish(t.Context(), nameOf(i), textOf(i, size)) }, s, "true")
@@ -58,8 +58,9 @@ func TestLargeContents(t *testing.T) {
 	}
 }
 
-// A node that has missed more large publishes than the others keep in memory catches up; in
-// the long form they have cut their log meanwhile. scripts/bench (log) measures the memory.
+// A node must catch up after missing more large log entries than its peers cache in memory. In the
+// long form, the peers have also compacted their logs. The log benchmark in scripts/bench measures
+// the memory use.
 func TestLargeEntriesOfTheLog(t *testing.T) {
 	t.Parallel()
 	const size = 1 << 20
@@ -81,13 +82,14 @@ func TestLargeEntriesOfTheLog(t *testing.T) {
 
 func nameOf(i int) string { return fmt.Sprintf("config-%06d", i) }
 
-// textOf is a content of its own, and of so many bytes.
+// configContent returns size bytes of content that is unique to config i.
 func textOf(i, size int) string {
 	line := fmt.Sprintf("key.%d = some value of it\n", i)
 	return strings.Repeat(line, size/len(line)+1)[:size]
 }
 
-// all does something with each config, over some connections.
+// forEachConfig calls do for configs 0 to n-1 from several goroutines. Each call must return status
+// 200 and the body want.
 func all(t *testing.T, n int, do func(client, int) (int, string), s *server.Server, want string) {
 	t.Helper()
 	const workers = 8
@@ -151,7 +153,7 @@ func importAll(t *testing.T, s *server.Server, file string) {
 	}
 }
 
-// long is a request that may take its time.
+// sendSlowRequest sends a request with a 20-minute timeout.
 func long(t *testing.T, method, target, contentType string, body io.Reader) *http.Response {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
@@ -170,8 +172,8 @@ func long(t *testing.T, method, target, contentType string, body io.Reader) *htt
 	return res
 }
 
-// entries are the sums of what is in an archive, of its metadata in any order: an import
-// publishes many at once.
+// entryChecksums returns the checksum of each file in an archive. The metadata checksum ignores the
+// order of entries, because an import publishes configs concurrently.
 func entries(t *testing.T, file string) map[string]uint32 {
 	t.Helper()
 	z, err := zip.OpenReader(file)

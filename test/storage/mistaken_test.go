@@ -11,8 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// TestMistakenByOlder lets the release that took one stray row for a sign of Nacos 3 serve a
-// database of Nacos 2. This version starts on it, names the mistake, and its cure works.
+// Release 66254ba misdetected a Nacos 2 database as Nacos 3 because of a single stray row. The
+// current version must start on such a database and report the mistake, and the suggested fix must
+// work.
 func TestMistakenByOlder(t *testing.T) {
 	t.Parallel()
 	db, old := mariadb.Start(t), server.Release(t, "66254ba")

@@ -16,11 +16,10 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// write is a request that stores something; form is its body, or its query where
-// the method is DELETE or the path has one of its own.
+// apiRequest is an HTTP request. form is sent as the query for DELETE, and as the body otherwise.
 type write struct{ method, path, form string }
 
-// everything that can be stored, in an order that works.
+// seedRequests stores every kind of data, in dependency order.
 var everything = []write{
 	{"POST", "/v1/console/namespaces", "customNamespaceId=dev&namespaceName=Development&namespaceDesc=for+tests"},
 	{"POST", "/v1/cs/configs", "dataId=a&group=G&content=one&type=yaml&config_tags=x,y&desc=first&appName=app&src_user=me"},
@@ -45,7 +44,7 @@ var everything = []write{
 	{"POST", "/v1/cs/capacity", "group=G&quota=50&maxSize=2000"},
 }
 
-// questions show all of it.
+// readPaths lists the requests that read back the data of seedRequests.
 var questions = []string{
 	"/v1/console/namespaces",
 	"/v1/console/namespaces?show=all&namespaceId=dev",
@@ -67,10 +66,9 @@ var questions = []string{
 	"/v1/ns/operator/switches",
 }
 
-// TestStoredByOlder fills data directories with each release and opens them
-// with this version: all is answered as the release did. One of the directories has a
-// name that it took for another file; one belongs to a member of a cluster, with a
-// log and a snapshot, which was killed.
+// The current version must open a data directory written by each earlier release and return the
+// same responses. One directory has a # in its name, which made a release use the wrong database
+// file. Another belongs to a killed cluster member with a Raft log and a snapshot.
 func TestStoredByOlder(t *testing.T) {
 	t.Parallel()
 	for _, release := range server.Releases() {
@@ -120,7 +118,7 @@ func storedBy(t *testing.T, old string) {
 	}
 }
 
-// moving is what changes by itself.
+// volatileFields matches the response fields that change without a write.
 var moving = regexp.MustCompile(`"(checksum|lastRefTime|lastBeat|instanceHeartBeat\w*|cacheMillis)":("[^"]*"|[0-9]+)`)
 
 func (c client) answers(t *testing.T) map[string]string {
@@ -136,7 +134,7 @@ func (c client) answers(t *testing.T) map[string]string {
 	return out
 }
 
-// login gives a token, which the next version is to know too.
+// login returns an access token, which must remain valid after the upgrade.
 func (c client) login(t *testing.T, password string) string {
 	t.Helper()
 	_, body := c.ask(t, write{http.MethodPost, "/v1/auth/login", "username=nacos&" + password})
@@ -147,7 +145,7 @@ func (c client) login(t *testing.T, password string) string {
 	return answer.AccessToken
 }
 
-// ask sends one request.
+// send sends a request and returns the status and body.
 func (c client) ask(t *testing.T, w write) (int, string) {
 	t.Helper()
 	target, body := c.s.URL(w.path), w.form

@@ -1,5 +1,5 @@
-// Package storage holds the black-box tests of what the server keeps: killed,
-// without its database, moved from one to another.
+// Package storage contains black-box tests of data durability across crashes, database outages,
+// upgrades and migrations.
 package storage
 
 import (
@@ -29,14 +29,15 @@ import (
 type client struct {
 	s     *server.Server
 	http  *http.Client
-	token string // "" is anonymous
+	token string // empty for an unauthenticated caller
 }
 
 func clientOf(s *server.Server) client {
 	return client{s: s, http: &http.Client{Timeout: wait.Limit}}
 }
 
-// do gives the status and body of an answer; status 0 is none.
+// do sends a request to the config endpoint and returns the status and body. The status is 0 if
+// there is no response.
 func (c client) do(ctx context.Context, method string, form url.Values) (int, string) {
 	target := c.s.URL("/v1/cs/configs")
 	var body io.Reader
@@ -66,9 +67,10 @@ func (c client) publish(ctx context.Context, dataID, content string) (int, strin
 	return c.do(ctx, http.MethodPost, url.Values{"dataId": {dataID}, "group": {"G"}, "content": {content}})
 }
 
-// publishToLeader is publish for a cluster, which refuses writes while it elects a leader.
+// publishWithRetry is like publish, but retries on 503, which a cluster returns during a leader
+// election.
 func (c client) publishToLeader(ctx context.Context, dataID, content string) (status int, body string) {
-	_ = wait.Poll(ctx, func() error { // the caller judges the last answer
+	_ = wait.Poll(ctx, func() error { // the caller checks the last response
 		if status, body = c.publish(ctx, dataID, content); status == http.StatusServiceUnavailable {
 			return errors.New(body)
 		}
@@ -88,8 +90,8 @@ func (c client) want(t *testing.T, what string, status int, body string, gotStat
 	}
 }
 
-// The database goes away: reads go on, writes get a clear 503, and it recovers by
-// itself; so it does after a start without it.
+// During a database outage, reads succeed and writes fail with a clear 503, even after a server
+// restart. The server recovers automatically when the database returns.
 func TestDatabaseAway(t *testing.T) {
 	t.Parallel()
 	database.Each(t, testDatabaseAway)
@@ -103,7 +105,7 @@ func testDatabaseAway(t *testing.T, db database.Server) {
 	c.want(t, "publish", 200, "true", status, body)
 	misfit, want, why := strings.Repeat("x", 5<<20), http.StatusRequestEntityTooLarge, "smaller than 4194304 bytes (max_allowed_packet)"
 	if database.Of(db) == database.PostgreSQL {
-		misfit, want, why = "a\x00b", http.StatusInternalServerError, "unsupported characters" // Nacos's status for what a column refuses
+		misfit, want, why = "a\x00b", http.StatusInternalServerError, "unsupported characters" // Nacos returns 500 when a column rejects a value
 	}
 	if status, body = c.publish(ctx, "a", misfit); status != want || !strings.Contains(body, why) {
 		t.Errorf("what the database does not take: %d %s", status, body)
@@ -137,7 +139,7 @@ func testDatabaseAway(t *testing.T, db database.Server) {
 	c.want(t, "read", 200, "three", status, body)
 }
 
-// copied reports whether the server's copy of the database has a config.
+// isInReadCache reports whether the server's local copy of the external database contains a config.
 func copied(t *testing.T, s *server.Server, dataID string) bool {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(s.Dir, "mysql-copy.db")+"?mode=ro")
@@ -147,11 +149,10 @@ func copied(t *testing.T, s *server.Server, dataID string) bool {
 	defer func() { _ = db.Close() }()
 	var n int
 	err = db.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM config_info WHERE data_id = ?", dataID).Scan(&n)
-	return err == nil && n == 1 // it may be busy
+	return err == nil && n == 1 // an error may mean that the database is busy
 }
 
-// The server is killed while clients publish: what was answered with true is
-// there afterwards, with its history.
+// Every acknowledged publish, with its history, must survive a kill of the server.
 func TestKilled(t *testing.T) {
 	t.Parallel()
 	const writers = 8
@@ -172,7 +173,7 @@ func TestKilled(t *testing.T) {
 				}
 			})
 		}
-		enough := 20 + rand.Int64N(100) // any number does
+		enough := 20 + rand.Int64N(100) // kill at a random point
 		wait.True(t, "publishes are answered", func() bool { return answered.Load() >= enough })
 		s.Kill()
 		wg.Wait()
@@ -215,8 +216,8 @@ func historyOf(t *testing.T, s *server.Server, dataID string) int {
 	return n
 }
 
-// Rows of the embedded database are brought over to an external one by a command, which
-// a start on that names when there are such rows.
+// The migrate command copies rows from the embedded database to an external database. A server that
+// starts on the external database suggests the command if embedded rows exist.
 func TestMigrate(t *testing.T) {
 	t.Parallel()
 	database.Each(t, testMigrate)

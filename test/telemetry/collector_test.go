@@ -1,4 +1,5 @@
-// Package telemetry_test receives what servers export by OTLP, and reads their logs.
+// Package telemetry_test checks the traces and metrics that servers export over OTLP, and their
+// logs.
 package telemetry_test
 
 import (
@@ -19,13 +20,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// collector is a receiver of both protocols, for callers with its key.
+// collector receives OTLP over both HTTP and gRPC. It requires the header "Key: canary".
 type collector struct {
 	*httptest.Server
 
 	mu    sync.Mutex // guards the following fields
 	spans []*otlp.Span
-	all   []byte // in protobuf, which leaves strings as they are
+	all   []byte // all messages as protobuf, in which strings are searchable
 }
 
 func newCollector(t *testing.T) *collector {
@@ -95,7 +96,8 @@ func (c *collector) text() string {
 	return string(c.all)
 }
 
-// chains returns a line for each span below the caller's, with the names of its ancestors.
+// spanPaths returns a line for each descendant of the caller's span, with the names of the span and
+// its ancestors.
 func (c *collector) chains() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -40,7 +40,7 @@ func send(t *testing.T, s *server.Server, method, target string) string {
 	return string(b)
 }
 
-// await waits until the text has all of these parts.
+// awaitContains waits until the result of text contains all parts.
 func await(t *testing.T, text func() string, parts ...string) {
 	t.Helper()
 	wait.Eventually(t, func() error {
@@ -79,7 +79,7 @@ func TestTraceCrossesNodes(t *testing.T) {
 	c.Start()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{Env: c.env("OTEL_METRICS_EXPORTER=none", "OTEL_TRACES_SAMPLER=parentbased_always_off")}).Nodes
 	await(t, func() string {
-		for _, s := range nodes { // two are not the owner, and two not the leader
+		for _, s := range nodes { // reach nodes that must forward to the owner or the leader
 			send(t, s, "POST", "/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=80&metadata=k=canary")
 			send(t, s, "POST", "/v1/cs/configs?dataId=app&group=G&content=canary")
 		}
@@ -144,7 +144,7 @@ func TestSlowLog(t *testing.T) {
 	epoch := regexp.MustCompile(`"epoch":"([^"]+)"`).FindStringSubmatch(send(t, s, "GET", poll))
 	send(t, s, "GET", poll+epoch[1])
 	await(t, func() string {
-		send(t, s, "POST", "/v1/auth/login?username=ann&password=canary") // bcrypt is made to be slow
+		send(t, s, "POST", "/v1/auth/login?username=ann&password=canary") // bcrypt makes this request slow
 		return s.Log()
 	}, `"request":"POST /v1/auth/login"`, traceID)
 	lacks(t, s.Log(), "GET /v3/console/ext/changes")

@@ -56,7 +56,7 @@ func TestGrayByRule(t *testing.T) {
 		c.ok(fmt.Sprintf("POST%s&grayVersion=1.0.0&grayName=g%d&content=g%[2]d&grayPriority=%[2]d&grayMatchRuleExp=ClientIp%%3D%s", gray, i, ip))
 	}
 	c.ok("GET /v3/console/ext/config"+app, `"kind":"labels"`)
-	for _, name := range []string{"g1", "g0"} { // of the matching ones, that with the highest priority
+	for _, name := range []string{"g1", "g0"} { // the matching rule with the highest priority wins
 		c.ok("GET /v3/client/cs/config"+app, `"content":"`+name+`"`)
 		c.ok("GET"+gray+"&grayName="+name, `\"type\":\"tagv2\"`)
 		c.ok("DELETE" + gray + "&grayName=" + name)
@@ -78,7 +78,7 @@ func TestInstances(t *testing.T) {
 	c.ok("GET /v3/admin/ns/instance"+one, `"enabled":false`, `"weight":3.0`, `"a":"b"`)
 }
 
-// A user with a permission for one group finds no service of another one.
+// A user with permission for one group must not see the services of another group.
 func TestListsOfOneGroup(t *testing.T) {
 	t.Parallel()
 	c := start(t, nil)

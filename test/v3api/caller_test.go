@@ -1,5 +1,5 @@
-// Package v3api tests what the recordings of Nacos 3.0.3 do not show of the v3 API: later
-// additions, and the requests of Nacos's own console.
+// Package v3api tests the parts of the v3 API that the Nacos 3.0.3 recordings do not cover: later
+// additions, and the requests of the Nacos console.
 package v3api
 
 import (
@@ -14,14 +14,14 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// caller is a logged-in user of a server.
+// caller sends requests to a server as one user.
 type caller struct {
 	t     *testing.T
 	base  string
 	token string
 }
 
-// start starts a server that enforces authorization, and logs its administrator in.
+// start starts a server that enforces authorization, and returns its logged-in administrator.
 func start(t *testing.T, settings map[string]string) caller {
 	t.Helper()
 	all := map[string]string{"nacos.core.auth.enabled": "true"}
@@ -42,7 +42,8 @@ func (c caller) as(user, password string) caller {
 	return c
 }
 
-// send sends a request, "METHOD /path?query", with exactly these headers.
+// send sends a request of the form "METHOD /path?query" with only the given headers, so it adds no
+// token.
 func (c caller) send(request string, header map[string]string, body string) (status int, answer string) {
 	c.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
@@ -65,7 +66,8 @@ func (c caller) send(request string, header map[string]string, body string) (sta
 	return res.StatusCode, string(b)
 }
 
-// want checks the status of an answer, and that it has all parts. It returns the answer.
+// expect sends a request and checks that the response has the given status and contains all parts.
+// It returns the response body.
 func (c caller) want(status int, request string, parts ...string) string {
 	c.t.Helper()
 	got, body := c.send(request, map[string]string{"accessToken": c.token}, "")
@@ -75,7 +77,7 @@ func (c caller) want(status int, request string, parts ...string) string {
 	return body
 }
 
-// ok is want for a success in the envelope of v3.
+// expectOK is like expect for a successful v3 response, which has status 200 and code 0.
 func (c caller) ok(request string, parts ...string) string {
 	c.t.Helper()
 	return c.want(http.StatusOK, request, append(parts, `{"code":0,`)...)

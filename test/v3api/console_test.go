@@ -15,21 +15,23 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// sent is a request that the console of Nacos 3.1 sent while a browser visited all its pages.
+// recordedRequest is a request that the Nacos 3.1 console sent while a browser visited all its
+// pages.
 type sent struct {
 	Method, Path, Body string
 	Query, Headers     map[string]string
 }
 
-// turn orders the requests so that none takes away what a later one needs.
+// replayOrder returns a sort key that prevents a request from removing data that a later request
+// needs.
 func (s sent) turn() int {
-	if s.Method == http.MethodPut && s.Path == "v3/auth/user" { // a new password ends the token
+	if s.Method == http.MethodPut && s.Path == "v3/auth/user" { // a password change revokes the token
 		return math.MaxInt
 	}
 	return slices.Index([]string{"GET", "POST", "PUT", "DELETE"}, s.Method)
 }
 
-// expected returns a part of the answer.
+// expected returns a substring of the expected response.
 func (s sent) expected() string {
 	if strings.HasPrefix(s.Path, "v3/console/ai/") {
 		return "not supported"
@@ -40,9 +42,9 @@ func (s sent) expected() string {
 		"POST v3/auth/user/admin":                   "have admin user",
 		"GET v3/console/cs/config/export2":          "DEFAULT_GROUP/app.yaml",
 		"POST v3/console/cs/config/import":          `"code":100005`, // the archive is empty
-		"POST v3/console/core/cluster/server/leave": "not supported", // Nacos has no such route
+		"POST v3/console/core/cluster/server/leave": "not supported", // Nacos has no such endpoint
 		"DELETE v3/console/ns/service":              "is not empty",
-		"DELETE v3/console/core/namespace":          "2 configs", // those of the clone
+		"DELETE v3/console/core/namespace":          "2 configs", // created by the clone request
 	}[s.Method+" "+s.Path], `{"code":0,`)
 }
 
@@ -51,7 +53,7 @@ func TestRequestsOfTheConsole(t *testing.T) {
 	port := strconv.Itoa(server.FreePort(t))
 	c := start(t, map[string]string{"nacos.console.port": port})
 	c.base = "http://127.0.0.1:" + port
-	for i, id := range strings.Fields("app.yaml b.json app.yaml app.yaml app.yaml app.yaml app.yaml") { // the pages name version 7
+	for i, id := range strings.Fields("app.yaml b.json app.yaml app.yaml app.yaml app.yaml app.yaml") { // the recording refers to history ID 7
 		c.ok("POST /v3/admin/cs/config?groupName=DEFAULT_GROUP&dataId=" + id + "&content=" + strconv.Itoa(i))
 	}
 	c.ok("POST /v3/admin/core/namespace?namespaceId=dev&namespaceName=dev")

@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-// resource returns a resource of so many characters.
+// resourceOfLength returns a permission resource that is n characters long.
 func resource(letter string, n int) string {
 	return ":G:config/" + strings.Repeat(letter, n-len(":G:config/"))
 }
@@ -44,7 +44,7 @@ func TestLongResourcesInMySQL(t *testing.T) {
 	longResources(c)
 
 	run("DELETE FROM permissions")
-	run("ALTER TABLE permissions MODIFY resource varchar(128) NOT NULL") // as Nacos 2.5 has it
+	run("ALTER TABLE permissions MODIFY resource varchar(128) NOT NULL") // the Nacos 2.5 schema
 	_, cure, _ := strings.Cut(c.want(400, grant+resource("a", 129)), "on MySQL, run ")
 	run(cure)
 	longResources(c)

@@ -16,14 +16,14 @@ import (
 
 const (
 	clustered = "sdk-cluster"
-	lossTime  = 8 * time.Second // of calls while a node is lost: more than it takes to be noticed
+	lossTime  = 8 * time.Second // how long to make calls while a node is down; exceeds the detection time
 	backTime  = 3 * time.Second
-	slowCall  = 3 * time.Second // the shortest time-out of an SDK
+	slowCall  = 3 * time.Second // the shortest SDK timeout
 )
 
-var behind = within(time.Second) // a read from another node than the one written to may be this old
+var behind = within(time.Second) // allowed replication lag for a read from another node
 
-// survivor is an application that goes on while nodes are lost.
+// survivor is an application that must keep working while nodes fail.
 type survivor struct {
 	r       *report
 	naming  naming_client.INamingClient
@@ -31,7 +31,7 @@ type survivor struct {
 	version int
 
 	mu    sync.Mutex // guards the following field
-	empty int        // lists without an instance that were told
+	empty int        // number of empty instance lists received
 }
 
 func cluster(r *report) {
@@ -103,7 +103,8 @@ func cluster(r *report) {
 	})
 }
 
-// during has something done to a node and works on for a time. No call may fail.
+// during has the runner kill or start a node, and then makes calls for the given duration. Every
+// call must succeed.
 func (s *survivor) during(what string, node int, limit time.Duration) (string, error) {
 	if err := s.r.ask(fmt.Sprintf("%s %d", what, node)); err != nil {
 		return "", err
@@ -124,8 +125,8 @@ func (s *survivor) during(what string, node int, limit time.Duration) (string, e
 	return fmt.Sprintf("%d rounds of calls, the slowest %d ms", calls, slowest.Milliseconds()), nil
 }
 
-// unhurried makes a call again that ran into a time-out, as it may on a busy
-// machine. One that fails sooner was refused.
+// unhurried retries a call that timed out, which can happen on a busy machine. A call that fails
+// faster than slowCall was rejected, and is not retried.
 func unhurried(call func() error) (err error) {
 	_, _ = eventually(within(0), func() error {
 		began := time.Now()
@@ -139,7 +140,7 @@ func unhurried(call func() error) (err error) {
 
 func (s *survivor) content() string { return "v: " + strconv.Itoa(s.version) }
 
-// publish writes the next version, which any node has a moment later.
+// publish writes the next config version and waits until it is readable.
 func (s *survivor) publish() error {
 	s.version++
 	ok, err := s.config.PublishConfig(vo.ConfigParam{DataId: watched, Group: group, Content: s.content()})
@@ -150,7 +151,7 @@ func (s *survivor) publish() error {
 	return err
 }
 
-// listed asks for the service, which must have both its instances.
+// listed checks that the service has both instances.
 func (s *survivor) listed() error {
 	hosts, err := s.naming.SelectInstances(vo.SelectInstancesParam{ServiceName: clustered, HealthyOnly: true})
 	if err == nil && len(hosts) < 2 {
@@ -159,7 +160,7 @@ func (s *survivor) listed() error {
 	return err
 }
 
-// visit registers and deregisters an instance.
+// visit registers and deregisters a temporary instance.
 func (s *survivor) visit() error {
 	if ok, err := s.naming.RegisterInstance(instance("sdk-visited", 9003, nil)); err != nil || !ok {
 		return fmt.Errorf("%v, %w", ok, err)

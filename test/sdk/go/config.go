@@ -23,7 +23,7 @@ var (
 	afterOutage = within(15 * time.Second) // the SDK waits 5 s after a failed poll
 )
 
-// listening collects what a config listener is told.
+// listening collects the notifications of a config listener.
 type listening struct {
 	events chan told
 }
@@ -41,14 +41,14 @@ func listen(c config_client.IConfigClient, dataID string) (*listening, error) {
 	return l, err
 }
 
-// await waits until the listener is told content, and says how long after the
-// write's answer that was.
+// await waits until the listener receives content, and returns the delay since the write's
+// response.
 func (l *listening) await(content string, answered time.Time, limit time.Duration) (time.Duration, error) {
 	t, err := receive(limit, l.events, func(t told) bool { return t.content == content })
 	return max(0, t.at.Sub(answered)), err
 }
 
-// publish writes and checks that the content is readable at once.
+// publish writes a config and checks that it is immediately readable.
 func publish(c config_client.IConfigClient, dataID, content string) error {
 	ok, err := c.PublishConfig(vo.ConfigParam{DataId: dataID, Group: group, Content: content})
 	if err != nil || !ok {
@@ -135,7 +135,7 @@ func config(r *report) {
 	})
 }
 
-// large is 100 KB of UTF-8 that no shortcut gets right.
+// large returns 100 KB of non-repeating content with multibyte and reserved characters.
 func large() string {
 	var b strings.Builder
 	for i := 0; b.Len() < 100<<10; i++ {
@@ -149,7 +149,7 @@ func md5Hex(s string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// cas is said by plain HTTP: the SDK has no words for it.
+// cas checks compare-and-set over plain HTTP, because the SDK does not support it.
 func cas(c config_client.IConfigClient) error {
 	const id = "sdk-cas"
 	if err := publish(c, id, "one"); err != nil {
@@ -198,7 +198,8 @@ func configNamespace(public config_client.IConfigClient) error {
 	return reads(public, id, "public")
 }
 
-// beta publishes for one address and looks from it and from another.
+// beta starts a beta release for some addresses, and checks the content that selected and other
+// clients receive.
 func beta(c config_client.IConfigClient, l *listening) (string, error) {
 	const formal, gray = "beta: formal", "beta: gray"
 	params := map[string]string{"dataId": watched, "group": group}

@@ -10,7 +10,7 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/vo"
 )
 
-// lostWatch follows an instance whose process is killed, beside one that lives.
+// lostWatch observes a service with one live instance and one instance whose process is killed.
 type lostWatch struct {
 	sub           *subscription
 	began, killed time.Time
@@ -86,7 +86,7 @@ func (w *lostWatch) checks(r *report, c naming_client.INamingClient) {
 	})
 }
 
-// minder looks every second whether an instance is listed as healthy.
+// minder checks every second that an instance is listed as healthy.
 type minder struct {
 	began time.Time
 	ended chan error

@@ -22,19 +22,19 @@ const (
 	address     = "127.0.0.1"
 	rounds      = 5
 
-	pushLimit = 100 * time.Millisecond // from the write's answer to the listener
+	pushLimit = 100 * time.Millisecond // maximum delay from a write's response to the push
 	beatTime  = 60 * time.Second
 
-	// A silent instance is unhealthy after 15 s and gone after 30 s, counted from its last
-	// beat, which lies between the start of its process and the kill.
+	// An instance becomes unhealthy 15 s after its last heartbeat and is removed after 30 s. The
+	// last heartbeat is sent between the start of the process and the kill.
 	unhealthyAfter, lostAfter = 15 * time.Second, 30 * time.Second
-	sweep                     = 6 * time.Second // the server looks every 5 s at the most
+	sweep                     = 6 * time.Second // the server checks for expiry at least every 5 s
 )
 
-var waitLimit = within(10 * time.Second) // for anything that is to come at once
+var waitLimit = within(10 * time.Second) // timeout for events that should be immediate
 
-// metadata is without % and +: this SDK puts beats and changes into the form
-// without escaping them, so that no server can read these.
+// metadata contains no % or +, because this SDK does not escape the form values of heartbeats and
+// updates.
 var metadata = map[string]string{"zone": "北京-1", "json": `{"a":[1,"&="]}`, "empty": ""}
 
 func instance(svc string, port uint64, meta map[string]string) vo.RegisterInstanceParam {
@@ -44,7 +44,7 @@ func instance(svc string, port uint64, meta map[string]string) vo.RegisterInstan
 	}
 }
 
-// seen is one list that a subscription was told.
+// seen is an instance list that a subscription received.
 type seen struct {
 	at    time.Time
 	hosts []model.SubscribeService
@@ -59,7 +59,7 @@ func (s seen) port(port uint64) *model.SubscribeService {
 	return nil
 }
 
-// subscription collects what a listener is told.
+// subscription collects the instance lists that a subscriber receives.
 type subscription struct {
 	events chan seen
 }
@@ -68,19 +68,19 @@ func subscribe(c naming_client.INamingClient, svc string) (*subscription, error)
 	s := &subscription{events: make(chan seen, 4096)}
 	err := c.Subscribe(&vo.SubscribeParam{
 		ServiceName: svc,
-		SubscribeCallback: func(hosts []model.SubscribeService, _ error) { // the error says that the list is empty
+		SubscribeCallback: func(hosts []model.SubscribeService, _ error) { // the error only reports an empty list
 			s.events <- seen{time.Now(), hosts}
 		},
 	})
 	return s, err
 }
 
-// await returns the first list told from now on that fits.
+// await returns the next instance list that satisfies the predicate.
 func (s *subscription) await(limit time.Duration, fits func(seen) bool) (seen, error) {
 	return receive(limit, s.events, fits)
 }
 
-// provide registers an instance and beats for it until it is killed.
+// provide registers an instance and sends heartbeats until the process is killed.
 func provide(svc, port string) {
 	n, _ := strconv.ParseUint(port, 10, 16)
 	c, err := namingClient("", account{})
@@ -92,7 +92,7 @@ func provide(svc, port string) {
 		os.Exit(1)
 	}
 	fmt.Println("registered")
-	_, _ = io.Copy(io.Discard, os.Stdin) // ends with the parent
+	_, _ = io.Copy(io.Discard, os.Stdin) // returns when the parent exits
 }
 
 func startProvider(svc string, port uint64) (*exec.Cmd, error) {
@@ -159,7 +159,7 @@ func naming(r *report) {
 	})
 }
 
-// listed is what the server lists, asked without the SDK and its cache.
+// listed fetches a service's instances over plain HTTP, bypassing the SDK's cache.
 func listed(namespace, svc string) ([]model.Instance, error) {
 	a, err := request("GET", "/v1/ns/instance/list", map[string]string{"serviceName": svc, "namespaceId": namespace}, nil)
 	if err != nil {
@@ -192,7 +192,7 @@ func checkListed(port uint64) error {
 	return nil
 }
 
-// toldOfWrites measures how long after a write's answer the listener knows.
+// toldOfWrites measures the delay from each write's response to the subscriber's notification.
 func toldOfWrites(r *report, c naming_client.INamingClient, sub *subscription) {
 	var fresh, changed, gone []time.Duration
 	var failed error
@@ -231,7 +231,8 @@ func toldOfWrites(r *report, c naming_client.INamingClient, sub *subscription) {
 	r.check("told: deregistered", func() (string, error) { return judge(gone, failed) })
 }
 
-// judge reports the median of the rounds, which make timed compares with the limit.
+// judge reports the median push latency. Under "make timed", it returns an error if the median
+// exceeds pushLimit.
 func judge(times []time.Duration, failed error) (string, error) {
 	if len(times) < rounds {
 		return "", failed
@@ -247,7 +248,8 @@ func judge(times []time.Duration, failed error) (string, error) {
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// toldOfMany makes the push datagram long enough to be compressed.
+// toldOfMany registers enough instances for the push datagram to be compressed, and waits for the
+// push.
 func toldOfMany(c naming_client.INamingClient, sub *subscription) (string, error) {
 	const n = 12
 	for i := range uint64(n) {

@@ -13,18 +13,18 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
 )
 
-// credentials are in the environment as "user:password".
+// credentials parses the environment variable name, which has the form "user:password".
 func credentials(name string) account {
 	user, password, _ := strings.Cut(os.Getenv(name), ":")
 	return account{user, password}
 }
 
-// use does with one account what an application does.
+// use holds the results of four typical operations performed with one account.
 type use struct {
 	read, write, list, register error
 }
 
-// errUnsaid is a refusal of which the SDK says no more than that nothing was done.
+// errUnsaid stands for a denied request that the SDK reports only as a false or empty result.
 var errUnsaid = errors.New("nothing was done")
 
 func try(who account) (use, error) {
@@ -51,10 +51,11 @@ func try(who account) (use, error) {
 	return u, nil
 }
 
-// refusals are what the server says to those who may not. The SDK tells no code.
+// refusals lists the error messages that indicate a denied request. The SDK exposes no error code.
 var refusals = []string{"user not found", "authorization failed", "403", errUnsaid.Error()}
 
-// expect says which of the four must work.
+// expect checks that the account can read and write exactly as specified, for both configs and
+// services.
 func expect(who account, read, write bool) error {
 	u, err := try(who)
 	if err != nil {
@@ -100,7 +101,8 @@ func authorization(r *report) {
 	r.check("login again while running", longer)
 }
 
-// watchToken uses one token until it is refused.
+// watchToken uses a single token in the background until it expires. The returned function waits
+// for the result.
 func watchToken(who account, life time.Duration) func() (string, error) {
 	type end struct {
 		text string
@@ -120,7 +122,7 @@ func tokenEnds(who account, life time.Duration) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	answered := time.Now() // the life began between these two
+	answered := time.Now() // the token was issued between these two times
 	var login struct {
 		AccessToken string  `json:"accessToken"`
 		TokenTTL    float64 `json:"tokenTtl"`
@@ -153,8 +155,8 @@ func tokenEnds(who account, life time.Duration) (string, error) {
 	}
 }
 
-// keepWriting publishes for longer than a token lives: the SDK must have
-// logged in again by itself. On a busy machine it may be late, and is refused until then.
+// keepWriting publishes in the background for longer than the token lifetime, which requires the
+// SDK to log in again. On a busy machine the login may be late, so denied writes are retried.
 func keepWriting(who account, period time.Duration) func() (string, error) {
 	type end struct {
 		n   int

@@ -19,24 +19,24 @@ import (
 
 const (
 	clustered = "sdk-cluster"
-	lossTime  = 8 * time.Second // at least, while a node is lost
+	lossTime  = 8 * time.Second // minimum time to make calls while a node is down
 	backTime  = 3 * time.Second
 )
 
-// survivor is an application whose clients are each connected to one node, and
-// which goes on when that one is lost.
+// survivor is an application whose clients are each connected to one node. It must keep working
+// when that node fails.
 type survivor struct {
 	r      *report
 	nodes  []string
-	down   string // the node that is lost
+	down   string // address of the killed node, if any
 	has    []naming_client.INamingClient
 	config config_client.IConfigClient
 	told   told
 
-	version, failed int // failed calls, which were made again
+	version, failed int // failed counts retried calls
 
 	mu    sync.Mutex // guards the following field
-	empty int        // lists without an instance that were told
+	empty int        // number of empty instance lists received
 }
 
 func cluster(r *report) {
@@ -94,7 +94,7 @@ func cluster(r *report) {
 	r.check("deregister", func() (string, error) { return "", deregister(s.has[1], clustered, mine+1) })
 }
 
-// subscribe has a client of its own told of the service.
+// subscribe subscribes to the service with a separate client, and counts empty lists.
 func (s *survivor) subscribe() error {
 	c, err := namingClient("", account{})
 	if err != nil {
@@ -109,8 +109,8 @@ func (s *survivor) subscribe() error {
 	}})
 }
 
-// during has something done to a node and works on for a time at least: the nodes
-// that are left list both instances, and a write is made and told of.
+// during has the runner kill or start a node. It then checks, for at least the given duration, that
+// the live nodes list both instances and that config changes reach the listener.
 func (s *survivor) during(what string, node int, least time.Duration) (string, error) {
 	if err := s.r.ask(fmt.Sprintf("%s %d", what, node+1)); err != nil {
 		return "", err
@@ -135,7 +135,8 @@ func (s *survivor) during(what string, node int, least time.Duration) (string, e
 		slowest[0].Milliseconds(), slowest[1].Milliseconds(), slowest[2].Milliseconds(), s.failed), nil
 }
 
-// patiently calls f until it succeeds or a list is empty, and says how long that took.
+// patiently retries f until it succeeds or returns errEmpty. It returns the elapsed time and the
+// last error.
 func (s *survivor) patiently(limit time.Duration, f func() error) (time.Duration, error) {
 	var err error
 	took, _ := eventually(limit, func() error {
@@ -166,8 +167,8 @@ func (s *survivor) heard() error {
 
 var errEmpty = errors.New("an empty list")
 
-// listed asks each node that is there for the service, which must have both
-// instances, and never none.
+// listed checks that every live node lists both instances. After the setup, an empty list is
+// reported as errEmpty.
 func (s *survivor) listed() error {
 	for _, node := range s.nodes {
 		if node == s.down {

@@ -20,13 +20,13 @@ const (
 )
 
 var (
-	// toldLimit allows for what the SDK adds: it tells the server what it listens
-	// to every 5 s, and reads one config five times a second at the most.
+	// toldLimit is the timeout for a config notification. It allows for the SDK's delays: the SDK
+	// syncs its listeners every 5 s, and reads a config at most five times per second.
 	toldLimit   = within(10 * time.Second)
 	afterOutage = within(30 * time.Second)
 )
 
-// told are the contents that a config listener was told.
+// told delivers the contents that a config listener receives.
 type told chan string
 
 func listen(c config_client.IConfigClient, dataID string) (told, error) {
@@ -34,14 +34,14 @@ func listen(c config_client.IConfigClient, dataID string) (told, error) {
 	return l, c.ListenConfig(vo.ConfigParam{DataId: dataID, Group: group, OnChange: func(_, _, _, content string) { l <- content }})
 }
 
-// await waits until the listener is told content, and says how long that took.
+// await waits until the listener receives content, and returns the elapsed time as a string.
 func (l told) await(content string, limit time.Duration) (string, error) {
 	began := time.Now()
 	_, err := receive(limit, l, func(got string) bool { return got == content })
 	return fmt.Sprintf("%d ms", time.Since(began).Milliseconds()), err
 }
 
-// publish writes, and reads what it has written.
+// publish writes a config and checks that it is immediately readable.
 func publish(c config_client.IConfigClient, dataID, content string) error {
 	ok, err := c.PublishConfig(vo.ConfigParam{DataId: dataID, Group: group, Content: content})
 	if err != nil || !ok {
@@ -50,7 +50,8 @@ func publish(c config_client.IConfigClient, dataID, content string) error {
 	return reads(c, dataID, content)
 }
 
-// reads asks until the SDK lets a read pass; what is read must be right at once.
+// reads checks the content of a config. It retries only while the SDK's rate limiter rejects the
+// read.
 func reads(c config_client.IConfigClient, dataID, want string) error {
 	var got string
 	var err error
@@ -115,7 +116,7 @@ func config(r *report) {
 		if err := r.ask("restart"); err != nil {
 			return "", err
 		}
-		// The SDK has to find the server again.
+		// Wait for the SDK to reconnect.
 		back, err := eventually(afterOutage, func() error { return reads(c, watched, "before: the restart") })
 		if err != nil {
 			return "", err
@@ -129,7 +130,7 @@ func config(r *report) {
 	})
 }
 
-// large is 100 KB of UTF-8 that no shortcut gets right.
+// large returns 100 KB of non-repeating content with multibyte and reserved characters.
 func large() string {
 	var b strings.Builder
 	for i := 0; b.Len() < 100<<10; i++ {
@@ -182,7 +183,8 @@ func configNamespace(public config_client.IConfigClient) (string, error) {
 	return text, errors.Join(err, reads(public, id, "public"))
 }
 
-// beta publishes for one address and looks from it and from another.
+// beta starts a beta release for some addresses, and checks the content that selected and other
+// clients receive.
 func beta(c config_client.IConfigClient, l told) (string, error) {
 	const formal, gray = "beta: formal", "beta: gray"
 	send := func(content, ips string) error {

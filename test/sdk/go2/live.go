@@ -18,13 +18,13 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
 )
 
-// reported is the address that the SDK gives as its own. It has no setting for it.
+// reported is the client IP address that the SDK sends. The SDK has no setting for it.
 //
 //go:linkname reported github.com/nacos-group/nacos-sdk-go/v2/util.localIP
-var reported string //nolint:gochecknoglobals // the SDK's own
+var reported string //nolint:gochecknoglobals // the variable belongs to the SDK
 
-// application is a program that lives as long as its input: it registers,
-// subscribes and listens, and says what it hears.
+// application registers instances, subscribes to services and listens to configs until its standard
+// input is closed. It prints each notification.
 type application struct {
 	name   string
 	naming naming_client.INamingClient
@@ -33,18 +33,23 @@ type application struct {
 	mu sync.Mutex // held while a line is printed
 }
 
-// live runs an application. What it does stands in its arguments: register
-// SERVICE:PORT, subscribe SERVICE, listen DATA_ID; and later in the lines of its
-// input: these, and sick SERVICE:PORT and deregister SERVICE:PORT. What it hears
-// and has done it prints as JSON, a line each. SDK_LOGIN, SDK_NAMESPACE,
-// SDK_ADDRESS and SDK_VERSION (a label of its instances) say who it is.
+// live runs an application. It executes steps, and then each line of standard input:
+//
+//   - register SERVICE:PORT
+//   - deregister SERVICE:PORT
+//   - sick SERVICE:PORT
+//   - subscribe SERVICE
+//   - listen DATA_ID
+//
+// It prints each completed step and each notification as a line of JSON. SDK_LOGIN, SDK_NAMESPACE,
+// SDK_ADDRESS and SDK_VERSION (an instance label) set its identity.
 func live(name string, steps []string) {
 	reported = os.Getenv("SDK_ADDRESS")
 	a := &application{name: name}
 	for _, s := range steps {
 		a.do(s)
 	}
-	in := bufio.NewScanner(os.Stdin) // ends with the parent
+	in := bufio.NewScanner(os.Stdin) // stops when the parent exits
 	for in.Scan() {
 		a.do(in.Text())
 	}
@@ -98,7 +103,7 @@ func (a *application) try(what, of string) (err error) {
 	}
 }
 
-// own is an instance of this application.
+// own returns an instance with this application's address and version label.
 func own(svc string, port uint64) vo.RegisterInstanceParam {
 	one := instance(svc, port, nil)
 	one.Ip = cmp.Or(os.Getenv("SDK_ADDRESS"), address)
@@ -108,7 +113,7 @@ func own(svc string, port uint64) vo.RegisterInstanceParam {
 	return one
 }
 
-// tell says who is in a service.
+// tell prints the instances of a service.
 func (a *application) tell(svc string, all []model.Instance) {
 	hosts := []map[string]any{}
 	for _, one := range all {

@@ -1,5 +1,5 @@
-// Command sdkcheck uses a server through nacos-sdk-go v2 as an application
-// would, and prints what it saw: see ../README.md for the form of the lines.
+// Command sdkcheck tests a server through nacos-sdk-go v2 as an application would. See ../README.md
+// for the output format.
 package main
 
 import (
@@ -59,7 +59,7 @@ type report struct {
 	stdin  *bufio.Reader
 }
 
-// check runs f, which answers what there is to tell beyond "ok".
+// check runs f and prints the result. The string that f returns is printed as the detail.
 func (r *report) check(name string, f func() (string, error)) {
 	detail, err := f()
 	result := "ok"
@@ -71,7 +71,8 @@ func (r *report) check(name string, f func() (string, error)) {
 	fmt.Printf("@check\t%s\t%s\t%s\n", name, result, detail)
 }
 
-// ask has the runner do something to the server, and waits until it is done.
+// ask requests a server action, such as a restart, from the test runner and waits until it is
+// complete.
 func (r *report) ask(what string) error {
 	if r.stdin == nil {
 		r.stdin = bufio.NewReader(os.Stdin)
@@ -87,7 +88,7 @@ func (r *report) ask(what string) error {
 	return nil
 }
 
-// account is who a client logs in as; the zero value does not log in.
+// account holds a client's credentials. The zero value means no login.
 type account struct{ user, password string }
 
 func server() string { return os.Getenv("NACOS_SERVER") }
@@ -110,7 +111,7 @@ func clientParam(namespace string, who account) vo.NacosClientParam {
 			TimeoutMs:            uint64(within(5 * time.Second).Milliseconds()),
 			NotLoadCacheAtStart:  true,
 			UpdateCacheWhenEmpty: true,
-			DisableUseSnapShot:   true, // what was read once hides that a read fails
+			DisableUseSnapShot:   true, // a snapshot would hide failed reads
 			LogDir:               filepath.Join(work, "log"),
 			CacheDir:             filepath.Join(work, "cache"),
 			LogLevel:             "info",
@@ -129,13 +130,13 @@ func configClient(namespace string, who account) (config_client.IConfigClient, e
 	return clients.NewConfigClient(clientParam(namespace, who))
 }
 
-// answer is what the server said to a plain HTTP request.
+// answer is the response to a plain HTTP request.
 type answer struct {
 	status int
 	body   string
 }
 
-// request asks without the SDK, for what the SDK cannot say.
+// request sends a plain HTTP request, for operations that the SDK does not support.
 func request(method, path string, params, header map[string]string) (answer, error) {
 	form := url.Values{}
 	for k, v := range params {

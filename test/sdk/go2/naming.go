@@ -21,15 +21,15 @@ const (
 	service     = "sdk-naming"
 	lostService = "sdk-lost"
 	address     = "127.0.0.1"
-	mine        = 9001 // the port of the listening client's instance
+	mine        = 9001 // port of the subscribing client's instance
 	rounds      = 5
 
-	pushLimit = 400 * time.Millisecond // from the write's answer to the listener; a push of Nacos takes 500
+	pushLimit = 400 * time.Millisecond // maximum delay from a write's response to the push; Nacos takes 500 ms
 )
 
 var (
-	waitLimit   = within(15 * time.Second) // for anything that is to come at once
-	outageLimit = within(30 * time.Second) // for the SDK to come back after a restart
+	waitLimit   = within(15 * time.Second) // timeout for events that should be immediate
+	outageLimit = within(30 * time.Second) // timeout for the SDK to reconnect after a restart
 )
 
 var metadata = map[string]string{"zone": "北京-1", "json": `{"a":[1,"&=+%"]}`, "empty": ""}
@@ -52,7 +52,7 @@ func (h hosts) port(port uint64) *model.Instance {
 	return nil
 }
 
-// subscription collects what a listener is told.
+// subscription collects the instance lists that a subscriber receives.
 type subscription struct {
 	events chan hosts
 }
@@ -61,11 +61,11 @@ func subscribe(c naming_client.INamingClient, svc string) (*subscription, error)
 	s := &subscription{events: make(chan hosts, 4096)}
 	return s, c.Subscribe(&vo.SubscribeParam{
 		ServiceName:       svc,
-		SubscribeCallback: func(all []model.Instance, _ error) { s.events <- all }, // the error says that the list is empty
+		SubscribeCallback: func(all []model.Instance, _ error) { s.events <- all }, // the error only reports an empty list
 	})
 }
 
-// await returns how long the first list that fits was in coming.
+// await waits for an instance list that satisfies the predicate, and returns the elapsed time.
 func (s *subscription) await(limit time.Duration, fits func(hosts) bool) (time.Duration, error) {
 	began := time.Now()
 	_, err := receive(limit, s.events, fits)
@@ -88,7 +88,7 @@ func deregister(c naming_client.INamingClient, svc string, port uint64) error {
 	return err
 }
 
-// provide has an instance until it is killed.
+// provide registers an instance and keeps the connection open until the process is killed.
 func provide(svc, port string) {
 	n, _ := strconv.ParseUint(port, 10, 16)
 	c, err := namingClient("", account{})
@@ -99,12 +99,12 @@ func provide(svc, port string) {
 		fmt.Println("failed", err)
 		os.Exit(1)
 	}
-	_, _ = io.Copy(io.Discard, os.Stdin) // ends with the parent
+	_, _ = io.Copy(io.Discard, os.Stdin) // returns when the parent exits
 }
 
 func naming(r *report) {
 	c, err := namingClient("", account{})
-	var other naming_client.INamingClient // has the other instances: there is one for each service and connection
+	var other naming_client.INamingClient // registers the other instances: a connection has one instance per service
 	if err == nil {
 		other, err = namingClient("", account{})
 	}
@@ -166,7 +166,7 @@ func checkListed(c naming_client.INamingClient) error {
 	return nil
 }
 
-// toldOfWrites measures how long after a write's answer the listener knows.
+// toldOfWrites measures the delay from each write's response to the subscriber's notification.
 func toldOfWrites(r *report, c naming_client.INamingClient, sub *subscription) {
 	var fresh, changed, gone []time.Duration
 	var failed error
@@ -196,7 +196,8 @@ func toldOfWrites(r *report, c naming_client.INamingClient, sub *subscription) {
 	r.check("told: deregistered", func() (string, error) { return judge(gone, failed) })
 }
 
-// judge reports the median of the rounds, which make timed compares with the limit.
+// judge reports the median push latency. Under "make timed", it returns an error if the median
+// exceeds pushLimit.
 func judge(times []time.Duration, failed error) (string, error) {
 	if failed != nil || len(times) < rounds {
 		return "", fmt.Errorf("%d rounds: %w", len(times), failed)
@@ -225,7 +226,7 @@ func toldOfMany(c naming_client.INamingClient, sub *subscription) (string, error
 	if err := deregister(c, service, 9100); err != nil {
 		return "", err
 	}
-	if _, err = sub.await(waitLimit, func(h hosts) bool { return len(h) == n }); err != nil { // the others stay
+	if _, err = sub.await(waitLimit, func(h hosts) bool { return len(h) == n }); err != nil { // the rest of the batch remains
 		return "", err
 	}
 	for i := range uint64(n - 1) {
@@ -237,8 +238,7 @@ func toldOfMany(c naming_client.INamingClient, sub *subscription) (string, error
 	return fmt.Sprintf("%d instances, %v", n, d), err
 }
 
-// killed looks for the instance of a process that is killed: it goes with its
-// connection, at once.
+// killed checks that the instance of a killed process is removed as soon as its connection closes.
 func killed(c naming_client.INamingClient) (string, error) {
 	const dead = 9302
 	self, err := os.Executable()
@@ -301,8 +301,8 @@ func publisherOfMine() (string, error) {
 	return a.body, err
 }
 
-// restarted waits until instances and subscriptions are there again after a
-// restart of the server, which the application does nothing for.
+// restarted restarts the server, and checks that the SDK restores instances and subscriptions
+// without help from the application.
 func restarted(r *report, other naming_client.INamingClient, sub *subscription) error {
 	const visitor = 9050
 	before, err := publisherOfMine()

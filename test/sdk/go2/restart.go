@@ -21,19 +21,19 @@ const (
 	callEvery        = 50 * time.Millisecond
 )
 
-var goneLimit = within(25 * time.Second) // its time-out is 15 s, and the SDK has to be told
+var goneLimit = within(25 * time.Second) // the 15 s instance timeout plus the push
 
-// consumer asks for its provider again and again.
+// consumer looks up its provider in a loop.
 type consumer struct {
 	client naming_client.INamingClient
 
 	mu             sync.Mutex // guards the following fields
 	calls, without int
-	first          string // what was wrong first
+	first          string // describes the first failed lookup
 }
 
-// restart has a consumer ask for its provider every 50 ms, while all servers are
-// killed and started again and again.
+// restart runs a consumer that looks up its provider every 50 ms, while all servers are repeatedly
+// killed and restarted.
 func restart(r *report) {
 	c := &consumer{}
 	var other *exec.Cmd
@@ -66,7 +66,7 @@ func restart(r *report) {
 			if err := r.ask("start all"); err != nil {
 				return "", err
 			}
-			if i < rounds { // before, while and after SDKs are back
+			if i < rounds { // vary the next kill: before, during and after the SDKs reconnect
 				time.Sleep(3*time.Second + time.Duration(i%3)*2500*time.Millisecond)
 			}
 		}
@@ -86,7 +86,8 @@ func restart(r *report) {
 	})
 }
 
-// begin registers two instances, one of them of a process that it returns.
+// begin registers two instances. The second instance belongs to a child process, which begin
+// returns.
 func (c *consumer) begin() (*exec.Cmd, error) {
 	provider, err := namingClient("", account{})
 	if err == nil {
@@ -132,7 +133,7 @@ func (c *consumer) call() {
 	}
 }
 
-// await waits until so many instances are listed.
+// await waits until exactly n instances are listed.
 func (c *consumer) await(limit time.Duration, n int) (time.Duration, error) {
 	return eventually(limit, func() error {
 		if all, err := c.list(); len(all) != n {

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// patience ends the wait for what never comes. It judges no speed.
+// patience is the timeout that detects a hang. It is not a latency requirement.
 const patience = 2 * time.Minute
 
-// timed says whether durations are judged: make timed asks for that, on an idle machine.
+// timed reports whether latency limits are enforced. "make timed" enables them, and needs an idle
+// machine.
 var timed = os.Getenv("TIMED") != ""
 
-// within returns how long to wait for what an idle machine does within limit.
+// within returns the timeout for an operation that an idle machine completes within limit.
 func within(limit time.Duration) time.Duration {
 	if timed {
 		return limit
@@ -20,8 +21,8 @@ func within(limit time.Duration) time.Duration {
 	return patience
 }
 
-// eventually calls try until it returns nil, and says how long that took. After limit it
-// returns the last error.
+// eventually retries try until it succeeds or limit has passed. It returns the elapsed time and the
+// last error.
 func eventually(limit time.Duration, try func() error) (time.Duration, error) {
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		if err := try(); err == nil || time.Since(began) > limit {
@@ -30,7 +31,7 @@ func eventually(limit time.Duration, try func() error) (time.Duration, error) {
 	}
 }
 
-// receive returns the next value of a channel that fits.
+// receive returns the next value from c that satisfies the predicate, or an error after limit.
 func receive[T any](limit time.Duration, c <-chan T, fits func(T) bool) (last T, err error) {
 	for timeout := time.After(limit); ; {
 		select {
