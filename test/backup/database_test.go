@@ -18,9 +18,9 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func empty(m database.Server, name string) keys { return m.Settings(m.Create(name)) }
+func emptyDatabase(m database.Server, name string) settingMap { return m.Settings(m.Create(name)) }
 
-func openExternal(t *testing.T, set keys) *persistence.DB {
+func openExternal(t *testing.T, set settingMap) *persistence.DB {
 	t.Helper()
 	db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)
@@ -38,63 +38,63 @@ func TestDatabase(t *testing.T) {
 func TestMoveBetweenDatabases(t *testing.T) {
 	t.Parallel()
 	my, pg := database.MariaDB.Start(t), database.PostgreSQL.Start(t)
-	s := start(t, empty(my, "first")).fill()
-	for i, next := range []keys{empty(pg, "second"), empty(my, "third")} {
-		facts, file := s.facts(), s.save()
+	s := start(t, emptyDatabase(my, "first")).seed()
+	for i, next := range []settingMap{emptyDatabase(pg, "second"), emptyDatabase(my, "third")} {
+		dump, file := s.dumpAll(), s.downloadBackup()
 		s.Stop()
-		s = restored(t, next, file)
-		same(t, s.facts(), facts)
-		s.do("POST"+config+"app&config_tags=c&content="+strconv.Itoa(i), "POST"+config+"new"+strconv.Itoa(i)+"&content=😀")
+		s = startFromBackup(t, next, file)
+		checkEqual(t, s.dumpAll(), dump)
+		s.do("POST"+configPath+"app&config_tags=c&content="+strconv.Itoa(i), "POST"+configPath+"new"+strconv.Itoa(i)+"&content=😀")
 	}
 
 	// Migrate without a backup, directly from the database tables to a running server.
-	fresh, from := start(t, empty(my, "fourth")), empty(pg, "plain")
+	fresh, from := start(t, emptyDatabase(my, "fourth")), emptyDatabase(pg, "plain")
 	from["pharos.auth.admin.password"] = password
-	plain := enter(t, server.Start(t, server.Options{Settings: from})).fill()
+	plain := logIn(t, server.Start(t, server.Options{Settings: from})).seed()
 	code, out := server.Run(t, []string{"PHAROS_SERVER=" + fresh.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password, "PHAROS_DB_PASSWORD=" + from["db.password.0"]},
 		"migrate", "--from", from["db.url.0"], "--state", filepath.Join(t.TempDir(), "state.db"))
-	same(t, code, 0)
-	contains(t, out, "PostgreSQL")
-	reads := []string{config + "app", config + "app&tag=blue", " /v1/auth/permissions?search=accurate&pageNo=1&pageSize=99"}
-	same(t, fresh.read(reads...), plain.read(reads...))
+	checkEqual(t, code, 0)
+	checkContains(t, out, "PostgreSQL")
+	reads := []string{configPath + "app", configPath + "app&tag=blue", " /v1/auth/permissions?search=accurate&pageNo=1&pageSize=99"}
+	checkEqual(t, fresh.read(reads...), plain.read(reads...))
 }
 
 func testDatabase(t *testing.T, m database.Server) {
 	t.Helper()
-	set := empty(m, "backup_source")
-	s := start(t, set).fill()
-	file, check := underLoad(t, s)
-	embedded := restored(t, nil, file)
+	set := emptyDatabase(m, "backup_source")
+	s := start(t, set).seed()
+	file, check := backupUnderLoad(t, s)
+	embedded := startFromBackup(t, nil, file)
 	check(embedded)
-	check(killedRestore(t, m, embedded.save()))
+	check(restoreWithInterruptions(t, m, embedded.downloadBackup()))
 
-	restore(t, "--keep-database", t.TempDir(), sealed(set), file)
-	facts := s.facts()
+	restore(t, "--keep-database", t.TempDir(), withEncryption(set), file)
+	dump := s.dumpAll()
 	s.Stop()
-	s = restored(t, set, file, "--keep-database")
-	same(t, s.facts(), facts)
+	s = startFromBackup(t, set, file, "--keep-database")
+	checkEqual(t, s.dumpAll(), dump)
 
 	at := time.Now()
 	wait.True(t, "the next second", func() bool { return time.Now().Unix() > at.Unix() })
 	damageAndRestore(t, s)
 	content, err := s.backups.Content(t.Context(), client.Past{At: at, Group: "G", Name: "app"})
 	st.Must(t, err)
-	same(t, content, "public")
-	if len(delays()) > 1 {
+	checkEqual(t, content, "public")
+	if len(killDelays()) > 1 {
 		killBackups(t, s)
 		killNamespaceRestores(t, s)
 	}
 	if database.Of(m) == database.MariaDB {
-		imageOfNacos(t, m, "2.0.3")
-		imageOfNacos(t, m, "3.0.3")
+		checkNacosDatabaseImage(t, m, "2.0.3")
+		checkNacosDatabaseImage(t, m, "3.0.3")
 	}
 }
 
 // restoreWithInterruptions interrupts a restore at each stage: while it creates the tables, before
 // the commit, and after the commit. It returns a server with the restored data.
-func killedRestore(t *testing.T, m database.Server, file string) *site {
+func restoreWithInterruptions(t *testing.T, m database.Server, file string) *adminSession {
 	t.Helper()
-	set, dir, db := sealed(empty(m, "backup_target")), t.TempDir(), m.DB("backup_target")
+	set, dir, db := withEncryption(emptyDatabase(m, "backup_target")), t.TempDir(), m.DB("backup_target")
 	count := func(from string) (n int) {
 		st.Must(t, db.QueryRow("SELECT COUNT(*) FROM "+from).Scan(&n))
 		return n
@@ -110,30 +110,30 @@ func killedRestore(t *testing.T, m database.Server, file string) *site {
 	st.Must(t, err)
 	_, err = blocker.Exec("INSERT INTO users VALUES ('ann', '', TRUE)") // users is restored last
 	st.Must(t, err)
-	p := server.Spawn(t, dir, server.Binary(t), flags(dir, set, "restore", file)...)
+	p := server.Spawn(t, dir, server.Binary(t), commandArgs(dir, set, "restore", file)...)
 	wait.True(t, "the last insert", func() bool { return count(waiting) > 0 })
 	p.End(os.Kill)
 	st.Must(t, blocker.Rollback())
-	same(t, count("config_info"), 0)
-	_, out := server.Run(t, nil, flags(dir, set, "--bind", "127.0.0.1", "--port", strconv.Itoa(server.FreePort(t)))...)
-	contains(t, out, "did not finish")
+	checkEqual(t, count("config_info"), 0)
+	_, out := server.Run(t, nil, commandArgs(dir, set, "--bind", "127.0.0.1", "--port", strconv.Itoa(server.FreePort(t)))...)
+	checkContains(t, out, "did not finish")
 
 	obstacle := filepath.Join(dir, "pharos.db")
 	st.Must(t, os.Mkdir(obstacle, 0o700))
 	restore(t, "rename", dir, set, file)
-	same(t, count("users"), 2)
+	checkEqual(t, count("users"), 2)
 	st.Must(t, os.Remove(obstacle))
-	restore(t, "already contains data", dir, set, sample())
+	restore(t, "already contains data", dir, set, sampleBackup())
 	restore(t, "Restored", dir, set, file)
-	return enter(t, server.Start(t, server.Options{Dir: dir, Settings: set}))
+	return logIn(t, server.Start(t, server.Options{Dir: dir, Settings: set}))
 }
 
 // checkNacosDatabaseImage checks the backup image of a database that Nacos wrote. Such a database
 // has different tables and a different ID for the public namespace.
-func imageOfNacos(t *testing.T, m database.Server, version string) {
+func checkNacosDatabaseImage(t *testing.T, m database.Server, version string) {
 	t.Helper()
 	ctx, dir, name := t.Context(), t.TempDir(), "backup_"+strings.ReplaceAll(version, ".", "_")
-	set := empty(m, name)
+	set := emptyDatabase(m, name)
 	m.Load(name, filepath.Join(server.Root(), "persistence/testdata/mysql/nacos-"+version+".sql"))
 	from := openExternal(t, set)
 	_, err := from.Apply(ctx, persistence.PublishConfig{ConfigKey: st.Config("", "cipher-a"), Content: "x", EncryptedDataKey: "wrapped", Writer: persistence.Writer{Time: time.Now()}})
@@ -157,6 +157,6 @@ func imageOfNacos(t *testing.T, m database.Server, version string) {
 		add(db.Tenants(ctx))
 		return all
 	}
-	same(t, rows(image.DB), rows(from))
+	checkEqual(t, rows(image.DB), rows(from))
 	st.Must(t, image.DB.Close())
 }

@@ -9,16 +9,16 @@ import (
 
 // A restore must change the store ID, because the Git mirror and replication links suspend
 // deletions when they see a new ID.
-func TestARestoredServerIsAnotherStore(t *testing.T) {
+func TestRestoreChangesStoreID(t *testing.T) {
 	t.Parallel()
-	store := func(s *site) string {
-		var answer struct{ Data struct{ Store string } }
-		st.Must(t, json.Unmarshal([]byte(s.do("GET "+ext+"/releases?namespaceId=shop&limit=1&withStore=true")), &answer))
-		return answer.Data.Store
+	store := func(s *adminSession) string {
+		var response struct{ Data struct{ Store string } }
+		st.Must(t, json.Unmarshal([]byte(s.do("GET "+ext+"/releases?namespaceId=shop&limit=1&withStore=true")), &response))
+		return response.Data.Store
 	}
-	s := start(t, nil).fill()
+	s := start(t, nil).seed()
 	before := store(s)
-	r := restored(t, nil, s.save())
+	r := startFromBackup(t, nil, s.downloadBackup())
 	if after := store(r); before == "" || after == "" || after == before || store(r) != after || store(s) != before {
 		t.Errorf("the store was %q, and is %q after a restore", before, after)
 	}

@@ -18,7 +18,7 @@ import (
 
 // killDelays returns, for each round, the delay between the start of an operation and the kill. The
 // operation may finish or not, but it must not leave a partial result.
-func delays() (all []time.Duration) {
+func killDelays() (all []time.Duration) {
 	rounds, _ := strconv.Atoi(os.Getenv("PHAROS_KILLS"))
 	for i := range max(rounds, need.Size(1, 20)) {
 		all = append(all, time.Duration(i*i%400)*time.Millisecond/2)
@@ -26,31 +26,31 @@ func delays() (all []time.Duration) {
 	return all
 }
 
-func present(dir, pattern string) bool {
+func fileExists(dir, pattern string) bool {
 	found, _ := filepath.Glob(filepath.Join(dir, pattern))
 	return len(found) > 0
 }
 
 // killDuring kills the server during a request and restarts it. It reports whether the request was
 // interrupted.
-func (s *site) interrupt(request string, delay time.Duration, begun func() bool) bool {
-	answered := make(chan int, 1)
+func (s *adminSession) killDuring(request string, delay time.Duration, begun func() bool) bool {
+	statuses := make(chan int, 1)
 	go func() {
 		status, _ := s.try(request)
-		answered <- status
+		statuses <- status
 	}()
-	wait.True(s.t, request, func() bool { return len(answered) > 0 || begun() })
+	wait.True(s.t, request, func() bool { return len(statuses) > 0 || begun() })
 	time.Sleep(delay)
 	s.Kill()
 	defer s.Restart()
-	return <-answered == 0
+	return <-statuses == 0
 }
 
-func killBackups(t *testing.T, s *site) {
+func killBackups(t *testing.T, s *adminSession) {
 	t.Helper()
-	for _, delay := range delays() {
-		t.Log("backup cut off:", s.interrupt("POST "+ext+"/backups", delay, func() bool { return present(s.Dir, "pharos.tmp/*/pharos.db") }))
-		same(t, present(s.Dir, "pharos.tmp/backup-*"), false)
+	for _, delay := range killDelays() {
+		t.Log("backup cut off:", s.killDuring("POST "+ext+"/backups", delay, func() bool { return fileExists(s.Dir, "pharos.tmp/*/pharos.db") }))
+		checkEqual(t, fileExists(s.Dir, "pharos.tmp/backup-*"), false)
 		all, err := s.backups.List(t.Context())
 		st.Must(t, err)
 		for _, b := range all {
@@ -62,49 +62,49 @@ func killBackups(t *testing.T, s *site) {
 	}
 }
 
-func killNamespaceRestores(t *testing.T, s *site) {
+func killNamespaceRestores(t *testing.T, s *adminSession) {
 	t.Helper()
 	const configs = 24
 	write := func(content string) {
 		for i := range configs {
-			s.do(fmt.Sprintf("POST%sk%d&content=%s", config, i, content))
+			s.do(fmt.Sprintf("POST%sk%d&content=%s", configPath, i, content))
 		}
-		s.do("POST" + first + "3&metadata=is=" + content)
+		s.do("POST" + instancePath + "3&metadata=is=" + content)
 	}
 	write("good")
-	undo := "POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + s.create()
+	undo := "POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + s.createBackup()
 	begun := func() bool { // long-poll, so that the kill closely follows the first write
 		return s.do(fmt.Sprintf("POST /v1/cs/configs/listener?Listening-Configs=k0%%02G%%02%x%%02shop%%01", md5.Sum([]byte("bad")))) != ""
 	}
-	for _, delay := range delays() {
+	for _, delay := range killDelays() {
 		write("bad")
-		t.Log("restore of a namespace cut off:", s.interrupt(undo, delay/20, begun))
+		t.Log("restore of a namespace cut off:", s.killDuring(undo, delay/20, begun))
 		wait.True(t, "the rest of the restore", func() bool {
-			return strings.Count(s.read(config+"k*&search=blur&pageNo=1&pageSize=99", first+"3"), `"good"`) == configs+1
+			return strings.Count(s.read(configPath+"k*&search=blur&pageNo=1&pageSize=99", instancePath+"3"), `"good"`) == configs+1
 		})
-		contains(t, s.do(undo), `"done":0`)
+		checkContains(t, s.do(undo), `"done":0`)
 	}
 }
 
 func TestKills(t *testing.T) {
 	t.Parallel()
-	s := restored(t, keys{"nacos.config.retention.days": "36500"}, sample())
-	s.ballast()
-	file, facts := s.save(), s.facts()
+	s := startFromBackup(t, settingMap{"nacos.config.retention.days": "36500"}, sampleBackup())
+	s.addBallast()
+	file, dump := s.downloadBackup(), s.dumpAll()
 	killBackups(t, s)
 	killNamespaceRestores(t, s)
-	for _, delay := range delays() {
+	for _, delay := range killDelays() {
 		dir := t.TempDir()
-		p := server.Spawn(t, dir, server.Binary(t), flags(dir, sealed(), "restore", file)...)
-		wait.True(t, "the restore", func() bool { return present(dir, "pharos.tmp/*/pharos.db") || present(dir, "pharos.db") })
+		p := server.Spawn(t, dir, server.Binary(t), commandArgs(dir, withEncryption(), "restore", file)...)
+		wait.True(t, "the restore", func() bool { return fileExists(dir, "pharos.tmp/*/pharos.db") || fileExists(dir, "pharos.db") })
 		time.Sleep(delay)
 		p.End(os.Kill)
-		if t.Log("restore cut off:", !present(dir, "pharos.db")); !present(dir, "pharos.db") {
-			restore(t, "Restored", dir, sealed(), file)
+		if t.Log("restore cut off:", !fileExists(dir, "pharos.db")); !fileExists(dir, "pharos.db") {
+			restore(t, "Restored", dir, withEncryption(), file)
 		}
 		s.Dir = dir
 		s.Restart()
-		same(t, s.facts(), facts)
+		checkEqual(t, s.dumpAll(), dump)
 		s.Stop()
 	}
 }

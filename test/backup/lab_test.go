@@ -26,17 +26,17 @@ import (
 )
 
 const (
-	password = "first password"
-	sealKey  = "pharos.config.encryption.key"
-	ext      = "/v3/console/ext"
+	password             = "first password"
+	encryptionKeySetting = "pharos.config.encryption.key"
+	ext                  = "/v3/console/ext"
 )
 
-type keys = map[string]string
+type settingMap = map[string]string
 
 // withEncryption merges the given settings into settings that enable encryption at rest.
-func sealed(more ...keys) keys {
+func withEncryption(more ...settingMap) settingMap {
 	key := base64.StdEncoding.EncodeToString([]byte("the key of the sample of backups"))
-	all := keys{sealKey: key, "nacos.core.auth.plugin.nacos.token.secret.key": key}
+	all := settingMap{encryptionKeySetting: key, "nacos.core.auth.plugin.nacos.token.secret.key": key}
 	for _, m := range more {
 		maps.Copy(all, m)
 	}
@@ -44,7 +44,7 @@ func sealed(more ...keys) keys {
 }
 
 // adminSession is a test server with a logged-in administrator.
-type site struct {
+type adminSession struct {
 	*server.Server
 
 	t       *testing.T
@@ -52,7 +52,7 @@ type site struct {
 	backups client.Backups
 }
 
-func enter(t *testing.T, s *server.Server) *site {
+func logIn(t *testing.T, s *server.Server) *adminSession {
 	t.Helper()
 	c, err := client.New(client.Options{Server: s.URL(""), User: "nacos", Password: password, HTTP: http.DefaultClient})
 	st.Must(t, err)
@@ -62,17 +62,17 @@ func enter(t *testing.T, s *server.Server) *site {
 		return !errors.Is(err, client.ErrUnavailable)
 	})
 	st.Must(t, err)
-	return &site{s, t, token, c.Operations().Backups()}
+	return &adminSession{s, t, token, c.Operations().Backups()}
 }
 
-func start(t *testing.T, set keys) *site {
+func start(t *testing.T, set settingMap) *adminSession {
 	t.Helper()
-	return enter(t, server.Start(t, server.Options{Settings: sealed(set, keys{"pharos.auth.admin.password": password})}))
+	return logIn(t, server.Start(t, server.Options{Settings: withEncryption(set, settingMap{"pharos.auth.admin.password": password})}))
 }
 
 // try sends a request such as "GET /path?a=b" and returns the status and body. The status is 0 if
 // there is no response.
-func (s *site) try(line string) (int, string) {
+func (s *adminSession) try(line string) (int, string) {
 	method, path, _ := strings.Cut(line, " ")
 	form := ""
 	if method == http.MethodPost || method == http.MethodPut {
@@ -93,7 +93,7 @@ func (s *site) try(line string) (int, string) {
 
 // do sends requests that must succeed and returns the last response body. It retries on 503, which
 // occurs during a leader election.
-func (s *site) do(lines ...string) (body string) {
+func (s *adminSession) do(lines ...string) (body string) {
 	s.t.Helper()
 	for _, line := range lines {
 		var status int
@@ -109,28 +109,28 @@ func (s *site) do(lines ...string) (body string) {
 }
 
 const (
-	config = " /v1/cs/configs?tenant=shop&group=G&dataId="
-	orders = "?namespaceId=shop&serviceName=orders"
-	first  = " /v1/ns/instance" + orders + "&ephemeral=false&ip=127.0.0.1&port=1"
+	configPath   = " /v1/cs/configs?tenant=shop&group=G&dataId="
+	ordersQuery  = "?namespaceId=shop&serviceName=orders"
+	instancePath = " /v1/ns/instance" + ordersQuery + "&ephemeral=false&ip=127.0.0.1&port=1"
 )
 
 // seed writes one record of every kind.
-func (s *site) fill() *site {
+func (s *adminSession) seed() *adminSession {
 	s.t.Helper()
 	s.do("PUT /v1/ns/operator/switches?entry=check&value=false",
 		"POST /v1/console/namespaces?customNamespaceId=shop&namespaceName=Shop&namespaceDesc=商店",
-		"POST"+config+"app&content=old",
-		"POST"+config+"app&content=canary: 秘密&type=yaml&appName=web&config_tags=b,a&desc=2030-01-02T03:04:05Z",
-		"POST"+config+"app&content=gray&tag=blue",
-		"POST"+config+"cipher-aes-db&content=AAAA&encryptedDataKey=wrapped",
+		"POST"+configPath+"app&content=old",
+		"POST"+configPath+"app&content=canary: 秘密&type=yaml&appName=web&config_tags=b,a&desc=2030-01-02T03:04:05Z",
+		"POST"+configPath+"app&content=gray&tag=blue",
+		"POST"+configPath+"cipher-aes-db&content=AAAA&encryptedDataKey=wrapped",
 		"POST /v1/cs/configs?group=G&dataId=app&content=public",
 		"POST /v1/cs/capacity?tenant=shop&quota=7777",
-		"POST /v1/ns/service"+orders+"&protectThreshold=0.3&metadata=team=a",
-		"POST"+first+"&weight=2&metadata=zone=a",
-		"PUT"+first+"&weight=3",
-		"PUT /v1/ns/cluster"+orders+`&clusterName=DEFAULT&checkPort=9&useInstancePort4Check=false&healthChecker={"type":"NONE"}`,
-		"PUT /v3/admin/governance/card"+orders+"&owner=ann",
-		"PUT /v3/admin/governance/intention"+orders+"&allow=app:web",
+		"POST /v1/ns/service"+ordersQuery+"&protectThreshold=0.3&metadata=team=a",
+		"POST"+instancePath+"&weight=2&metadata=zone=a",
+		"PUT"+instancePath+"&weight=3",
+		"PUT /v1/ns/cluster"+ordersQuery+`&clusterName=DEFAULT&checkPort=9&useInstancePort4Check=false&healthChecker={"type":"NONE"}`,
+		"PUT /v3/admin/governance/card"+ordersQuery+"&owner=ann",
+		"PUT /v3/admin/governance/intention"+ordersQuery+"&allow=app:web",
 		"POST /v3/admin/dns/zone?zone=corp.example",
 		"POST /v3/admin/dns/record?zone=corp.example&name=db&type=TXT&value=hello",
 		"POST /v1/auth/users?username=ann&password=second password",
@@ -142,26 +142,26 @@ func (s *site) fill() *site {
 
 // dumpShop returns the contents of the namespace "shop" as clients see them, without IDs and
 // timestamps.
-func (s *site) shop() string {
+func (s *adminSession) dumpShop() string {
 	s.t.Helper()
-	all := s.read(config+"app&show=all", config+"app&tag=blue", config+"cipher-aes-db&show=all", " /v1/ns/service"+orders, first,
-		" /v3/admin/governance/intention"+orders, " /v1/console/namespaces?show=all&namespaceId=shop")
+	all := s.read(configPath+"app&show=all", configPath+"app&tag=blue", configPath+"cipher-aes-db&show=all", " /v1/ns/service"+ordersQuery, instancePath,
+		" /v3/admin/governance/intention"+ordersQuery, " /v1/console/namespaces?show=all&namespaceId=shop")
 	return regexp.MustCompile(`"(id|\w+Time|createUser|revision|modified\w*)":[^,}]*`).ReplaceAllString(all, "")
 }
 
 // dumpAll returns everything that seed wrote, including IDs. Timestamps are truncated to seconds,
 // the precision of MySQL.
-func (s *site) facts() string {
+func (s *adminSession) dumpAll() string {
 	s.t.Helper()
 	const page = "?search=accurate&pageNo=1&pageSize=99"
-	all := s.shop() + s.read(config+"app&show=all", " /v1/cs/configs?group=G&dataId=app", " /v1/cs/history"+page+"&tenant=shop&group=G&dataId=app",
-		" /v1/cs/history?nid=1&tenant=shop&group=G&dataId=app", " /v1/ns/operator/switches", " /v3/admin/governance/card/history"+orders,
+	all := s.dumpShop() + s.read(configPath+"app&show=all", " /v1/cs/configs?group=G&dataId=app", " /v1/cs/history"+page+"&tenant=shop&group=G&dataId=app",
+		" /v1/cs/history?nid=1&tenant=shop&group=G&dataId=app", " /v1/ns/operator/switches", " /v3/admin/governance/card/history"+ordersQuery,
 		" /v3/admin/dns/zone/export?zone=corp.example", " /v1/auth/roles"+page+"&username=ann", " /v1/auth/permissions"+page, " "+ext+"/namespace/policies")
-	contains(s.t, all+s.do("GET /v1/cs/capacity?tenant=shop"), `"quota":7777`, `"healthCheckEnabled":false`)
+	checkContains(s.t, all+s.do("GET /v1/cs/capacity?tenant=shop"), `"quota":7777`, `"healthCheckEnabled":false`)
 	return regexp.MustCompile(`(:\d{10}|:\d\d\.)\d{3}`).ReplaceAllString(all, "$1")
 }
 
-func (s *site) read(paths ...string) string {
+func (s *adminSession) read(paths ...string) string {
 	s.t.Helper()
 	var all strings.Builder
 	for _, path := range paths {
@@ -171,27 +171,27 @@ func (s *site) read(paths ...string) string {
 }
 
 // addBallast publishes a large config, so that a backup takes long enough to be interrupted.
-func (s *site) ballast() {
-	b := make([]byte, len(delays())<<16)
+func (s *adminSession) addBallast() {
+	b := make([]byte, len(killDelays())<<16)
 	_, _ = rand.Read(b)
 	s.do(fmt.Sprintf("POST /v1/cs/configs?group=G&dataId=ballast&content=%x", b))
 }
 
-func (s *site) save() string {
+func (s *adminSession) downloadBackup() string {
 	s.t.Helper()
 	file := filepath.Join(s.t.TempDir(), "saved.zip")
 	st.Must(s.t, os.WriteFile(file, []byte(s.do("GET "+ext+"/backups/file")), 0o600))
 	return file
 }
 
-func (s *site) create() string {
+func (s *adminSession) createBackup() string {
 	s.t.Helper()
-	var answer struct{ Data client.Backup }
-	st.Must(s.t, json.Unmarshal([]byte(s.do("POST "+ext+"/backups")), &answer))
-	return answer.Data.Name
+	var response struct{ Data client.Backup }
+	st.Must(s.t, json.Unmarshal([]byte(s.do("POST "+ext+"/backups")), &response))
+	return response.Data.Name
 }
 
-func flags(dir string, set keys, args ...string) []string {
+func commandArgs(dir string, set settingMap, args ...string) []string {
 	for k, v := range set {
 		args = append(args, "--set", k+"="+v)
 	}
@@ -199,30 +199,30 @@ func flags(dir string, set keys, args ...string) []string {
 }
 
 // restore runs "pharos storage restore" and checks that the output contains want.
-func restore(t *testing.T, want, dir string, set keys, args ...string) {
+func restore(t *testing.T, want, dir string, set settingMap, args ...string) {
 	t.Helper()
-	code, out := server.Run(t, nil, append([]string{"restore"}, flags(dir, set, args...)...)...)
+	code, out := server.Run(t, nil, append([]string{"restore"}, commandArgs(dir, set, args...)...)...)
 	if !strings.Contains(out, want) || (code == 0) != (want == "Restored") {
 		t.Fatalf("restore: status %d, %s; want %q", code, out, want)
 	}
 }
 
 // startFromBackup restores a backup into a new data directory and starts a server on it.
-func restored(t *testing.T, set keys, args ...string) *site {
+func startFromBackup(t *testing.T, set settingMap, args ...string) *adminSession {
 	t.Helper()
 	dir := t.TempDir()
-	restore(t, "Restored", dir, sealed(set), args...)
-	return enter(t, server.Start(t, server.Options{Dir: dir, Settings: sealed(set)}))
+	restore(t, "Restored", dir, withEncryption(set), args...)
+	return logIn(t, server.Start(t, server.Options{Dir: dir, Settings: withEncryption(set)}))
 }
 
-func same[T any](t *testing.T, got, want T) {
+func checkEqual[T any](t *testing.T, got, want T) {
 	t.Helper()
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
 }
 
-func contains(t *testing.T, text string, parts ...string) {
+func checkContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {

@@ -13,7 +13,7 @@ import (
 
 // codeBlocks returns the concatenated code blocks of docs/storage.md that are in language and start
 // with prefix.
-func blocks(t *testing.T, language, prefix string) string {
+func codeBlocks(t *testing.T, language, prefix string) string {
 	t.Helper()
 	page, err := os.ReadFile(server.Root() + "/docs/storage.md")
 	st.Must(t, err)
@@ -27,7 +27,7 @@ func blocks(t *testing.T, language, prefix string) string {
 	return all.String()
 }
 
-const mistakes = `
+const errorTranscript = `
 $ pharos backup save monday.zip; echo $?
 pharos: monday.zip already exists
 4
@@ -49,7 +49,7 @@ audited`
 
 func TestManual(t *testing.T) {
 	t.Parallel()
-	s, home := server.Start(t, server.Options{Settings: keys{"nacos.functionMode": "config"}}), t.TempDir()
+	s, home := server.Start(t, server.Options{Settings: settingMap{"nacos.functionMode": "config"}}), t.TempDir()
 	st.Must(t, os.Symlink(server.Binary(t), home+"/pharos"))
 	play := func(transcript string) {
 		for _, step := range strings.Split(transcript, "\n$ ")[1:] {
@@ -63,6 +63,6 @@ func TestManual(t *testing.T) {
 		}
 	}
 	play("\n$ pharos backup save anonymous.zip --server " + s.URL("") + "; echo $?\n…\n5")
-	(&site{Server: s, t: t}).do("POST /v3/auth/user/admin?password=" + password)
-	play("\n$ echo '" + password + "' | pharos login local --user nacos --server " + s.URL("") + "\n…" + blocks(t, "console", "") + mistakes)
+	(&adminSession{Server: s, t: t}).do("POST /v3/auth/user/admin?password=" + password)
+	play("\n$ echo '" + password + "' | pharos login local --user nacos --server " + s.URL("") + "\n…" + codeBlocks(t, "console", "") + errorTranscript)
 }

@@ -24,10 +24,10 @@ import (
 // backupUnderLoad saves a backup while each of several writers stores an increasing counter in a
 // config, an instance and a second config, in that order. The returned function checks that a
 // restored server has a consistent snapshot from a single moment during the backup.
-func underLoad(t *testing.T, s *site) (file string, check func(*site)) {
+func backupUnderLoad(t *testing.T, s *adminSession) (file string, check func(*adminSession)) {
 	t.Helper()
 	const counter, instance = " /v1/cs/configs?group=load&dataId=", " /v1/ns/instance?ephemeral=false&ip=127.0.0.1&port=1&serviceName=s"
-	facts := s.facts()
+	dump := s.dumpAll()
 	var acked [3]atomic.Int64
 	var before [3]int64
 	var stop atomic.Bool
@@ -49,8 +49,8 @@ func underLoad(t *testing.T, s *site) (file string, check func(*site)) {
 	for w := range acked {
 		wait.True(t, "the load", func() bool { before[w] = acked[w].Load(); return before[w] > 2 })
 	}
-	return s.save(), func(r *site) {
-		same(t, r.facts(), facts)
+	return s.downloadBackup(), func(r *adminSession) {
+		checkEqual(t, r.dumpAll(), dump)
 		for w := range acked {
 			read := func(path string) int64 {
 				n, _ := strconv.ParseInt(regexp.MustCompile(`(?:\bn|"totalCount":)(\d+)`).FindStringSubmatch(r.do("GET" + path + strconv.Itoa(w)))[1], 10, 64)
@@ -66,63 +66,63 @@ func underLoad(t *testing.T, s *site) (file string, check func(*site)) {
 
 // damageAndRestore modifies everything in a namespace and restores it, then deletes the namespace
 // and restores it again.
-func damageAndRestore(t *testing.T, s *site) {
+func damageAndRestore(t *testing.T, s *adminSession) {
 	t.Helper()
-	want, undo := s.shop(), "POST "+ext+"/timemachine/restore?namespaceId=shop&backup="+s.create()
-	s.do("POST"+config+"app&content=bad&type=text&config_tags=c&desc=x&use=y", "POST"+config+"app&content=bad&tag=blue", "POST"+config+"new&content=x",
-		"DELETE"+config+"cipher-aes-db", "PUT"+first+"&weight=9", "POST"+first+"2", "PUT /v1/ns/service"+orders+"&protectThreshold=1",
-		"PUT /v3/admin/governance/intention"+orders+"&allow=app:other&confirm=shop", "POST /v1/cs/configs?group=G&dataId=app&content=stays")
-	s.do("PUT /v1/ns/cluster" + orders + `&clusterName=DEFAULT&checkPort=9&useInstancePort4Check=false&healthChecker={"type":"REDIS","pwd":"a\"b"}`)
-	contains(t, s.do(strings.NewReplacer("POST", "GET", "restore", "item").Replace(undo)+"&kind=cluster&groupName=DEFAULT_GROUP&name=orders&part=DEFAULT"), `\"******\"}`)
-	_, refusal := s.try(undo)
-	contains(t, refusal, "protected")
-	_, refusal = s.try(undo + "&confirm=shop&expect=stale")
-	contains(t, refusal, "nothing was written")
-	contains(t, s.do(undo+"&confirm=shop"), `{"done":7,"skipped":[]}`)
-	s.do("GET"+config+"new", "GET"+first+"2")
-	contains(t, s.do(undo+"&confirm=shop&prune=true"), `{"done":2,"skipped":[]}`)
-	same(t, s.shop(), want)
+	want, undo := s.dumpShop(), "POST "+ext+"/timemachine/restore?namespaceId=shop&backup="+s.createBackup()
+	s.do("POST"+configPath+"app&content=bad&type=text&config_tags=c&desc=x&use=y", "POST"+configPath+"app&content=bad&tag=blue", "POST"+configPath+"new&content=x",
+		"DELETE"+configPath+"cipher-aes-db", "PUT"+instancePath+"&weight=9", "POST"+instancePath+"2", "PUT /v1/ns/service"+ordersQuery+"&protectThreshold=1",
+		"PUT /v3/admin/governance/intention"+ordersQuery+"&allow=app:other&confirm=shop", "POST /v1/cs/configs?group=G&dataId=app&content=stays")
+	s.do("PUT /v1/ns/cluster" + ordersQuery + `&clusterName=DEFAULT&checkPort=9&useInstancePort4Check=false&healthChecker={"type":"REDIS","pwd":"a\"b"}`)
+	checkContains(t, s.do(strings.NewReplacer("POST", "GET", "restore", "item").Replace(undo)+"&kind=cluster&groupName=DEFAULT_GROUP&name=orders&part=DEFAULT"), `\"******\"}`)
+	_, rejection := s.try(undo)
+	checkContains(t, rejection, "protected")
+	_, rejection = s.try(undo + "&confirm=shop&expect=stale")
+	checkContains(t, rejection, "nothing was written")
+	checkContains(t, s.do(undo+"&confirm=shop"), `{"done":7,"skipped":[]}`)
+	s.do("GET"+configPath+"new", "GET"+instancePath+"2")
+	checkContains(t, s.do(undo+"&confirm=shop&prune=true"), `{"done":2,"skipped":[]}`)
+	checkEqual(t, s.dumpShop(), want)
 
-	s.do("DELETE"+config+"app", "DELETE"+config+"cipher-aes-db", "DELETE"+first, "DELETE /v1/ns/service"+orders, "DELETE /v3/admin/governance/card"+orders,
+	s.do("DELETE"+configPath+"app", "DELETE"+configPath+"cipher-aes-db", "DELETE"+instancePath, "DELETE /v1/ns/service"+ordersQuery, "DELETE /v3/admin/governance/card"+ordersQuery,
 		"DELETE /v1/console/namespaces?namespaceId=shop", undo)
-	same(t, s.shop(), want)
-	contains(t, s.read(" "+ext+"/namespace/policies", " /v3/admin/governance/card"+orders, " /v1/cs/configs?group=G&dataId=app"), `"protected":true`, `"ann"`, "stays")
+	checkEqual(t, s.dumpShop(), want)
+	checkContains(t, s.read(" "+ext+"/namespace/policies", " /v3/admin/governance/card"+ordersQuery, " /v1/cs/configs?group=G&dataId=app"), `"protected":true`, `"ann"`, "stays")
 }
 
-func TestEmbedded(t *testing.T) {
+func TestEmbeddedBackupAndRestore(t *testing.T) {
 	t.Parallel()
-	s := start(t, nil).fill()
-	file, check := underLoad(t, s)
+	s := start(t, nil).seed()
+	file, check := backupUnderLoad(t, s)
 	damageAndRestore(t, s)
 	s.Stop()
-	restore(t, "already contains data", s.Dir, sealed(), file)
-	if bytes.Contains(member(t, file, "pharos.db"), []byte("canary")) {
+	restore(t, "already contains data", s.Dir, withEncryption(), file)
+	if bytes.Contains(readZipEntry(t, file, "pharos.db"), []byte("canary")) {
 		t.Error("the backup has a sealed content in plain text")
 	}
 
-	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: sealed(inBucket(bucket.Start(t).URL))})
+	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: withEncryption(s3Settings(bucket.Start(t).URL))})
 	restore(t, "Restored", c.Nodes[2].Dir, c.Settings, file)
 	for _, i := range []int{2, 1} { // the two empty nodes would form a quorum without the data
 		c.Nodes[i].Launch()
 	}
 	c.Nodes[1].WaitReady(wait.Limit)
 	c.Nodes[0].Launch()
-	var nodes []*site
+	var nodes []*adminSession
 	for _, n := range c.Nodes {
 		n.WaitReady(wait.Limit)
-		nodes = append(nodes, enter(t, n))
+		nodes = append(nodes, logIn(t, n))
 		check(nodes[len(nodes)-1])
 	}
-	name := nodes[0].create()
-	nodes[1].do("DELETE" + config + "app")
+	name := nodes[0].createBackup()
+	nodes[1].do("DELETE" + configPath + "app")
 	wait.True(t, "a restore on another node", func() bool {
 		status, _ := nodes[2].try("POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + name)
-		_, content := nodes[1].try("GET" + config + "app&tag=blue")
+		_, content := nodes[1].try("GET" + configPath + "app&tag=blue")
 		return status == http.StatusOK && content == "gray"
 	})
 }
 
-func member(t *testing.T, file, name string) []byte {
+func readZipEntry(t *testing.T, file, name string) []byte {
 	t.Helper()
 	z, err := zip.OpenReader(file)
 	st.Must(t, err)
@@ -139,18 +139,18 @@ var newSample = flag.String("sample", "", "write a backup of this version to tha
 func TestSamplesOfAllFormats(t *testing.T) {
 	t.Parallel()
 	if *newSample != "" {
-		s := start(t, keys{"nacos.inetutils.ip-address": "127.0.0.1"}).fill()
+		s := start(t, settingMap{"nacos.inetutils.ip-address": "127.0.0.1"}).seed()
 		st.Must(t, os.WriteFile(*newSample, []byte(s.do("GET "+ext+"/backups/file")), 0o600))
 	}
-	s := restored(t, keys{"nacos.config.retention.days": "36500"}, sample())
-	contains(t, s.facts(), "canary: 秘密", "\ngray\n", `"content":"old"`, "wrapped", `"weight":3`, `"owner":"ann"`, "hello", "shop:*:*", "商店", `"protected":true`)
+	s := startFromBackup(t, settingMap{"nacos.config.retention.days": "36500"}, sampleBackup())
+	checkContains(t, s.dumpAll(), "canary: 秘密", "\ngray\n", `"content":"old"`, "wrapped", `"weight":3`, `"owner":"ann"`, "hello", "shop:*:*", "商店", `"protected":true`)
 }
 
-func sample() string { return server.Root() + "/test/backup/testdata/format-1.zip" }
+func sampleBackup() string { return server.Root() + "/test/backup/testdata/format-1.zip" }
 
 func TestUnusableBackups(t *testing.T) {
 	t.Parallel()
-	image, manifest := member(t, sample(), "pharos.db"), member(t, sample(), "manifest.json")
+	image, manifest := readZipEntry(t, sampleBackup(), "pharos.db"), readZipEntry(t, sampleBackup(), "manifest.json")
 	pack := func(image, manifest []byte) []byte {
 		var b bytes.Buffer
 		z := zip.NewWriter(&b)
@@ -172,5 +172,5 @@ func TestUnusableBackups(t *testing.T) {
 		st.Must(t, os.WriteFile(file, data, 0o600))
 		restore(t, want, dir, nil, file)
 	}
-	restore(t, "Restored", dir, nil, sample(), "--without-keys") // succeeds only if the failed restores left no data
+	restore(t, "Restored", dir, nil, sampleBackup(), "--without-keys") // succeeds only if the failed restores left no data
 }

@@ -17,8 +17,8 @@ import (
 )
 
 // s3Settings returns the settings that store backups in the S3-compatible service at url.
-func inBucket(url string) keys {
-	return keys{
+func s3Settings(url string) settingMap {
+	return settingMap{
 		"pharos.backup.target": "s3://backups/pharos/prod", "pharos.backup.s3.endpoint": url,
 		"pharos.backup.s3.access-key": bucket.AccessKey, "pharos.backup.s3.secret-key": bucket.SecretKey,
 	}
@@ -26,20 +26,20 @@ func inBucket(url string) keys {
 
 // startWithScheduledBackups starts a server with the manual's backup settings, except that it backs
 // up every second.
-func scheduled(t *testing.T, url string) *site {
+func startWithScheduledBackups(t *testing.T, url string) *adminSession {
 	t.Helper()
-	set := keys{}
-	for line := range strings.FieldsSeq(blocks(t, "properties", "pharos.backup.")) {
+	set := settingMap{}
+	for line := range strings.FieldsSeq(codeBlocks(t, "properties", "pharos.backup.")) {
 		k, v, _ := strings.Cut(line, "=")
 		set[k] = v
 	}
-	return start(t, sealed(set, inBucket(url), keys{"pharos.backup.interval": "1s", "pharos.backup.keep": "1"}))
+	return start(t, withEncryption(set, s3Settings(url), settingMap{"pharos.backup.interval": "1s", "pharos.backup.keep": "1"}))
 }
 
-func useStore(t *testing.T, s *site, url string) {
+func checkS3Backups(t *testing.T, s *adminSession, url string) {
 	t.Helper()
-	s.do("POST" + config + "app&content=kept")
-	name, oldest := s.create(), ""
+	s.do("POST" + configPath + "app&content=kept")
+	name, oldest := s.createBackup(), ""
 	wait.True(t, "a scheduled backup to replace another", func() bool {
 		list := s.do("GET " + ext + "/backups")
 		if oldest == "" {
@@ -48,9 +48,9 @@ func useStore(t *testing.T, s *site, url string) {
 		return !strings.Contains(list, oldest)
 	})
 	s.do("GET " + ext + "/backups/verify?backup=" + name)
-	same(t, restored(t, inBucket(url), name).do("GET"+config+"app"), "kept")
+	checkEqual(t, startFromBackup(t, s3Settings(url), name).do("GET"+configPath+"app"), "kept")
 	s.do("DELETE " + ext + "/backups?backup=" + name)
-	restore(t, ".zip not found in", t.TempDir(), inBucket(url), name)
+	restore(t, ".zip not found in", t.TempDir(), s3Settings(url), name)
 }
 
 func TestS3(t *testing.T) {
@@ -58,18 +58,18 @@ func TestS3(t *testing.T) {
 	b := bucket.Start(t)
 	url := b.URL
 	b.Denies.Store(true)
-	s := scheduled(t, url)
+	s := startWithScheduledBackups(t, url)
 	const doctor = "GET /v3/admin/core/doctor"
 	wait.True(t, "the finding", func() bool { return strings.Contains(s.do(doctor), "backup_failing") })
-	said := s.read(" /v3/admin/core/doctor", " "+ext+"/settings", " /actuator/prometheus") + s.Log()
-	contains(t, said, "403 AccessDenied", "pharos_backup_last_success_timestamp_seconds 0\n")
-	same(t, regexp.MustCompile(bucket.AccessKey+"|"+bucket.SecretKey+"|pharos_backup_failures_total 0").FindString(said), "")
+	output := s.read(" /v3/admin/core/doctor", " "+ext+"/settings", " /actuator/prometheus") + s.Log()
+	checkContains(t, output, "403 AccessDenied", "pharos_backup_last_success_timestamp_seconds 0\n")
+	checkEqual(t, regexp.MustCompile(bucket.AccessKey+"|"+bucket.SecretKey+"|pharos_backup_failures_total 0").FindString(output), "")
 	b.Denies.Store(false)
-	useStore(t, s, url)
-	same(t, regexp.MustCompile(`"check":"backup_failing"|pharos_backup_last_\w+ 0`).FindString(s.do(doctor)+s.do("GET /actuator/prometheus")), "")
+	checkS3Backups(t, s, url)
+	checkEqual(t, regexp.MustCompile(`"check":"backup_failing"|pharos_backup_last_\w+ 0`).FindString(s.do(doctor)+s.do("GET /actuator/prometheus")), "")
 	s.Stop()
-	for key, value := range (keys{"pharos.outbound.allow": "none", "pharos.backup.target": "s3://a/../b", "pharos.backup.s3.endpoint": "", "pharos.backup.s3.secret-key": ""}) {
-		restore(t, key, t.TempDir(), sealed(inBucket(url), keys{key: value}), "any.zip")
+	for key, value := range (settingMap{"pharos.outbound.allow": "none", "pharos.backup.target": "s3://a/../b", "pharos.backup.s3.endpoint": "", "pharos.backup.s3.secret-key": ""}) {
+		restore(t, key, t.TempDir(), withEncryption(s3Settings(url), settingMap{key: value}), "any.zip")
 	}
 }
 
@@ -87,6 +87,6 @@ func TestSeaweedFS(t *testing.T) {
 	wait.True(t, "the bucket", func() bool {
 		return exec.Command(curl, "-fsS", "--noproxy", "*", "-X", "PUT", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u", bucket.AccessKey+":"+bucket.SecretKey, url+"/backups").Run() == nil
 	})
-	useStore(t, scheduled(t, url), url)
-	restore(t, "SignatureDoesNotMatch", t.TempDir(), sealed(inBucket(url), keys{"pharos.backup.s3.secret-key": "wrong"}), "any.zip")
+	checkS3Backups(t, startWithScheduledBackups(t, url), url)
+	restore(t, "SignatureDoesNotMatch", t.TempDir(), withEncryption(s3Settings(url), settingMap{"pharos.backup.s3.secret-key": "wrong"}), "any.zip")
 }

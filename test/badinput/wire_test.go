@@ -27,8 +27,8 @@ func TestBrokenHTTP(t *testing.T) {
 	const head = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"
 	const form = "serviceName=bad-svc&ip=10.50.0.9&port=80"
 	s := server.Start(t, server.Options{})
-	seed(t, s)
-	before := snapshot(t, s)
+	seedInstance(t, s)
+	before := namingState(t, s)
 	for name, raw := range map[string]string{
 		"no HTTP at all":                      "\x16\x03\x01\x02\x00\x01\x00\r\n\r\n",
 		"a chunk size that is none":           head + "Transfer-Encoding: chunked\r\n\r\nzz\r\n" + form + "\r\n0\r\n\r\n",
@@ -50,12 +50,12 @@ func TestBrokenHTTP(t *testing.T) {
 		"a form cut short":                    head + "Content-Length: 400\r\n\r\n" + form,
 	} {
 		t.Run(name, func(t *testing.T) {
-			status, text := speak(t, s, raw)
+			status, text := sendRaw(t, s, raw)
 			if status != 0 && (status < 400 || status > 499 && status != http.StatusNotImplemented && status != http.StatusHTTPVersionNotSupported) {
 				t.Errorf("answered %d %.200s", status, text)
 			}
-			checkText(t, text)
-			if diff := cmp.Diff(before, snapshot(t, s)); diff != "" {
+			checkErrorText(t, text)
+			if diff := cmp.Diff(before, namingState(t, s)); diff != "" {
 				t.Errorf("it changed something (-before +after):\n%s", diff)
 			}
 		})
@@ -68,44 +68,44 @@ func TestLargeForms(t *testing.T) {
 	const begin, size = "serviceName=bad-svc&ip=10.50.0.9&port=80&metadata=", 10 << 20
 	s := server.Start(t, server.Options{})
 	for name, length := range map[string]int64{"with a length": int64(len(begin)) + size, "in chunks": -1} {
-		body := io.MultiReader(strings.NewReader(begin), io.LimitReader(letters{}, size))
+		body := io.MultiReader(strings.NewReader(begin), io.LimitReader(endlessReader{}, size))
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL("/v1/ns/instance"), body)
 		if err != nil {
 			t.Fatal(err)
 		}
 		req.Header.Set("Content-Type", formType)
 		req.ContentLength = length
-		if status, text := exchange(t, s, req); status != http.StatusRequestEntityTooLarge {
+		if status, text := roundTrip(t, s, req); status != http.StatusRequestEntityTooLarge {
 			t.Errorf("a form of 10 MB %s is answered %d %.200s", name, status, text)
 		}
 	}
-	alive(t, s)
+	checkAlive(t, s)
 }
 
 // These are prefixes of requests that the client never completes.
 const (
-	halfHead      = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nX-Slow: "
-	announcedBody = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\nContent-Length: 10000000\r\n\r\nserviceName="
+	partialHeader = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nX-Slow: "
+	partialBody   = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\nContent-Length: 10000000\r\n\r\nserviceName="
 )
 
 // Connections with incomplete requests must not block other clients. The timeouts are one hour, so
 // the valid request cannot succeed by outwaiting those connections. The test is not parallel,
 // because together with the next test it would exceed the open file limit.
-func TestUnfinishedRequestsHoldNobodyUp(t *testing.T) {
-	s := server.Start(t, timeouts("1h"))
-	hold(t, s, need.Size(1000, 10_000), halfHead)
-	hold(t, s, need.Size(300, 1000), announcedBody)
-	alive(t, s)
+func TestIncompleteRequestsDoNotBlockOthers(t *testing.T) {
+	s := server.Start(t, withTimeouts("1h"))
+	openStalledConns(t, s, need.Size(1000, 10_000), partialHeader)
+	openStalledConns(t, s, need.Size(300, 1000), partialBody)
+	checkAlive(t, s)
 }
 
 // The server eventually closes connections with incomplete requests, even if the client keeps
 // trickling header or body bytes.
-func TestUnfinishedRequestsAreCutOff(t *testing.T) {
+func TestIncompleteRequestsTimeOut(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, timeouts("1s"))
-	silent := hold(t, s, need.Size(300, 10_000), halfHead)
-	for name, begin := range map[string]string{"headers": halfHead, "body": announcedBody} {
-		conn := hold(t, s, 1, begin)[0]
+	s := server.Start(t, withTimeouts("1s"))
+	silent := openStalledConns(t, s, need.Size(300, 10_000), partialHeader)
+	for name, begin := range map[string]string{"headers": partialHeader, "body": partialBody} {
+		conn := openStalledConns(t, s, 1, begin)[0]
 		wait.True(t, "the server hangs up on slow "+name, func() bool {
 			_, err := io.WriteString(conn, "a")
 			return err != nil
@@ -113,7 +113,7 @@ func TestUnfinishedRequestsAreCutOff(t *testing.T) {
 	}
 	limit := time.Now().Add(wait.Limit)
 	for i, c := range silent {
-		if !cutOff(c, limit) {
+		if !isClosedBy(c, limit) {
 			t.Fatalf("connection %d is still open", i)
 		}
 	}
@@ -121,13 +121,13 @@ func TestUnfinishedRequestsAreCutOff(t *testing.T) {
 }
 
 // withTimeouts returns server options that set the header and body timeouts to d.
-func timeouts(d string) server.Options {
+func withTimeouts(d string) server.Options {
 	return server.Options{Settings: map[string]string{"pharos.limits.header-timeout": d, "pharos.limits.body-timeout": d}}
 }
 
 // sendRaw sends raw and half-closes the connection. It returns the status and body of the first
 // response, or status 0 if the server closes the connection without responding.
-func speak(t *testing.T, s *server.Server, raw string) (status int, text string) {
+func sendRaw(t *testing.T, s *server.Server, raw string) (status int, text string) {
 	t.Helper()
 	conn := dial(t, s)
 	go func() { // the server may close the connection during the write
@@ -136,22 +136,22 @@ func speak(t *testing.T, s *server.Server, raw string) (status int, text string)
 			_ = tcp.CloseWrite()
 		}
 	}()
-	return answer(t, conn)
+	return readResponse(t, conn)
 }
 
 // roundTrip sends a request and returns the response. Unlike an http.Client, it receives the
 // response even if the server closes the connection before the whole request is sent.
-func exchange(t *testing.T, s *server.Server, req *http.Request) (status int, text string) {
+func roundTrip(t *testing.T, s *server.Server, req *http.Request) (status int, text string) {
 	t.Helper()
 	conn := dial(t, s)
 	go func() { _ = req.Write(conn) }()
-	if status, text = answer(t, conn); status == 0 {
+	if status, text = readResponse(t, conn); status == 0 {
 		t.Fatal("the server hangs up without an answer")
 	}
 	return status, text
 }
 
-func answer(t *testing.T, conn net.Conn) (status int, text string) {
+func readResponse(t *testing.T, conn net.Conn) (status int, text string) {
 	t.Helper()
 	if err := conn.SetReadDeadline(time.Now().Add(wait.Limit)); err != nil {
 		t.Fatal(err)
@@ -182,7 +182,7 @@ func dial(t *testing.T, s *server.Server) net.Conn {
 }
 
 // openStalledConns opens n connections and sends an incomplete request on each.
-func hold(t *testing.T, s *server.Server, n int, begin string) []net.Conn {
+func openStalledConns(t *testing.T, s *server.Server, n int, begin string) []net.Conn {
 	t.Helper()
 	conns := make([]net.Conn, n)
 	for i := range conns {
@@ -195,7 +195,7 @@ func hold(t *testing.T, s *server.Server, n int, begin string) []net.Conn {
 }
 
 // isClosedBy reports whether the server closes c before the given time.
-func cutOff(c net.Conn, until time.Time) bool {
+func isClosedBy(c net.Conn, until time.Time) bool {
 	if err := c.SetReadDeadline(until); err != nil {
 		return true
 	}
@@ -204,10 +204,10 @@ func cutOff(c net.Conn, until time.Time) bool {
 }
 
 // endlessReader returns an unlimited number of 'x' bytes.
-type letters struct{}
+type endlessReader struct{}
 
 // Read implements io.Reader.
-func (letters) Read(p []byte) (int, error) {
+func (endlessReader) Read(p []byte) (int, error) {
 	for i := range p {
 		p[i] = 'x'
 	}

@@ -4,7 +4,7 @@ import "strings"
 
 // fieldsReadByNacos2 returns the response fields that the Nacos 2.5.1 console reads, by handler
 // key.
-func reads() map[string][]string {
+func fieldsReadByNacos2() map[string][]string {
 	rows := func(names string) []string {
 		out := []string{"totalCount", "pageNumber", "pagesAvailable"}
 		for n := range strings.FieldsSeq(names) {
@@ -12,7 +12,7 @@ func reads() map[string][]string {
 		}
 		return out
 	}
-	below := func(prefix, names string, more ...string) []string {
+	withPrefix := func(prefix, names string, more ...string) []string {
 		out := more
 		for n := range strings.FieldsSeq(names) {
 			out = append(out, prefix+n)
@@ -25,51 +25,51 @@ func reads() map[string][]string {
 		state   = "version startup_mode login_page_enabled auth_enabled auth_system_type auth_admin_request console_ui_enabled config_retention_days function_mode server_port"
 	)
 	return map[string][]string{
-		"GET v1/console/server/state":          below("", state),
-		"GET v1/console/server/announcement":   below("", "code data"),
-		"GET v1/console/server/guide":          below("", "code data"),
-		"POST v1/auth/users/login":             below("", "accessToken tokenTtl globalAdmin username"),
-		"POST v1/auth/users/admin":             below("", "code"),
-		"GET v1/console/namespaces":            below("data.0.", "namespace namespaceShowName namespaceDesc quota configCount type", "code"),
-		"GET v1/console/namespaces show":       below("", "namespace namespaceShowName namespaceDesc quota configCount type"),
+		"GET v1/console/server/state":          withPrefix("", state),
+		"GET v1/console/server/announcement":   withPrefix("", "code data"),
+		"GET v1/console/server/guide":          withPrefix("", "code data"),
+		"POST v1/auth/users/login":             withPrefix("", "accessToken tokenTtl globalAdmin username"),
+		"POST v1/auth/users/admin":             withPrefix("", "code"),
+		"GET v1/console/namespaces":            withPrefix("data.0.", "namespace namespaceShowName namespaceDesc quota configCount type", "code"),
+		"GET v1/console/namespaces show":       withPrefix("", "namespace namespaceShowName namespaceDesc quota configCount type"),
 		"GET v1/cs/configs search":             rows(config),
 		"GET v2/cs/config/searchDetail search": rows(config),
-		"GET v1/cs/configs show":               below("", config+" createTime modifyTime createUser createIp desc use effect schema configTags encryptedDataKey"),
-		"GET v1/cs/configs beta":               below("data.", "dataId group content betaIps md5", "code"),
-		"GET v1/cs/configs/listener":           below("", "collectStatus lisentersGroupkeyStatus"),
-		"GET v1/cs/listener":                   below("", "collectStatus lisentersGroupkeyStatus"),
+		"GET v1/cs/configs show":               withPrefix("", config+" createTime modifyTime createUser createIp desc use effect schema configTags encryptedDataKey"),
+		"GET v1/cs/configs beta":               withPrefix("data.", "dataId group content betaIps md5", "code"),
+		"GET v1/cs/configs/listener":           withPrefix("", "collectStatus lisentersGroupkeyStatus"),
+		"GET v1/cs/listener":                   withPrefix("", "collectStatus lisentersGroupkeyStatus"),
 		"GET v1/cs/history search":             rows(version),
-		"GET v1/cs/history nid":                below("", version+" md5 content extInfo grayName"),
-		"GET v1/cs/history/previous":           below("", version+" md5 content"),
-		"GET v1/cs/history/configs":            below("0.", "dataId group"),
-		"DELETE v1/cs/configs delType":         below("", "code data"),
-		"DELETE v1/cs/configs beta":            below("", "code data"),
-		"POST v1/cs/configs import":            below("data.", "succCount skipCount", "code"),
-		"POST v1/cs/configs clone":             below("data.", "succCount skipCount", "code"),
-		"GET v1/ns/catalog/services":           below("serviceList.0.", "name groupName clusterCount ipCount healthyInstanceCount triggerFlag", "count"),
-		"GET v1/ns/catalog/service":            below("service.", "name groupName protectThreshold metadata selector.type", "clusters.0.name", "clusters.0.healthChecker.type", "clusters.0.metadata", "clusters.0.defaultCheckPort", "clusters.0.useIPPort4Check"),
-		"GET v1/ns/catalog/instances":          below("list.0.", "ip port weight healthy ephemeral enabled metadata clusterName", "count"),
-		"GET v1/ns/service/subscribers":        below("", "count subscribers"),
-		"GET v1/ns/service/selector/types":     below("", "code data.0"),
-		"GET v1/core/cluster/nodes":            below("data.0.", "ip port state address extendInfo abilities failAccessCnt", "code"),
-		"POST v1/core/cluster/server/leave":    below("", "code"),
+		"GET v1/cs/history nid":                withPrefix("", version+" md5 content extInfo grayName"),
+		"GET v1/cs/history/previous":           withPrefix("", version+" md5 content"),
+		"GET v1/cs/history/configs":            withPrefix("0.", "dataId group"),
+		"DELETE v1/cs/configs delType":         withPrefix("", "code data"),
+		"DELETE v1/cs/configs beta":            withPrefix("", "code data"),
+		"POST v1/cs/configs import":            withPrefix("data.", "succCount skipCount", "code"),
+		"POST v1/cs/configs clone":             withPrefix("data.", "succCount skipCount", "code"),
+		"GET v1/ns/catalog/services":           withPrefix("serviceList.0.", "name groupName clusterCount ipCount healthyInstanceCount triggerFlag", "count"),
+		"GET v1/ns/catalog/service":            withPrefix("service.", "name groupName protectThreshold metadata selector.type", "clusters.0.name", "clusters.0.healthChecker.type", "clusters.0.metadata", "clusters.0.defaultCheckPort", "clusters.0.useIPPort4Check"),
+		"GET v1/ns/catalog/instances":          withPrefix("list.0.", "ip port weight healthy ephemeral enabled metadata clusterName", "count"),
+		"GET v1/ns/service/subscribers":        withPrefix("", "count subscribers"),
+		"GET v1/ns/service/selector/types":     withPrefix("", "code data.0"),
+		"GET v1/core/cluster/nodes":            withPrefix("data.0.", "ip port state address extendInfo abilities failAccessCnt", "code"),
+		"POST v1/core/cluster/server/leave":    withPrefix("", "code"),
 		"GET v1/auth/users search":             rows("username password"),
 		"GET v1/auth/roles search":             rows("role username"),
 		"GET v1/auth/permissions search":       rows("role resource action"),
-		"GET v1/auth/permissions":              below("", "code data"),
-		"GET v1/auth/users/search":             below("", "0"),
-		"GET v1/auth/roles/search":             below("", "0"),
-		"POST v1/auth/users":                   below("", "code data"),
-		"PUT v1/auth/users":                    below("", "code data"),
-		"DELETE v1/auth/users":                 below("", "code data"),
-		"POST v1/auth/roles":                   below("", "code data"),
-		"DELETE v1/auth/roles":                 below("", "code data"),
-		"DELETE v1/auth/permissions":           below("", "code data"),
+		"GET v1/auth/permissions":              withPrefix("", "code data"),
+		"GET v1/auth/users/search":             withPrefix("", "0"),
+		"GET v1/auth/roles/search":             withPrefix("", "0"),
+		"POST v1/auth/users":                   withPrefix("", "code data"),
+		"PUT v1/auth/users":                    withPrefix("", "code data"),
+		"DELETE v1/auth/users":                 withPrefix("", "code data"),
+		"POST v1/auth/roles":                   withPrefix("", "code data"),
+		"DELETE v1/auth/roles":                 withPrefix("", "code data"),
+		"DELETE v1/auth/permissions":           withPrefix("", "code data"),
 	}
 }
 
 // fieldsReadByNacos3 returns the response fields that the Nacos 3.1 console reads, by handler key.
-func reads3() map[string][]string {
+func fieldsReadByNacos3() map[string][]string {
 	data := func(names string) []string {
 		out := []string{"code", "message"}
 		for n := range strings.FieldsSeq(names) {

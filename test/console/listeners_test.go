@@ -24,12 +24,12 @@ type poller struct {
 	s *server.Server
 }
 
-func newPoller(s *server.Server, ip string, once bool) *poller {
+func newPoller(s *server.Server, ip string, noKeepAlive bool) *poller {
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
-	return &poller{http.Client{Transport: &http.Transport{DialContext: d.DialContext, DisableKeepAlives: once}}, s}
+	return &poller{http.Client{Transport: &http.Transport{DialContext: d.DialContext, DisableKeepAlives: noKeepAlive}}, s}
 }
 
-func (p *poller) ask(ctx context.Context, method, path, body string) (string, error) {
+func (p *poller) send(ctx context.Context, method, path, body string) (string, error) {
 	r, err := http.NewRequestWithContext(ctx, method, p.s.URL(path), strings.NewReader(body))
 	if err != nil {
 		return "", err
@@ -50,11 +50,11 @@ func (p *poller) ask(ctx context.Context, method, path, body string) (string, er
 func (p *poller) follow(ctx context.Context) {
 	digest := ""
 	for ctx.Err() == nil {
-		changed, err := p.ask(ctx, http.MethodPost, "/v1/cs/configs/listener", "Listening-Configs="+url.QueryEscape("rollout\x02G\x02"+digest+"\x01"))
+		changed, err := p.send(ctx, http.MethodPost, "/v1/cs/configs/listener", "Listening-Configs="+url.QueryEscape("rollout\x02G\x02"+digest+"\x01"))
 		if err != nil || changed == "" {
 			continue
 		}
-		if content, err := p.ask(ctx, http.MethodGet, "/v1/cs/configs?dataId=rollout&group=G", ""); err == nil {
+		if content, err := p.send(ctx, http.MethodGet, "/v1/cs/configs?dataId=rollout&group=G", ""); err == nil {
 			sum := md5.Sum([]byte(content))
 			digest = hex.EncodeToString(sum[:])
 		}
@@ -65,24 +65,24 @@ func (p *poller) follow(ctx context.Context) {
 // changes in quick succession.
 func TestEveryPollerIsOneListener(t *testing.T) {
 	t.Parallel()
-	for name, once := range map[string]bool{"a connection for each request": true, "connections that stay": false} {
+	for name, noKeepAlive := range map[string]bool{"a connection for each request": true, "connections that stay": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := server.Start(t, server.Options{})
 			console := newPoller(s, "127.0.0.1", false)
 			publish := func(content string) {
-				if out, err := console.ask(t.Context(), http.MethodPost, "/v1/cs/configs", "dataId=rollout&group=G&content="+content); err != nil || out != "true" {
+				if out, err := console.send(t.Context(), http.MethodPost, "/v1/cs/configs", "dataId=rollout&group=G&content="+content); err != nil || out != "true" {
 					t.Fatal(out, err)
 				}
 			}
 			publish("one")
 			for _, ip := range []string{"127.10.0.1", "127.10.0.2", "127.10.0.3", "127.10.0.4", "127.10.0.4"} {
-				go newPoller(s, ip, once).follow(t.Context())
+				go newPoller(s, ip, noKeepAlive).follow(t.Context())
 			}
-			counted(t, console)
+			awaitListenerCounts(t, console)
 			for _, content := range []string{"two", "one", "two", "one"} {
 				publish(content)
-				counted(t, console)
+				awaitListenerCounts(t, console)
 			}
 		})
 	}
@@ -90,7 +90,7 @@ func TestEveryPollerIsOneListener(t *testing.T) {
 
 // awaitListenerCounts waits until the console API reports that all five clients have the latest
 // version. It fails if the API ever reports more than five.
-func counted(t *testing.T, console *poller) {
+func awaitListenerCounts(t *testing.T, console *poller) {
 	t.Helper()
 	wait.Eventually(t, func() error {
 		var tab struct {
@@ -100,7 +100,7 @@ func counted(t *testing.T, console *poller) {
 			Data struct{ Listeners, Behind int }
 		}
 		for path, into := range map[string]any{"/convergence": &tab, "": &row} {
-			out, err := console.ask(t.Context(), http.MethodGet, "/v3/console/ext/config"+path+"?groupName=G&dataId=rollout", "")
+			out, err := console.send(t.Context(), http.MethodGet, "/v3/console/ext/config"+path+"?groupName=G&dataId=rollout", "")
 			if err != nil || json.Unmarshal([]byte(out), into) != nil {
 				t.Fatal(out, err)
 			}

@@ -43,7 +43,7 @@ func Load(file string) ([]Request, error) {
 
 // handlerKey identifies the handler of a request. It consists of the method, the path, and the
 // parameters that Nacos uses to choose between handlers of the same path.
-func (r *Request) kind() string {
+func (r *Request) handlerKey() string {
 	var k strings.Builder
 	k.WriteString(r.Method + " " + r.Path)
 	for _, p := range []string{"show", "beta", "search", "delType", "export", "exportV2", "import", "clone", "checkNamespaceIdExist", "nid"} {
@@ -56,16 +56,16 @@ func (r *Request) kind() string {
 
 // Lacks describes the first of fields that is missing from a decoded JSON response, or returns ""
 // if all are present. A field is a dot-separated path of object keys and array indexes.
-func Lacks(answer any, fields []string) string {
+func Lacks(response any, fields []string) string {
 	for _, f := range fields {
-		if err := walk(answer, f); err != nil {
+		if err := checkFieldPath(response, f); err != nil {
 			return f + ": " + err.Error()
 		}
 	}
 	return ""
 }
 
-func walk(v any, path string) error {
+func checkFieldPath(v any, path string) error {
 	for part := range strings.SplitSeq(path, ".") {
 		switch x := v.(type) {
 		case map[string]any:

@@ -17,35 +17,35 @@ import (
 )
 
 // consoleSession simulates a Nacos console with a logged-in administrator.
-type front struct {
-	t        *testing.T
-	s        *server.Server
-	base     string // ends with a slash
-	password string // the administrator's password
-	token    string
-	login    string // the full login response, which old consoles send as a header
+type consoleSession struct {
+	t             *testing.T
+	s             *server.Server
+	base          string // ends with a slash
+	password      string // the administrator's password
+	token         string
+	loginResponse string // the full login response, which old consoles send as a header
 
-	config, other, nid, md5 string // IDs of app.yaml and b.json; history ID and MD5 of app.yaml
+	configID, otherID, nid, md5 string // IDs of app.yaml and b.json; history ID and MD5 of app.yaml
 }
 
 const password = "Front-end-1"
 
 // missingDataID names a config that the console looks up to verify that it does not exist yet.
-const absent = "new.yaml"
+const missingDataID = "new.yaml"
 
-func newFront(t *testing.T) *front {
+func newConsoleSession(t *testing.T) *consoleSession {
 	t.Helper()
 	s := server.Start(t, server.Options{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "nacos.console.port": "0", "pharos.auth.admin.password": password,
 		"nacos.core.auth.server.identity.key": "front-end", "nacos.core.auth.server.identity.value": "front-end-value",
 	}})
-	f := &front{t: t, s: s, base: s.URL("/"), password: password}
-	f.enter()
+	f := &consoleSession{t: t, s: s, base: s.URL("/"), password: password}
+	f.logIn()
 	return f
 }
 
 // logIn logs in as the administrator and stores the token.
-func (f *front) enter() {
+func (f *consoleSession) logIn() {
 	f.t.Helper()
 	status, body := f.send(http.MethodPost, "v1/auth/users/login", "username=nacos&password="+f.password, nil)
 	var a struct {
@@ -54,12 +54,12 @@ func (f *front) enter() {
 	if err := json.Unmarshal(body, &a); err != nil || status != http.StatusOK || strings.Count(a.Token, ".") != 2 {
 		f.t.Fatalf("login: %d %s", status, body)
 	}
-	f.token, f.login = a.Token, string(body)
+	f.token, f.loginResponse = a.Token, string(body)
 }
 
 // send sends a request and returns the status and body. The body is a form unless header sets
 // another content type.
-func (f *front) send(method, path, body string, header http.Header) (int, []byte) {
+func (f *consoleSession) send(method, path, body string, header http.Header) (int, []byte) {
 	f.t.Helper()
 	r, err := http.NewRequestWithContext(f.t.Context(), method, f.base+path, strings.NewReader(body))
 	if err != nil {
@@ -84,7 +84,7 @@ func (f *front) send(method, path, body string, header http.Header) (int, []byte
 	return res.StatusCode, b
 }
 
-func (f *front) must(method, path, body string) []byte {
+func (f *consoleSession) mustSend(method, path, body string) []byte {
 	f.t.Helper()
 	status, b := f.send(method, path, body, nil)
 	if status != http.StatusOK {
@@ -94,43 +94,43 @@ func (f *front) must(method, path, body string) []byte {
 }
 
 // resetFixtures recreates the data that existed when the requests were recorded.
-func (f *front) prepare() {
+func (f *consoleSession) resetFixtures() {
 	f.t.Helper()
 	const app, beta = "v1/cs/configs?dataId=app.yaml&group=DEFAULT_GROUP", "&beta=true"
 	type row struct{ ID, MD5 string }
 	show := func(q string) (r row) {
-		_ = json.Unmarshal(f.must(http.MethodGet, "v1/cs/configs?show=all&group=DEFAULT_GROUP&dataId="+q, ""), &r) // an empty body means that the config is missing
+		_ = json.Unmarshal(f.mustSend(http.MethodGet, "v1/cs/configs?show=all&group=DEFAULT_GROUP&dataId="+q, ""), &r) // an empty body means that the config is missing
 		return r
 	}
 	if show("app.yaml").ID == "" {
-		f.must(http.MethodPost, "v1/cs/configs", "dataId=app.yaml&group=DEFAULT_GROUP&content=redis:+0&type=yaml&appName=demo&config_tags=t1&desc=d")
-		f.must(http.MethodPost, "v1/cs/configs", "dataId=app.yaml&group=DEFAULT_GROUP&content=redis:+1&type=yaml&appName=demo&config_tags=t1&desc=d")
+		f.mustSend(http.MethodPost, "v1/cs/configs", "dataId=app.yaml&group=DEFAULT_GROUP&content=redis:+0&type=yaml&appName=demo&config_tags=t1&desc=d")
+		f.mustSend(http.MethodPost, "v1/cs/configs", "dataId=app.yaml&group=DEFAULT_GROUP&content=redis:+1&type=yaml&appName=demo&config_tags=t1&desc=d")
 	}
 	if show("b.json").ID == "" {
-		f.must(http.MethodPost, "v1/cs/configs", "dataId=b.json&group=DEFAULT_GROUP&content={}&type=json")
+		f.mustSend(http.MethodPost, "v1/cs/configs", "dataId=b.json&group=DEFAULT_GROUP&content={}&type=json")
 	}
-	if b := f.must(http.MethodGet, app+beta, ""); strings.Contains(string(b), `"data":null`) {
+	if b := f.mustSend(http.MethodGet, app+beta, ""); strings.Contains(string(b), `"data":null`) {
 		status, b := f.send(http.MethodPost, "v1/cs/configs", "dataId=app.yaml&group=DEFAULT_GROUP&content=redis:+2&type=yaml", http.Header{"Betaips": {"10.0.0.9"}})
 		if status != http.StatusOK {
 			f.t.Fatal(status, string(b))
 		}
 	}
-	f.send(http.MethodDelete, "v1/cs/configs?group=DEFAULT_GROUP&dataId="+absent, "", nil)
+	f.send(http.MethodDelete, "v1/cs/configs?group=DEFAULT_GROUP&dataId="+missingDataID, "", nil)
 	now := show("app.yaml")
-	f.config, f.md5, f.other = now.ID, now.MD5, show("b.json").ID
+	f.configID, f.md5, f.otherID = now.ID, now.MD5, show("b.json").ID
 	var past struct {
 		PageItems []struct{ ID string }
 	}
-	if err := json.Unmarshal(f.must(http.MethodGet, "v1/cs/history?search=accurate&dataId=app.yaml&group=DEFAULT_GROUP&pageNo=1&pageSize=10", ""), &past); err != nil || len(past.PageItems) == 0 {
+	if err := json.Unmarshal(f.mustSend(http.MethodGet, "v1/cs/history?search=accurate&dataId=app.yaml&group=DEFAULT_GROUP&pageNo=1&pageSize=10", ""), &past); err != nil || len(past.PageItems) == 0 {
 		f.t.Fatalf("no history: %v", err)
 	}
 	f.nid = past.PageItems[0].ID
 	f.send(http.MethodPost, "v1/console/namespaces", "customNamespaceId=dev&namespaceName=dev&namespaceDesc=d", nil)
 	f.send(http.MethodDelete, "v1/console/namespaces?namespaceId=qa", "", nil)
-	f.must(http.MethodPost, "v1/ns/instance", "serviceName=order&ip=10.0.0.1&port=8080&metadata=v%3D1")
+	f.mustSend(http.MethodPost, "v1/ns/instance", "serviceName=order&ip=10.0.0.1&port=8080&metadata=v%3D1")
 	f.send(http.MethodDelete, "v1/ns/service?serviceName=svc1", "", nil)
-	if !strings.Contains(string(f.must(http.MethodGet, "v1/auth/users/search?username=bob", "")), "bob") {
-		f.must(http.MethodPost, "v1/auth/users", "username=bob&password=bob-Pw-1")
+	if !strings.Contains(string(f.mustSend(http.MethodGet, "v1/auth/users/search?username=bob", "")), "bob") {
+		f.mustSend(http.MethodPost, "v1/auth/users", "username=bob&password=bob-Pw-1")
 	}
 	f.send(http.MethodDelete, "v1/auth/users?username=amy", "", nil)
 	f.send(http.MethodPost, "v1/auth/roles", "role=dev&username=bob", nil)
@@ -139,7 +139,7 @@ func (f *front) prepare() {
 
 // substituteIDs replaces the recorded IDs, digests and credentials in r with the values of this
 // server.
-func (f *front) fill(r *Request) {
+func (f *consoleSession) substituteIDs(r *Request) {
 	q := maps.Clone(r.Query)
 	put := func(name, v string) {
 		if _, ok := q[name]; ok {
@@ -147,25 +147,25 @@ func (f *front) fill(r *Request) {
 		}
 	}
 	if q["ids"] != "" {
-		put("ids", f.config+","+f.other)
+		put("ids", f.configID+","+f.otherID)
 	}
 	put("nid", f.nid)
 	put("accessToken", f.token)
 	if strings.HasSuffix(r.Path, "/previous") {
-		put("id", f.config)
+		put("id", f.configID)
 	}
 	if r.Path == "v1/auth/users" && r.Method == http.MethodDelete || r.Path == "v3/auth/user" && r.Method == http.MethodDelete || strings.HasSuffix(r.Path, "/search") && strings.Contains(r.Path, "auth/user") {
 		put("username", "bob")
 	}
 	r.Query = q
 	r.Body = strings.NewReplacer(
-		"username=nacos&password=nacos", "username=nacos&password="+f.password, `"cfgId":"1"`, `"cfgId":"`+f.config+`"`, `"cfgId":"2"`, `"cfgId":"`+f.other+`"`, "md5=m1", "md5="+f.md5,
+		"username=nacos&password=nacos", "username=nacos&password="+f.password, `"cfgId":"1"`, `"cfgId":"`+f.configID+`"`, `"cfgId":"2"`, `"cfgId":"`+f.otherID+`"`, "md5=m1", "md5="+f.md5,
 	).Replace(r.Body)
 }
 
 // header returns the headers of r, with the recorded token, login response and digest replaced by
 // current values.
-func (f *front) header(r *Request) http.Header {
+func (f *consoleSession) header(r *Request) http.Header {
 	h := http.Header{}
 	for k, v := range r.Headers {
 		v = strings.ReplaceAll(v, "<JWT>", f.token)
@@ -173,7 +173,7 @@ func (f *front) header(r *Request) http.Header {
 		case "casmd5":
 			v = f.md5
 		case "authorization":
-			v = f.login
+			v = f.loginResponse
 		}
 		h.Set(k, v)
 	}
@@ -181,7 +181,7 @@ func (f *front) header(r *Request) http.Header {
 }
 
 // importForm returns a multipart form that imports one config, and its content type.
-func archive(t *testing.T) (body, kind string) {
+func importForm(t *testing.T) (body, kind string) {
 	t.Helper()
 	var z, form bytes.Buffer
 	w := zip.NewWriter(&z)
@@ -213,22 +213,22 @@ func archive(t *testing.T) (body, kind string) {
 }
 
 // isUnsupported reports whether path is an endpoint that Pharos must report as not supported.
-func unsupported(path string) bool {
+func isUnsupported(path string) bool {
 	return strings.Contains(path, "v3/console/ai/") || path == "v3/console/core/cluster/server/leave"
 }
 
 // replay sends a recorded request. It returns a description of the problem with the response, or ""
 // if there is none.
-func (f *front) replay(r Request, fields map[string][]string) string {
+func (f *consoleSession) replay(r Request, fields map[string][]string) string {
 	f.t.Helper()
-	f.fill(&r)
+	f.substituteIDs(&r)
 	q := url.Values{}
 	for k, v := range r.Query {
 		q.Set(k, v)
 	}
 	h := f.header(&r)
 	if strings.HasPrefix(h.Get("Content-Type"), "multipart/") {
-		body, kind := archive(f.t)
+		body, kind := importForm(f.t)
 		r.Body = body
 		h.Set("Content-Type", kind)
 	}
@@ -237,28 +237,28 @@ func (f *front) replay(r Request, fields map[string][]string) string {
 		path += "?" + q.Encode()
 	}
 	status, body := f.send(r.Method, path, r.Body, h)
-	var answer any
-	_ = json.Unmarshal(body, &answer) // some responses are plain text
+	var response any
+	_ = json.Unmarshal(body, &response) // some responses are plain text
 	switch {
-	case unsupported(r.Path):
-		if m, ok := answer.(map[string]any); !ok || status != http.StatusNotImplemented || m["code"] != 40001.0 || !strings.Contains(string(body), "not supported") {
+	case isUnsupported(r.Path):
+		if m, ok := response.(map[string]any); !ok || status != http.StatusNotImplemented || m["code"] != 40001.0 || !strings.Contains(string(body), "not supported") {
 			return "it is not said that this is not supported: " + http.StatusText(status) + " " + string(body)
 		}
 		return ""
 	case status == http.StatusNotFound || status == http.StatusMethodNotAllowed || status >= http.StatusInternalServerError || status == http.StatusForbidden || status == http.StatusUnauthorized:
 		return http.StatusText(status) + " " + string(body)
-	case status == http.StatusBadRequest && refused(&r):
+	case status == http.StatusBadRequest && isExpectedRejection(&r):
 		return ""
 	case status != http.StatusOK:
 		return http.StatusText(status) + " " + string(body)
-	case strings.Contains(r.kind(), "xport"):
+	case strings.Contains(r.handlerKey(), "xport"):
 		if _, err := zip.NewReader(bytes.NewReader(body), int64(len(body))); err != nil {
 			return "no archive: " + err.Error()
 		}
 		return ""
 	}
-	if r.Query["dataId"] != absent {
-		if lacks := Lacks(answer, fields[r.kind()]); lacks != "" {
+	if r.Query["dataId"] != missingDataID {
+		if lacks := Lacks(response, fields[r.handlerKey()]); lacks != "" {
 			return "a page reads " + lacks + " of " + string(body)
 		}
 	}
@@ -267,7 +267,7 @@ func (f *front) replay(r Request, fields map[string][]string) string {
 
 // isExpectedRejection reports whether Pharos is right to reject r, given the data that the requests
 // were recorded with.
-func refused(r *Request) bool {
+func isExpectedRejection(r *Request) bool {
 	switch {
 	case r.Method == http.MethodDelete && strings.HasSuffix(r.Path, "ns/service"): // the service has instances
 		return true
@@ -279,19 +279,19 @@ func refused(r *Request) bool {
 	return false
 }
 
-func play(t *testing.T, file string, fields map[string][]string) {
+func replayRecording(t *testing.T, file string, fields map[string][]string) {
 	t.Helper()
 	all, err := Load(filepath.Join("testdata", file))
 	if err != nil || len(all) < 300 {
 		t.Fatalf("%d requests, %v", len(all), err)
 	}
-	f := newFront(t)
+	f := newConsoleSession(t)
 	seen, changed := map[string]bool{}, true
 	for i, r := range all {
-		if changed || !reading(&r) {
-			f.prepare()
+		if changed || !isReadOnly(&r) {
+			f.resetFixtures()
 		}
-		changed, seen[r.kind()] = !reading(&r), true
+		changed, seen[r.handlerKey()] = !isReadOnly(&r), true
 		if wrong := f.replay(r, fields); wrong != "" {
 			t.Errorf("request %d (%s): %s %s %v %.200s: %s", i, r.Step, r.Method, r.Path, r.Query, r.Body, wrong)
 		}
@@ -301,7 +301,7 @@ func play(t *testing.T, file string, fields map[string][]string) {
 				f.password = value
 			}
 			f.token = ""
-			f.enter()
+			f.logIn()
 		}
 	}
 	for kind := range fields {
@@ -313,19 +313,19 @@ func play(t *testing.T, file string, fields map[string][]string) {
 }
 
 // isReadOnly reports whether r leaves the server's data unchanged.
-func reading(r *Request) bool { return r.Method == http.MethodGet }
+func isReadOnly(r *Request) bool { return r.Method == http.MethodGet }
 
-func TestFrontEnd251(t *testing.T) { play(t, "2.5.1.json", reads()) }
+func TestReplayNacos251Console(t *testing.T) { replayRecording(t, "2.5.1.json", fieldsReadByNacos2()) }
 
-func TestFrontEnd31(t *testing.T) { play(t, "3.1.json", reads3()) }
+func TestReplayNacos31Console(t *testing.T) { replayRecording(t, "3.1.json", fieldsReadByNacos3()) }
 
 func TestLacks(t *testing.T) {
 	var v any
 	if err := json.Unmarshal([]byte(`{"a":[{"b":null}],"c":1}`), &v); err != nil {
 		t.Fatal(err)
 	}
-	for path, there := range map[string]bool{"a.0.b": true, "c": true, "a.1": false, "a.0.d": false, "c.e": false, "f": false} {
-		if got := Lacks(v, []string{path}) == ""; got != there {
+	for path, exists := range map[string]bool{"a.0.b": true, "c": true, "a.1": false, "a.0.d": false, "c.e": false, "f": false} {
+		if got := Lacks(v, []string{path}) == ""; got != exists {
 			t.Errorf("%s: %v", path, got)
 		}
 	}

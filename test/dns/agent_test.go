@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func agent(t *testing.T, dir string) *server.Program {
+func startAgent(t *testing.T, dir string) *server.Program {
 	t.Helper()
 	return server.Spawn(t, "", server.Binary(t), "agent", filepath.Join(dir, "agent.yaml"))
 }
@@ -25,8 +25,8 @@ func TestAgentRegisters(t *testing.T) {
 	t.Parallel()
 	n, dir, local, port := start(t, freeAddress(t), "nacos.core.auth.enabled=true"), t.TempDir(), freeAddress(t), strconv.Itoa(server.FreePort(t))
 	token := n.login()
-	write(t, dir, "password", password+"\r\n")
-	write(t, dir, "agent.yaml", fmt.Sprintf(`
+	writeFile(t, dir, "password", password+"\r\n")
+	writeFile(t, dir, "agent.yaml", fmt.Sprintf(`
 servers: [%s, %s] # the first is down
 user: nacos
 passwordFile: password
@@ -43,31 +43,31 @@ services:
 	}
 	seen := func(want string) {
 		t.Helper()
-		resolves(t, n.dns, "web.nacos", want)
-		resolves(t, n.dns, "web.shop.nacos", want)
+		awaitAnswer(t, n.dns, "web.nacos", want)
+		awaitAnswer(t, n.dns, "web.shop.nacos", want)
 		wait.Equal(t, "listed for SDKs", want != "NXDOMAIN", listed)
 	}
-	a, w := agent(t, dir), web()
+	a, w := startAgent(t, dir), web()
 	seen("127.0.0.1")
-	resolves(t, local, "web.nacos", "127.0.0.1")
+	awaitAnswer(t, local, "web.nacos", "127.0.0.1")
 	w.End(os.Kill)
 	seen("NXDOMAIN")
-	resolves(t, local, "web.nacos", "NXDOMAIN")
+	awaitAnswer(t, local, "web.nacos", "NXDOMAIN")
 	wait.True(t, "the agent says what it did", func() bool { return strings.Contains(a.Output(), "deregistered") })
-	contains(t, a.Output(), "connection refused")
+	checkContains(t, a.Output(), "connection refused")
 	web()
 	seen("127.0.0.1")
 	n.call("DELETE", "/v1/ns/instance?serviceName=web&ip=127.0.0.1&port="+port+"&"+token)
 	seen("127.0.0.1")
-	equal(t, "exit code", a.End(syscall.SIGTERM), 0)
-	resolvesNow(t, n.dns, "web.nacos", "NXDOMAIN")
-	resolvesNow(t, n.dns, "web.shop.nacos", "NXDOMAIN")
-	equal(t, "listed after the end", listed(), false)
+	checkEqual(t, "exit code", a.End(syscall.SIGTERM), 0)
+	checkAnswer(t, n.dns, "web.nacos", "NXDOMAIN")
+	checkAnswer(t, n.dns, "web.shop.nacos", "NXDOMAIN")
+	checkEqual(t, "listed after the end", listed(), false)
 }
 
 // Set PHAROS_OUTAGE=5m for a longer outage. The cmd/agent tests cover a one-hour outage in fake
 // time.
-func TestAgentOutlivesServers(t *testing.T) {
+func TestAgentSurvivesServerOutage(t *testing.T) {
 	t.Parallel()
 	outage, err := time.ParseDuration(cmp.Or(os.Getenv("PHAROS_OUTAGE"), "3s"))
 	must(t, err)
@@ -75,23 +75,23 @@ func TestAgentOutlivesServers(t *testing.T) {
 	n.register("Orders", "10.0.0.1")
 	n.register("pay", "10.0.0.2", "namespaceId=prod&groupName=shop")
 	n.register("unasked", "10.0.0.3")
-	write(t, dir, "agent.yaml", fmt.Sprintf("servers: [%s]\ndns: {listen: %q, groups: [DEFAULT_GROUP, prod/shop], preload: [pay]}", n.Addr(), local))
-	a := agent(t, dir)
-	resolves(t, local, "orders.nacos", "10.0.0.1")
-	wait.Equal(t, "instances on disk", 2, func() int { return strings.Count(read(dir, "agent-state/services.json"), "10.0.0.") })
+	writeFile(t, dir, "agent.yaml", fmt.Sprintf("servers: [%s]\ndns: {listen: %q, groups: [DEFAULT_GROUP, prod/shop], preload: [pay]}", n.Addr(), local))
+	a := startAgent(t, dir)
+	awaitAnswer(t, local, "orders.nacos", "10.0.0.1")
+	wait.Equal(t, "instances on disk", 2, func() int { return strings.Count(readFile(dir, "agent-state/services.json"), "10.0.0.") })
 	n.Kill()
 	// The answer must not change during the outage, so there is no event to wait for.
 	for end := time.Now().Add(outage); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		resolvesNow(t, local, "orders.nacos", "10.0.0.1")
+		checkAnswer(t, local, "orders.nacos", "10.0.0.1")
 	}
 	a.End(os.Kill)
-	agent(t, dir)
-	resolves(t, local, "orders.nacos", "10.0.0.1")
-	resolvesNow(t, local, "pay.shop.prod.nacos", "10.0.0.2")
-	resolvesNow(t, local, "unasked.nacos", "SERVFAIL")
+	startAgent(t, dir)
+	awaitAnswer(t, local, "orders.nacos", "10.0.0.1")
+	checkAnswer(t, local, "pay.shop.prod.nacos", "10.0.0.2")
+	checkAnswer(t, local, "unasked.nacos", "SERVFAIL")
 	n.Restart()
 	n.register("new", "10.0.0.4")
-	resolves(t, local, "new.nacos", "10.0.0.4")
+	awaitAnswer(t, local, "new.nacos", "10.0.0.4")
 }
 
 func TestAgentWritesFiles(t *testing.T) {
@@ -102,9 +102,9 @@ func TestAgentWritesFiles(t *testing.T) {
 	}
 	reloads := func(want string) {
 		t.Helper()
-		wait.Equal(t, "what reloads have seen", want, func() string { return read(dir, "seen") })
+		wait.Equal(t, "what reloads have seen", want, func() string { return readFile(dir, "seen") })
 	}
-	write(t, dir, "agent.yaml", "servers: ["+n.Addr()+`]
+	writeFile(t, dir, "agent.yaml", "servers: ["+n.Addr()+`]
 namespace: dev
 configs:
   - {dataId: a, path: a, mode: 0640, verify: [grep, -qv, bad, "%s"], reload: &reload [sh, -c, "test ! -e broken && cat a etc/b >>seen"]}
@@ -112,38 +112,38 @@ configs:
 `)
 	publish("a", "1")
 	publish("b", "x")
-	a := agent(t, dir)
+	a := startAgent(t, dir)
 	logged := func(text string) {
 		t.Helper()
 		wait.True(t, text, func() bool { return strings.Contains(a.Output(), text) })
 	}
 	reloads("1x")
-	equal(t, "modes", shell(t, dir, "stat -c %a a etc/b"), "640\n600")
+	checkEqual(t, "modes", runShell(t, dir, "stat -c %a a etc/b"), "640\n600")
 	reader, err := os.Open(filepath.Join(dir, "a"))
 	must(t, err)
 	publish("a", "2")
 	reloads("1x2x")
 	old, _ := io.ReadAll(reader)
 	must(t, reader.Close())
-	equal(t, "for a reader that had it open", string(old), "1")
+	checkEqual(t, "for a reader that had it open", string(old), "1")
 
 	publish("a", "bad")
 	logged("failed to update config file")
 	n.call("DELETE", "/v1/cs/configs?tenant=dev&group=DEFAULT_GROUP&dataId=a")
 	logged("config not found")
-	equal(t, "the file", read(dir, "a"), "2")
+	checkEqual(t, "the file", readFile(dir, "a"), "2")
 
 	a.End(syscall.SIGTERM)
-	a = agent(t, dir)
+	a = startAgent(t, dir)
 	logged("config not found")
 	publish("a", "3")
 	reloads("1x2x3x") // restarting the agent did not trigger a reload
 
-	broken := write(t, dir, "broken", "")
+	broken := writeFile(t, dir, "broken", "")
 	publish("b", "y")
 	logged("reload command failed")
 	a.End(os.Kill)
 	must(t, os.Remove(broken))
-	agent(t, dir)
+	startAgent(t, dir)
 	reloads("1x2x3x3y")
 }

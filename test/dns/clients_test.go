@@ -14,11 +14,11 @@ import (
 // loadPage writes the files shown on a manual page to a new directory. It returns the page's
 // commands, each followed by its expected output. A name of the form PAGE#Heading selects one
 // section.
-func page(t *testing.T, name string) (dir string, commands []string) {
+func loadPage(t *testing.T, name string) (dir string, commands []string) {
 	t.Helper()
 	dir = t.TempDir()
 	name, heading, section := strings.Cut(name, "#")
-	doc := read(server.Root(), "docs/"+name)
+	doc := readFile(server.Root(), "docs/"+name)
 	if section {
 		_, doc, _ = strings.Cut(doc, "## "+heading+"\n")
 		doc, _, _ = strings.Cut(doc, "\n## ")
@@ -26,7 +26,7 @@ func page(t *testing.T, name string) (dir string, commands []string) {
 	for _, block := range regexp.MustCompile("(?s)```\\w*(\n.*?)```").FindAllStringSubmatch(doc, -1) {
 		if rest, ok := strings.CutPrefix(block[1], "\n# "); ok {
 			file, text, _ := strings.Cut(rest, "\n")
-			write(t, dir, file, text)
+			writeFile(t, dir, file, text)
 		} else {
 			commands = append(commands, strings.Split(block[1], "\n$ ")[1:]...)
 		}
@@ -39,7 +39,7 @@ func page(t *testing.T, name string) (dir string, commands []string) {
 
 func runPage(t *testing.T, name string) {
 	t.Helper()
-	dir, commands := page(t, name)
+	dir, commands := loadPage(t, name)
 	runCommands(t, dir, commands)
 }
 
@@ -54,33 +54,33 @@ func runCommands(t *testing.T, dir string, commands []string) {
 			continue
 		}
 		like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
-		wait.Equal(t, line, want, func() string { return like.ReplaceAllLiteralString(shell(t, dir, line), want) })
+		wait.Equal(t, line, want, func() string { return like.ReplaceAllLiteralString(runShell(t, dir, line), want) })
 	}
 }
 
-func TestPageOfDNS(t *testing.T) {
-	if isolated(t, "dig", "curl", "python3") {
+func TestDNSPage(t *testing.T) {
+	if enterNamespaces(t, "dig", "curl", "python3") {
 		runPage(t, "dns.md")
 	}
 }
 
 // largeServiceSize is an instance count whose records do not fit in one UDP datagram.
-const large = 120
+const largeServiceSize = 120
 
-func seed(n *node) {
+func seed(n *dnsNode) {
 	n.register("orders", "10.0.0.7")
 	n.register("orders", "fd00::7")
 	n.register("Pay_Service", "10.0.0.8", "namespaceId=prod")
 	n.register("named", "orders.nacos")
-	for i := range large {
+	for i := range largeServiceSize {
 		n.register("large", fmt.Sprint("10.1.0.", i))
 	}
-	resolves(n.t, n.dns, "10-1-0-119.large.nacos", "10.1.0.119")
+	awaitAnswer(n.t, n.dns, "10-1-0-119.large.nacos", "10.1.0.119")
 }
 
 // Applications resolve services through resolv.conf and their language's standard resolver.
 func TestSystemResolvers(t *testing.T) {
-	if !isolated(t, "dig", "getent", "java", "python3") {
+	if !enterNamespaces(t, "dig", "getent", "java", "python3") {
 		return
 	}
 	seed(start(t, "127.0.0.1:53", "nacos.naming.dns.bind-address=0.0.0.0"))
@@ -98,15 +98,15 @@ func TestSystemResolvers(t *testing.T) {
 		"python3 testdata/lookup.py":                                  "['10.0.0.7', 'fd00::7'] 120",
 		"java -XX:TieredStopAtLevel=1 testdata/Lookup.java":           "10.0.0.8 120 0 1 80 orders.nacos.",
 	} {
-		equal(t, line, shell(t, "", line), want)
+		checkEqual(t, line, runShell(t, "", line), want)
 	}
 	own := &net.Resolver{PreferGo: true}
 	_, all, err := own.LookupSRV(t.Context(), "http", "tcp", "large.nacos")
 	must(t, err)
-	equal(t, "SRV records in Go", len(all), large)
+	checkEqual(t, "SRV records in Go", len(all), largeServiceSize)
 	hosts, err := own.LookupHost(t.Context(), all[0].Target)
 	must(t, err)
-	equal(t, "the target", strings.ReplaceAll(hosts[0], ".", "-")+".large.nacos.", all[0].Target)
+	checkEqual(t, "the target", strings.ReplaceAll(hosts[0], ".", "-")+".large.nacos.", all[0].Target)
 }
 
 // Forwarding resolvers must work with the configuration shown in the manual.
@@ -118,22 +118,22 @@ func TestForwardingResolvers(t *testing.T) {
 		"unbound": {"-d", "-c", "unbound.conf"},
 	} {
 		t.Run(program, func(t *testing.T) {
-			if isolated(t, "dig", program) {
-				forwards(t, program, args)
+			if enterNamespaces(t, "dig", program) {
+				checkForwarding(t, program, args)
 			}
 		})
 	}
 }
 
-func forwards(t *testing.T, program string, args []string) {
+func checkForwarding(t *testing.T, program string, args []string) {
 	t.Helper()
 	n := start(t, "127.0.0.1:5353")
 	n.register("db", "localhost")
 	n.register("mixed", "localhost")
 	n.register("mixed", "10.0.0.9")
 	seed(n)
-	dir, _ := page(t, "dns.md")
-	write(t, dir, "unbound.conf", read(dir, "unbound.conf")+`server:
+	dir, _ := loadPage(t, "dns.md")
+	writeFile(t, dir, "unbound.conf", readFile(dir, "unbound.conf")+`server:
     username: ""
     chroot: ""
     directory: ""
@@ -145,13 +145,13 @@ remote-control:
     control-enable: no
 `)
 	server.Spawn(t, dir, program, args...)
-	const at = "127.0.0.1:53"
-	resolves(t, at, "orders.nacos", "10.0.0.7")
-	resolves(t, at, "pay-service.default-group.prod.nacos", "10.0.0.8")
-	resolves(t, at, "none.nacos", "NXDOMAIN")
-	equal(t, "a host name among addresses", shell(t, "", "dig +short mixed.nacos AAAA"), "")
-	resolvesNow(t, at, "mixed.nacos", "10.0.0.9 127.0.0.1")
-	resolvesNow(t, at, "db.nacos", "127.0.0.1")
-	equal(t, "SRV after A", shell(t, "", "dig +short db.nacos SRV"), "0 1 80 localhost.")
-	equal(t, "over TCP", shell(t, "", "dig +short _http._tcp.large.nacos SRV | grep -c '^0 1 80 '"), "120")
+	const addr = "127.0.0.1:53"
+	awaitAnswer(t, addr, "orders.nacos", "10.0.0.7")
+	awaitAnswer(t, addr, "pay-service.default-group.prod.nacos", "10.0.0.8")
+	awaitAnswer(t, addr, "none.nacos", "NXDOMAIN")
+	checkEqual(t, "a host name among addresses", runShell(t, "", "dig +short mixed.nacos AAAA"), "")
+	checkAnswer(t, addr, "mixed.nacos", "10.0.0.9 127.0.0.1")
+	checkAnswer(t, addr, "db.nacos", "127.0.0.1")
+	checkEqual(t, "SRV after A", runShell(t, "", "dig +short db.nacos SRV"), "0 1 80 localhost.")
+	checkEqual(t, "over TCP", runShell(t, "", "dig +short _http._tcp.large.nacos SRV | grep -c '^0 1 80 '"), "120")
 }

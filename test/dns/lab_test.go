@@ -22,7 +22,7 @@ import (
 )
 
 // dnsNode is a test server with DNS enabled.
-type node struct {
+type dnsNode struct {
 	*server.Server
 
 	t   *testing.T
@@ -36,7 +36,7 @@ func freeAddress(t *testing.T) string {
 	return "127.0.0.2:" + strconv.Itoa(server.FreePort(t))
 }
 
-func withDNS(t *testing.T, s *server.Server, address string, settings ...string) *node {
+func launchWithDNS(t *testing.T, s *server.Server, address string, settings ...string) *dnsNode {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(address)
 	s.Change(func(o *server.Options) {
@@ -45,17 +45,17 @@ func withDNS(t *testing.T, s *server.Server, address string, settings ...string)
 		}
 	})
 	s.Launch()
-	return &node{s, t, address}
+	return &dnsNode{s, t, address}
 }
 
-func start(t *testing.T, address string, settings ...string) *node {
+func start(t *testing.T, address string, settings ...string) *dnsNode {
 	t.Helper()
-	n := withDNS(t, server.New(t, server.Options{}), address, settings...)
+	n := launchWithDNS(t, server.New(t, server.Options{}), address, settings...)
 	n.WaitReady(wait.Limit)
 	return n
 }
 
-func (n *node) try(method, target string) (int, string) {
+func (n *dnsNode) try(method, target string) (int, string) {
 	req, _ := http.NewRequestWithContext(n.t.Context(), method, n.URL(target), http.NoBody)
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
@@ -66,7 +66,7 @@ func (n *node) try(method, target string) (int, string) {
 	return res.StatusCode, string(b)
 }
 
-func (n *node) call(method, target string) string {
+func (n *dnsNode) call(method, target string) string {
 	n.t.Helper()
 	status, body := n.try(method, target)
 	if status != http.StatusOK {
@@ -76,7 +76,7 @@ func (n *node) call(method, target string) string {
 }
 
 // register registers an instance that needs no heartbeats for an hour.
-func (n *node) register(service, ip string, more ...string) {
+func (n *dnsNode) register(service, ip string, more ...string) {
 	n.t.Helper()
 	n.call("POST", "/v1/ns/instance?port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&serviceName="+
 		service+"&ip="+ip+"&"+strings.Join(more, "&"))
@@ -92,11 +92,11 @@ func exchange(network, from, to string, m *dns.Msg) (*dns.Msg, error) {
 	return r, err
 }
 
-func question(name string) *dns.Msg { return new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeA) }
+func newQuery(name string) *dns.Msg { return new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeA) }
 
 // summarize returns the sorted record values of a reply, or the response code if the reply has no
 // records.
-func summary(m *dns.Msg, err error) string {
+func summarize(m *dns.Msg, err error) string {
 	if err != nil {
 		return err.Error()
 	}
@@ -110,28 +110,28 @@ func summary(m *dns.Msg, err error) string {
 	return strings.Join(slices.Sorted(slices.Values(values)), " ")
 }
 
-func lookup(at, name string) string { return summary(exchange("udp", "", at, question(name))) }
+func lookup(addr, name string) string { return summarize(exchange("udp", "", addr, newQuery(name))) }
 
 // awaitAnswer waits until name resolves to want.
-func resolves(t *testing.T, at, name, want string) {
+func awaitAnswer(t *testing.T, addr, name, want string) {
 	t.Helper()
-	wait.Equal(t, name+" at "+at, want, func() string { return lookup(at, name) })
+	wait.Equal(t, name+" at "+addr, want, func() string { return lookup(addr, name) })
 }
 
 // checkAnswer checks that name resolves to want on the first query.
-func resolvesNow(t *testing.T, at, name, want string) {
+func checkAnswer(t *testing.T, addr, name, want string) {
 	t.Helper()
-	equal(t, name+" at "+at, lookup(at, name), want)
+	checkEqual(t, name+" at "+addr, lookup(addr, name), want)
 }
 
-func equal[T comparable](t *testing.T, what string, got, want T) {
+func checkEqual[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
 		t.Errorf("%s: %v, want %v", what, got, want)
 	}
 }
 
-func contains(t *testing.T, text string, parts ...string) {
+func checkContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, p := range parts {
 		if !strings.Contains(text, p) {
@@ -147,19 +147,19 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func write(t *testing.T, dir, name, text string) string {
+func writeFile(t *testing.T, dir, name, text string) string {
 	t.Helper()
 	must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	return filepath.Join(dir, name)
 }
 
-func read(dir, name string) string {
+func readFile(dir, name string) string {
 	b, _ := os.ReadFile(filepath.Join(dir, name))
 	return string(b)
 }
 
 // runShell returns the output of a command line, followed by the error if the command failed.
-func shell(t *testing.T, dir, line string) string {
+func runShell(t *testing.T, dir, line string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
 	cmd.Dir, cmd.Env = dir, server.Environ()
@@ -173,7 +173,7 @@ func shell(t *testing.T, dir, line string) string {
 // enterNamespaces reruns the test in new network and mount namespaces, where the default ports are
 // free and /etc/resolv.conf points to 127.0.0.1. It returns true in the child process and false in
 // the parent.
-func isolated(t *testing.T, programs ...string) bool {
+func enterNamespaces(t *testing.T, programs ...string) bool {
 	t.Helper()
 	const inside = "DNS_TEST_ISOLATED"
 	if os.Getenv(inside) != "" {
@@ -184,8 +184,8 @@ func isolated(t *testing.T, programs ...string) bool {
 		need.Program(t, p)
 	}
 	dir := t.TempDir()
-	setUp := "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mount --bind " + write(t, dir, "resolv.conf", "nameserver 127.0.0.1\noptions timeout:30\n") + " /etc/resolv.conf"
-	if out := shell(t, "", "unshare -rnm sh -c '"+setUp+"'"); out != "" {
+	setUp := "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mount --bind " + writeFile(t, dir, "resolv.conf", "nameserver 127.0.0.1\noptions timeout:30\n") + " /etc/resolv.conf"
+	if out := runShell(t, "", "unshare -rnm sh -c '"+setUp+"'"); out != "" {
 		t.Log(out)
 		need.Missing(t, "the right to make network and mount namespaces (unshare -rnm)")
 	}

@@ -2,21 +2,21 @@ package dns
 
 import "testing"
 
-func TestPageOfServices(t *testing.T) {
-	if isolated(t, "curl") {
+func TestServicesPage(t *testing.T) {
+	if enterNamespaces(t, "curl") {
 		runPage(t, "services.md")
 	}
 }
 
-func TestPageOfTraffic(t *testing.T) {
-	if isolated(t, "curl") {
+func TestTrafficPage(t *testing.T) {
+	if enterNamespaces(t, "curl") {
 		runPage(t, "traffic.md")
 	}
 }
 
 // A DNS query is recorded as a dependency, with the caller identified only by its address.
 func TestDNSQueriesAreDependencies(t *testing.T) {
-	if isolated(t, "dig", "curl") {
+	if enterNamespaces(t, "dig", "curl") {
 		runCommands(t, t.TempDir(), []string{
 			"pharos --set nacos.naming.dns.enabled=true &",
 			"curl -s localhost:8848/nacos/v1/ns/instance -d 'serviceName=orders&ip=10.0.0.7&port=80'\nok",

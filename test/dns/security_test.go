@@ -7,8 +7,8 @@ import (
 )
 
 // The page assumes a running server. Its TLS steps are run by test/integrations.
-func TestPageOfSecurity(t *testing.T) {
-	if isolated(t) {
+func TestSecurityPage(t *testing.T) {
+	if enterNamespaces(t) {
 		t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 		server.Spawn(t, t.TempDir(), "pharos")
 		runPage(t, "security.md")

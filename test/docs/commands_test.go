@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// exemptPages lists the pages, directories and PAGE#Section entries under docs whose transcripts no
+// notRun lists the pages, directories and PAGE#Section entries under docs whose transcripts no
 // test runs, each with the reason.
 var notRun = map[string]string{
 	"zh/": "their commands are kept equal to those of the English pages",
@@ -23,43 +23,43 @@ var notRun = map[string]string{
 
 // pageReference matches a string literal in a test that names a page to run, such as "dns.md",
 // "docs/cli.md", "reference/dns-records.md" or the section "quickstart.md#Ports".
-var opened = regexp.MustCompile(`"(?:[./]*docs/)?((?:reference/)?[\w-]+\.md(?:#[^"]+)?)"`)
+var pageReference = regexp.MustCompile(`"(?:[./]*docs/)?((?:reference/)?[\w-]+\.md(?:#[^"]+)?)"`)
 
 // untestedTranscripts returns the locations of transcripts under docs whose page or section no test
 // refers to.
-func unrun(t *testing.T, root fs.FS) (faults []string) {
+func untestedTranscripts(t *testing.T, root fs.FS) (problems []string) {
 	t.Helper()
 	run := map[string]bool{}
-	for name, text := range files(t, root, "_test.go") {
+	for name, text := range readFiles(t, root, "_test.go") {
 		if strings.HasPrefix(name, "test/") && !strings.HasPrefix(name, "test/docs/") {
-			for _, m := range opened.FindAllStringSubmatch(text, -1) {
+			for _, m := range pageReference.FindAllStringSubmatch(text, -1) {
 				run[m[1]] = true
 			}
 		}
 	}
-	for file, p := range pages(t, root) {
+	for file, p := range parsePages(t, root) {
 		name, inDocs := strings.CutPrefix(file, "docs/")
 		folder := name[:strings.LastIndex(name, "/")+1]
 		for _, block := range p.transcripts {
 			covered := slices.ContainsFunc([]string{folder, name, name + "#" + block.text}, func(part string) bool { return run[part] || notRun[part] != "" })
 			if inDocs && !covered {
-				faults = append(faults, fmt.Sprintf("%s:%d", file, block.line))
+				problems = append(problems, fmt.Sprintf("%s:%d", file, block.line))
 			}
 		}
 	}
-	slices.Sort(faults)
-	return faults
+	slices.Sort(problems)
+	return problems
 }
 
 func TestTranscriptsAreRun(t *testing.T) {
-	for _, place := range unrun(t, os.DirFS("../..")) {
+	for _, place := range untestedTranscripts(t, os.DirFS("../..")) {
 		t.Errorf("%s: no test runs these commands: add one, as with runPage in test/dns, or give the reason in notRun", place)
 	}
 }
 
-func TestUnrunTranscriptsAreFound(t *testing.T) {
+func TestUntestedTranscriptsAreFound(t *testing.T) {
 	two := &fstest.MapFile{Data: []byte("## One\n```console\n$ a\n$ b\n```\n## Two\n```console\n$ c\n```\n```sh\n$ d\n```\n")}
-	got := unrun(t, fstest.MapFS{
+	got := untestedTranscripts(t, fstest.MapFS{
 		"docs/whole.md": two, "docs/half.md": two, "docs/none.md": two, "docs/zh/none.md": two,
 		"docs/reference/run.md": two, "docs/reference/whole.md": two,
 		"test/a/a_test.go": {Data: []byte(`read("../../docs/whole.md"); run("half.md#One"); run("reference/run.md"); want("see docs/none.md")`)},
@@ -70,7 +70,7 @@ func TestUnrunTranscriptsAreFound(t *testing.T) {
 }
 
 // These pages show curl commands without their responses, so each command only has to succeed.
-func TestCallsSucceed(t *testing.T) {
+func TestCurlExamplesSucceed(t *testing.T) {
 	need.Program(t, "curl")
 	call := regexp.MustCompile(`(?m)^ *(?:TOKEN=\$\()?curl .*(?:localhost|127\.0\.0\.1):8848(?:.*\\\n)*.*`)
 	for _, name := range []string{"reference/http-api.md", "reference/permissions.md", "security.md"} {

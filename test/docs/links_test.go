@@ -18,28 +18,28 @@ import (
 )
 
 var (
-	fence    = regexp.MustCompile("^\\s*(```+|~~~+)\\s*(\\w*)")
-	heading  = regexp.MustCompile(`^(#{1,6}) +(.*?)\s*$`)
-	codeSpan = regexp.MustCompile("``.*?``|`[^`]*`")
-	linkText = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
-	target   = regexp.MustCompile(`\]\(<?([^)\s>]*)|<(?:a|img)\b[^>]*\b(?:href|src)="([^"]*)"|^\[[^\]^]+\]: +(\S+)`)
-	named    = regexp.MustCompile(`<a (?:id|name)="([^"]+)"`)
+	fence       = regexp.MustCompile("^\\s*(```+|~~~+)\\s*(\\w*)")
+	heading     = regexp.MustCompile(`^(#{1,6}) +(.*?)\s*$`)
+	codeSpan    = regexp.MustCompile("``.*?``|`[^`]*`")
+	linkText    = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
+	linkTarget  = regexp.MustCompile(`\]\(<?([^)\s>]*)|<(?:a|img)\b[^>]*\b(?:href|src)="([^"]*)"|^\[[^\]^]+\]: +(\S+)`)
+	namedAnchor = regexp.MustCompile(`<a (?:id|name)="([^"]+)"`)
 )
 
 // A pageItem is a link or a transcript, with its line number.
-type mention struct {
+type pageItem struct {
 	line int
 	text string // the link target, or the section that contains the transcript
 }
 
 type page struct {
 	anchors            map[string]bool
-	links, transcripts []mention
+	links, transcripts []pageItem
 }
 
 // readFiles returns the contents of all files with the given suffix, by path. It skips tool, data
 // and build directories.
-func files(t *testing.T, root fs.FS, ending string) map[string]string {
+func readFiles(t *testing.T, root fs.FS, suffix string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
@@ -47,7 +47,7 @@ func files(t *testing.T, root fs.FS, ending string) map[string]string {
 		case err != nil, name == ".":
 		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") || slices.Contains([]string{"node_modules", "testdata", "dist", "target", "data"}, d.Name())):
 			return fs.SkipDir
-		case !d.IsDir() && strings.HasSuffix(name, ending):
+		case !d.IsDir() && strings.HasSuffix(name, suffix):
 			var text []byte
 			text, err = fs.ReadFile(root, name)
 			all[name] = string(text)
@@ -60,10 +60,10 @@ func files(t *testing.T, root fs.FS, ending string) map[string]string {
 	return all
 }
 
-func pages(t *testing.T, root fs.FS) map[string]*page {
+func parsePages(t *testing.T, root fs.FS) map[string]*page {
 	t.Helper()
 	all := map[string]*page{}
-	for name, text := range files(t, root, ".md") {
+	for name, text := range readFiles(t, root, ".md") {
 		all[name] = parse(text)
 	}
 	return all
@@ -81,18 +81,18 @@ func parse(text string) *page {
 			if title, ok := strings.CutPrefix(line, "## "); ok {
 				section = title
 			}
-			p.prose(i+1, line)
+			p.scanLine(i+1, line)
 		case mark != nil && mark[2] == "" && strings.HasPrefix(mark[1], open):
 			open = ""
 		case language == "console" && strings.HasPrefix(strings.TrimSpace(line), "$ "):
-			p.transcripts, language = append(p.transcripts, mention{i + 1, section}), ""
+			p.transcripts, language = append(p.transcripts, pageItem{i + 1, section}), ""
 		}
 	}
 	return p
 }
 
 // scanLine records the anchors and links in a line outside code blocks.
-func (p *page) prose(number int, line string) {
+func (p *page) scanLine(number int, line string) {
 	if m := heading.FindStringSubmatch(line); m != nil {
 		anchor := slug(m[2])
 		for n := 1; p.anchors[anchor]; n++ {
@@ -101,11 +101,11 @@ func (p *page) prose(number int, line string) {
 		p.anchors[anchor] = true
 	}
 	line = codeSpan.ReplaceAllString(line, "")
-	for _, m := range named.FindAllStringSubmatch(line, -1) {
+	for _, m := range namedAnchor.FindAllStringSubmatch(line, -1) {
 		p.anchors[m[1]] = true
 	}
-	for _, m := range target.FindAllStringSubmatch(line, -1) {
-		p.links = append(p.links, mention{number, strings.Join(m[1:], "")})
+	for _, m := range linkTarget.FindAllStringSubmatch(line, -1) {
+		p.links = append(p.links, pageItem{number, strings.Join(m[1:], "")})
 	}
 }
 
@@ -137,21 +137,21 @@ func resolve(from, link string) (file, anchor string) {
 	return path.Join(path.Dir(from), u.Path), u.Fragment
 }
 
-func brokenLinks(t *testing.T, root fs.FS) (faults []string) {
+func brokenLinks(t *testing.T, root fs.FS) (problems []string) {
 	t.Helper()
-	all := pages(t, root)
+	all := parsePages(t, root)
 	for name, p := range all {
 		for _, link := range p.links {
 			file, anchor := resolve(name, link.text)
 			if _, err := fs.Stat(root, file); file != "" && err != nil {
-				faults = append(faults, fmt.Sprintf("%s:%d: there is no %s", name, link.line, file))
+				problems = append(problems, fmt.Sprintf("%s:%d: there is no %s", name, link.line, file))
 			} else if to := all[file]; to != nil && !to.anchors[anchor] {
-				faults = append(faults, fmt.Sprintf("%s:%d: %s has no heading #%s", name, link.line, file, anchor))
+				problems = append(problems, fmt.Sprintf("%s:%d: %s has no heading #%s", name, link.line, file, anchor))
 			}
 		}
 	}
-	slices.Sort(faults)
-	return faults
+	slices.Sort(problems)
+	return problems
 }
 
 func TestLinks(t *testing.T) {
@@ -180,15 +180,15 @@ func TestBrokenLinksAreFound(t *testing.T) {
 
 // Images must be used and small, because every release package contains them and every old version
 // stays in the Git history.
-func TestPicturesAreShownAndSmall(t *testing.T) {
+func TestImagesAreUsedAndSmall(t *testing.T) {
 	root, shown, size := os.DirFS("../.."), map[string]bool{}, 0
-	for name, p := range pages(t, root) {
+	for name, p := range parsePages(t, root) {
 		for _, link := range p.links {
 			file, _ := resolve(name, link.text)
 			shown[file] = true
 		}
 	}
-	for name, picture := range files(t, os.DirFS("../../docs"), ".png") {
+	for name, picture := range readFiles(t, os.DirFS("../../docs"), ".png") {
 		size += len(picture)
 		if !shown["docs/"+name] {
 			t.Errorf("no page shows docs/%s", name)

@@ -24,7 +24,7 @@ func TestClusterPage(t *testing.T) {
 		edits = append(edits, port, strconv.Itoa(server.FreePort(t)))
 	}
 	ports := strings.NewReplacer(edits...)
-	page := ports.Replace(read(t, "../../docs/cluster.md"))
+	page := ports.Replace(readFile(t, "../../docs/cluster.md"))
 	var script strings.Builder
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		script.WriteString(block[1])

@@ -28,19 +28,19 @@ func leaderFirst(l *nodetest.Lab) (a, b, c *nodetest.Member) {
 
 // Each fault is injected into a healthy cluster. The doctor must report it, and must report nothing
 // after the fix.
-func TestFaultsOfACluster(t *testing.T) {
+func TestClusterFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := start(t, 3, plain)
+		l := start(t, 3, skipBaselineChecks)
 		a, b, c := leaderFirst(l)
-		finds := func(checks, cure string) (found doctor.Findings) {
+		finds := func(checks, fix string) (found doctor.Findings) {
 			t.Helper()
 			for range 60 {
-				if found = data[doctor.Report](t, a, "GET /v3/admin/core/doctor").Findings; checksOf(found) == checks {
+				if found = getData[doctor.Report](t, a, "GET /v3/admin/core/doctor").Findings; checksOf(found) == checks {
 					break
 				}
 				time.Sleep(time.Second)
 			}
-			if expect(t, found, checks, cure); t.Failed() {
+			if checkFindings(t, found, checks, fix); t.Failed() {
 				t.FailNow()
 			}
 			return found
@@ -48,7 +48,7 @@ func TestFaultsOfACluster(t *testing.T) {
 		restart := func(change func(*settings.Settings)) func() {
 			return func() {
 				c.Stop()
-				c.Tune(func(s *settings.Settings) { plain(s); change(s) })
+				c.Tune(func(s *settings.Settings) { skipBaselineChecks(s); change(s) })
 				c.Start()
 			}
 		}
@@ -73,8 +73,8 @@ func TestFaultsOfACluster(t *testing.T) {
 
 		finds("", "")
 		for _, f := range []struct {
-			checks, about, cure string
-			plant, mend         func()
+			checks, about, fix string
+			plant, mend        func()
 		}{
 			{"grpc_port_closed", c.Addr(), "Open TCP port 9848", drop("9848"), l.Net.HealAll},
 			{"peer_port_closed", c.Addr(), "Open TCP port 7848", drop("7848"), l.Net.HealAll},
@@ -90,30 +90,30 @@ func TestFaultsOfACluster(t *testing.T) {
 			{"node_down no_reserve", c.Addr(), "pharos cluster remove " + c.Addr(), c.Crash, c.Start},
 			{
 				"secret_mismatch no_reserve", c.Addr(), "pharos.cluster.secret",
-				restart(func(s *settings.Settings) { s.Cluster.Secret = "the secret of another test" }), restart(plain),
+				restart(func(s *settings.Settings) { s.Cluster.Secret = "the secret of another test" }), restart(skipBaselineChecks),
 			},
-			{"settings_differ", "≠", "nacos.functionMode", restart(func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig }), restart(plain)},
+			{"settings_differ", "≠", "nacos.functionMode", restart(func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig }), restart(skipBaselineChecks)},
 			{"node_down no_quorum", b.Addr(), "Start the node", func() { b.Crash(); c.Crash() }, func() { b.Start(); c.Start() }},
 		} {
 			f.plant()
-			contains(t, st.Join(finds(f.checks, f.cure), func(f doctor.Finding) string { return f.Node + " " + f.Text }), f.about)
+			checkContains(t, st.Join(finds(f.checks, f.fix), func(f doctor.Finding) string { return f.Node + " " + f.Text }), f.about)
 			f.mend()
 			finds("", "")
 			l.Ready()
 		}
-		l.Add(plain).Start()
+		l.Add(skipBaselineChecks).Start()
 		finds("even_voters", "three or five")
 	})
 }
 
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := start(t, 3, plain)
+		l := start(t, 3, skipBaselineChecks)
 		a, b, c := leaderFirst(l)
 		const path, probe = " /v3/admin/core/drain?node=", "GET /v1/console/health/readiness"
-		provide := func(m *nodetest.Member, service string) *sdk {
+		provide := func(m *nodetest.Member, service string) *sdkClient {
 			s := connect(t, l, m, "naming")
-			s.ask("InstanceRequest", `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"`+service+`","type":"registerInstance","instance":{"ip":"10.1.0.1","port":80}}`)
+			s.request("InstanceRequest", `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"`+service+`","type":"registerInstance","instance":{"ip":"10.1.0.1","port":80}}`)
 			return s
 		}
 		listed := func(service string, want int, during time.Duration) {
@@ -131,10 +131,10 @@ func TestDrain(t *testing.T) {
 		do(t, b, "PUT"+path+a.Addr())
 		moves.await("ConnectResetRequest")
 		time.Sleep(2 * time.Second)
-		st.Equal(t, "while clients stay", data[drain.Status](t, b, "GET"+path+a.Addr()), drain.Status{Node: a.Addr(), Draining: true, Ready: true, Current: true, Connections: 2})
+		st.Equal(t, "while clients stay", getData[drain.Status](t, b, "GET"+path+a.Addr()), drain.Status{Node: a.Addr(), Draining: true, Ready: true, Current: true, Connections: 2})
 		st.Equal(t, "a new client is refused", connect(t, l, a, "naming") == nil, true)
-		for request, refusal := range map[string]string{probe: "is drained", "PUT" + path + c.Addr(): "1 of 3 voting nodes", "PUT" + path + "x:1": "is not a cluster member"} {
-			if status, body := try(a, request); status == http.StatusOK || !strings.Contains(body, refusal) {
+		for request, wantErr := range map[string]string{probe: "is drained", "PUT" + path + c.Addr(): "1 of 3 voting nodes", "PUT" + path + "x:1": "is not a cluster member"} {
+			if status, body := try(a, request); status == http.StatusOK || !strings.Contains(body, wantErr) {
 				t.Errorf("%s: %d %s", request, status, body)
 			}
 		}
@@ -146,7 +146,7 @@ func TestDrain(t *testing.T) {
 		provide(c, "moves")
 		listed("moves", 1, 15*time.Second)
 		listed("dies", 0, 0)
-		st.Equal(t, "done", data[drain.Status](t, b, "GET"+path+a.Addr()).Done, true)
+		st.Equal(t, "done", getData[drain.Status](t, b, "GET"+path+a.Addr()).Done, true)
 
 		do(t, b, "DELETE"+path+a.Addr())
 		do(t, a, probe)

@@ -38,19 +38,19 @@ func TestExplainInstances(t *testing.T) {
 		check := func(query, want string) {
 			t.Helper()
 			const path = "GET /v3/admin/ns/explain?serviceName=s&"
-			st.Equal(t, query, reasons(data[explain.Explanation](t, m, path+query)), want)
+			st.Equal(t, query, reasons(getData[explain.Explanation](t, m, path+query)), want)
 			list := do(t, m, "GET /v1/ns/instance/list?serviceName=s&"+strings.Replace(query, "clientIp", "clientIP", 1))
 			for i := range 6 {
 				ip := fmt.Sprintf("10.2.0.%d", i+1)
-				st.Equal(t, query+": "+ip, data[explain.Explanation](t, m, path+query+"&instance="+ip+":80").Gets, strings.Contains(list, ip))
+				st.Equal(t, query+": "+ip, getData[explain.Explanation](t, m, path+query+"&instance="+ip+":80").Gets, strings.Contains(list, ip))
 			}
 		}
 		check("", "listed, disabled, listed_unhealthy, listed, no_weight")
 		check("clusters=DEFAULT&healthyOnly=true", "listed, disabled, unhealthy, other_cluster, no_weight")
 		check("namespaceId=dev", "not_registered, elsewhere")
 
-		connect(t, l, l.Nodes[1], "naming").ask("SubscribeServiceRequest", `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s","subscribe":true,"clusters":"east"}`)
-		st.Equal(t, "a subscriber of another node", reasons(data[explain.Explanation](t, m, "GET /v3/admin/ns/explain?serviceName=s&clientIp="+sdkIP)),
+		connect(t, l, l.Nodes[1], "naming").request("SubscribeServiceRequest", `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s","subscribe":true,"clusters":"east"}`)
+		st.Equal(t, "a subscriber of another node", reasons(getData[explain.Explanation](t, m, "GET /v3/admin/ns/explain?serviceName=s&clientIp="+sdkIP)),
 			"subscribed, other_cluster, disabled, other_cluster, listed, other_cluster")
 
 		do(t, m, "PUT /v1/ns/service?serviceName=s&protectThreshold=0.9&selector="+url.QueryEscape(`{"type":"label","expression":"CONSUMER.label.zone=PROVIDER.label.zone"}`))
@@ -61,7 +61,7 @@ func TestExplainInstances(t *testing.T) {
 
 func TestExplainConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := start(t, 2, plain)
+		l := start(t, 2, skipBaselineChecks)
 		m := l.Nodes[0]
 		const v1, path = " /v1/cs/configs?dataId=d&group=G&", "GET /v3/admin/cs/explain?dataId=d&groupName=G&"
 		const gray = "POST /v3/admin/cs/config/gray?dataId=d&groupName=G&grayName=east&grayType=tagv2&grayVersion=1.0.0&grayPriority=1&grayRuleExp=zone%3Deast&content="
@@ -76,21 +76,21 @@ func TestExplainConfig(t *testing.T) {
 		} {
 			_, got := try(m, "GET"+v1+"tag="+c.tag, "X-Forwarded-For", c.ip)
 			for _, content := range []string{"main", "beta", "blue"} {
-				e := data[explain.Explanation](t, m, path+"clientIp="+c.ip+"&tag="+c.tag+"&md5="+digest(content))
+				e := getData[explain.Explanation](t, m, path+"clientIp="+c.ip+"&tag="+c.tag+"&md5="+digest(content))
 				st.Equal(t, fmt.Sprint(c, content), []any{e.Gets, reasons(e)}, []any{got == content, "not_listening, " + c.want})
 			}
 		}
 		check := func(query, want string) {
 			t.Helper()
 			time.Sleep(time.Second)
-			st.Equal(t, query, reasons(data[explain.Explanation](t, m, path+query)), want)
+			st.Equal(t, query, reasons(getData[explain.Explanation](t, m, path+query)), want)
 		}
 		check("namespaceId=dev&md5=0", "missing, not_current, elsewhere")
 		do(t, m, gray+"east")
 		check("labels=zone%3Deast", "no_match, no_match, match, outranked")
 		s := connect(t, l, l.Nodes[1], "config")
-		contains(t, s.ask("ConfigQueryRequest", `{"dataId":"d","group":"G"}`), `"content":"east"`)
-		s.ask("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"d","group":"G","md5":"`+digest("east")+`"}]}`)
+		checkContains(t, s.request("ConfigQueryRequest", `{"dataId":"d","group":"G"}`), `"content":"east"`)
+		s.request("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"d","group":"G","md5":"`+digest("east")+`"}]}`)
 		check("clientIp="+sdkIP, "listening, no_match, no_match, match, outranked")
 		do(t, m, gray+"newer")
 		check("clientIp="+sdkIP, "behind, no_match, no_match, match, outranked")
@@ -120,9 +120,9 @@ func TestExplainPermissions(t *testing.T) {
 		ann := login("ann")
 		for module, absent := range map[string]string{"cs": "missing", "ns": "not_registered"} {
 			path := "GET /v3/admin/" + module + "/explain?dataId=x&serviceName=x&groupName=G&"
-			st.Equal(t, "no permission", reasons(data[explain.Explanation](t, m, path+"clientUser=ann", admin...)), "forbidden")
-			st.Equal(t, "an administrator sees namesakes", reasons(data[explain.Explanation](t, m, path+"namespaceId=dev", admin...)), "login, "+absent+", elsewhere")
-			st.Equal(t, "a user does not", reasons(data[explain.Explanation](t, m, path+"namespaceId=dev&clientUser=ann", ann...)), "permitted, "+absent)
+			st.Equal(t, "no permission", reasons(getData[explain.Explanation](t, m, path+"clientUser=ann", admin...)), "forbidden")
+			st.Equal(t, "an administrator sees namesakes", reasons(getData[explain.Explanation](t, m, path+"namespaceId=dev", admin...)), "login, "+absent+", elsewhere")
+			st.Equal(t, "a user does not", reasons(getData[explain.Explanation](t, m, path+"namespaceId=dev&clientUser=ann", ann...)), "permitted, "+absent)
 			status, _ := try(m, path+"namespaceId=dev&clientUser=nacos", ann...)
 			st.Equal(t, "asking about another user", status, http.StatusForbidden)
 		}

@@ -9,18 +9,18 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-func TestSignOfNacosStopsOnlyAFirstStart(t *testing.T) {
+func TestDerbyDataBlocksOnlyFirstStartup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	st.Must(t, os.Mkdir(filepath.Join(dir, "derby-data"), 0o700))
 	for _, command := range [][]string{nil, nil, {"preflight"}} { // the error must persist, because containers restart repeatedly
 		code, out := server.Run(t, nil, append(command, "--bind", "127.0.0.1", "--data", dir)...)
 		st.Equal(t, "refused", code != 0, true)
-		contains(t, out, "derby-data", "pharos.data.ignore-derby")
+		checkContains(t, out, "derby-data", "pharos.data.ignore-derby")
 	}
-	s := server.Start(t, server.Options{Dir: dir, Settings: with(keys{"pharos.data.ignore-derby": "true"})})
+	s := server.Start(t, server.Options{Dir: dir, Settings: baseSettings(settingMap{"pharos.data.ignore-derby": "true"})})
 	s.Change(func(o *server.Options) { delete(o.Settings, "pharos.data.ignore-derby") })
 	s.Restart()
-	finds(t, s.URL(""), "former_nacos", "pharos migrate --from")
-	contains(t, s.Log(), "derby-data")
+	awaitFindings(t, s.URL(""), "former_nacos", "pharos migrate --from")
+	checkContains(t, s.Log(), "derby-data")
 }

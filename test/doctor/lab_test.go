@@ -25,8 +25,8 @@ import (
 
 // skipBaselineChecks disables the doctor checks that any test node would trigger: authentication,
 // free disk space and production readiness.
-func plain(s *settings.Settings) {
-	s.Doctor = settings.Doctor{Skip: strings.Split("auth_open,management_open,"+forProduction, ",")}
+func skipBaselineChecks(s *settings.Settings) {
+	s.Doctor = settings.Doctor{Skip: strings.Split("auth_open,management_open,"+productionChecks, ",")}
 }
 
 func start(t *testing.T, size int, tune func(*settings.Settings)) *nodetest.Lab {
@@ -57,19 +57,19 @@ func do(t *testing.T, m *nodetest.Member, request string, header ...string) stri
 	return body
 }
 
-func data[T any](t *testing.T, m *nodetest.Member, request string, header ...string) T {
+func getData[T any](t *testing.T, m *nodetest.Member, request string, header ...string) T {
 	t.Helper()
-	var answer struct{ Data T }
-	st.Must(t, json.Unmarshal([]byte(do(t, m, request, header...)), &answer))
-	return answer.Data
+	var response struct{ Data T }
+	st.Must(t, json.Unmarshal([]byte(do(t, m, request, header...)), &response))
+	return response.Data
 }
 
 // checkFindings checks that exactly the given checks have findings, and that the fix of the first
 // finding contains the expected text.
-func expect(t *testing.T, found doctor.Findings, checks, cure string) {
+func checkFindings(t *testing.T, found doctor.Findings, checks, fix string) {
 	t.Helper()
-	if got := checksOf(found); got != checks || checks != "" && !strings.Contains(found[0].Cure, cure) {
-		t.Errorf("found %q, want %q with the cure %q:\n%+v", got, checks, cure, found)
+	if got := checksOf(found); got != checks || checks != "" && !strings.Contains(found[0].Cure, fix) {
+		t.Errorf("found %q, want %q with the cure %q:\n%+v", got, checks, fix, found)
 	}
 	for _, f := range found {
 		if strings.Contains(f.Text+f.Cure, "{") {
@@ -97,7 +97,7 @@ func (codec) Unmarshal(b []byte, v any) (err error) {
 }
 
 // sdkClient is a gRPC client with the address sdkIP and the label zone=east.
-type sdk struct {
+type sdkClient struct {
 	*grpc.ClientConn
 
 	t      *testing.T
@@ -107,18 +107,18 @@ type sdk struct {
 const sdkIP = "10.1.0.1"
 
 // connect connects an SDK client to m. It returns nil if the node rejects the connection.
-func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdk {
+func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdkClient {
 	t.Helper()
-	return connectBy(t, l.Net.Host(sdkIP+":5000").Dial, strings.Replace(m.Addr(), "8848", "9848", 1), module)
+	return connectWithDialer(t, l.Net.Host(sdkIP+":5000").Dial, strings.Replace(m.Addr(), "8848", "9848", 1), module)
 }
 
-func connectBy(t *testing.T, dial func(context.Context, string) (net.Conn, error), address, module string) *sdk {
+func connectWithDialer(t *testing.T, dial func(context.Context, string) (net.Conn, error), address, module string) *sdkClient {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})), grpc.WithContextDialer(dial))
 	st.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	s := &sdk{ClientConn: conn, t: t}
+	s := &sdkClient{ClientConn: conn, t: t}
 	if s.stream, err = conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream"); err != nil {
 		return nil
 	}
@@ -128,22 +128,22 @@ func connectBy(t *testing.T, dial func(context.Context, string) (net.Conn, error
 	return s
 }
 
-func (s *sdk) await(kind string) {
+func (s *sdkClient) await(kind string) {
 	s.t.Helper()
 	for p := new(rpc.Payload); p.Type != kind; {
 		st.Must(s.t, s.stream.RecvMsg(p))
 	}
 }
 
-func (s *sdk) ask(kind, body string) string {
+func (s *sdkClient) request(kind, body string) string {
 	s.t.Helper()
 	var p rpc.Payload
 	st.Must(s.t, s.Invoke(s.t.Context(), "/Request/request", &rpc.Payload{Type: kind, ClientIP: sdkIP, Body: []byte(body)}, &p))
-	contains(s.t, string(p.Body), `"resultCode":200`)
+	checkContains(s.t, string(p.Body), `"resultCode":200`)
 	return string(p.Body)
 }
 
-func contains(t *testing.T, text string, parts ...string) {
+func checkContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {

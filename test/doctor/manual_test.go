@@ -32,10 +32,10 @@ drain of node "127.0.0.1:8858" canceled
 127.0.0.1:8858 accepts clients again.` + "\n```"
 
 // readManual returns a page of the manual, or one section for a name of the form PAGE#Heading.
-func manual(t *testing.T, name string) string {
+func readManual(t *testing.T, name string) string {
 	t.Helper()
 	file, heading, ok := strings.Cut(name, "#")
-	text := read(t, "../../docs/"+file)
+	text := readFile(t, "../../docs/"+file)
 	if !ok {
 		return text
 	}
@@ -46,7 +46,7 @@ func manual(t *testing.T, name string) string {
 	return text
 }
 
-func read(t *testing.T, path string) string {
+func readFile(t *testing.T, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
 	st.Must(t, err)
@@ -68,9 +68,9 @@ func fetch(t *testing.T, method, address string) string {
 func TestManual(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "curl")
-	cert := certify(t, 100)
-	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: keys{
-		minFree: "0", "nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": cert, "pharos.tls.key": cert,
+	cert := writeCertificate(t, 100)
+	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: settingMap{
+		minFreeDiskKey: "0", "nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": cert, "pharos.tls.key": cert,
 		"nacos.remote.server.rpc.tls.compatibility": "false",
 	}})
 	slices.SortFunc(c.Nodes, func(a, b *server.Server) int { return strings.Compare(a.Addr(), b.Addr()) })
@@ -86,8 +86,8 @@ func TestManual(t *testing.T) {
 			return strings.TrimSpace(string(out))
 		})
 	}
-	examples := manual(t, "monitoring.md#Doctor") + manual(t, "troubleshooting.md") + drainExample
-	page := strings.NewReplacer(local(8848), first.Addr(), local(8858), c.Nodes[1].Addr(), local(8868), c.Nodes[2].Addr(),
+	examples := readManual(t, "monitoring.md#Doctor") + readManual(t, "troubleshooting.md") + drainExample
+	page := strings.NewReplacer(loopback(8848), first.Addr(), loopback(8858), c.Nodes[1].Addr(), loopback(8868), c.Nodes[2].Addr(),
 		"&port=80", `&port=80&metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}`).Replace(examples)
 	for _, block := range regexp.MustCompile("(?s)```console(\n.*?)\n```").FindAllStringSubmatch(page, -1) {
 		for _, step := range strings.Split(block[1], "\n$ ")[1:] {
@@ -95,30 +95,30 @@ func TestManual(t *testing.T) {
 			run(command, want)
 		}
 	}
-	contains(t, read(t, filepath.Join(dir, "support.zip")), "doctor.json")
+	checkContains(t, readFile(t, filepath.Join(dir, "support.zip")), "doctor.json")
 	t.Run("monitoring", func(t *testing.T) {
 		secure := &tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}}
 		dial := func(ctx context.Context, address string) (net.Conn, error) {
 			return secure.DialContext(ctx, "tcp", address)
 		}
-		connectBy(t, dial, local(first.Port+1000), "naming").ask("HealthCheckRequest", "{}")
-		queriesHaveData(t, fetch(t, http.MethodGet, first.URL("/actuator/prometheus")))
+		connectWithDialer(t, dial, loopback(first.Port+1000), "naming").request("HealthCheckRequest", "{}")
+		checkQueriesHaveData(t, fetch(t, http.MethodGet, first.URL("/actuator/prometheus")))
 	})
 }
 
-func dialTCP(t *testing.T, s *server.Server) *sdk {
+func dialTCP(t *testing.T, s *server.Server) *sdkClient {
 	t.Helper()
-	return connectBy(t, func(_ context.Context, address string) (net.Conn, error) { return net.Dial("tcp", address) }, local(s.Port+1000), "naming")
+	return connectWithDialer(t, func(_ context.Context, address string) (net.Conn, error) { return net.Dial("tcp", address) }, loopback(s.Port+1000), "naming")
 }
 
-func TestDrainThatDoesNotEnd(t *testing.T) {
+func TestDrainTimeout(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Settings: keys{"nacos.inetutils.ip-address": "127.0.0.1"}})
+	s := server.Start(t, server.Options{Settings: settingMap{"nacos.inetutils.ip-address": "127.0.0.1"}})
 	_, out := server.Run(t, nil, "drain", s.Addr(), "--server", s.URL(""))
-	contains(t, out, "not a quorum")
+	checkContains(t, out, "not a quorum")
 	dialTCP(t, s)
 	code, out := server.Run(t, nil, "drain", s.Addr(), "--server", s.URL(""), "--force", "--wait", "0")
-	contains(t, out, "still has 1 connections")
+	checkContains(t, out, "still has 1 connections")
 	st.Equal(t, "exit status", code, 1)
 }
 
@@ -127,9 +127,9 @@ func TestDrainThatDoesNotEnd(t *testing.T) {
 func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	key := base64.StdEncoding.EncodeToString([]byte("0f3a9c1e7b5d2486a1c3e5f70b9d8642"))
-	silent := local(server.FreePort(t))
-	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: keys{
-		minFree: "0", "nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password,
+	silent := loopback(server.FreePort(t))
+	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: settingMap{
+		minFreeDiskKey: "0", "nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password,
 		"pharos.cluster.secret": "canary-of-the-cluster", "nacos.core.auth.ldap.password": "canary",
 		"nacos.core.auth.plugin.nacos.token.secret.key": key, "pharos.config.encryption.key": key,
 		"pharos.naming.cmdb.url": "http://" + silent + "/canary?key=canary", // this URL also appears in a warning
@@ -138,10 +138,10 @@ func TestSecuredCluster(t *testing.T) {
 	}})
 	first := c.Nodes[0].URL("")
 	admin := []string{"PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password, "PHAROS_SERVER=" + first}
-	st.Equal(t, "exit status", finds(t, first, "no_backups no_receiver", "pharos.backup.interval", admin...), 0)
-	finds(t, first, "not_examined", "Log in")
+	st.Equal(t, "exit status", awaitFindings(t, first, "no_backups no_receiver", "pharos.backup.interval", admin...), 0)
+	awaitFindings(t, first, "not_examined", "Log in")
 
-	content := write(t, filepath.Join(t.TempDir(), "content"), "canary")
+	content := writeFile(t, filepath.Join(t.TempDir(), "content"), "canary")
 	wait.Equal(t, "a config is published", 0, func() int {
 		code, _ := server.Run(t, admin, "config", "set", "app", content)
 		return code
@@ -162,12 +162,12 @@ func TestSecuredCluster(t *testing.T) {
 		all = b.String()
 		return warned == 3
 	})
-	contains(t, all, "pharos.cluster.secret = ******", "http://"+silent+"/******", "pharos_raft_term", "drain.(*Service).Run", `"findings"`)
+	checkContains(t, all, "pharos.cluster.secret = ******", "http://"+silent+"/******", "pharos_raft_term", "drain.(*Service).Run", `"findings"`)
 	st.Equal(t, "secrets", slices.DeleteFunc(strings.Split(all, "\n"), func(line string) bool {
 		return !strings.Contains(line, "canary") && !strings.Contains(line, key) && !strings.Contains(line, password)
 	}), []string{})
 
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	finds(t, first, "node_down no_quorum admin_password_held no_backups no_receiver", "Start the node", admin...)
+	awaitFindings(t, first, "node_down no_quorum admin_password_held no_backups no_receiver", "Start the node", admin...)
 }

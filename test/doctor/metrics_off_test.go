@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-func TestMetricsCanBeSwitchedOff(t *testing.T) {
+func TestMetricsCanBeDisabled(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.metrics.enabled": "false"}})
 	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL("/actuator/prometheus"), http.NoBody)

@@ -28,12 +28,12 @@ func promtool(t *testing.T, args ...string) {
 var update = flag.Bool("update", false, "write the rules of the conditions again")
 
 // generatedMarker separates the handwritten rules in alerts.yml from the generated rules.
-const generated = "writes the rest of this file.\n"
+const generatedMarker = "writes the rest of this file.\n"
 
 func TestRulesFollowTheConditions(t *testing.T) {
-	byHand, _, _ := strings.Cut(read(t, monitoring+"alerts.yml"), generated)
+	handwritten, _, _ := strings.Cut(readFile(t, monitoring+"alerts.yml"), generatedMarker)
 	var want strings.Builder
-	want.WriteString(byHand + generated + "  - name: pharos-conditions\n    rules:\n")
+	want.WriteString(handwritten + generatedMarker + "  - name: pharos-conditions\n    rules:\n")
 	for _, c := range alarm.Table() {
 		var name strings.Builder
 		for word := range strings.SplitSeq(strings.Replace(c.ID, "drained", "left_drained", 1), "_") {
@@ -49,37 +49,37 @@ func TestRulesFollowTheConditions(t *testing.T) {
 			alarm.Fill(c.Cure.English, map[string]string{"node": "{{ $labels.node }}", "serviceArgs": "NAME -n NAMESPACE -g GROUP"}))
 	}
 	if *update {
-		write(t, monitoring+"alerts.yml", want.String())
+		writeFile(t, monitoring+"alerts.yml", want.String())
 	}
-	st.Equal(t, "alerts.yml, which -update writes", read(t, monitoring+"alerts.yml"), want.String())
+	st.Equal(t, "alerts.yml, which -update writes", readFile(t, monitoring+"alerts.yml"), want.String())
 }
 
 func TestEachAlertHasATest(t *testing.T) {
-	byHand, _, _ := strings.Cut(read(t, monitoring+"alerts.yml"), generated)
-	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(byHand, -1) {
-		contains(t, read(t, monitoring+"alerts.test.yml"), `alertname="`+alert[1]+`"`)
+	handwritten, _, _ := strings.Cut(readFile(t, monitoring+"alerts.yml"), generatedMarker)
+	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(handwritten, -1) {
+		checkContains(t, readFile(t, monitoring+"alerts.test.yml"), `alertname="`+alert[1]+`"`)
 	}
 }
 
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	rules, dir := read(t, monitoring+"alerts.yml"), t.TempDir()
+	rules, dir := readFile(t, monitoring+"alerts.yml"), t.TempDir()
 	promtool(t, "test", "rules", monitoring+"alerts.test.yml")
-	write(t, filepath.Join(dir, "alerts.yml"), rules)
-	example := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(manual(t, "monitoring.md#Prometheus and Grafana"))[1]
-	promtool(t, "check", "config", write(t, filepath.Join(dir, "prometheus.yml"), example))
+	writeFile(t, filepath.Join(dir, "alerts.yml"), rules)
+	example := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(readManual(t, "monitoring.md#Prometheus and Grafana"))[1]
+	promtool(t, "check", "config", writeFile(t, filepath.Join(dir, "prometheus.yml"), example))
 }
 
 // checkQueriesHaveData checks that each dashboard query and each alert selector matches a series in
 // the metrics that a node exposes.
-func queriesHaveData(t *testing.T, exposed string) {
+func checkQueriesHaveData(t *testing.T, exposed string) {
 	t.Helper()
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
-	text := strings.NewReplacer("$job", "pharos", "$instance", ".*", "$__rate_interval", "5m").Replace(read(t, monitoring+"dashboard.json"))
+	text := strings.NewReplacer("$job", "pharos", "$instance", ".*", "$__rate_interval", "5m").Replace(readFile(t, monitoring+"dashboard.json"))
 	st.Must(t, json.Unmarshal([]byte(text), &dashboard))
-	queries := regexp.MustCompile(`pharos_\w+(\{.*?\})?|http_\w+`).FindAllString(read(t, monitoring+"alerts.yml"), -1)
+	queries := regexp.MustCompile(`pharos_\w+(\{.*?\})?|http_\w+`).FindAllString(readFile(t, monitoring+"alerts.yml"), -1)
 	for _, p := range dashboard.Panels {
 		for _, target := range p.Targets {
 			queries = append(queries, target.Expr)
@@ -99,5 +99,5 @@ func queriesHaveData(t *testing.T, exposed string) {
 	}
 	file, err := json.Marshal(object{"tests": []object{{"interval": "1m", "input_series": series, "promql_expr_test": tests}}})
 	st.Must(t, err)
-	promtool(t, "test", "rules", write(t, filepath.Join(t.TempDir(), "queries.yml"), string(file)))
+	promtool(t, "test", "rules", writeFile(t, filepath.Join(t.TempDir(), "queries.yml"), string(file)))
 }

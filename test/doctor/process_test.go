@@ -31,30 +31,30 @@ import (
 )
 
 const (
-	password = "A-long-pass-42"
-	minFree  = "pharos.doctor.min-free-disk"
+	password       = "A-long-pass-42"
+	minFreeDiskKey = "pharos.doctor.min-free-disk"
 
 	// productionChecks lists the checks that report on any server that is not set up for
 	// production.
-	forProduction = "single_node,no_backups,backups_beside_data,no_receiver"
+	productionChecks = "single_node,no_backups,backups_beside_data,no_receiver"
 )
 
 // unresolvableHost has a label that is too long, so resolving it fails without a DNS query.
-var noName = strings.Repeat("x", 64) + ".invalid"
+var unresolvableHost = strings.Repeat("x", 64) + ".invalid"
 
-type keys = map[string]string
+type settingMap = map[string]string
 
 // baseSettings adds more to settings that disable the doctor checks for authentication, free disk
 // space and production readiness.
-func with(more keys) keys {
-	set := keys{minFree: "0", "pharos.doctor.skip": "auth_open,no_admin," + forProduction}
+func baseSettings(more settingMap) settingMap {
+	set := settingMap{minFreeDiskKey: "0", "pharos.doctor.skip": "auth_open,no_admin," + productionChecks}
 	maps.Copy(set, more)
 	return set
 }
 
 // awaitFindings runs "pharos doctor" until exactly the given checks have findings, and returns the
 // exit status.
-func finds(t *testing.T, address, checks, cure string, env ...string) (code int) {
+func awaitFindings(t *testing.T, address, checks, fix string, env ...string) (code int) {
 	t.Helper()
 	var r doctor.Report
 	wait.Eventually(t, func() error {
@@ -69,34 +69,34 @@ func finds(t *testing.T, address, checks, cure string, env ...string) (code int)
 		}
 		return nil
 	})
-	expect(t, r.Findings, checks, cure)
+	checkFindings(t, r.Findings, checks, fix)
 	return code
 }
 
-func write(t *testing.T, path, content string) string {
+func writeFile(t *testing.T, path, content string) string {
 	t.Helper()
 	st.Must(t, os.WriteFile(path, []byte(content), 0o700))
 	return path
 }
 
-func local(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
+func loopback(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
 
 func listen(t *testing.T, port int) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", local(port))
+	l, err := net.Listen("tcp", loopback(port))
 	st.Must(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }
 
-func TestTheWayToAServer(t *testing.T) {
+func TestConnectivityFindings(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Settings: with(nil)})
-	st.Equal(t, "exit status", finds(t, s.URL(""), "", ""), 0)
-	st.Equal(t, "exit status", finds(t, s.Base()+"/other", "wrong_path", "context path"), 7)
-	finds(t, "https://"+s.Addr()+"/nacos", "wrong_scheme", "http://")
-	finds(t, "http://"+local(s.Port+1000)+"/nacos", "wrong_port", "1000 above")
-	finds(t, "http://"+noName+"/nacos", "server_name", "DNS", "NO_PROXY=*")
+	s := server.Start(t, server.Options{Settings: baseSettings(nil)})
+	st.Equal(t, "exit status", awaitFindings(t, s.URL(""), "", ""), 0)
+	st.Equal(t, "exit status", awaitFindings(t, s.Base()+"/other", "wrong_path", "context path"), 7)
+	awaitFindings(t, "https://"+s.Addr()+"/nacos", "wrong_scheme", "http://")
+	awaitFindings(t, "http://"+loopback(s.Port+1000)+"/nacos", "wrong_port", "1000 above")
+	awaitFindings(t, "http://"+unresolvableHost+"/nacos", "server_name", "DNS", "NO_PROXY=*")
 
 	port := server.FreePort(t)
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()})
@@ -107,15 +107,15 @@ func TestTheWayToAServer(t *testing.T) {
 	proxy := &httptest.Server{Listener: listen(t, port), Config: &http.Server{Handler: forward}}
 	proxy.Start()
 	defer proxy.Close()
-	finds(t, proxy.URL+"/nacos", "grpc_unreachable client_clock", "forward TCP port "+strconv.Itoa(port+1000))
+	awaitFindings(t, proxy.URL+"/nacos", "grpc_unreachable client_clock", "forward TCP port "+strconv.Itoa(port+1000))
 
 	s.Kill()
-	finds(t, s.URL(""), "server_down", "pharos preflight")
+	awaitFindings(t, s.URL(""), "server_down", "pharos preflight")
 }
 
 // writeCertificate writes a one-year certificate that expires in the given number of days, and its
 // key, to a single file. It returns the path.
-func certify(t *testing.T, days int) string {
+func writeCertificate(t *testing.T, days int) string {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(nil)
 	st.Must(t, err)
@@ -124,7 +124,7 @@ func certify(t *testing.T, days int) string {
 	st.Must(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(private)
 	st.Must(t, err)
-	return write(t, filepath.Join(t.TempDir(), "tls.pem"),
+	return writeFile(t, filepath.Join(t.TempDir(), "tls.pem"),
 		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))+string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
 }
 
@@ -132,32 +132,32 @@ const allowPlaintext = "nacos.remote.server.rpc.tls.compatibility"
 
 func TestPlaintextGRPC(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Settings: with(keys{"nacos.remote.server.rpc.tls.enableTls": "true"})})
-	st.Equal(t, "exit status", finds(t, s.URL(""), "grpc_plaintext", allowPlaintext+"=false"), 7)
+	s := server.Start(t, server.Options{Settings: baseSettings(settingMap{"nacos.remote.server.rpc.tls.enableTls": "true"})})
+	st.Equal(t, "exit status", awaitFindings(t, s.URL(""), "grpc_plaintext", allowPlaintext+"=false"), 7)
 }
 
 func TestCertificates(t *testing.T) {
 	t.Parallel()
-	file := certify(t, 5)
-	s := server.New(t, server.Options{Settings: with(keys{"pharos.tls.enabled": "true", "pharos.tls.cert": file, "pharos.tls.key": file, allowPlaintext: "false"})})
+	file := writeCertificate(t, 5)
+	s := server.New(t, server.Options{Settings: baseSettings(settingMap{"pharos.tls.enabled": "true", "pharos.tls.cert": file, "pharos.tls.key": file, allowPlaintext: "false"})})
 	s.Launch()
-	finds(t, s.URL(""), "wrong_scheme", "https://")
-	finds(t, "https://"+s.Addr()+"/nacos", "tls_refused", "--ca", "SSL_CERT_FILE="+certify(t, 5), "SSL_CERT_DIR="+t.TempDir())
-	finds(t, "https://"+s.Addr()+"/nacos", "certificate_expiring", "Renew", "SSL_CERT_FILE="+file, "SSL_CERT_DIR="+t.TempDir())
+	awaitFindings(t, s.URL(""), "wrong_scheme", "https://")
+	awaitFindings(t, "https://"+s.Addr()+"/nacos", "tls_refused", "--ca", "SSL_CERT_FILE="+writeCertificate(t, 5), "SSL_CERT_DIR="+t.TempDir())
+	awaitFindings(t, "https://"+s.Addr()+"/nacos", "certificate_expiring", "Renew", "SSL_CERT_FILE="+file, "SSL_CERT_DIR="+t.TempDir())
 
-	file = certify(t, -1)
-	s = server.Start(t, server.Options{Settings: with(keys{"nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": file, "pharos.tls.key": file, allowPlaintext: "false"})})
-	finds(t, s.URL(""), "certificate_invalid", "Renew")
-	write(t, file, "half a renewal")
-	finds(t, s.URL(""), "certificate_invalid certificate_files", "Renew")
+	file = writeCertificate(t, -1)
+	s = server.Start(t, server.Options{Settings: baseSettings(settingMap{"nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": file, "pharos.tls.key": file, allowPlaintext: "false"})})
+	awaitFindings(t, s.URL(""), "certificate_invalid", "Renew")
+	writeFile(t, file, "half a renewal")
+	awaitFindings(t, s.URL(""), "certificate_invalid certificate_files", "Renew")
 }
 
 // writeWrapper writes a script that starts the server through a shell command. Callers must not be
 // parallel tests: a concurrent fork would inherit the open file, and running the script would fail
 // with ETXTBSY.
-func wrapped(t *testing.T, command string) string {
+func writeWrapper(t *testing.T, command string) string {
 	t.Helper()
-	return write(t, filepath.Join(t.TempDir(), "pharos"), fmt.Sprintf("#!/bin/sh\n%s %q \"$@\"\n", command, server.Binary(t)))
+	return writeFile(t, filepath.Join(t.TempDir(), "pharos"), fmt.Sprintf("#!/bin/sh\n%s %q \"$@\"\n", command, server.Binary(t)))
 }
 
 func TestSmallDisk(t *testing.T) {
@@ -168,14 +168,14 @@ func TestSmallDisk(t *testing.T) {
 		t.Logf("%v: %s", err, out)
 		need.Missing(t, "root's right to mount a file system")
 	}
-	set := with(nil)
-	delete(set, minFree)
-	finds(t, server.Start(t, server.Options{Binary: wrapped(t, mount), Dir: dir, Settings: set}).URL(""), "disk_low", "Enlarge")
+	set := baseSettings(nil)
+	delete(set, minFreeDiskKey)
+	awaitFindings(t, server.Start(t, server.Options{Binary: writeWrapper(t, mount), Dir: dir, Settings: set}).URL(""), "disk_low", "Enlarge")
 }
 
 func TestLimits(t *testing.T) {
-	s := server.Start(t, server.Options{Binary: wrapped(t, "ulimit -n 612 && exec"), Settings: with(nil)}) // allows 100 connections
-	finds(t, s.URL(""), "open_files", "LimitNOFILE")
+	s := server.Start(t, server.Options{Binary: writeWrapper(t, "ulimit -n 612 && exec"), Settings: baseSettings(nil)}) // allows 100 connections
+	awaitFindings(t, s.URL(""), "open_files", "LimitNOFILE")
 	occupy := func(n int) {
 		for range n {
 			c, err := net.Dial("tcp", s.Addr())
@@ -185,7 +185,7 @@ func TestLimits(t *testing.T) {
 		}
 	}
 	occupy(75)
-	finds(t, s.URL(""), "open_files connections_high", "LimitNOFILE")
+	awaitFindings(t, s.URL(""), "open_files connections_high", "LimitNOFILE")
 	wait.Equal(t, "connections_refused with its cure", true, func() bool {
 		occupy(25) // the previous doctor run may have freed a connection
 		_, out := server.Run(t, nil, "doctor", "--server", s.URL(""))
@@ -193,22 +193,22 @@ func TestLimits(t *testing.T) {
 	})
 }
 
-func TestCarelessSettings(t *testing.T) {
+func TestRiskySettings(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Env: []string{"PHAROS_LOG_LEVL=info", "GOMEMLIMIT=4MiB"}, Settings: with(keys{"pharos.log.level": "debug", "nacos.functionMode": "naming"})})
-	finds(t, s.URL(""), "memory_high settings_ignored debug_log", "GOMEMLIMIT")
+	s := server.Start(t, server.Options{Env: []string{"PHAROS_LOG_LEVL=info", "GOMEMLIMIT=4MiB"}, Settings: baseSettings(settingMap{"pharos.log.level": "debug", "nacos.functionMode": "naming"})})
+	awaitFindings(t, s.URL(""), "memory_high settings_ignored debug_log", "GOMEMLIMIT")
 }
 
 func TestOldClient(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Settings: with(keys{"nacos.functionMode": "config"})})
+	s := server.Start(t, server.Options{Settings: baseSettings(settingMap{"nacos.functionMode": "config"})})
 	c, err := net.Dial("tcp", s.Addr())
 	st.Must(t, err)
 	defer func() { _ = c.Close() }()
 	_, err = c.Write([]byte("POST /nacos/v1/cs/configs/listener?Listening-Configs=d%02G%02%01 HTTP/1.1\r\nHost: x\r\n" +
 		"Long-Pulling-Timeout: 120000\r\nClient-Version: 1.4.1\r\nUser-Agent: Java/1.8.0\r\nContent-Length: 0\r\n\r\n"))
 	st.Must(t, err)
-	st.Equal(t, "exit status for a note", finds(t, s.URL(""), "old_clients", "Upgrade"), 0)
+	st.Equal(t, "exit status for a note", awaitFindings(t, s.URL(""), "old_clients", "Upgrade"), 0)
 }
 
 func TestDatabase(t *testing.T) {
@@ -224,18 +224,18 @@ func testDatabase(t *testing.T, db database.Server) {
 	_, err = embedded.Apply(t.Context(), persistence.CreateUser{Name: "nacos", Password: "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu"})
 	st.Must(t, err)
 	st.Must(t, embedded.Close())
-	s := server.Start(t, server.Options{Dir: dir, Settings: with(nil)})
-	finds(t, s.URL(""), "default_password", "pharos user password")
+	s := server.Start(t, server.Options{Dir: dir, Settings: baseSettings(nil)})
+	awaitFindings(t, s.URL(""), "default_password", "pharos user password")
 
-	set := with(db.Settings(db.Create("doctor")))
-	contains(t, preflight(t, set), "No findings.")
+	set := baseSettings(db.Settings(db.Create("doctor")))
+	checkContains(t, preflight(t, set), "No findings.")
 	s.Change(func(o *server.Options) { o.Settings = set })
 	s.Restart()
-	finds(t, s.URL(""), "rows_left_behind", "pharos storage migrate")
+	awaitFindings(t, s.URL(""), "rows_left_behind", "pharos storage migrate")
 	set["db.password.0"] = "wrong"
-	contains(t, preflight(t, set), "ERROR database_down", map[database.Kind]string{database.MariaDB: "Access denied", database.PostgreSQL: "password authentication failed"}[database.Of(db)])
+	checkContains(t, preflight(t, set), "ERROR database_down", map[database.Kind]string{database.MariaDB: "Access denied", database.PostgreSQL: "password authentication failed"}[database.Of(db)])
 	db.Kill()
-	finds(t, s.URL(""), "database_down rows_left_behind", "Start the database")
+	awaitFindings(t, s.URL(""), "database_down rows_left_behind", "Start the database")
 }
 
 func TestClusterThatNeverForms(t *testing.T) {
@@ -243,17 +243,17 @@ func TestClusterThatNeverForms(t *testing.T) {
 	port, frozen := server.FreePort(t), server.FreePort(t)
 	listen(t, frozen) // simulates a stopped process, for which the kernel still accepts
 	listen(t, frozen-1000)
-	s := server.New(t, server.Options{Port: port, Settings: with(keys{
-		"nacos.member.list": local(port) + "," + local(frozen) + "," + noName, "pharos.cluster.secret": password,
+	s := server.New(t, server.Options{Port: port, Settings: baseSettings(settingMap{
+		"nacos.member.list": loopback(port) + "," + loopback(frozen) + "," + unresolvableHost, "pharos.cluster.secret": password,
 	})})
 	s.Launch()
-	finds(t, s.URL(""), "member_name node_hangs no_quorum not_ready address_loopback", "/etc/hosts")
-	finds(t, s.URL(""), "not_ready not_examined", "log", "PHAROS_USER=nacos", "PHAROS_PASSWORD="+password)
+	awaitFindings(t, s.URL(""), "member_name node_hangs no_quorum not_ready address_loopback", "/etc/hosts")
+	awaitFindings(t, s.URL(""), "not_ready not_examined", "log", "PHAROS_USER=nacos", "PHAROS_PASSWORD="+password)
 }
 
-func preflight(t *testing.T, more keys) string {
+func preflight(t *testing.T, more settingMap) string {
 	t.Helper()
-	set := with(keys{"server.port": strconv.Itoa(server.FreePort(t)), "pharos.server.bind": "127.0.0.1"})
+	set := baseSettings(settingMap{"server.port": strconv.Itoa(server.FreePort(t)), "pharos.server.bind": "127.0.0.1"})
 	maps.Copy(set, more)
 	args := []string{"preflight"}
 	for k, v := range set {
@@ -268,20 +268,20 @@ func TestPreflight(t *testing.T) {
 	t.Parallel()
 	const data = "pharos.data.dir"
 	dir, port := t.TempDir(), server.FreePort(t)
-	contains(t, preflight(t, keys{data: dir + "/new/data"}), "No findings.")
+	checkContains(t, preflight(t, settingMap{data: dir + "/new/data"}), "No findings.")
 	left, _ := os.ReadDir(dir)
 	st.Equal(t, "files left", len(left), 0)
 
 	s := server.Start(t, server.Options{})
-	contains(t, preflight(t, keys{data: s.Dir}), "ERROR data_in_use", "process "+strconv.Itoa(s.PID()))
+	checkContains(t, preflight(t, settingMap{data: s.Dir}), "ERROR data_in_use", "process "+strconv.Itoa(s.PID()))
 	s.Stop()
-	contains(t, preflight(t, keys{data: s.Dir}), "No findings.")
-	file := write(t, filepath.Join(s.Dir, "pharos.db"), "overwritten")
-	contains(t, preflight(t, keys{data: s.Dir}), "ERROR database_damaged", "backup")
-	contains(t, preflight(t, keys{data: file}), "ERROR data_unwritable", "--data")
-	contains(t, preflight(t, keys{"pharos.doctor.skip": "nonsense"}), "ERROR settings_invalid")
+	checkContains(t, preflight(t, settingMap{data: s.Dir}), "No findings.")
+	file := writeFile(t, filepath.Join(s.Dir, "pharos.db"), "overwritten")
+	checkContains(t, preflight(t, settingMap{data: s.Dir}), "ERROR database_damaged", "backup")
+	checkContains(t, preflight(t, settingMap{data: file}), "ERROR data_unwritable", "--data")
+	checkContains(t, preflight(t, settingMap{"pharos.doctor.skip": "nonsense"}), "ERROR settings_invalid")
 	listen(t, port+1000)
-	contains(t, preflight(t, keys{"server.port": strconv.Itoa(port)}), "ERROR port_taken", "gRPC port "+strconv.Itoa(port+1000))
-	contains(t, preflight(t, keys{"nacos.member.list": local(port) + "," + local(port+1000) + "," + noName}),
-		"requires a shared secret", "ERROR ports_overlap "+local(port+1000), "ERROR member_name "+noName)
+	checkContains(t, preflight(t, settingMap{"server.port": strconv.Itoa(port)}), "ERROR port_taken", "gRPC port "+strconv.Itoa(port+1000))
+	checkContains(t, preflight(t, settingMap{"nacos.member.list": loopback(port) + "," + loopback(port+1000) + "," + unresolvableHost}),
+		"requires a shared secret", "ERROR ports_overlap "+loopback(port+1000), "ERROR member_name "+unresolvableHost)
 }

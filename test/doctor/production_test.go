@@ -24,8 +24,8 @@ const checklist = "../../docs/production.md"
 func TestChecklistNamesChecks(t *testing.T) {
 	named := regexp.MustCompile("`([a-z]+(?:_[a-z]+)+)`")
 	for _, page := range []string{checklist, "../../docs/zh/production.md"} {
-		text := read(t, page)
-		contains(t, text, strings.Split(forProduction, ",")...)
+		text := readFile(t, page)
+		checkContains(t, text, strings.Split(productionChecks, ",")...)
 		for _, m := range named.FindAllStringSubmatch(text, -1) {
 			if !doctor.Known(m[1]) {
 				t.Errorf("%s names %s, which is no check", page, m[1])
@@ -34,16 +34,16 @@ func TestChecklistNamesChecks(t *testing.T) {
 	}
 }
 
-func TestNotesForProduction(t *testing.T) {
+func TestProductionReadinessFindings(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Settings: with(keys{"pharos.doctor.skip": "auth_open,no_admin"})})
-	st.Equal(t, "exit status", finds(t, s.URL(""), "single_node no_backups no_receiver", "three nodes"), 0)
+	s := server.Start(t, server.Options{Settings: baseSettings(settingMap{"pharos.doctor.skip": "auth_open,no_admin"})})
+	st.Equal(t, "exit status", awaitFindings(t, s.URL(""), "single_node no_backups no_receiver", "three nodes"), 0)
 	for _, c := range [][2]string{{"", "backups_beside_data "}, {s.Dir + "/kept", "backups_beside_data "}, {t.TempDir(), ""}} {
 		s.Change(func(o *server.Options) {
 			o.Settings["pharos.backup.interval"], o.Settings["pharos.backup.target"] = "6h", c[0]
 		})
 		s.Restart()
-		st.Equal(t, "exit status", finds(t, s.URL(""), "single_node "+c[1]+"no_receiver", "three nodes"), 0)
+		st.Equal(t, "exit status", awaitFindings(t, s.URL(""), "single_node "+c[1]+"no_receiver", "three nodes"), 0)
 	}
 }
 
@@ -52,17 +52,17 @@ func TestNotesForProduction(t *testing.T) {
 func TestChecklist(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "openssl")
-	told := make(chan struct{}, 1)
+	notified := make(chan struct{}, 1)
 	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		select {
-		case told <- struct{}{}:
+		case notified <- struct{}{}:
 		default:
 		}
 	}))
 	defer hook.Close()
 	ports := []string{strconv.Itoa(server.FreePort(t)), strconv.Itoa(server.FreePort(t)), strconv.Itoa(server.FreePort(t))}
 	slices.Sort(ports)
-	page := strings.NewReplacer("8848", ports[0], "8858", ports[1], "8868", ports[2], "make build\n", "").Replace(read(t, checklist))
+	page := strings.NewReplacer("8848", ports[0], "8858", ports[1], "8868", ports[2], "make build\n", "").Replace(readFile(t, checklist))
 	var script strings.Builder
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		script.WriteString(block[1])
@@ -76,10 +76,10 @@ func TestChecklist(t *testing.T) {
 	env := append(server.Environ(), "XDG_CONFIG_HOME="+dir, "WEBHOOK="+hook.URL, "PHAROS_BIND=127.0.0.1", "NACOS_CONSOLE_PORT=0",
 		"PHAROS_DOCTOR_MIN_FREE_DISK=0", "NACOS_CORE_PROTOCOL_RAFT_DATA_ELECTION_TIMEOUT_MS=2000")
 	startShell(t, dir, env, script.String())
-	wait.Receive(t, "the test message", told)
+	wait.Receive(t, "the test message", notified)
 
 	want := regexp.MustCompile("(?s)\\$ pharos doctor\n(.*?)```").FindStringSubmatch(page)[1]
-	contains(t, want, "No findings.")
+	checkContains(t, want, "No findings.")
 	wait.Equal(t, "pharos doctor", want, func() string {
 		_, out := server.Run(t, []string{"XDG_CONFIG_HOME=" + dir}, "doctor")
 		return out
@@ -104,12 +104,12 @@ func startShell(t *testing.T, dir string, env []string, script string) {
 		}
 		nodes, _ := filepath.Glob(dir + "/*/*.log") // the pattern is valid
 		for _, file := range append(nodes, log.Name()) {
-			t.Logf("%s:\n%s", file, read(t, file))
+			t.Logf("%s:\n%s", file, readFile(t, file))
 		}
 	})
 	var output string
 	wait.True(t, "the script has ended", func() bool {
-		output = read(t, log.Name())
+		output = readFile(t, log.Name())
 		return strings.Contains(output, done) || strings.Contains(output, failed)
 	})
 	if !strings.Contains(output, done) {

@@ -24,11 +24,11 @@ import (
 )
 
 // checkTarget is an instance whose health check the test can make fail.
-type patient struct {
+type checkTarget struct {
 	name    string
 	checker string // healthChecker JSON of its cluster; "" selects the default
 	port    int
-	ill     func() // makes all further checks fail
+	fail    func() // makes all further checks fail
 }
 
 func listen(tb testing.TB) (net.Listener, int) {
@@ -42,15 +42,15 @@ func listen(tb testing.TB) (net.Listener, int) {
 	return l, addr.Port
 }
 
-func tcp(tb testing.TB) patient {
+func tcpTarget(tb testing.TB) checkTarget {
 	tb.Helper()
 	l, port := listen(tb)
-	go accept(l, func(net.Conn) {})
-	return patient{name: "tcp", port: port, ill: func() { _ = l.Close() }}
+	go acceptLoop(l, func(net.Conn) {})
+	return checkTarget{name: "tcp", port: port, fail: func() { _ = l.Close() }}
 }
 
 // acceptLoop calls fn for each connection until l is closed.
-func accept(l net.Listener, fn func(net.Conn)) {
+func acceptLoop(l net.Listener, fn func(net.Conn)) {
 	for {
 		c, err := l.Accept()
 		if err != nil {
@@ -63,7 +63,7 @@ func accept(l net.Listener, fn func(net.Conn)) {
 	}
 }
 
-func overHTTP(tb testing.TB) patient {
+func httpTarget(tb testing.TB) checkTarget {
 	tb.Helper()
 	l, port := listen(tb)
 	status := make(chan int, 1)
@@ -78,26 +78,26 @@ func overHTTP(tb testing.TB) patient {
 			w.WriteHeader(s)
 		}))
 	}()
-	return patient{
+	return checkTarget{
 		name: "http", port: port,
 		checker: `{"type":"HTTP","path":"/ready","headers":"X-Probe:pharos","expectedResponseCode":200}`,
-		ill:     func() { <-status; status <- http.StatusServiceUnavailable }, // a soft failure, which must occur three times
+		fail:    func() { <-status; status <- http.StatusServiceUnavailable }, // a soft failure, which must occur three times
 	}
 }
 
-func redis(tb testing.TB) patient {
+func redisTarget(tb testing.TB) checkTarget {
 	tb.Helper()
 	l, port := listen(tb)
-	go accept(l, func(c net.Conn) {
+	go acceptLoop(l, func(c net.Conn) {
 		b := make([]byte, 64)
 		if n, _ := c.Read(b); string(b[:n]) == "*1\r\n$4\r\nPING\r\n" {
 			_, _ = io.WriteString(c, "+PONG\r\n")
 		}
 	})
-	return patient{name: "redis", port: port, checker: `{"type":"REDIS"}`, ill: func() { _ = l.Close() }}
+	return checkTarget{name: "redis", port: port, checker: `{"type":"REDIS"}`, fail: func() { _ = l.Close() }}
 }
 
-func overGRPC(tb testing.TB) patient {
+func grpcTarget(tb testing.TB) checkTarget {
 	tb.Helper()
 	l, port := listen(tb)
 	state := grpchealth.NewServer()
@@ -106,35 +106,35 @@ func overGRPC(tb testing.TB) patient {
 	grpc_health_v1.RegisterHealthServer(srv, state)
 	go func() { _ = srv.Serve(l) }()
 	tb.Cleanup(srv.Stop)
-	return patient{
+	return checkTarget{
 		name: "grpc", port: port, checker: `{"type":"GRPC","cmd":"shop"}`,
-		ill: func() { state.SetServingStatus("shop", grpc_health_v1.HealthCheckResponse_NOT_SERVING) },
+		fail: func() { state.SetServingStatus("shop", grpc_health_v1.HealthCheckResponse_NOT_SERVING) },
 	}
 }
 
 // customTarget returns a target and its check command, which succeeds as long as a marker file
 // exists.
-func custom(tb testing.TB) (p patient, command string) {
+func customTarget(tb testing.TB) (p checkTarget, command string) {
 	tb.Helper()
 	dir := tb.TempDir()
-	well, script := filepath.Join(dir, "well"), filepath.Join(dir, "check")
-	if err := os.WriteFile(well, nil, 0o600); err != nil {
+	marker, script := filepath.Join(dir, "well"), filepath.Join(dir, "check")
+	if err := os.WriteFile(marker, nil, 0o600); err != nil {
 		tb.Fatal(err)
 	}
-	text := fmt.Sprintf("#!/bin/sh\n[ \"$PHAROS_CHECK_SERVICE\" = health-custom ] && [ -e %s ] || exit 2\n", well)
+	text := fmt.Sprintf("#!/bin/sh\n[ \"$PHAROS_CHECK_SERVICE\" = health-custom ] && [ -e %s ] || exit 2\n", marker)
 	if err := os.WriteFile(script, []byte(text), 0o700); err != nil {
 		tb.Fatal(err)
 	}
-	return patient{name: "custom", port: 9, checker: `{"type":"CUSTOM"}`, ill: func() { _ = os.Remove(well) }}, script
+	return checkTarget{name: "custom", port: 9, checker: `{"type":"CUSTOM"}`, fail: func() { _ = os.Remove(marker) }}, script
 }
 
 // apiClient sends HTTP requests to the server under test.
-type client struct {
+type apiClient struct {
 	tb  testing.TB
 	srv *server.Server
 }
 
-func (c *client) call(method, path string, form url.Values) []byte {
+func (c *apiClient) call(method, path string, form url.Values) []byte {
 	c.tb.Helper()
 	req, err := http.NewRequestWithContext(c.tb.Context(), method, c.srv.URL(path)+"?"+form.Encode(), http.NoBody)
 	if err != nil {
@@ -152,10 +152,10 @@ func (c *client) call(method, path string, form url.Values) []byte {
 	return b
 }
 
-func (p *patient) service() string { return "DEFAULT_GROUP@@health-" + p.name }
+func (p *checkTarget) service() string { return "DEFAULT_GROUP@@health-" + p.name }
 
 // register registers p as an unhealthy persistent instance and configures its health checker.
-func (c *client) register(p *patient) {
+func (c *apiClient) register(p *checkTarget) {
 	c.tb.Helper()
 	c.call(http.MethodPost, "/v1/ns/instance", url.Values{
 		"serviceName": {p.service()}, "ip": {"127.0.0.1"}, "port": {strconv.Itoa(p.port)},
@@ -171,7 +171,7 @@ func (c *client) register(p *patient) {
 
 // isHealthy returns the health of p from the catalog API. The client API is not suitable, because
 // it reports all instances as healthy when every instance of a service is unhealthy.
-func (c *client) healthy(p *patient) bool {
+func (c *apiClient) isHealthy(p *checkTarget) bool {
 	c.tb.Helper()
 	var got struct {
 		List []struct {
@@ -188,35 +188,35 @@ func (c *client) healthy(p *patient) bool {
 }
 
 // awaitHealth waits until every target has the given health.
-func (c *client) await(patients []patient, healthy bool) {
+func (c *apiClient) awaitHealth(targets []checkTarget, healthy bool) {
 	c.tb.Helper()
-	for _, p := range patients {
-		wait.Equal(c.tb, p.name+" is healthy", healthy, func() bool { return c.healthy(&p) })
+	for _, p := range targets {
+		wait.Equal(c.tb, p.name+" is healthy", healthy, func() bool { return c.isHealthy(&p) })
 	}
 }
 
 func TestChecks(t *testing.T) {
 	t.Parallel()
-	mine, command := custom(t)
-	patients := []patient{tcp(t), overHTTP(t), redis(t), overGRPC(t), mine}
+	scripted, command := customTarget(t)
+	targets := []checkTarget{tcpTarget(t), httpTarget(t), redisTarget(t), grpcTarget(t), scripted}
 	srv := server.Start(t, server.Options{Settings: map[string]string{"pharos.naming.check.command": command}})
-	c := &client{t, srv}
+	c := &apiClient{t, srv}
 	// Use the shortest allowed check intervals to keep the test fast.
 	for _, entry := range []string{"tcpHealthParams", "httpHealthParams", "mysqlHealthParams"} {
 		c.call(http.MethodPut, "/v1/ns/operator/switches", url.Values{"entry": {entry}, "value": {`{"max":3000,"min":500,"factor":0.5}`}})
 	}
-	none := patient{name: "none", port: 9, checker: `{"type":"NONE"}`}
+	none := checkTarget{name: "none", port: 9, checker: `{"type":"NONE"}`}
 	c.register(&none)
-	for i := range patients {
-		c.register(&patients[i])
+	for i := range targets {
+		c.register(&targets[i])
 	}
-	c.await(patients, true)
+	c.awaitHealth(targets, true)
 
-	for _, p := range patients {
-		p.ill()
+	for _, p := range targets {
+		p.fail()
 	}
-	c.await(patients, false)
-	if c.healthy(&none) {
+	c.awaitHealth(targets, false)
+	if c.isHealthy(&none) {
 		t.Error("an instance without checks has become healthy")
 	}
 	c.call(http.MethodPut, "/v1/ns/health/instance", url.Values{
@@ -224,9 +224,9 @@ func TestChecks(t *testing.T) {
 	})
 	srv.Kill()
 	srv.Restart() // health status must survive a restart
-	c.await([]patient{none}, true)
-	for _, p := range patients {
-		if c.healthy(&p) {
+	c.awaitHealth([]checkTarget{none}, true)
+	for _, p := range targets {
+		if c.isHealthy(&p) {
 			t.Errorf("%s is healthy after a restart", p.name)
 		}
 	}
@@ -236,11 +236,11 @@ func TestChecks(t *testing.T) {
 }
 
 // A registration alone must not run a command. Only the operator's settings enable custom checks.
-func TestCustomNeedsTheOperator(t *testing.T) {
+func TestCustomCheckRequiresServerSetting(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
-	c := &client{t, srv}
-	p := patient{name: "custom", port: 9, checker: `{"type":"CUSTOM","cmd":"touch /tmp/pwned"}`}
+	c := &apiClient{t, srv}
+	p := checkTarget{name: "custom", port: 9, checker: `{"type":"CUSTOM","cmd":"touch /tmp/pwned"}`}
 	c.register(&p)
 	if got := string(c.call(http.MethodGet, "/actuator/prometheus", nil)); !strings.Contains(got, "\npharos_checked_instances 0\n") {
 		t.Errorf("something is checked: %s", got)

@@ -67,7 +67,7 @@ const portBlock = 10
 
 // findFreePortBlock returns the first port of a block of portBlock free ports, searching upward
 // from the port from.
-func freeBlock(t *testing.T, from int) int {
+func findFreePortBlock(t *testing.T, from int) int {
 	t.Helper()
 	for port := from; port < from+portBlock; port++ {
 		l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", loopback(port))

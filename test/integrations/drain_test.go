@@ -21,7 +21,7 @@ import (
 )
 
 // startProvider starts and registers an instance whose calls take 20 ms, so that calls are always in flight.
-func startProvider(t *testing.T, s *site, name string) *httptest.Server {
+func startProvider(t *testing.T, s *deployment, name string) *httptest.Server {
 	t.Helper()
 	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-time.After(20 * time.Millisecond) }))
 	t.Cleanup(provider.Close)
@@ -30,7 +30,7 @@ func startProvider(t *testing.T, s *site, name string) *httptest.Server {
 }
 
 // drain drains an instance, waits until the plan is done, and returns the plan as JSON.
-func drain(t *testing.T, s *site, name, address string, params ...string) string {
+func drain(t *testing.T, s *deployment, name, address string, params ...string) string {
 	t.Helper()
 	const path = "/v3/admin/governance/plan"
 	_, err := s.call(t.Context(), s.nodes[0], http.MethodPost, path, append(params, "serviceName", name, "kind", "drain", "instances", address)...)
@@ -50,7 +50,7 @@ func drain(t *testing.T, s *site, name, address string, params ...string) string
 // consumer with default settings calls it. With the default grace period, no call fails. The control
 // sets a grace period that is shorter than the consumer's cache, and must lose calls.
 func TestDrainUnderSpringCloudLoad(t *testing.T) {
-	all := selected(t)
+	all := selectedProducts(t)
 	i := slices.IndexFunc(all, func(p *product) bool { return p.ID == "spring-cloud-alibaba" })
 	if i < 0 {
 		return
@@ -58,19 +58,19 @@ func TestDrainUnderSpringCloudLoad(t *testing.T) {
 	if os.Getenv("PHAROS_PRODUCTS") == "ci" {
 		need.Long(t)
 	}
-	s, drained := startSite(t, 1), map[string]*httptest.Server{}
+	s, drained := startDeployment(t, 1), map[string]*httptest.Server{}
 	for _, name := range []string{"default", "control"} {
 		startProvider(t, s, name)
 		drained[name] = startProvider(t, s, name)
 	}
 	work := filepath.Join(server.Root(), ".bin", "integrations", "run", "spring-consumer")
-	consumer := &driver{product: &product{dir: all[i].dir, Run: "exec ./run spring SpringConsumer"}, work: work, said: report{}, env: []string{
-		"NACOS_ADDR=" + s.front, "NACOS_USERNAME=" + application, "NACOS_PASSWORD=" + password, "SERVICES=default,control",
+	consumer := &driver{product: &product{dir: all[i].dir, Run: "exec ./run spring SpringConsumer"}, work: work, output: driverOutput{}, env: []string{
+		"NACOS_ADDR=" + s.frontAddr, "NACOS_USERNAME=" + application, "NACOS_PASSWORD=" + password, "SERVICES=default,control",
 		"NAME=consumer", "PORT=" + strconv.Itoa(server.FreePort(t)), "WORK=" + work, "HOME=" + work,
 	}}
 	st.Must(t, consumer.launch(t.Context()))
 	t.Cleanup(consumer.stop)
-	t.Log("consumer log:", consumer.log())
+	t.Log("consumer log:", consumer.logPath())
 	// moreCalls waits for n further calls to a service, and returns the totals.
 	moreCalls := func(t *testing.T, name string, n int) (succeeded, failed int) {
 		t.Helper()

@@ -20,36 +20,36 @@ import (
 
 // stopGracePeriod is how long a driver has to exit before it is killed. Being killed does not fail
 // the test.
-const grace = 3 * time.Second
+const stopGracePeriod = 3 * time.Second
 
 // driverOutput holds a driver's protocol lines. It maps the first word of each line to the
 // remainders of those lines.
-type report map[string][]string
+type driverOutput map[string][]string
 
 // driver is a running process that exercises one product.
 type driver struct {
 	*product
 
-	site    *site
-	work    string // home directory of the process
-	env     []string
-	stdin   io.WriteCloser
-	kill    context.CancelFunc
-	ended   chan struct{}
-	changed int   // number of changes made to its peers and configs
-	err     error // first failure; later steps are skipped
+	deployment *deployment
+	work       string // home directory of the process
+	env        []string
+	stdin      io.WriteCloser
+	kill       context.CancelFunc
+	exited     chan struct{}
+	changed    int   // number of changes made to its peers and configs
+	err        error // first failure; later steps are skipped
 
-	mu   sync.Mutex // guards the following field
-	said report
+	mu     sync.Mutex // guards the following field
+	output driverOutput
 }
 
-func (d *driver) log() string { return d.work + ".log" }
+func (d *driver) logPath() string { return d.work + ".log" }
 
 // lines returns the remainders of all protocol lines that start with word.
 func (d *driver) lines(word string) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Clone(d.said[word])
+	return slices.Clone(d.output[word])
 }
 
 // last returns the remainder of the latest protocol line that starts with word, or "" if there is
@@ -67,7 +67,7 @@ func (d *driver) launch(ctx context.Context) error {
 	if err := errors.Join(os.RemoveAll(d.work), os.MkdirAll(d.work, 0o755)); err != nil {
 		return err
 	}
-	log, err := os.Create(d.log())
+	log, err := os.Create(d.logPath())
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (d *driver) launch(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, log.Close())
 	}
-	d.ended = make(chan struct{})
+	d.exited = make(chan struct{})
 	go func() {
 		_ = cmd.Wait()
 		_ = cmd.Cancel() // kill any remaining children
@@ -93,7 +93,7 @@ func (d *driver) launch(ctx context.Context) error {
 }
 
 func (d *driver) read(r *bufio.Reader) {
-	defer close(d.ended)
+	defer close(d.exited)
 	for {
 		line, err := r.ReadString('\n')
 		if err != nil {
@@ -102,23 +102,23 @@ func (d *driver) read(r *bufio.Reader) {
 		if line, ok := strings.CutPrefix(strings.TrimSpace(line), "@ "); ok {
 			word, rest, _ := strings.Cut(line, " ")
 			d.mu.Lock()
-			d.said[word] = append(d.said[word], rest)
+			d.output[word] = append(d.output[word], rest)
 			d.mu.Unlock()
 		}
 	}
 }
 
 func (d *driver) stop() {
-	if d.ended == nil {
+	if d.exited == nil {
 		return
 	}
 	_ = d.stdin.Close()
 	select {
-	case <-d.ended:
-	case <-time.After(grace):
+	case <-d.exited:
+	case <-time.After(stopGracePeriod):
 	}
 	d.kill()
-	<-d.ended
+	<-d.exited
 }
 
 // whileRunning runs step with a context that is canceled when the process exits.
@@ -128,7 +128,7 @@ func (d *driver) whileRunning(ctx context.Context, step func(context.Context) er
 	go func() {
 		select {
 		case <-ctx.Done():
-		case <-d.ended:
+		case <-d.exited:
 			cancel(errors.New("the driver has exited"))
 		}
 	}()
@@ -144,11 +144,11 @@ func (d *driver) awaitReady(ctx context.Context) error {
 	provided := 0
 	started := func() error {
 		ready := len(d.lines("ready")) > 0
-		if asked := len(d.lines("watching")) + len(d.lines("listening")); asked > provided {
-			if err := d.provide(ctx); err != nil {
+		if requested := len(d.lines("watching")) + len(d.lines("listening")); requested > provided {
+			if err := d.applyState(ctx); err != nil {
 				return err
 			}
-			provided = asked
+			provided = requested
 		}
 		if !ready {
 			return errors.New(`no line "@ ready"`)
@@ -163,7 +163,7 @@ func (d *driver) awaitReady(ctx context.Context) error {
 		return err
 	}
 	for word, needed := range map[string]bool{
-		"version": true, "registered": d.does("register"), "watching": d.does("discover"), "listening": d.does("config"),
+		"version": true, "registered": d.supports("register"), "watching": d.supports("discover"), "listening": d.supports("config"),
 	} {
 		if needed && d.last(word) == "" {
 			return fmt.Errorf(`no line "@ %s" before "@ ready"`, word)
@@ -173,7 +173,7 @@ func (d *driver) awaitReady(ctx context.Context) error {
 }
 
 // splitLine splits a protocol line into a group, a name and the remainder.
-func fields(line string) (group, name, rest string) {
+func splitLine(line string) (group, name, rest string) {
 	group, rest, _ = strings.Cut(line, " ")
 	name, rest, _ = strings.Cut(rest, " ")
 	return group, name, rest
@@ -181,44 +181,44 @@ func fields(line string) (group, name, rest string) {
 
 // expectedState returns the peer ports and the config value that the product should see now. Each
 // change adds one peer and removes another.
-func (d *driver) wanted() (ports []int, config string) {
-	return d.site.ports[d.changed : d.changed+2], strconv.Itoa(d.changed + 1)
+func (d *driver) expectedState() (ports []int, config string) {
+	return d.deployment.ports[d.changed : d.changed+2], strconv.Itoa(d.changed + 1)
 }
 
 // applyState writes the expected peers and configs to the server.
-func (d *driver) provide(ctx context.Context) error {
+func (d *driver) applyState(ctx context.Context) error {
 	var errs []error
-	ports, config := d.wanted()
+	ports, config := d.expectedState()
 	for _, line := range d.lines("watching") {
-		group, name, metadata := fields(line)
+		group, name, metadata := splitLine(line)
 		for _, port := range ports {
-			errs = append(errs, d.site.register(ctx, peer{service{group, name}, port}, cmp.Or(metadata, "{}")))
+			errs = append(errs, d.deployment.register(ctx, peer{service{group, name}, port}, cmp.Or(metadata, "{}")))
 		}
-		for _, port := range d.site.ports[:d.changed] {
-			errs = append(errs, d.site.deregister(ctx, peer{service{group, name}, port}))
+		for _, port := range d.deployment.ports[:d.changed] {
+			errs = append(errs, d.deployment.deregister(ctx, peer{service{group, name}, port}))
 		}
 	}
 	for _, line := range d.lines("listening") {
-		group, id, template := fields(line)
+		group, id, template := splitLine(line)
 		content := strings.NewReplacer(`\n`, "\n", "%d", config).Replace(cmp.Or(template, "%d"))
-		errs = append(errs, d.site.write(ctx, http.MethodPost, "/v1/cs/configs", "group", group, "dataId", id, "content", content))
+		errs = append(errs, d.deployment.write(ctx, http.MethodPost, "/v1/cs/configs", "group", group, "dataId", id, "content", content))
 	}
 	return errors.Join(errs...)
 }
 
 // checkFollowsChange changes the peers and configs, and waits until the product reports the change.
-func (d *driver) follows(ctx context.Context) error {
+func (d *driver) checkFollowsChange(ctx context.Context) error {
 	d.changed++
-	if err := d.provide(ctx); err != nil {
+	if err := d.applyState(ctx); err != nil {
 		return err
 	}
-	ports, config := d.wanted()
+	ports, config := d.expectedState()
 	instances := fmt.Sprintf("%d,%d", ports[0], ports[1])
 	return wait.Poll(ctx, func() error {
-		if got := d.last("instances"); d.does("discover") && got != instances {
+		if got := d.last("instances"); d.supports("discover") && got != instances {
 			return fmt.Errorf("it sees the instances %q, want %q", got, instances)
 		}
-		if got := d.last("config"); d.does("config") && got != config {
+		if got := d.last("config"); d.supports("config") && got != config {
 			return fmt.Errorf("it has the config %q, want %q", got, config)
 		}
 		return nil
@@ -227,12 +227,12 @@ func (d *driver) follows(ctx context.Context) error {
 
 // checkRegistered waits until every live node lists a healthy instance of each service that the
 // product registered.
-func (d *driver) registered(ctx context.Context) error {
+func (d *driver) checkRegistered(ctx context.Context) error {
 	return wait.Poll(ctx, func() error {
 		for _, line := range d.lines("registered") {
-			group, name, _ := fields(line)
-			for _, node := range d.site.alive() {
-				if _, healthy, err := d.site.count(ctx, node, service{group, name}); err != nil {
+			group, name, _ := splitLine(line)
+			for _, node := range d.deployment.liveNodes() {
+				if _, healthy, err := d.deployment.countInstances(ctx, node, service{group, name}); err != nil {
 					return err
 				} else if healthy == 0 {
 					return fmt.Errorf("%s has no healthy instance of %s", node.Addr(), line)
@@ -244,7 +244,7 @@ func (d *driver) registered(ctx context.Context) error {
 }
 
 // runChecks makes the driver run its product-specific checks, and returns their failures.
-func (d *driver) passes(ctx context.Context) error {
+func (d *driver) runChecks(ctx context.Context) error {
 	earlier := len(d.lines("ok"))
 	if _, err := io.WriteString(d.stdin, "check\n"); err != nil {
 		return fmt.Errorf("the driver has exited: %w", err)

@@ -25,13 +25,13 @@ func TestDubboOverRestarts(t *testing.T) {
 	if restarts == 0 {
 		need.Target(t, "restarts")
 	}
-	t.Run("standalone", func(t *testing.T) { overRestarts(t, restarts, server.Start(t, server.Options{})) })
+	t.Run("standalone", func(t *testing.T) { checkDubboAcrossRestarts(t, restarts, server.Start(t, server.Options{})) })
 	t.Run("cluster", func(t *testing.T) {
-		overRestarts(t, restarts, server.StartCluster(t, 3, server.ClusterOptions{}).Nodes...)
+		checkDubboAcrossRestarts(t, restarts, server.StartCluster(t, 3, server.ClusterOptions{}).Nodes...)
 	})
 }
 
-func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
+func checkDubboAcrossRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 	t.Helper()
 	registry := "nacos://" + nodes[0].Addr()
 	if len(nodes) > 1 {
@@ -104,7 +104,7 @@ func awaitDubboClients(t *testing.T, nodes []*server.Server, former []string) []
 func clientsOf(t *testing.T, node *server.Server, name string) []string {
 	t.Helper()
 	get := func(path string, form ...string) []byte {
-		body, _ := new(site).call(t.Context(), node, http.MethodGet, "/v2/ns/client/"+path, form...) // the client may have disconnected
+		body, _ := new(deployment).call(t.Context(), node, http.MethodGet, "/v2/ns/client/"+path, form...) // the client may have disconnected
 		return body
 	}
 	var all struct{ Data []string }

@@ -55,7 +55,7 @@ func connectPage(t *testing.T) string {
 }
 
 // Each code block on the page must follow a link to its source file and be identical to that file.
-func TestExamplesAreThoseOfThePage(t *testing.T) {
+func TestExamplesMatchPage(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)(?:\\(\\.\\./test/integrations/([^)]+)\\):\n\n)?```(\\w+)\n(.*?)```").FindAllStringSubmatch(connectPage(t), -1)
 	var shown []string
 	for _, m := range blocks {
@@ -78,22 +78,22 @@ func TestExamplesAreThoseOfThePage(t *testing.T) {
 // Each example runs against three nodes, with only the account and permissions that the page
 // creates.
 func TestExamples(t *testing.T) {
-	for _, p := range slices.DeleteFunc(selected(t), func(p *product) bool { return !p.isExample() }) {
+	for _, p := range slices.DeleteFunc(selectedProducts(t), func(p *product) bool { return !p.isExample() }) {
 		t.Run(p.ID, func(t *testing.T) {
 			t.Parallel()
-			tryExample(t, p, false)
+			runExample(t, p, false)
 		})
 		if p.ID == goExample {
 			t.Run(p.ID+"-token", func(t *testing.T) {
 				t.Parallel()
-				tryExample(t, p, true)
+				runExample(t, p, true)
 			})
 		}
 	}
 }
 
 // runExample runs an example with its account's password, or with a token if withToken is set.
-func tryExample(t *testing.T, p *product, withToken bool) {
+func runExample(t *testing.T, p *product, withToken bool) {
 	t.Helper()
 	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password,
@@ -117,13 +117,13 @@ func tryExample(t *testing.T, p *product, withToken bool) {
 	}
 	follow := func(heading string) {
 		t.Helper()
-		_, err := run(commandsBelow(t, heading))
+		_, err := run(commandsUnder(t, heading))
 		st.Must(t, err)
 	}
 	wait.Eventually(t, func() error { _, err := run("pharos user list"); return err })
 	follow("Create an account and a config")
 	if withToken {
-		_, err := run(commandsBelow(t, "Use a token instead of a password") + `printf %s "$NACOS_PASSWORD" >"$WORK/token"`)
+		_, err := run(commandsUnder(t, "Use a token instead of a password") + `printf %s "$NACOS_PASSWORD" >"$WORK/token"`)
 		st.Must(t, err)
 		token, err := os.ReadFile(filepath.Join(work, "token"))
 		st.Must(t, err)
@@ -136,7 +136,7 @@ func tryExample(t *testing.T, p *product, withToken bool) {
 		follow("Dubbo")
 	}
 
-	shows := startExample(t, p, env, port)
+	awaitOutput := startExample(t, p, env, port)
 	registered := func() error {
 		out, err := run("pharos instance list orders -o json")
 		if err == nil && !strings.Contains(out, `"healthy": true`) {
@@ -148,17 +148,17 @@ func tryExample(t *testing.T, p *product, withToken bool) {
 		wait.Eventually(t, registered)
 	}
 	if p.ID == dubboExample {
-		shows("hello, world")
+		awaitOutput("hello, world")
 		return
 	}
-	shows("instances: 1")
-	shows("config: greeting=hello")
+	awaitOutput("instances: 1")
+	awaitOutput("config: greeting=hello")
 	follow("Change the config")
-	shows("config: greeting=welcome")
+	awaitOutput("config: greeting=welcome")
 }
 
 // commandsUnder returns the first shell block under a heading of docs/connect.md.
-func commandsBelow(t *testing.T, heading string) string {
+func commandsUnder(t *testing.T, heading string) string {
 	t.Helper()
 	m := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(connectPage(t))
 	if m == nil {
@@ -169,7 +169,7 @@ func commandsBelow(t *testing.T, heading string) string {
 
 // startExample runs an example until the test ends. The returned function waits until the example
 // outputs the given text.
-func startExample(t *testing.T, p *product, env []string, port int) (shows func(text string)) {
+func startExample(t *testing.T, p *product, env []string, port int) (awaitOutput func(text string)) {
 	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "output"))
 	st.Must(t, err)

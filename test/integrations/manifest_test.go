@@ -28,23 +28,25 @@ type product struct {
 	dir string // directory of the manifest, relative to this package
 }
 
-func (p *product) does(ability string) bool { return slices.Contains(p.Does, ability) }
+func (p *product) supports(ability string) bool { return slices.Contains(p.Does, ability) }
 
 // outputDir returns the directory for the product's build output.
-func (p *product) out() string { return filepath.Join(server.Root(), ".bin", "integrations", p.dir) }
+func (p *product) outputDir() string {
+	return filepath.Join(server.Root(), ".bin", "integrations", p.dir)
+}
 
 // command returns a command that runs script with bash in the manifest's directory.
 func (p *product) command(ctx context.Context, script string, env ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", script)
 	cmd.Dir = p.dir
-	cmd.Env = append(append(cmd.Environ(), "OUT="+p.out()), env...)
+	cmd.Env = append(append(cmd.Environ(), "OUT="+p.outputDir()), env...)
 	cmd.WaitDelay = time.Second
 	server.InGroup(cmd)
 	return cmd
 }
 
 // loadProducts returns the products of all manifests.
-func products(t *testing.T) []*product {
+func loadProducts(t *testing.T) []*product {
 	t.Helper()
 	var all []*product
 	for _, pattern := range []string{"*/products.json", "*/*/products.json"} {
@@ -72,13 +74,13 @@ func products(t *testing.T) []*product {
 
 // selectedProducts returns the products and examples that PHAROS_PRODUCTS names. It skips the test
 // if the variable is unset.
-func selected(t *testing.T) []*product {
+func selectedProducts(t *testing.T) []*product {
 	t.Helper()
 	which := os.Getenv("PHAROS_PRODUCTS")
 	if which == "" {
 		need.Target(t, "integrations")
 	}
-	all := append(append(products(t), examples()...), parsers())
+	all := append(append(loadProducts(t), examples()...), parserProduct())
 	switch which {
 	case "all":
 		return all
@@ -99,7 +101,7 @@ func kinds() []string { return []string{"SDK", "Framework", "Gateway", "Tool"} }
 func TestManifests(t *testing.T) {
 	validID, seen := regexp.MustCompile(`^[a-z0-9-]+$`), map[string]bool{"all": true, "ci": true}
 	unknown := func(a string) bool { return a != "register" && a != "discover" && a != "config" }
-	for _, p := range products(t) {
+	for _, p := range loadProducts(t) {
 		for problem, found := range map[string]bool{
 			"the id is not of a-z, 0-9 and -":   !validID.MatchString(p.ID),
 			"the id is taken":                   seen[p.ID],
@@ -120,14 +122,14 @@ func TestManifests(t *testing.T) {
 // TestPrepare downloads and builds the products, so that TestProducts needs no network.
 func TestPrepare(t *testing.T) {
 	done := map[[2]string]bool{}
-	for _, p := range selected(t) {
+	for _, p := range selectedProducts(t) {
 		key := [2]string{p.dir, p.Prepare}
 		if done[key] {
 			continue
 		}
 		done[key] = true
 		t.Run(p.ID, func(t *testing.T) {
-			if err := os.MkdirAll(p.out(), 0o755); err != nil {
+			if err := os.MkdirAll(p.outputDir(), 0o755); err != nil {
 				t.Fatal(err)
 			}
 			if out, err := p.command(t.Context(), p.Prepare).CombinedOutput(); err != nil {

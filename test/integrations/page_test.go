@@ -35,7 +35,7 @@ Products are not restarted after the failure. Unless noted, they log in as a use
 `
 
 // renderPage renders the compatibility page from the one-node and three-node results.
-func page(all []*product, one, three map[string]result) string {
+func renderPage(all []*product, one, three map[string]result) string {
 	all = slices.SortedStableFunc(slices.Values(all), func(a, b *product) int {
 		return cmp.Compare(strings.ToLower(a.Product), strings.ToLower(b.Product))
 	})
@@ -45,14 +45,14 @@ func page(all []*product, one, three map[string]result) string {
 		fmt.Fprintf(&b, "\n## %ss\n\n| Product | Versions tried | API | Checked | One node | Three nodes | Notes |\n|---|---|---|---|---|---|---|\n", kind)
 		for _, p := range all {
 			if p.Kind == kind {
-				b.WriteString(row(p, one[p.ID], three[p.ID]))
+				b.WriteString(renderRow(p, one[p.ID], three[p.ID]))
 			}
 		}
 	}
 	return b.String()
 }
 
-func row(p *product, one, three result) string {
+func renderRow(p *product, one, three result) string {
 	verdict := map[bool]string{true: cmp.Or(p.Verdict, "works"), false: "**fails**"}
 	name, cluster, note := fmt.Sprintf("[%s](../../test/integrations/%s %q)", p.Product, p.dir, p.ID), verdict[three.passed], p.Note
 	if p.Replay {
@@ -73,7 +73,7 @@ func row(p *product, one, three result) string {
 
 // The committed page must match a successful run of the current manifests. Only the version column
 // requires an actual run.
-func TestPage(t *testing.T) {
+func TestCompatibilityPage(t *testing.T) {
 	text, err := os.ReadFile(pagePath)
 	if err != nil {
 		t.Fatalf("%v: make integrations writes it", err)
@@ -82,13 +82,13 @@ func TestPage(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^\| \[.*? "([a-z0-9-]+)"\).*? \| (.*?) \| `).FindAllStringSubmatch(string(text), -1) {
 		green[m[1]] = result{m[2], true}
 	}
-	all := products(t)
+	all := loadProducts(t)
 	for _, p := range all {
-		if r := green[p.ID]; !strings.Contains(string(text), row(p, r, r)) {
+		if r := green[p.ID]; !strings.Contains(string(text), renderRow(p, r, r)) {
 			t.Errorf("the row of %s is missing, out of date or from a failed run", p.ID)
 		}
 	}
-	if string(text) != page(all, green, green) {
+	if string(text) != renderPage(all, green, green) {
 		t.Error("docs/reference/compatibility.md does not match the manifests: make integrations writes it")
 	}
 }

@@ -21,12 +21,12 @@ import (
 
 // parserProduct returns the program that parses samples with the Java parsers. Like the examples,
 // it has no manifest.
-func parsers() *product {
+func parserProduct() *product {
 	return &product{ID: "parsers", dir: "java/rules", Prepare: "./build parsers", Run: "exec ./run parsers Parsers"}
 }
 
 // pharosResult is the result of parsing a sample with Pharos.
-type reading struct {
+type pharosResult struct {
 	sample
 	problems []string
 	differs  func(java any) string // describes the first difference from Pharos's values, or returns ""
@@ -42,15 +42,15 @@ type javaResult struct {
 // TestParsers checks that Pharos reports a problem exactly when a Java client rejects a text or
 // reads other values from it than Pharos does.
 func TestParsers(t *testing.T) {
-	if !slices.ContainsFunc(selected(t), func(p *product) bool { return p.ID == parsers().ID }) {
+	if !slices.ContainsFunc(selectedProducts(t), func(p *product) bool { return p.ID == parserProduct().ID }) {
 		need.Target(t, "integrations PRODUCTS=parsers")
 	}
 	const seed = 1 // fixed, because every exception must occur
-	valid, samples := generate(t, seed)
-	readings := slices.Concat(readRules(t, samples), readConfigs(samples), replaceValues(t, valid))
+	valid, samples := generateSamples(t, seed)
+	parsed := slices.Concat(parseRules(t, samples), parseConfigs(samples), replaceValues(t, valid))
 	used, accepted := make([]int, len(exceptions)), 0
-	for i, java := range runParsers(t, readings) {
-		r := readings[i]
+	for i, java := range runParsers(t, parsed) {
+		r := parsed[i]
 		if len(r.problems) == 0 {
 			accepted++
 		} else if r.written || slices.Contains(valid, r.sample) {
@@ -65,8 +65,8 @@ func TestParsers(t *testing.T) {
 			used[at]++
 		}
 	}
-	t.Logf("%d texts, of which Pharos accepts %d; disagreements for each exception: %v", len(readings), accepted, used)
-	if min(accepted, len(readings)-accepted) < 200 {
+	t.Logf("%d texts, of which Pharos accepts %d; disagreements for each exception: %v", len(parsed), accepted, used)
+	if min(accepted, len(parsed)-accepted) < 200 {
 		t.Error("want at least 200 valid and 200 invalid texts")
 	}
 	for i, e := range exceptions {
@@ -78,7 +78,7 @@ func TestParsers(t *testing.T) {
 
 // disagreements describes how the Pharos and Java results differ, in the format that the exception
 // patterns match.
-func (r reading) disagreements(java javaResult) (all []string) {
+func (r pharosResult) disagreements(java javaResult) (all []string) {
 	failure := ""
 	if java.Error != "" {
 		failure = "Java rejects: " + java.Error
@@ -99,10 +99,10 @@ func (r reading) disagreements(java javaResult) (all []string) {
 	return all
 }
 
-func runParsers(t *testing.T, readings []reading) (results []javaResult) {
+func runParsers(t *testing.T, parsed []pharosResult) (results []javaResult) {
 	t.Helper()
-	work, p := t.TempDir(), parsers()
-	texts, err := json.Marshal(readings)
+	work, p := t.TempDir(), parserProduct()
+	texts, err := json.Marshal(parsed)
 	st.Must(t, err)
 	st.Must(t, os.WriteFile(filepath.Join(work, "texts.json"), texts, 0o600))
 	if out, err := p.command(t.Context(), p.Run, "WORK="+work).CombinedOutput(); err != nil {
@@ -111,27 +111,27 @@ func runParsers(t *testing.T, readings []reading) (results []javaResult) {
 	out, err := os.ReadFile(filepath.Join(work, "results.json"))
 	st.Must(t, err)
 	st.Must(t, json.Unmarshal(out, &results))
-	st.Equal(t, "results", len(results), len(readings))
+	st.Equal(t, "results", len(results), len(parsed))
 	return results
 }
 
 // parseRules parses each rule sample. If the rule API can rewrite a sample, parseRules also parses
 // the rewritten rule.
-func readRules(t *testing.T, samples []sample) (all []reading) {
+func parseRules(t *testing.T, samples []sample) (all []pharosResult) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := st.New(t, 1)
 		cluster.Start()
 		node := cluster.Nodes[0]
 		service := rules.New(node.Config)
-		read := func(s sample) (reading, rules.Change) {
+		read := func(s sample) (pharosResult, rules.Change) {
 			ref := rules.Ref{Key: st.Config("", s.dataID), Kind: s.Kind}
 			node.Publish(ref.Key, s.Text)
 			rule, err := service.Get(t.Context(), ref)
 			st.Must(t, err)
 			kinds := service.Catalog().Kinds
 			kind := kinds[slices.IndexFunc(kinds, func(k *rules.Kind) bool { return k.ID == s.Kind })]
-			r := reading{sample: s, differs: func(java any) string { return compare(kind.Root, "", rule.Value, java) }}
+			r := pharosResult{sample: s, differs: func(java any) string { return compare(kind.Root, "", rule.Value, java) }}
 			for _, f := range service.Check(ref.Key, s.Text, keypaths.Check(kind.Format, s.dataID, s.Text)) {
 				r.problems = append(r.problems, f.Cause)
 			}
@@ -154,11 +154,11 @@ func readRules(t *testing.T, samples []sample) (all []reading) {
 }
 
 // compare describes the first difference between Pharos's value of a field and a Java object's.
-func compare(f rules.Field, path string, ours, java any) string {
-	if ours == nil && !f.Required && java != nil {
-		ours = f.Default
+func compare(f rules.Field, path string, pharosValue, java any) string {
+	if pharosValue == nil && !f.Required && java != nil {
+		pharosValue = f.Default
 	}
-	switch v := ours.(type) {
+	switch v := pharosValue.(type) {
 	case nil:
 		return ""
 	case []any:
@@ -177,17 +177,17 @@ func compare(f rules.Field, path string, ours, java any) string {
 			return compareMembers(f, path, v, object)
 		}
 	default:
-		if sameScalar(f, ours, java) {
+		if sameScalar(f, pharosValue, java) {
 			return ""
 		}
 	}
-	return fmt.Sprintf("%s is %v, not %v", path, java, ours)
+	return fmt.Sprintf("%s is %v, not %v", path, java, pharosValue)
 }
 
-func compareMembers(f rules.Field, path string, ours, java map[string]any) string {
+func compareMembers(f rules.Field, path string, pharosValue, java map[string]any) string {
 	fields, effective := f.Fields, map[string]any{}
 	if f.Type == rules.Map && f.Name != "args" { // Spring flattens nested arguments
-		for _, name := range slices.Sorted(maps.Keys(ours)) {
+		for _, name := range slices.Sorted(maps.Keys(pharosValue)) {
 			fields = append(fields, rules.Field{Name: name, Type: rules.Text})
 		}
 	}
@@ -195,11 +195,11 @@ func compareMembers(f rules.Field, path string, ours, java map[string]any) strin
 		if c.When != nil && !slices.Contains(c.When.In, fmt.Sprint(effective[c.When.Field])) {
 			continue
 		}
-		if effective[c.Name] = ours[c.Name]; ours[c.Name] == nil {
+		if effective[c.Name] = pharosValue[c.Name]; pharosValue[c.Name] == nil {
 			effective[c.Name] = c.Default
 		}
-		if theirs, ok := java[c.Name]; ok {
-			if d := compare(c, path+"/"+c.Name, ours[c.Name], theirs); d != "" {
+		if javaValue, ok := java[c.Name]; ok {
+			if d := compare(c, path+"/"+c.Name, pharosValue[c.Name], javaValue); d != "" {
 				return d
 			}
 		}
@@ -207,8 +207,8 @@ func compareMembers(f rules.Field, path string, ours, java map[string]any) strin
 	return ""
 }
 
-func sameScalar(f rules.Field, ours, java any) bool {
-	a, b := scalarText(ours), scalarText(java)
+func sameScalar(f rules.Field, pharosValue, java any) bool {
+	a, b := scalarText(pharosValue), scalarText(java)
 	if object, ok := java.(map[string]any); ok && f.Short != nil { // a predicate or filter in one line
 		a, _, _ = strings.Cut(a, "=")
 		b = scalarText(object["name"])
@@ -227,13 +227,13 @@ func scalarText(v any) string {
 }
 
 // parseConfigs validates each config sample. Java is expected to find the same keys as Pharos.
-func readConfigs(samples []sample) (all []reading) {
+func parseConfigs(samples []sample) (all []pharosResult) {
 	for _, s := range samples {
 		if s.isRule() {
 			continue
 		}
 		changes, err := keypaths.Compare(s.Kind, map[string]string{"json": "{}"}[s.Kind], s.Text)
-		all = append(all, reading{sample: s, problems: configProblems(s), differs: func(java any) string {
+		all = append(all, pharosResult{sample: s, problems: configProblems(s), differs: func(java any) string {
 			properties, _ := java.(map[string]any)
 			switch keys := slices.Sorted(maps.Keys(properties)); {
 			case err != nil || slices.Equal(keys, changes.Added):
@@ -256,7 +256,7 @@ func configProblems(s sample) (problems []string) {
 }
 
 // replaceValues replaces a string in each config, and expects Java to read exactly the replacement.
-func replaceValues(t *testing.T, valid []sample) (all []reading) {
+func replaceValues(t *testing.T, valid []sample) (all []pharosResult) {
 	t.Helper()
 	values := strings.Fields(`010 0x1F 0b11 1_000 1.10 1. .5 1e3 +1 10:30 .inf 2030-01-01 12345678901234567890 on No null ~ ${a:1} @a *a [a] {a} "a" it's C:\users\u 密码`)
 	values = append(values, "a: b", "a #b", " a", "a ", "a\tb")
@@ -264,7 +264,7 @@ func replaceValues(t *testing.T, valid []sample) (all []reading) {
 		for _, value := range values {
 			text, _, err := keypaths.Replace(s.Kind, s.dataID, s.Text, keypaths.Query{Value: "target"}, []int{0}, value)
 			st.Must(t, err)
-			all = append(all, reading{sample: s.with(text), problems: configProblems(s.with(text)), written: true, differs: func(java any) string {
+			all = append(all, pharosResult{sample: s.with(text), problems: configProblems(s.with(text)), written: true, differs: func(java any) string {
 				if properties, _ := java.(map[string]any); properties["server.name"] != value {
 					return fmt.Sprintf("the replacement is %q, not %q", properties["server.name"], value)
 				}

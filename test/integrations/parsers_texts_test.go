@@ -80,7 +80,7 @@ func (s sample) variants() []sample {
 
 // generateSamples returns the valid samples, and a list of all samples: the valid samples, their
 // variants, and a seeded random selection of variants of variants.
-func generate(t *testing.T, seed uint64) (valid, all []sample) {
+func generateSamples(t *testing.T, seed uint64) (valid, all []sample) {
 	t.Helper()
 	const pairsPerText = 25
 	file, err := os.ReadFile("testdata/parsers.txt")

@@ -18,7 +18,7 @@ import (
 )
 
 // changeCount is the number of times that the scenario changes a product's peers and configs.
-const changes = 4
+const changeCount = 4
 
 // result is the outcome for one product on one topology.
 type result struct {
@@ -28,7 +28,7 @@ type result struct {
 
 // TestProducts runs the scenario for the selected products on one node and on three.
 func TestProducts(t *testing.T) {
-	all, seed := slices.DeleteFunc(selected(t), func(p *product) bool { return p.isExample() || p.ID == parsers().ID }), rand.Uint64()
+	all, seed := slices.DeleteFunc(selectedProducts(t), func(p *product) bool { return p.isExample() || p.ID == parserProduct().ID }), rand.Uint64()
 	if given := os.Getenv("PHAROS_SEED"); given != "" {
 		var err error
 		if seed, err = strconv.ParseUint(given, 10, 64); err != nil {
@@ -47,23 +47,23 @@ func TestProducts(t *testing.T) {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			if !short {
-				results = append(results, judge(t, scenario(t, all, nodes, random)))
+				results = append(results, reportResults(t, runScenario(t, all, nodes, random)))
 				return
 			}
 			t.Parallel()
-			here := slices.DeleteFunc(slices.Clone(all), func(p *product) bool { return p.Nodes != 0 && p.Nodes != nodes })
-			judge(t, scenario(t, here, nodes, random))
+			products := slices.DeleteFunc(slices.Clone(all), func(p *product) bool { return p.Nodes != 0 && p.Nodes != nodes })
+			reportResults(t, runScenario(t, products, nodes, random))
 		})
 	}
 	if os.Getenv("PHAROS_PRODUCTS") == "all" && len(results) == 2 {
-		if err := os.WriteFile(pagePath, []byte(page(all, results[0], results[1])), 0o644); err != nil {
+		if err := os.WriteFile(pagePath, []byte(renderPage(all, results[0], results[1])), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
 // reportResults reports each product as a subtest and returns the results by product ID.
-func judge(t *testing.T, drivers []*driver) map[string]result {
+func reportResults(t *testing.T, drivers []*driver) map[string]result {
 	t.Helper()
 	results := map[string]result{}
 	for _, d := range drivers {
@@ -71,8 +71,8 @@ func judge(t *testing.T, drivers []*driver) map[string]result {
 		t.Run(d.ID, func(t *testing.T) {
 			t.Log(d.last("version"))
 			if d.err != nil {
-				out, _ := os.ReadFile(d.log()) // the log is missing if the driver did not start
-				t.Errorf("%v\nthe end of %s:\n%s", d.err, d.log(), tail(out))
+				out, _ := os.ReadFile(d.logPath()) // the log is missing if the driver did not start
+				t.Errorf("%v\nthe end of %s:\n%s", d.err, d.logPath(), tail(out))
 			}
 		})
 	}
@@ -81,55 +81,57 @@ func judge(t *testing.T, drivers []*driver) map[string]result {
 
 // runScenario runs all products against the same servers before and after a node failure. It
 // returns their stopped drivers.
-func scenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*driver {
+func runScenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*driver {
 	t.Helper()
-	s := startSite(t, nodes)
+	s := startDeployment(t, nodes)
 	drivers := newDrivers(t, s, all, random)
-	defer each(drivers, (*driver).stop)
+	defer forEachDriver(drivers, (*driver).stop)
 	starting := make(chan struct{}, runtime.GOMAXPROCS(0)+1)
-	each(drivers, func(d *driver) {
+	forEachDriver(drivers, func(d *driver) {
 		starting <- struct{}{}
 		d.err = d.launch(t.Context())
-		d.take(t, "at the start", d.awaitReady)
+		d.runSteps(t, "at the start", d.awaitReady)
 		<-starting
 		// A product might see the first change through its initial read, so only the second change
 		// proves that it receives updates.
-		d.take(t, "before the fault", d.registered, d.follows, d.follows, d.passes)
+		d.runSteps(t, "before the fault", d.checkRegistered, d.checkFollowsChange, d.checkFollowsChange, d.runChecks)
 	})
 	if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.err == nil }) {
 		return drivers
 	}
 
-	s.fault(t, random)
+	s.killRandomNode(t, random)
 	witness := peer{service{"DEFAULT_GROUP", "witness"}, s.ports[0]}
 	if err := s.register(t.Context(), witness, "{}"); err != nil {
 		t.Fatal(err)
 	}
 	s.keepAlive(witness, false)
 	awaitCount(t, s, witness.service, 1)
-	each(drivers, func(d *driver) { d.take(t, "right after the fault", d.follows) })
+	forEachDriver(drivers, func(d *driver) { d.runSteps(t, "right after the fault", d.checkFollowsChange) })
 
 	// A restarted server restores its instances from a checkpoint, and replicas outlive their owner
 	// node. In both cases, an instance without a client stays healthy for about 15 s. The witness
 	// instance sends no heartbeats and is removed after 30 s, so any instance that is still healthy
 	// by then has been confirmed by its product.
 	awaitCount(t, s, witness.service, 0)
-	each(drivers, func(d *driver) { d.take(t, "after the fault", d.follows, d.passes, d.registered) })
+	forEachDriver(drivers, func(d *driver) {
+		d.runSteps(t, "after the fault", d.checkFollowsChange, d.runChecks, d.checkRegistered)
+	})
 	return drivers
 }
 
-func newDrivers(t *testing.T, s *site, all []*product, random *rand.Rand) []*driver {
+func newDrivers(t *testing.T, s *deployment, all []*product, random *rand.Rand) []*driver {
 	t.Helper()
 	var drivers []*driver
 	port := 11000 + 1000*len(s.nodes) // the topologies may run at the same time
 	for _, p := range all {
-		port = freeBlock(t, port+portBlock)
+		port = findFreePortBlock(t, port+portBlock)
 		work := filepath.Join(server.Root(), ".bin", "integrations", "run", fmt.Sprintf("%s.%d", p.ID, len(s.nodes)))
 		user := application
 		if p.Admin {
 			user = administrator
 		}
-		drivers = append(drivers, &driver{product: p, site: s, work: work, said: report{}, env: []string{
+		drivers = append(drivers, &driver{product: p, deployment: s, work: work, output: driverOutput{}, env: []string{
 			"NACOS_ADDR=" + s.addresses(p, random), "NACOS_USERNAME=" + user, "NACOS_PASSWORD=" + password,
 			"NAME=" + p.ID, "PORT=" + strconv.Itoa(port), "WORK=" + work, "HOME=" + work,
 		}})
@@ -138,7 +140,7 @@ func newDrivers(t *testing.T, s *site, all []*product, random *rand.Rand) []*dri
 }
 
 // runSteps runs steps in order. It records the first failure in d.err and kills the driver.
-func (d *driver) take(t *testing.T, when string, steps ...func(context.Context) error) {
+func (d *driver) runSteps(t *testing.T, when string, steps ...func(context.Context) error) {
 	t.Helper()
 	for _, step := range steps {
 		if d.err != nil {
@@ -153,7 +155,7 @@ func (d *driver) take(t *testing.T, when string, steps ...func(context.Context) 
 }
 
 // forEachDriver calls fn concurrently for all drivers and waits for the calls to return.
-func each(drivers []*driver, fn func(*driver)) {
+func forEachDriver(drivers []*driver, fn func(*driver)) {
 	var wg sync.WaitGroup
 	for _, d := range drivers {
 		wg.Go(func() { fn(d) })
@@ -162,13 +164,13 @@ func each(drivers []*driver, fn func(*driver)) {
 }
 
 // awaitCount waits until every live node lists want instances of a service.
-func awaitCount(t *testing.T, s *site, of service, want int) {
+func awaitCount(t *testing.T, s *deployment, svc service, want int) {
 	t.Helper()
-	for _, node := range s.alive() {
+	for _, node := range s.liveNodes() {
 		wait.Eventually(t, func() error {
-			got, _, err := s.count(t.Context(), node, of)
+			got, _, err := s.countInstances(t.Context(), node, svc)
 			if err == nil && got != want {
-				err = fmt.Errorf("%s has %d instances of %s, want %d", node.Addr(), got, of.name, want)
+				err = fmt.Errorf("%s has %d instances of %s, want %d", node.Addr(), got, svc.name, want)
 			}
 			return err
 		})

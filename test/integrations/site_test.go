@@ -41,46 +41,46 @@ func (p peer) form(more ...string) []string {
 }
 
 // deployment is the set of servers under test, together with the harness's HTTP client state.
-type site struct {
-	nodes []*server.Server
-	front string // a single address that reaches all nodes
-	ports []int  // peer ports, in ascending order
-	token string // the administrator's access token
+type deployment struct {
+	nodes     []*server.Server
+	frontAddr string // a single address that reaches all nodes
+	ports     []int  // peer ports, in ascending order
+	token     string // the administrator's access token
 
-	mu      sync.Mutex // guards the following fields
-	living  []*server.Server
-	beating map[peer]bool
+	mu               sync.Mutex // guards the following fields
+	live             []*server.Server
+	heartbeatEnabled map[peer]bool
 }
 
 // startDeployment starts n nodes with authentication, and creates an administrator and an
 // application user.
-func startSite(t *testing.T, n int) *site {
+func startDeployment(t *testing.T, n int) *deployment {
 	t.Helper()
-	s, settings := &site{beating: map[peer]bool{}}, map[string]string{
+	s, settings := &deployment{heartbeatEnabled: map[peer]bool{}}, map[string]string{
 		"nacos.core.auth.enabled":          "true",
 		"nacos.prometheus.metrics.enabled": "true",
 		"nacos.inetutils.ip-address":       "127.0.0.1",
 	}
 	if n == 1 {
 		s.nodes = []*server.Server{server.Start(t, server.Options{Settings: settings})}
-		s.front = s.nodes[0].Addr()
+		s.frontAddr = s.nodes[0].Addr()
 	} else {
 		s.nodes = server.StartCluster(t, n, server.ClusterOptions{Settings: settings}).Nodes
-		s.front = startBalancer(t, s.nodes)
+		s.frontAddr = startBalancer(t, s.nodes)
 	}
-	s.living = s.nodes
-	for range changes + 2 {
+	s.live = s.nodes
+	for range changeCount + 2 {
 		s.ports = append(s.ports, server.FreePort(t))
 	}
 	slices.Sort(s.ports)
-	s.makeUsers(t)
+	s.createUsers(t)
 	var wg sync.WaitGroup
-	wg.Go(func() { s.beat(t.Context()) })
+	wg.Go(func() { s.sendHeartbeats(t.Context()) })
 	t.Cleanup(wg.Wait)
 	return s
 }
 
-func (s *site) makeUsers(t *testing.T) {
+func (s *deployment) createUsers(t *testing.T) {
 	t.Helper()
 	post := func(path string, form ...string) []byte {
 		body, err := s.call(t.Context(), s.nodes[0], http.MethodPost, path, form...)
@@ -90,18 +90,18 @@ func (s *site) makeUsers(t *testing.T) {
 		return body
 	}
 	login := func(user string) string {
-		var answer struct{ AccessToken string }
-		if err := json.Unmarshal(post("/v1/auth/users/login", "username", user, "password", password), &answer); err != nil {
+		var response struct{ AccessToken string }
+		if err := json.Unmarshal(post("/v1/auth/users/login", "username", user, "password", password), &response); err != nil {
 			t.Fatal(err)
 		}
-		return answer.AccessToken
+		return response.AccessToken
 	}
 	post("/v1/auth/users/admin", "password", password)
 	s.token = login(administrator)
 	post("/v1/auth/users", "username", application, "password", password)
 	post("/v1/auth/roles", "role", application, "username", application)
 	post("/v1/auth/permissions", "role", application, "resource", ":*:*", "action", "rw")
-	asApplication := &site{token: login(application)}
+	asApplication := &deployment{token: login(application)}
 	for _, node := range s.nodes {
 		wait.Equal(t, "the permission has reached "+node.Addr(), nil, func() error {
 			_, err := asApplication.call(t.Context(), node, http.MethodGet, "/v1/ns/instance/list", "serviceName", "none")
@@ -111,9 +111,9 @@ func (s *site) makeUsers(t *testing.T) {
 }
 
 // addresses returns the value of NACOS_ADDR for a product.
-func (s *site) addresses(p *product, random *rand.Rand) string {
+func (s *deployment) addresses(p *product, random *rand.Rand) string {
 	if p.Single {
-		return s.front
+		return s.frontAddr
 	}
 	var all []string
 	for _, i := range random.Perm(len(s.nodes)) {
@@ -122,14 +122,14 @@ func (s *site) addresses(p *product, random *rand.Rand) string {
 	return strings.Join(all, ",")
 }
 
-func (s *site) alive() []*server.Server {
+func (s *deployment) liveNodes() []*server.Server {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.living
+	return s.live
 }
 
 // killRandomNode kills a random node. It restarts the node only if it is a standalone server.
-func (s *site) fault(t *testing.T, random *rand.Rand) {
+func (s *deployment) killRandomNode(t *testing.T, random *rand.Rand) {
 	t.Helper()
 	i := random.IntN(len(s.nodes))
 	t.Logf("kill -9 of %s", s.nodes[i].Addr())
@@ -140,11 +140,11 @@ func (s *site) fault(t *testing.T, random *rand.Rand) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.living = slices.Concat(s.nodes[:i], s.nodes[i+1:])
+	s.live = slices.Concat(s.nodes[:i], s.nodes[i+1:])
 }
 
 // call sends a request and returns the response body. form holds alternating names and values.
-func (s *site) call(ctx context.Context, node *server.Server, method, path string, form ...string) ([]byte, error) {
+func (s *deployment) call(ctx context.Context, node *server.Server, method, path string, form ...string) ([]byte, error) {
 	query := url.Values{}
 	for pair := range slices.Chunk(form, 2) {
 		query.Set(pair[0], pair[1])
@@ -171,31 +171,31 @@ func (s *site) call(ctx context.Context, node *server.Server, method, path strin
 }
 
 // write retries a request until it succeeds, because a leader election may be in progress.
-func (s *site) write(ctx context.Context, method, path string, form ...string) error {
+func (s *deployment) write(ctx context.Context, method, path string, form ...string) error {
 	return wait.Poll(ctx, func() error {
-		_, err := s.call(ctx, s.alive()[0], method, path, form...)
+		_, err := s.call(ctx, s.liveNodes()[0], method, path, form...)
 		return err
 	})
 }
 
-func (s *site) register(ctx context.Context, p peer, metadata string) error {
+func (s *deployment) register(ctx context.Context, p peer, metadata string) error {
 	defer s.keepAlive(p, true)
 	return s.write(ctx, http.MethodPost, "/v1/ns/instance", p.form("metadata", metadata)...)
 }
 
-func (s *site) deregister(ctx context.Context, p peer) error {
+func (s *deployment) deregister(ctx context.Context, p peer) error {
 	s.keepAlive(p, false)
 	return s.write(ctx, http.MethodDelete, "/v1/ns/instance", p.form()...)
 }
 
-func (s *site) keepAlive(p peer, on bool) {
+func (s *deployment) keepAlive(p peer, on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.beating[p] = on
+	s.heartbeatEnabled[p] = on
 }
 
 // sendHeartbeats sends heartbeats for the peers until ctx is canceled.
-func (s *site) beat(ctx context.Context) {
+func (s *deployment) sendHeartbeats(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -203,11 +203,11 @@ func (s *site) beat(ctx context.Context) {
 		case <-time.After(2 * time.Second):
 		}
 		s.mu.Lock()
-		peers := maps.Clone(s.beating)
+		peers := maps.Clone(s.heartbeatEnabled)
 		s.mu.Unlock()
 		for p, on := range peers {
 			if on {
-				_, _ = s.call(ctx, s.alive()[0], http.MethodPut, "/v1/ns/instance/beat", p.form()...) // the next heartbeat is the retry
+				_, _ = s.call(ctx, s.liveNodes()[0], http.MethodPut, "/v1/ns/instance/beat", p.form()...) // the next heartbeat is the retry
 			}
 		}
 	}
@@ -216,7 +216,7 @@ func (s *site) beat(ctx context.Context) {
 // countInstances returns the total and healthy instance counts of a service. It uses the catalog
 // API, because the protection threshold can make unhealthy instances look healthy in the client
 // API.
-func (s *site) count(ctx context.Context, node *server.Server, of service) (all, healthy int, err error) {
+func (s *deployment) countInstances(ctx context.Context, node *server.Server, svc service) (all, healthy int, err error) {
 	body, err := s.call(ctx, node, http.MethodGet, "/v1/ns/catalog/services", "withInstances", "false", "pageNo", "1", "pageSize", "500")
 	if err != nil {
 		return 0, 0, err
@@ -229,7 +229,7 @@ func (s *site) count(ctx context.Context, node *server.Server, of service) (all,
 	}
 	err = json.Unmarshal(body, &page)
 	for _, e := range page.ServiceList {
-		if e.GroupName == of.group && e.Name == of.name {
+		if e.GroupName == svc.group && e.Name == svc.name {
 			all, healthy = e.IPCount, e.HealthyInstanceCount
 		}
 	}

@@ -139,18 +139,18 @@ func (c *tlsTrial) checkSpring(t *testing.T, p *product, stopFirstNode bool) {
 		c.env = append(c.env, "PHAROS_SERVER=https://"+loopback(c.nodes[1])+"/nacos", "PHAROS_CA=tls/ca.crt", "PHAROS_USER="+administrator)
 	}
 	port := server.FreePort(t)
-	shows := startExample(t, p, append(c.clientEnv(t), fmt.Sprint("SERVER_PORT=", port)), port)
+	awaitOutput := startExample(t, p, append(c.clientEnv(t), fmt.Sprint("SERVER_PORT=", port)), port)
 	_ = wait.Poll(t.Context(), func() error { // the JVM's startup is CPU-bound, so it gets a second time limit
 		if homePage(t, port) == "" {
 			return os.ErrDeadlineExceeded
 		}
 		return nil
 	})
-	shows("config: greeting=hello")
-	shows("instances: 1")
-	_, err := c.run(t, "export PHAROS_PASSWORD=$(sed -n s/^pharos.auth.admin.password=//p conf/application.properties)\n"+commandsBelow(t, "Change the config"))
+	awaitOutput("config: greeting=hello")
+	awaitOutput("instances: 1")
+	_, err := c.run(t, "export PHAROS_PASSWORD=$(sed -n s/^pharos.auth.admin.password=//p conf/application.properties)\n"+commandsUnder(t, "Change the config"))
 	st.Must(t, err)
-	shows("config: greeting=welcome")
+	awaitOutput("config: greeting=welcome")
 }
 
 // checkSDK checks that a Java SDK driver publishes, reads, registers and deregisters.
@@ -183,7 +183,7 @@ func TestJavaOverTLS(t *testing.T) {
 		{"java-2", true, true},
 		{"java-2", false, true},
 	} {
-		all := selected(t)
+		all := selectedProducts(t)
 		i := slices.IndexFunc(all, func(p *product) bool { return p.ID == c.id })
 		if i < 0 {
 			continue

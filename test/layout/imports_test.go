@@ -16,7 +16,7 @@ const module = "github.com/pharos-registry/pharos/"
 
 // forEachImport calls fn for each import of a Pharos package in the non-test files under folder. It
 // also calls fn once per file with an empty import path.
-func imports(t *testing.T, folder string, fn func(file, imported string)) {
+func forEachImport(t *testing.T, folder string, fn func(file, imported string)) {
 	t.Helper()
 	for name, text := range sources(t) {
 		if !strings.HasPrefix(name, folder) || strings.HasSuffix(name, "_test.go") {
@@ -36,32 +36,32 @@ func imports(t *testing.T, folder string, fn func(file, imported string)) {
 }
 
 // subpackageOf returns x for a path such as service/x/y.go, and "" for service/y.go or service.
-func second(name string) string {
+func subpackageOf(name string) string {
 	if parts := strings.Split(name, "/"); len(parts) > 1 && path.Ext(parts[1]) != ".go" {
 		return parts[1]
 	}
 	return ""
 }
 
-func TestServicesFollowTheirMap(t *testing.T) {
-	groupOf, below, group := map[string]string{"": "base"}, map[string][]string{}, ""
+func TestServiceImportsFollowLayers(t *testing.T) {
+	groupOf, allowed, group := map[string]string{"": "base"}, map[string][]string{}, ""
 	for line := range strings.Lines(string(sources(t)["service/doc.go"])) {
 		switch words := strings.Fields(strings.TrimPrefix(line, "//")); {
 		case strings.HasPrefix(line, "//\t  "):
 			groupOf[words[0]] = group
 		case strings.HasPrefix(line, "//\t"):
 			group = strings.TrimSuffix(words[0], ":")
-			below[group] = append(words[1:], group)
+			allowed[group] = append(words[1:], group)
 		}
 	}
 	unused := maps.Clone(groupOf)
-	imports(t, "service/", func(file, imported string) {
-		from := groupOf[second(file)]
-		switch delete(unused, second(file)); {
+	forEachImport(t, "service/", func(file, imported string) {
+		from := groupOf[subpackageOf(file)]
+		switch delete(unused, subpackageOf(file)); {
 		case from == "" && imported == "":
 			t.Errorf("%s: add its package to the map in service/doc.go", file)
-		case strings.HasPrefix(imported, "service/") && !slices.Contains(below[from], groupOf[second(imported)]):
-			t.Errorf("%s imports %s, but %s does not stand on %s: see service/doc.go", file, imported, from, groupOf[second(imported)])
+		case strings.HasPrefix(imported, "service/") && !slices.Contains(allowed[from], groupOf[subpackageOf(imported)]):
+			t.Errorf("%s imports %s, but %s does not stand on %s: see service/doc.go", file, imported, from, groupOf[subpackageOf(imported)])
 		}
 	})
 	for name := range unused {
@@ -69,17 +69,17 @@ func TestServicesFollowTheirMap(t *testing.T) {
 	}
 }
 
-func TestHandlersKnowNoSibling(t *testing.T) {
+func TestHandlersDoNotImportEachOther(t *testing.T) {
 	common := []string{"", "dialect", "form", "legal", "park"}
-	imports(t, "controller/", func(file, imported string) {
-		if to := second(imported); strings.HasPrefix(imported, "controller/") && to != second(file) && !slices.Contains(common, to) && file != "controller/deprecated.go" {
+	forEachImport(t, "controller/", func(file, imported string) {
+		if to := subpackageOf(imported); strings.HasPrefix(imported, "controller/") && to != subpackageOf(file) && !slices.Contains(common, to) && file != "controller/deprecated.go" {
 			t.Errorf("%s imports %s: ask a service, or move what both need to form or dialect", file, imported)
 		}
 	})
 }
 
 // Comments may cite only documents that are in this repository.
-func TestCommentsCiteOnlyWhatIsHere(t *testing.T) {
+func TestCommentsCiteExistingDocs(t *testing.T) {
 	cited := regexp.MustCompile(`//.*?\b([\w-]+\.md)\b`)
 	for name, text := range sources(t) {
 		for _, m := range cited.FindAllSubmatch(text, -1) {

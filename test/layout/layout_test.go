@@ -70,10 +70,10 @@ func TestSizes(t *testing.T) {
 			}
 		}
 	}
-	atMost(t, files, maxFileLines, "lines")
-	atMost(t, packages, maxPackageLines, "lines of code")
-	atMost(t, methods, maxMethods, "methods")
-	atMost(t, deps, maxDeps, "fields")
+	checkLimit(t, files, maxFileLines, "lines")
+	checkLimit(t, packages, maxPackageLines, "lines of code")
+	checkLimit(t, methods, maxMethods, "methods")
+	checkLimit(t, deps, maxDeps, "fields")
 }
 
 // countCodeLines counts the lines of src that are neither blank nor only a // comment.
@@ -97,7 +97,7 @@ func typeName(receiver ast.Expr) string {
 	return ""
 }
 
-func atMost(t *testing.T, counts map[string]int, limit int, unit string) {
+func checkLimit(t *testing.T, counts map[string]int, limit int, unit string) {
 	t.Helper()
 	if len(counts) == 0 {
 		t.Errorf("found nothing with %s", unit)

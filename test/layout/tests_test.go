@@ -8,7 +8,7 @@ import (
 
 // Tests must not skip silently or depend on machine load, because they could then pass without
 // checking anything.
-func TestTestsTellTheTruth(t *testing.T) {
+func TestNoSilentSkipsOrLoadChecks(t *testing.T) {
 	skips := regexp.MustCompile(`\b(t|tb|b|f)\.Skip(f|Now)?\(|\btesting\.Short\(`)
 	load := regexp.MustCompile(`/proc/load[a]vg`)
 	for name, text := range sources(t) {

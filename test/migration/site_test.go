@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	password = "the target's password"
-	patient  = "NACOS_NAMING_CLIENT_EXPIRED_TIME=900000" // test providers send no heartbeats
+	password      = "the target's password"
+	longExpiryEnv = "NACOS_NAMING_CLIENT_EXPIRED_TIME=900000" // test providers send no heartbeats
 )
 
 func must(t *testing.T, err error) {
@@ -37,7 +37,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func contains(t *testing.T, text string, parts ...string) {
+func checkContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
@@ -54,7 +54,7 @@ type site struct {
 	c *client.Client
 }
 
-func siteOf(t *testing.T, s *server.Server, user string) site {
+func newSite(t *testing.T, s *server.Server, user string) site {
 	t.Helper()
 	c, err := client.New(client.Options{Server: s.URL(""), User: user, Password: password})
 	must(t, err)
@@ -63,13 +63,13 @@ func siteOf(t *testing.T, s *server.Server, user string) site {
 
 func start(t *testing.T, settings map[string]string) site {
 	t.Helper()
-	return siteOf(t, server.Start(t, server.Options{Settings: settings, Env: []string{patient}}), "")
+	return newSite(t, server.Start(t, server.Options{Settings: settings, Env: []string{longExpiryEnv}}), "")
 }
 
 // withAdmin creates the administrator and returns a site whose client logs in as that user.
-func (s site) guarded() site {
+func (s site) withAdmin() site {
 	s.do("POST /v3/auth/user/admin?password=" + password)
-	return siteOf(s.t, s.Server, "nacos")
+	return newSite(s.t, s.Server, "nacos")
 }
 
 func (s site) try(request string) (string, error) {
@@ -82,29 +82,29 @@ func (s site) try(request string) (string, error) {
 
 // do sends a request that must succeed and returns the response body. It retries during a leader
 // election.
-func (s site) do(request string) (answer string) {
+func (s site) do(request string) (response string) {
 	s.t.Helper()
 	var err error
 	wait.Equal(s.t, request, false, func() bool {
-		answer, err = s.try(request)
+		response, err = s.try(request)
 		return errors.Is(err, client.ErrUnavailable)
 	})
 	must(s.t, err)
-	return answer
+	return response
 }
 
 const (
-	config = " /v1/cs/configs?group=DEFAULT_GROUP&dataId="
+	configPath = " /v1/cs/configs?group=DEFAULT_GROUP&dataId="
 	// The instance has long timeouts, because test providers send no heartbeats.
-	instance = ` /v1/ns/instance?metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}&port=80&serviceName=`
+	instancePath = ` /v1/ns/instance?metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}&port=80&serviceName=`
 )
 
 // awaitConfig waits until a config has the content want. An empty want means that the config must
 // not exist.
-func (s site) has(name, want string) {
+func (s site) awaitConfig(name, want string) {
 	s.t.Helper()
 	wait.Equal(s.t, name, want, func() string {
-		got, err := s.try("GET" + config + name)
+		got, err := s.try("GET" + configPath + name)
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return err.Error()
 		}
@@ -126,7 +126,7 @@ func (s site) hosts(service string) (string, error) {
 	return strings.Join(all, " "), err
 }
 
-func (s site) lists(service, want string) {
+func (s site) awaitHosts(service, want string) {
 	s.t.Helper()
 	wait.Equal(s.t, service, want, func() string {
 		got, err := s.hosts(service)
@@ -139,7 +139,7 @@ func (s site) lists(service, want string) {
 
 // checkNeverEmpty polls a service in the background, and fails the test if the instance list is
 // ever empty.
-func (s site) consume(service string) {
+func (s site) checkNeverEmpty(service string) {
 	var wg sync.WaitGroup
 	s.t.Cleanup(wg.Wait)
 	wg.Go(func() {
@@ -154,7 +154,7 @@ func (s site) consume(service string) {
 
 // startProxy starts a proxy for s and returns its host:port. filter handles each request and calls
 // next to forward it.
-func (s site) behind(filter func(w http.ResponseWriter, r *http.Request, next http.Handler)) string {
+func (s site) startProxy(filter func(w http.ResponseWriter, r *http.Request, next http.Handler)) string {
 	next := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()})
 	next.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -171,7 +171,7 @@ func (s site) behind(filter func(w http.ResponseWriter, r *http.Request, next ht
 // test/conformance verifies that the remaining endpoints respond as Nacos does.
 func (s site) asNacos(hidden string) string {
 	lacks := regexp.MustCompile(hidden)
-	return s.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	return s.startProxy(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if lacks.MatchString(r.URL.Path) {
 			next = http.NotFoundHandler()
 		}
@@ -180,20 +180,20 @@ func (s site) asNacos(hidden string) string {
 }
 
 // workspace is the home directory and environment in which pharos commands run.
-type desk struct {
+type workspace struct {
 	t   *testing.T
 	dir string
 	env []string
 }
 
-func newDesk(t *testing.T, env ...string) desk {
+func newWorkspace(t *testing.T, env ...string) workspace {
 	t.Helper()
 	dir := t.TempDir()
-	return desk{t, dir, append(env, "HOME="+dir)}
+	return workspace{t, dir, append(env, "HOME="+dir)}
 }
 
 // run runs a pharos command and checks its exit status and that its output contains each of texts.
-func (d desk) run(line string, status int, texts ...string) {
+func (d workspace) run(line string, status int, texts ...string) {
 	d.t.Helper()
 	cmd := exec.CommandContext(d.t.Context(), server.Binary(d.t), strings.Fields(line)...)
 	cmd.Dir, cmd.Env = d.dir, d.env
@@ -201,14 +201,14 @@ func (d desk) run(line string, status int, texts ...string) {
 	if cmd.ProcessState.ExitCode() != status {
 		d.t.Fatalf("%s: %v, want status %d\n%s", line, err, status, out)
 	}
-	contains(d.t, string(out), texts...)
+	checkContains(d.t, string(out), texts...)
 }
 
-func (d desk) spawn(line string) *server.Program {
+func (d workspace) spawn(line string) *server.Program {
 	return server.Spawn(d.t, d.dir, "env", slices.Concat([]string{"-i"}, d.env, []string{server.Binary(d.t)}, strings.Fields(line))...)
 }
 
-func (d desk) write(name, text string) {
+func (d workspace) write(name, text string) {
 	name = filepath.Join(d.dir, name)
 	must(d.t, os.MkdirAll(filepath.Dir(name), 0o700))
 	must(d.t, os.WriteFile(name, []byte(text), 0o600))
@@ -216,7 +216,7 @@ func (d desk) write(name, text string) {
 
 // manualBlocks returns the code blocks of docs/migration.md in a language. replace holds pairs of
 // old and new strings.
-func manual(t *testing.T, language string, replace ...string) (blocks []string) {
+func manualBlocks(t *testing.T, language string, replace ...string) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/migration.md"))
 	must(t, err)

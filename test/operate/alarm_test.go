@@ -12,7 +12,7 @@ func TestAPIAndOutputCommands(t *testing.T) {
 	t.Parallel()
 	transcript, err := os.ReadFile("testdata/scripts.txt")
 	must(t, err)
-	guarded(t).play(string(transcript))
+	newAuthWorkspace(t).runTranscript(string(transcript))
 }
 
 func TestAlarmCommands(t *testing.T) {
@@ -25,5 +25,5 @@ func TestAlarmCommands(t *testing.T) {
 	t.Cleanup(hook.Close)
 	transcript, err := os.ReadFile("testdata/alarms.txt")
 	must(t, err)
-	guarded(t).play(strings.ReplaceAll(string(transcript), "http://HOOK", hook.URL))
+	newAuthWorkspace(t).runTranscript(strings.ReplaceAll(string(transcript), "http://HOOK", hook.URL))
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func (d *desk) spawn(line string) *server.Program {
+func (d *workspace) spawn(line string) *server.Program {
 	return server.Spawn(d.t, d.home, "env", slices.Concat([]string{"-i"}, d.env(), strings.Fields(line))...)
 }
 
@@ -27,7 +27,7 @@ func clientOf(t *testing.T, s *server.Server) *client.Client {
 
 // killDuringApply starts "pharos config apply" and calls kill as soon as the first config exists.
 // All configs must then appear on survivor.
-func (d *desk) interrupt(group string, survivor *server.Server, kill func(*server.Program)) {
+func (d *workspace) killDuringApply(group string, survivor *server.Server, kill func(*server.Program)) {
 	const files = 500
 	for i := range files {
 		d.write(fmt.Sprintf("conf/%s/%03d", group, i), "a")
@@ -52,18 +52,18 @@ func TestApplySurvivesKill(t *testing.T) {
 		"server":  func(s *server.Server, _ *server.Program) { s.Kill(); s.Restart() },
 	} {
 		s := server.Start(t, server.Options{})
-		newDesk(t, s).interrupt(victim, s, func(p *server.Program) { kill(s, p) })
+		newWorkspace(t, s).killDuringApply(victim, s, func(p *server.Program) { kill(s, p) })
 	}
 }
 
 func TestApplyObeysPolicy(t *testing.T) {
 	t.Parallel()
-	d := newDesk(t, server.Start(t, server.Options{}))
+	d := newWorkspace(t, server.Start(t, server.Options{}))
 	_, err := client.Do[bool](t.Context(), clientOf(t, d.server), http.MethodPut, "/v3/console/ext/namespace/policy",
 		url.Values{"namespaceId": {"public"}, "protected": {"true"}, "noteRequired": {"true"}})
 	must(t, err)
 	d.write("conf/a", "1")
-	d.play(`
+	d.runTranscript(`
 $ ! pharos config apply conf --yes >/dev/null
 pharos: … (add --confirm with the namespace ID)
 $ ! pharos config apply conf --yes --confirm public >/dev/null
@@ -72,9 +72,9 @@ $ pharos config apply conf --yes --confirm public --note why >/dev/null
 Applied.`)
 }
 
-func TestWatchOutlastsRestart(t *testing.T) {
+func TestWatchSurvivesRestart(t *testing.T) {
 	t.Parallel()
-	d := newDesk(t, server.Start(t, server.Options{}))
+	d := newWorkspace(t, server.Start(t, server.Options{}))
 	prints := func(p *server.Program, text string) {
 		t.Helper()
 		wait.True(t, text, func() bool { return strings.Contains(p.Output(), text) })
@@ -82,13 +82,13 @@ func TestWatchOutlastsRestart(t *testing.T) {
 	text, lines := d.spawn("pharos config watch a"), d.spawn("pharos service watch -o json")
 	prints(text, "waiting for it")
 	prints(lines, "[]\n")
-	d.play("$ echo one | pharos config set a -\nconfig \"a\" published\n$ echo '{ephemeral: false}' | pharos service set orders -\nservice \"orders\" created")
+	d.runTranscript("$ echo one | pharos config set a -\nconfig \"a\" published\n$ echo '{ephemeral: false}' | pharos service set orders -\nservice \"orders\" created")
 	prints(text, "+one\n")
 	prints(lines, `[{"name":"orders"`)
 	d.server.Kill()
 	prints(text, "retrying")
 	d.server.Restart()
-	d.play("$ echo two | pharos config set a -\nconfig \"a\" published")
+	d.runTranscript("$ echo two | pharos config set a -\nconfig \"a\" published")
 	prints(text, "-one\n+two\n")
 	if code := text.End(os.Interrupt); code != 0 {
 		t.Errorf("status %d after Ctrl-C", code)

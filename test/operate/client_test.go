@@ -12,7 +12,7 @@ import (
 )
 
 // longTTLMetadata is the metadata of an instance that needs no heartbeats for an hour.
-const lasting = "preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
+const longTTLMetadata = "preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -62,9 +62,9 @@ func TestClient(t *testing.T) {
 
 	t.Run("lists", func(t *testing.T) {
 		for port := range 501 { // more than one page
-			send(t, http.MethodPost, "/v1/ns/instance?metadata="+lasting+"&serviceName=a.b&ip=127.0.0.1&port="+strconv.Itoa(port+1))
+			send(t, http.MethodPost, "/v1/ns/instance?metadata="+longTTLMetadata+"&serviceName=a.b&ip=127.0.0.1&port="+strconv.Itoa(port+1))
 		}
-		send(t, http.MethodPost, "/v1/ns/instance?metadata="+lasting+"&serviceName=a.b&ip=127.0.0.2&port=1&clusterName=east")
+		send(t, http.MethodPost, "/v1/ns/instance?metadata="+longTTLMetadata+"&serviceName=a.b&ip=127.0.0.2&port=1&clusterName=east")
 		send(t, http.MethodPost, "/v1/ns/service?serviceName=axb")
 		for _, x := range []struct {
 			service, cluster string
@@ -81,7 +81,7 @@ func TestClient(t *testing.T) {
 	})
 
 	t.Run("a change keeps the other values", func(t *testing.T) {
-		send(t, http.MethodPost, "/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=1&metadata=zone%3Da,"+lasting)
+		send(t, http.MethodPost, "/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=1&metadata=zone%3Da,"+longTTLMetadata)
 		k := client.ServiceKey{Name: "orders"}
 		stale, err := c.Instances(ctx, k, "")
 		must(t, err)

@@ -90,7 +90,7 @@ func TestCommands(t *testing.T) {
 	sh.run("", "namespace", "delete", "dev")
 
 	post("/v1/ns/instance", url.Values{
-		"serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "clusterName": {"east"}, "metadata": {lasting},
+		"serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "clusterName": {"east"}, "metadata": {longTTLMetadata},
 		"username": {"nacos"}, "password": {"first password"},
 	})
 	if out := sh.run("", "service", "list", "order"); !strings.Contains(out, "orders") {

@@ -28,9 +28,9 @@ func TestProfileFailsOver(t *testing.T) {
 	for _, s := range nodes {
 		canWrite(s)
 	}
-	d := newDesk(t, nodes[0])
+	d := newWorkspace(t, nodes[0])
 	expand := strings.NewReplacer("$ ", "$ unset PHAROS_SERVER; ", "NODE1", nodes[0].Addr(), "NODE2", nodes[1].Addr(), "NODE3", nodes[2].Addr()).Replace
-	d.play(expand(`
+	d.runTranscript(expand(`
 $ echo "$PASSWORD" | pharos login prod --server NODE1 --user nacos
 logged in as "nacos" (profile "prod")
 $ pharos config list --server NODE2; echo $?
@@ -45,7 +45,7 @@ logged in as "nacos" (profile "prod")
 	nodes[0].Kill()
 	canWrite(nodes[1]) // the killed node may have been the leader
 	canWrite(nodes[2])
-	d.play(expand(`
+	d.runTranscript(expand(`
 $ echo 'a: 1' | pharos config set app.yaml -; pharos config get app.yaml
 config "app.yaml" published
 a: 1
@@ -59,7 +59,7 @@ logged in as "nacos" (profile "prod")`))
 
 	nodes[1].Kill()
 	nodes[2].Kill()
-	d.play(expand(`
+	d.runTranscript(expand(`
 $ pharos config list; echo $?
 pharos: no response from NODE1: …; no response from NODE2: …; no response from NODE3: …
 6`))
@@ -89,7 +89,7 @@ func TestWriteWithUnknownOutcomeIsNotRepeated(t *testing.T) {
 		}
 		return false
 	})
-	newDesk(t, s).play(`
+	newWorkspace(t, s).runTranscript(`
 $ pharos namespace create dev --server ` + failing + `,127.0.0.1:8848; echo $?; pharos namespace list -o name
 pharos: no response from …; the request may have taken effect, so it was not sent to another node
 6
@@ -103,7 +103,7 @@ func TestMissingEndpointNamesItsCause(t *testing.T) {
 		r.URL.Path = strings.Replace(r.URL.Path, "/alarm/", "/absent/", 1)
 		return false
 	})
-	newDesk(t, s).play(`
+	newWorkspace(t, s).runTranscript(`
 $ pharos alarm list --server ` + older + `; echo $?
 pharos: … (the server does not support this command; it may run an older version, …)
 1

@@ -7,9 +7,9 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-func TestFilesAsPeopleSaveThem(t *testing.T) {
+func TestFileInputTranscript(t *testing.T) {
 	t.Parallel()
 	transcript, err := os.ReadFile("testdata/files.txt")
 	must(t, err)
-	newDesk(t, server.Start(t, server.Options{})).play(string(transcript))
+	newWorkspace(t, server.Start(t, server.Options{})).runTranscript(string(transcript))
 }

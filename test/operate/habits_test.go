@@ -12,16 +12,16 @@ import (
 )
 
 // TestCommandsOnNewServer runs a transcript that starts with an empty server.
-func TestHabits(t *testing.T) {
+func TestCommandsOnNewServer(t *testing.T) {
 	t.Parallel()
 	transcript, err := os.ReadFile("testdata/habits.txt")
 	must(t, err)
-	newDesk(t, server.Start(t, server.Options{})).play(string(transcript))
+	newWorkspace(t, server.Start(t, server.Options{})).runTranscript(string(transcript))
 }
 
 // The server treats a caller behind a proxy as remote, so creating the administrator requires the
 // one-time code.
-func TestFirstLoginFromElsewhere(t *testing.T) {
+func TestFirstLoginFromRemoteHost(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	target, err := url.Parse(s.Base())
@@ -33,7 +33,7 @@ func TestFirstLoginFromElsewhere(t *testing.T) {
 		t.Fatalf("the log has no code: %s", s.Log())
 	}
 	login := `$ echo "$PASSWORD" | pharos login --create-admin --server ` + proxy.URL + "/nacos"
-	newDesk(t, s).play(login + `; echo $?
+	newWorkspace(t, s).runTranscript(login + `; echo $?
 pharos: creating the administrator from another machine requires --code …
 5
 ` + login + ` --code aaaa-aaaa-aaaa; echo $?

@@ -21,7 +21,7 @@ const secret = "the secret of this test"
 
 // startMember starts a node that joins the cluster of first. If first is nil, the node starts a new
 // cluster.
-func member(t *testing.T, first *server.Server) *server.Server {
+func startMember(t *testing.T, first *server.Server) *server.Server {
 	t.Helper()
 	port := server.FreePort(t)
 	set := map[string]string{"nacos.console.port": "0"}
@@ -36,7 +36,7 @@ func member(t *testing.T, first *server.Server) *server.Server {
 }
 
 // runPharos runs a pharos command and returns its output and whether it succeeded.
-func pharos(t *testing.T, args ...string) (string, bool) {
+func runPharos(t *testing.T, args ...string) (string, bool) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), server.Binary(t), args...)
 	cmd.Env = append(cmd.Environ(), "PHAROS_CLUSTER_SECRET="+secret)
@@ -62,10 +62,10 @@ func publish(t *testing.T, s *server.Server, content string) {
 	})
 }
 
-func TestOperator(t *testing.T) {
+func TestRemoveMemberAndRecoverQuorum(t *testing.T) {
 	t.Parallel()
-	first := member(t, nil)
-	second, third := member(t, first), member(t, first)
+	first := startMember(t, nil)
+	second, third := startMember(t, first), startMember(t, first)
 	for _, s := range []*server.Server{first, second, third} {
 		s.WaitMembers(3)
 	}
@@ -74,54 +74,54 @@ func TestOperator(t *testing.T) {
 	whole := func(text string) bool {
 		return strings.Count(text, " UP ") == 3 && strings.Count(text, "Leader") == 1 && strings.Contains(text, third.Addr())
 	}
-	table(t, whole, "--port", strconv.Itoa(second.Port))
-	table(t, whole, "--server", second.Addr())
+	awaitClusterStatus(t, whole, "--port", strconv.Itoa(second.Port))
+	awaitClusterStatus(t, whole, "--server", second.Addr())
 
 	third.Kill()
-	if out, ok := pharos(t, "cluster", "remove", third.Addr(), "--join", first.Addr()); !ok {
+	if out, ok := runPharos(t, "cluster", "remove", third.Addr(), "--join", first.Addr()); !ok {
 		t.Errorf("remove: %s", out)
 	}
-	if out, ok := pharos(t, "cluster", "remove", third.Addr(), "--join", first.Addr()); ok {
+	if out, ok := runPharos(t, "cluster", "remove", third.Addr(), "--join", first.Addr()); ok {
 		t.Errorf("removed twice: %s", out)
 	}
 	publish(t, first, "2") // both remaining nodes are up, which is a quorum
-	table(t, func(text string) bool { return !strings.Contains(text, third.Addr()) }, "--join", first.Addr())
+	awaitClusterStatus(t, func(text string) bool { return !strings.Contains(text, third.Addr()) }, "--join", first.Addr())
 
 	// Lose the quorum.
 	second.Kill()
 	recovery := []string{"recover", "--port", strconv.Itoa(first.Port), "--data", first.Dir, "--set", "nacos.member.list=" + first.Addr()}
-	if out, ok := pharos(t, recovery...); ok || !strings.Contains(out, "in use by process") {
+	if out, ok := runPharos(t, recovery...); ok || !strings.Contains(out, "in use by process") {
 		t.Errorf("recovery of a running node: %s", out)
 	}
 	first.Kill()
-	out, ok := pharos(t, recovery...)
+	out, ok := runPharos(t, recovery...)
 	last := regexp.MustCompile(`last log index (\d+)`).FindStringSubmatch(out)
 	if !ok || last == nil || !strings.Contains(out, "Nothing was changed") || !strings.Contains(out, ": unreachable") {
 		t.Fatalf("recovery that only looks: %s", out)
 	}
-	if out, ok := pharos(t, append(recovery, "--yes", "--last-index", last[1]+"0")...); ok || !strings.Contains(out, "last index does not match") {
+	if out, ok := runPharos(t, append(recovery, "--yes", "--last-index", last[1]+"0")...); ok || !strings.Contains(out, "last index does not match") {
 		t.Errorf("recovery with another index: %s", out)
 	}
 	second.Launch() // not ready without a quorum, but responds to peers
-	answers(t, second)
-	if out, ok := pharos(t, append(recovery, "--yes", "--last-index", last[1])...); ok || !strings.Contains(out, "a quorum is still reachable") {
+	awaitLiveness(t, second)
+	if out, ok := runPharos(t, append(recovery, "--yes", "--last-index", last[1])...); ok || !strings.Contains(out, "a quorum is still reachable") {
 		t.Errorf("recovery while a majority is alive: %s", out)
 	}
 	second.Kill()
-	if out, ok := pharos(t, append(recovery, "--yes", "--last-index", last[1])...); !ok {
+	if out, ok := runPharos(t, append(recovery, "--yes", "--last-index", last[1])...); !ok {
 		t.Fatalf("recovery: %s", out)
 	}
 	first.Restart()
 	publish(t, first, "3")
-	table(t, func(text string) bool { return strings.Count(text, "Leader") == 1 }, "--join", first.Addr())
+	awaitClusterStatus(t, func(text string) bool { return strings.Count(text, "Leader") == 1 }, "--join", first.Addr())
 }
 
 // awaitClusterStatus retries "pharos cluster status" until the output satisfies the predicate.
 // Changes reach other nodes with a delay, and a busy machine can cause an election.
-func table(t *testing.T, holds func(string) bool, where ...string) {
+func awaitClusterStatus(t *testing.T, matches func(string) bool, where ...string) {
 	t.Helper()
 	wait.Eventually(t, func() error {
-		if text, ok := pharos(t, append([]string{"cluster", "status"}, where...)...); !ok || !holds(text) {
+		if text, ok := runPharos(t, append([]string{"cluster", "status"}, where...)...); !ok || !matches(text) {
 			return fmt.Errorf("the status is\n%s", text)
 		}
 		return nil
@@ -129,7 +129,7 @@ func table(t *testing.T, holds func(string) bool, where ...string) {
 }
 
 // awaitLiveness waits until s responds to HTTP requests. The node does not have to be ready.
-func answers(t *testing.T, s *server.Server) {
+func awaitLiveness(t *testing.T, s *server.Server) {
 	t.Helper()
 	wait.Eventually(t, func() error {
 		resp, err := http.Get(s.URL("/v1/console/health/liveness"))

@@ -13,7 +13,7 @@ func TestCommandsPreviewChanges(t *testing.T) {
 	need.Program(t, "curl")
 	transcript, err := os.ReadFile("testdata/previews.txt")
 	must(t, err)
-	newDesk(t, server.Start(t, server.Options{})).play(string(transcript))
+	newWorkspace(t, server.Start(t, server.Options{})).runTranscript(string(transcript))
 }
 
 // Pharos 0.3.0 has no dry-run endpoints. Commands work as before, and options that need those
@@ -23,5 +23,5 @@ func TestCommandsOnAServerWithoutPreviews(t *testing.T) {
 	need.Program(t, "curl")
 	transcript, err := os.ReadFile("testdata/previews-0.3.0.txt")
 	must(t, err)
-	newDesk(t, server.Start(t, server.Options{Binary: server.Release(t, "9ade551c")})).play(string(transcript))
+	newWorkspace(t, server.Start(t, server.Options{Binary: server.Release(t, "9ade551c")})).runTranscript(string(transcript))
 }

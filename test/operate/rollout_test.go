@@ -13,5 +13,5 @@ func TestRolloutCommands(t *testing.T) {
 	need.Program(t, "curl")
 	transcript, err := os.ReadFile("testdata/rollouts.txt")
 	must(t, err)
-	newDesk(t, server.Start(t, server.Options{})).play(string(transcript))
+	newWorkspace(t, server.Start(t, server.Options{})).runTranscript(string(transcript))
 }

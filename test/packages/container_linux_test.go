@@ -29,7 +29,7 @@ type image struct {
 func unpack(t *testing.T, r release) image {
 	t.Helper()
 	i := image{root: t.TempDir()}
-	sh := host(t).in(r).with("T="+t.TempDir(), "ROOT="+i.root)
+	sh := hostShell(t).forRelease(r).withEnv("T="+t.TempDir(), "ROOT="+i.root)
 	sh.decode(`tar -xf $LINUX.image.tar -C "$T"; cd "$T"; chmod 755 "$ROOT"
 		tar --numeric-owner -xzf $(jq -r '.[0].Layers[0]' manifest.json) -C "$ROOT"
 		jq '.config | {entrypoint: .Entrypoint, env: .Env, check: .Healthcheck.Test[1:], user: .User, dir: .WorkingDir}' $(jq -r '.[0].Config' manifest.json)`, &i)
@@ -52,8 +52,8 @@ func newNetwork(t *testing.T) *network {
 	t.Helper()
 	// Set a fixed MAC address. Otherwise the bridge uses the address of one of its ports, and
 	// changes it when that port is removed.
-	host(t).run("ip link add pods address 02:00:00:00:00:01 type bridge; ip address add " + gateway + "/24 dev pods; ip link set pods up")
-	t.Cleanup(func() { host(t).run("ip link delete pods") })
+	hostShell(t).run("ip link add pods address 02:00:00:00:00:01 type bridge; ip address add " + gateway + "/24 dev pods; ip link set pods up")
+	t.Cleanup(func() { hostShell(t).run("ip link delete pods") })
 	conn, err := net.ListenPacket("udp", gateway+":53")
 	must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
@@ -97,7 +97,7 @@ func (n *network) start(t *testing.T, c *container) {
 	uid, gid, _ := strings.Cut(c.image.User, ":")
 	inside := slices.Concat(c.image.Env, c.env, []string{"/usr/bin/unshare", "--root", root, "--wd", c.image.Dir, "--setuid", uid, "--setgid", gid})
 	cmd := exec.Command("testdata/contain", slices.Concat(inside, c.image.Entrypoint)...)
-	cmd.Env = host(t).with("IMAGE="+c.image.root, "ROOT="+root, "VOLUME="+c.volume, "TARGET="+c.target,
+	cmd.Env = hostShell(t).withEnv("IMAGE="+c.image.root, "ROOT="+root, "VOLUME="+c.volume, "TARGET="+c.target,
 		"NAME="+name, "FQDN="+c.name, "IP="+c.ip, "GATEWAY="+gateway).env
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL,
@@ -125,7 +125,7 @@ func (n *network) start(t *testing.T, c *container) {
 			t.Logf("%s at %s:\n%s", c.name, c.ip, log.Bytes()[max(0, log.Len()-2500):])
 		}
 	})
-	host(t).run(fmt.Sprintf("ip link add port%d up master pods type veth peer name eth0 netns %d", cmd.Process.Pid, cmd.Process.Pid))
+	hostShell(t).run(fmt.Sprintf("ip link add port%d up master pods type veth peer name eth0 netns %d", cmd.Process.Pid, cmd.Process.Pid))
 	n.names.Store(c.name, c.ip)
 	_, err = fmt.Fprintln(proceed)
 	must(t, err)

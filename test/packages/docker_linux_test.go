@@ -14,7 +14,7 @@ import (
 )
 
 // fakeDocker emulates the docker commands that the manual uses.
-type engine struct {
+type fakeDocker struct {
 	t       *testing.T
 	net     *network
 	files   map[string]image // images that "docker load" can load, by file name
@@ -25,17 +25,17 @@ type engine struct {
 }
 
 // runSpec holds the arguments of "docker run".
-type service struct {
+type runSpec struct {
 	Name, Image, Volume string
 	Env, Ports          []string
 }
 
-func (e *engine) command(sh shell, args []string) {
+func (e *fakeDocker) command(sh shell, args []string) {
 	switch line := strings.Join(args, " "); {
 	case strings.HasPrefix(line, "load -i "):
 		e.images[e.files[args[2]].tag] = e.files[args[2]]
 	case args[0] == "run":
-		var s service
+		var s runSpec
 		flags := flag.NewFlagSet("run", flag.ContinueOnError)
 		flags.Bool("d", false, "")
 		flags.Bool("read-only", false, "")
@@ -47,7 +47,7 @@ func (e *engine) command(sh shell, args []string) {
 		s.Image = flags.Arg(0)
 		e.run(s)
 	case args[0] == "compose" && strings.HasSuffix(line, " up -d"):
-		var all []service
+		var all []runSpec
 		sh.decode("docker-compose -f "+args[2]+` config --format json | jq '.services | to_entries | map({name: .key} + (.value | {image,
 			volume: (.volumes[0] | "\(.source):\(.target)"), env: (.environment | to_entries | map("\(.key)=\(.value)")),
 			ports: (.ports | map("\(.host_ip):\(.published):\(.target)"))}))'`, &all)
@@ -61,7 +61,7 @@ func (e *engine) command(sh shell, args []string) {
 	}
 }
 
-func (e *engine) run(s service) {
+func (e *fakeDocker) run(s runSpec) {
 	img, ok := e.images[s.Image]
 	if !ok {
 		e.t.Fatalf("the image %s is not loaded", s.Image)
@@ -79,11 +79,11 @@ func (e *engine) run(s service) {
 		srv := &http.Server{Handler: proxy}
 		e.proxies = append(e.proxies, srv)
 		go func() { _ = srv.Serve(l) }()
-		host(e.t).await(": </dev/tcp/" + c.ip + "/" + port[colon+1:])
+		hostShell(e.t).await(": </dev/tcp/" + c.ip + "/" + port[colon+1:])
 	}
 }
 
-func (e *engine) down() {
+func (e *fakeDocker) down() {
 	for _, c := range e.running {
 		c.stop(syscall.SIGTERM)
 	}
@@ -97,31 +97,31 @@ func (e *engine) down() {
 // is empty.
 func testDocker(t *testing.T, n *network, file string, last, next release) {
 	t.Helper()
-	page := manual(t, "Run with Docker", 2)
+	page := manualTranscripts(t, "Run with Docker", 2)
 	if file != "" {
-		page = manual(t, "Run with Docker Compose", 2)
-		host(t).in(next).refuses("PHAROS_PASSWORD= docker-compose -f "+file+" config", "set it to a ")
+		page = manualTranscripts(t, "Run with Docker Compose", 2)
+		hostShell(t).forRelease(next).checkFails("PHAROS_PASSWORD= docker-compose -f "+file+" config", "set it to a ")
 	}
-	e := &engine{t: t, net: n, files: map[string]image{}, images: map[string]image{}, volumes: t.TempDir()}
+	e := &fakeDocker{t: t, net: n, files: map[string]image{}, images: map[string]image{}, volumes: t.TempDir()}
 	defer e.down()
 	for i, r := range []release{last, next} {
 		e.files["pharos_"+r.version+"_linux_amd64.image.tar"] = r.image
-		sh := host(t).in(r).with("PHAROS_CLUSTER_SECRET=the secret of this test")
+		sh := hostShell(t).forRelease(r).withEnv("PHAROS_CLUSTER_SECRET=the secret of this test")
 		sh.docker = e.command
-		sh.play(strings.ReplaceAll(page[0], "compose.yaml", file))
+		sh.runTranscript(strings.ReplaceAll(page[0], "compose.yaml", file))
 		if i == 0 {
-			sh.write()
+			sh.writeTestData()
 		}
-		sh.read()
+		sh.checkTestData()
 		for _, c := range e.running {
-			sh.runs(c.pid, r)
-			sh.prints("stat -c %u /proc/"+c.pid, "65532")
-			sh.refuses("touch /proc/"+c.pid+"/root/probe", "Read-only")
+			sh.checkVersion(c.pid, r)
+			sh.checkOutput("stat -c %u /proc/"+c.pid, "65532")
+			sh.checkFails("touch /proc/"+c.pid+"/root/probe", "Read-only")
 			sh.await("curl -fsS -m 30 '" + c.ip + ":8848/nacos/v1/cs/configs?dataId=app&group=DEFAULT_GROUP'")
 			if i > 0 {
 				sh.await(c.exec + strings.Join(c.image.Check, " "))
 			}
 		}
-		sh.play(page[1])
+		sh.runTranscript(page[1])
 	}
 }

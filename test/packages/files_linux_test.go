@@ -9,17 +9,17 @@ import (
 
 func testFiles(t *testing.T, r release) {
 	t.Helper()
-	sh := host(t).in(r).with("T=" + t.TempDir())
-	sh.play(manual(t, "Build the packages", 1)[0])
-	sh.prints("cut -c67- SHA256SUMS | sort", sh.run("ls | grep -v SHA256SUMS | sort"))
+	sh := hostShell(t).forRelease(r).withEnv("T=" + t.TempDir())
+	sh.runTranscript(manualTranscripts(t, "Build the packages", 1)[0])
+	sh.checkOutput("cut -c67- SHA256SUMS | sort", sh.run("ls | grep -v SHA256SUMS | sort"))
 
 	const query = `rpm --dbpath "$T/db" -qp $LINUX.rpm `
 	sum := sh.run("jq -r '.metadata.component.hashes[0].content' $LINUX.cdx.json")
 	sh.run(`tar -xzf $LINUX.tar.gz -C "$T"; dpkg-deb -R $LINUX.deb "$T/deb"`)
 	sh.run(`for root in "$T/deb" ` + r.image.root + `; do cmp "$T/$LINUX/pharos" "$root/usr/bin/pharos"; done`)
-	sh.prints(query+`--dump | awk '$1 == "/usr/bin/pharos" { print $4 }'`, sum)
-	sh.prints(`dpkg-deb -f $LINUX.deb Version; `+query+`--qf '%{EVR}'`, "1.0.0~rc.10-1\n1.0.0~rc.10-1")
-	sh.prints(query+"--configfiles", sh.run(`cat "$T/deb/DEBIAN/conffiles"`))
+	sh.checkOutput(query+`--dump | awk '$1 == "/usr/bin/pharos" { print $4 }'`, sum)
+	sh.checkOutput(`dpkg-deb -f $LINUX.deb Version; `+query+`--qf '%{EVR}'`, "1.0.0~rc.10-1\n1.0.0~rc.10-1")
+	sh.checkOutput(query+"--configfiles", sh.run(`cat "$T/deb/DEBIAN/conffiles"`))
 	// The commented-out examples in the packaged settings file must use existing keys.
 	sh.run(`"$T/$LINUX/pharos" config >"$T/keys"
 		keys=$(grep -oP '^#\K[^ =]+' "$T/deb/etc/pharos/application.properties")
@@ -27,7 +27,7 @@ func testFiles(t *testing.T, r release) {
 	// The manual pages that the settings file and the unit refer to are in the package.
 	sh.run(`cd "$T/deb"; pages=$(grep -ohP '/\Kusr/share/doc/\S+' etc/pharos/application.properties lib/systemd/system/pharos.service); ls $pages`)
 
-	sh.prints(`jq -r '.components[] | select(.purl | startswith("pkg:golang")).name' $LINUX.cdx.json | grep -vx stdlib | sort`,
+	sh.checkOutput(`jq -r '.components[] | select(.purl | startswith("pkg:golang")).name' $LINUX.cdx.json | grep -vx stdlib | sort`,
 		sh.run(`awk '/^======== [a-z]/ { print $2 }' "$T/$LINUX/THIRD-PARTY.txt" | sort`))
 	sh.run(`grep pkg:npm/react@ $LINUX.cdx.json; grep 'Mozilla Public License' "$T/$LINUX/THIRD-PARTY.txt"`)
 }
@@ -36,7 +36,7 @@ func testFiles(t *testing.T, r release) {
 // the version values that scripts/build links in.
 func testVersions(t *testing.T) {
 	t.Helper()
-	sh := host(t).with("FROM="+server.Root(), "LEVEL=1", "VERSION=", "OUT=", "BINARY=", "GIT_CONFIG_GLOBAL=/dev/null")
+	sh := hostShell(t).withEnv("FROM="+server.Root(), "LEVEL=1", "VERSION=", "OUT=", "BINARY=", "GIT_CONFIG_GLOBAL=/dev/null")
 	sh.dir = t.TempDir()
 	sh.run(`mkdir -p cmd/pharos docs/reference ui/dist scripts; cp -r "$FROM"/scripts/{build,goenv,package,packaging,monitoring} scripts
 		touch LICENSE README.md docs/reference/a.md ui/dist/third-party.txt; echo /dist >.gitignore; go mod init example.test/tiny
@@ -50,23 +50,23 @@ func testVersions(t *testing.T) {
 		packed = `dir=$(scripts/package linux/amd64); cat "$dir/RELEASE-NOTES.md"; tar -xzf "$dir"/*.tar.gz -C dist; dist/pharos_"${dir##*/}"_linux_amd64/pharos 2>&1`
 	)
 	commit := sh.run("git rev-parse HEAD")[:8]
-	sh.prints(packed, "# Pharos 1.2.3"+notes+"\nstamped= commit="+commit)
+	sh.checkOutput(packed, "# Pharos 1.2.3"+notes+"\nstamped= commit="+commit)
 	sh.run("test -f dist/pharos_1.2.3_linux_amd64/docs/reference/a.md")
-	sh.prints(`tar -xzOf dist/1.2.3/pharos-1.2.3.tgz pharos/Chart.yaml | grep -E '^(version|appVersion):'`, "version: 1.2.3\nappVersion: 1.2.3")
-	sh.refuses("scripts/package linux/amd64", "is not empty")
-	sh.refuses("scripts/package plan9/amd64", "unsupported platform")
-	sh.refuses("VERSION=latest scripts/package linux/amd64", "invalid version")
-	sh.refuses("VERSION=1.3.0 scripts/package linux/amd64", "docs/changelog.md has no section")
-	sh.refuses("OUT=dist/arm BINARY=dist/pharos_1.2.3_linux_amd64/pharos scripts/package linux/arm64", "not a static linux/arm64 binary")
+	sh.checkOutput(`tar -xzOf dist/1.2.3/pharos-1.2.3.tgz pharos/Chart.yaml | grep -E '^(version|appVersion):'`, "version: 1.2.3\nappVersion: 1.2.3")
+	sh.checkFails("scripts/package linux/amd64", "is not empty")
+	sh.checkFails("scripts/package plan9/amd64", "unsupported platform")
+	sh.checkFails("VERSION=latest scripts/package linux/amd64", "invalid version")
+	sh.checkFails("VERSION=1.3.0 scripts/package linux/amd64", "docs/changelog.md has no section")
+	sh.checkFails("OUT=dist/arm BINARY=dist/pharos_1.2.3_linux_amd64/pharos scripts/package linux/arm64", "not a static linux/arm64 binary")
 	sh.run("umask 077; OUT=dist/again scripts/package linux/amd64; diff dist/{1.2.3,again}/SHA256SUMS")
-	sh.with("VERSION=v1.2.2-rc.1").prints(packed, "# Pharos 1.2.2-rc.1\nold\nstamped=1.2.2-rc.1 commit="+commit)
+	sh.withEnv("VERSION=v1.2.2-rc.1").checkOutput(packed, "# Pharos 1.2.2-rc.1\nold\nstamped=1.2.2-rc.1 commit="+commit)
 
 	// Build from a source archive that is unpacked inside another repository.
-	sh.prints("git archive --prefix=dist/source/ HEAD | tar -x; cd dist/source; "+packed, "# Pharos 1.2.3"+notes+"\nstamped= commit=")
+	sh.checkOutput("git archive --prefix=dist/source/ HEAD | tar -x; cd dist/source; "+packed, "# Pharos 1.2.3"+notes+"\nstamped= commit=")
 	sh.run("! go version -m dist/source/dist/pharos_1.2.3_linux_amd64/pharos | grep vcs.revision")
 
 	sh.run("echo changed >README.md")
-	sh.with("VERSION=2.0.0-dev.1").prints(packed, "# Pharos 2.0.0-dev.1"+notes+"\nstamped=2.0.0-dev.1 commit="+commit+".dirty")
+	sh.withEnv("VERSION=2.0.0-dev.1").checkOutput(packed, "# Pharos 2.0.0-dev.1"+notes+"\nstamped=2.0.0-dev.1 commit="+commit+".dirty")
 }
 
 // testPlatforms checks that third-party tools can read the files of all platforms, and runs the
@@ -74,22 +74,22 @@ func testVersions(t *testing.T) {
 func testPlatforms(t *testing.T, r release) {
 	t.Helper()
 	dir := t.TempDir()
-	sh := host(t).in(r).with("T="+dir, "P=pharos_"+r.version, "SYFT_CHECK_FOR_APP_UPDATE=false")
+	sh := hostShell(t).forRelease(r).withEnv("T="+dir, "P=pharos_"+r.version, "SYFT_CHECK_FOR_APP_UPDATE=false")
 	sh.run(`for f in *.tar.gz; do tar -xzf $f -C "$T"; done; unzip -q *.zip -d "$T"`)
 	for platform := range strings.FieldsSeq("linux_amd64 linux_arm64 darwin_amd64 darwin_arm64 windows_amd64") {
-		sh.prints(`go version -m -json "$T/$P"_`+platform+`/pharos* | jq -r '.Settings | from_entries | .GOOS + "_" + .GOARCH'`, platform)
+		sh.checkOutput(`go version -m -json "$T/$P"_`+platform+`/pharos* | jq -r '.Settings | from_entries | .GOOS + "_" + .GOARCH'`, platform)
 	}
 	for arch, cpu := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
-		sh := sh.with("F=pharos_" + r.version + "_linux_" + arch)
-		sh.prints(`dpkg-deb -f $F.deb Architecture; rpm --dbpath "$T/db" -qp $F.rpm --qf '%{ARCH}'`, arch+"\n"+cpu)
-		sh.prints(`for as in oci docker; do
+		sh := sh.withEnv("F=pharos_" + r.version + "_linux_" + arch)
+		sh.checkOutput(`dpkg-deb -f $F.deb Architecture; rpm --dbpath "$T/db" -qp $F.rpm --qf '%{ARCH}'`, arch+"\n"+cpu)
+		sh.checkOutput(`for as in oci docker; do
 			skopeo --insecure-policy copy -q $as-archive:$F.image.tar "dir:$T/copy"; skopeo inspect "dir:$T/copy" | jq -r .Architecture
 		done`, arch+"\n"+arch)
 	}
 	const modules = " -o purls | grep ^pkg:golang | grep -v /pharos | sort -u"
-	sh.prints("syft -q convert $LINUX.cdx.json"+modules, sh.run("syft -q oci-archive:$LINUX.image.tar"+modules))
+	sh.checkOutput("syft -q convert $LINUX.cdx.json"+modules, sh.run("syft -q oci-archive:$LINUX.image.tar"+modules))
 
 	server.Spawn(t, dir, "qemu-aarch64-static", "pharos_"+r.version+"_linux_arm64/pharos", "--set", "pharos.auth.admin.password="+password)
-	sh.write()
-	sh.read()
+	sh.writeTestData()
+	sh.checkTestData()
 }

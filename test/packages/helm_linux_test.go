@@ -15,39 +15,39 @@ func allValues() string { return " -f '" + server.Root() + "/test/packages/testd
 
 func testValues(t *testing.T, r release) {
 	t.Helper()
-	sh := host(t).in(r)
+	sh := hostShell(t).forRelease(r)
 	sh.run("helm lint --strict *.tgz")
 	sh.run("helm template *.tgz" + allValues() + ` | grep '"20000000"'`)
-	sh.refuses("helm template *.tgz --set replicaCount=5", "replicaCount")
+	sh.checkFails("helm template *.tgz --set replicaCount=5", "replicaCount")
 	const ports = ` | grep -oP 'nodePort: \K\d+' | xargs`
-	sh.prints("helm template *.tgz --set service.type=NodePort"+ports, "30848 31848")
-	sh.prints("helm template *.tgz"+allValues()+ports, "30100 31100")
+	sh.checkOutput("helm template *.tgz --set service.type=NodePort"+ports, "30848 31848")
+	sh.checkOutput("helm template *.tgz"+allValues()+ports, "30100 31100")
 	sh.run("helm template *.tgz --set maintenance.enabled=true,maintenance.serve=true,maintenance.pod=2 | grep -F 'ordinals: {start: 2}'")
 	sh.run("helm template *.tgz" + allValues() + " --set 'maintenance.enabled=true,maintenance.args={recover,--last-index,7}' | grep -F '\"--last-index\", \"7\"'")
 }
 
 // testValueEffects sets each chart value separately and checks its effect on the rendered
 // Kubernetes objects.
-func testEffects(t *testing.T, r release) {
+func testValueEffects(t *testing.T, r release) {
 	t.Helper()
-	sh, without := host(t).in(r), map[string]string{}
+	sh, without := hostShell(t).forRelease(r), map[string]string{}
 	for name, e := range effects {
-		flags := "--set '" + e.beside + "'"
+		flags := "--set '" + e.requires + "'"
 		if e.filter == "" { // generated secrets differ in each rendering
 			flags = "--set existingSecret=own"
 		}
 		if without[flags] == "" {
-			without[flags] = sh.objects(flags)
+			without[flags] = sh.renderObjects(flags)
 		}
-		with := sh.objects(flags + " --set-json '" + name + "=" + e.value + "'")
+		with := sh.renderObjects(flags + " --set-json '" + name + "=" + e.value + "'")
 		if e.filter == "" {
 			if with != without[flags] {
 				t.Errorf("%s changes the objects", name)
 			}
 			continue
 		}
-		want := cmp.Or(e.gives, e.value)
-		got := sh.with("OBJECTS="+without[flags]+with, "FILTER="+e.filter, "WANT="+want).
+		want := cmp.Or(e.want, e.value)
+		got := sh.withEnv("OBJECTS="+without[flags]+with, "FILTER="+e.filter, "WANT="+want).
 			run(`jq -c --argjson want "$WANT" "($FILTER) | if . == \$want then \"wanted\" else . end" <<<"$OBJECTS"`)
 		if before, after, _ := strings.Cut(got, "\n"); before == `"wanted"` || after != `"wanted"` {
 			t.Errorf("%s=%s gives %s, and %s without it; want %s", name, e.value, after, before, want)
@@ -57,7 +57,7 @@ func testEffects(t *testing.T, r release) {
 
 // renderObjects renders the chart and returns the objects as JSON, keyed by kind. It omits the
 // headless service.
-func (s shell) objects(flags string) string {
+func (s shell) renderObjects(flags string) string {
 	s.t.Helper()
 	all := map[string]any{}
 	for doc := range strings.SplitSeq(s.run("helm template pharos *.tgz "+flags), "\n---\n") {
@@ -77,7 +77,7 @@ func (s shell) objects(flags string) string {
 func testHelm(t *testing.T, last, next release) {
 	t.Helper()
 	dir := t.TempDir()
-	page, sh := manual(t, "Deploy on Kubernetes with Helm", 2), host(t).in(next).with("HOME="+dir, "KUBECONFIG="+dir+"/config")
+	page, sh := manualTranscripts(t, "Deploy on Kubernetes with Helm", 2), hostShell(t).forRelease(next).withEnv("HOME="+dir, "KUBECONFIG="+dir+"/config")
 	sh.run(`cd; openssl genrsa -out key; echo test,test,1,system:masters >tokens
 		kubectl config set-cluster test --server https://127.0.0.1:6443 --certificate-authority apiserver.crt
 		kubectl config set-credentials test --token test
@@ -90,23 +90,23 @@ func testHelm(t *testing.T, last, next release) {
 	sh.await("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
 	sh.run("kubectl create serviceaccount default")
 
-	first := sh.in(last).play(page[0])
-	if upgraded := sh.play(page[0]); len(first) != 24 || upgraded != first {
+	first := sh.forRelease(last).runTranscript(page[0])
+	if upgraded := sh.runTranscript(page[0]); len(first) != 24 || upgraded != first {
 		t.Errorf("the password is %q, and %q after the upgrade", first, upgraded)
 	}
-	sh.prints("kubectl get statefulset pharos -o 'jsonpath={..image}'", "registry.test/"+next.image.tag)
+	sh.checkOutput("kubectl get statefulset pharos -o 'jsonpath={..image}'", "registry.test/"+next.image.tag)
 	long := strings.Repeat("a", 53)
 	sh.run("helm template " + long + " *.tgz" + allValues() + " | kubectl create --validate=strict --warnings-as-errors -f -")
 	admit := func(change string) string {
 		return `kubectl get statefulsets -o json | jq '.items[] | .spec.template * {apiVersion: "v1", kind: "Pod", metadata: {name: .metadata.name}}
 			| .spec.volumes += [{name: "data", persistentVolumeClaim: {claimName: "data"}}] | ` + change + `' | kubectl create --dry-run=server -f -`
 	}
-	sh.prints(admit(".")+" | wc -l", "2")
-	sh.refuses(admit("del(.spec.securityContext)"), "violates PodSecurity")
+	sh.checkOutput(admit(".")+" | wc -l", "2")
+	sh.checkFails(admit("del(.spec.securityContext)"), "violates PodSecurity")
 
-	sh.play(page[1])
-	sh.prints("kubectl get all,pdb,secret -l app.kubernetes.io/instance=pharos -o name", "secret/pharos")
-	if again := sh.play(page[0]); again != first {
+	sh.runTranscript(page[1])
+	sh.checkOutput("kubectl get all,pdb,secret -l app.kubernetes.io/instance=pharos -o name", "secret/pharos")
+	if again := sh.runTranscript(page[0]); again != first {
 		t.Errorf("the password is %q after a new installation, want %q", again, first)
 	}
 }

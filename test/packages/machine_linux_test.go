@@ -10,11 +10,11 @@ import (
 
 // bootDebian starts systemd in a clean Debian system with access to the release files, and returns
 // a root shell in that system.
-func boot(t *testing.T, last, next release) shell {
+func bootDebian(t *testing.T, last, next release) shell {
 	t.Helper()
 	need.Program(t, "bwrap")
-	outside := host(t).with("T="+t.TempDir(), "DEBIAN="+prepared("debian"), "LAST="+last.dir, "NEXT="+next.dir)
-	outside = outside.with("CGROUP=" + outside.run(`mktemp -d "$(findmnt -fnt cgroup2 -o TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/pharos-test.XXXXXX"`))
+	outside := hostShell(t).withEnv("T="+t.TempDir(), "DEBIAN="+preparedPath("debian"), "LAST="+last.dir, "NEXT="+next.dir)
+	outside = outside.withEnv("CGROUP=" + outside.run(`mktemp -d "$(findmnt -fnt cgroup2 -o TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/pharos-test.XXXXXX"`))
 	cmd := exec.CommandContext(t.Context(), "testdata/boot")
 	cmd.Env, cmd.SysProcAttr = outside.env, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	cmd.Stderr = t.Output()
@@ -37,19 +37,19 @@ func boot(t *testing.T, last, next release) shell {
 
 func testArchive(t *testing.T, last, next release) {
 	t.Helper()
-	page, machine := manual(t, "Install from an archive", 2), boot(t, last, next)
+	page, machine := manualTranscripts(t, "Install from an archive", 2), bootDebian(t, last, next)
 	for i, r := range []release{last, next} {
-		sh := machine.in(r)
-		sh.play(page[0])
+		sh := machine.forRelease(r)
+		sh.runTranscript(page[0])
 		if i == 0 {
-			sh.write()
+			sh.writeTestData()
 		}
-		sh.read()
-		sh.runs("$(cat ~/pharos-data/pharos.lock)", r)
-		sh.play(page[1])
+		sh.checkTestData()
+		sh.checkVersion("$(cat ~/pharos-data/pharos.lock)", r)
+		sh.runTranscript(page[1])
 	}
-	machine.refuses(curl, "connect")
-	machine.prints("rm -r ~/pharos; find / -xdev -path /tmp -prune -o -name '*pharos*' -print -prune | sort", "/root/pharos-data\n/root/pharos.log")
+	machine.checkFails(curl, "connect")
+	machine.checkOutput("rm -r ~/pharos; find / -xdev -path /tmp -prune -o -name '*pharos*' -print -prune | sort", "/root/pharos-data\n/root/pharos.log")
 }
 
 // The package formats are numbered in the order of their commands in the manual.
@@ -61,7 +61,7 @@ const (
 func testService(t *testing.T, format int, last, next release) {
 	t.Helper()
 	const pid = "$(systemctl show -P MainPID pharos)"
-	page, sh := manual(t, "Install a deb or rpm package", 5), boot(t, last, next).in(next)
+	page, sh := manualTranscripts(t, "Install a deb or rpm package", 5), bootDebian(t, last, next).forRelease(next)
 	install, start, remove := page[format], page[2], page[3+format]
 	defer func() {
 		if t.Failed() {
@@ -73,31 +73,31 @@ func testService(t *testing.T, format int, last, next release) {
 			'Provides: /bin/sh /usr/sbin/useradd /usr/sbin/groupadd' %description %files >base.spec
 			rpmbuild -bb base.spec; rpm -i rpmbuild/RPMS/*/base*.rpm`)
 	}
-	sh.in(last).play(install)
-	sh.refuses("systemctl is-active pharos", "inactive")
-	sh.prints("systemd-analyze verify pharos.service 2>&1", "")
-	sh.play(start)
-	sh.write()
-	sh.runs(pid, last)
+	sh.forRelease(last).runTranscript(install)
+	sh.checkFails("systemctl is-active pharos", "inactive")
+	sh.checkOutput("systemd-analyze verify pharos.service 2>&1", "")
+	sh.runTranscript(start)
+	sh.writeTestData()
+	sh.checkVersion(pid, last)
 
 	sh.run("echo PHAROS_DNS_PORT=53 >/etc/pharos/environment")
-	sh.play(install)
-	sh.read()
-	sh.runs(pid, next)
+	sh.runTranscript(install)
+	sh.checkTestData()
+	sh.checkVersion(pid, next)
 	sh.run(`systemctl is-enabled pharos; grep "$PHAROS_PASSWORD" /etc/pharos/application.properties; : </dev/tcp/127.0.0.1/53`)
-	sh.prints("stat -c '%U:%G %a' /proc/"+pid+" /etc/pharos /var/lib/pharos", "pharos:pharos 555\nroot:pharos 750\npharos:pharos 700")
-	sh.refuses("nsenter -m -t "+pid+" touch /var/probe", "Read-only")
+	sh.checkOutput("stat -c '%U:%G %a' /proc/"+pid+" /etc/pharos /var/lib/pharos", "pharos:pharos 555\nroot:pharos 750\npharos:pharos 700")
+	sh.checkFails("nsenter -m -t "+pid+" touch /var/probe", "Read-only")
 	sh.run("pharos doctor --user nacos")
 
 	sh.run("rm /etc/pharos/environment; kill -9 " + pid)
-	sh.read()
+	sh.checkTestData()
 
-	sh.play(remove)
-	sh.refuses(curl, "connect")
-	sh.prints("find /usr /etc/systemd -name '*pharos*'", "")
+	sh.runTranscript(remove)
+	sh.checkFails(curl, "connect")
+	sh.checkOutput("find /usr /etc/systemd -name '*pharos*'", "")
 	sh.run("test ! -e /etc/pharos/application.properties")
 
-	sh.play(install)
+	sh.runTranscript(install)
 	sh.run("systemctl start pharos")
-	sh.read()
+	sh.checkTestData()
 }

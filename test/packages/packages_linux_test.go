@@ -22,31 +22,31 @@ import (
 
 const password = "a first password"
 
-var full = os.Getenv("PHAROS_PACKAGES") == "full"
+var fullRun = os.Getenv("PHAROS_PACKAGES") == "full"
 
 func TestPackages(t *testing.T) {
 	if os.Getenv("PHAROS_PACKAGES") == "" {
 		need.Target(t, "packages-check")
 	}
-	if os.Geteuid() != 0 || runtime.GOARCH != "amd64" || host(t).run("ip route show default") != "" {
+	if os.Geteuid() != 0 || runtime.GOARCH != "amd64" || hostShell(t).run("ip route show default") != "" {
 		need.Missing(t, "root's rights on amd64, and the network of scripts/alone")
 	}
-	t.Setenv("PATH", prepared("short/bin")+":"+os.Getenv("PATH")+":"+prepared("full/bin"))
-	next := build(t, "1.0.0-rc.10", server.Static(t))
+	t.Setenv("PATH", preparedPath("short/bin")+":"+os.Getenv("PATH")+":"+preparedPath("full/bin"))
+	next := buildRelease(t, "1.0.0-rc.10", server.Static(t))
 	last := next
-	if full {
+	if fullRun {
 		releases := server.Releases()
-		last = build(t, "1.0.0-rc.9", server.Release(t, releases[len(releases)-1]))
+		last = buildRelease(t, "1.0.0-rc.9", server.Release(t, releases[len(releases)-1]))
 	}
 	net := newNetwork(t)
 	t.Run("files", func(t *testing.T) { testFiles(t, next) })
 	t.Run("compose", func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
 	t.Run("values", func(t *testing.T) { testValues(t, next) })
-	t.Run("effects", func(t *testing.T) { testEffects(t, next) })
+	t.Run("effects", func(t *testing.T) { testValueEffects(t, next) })
 	t.Run("pods-ordered", func(t *testing.T) { testPods(t, net, "OrderedReady", next, next) })
 	t.Run("maintenance", func(t *testing.T) { testMaintenance(t, net, next) })
-	t.Run("rescue", func(t *testing.T) { testRescue(t, net, next) })
-	if !full {
+	t.Run("rescue", func(t *testing.T) { testRecoverAndMigrate(t, net, next) })
+	if !fullRun {
 		return
 	}
 	t.Run("versions", testVersions)
@@ -58,29 +58,29 @@ func TestPackages(t *testing.T) {
 	t.Run("pods-parallel", func(t *testing.T) { testPods(t, net, "Parallel", last, next) })
 	t.Run("scale", func(t *testing.T) { testScale(t, net, next) })
 	t.Run("helm", func(t *testing.T) { testHelm(t, last, next) })
-	t.Run("platforms", func(t *testing.T) { testPlatforms(t, build(t, next.version, "")) })
+	t.Run("platforms", func(t *testing.T) { testPlatforms(t, buildRelease(t, next.version, "")) })
 }
 
-func prepared(name string) string { return filepath.Join(server.Root(), ".bin/packages", name) }
+func preparedPath(name string) string { return filepath.Join(server.Root(), ".bin/packages", name) }
 
 // release is the output of one run of scripts/package.
 type release struct {
-	version, dir string
-	stamp        string // the version that the binary reports
-	image        image
+	version, dir  string
+	binaryVersion string // the version that the binary reports
+	image         image
 }
 
 // buildRelease packages binary for linux/amd64. If binary is empty, it builds and packages all
 // platforms.
-func build(t *testing.T, version, binary string) release {
+func buildRelease(t *testing.T, version, binary string) release {
 	t.Helper()
-	r := release{version: version, dir: t.TempDir(), stamp: version}
-	sh := host(t).with("VERSION="+version, "OUT="+r.dir, "BINARY="+binary, "LEVEL=1")
+	r := release{version: version, dir: t.TempDir(), binaryVersion: version}
+	sh := hostShell(t).withEnv("VERSION="+version, "OUT="+r.dir, "BINARY="+binary, "LEVEL=1")
 	if binary == "" {
 		sh.run("scripts/package")
 	} else {
 		sh.run("scripts/package linux/amd64")
-		r.stamp = strings.Fields(sh.run(`"$BINARY" version`))[1]
+		r.binaryVersion = strings.Fields(sh.run(`"$BINARY" version`))[1]
 	}
 	r.image = unpack(t, r)
 	return r
@@ -95,20 +95,20 @@ type shell struct {
 	docker func(sh shell, args []string) // replaces the docker command in runTranscript
 }
 
-func host(t *testing.T) shell {
+func hostShell(t *testing.T) shell {
 	t.Helper()
 	return shell{t: t, dir: server.Root(), env: server.Environ()}
 }
 
-func (s shell) with(env ...string) shell {
+func (s shell) withEnv(env ...string) shell {
 	s.env = slices.Concat(s.env, env)
 	return s
 }
 
 // forRelease returns a shell in the release's directory, with the variables that the manual uses.
-func (s shell) in(r release) shell {
+func (s shell) forRelease(r release) shell {
 	s.dir = r.dir
-	return s.with("VERSION="+r.version, "PHAROS_PASSWORD="+password, "REGISTRY=registry.test", "LINUX=pharos_"+r.version+"_linux_amd64")
+	return s.withEnv("VERSION="+r.version, "PHAROS_PASSWORD="+password, "REGISTRY=registry.test", "LINUX=pharos_"+r.version+"_linux_amd64")
 }
 
 // try runs line and returns its standard output. The error includes the standard error.
@@ -131,14 +131,14 @@ func (s shell) run(line string) string {
 	return out
 }
 
-func (s shell) prints(line, want string) {
+func (s shell) checkOutput(line, want string) {
 	s.t.Helper()
 	if got := s.run(line); got != want {
 		s.t.Fatalf("$ %s\n%s\nwant\n%s", line, got, want)
 	}
 }
 
-func (s shell) refuses(line, reason string) {
+func (s shell) checkFails(line, reason string) {
 	s.t.Helper()
 	if out, err := s.try("exec 2>&1; " + line); err == nil || !strings.Contains(out, reason) {
 		s.t.Fatalf("$ %s\n%s\nwant a failure with %q", line, out, reason)
@@ -158,7 +158,7 @@ func (s shell) decode(line string, into any) {
 
 // runTranscript runs the commands of a transcript and checks any output that the transcript shows.
 // It returns the output of the last command.
-func (s shell) play(transcript string) (out string) {
+func (s shell) runTranscript(transcript string) (out string) {
 	s.t.Helper()
 	for _, command := range strings.Split("\n"+strings.ReplaceAll(transcript, "\\\n", ""), "\n$ ")[1:] {
 		line, want, _ := strings.Cut(strings.TrimSpace(command), "\n")
@@ -173,7 +173,7 @@ func (s shell) play(transcript string) (out string) {
 
 // manualTranscripts returns the transcripts in a section of docs/install.md. It checks their count,
 // so that a new transcript cannot go untested.
-func manual(t *testing.T, heading string, count int) (blocks []string) {
+func manualTranscripts(t *testing.T, heading string, count int) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/install.md"))
 	must(t, err)
@@ -194,26 +194,26 @@ const (
 )
 
 // writeTestData stores a config and a persistent instance.
-func (s shell) write() {
+func (s shell) writeTestData() {
 	s.t.Helper()
-	s.play(manual(s.t, "Verify the installation", 2)[0])
+	s.runTranscript(manualTranscripts(s.t, "Verify the installation", 2)[0])
 	s.await(curl + instance)
 }
 
 // checkTestData checks that the data from writeTestData exists, that the administrator can log in,
 // and that the console is served.
-func (s shell) read() {
+func (s shell) checkTestData() {
 	s.t.Helper()
-	s.play(manual(s.t, "Verify the installation", 2)[1])
+	s.runTranscript(manualTranscripts(s.t, "Verify the installation", 2)[1])
 	s.await(curl + instance + " -G | grep orders")
 	s.await(curl + `/v1/auth/login -d username=nacos --data-urlencode "password=$PHAROS_PASSWORD" | grep accessToken`)
 	s.run(curl + "/ | grep '<script'")
 }
 
 // checkVersion checks that the process pid runs the binary of release r.
-func (s shell) runs(pid any, r release) {
+func (s shell) checkVersion(pid any, r release) {
 	s.t.Helper()
-	s.prints(fmt.Sprintf("/proc/%v/exe version | cut -d' ' -f2", pid), r.stamp)
+	s.checkOutput(fmt.Sprintf("/proc/%v/exe version | cut -d' ' -f2", pid), r.binaryVersion)
 }
 
 func must(t *testing.T, err error) {

@@ -56,7 +56,7 @@ type probe struct {
 	}
 }
 
-func (p probe) line(c *container) string {
+func (p probe) command(c *container) string {
 	return fmt.Sprintf("curl -sS --fail-with-body -m 30 %s://%s:%d%s", p.HTTPGet.Scheme, c.ip, p.HTTPGet.Port, p.HTTPGet.Path)
 }
 
@@ -76,7 +76,7 @@ type statefulSet struct {
 func (s *statefulSet) render(r release, values string) {
 	s.release = r
 	var published []string
-	for doc := range strings.SplitSeq(host(s.t).in(r).run("helm template shop pharos-$VERSION.tgz -n prod --set existingSecret=own,"+values), "\n---\n") {
+	for doc := range strings.SplitSeq(hostShell(s.t).forRelease(r).run("helm template shop pharos-$VERSION.tgz -n prod --set existingSecret=own,"+values), "\n---\n") {
 		var tree any
 		must(s.t, yaml.Unmarshal([]byte(doc), &tree))
 		text, err := json.Marshal(tree) // unlike YAML, JSON matches field names case-insensitively
@@ -120,7 +120,7 @@ func (s *statefulSet) start(pod podSpec, name, claim string) *container {
 		value := strings.NewReplacer(earlier...).Replace(e.Value) + fields[e.ValueFrom.FieldRef.FieldPath] + secrets[secret.Name+"/"+secret.Key]
 		c.env, earlier = append(c.env, e.Name+"="+value), append(earlier, "$("+e.Name+")", value)
 	}
-	host(s.t).run(fmt.Sprintf("install -d -m 2775 -g %d '%s'", ids.FSGroup, c.volume))
+	hostShell(s.t).run(fmt.Sprintf("install -d -m 2775 -g %d '%s'", ids.FSGroup, c.volume))
 	s.net.start(s.t, c)
 	return c
 }
@@ -128,7 +128,7 @@ func (s *statefulSet) start(pod podSpec, name, claim string) *container {
 func (s *statefulSet) awaitReady(i int) {
 	spec := s.Spec.Template.Spec.Containers[0]
 	for _, p := range []probe{spec.StartupProbe, spec.LivenessProbe, spec.ReadinessProbe} {
-		host(s.t).await(p.line(s.pods[i]))
+		hostShell(s.t).await(p.command(s.pods[i]))
 	}
 }
 
@@ -139,23 +139,23 @@ func (s *statefulSet) createFrom(first int) {
 			s.awaitReady(i)
 		}
 	}
-	s.check()
+	s.checkCluster()
 }
 
 // rollingUpdate replaces the first count pods in reverse ordinal order.
-func (s *statefulSet) roll(count int) {
+func (s *statefulSet) rollingUpdate(count int) {
 	for i := count - 1; i >= 0; i-- {
 		s.pods[i].stop(syscall.SIGTERM)
 		s.create(i)
-		s.check()
-		host(s.t).runs(s.pods[i].pid, s.release)
+		s.checkCluster()
+		hostShell(s.t).checkVersion(s.pods[i].pid, s.release)
 	}
 }
 
 // checkCluster writes a config. It then checks that every pod has all configs written so far, and
 // that the cluster members are exactly the pods.
-func (s *statefulSet) check() {
-	sh, pods := host(s.t), s.pods[:s.Spec.Replicas]
+func (s *statefulSet) checkCluster() {
+	sh, pods := hostShell(s.t), s.pods[:s.Spec.Replicas]
 	s.written++
 	sh.await(fmt.Sprintf("curl -fsS -m 30 %s:8848/nacos/v1/cs/configs -d 'group=G&content=x&dataId=%d'", pods[s.written%len(pods)].ip, s.written))
 	var members strings.Builder
@@ -164,7 +164,7 @@ func (s *statefulSet) check() {
 		sh.await(fmt.Sprintf("curl -fsS --fail-early -m 30 '%s:8848/nacos/v1/cs/configs?group=G&dataId=[1-%d]'", c.ip, s.written))
 		members.WriteString(c.name + ":8848 UP\n")
 	}
-	sh.with("WANT=" + members.String()).await(pods[0].exec + `pharos cluster status | awk 'NR > 1 { print $2, $3 }' | sort | diff - <(printf %s "$WANT")`)
+	sh.withEnv("WANT=" + members.String()).await(pods[0].exec + `pharos cluster status | awk 'NR > 1 { print $2, $3 }' | sort | diff - <(printf %s "$WANT")`)
 }
 
 func testPods(t *testing.T, n *network, policy string, last, next release) {
@@ -172,15 +172,15 @@ func testPods(t *testing.T, n *network, policy string, last, next release) {
 	s := &statefulSet{t: t, net: n, volumes: t.TempDir()}
 	s.render(last, "podManagementPolicy="+policy)
 	s.createFrom(0)
-	if full {
+	if fullRun {
 		s.render(next, "podManagementPolicy="+policy)
-		s.roll(3)
+		s.rollingUpdate(3)
 	}
 	for _, c := range s.pods {
 		c.stop(syscall.SIGKILL)
 	}
 	s.createFrom(0)
-	host(t).await("curl -fsS -m 30 " + s.pods[2].ip + ":8848/nacos/v1/auth/login -d 'username=nacos&password=" + password + "'")
+	hostShell(t).await("curl -fsS -m 30 " + s.pods[2].ip + ":8848/nacos/v1/auth/login -d 'username=nacos&password=" + password + "'")
 }
 
 // testMaintenance restores a backup as the manual describes, and resolves a service through each
@@ -188,7 +188,7 @@ func testPods(t *testing.T, n *network, policy string, last, next release) {
 func testMaintenance(t *testing.T, n *network, r release) {
 	t.Helper()
 	const values = "dns=true,env.PHAROS_DNS_ALLOW=any,env.PHAROS_OUTBOUND_ALLOW=none"
-	s, sh := &statefulSet{t: t, net: n, volumes: t.TempDir()}, host(t)
+	s, sh := &statefulSet{t: t, net: n, volumes: t.TempDir()}, hostShell(t)
 	s.render(r, values+",maintenance.enabled=true,'maintenance.args={restore,data/old.zip,--without-keys}'")
 	if s.Spec.Replicas != 0 {
 		t.Fatalf("%d pods run beside the job", s.Spec.Replicas)
@@ -209,13 +209,13 @@ func testMaintenance(t *testing.T, n *network, r release) {
 }
 
 // testRecoverAndMigrate runs the recover and migrate commands as the manual describes.
-func testRescue(t *testing.T, n *network, r release) {
+func testRecoverAndMigrate(t *testing.T, n *network, r release) {
 	t.Helper()
 	const values = "replicas=3"
 	s := &statefulSet{t: t, net: n, volumes: t.TempDir()}
 	s.render(r, values)
 	s.createFrom(0)
-	s.recoverAlone(values)
+	s.recoverFromFirstPod(values)
 	s.migrate(values)
 }
 
@@ -229,11 +229,11 @@ func (s *statefulSet) runJob(values, args string) string {
 
 // recoverFromFirstPod deletes two of the three volumes and recovers the cluster from the first
 // pod's volume.
-func (s *statefulSet) recoverAlone(values string) {
+func (s *statefulSet) recoverFromFirstPod(values string) {
 	for _, c := range s.pods {
 		c.stop(syscall.SIGKILL)
 	}
-	host(s.t).run("rm -r '" + s.pods[1].volume + "' '" + s.pods[2].volume + "'")
+	hostShell(s.t).run("rm -r '" + s.pods[1].volume + "' '" + s.pods[2].volume + "'")
 	out := s.runJob(values, "recover")
 	last := regexp.MustCompile(`--last-index (\d+)`).FindStringSubmatch(out)
 	if last == nil {
@@ -280,12 +280,12 @@ func testScale(t *testing.T, n *network, r release) {
 		before := s.Spec.Replicas
 		s.render(r, "replicas=3")
 		s.createFrom(before)
-		s.roll(before)
+		s.rollingUpdate(before)
 
-		host(t).await(s.pods[0].exec + "pharos cluster remove " + s.pods[2].name + ":8848")
+		hostShell(t).await(s.pods[0].exec + "pharos cluster remove " + s.pods[2].name + ":8848")
 		s.render(r, "replicas=2")
 		s.pods[2].stop(syscall.SIGTERM)
-		host(t).run("rm -r '" + s.pods[2].volume + "'")
-		s.roll(2)
+		hostShell(t).run("rm -r '" + s.pods[2].volume + "'")
+		s.rollingUpdate(2)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestUnitSuitsOldSystemd(t *testing.T) {
+func TestUnitSupportsOldSystemd(t *testing.T) {
 	unit, err := os.ReadFile("../../scripts/packaging/linux/pharos.service")
 	if err != nil {
 		t.Fatal(err)

@@ -11,62 +11,62 @@ import (
 // valueEffect describes how setting a chart value changes the rendered objects. filter is a jq
 // filter over the objects, keyed by kind. It must return want, or value if want is empty. An empty
 // filter means that the value changes nothing. requires holds other values that must also be set.
-type effect struct{ value, filter, gives, beside string }
+type valueEffect struct{ value, filter, want, requires string }
 
 const (
-	ofPod       = ".StatefulSet.spec.template.spec"
-	ofContainer = ofPod + ".containers[0]"
-	ofEnv       = ofContainer + ".env | from_entries | "
-	ofClaim     = ".StatefulSet.spec.volumeClaimTemplates[0].spec"
-	withPolicy  = "networkPolicy.enabled=true"
-	withJob     = "maintenance.enabled=true,maintenance.args={recover}"
+	podFilter       = ".StatefulSet.spec.template.spec"
+	containerFilter = podFilter + ".containers[0]"
+	envFilter       = containerFilter + ".env | from_entries | "
+	claimFilter     = ".StatefulSet.spec.volumeClaimTemplates[0].spec"
+	withPolicy      = "networkPolicy.enabled=true"
+	withJob         = "maintenance.enabled=true,maintenance.args={recover}"
 )
 
-var effects = map[string]effect{
-	"image.repository":    {value: `"r.test/p"`, filter: ofContainer + `.image | split(":")[0]`},
-	"image.tag":           {value: `"7"`, filter: ofContainer + `.image | split(":")[1]`},
-	"image.pullPolicy":    {value: `"Never"`, filter: ofContainer + ".imagePullPolicy"},
-	"imagePullSecrets":    {value: `[{"name":"pull"}]`, filter: ofPod + ".imagePullSecrets"},
-	"replicas":            {value: `5`, filter: `[.StatefulSet.spec.replicas, (` + ofEnv + `.NACOS_SERVERS | split(" ") | length)]`, gives: `[5,5]`},
+var effects = map[string]valueEffect{
+	"image.repository":    {value: `"r.test/p"`, filter: containerFilter + `.image | split(":")[0]`},
+	"image.tag":           {value: `"7"`, filter: containerFilter + `.image | split(":")[1]`},
+	"image.pullPolicy":    {value: `"Never"`, filter: containerFilter + ".imagePullPolicy"},
+	"imagePullSecrets":    {value: `[{"name":"pull"}]`, filter: podFilter + ".imagePullSecrets"},
+	"replicas":            {value: `5`, filter: `[.StatefulSet.spec.replicas, (` + envFilter + `.NACOS_SERVERS | split(" ") | length)]`, want: `[5,5]`},
 	"podManagementPolicy": {value: `"OrderedReady"`, filter: ".StatefulSet.spec.podManagementPolicy"},
-	"clusterDomain":       {value: `"k.test"`, filter: ofEnv + `[.NACOS_SERVERS, .NACOS_SERVER_IP] | map(contains(".svc.k.test"))`, gives: `[true,true]`},
-	"existingSecret":      {value: `"own"`, filter: "[.Secret, " + ofContainer + ".env[].valueFrom.secretKeyRef.name | values]", gives: `["own","own"]`},
-	"env":                 {value: `{"A":20000000,"B":true}`, filter: ofEnv + "[.A, .B]", gives: `["20000000","true"]`},
-	"envFrom":             {value: `[{"secretRef":{"name":"db"}}]`, filter: ofContainer + ".envFrom"},
+	"clusterDomain":       {value: `"k.test"`, filter: envFilter + `[.NACOS_SERVERS, .NACOS_SERVER_IP] | map(contains(".svc.k.test"))`, want: `[true,true]`},
+	"existingSecret":      {value: `"own"`, filter: "[.Secret, " + containerFilter + ".env[].valueFrom.secretKeyRef.name | values]", want: `["own","own"]`},
+	"env":                 {value: `{"A":20000000,"B":true}`, filter: envFilter + "[.A, .B]", want: `["20000000","true"]`},
+	"envFrom":             {value: `[{"secretRef":{"name":"db"}}]`, filter: containerFilter + ".envFrom"},
 	"contextPath": {
-		value: `"/p"`, filter: "[(" + ofEnv + ".PHAROS_CONTEXT_PATH), (" + ofContainer + `[].httpGet?.path | rtrimstr("/v1/console/health/liveness") | rtrimstr("/v1/console/health/readiness") | values)]`,
-		gives: `["/p","/p","/p","/p"]`,
+		value: `"/p"`, filter: "[(" + envFilter + ".PHAROS_CONTEXT_PATH), (" + containerFilter + `[].httpGet?.path | rtrimstr("/v1/console/health/liveness") | rtrimstr("/v1/console/health/readiness") | values)]`,
+		want: `["/p","/p","/p","/p"]`,
 	},
-	"probeScheme":        {value: `"HTTPS"`, filter: "[" + ofContainer + "[].httpGet?.scheme | values]", gives: `["HTTPS","HTTPS","HTTPS"]`},
-	"dns":                {value: `true`, filter: "[(.Service.spec.ports[] | select(.port == 53).targetPort), (" + ofEnv + ".PHAROS_DNS_PORT)]", gives: `[5353,5353,"5353"]`},
-	"serviceAccountName": {value: `"backups"`, filter: ofPod + ".serviceAccountName"},
+	"probeScheme":        {value: `"HTTPS"`, filter: "[" + containerFilter + "[].httpGet?.scheme | values]", want: `["HTTPS","HTTPS","HTTPS"]`},
+	"dns":                {value: `true`, filter: "[(.Service.spec.ports[] | select(.port == 53).targetPort), (" + envFilter + ".PHAROS_DNS_PORT)]", want: `[5353,5353,"5353"]`},
+	"serviceAccountName": {value: `"backups"`, filter: podFilter + ".serviceAccountName"},
 
 	"service.type":        {value: `"LoadBalancer"`, filter: ".Service.spec.type"},
-	"service.nodePort":    {value: `30100`, filter: "[.Service.spec.ports[].nodePort]", gives: `[30100,31100]`, beside: "service.type=NodePort"},
+	"service.nodePort":    {value: `30100`, filter: "[.Service.spec.ports[].nodePort]", want: `[30100,31100]`, requires: "service.type=NodePort"},
 	"service.annotations": {value: `{"a":"b"}`, filter: ".Service.metadata.annotations"},
 
-	"maintenance.enabled": {value: `true`, filter: ".StatefulSet.spec.replicas", gives: `0`},
-	"maintenance.pod":     {value: `2`, filter: "[.PersistentVolumeClaim.metadata.name, .Job.spec.template.spec.volumes[0][].claimName?]", gives: `["data-pharos-2","data-pharos-2"]`, beside: withJob},
-	"maintenance.args":    {value: `["recover",20000000]`, filter: ".Job.spec.template.spec.containers[0].args", gives: `["recover","20000000"]`, beside: "maintenance.enabled=true"},
-	"maintenance.serve":   {value: `true`, filter: "[.Job, .StatefulSet.spec.replicas]", gives: `[null,1]`, beside: withJob},
+	"maintenance.enabled": {value: `true`, filter: ".StatefulSet.spec.replicas", want: `0`},
+	"maintenance.pod":     {value: `2`, filter: "[.PersistentVolumeClaim.metadata.name, .Job.spec.template.spec.volumes[0][].claimName?]", want: `["data-pharos-2","data-pharos-2"]`, requires: withJob},
+	"maintenance.args":    {value: `["recover",20000000]`, filter: ".Job.spec.template.spec.containers[0].args", want: `["recover","20000000"]`, requires: "maintenance.enabled=true"},
+	"maintenance.serve":   {value: `true`, filter: "[.Job, .StatefulSet.spec.replicas]", want: `[null,1]`, requires: withJob},
 
-	"storage.size":      {value: `"3Gi"`, filter: ofClaim + ".resources.requests.storage"},
-	"storage.className": {value: `"fast"`, filter: ofClaim + ".storageClassName"},
+	"storage.size":      {value: `"3Gi"`, filter: claimFilter + ".resources.requests.storage"},
+	"storage.className": {value: `"fast"`, filter: claimFilter + ".storageClassName"},
 
-	"networkPolicy.enabled": {value: `true`, filter: ".NetworkPolicy.spec.ingress[1].ports", gives: `[{"port":8848},{"port":9848}]`},
-	"networkPolicy.from":    {value: `[{"namespaceSelector":{}}]`, filter: ".NetworkPolicy.spec.ingress[1].from", beside: withPolicy},
-	"networkPolicy.egress":  {value: `[{"ports":[{"port":3306}]}]`, filter: ".NetworkPolicy.spec.egress[2:]", beside: withPolicy},
+	"networkPolicy.enabled": {value: `true`, filter: ".NetworkPolicy.spec.ingress[1].ports", want: `[{"port":8848},{"port":9848}]`},
+	"networkPolicy.from":    {value: `[{"namespaceSelector":{}}]`, filter: ".NetworkPolicy.spec.ingress[1].from", requires: withPolicy},
+	"networkPolicy.egress":  {value: `[{"ports":[{"port":3306}]}]`, filter: ".NetworkPolicy.spec.egress[2:]", requires: withPolicy},
 
-	"resources":                 {value: `{"limits":{"memory":"2Gi"}}`, filter: ofContainer + ".resources | {limits}"},
-	"podSecurityContext":        {value: `{"runAsUser":7}`, filter: ofPod + ".securityContext | {runAsUser}"},
+	"resources":                 {value: `{"limits":{"memory":"2Gi"}}`, filter: containerFilter + ".resources | {limits}"},
+	"podSecurityContext":        {value: `{"runAsUser":7}`, filter: podFilter + ".securityContext | {runAsUser}"},
 	"podAnnotations":            {value: `{"a":"b"}`, filter: ".StatefulSet.spec.template.metadata.annotations"},
-	"priorityClassName":         {value: `"high"`, filter: ofPod + ".priorityClassName"},
-	"nodeSelector":              {value: `{"a":"b"}`, filter: ofPod + ".nodeSelector"},
-	"tolerations":               {value: `[{"operator":"Exists"}]`, filter: ofPod + ".tolerations"},
-	"topologySpreadConstraints": {value: `[{"maxSkew":1}]`, filter: ofPod + ".topologySpreadConstraints"},
-	"affinity":                  {value: `{"nodeAffinity":{}}`, filter: ofPod + ".affinity"},
-	"volumes":                   {value: `[{"name":"tls"}]`, filter: "[" + ofPod + ".volumes[]?, .Job.spec.template.spec.volumes[1:][] | .name]", gives: `["tls","tls"]`, beside: withJob},
-	"volumeMounts":              {value: `[{"name":"tls","mountPath":"/tls"}]`, filter: ofContainer + ".volumeMounts[1:]"},
+	"priorityClassName":         {value: `"high"`, filter: podFilter + ".priorityClassName"},
+	"nodeSelector":              {value: `{"a":"b"}`, filter: podFilter + ".nodeSelector"},
+	"tolerations":               {value: `[{"operator":"Exists"}]`, filter: podFilter + ".tolerations"},
+	"topologySpreadConstraints": {value: `[{"maxSkew":1}]`, filter: podFilter + ".topologySpreadConstraints"},
+	"affinity":                  {value: `{"nodeAffinity":{}}`, filter: podFilter + ".affinity"},
+	"volumes":                   {value: `[{"name":"tls"}]`, filter: "[" + podFilter + ".volumes[]?, .Job.spec.template.spec.volumes[1:][] | .name]", want: `["tls","tls"]`, requires: withJob},
+	"volumeMounts":              {value: `[{"name":"tls","mountPath":"/tls"}]`, filter: containerFilter + ".volumeMounts[1:]"},
 
 	// Helm passes these values to a subchart.
 	"enabled": {value: `true`},
@@ -78,7 +78,7 @@ type schema struct{ Properties map[string]schema }
 
 // valueNames returns the dotted names of all values in the schema, and of any values that appear
 // only in defaults.
-func (s schema) names(prefix string, defaults map[string]any) (all []string) {
+func (s schema) valueNames(prefix string, defaults map[string]any) (all []string) {
 	for name := range defaults {
 		if _, ok := s.Properties[name]; !ok {
 			all = append(all, prefix+name)
@@ -89,7 +89,7 @@ func (s schema) names(prefix string, defaults map[string]any) (all []string) {
 			all = append(all, prefix+name)
 		} else {
 			below, _ := defaults[name].(map[string]any)
-			all = append(all, inner.names(prefix+name+".", below)...)
+			all = append(all, inner.valueNames(prefix+name+".", below)...)
 		}
 	}
 	return all
@@ -107,7 +107,7 @@ func TestEveryValueHasAnEffect(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	names := s.names("", defaults)
+	names := s.valueNames("", defaults)
 	for _, name := range names {
 		if effects[name].value == "" {
 			t.Errorf("no test uses the value %s: add it to effects", name)

@@ -20,10 +20,10 @@ import (
 
 // subscriber simulates the UDP push socket of a 1.x SDK.
 type subscriber struct {
-	tb   testing.TB
-	conn *net.UDPConn
-	got  chan push
-	mute bool // if set, pushes are not acknowledged
+	tb     testing.TB
+	conn   *net.UDPConn
+	pushes chan push
+	noAck  bool // if set, pushes are not acknowledged
 }
 
 // push is a received push datagram, decoded as an SDK would decode it.
@@ -59,14 +59,14 @@ func (s serviceInfo) addresses() []string {
 	return all
 }
 
-func listen(tb testing.TB, mute bool) *subscriber {
+func newSubscriber(tb testing.TB, noAck bool) *subscriber {
 	tb.Helper()
 	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = conn.Close() })
-	s := &subscriber{tb: tb, conn: conn, got: make(chan push, 100), mute: mute}
+	s := &subscriber{tb: tb, conn: conn, pushes: make(chan push, 100), noAck: noAck}
 	go s.read()
 	return s
 }
@@ -88,10 +88,10 @@ func (s *subscriber) read() {
 			s.tb.Errorf("a datagram that no SDK can read: %v: %q", err, p.raw)
 			return
 		}
-		if !s.mute {
+		if !s.noAck {
 			_, _ = s.conn.WriteToUDP(fmt.Appendf(nil, `{"type": "push-ack", "lastRefTime":"%d", "data":""}`, p.lastRefTime), from)
 		}
-		s.got <- p
+		s.pushes <- p
 	}
 }
 
@@ -128,14 +128,14 @@ func (p *push) decode() error {
 // next waits for the next push and returns it.
 func (s *subscriber) next() push {
 	s.tb.Helper()
-	return wait.Receive(s.tb, "a push", s.got)
+	return wait.Receive(s.tb, "a push", s.pushes)
 }
 
 // expectNoPush fails the test if a push arrives within d.
-func (s *subscriber) quiet(d time.Duration) {
+func (s *subscriber) expectNoPush(d time.Duration) {
 	s.tb.Helper()
 	select {
-	case p := <-s.got:
+	case p := <-s.pushes:
 		s.tb.Errorf("notified without a change: %s", p.data)
 	case <-time.After(d):
 	}
@@ -161,7 +161,7 @@ func call(tb testing.TB, s *server.Server, method, path string, form url.Values,
 	return string(b)
 }
 
-const java = "Nacos-Java-Client:v1.4.6"
+const javaUserAgent = "Nacos-Java-Client:v1.4.6"
 
 func (s *subscriber) subscribe(srv *server.Server, service, clusters, agent string) {
 	s.tb.Helper()
@@ -172,10 +172,10 @@ func (s *subscriber) subscribe(srv *server.Server, service, clusters, agent stri
 }
 
 // longTTLMetadata is the metadata of an instance that needs no heartbeats for an hour.
-const lasting = "preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
+const longTTLMetadata = "preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
 
 func instance(service, ip string, more ...string) url.Values {
-	v := url.Values{"serviceName": {service}, "ip": {ip}, "port": {"8080"}, "ephemeral": {"true"}, "metadata": {lasting}}
+	v := url.Values{"serviceName": {service}, "ip": {ip}, "port": {"8080"}, "ephemeral": {"true"}, "metadata": {longTTLMetadata}}
 	for i := 0; i < len(more); i += 2 {
 		v.Set(more[i], more[i+1])
 	}

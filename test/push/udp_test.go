@@ -20,25 +20,25 @@ import (
 )
 
 // coalesceWindow is how long the server collects further changes after a push.
-const window = 50 * time.Millisecond
+const coalesceWindow = 50 * time.Millisecond
 
 // A subscriber receives a push when an instance is registered, changed or deregistered.
-func TestToldOfEachWrite(t *testing.T) {
+func TestPushAfterEachWrite(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@told"
-	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), java)
-	s := listen(t, false)
+	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), javaUserAgent)
+	s := newSubscriber(t, false)
 
 	// A new subscription receives one initial push after half a second.
 	began := time.Now()
-	s.subscribe(srv, svc, "", java)
+	s.subscribe(srv, svc, "", javaUserAgent)
 	last := s.next()
 	if d := last.at.Sub(began); d < 480*time.Millisecond {
 		t.Errorf("the first push came after %v, want half a second", d)
 	}
-	s.subscribe(srv, svc, "", java) // renewing the subscription triggers no push
-	s.quiet(800 * time.Millisecond)
+	s.subscribe(srv, svc, "", javaUserAgent) // renewing the subscription triggers no push
+	s.expectNoPush(800 * time.Millisecond)
 
 	for _, step := range []struct {
 		what   string
@@ -47,12 +47,12 @@ func TestToldOfEachWrite(t *testing.T) {
 		want   string
 	}{
 		{"new", http.MethodPost, instance(svc, "10.0.0.2"), "10.0.0.1:8080 10.0.0.2:8080"},
-		{"changed", http.MethodPost, instance(svc, "10.0.0.2", "metadata", lasting+",a=1"), "10.0.0.1:8080 10.0.0.2:8080"},
+		{"changed", http.MethodPost, instance(svc, "10.0.0.2", "metadata", longTTLMetadata+",a=1"), "10.0.0.1:8080 10.0.0.2:8080"},
 		{"gone", http.MethodDelete, instance(svc, "10.0.0.2"), "10.0.0.1:8080"},
 		{"last gone", http.MethodDelete, instance(svc, "10.0.0.1"), ""},
 		{"back", http.MethodPost, instance(svc, "10.0.0.1"), "10.0.0.1:8080"},
 	} {
-		call(t, srv, step.method, "/v1/ns/instance", step.form, java)
+		call(t, srv, step.method, "/v1/ns/instance", step.form, javaUserAgent)
 		p := s.next()
 		if got := strings.Join(p.service.addresses(), " "); got != step.want {
 			t.Errorf("%s: notified of %q, want %q", step.what, got, step.want)
@@ -67,21 +67,21 @@ func TestToldOfEachWrite(t *testing.T) {
 		last = p
 	}
 	wait.True(t, "the metrics count one empty push", func() bool {
-		return strings.Contains(call(t, srv, http.MethodGet, "/actuator/prometheus", nil, java), `nacos_monitor{module="naming",name="emptyPush"} 1`+"\n")
+		return strings.Contains(call(t, srv, http.MethodGet, "/actuator/prometheus", nil, javaUserAgent), `nacos_monitor{module="naming",name="emptyPush"} 1`+"\n")
 	})
 }
 
 // A burst of writes is coalesced into at most one datagram per window.
-func TestBurst(t *testing.T) {
+func TestBurstIsCoalesced(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc, n = "DEFAULT_GROUP@@burst", 100
-	s := listen(t, false)
-	s.subscribe(srv, svc, "", java)
+	s := newSubscriber(t, false)
+	s.subscribe(srv, svc, "", javaUserAgent)
 	s.next()
 	began := time.Now()
 	for i := range n {
-		call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, fmt.Sprintf("10.0.1.%d", i)), java)
+		call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, fmt.Sprintf("10.0.1.%d", i)), javaUserAgent)
 	}
 	for count := 1; ; count++ {
 		p := s.next()
@@ -91,7 +91,7 @@ func TestBurst(t *testing.T) {
 		if !p.zipped {
 			t.Error("a hundred instances came uncompressed")
 		}
-		if most := 2 + int(p.at.Sub(began)/window); count > most {
+		if limit := 2 + int(p.at.Sub(began)/coalesceWindow); count > limit {
 			t.Errorf("%d datagrams for %d writes in %v", count, n, p.at.Sub(began))
 		}
 		return
@@ -100,59 +100,59 @@ func TestBurst(t *testing.T) {
 
 // A push is filtered by the subscriber's clusters, and goes only to subscribers of that service
 // whose user agent supports UDP pushes.
-func TestWhoIsTold(t *testing.T) {
+func TestPushRecipients(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@who"
-	both, one, other, php := listen(t, false), listen(t, false), listen(t, false), listen(t, false)
-	both.subscribe(srv, svc, "c1,c2", java)
+	both, one, other, php := newSubscriber(t, false), newSubscriber(t, false), newSubscriber(t, false), newSubscriber(t, false)
+	both.subscribe(srv, svc, "c1,c2", javaUserAgent)
 	one.subscribe(srv, svc, "c1", "Nacos-Go-Client:v1.1.6")
-	other.subscribe(srv, "DEFAULT_GROUP@@other", "", java)
+	other.subscribe(srv, "DEFAULT_GROUP@@other", "", javaUserAgent)
 	php.subscribe(srv, svc, "", "Nacos-Php-Client:v9.0.0")
 	for _, s := range []*subscriber{both, one, other} {
 		s.next()
 	}
-	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2", "clusterName", "c2"), java)
+	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2", "clusterName", "c2"), javaUserAgent)
 	if p := both.next(); p.service.Clusters != "c1,c2" || len(p.service.Hosts) != 1 {
 		t.Errorf("received %s", p.data)
 	}
 	if p := one.next(); p.service.Clusters != "c1" || len(p.service.Hosts) != 0 {
 		t.Errorf("received %s", p.data)
 	}
-	other.quiet(300 * time.Millisecond)
-	php.quiet(0)
+	other.expectNoPush(300 * time.Millisecond)
+	php.expectNoPush(0)
 }
 
 // Changes made while pushes are disabled are pushed when they are enabled again, and the push
 // statistics count them.
-func TestSwitchedOff(t *testing.T) {
+func TestPushDisabled(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@off"
-	s := listen(t, false)
-	s.subscribe(srv, svc, "", java)
+	s := newSubscriber(t, false)
+	s.subscribe(srv, svc, "", javaUserAgent)
 	s.next()
 	turn := func(to string) {
-		call(t, srv, http.MethodPut, "/v1/ns/operator/switches", url.Values{"entry": {"pushEnabled"}, "value": {to}}, java)
+		call(t, srv, http.MethodPut, "/v1/ns/operator/switches", url.Values{"entry": {"pushEnabled"}, "value": {to}}, javaUserAgent)
 	}
 	turn("false")
-	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), java)
-	s.quiet(1500 * time.Millisecond)
-	late := listen(t, false)
-	late.subscribe(srv, svc, "", java) // ignored while pushes are disabled
+	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), javaUserAgent)
+	s.expectNoPush(1500 * time.Millisecond)
+	late := newSubscriber(t, false)
+	late.subscribe(srv, svc, "", javaUserAgent) // ignored while pushes are disabled
 	turn("true")
 	if p := s.next(); len(p.service.Hosts) != 1 {
 		t.Errorf("received %s", p.data)
 	}
-	late.quiet(time.Second)
+	late.expectNoPush(time.Second)
 	var state struct {
 		Succeed, Total int
 		Detail         struct{ AvgPushCost, MaxPushCost float64 }
 	}
 	wait.Eventually(t, func() error {
-		answer := call(t, srv, http.MethodGet, "/v1/ns/operator/push/state", url.Values{"detail": {"true"}}, java)
-		if err := json.Unmarshal([]byte(answer), &state); err != nil || state.Total != 2 || state.Succeed != 2 || state.Detail.AvgPushCost < 0 || state.Detail.MaxPushCost < 0 {
-			return fmt.Errorf("push state %s, want two acknowledged pushes", answer)
+		body := call(t, srv, http.MethodGet, "/v1/ns/operator/push/state", url.Values{"detail": {"true"}}, javaUserAgent)
+		if err := json.Unmarshal([]byte(body), &state); err != nil || state.Total != 2 || state.Succeed != 2 || state.Detail.AvgPushCost < 0 || state.Detail.MaxPushCost < 0 {
+			return fmt.Errorf("push state %s, want two acknowledged pushes", body)
 		}
 		return nil
 	})
@@ -160,7 +160,7 @@ func TestSwitchedOff(t *testing.T) {
 
 // A label selector filters the instances by each subscriber's labels. A change to the label file
 // applies to the next push.
-func TestLabels(t *testing.T) {
+func TestLabelSelector(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "labels")
 	write := func(text string) {
@@ -171,29 +171,29 @@ func TestLabels(t *testing.T) {
 	write("10.0.0.1 = zone=a\n10.0.0.2 = zone=b\n127.0.0.1 = zone=a\n")
 	srv := server.Start(t, server.Options{Settings: map[string]string{"pharos.naming.cmdb.file": file}})
 	const svc = "DEFAULT_GROUP@@labels"
-	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), java)
+	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), javaUserAgent)
 	call(t, srv, http.MethodPut, "/v1/ns/service", url.Values{
 		"serviceName": {svc}, "protectThreshold": {"0"},
 		"selector": {`{"type":"label","expression":"CONSUMER.label.zone = PROVIDER.label.zone"}`},
-	}, java)
-	s := listen(t, false)
-	s.subscribe(srv, svc, "", java)
+	}, javaUserAgent)
+	s := newSubscriber(t, false)
+	s.subscribe(srv, svc, "", javaUserAgent)
 	s.next()
-	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2"), java)
+	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2"), javaUserAgent)
 	if p := s.next(); strings.Join(p.service.addresses(), " ") != "10.0.0.1:8080" {
 		t.Errorf("zone a received %s", p.data)
 	}
 	write("10.0.0.1 = zone=a\n10.0.0.2 = zone=b\n10.0.0.3 = zone=b\n127.0.0.1 = zone=b\n")
 	list := func(ip string) string {
 		var info serviceInfo
-		answer := call(t, srv, http.MethodGet, "/v1/ns/instance/list", url.Values{"serviceName": {svc}, "clientIP": {ip}}, java)
-		if err := json.Unmarshal([]byte(answer), &info); err != nil {
+		body := call(t, srv, http.MethodGet, "/v1/ns/instance/list", url.Values{"serviceName": {svc}, "clientIP": {ip}}, javaUserAgent)
+		if err := json.Unmarshal([]byte(body), &info); err != nil {
 			t.Fatal(err)
 		}
 		return strings.Join(info.addresses(), " ")
 	}
 	wait.Equal(t, "the list by the changed labels", "10.0.0.2:8080", func() string { return list("127.0.0.1") })
-	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.3"), java)
+	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.3"), javaUserAgent)
 	if p := s.next(); strings.Join(p.service.addresses(), " ") != "10.0.0.2:8080 10.0.0.3:8080" {
 		t.Errorf("zone b received %s", p.data)
 	}
@@ -203,13 +203,13 @@ func TestLabels(t *testing.T) {
 }
 
 // An unacknowledged push is retransmitted unchanged after 10 s, and only once.
-func TestSentOnceMore(t *testing.T) {
+func TestPushIsRetransmittedOnce(t *testing.T) {
 	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@again"
-	s := listen(t, true)
+	s := newSubscriber(t, true)
 	began := time.Now()
-	s.subscribe(srv, svc, "", java)
+	s.subscribe(srv, svc, "", javaUserAgent)
 	first := s.next()
 	second := s.next()
 	if d := second.at.Sub(began); d < 10*time.Second {
@@ -218,5 +218,5 @@ func TestSentOnceMore(t *testing.T) {
 	if !bytes.Equal(first.raw, second.raw) {
 		t.Errorf("sent %q, then %q", first.raw, second.raw)
 	}
-	s.quiet(need.Size(0, 12*time.Second)) // controller/udp also tests this in fake time
+	s.expectNoPush(need.Size(0, 12*time.Second)) // controller/udp also tests this in fake time
 }

@@ -22,7 +22,7 @@ func read(t *testing.T, name string) string {
 }
 
 // submatches returns the first capture group of each match of pattern.
-func found(pattern, text string) (all []string) {
+func submatches(pattern, text string) (all []string) {
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
 	}
@@ -43,7 +43,7 @@ func pagesOf(t *testing.T, dir string) (names []string) {
 
 // linksOf returns the pages that text links to, without anchors and with prefix removed.
 func linksOf(text, prefix string) []string {
-	return found(`\]\((?:`+regexp.QuoteMeta(prefix)+`)?([\w./-]+\.md)[#)]`, text)
+	return submatches(`\]\((?:`+regexp.QuoteMeta(prefix)+`)?([\w./-]+\.md)[#)]`, text)
 }
 
 // taskPages returns the pages of the manual, which excludes the references and the contributor guide.
@@ -101,9 +101,9 @@ func TestTaskPagesAreTranslated(t *testing.T) {
 	}
 }
 
-// codeOf returns the blocks of a page without the comments at the ends of lines, which are translated.
-func codeOf(page string) []string {
-	return found("(?s)(```.*?```)", regexp.MustCompile(`(?m) {2,}# .*$`).ReplaceAllString(page, ""))
+// codeBlocks returns the blocks of a page without the comments at the ends of lines, which are translated.
+func codeBlocks(page string) []string {
+	return submatches("(?s)(```.*?```)", regexp.MustCompile(`(?m) {2,}# .*$`).ReplaceAllString(page, ""))
 }
 
 func TestChinesePagesHaveTheEnglishCode(t *testing.T) {
@@ -116,7 +116,7 @@ func TestChinesePagesHaveTheEnglishCode(t *testing.T) {
 		if !strings.Contains(english, "zh/"+page+")") {
 			t.Errorf("%s does not link to its translation", original)
 		}
-		want, got := codeOf(english), codeOf(chinese)
+		want, got := codeBlocks(english), codeBlocks(chinese)
 		if len(got) != len(want) {
 			t.Errorf("docs/zh/%s has %d blocks of code, but %s has %d", page, len(got), original, len(want))
 			continue

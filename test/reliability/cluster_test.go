@@ -27,7 +27,7 @@ const (
 
 // startWebhook starts an alarm receiver and returns its inbox and URL. It must be called outside
 // the synctest bubble.
-func webhook(t *testing.T) (*inbox, string) {
+func startWebhook(t *testing.T) (*inbox, string) {
 	t.Helper()
 	b := new(inbox)
 	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -41,7 +41,7 @@ func webhook(t *testing.T) (*inbox, string) {
 	return b, s.URL
 }
 
-func cluster(t *testing.T) *nodetest.Lab {
+func startCluster(t *testing.T) *nodetest.Lab {
 	t.Helper()
 	l := nodetest.New(t, 3)
 	for _, m := range l.Nodes {
@@ -65,24 +65,24 @@ func call(t *testing.T, m *nodetest.Member, method, path, query string) string {
 
 func reportOf(t *testing.T, m *nodetest.Member, name string) sla.Report {
 	t.Helper()
-	var answer struct{ Data sla.Report }
-	st.Must(t, json.Unmarshal([]byte(call(t, m, http.MethodGet, api+"/sla", "serviceName="+name)), &answer))
-	return answer.Data
+	var response struct{ Data sla.Report }
+	st.Must(t, json.Unmarshal([]byte(call(t, m, http.MethodGet, api+"/sla", "serviceName="+name)), &response))
+	return response.Data
 }
 
-func TestCluster(t *testing.T) {
-	b, hook := webhook(t)
+func TestAlarmsAcrossNodeFailures(t *testing.T) {
+	b, hook := startWebhook(t)
 	synctest.Test(t, func(t *testing.T) {
-		l := cluster(t)
+		l := startCluster(t)
 		// Compare alarms instead of messages, because the grouping into messages depends on the
 		// timing of the nodes.
 		expect := func(within time.Duration, want ...string) (last message) {
 			t.Helper()
 			faketime.Pass(within)
 			var got []string
-			for _, last = range b.take() {
+			for _, last = range b.drain() {
 				for _, a := range last.Alarms {
-					got = append(got, brief(a))
+					got = append(got, summarize(a))
 				}
 			}
 			if st.Equal(t, "alarms", slices.Sorted(slices.Values(got)), want); t.Failed() {
@@ -149,9 +149,9 @@ func TestCluster(t *testing.T) {
 // Both sides of a long partition report an outage. After the partition heals, only one alarm
 // remains.
 func TestPartition(t *testing.T) {
-	b, hook := webhook(t)
+	b, hook := startWebhook(t)
 	synctest.Test(t, func(t *testing.T) {
-		l := cluster(t)
+		l := startCluster(t)
 		lone := l.Nodes[0]
 		call(t, lone, http.MethodPut, api+"/alarm/receiver", "name=ops&type=webhook&conditions=service_down&secretUrl="+hook)
 		call(t, lone, http.MethodPost, "/v1/ns/instance", instance+"a")

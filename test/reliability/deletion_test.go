@@ -18,7 +18,7 @@ import (
 // cleaned up, until an operator deletes the service.
 func TestDeletingCleanedUpServiceClearsAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := cluster(t)
+		l := startCluster(t)
 		reported := func(want bool) {
 			t.Helper()
 			for _, m := range l.Nodes {

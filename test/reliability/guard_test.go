@@ -12,9 +12,9 @@ import (
 )
 
 // The canary instances stay healthy in this test, so only the alarm can trigger the rollout guards.
-func TestGuardOfASplitObeysAnAlarm(t *testing.T) {
+func TestAlarmTriggersRolloutGuard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := cluster(t)
+		l := startCluster(t)
 		register := func(name string, port int, more string) {
 			call(t, l.Nodes[0], http.MethodPost, "/v1/ns/instance", strings.Replace(instance, "port=80", "port="+strconv.Itoa(port), 1)+name+more)
 		}

@@ -39,14 +39,14 @@ func (b *inbox) add(m message) {
 	b.all = append(b.all, m)
 }
 
-func (b *inbox) take() (all []message) {
+func (b *inbox) drain() (all []message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	all, b.all = b.all, nil
 	return all
 }
 
-func brief(v alarm.View) string {
+func summarize(v alarm.View) string {
 	return strings.TrimSpace(v.State + " " + v.Condition + " " + v.Subject.Name)
 }
 
@@ -54,10 +54,10 @@ func brief(v alarm.View) string {
 func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []message {
 	t.Helper()
 	faketime.Pass(within)
-	all := b.take()
+	all := b.drain()
 	var got []string
 	for _, m := range all {
-		got = append(got, st.Join(m.Alarms, brief))
+		got = append(got, st.Join(m.Alarms, summarize))
 	}
 	if st.Equal(t, "messages", got, want); t.Failed() {
 		t.FailNow()

@@ -9,21 +9,21 @@ import (
 
 func TestFailingReceiverIsReported(t *testing.T) {
 	t.Parallel()
-	var mended atomic.Bool
+	var fixed atomic.Bool
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if !mended.Load() {
+		if !fixed.Load() {
 			w.WriteHeader(http.StatusGone)
 		}
 	}))
 	defer hook.Close()
-	_, run := shell(t)
+	_, run := startWithShell(t)
 	const test, doctor = curl + api + "/alarm/receiver/test -d name=ops", curl + "/v3/admin/core/doctor"
 	const metric = curl + "/actuator/prometheus | grep ^pharos_alarm_receivers_failing"
 	run(curl+api+"/alarm/receiver -X PUT -d 'name=ops&type=webhook&secretUrl="+hook.URL+"'", `…"data":true}`)
 	run(test, "…HTTP 410…")
 	run(doctor, `…"receiver_failing"…to the receiver ops failed…HTTP 410…`)
 	run(metric, "… 1")
-	mended.Store(true)
+	fixed.Store(true)
 	run(test, `…"test":true…`)
 	run(doctor+" | grep -c receiver_failing", "0")
 	run(metric, "… 0")

@@ -29,7 +29,7 @@ import (
 
 // awaitMatch waits until the result of get matches want, in which … matches any text within a
 // line.
-func until(t *testing.T, what, want string, get func() string) {
+func awaitMatch(t *testing.T, what, want string, get func() string) {
 	t.Helper()
 	like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
 	wait.Equal(t, what, want, func() string {
@@ -42,14 +42,14 @@ func until(t *testing.T, what, want string, get func() string) {
 
 // startWithShell starts a server. The returned function retries a shell command until its output
 // matches want.
-func shell(t *testing.T) (*server.Server, func(line, want string)) {
+func startWithShell(t *testing.T) (*server.Server, func(line, want string)) {
 	t.Helper()
 	need.Program(t, "curl")
 	s, dir := server.Start(t, server.Options{}), t.TempDir()
 	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "pharos")))
 	return s, func(line, want string) {
 		t.Helper()
-		until(t, line, want, func() string {
+		awaitMatch(t, line, want, func() string {
 			cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line, "localhost:8848", s.Addr()))
 			cmd.Env = append(server.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "PHAROS_SERVER="+s.URL(""))
 			out, _ := cmd.CombinedOutput()
@@ -62,7 +62,7 @@ const curl = "curl -s localhost:8848/nacos"
 
 // codeBlocks returns the concatenated code blocks in a language from the manual section
 // PAGE#Heading.
-func blocks(t *testing.T, section, language string) string {
+func codeBlocks(t *testing.T, section, language string) string {
 	t.Helper()
 	file, heading, _ := strings.Cut(section, "#")
 	page, err := os.ReadFile("../../docs/" + file)
@@ -82,20 +82,20 @@ func blocks(t *testing.T, section, language string) string {
 func TestDocumentedExamples(t *testing.T) {
 	t.Parallel()
 	const alarms = "monitoring.md#Alarms" // continues from the outage in the previous section
-	commands := blocks(t, "monitoring.md#Availability objectives", "console") + blocks(t, alarms, "console")
-	b, hook := webhook(t)
-	s, run := shell(t)
+	commands := codeBlocks(t, "monitoring.md#Availability objectives", "console") + codeBlocks(t, alarms, "console")
+	b, hook := startWebhook(t)
+	s, run := startWithShell(t)
 	var sent []message
 	for _, command := range strings.Split(commands, "\n$ ")[1:] {
 		line, want, _ := strings.Cut(strings.ReplaceAll(command, "http://localhost:9000", hook), "\n")
 		if line == "pharos alarm list" { // wait first: the alarm takes seconds to fire, and each retry starts a process
-			wait.True(t, "a message", func() bool { sent = b.take(); return len(sent) > 0 })
+			wait.True(t, "a message", func() bool { sent = b.drain(); return len(sent) > 0 })
 			run(curl+api+"/alarm/list", `…"state":"firing","condition":"service_down",…"notified":…`)
 		}
 		run(line, want)
 	}
-	got := st.Join(append(sent, b.take()...), func(m message) string { return m.Title + "\n" + m.Text })
-	until(t, "the message", strings.TrimSpace(blocks(t, alarms, "text")), func() string { return got })
+	got := st.Join(append(sent, b.drain()...), func(m message) string { return m.Title + "\n" + m.Text })
+	awaitMatch(t, "the message", strings.TrimSpace(codeBlocks(t, alarms, "text")), func() string { return got })
 
 	run(curl+api+"/alarm/list", `…"silenced":true…`)
 	for _, path := range []string{api + "/alarm/receiver/list", "/v3/console/ext/audit"} {
@@ -114,7 +114,7 @@ func TestDocumentedExamples(t *testing.T) {
 
 // The availability report must include the time to detect a failed health check and the time until
 // a subscriber acknowledges a push.
-func TestTimings(t *testing.T) {
+func TestDetectAndNotifyTimes(t *testing.T) {
 	t.Parallel()
 	app, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	st.Must(t, err)
@@ -134,7 +134,7 @@ func TestTimings(t *testing.T) {
 	}()
 	port := func(a net.Addr) string { return strings.TrimPrefix(a.String(), "127.0.0.1:") }
 	s := server.Start(t, server.Options{})
-	ask := func(method, target string) string {
+	send := func(method, target string) string {
 		req, err := http.NewRequestWithContext(t.Context(), method, s.URL(target), http.NoBody)
 		st.Must(t, err)
 		req.Header.Set("User-Agent", "Nacos-Java-Client:v1.4.6")
@@ -145,18 +145,18 @@ func TestTimings(t *testing.T) {
 		st.Must(t, err)
 		return strings.TrimSpace(string(body))
 	}
-	report := func() string { return ask(http.MethodGet, api+"/sla?serviceName=db") }
+	report := func() string { return send(http.MethodGet, api+"/sla?serviceName=db") }
 	db := "/v1/ns/instance?serviceName=db&ephemeral=false&ip=127.0.0.1&port=" + port(app.Addr())
-	st.Equal(t, "registered", ask(http.MethodPost, db), "ok")
-	until(t, "the service", `…"serviceName":"db","state":"up"…`, report)
+	st.Equal(t, "registered", send(http.MethodPost, db), "ok")
+	awaitMatch(t, "the service", `…"serviceName":"db","state":"up"…`, report)
 	changes := 0
-	until(t, "a push", `ok…"timeToNotify":{"count":…`, func() string {
-		ask(http.MethodGet, "/v1/ns/instance/list?serviceName=db&clientIP=127.0.0.1&udpPort="+port(subscriber.LocalAddr()))
+	awaitMatch(t, "a push", `ok…"timeToNotify":{"count":…`, func() string {
+		send(http.MethodGet, "/v1/ns/instance/list?serviceName=db&clientIP=127.0.0.1&udpPort="+port(subscriber.LocalAddr()))
 		changes++
-		return ask(http.MethodPut, fmt.Sprint(db, "&metadata=change=", changes)) + report()
+		return send(http.MethodPut, fmt.Sprint(db, "&metadata=change=", changes)) + report()
 	})
 	st.Must(t, app.Close())
-	until(t, "the outage", `…"state":"down"…"timeToDetect":{"count":…`, report)
+	awaitMatch(t, "the outage", `…"state":"down"…"timeToDetect":{"count":…`, report)
 }
 
 func TestCertificateInConfigMode(t *testing.T) {
@@ -175,7 +175,7 @@ func TestCertificateInConfigMode(t *testing.T) {
 			s.Cluster.Standalone, s.Server.Function, s.TLS.Enabled, s.TLS.CertFile, s.TLS.KeyFile = true, settings.FunctionConfig, true, file, file
 		})
 		m.Start()
-		until(t, "alarms", `…The certificate \"pharos.test\" expires on 2000-01-04 00:00 UTC (node 10.0.0.1:8848)…`, func() string {
+		awaitMatch(t, "alarms", `…The certificate \"pharos.test\" expires on 2000-01-04 00:00 UTC (node 10.0.0.1:8848)…`, func() string {
 			return strings.TrimSpace(call(t, m, "GET", api+"/alarm/list", ""))
 		})
 	})

@@ -15,34 +15,34 @@ import (
 
 func TestManual(t *testing.T) {
 	t.Parallel()
-	d := newDesk(t)
-	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(read(t, "docs/configs.md"), -1) {
-		d.play(block[1])
+	d := newWorkspace(t)
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(readRepoFile(t, "docs/configs.md"), -1) {
+		d.runTranscript(block[1])
 	}
-	d.play(read(t, "test/review/testdata/drafts.txt"))
+	d.runTranscript(readRepoFile(t, "test/review/testdata/drafts.txt"))
 }
 
 func TestAPipelineWithAToken(t *testing.T) {
 	t.Parallel()
-	d := newDesk(t)
-	d.want("POST /v3/auth/user/admin?password="+password, "^200")
-	d.play(read(t, "test/review/testdata/tokens.txt"))
+	d := newWorkspace(t)
+	d.expect("POST /v3/auth/user/admin?password="+password, "^200")
+	d.runTranscript(readRepoFile(t, "test/review/testdata/tokens.txt"))
 }
 
 func TestMirrorEdgeCases(t *testing.T) {
 	t.Parallel()
-	newDesk(t).play(read(t, "test/review/testdata/mirror.txt"))
+	newWorkspace(t).runTranscript(readRepoFile(t, "test/review/testdata/mirror.txt"))
 }
 
 // Each publish must become exactly one commit with its own content, even with more than one page of
 // history, two concurrent mirrors and a server restart.
 func TestMirrorMissesNothing(t *testing.T) {
 	t.Parallel()
-	d := newDesk(t)
+	d := newWorkspace(t)
 	var want []string
 	publish := func(n int) {
 		for range n {
-			d.want(fmt.Sprintf("POST /v1/cs/configs?group=G&dataId=c%d&content=v%d", len(want)%3, len(want)), "^200")
+			d.expect(fmt.Sprintf("POST /v1/cs/configs?group=G&dataId=c%d&content=v%d", len(want)%3, len(want)), "^200")
 			want = append(want, fmt.Sprint("+v", len(want)))
 		}
 	}
@@ -52,7 +52,7 @@ func TestMirrorMissesNothing(t *testing.T) {
 	start := func() *server.Program {
 		return server.Spawn(t, d.home, "env", slices.Concat([]string{"-i"}, d.env(), strings.Fields("pharos config mirror r.git --two-way"))...)
 	}
-	d.play("$ git init -q --bare r.git")
+	d.runTranscript("$ git init -q --bare r.git")
 	publish(210)
 	first := start()
 	wait.Equal(t, "the first round", true, func() bool { return strings.Contains(first.Output(), "Pushed") })
@@ -67,20 +67,20 @@ func TestMirrorMissesNothing(t *testing.T) {
 	if code := first.End(os.Interrupt); code != 0 {
 		t.Errorf("status %d after Ctrl-C", code)
 	}
-	d.play("$ pharos config mirror r.git --once\n$ git -C r.git log --reverse -p | grep '^+v'\n" + strings.Join(want, "\n"))
+	d.runTranscript("$ pharos config mirror r.git --once\n$ git -C r.git log --reverse -p | grep '^+v'\n" + strings.Join(want, "\n"))
 }
 
-func TestMirrorKeepsWhatAServerHasLost(t *testing.T) {
+func TestMirrorStopsOnDataLoss(t *testing.T) {
 	t.Parallel()
-	d := newDesk(t)
-	d.play(`$ git init -q --bare r.git; for c in a b; do echo 1 | pharos config set $c - -g G; done; pharos config mirror r.git --once
+	d := newWorkspace(t)
+	d.runTranscript(`$ git init -q --bare r.git; for c in a b; do echo 1 | pharos config set $c - -g G; done; pharos config mirror r.git --once
 config "a" published
 config "b" published
 Pushed …; new config changes: 2.`)
-	d.s = newDesk(t).s
+	d.s = newWorkspace(t).s
 	// The mirror identifies a publish by its history ID and timestamp, so use up the IDs that the
 	// first server assigned.
-	d.play(`$ pharos namespace create other >/dev/null 2>&1; for c in a b; do echo 1 | pharos config set $c - -n other; done
+	d.runTranscript(`$ pharos namespace create other >/dev/null 2>&1; for c in a b; do echo 1 | pharos config set $c - -n other; done
 config "a" published
 config "b" published
 $ pharos config mirror r.git --once --two-way

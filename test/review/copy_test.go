@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	beganFromCopy = "restored empty data directory from its copy"
-	notCopied     = "failed to copy embedded data"
-	publish       = "POST " + app + "&content=new"
-	unreviewed    = "^403.*require approval"
-	putZone       = "POST /v3/admin/dns/zone?zone="
+	restoredFromCopyLog = "restored empty data directory from its copy"
+	copyFailedLog       = "failed to copy embedded data"
+	publish             = "POST " + app + "&content=new"
+	deniedPattern       = "^403.*require approval"
+	putZone             = "POST /v3/admin/dns/zone?zone="
 )
 
 // countCopyRows counts the rows of the recovery copy that contain text, in which % is a wildcard.
-func copied(db database.Server, text string) (n int) {
+func countCopyRows(db database.Server, text string) (n int) {
 	conn := db.DB("nacos")
 	defer func() { _ = conn.Close() }()
 	_ = conn.QueryRow("SELECT COUNT(*) FROM pharos_copy_rows WHERE body LIKE '%" + text + "%'").Scan(&n) // the table may not exist yet
@@ -31,7 +31,7 @@ func copied(db database.Server, text string) (n int) {
 
 func awaitCopy(t *testing.T, db database.Server, text string) {
 	t.Helper()
-	wait.True(t, "the copy has "+text, func() bool { return copied(db, text) > 0 })
+	wait.True(t, "the copy has "+text, func() bool { return countCopyRows(db, text) > 0 })
 }
 
 func awaitLog(t *testing.T, s *server.Server, text string) {
@@ -41,45 +41,45 @@ func awaitLog(t *testing.T, s *server.Server, text string) {
 
 // startWithApproval starts a server on an external database, with a namespace that requires
 // approval.
-func reviewed(t *testing.T, set map[string]string) (*server.Server, caller) {
+func startWithApproval(t *testing.T, set map[string]string) (*server.Server, caller) {
 	t.Helper()
 	s := server.Start(t, server.Options{Settings: set})
-	admin, _ := team(t, s)
-	admin.want(requireReview, "^200")
+	admin, _ := createUsers(t, s)
+	admin.expect(requireApproval, "^200")
 	return s, admin
 }
 
-func with(set map[string]string, key, value string) map[string]string {
+func withSetting(set map[string]string, key, value string) map[string]string {
 	set = maps.Clone(set)
 	set[key] = value
 	return set
 }
 
-func TestStandaloneBeginsFromTheCopy(t *testing.T) {
+func TestStandaloneRestoresFromCopy(t *testing.T) {
 	t.Parallel()
-	database.Each(t, testStandaloneBeginsFromTheCopy)
+	database.Each(t, testStandaloneRestoresFromCopy)
 }
 
-func testStandaloneBeginsFromTheCopy(t *testing.T, db database.Server) {
+func testStandaloneRestoresFromCopy(t *testing.T, db database.Server) {
 	t.Helper()
-	s, admin := reviewed(t, db.Settings(db.Create("nacos")))
-	admin.want(putZone+"first.example", "^200")
+	s, admin := startWithApproval(t, db.Settings(db.Create("nacos")))
+	admin.expect(putZone+"first.example", "^200")
 	awaitCopy(t, db, "first.example")
 
 	db.Kill()
-	admin.want("POST /v1/ns/instance?serviceName=s&ip=127.0.0.9&port=80&weight=2.5&ephemeral=false", "^200")
+	admin.expect("POST /v1/ns/instance?serviceName=s&ip=127.0.0.9&port=80&weight=2.5&ephemeral=false", "^200")
 	db.Restart()
 	awaitCopy(t, db, "127.0.0.9")
 
 	s.Kill()
-	wipe(t, s)
+	wipeDataDir(t, s)
 	s.Restart()
-	awaitLog(t, s, beganFromCopy)
+	awaitLog(t, s, restoredFromCopyLog)
 	admin = admin.logIn("nacos")
-	admin.want(publish, unreviewed)
-	admin.want("GET /v1/ns/instance/list?serviceName=s", `"weight":2.5`)
-	admin.want("DELETE /v1/ns/instance?serviceName=s&ip=127.0.0.9&port=80&ephemeral=false", "^200")
-	wait.True(t, "the instance leaves the copy", func() bool { return copied(db, "pharos_instance\t%127.0.0.9") == 0 })
+	admin.expect(publish, deniedPattern)
+	admin.expect("GET /v1/ns/instance/list?serviceName=s", `"weight":2.5`)
+	admin.expect("DELETE /v1/ns/instance?serviceName=s&ip=127.0.0.9&port=80&ephemeral=false", "^200")
+	wait.True(t, "the instance leaves the copy", func() bool { return countCopyRows(db, "pharos_instance\t%127.0.0.9") == 0 })
 }
 
 func TestCopyIsNotOverwritten(t *testing.T) {
@@ -90,16 +90,16 @@ func TestCopyIsNotOverwritten(t *testing.T) {
 func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
 	t.Helper()
 	set := db.Settings(db.Create("nacos"))
-	first, admin := reviewed(t, set)
+	first, admin := startWithApproval(t, set)
 	awaitCopy(t, db, "reviewed namespace")
 	foreign := func(s *server.Server, zone string) {
 		t.Helper()
 		c := caller{t: t, s: s}.logIn("nacos")
-		c.want(putZone+zone, "^200")
-		c.until(askDoctor, "copy_foreign")
-		awaitLog(t, s, notCopied)
+		c.expect(putZone+zone, "^200")
+		c.await(getDoctorReport, "copy_foreign")
+		awaitLog(t, s, copyFailedLog)
 		s.Stop()
-		if copied(db, zone) > 0 {
+		if countCopyRows(db, zone) > 0 {
 			t.Fatalf("%s is in the copy", zone)
 		}
 	}
@@ -115,15 +115,15 @@ func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
 	older := filepath.Join(t.TempDir(), "older")
 	must(t, os.CopyFS(older, os.DirFS(first.Dir)))
 	first.Restart()
-	admin.logIn("nacos").want(putZone+"newer.example", "^200")
+	admin.logIn("nacos").expect(putZone+"newer.example", "^200")
 	first.Stop()
 	foreign(server.Start(t, server.Options{Settings: set, Dir: older}), "older.example")
 
 	// The original data directory must not overwrite the copy after another server was restored
 	// from it.
-	heir := server.Start(t, server.Options{Settings: set})
-	caller{t: t, s: heir}.logIn("nacos").want(putZone+"heir.example", "^200")
-	heir.Stop()
+	successor := server.Start(t, server.Options{Settings: set})
+	caller{t: t, s: successor}.logIn("nacos").expect(putZone+"heir.example", "^200")
+	successor.Stop()
 	first.Restart()
 	foreign(first, "back.example")
 	awaitCopy(t, db, "newer.example")
@@ -133,7 +133,7 @@ func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
 	must(t, err)
 	first.Restart()
 	awaitCopy(t, db, "back.example")
-	if copied(db, "heir.example") > 0 {
+	if countCopyRows(db, "heir.example") > 0 {
 		t.Error("rows of the former copy are left")
 	}
 }
@@ -146,16 +146,16 @@ func TestRestoreReplacesTheCopy(t *testing.T) {
 func testRestoreReplacesTheCopy(t *testing.T, db database.Server) {
 	t.Helper()
 	set := db.Settings(db.Create("nacos"))
-	s, admin := reviewed(t, set)
+	s, admin := startWithApproval(t, set)
 	file := filepath.Join(t.TempDir(), "backup")
 	login := []string{"PHAROS_SERVER=" + s.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password}
 	if code, out := server.Run(t, login, "backup", "save", file); code != 0 {
 		t.Fatal(out)
 	}
-	admin.want(putZone+"later.example", "^200")
+	admin.expect(putZone+"later.example", "^200")
 	awaitCopy(t, db, "later.example")
 	s.Kill()
-	wipe(t, s)
+	wipeDataDir(t, s)
 	args := []string{"restore", file, "--keep-mysql", "--data", s.Dir}
 	for k, v := range set {
 		args = append(args, "--set", k+"="+v)
@@ -164,29 +164,29 @@ func testRestoreReplacesTheCopy(t *testing.T, db database.Server) {
 		t.Fatal(out)
 	}
 	s.Restart()
-	wait.True(t, "the copy is that of the backup", func() bool { return copied(db, "later.example") == 0 })
-	if strings.Contains(s.Log(), notCopied) {
+	wait.True(t, "the copy is that of the backup", func() bool { return countCopyRows(db, "later.example") == 0 })
+	if strings.Contains(s.Log(), copyFailedLog) {
 		t.Errorf("a false alarm:\n%s", s.Log())
 	}
 }
 
-func TestCopyIsSealed(t *testing.T) {
+func TestCopyIsEncrypted(t *testing.T) {
 	t.Parallel()
-	database.EachLong(t, testCopyIsSealed)
+	database.EachLong(t, testCopyIsEncrypted)
 }
 
-func testCopyIsSealed(t *testing.T, db database.Server) {
+func testCopyIsEncrypted(t *testing.T, db database.Server) {
 	t.Helper()
 	plain := db.Settings(db.Create("nacos"))
-	s, admin := reviewed(t, plain)
-	admin.want("PUT /v3/admin/governance/alarm/receiver?name=ops&type=webhook&secretUrl=http://127.0.0.1:19099/hook&secret=hook-secret&teams=nobody", "^200")
+	s, admin := startWithApproval(t, plain)
+	admin.expect("PUT /v3/admin/governance/alarm/receiver?name=ops&type=webhook&secretUrl=http://127.0.0.1:19099/hook&secret=hook-secret&teams=nobody", "^200")
 	awaitCopy(t, db, "hook-secret")
 	s.Change(func(o *server.Options) {
-		o.Settings = with(plain, "pharos.config.encryption.key", base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
+		o.Settings = withSetting(plain, "pharos.config.encryption.key", base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
 	})
 	s.Restart()
-	wait.True(t, "the secret is sealed", func() bool { return copied(db, "hook-secret") == 0 })
-	wipe(t, s)
+	wait.True(t, "the secret is sealed", func() bool { return countCopyRows(db, "hook-secret") == 0 })
+	wipeDataDir(t, s)
 
 	args := []string{"--bind", "127.0.0.1", "--data", s.Dir}
 	for k, v := range plain {
@@ -196,20 +196,20 @@ func testCopyIsSealed(t *testing.T, db database.Server) {
 		t.Fatalf("a start without the key: %d %s", code, out)
 	}
 	s.Restart()
-	admin.logIn("nacos").want(publish, unreviewed)
+	admin.logIn("nacos").expect(publish, deniedPattern)
 }
 
-func TestCopyWithoutTheRightToCreateTables(t *testing.T) {
+func TestCopyWithoutCreatePermission(t *testing.T) {
 	t.Parallel()
-	database.EachLong(t, testCopyWithoutTheRightToCreateTables)
+	database.EachLong(t, testCopyWithoutCreatePermission)
 }
 
-func testCopyWithoutTheRightToCreateTables(t *testing.T, db database.Server) {
+func testCopyWithoutCreatePermission(t *testing.T, db database.Server) {
 	t.Helper()
 	set := db.Settings(db.Create("nacos"))
 	server.Start(t, server.Options{Settings: set}).Stop() // creates the Nacos tables
 	db.Grant("nacos", "narrow")
-	s, admin := reviewed(t, with(with(set, "db.user.0", "narrow"), "db.password.0", "narrow"))
-	admin.until(askDoctor, "copy_failing.*lacks permission to create tables")
-	awaitLog(t, s, notCopied)
+	s, admin := startWithApproval(t, withSetting(withSetting(set, "db.user.0", "narrow"), "db.password.0", "narrow"))
+	admin.await(getDoctorReport, "copy_failing.*lacks permission to create tables")
+	awaitLog(t, s, copyFailedLog)
 }

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	requireReview = "PUT " + drafts + "/policy?namespaceId=prod"
-	askDoctor     = "GET /v3/admin/core/doctor"
-	app           = "/v1/cs/configs?tenant=prod&group=G&dataId=app"
+	requireApproval = "PUT " + drafts + "/policy?namespaceId=prod"
+	getDoctorReport = "GET /v3/admin/core/doctor"
+	app             = "/v1/cs/configs?tenant=prod&group=G&dataId=app"
 )
 
 // wipeDataDir stops a server and empties its data directory.
-func wipe(t *testing.T, s *server.Server) {
+func wipeDataDir(t *testing.T, s *server.Server) {
 	t.Helper()
 	if s.Running() {
 		s.Stop()
@@ -26,18 +26,18 @@ func wipe(t *testing.T, s *server.Server) {
 	must(t, os.Mkdir(s.Dir, 0o700))
 }
 
-func TestDraftSurvivesTheMove(t *testing.T) {
+func TestChangeRequestSurvivesMigration(t *testing.T) {
 	t.Parallel()
-	database.EachLong(t, testDraftSurvivesTheMove)
+	database.EachLong(t, testChangeRequestSurvivesMigration)
 }
 
-func testDraftSurvivesTheMove(t *testing.T, db database.Server) {
+func testChangeRequestSurvivesMigration(t *testing.T, db database.Server) {
 	t.Helper()
 	s := server.Start(t, server.Options{})
-	admin, bob := team(t, s)
-	admin.want("POST "+app+"&content=old", "^200")
-	admin.want(requireReview, "^200")
-	id := bob.want("POST /v3/admin/cs/config/propose?namespaceId=prod&groupName=G&dataId=app&content=new", draftID)
+	admin, bob := createUsers(t, s)
+	admin.expect("POST "+app+"&content=old", "^200")
+	admin.expect(requireApproval, "^200")
+	id := bob.expect("POST /v3/admin/cs/config/propose?namespaceId=prod&groupName=G&dataId=app&content=new", draftID)
 	s.Stop()
 	set, args := db.Settings(db.Create("nacos")), []string{"migrate", "--data", s.Dir}
 	for k, v := range set {
@@ -53,41 +53,41 @@ func testDraftSurvivesTheMove(t *testing.T, db database.Server) {
 	}
 	s.Change(func(o *server.Options) { o.Settings = set })
 	s.Restart()
-	admin.want("POST "+drafts+"/approve?draftId="+id, `"applied"`)
+	admin.expect("POST "+drafts+"/approve?draftId="+id, `"applied"`)
 }
 
-func TestNodesThatStartAlone(t *testing.T) {
+func TestPolicySurvivesNodeLoss(t *testing.T) {
 	t.Parallel()
-	database.EachLong(t, testNodesThatStartAlone)
+	database.EachLong(t, testPolicySurvivesNodeLoss)
 }
 
-func testNodesThatStartAlone(t *testing.T, db database.Server) {
+func testPolicySurvivesNodeLoss(t *testing.T, db database.Server) {
 	t.Helper()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: db.Settings(db.Create("nacos"))}).Nodes
-	admin, _ := team(t, nodes[0])
-	admin.until("POST "+app+"&content=old", "^200")
+	admin, _ := createUsers(t, nodes[0])
+	admin.await("POST "+app+"&content=old", "^200")
 	nodes[2].Stop()
-	admin.until(requireReview, "^200")
+	admin.await(requireApproval, "^200")
 	nodes[1].Stop()
 	nodes[0].Stop()
 
 	// The last node was down when the approval policy was set.
 	nodes[2].Launch()
 	last := caller{t, nodes[2], admin.token}
-	last.until("GET "+app, "^200 old")
-	last.want("POST "+app+"&content=new", "^503.*which changes require approval")
-	last.want("POST /v3/admin/cs/config?namespaceId=prod&groupName=G&dataId=app&content=new", "^503.*which changes require approval")
+	last.await("GET "+app, "^200 old")
+	last.expect("POST "+app+"&content=new", "^503.*which changes require approval")
+	last.expect("POST /v3/admin/cs/config?namespaceId=prod&groupName=G&dataId=app&content=new", "^503.*which changes require approval")
 	nodes[0].Launch()
 	nodes[1].Launch()
-	last.until("POST "+app+"&content=new", "^403.*require approval")
+	last.await("POST "+app+"&content=new", "^403.*require approval")
 
 	// Replace one node, and then all nodes.
 	for _, s := range nodes {
 		s.WaitReady(wait.Limit)
 	}
-	wipe(t, nodes[2])
+	wipeDataDir(t, nodes[2])
 	nodes[2].Restart()
-	if strings.Contains(nodes[2].Log(), beganFromCopy) {
+	if strings.Contains(nodes[2].Log(), restoredFromCopyLog) {
 		t.Errorf("a replaced node did not get its data from the others:\n%s", nodes[2].Log())
 	}
 	for _, policy := range []string{"prod", "later"} { // the second round checks that the new Raft log is copied too
@@ -96,17 +96,17 @@ func testNodesThatStartAlone(t *testing.T, db database.Server) {
 			s.Kill()
 		}
 		for _, s := range nodes {
-			wipe(t, s)
+			wipeDataDir(t, s)
 			s.Launch()
 		}
 		for _, s := range nodes {
 			s.WaitReady(wait.Limit)
-			caller{t, s, ""}.logIn("nacos").want("POST /v1/cs/configs?group=G&dataId=app&content=new&tenant="+policy, "^403.*require approval")
+			caller{t, s, ""}.logIn("nacos").expect("POST /v1/cs/configs?group=G&dataId=app&content=new&tenant="+policy, "^403.*require approval")
 		}
 		admin = admin.logIn("nacos")
 		if policy == "prod" {
-			admin.want("POST /v3/console/core/namespace?customNamespaceId=later&namespaceName=later", "^200")
-			admin.until("PUT "+drafts+"/policy?namespaceId=later", "^200")
+			admin.expect("POST /v3/console/core/namespace?customNamespaceId=later&namespaceName=later", "^200")
+			admin.await("PUT "+drafts+"/policy?namespaceId=later", "^200")
 		}
 	}
 }

@@ -61,72 +61,72 @@ func (c caller) call(request string) string {
 
 // expect sends a request and checks that the response matches pattern. It returns the last capture
 // group.
-func (c caller) want(request, pattern string) string {
+func (c caller) expect(request, pattern string) string {
 	c.t.Helper()
-	answer := c.call(request)
-	match := regexp.MustCompile(pattern).FindStringSubmatch(answer)
+	response := c.call(request)
+	match := regexp.MustCompile(pattern).FindStringSubmatch(response)
 	if match == nil {
-		c.t.Fatalf("%.200q: %s, want %s", request, answer, pattern)
+		c.t.Fatalf("%.200q: %s, want %s", request, response, pattern)
 	}
 	return match[len(match)-1]
 }
 
 // await is like expect, but retries the request until the response matches.
-func (c caller) until(request, pattern string) (last string) {
+func (c caller) await(request, pattern string) (last string) {
 	c.t.Helper()
 	wait.Equal(c.t, request, pattern, func() string {
-		answer := c.call(request)
-		if match := regexp.MustCompile(pattern).FindStringSubmatch(answer); match != nil {
-			last, answer = match[len(match)-1], pattern
+		response := c.call(request)
+		if match := regexp.MustCompile(pattern).FindStringSubmatch(response); match != nil {
+			last, response = match[len(match)-1], pattern
 		}
-		return answer
+		return response
 	})
 	return last
 }
 
 func (c caller) logIn(user string) caller {
-	c.token = c.until("POST /v1/auth/users/login?password="+password+"&username="+user, `"accessToken":"([^"]+)`)
+	c.token = c.await("POST /v1/auth/users/login?password="+password+"&username="+user, `"accessToken":"([^"]+)`)
 	return c
 }
 
 // createUsers creates the namespace prod, the administrator, and the user bob, who can write to
 // prod.
-func team(t *testing.T, s *server.Server) (admin, bob caller) {
+func createUsers(t *testing.T, s *server.Server) (admin, bob caller) {
 	t.Helper()
 	const done = "^200|exist|already" // an election can lose the response to a successful write
 	admin = caller{t: t, s: s}
-	admin.until("POST /v3/auth/user/admin?password="+password, "^200|^409")
+	admin.await("POST /v3/auth/user/admin?password="+password, "^200|^409")
 	admin = admin.logIn("nacos")
-	admin.until("POST /v3/admin/core/namespace?namespaceId=prod&namespaceName=prod", done)
-	admin.until("POST /v3/auth/user?username=bob&password="+password, done)
-	admin.until("POST /v3/auth/role?username=bob&role=dev", done)
-	admin.until("POST /v3/auth/permission?role=dev&resource=prod:*:*&action=rw", done)
+	admin.await("POST /v3/admin/core/namespace?namespaceId=prod&namespaceName=prod", done)
+	admin.await("POST /v3/auth/user?username=bob&password="+password, done)
+	admin.await("POST /v3/auth/role?username=bob&role=dev", done)
+	admin.await("POST /v3/auth/permission?role=dev&resource=prod:*:*&action=rw", done)
 	return admin, caller{t: t, s: s}.logIn("bob")
 }
 
 // workspace is a user's home directory, with pharos on the PATH.
-type desk struct {
+type workspace struct {
 	caller
 
 	home string
 }
 
-func newDesk(t *testing.T) desk {
+func newWorkspace(t *testing.T) workspace {
 	t.Helper()
 	need.Program(t, "bash")
 	need.Program(t, "git")
-	d := desk{caller{t: t, s: server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}})}, t.TempDir()}
+	d := workspace{caller{t: t, s: server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}})}, t.TempDir()}
 	must(t, os.Symlink(server.Binary(t), filepath.Join(d.home, "pharos")))
 	const config = "[user]\nname = Eve\nemail = eve@example.com\n[init]\ndefaultBranch = main\n[maintenance]\nauto = false\n[receive]\nautogc = false\n"
 	must(t, os.WriteFile(filepath.Join(d.home, ".gitconfig"), []byte(config), 0o600))
 	return d
 }
 
-func (d desk) env() []string {
+func (d workspace) env() []string {
 	return []string{"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"), "PASSWORD=" + password, "PHAROS_SERVER=" + d.s.URL("")}
 }
 
-func (d desk) run(line string) string {
+func (d workspace) run(line string) string {
 	cmd := exec.CommandContext(d.t.Context(), "bash", "-c", line)
 	cmd.Dir, cmd.Env = d.home, d.env()
 	out, err := cmd.CombinedOutput()
@@ -135,7 +135,7 @@ func (d desk) run(line string) string {
 
 // runTranscript runs the commands of a transcript. Each command must print the lines that follow
 // it, in which … matches any text. A failed command also prints its exit status.
-func (d desk) play(transcript string) {
+func (d workspace) runTranscript(transcript string) {
 	d.t.Helper()
 	commands := strings.Split("\n"+regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(transcript, ""), "\n$ ")[1:]
 	if len(commands) == 0 {
@@ -149,7 +149,7 @@ func (d desk) play(transcript string) {
 	}
 }
 
-func read(t *testing.T, name string) string {
+func readRepoFile(t *testing.T, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(server.Root(), name))
 	must(t, err)

@@ -2,21 +2,21 @@ package review
 
 import "testing"
 
-func TestTrees(t *testing.T) {
+func TestDirectoryTranscripts(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"strays", "checkouts", "mirror-strays"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			newDesk(t).play(read(t, "test/review/testdata/"+name+".txt"))
+			newWorkspace(t).runTranscript(readRepoFile(t, "test/review/testdata/"+name+".txt"))
 		})
 	}
 }
 
 // A large backlog is batched into a few commits that contain every version, and is not committed
 // twice.
-func TestMirrorJoinsABacklog(t *testing.T) {
+func TestMirrorBatchesBacklog(t *testing.T) {
 	t.Parallel()
-	newDesk(t).play(`$ git init -q --bare r.git; mkdir -p t/G; for v in 1 2; do for i in {1..260}; do echo v$v >t/G/$i; done; pharos config apply t --yes --timeout 5m >/dev/null; done
+	newWorkspace(t).runTranscript(`$ git init -q --bare r.git; mkdir -p t/G; for v in 1 2; do for i in {1..260}; do echo v$v >t/G/$i; done; pharos config apply t --yes --timeout 5m >/dev/null; done
 Applied.
 Applied.
 $ pharos config mirror r.git --once 2>&1 | tail -2; pharos config mirror r.git --once

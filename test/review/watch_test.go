@@ -15,10 +15,10 @@ import (
 func TestServiceWithoutInstancesHasAnEvent(t *testing.T) {
 	t.Parallel()
 	c := caller{t: t, s: server.Start(t, server.Options{})}
-	epoch := c.want("GET "+ext+"/changes", `"epoch":"(\w+)`)
-	seq := c.want("GET "+ext+"/changes", `"seq":(\d+)`)
-	c.want("POST /v1/ns/service?serviceName=orders", "^200")
-	c.until("GET "+ext+"/changes?topics=service/public/*&wait=30&epoch="+epoch+"&seq="+seq, "service/public/DEFAULT_GROUP/orders")
+	epoch := c.expect("GET "+ext+"/changes", `"epoch":"(\w+)`)
+	seq := c.expect("GET "+ext+"/changes", `"seq":(\d+)`)
+	c.expect("POST /v1/ns/service?serviceName=orders", "^200")
+	c.await("GET "+ext+"/changes?topics=service/public/*&wait=30&epoch="+epoch+"&seq="+seq, "service/public/DEFAULT_GROUP/orders")
 }
 
 func TestWatchDoesNotWaitAfterAFailedRead(t *testing.T) {

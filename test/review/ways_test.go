@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	v1      = "tenant=prod&group=G&dataId=a"
-	v2      = "namespaceId=prod&group=G&dataId=a"
-	v3      = "namespaceId=prod&groupName=G&dataId=a"
-	rule    = "/v3/admin/governance/rule?namespaceId=prod&groupName=SENTINEL_GROUP&dataId=web-flow-rules&expect=any"
-	policy  = drafts + "/policy?namespaceId=prod"
-	record  = "/v3/admin/core/transfer/record?kind=config&name=a&"
-	refused = "require approval"
-	draftID = `"draftId":"(\w+)`
+	v1            = "tenant=prod&group=G&dataId=a"
+	v2            = "namespaceId=prod&group=G&dataId=a"
+	v3            = "namespaceId=prod&groupName=G&dataId=a"
+	rule          = "/v3/admin/governance/rule?namespaceId=prod&groupName=SENTINEL_GROUP&dataId=web-flow-rules&expect=any"
+	policy        = drafts + "/policy?namespaceId=prod"
+	record        = "/v3/admin/core/transfer/record?kind=config&name=a&"
+	needsApproval = "require approval"
+	draftID       = `"draftId":"(\w+)`
 )
 
 // writeRequests returns a request for each way to change a config. prepareRequest fills in the
 // placeholders.
-func ways() []string {
+func writeRequests() []string {
 	return []string{
 		"POST /v1/cs/configs?content=new&" + v1,
 		"POST /v1/cs/configs?content=new&tag=u&" + v1,
@@ -82,7 +82,7 @@ func ways() []string {
 }
 
 // abortRequests returns a request for each way to abort a rollout, which requires no approval.
-func aborts() []string {
+func abortRequests() []string {
 	return []string{
 		"DELETE /v1/cs/configs?tag=t&" + v1,
 		"DELETE /v1/cs/configs?beta=true&" + v1,
@@ -97,72 +97,72 @@ const intention = "/v3/admin/governance/intention?namespaceId=prod&serviceName=w
 
 // prepareRequest resets the configs in the namespace prod, and returns the request with its
 // placeholders filled in.
-func prepare(c caller, way string) string {
+func prepareRequest(c caller, write string) string {
 	c.t.Helper()
 	c.call("DELETE " + policy)
-	c.want("DELETE /v1/cs/configs?"+v1, "^200")
-	c.want("POST /v1/cs/configs?content=first&"+v1, "^200")
-	nid := c.want("GET "+ext+"/config/versions?"+v3, `"nid":"(\d+)`)
-	c.want("POST /v1/cs/configs?content=old&desc=old&"+v1, "^200")
-	c.want("POST /v1/cs/configs?content=gray&tag=t&"+v1, "^200")
-	c.want("PUT "+intention+"&mode=enforce&default=deny&allow=app:x&dubbo=web", "^200")
+	c.expect("DELETE /v1/cs/configs?"+v1, "^200")
+	c.expect("POST /v1/cs/configs?content=first&"+v1, "^200")
+	nid := c.expect("GET "+ext+"/config/versions?"+v3, `"nid":"(\d+)`)
+	c.expect("POST /v1/cs/configs?content=old&desc=old&"+v1, "^200")
+	c.expect("POST /v1/cs/configs?content=gray&tag=t&"+v1, "^200")
+	c.expect("PUT "+intention+"&mode=enforce&default=deny&allow=app:x&dubbo=web", "^200")
 	c.call("DELETE " + rule)
-	c.want("POST "+rule+"&content=[]", "^200")
-	if strings.Contains(way, "/widen") || strings.Contains(way, "beta=true") || strings.Contains(way, "/beta?") {
-		c.want("POST "+ext+"/config/publish?content=some&expect=any&betaIps=share:10&"+v3, "^200")
+	c.expect("POST "+rule+"&content=[]", "^200")
+	if strings.Contains(write, "/widen") || strings.Contains(write, "beta=true") || strings.Contains(write, "/beta?") {
+		c.expect("POST "+ext+"/config/publish?content=some&expect=any&betaIps=share:10&"+v3, "^200")
 	}
-	if strings.Contains(way, "/keys/copy") {
-		c.want("POST /v1/cs/configs?type=properties&content=k%3Dcopy&group=G&dataId=a", "^200")
-		c.want("POST /v1/cs/configs?type=properties&content=k%3Dold&"+v1, "^200")
+	if strings.Contains(write, "/keys/copy") {
+		c.expect("POST /v1/cs/configs?type=properties&content=k%3Dcopy&group=G&dataId=a", "^200")
+		c.expect("POST /v1/cs/configs?type=properties&content=k%3Dold&"+v1, "^200")
 	}
-	if _, plan, ok := strings.Cut(way, ":id/apply"); ok {
-		way = strings.Replace(way, ":id", c.want("POST "+ext+"/bulk/plan"+plan+"&query=true&groupName=G", `"planId":"([^"]+)`), 1)
+	if _, plan, ok := strings.Cut(write, ":id/apply"); ok {
+		write = strings.Replace(write, ":id", c.expect("POST "+ext+"/bulk/plan"+plan+"&query=true&groupName=G", `"planId":"([^"]+)`), 1)
 	}
-	source := c.want("GET /v3/admin/cs/config?groupName=G&dataId=a", `"id":"?(\d+)`)
-	md5 := c.want("GET /v3/admin/cs/config?"+v3, `"md5":"(\w+)`)
+	source := c.expect("GET /v3/admin/cs/config?groupName=G&dataId=a", `"id":"?(\d+)`)
+	md5 := c.expect("GET /v3/admin/cs/config?"+v3, `"md5":"(\w+)`)
 	return strings.NewReplacer(
 		"=NID", "="+nid, "MD5%22", md5+"%22", "{target}", md5,
-		"{source}", c.want("GET /v3/admin/cs/config?groupName=G&dataId=a", `"md5":"(\w+)`),
-		"{row}", c.want("GET /v3/admin/cs/config?"+v3, `"id":"?(\d+)`),
+		"{source}", c.expect("GET /v3/admin/cs/config?groupName=G&dataId=a", `"md5":"(\w+)`),
+		"{row}", c.expect("GET /v3/admin/cs/config?"+v3, `"id":"?(\d+)`),
 		" CLONE", fmt.Sprintf(` [{"cfgId":%s,"configId":%[1]s}]`, source),
 		" ZIP", " --BOUNDARY\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.zip\"\r\n\r\n"+
 			strings.TrimPrefix(c.call("GET /v3/console/cs/config/export2?groupName=G"), "200 ")+"\r\n--BOUNDARY--\r\n",
-	).Replace(way)
+	).Replace(write)
 }
 
 // configState describes the configs in the namespace prod, without IDs and timestamps.
-func state(c caller) string {
+func configState(c caller) string {
 	all := c.call("GET "+ext+"/config?"+v3) + c.call("GET "+ext+"/configs?namespaceId=prod&sort=dataId")
 	return strings.Join(regexp.MustCompile(`"(content|md5|type|desc|tags|name|rule|expr|addresses)":("[^"]+"|\[[^]]+)`).FindAllString(all, -1), " ")
 }
 
 // Every direct write except a rollout abort must be rejected. If a write can be proposed, the
 // approved change request must have the same effect as the direct write.
-func TestNoWayAround(t *testing.T) {
+func TestApprovalCannotBeBypassed(t *testing.T) {
 	t.Parallel()
-	admin, bob := team(t, server.Start(t, server.Options{}))
-	routes := read(t, "cmd/node/testdata/routes.txt")
-	admin.want("POST /v1/cs/configs?group=G&dataId=a&content=copy", "^200")
+	admin, bob := createUsers(t, server.Start(t, server.Options{}))
+	routes := readRepoFile(t, "cmd/node/testdata/routes.txt")
+	admin.expect("POST /v1/cs/configs?group=G&dataId=a&content=copy", "^200")
 	proposed := map[string]bool{}
-	for _, way := range slices.Concat(ways(), aborts()) {
-		request := prepare(admin, way)
-		before := state(admin)
-		admin.want("PUT "+policy, "^200")
-		abort := slices.Contains(aborts(), way)
+	for _, write := range slices.Concat(writeRequests(), abortRequests()) {
+		request := prepareRequest(admin, write)
+		before := configState(admin)
+		admin.expect("PUT "+policy, "^200")
+		abort := slices.Contains(abortRequests(), write)
 		if abort {
-			admin.want(request, "^200")
-			admin.want("GET /v1/cs/configs?"+v1, "^200 old$")
+			admin.expect(request, "^200")
+			admin.expect("GET /v1/cs/configs?"+v1, "^200 old$")
 		} else {
-			admin.want(request, refused)
+			admin.expect(request, needsApproval)
 		}
-		route, _, _ := strings.Cut(way, "?")
+		route, _, _ := strings.Cut(write, "?")
 		method, path, _ := strings.Cut(route, " ")
-		if now := state(admin); (now != before) != abort {
-			t.Errorf("%s left %s", way, now)
+		if now := configState(admin); (now != before) != abort {
+			t.Errorf("%s left %s", write, now)
 		}
 		if regexp.MustCompile(`(?m)^` + path + `/propose +` + method).MatchString(routes) {
 			proposed[route] = true
-			compareWithDraft(admin, bob, way, before)
+			compareWithChangeRequest(admin, bob, write, before)
 		}
 	}
 	for _, row := range regexp.MustCompile(`(?m)^(\S+)/propose +(\S+)`).FindAllStringSubmatch(routes, -1) {
@@ -170,49 +170,49 @@ func TestNoWayAround(t *testing.T) {
 			t.Errorf("%s can be proposed: add it to ways", route)
 		}
 	}
-	prepare(admin, "")
-	admin.want("PUT "+policy, "^200")
-	ask := overGRPC(admin)
+	prepareRequest(admin, "")
+	admin.expect("PUT "+policy, "^200")
+	send := connectGRPC(admin)
 	for _, kind := range []string{"ConfigPublishRequest", "ConfigRemoveRequest"} {
 		wait.Equal(t, kind, true, func() bool { // the connection is set up in the background
-			return strings.Contains(ask(kind, `{"tenant":"prod","group":"G","dataId":"a","content":"new"}`), refused)
+			return strings.Contains(send(kind, `{"tenant":"prod","group":"G","dataId":"a","content":"new"}`), needsApproval)
 		})
 	}
-	admin.want("GET /v1/cs/configs?"+v1, "^200 old$")
-	admin.want("GET "+ext+"/audit?user=bob", `draft \w+ by nacos is applied`)
+	admin.expect("GET /v1/cs/configs?"+v1, "^200 old$")
+	admin.expect("GET "+ext+"/audit?user=bob", `draft \w+ by nacos is applied`)
 
-	admin.want("POST /v3/admin/core/namespace?namespaceId=empty&namespaceName=empty", "^200")
-	admin.want("PUT "+drafts+"/policy?namespaceId=empty", "^200")
+	admin.expect("POST /v3/admin/core/namespace?namespaceId=empty&namespaceName=empty", "^200")
+	admin.expect("PUT "+drafts+"/policy?namespaceId=empty", "^200")
 	for _, path := range []string{"/v1/console/namespaces", "/v2/console/namespace", "/v3/admin/core/namespace", "/v3/console/core/namespace"} {
-		admin.want("DELETE "+path+"?namespaceId=empty", refused)
+		admin.expect("DELETE "+path+"?namespaceId=empty", needsApproval)
 	}
-	bob.want("DELETE "+policy, "^403")
-	bob.want("POST /v3/admin/cs/config/propose?groupName=G&dataId=a&content=x", "^403")
-	id := bob.want("POST /v3/admin/cs/config/propose?srcUser=nacos&content=x&"+v3, draftID)
-	bob.want("POST "+drafts+"/approve?srcUser=nacos&draftId="+id, "^403.*your own change request")
+	bob.expect("DELETE "+policy, "^403")
+	bob.expect("POST /v3/admin/cs/config/propose?groupName=G&dataId=a&content=x", "^403")
+	id := bob.expect("POST /v3/admin/cs/config/propose?srcUser=nacos&content=x&"+v3, draftID)
+	bob.expect("POST "+drafts+"/approve?srcUser=nacos&draftId="+id, "^403.*your own change request")
 }
 
-func compareWithDraft(admin, bob caller, way, before string) {
-	admin.want(prepare(admin, way), "^200")
-	direct := state(admin)
-	request := strings.Replace(prepare(admin, way), "?", "/propose?", 1)
-	admin.want("PUT "+policy, "^200")
-	id := admin.want(request, draftID)
-	if now := state(admin); now != before {
-		admin.t.Errorf("%s was proposed, but left %s", way, now)
+func compareWithChangeRequest(admin, bob caller, write, before string) {
+	admin.expect(prepareRequest(admin, write), "^200")
+	direct := configState(admin)
+	request := strings.Replace(prepareRequest(admin, write), "?", "/propose?", 1)
+	admin.expect("PUT "+policy, "^200")
+	id := admin.expect(request, draftID)
+	if now := configState(admin); now != before {
+		admin.t.Errorf("%s was proposed, but left %s", write, now)
 	}
-	bob.want("POST "+drafts+"/approve?draftId="+id, "^200")
-	bob.until("GET "+drafts+"?draftId="+id, `"state":"applied"`)
-	if now := state(admin); now != direct || now == before {
-		admin.t.Errorf("%s\nbefore   %s\ndirectly %s\nby draft %s", way, before, direct, now)
+	bob.expect("POST "+drafts+"/approve?draftId="+id, "^200")
+	bob.await("GET "+drafts+"?draftId="+id, `"state":"applied"`)
+	if now := configState(admin); now != direct || now == before {
+		admin.t.Errorf("%s\nbefore   %s\ndirectly %s\nby draft %s", write, before, direct, now)
 	}
 }
 
-func TestWaysAreComplete(t *testing.T) {
+func TestAllWriteEndpointsAreCovered(t *testing.T) {
 	harmless := regexp.MustCompile(`/(propose|dry-run|preview|repush)$|/draft/`)
-	for _, row := range regexp.MustCompile(`(?m)^(\S+) +(\S+) .*: write config`).FindAllStringSubmatch(read(t, "cmd/node/testdata/routes.txt"), -1) {
+	for _, row := range regexp.MustCompile(`(?m)^(\S+) +(\S+) .*: write config`).FindAllStringSubmatch(readRepoFile(t, "cmd/node/testdata/routes.txt"), -1) {
 		tried := regexp.MustCompile("^" + regexp.QuoteMeta(row[2]+" "+row[1]) + "[?&]")
-		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(slices.Concat(ways(), aborts()), tried.MatchString) {
+		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(slices.Concat(writeRequests(), abortRequests()), tried.MatchString) {
 			t.Errorf("%s %s writes configs: add it to ways", row[2], row[1])
 		}
 	}
@@ -228,36 +228,36 @@ func TestClusterOnADatabase(t *testing.T) {
 func testClusterOnADatabase(t *testing.T, db database.Server) {
 	t.Helper()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: db.Settings(db.Create("nacos"))}).Nodes
-	admin, bob := team(t, nodes[0])
-	admin.until("POST /v1/cs/configs?content=old&config_tags=y,x&"+v1, "^200")
-	admin.until("PUT "+policy, "^200")
-	id := admin.until("POST /v3/admin/cs/config/propose?content=new&"+v3, draftID)
+	admin, bob := createUsers(t, nodes[0])
+	admin.await("POST /v1/cs/configs?content=old&config_tags=y,x&"+v1, "^200")
+	admin.await("PUT "+policy, "^200")
+	id := admin.await("POST /v3/admin/cs/config/propose?content=new&"+v3, draftID)
 	nodes[0].Kill()
 	for _, s := range nodes[1:] {
 		bob.s = s
-		bob.until("POST "+drafts+"/approve?draftId="+id, "applied")
-		bob.until("POST /v1/cs/configs?content=direct&"+v1, refused)
-		bob.until("POST /v1/cs/configs?content=direct&tenant=PROD&group=G&dataId=a", refused)
-		bob.until("GET /v1/cs/configs?"+v1, "^200 new$")
+		bob.await("POST "+drafts+"/approve?draftId="+id, "applied")
+		bob.await("POST /v1/cs/configs?content=direct&"+v1, needsApproval)
+		bob.await("POST /v1/cs/configs?content=direct&tenant=PROD&group=G&dataId=a", needsApproval)
+		bob.await("GET /v1/cs/configs?"+v1, "^200 new$")
 	}
-	if history := bob.until("GET "+ext+"/config/versions?"+v3, "^200.*"); strings.Count(history, `"approver":"bob"`) != 1 {
+	if history := bob.await("GET "+ext+"/config/versions?"+v3, "^200.*"); strings.Count(history, `"approver":"bob"`) != 1 {
 		t.Errorf("history: %s", history)
 	}
 
 	// With a node down, a rollout is approved by its diff, rolled back without approval, and restored by an undo.
 	admin.s = nodes[1]
-	id = admin.want("POST "+ext+"/config/publish/propose?content=canary&expect=any&betaIps=share:100&"+v3, draftID)
-	bob.until("GET "+drafts+"?draftId="+id, `"action":"rollout-start".*"before":"new","after":"canary".*"incomplete":true`)
-	bob.until("POST "+drafts+"/approve?draftId="+id, "applied")
-	admin.until("GET /v1/cs/configs?"+v1, "^200 canary$")
-	admin.want("DELETE "+ext+"/config/gray?name=beta&"+v3, "^200")
-	bob.until("GET /v1/cs/configs?"+v1, "^200 new$")
-	undo := "?ids=" + admin.want("GET "+ext+"/timeline?kinds=config&namespaceId=prod", `"id":"(config-\d+)`)
-	admin.want("POST "+ext+"/timeline/undo/dry-run"+undo, `"requiresApproval":true.*"action":"rollout-start"`)
-	admin.want("POST "+ext+"/timeline/undo"+undo, refused)
-	id = admin.want("POST "+ext+"/timeline/undo/propose"+undo, draftID)
-	bob.until("POST "+drafts+"/approve?draftId="+id, "applied")
-	bob.until("GET /v1/cs/configs?"+v1, "^200 canary$")
+	id = admin.expect("POST "+ext+"/config/publish/propose?content=canary&expect=any&betaIps=share:100&"+v3, draftID)
+	bob.await("GET "+drafts+"?draftId="+id, `"action":"rollout-start".*"before":"new","after":"canary".*"incomplete":true`)
+	bob.await("POST "+drafts+"/approve?draftId="+id, "applied")
+	admin.await("GET /v1/cs/configs?"+v1, "^200 canary$")
+	admin.expect("DELETE "+ext+"/config/gray?name=beta&"+v3, "^200")
+	bob.await("GET /v1/cs/configs?"+v1, "^200 new$")
+	undo := "?ids=" + admin.expect("GET "+ext+"/timeline?kinds=config&namespaceId=prod", `"id":"(config-\d+)`)
+	admin.expect("POST "+ext+"/timeline/undo/dry-run"+undo, `"requiresApproval":true.*"action":"rollout-start"`)
+	admin.expect("POST "+ext+"/timeline/undo"+undo, needsApproval)
+	id = admin.expect("POST "+ext+"/timeline/undo/propose"+undo, draftID)
+	bob.await("POST "+drafts+"/approve?draftId="+id, "applied")
+	bob.await("GET /v1/cs/configs?"+v1, "^200 canary$")
 }
 
 type codec struct{}
@@ -272,7 +272,7 @@ func (codec) Unmarshal(b []byte, v any) (err error) {
 
 // connectGRPC connects as a 2.x SDK. The returned function sends a request and returns the response
 // body.
-func overGRPC(c caller) func(kind, body string) string {
+func connectGRPC(c caller) func(kind, body string) string {
 	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", c.s.Port+1000),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
 	must(c.t, err)
@@ -281,8 +281,8 @@ func overGRPC(c caller) func(kind, body string) string {
 	must(c.t, err)
 	must(c.t, stream.SendMsg(&message.Payload{Type: "ConnectionSetupRequest", Body: []byte(`{"labels":{"source":"sdk","module":"config"}}`)}))
 	return func(kind, body string) string {
-		var answer message.Payload
-		must(c.t, conn.Invoke(c.t.Context(), "/Request/request", &message.Payload{Type: kind, Body: []byte(body)}, &answer))
-		return string(answer.Body)
+		var response message.Payload
+		must(c.t, conn.Invoke(c.t.Context(), "/Request/request", &message.Payload{Type: kind, Body: []byte(body)}, &response))
+		return string(response.Body)
 	}
 }

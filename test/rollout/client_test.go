@@ -32,15 +32,15 @@ type client struct {
 	changes    atomic.Int64 // number of content changes
 }
 
-func (c *client) has() string {
+func (c *client) currentContent() string {
 	if s := c.content.Load(); s != nil {
 		return *s
 	}
 	return ""
 }
 
-func (c *client) take(content string) {
-	if content != c.has() {
+func (c *client) setContent(content string) {
+	if content != c.currentContent() {
 		c.changes.Add(1)
 		c.content.Store(&content)
 	}
@@ -56,7 +56,7 @@ func (c *client) follow(ctx context.Context, s *server.Server) error {
 		return c.poll(ctx, s)
 	}
 	conn, err := grpc.NewClient("passthrough:///127.0.0.1:"+strconv.Itoa(s.Port+1000),
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(wire{})),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(payloadCodec{})),
 		grpc.WithContextDialer(func(ctx context.Context, to string) (net.Conn, error) { return c.dialer().DialContext(ctx, "tcp", to) }))
 	if err != nil {
 		return err
@@ -64,14 +64,14 @@ func (c *client) follow(ctx context.Context, s *server.Server) error {
 	return errors.Join(c.stream(ctx, conn), conn.Close())
 }
 
-func call(ctx context.Context, by *http.Client, method, address string, form url.Values) (string, error) {
+func call(ctx context.Context, httpClient *http.Client, method, address string, form url.Values) (string, error) {
 	r, err := http.NewRequestWithContext(ctx, method, address+"?"+form.Encode(), http.NoBody)
 	if err != nil {
 		return "", err
 	}
 	r.Header.Set("Long-Pulling-Timeout", "600000") // so that only a notification ends a poll
 	r.Header.Set("X-Console", "1")
-	res, err := by.Do(r)
+	res, err := httpClient.Do(r)
 	if err != nil {
 		return "", err
 	}
@@ -84,18 +84,18 @@ func call(ctx context.Context, by *http.Client, method, address string, form url
 }
 
 func (c *client) poll(ctx context.Context, s *server.Server) error {
-	by := &http.Client{Transport: &http.Transport{DialContext: c.dialer().DialContext}}
-	defer by.CloseIdleConnections()
+	httpClient := &http.Client{Transport: &http.Transport{DialContext: c.dialer().DialContext}}
+	defer httpClient.CloseIdleConnections()
 	for {
-		held := url.Values{"Listening-Configs": {"app\x02G\x02" + config.Digest(c.has()) + "\x01"}}
-		if _, err := call(ctx, by, http.MethodPost, s.URL("/v1/cs/configs/listener"), held); err != nil {
+		held := url.Values{"Listening-Configs": {"app\x02G\x02" + config.Digest(c.currentContent()) + "\x01"}}
+		if _, err := call(ctx, httpClient, http.MethodPost, s.URL("/v1/cs/configs/listener"), held); err != nil {
 			return err
 		}
-		content, err := call(ctx, by, http.MethodGet, s.URL("/v1/cs/configs"), url.Values{"dataId": {"app"}, "group": {"G"}})
+		content, err := call(ctx, httpClient, http.MethodGet, s.URL("/v1/cs/configs"), url.Values{"dataId": {"app"}, "group": {"G"}})
 		if err != nil {
 			return err
 		}
-		c.take(content)
+		c.setContent(content)
 	}
 }
 
@@ -132,28 +132,28 @@ func (c *client) stream(ctx context.Context, conn *grpc.ClientConn) error {
 // catchUp sends listen requests and fetches the config until the server reports no further change.
 func (c *client) catchUp(ctx context.Context, conn *grpc.ClientConn, name string) error {
 	for {
-		var answer rpc.Payload
-		listen := c.payload("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{`+name+`,"md5":"`+config.Digest(c.has())+`"}]}`)
-		if err := conn.Invoke(ctx, "/Request/request", listen, &answer); err != nil || strings.Contains(string(answer.Body), `"changedConfigs":[]`) {
+		var response rpc.Payload
+		listen := c.payload("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{`+name+`,"md5":"`+config.Digest(c.currentContent())+`"}]}`)
+		if err := conn.Invoke(ctx, "/Request/request", listen, &response); err != nil || strings.Contains(string(response.Body), `"changedConfigs":[]`) {
 			return err
 		}
-		if err := conn.Invoke(ctx, "/Request/request", c.payload("ConfigQueryRequest", `{`+name+`}`), &answer); err != nil {
+		if err := conn.Invoke(ctx, "/Request/request", c.payload("ConfigQueryRequest", `{`+name+`}`), &response); err != nil {
 			return err
 		}
 		var found struct{ Content string }
-		if json.Unmarshal(answer.Body, &found) != nil || found.Content == "" {
-			return fmt.Errorf("a read was answered with %s", answer.Body)
+		if json.Unmarshal(response.Body, &found) != nil || found.Content == "" {
+			return fmt.Errorf("a read was answered with %s", response.Body)
 		}
-		c.take(found.Content)
+		c.setContent(found.Content)
 	}
 }
 
 // payloadCodec is the gRPC codec for Nacos payloads.
-type wire struct{}
+type payloadCodec struct{}
 
-func (wire) Name() string { return "proto" }
+func (payloadCodec) Name() string { return "proto" }
 
-func (wire) Marshal(v any) (mem.BufferSlice, error) {
+func (payloadCodec) Marshal(v any) (mem.BufferSlice, error) {
 	p, ok := v.(*rpc.Payload)
 	if !ok {
 		return nil, errors.New("no payload")
@@ -161,7 +161,7 @@ func (wire) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.SliceBuffer(p.Append(nil))}, nil
 }
 
-func (wire) Unmarshal(b mem.BufferSlice, v any) (err error) {
+func (payloadCodec) Unmarshal(b mem.BufferSlice, v any) (err error) {
 	p, ok := v.(*rpc.Payload)
 	if !ok {
 		return errors.New("no payload")

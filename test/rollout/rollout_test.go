@@ -61,9 +61,9 @@ func (f *fleet) connect(shift int) (stop func()) {
 }
 
 // clientsWith returns the sorted addresses of the clients that have the given content.
-func (f *fleet) holding(content string) (ips []string) {
+func (f *fleet) clientsWith(content string) (ips []string) {
 	for _, c := range f.clients {
-		if c.has() == content {
+		if c.currentContent() == content {
 			ips = append(ips, c.ip)
 		}
 	}
@@ -75,18 +75,18 @@ func (f *fleet) holding(content string) (ips []string) {
 // list would select.
 func (f *fleet) preview(list string) (ips []string) {
 	f.t.Helper()
-	var answer struct {
+	var response struct {
 		Data struct {
 			Total   int
 			Matched []struct{ IP, State string }
 		}
 	}
 	wait.Equal(f.t, "listeners", len(f.clients), func() int {
-		answer.Data.Matched = nil
-		_ = json.Unmarshal([]byte(f.do(2, http.MethodPost, ext+"/gray/preview", "kind", "ip", "betaIps", list)), &answer) // an error leaves the total wrong
-		return answer.Data.Total
+		response.Data.Matched = nil
+		_ = json.Unmarshal([]byte(f.do(2, http.MethodPost, ext+"/gray/preview", "kind", "ip", "betaIps", list)), &response) // an error leaves the total wrong
+		return response.Data.Total
 	})
-	for _, one := range answer.Data.Matched {
+	for _, one := range response.Data.Matched {
 		ips = append(ips, one.IP)
 	}
 	slices.Sort(ips)
@@ -95,17 +95,17 @@ func (f *fleet) preview(list string) (ips []string) {
 
 // awaitCanaries waits until exactly the clients at ips have the new content, and the rollout list
 // reports the same counts.
-func (f *fleet) reaches(ips ...string) {
+func (f *fleet) awaitCanaries(ips ...string) {
 	f.t.Helper()
-	wait.Equal(f.t, "who has it", fmt.Sprint(ips, len(f.clients)-len(ips)), func() string { return fmt.Sprint(f.holding("new"), len(f.holding("old"))) })
+	wait.Equal(f.t, "who has it", fmt.Sprint(ips, len(f.clients)-len(ips)), func() string { return fmt.Sprint(f.clientsWith("new"), len(f.clientsWith("old"))) })
 	wait.Equal(f.t, "the list", fmt.Sprintf("[{%d %d %d}]", len(f.clients), len(ips), len(ips)), func() string {
-		var answer struct {
+		var response struct {
 			Data struct {
 				Rollouts []struct{ Total, Chosen, Have int }
 			}
 		}
-		_ = json.Unmarshal([]byte(f.do(1, http.MethodGet, ext+"/rollouts")), &answer) // an error leaves the list empty
-		return fmt.Sprint(answer.Data.Rollouts)
+		_ = json.Unmarshal([]byte(f.do(1, http.MethodGet, ext+"/rollouts")), &response) // an error leaves the list empty
+		return fmt.Sprint(response.Data.Rollouts)
 	})
 }
 
@@ -130,11 +130,11 @@ func (f *fleet) widen(list string) {
 
 // checkNoFlapping fails the test if any client has changed its content other than once from old to
 // new.
-func (f *fleet) steady() {
+func (f *fleet) checkNoFlapping() {
 	f.t.Helper()
 	for _, c := range f.clients {
-		if got := c.changes.Load(); got != map[string]int64{"old": 1, "new": 2}[c.has()] {
-			f.t.Errorf("%s has %q after %d contents", c.ip, c.has(), got)
+		if got := c.changes.Load(); got != map[string]int64{"old": 1, "new": 2}[c.currentContent()] {
+			f.t.Errorf("%s has %q after %d contents", c.ip, c.currentContent(), got)
 		}
 	}
 }
@@ -160,7 +160,7 @@ func TestRollout(t *testing.T) {
 		})
 	}
 	stop := f.connect(0)
-	wait.Equal(t, "clients with the config", len(f.clients), func() int { return len(f.holding("old")) })
+	wait.Equal(t, "clients with the config", len(f.clients), func() int { return len(f.clientsWith("old")) })
 
 	first, half := f.preview("share:10"), f.preview("share:50")
 	generations := map[int]int{}
@@ -177,29 +177,29 @@ func TestRollout(t *testing.T) {
 	f.checkDryRun(3, "/publish", "content", "new", "expect", "absent", "betaIps", "count:3")
 	f.checkDryRun(len(first), "/publish", "content", "new", "expect", "absent", "betaIps", "share:10")
 	f.do(0, http.MethodPost, ext+"/publish", "content", "new", "expect", "absent", "betaIps", "share:10")
-	f.reaches(first...)
+	f.awaitCanaries(first...)
 	stop()
 	f.connect(1)
-	f.reaches(first...)
+	f.awaitCanaries(first...)
 	f.checkDryRun(len(half)-len(first), "/gray/widen", "betaIps", "share:50")
 	f.widen("share:50")
-	f.reaches(half...)
-	f.steady()
+	f.awaitCanaries(half...)
+	f.checkNoFlapping()
 
 	third := f.preview("label:generation=3")
 	if len(third) != 66 {
 		t.Errorf("%d connections have the label", len(third))
 	}
 	f.widen("label:generation=3")
-	f.reaches(third...)
+	f.awaitCanaries(third...)
 	f.widen("zone:a,label:version=2")
-	f.reaches("127.1.0.7")
+	f.awaitCanaries("127.1.0.7")
 	f.do(0, http.MethodPost, "/v1/ns/instance", "serviceName", "s", "ip", "127.1.0.4", "port", "80", "metadata", "version=2", "namespaceId", "other")
 	f.do(0, http.MethodPost, "/v1/ns/instance", "serviceName", "s", "ip", "127.1.0.1", "port", "80", "metadata", "version=2")
 	f.do(0, http.MethodPost, "/v1/ns/instance", "serviceName", "s", "ip", "127.1.0.5", "port", "80", "clusterName", "a")
 	inventory(`{"127.1.0.99":{"zone":"a"}}`)
-	f.reaches("127.1.0.1", "127.1.0.5", "127.1.0.99")
+	f.awaitCanaries("127.1.0.1", "127.1.0.5", "127.1.0.99")
 
 	f.do(2, http.MethodPost, ext+"/gray/promote", "name", "beta", "expect", "any")
-	wait.Equal(t, "clients after the promotion", len(f.clients), func() int { return len(f.holding("new")) })
+	wait.Equal(t, "clients after the promotion", len(f.clients), func() int { return len(f.clientsWith("new")) })
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // checkResult is the result that a program reported for one check.
-type finding struct {
+type checkResult struct {
 	check, result, detail string
 }
 
@@ -27,12 +27,12 @@ type program struct {
 	suite    suite
 	language string
 	env      []string
-	does     map[string]func() // server actions that the program can request
+	actions  map[string]func() // server actions that the program can request
 }
 
 // run runs the program, prints its check results as they arrive, and performs the server actions
 // that it requests. All other output goes to a log, whose tail is shown on failure.
-func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]finding, error) {
+func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]checkResult, error) {
 	t.Helper()
 	log, err := os.Create(filepath.Join(logDir(t), strings.ReplaceAll(t.Name(), "/", "-")+".log"))
 	if err != nil {
@@ -56,10 +56,10 @@ func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]fi
 	}
 	found := p.read(out, in, log)
 	err = cmd.Wait()
-	failed := slices.ContainsFunc(found, func(f finding) bool { return f.result == "fail" })
+	failed := slices.ContainsFunc(found, func(f checkResult) bool { return f.result == "fail" })
 	switch {
 	case ctx.Err() != nil:
-		err = fmt.Errorf("%s did not end within %v", p.language, p.suite.limit)
+		err = fmt.Errorf("%s did not end within %v", p.language, p.suite.timeout)
 	case err != nil && failed: // the exit code only repeats the failed checks
 		err = nil
 	case err == nil && failed:
@@ -71,8 +71,8 @@ func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]fi
 	return found, err
 }
 
-func (p *program) read(out io.Reader, in, log io.Writer) []finding {
-	var found []finding
+func (p *program) read(out io.Reader, in, log io.Writer) []checkResult {
+	var found []checkResult
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, 4<<20) // an SDK may print a large config
 	for lines.Scan() {
@@ -80,11 +80,11 @@ func (p *program) read(out io.Reader, in, log io.Writer) []finding {
 		field := strings.SplitN(line, "\t", 4)
 		switch {
 		case field[0] == "@check" && len(field) == 4:
-			f := finding{field[1], field[2], strings.TrimSpace(field[3])}
+			f := checkResult{field[1], field[2], strings.TrimSpace(field[3])}
 			found = append(found, f)
 			fmt.Printf("%-7s %-7s %-4s %-32s %s\n", p.suite.name, p.language, f.result, f.check, f.detail)
-		case field[0] == "@ask" && len(field) == 2 && p.does[field[1]] != nil:
-			p.does[field[1]]()
+		case field[0] == "@ask" && len(field) == 2 && p.actions[field[1]] != nil:
+			p.actions[field[1]]()
 			_, _ = io.WriteString(in, "done\n") // an early exit shows in the exit code
 		default:
 			_, _ = fmt.Fprintln(log, line)
@@ -95,24 +95,24 @@ func (p *program) read(out io.Reader, in, log io.Writer) []finding {
 }
 
 // findProblems describes the failed, duplicate, unknown and missing checks in a program's results.
-func (s suite) judge(found []finding) []string {
-	var wrong []string
-	made := map[string]bool{}
+func (s suite) findProblems(found []checkResult) []string {
+	var problems []string
+	reported := map[string]bool{}
 	for _, f := range found {
-		if made[f.check] || !slices.Contains(s.checks, f.check) {
-			wrong = append(wrong, fmt.Sprintf("%q is reported twice or is no check of the suite", f.check))
+		if reported[f.check] || !slices.Contains(s.checks, f.check) {
+			problems = append(problems, fmt.Sprintf("%q is reported twice or is no check of the suite", f.check))
 		}
-		made[f.check] = true
+		reported[f.check] = true
 		if f.result != "ok" {
-			wrong = append(wrong, fmt.Sprintf("%s: %s", f.check, f.detail))
+			problems = append(problems, fmt.Sprintf("%s: %s", f.check, f.detail))
 		}
 	}
 	for _, c := range s.checks {
-		if !made[c] {
-			wrong = append(wrong, fmt.Sprintf("%q was not checked", c))
+		if !reported[c] {
+			problems = append(problems, fmt.Sprintf("%q was not checked", c))
 		}
 	}
-	return wrong
+	return problems
 }
 
 // logDir creates and returns the log directory, which Git ignores.
@@ -126,10 +126,10 @@ func logDir(t *testing.T) string {
 }
 
 func tail(path string) string {
-	const most = 3 << 10
+	const maxBytes = 3 << 10
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return err.Error()
 	}
-	return string(b[max(0, len(b)-most):])
+	return string(b[max(0, len(b)-maxBytes):])
 }

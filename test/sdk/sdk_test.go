@@ -18,21 +18,21 @@ import (
 
 // A suite is a list of checks that the program for each language performs.
 type suite struct {
-	name    string
-	limit   time.Duration // kills a hung program; 0 means programTimeout
-	checks  []string      // checks for 1.x SDKs, in table order
-	second  []string      // checks for 2.x SDKs; if empty, those SDKs are skipped
-	token   int           // token lifetime in seconds
-	options server.Options
-	setup   func(*testing.T, *server.Server, suite) []string // returns extra environment variables
-	nodes   int                                              // cluster size; 0 means a standalone server
-	without string                                           // a language to skip
-	only    []string                                         // the languages to run; empty means all
+	name          string
+	timeout       time.Duration // kills a hung program; 0 means programTimeout
+	checks        []string      // checks for 1.x SDKs, in table order
+	grpcChecks    []string      // checks for 2.x SDKs; if empty, those SDKs are skipped
+	tokenSeconds  int           // token lifetime in seconds
+	options       server.Options
+	setup         func(*testing.T, *server.Server, suite) []string // returns extra environment variables
+	nodes         int                                              // cluster size; 0 means a standalone server
+	skipLanguage  string                                           // a language to skip
+	onlyLanguages []string                                         // the languages to run; empty means all
 }
 
 // programTimeout is the default time after which a hung program is killed. The slowest program
 // takes slightly over a minute.
-const programLimit = 3 * wait.Limit
+const programTimeout = 3 * wait.Limit
 
 // TestMain raises the test parallelism regardless of the CPU count, because the programs mostly
 // wait.
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 }
 
 // requireSDKTests skips the test unless PHAROS_SDK is set.
-func asked(t *testing.T) {
+func requireSDKTests(t *testing.T) {
 	t.Helper()
 	if os.Getenv("PHAROS_SDK") == "" {
 		need.Target(t, "e2e")
@@ -54,25 +54,25 @@ func asked(t *testing.T) {
 
 // TestPrepare downloads and builds the client programs, so that the suites need no network.
 func TestPrepare(t *testing.T) {
-	asked(t)
+	requireSDKTests(t)
 	for _, l := range languages() {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
-			l.ready(t)
+			l.ensureBuilt(t)
 		})
 	}
 }
 
 func TestNaming(t *testing.T) {
-	run(t, suite{
+	runSuite(t, suite{
 		name:  "naming",
-		setup: putOffPolls,
+		setup: disablePolling,
 		checks: []string{
 			"register", "list", "subscribe", "told: new", "told: changed", "told: deregistered",
 			"told: many at once", "list services", "namespace", "told: beats stopped, unhealthy",
 			"select healthy", "told: beats stopped, lost", "healthy for 60 s", "deregister",
 		},
-		second: []string{
+		grpcChecks: []string{
 			"register", "list", "subscribe", "told: new", "told: changed", "told: deregistered", "told: many at once",
 			"told: process killed", "list services", "namespace", "server restart", "deregister",
 		},
@@ -80,16 +80,16 @@ func TestNaming(t *testing.T) {
 }
 
 func TestConfig(t *testing.T) {
-	run(t, suite{
+	runSuite(t, suite{
 		name: "config",
 		// The suite exceeds this timeout if its dozen changes are each noticed only when a 30 s
 		// long poll expires.
-		limit: 2 * wait.Limit,
+		timeout: 2 * wait.Limit,
 		checks: []string{
 			"publish", "get: absent", "cas", "namespace", "told: changed", "unicode", "100 KB",
 			"beta", "remove", "server restart",
 		},
-		second: []string{
+		grpcChecks: []string{
 			"publish", "get: absent", "cas", "namespace", "told: changed", "unicode", "100 KB",
 			"beta", "remove", "server restart",
 		},
@@ -97,27 +97,27 @@ func TestConfig(t *testing.T) {
 }
 
 func TestAuth(t *testing.T) {
-	run(t, suite{
+	runSuite(t, suite{
 		name: "auth",
 		checks: []string{
 			"right password", "wrong password", "no password", "read permission only",
 			"no permission", "token expires", "login again while running",
 		},
-		second: []string{
+		grpcChecks: []string{
 			"right password", "wrong password", "no password", "read permission only",
 			"no permission", "token expires", "login again while running",
 		},
-		token:   tokenSeconds,
-		options: server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true"}},
-		setup:   makeUsers,
+		tokenSeconds: tokenSeconds,
+		options:      server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true"}},
+		setup:        createUsers,
 	})
 }
 
 // TestCluster gives each client three node addresses, and kills and restarts each node in turn.
 func TestCluster(t *testing.T) {
-	run(t, suite{
+	runSuite(t, suite{
 		name:  "cluster",
-		nodes: 3, without: "python", // the Python SDK uses only one node
+		nodes: 3, skipLanguage: "python", // the Python SDK uses only one node
 		checks: []string{
 			"register", "publish", "node 1 lost", "node 1 back", "node 2 lost", "node 2 back", "node 3 lost", "node 3 back",
 			"listener told", "never an empty list", "deregister",
@@ -128,10 +128,10 @@ func TestCluster(t *testing.T) {
 // TestClusterConnected is like TestCluster, but for gRPC clients, whose instances belong to their
 // connection to one node.
 func TestClusterConnected(t *testing.T) {
-	run(t, suite{
+	runSuite(t, suite{
 		name:  "cluster",
 		nodes: 3,
-		second: []string{
+		grpcChecks: []string{
 			"register", "publish", "node 1 lost", "node 1 back", "node 2 lost", "node 2 back", "node 3 lost", "node 3 back",
 			"listener told", "never an empty list", "deregister",
 		},
@@ -143,19 +143,19 @@ func TestClusterConnected(t *testing.T) {
 // during the outage must be removed within its timeout. PHAROS_RESTARTS sets the number of
 // restarts; the default is 2.
 func TestRestart(t *testing.T) {
-	together(t)
+	parallelUnlessTimed(t)
 	checks, all := []string{"register", "restarts", "dead provider gone", "never without the other one"}, []string{"java", "java2", "go2"}
 	for name, s := range map[string]suite{
-		"alone":         {only: need.Size([]string{"java", "go2"}, all)},
-		"three at once": {only: need.Size([]string{"java2", "go2"}, all), nodes: 3},
+		"alone":         {onlyLanguages: need.Size([]string{"java", "go2"}, all)},
+		"three at once": {onlyLanguages: need.Size([]string{"java2", "go2"}, all), nodes: 3},
 	} {
-		s.name, s.checks, s.second = "restart", checks, checks
-		t.Run(name, func(t *testing.T) { run(t, s) })
+		s.name, s.checks, s.grpcChecks = "restart", checks, checks
+		t.Run(name, func(t *testing.T) { runSuite(t, s) })
 	}
 }
 
 // parallelUnlessTimed marks the test as parallel unless TIMED enables the latency checks.
-func together(t *testing.T) {
+func parallelUnlessTimed(t *testing.T) {
 	t.Helper()
 	if os.Getenv("TIMED") == "" {
 		t.Parallel()
@@ -164,45 +164,45 @@ func together(t *testing.T) {
 
 // runSuite runs the programs of all languages in parallel, each against its own server, and prints
 // a table of the results.
-func run(t *testing.T, s suite) {
+func runSuite(t *testing.T, s suite) {
 	t.Helper()
-	asked(t)
-	together(t)
+	requireSDKTests(t)
+	parallelUnlessTimed(t)
 	result := newTable(s)
 	t.Run("clients", func(t *testing.T) {
 		for _, l := range languages() {
 			own := s
-			if l.second {
-				own.checks, own.token = s.second, secondTokenSeconds
+			if l.usesGRPC {
+				own.checks, own.tokenSeconds = s.grpcChecks, grpcTokenSeconds
 			}
-			if l.name == s.without || len(own.checks) == 0 || len(s.only) > 0 && !slices.Contains(s.only, l.name) {
+			if l.name == s.skipLanguage || len(own.checks) == 0 || len(s.onlyLanguages) > 0 && !slices.Contains(s.onlyLanguages, l.name) {
 				continue
 			}
 			t.Run(l.name, func(t *testing.T) {
 				t.Parallel()
-				result.add(l.name, runOne(t, own, l.name, l.ready(t)))
+				result.add(l.name, runProgram(t, own, l.name, l.ensureBuilt(t)))
 			})
 		}
 	})
 	fmt.Println(result)
 }
 
-func runOne(t *testing.T, s suite, name string, command []string) []finding {
+func runProgram(t *testing.T, s suite, name string, command []string) []checkResult {
 	t.Helper()
 	servers := startServers(t, s)
 	var addresses []string
-	does := map[string]func(){"restart": func() { servers[0].Kill(); servers[0].Restart() }}
+	actions := map[string]func(){"restart": func() { servers[0].Kill(); servers[0].Restart() }}
 	for i, srv := range servers {
 		addresses = append(addresses, srv.Addr())
-		does[fmt.Sprintf("kill %d", i+1)] = srv.Kill
-		does[fmt.Sprintf("start %d", i+1)] = srv.Restart
+		actions[fmt.Sprintf("kill %d", i+1)] = srv.Kill
+		actions[fmt.Sprintf("start %d", i+1)] = srv.Restart
 	}
-	does["kill all"] = func() {
+	actions["kill all"] = func() {
 		for _, srv := range servers {
 			srv.Kill()
 		}
 	}
-	does["start all"] = func() {
+	actions["start all"] = func() {
 		for _, srv := range servers {
 			srv.Launch()
 		}
@@ -216,12 +216,12 @@ func runOne(t *testing.T, s suite, name string, command []string) []finding {
 	if s.setup != nil {
 		env = append(env, s.setup(t, servers[0], s)...)
 	}
-	s.limit = cmp.Or(s.limit, programLimit)
-	ctx, cancel := context.WithTimeout(t.Context(), s.limit)
+	s.timeout = cmp.Or(s.timeout, programTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), s.timeout)
 	defer cancel()
-	p := &program{suite: s, language: name, env: env, does: does}
+	p := &program{suite: s, language: name, env: env, actions: actions}
 	found, err := p.run(ctx, t, append(command, s.name))
-	for _, f := range s.judge(found) {
+	for _, f := range s.findProblems(found) {
 		t.Error(f)
 	}
 	if err != nil {

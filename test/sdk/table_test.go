@@ -19,7 +19,7 @@ func newTable(s suite) *table {
 	return &table{suite: s, result: map[string]map[string]string{}}
 }
 
-func (t *table) add(language string, found []finding) {
+func (t *table) add(language string, found []checkResult) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	row := map[string]string{}
@@ -39,7 +39,7 @@ func (t *table) String() string {
 	}
 	fmt.Fprintln(w)
 	checks := slices.Clone(t.suite.checks)
-	for _, c := range t.suite.second {
+	for _, c := range t.suite.grpcChecks {
 		if !slices.Contains(checks, c) {
 			checks = append(checks, c)
 		}

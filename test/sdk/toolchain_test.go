@@ -22,8 +22,8 @@ type language struct {
 	name  string
 	tools []string // required executables
 
-	second bool   // whether the SDK is 2.x and uses gRPC
-	shares string // another project whose sources this project uses
+	usesGRPC      bool   // whether the SDK is 2.x and uses gRPC
+	sharedProject string // another project whose sources this project uses
 
 	prepare [][]string                    // commands that install the pinned dependencies and compile
 	command func(project string) []string // returns the command line for a built project
@@ -43,8 +43,8 @@ func languages() []language {
 	return []language{
 		{name: "java", tools: []string{"java", "mvn"}, prepare: maven, command: java("sdkcheck.Main")},
 		{name: "go", tools: []string{"go"}, prepare: compile, command: compiled},
-		{name: "java2", tools: []string{"java", "mvn"}, second: true, shares: "java", prepare: maven, command: java("sdkcheck.Second")},
-		{name: "go2", tools: []string{"go"}, second: true, prepare: compile, command: compiled},
+		{name: "java2", tools: []string{"java", "mvn"}, usesGRPC: true, sharedProject: "java", prepare: maven, command: java("sdkcheck.Second")},
+		{name: "go2", tools: []string{"go"}, usesGRPC: true, prepare: compile, command: compiled},
 		{
 			name: "node", tools: []string{"node", "npm"},
 			prepare: [][]string{{"npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"}},
@@ -66,9 +66,9 @@ func languages() []language {
 // ensureBuilt builds a copy of the project if necessary, and returns its command line. The copy is
 // in the user's cache directory, keyed by a digest of the sources and tools, so all clones of the
 // repository share it.
-func (l language) ready(t *testing.T) []string {
+func (l language) ensureBuilt(t *testing.T) []string {
 	t.Helper()
-	digest, files := sha256.New(), l.files(t)
+	digest, files := sha256.New(), l.readSources(t)
 	_, _ = fmt.Fprintln(digest, l.prepare)
 	for _, tool := range l.tools {
 		info, err := os.Stat(need.Program(t, tool))
@@ -119,18 +119,18 @@ func (l language) build(t *testing.T, files fs.FS, link string) {
 }
 
 // readSources reads the sources of the project and of the project that it shares sources with.
-func (l language) files(t *testing.T) fstest.MapFS {
+func (l language) readSources(t *testing.T) fstest.MapFS {
 	t.Helper()
-	files, here := fstest.MapFS{}, os.DirFS(".")
-	for project := range strings.FieldsSeq(l.name + " " + l.shares) {
-		must(t, fs.WalkDir(here, project, func(path string, d fs.DirEntry, err error) error {
+	files, dir := fstest.MapFS{}, os.DirFS(".")
+	for project := range strings.FieldsSeq(l.name + " " + l.sharedProject) {
+		must(t, fs.WalkDir(dir, project, func(path string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil:
 			case slices.Contains([]string{"node_modules", "target", "__pycache__"}, d.Name()):
 				return fs.SkipDir
 			case !d.IsDir():
 				files[path] = &fstest.MapFile{}
-				files[path].Data, err = fs.ReadFile(here, path)
+				files[path].Data, err = fs.ReadFile(dir, path)
 			}
 			return err
 		}))

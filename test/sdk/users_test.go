@@ -20,8 +20,8 @@ import (
 // late client. The Java 2.x SDK may wait for 14/15 of the lifetime, in whole seconds, and waits
 // another minute if it is late.
 const (
-	tokenSeconds       = 11
-	secondTokenSeconds = 16
+	tokenSeconds     = 11
+	grpcTokenSeconds = 16
 )
 
 // admin calls the admin API as the first administrator.
@@ -34,7 +34,7 @@ type admin struct {
 // createUsers creates the accounts that the programs use, and returns them as environment
 // variables: a writer and a reader for the public namespace, a user without roles, and a user with
 // a wrong password.
-func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
+func createUsers(t *testing.T, srv *server.Server, s suite) []string {
 	t.Helper()
 	const password = "Sdk-check-2024"
 	a := &admin{t: t, srv: srv}
@@ -61,7 +61,7 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 	// setup.
 	srv.Change(func(o *server.Options) {
 		o.Settings = maps.Clone(o.Settings)
-		o.Settings["nacos.core.auth.plugin.nacos.token.expire.seconds"] = strconv.Itoa(s.token)
+		o.Settings["nacos.core.auth.plugin.nacos.token.expire.seconds"] = strconv.Itoa(s.tokenSeconds)
 	})
 	srv.Restart()
 	return []string{
@@ -69,13 +69,13 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 		"AUTH_READER=sdk-reader:" + named.Data.Secret,
 		"AUTH_NOBODY=sdk-nobody:" + password,
 		"AUTH_WRONG=sdk-wrong:not-" + password,
-		"AUTH_TOKEN_SECONDS=" + strconv.Itoa(s.token),
+		"AUTH_TOKEN_SECONDS=" + strconv.Itoa(s.tokenSeconds),
 	}
 }
 
 // disablePolling makes SDKs cache instance lists for an hour, so that any update must come from a
 // push. The Java SDK still polls every minute, which is too slow for its program to finish in time.
-func putOffPolls(t *testing.T, srv *server.Server, _ suite) []string {
+func disablePolling(t *testing.T, srv *server.Server, _ suite) []string {
 	t.Helper()
 	(&admin{t: t, srv: srv}).send(http.MethodPut, "/v1/ns/operator/switches", "entry", "pushCacheMillis", "value", "3600000")
 	return nil

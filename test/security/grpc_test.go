@@ -22,7 +22,7 @@ import (
 
 // grpcServerCheck sends a ServerCheckRequest, as SDKs do when they connect. It returns the serial
 // number of the server's certificate, or 0 without TLS.
-func check(t *testing.T, port int, creds credentials.TransportCredentials) (serial int64, err error) {
+func grpcServerCheck(t *testing.T, port int, creds credentials.TransportCredentials) (serial int64, err error) {
 	t.Helper()
 	cc, err := grpc.NewClient("passthrough:///"+net.JoinHostPort("127.0.0.1", strconv.Itoa(port)),
 		grpc.WithTransportCredentials(creds), grpc.WithNoProxy(), grpc.WithDisableRetry(),
@@ -33,10 +33,10 @@ func check(t *testing.T, port int, creds credentials.TransportCredentials) (seri
 	defer func() { _ = cc.Close() }()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
-	answer, who := &conformance.Payload{}, peer.Peer{}
-	err = cc.Invoke(ctx, "/Request/request", &conformance.Payload{Type: "ServerCheckRequest", Body: []byte(`{"module":"internal"}`)}, answer, grpc.Peer(&who))
-	if err == nil && answer.Type != "ServerCheckResponse" {
-		t.Errorf("answered with a %q: %s", answer.Type, answer.Body)
+	response, who := &conformance.Payload{}, peer.Peer{}
+	err = cc.Invoke(ctx, "/Request/request", &conformance.Payload{Type: "ServerCheckRequest", Body: []byte(`{"module":"internal"}`)}, response, grpc.Peer(&who))
+	if err == nil && response.Type != "ServerCheckResponse" {
+		t.Errorf("answered with a %q: %s", response.Type, response.Body)
 	}
 	if info, ok := who.AuthInfo.(credentials.TLSInfo); ok && len(info.State.PeerCertificates) > 0 {
 		serial = info.State.PeerCertificates[0].SerialNumber.Int64()
@@ -46,13 +46,13 @@ func check(t *testing.T, port int, creds credentials.TransportCredentials) (seri
 
 // The gRPC port uses the same TLS settings as the HTTP port. Like Nacos, it also accepts plaintext,
 // unless that is disabled or client certificates are required.
-func TestTLSOfGRPC(t *testing.T) {
+func TestGRPCOverTLS(t *testing.T) {
 	t.Parallel()
-	ca, other := newAuthority(t), newAuthority(t)
-	trust := func(a, mine *authority) *tls.Config {
-		cfg := &tls.Config{RootCAs: pool(a.pem), MinVersion: tls.VersionTLS12}
-		if mine != nil {
-			pair, err := tls.X509KeyPair(mine.issue(t, 32))
+	ca, other := newTestCA(t), newTestCA(t)
+	trust := func(a, clientCA *testCA) *tls.Config {
+		cfg := &tls.Config{RootCAs: certPool(a.pem), MinVersion: tls.VersionTLS12}
+		if clientCA != nil {
+			pair, err := tls.X509KeyPair(clientCA.issue(t, 32))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -75,7 +75,7 @@ func TestTLSOfGRPC(t *testing.T) {
 			cert, key := ca.issue(t, 31)
 			for k, b := range map[string][]byte{"pharos.tls.cert": cert, "pharos.tls.key": key, "pharos.tls.client-ca": ca.pem} {
 				keys[k] = filepath.Join(dir, k)
-				write(t, keys[k], b)
+				writeFile(t, keys[k], b)
 			}
 			maps.Copy(keys, c.keys)
 			s := startTLS(t, port, keys, trust(ca, ca))
@@ -93,7 +93,7 @@ func TestTLSOfGRPC(t *testing.T) {
 				{"a client that trusts another authority", credentials.NewTLS(trust(other, ca)), false},
 				{"a client without TLS", insecure.NewCredentials(), c.plain},
 			} {
-				if _, err := check(t, port+1000, client.creds); (err == nil) != client.may {
+				if _, err := grpcServerCheck(t, port+1000, client.creds); (err == nil) != client.may {
 					t.Errorf("%s: %v, want accepted %v", client.who, err, client.may)
 				}
 			}

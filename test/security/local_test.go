@@ -26,16 +26,16 @@ func TestTheServersOwnRequestsAreNotLocal(t *testing.T) {
 	login(t, s, "nacos", adminPassword)
 }
 
-func TestReceiversAreClosedToOthersUntilThereIsAnAdministrator(t *testing.T) {
+func TestRemoteReceiverChangesRequireAdministrator(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	receiver := url.Values{"name": {"ops"}, "type": {"webhook"}, "secretUrl": {s.URL("/hook")}}
 	elsewhere := map[string]string{"X-Forwarded-For": "127.9.9.9"}
-	each := func(want int, says string) {
+	each := func(want int, wantText string) {
 		t.Helper()
 		for _, r := range [][2]string{{http.MethodPut, ""}, {http.MethodPost, "/test"}, {http.MethodDelete, ""}} {
-			if status, body := call(t, r[0], s.URL(receivers+r[1]), receiver, elsewhere); status != want || !strings.Contains(body, says) {
-				t.Errorf("%v: %d %s, want %d and %q", r, status, body, want, says)
+			if status, body := call(t, r[0], s.URL(receivers+r[1]), receiver, elsewhere); status != want || !strings.Contains(body, wantText) {
+				t.Errorf("%v: %d %s, want %d and %q", r, status, body, want, wantText)
 			}
 		}
 	}

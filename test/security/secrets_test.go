@@ -52,13 +52,13 @@ func call(t *testing.T, method, target string, form url.Values, header map[strin
 func login(t *testing.T, s *server.Server, user, password string) string {
 	t.Helper()
 	status, body := call(t, http.MethodPost, s.URL("/v1/auth/users/login"), url.Values{"username": {user}, "password": {password}}, nil)
-	var answer struct {
+	var response struct {
 		Token string `json:"accessToken"`
 	}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil || status != http.StatusOK || answer.Token == "" {
+	if err := json.Unmarshal([]byte(body), &response); err != nil || status != http.StatusOK || response.Token == "" {
 		t.Fatalf("login of %s: %d %s", user, status, body)
 	}
-	return answer.Token
+	return response.Token
 }
 
 const (
@@ -83,39 +83,39 @@ func TestSecretsAreMasked(t *testing.T) {
 		"pharos.log.level":                              "debug",
 	}})
 	admin := login(t, s, "nacos", adminPassword)
-	by := map[string]string{"Authorization": "Bearer " + admin}
+	adminHeader := map[string]string{"Authorization": "Bearer " + admin}
 	steps := []struct {
 		method, path string
 		form         url.Values
 		header       map[string]string
 		status       int
 	}{
-		{"POST", "/v1/auth/users", url.Values{"username": {"u"}, "password": {userPassword}}, by, 200},
+		{"POST", "/v1/auth/users", url.Values{"username": {"u"}, "password": {userPassword}}, adminHeader, 200},
 		{"POST", "/v1/auth/users/login", url.Values{"username": {"u"}, "password": {wrongPassword}}, nil, 403},
 		{"POST", "/v1/auth/users/login?username=u&password=" + wrongPassword, nil, nil, 403},
 		{"GET", "/v1/cs/configs?dataId=d&group=g&username=u&password=" + wrongPassword, nil, nil, 403},
 		{"GET", "/v1/cs/configs?dataId=d&group=g&accessToken=" + admin + "x", nil, nil, 403},
 		{"POST", "/v1/cs/configs?accessToken=" + admin, url.Values{"dataId": {"d"}, "group": {"g"}, "content": {"one"}}, nil, 200},
 		{"POST", "/v1/cs/configs", url.Values{"dataId": {"d"}, "group": {"g"}, "content": {"two"}, "accessToken": {admin}}, nil, 200},
-		{"POST", "/v1/cs/configs", url.Values{"dataId": {"d"}, "group": {"g"}, "content": {"three"}, "tag": {"t"}}, by, 200},
-		{"DELETE", "/v1/cs/configs?dataId=d&group=g", nil, by, 200},
-		{"PUT", "/v1/auth/users?username=u&newPassword=" + newPassword, nil, by, 200},
+		{"POST", "/v1/cs/configs", url.Values{"dataId": {"d"}, "group": {"g"}, "content": {"three"}, "tag": {"t"}}, adminHeader, 200},
+		{"DELETE", "/v1/cs/configs?dataId=d&group=g", nil, adminHeader, 200},
+		{"PUT", "/v1/auth/users?username=u&newPassword=" + newPassword, nil, adminHeader, 200},
 		{"POST", "/v1/auth/users/admin", url.Values{"password": {wrongPassword}, "code": {"hidden-code"}}, nil, 200},
 		{"GET", "/v1/core/cluster/nodes", nil, map[string]string{"X-Test-Identity": identityValue}, 200},
-		{"GET", "/v1/auth/users?search=none&pageNo=1&pageSize=1&newPassword=" + newPassword, nil, by, 500},
+		{"GET", "/v1/auth/users?search=none&pageNo=1&pageSize=1&newPassword=" + newPassword, nil, adminHeader, 500},
 	}
-	var answers strings.Builder
+	var responses strings.Builder
 	for _, c := range steps {
 		status, body := call(t, c.method, s.URL(c.path), c.form, c.header)
 		if status != c.status {
 			t.Errorf("%s %s: %d %s, want %d", c.method, c.path, status, body, c.status)
 		}
-		answers.WriteString(body)
+		responses.WriteString(body)
 	}
-	checkAudit(t, s, by, &answers)
-	checkModes(t, s.Dir)
+	checkAudit(t, s, adminHeader, &responses)
+	checkFileModes(t, s.Dir)
 	s.Stop()
-	look := map[string]string{"the log": s.Log(), "an answer": answers.String()}
+	outputs := map[string]string{"the log": s.Log(), "an answer": responses.String()}
 	for _, pattern := range []string{"*.log", "logs/*"} {
 		files, err := filepath.Glob(filepath.Join(s.Dir, pattern))
 		if err != nil {
@@ -126,13 +126,13 @@ func TestSecretsAreMasked(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			look[f] = string(b)
+			outputs[f] = string(b)
 		}
 	}
-	if len(look) < 4 {
-		t.Errorf("audit and denied log are not where they are looked for: %d texts", len(look))
+	if len(outputs) < 4 {
+		t.Errorf("audit and denied log are not where they are looked for: %d texts", len(outputs))
 	}
-	for where, text := range look {
+	for where, text := range outputs {
 		for _, secret := range []string{"hidden-", tokenSecret, admin, "$2a$"} {
 			if i := strings.Index(text, secret); i >= 0 {
 				t.Errorf("%s shows a secret: …%s…", where, text[max(0, i-80):min(len(text), i+40)])
@@ -142,7 +142,7 @@ func TestSecretsAreMasked(t *testing.T) {
 }
 
 // checkFileModes checks that only the owner can access the sensitive files in the data directory.
-func checkModes(t *testing.T, dir string) {
+func checkFileModes(t *testing.T, dir string) {
 	t.Helper()
 	for _, pattern := range []string{"pharos.db*", "audit*.log", "secrets/*"} {
 		files, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -157,7 +157,7 @@ func checkModes(t *testing.T, dir string) {
 	}
 }
 
-type record struct {
+type auditRecord struct {
 	User, Method, Path, Outcome, Before, After, Address string
 	Params                                              map[string]string
 }
@@ -168,36 +168,38 @@ const (
 )
 
 // checkAudit checks the audit records in both JSON and CSV format.
-func checkAudit(t *testing.T, s *server.Server, by map[string]string, answers *strings.Builder) {
+func checkAudit(t *testing.T, s *server.Server, adminHeader map[string]string, responses *strings.Builder) {
 	t.Helper()
-	status, body := call(t, http.MethodGet, s.URL("/v1/auth/audit"), url.Values{"limit": {"1000"}}, by)
-	answers.WriteString(body)
-	var page struct{ Data []record }
+	status, body := call(t, http.MethodGet, s.URL("/v1/auth/audit"), url.Values{"limit": {"1000"}}, adminHeader)
+	responses.WriteString(body)
+	var page struct{ Data []auditRecord }
 	if err := json.Unmarshal([]byte(body), &page); err != nil || status != http.StatusOK {
 		t.Fatalf("%d %s %v", status, body, err)
 	}
-	has := func(want string, fits func(record) bool) {
+	has := func(want string, matches func(auditRecord) bool) {
 		t.Helper()
-		if !slices.ContainsFunc(page.Data, fits) {
+		if !slices.ContainsFunc(page.Data, matches) {
 			t.Errorf("no record of %s in %s", want, body)
 		}
 	}
 	const configs = "/nacos/v1/cs/configs"
-	has("the first publish", func(r record) bool {
+	has("the first publish", func(r auditRecord) bool {
 		return r.Path == configs && r.Method == http.MethodPost && r.User == "nacos" && r.Before == "" && r.After == md5One && r.Address == "127.0.0.1"
 	})
-	has("the second publish", func(r record) bool { return r.Path == configs && r.Before == md5One && r.After == md5Two })
-	has("the removal", func(r record) bool {
+	has("the second publish", func(r auditRecord) bool { return r.Path == configs && r.Before == md5One && r.After == md5Two })
+	has("the removal", func(r auditRecord) bool {
 		return r.Method == http.MethodDelete && r.Before == md5Two && r.After == "" && r.Outcome == "done"
 	})
-	has("a refused login", func(r record) bool {
+	has("a refused login", func(r auditRecord) bool {
 		return strings.HasSuffix(r.Path, "/users/login") && r.Outcome == "denied" && r.Params["username"] == "u"
 	})
-	has("a refused read", func(r record) bool { return r.Path == configs && r.Method == http.MethodGet && r.Outcome == "denied" })
-	has("a new user", func(r record) bool { return r.Path == "/nacos/v1/auth/users" && r.Params["password"] == "***" })
+	has("a refused read", func(r auditRecord) bool {
+		return r.Path == configs && r.Method == http.MethodGet && r.Outcome == "denied"
+	})
+	has("a new user", func(r auditRecord) bool { return r.Path == "/nacos/v1/auth/users" && r.Params["password"] == "***" })
 
-	status, body = call(t, http.MethodGet, s.URL("/v1/auth/audit"), url.Values{"limit": {"1000"}, "format": {"csv"}, "outcome": {"denied"}}, by)
-	answers.WriteString(body)
+	status, body = call(t, http.MethodGet, s.URL("/v1/auth/audit"), url.Values{"limit": {"1000"}, "format": {"csv"}, "outcome": {"denied"}}, adminHeader)
+	responses.WriteString(body)
 	rows, err := csv.NewReader(strings.NewReader(body)).ReadAll()
 	if err != nil || status != http.StatusOK || len(rows) < 3 || rows[0][0] != "time" {
 		t.Errorf("as CSV: %d, %d rows, %v", status, len(rows), err)
@@ -226,9 +228,9 @@ func tokensAcrossRestart(t *testing.T, set map[string]string) {
 	set["nacos.core.auth.enabled"], set["pharos.auth.admin.password"] = "true", adminPassword
 	s := server.Start(t, server.Options{Settings: set})
 	admin := login(t, s, "nacos", adminPassword)
-	by := map[string]string{"Authorization": "Bearer " + admin}
+	adminHeader := map[string]string{"Authorization": "Bearer " + admin}
 	for _, u := range []string{"left", "changed", "gone", "stays"} {
-		if status, body := call(t, http.MethodPost, s.URL("/v1/auth/users"), url.Values{"username": {u}, "password": {userPassword}}, by); status != http.StatusOK {
+		if status, body := call(t, http.MethodPost, s.URL("/v1/auth/users"), url.Values{"username": {u}, "password": {userPassword}}, adminHeader); status != http.StatusOK {
 			t.Fatal(status, body)
 		}
 	}
@@ -241,8 +243,8 @@ func tokensAcrossRestart(t *testing.T, set map[string]string) {
 		header       map[string]string
 	}{
 		{"POST", "/v1/auth/users/logout", map[string]string{"Authorization": "Bearer " + tokens["left"]}},
-		{"PUT", "/v1/auth/users?username=changed&newPassword=" + newPassword, by},
-		{"DELETE", "/v1/auth/users?username=gone", by},
+		{"PUT", "/v1/auth/users?username=changed&newPassword=" + newPassword, adminHeader},
+		{"DELETE", "/v1/auth/users?username=gone", adminHeader},
 	} {
 		if status, body := call(t, c.method, s.URL(c.path), nil, c.header); status != http.StatusOK {
 			t.Fatalf("%s %s: %d %s", c.method, c.path, status, body)
@@ -264,13 +266,13 @@ func tokensAcrossRestart(t *testing.T, set map[string]string) {
 
 // Creating the first administrator from a non-loopback address requires the one-time code from the
 // log.
-func TestFirstAdministratorFromElsewhere(t *testing.T) {
+func TestFirstAdministratorFromRemoteAddress(t *testing.T) {
 	t.Parallel()
 	need.Process(t)
-	here := address(t)
+	ip := nonLoopbackIP(t)
 	port := server.FreePort(t)
 	s := server.Start(t, server.Options{Port: port, Args: []string{"--bind", "0.0.0.0"}})
-	elsewhere := "http://" + net.JoinHostPort(here, strconv.Itoa(port)) + "/nacos/v1/auth/users/admin"
+	elsewhere := "http://" + net.JoinHostPort(ip, strconv.Itoa(port)) + "/nacos/v1/auth/users/admin"
 	form := url.Values{"password": {adminPassword}}
 	if status, body := call(t, http.MethodPost, elsewhere, form, nil); status != http.StatusForbidden {
 		t.Fatalf("from elsewhere without the code: %d %s", status, body)
@@ -278,7 +280,7 @@ func TestFirstAdministratorFromElsewhere(t *testing.T) {
 	if status, body := call(t, http.MethodPost, s.URL("/v1/auth/users/admin"), form, map[string]string{"X-Forwarded-For": "127.0.0.1"}); status != http.StatusForbidden {
 		t.Fatalf("forwarded without the code: %d %s", status, body)
 	}
-	form.Set("code", codeInLog(t, s))
+	form.Set("code", awaitSetupCode(t, s))
 	if status, body := call(t, http.MethodPost, elsewhere, form, nil); status != http.StatusOK {
 		t.Fatalf("with the code: %d %s", status, body)
 	}
@@ -291,7 +293,7 @@ func TestFirstAdministratorFromElsewhere(t *testing.T) {
 
 // awaitSetupCode returns the one-time code from the log. It has to wait, because the server logs
 // the code after it opens the port.
-func codeInLog(t *testing.T, s *server.Server) (code string) {
+func awaitSetupCode(t *testing.T, s *server.Server) (code string) {
 	t.Helper()
 	wait.True(t, "the log shows a code", func() (whole bool) {
 		_, rest, _ := strings.Cut(s.Log(), `"code":"`)
@@ -302,7 +304,7 @@ func codeInLog(t *testing.T, s *server.Server) (code string) {
 }
 
 // nonLoopbackIP returns a non-loopback IPv4 address of this machine.
-func address(t *testing.T) string {
+func nonLoopbackIP(t *testing.T) string {
 	t.Helper()
 	all, err := net.InterfaceAddrs()
 	if err != nil {

@@ -27,15 +27,15 @@ import (
 )
 
 // testCA is a certificate authority for tests.
-type authority struct {
+type testCA struct {
 	key  *ecdsa.PrivateKey
 	cert *x509.Certificate
 	pem  []byte
 }
 
-func newAuthority(t *testing.T) *authority {
+func newTestCA(t *testing.T) *testCA {
 	t.Helper()
-	a := &authority{}
+	a := &testCA{}
 	var err error
 	if a.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func newAuthority(t *testing.T) *authority {
 }
 
 // issue returns a certificate and its key, in PEM.
-func (a *authority) issue(t *testing.T, serial int64) (cert, key []byte) {
+func (a *testCA) issue(t *testing.T, serial int64) (cert, key []byte) {
 	t.Helper()
 	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -80,7 +80,7 @@ func (a *authority) issue(t *testing.T, serial int64) (cert, key []byte) {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})
 }
 
-func write(t *testing.T, path string, b []byte) {
+func writeFile(t *testing.T, path string, b []byte) {
 	t.Helper()
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ const liveness = "/nacos/v1/console/health/liveness"
 
 // getOverTLS requests path over HTTPS. It returns the response status and header, and the serial
 // number of the server's certificate. A failed handshake is returned as err.
-func get(t *testing.T, port int, path string, cfg *tls.Config) (status int, header http.Header, serial int64, err error) {
+func getOverTLS(t *testing.T, port int, path string, cfg *tls.Config) (status int, header http.Header, serial int64, err error) {
 	t.Helper()
 	c := &http.Client{Transport: &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true, ForceAttemptHTTP2: true}, Timeout: wait.Limit}
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://127.0.0.1:"+strconv.Itoa(port)+path, http.NoBody)
@@ -113,7 +113,7 @@ func startTLS(t *testing.T, port int, keys map[string]string, ready *tls.Config)
 	s := server.New(t, server.Options{Port: port, Settings: keys})
 	s.Launch()
 	wait.Eventually(t, func() error {
-		status, _, _, err := get(t, port, liveness, ready)
+		status, _, _, err := getOverTLS(t, port, liveness, ready)
 		if err == nil && status != http.StatusOK {
 			return fmt.Errorf("over TLS it answers %d", status)
 		}
@@ -122,7 +122,7 @@ func startTLS(t *testing.T, port int, keys map[string]string, ready *tls.Config)
 	return s
 }
 
-func pool(pems ...[]byte) *x509.CertPool {
+func certPool(pems ...[]byte) *x509.CertPool {
 	p := x509.NewCertPool()
 	for _, b := range pems {
 		p.AppendCertsFromPEM(b)
@@ -131,38 +131,38 @@ func pool(pems ...[]byte) *x509.CertPool {
 }
 
 // The server uses the configured certificate, and loads a renewed certificate without a restart.
-func TestOwnCertificate(t *testing.T) {
+func TestConfiguredCertificate(t *testing.T) {
 	t.Parallel()
-	ca, dir, port := newAuthority(t), t.TempDir(), server.FreePort(t)
+	ca, dir, port := newTestCA(t), t.TempDir(), server.FreePort(t)
 	certFile, keyFile := filepath.Join(dir, "server.crt"), filepath.Join(dir, "server.key")
 	cert, key := ca.issue(t, 11)
-	write(t, certFile, cert)
-	write(t, keyFile, key)
-	trust := &tls.Config{RootCAs: pool(ca.pem), MinVersion: tls.VersionTLS12}
+	writeFile(t, certFile, cert)
+	writeFile(t, keyFile, key)
+	trust := &tls.Config{RootCAs: certPool(ca.pem), MinVersion: tls.VersionTLS12}
 	startTLS(t, port, map[string]string{"pharos.tls.cert": certFile, "pharos.tls.key": keyFile}, trust)
-	status, header, serial, err := get(t, port, liveness, trust)
+	status, header, serial, err := getOverTLS(t, port, liveness, trust)
 	if err != nil || status != http.StatusOK || serial != 11 {
 		t.Fatalf("%d, serial %d, %v", status, serial, err)
 	}
 	if header.Get("Strict-Transport-Security") == "" {
 		t.Error("browsers are not required to use TLS")
 	}
-	if _, _, _, err := get(t, port, liveness, &tls.Config{RootCAs: pool(ca.pem), MaxVersion: tls.VersionTLS11}); err == nil {
+	if _, _, _, err := getOverTLS(t, port, liveness, &tls.Config{RootCAs: certPool(ca.pem), MaxVersion: tls.VersionTLS11}); err == nil {
 		t.Error("TLS 1.1 is spoken")
 	}
-	if serial, err := check(t, port+1000, credentials.NewTLS(trust)); err != nil || serial != 11 {
+	if serial, err := grpcServerCheck(t, port+1000, credentials.NewTLS(trust)); err != nil || serial != 11 {
 		t.Fatalf("over gRPC: serial %d, %v", serial, err)
 	}
 	// The old certificate stays in use until both the certificate and the key are replaced.
 	cert, key = ca.issue(t, 12)
-	write(t, certFile, cert)
-	write(t, keyFile, key)
+	writeFile(t, certFile, cert)
+	writeFile(t, keyFile, key)
 	for name, serve := range map[string]func() (int64, error){
 		"HTTP": func() (int64, error) {
-			_, _, serial, err := get(t, port, liveness, trust)
+			_, _, serial, err := getOverTLS(t, port, liveness, trust)
 			return serial, err
 		},
-		"gRPC": func() (int64, error) { return check(t, port+1000, credentials.NewTLS(trust)) },
+		"gRPC": func() (int64, error) { return grpcServerCheck(t, port+1000, credentials.NewTLS(trust)) },
 	} {
 		wait.Equal(t, "the serial number over "+name, 12, func() int64 {
 			serial, err := serve()
@@ -184,10 +184,10 @@ func TestGeneratedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if status, _, _, err := get(t, port, liveness, &tls.Config{RootCAs: pool(b), MinVersion: tls.VersionTLS12}); err != nil || status != http.StatusOK {
+	if status, _, _, err := getOverTLS(t, port, liveness, &tls.Config{RootCAs: certPool(b), MinVersion: tls.VersionTLS12}); err != nil || status != http.StatusOK {
 		t.Errorf("with the file trusted: %d, %v", status, err)
 	}
-	if _, _, _, err := get(t, port, liveness, &tls.Config{MinVersion: tls.VersionTLS12}); err == nil {
+	if _, _, _, err := getOverTLS(t, port, liveness, &tls.Config{MinVersion: tls.VersionTLS12}); err == nil {
 		t.Error("a self-signed certificate is trusted by itself")
 	}
 	info, err := os.Stat(filepath.Join(s.Dir, "secrets", "tls.key"))
@@ -200,7 +200,7 @@ func TestGeneratedCertificate(t *testing.T) {
 // both cases.
 func TestClientCertificates(t *testing.T) {
 	t.Parallel()
-	ca, other := newAuthority(t), newAuthority(t)
+	ca, other := newTestCA(t), newTestCA(t)
 	for name, c := range map[string]struct {
 		required      string
 		bare, foreign bool // whether a client without a certificate, or with one from another CA, is accepted
@@ -215,10 +215,10 @@ func TestClientCertificates(t *testing.T) {
 			cert, key := ca.issue(t, 21)
 			for k, b := range map[string][]byte{"pharos.tls.cert": cert, "pharos.tls.key": key, "pharos.tls.client-ca": ca.pem} {
 				files[k] = filepath.Join(dir, k)
-				write(t, files[k], b)
+				writeFile(t, files[k], b)
 			}
-			with := func(a *authority) *tls.Config {
-				cfg := &tls.Config{RootCAs: pool(ca.pem), MinVersion: tls.VersionTLS12}
+			with := func(a *testCA) *tls.Config {
+				cfg := &tls.Config{RootCAs: certPool(ca.pem), MinVersion: tls.VersionTLS12}
 				if a != nil {
 					pair, err := tls.X509KeyPair(a.issue(t, 22))
 					if err != nil {
@@ -230,12 +230,12 @@ func TestClientCertificates(t *testing.T) {
 				return cfg
 			}
 			startTLS(t, port, files, with(ca))
-			for who, a := range map[string]*authority{"nobody's": nil, "another authority's": other} {
+			for who, a := range map[string]*testCA{"nobody's": nil, "another authority's": other} {
 				may := c.bare
 				if a != nil {
 					may = c.foreign
 				}
-				if _, _, _, err := get(t, port, liveness, with(a)); (err == nil) != may {
+				if _, _, _, err := getOverTLS(t, port, liveness, with(a)); (err == nil) != may {
 					t.Errorf("with %s certificate: %v, want accepted %v", who, err, may)
 				}
 			}

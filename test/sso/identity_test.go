@@ -43,7 +43,7 @@ func stringField(t *testing.T, body, name string) string {
 func grant(t *testing.T, s *server.Server, adminToken, member, namespace string) {
 	t.Helper()
 	request(t, s, adminToken, http.MethodPost, "/v3/admin/core/namespace", "namespaceId", namespace, "namespaceName", namespace)
-	has(t, "the new team", request(t, s, adminToken, http.MethodPut, ext+"/team",
+	checkContains(t, "the new team", request(t, s, adminToken, http.MethodPut, ext+"/team",
 		"name", namespace, "join", `["`+member+`"]`, "rights", `[{"namespaceId":"`+namespace+`","config":"rw","naming":"rw"}]`), `"data":true`)
 }
 
@@ -66,13 +66,13 @@ func TestRenameAcrossNodes(t *testing.T) {
 	grant(t, n[0], root, "GROUP_devs", "shop")
 	id := propose(t, n[0], root, dev("ann", "17"), "shop")
 	for i, name := range []string{"ann.lee", ""} {
-		has(t, "the renamed user", request(t, n[i+1], dev(name, "17"), http.MethodGet, me), `"username":"OIDC_ann"`)
+		checkContains(t, "the renamed user", request(t, n[i+1], dev(name, "17"), http.MethodGet, me), `"username":"OIDC_ann"`)
 		request(t, n[i+1], dev(name, "17"), http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id)
 	}
 	request(t, n[0], root, http.MethodDelete, "/v3/auth/user", "username", "OIDC_ann")
 	returned := p.Token("ann.lee", sso.Claims{"sub": "17", "groups": []string{"devs"}, "iat": time.Now().Unix() + 2})
-	has(t, "her approval as a new user", request(t, n[0], returned, http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id), "review_own")
-	has(t, "the approval by a colleague", request(t, n[2], dev("bob", "18"), http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id), `"reviewer":"OIDC_bob"`)
+	checkContains(t, "her approval as a new user", request(t, n[0], returned, http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id), "review_own")
+	checkContains(t, "the approval by a colleague", request(t, n[2], dev("bob", "18"), http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id), `"reviewer":"OIDC_bob"`)
 }
 
 // Release 9ade551c created a separate user for each name of a subject, and treated Okta's login
@@ -92,33 +92,33 @@ func TestUpgradeLinksNames(t *testing.T) {
 	named := stringField(t, request(t, s, ann("ann", "devs"), http.MethodPost, ext+"/token",
 		"name", "ci", "scope", `[{"resource":"shop:*:*","action":"r"},{"resource":"first:*:*","action":"r"}]`), "secret")
 	id := propose(t, s, root, ann("ann", "devs"), "shop")
-	has(t, "the second name", request(t, s, ann("ann.lee", "devs"), http.MethodGet, me), `"username":"OIDC_ann.lee"`)
-	has(t, "the Okta user", request(t, s, okta, http.MethodGet, me), `"bobs"`)
+	checkContains(t, "the second name", request(t, s, ann("ann.lee", "devs"), http.MethodGet, me), `"username":"OIDC_ann.lee"`)
+	checkContains(t, "the Okta user", request(t, s, okta, http.MethodGet, me), `"bobs"`)
 
 	s.Stop()
 	s.Change(func(o *server.Options) { o.Binary = server.Binary(t) })
 	s.Restart()
 
-	has(t, "the named token", request(t, s, named, http.MethodGet, me), `"shop"`, `"first"`)
-	has(t, "a third name", request(t, s, ann("lee", "devs"), http.MethodGet, me), `"username":"OIDC_ann.lee"`, `"shop"`, `"first"`, `"second"`)
-	has(t, "her tokens", request(t, s, ann("ann.lee", "devs"), http.MethodGet, ext+"/tokens"), `"name":"ci"`)
-	has(t, "her own approval", request(t, s, ann("ann.lee", "devs"), http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id), "review_own")
-	has(t, "the report", request(t, s, root, http.MethodGet, ext+"/user/login", "username", "OIDC_ann.lee"), `"otherNames":["OIDC_ann"]`)
+	checkContains(t, "the named token", request(t, s, named, http.MethodGet, me), `"shop"`, `"first"`)
+	checkContains(t, "a third name", request(t, s, ann("lee", "devs"), http.MethodGet, me), `"username":"OIDC_ann.lee"`, `"shop"`, `"first"`, `"second"`)
+	checkContains(t, "her tokens", request(t, s, ann("ann.lee", "devs"), http.MethodGet, ext+"/tokens"), `"name":"ci"`)
+	checkContains(t, "her own approval", request(t, s, ann("ann.lee", "devs"), http.MethodPost, "/v3/admin/cs/draft/approve", "draftId", id), "review_own")
+	checkContains(t, "the report", request(t, s, root, http.MethodGet, ext+"/user/login", "username", "OIDC_ann.lee"), `"otherNames":["OIDC_ann"]`)
 
 	request(t, s, ann("ann.lee"), http.MethodGet, me)
 	if body := request(t, s, named, http.MethodGet, me); strings.Contains(body, `"shop"`) || !strings.Contains(body, `"first"`) {
 		t.Errorf("the named token after she has left the group: %s", body)
 	}
 	request(t, s, root, http.MethodDelete, "/v3/auth/user", "username", "OIDC_ann.lee")
-	has(t, "the named token of the deleted user", request(t, s, named, http.MethodGet, me), "token expired")
+	checkContains(t, "the named token of the deleted user", request(t, s, named, http.MethodGet, me), "token expired")
 	if body := request(t, s, root, http.MethodGet, "/v3/auth/user/list", "pageNo", "1", "pageSize", "9"); strings.Contains(body, "OIDC_ann") {
 		t.Errorf("a name of the deleted user remains: %s", body)
 	}
 
 	b := newBrowser(t)
 	b.get(p.LogIn(b.get(s.URL(routes+"/login")), "bob@example.com", sso.Claims{"sub": "00u18"}))
-	has(t, "the Okta user's session", b.get(s.URL(me)), `"username":"OIDC_bob@example.com"`, `"bobs"`)
-	has(t, "the Okta user's token", request(t, s, okta, http.MethodGet, me), `"username":"OIDC_bob@example.com"`, `"bobs"`)
+	checkContains(t, "the Okta user's session", b.get(s.URL(me)), `"username":"OIDC_bob@example.com"`, `"bobs"`)
+	checkContains(t, "the Okta user's token", request(t, s, okta, http.MethodGet, me), `"username":"OIDC_bob@example.com"`, `"bobs"`)
 }
 
 func TestLoginReport(t *testing.T) {
@@ -133,19 +133,19 @@ func TestLoginReport(t *testing.T) {
 		return request(t, s, root, http.MethodGet, ext+"/user/login", "username", "OIDC_ann")
 	}
 	first := logIn(sso.Claims{"totpSecret": "hidden-seed", sso.UserInfo: sso.Claims{"sub": "id of ann", "groups": []string{"devs"}}})
-	has(t, "the report", first, `"subject":"id of ann"`, `"nameClaim":"preferred_username"`, `"totpSecret"`,
+	checkContains(t, "the report", first, `"subject":"id of ann"`, `"nameClaim":"preferred_username"`, `"totpSecret"`,
 		`{"name":"groups","source":"userInfo","values":["devs"]`, `{"role":"shop","through":"GROUP_devs"}`)
 	second := logIn(sso.Claims{sso.UserInfo: http.StatusBadGateway})
-	has(t, "the report after a UserInfo failure", second, `"unknown":"`, "HTTP status 502", `{"role":"shop","through":"GROUP_devs"}`)
+	checkContains(t, "the report after a UserInfo failure", second, `"unknown":"`, "HTTP status 502", `{"role":"shop","through":"GROUP_devs"}`)
 	if status, _ := newBrowser(t).call(http.MethodGet, s.URL(ext+"/user/login?username=OIDC_root"), "Authorization", "Bearer "+p.Token("bob", nil)); status != http.StatusForbidden {
 		t.Errorf("a user who is not an administrator gets status %d", status)
 	}
-	has(t, "the report of a local user", request(t, s, root, http.MethodGet, ext+"/user/login", "username", "nacos"), "has not logged in")
+	checkContains(t, "the report of a local user", request(t, s, root, http.MethodGet, ext+"/user/login", "username", "nacos"), "has not logged in")
 
 	s.Stop()
-	has(t, "the log", s.Log(), "failed to query UserInfo", "groups of single sign-on user are unknown")
+	checkContains(t, "the log", s.Log(), "failed to query UserInfo", "groups of single sign-on user are unknown")
 	for _, secret := range []string{"hidden-seed", "opaque-"} {
-		if strings.Contains(first+second+s.Log()+auditOf(s), secret) {
+		if strings.Contains(first+second+s.Log()+readAuditLogs(s), secret) {
 			t.Errorf("a report or a log contains %s", secret)
 		}
 	}

@@ -58,8 +58,8 @@ type Provider struct {
 
 // grant is a login in progress.
 type grant struct {
-	asked url.Values
-	who   Claims // nil until the user has logged in
+	params url.Values
+	claims Claims // nil until the user has logged in
 }
 
 // Start starts a provider with one signing key. The provider stops when the test ends.
@@ -156,15 +156,15 @@ func (p *Provider) LogIn(at, user string, c Claims) string {
 	if err != nil {
 		p.tb.Fatal(err)
 	}
-	asked, code := u.Query(), rand.Text()
-	if !strings.HasPrefix(at, p.URL+"/authorize?") || asked.Get("response_type") != "code" || asked.Get("client_id") != Client || !strings.Contains(asked.Get("scope"), "openid") {
+	params, code := u.Query(), rand.Text()
+	if !strings.HasPrefix(at, p.URL+"/authorize?") || params.Get("response_type") != "code" || params.Get("client_id") != Client || !strings.Contains(params.Get("scope"), "openid") {
 		p.tb.Fatalf("the provider refuses %s", at)
 	}
 	p.mu.Lock()
-	p.grants[code] = &grant{asked: asked}
+	p.grants[code] = &grant{params: params}
 	p.mu.Unlock()
 	p.Confirm(code, user, c)
-	return asked.Get("redirect_uri") + "?" + url.Values{"code": {code}, "state": {asked.Get("state")}}.Encode()
+	return params.Get("redirect_uri") + "?" + url.Values{"code": {code}, "state": {params.Get("state")}}.Encode()
 }
 
 // Confirm simulates a user who logs in and approves a device or authorization code.
@@ -172,8 +172,8 @@ func (p *Provider) Confirm(code, user string, c Claims) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	g := p.grants[code]
-	g.who = Claims{"sub": "id of " + user, "preferred_username": user, "nonce": g.asked.Get("nonce")}
-	maps.Copy(g.who, c)
+	g.claims = Claims{"sub": "id of " + user, "preferred_username": user, "nonce": g.params.Get("nonce")}
+	maps.Copy(g.claims, c)
 }
 
 func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
@@ -181,17 +181,17 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 		p.serveUserInfo(w, r)
 		return
 	}
-	status, answer := p.answer(r)
+	status, response := p.route(r)
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(answer)
+	_ = json.NewEncoder(w).Encode(response)
 }
 
-func refusal(code string) (status int, answer any) {
+func oauthError(code string) (status int, response any) {
 	return http.StatusBadRequest, Claims{"error": code}
 }
 
-func (p *Provider) answer(r *http.Request) (status int, answer any) {
+func (p *Provider) route(r *http.Request) (status int, response any) {
 	id, secret, _ := r.BasicAuth()
 	switch {
 	case p.Down.Load():
@@ -216,13 +216,13 @@ func (p *Provider) answer(r *http.Request) (status int, answer any) {
 		code := rand.Text()
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.grants[code] = &grant{asked: r.PostForm}
+		p.grants[code] = &grant{params: r.PostForm}
 		return http.StatusOK, Claims{"device_code": "of " + code, "user_code": code, "verification_uri": p.URL + "/confirm", "expires_in": 600, "interval": 1}
 	}
 	return p.exchange(r.PostForm)
 }
 
-func (p *Provider) exchange(form url.Values) (status int, answer any) {
+func (p *Provider) exchange(form url.Values) (status int, response any) {
 	code := form.Get("code")
 	if form.Get("grant_type") == "urn:ietf:params:oauth:grant-type:device_code" {
 		code = strings.TrimPrefix(form.Get("device_code"), "of ")
@@ -230,22 +230,22 @@ func (p *Provider) exchange(form url.Values) (status int, answer any) {
 	var g grant
 	p.mu.Lock()
 	if known := p.grants[code]; known != nil {
-		if g = *known; g.who != nil {
+		if g = *known; g.claims != nil {
 			delete(p.grants, code)
 		}
 	}
 	p.mu.Unlock()
 	switch {
-	case g.asked.Get("code_challenge_method") != "S256", g.asked.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(form.Get("code_verifier")),
-		g.asked.Get("redirect_uri") != form.Get("redirect_uri"):
-		return refusal("invalid_grant")
-	case g.who == nil:
-		return refusal("authorization_pending")
+	case g.params.Get("code_challenge_method") != "S256", g.params.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(form.Get("code_verifier")),
+		g.params.Get("redirect_uri") != form.Get("redirect_uri"):
+		return oauthError("invalid_grant")
+	case g.claims == nil:
+		return oauthError("authorization_pending")
 	}
 	access := "opaque-" + rand.Text()
-	if c, ok := g.who[AccessToken].(Claims); ok {
+	if c, ok := g.claims[AccessToken].(Claims); ok {
 		access = p.Token("", c)
 	}
-	p.setUserInfo(access, g.who["sub"], g.who[UserInfo])
-	return http.StatusOK, Claims{"token_type": "Bearer", "access_token": access, "id_token": p.Token("", g.who)}
+	p.setUserInfo(access, g.claims["sub"], g.claims[UserInfo])
+	return http.StatusOK, Claims{"token_type": "Bearer", "access_token": access, "id_token": p.Token("", g.claims)}
 }

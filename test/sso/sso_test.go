@@ -76,11 +76,11 @@ func (b *browser) call(method, at string, header ...string) (int, string) {
 
 func (b *browser) get(at string, header ...string) string {
 	b.t.Helper()
-	_, answer := b.call(http.MethodGet, at, header...)
-	return answer
+	_, response := b.call(http.MethodGet, at, header...)
+	return response
 }
 
-func has(t *testing.T, what, text string, parts ...string) {
+func checkContains(t *testing.T, what, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
@@ -89,7 +89,7 @@ func has(t *testing.T, what, text string, parts ...string) {
 	}
 }
 
-func auditOf(s *server.Server) string {
+func readAuditLogs(s *server.Server) string {
 	done, _ := os.ReadFile(filepath.Join(s.Dir, "audit.log"))
 	denied, _ := os.ReadFile(filepath.Join(s.Dir, "audit.denied.log"))
 	return string(done) + string(denied)
@@ -105,13 +105,13 @@ func TestLoginAcrossNodes(t *testing.T) {
 		t.Errorf("without a local administrator a stranger gets %d", status)
 	}
 	callback := p.LogIn(b.get(n[0].URL(routes+"/login?page=/cluster/nodes")), "ann", admin)
-	has(t, "the callback", callback, n[0].URL(routes+"/callback?"))
+	checkContains(t, "the callback", callback, n[0].URL(routes+"/callback?"))
 	if to := b.get(strings.Replace(callback, n[0].Addr(), n[1].Addr(), 1)); to != "../../../#/cluster/nodes" {
 		t.Fatalf("the callback leads to %s", to)
 	}
-	has(t, "the caller", b.get(n[2].URL(me)), `"username":"OIDC_ann"`, `"admin":true`)
-	has(t, "the list of users", b.get(n[2].URL("/v3/auth/user/list?pageNo=1&pageSize=9")), `"OIDC_ann"`, `"groups":["everyone","nacos-admin"]`)
-	has(t, "the audit log", auditOf(n[1]), `"OIDC_ann"`, routes+"/callback")
+	checkContains(t, "the caller", b.get(n[2].URL(me)), `"username":"OIDC_ann"`, `"admin":true`)
+	checkContains(t, "the list of users", b.get(n[2].URL("/v3/auth/user/list?pageNo=1&pageSize=9")), `"OIDC_ann"`, `"groups":["everyone","nacos-admin"]`)
+	checkContains(t, "the audit log", readAuditLogs(n[1]), `"OIDC_ann"`, routes+"/callback")
 
 	b.call(http.MethodDelete, n[2].URL("/v3/console/ext/session"))
 	out, _ := url.Parse(b.get(n[2].URL(routes + "/logout")))
@@ -119,28 +119,28 @@ func TestLoginAcrossNodes(t *testing.T) {
 	if q := out.Query(); out.Path != "/logout" || q.Get("realm") != "a" || q.Get("post_logout_redirect_uri") != n[2].URL("") || hint == "" {
 		t.Fatalf("the logout leads to %s", out)
 	}
-	has(t, "a call with the ID token of the logout", b.get(n[0].URL(me), "Authorization", "Bearer "+hint), "token invalid! wrong use")
+	checkContains(t, "a call with the ID token of the logout", b.get(n[0].URL(me), "Authorization", "Bearer "+hint), "token invalid! wrong use")
 
 	code, _ := url.Parse(callback)
 	for _, s := range n {
 		s.Stop()
 		access, _ := os.ReadFile(filepath.Join(s.Dir, "access.log"))
 		for _, secret := range []string{sso.Secret, hint, code.Query().Get("code")} {
-			if strings.Contains(s.Log()+auditOf(s)+string(access), secret) {
+			if strings.Contains(s.Log()+readAuditLogs(s)+string(access), secret) {
 				t.Errorf("a log has %s", secret)
 			}
 		}
 	}
 }
 
-func TestLoginsRefused(t *testing.T) {
+func TestRejectedLogins(t *testing.T) {
 	t.Parallel()
 	p := sso.Start(t)
 	s := server.Start(t, server.Options{Settings: settings(p, nil)})
 	begin := func(b *browser, c sso.Claims) string { return p.LogIn(b.get(s.URL(routes+"/login")), "ann", c) }
 	ann := newBrowser(t)
 	ann.get(begin(ann, nil))
-	has(t, "the first login", ann.get(s.URL(me)), `"username":"OIDC_ann"`)
+	checkContains(t, "the first login", ann.get(s.URL(me)), `"username":"OIDC_ann"`)
 	code := regexp.MustCompile(`code=\w+`)
 	for name, c := range map[string]struct {
 		callback func(b *browser) string
@@ -166,7 +166,7 @@ func TestLoginsRefused(t *testing.T) {
 			t.Errorf("%s: the caller gets %d", name, status)
 		}
 	}
-	has(t, "the audit log", auditOf(s), "username OIDC_ann belongs to a different account", "was denied at the identity provider")
+	checkContains(t, "the audit log", readAuditLogs(s), "username OIDC_ann belongs to a different account", "was denied at the identity provider")
 
 	for name, c := range map[string]struct {
 		query, base string
@@ -189,7 +189,7 @@ func TestLoginsRefused(t *testing.T) {
 	}
 }
 
-func TestTokensRefused(t *testing.T) {
+func TestRejectedTokens(t *testing.T) {
 	t.Parallel()
 	p := sso.Start(t)
 	key := p.Rotate()
@@ -199,7 +199,7 @@ func TestTokensRefused(t *testing.T) {
 	wait.True(t, "a good token is accepted", func() bool { return strings.Contains(b.get(list+good), `"hosts"`) })
 	part, hour := strings.Split(good, "."), int64(time.Hour.Seconds())
 	public, _ := x509.MarshalPKIXPublicKey(key.Public().Key)
-	stranger := sso.Start(t).Rotate()
+	foreignKey := sso.Start(t).Rotate()
 	for _, c := range []struct{ reason, token string }{
 		{"issuer", p.Token("ann", sso.Claims{"iss": p.URL + "/other"})},
 		{"audience", p.Token("ann", sso.Claims{"aud": "wiki", "azp": "wiki"})},
@@ -211,19 +211,19 @@ func TestTokensRefused(t *testing.T) {
 		{"claims", p.Token("ann", sso.Claims{"exp": nil})},
 		{"claims", p.Token("ann", sso.Claims{"sub": nil})},
 		{"signature", part[0] + "." + strings.Split(p.Token("bob", admin), ".")[1] + "." + part[2]},
-		{"key", p.Sign(jose.SigningKey{Algorithm: jose.RS256, Key: stranger}, "ann", admin)},
+		{"key", p.Sign(jose.SigningKey{Algorithm: jose.RS256, Key: foreignKey}, "ann", admin)},
 		{"key", p.Sign(jose.SigningKey{Algorithm: jose.PS256, Key: key}, "ann", admin)},
 		{"type", p.Token("ann", sso.Claims{sso.HeaderType: "logout+jwt"})},
 		{"form", "opaque"},
 	} {
 		var status int
-		var answer string
+		var response string
 		wait.True(t, "a verdict", func() bool {
-			status, answer = b.call(http.MethodGet, list+c.token)
+			status, response = b.call(http.MethodGet, list+c.token)
 			return status != http.StatusServiceUnavailable
 		})
-		if status != http.StatusForbidden || !strings.Contains(answer, c.reason) {
-			t.Errorf("%s: %d %s", c.reason, status, answer)
+		if status != http.StatusForbidden || !strings.Contains(response, c.reason) {
+			t.Errorf("%s: %d %s", c.reason, status, response)
 		}
 		line := `rejected single sign-on token","reason":"` + c.reason + `"`
 		wait.Equal(t, "the lines for "+c.reason, 1, func() int { return strings.Count(s.Log(), line) })
@@ -236,23 +236,23 @@ func TestProviderDown(t *testing.T) {
 	p.Down.Store(true)
 	s := server.Start(t, server.Options{Settings: settings(p, map[string]string{"pharos.auth.admin.password": password})})
 	b := newBrowser(t)
-	has(t, "the login", b.get(s.URL(routes+"/login")), "#/login?sso=sso_down")
-	has(t, "the logout", b.get(s.URL(routes+"/logout")), "#/login?sso=sso_logout")
-	if status, answer := b.call(http.MethodGet, s.URL(me), "Authorization", "Bearer "+p.Token("ann", nil)); status != http.StatusServiceUnavailable {
-		t.Errorf("a token without keys: %d %s", status, answer)
+	checkContains(t, "the login", b.get(s.URL(routes+"/login")), "#/login?sso=sso_down")
+	checkContains(t, "the logout", b.get(s.URL(routes+"/logout")), "#/login?sso=sso_logout")
+	if status, response := b.call(http.MethodGet, s.URL(me), "Authorization", "Bearer "+p.Token("ann", nil)); status != http.StatusServiceUnavailable {
+		t.Errorf("a token without keys: %d %s", status, response)
 	}
-	_, answer := newBrowser(t).call(http.MethodPost, s.URL("/v3/console/ext/session?username=nacos&password="+password))
-	has(t, "a local login", answer, `"admin":true`)
+	_, response := newBrowser(t).call(http.MethodPost, s.URL("/v3/console/ext/session?username=nacos&password="+password))
+	checkContains(t, "a local login", response, `"admin":true`)
 	p.Down.Store(false)
 	b.get(p.LogIn(b.get(s.URL(routes+"/login")), "ann", nil))
-	has(t, "the caller", b.get(s.URL(me)), `"username":"OIDC_ann"`, `"admin":false`)
+	checkContains(t, "the caller", b.get(s.URL(me)), `"username":"OIDC_ann"`, `"admin":false`)
 
 	closed := server.Start(t, server.Options{Settings: settings(p, map[string]string{"pharos.outbound.deny": "loopback"})})
-	has(t, "the login at a provider that may not be reached", b.get(closed.URL(routes+"/login")), "sso_down")
+	checkContains(t, "the login at a provider that may not be reached", b.get(closed.URL(routes+"/login")), "sso_down")
 	wait.True(t, "the setting in the log", func() bool { return strings.Contains(closed.Log(), "pharos.outbound.deny") })
 }
 
-func TestPrivateAuthority(t *testing.T) {
+func TestPrivateCA(t *testing.T) {
 	t.Parallel()
 	p := sso.Start(t)
 	p.Server = httptest.NewTLSServer(p.Config.Handler)
@@ -263,7 +263,7 @@ func TestPrivateAuthority(t *testing.T) {
 	}
 	for ca, want := range map[string]string{"": "sso_down", file: p.URL + "/authorize?"} {
 		s := server.Start(t, server.Options{Settings: settings(p, map[string]string{"pharos.auth.oidc.ca": ca})})
-		has(t, "the login", newBrowser(t).get(s.URL(routes+"/login")), want)
+		checkContains(t, "the login", newBrowser(t).get(s.URL(routes+"/login")), want)
 	}
 }
 
@@ -282,26 +282,26 @@ func TestCommandLine(t *testing.T) {
 		if err != nil || login.Start() != nil {
 			t.Fatal("the command does not start", err)
 		}
-		said := bufio.NewReader(notes)
-		line, _ := said.ReadString('\n')
+		stderr := bufio.NewReader(notes)
+		line, _ := stderr.ReadString('\n')
 		code := regexp.MustCompile(`^Open ` + p.URL + `/confirm .* code (\w+)`).FindStringSubmatch(line)
 		if code == nil {
 			t.Fatal(line)
 		}
 		p.Confirm(code[1], "ann", admin)
-		if rest, _ := io.ReadAll(said); login.Wait() != nil || string(rest) != `logged in as "OIDC_ann" (profile "default")`+"\n" {
+		if rest, _ := io.ReadAll(stderr); login.Wait() != nil || string(rest) != `logged in as "OIDC_ann" (profile "default")`+"\n" {
 			t.Fatalf("%s", rest)
 		}
 	}
 	_, out := server.Run(t, home, "user", "list")
-	has(t, "the list of users", out, "OIDC_ann")
-	has(t, "the audit log", auditOf(s), `"OIDC_ann"`, routes+"/device/token")
+	checkContains(t, "the list of users", out, "OIDC_ann")
+	checkContains(t, "the audit log", readAuditLogs(s), `"OIDC_ann"`, routes+"/device/token")
 
 	b := newBrowser(t)
 	_, begun := b.call(http.MethodPost, s.URL(routes+"/device"))
 	ticket := regexp.MustCompile(`"deviceCode":"([^"]+)"`).FindStringSubmatch(begun)[1]
-	_, answer := b.call(http.MethodPost, s.URL(routes+"/device/token?deviceCode="+ticket))
-	has(t, "a poll before the login", answer, `"accessToken":""`)
-	_, answer = b.call(http.MethodPost, s.URL(routes+"/device/token?deviceCode=x"+ticket))
-	has(t, "a poll that was not begun here", answer, "login attempt has expired")
+	_, response := b.call(http.MethodPost, s.URL(routes+"/device/token?deviceCode="+ticket))
+	checkContains(t, "a poll before the login", response, `"accessToken":""`)
+	_, response = b.call(http.MethodPost, s.URL(routes+"/device/token?deviceCode=x"+ticket))
+	checkContains(t, "a poll that was not begun here", response, "login attempt has expired")
 }

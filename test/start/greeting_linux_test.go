@@ -18,7 +18,7 @@ import (
 )
 
 // openTerminal returns the two ends of a new pseudo-terminal.
-func terminal(t *testing.T) (screen, device *os.File) {
+func openTerminal(t *testing.T) (screen, device *os.File) {
 	t.Helper()
 	fd, err := syscall.Open("/dev/ptmx", syscall.O_RDWR|syscall.O_NOCTTY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
 	if err != nil {
@@ -42,7 +42,7 @@ func TestGreetingOnATerminal(t *testing.T) {
 	t.Parallel()
 	port, dir := strconv.Itoa(server.FreePort(t)), t.TempDir()
 	cmd := exec.CommandContext(t.Context(), server.Binary(t), "--bind", "127.0.0.1", "--port", port, "--data", dir, "--set", "nacos.console.port=0")
-	screen, device := terminal(t)
+	screen, device := openTerminal(t)
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, server.Environ(), device
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ type process struct {
 }
 
 // startProcess starts the pharos binary in dir and returns without waiting for it.
-func start(t *testing.T, dir string, env []string, args ...string) *process {
+func startProcess(t *testing.T, dir string, env []string, args ...string) *process {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), server.Binary(t), args...)
 	cmd.Dir, cmd.Env = dir, append(server.Environ(), env...)
@@ -40,7 +40,7 @@ func start(t *testing.T, dir string, env []string, args ...string) *process {
 }
 
 // nextLogRecord reads and decodes the next log line.
-func (p *process) record() map[string]any {
+func (p *process) nextLogRecord() map[string]any {
 	p.t.Helper()
 	line, err := p.stderr.ReadString('\n')
 	if err != nil {
@@ -55,15 +55,15 @@ func (p *process) record() map[string]any {
 
 // awaitStartup reads the log up to the startup record. It returns that record and the warnings
 // before it.
-func (p *process) serving() (said map[string]any, warnings []string) {
+func (p *process) awaitStartup() (record map[string]any, warnings []string) {
 	p.t.Helper()
 	for {
-		said = p.record()
-		if said["bind"] != nil { // only the startup line has this attribute
-			return said, warnings
+		record = p.nextLogRecord()
+		if record["bind"] != nil { // only the startup line has this attribute
+			return record, warnings
 		}
-		if said["level"] == "WARN" {
-			warnings = append(warnings, fmt.Sprint(said["msg"], " ", said["error"]))
+		if record["level"] == "WARN" {
+			warnings = append(warnings, fmt.Sprint(record["msg"], " ", record["error"]))
 		}
 	}
 }
@@ -79,7 +79,7 @@ func (p *process) terminate() int {
 	return p.cmd.ProcessState.ExitCode()
 }
 
-func answers(t *testing.T, url string) string {
+func httpGet(t *testing.T, url string) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, http.NoBody)
 	if err != nil {
@@ -98,7 +98,7 @@ func answers(t *testing.T, url string) string {
 }
 
 // awaitPortClosed waits until connections to port are refused.
-func awaitRefusal(t *testing.T, port int) {
+func awaitPortClosed(t *testing.T, port int) {
 	t.Helper()
 	wait.True(t, "the port is closed", func() bool {
 		c, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(port))

@@ -20,7 +20,7 @@ import (
 
 // TestStartWithDefaults starts the binary without any settings. It uses the default ports, so it is
 // not a parallel test.
-func TestNothingSet(t *testing.T) {
+func TestStartWithDefaults(t *testing.T) {
 	need.Process(t)
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", ":8848")
 	if err != nil {
@@ -28,13 +28,13 @@ func TestNothingSet(t *testing.T) {
 	}
 	_ = l.Close()
 	dir := t.TempDir()
-	p := start(t, dir, nil)
-	said, warnings := p.serving()
+	p := startProcess(t, dir, nil)
+	record, warnings := p.awaitStartup()
 	urls := []string{"http://127.0.0.1:8848/nacos/v1/console/health/liveness"}
-	if !slices.ContainsFunc(warnings, aboutConsolePort) { // another test may be using port 8080
+	if !slices.ContainsFunc(warnings, isConsolePortWarning) { // another test may be using port 8080
 		urls = append(urls, "http://127.0.0.1:8080/v1/console/health/liveness")
 	}
-	if w := slices.DeleteFunc(warnings, aboutConsolePort); len(w) > 0 {
+	if w := slices.DeleteFunc(warnings, isConsolePortWarning); len(w) > 0 {
 		t.Errorf("warnings with nothing set: %q", w)
 	}
 	for key, want := range map[string]any{
@@ -42,12 +42,12 @@ func TestNothingSet(t *testing.T) {
 		"mode": "standalone", "function": "all", "data": "data", "storage": "embedded", "auth": "observe",
 		"auth_admin_api": "observe", "auth_console": "observe",
 	} {
-		if said[key] != want {
-			t.Errorf("the start line says %s=%v, want %v", key, said[key], want)
+		if record[key] != want {
+			t.Errorf("the start line says %s=%v, want %v", key, record[key], want)
 		}
 	}
 	for _, url := range urls {
-		if got := answers(t, url); got != "200 OK" {
+		if got := httpGet(t, url); got != "200 OK" {
 			t.Errorf("%s answered %q", url, got)
 		}
 	}
@@ -60,15 +60,15 @@ func TestNothingSet(t *testing.T) {
 }
 
 // isConsolePortWarning reports whether warning is about the console port being in use.
-func aboutConsolePort(warning string) bool { return strings.Contains(warning, "console port") }
+func isConsolePortWarning(warning string) bool { return strings.Contains(warning, "console port") }
 
 func TestTwoServersByPortAndData(t *testing.T) {
 	dir := t.TempDir()
 	a, b := server.FreePort(t), server.FreePort(t)
 	var warnings []string
 	for _, port := range []int{a, b} {
-		p := start(t, dir, nil, "--port", strconv.Itoa(port), "--data", "d"+strconv.Itoa(port))
-		_, own := p.serving()
+		p := startProcess(t, dir, nil, "--port", strconv.Itoa(port), "--data", "d"+strconv.Itoa(port))
+		_, own := p.awaitStartup()
 		warnings = append(warnings, own...)
 		defer func() {
 			if code := p.terminate(); code != 0 {
@@ -77,11 +77,11 @@ func TestTwoServersByPortAndData(t *testing.T) {
 		}()
 	}
 	// At most one server gets port 8080. Neither does if another test is using it.
-	if len(warnings) == 0 || len(warnings) > 2 || slices.ContainsFunc(warnings, func(w string) bool { return !aboutConsolePort(w) }) {
+	if len(warnings) == 0 || len(warnings) > 2 || slices.ContainsFunc(warnings, func(w string) bool { return !isConsolePortWarning(w) }) {
 		t.Errorf("warnings %q, want one about the console port", warnings)
 	}
 	for _, port := range []int{a, b} {
-		if got := answers(t, "http://127.0.0.1:"+strconv.Itoa(port)+"/nacos/v1/console/health/readiness"); got != "200 OK" {
+		if got := httpGet(t, "http://127.0.0.1:"+strconv.Itoa(port)+"/nacos/v1/console/health/readiness"); got != "200 OK" {
 			t.Errorf("port %d answered %q", port, got)
 		}
 	}
@@ -89,7 +89,7 @@ func TestTwoServersByPortAndData(t *testing.T) {
 
 // A failed startup must print a single line that explains the problem and the fix. The exit code is
 // 1, or 2 for a usage error.
-func TestRefusals(t *testing.T) {
+func TestStartupErrors(t *testing.T) {
 	busy, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -175,7 +175,7 @@ func TestConfigMasksSecrets(t *testing.T) {
 	} {
 		found := false
 		for line := range strings.SplitSeq(out, "\n") {
-			found = found || strings.HasPrefix(line, want[0]+" ") && contains(line, want[1:])
+			found = found || strings.HasPrefix(line, want[0]+" ") && containsAll(line, want[1:])
 		}
 		if !found {
 			t.Errorf("no line says %q", want)
@@ -183,7 +183,7 @@ func TestConfigMasksSecrets(t *testing.T) {
 	}
 }
 
-func contains(line string, parts []string) bool {
+func containsAll(line string, parts []string) bool {
 	for _, p := range parts {
 		if !strings.Contains(line, p) {
 			return false
@@ -194,7 +194,7 @@ func contains(line string, parts []string) bool {
 
 // Earlier releases ran standalone in each pod of the Nacos Helm chart, because they ignored its
 // environment variables. A pod with such data must stay standalone and keep serving the data.
-func TestPodWithDataGoesOnAlone(t *testing.T) {
+func TestPodWithDataStaysStandalone(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
 	publish, read := s.URL("/v1/cs/configs?dataId=a&group=G&content=kept"), s.URL("/v1/cs/configs?dataId=a&group=G")
@@ -212,7 +212,7 @@ func TestPodWithDataGoesOnAlone(t *testing.T) {
 		o.Env = append(o.Env, "SERVICE_NAME=nacos-hs", "POD_NAMESPACE=prod", "DOMAIN_NAME=cluster.local")
 	})
 	s.Restart()
-	if got := answers(t, read); got != "200 kept" {
+	if got := httpGet(t, read); got != "200 kept" {
 		t.Errorf("after the restart: %q", got)
 	}
 	if !strings.Contains(s.Log(), "staying in standalone mode") {
@@ -232,7 +232,7 @@ func TestFirstPodOfAStatefulSet(t *testing.T) {
 	}})
 	s.Launch()
 	s.WaitReady(wait.Limit)
-	if got := answers(t, s.URL("/v1/cs/configs?dataId=a&group=G")); !strings.HasPrefix(got, "503 ") {
+	if got := httpGet(t, s.URL("/v1/cs/configs?dataId=a&group=G")); !strings.HasPrefix(got, "503 ") {
 		t.Errorf("a client is answered %q", got)
 	}
 }
@@ -260,7 +260,7 @@ func TestIgnoredKeysAreLoggedOnce(t *testing.T) {
 }
 
 // After SIGTERM, the server must complete an in-flight request and then exit with code 0.
-func TestDrain(t *testing.T) {
+func TestGracefulShutdown(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.limits.drain": wait.Limit.String()}})
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(s.Port))
@@ -279,7 +279,7 @@ func TestDrain(t *testing.T) {
 	}
 	ended := make(chan struct{})
 	go func() { s.Stop(); close(ended) }()
-	awaitRefusal(t, s.Port)
+	awaitPortClosed(t, s.Port)
 	if _, err := io.WriteString(conn, "a=b"); err != nil {
 		t.Fatal(err)
 	}
@@ -303,11 +303,11 @@ func TestFunctionMode(t *testing.T) {
 	} {
 		s := server.Start(t, server.Options{Args: []string{"-f", tt.function}})
 		for path, want := range tt.want {
-			got := answers(t, s.URL(path))
+			got := httpGet(t, s.URL(path))
 			if !strings.HasPrefix(got, want) {
 				t.Errorf("-f %s: %s answered %q, want %s", tt.function, path, got, want)
 			}
-			if there := path == config && strings.Contains(got, "config data not exist"); there != (path == config && tt.function != "naming") {
+			if served := path == config && strings.Contains(got, "config data not exist"); served != (path == config && tt.function != "naming") {
 				t.Errorf("-f %s: %s answered %q", tt.function, path, got)
 			}
 		}
@@ -318,7 +318,7 @@ func TestFunctionMode(t *testing.T) {
 func TestAccessLog(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.log.access": "true"}})
-	answers(t, s.URL("/v1/console/health/liveness?accessToken=hidden"))
+	httpGet(t, s.URL("/v1/console/health/liveness?accessToken=hidden"))
 	s.Stop()
 	got, err := os.ReadFile(filepath.Join(s.Dir, "access.log"))
 	if err != nil {

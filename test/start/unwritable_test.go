@@ -28,21 +28,21 @@ func TestUnwritableDirectory(t *testing.T) {
 	cmd := exec.CommandContext(ctx, server.Binary(t), "--data", dir)
 	cmd.Dir, cmd.Env = dir, server.Environ()
 	if os.Getuid() == 0 { // root can write everywhere
-		asNobody(t, cmd)
+		runAsNobody(t, cmd)
 	}
 	b, err := cmd.CombinedOutput()
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EINVAL) {
 		need.Missing(t, "root's right to run a program as nobody")
 	}
 	out := string(b)
-	if cmd.ProcessState.ExitCode() != 1 || strings.Count(out, "\n") != 1 || !contains(out, []string{"permission denied", "--data"}) {
+	if cmd.ProcessState.ExitCode() != 1 || strings.Count(out, "\n") != 1 || !containsAll(out, []string{"permission denied", "--data"}) {
 		t.Errorf("%v, with the output %q", err, out)
 	}
 }
 
 // runAsNobody configures cmd to run as the user nobody. It passes the binary as an open file,
 // because that user may lack access to the binary's parent directories.
-func asNobody(t *testing.T, cmd *exec.Cmd) {
+func runAsNobody(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	const nobody = 65534
 	program, err := os.Open(cmd.Path)

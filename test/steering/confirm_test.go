@@ -10,9 +10,9 @@ import (
 // These endpoints write to namespaceId, so the tenant parameter must not select another namespace's policy.
 func TestTenantDoesNotSkipTheConfirmation(t *testing.T) {
 	t.Parallel()
-	n := node{t: t, Server: server.Start(t, server.Options{})}
+	n := caller{t: t, Server: server.Start(t, server.Options{})}
 	n.register("ip=10.0.0.7")
-	n.ok("PUT", "/v3/console/ext/namespace/policy?namespaceId=public&protected=true")
+	n.awaitOK("PUT", "/v3/console/ext/namespace/policy?namespaceId=public&protected=true")
 	for _, write := range []string{
 		"PUT /split?instances=10.0.0.7:80&share=10",
 		"POST /plan?kind=ramp&instances=10.0.0.7:80",

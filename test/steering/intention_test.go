@@ -14,7 +14,7 @@ import (
 
 // visibilityByAPI reports, for each discovery API, whether it reveals the service orders to the
 // caller.
-func lookups(n node, s *subscriber) map[string]bool {
+func visibilityByAPI(n caller, s *subscriber) map[string]bool {
 	seen := map[string]bool{}
 	for _, path := range []string{
 		"/v1/ns/instance", "/v1/ns/instance/list", "/v1/ns/service", "/v1/ns/service/list", "/v1/ns/service/names", "/v1/ns/api/allDomNames", "/v1/ns/api/srvIPXT",
@@ -24,39 +24,39 @@ func lookups(n node, s *subscriber) map[string]bool {
 		if strings.HasSuffix(path, "/instance") {
 			params += "&ip=10.0.0.7&port=80"
 		}
-		answer := n.call("GET", path+params)
-		seen[path] = !strings.HasPrefix(answer, "403") && (strings.Contains(answer, "orders") || strings.Contains(answer, "10.0.0.7"))
+		response := n.call("GET", path+params)
+		seen[path] = !strings.HasPrefix(response, "403") && (strings.Contains(response, "orders") || strings.Contains(response, "10.0.0.7"))
 	}
-	seen["query"] = strings.Contains(s.ask("ServiceQueryRequest", orders), "10.0.0.7")
-	seen["list"] = strings.Contains(s.ask("ServiceListRequest", orders+`,"pageNo":1,"pageSize":9`), "orders")
+	seen["query"] = strings.Contains(s.request("ServiceQueryRequest", orders), "10.0.0.7")
+	seen["list"] = strings.Contains(s.request("ServiceListRequest", orders+`,"pageNo":1,"pageSize":9`), "orders")
 	for _, on := range []string{"true", "false"} {
-		seen["subscribe "+on] = strings.Contains(s.ask("SubscribeServiceRequest", orders+`,"subscribe":`+on), "10.0.0.7")
+		seen["subscribe "+on] = strings.Contains(s.request("SubscribeServiceRequest", orders+`,"subscribe":`+on), "10.0.0.7")
 	}
 	const watch = `"groupKeyPattern":"public>>DEFAULT_GROUP>>*","initializing":true,"watchType":`
 	from := len(s.all())
-	s.ask("NamingFuzzyWatchRequest", watch+`"WATCH"`)
-	until(n.t, "FINISH", func() string { s.acknowledge(); return s.all()[from:] })
+	s.request("NamingFuzzyWatchRequest", watch+`"WATCH"`)
+	awaitMatch(n.t, "FINISH", func() string { s.acknowledge(); return s.all()[from:] })
 	seen["fuzzy watch"] = strings.Contains(s.all()[from:], `"serviceKey"`)
-	s.ask("NamingFuzzyWatchRequest", watch+`"CANCEL_WATCH"`)
+	s.request("NamingFuzzyWatchRequest", watch+`"CANCEL_WATCH"`)
 	return seen
 }
 
 func TestIntentionsOverAllProtocols(t *testing.T) {
 	t.Parallel()
 	port := strconv.Itoa(server.FreePort(t))
-	admin := node{t: t, Server: server.Start(t, server.Options{Settings: map[string]string{
+	admin := caller{t: t, Server: server.Start(t, server.Options{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "nacos.prometheus.metrics.enabled": "true", "pharos.dns.port": port, "nacos.naming.dns.bind-address": "127.0.0.2",
 	}})}
 	const policy = governance + "/intention?serviceName=orders&"
-	admin.ok("POST", "/v1/auth/users/admin?password="+password)
+	admin.awaitOK("POST", "/v1/auth/users/admin?password="+password)
 	admin = logIn(t, admin.Server, "nacos")
-	admin.ok("POST", "/v1/auth/users?username=ann&password="+password)
-	admin.ok("POST", "/v1/auth/roles?username=ann&role=team")
-	admin.ok("POST", "/v1/auth/permissions?role=team&resource=public:*:naming/*&action=rw")
+	admin.awaitOK("POST", "/v1/auth/users?username=ann&password="+password)
+	admin.awaitOK("POST", "/v1/auth/roles?username=ann&role=team")
+	admin.awaitOK("POST", "/v1/auth/permissions?role=team&resource=public:*:naming/*&action=rw")
 	admin.register("ip=10.0.0.7")
 	ann := logIn(t, admin.Server, "ann")
-	asker, stream, allowed := ann.overGRPC("batch"), ann.overGRPC("batch"), admin.overGRPC("web")
-	datagrams, poll := ann.overUDP("batch")
+	querier, stream, allowed := ann.subscribeGRPC("batch"), ann.subscribeGRPC("batch"), admin.subscribeGRPC("web")
+	datagrams, poll := ann.subscribeUDP("batch")
 
 	for _, c := range []struct {
 		change         string
@@ -70,12 +70,12 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 		{"deny=user:ann", false, true},
 	} {
 		poll()
-		admin.ok("PUT", policy+c.change)
+		admin.awaitOK("PUT", policy+c.change)
 		hosts := map[bool]string{true: "10.0.0.7", false: `"hosts":\[\]`}[c.sees]
-		until(t, hosts, func() string { poll(); datagrams.acknowledge(); return datagrams.last() })
-		until(t, hosts, stream.last)
-		admin.until("GET", "/v3/admin/ns/explain?serviceName=orders&clientIp=127.0.0.1&clientUser=ann", fmt.Sprintf(`"gets":%t`, c.sees))
-		for way, sees := range lookups(ann, asker) {
+		awaitMatch(t, hosts, func() string { poll(); datagrams.acknowledge(); return datagrams.last() })
+		awaitMatch(t, hosts, stream.last)
+		admin.await("GET", "/v3/admin/ns/explain?serviceName=orders&clientIp=127.0.0.1&clientUser=ann", fmt.Sprintf(`"gets":%t`, c.sees))
+		for way, sees := range visibilityByAPI(ann, querier) {
 			if sees != c.sees {
 				t.Errorf("after %s, %s shows the service: %t", c.change, way, sees)
 			}
@@ -87,13 +87,13 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 			})
 		}
 	}
-	if until(t, "10.0.0.7", allowed.last); strings.Contains(allowed.all(), `"hosts":[]`) {
+	if awaitMatch(t, "10.0.0.7", allowed.last); strings.Contains(allowed.all(), `"hosts":[]`) {
 		t.Error("an allowed subscriber was sent an empty list")
 	}
-	admin.until("GET", governance+"/intention/denied?serviceName=orders", `"address":"127.0.0.1","user":"ann","app":"batch","lookups":\d+,"subscribed":true`)
-	ann.until("PUT", policy+"allow=app:web&dubbo=orders", "^403") // ann has no permission to write configs
+	admin.await("GET", governance+"/intention/denied?serviceName=orders", `"address":"127.0.0.1","user":"ann","app":"batch","lookups":\d+,"subscribed":true`)
+	ann.await("PUT", policy+"allow=app:web&dubbo=orders", "^403") // ann has no permission to write configs
 
 	admin.Kill()
 	admin.Restart()
-	logIn(t, admin.Server, "ann").until("GET", "/v1/ns/instance/list?serviceName=orders", "^403.*intentions")
+	logIn(t, admin.Server, "ann").await("GET", "/v1/ns/instance/list?serviceName=orders", "^403.*intentions")
 }

@@ -37,7 +37,7 @@ func must(t *testing.T, err error) {
 }
 
 // awaitMatch waits until the result of get matches pattern, and returns the submatches.
-func until(t *testing.T, pattern string, get func() string) (match []string) {
+func awaitMatch(t *testing.T, pattern string, get func() string) (match []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
 	wait.Eventually(t, func() error {
@@ -51,20 +51,20 @@ func until(t *testing.T, pattern string, get func() string) (match []string) {
 }
 
 // caller sends requests to a server as one user.
-type node struct {
+type caller struct {
 	*server.Server
 
 	t     *testing.T
 	token string
 }
 
-func logIn(t *testing.T, s *server.Server, user string) node {
+func logIn(t *testing.T, s *server.Server, user string) caller {
 	t.Helper()
-	return node{s, t, node{s, t, ""}.until("POST", "/v1/auth/users/login?password="+password+"&username="+user, `"accessToken":"([^"]+)`)[1]}
+	return caller{s, t, caller{s, t, ""}.await("POST", "/v1/auth/users/login?password="+password+"&username="+user, `"accessToken":"([^"]+)`)[1]}
 }
 
 // call sends a request and returns the status and the response body, separated by a space.
-func (n node) call(method, target string) string {
+func (n caller) call(method, target string) string {
 	req, _ := http.NewRequestWithContext(n.t.Context(), method, n.URL(target), http.NoBody)
 	req.Header = http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Accesstoken": {n.token}, "X-Console": {"1"}}
 	if n.token != "" { // creating the first administrator requires a direct local request
@@ -79,29 +79,29 @@ func (n node) call(method, target string) string {
 	return fmt.Sprintf("%d %s", res.StatusCode, b)
 }
 
-func (n node) until(method, target, pattern string) []string {
+func (n caller) await(method, target, pattern string) []string {
 	n.t.Helper()
-	return until(n.t, pattern, func() string { return n.call(method, target) })
+	return awaitMatch(n.t, pattern, func() string { return n.call(method, target) })
 }
 
-func (n node) ok(method, target string) { n.t.Helper(); n.until(method, target, "^200") }
+func (n caller) awaitOK(method, target string) { n.t.Helper(); n.await(method, target, "^200") }
 
 // register registers an instance of the service orders that needs no heartbeats for an hour.
-func (n node) register(params string) {
+func (n caller) register(params string) {
 	n.t.Helper()
-	n.ok("POST", "/v1/ns/instance?serviceName=orders&port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&"+params)
+	n.awaitOK("POST", "/v1/ns/instance?serviceName=orders&port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&"+params)
 }
 
 // subscriber records pushes. It acknowledges the latest push only when acknowledge is called.
 type subscriber struct {
-	ask func(kind, fields string) string // sends a gRPC request; nil for UDP subscribers
+	request func(kind, fields string) string // sends a gRPC request; nil for UDP subscribers
 
 	mu     sync.Mutex
 	pushes []string
 	ack    func()
 }
 
-func (s *subscriber) got(push string, ack func()) {
+func (s *subscriber) recordPush(push string, ack func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pushes, s.ack = append(s.pushes, push), ack
@@ -127,7 +127,7 @@ func (s *subscriber) acknowledge() {
 }
 
 // subscribeUDP subscribes to the service orders as a 1.x SDK. Calling poll renews the subscription.
-func (n node) overUDP(app string) (s *subscriber, poll func() string) {
+func (n caller) subscribeUDP(app string) (s *subscriber, poll func() string) {
 	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	must(n.t, err)
 	n.t.Cleanup(func() { _ = c.Close() })
@@ -142,19 +142,19 @@ func (n node) overUDP(app string) (s *subscriber, poll func() string) {
 				Data string `json:"data"`
 				Seq  int64  `json:"lastRefTime"`
 			}
-			_ = json.NewDecoder(unzipped(b[:size])).Decode(&p)
-			s.got(p.Data, func() { _, _ = c.WriteTo(fmt.Appendf(nil, `{"type":"push-ack","lastRefTime":%d}`, p.Seq), from) })
+			_ = json.NewDecoder(maybeGunzip(b[:size])).Decode(&p)
+			s.recordPush(p.Data, func() { _, _ = c.WriteTo(fmt.Appendf(nil, `{"type":"push-ack","lastRefTime":%d}`, p.Seq), from) })
 		}
 	}()
 	_, port, _ := net.SplitHostPort(c.LocalAddr().String())
 	poll = func() string {
 		return n.call("GET", "/v1/ns/instance/list?serviceName=orders&clientIP=127.0.0.1&udpPort="+port+"&app="+app)
 	}
-	until(n.t, "^200", poll)
+	awaitMatch(n.t, "^200", poll)
 	return s, poll
 }
 
-func unzipped(b []byte) io.Reader {
+func maybeGunzip(b []byte) io.Reader {
 	if r, err := gzip.NewReader(bytes.NewReader(b)); err == nil {
 		return r
 	}
@@ -172,7 +172,7 @@ func (codec) Unmarshal(b []byte, v any) (err error) {
 }
 
 // subscribeGRPC subscribes to the service orders as a 2.x SDK.
-func (n node) overGRPC(app string) *subscriber {
+func (n caller) subscribeGRPC(app string) *subscriber {
 	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", n.Port+1000),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
 	must(n.t, err)
@@ -180,7 +180,7 @@ func (n node) overGRPC(app string) *subscriber {
 	payload := func(kind, fields string) *message.Payload {
 		return &message.Payload{Type: kind, ClientIP: "10.1.0.1", Headers: map[string]string{"app": app, "accessToken": n.token}, Body: []byte("{" + fields + "}")}
 	}
-	s := &subscriber{ask: func(kind, fields string) string {
+	s := &subscriber{request: func(kind, fields string) string {
 		var p message.Payload
 		must(n.t, conn.Invoke(n.t.Context(), "/Request/request", payload(kind, fields), &p))
 		return string(p.Body)
@@ -191,16 +191,16 @@ func (n node) overGRPC(app string) *subscriber {
 	go func() {
 		id := regexp.MustCompile(`"requestId":"\d+"`)
 		for p := new(message.Payload); stream.RecvMsg(p) == nil; {
-			answer := payload("NotifySubscriberResponse", `"resultCode":200,`+string(id.Find(p.Body)))
+			response := payload("NotifySubscriberResponse", `"resultCode":200,`+string(id.Find(p.Body)))
 			if p.Type != "ClientDetectionRequest" {
-				s.got(string(p.Body), func() { _ = stream.SendMsg(answer) })
+				s.recordPush(string(p.Body), func() { _ = stream.SendMsg(response) })
 				continue
 			}
 			s.mu.Lock()
-			_ = stream.SendMsg(answer)
+			_ = stream.SendMsg(response)
 			s.mu.Unlock()
 		}
 	}()
-	until(n.t, `"resultCode":200`, func() string { return s.ask("SubscribeServiceRequest", orders+`,"subscribe":true`) })
+	awaitMatch(n.t, `"resultCode":200`, func() string { return s.request("SubscribeServiceRequest", orders+`,"subscribe":true`) })
 	return s
 }

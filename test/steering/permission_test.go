@@ -15,12 +15,12 @@ func TestThirdPartOfANameGrantsNothing(t *testing.T) {
 		"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password, "nacos.core.param.check.enabled": "false",
 	}})
 	admin := logIn(t, s, "nacos")
-	admin.ok("POST", "/v1/auth/users?username=ann&password="+password)
-	admin.ok("POST", "/v1/auth/roles?username=ann&role=team")
-	admin.ok("POST", "/v1/auth/permissions?role=team&resource=public:*:naming/*-test&action=r")
+	admin.awaitOK("POST", "/v1/auth/users?username=ann&password="+password)
+	admin.awaitOK("POST", "/v1/auth/roles?username=ann&role=team")
+	admin.awaitOK("POST", "/v1/auth/permissions?role=team&resource=public:*:naming/*-test&action=r")
 	admin.register("ip=10.0.0.7")
 	ann := logIn(t, s, "ann")
-	ann.ok("GET", "/v1/ns/instance/list?serviceName=DEFAULT_GROUP@@orders-test")
+	ann.awaitOK("GET", "/v1/ns/instance/list?serviceName=DEFAULT_GROUP@@orders-test")
 	if got := ann.call("GET", "/v1/ns/instance/list?serviceName=DEFAULT_GROUP@@orders@@-test"); !strings.HasPrefix(got, "403") {
 		t.Errorf("got %.200s, want 403", got)
 	}

@@ -10,14 +10,14 @@ import (
 func TestSwapSurvivesKilledLeader(t *testing.T) {
 	t.Parallel()
 	c := server.StartCluster(t, 3, server.ClusterOptions{})
-	raftPort := node{c.Nodes[0], t, ""}.until("GET", "/v1/core/cluster/nodes", `"leader":\s*\\*"[0-9.]+:(\d+)`)[1]
-	var leader node
-	var others []node
+	raftPort := caller{c.Nodes[0], t, ""}.await("GET", "/v1/core/cluster/nodes", `"leader":\s*\\*"[0-9.]+:(\d+)`)[1]
+	var leader caller
+	var others []caller
 	for _, s := range c.Nodes {
 		if strconv.Itoa(s.Port-1000) == raftPort {
-			leader = node{s, t, ""}
+			leader = caller{s, t, ""}
 		} else {
-			others = append(others, node{s, t, ""})
+			others = append(others, caller{s, t, ""})
 		}
 	}
 	const list, plan = "/v1/ns/instance/list?serviceName=orders", governance + "/plan?serviceName=orders&id=1"
@@ -27,11 +27,11 @@ func TestSwapSurvivesKilledLeader(t *testing.T) {
 	leader.register("ip=10.0.0.7")
 	leader.register("ip=10.0.0.8&enabled=false")
 	for _, n := range others {
-		n.ok("GET", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.0.8")
-		n.until("GET", list, only("10.0.0.7"))
+		n.awaitOK("GET", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.0.8")
+		n.await("GET", list, only("10.0.0.7"))
 	}
-	stream := others[0].overGRPC("web")
-	datagrams, poll := others[1].overUDP("web")
+	stream := others[0].subscribeGRPC("web")
+	datagrams, poll := others[1].subscribeUDP("web")
 	progress := func(acknowledging ...*subscriber) func() string {
 		return func() string {
 			poll()
@@ -43,22 +43,22 @@ func TestSwapSurvivesKilledLeader(t *testing.T) {
 	}
 
 	// The plan cannot finish before the kill, because no subscriber has acknowledged a push yet.
-	leader.until("POST", governance+"/plan?serviceName=orders&kind=swap&instances=10.0.0.8:80&seconds=3&timeout=0&grace=0", `"id":1|plan 1 is`)
-	t.Log("killed at", until(t, `"step":[1-4]`, progress()))
+	leader.await("POST", governance+"/plan?serviceName=orders&kind=swap&instances=10.0.0.8:80&seconds=3&timeout=0&grace=0", `"id":1|plan 1 is`)
+	t.Log("killed at", awaitMatch(t, `"step":[1-4]`, progress()))
 	leader.Kill()
-	until(t, `"state":"confirming".*"subscribers":2,"pending":2`, progress())
-	until(t, `"state":"confirming".*"subscribers":2,"pending":1`, progress(datagrams))
-	until(t, `"ip":"10.0.0.7","port":80,"weight":0.0,`, stream.last)
-	until(t, `"state":"done".*"pending":0`, progress(datagrams, stream))
-	until(t, only("10.0.0.8"), stream.last)
+	awaitMatch(t, `"state":"confirming".*"subscribers":2,"pending":2`, progress())
+	awaitMatch(t, `"state":"confirming".*"subscribers":2,"pending":1`, progress(datagrams))
+	awaitMatch(t, `"ip":"10.0.0.7","port":80,"weight":0.0,`, stream.last)
+	awaitMatch(t, `"state":"done".*"pending":0`, progress(datagrams, stream))
+	awaitMatch(t, only("10.0.0.8"), stream.last)
 
-	others[0].ok("PUT", governance+"/intention?serviceName=orders&mode=enforce&default=allow&deny=app:batch")
+	others[0].awaitOK("PUT", governance+"/intention?serviceName=orders&mode=enforce&default=allow&deny=app:batch")
 	leader.Launch()
-	leader.until("GET", list, only("10.0.0.8"))
-	leader.ok("POST", governance+"/plan/undo?serviceName=orders&id=1")
+	leader.await("GET", list, only("10.0.0.8"))
+	leader.awaitOK("POST", governance+"/plan/undo?serviceName=orders&id=1")
 	for _, n := range append(others, leader) {
-		n.until("GET", list, only("10.0.0.7"))
-		n.until("GET", list+"&app=batch", "^403")
+		n.await("GET", list, only("10.0.0.7"))
+		n.await("GET", list+"&app=batch", "^403")
 	}
-	until(t, `"state":"undone"`, progress())
+	awaitMatch(t, `"state":"undone"`, progress())
 }

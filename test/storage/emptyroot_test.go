@@ -26,7 +26,7 @@ import (
 
 // mountEmptyRoot returns a read-only root directory that contains only the binary and a writable
 // directory "data". It resembles a FROM scratch image with readOnlyRootFilesystem.
-func emptyRoot(t *testing.T) string {
+func mountEmptyRoot(t *testing.T) string {
 	t.Helper()
 	need.Process(t)
 	root, data := t.TempDir(), t.TempDir()
@@ -65,11 +65,11 @@ func emptyRoot(t *testing.T) string {
 // directory.
 func TestEmptyRoot(t *testing.T) {
 	t.Parallel()
-	c := server.StartCluster(t, 3, server.ClusterOptions{Root: emptyRoot(t)})
+	c := server.StartCluster(t, 3, server.ClusterOptions{Root: mountEmptyRoot(t)})
 	ctx, first := t.Context(), clientOf(c.Nodes[0])
 	publish := func(dataID, content string) {
 		t.Helper()
-		if status, body := first.publishToLeader(ctx, dataID, content); status != http.StatusOK {
+		if status, body := first.publishWithRetry(ctx, dataID, content); status != http.StatusOK {
 			t.Fatalf("publish %s: %d %s", dataID, status, body)
 		}
 	}
@@ -80,9 +80,9 @@ func TestEmptyRoot(t *testing.T) {
 	for _, id := range []string{"large1", "large2", "kept"} {
 		publish(id, large)
 	}
-	wait.Equal(t, "configs on the second node", 63, func() int { return len(idsOf(t, c.Nodes[1], "*")) })
+	wait.Equal(t, "configs on the second node", 63, func() int { return len(findConfigIDs(t, c.Nodes[1], "*")) })
 	for _, part := range []string{"small*", "large*"} {
-		ids := idsOf(t, c.Nodes[1], part)
+		ids := findConfigIDs(t, c.Nodes[1], part)
 		form := url.Values{"delType": {"ids"}, "ids": {strings.Join(ids, ",")}}
 		if status, body := clientOf(c.Nodes[2]).do(ctx, http.MethodDelete, form); status != http.StatusOK {
 			t.Errorf("remove %d configs: %d %s", len(ids), status, body)
@@ -105,7 +105,7 @@ func TestEmptyRoot(t *testing.T) {
 		if status, body := clientOf(s).get(ctx, "kept"); status != http.StatusOK || body != large {
 			t.Errorf("%s has %d bytes of what was kept: %d", s.Addr(), len(body), status)
 		}
-		if left := idsOf(t, s, "*"); len(left) != 1 {
+		if left := findConfigIDs(t, s, "*"); len(left) != 1 {
 			t.Errorf("%s has %d configs, not 1", s.Addr(), len(left))
 		}
 		s.Stop()
@@ -116,25 +116,25 @@ func TestEmptyRoot(t *testing.T) {
 }
 
 // Time zone names in db.url and TZ must work on a system without a time zone database.
-func TestZonesOfAnEmptyRoot(t *testing.T) {
+func TestTimeZonesInEmptyRoot(t *testing.T) {
 	t.Parallel()
-	root := emptyRoot(t)
+	root := mountEmptyRoot(t)
 	cmd := exec.CommandContext(t.Context(), "/pharos", "--bind", "127.0.0.1", "--port", strconv.Itoa(server.FreePort(t)), "--data", "/data/zones",
 		"--set", "spring.sql.init.platform=mysql", "--set", "db.num=1", "--set", "db.user.0=nacos",
 		"--set", "db.url.0=jdbc:mysql://127.0.0.1:1/nacos?serverTimezone=Asia/Shanghai")
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Chroot: root}
 	cmd.Env = []string{"TZ=Asia/Shanghai", "PHAROS_NOTHING=is logged"}
-	said, err := cmd.CombinedOutput()
-	if err == nil || !bytes.Contains(said, []byte("connection refused")) { // the URL was parsed, and only the connection failed
-		t.Errorf("%v: %s", err, said)
+	output, err := cmd.CombinedOutput()
+	if err == nil || !bytes.Contains(output, []byte("connection refused")) { // the URL was parsed, and only the connection failed
+		t.Errorf("%v: %s", err, output)
 	}
-	if !bytes.Contains(said, []byte("+08:00")) {
-		t.Errorf("the log has the time of another zone: %s", said)
+	if !bytes.Contains(output, []byte("+08:00")) {
+		t.Errorf("the log has the time of another zone: %s", output)
 	}
 }
 
 // findConfigIDs returns the IDs of the configs whose data ID matches a pattern.
-func idsOf(t *testing.T, s *server.Server, dataID string) []string {
+func findConfigIDs(t *testing.T, s *server.Server, dataID string) []string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
 		s.URL("/v1/cs/configs?search=blur&pageNo=1&pageSize=100&group=&dataId="+url.QueryEscape(dataID)), http.NoBody)

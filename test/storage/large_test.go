@@ -31,11 +31,13 @@ func TestLargeContents(t *testing.T) {
 	const configs, size = 66, 1 << 20 // exceeds the size limit of a result page
 	set := map[string]string{"pharos.limits.upload": "2GB", "maxContent": "4MB"}
 	s := server.Start(t, server.Options{Settings: set})
-	all(t, configs, func(c client, i int) (int, string) { return c.publish(t.Context(), nameOf(i), textOf(i, size)) }, s, "true")
+	forEachConfig(t, configs, func(c client, i int) (int, string) {
+		return c.publish(t.Context(), configName(i), configContent(i, size))
+	}, s, "true")
 	s.Restart()
-	all(t, configs, func(c client, i int) (int, string) {
-		status, body := c.get(t.Context(), nameOf(i))
-		if body != textOf(i, size) {
+	forEachConfig(t, configs, func(c client, i int) (int, string) {
+		status, body := c.get(t.Context(), configName(i))
+		if body != configContent(i, size) {
 			return status, "another content"
 		}
 		return status, "true"
@@ -53,7 +55,7 @@ func TestLargeContents(t *testing.T) {
 	importAll(t, other, file)
 	again := filepath.Join(t.TempDir(), "again.zip")
 	export(t, other, again)
-	if want, got := entries(t, file), entries(t, again); len(want) != configs+1 || !maps.Equal(want, got) {
+	if want, got := entryChecksums(t, file), entryChecksums(t, again); len(want) != configs+1 || !maps.Equal(want, got) {
 		t.Errorf("%d configs were exported, %d came back, or others", len(want)-1, len(got)-1)
 	}
 }
@@ -61,36 +63,36 @@ func TestLargeContents(t *testing.T) {
 // A node must catch up after missing more large log entries than its peers cache in memory. In the
 // long form, the peers have also compacted their logs. The log benchmark in scripts/bench measures
 // the memory use.
-func TestLargeEntriesOfTheLog(t *testing.T) {
+func TestLargeLogEntries(t *testing.T) {
 	t.Parallel()
 	const size = 1 << 20
 	publishes := need.Size(12, 100)
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: map[string]string{"maxContent": "4MB"}}).Nodes
-	away := nodes[2]
-	away.Stop()
-	all(t, publishes, func(_ client, i int) (int, string) {
-		return clientOf(nodes[i%2]).publishToLeader(t.Context(), nameOf(i), textOf(i, size))
+	lagging := nodes[2]
+	lagging.Stop()
+	forEachConfig(t, publishes, func(_ client, i int) (int, string) {
+		return clientOf(nodes[i%2]).publishWithRetry(t.Context(), configName(i), configContent(i, size))
 	}, nodes[0], "true")
-	away.Restart()
+	lagging.Restart()
 	for i := range publishes {
-		wait.True(t, "the returning node has "+nameOf(i), func() bool {
-			_, body := clientOf(away).get(t.Context(), nameOf(i))
-			return body == textOf(i, size)
+		wait.True(t, "the returning node has "+configName(i), func() bool {
+			_, body := clientOf(lagging).get(t.Context(), configName(i))
+			return body == configContent(i, size)
 		})
 	}
 }
 
-func nameOf(i int) string { return fmt.Sprintf("config-%06d", i) }
+func configName(i int) string { return fmt.Sprintf("config-%06d", i) }
 
 // configContent returns size bytes of content that is unique to config i.
-func textOf(i, size int) string {
+func configContent(i, size int) string {
 	line := fmt.Sprintf("key.%d = some value of it\n", i)
 	return strings.Repeat(line, size/len(line)+1)[:size]
 }
 
 // forEachConfig calls do for configs 0 to n-1 from several goroutines. Each call must return status
 // 200 and the body want.
-func all(t *testing.T, n int, do func(client, int) (int, string), s *server.Server, want string) {
+func forEachConfig(t *testing.T, n int, do func(client, int) (int, string), s *server.Server, want string) {
 	t.Helper()
 	const workers = 8
 	var wg sync.WaitGroup
@@ -111,7 +113,7 @@ func all(t *testing.T, n int, do func(client, int) (int, string), s *server.Serv
 func export(t *testing.T, s *server.Server, file string) {
 	t.Helper()
 	q := url.Values{"exportV2": {"true"}, "tenant": {""}, "group": {""}, "dataId": {""}, "appName": {""}, "ids": {""}}
-	res := long(t, http.MethodGet, s.URL("/v1/cs/configs?"+q.Encode()), "", http.NoBody)
+	res := sendSlowRequest(t, http.MethodGet, s.URL("/v1/cs/configs?"+q.Encode()), "", http.NoBody)
 	defer func() { _ = res.Body.Close() }()
 	f, err := os.Create(file)
 	if err != nil {
@@ -145,7 +147,7 @@ func importAll(t *testing.T, s *server.Server, file string) {
 		}
 		_ = w.CloseWithError(err)
 	}()
-	res := long(t, http.MethodPost, s.URL("/v1/cs/configs?import=true&namespace=&policy=OVERWRITE"), form.FormDataContentType(), r)
+	res := sendSlowRequest(t, http.MethodPost, s.URL("/v1/cs/configs?import=true&namespace=&policy=OVERWRITE"), form.FormDataContentType(), r)
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK || !bytes.Contains(body, []byte(`"code":200`)) {
@@ -154,7 +156,7 @@ func importAll(t *testing.T, s *server.Server, file string) {
 }
 
 // sendSlowRequest sends a request with a 20-minute timeout.
-func long(t *testing.T, method, target, contentType string, body io.Reader) *http.Response {
+func sendSlowRequest(t *testing.T, method, target, contentType string, body io.Reader) *http.Response {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	t.Cleanup(cancel)
@@ -174,7 +176,7 @@ func long(t *testing.T, method, target, contentType string, body io.Reader) *htt
 
 // entryChecksums returns the checksum of each file in an archive. The metadata checksum ignores the
 // order of entries, because an import publishes configs concurrently.
-func entries(t *testing.T, file string) map[string]uint32 {
+func entryChecksums(t *testing.T, file string) map[string]uint32 {
 	t.Helper()
 	z, err := zip.OpenReader(file)
 	if err != nil {

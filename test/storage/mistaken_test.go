@@ -14,7 +14,7 @@ import (
 // Release 66254ba misdetected a Nacos 2 database as Nacos 3 because of a single stray row. The
 // current version must start on such a database and report the mistake, and the suggested fix must
 // work.
-func TestMistakenByOlder(t *testing.T) {
+func TestLayoutMisdetectedByEarlierRelease(t *testing.T) {
 	t.Parallel()
 	db, old := mariadb.Start(t), server.Release(t, "66254ba")
 	for _, version := range []string{"2.0.3", "2.5.1"} {
@@ -32,18 +32,18 @@ func TestMistakenByOlder(t *testing.T) {
 			set["nacos.core.auth.enabled"] = "false"
 			s := server.Start(t, server.Options{Binary: old, Settings: set})
 			c := clientOf(s)
-			c.serves(t, "app", "stray")
-			status, body := c.publishToLeader(t.Context(), "since", "kept")
-			c.want(t, "publish", http.StatusOK, "true", status, body)
+			c.checkContent(t, "app", "stray")
+			status, body := c.publishWithRetry(t.Context(), "since", "kept")
+			c.checkResponse(t, "publish", http.StatusOK, "true", status, body)
 
 			restart := func(change func(*server.Options), app string, mistaken, hidden bool) {
 				s.Stop()
 				s.Change(change)
 				s.Launch()
 				s.WaitReady(wait.Limit)
-				c.serves(t, "app", app)
-				c.serves(t, "since", "kept")
-				status, report := c.ask(t, write{method: http.MethodGet, path: "/v3/admin/core/doctor"})
+				c.checkContent(t, "app", app)
+				c.checkContent(t, "since", "kept")
+				status, report := c.send(t, apiRequest{method: http.MethodGet, path: "/v3/admin/core/doctor"})
 				if status != http.StatusOK || strings.Contains(report, `"check":"layout_mistaken"`) != mistaken || strings.Contains(report, `"check":"rows_hidden"`) != hidden {
 					t.Fatalf("want layout_mistaken %v and rows_hidden %v: %d %s", mistaken, hidden, status, report)
 				}
@@ -57,8 +57,8 @@ func TestMistakenByOlder(t *testing.T) {
 	}
 }
 
-func (c client) serves(t *testing.T, dataID, content string) {
+func (c client) checkContent(t *testing.T, dataID, content string) {
 	t.Helper()
 	status, body := c.get(t.Context(), dataID)
-	c.want(t, dataID, http.StatusOK, content, status, body)
+	c.checkResponse(t, dataID, http.StatusOK, content, status, body)
 }

@@ -17,10 +17,10 @@ import (
 )
 
 // apiRequest is an HTTP request. form is sent as the query for DELETE, and as the body otherwise.
-type write struct{ method, path, form string }
+type apiRequest struct{ method, path, form string }
 
 // seedRequests stores every kind of data, in dependency order.
-var everything = []write{
+var seedRequests = []apiRequest{
 	{"POST", "/v1/console/namespaces", "customNamespaceId=dev&namespaceName=Development&namespaceDesc=for+tests"},
 	{"POST", "/v1/cs/configs", "dataId=a&group=G&content=one&type=yaml&config_tags=x,y&desc=first&appName=app&src_user=me"},
 	{"POST", "/v1/cs/configs", "dataId=a&group=G&content=two&type=yaml&config_tags=x,z&desc=second&appName=app"},
@@ -45,7 +45,7 @@ var everything = []write{
 }
 
 // readPaths lists the requests that read back the data of seedRequests.
-var questions = []string{
+var readPaths = []string{
 	"/v1/console/namespaces",
 	"/v1/console/namespaces?show=all&namespaceId=dev",
 	"/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=50",
@@ -69,17 +69,17 @@ var questions = []string{
 // The current version must open a data directory written by each earlier release and return the
 // same responses. One directory has a # in its name, which made a release use the wrong database
 // file. Another belongs to a killed cluster member with a Raft log and a snapshot.
-func TestStoredByOlder(t *testing.T) {
+func TestUpgradeFromEarlierReleases(t *testing.T) {
 	t.Parallel()
 	for _, release := range server.Releases() {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			storedBy(t, server.Release(t, release))
+			checkUpgradeFrom(t, server.Release(t, release))
 		})
 	}
 }
 
-func storedBy(t *testing.T, old string) {
+func checkUpgradeFrom(t *testing.T, old string) {
 	t.Helper()
 	for name, dir := range map[string]string{"plain": "data", "letters": "node#1", "cluster": ""} {
 		t.Run(name, func(t *testing.T) {
@@ -92,24 +92,24 @@ func storedBy(t *testing.T, old string) {
 			s.Launch()
 			s.WaitReady(wait.Limit)
 			c := clientOf(s)
-			for i, w := range everything {
-				if i == len(everything)/2 && name == "cluster" {
-					c.ask(t, write{"POST", "/v1/core/ops/raft", "command=doSnapshot&value="})
+			for i, w := range seedRequests {
+				if i == len(seedRequests)/2 && name == "cluster" {
+					c.send(t, apiRequest{"POST", "/v1/core/ops/raft", "command=doSnapshot&value="})
 				}
-				if status, body := c.ask(t, w); status != http.StatusOK {
+				if status, body := c.send(t, w); status != http.StatusOK {
 					t.Errorf("%s %s %s: %d %.200s", w.method, w.path, w.form, status, body)
 				}
 				if strings.HasSuffix(w.path, "/admin") {
 					c.token = c.login(t, w.form)
 				}
 			}
-			before := c.answers(t)
+			before := c.readAll(t)
 			s.Kill()
 			s.Change(func(o *server.Options) { o.Binary = "" })
 			s.Launch()
 			s.WaitReady(wait.Limit)
-			after := c.answers(t)
-			for _, q := range questions {
+			after := c.readAll(t)
+			for _, q := range readPaths {
 				if before[q] != after[q] {
 					t.Errorf("%s\nwas %s\nis  %s", q, before[q], after[q])
 				}
@@ -119,14 +119,14 @@ func storedBy(t *testing.T, old string) {
 }
 
 // volatileFields matches the response fields that change without a write.
-var moving = regexp.MustCompile(`"(checksum|lastRefTime|lastBeat|instanceHeartBeat\w*|cacheMillis)":("[^"]*"|[0-9]+)`)
+var volatileFields = regexp.MustCompile(`"(checksum|lastRefTime|lastBeat|instanceHeartBeat\w*|cacheMillis)":("[^"]*"|[0-9]+)`)
 
-func (c client) answers(t *testing.T) map[string]string {
+func (c client) readAll(t *testing.T) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for _, q := range questions {
-		status, body := c.ask(t, write{method: http.MethodGet, path: q})
-		out[q] = fmt.Sprint(status, " ", moving.ReplaceAllString(body, `"$1":0`))
+	for _, q := range readPaths {
+		status, body := c.send(t, apiRequest{method: http.MethodGet, path: q})
+		out[q] = fmt.Sprint(status, " ", volatileFields.ReplaceAllString(body, `"$1":0`))
 		if status != http.StatusOK {
 			t.Errorf("%s: %d %.200s", q, status, body)
 		}
@@ -137,16 +137,16 @@ func (c client) answers(t *testing.T) map[string]string {
 // login returns an access token, which must remain valid after the upgrade.
 func (c client) login(t *testing.T, password string) string {
 	t.Helper()
-	_, body := c.ask(t, write{http.MethodPost, "/v1/auth/login", "username=nacos&" + password})
-	var answer struct{ AccessToken string }
-	if err := json.Unmarshal([]byte(body), &answer); err != nil || answer.AccessToken == "" {
+	_, body := c.send(t, apiRequest{http.MethodPost, "/v1/auth/login", "username=nacos&" + password})
+	var response struct{ AccessToken string }
+	if err := json.Unmarshal([]byte(body), &response); err != nil || response.AccessToken == "" {
 		t.Fatalf("login: %v %s", err, body)
 	}
-	return answer.AccessToken
+	return response.AccessToken
 }
 
 // send sends a request and returns the status and body.
-func (c client) ask(t *testing.T, w write) (int, string) {
+func (c client) send(t *testing.T, w apiRequest) (int, string) {
 	t.Helper()
 	target, body := c.s.URL(w.path), w.form
 	if w.method == http.MethodDelete {

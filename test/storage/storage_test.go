@@ -69,7 +69,7 @@ func (c client) publish(ctx context.Context, dataID, content string) (int, strin
 
 // publishWithRetry is like publish, but retries on 503, which a cluster returns during a leader
 // election.
-func (c client) publishToLeader(ctx context.Context, dataID, content string) (status int, body string) {
+func (c client) publishWithRetry(ctx context.Context, dataID, content string) (status int, body string) {
 	_ = wait.Poll(ctx, func() error { // the caller checks the last response
 		if status, body = c.publish(ctx, dataID, content); status == http.StatusServiceUnavailable {
 			return errors.New(body)
@@ -83,7 +83,7 @@ func (c client) get(ctx context.Context, dataID string) (int, string) {
 	return c.do(ctx, http.MethodGet, url.Values{"dataId": {dataID}, "group": {"G"}})
 }
 
-func (c client) want(t *testing.T, what string, status int, body string, gotStatus int, got string) {
+func (c client) checkResponse(t *testing.T, what string, status int, body string, gotStatus int, got string) {
 	t.Helper()
 	if status != gotStatus || body != "" && body != got {
 		t.Errorf("%s: %d %.200q, want %d %q", what, gotStatus, got, status, body)
@@ -92,26 +92,26 @@ func (c client) want(t *testing.T, what string, status int, body string, gotStat
 
 // During a database outage, reads succeed and writes fail with a clear 503, even after a server
 // restart. The server recovers automatically when the database returns.
-func TestDatabaseAway(t *testing.T) {
+func TestDatabaseOutage(t *testing.T) {
 	t.Parallel()
-	database.Each(t, testDatabaseAway)
+	database.Each(t, testDatabaseOutage)
 }
 
-func testDatabaseAway(t *testing.T, db database.Server) {
+func testDatabaseOutage(t *testing.T, db database.Server) {
 	t.Helper()
 	s := server.Start(t, server.Options{Settings: db.Settings(db.Create("nacos"))})
 	c, ctx := clientOf(s), t.Context()
 	status, body := c.publish(ctx, "a", "one")
-	c.want(t, "publish", 200, "true", status, body)
-	misfit, want, why := strings.Repeat("x", 5<<20), http.StatusRequestEntityTooLarge, "smaller than 4194304 bytes (max_allowed_packet)"
+	c.checkResponse(t, "publish", 200, "true", status, body)
+	unstorable, want, wantErr := strings.Repeat("x", 5<<20), http.StatusRequestEntityTooLarge, "smaller than 4194304 bytes (max_allowed_packet)"
 	if database.Of(db) == database.PostgreSQL {
-		misfit, want, why = "a\x00b", http.StatusInternalServerError, "unsupported characters" // Nacos returns 500 when a column rejects a value
+		unstorable, want, wantErr = "a\x00b", http.StatusInternalServerError, "unsupported characters" // Nacos returns 500 when a column rejects a value
 	}
-	if status, body = c.publish(ctx, "a", misfit); status != want || !strings.Contains(body, why) {
+	if status, body = c.publish(ctx, "a", unstorable); status != want || !strings.Contains(body, wantErr) {
 		t.Errorf("what the database does not take: %d %s", status, body)
 	}
 	wait.True(t, "the state is copied", func() bool { return strings.Contains(s.Log(), "created local copy of external database") })
-	wait.True(t, "what was written since then is, too", func() bool { return copied(t, s, "a") })
+	wait.True(t, "what was written since then is, too", func() bool { return isInReadCache(t, s, "a") })
 	db.Kill()
 	wait.True(t, "writes get 503", func() bool {
 		status, body = c.publish(ctx, "a", "two")
@@ -121,14 +121,14 @@ func testDatabaseAway(t *testing.T, db database.Server) {
 		t.Errorf("the answer tells internals: %q", body)
 	}
 	status, body = c.get(ctx, "a")
-	c.want(t, "read without the database", 200, "one", status, body)
+	c.checkResponse(t, "read without the database", 200, "one", status, body)
 
 	s.Kill()
 	s.Restart()
 	status, body = c.get(ctx, "a")
-	c.want(t, "read after a start without the database", 200, "one", status, body)
+	c.checkResponse(t, "read after a start without the database", 200, "one", status, body)
 	status, _ = c.publish(ctx, "a", "two")
-	c.want(t, "write after a start without the database", http.StatusServiceUnavailable, "", status, "")
+	c.checkResponse(t, "write after a start without the database", http.StatusServiceUnavailable, "", status, "")
 
 	db.Restart()
 	wait.True(t, "writes work again", func() bool {
@@ -136,11 +136,11 @@ func testDatabaseAway(t *testing.T, db database.Server) {
 		return status == 200 && body == "true"
 	})
 	status, body = c.get(ctx, "a")
-	c.want(t, "read", 200, "three", status, body)
+	c.checkResponse(t, "read", 200, "three", status, body)
 }
 
 // isInReadCache reports whether the server's local copy of the external database contains a config.
-func copied(t *testing.T, s *server.Server, dataID string) bool {
+func isInReadCache(t *testing.T, s *server.Server, dataID string) bool {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(s.Dir, "mysql-copy.db")+"?mode=ro")
 	if err != nil {
@@ -153,7 +153,7 @@ func copied(t *testing.T, s *server.Server, dataID string) bool {
 }
 
 // Every acknowledged publish, with its history, must survive a kill of the server.
-func TestKilled(t *testing.T) {
+func TestAcknowledgedWritesSurviveKill(t *testing.T) {
 	t.Parallel()
 	const writers = 8
 	s := server.Start(t, server.Options{})
@@ -161,7 +161,7 @@ func TestKilled(t *testing.T) {
 	version := make([]int, writers)
 	for round := range need.Size(3, 10) {
 		var wg sync.WaitGroup
-		var answered atomic.Int64
+		var acked atomic.Int64
 		for w := range writers {
 			wg.Go(func() {
 				for v := version[w] + 1; ; v++ {
@@ -169,12 +169,12 @@ func TestKilled(t *testing.T) {
 						return
 					}
 					version[w] = v
-					answered.Add(1)
+					acked.Add(1)
 				}
 			})
 		}
 		enough := 20 + rand.Int64N(100) // kill at a random point
-		wait.True(t, "publishes are answered", func() bool { return answered.Load() >= enough })
+		wait.True(t, "publishes are answered", func() bool { return acked.Load() >= enough })
 		s.Kill()
 		wg.Wait()
 		s.Restart()
@@ -185,7 +185,7 @@ func TestKilled(t *testing.T) {
 				t.Fatalf("round %d, writer %d: %d is there, %d was answered", round, w, got, version[w])
 			}
 			version[w] = got
-			if rows := historyOf(t, s, fmt.Sprint("w", w)); rows != got {
+			if rows := historyCount(t, s, fmt.Sprint("w", w)); rows != got {
 				t.Fatalf("round %d, writer %d: %d rows of history for version %d", round, w, rows, got)
 			}
 		}
@@ -193,7 +193,7 @@ func TestKilled(t *testing.T) {
 	t.Logf("versions %v", version)
 }
 
-func historyOf(t *testing.T, s *server.Server, dataID string) int {
+func historyCount(t *testing.T, s *server.Server, dataID string) int {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL("/v1/cs/history?search=accurate&pageNo=1&pageSize=1&group=G&dataId="+dataID), http.NoBody)
 	if err != nil {
@@ -228,7 +228,7 @@ func testMigrate(t *testing.T, db database.Server) {
 	s := server.Start(t, server.Options{})
 	c, ctx := clientOf(s), t.Context()
 	status, body := c.publish(ctx, "a", "one")
-	c.want(t, "publish", 200, "true", status, body)
+	c.checkResponse(t, "publish", 200, "true", status, body)
 	s.Stop()
 	set := db.Settings(db.Create("nacos"))
 	on := server.Start(t, server.Options{Dir: s.Dir, Settings: set})

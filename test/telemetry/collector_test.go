@@ -98,7 +98,7 @@ func (c *collector) text() string {
 
 // spanPaths returns a line for each descendant of the caller's span, with the names of the span and
 // its ancestors.
-func (c *collector) chains() string {
+func (c *collector) spanPaths() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var (

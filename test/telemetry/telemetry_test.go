@@ -41,7 +41,7 @@ func send(t *testing.T, s *server.Server, method, target string) string {
 }
 
 // awaitContains waits until the result of text contains all parts.
-func await(t *testing.T, text func() string, parts ...string) {
+func awaitContains(t *testing.T, text func() string, parts ...string) {
 	t.Helper()
 	wait.Eventually(t, func() error {
 		got := text()
@@ -54,7 +54,7 @@ func await(t *testing.T, text func() string, parts ...string) {
 	})
 }
 
-func lacks(t *testing.T, text, part string) {
+func checkNotContains(t *testing.T, text, part string) {
 	t.Helper()
 	if i := strings.Index(text, part); i >= 0 {
 		t.Errorf("found %s in %.400q", part, text[max(i-200, 0):])
@@ -78,17 +78,17 @@ func TestTraceCrossesNodes(t *testing.T) {
 	c := newCollector(t)
 	c.Start()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{Env: c.env("OTEL_METRICS_EXPORTER=none", "OTEL_TRACES_SAMPLER=parentbased_always_off")}).Nodes
-	await(t, func() string {
+	awaitContains(t, func() string {
 		for _, s := range nodes { // reach nodes that must forward to the owner or the leader
 			send(t, s, "POST", "/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=80&metadata=k=canary")
 			send(t, s, "POST", "/v1/cs/configs?dataId=app&group=G&content=canary")
 		}
-		return c.chains()
+		return c.spanPaths()
 	},
 		"caller > POST /nacos/v1/ns/instance > POST /nacos/v1/ns/instance",
 		"caller > POST /nacos/v1/cs/configs > write PublishConfig > raft.propose > raft.propose")
 	for _, part := range []string{"canary", "readiness", "go_goroutines"} {
-		lacks(t, c.text(), part)
+		checkNotContains(t, c.text(), part)
 	}
 }
 
@@ -101,17 +101,17 @@ func TestProtocols(t *testing.T) {
 			st.Must(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Certificate().Raw}), 0o600))
 			s := server.Start(t, server.Options{Env: c.env("OTEL_EXPORTER_OTLP_PROTOCOL="+protocol, "OTEL_EXPORTER_OTLP_CERTIFICATE="+ca, "OTEL_SERVICE_NAME=registry-eu")})
 			conn, body := connect(t, s), []byte(`{"dataId":"app","group":"G","content":"canary"}`)
-			await(t, func() string {
+			awaitContains(t, func() string {
 				st.Must(t, conn.Invoke(t.Context(), "/Request/request",
 					&conformance.Payload{Type: "ConfigPublishRequest", Headers: map[string]string{"traceparent": parent}, Body: body}, &conformance.Payload{}))
 				st.Must(t, conn.Invoke(metadata.AppendToOutgoingContext(t.Context(), "traceparent", parent), "/Request/request",
 					&conformance.Payload{Type: "ConfigQueryRequest", Body: body}, &conformance.Payload{}))
-				return c.chains()
+				return c.spanPaths()
 			}, "caller > ConfigPublishRequest > write PublishConfig", "caller > ConfigQueryRequest")
 			send(t, s, "GET", "/v1/cs/configs?dataId=bad%ff&group=G&accessToken=canary")
-			await(t, c.text, "registry-eu", "G:config/app", "G:config/bad\uFFFD", "http_server_requests_seconds", "pharos_grpc_requests_seconds")
+			awaitContains(t, c.text, "registry-eu", "G:config/app", "G:config/bad\uFFFD", "http_server_requests_seconds", "pharos_grpc_requests_seconds")
 			s.Stop()
-			lacks(t, c.text()+s.Log(), "canary")
+			checkNotContains(t, c.text()+s.Log(), "canary")
 		})
 	}
 }
@@ -127,9 +127,9 @@ func TestServesWithoutCollector(t *testing.T) {
 		"401 Unauthorized":              {"OTEL_EXPORTER_OTLP_HEADERS=Bearer canary", "OTEL_EXPORTER_OTLP_ENDPOINT=" + c.URL + "/canary"},
 	} {
 		s := server.Start(t, server.Options{Env: c.env(env...)})
-		await(t, s.Log, logged)
+		awaitContains(t, s.Log, logged)
 		s.Stop()
-		lacks(t, s.Log(), "canary")
+		checkNotContains(t, s.Log(), "canary")
 	}
 	server.Start(t, server.Options{Env: c.env("OTEL_SDK_DISABLED=true")}).Stop()
 	st.Equal(t, "received", c.text(), "")
@@ -143,12 +143,12 @@ func TestSlowLog(t *testing.T) {
 	const poll = "/v3/console/ext/changes?topics=cluster&wait=1&epoch="
 	epoch := regexp.MustCompile(`"epoch":"([^"]+)"`).FindStringSubmatch(send(t, s, "GET", poll))
 	send(t, s, "GET", poll+epoch[1])
-	await(t, func() string {
+	awaitContains(t, func() string {
 		send(t, s, "POST", "/v1/auth/login?username=ann&password=canary") // bcrypt makes this request slow
 		return s.Log()
 	}, `"request":"POST /v1/auth/login"`, traceID)
-	lacks(t, s.Log(), "GET /v3/console/ext/changes")
-	lacks(t, s.Log(), "canary")
+	checkNotContains(t, s.Log(), "GET /v3/console/ext/changes")
+	checkNotContains(t, s.Log(), "canary")
 }
 
 func TestTokensInURLsAreHidden(t *testing.T) {
@@ -156,9 +156,9 @@ func TestTokensInURLsAreHidden(t *testing.T) {
 	host := fmt.Sprint("127.0.0.1:", server.FreePort(t))
 	address := "http://hush-hush@" + host + "/hush-hush?key=hush-hush"
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.naming.cmdb.url": address, "pharos.naming.check.hook": address}})
-	await(t, s.Log, "failed to load address labels")
+	awaitContains(t, s.Log, "failed to load address labels")
 	shown := send(t, s, "GET", "/v3/console/ext/settings")
 	st.Equal(t, "hosts", strings.Count(shown, "http://"+host+"/******"), 2)
-	_, refusal := server.Run(t, nil, "config", "--set", "pharos.naming.check.hook=x"+address)
-	lacks(t, shown+s.Log()+refusal, "hush-hush")
+	_, errOutput := server.Run(t, nil, "config", "--set", "pharos.naming.check.hook=x"+address)
+	checkNotContains(t, shown+s.Log()+errOutput, "hush-hush")
 }

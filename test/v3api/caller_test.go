@@ -27,11 +27,11 @@ func start(t *testing.T, settings map[string]string) caller {
 	all := map[string]string{"nacos.core.auth.enabled": "true"}
 	maps.Copy(all, settings)
 	c := caller{t: t, base: server.Start(t, server.Options{Settings: all}).URL("")}
-	c.ok("POST /v3/auth/user/admin?password=nacos")
-	return c.as("nacos", "nacos")
+	c.expectOK("POST /v3/auth/user/admin?password=nacos")
+	return c.logInAs("nacos", "nacos")
 }
 
-func (c caller) as(user, password string) caller {
+func (c caller) logInAs(user, password string) caller {
 	c.t.Helper()
 	_, body := c.send("POST /v3/auth/user/login?username="+user+"&password="+password, nil, "")
 	var login struct{ AccessToken string }
@@ -44,7 +44,7 @@ func (c caller) as(user, password string) caller {
 
 // send sends a request of the form "METHOD /path?query" with only the given headers, so it adds no
 // token.
-func (c caller) send(request string, header map[string]string, body string) (status int, answer string) {
+func (c caller) send(request string, header map[string]string, body string) (status int, responseBody string) {
 	c.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(c.t.Context(), method, c.base+path, strings.NewReader(body))
@@ -68,7 +68,7 @@ func (c caller) send(request string, header map[string]string, body string) (sta
 
 // expect sends a request and checks that the response has the given status and contains all parts.
 // It returns the response body.
-func (c caller) want(status int, request string, parts ...string) string {
+func (c caller) expect(status int, request string, parts ...string) string {
 	c.t.Helper()
 	got, body := c.send(request, map[string]string{"accessToken": c.token}, "")
 	if got != status || slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(body, p) }) {
@@ -78,7 +78,7 @@ func (c caller) want(status int, request string, parts ...string) string {
 }
 
 // expectOK is like expect for a successful v3 response, which has status 200 and code 0.
-func (c caller) ok(request string, parts ...string) string {
+func (c caller) expectOK(request string, parts ...string) string {
 	c.t.Helper()
-	return c.want(http.StatusOK, request, append(parts, `{"code":0,`)...)
+	return c.expect(http.StatusOK, request, append(parts, `{"code":0,`)...)
 }

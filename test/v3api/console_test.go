@@ -17,14 +17,14 @@ import (
 
 // recordedRequest is a request that the Nacos 3.1 console sent while a browser visited all its
 // pages.
-type sent struct {
+type recordedRequest struct {
 	Method, Path, Body string
 	Query, Headers     map[string]string
 }
 
 // replayOrder returns a sort key that prevents a request from removing data that a later request
 // needs.
-func (s sent) turn() int {
+func (s recordedRequest) replayOrder() int {
 	if s.Method == http.MethodPut && s.Path == "v3/auth/user" { // a password change revokes the token
 		return math.MaxInt
 	}
@@ -32,7 +32,7 @@ func (s sent) turn() int {
 }
 
 // expected returns a substring of the expected response.
-func (s sent) expected() string {
+func (s recordedRequest) expected() string {
 	if strings.HasPrefix(s.Path, "v3/console/ai/") {
 		return "not supported"
 	}
@@ -48,21 +48,21 @@ func (s sent) expected() string {
 	}[s.Method+" "+s.Path], `{"code":0,`)
 }
 
-func TestRequestsOfTheConsole(t *testing.T) {
+func TestNacosConsoleRequests(t *testing.T) {
 	t.Parallel()
 	port := strconv.Itoa(server.FreePort(t))
 	c := start(t, map[string]string{"nacos.console.port": port})
 	c.base = "http://127.0.0.1:" + port
 	for i, id := range strings.Fields("app.yaml b.json app.yaml app.yaml app.yaml app.yaml app.yaml") { // the recording refers to history ID 7
-		c.ok("POST /v3/admin/cs/config?groupName=DEFAULT_GROUP&dataId=" + id + "&content=" + strconv.Itoa(i))
+		c.expectOK("POST /v3/admin/cs/config?groupName=DEFAULT_GROUP&dataId=" + id + "&content=" + strconv.Itoa(i))
 	}
-	c.ok("POST /v3/admin/core/namespace?namespaceId=dev&namespaceName=dev")
-	c.ok("POST /v3/auth/user?username=bob&password=bob")
-	c.ok("POST /v3/auth/role?role=dev&username=bob")
-	for _, s := range recorded(t, c.token) {
-		c.ok("POST /v3/client/ns/instance?serviceName=order&ip=10.0.0.1&port=8080")
+	c.expectOK("POST /v3/admin/core/namespace?namespaceId=dev&namespaceName=dev")
+	c.expectOK("POST /v3/auth/user?username=bob&password=bob")
+	c.expectOK("POST /v3/auth/role?role=dev&username=bob")
+	for _, s := range loadRecording(t, c.token) {
+		c.expectOK("POST /v3/client/ns/instance?serviceName=order&ip=10.0.0.1&port=8080")
 		if s.Headers["casmd5"] != "" {
-			c.ok("POST /v3/admin/cs/config?groupName=DEFAULT_GROUP&dataId=app.yaml&content=x")
+			c.expectOK("POST /v3/admin/cs/config?groupName=DEFAULT_GROUP&dataId=app.yaml&content=x")
 			s.Headers["casmd5"] = "9dd4e461268c8034f5c8564e155c67a6"
 		}
 		query := url.Values{}
@@ -76,19 +76,19 @@ func TestRequestsOfTheConsole(t *testing.T) {
 	}
 }
 
-func recorded(t *testing.T, token string) (all []sent) {
+func loadRecording(t *testing.T, token string) (all []recordedRequest) {
 	t.Helper()
 	b, err := os.ReadFile("testdata/console-requests-3.1.jsonl")
 	if err != nil || len(b) == 0 {
 		t.Fatal("no requests:", err)
 	}
 	for line := range strings.Lines(strings.ReplaceAll(string(b), "<JWT>", token)) {
-		var s sent
+		var s recordedRequest
 		if err := json.Unmarshal([]byte(line), &s); err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, s)
 	}
-	slices.SortStableFunc(all, func(a, b sent) int { return cmp.Compare(a.turn(), b.turn()) })
+	slices.SortStableFunc(all, func(a, b recordedRequest) int { return cmp.Compare(a.replayOrder(), b.replayOrder()) })
 	return all
 }

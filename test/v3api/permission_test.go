@@ -8,25 +8,25 @@ import (
 )
 
 // resourceOfLength returns a permission resource that is n characters long.
-func resource(letter string, n int) string {
+func resourceOfLength(letter string, n int) string {
 	return ":G:config/" + strings.Repeat(letter, n-len(":G:config/"))
 }
 
 const grant = "POST /v3/auth/permission?role=dev&action=r&resource="
 
-func longResources(c caller) {
+func checkLongResources(c caller) {
 	c.t.Helper()
-	c.ok(grant + resource("a", 512))
-	c.ok(grant + resource("A", 512))
-	c.want(400, grant+resource("a", 513), "512")
-	c.ok("GET /v3/auth/permission/list?search=accurate&pageNo=1&pageSize=9", `"totalCount":2`, resource("a", 512), resource("A", 512))
+	c.expectOK(grant + resourceOfLength("a", 512))
+	c.expectOK(grant + resourceOfLength("A", 512))
+	c.expect(400, grant+resourceOfLength("a", 513), "512")
+	c.expectOK("GET /v3/auth/permission/list?search=accurate&pageNo=1&pageSize=9", `"totalCount":2`, resourceOfLength("a", 512), resourceOfLength("A", 512))
 }
 
 func TestLongResources(t *testing.T) {
 	t.Parallel()
 	c := start(t, nil)
-	c.ok("POST /v3/auth/role?role=dev&username=nacos")
-	longResources(c)
+	c.expectOK("POST /v3/auth/role?role=dev&username=nacos")
+	checkLongResources(c)
 }
 
 func TestLongResourcesInMySQL(t *testing.T) {
@@ -40,12 +40,12 @@ func TestLongResourcesInMySQL(t *testing.T) {
 		}
 	}
 	c := start(t, db.Settings("nacos"))
-	c.ok("POST /v3/auth/role?role=dev&username=nacos")
-	longResources(c)
+	c.expectOK("POST /v3/auth/role?role=dev&username=nacos")
+	checkLongResources(c)
 
 	run("DELETE FROM permissions")
 	run("ALTER TABLE permissions MODIFY resource varchar(128) NOT NULL") // the Nacos 2.5 schema
-	_, cure, _ := strings.Cut(c.want(400, grant+resource("a", 129)), "on MySQL, run ")
-	run(cure)
-	longResources(c)
+	_, fix, _ := strings.Cut(c.expect(400, grant+resourceOfLength("a", 129)), "on MySQL, run ")
+	run(fix)
+	checkLongResources(c)
 }
