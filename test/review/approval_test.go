@@ -31,9 +31,9 @@ const (
 	draftID       = `"draftId":"(\w+)`
 )
 
-// writeRequests returns a request for each way to change a config. prepareRequest fills in the
+// ways returns a request for each way to change a config. prepareRequest fills in the
 // placeholders.
-func writeRequests() []string {
+func ways() []string {
 	return []string{
 		"POST /v1/cs/configs?content=new&" + v1,
 		"POST /v1/cs/configs?content=new&tag=u&" + v1,
@@ -144,7 +144,7 @@ func TestApprovalCannotBeBypassed(t *testing.T) {
 	routes := readRepoFile(t, "cmd/node/testdata/routes.txt")
 	admin.expect("POST /v1/cs/configs?group=G&dataId=a&content=copy", "^200")
 	proposed := map[string]bool{}
-	for _, write := range slices.Concat(writeRequests(), abortRequests()) {
+	for _, write := range slices.Concat(ways(), abortRequests()) {
 		request := prepareRequest(admin, write)
 		before := configState(admin)
 		admin.expect("PUT "+policy, "^200")
@@ -212,7 +212,7 @@ func TestAllWriteEndpointsAreCovered(t *testing.T) {
 	harmless := regexp.MustCompile(`/(propose|dry-run|preview|repush)$|/draft/`)
 	for _, row := range regexp.MustCompile(`(?m)^(\S+) +(\S+) .*: write config`).FindAllStringSubmatch(readRepoFile(t, "cmd/node/testdata/routes.txt"), -1) {
 		tried := regexp.MustCompile("^" + regexp.QuoteMeta(row[2]+" "+row[1]) + "[?&]")
-		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(slices.Concat(writeRequests(), abortRequests()), tried.MatchString) {
+		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(slices.Concat(ways(), abortRequests()), tried.MatchString) {
 			t.Errorf("%s %s writes configs: add it to ways", row[2], row[1])
 		}
 	}
