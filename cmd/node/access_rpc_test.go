@@ -21,8 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// typeRule is what a type of request over gRPC asks of its caller. It is written
-// down here once more, so that no type is added without a decision.
+// typeRule is the expected access rule of a gRPC request type, with a sample body. The test repeats
+// the rules so that adding a type requires an explicit decision.
 type typeRule struct {
 	access middleware.Access
 	body   string
@@ -59,8 +59,8 @@ func typeRules() map[string]typeRule {
 	}
 }
 
-// typeMatrix sends every type of request as each of the callers, and writes a row
-// for each.
+// checkRPCAccess sends every gRPC request type as each caller, checks the outcome, and writes one
+// table row per type.
 func (g guarded) typeMatrix(t *testing.T, table io.Writer, callers []string) {
 	t.Helper()
 	rules := typeRules()
@@ -96,7 +96,7 @@ func (g guarded) typeMatrix(t *testing.T, table io.Writer, callers []string) {
 	}
 }
 
-// serveRPC serves gRPC until the test ends, and returns where.
+// serveRPC serves gRPC until the test ends and returns the listen address.
 func (g guarded) serveRPC(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -115,7 +115,7 @@ func (g guarded) serveRPC(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// payloads is the codec of an SDK.
+// payloadCodec is the client-side gRPC codec for rpc.Payload.
 type payloads struct{}
 
 func (payloads) Name() string { return "proto" }
@@ -137,14 +137,14 @@ func (payloads) Unmarshal(b mem.BufferSlice, v any) (err error) {
 	return err
 }
 
-// connection is an SDK's.
+// rpcClient is a gRPC connection that behaves like a Nacos SDK.
 type connection struct {
 	t  *testing.T
 	cc *grpc.ClientConn
 }
 
-// connect opens a connection for one part of the server, and waits until it is
-// known there.
+// dialRPC opens a connection for a module, "naming" or "config", and waits until the server
+// acknowledges the setup.
 func connect(t *testing.T, address, module string) connection {
 	t.Helper()
 	cc, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
@@ -174,7 +174,7 @@ func connect(t *testing.T, address, module string) connection {
 	return c
 }
 
-// ask is the body of the answer to a request.
+// call sends a unary request and returns the response body.
 func (c connection) ask(kind, body, token string) string {
 	c.t.Helper()
 	p := rpc.Payload{Type: kind, Body: []byte(body)}

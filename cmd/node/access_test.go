@@ -14,12 +14,13 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// params name a config, a service and a user, so that most handlers would go on.
+// sampleQuery names a config, a service and a user, so that it passes the parameter checks of most
+// handlers.
 const params = "serviceName=s&dataId=d&group=G&groupName=G&ip=192.0.2.1&port=80&content=x&pageNo=1&pageSize=1&search=accurate" +
 	"&key=G%40%40s&username=somebody&newPassword=another&Listening-Configs=d%02G%02%01"
 
-// A route is for clients where an SDK of some generation calls it. This list is
-// the other side of the column in the route table.
+// A route has the Client class exactly when some version of a Nacos SDK calls it. The list below is
+// an independent check of the route table.
 func TestClasses(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -56,14 +57,14 @@ func TestClasses(t *testing.T) {
 	}
 }
 
-// expected reports whether a caller may pass the guard of a route. It repeats the rules,
-// independently of the guard's code.
+// wantAllowed reports whether the caller should pass a route's authorization. It restates the rules
+// independently of middleware.Guard.
 func expected(a middleware.Access, caller string) bool {
 	byName := a.Resource == middleware.NamingResource || a.Resource == middleware.ConfigResource || a.Resource == "lock"
 	switch {
 	case a.Class == middleware.Public, caller == "admin":
 		return true
-	case a.Self: // every logged-in user
+	case a.Self: // any authenticated user
 		return caller == "no role" || caller == "wrong namespace" || caller == "read only" || caller == "write only"
 	case caller == "read only":
 		return byName && a.Action == middleware.Read
@@ -74,7 +75,7 @@ func expected(a middleware.Access, caller string) bool {
 	}
 }
 
-// Every route, and every type of request over gRPC, by every kind of caller.
+// TestAccessMatrix calls every HTTP route and gRPC request type as every kind of caller.
 func TestAccessMatrix(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -82,7 +83,7 @@ func TestAccessMatrix(t *testing.T) {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 1, ' ', 0)
 	_, _ = fmt.Fprintln(table, "route\t"+strings.Join(callers, "\t"))
 	for _, row := range g.api.Routes() {
-		if row.Access.Self && row.Access.Action == middleware.Write { // tested apart: it depends on whose password it is
+		if row.Access.Self && row.Access.Action == middleware.Write { // depends on the target user; tested separately
 			continue
 		}
 		g.matrix(t, table, row, row.Access, callers, "")
@@ -96,7 +97,8 @@ func TestAccessMatrix(t *testing.T) {
 	}
 }
 
-// matrix calls one row, or a variant of it, as each of the callers.
+// checkRouteAccess calls a route, or one of its variants, as each caller, checks the outcome, and
+// writes a table row.
 func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, access middleware.Access, callers []string, variant string) {
 	t.Helper()
 	method := row.Method
@@ -104,7 +106,7 @@ func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, ac
 		method = http.MethodGet
 	}
 	query := params
-	if variant == "" && len(row.Variants) > 0 { // the plain row
+	if variant == "" && len(row.Variants) > 0 { // the base route, without a variant
 		query = strings.Replace(query, "&search=accurate", "", 1)
 	} else if variant != "" {
 		query = strings.Replace(query, "&search=accurate", variant, 1)
@@ -113,12 +115,12 @@ func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, ac
 	for _, c := range callers {
 		path := g.env.settings.Server.ContextPath + strings.NewReplacer(":key", "G@@s", ":ns", "n", ":svc", "s").Replace(row.Path)
 		w := g.call(method, path+"?"+query, func(r *http.Request) {
-			if strings.HasSuffix(row.Path, "/events") { // it lasts until the reader leaves
+			if strings.HasSuffix(row.Path, "/events") { // the stream stays open until the client disconnects
 				ctx, leave := context.WithCancel(r.Context())
 				leave()
 				*r = *r.WithContext(ctx)
 			}
-			if row.Ours { // without it no write passes, see TestForgedWrites
+			if row.Ours { // required for console writes; see TestConsoleRejectsCSRF
 				r.Header.Set("X-Console", "1")
 			}
 			if t := g.tokens[c]; t != "" {
@@ -127,17 +129,17 @@ func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, ac
 		})
 		passed := w.Code != http.StatusForbidden && (w.Code != http.StatusUnauthorized || !row.Ours)
 		cells = append(cells, map[bool]string{true: "yes", false: "-"}[passed])
-		if !access.Each && passed != expected(access, c) { // those are tested apart: it depends on the config
+		if !access.Each && passed != expected(access, c) { // per-resource routes are tested separately
 			t.Errorf("%s by %s: %d %s", cells[0], c, w.Code, w.Body)
 		}
-		if c == "admin" { // the calls may have removed users
+		if c == "admin" { // the request may have deleted users
 			g.login(t, "admin", auth.AdminName)
 		}
 	}
 	_, _ = fmt.Fprintln(table, strings.Join(cells, "\t"))
 }
 
-// Configs that are named by ids, or in a list, are asked for one by one.
+// When a request selects configs by ID or in a list, each config is authorized individually.
 func TestEachConfig(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -169,7 +171,7 @@ func TestEachConfig(t *testing.T) {
 	}
 }
 
-// A password may be changed by its owner and by an administrator.
+// Only the user and an administrator may change the user's password.
 func TestPasswordIsOnesOwn(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -184,7 +186,7 @@ func TestPasswordIsOnesOwn(t *testing.T) {
 	}
 }
 
-// What has been a way round authorization in Nacos, or could be one here.
+// The cases are known authorization bypasses of Nacos and similar request manipulations.
 func TestWaysRound(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -220,7 +222,7 @@ func TestWaysRound(t *testing.T) {
 	} {
 		w := g.call(c.method, c.path, c.set)
 		if c.method == http.MethodOptions && w.Code == http.StatusOK && w.Body.Len() == 0 {
-			continue // a preflight says nothing
+			continue // an empty preflight response reveals nothing
 		}
 		if w.Code < http.StatusBadRequest && strings.Contains(w.Body.String(), auth.AdminName) || w.Code/100 == 2 && name != "original url" {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
@@ -228,8 +230,8 @@ func TestWaysRound(t *testing.T) {
 	}
 }
 
-// Handlers read names in more than one way: a user with a permission for one service or
-// config must not reach another one through that.
+// Handlers parse names in different ways. A user with permission for one service or config must not
+// be able to exploit the differences to reach another.
 func TestReadingsOfNames(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -255,27 +257,28 @@ func TestReadingsOfNames(t *testing.T) {
 		{"GET", "/v1/ns/instance/list?serviceName=mine@@other", true},
 		{"GET", "/v1/ns/instance/list?serviceName=other", false},
 		{"GET", "/v2/ns/instance/list?serviceName=mine", true},
-		// In v2 the part before @@ is the name.
+		// In v2, the part before @@ is the service name.
 		{"GET", "/v2/ns/instance/list?serviceName=other@@mine", false},
 		{"DELETE", "/v2/ns/service?serviceName=other@@mine", false},
 		{"POST", "/v2/ns/instance?serviceName=other@@mine&ip=192.0.2.1&port=1", false},
 		{"POST", "/v2/ns/service?serviceName=mine@@other", true},
 		{"GET", "/v2/ns/catalog/instances?serviceName=other&groupName=mine&pageNo=1&pageSize=9", false},
-		// Given twice, it is both joined.
+		// The values of a repeated parameter are joined.
 		{"POST", "/v1/ns/service?serviceName=mine&serviceName=other", false},
 		{"POST", "/v1/cs/configs?dataId=mine&dataId=other&group=G&content=x", false},
 		{"POST", "/v1/cs/configs?dataId=mine&group=G&group=H&content=x", false},
 		{"POST", "/v1/cs/configs?dataId=mine&group=G&content=x", true},
 		{"POST", "/v3/client/ns/instance?serviceName=other@@mine&ip=192.0.2.1&port=1", false},
 		{"GET", "/v3/admin/ns/instance/list?serviceName=other@@mine", false},
-		// A search reads one spelling of the group: without it, it searches all groups.
+		// A search reads only one of group and groupName. If that parameter is empty, the search
+		// covers all groups.
 		{"GET", "/v1/cs/configs?search=accurate&dataId=mine&group=G&pageNo=1&pageSize=9", true},
 		{"GET", "/v1/cs/configs?search=accurate&dataId=mine&group=&groupName=G&pageNo=1&pageSize=9", false},
 		{"GET", "/v2/cs/config/searchDetail?config_detail=&dataId=mine&group=&groupName=G&pageNo=1&pageSize=9", false},
 		{"GET", "/v3/admin/cs/config/list?dataId=mine&groupName=G", true},
 		{"GET", "/v3/admin/cs/config/list?dataId=mine&group=G", false},
 		{"GET", "/v3/admin/cs/config/list?dataId=mine&group=G&configDetail=x", false},
-		// Lists do not read the name.
+		// List endpoints ignore the name parameter.
 		{"GET", "/v1/ns/service/list?pageNo=1&pageSize=9&groupName=G&serviceName=mine", false},
 		{"GET", "/v1/ns/service/list?pageNo=1&pageSize=9&groupName=mine", true},
 		{"GET", "/v1/ns/catalog/services?pageNo=1&pageSize=9&serviceName=mine", false},
@@ -292,7 +295,7 @@ func TestReadingsOfNames(t *testing.T) {
 	}
 }
 
-// A request that names two namespaces is held to both.
+// A request whose tenant and namespaceId differ needs permission for both namespaces.
 func TestTwoSpellings(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-// send makes a call with a body as the user who.
+// send sends a request with a body as the given user.
 func (g guarded) send(t *testing.T, who, method, path, contentType string, body []byte) *httptest.ResponseRecorder {
 	t.Helper()
 	r := httptest.NewRequestWithContext(context.Background(), method, g.env.settings.Server.ContextPath+path, bytes.NewReader(body))
@@ -26,7 +26,7 @@ func (g guarded) send(t *testing.T, who, method, path, contentType string, body 
 	return w
 }
 
-// audited is the newest record about a path.
+// lastAuditRecord returns the newest audit record that contains path.
 func (g guarded) audited(t *testing.T, path string) audit.Record {
 	t.Helper()
 	found, err := g.auth.audit.Find(audit.Query{Contains: path, Limit: 1})
@@ -36,7 +36,7 @@ func (g guarded) audited(t *testing.T, path string) audit.Record {
 	return found[0]
 }
 
-// An answer that says no in its envelope is not written down as done.
+// A response whose JSON envelope reports an error must not be audited as a success.
 func TestAuditOfRefusalsInEnvelopes(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -61,7 +61,8 @@ func TestAuditOfRefusalsInEnvelopes(t *testing.T) {
 	}
 }
 
-// A call that names configs by ids or in a file leaves their digests behind.
+// When a request selects configs by ID or uploads an archive, the audit record lists the MD5 of
+// each config.
 func TestAuditOfManyConfigs(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

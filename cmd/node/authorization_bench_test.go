@@ -17,8 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// What authorization adds to a request of a hot path, the token in its query:
-// the two numbers differ by it.
+// BenchmarkAuthorization measures the authorization overhead of hot-path requests that pass their
+// token in the query. The overhead is the difference between the off and enforce results.
 func BenchmarkAuthorization(b *testing.B) {
 	db, err := persistence.Open(filepath.Join(b.TempDir(), "auth.db"))
 	if err != nil {
@@ -65,7 +65,7 @@ func BenchmarkAuthorization(b *testing.B) {
 			g := middleware.NewGuard(middleware.GuardOptions{Auth: a, Client: mode, Management: mode, Log: log, Reg: prometheus.NewRegistry()})
 			r := &middleware.Route{
 				Access: middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: c.resource},
-				Dialect: func(_ *middleware.Request, _ any, err error) { // as short as can be
+				Dialect: func(_ *middleware.Request, _ any, err error) { // a minimal response writer
 					if err != nil {
 						b.Error(err)
 					}

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// A beat that is repeated unchanged is not parsed again. That must not be noticeable.
+// The server skips parsing a heartbeat that repeats the previous one. This optimization must not
+// change any response.
 func TestBeatComesAgain(t *testing.T) {
 	api, _ := namingAPI(t)
 	const ok, unknown = `"code":10200`, `"code":20404`
@@ -25,11 +26,11 @@ func TestBeatComesAgain(t *testing.T) {
 		{put, at + "&beat=%7B", "", 500, "", "RsInfo"},
 		{put, at + "&beat=%7B", "", 500, "", "RsInfo"},
 		{put, at + full("10.0.0.1"), "", 200, "", ok},
-		{put, at, strings.TrimPrefix(full("10.0.0.1"), "&"), 200, "", ok}, // in the body
+		{put, at, strings.TrimPrefix(full("10.0.0.1"), "&"), 200, "", ok}, // heartbeat in the body
 		{put, at, strings.TrimPrefix(full("10.0.0.1"), "&"), 200, "", ok},
 		{put, at, "beat=%7B", 500, "", "RsInfo"},
 		{put, "/v2" + strings.TrimPrefix(at, "/v1") + full("10.0.0.1"), "", 200, "", ok},
-		// It speaks of another instance than its parameters do.
+		// The heartbeat JSON names a different instance than the query parameters do.
 		{put, at + full("10.0.0.2"), "", 200, "", ok},
 		{put, at + full("10.0.0.2"), "", 200, "", ok},
 		{del, "/v1/ns/instance?serviceName=g%40%40s&ip=10.0.0.2&port=80&clusterName=c", "", 200, "ok", ""},
@@ -41,7 +42,7 @@ func TestBeatComesAgain(t *testing.T) {
 		{put, at + full("10.0.0.1"), "", 200, "", `"clientBeatInterval":7000`},
 		{put, at + full("10.0.0.1"), "", 200, "", `"clientBeatInterval":7000`},
 	})
-	// What a part of a multipart form says is not in the sum.
+	// The heartbeat checksum does not cover multipart fields, so these must always be parsed.
 	for beat, want := range map[string]int{`{"ip":"10.0.0.1","port":80}`: 200, `{`: 500} {
 		var body bytes.Buffer
 		w := multipart.NewWriter(&body)

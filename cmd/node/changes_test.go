@@ -28,8 +28,9 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// A way prepares a floor whose namespace shop has the configs a and b, and returns the request that
-// changes two configs there. The Git mirror calls the route of apply.
+// changeMethods lists the APIs that write change sets. Each function takes a node whose namespace
+// shop has the configs a and b, and returns a request and the two configs that it changes. The Git
+// mirror uses the "apply" endpoint.
 var ways = map[string]func(f *floor) (request, [2]config.Key){
 	"apply": func(*floor) (request, [2]config.Key) { return applying("new"), both() },
 	"import": func(f *floor) (request, [2]config.Key) {
@@ -75,7 +76,7 @@ var ways = map[string]func(f *floor) (request, [2]config.Key){
 		return request{line: "PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&mode=enforce&allow=app:web&dubbo=a,b"},
 			[2]config.Key{rules.DubboAccess("shop", "a"), rules.DubboAccess("shop", "b")}
 	},
-	"rule": func(*floor) (request, [2]config.Key) { // which is one config
+	"rule": func(*floor) (request, [2]config.Key) { // a rule is a single config
 		k := st.Config("shop", "pay-flow-rules")
 		return withForm("POST /v3/admin/governance/rule", "namespaceId", "shop", "groupName", "G", "dataId", k.DataID, "expect", "absent",
 			"content", `[{"resource":"/pay","count":5}]`), [2]config.Key{k, k}
@@ -89,7 +90,8 @@ func applying(content string) request {
 		fmt.Sprintf(`[{"groupName":"G","dataId":"a","expect":"any","content":%[1]q},{"groupName":"G","dataId":"b","expect":"any","content":%[1]q}]`, content))
 }
 
-// prepared is a way that is about to be taken.
+// preparedChange is a request that has not been sent yet, with the keys and current MD5s of the
+// configs that it will change.
 type prepared struct {
 	request
 
@@ -107,12 +109,13 @@ func (f *floor) prepare(way string) *prepared {
 	return p
 }
 
-// changed reports which of its configs have changed.
+// changed reports, for each of the two configs, whether its MD5 differs from Before.
 func (p *prepared) changed(f *floor) [2]bool {
 	return [2]bool{f.config.service.MD5(p.Keys[0], "") != p.Before[0], f.config.service.MD5(p.Keys[1], "") != p.Before[1]}
 }
 
-// submit requires reviews, and returns the approval of a way's draft.
+// submit enables approvals in shop, submits p as a change request, and returns the request that
+// approves it.
 func (f *floor) submit(p *prepared) request {
 	f.t.Helper()
 	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
@@ -122,7 +125,8 @@ func (f *floor) submit(p *prepared) request {
 	return request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}
 }
 
-// intercept has fn make the writes of configs.
+// interceptWrites routes every config publish and delete through fn, which calls write to perform
+// the operation.
 func (f *floor) intercept(fn func(k config.Key, write func() error) error) {
 	watched := f.store.recordWrite
 	f.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (r persistence.Result, err error) {
@@ -193,7 +197,7 @@ func TestEveryWayReportsARefusedStep(t *testing.T) {
 					defer close(first)
 					return write()
 				}
-				if p.Keys[0] != k { // an import would not begin another write
+				if p.Keys[0] != k { // after a failure, an import starts no more writes
 					<-first
 				}
 				return persistence.ErrValue
@@ -212,10 +216,11 @@ func TestEveryWayReportsARefusedStep(t *testing.T) {
 	})
 }
 
-// dying names the directory, the way and whether it is reviewed, for a process that is to be killed.
+// crashEnv is the environment variable that passes the data directory, change method and approval
+// flag to a child process.
 const dying = "PHAROS_TEST_DYING"
 
-// dieHalfway takes a way, and kills its own process after the first write.
+// crashAfterFirstWrite starts a change set and kills the current process after the first write.
 func dieHalfway(t *testing.T, dir, way string, reviewed bool) {
 	t.Helper()
 	f := openFloor(t, floorSettings(dir))
@@ -269,7 +274,8 @@ func TestEveryWayIsCompletedAfterAKill(t *testing.T) {
 	})
 }
 
-// Else the rules that the first save has written would belong to no policy.
+// A second save must wait. Otherwise, the rules that the interrupted save wrote would belong to no
+// policy.
 func TestIntentionsWaitForAnInterruptedSave(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)

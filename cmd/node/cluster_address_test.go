@@ -18,7 +18,7 @@ func TestSelfAddress(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		set  settings.Cluster
-		want string // "" is any address
+		want string // "" accepts any valid address
 		err  string
 	}{
 		{name: "said", set: settings.Cluster{SelfIP: "10.9.8.7", PreferHost: true}, want: "10.9.8.7"},

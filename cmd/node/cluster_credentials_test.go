@@ -8,7 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// A command needs the secret of the existing cluster, so its error must not advise generating a new secret.
+// A command needs the secret of the existing cluster, so its error must not advise generating a new
+// secret.
 func TestCommandsRequireTheClusterSecret(t *testing.T) {
 	set := settings.Default()
 	set.Data.Dir = t.TempDir()

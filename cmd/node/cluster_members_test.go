@@ -52,8 +52,7 @@ func TestOwnAddress(t *testing.T) {
 	}
 }
 
-// TestAddressServerIsJudged: what an address server's name leads to, and where it
-// sends on to, has to be allowed.
+// The outbound rules apply to the IP address that the address server's host name resolves to.
 func TestAddressServerIsJudged(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "10.0.0.1:8848") }))
 	defer srv.Close()

@@ -15,8 +15,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// TestNewConditionsAreFound has the sources of a node find what waits or fails. That all views
-// then show the same is tested in cmd/nodetest.
+// TestStalledWorkRaisesAlarms checks that a node detects failing and stalled work. Package
+// cmd/nodetest checks that all views then report the same alarms.
 func TestNewConditionsAreFound(t *testing.T) {
 	t.Parallel()
 	set := floorSettings(t.TempDir())

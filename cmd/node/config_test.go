@@ -21,12 +21,12 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// centre is a node whose API is served as Run serves it.
+// httpNode is a node whose API is served on a real socket, with long polling set up as in Run.
 type centre struct {
 	*Node
 	tb   testing.TB
 	url  string
-	busy atomic.Int32 // requests that are in their handlers
+	busy atomic.Int32 // number of running handlers
 }
 
 func newCentre(tb testing.TB) *centre {
@@ -53,7 +53,7 @@ func newCentreOf(tb testing.TB, set settings.Settings) *centre {
 	return c
 }
 
-// handle answers as the node does, and counts for parked.
+// handle serves a request and tracks the number of running handlers for waitParked.
 func (c *centre) handle(w http.ResponseWriter, r *http.Request) {
 	c.busy.Add(1)
 	c.api.ServeHTTP(w, r)
@@ -92,8 +92,9 @@ func (c *centre) publish(id, content string) {
 	}
 }
 
-// parked waits until no request is being handled and so many polls are parked.
-// A poll counts a moment before it listens; after its handler it does.
+// waitParked waits until no handler is running and n long polls are parked. The count alone is not
+// enough: a poll is counted just before it registers its listeners, which is complete only when its
+// handler returns.
 func (c *centre) parked(n int) {
 	c.tb.Helper()
 	wait.Eventually(c.tb, func() error {
@@ -104,7 +105,7 @@ func (c *centre) parked(n int) {
 	})
 }
 
-// wire is a connection on which polls are sent by hand.
+// pollConn is a raw TCP connection for sending long-poll requests.
 type wire struct {
 	tb   testing.TB
 	conn net.Conn
@@ -155,12 +156,12 @@ func (w *wire) want(body string) {
 	}
 }
 
-const nothing = "\x02G\x02\x01" // after a data id: a client that has nothing
+const nothing = "\x02G\x02\x01" // follows a data ID: group G, empty MD5
 
 func TestPollIsAnsweredByPublish(t *testing.T) {
 	c := newCentre(t)
 	w := c.dial()
-	for i := range 3 { // on one connection
+	for i := range 3 { // reuses the connection
 		id := fmt.Sprint("d", i)
 		w.poll("HTTP/1.1", "600000", id+nothing, "other"+nothing)
 		c.parked(1)
@@ -173,7 +174,7 @@ func TestPollIsAnsweredByPublish(t *testing.T) {
 	c.deserted()
 }
 
-// deserted waits until there are no listeners any more.
+// waitNoListeners waits until the test client listens to no config.
 func (c *centre) deserted() {
 	c.tb.Helper()
 	wait.True(c.tb, "nobody listens", func() bool { return len(c.config.service.Cache().WatchedBy("127.0.0.1")) == 0 })
@@ -218,7 +219,7 @@ func TestPollOfClientThatLeaves(t *testing.T) {
 	wait.True(c.tb, "nothing is parked", func() bool { return c.config.longPolls.Parked() == 0 })
 }
 
-// TestBetaIsSeenByItsAddress reads and listens from two addresses.
+// Only clients with a listed IP address receive the beta release.
 func TestBetaIsSeenByItsAddress(t *testing.T) {
 	c := newCentre(t)
 	c.publish("d", "formal")
@@ -233,11 +234,11 @@ func TestBetaIsSeenByItsAddress(t *testing.T) {
 	}
 }
 
-// TestCapacityOfAll has the usage of every group and namespace counted by a
-// request about none of them, which is refused all the same.
+// A capacity update with neither group nor tenant is rejected, but still computes the usage of
+// every group and namespace.
 func TestCapacityOfAll(t *testing.T) {
 	set := settings.Default()
-	set.Config.ManageCapacity = false // so that publishes leave no rows behind
+	set.Config.ManageCapacity = false // so that publishing creates no capacity rows
 	c := newCentreOf(t, set)
 	c.publish("d", "v")
 	if status, _, body := c.call(http.MethodPost, "/v1/cs/configs", "tenant=dev&dataId=d&group=G&content=x"); status != http.StatusOK {
@@ -260,8 +261,7 @@ func TestCapacityOfAll(t *testing.T) {
 	}
 }
 
-// TestDatabaseAway goes on with reads when the database is closed, and refuses
-// writes.
+// When the database is closed, reads still succeed and writes fail with status 503.
 func TestDatabaseAway(t *testing.T) {
 	c := newCentre(t)
 	c.publish("d", "v")
@@ -281,8 +281,8 @@ func TestDatabaseAway(t *testing.T) {
 	}
 }
 
-// TestLargeContent publishes ten million characters. One more is refused, and so is a
-// form larger than any content needs.
+// Content is limited to 10 MiB. Longer content is rejected, as is a form larger than any valid
+// content requires.
 func TestLargeContent(t *testing.T) {
 	c := newCentre(t)
 	letters := strings.Repeat("x", 10<<20)
@@ -304,7 +304,7 @@ func TestLargeContent(t *testing.T) {
 	}
 }
 
-// sink is a ResponseWriter that keeps nothing.
+// statusWriter is an http.ResponseWriter that records the status and discards the body.
 type sink struct {
 	h      http.Header
 	status int
@@ -314,7 +314,7 @@ func (s *sink) Header() http.Header         { return s.h }
 func (s *sink) Write(b []byte) (int, error) { return len(b), nil }
 func (s *sink) WriteHeader(status int)      { s.status = status }
 
-// request drives a request through the API without net/http.
+// benchmarkRequest benchmarks a request by calling the API handler directly.
 func (c *centre) request(b *testing.B, method, target, body string, header http.Header) {
 	b.Helper()
 	req := httptest.NewRequestWithContext(context.Background(), method, target, http.NoBody)

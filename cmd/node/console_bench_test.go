@@ -15,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// BenchmarkConsole is the first page of the console's tables: 12,000 configs, and
-// 100,000 instances of 10,000 services.
+// BenchmarkConsole measures the console's list endpoints with 12,000 configs and 100,000 instances
+// in 10,000 services.
 func BenchmarkConsole(b *testing.B) {
 	set := settings.Default()
 	set.Data.Dir, set.Cluster.Standalone = b.TempDir(), true
@@ -49,12 +49,12 @@ func BenchmarkConsole(b *testing.B) {
 	}
 }
 
-// fill publishes configs, and registers instances in services of ten.
+// populate publishes configs and registers instances, ten per service.
 func fill(b *testing.B, n *Node, configs, instances int) {
 	b.Helper()
 	body := strings.Repeat("key: value\n", 90)
 	var wg sync.WaitGroup
-	const writers = 32 // which share transactions
+	const writers = 32 // concurrent writes share transactions
 	for w := range writers {
 		wg.Go(func() {
 			for i := w; i < configs; i += writers {

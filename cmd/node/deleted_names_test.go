@@ -27,14 +27,14 @@ const (
 	secretKey  = "namespaceId=shop&groupName=G&dataId=db"
 )
 
-// deletedShop is what remains of the namespace shop after retireShop.
+// deletedShop identifies the remains of the namespace shop after populateAndDeleteShop.
 type deletedShop struct {
-	at, backup string // a time and a backup at which it had its secret
-	nid, id    int64  // of the history row that deleted the secret, and of the config
+	at, backup string // a time and a backup from before the deletion
+	nid, id    int64  // IDs of the deletion's history row and of the config
 }
 
-// retireShop gives the namespace shop an owner (olga), a token (ci), a secret, a catalog entry and a
-// change request, and then deletes it.
+// populateAndDeleteShop gives the namespace shop an owner (olga), a token (ci), a secret, a catalog
+// entry and a change request, and then deletes it.
 func (f *floor) retireShop() deletedShop {
 	f.t.Helper()
 	f.owner("olga", "shop")
@@ -60,7 +60,7 @@ func (f *floor) allowed(user, line string) bool {
 	return status == http.StatusOK
 }
 
-// shows reports whether the response to a request contains a text.
+// responseContains reports whether the response to a request contains text.
 func (f *floor) shows(user, line, text string) bool {
 	_, body := f.try(user, request{line: line})
 	return strings.Contains(body, text)
@@ -161,7 +161,7 @@ func TestRestoredNamespaceKeepsAccessAndHistory(t *testing.T) {
 			f := newFloor(t)
 			old := f.retireShop()
 			restore(f, old)
-			f.refused("ann", request{line: "POST /v2/console/namespace?namespaceId=shop&namespaceName=shop"}, "existed") // and revokes nothing
+			f.refused("ann", request{line: "POST /v2/console/namespace?namespaceId=shop&namespaceName=shop"}, "existed") // must revoke nothing
 			for _, user := range []string{"olga", "ci"} {
 				st.Equal(t, user+" reads the history", f.shows(user, fmt.Sprintf("GET /v3/admin/cs/history?%s&nid=%d", secretKey, old.nid), "old-secret"), true)
 			}
@@ -197,7 +197,8 @@ func TestOwnerOfDeletedNamespaceCannotPassItOn(t *testing.T) {
 	st.Equal(t, "the friend reads", f.allowed("friend", readSecret), false)
 }
 
-// An earlier release deleted with these operations alone, and left only an event in the change history.
+// An earlier release deleted namespaces and users with only these operations, so the sole trace is
+// an event in the change history.
 func TestNamesDeletedByAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)

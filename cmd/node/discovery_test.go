@@ -12,8 +12,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// applications returns a node that enforces logins. Each user has a role of the same name, with
-// rw on one resource.
+// newNodeWithGrants returns a node that enforces authorization. For each entry of grants, it
+// creates a user and a role of that name with read-write permission on the resource.
 func applications(t *testing.T, grants map[string]string) guarded {
 	t.Helper()
 	g := fresh(t, func(s *settings.Settings) { s.Auth.Enabled, s.Auth.TokenSecret = settings.Yes, testSecret })

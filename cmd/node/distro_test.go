@@ -9,8 +9,9 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// Whatever registers, deregisters or beats for an instance goes to its owner, in
-// every version of the API; what is durable, or read, is answered where it lands.
+// In every API version, registrations, deregistrations and heartbeats have a Distro tag, which
+// forwards them to the instance's owner. The receiving node handles durable writes and reads
+// itself.
 func TestTagsOfRoutes(t *testing.T) {
 	set := settings.Default()
 	set.Data.Dir = t.TempDir()

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestPlanRights: every user may make plans, which show what they may not do; the
-// permissions at the time of applying decide. Only its maker sees a plan.
+// Any user can create a bulk plan, which marks the items that the user may not change. Permissions
+// are checked again when the plan is applied. Only its creator can see a plan.
 func TestPlanRights(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -27,8 +27,8 @@ func TestPlanRights(t *testing.T) {
 		sees bool
 	}{
 		{"reader", form("action", "config.delete", "selection", chosenIDs("a.yaml")), "a.yaml delete gray1", true},
-		{"revealer", clone("a.yaml"), "a.yaml create refused", true}, // no permission to write there
-		{"reader", clone("a.yaml"), "a.yaml create refused", true},   // it has secrets that this user may not see
+		{"revealer", clone("a.yaml"), "a.yaml create refused", true}, // cannot write to dev
+		{"reader", clone("a.yaml"), "a.yaml create refused", true},   // cannot reveal the config's secrets
 		{"reader", clone("plain.txt"), "plain.txt create", true},
 		{"admin", clone("a.yaml"), "a.yaml create", true},
 		{"blind", form("action", "config.delete", "selection", chosenIDs("plain.txt")), "plain.txt delete refused", false},
@@ -70,7 +70,6 @@ func TestPlanRights(t *testing.T) {
 	}
 }
 
-// TestPlanBounds are requests for which there is no plan.
 func TestPlanBounds(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)

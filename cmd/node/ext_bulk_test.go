@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-// seenPlan is a plan as a console sees it.
+// planResponse is a bulk plan as the console receives it.
 type seenPlan struct {
 	PlanID, State, Undoes       string
 	Done, Of, Undoable, Refused int
@@ -38,7 +38,7 @@ type seenItem struct {
 	Allowed bool
 }
 
-// summary is what an item would do, what was to be known of it and how it went.
+// summary returns the item's name, effect, warnings and outcome on one line.
 func (i *seenItem) summary() string {
 	words := []string{i.Target.DataID + i.Target.ServiceName, i.Effect}
 	for _, w := range i.Warnings {
@@ -57,7 +57,8 @@ func (p *seenPlan) summary() (out []string) {
 	return out
 }
 
-// bulk calls a route of plans as a user, "" for none.
+// callBulk calls a bulk plan endpoint and returns the plan, status and error key. An empty user
+// sends no credentials.
 func (g guarded) bulk(t *testing.T, who, method, path string, more url.Values) (p seenPlan, status int, key string) {
 	t.Helper()
 	w := g.asking(who, method, "/v3/console/ext/bulk"+path, more)
@@ -76,7 +77,7 @@ func (g guarded) bulk(t *testing.T, who, method, path string, more url.Values) (
 	return p, w.Code, e.Error.Key
 }
 
-// must is bulk where it has to work.
+// mustBulk posts to a bulk plan endpoint and fails the test unless the request succeeds.
 func (g guarded) must(t *testing.T, who, path string, more url.Values) seenPlan {
 	t.Helper()
 	p, status, key := g.bulk(t, who, http.MethodPost, path, more)
@@ -94,7 +95,7 @@ func (g guarded) publish(t *testing.T, ns, dataID, content string, more ...strin
 	}
 }
 
-// one is all that is known of a config; its content is "" where there is none.
+// configDetail is a config's content and metadata. Content is empty if the config does not exist.
 type one struct{ Content, Type, Desc, AppName, ConfigTags string }
 
 func (g guarded) contentOf(t *testing.T, ns, dataID string) one {
@@ -119,8 +120,8 @@ func chosenIDs(names ...string) string {
 	return string(b)
 }
 
-// TestDeletePlan: what a plan says, that it is done once, that what changed meanwhile
-// is left alone, and that all of it comes back.
+// TestBulkDeleteConfigs checks that a plan previews its effects, is applied only once, skips
+// configs that changed after planning, and can be undone.
 func TestDeletePlan(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -142,13 +143,13 @@ func TestDeletePlan(t *testing.T) {
 		t.Errorf("what was not done is undone: %d", status)
 	}
 	g.publish(t, "public", "b.json", `{"somebody":"else"}`)
-	for range 2 { // the second time nothing is done
+	for range 2 { // the second apply is a no-op
 		p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
 		want = []string{"a.yaml delete done", "b.json delete conflict", "c.txt delete gray1 done", "none none missing skipped"}
 		if d := cmp.Diff(want, p.summary()); d != "" || p.State != "applied" || p.Done != 4 || p.Undoable != 2 || p.Items[1].Error == "" {
 			t.Fatalf("%+v %s", p, d)
 		}
-		g.publish(t, "public", "c.txt", "again") // and is not deleted once more
+		g.publish(t, "public", "c.txt", "again") // must not be deleted again
 	}
 	if g.contentOf(t, "public", "a.yaml").Content != "" || g.contentOf(t, "public", "b.json").Content == "" || g.contentOf(t, "public", "c.txt").Content != "again" {
 		t.Error("something else was done than planned")
@@ -175,7 +176,7 @@ func TestDeletePlan(t *testing.T) {
 	auditedActs(t, g)
 }
 
-// auditedActs: each act has a record of its own.
+// checkBulkAuditRecords checks that each applied item has its own audit record.
 func auditedActs(t *testing.T, g guarded) {
 	t.Helper()
 	found, err := g.auth.audit.Find(audit.Query{Contains: "/apply", Limit: 100})
@@ -195,7 +196,8 @@ func auditedActs(t *testing.T, g guarded) {
 	}
 }
 
-// TestClonePlan copies with a policy, and takes back what was made and replaced.
+// TestBulkCloneConfigs checks both conflict policies, and that an undo reverts created and
+// overwritten configs.
 func TestClonePlan(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -230,14 +232,14 @@ func TestClonePlan(t *testing.T) {
 		}
 	}
 	p := g.must(t, "", "/plan", form("action", "config.clone", "targetNamespaceId", "public", "selection", `[{"groupName":"G","dataId":"new.yaml","asDataId":"renamed.yaml"}]`))
-	g.publish(t, "public", "new.yaml", "n: 2") // the source is another one
+	g.publish(t, "public", "new.yaml", "n: 2") // the source changes after planning
 	if p = g.must(t, "", "/"+p.PlanID+"/apply", nil); p.Outcomes["conflict"] != 1 || g.contentOf(t, "public", "renamed.yaml").Content != "" {
 		t.Errorf("%+v", p)
 	}
 }
 
-// TestInstancePlan takes a host offline across services, and puts back exactly what
-// was set before.
+// TestBulkUpdateInstances disables a host's instances across services and checks that an undo
+// restores the exact previous overrides.
 func TestInstancePlan(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -295,7 +297,8 @@ func TestInstancePlan(t *testing.T) {
 	}
 }
 
-// TestServicePlan deletes services that are empty, and makes them again.
+// TestBulkDeleteServices checks that only empty services are deleted and that an undo recreates
+// them.
 func TestServicePlan(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)

@@ -26,7 +26,7 @@ type comparedSpaces struct {
 	TotalCount, PagesAvailable int
 }
 
-// twoSpaces puts configs into the public namespace and into dev.
+// seedTwoNamespaces creates the namespace dev and publishes left to public and right to dev.
 func (g guarded) twoSpaces(t *testing.T, left, right map[string]string) {
 	t.Helper()
 	if w := g.call(http.MethodPost, "/nacos/v1/console/namespaces?customNamespaceId=dev&namespaceName=dev", own()); w.Code != http.StatusOK {
@@ -107,8 +107,8 @@ func TestCompareNamespaces(t *testing.T) {
 	}
 }
 
-// TestCompareHidesSecrets: a user who may not see a secret does not learn whether it
-// equals the text on the other side, and configs that the user may not read are missing.
+// A comparison must not disclose whether a masked secret equals the value on the other side, and
+// must omit configs that the user cannot read.
 func TestCompareHidesSecrets(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -129,8 +129,8 @@ func TestCompareHidesSecrets(t *testing.T) {
 		changed    []string
 	}{
 		{"reader", "wrong", 1, true, []string{"db.user"}},
-		{"reader", "newHunter", 1, true, []string{"db.user"}}, // as with any other
-		{"revealer", "wrong", 1, true, []string{"db.user"}},   // of one side alone
+		{"reader", "newHunter", 1, true, []string{"db.user"}}, // a correct guess looks the same
+		{"revealer", "wrong", 1, true, []string{"db.user"}},   // can reveal only one side
 		{"admin", "wrong", 1, false, []string{"db.password", "db.user"}},
 		{"admin", "newHunter", 1, false, []string{"db.user"}},
 		{"blind", "wrong", 0, false, nil},

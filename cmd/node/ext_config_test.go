@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// ask calls our console's API and reads the data of the answer.
+// callConsole calls the console API from localhost and returns the status and error key. It decodes
+// the response's data field into data, unless data is nil.
 func (g guarded) ask(t *testing.T, method, path string, form url.Values, data any) (status int, key string) {
 	t.Helper()
 	w := g.call(method, ext+path+"?"+form.Encode(), own(fromHere))
@@ -50,8 +51,8 @@ type overtaken struct {
 	}
 }
 
-// TestPublishExpecting is compare-and-set: no user overwrites a version that they have
-// not seen, and the slower one gets what is needed for a merge.
+// A user cannot overwrite a version that they have not seen. The conflict response includes the
+// current content, for a merge.
 func TestPublishExpecting(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -93,7 +94,7 @@ type versionRow struct {
 	Current                              bool
 }
 
-// TestVersions is what was published when, and how it comes back.
+// TestConfigVersions lists a config's versions with various page sizes and restores one of them.
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -153,7 +154,6 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// TestRecycle brings back what was removed.
 func TestRecycle(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -204,7 +204,8 @@ func TestGrayPromote(t *testing.T) {
 	}
 }
 
-// TestConfigsTable is the table of configs: filters, orders, facets, pages.
+// TestConfigList checks the filters, sort orders, facets and pagination of the console's config
+// list.
 func TestConfigsTable(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)

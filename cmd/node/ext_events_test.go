@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// reader is a page that follows the server live.
+// eventReader reads the console's server-sent event stream.
 type reader struct{ s *bufio.Scanner }
 
 func (c *centre) reader(ctx context.Context, query string, cookie *http.Cookie) *reader {
@@ -34,7 +34,7 @@ func (c *centre) reader(ctx context.Context, query string, cookie *http.Cookie) 
 	return &reader{s: bufio.NewScanner(res.Body)}
 }
 
-// next is the next event.
+// next blocks until the next event arrives and returns it.
 func (r *reader) next(t *testing.T) (name, data string) {
 	t.Helper()
 	for r.s.Scan() {
@@ -50,7 +50,8 @@ func (r *reader) next(t *testing.T) (name, data string) {
 	return "", ""
 }
 
-// running runs what the console has in the background. The context ends with it.
+// startMonitor runs the console's monitor until the test ends. The returned context is canceled at
+// that time.
 func (c *centre) running() context.Context {
 	c.tb.Helper()
 	ctx, cancel := context.WithCancel(c.tb.Context())
@@ -65,7 +66,7 @@ func (c *centre) running() context.Context {
 	return ctx
 }
 
-// TestEvents follows a server live: users get the changes that they may see.
+// TestEventStream checks topic invalidations over both server-sent events and long polling.
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
@@ -117,7 +118,7 @@ func TestEvents(t *testing.T) {
 	if g.ask(t, http.MethodGet, "/changes", form("epoch", polled.Epoch, "seq", itoa(polled.Seq), "wait", "10", "topics", "config/*"), &polled); polled.Reset || len(polled.Topics) != 1 {
 		t.Errorf("%+v", polled)
 	}
-	publishing.Wait() // its answer may come after the news
+	publishing.Wait() // the response may arrive after the event
 	if err := c.config.longPolls.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -133,8 +134,7 @@ func TestEvents(t *testing.T) {
 
 func itoa(n uint64) string { b, _ := json.Marshal(n); return string(b) }
 
-// TestEventsOfUsers ends a stream with its session, and keeps from it what its
-// user may not know.
+// An event stream omits topics that its user cannot read, and closes when the session ends.
 func TestEventsOfUsers(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
@@ -151,7 +151,7 @@ func TestEventsOfUsers(t *testing.T) {
 	sees.next(t)
 	blind.next(t)
 	c.publish("secret", "one")
-	for { // the creation of the users may be reported first
+	for { // the user creation events may come first
 		if _, data := sees.next(t); strings.Contains(data, "config/public/G/secret") {
 			break
 		}
@@ -170,7 +170,7 @@ func TestEventsOfUsers(t *testing.T) {
 		if name == "bye" && strings.Contains(data, "login") {
 			break
 		}
-		if name == "bye" || strings.Contains(data, "secret") { // that wang was made may come before the end
+		if name == "bye" || strings.Contains(data, "secret") { // the event for wang may precede "bye"
 			t.Fatalf("after the log-out: %s %s", name, data)
 		}
 	}

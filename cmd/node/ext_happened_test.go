@@ -25,8 +25,8 @@ type activitySeen struct {
 	}
 }
 
-// TestActivityOfAService is what befell its instances, by whom, and which of them
-// come and go.
+// TestInstanceEvents checks that a service's instance events name their author, and that flapping
+// instances are reported.
 func TestActivityOfAService(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

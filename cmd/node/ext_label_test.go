@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestLabelPlan changes the descriptions of configs and leaves their contents. It leaves
-// alone what another user has changed meanwhile, and all of it can be undone.
+// A label plan changes the metadata of configs but not their content. It skips configs that changed
+// after planning, and it can be undone.
 func TestLabelPlan(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -29,7 +29,7 @@ func TestLabelPlan(t *testing.T) {
 	if now := g.contentOf(t, "public", "a.yaml"); now != before[0] {
 		t.Fatalf("a plan has changed something: %+v", now)
 	}
-	g.publish(t, "public", "c.txt", "c", "type", "text", "desc", "of somebody else") // the content is as it was
+	g.publish(t, "public", "c.txt", "c", "type", "text", "desc", "of somebody else") // changes only the metadata
 	p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
 	want = []string{"a.yaml update done", "b.txt update done", "c.txt update conflict", "full none tags_full skipped", "gone none missing skipped"}
 	if d := cmp.Diff(want, p.summary()); d != "" {
@@ -56,7 +56,7 @@ func TestLabelPlan(t *testing.T) {
 	}
 }
 
-// TestLabelOfQuery: the values to be set are not the values that are looked for.
+// Filter parameters, such as tags, must not be confused with the values to set, such as setTags.
 func TestLabelOfQuery(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -83,8 +83,8 @@ func TestLabelOfQuery(t *testing.T) {
 	}
 }
 
-// TestLabelRights: a user without permission to write changes nothing, and sees no more
-// than before.
+// A user without write permission changes nothing through a label plan, and the plan shows only
+// configs that the user can read.
 func TestLabelRights(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -110,8 +110,8 @@ func TestLabelRights(t *testing.T) {
 	}
 }
 
-// TestLabelPolicy: labels are asked for as contents are, where a namespace is protected or
-// wants notes.
+// Like content changes, label changes need a confirmation and a note if the namespace policy
+// requires them.
 func TestLabelPolicy(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -129,8 +129,8 @@ func TestLabelPolicy(t *testing.T) {
 	}
 }
 
-// TestExportOfQuery: an archive has what the list shows with the same filter, with
-// secrets as the caller sees them.
+// An exported archive contains the configs that the list shows for the same filter. Secrets are
+// masked unless the caller may reveal them.
 func TestExportOfQuery(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestOverview checks the overview, and which users see what of it.
+// TestOverview checks the overview's verdict, counts, problems and namespace filter.
 func TestOverview(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -47,7 +47,7 @@ func TestOverview(t *testing.T) {
 	}
 }
 
-// TestListsOfOurs shows a user with few permissions only what they may see.
+// The console's lists omit resources that the user cannot read.
 func TestListsOfOurs(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -138,7 +138,7 @@ func TestMetricsOfConsole(t *testing.T) {
 	ticks := c.reader(ctx, "", nil)
 	for seen := 0; seen < 2; {
 		if name, _ := ticks.next(t); name == "tick" {
-			g.ask(t, http.MethodGet, "/metrics", form("range", "15m"), &m) // counts at the next
+			g.ask(t, http.MethodGet, "/metrics", form("range", "15m"), &m) // counted at the next tick
 			seen++
 		}
 	}
@@ -158,8 +158,8 @@ func TestMetricsOfConsole(t *testing.T) {
 	}
 }
 
-// TestAdministration is what administrators look at: the cluster, rights, the
-// audit log, switches, samples.
+// TestConsoleAdminEndpoints covers the cluster, audit log, permission explanation, switch, code
+// sample and settings endpoints.
 func TestAdministration(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)

@@ -19,7 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// atConsole calls the console's own port.
+// callConsolePort sends a request to the handler of the dedicated console port.
 func (g guarded) atConsole(t *testing.T, who, method, target, body string) answered {
 	t.Helper()
 	r := httptest.NewRequestWithContext(t.Context(), method, target, strings.NewReader(body))
@@ -31,7 +31,7 @@ func (g guarded) atConsole(t *testing.T, who, method, target, body string) answe
 	return answered{w.Code, w.Body.String()}
 }
 
-// looks returns the records of a user's looks at secrets, the newest first.
+// revealRecords returns the audit records of the secrets that user has viewed, newest first.
 func (g guarded) looks(t *testing.T, user string) (found []audit.Record) {
 	t.Helper()
 	all, err := g.auth.audit.Find(audit.Query{User: user, Limit: 1000})
@@ -46,7 +46,8 @@ func (g guarded) looks(t *testing.T, user string) (found []audit.Record) {
 	return found
 }
 
-// secretQuery names the config of veiled in all versions of the API, and its second version.
+// secretQuery returns the ID of the config that newMaskingNode creates, and a query that selects
+// the config and its second version in every API version.
 func (g guarded) secretQuery(t *testing.T) (query, id string) {
 	t.Helper()
 	var versions struct {
@@ -59,7 +60,7 @@ func (g guarded) secretQuery(t *testing.T) (query, id string) {
 	return "dataId=a.yaml&group=G&groupName=G&pageNo=1&pageSize=9&ids=&id=" + id + "&nid=" + versions.Data.PageItems[1].NID, id
 }
 
-// The routes for programs hide secrets on the console's port, and only there.
+// The client and admin APIs mask secrets on the console port, but not on the main port.
 func TestSecretsOnTheConsolesPort(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -99,7 +100,8 @@ func TestSecretsOnTheConsolesPort(t *testing.T) {
 	}
 }
 
-// That clients need no login does not open the secrets of a console that needs one.
+// If the console requires authentication, its port masks secrets even when client authentication is
+// off.
 func TestSecretsOnTheConsolesPortWithoutALogin(t *testing.T) {
 	t.Parallel()
 	for _, clients := range []settings.Choice{settings.Unsaid, settings.No} {
@@ -114,7 +116,8 @@ func TestSecretsOnTheConsolesPortWithoutALogin(t *testing.T) {
 	}
 }
 
-// The server records a look whether or not the caller says that it is one.
+// Every response that contains an unmasked secret is audited, even if the caller did not use the
+// reveal endpoint.
 func TestLooksAtSecretsAreAudited(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -141,7 +144,8 @@ func TestLooksAtSecretsAreAudited(t *testing.T) {
 	}
 }
 
-// stream opens the live feed, and returns it once the server has begun to answer.
+// openEventStream opens the console's event stream and returns its body once the response headers
+// have arrived.
 func (g guarded) stream(t *testing.T, who string) io.Reader {
 	t.Helper()
 	s := httptest.NewServer(g.api)
@@ -158,7 +162,7 @@ func (g guarded) stream(t *testing.T, who string) io.Reader {
 	return resp.Body
 }
 
-// changed announces a change to the readers of the live feed.
+// announceChange notifies the event streams that the topics have changed.
 func (g guarded) changed(t *testing.T, topics ...live.Topic) {
 	t.Helper()
 	g.operations.monitor.Events.Changed(topics...)

@@ -21,8 +21,9 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-// veiled is a node that hides secrets, with users who may see more or less, and a config
-// with a secret in all of its versions and copies.
+// newMaskingNode returns a node with secret masking enabled and a config whose versions and canary
+// all contain a secret. The user "reader" can read the config, "revealer" can also reveal it, and
+// "blind" has only the reveal permission.
 func veiled(t *testing.T) guarded {
 	t.Helper()
 	set := settings.Default()
@@ -67,7 +68,7 @@ func veiled(t *testing.T) guarded {
 
 const secretive = "db:\n  password: newHunter\n  user: app\n"
 
-// answered is what a call was answered.
+// response is the status and body of an HTTP response.
 type answered struct {
 	Code int
 	Body string
@@ -82,7 +83,7 @@ func (g guarded) asking(who, method, path string, form url.Values) answered {
 	return answered{w.Code, w.Body.String()}
 }
 
-// unzipped adds what is in an archive to an answer.
+// unzipResponse replaces a ZIP response body with the concatenated content of its files.
 func unzipped(t *testing.T, a answered) answered {
 	t.Helper()
 	z, err := zip.NewReader(strings.NewReader(a.Body), int64(len(a.Body)))
@@ -104,7 +105,7 @@ func unzipped(t *testing.T, a answered) answered {
 	return a
 }
 
-// unzippable is an archive with one config.
+// zipConfig returns a ZIP archive that contains the single config G/a.yaml.
 func unzippable(t *testing.T, content string) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -119,8 +120,8 @@ func unzippable(t *testing.T, content string) []byte {
 	return b.Bytes()
 }
 
-// TestSecretsAreHidden: all APIs of the console that show content hide secrets from users
-// who may not see them; the APIs for clients never do.
+// Every console endpoint that returns content masks secrets for users without the reveal
+// permission. The client APIs never mask.
 func TestSecretsAreHidden(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -130,7 +131,7 @@ func TestSecretsAreHidden(t *testing.T) {
 	if err := json.Unmarshal([]byte(g.asking("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
 		t.Fatal(err)
 	}
-	published := versions.Data.PageItems[1].NID // above it is the gray copy
+	published := versions.Data.PageItems[1].NID // item 0 is the canary
 	for name, c := range map[string]struct {
 		method, path string
 		more         url.Values
@@ -174,7 +175,7 @@ func TestSecretsAreHidden(t *testing.T) {
 	}
 }
 
-// TestSecretsAreNotFound: a user who may not see a secret can neither find nor guess it.
+// A user without the reveal permission cannot find a secret, or confirm a guess, by searching.
 func TestSecretsAreNotFound(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -224,7 +225,7 @@ func TestURLPasswordIsMaskedInSearches(t *testing.T) {
 	}
 }
 
-// TestReveal checks which users may see which secret, and what the audit log records.
+// TestReveal checks which users may reveal which secret, and the resulting audit records.
 func TestReveal(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)
@@ -273,8 +274,8 @@ func TestReveal(t *testing.T) {
 	}
 }
 
-// TestMaskedContentIsRefused: a user who has read a config without its secrets can
-// neither write it back without them, nor copy it to a place where they may see them.
+// A user who reads masked content can neither publish the placeholders nor clone the config to get
+// at its secrets.
 func TestMaskedContentIsRefused(t *testing.T) {
 	t.Parallel()
 	g := veiled(t)

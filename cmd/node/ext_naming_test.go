@@ -48,7 +48,7 @@ func (g guarded) instances(t *testing.T, more ...string) []instanceSeen {
 	return p.PageItems
 }
 
-// TestInstanceSources is which value of an instance is whose.
+// The instance list distinguishes the values that the client registered from operator overrides.
 func TestInstanceSources(t *testing.T) {
 	t.Parallel()
 	began := time.Now().UnixMilli()
@@ -104,7 +104,8 @@ func TestInstanceSources(t *testing.T) {
 	}
 }
 
-// TestServicesTable is the table of services, with 3,000 of them.
+// TestServiceList checks the filters, sorting and pagination of the console's service list with
+// 3,000 services.
 func TestServicesTable(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -161,8 +162,8 @@ type convergenceSeen struct {
 	}
 }
 
-// TestConvergence follows two clients of one address through a publish: one comes
-// back for the new version, the other one does not.
+// TestConfigConvergence tracks two clients with the same IP address through a publish. One polls
+// again with the new version, while the other stays outdated.
 func TestConvergence(t *testing.T) {
 	began := time.Now().UnixMilli()
 	c := newCentre(t)
@@ -212,7 +213,7 @@ func TestConvergence(t *testing.T) {
 	c.parked(2)
 	counts(2, 0)
 
-	quick.poll("HTTP/1.1", "600000", record("one")) // on a connection that is busy: it is read later
+	quick.poll("HTTP/1.1", "600000", record("one")) // queued behind the parked poll
 	stranger := c.dial()
 	stranger.poll("HTTP/1.1", "600000", record("something else"))
 	stranger.want("d%02G%01\n")
@@ -221,7 +222,7 @@ func TestConvergence(t *testing.T) {
 	}
 }
 
-// TestCauses: why an instance is unhealthy stands beside it.
+// The instance list reports why each unhealthy instance is unhealthy.
 func TestCauses(t *testing.T) {
 	t.Parallel()
 	began := time.Now().UnixMilli()
@@ -254,8 +255,8 @@ func TestCauses(t *testing.T) {
 	}
 }
 
-// TestOutOfTraffic: a service whose instances are all disabled is a problem, in whichever
-// namespace it is, and a user who disables the last one is warned before.
+// A service whose instances are all disabled is reported as a problem in any namespace. A plan that
+// disables the last instance carries a warning.
 func TestOutOfTraffic(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -293,7 +294,7 @@ func TestOutOfTraffic(t *testing.T) {
 	}
 }
 
-// TestSamplesLogIn: where clients have to log in, what is shown to copy does.
+// If clients must authenticate, the code samples include credentials.
 func TestSamplesLogIn(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// sleeper is a listener that does nothing.
+// noopListener is a config listener that ignores notifications.
 type sleeper struct{ viewer config.Viewer }
 
 func (*sleeper) Changed(*config.Key)     {}
@@ -17,8 +17,8 @@ func (s *sleeper) Client() *config.Client {
 	return &config.Client{Address: s.viewer.IP + ":1", IP: s.viewer.IP}
 }
 
-// TestPeersAreToldWhoAsks: another node's console gets of this one what its user
-// may see.
+// When a peer queries this node on behalf of a console user, the response contains only data that
+// the user can read.
 func TestPeersAreToldWhoAsks(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

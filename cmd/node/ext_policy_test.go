@@ -15,7 +15,7 @@ type policySeen struct {
 	Color, Label            string
 }
 
-// policies sets the policy of a namespace and returns all there are.
+// setPolicy sets the policy of a namespace and returns all namespace policies.
 func (g guarded) setPolicy(t *testing.T, ns string, more ...string) (out []policySeen) {
 	t.Helper()
 	if status, key := g.ask(t, http.MethodPut, "/namespace/policy", form(append([]string{"namespaceId", ns}, more...)...), nil); status != http.StatusOK {
@@ -27,7 +27,7 @@ func (g guarded) setPolicy(t *testing.T, ns string, more ...string) (out []polic
 	return out
 }
 
-// TestPolicies: what is set is there, and goes with its namespace.
+// TestNamespacePolicies checks that a policy is validated, stored, and deleted with its namespace.
 func TestPolicies(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -62,8 +62,8 @@ func TestPolicies(t *testing.T) {
 	}
 }
 
-// TestProtected: nothing is written through the console to a protected namespace that
-// does not name it. What programs write is as it was.
+// A console write to a protected namespace must confirm the namespace by name. Writes through the
+// client APIs are unaffected.
 func TestProtected(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -109,7 +109,7 @@ func TestProtected(t *testing.T) {
 	}
 }
 
-// newest is the number of the last version of public's a.yaml.
+// latestVersionID returns the history ID of the latest version of a.yaml in the public namespace.
 func (g guarded) newest(t *testing.T) string {
 	t.Helper()
 	return g.versionsOf(t)[0].NID
@@ -126,8 +126,7 @@ func (g guarded) versionsOf(t *testing.T) []noteSeen {
 	return page.PageItems
 }
 
-// TestNotes: the reason for a change is required if the namespace demands it, and is
-// shown with the version.
+// A change note is required if the namespace policy says so, and appears in the version list.
 func TestNotes(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)

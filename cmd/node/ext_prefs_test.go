@@ -14,8 +14,7 @@ func (g guarded) put(key, value string, set func(*http.Request)) *httptest.Respo
 	return g.call(http.MethodPut, ext+"/prefs?"+url.Values{"key": {key}, "value": {value}}.Encode(), set)
 }
 
-// TestPreferences: each user has their own, in all of their sessions, until they are
-// removed.
+// Preferences are per user, shared by all of the user's sessions, and deleted with the user.
 func TestPreferences(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// counted is a client that counts its notifications.
+// countingListener is a config listener that counts its notifications.
 type counted struct {
 	client config.Client
 	told   atomic.Int64
@@ -23,7 +23,8 @@ func (c *counted) Changed(*config.Key)    { c.told.Add(1) }
 func (c *counted) Viewer() config.Viewer  { return config.Viewer{IP: c.client.IP, Tag: c.client.Tag} }
 func (c *counted) Client() *config.Client { return &c.client }
 
-// listening has clients listen to a config: by their addresses, with tags behind "/".
+// addListeners registers listeners for G/a.yaml and returns them by address. Each argument has the
+// form "ip:port" or "ip:port/tag".
 func (g guarded) listening(t *testing.T, addresses ...string) map[string]*counted {
 	t.Helper()
 	out := map[string]*counted{}
@@ -37,7 +38,7 @@ func (g guarded) listening(t *testing.T, addresses ...string) map[string]*counte
 	return out
 }
 
-// TestRepush: only the named clients are notified again.
+// A repush notifies only the selected clients.
 func TestRepush(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -89,8 +90,8 @@ func TestRepush(t *testing.T) {
 	}
 }
 
-// TestGrayPreview: exactly those are listed whom the rule names, and of each it is
-// said whether another copy goes before.
+// The preview lists exactly the clients that a rollout rule matches, and reports for each whether
+// another rollout takes precedence.
 func TestGrayPreview(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)

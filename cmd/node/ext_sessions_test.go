@@ -29,7 +29,7 @@ func (g guarded) sessions(t *testing.T, query string, set func(*http.Request)) (
 	return out
 }
 
-// idOf is the id of the session of a cookie.
+// sessionID returns the ID of the session that the cookie belongs to.
 func (g guarded) idOf(t *testing.T, c *http.Cookie) string {
 	t.Helper()
 	s, err := g.auth.service.Session(c.Value)
@@ -39,7 +39,7 @@ func (g guarded) idOf(t *testing.T, c *http.Cookie) string {
 	return s.ID
 }
 
-// TestSessionsAreListed: users see their own, and those who may manage users see all.
+// Users see their own sessions. A user with permission to manage users sees all sessions.
 func TestSessionsAreListed(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -72,7 +72,7 @@ func TestSessionsAreListed(t *testing.T) {
 	if got := g.sessions(t, "pageNo=2&pageSize=2", own(bearer)); len(got.PageItems) != 1 {
 		t.Errorf("the second page: %+v", got)
 	}
-	// Another node gets those of one user, or all.
+	// A peer can query the sessions of one user or of all users.
 	for ask, n := range map[string]int{`"user":"no role",`: 2, `"user":"",`: 0, "": 3} {
 		answer, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + ask + `"kind":"sessions"}`))
 		var lines []struct{ Username string }
@@ -82,8 +82,8 @@ func TestSessionsAreListed(t *testing.T) {
 	}
 }
 
-// TestSessionsAreEnded: users may end their own, those who may manage users also others,
-// and each time it is in the audit log.
+// Users can revoke their own sessions, and a user with permission to manage users can revoke any
+// session. Every attempt is audited.
 func TestSessionsAreEnded(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

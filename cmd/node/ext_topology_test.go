@@ -34,7 +34,7 @@ func (s *topologySeen) words() (nodes, edges []string) {
 	return nodes, edges
 }
 
-// follow subscribes as a client of the first generation does.
+// subscribeUDP subscribes to a service as a Nacos 1.x client does.
 func follow(t *testing.T, g guarded, service, ip, app string) {
 	t.Helper()
 	w := g.call(http.MethodGet, "/nacos/v1/ns/instance/list?"+form("serviceName", service, "udpPort", "4000", "clientIP", ip, "app", app).Encode(), func(r *http.Request) {
@@ -54,8 +54,8 @@ func TestTopology(t *testing.T) {
 	register(t, g, "stock", "192.0.2.3", "&healthy=false")
 	register(t, g, "price", "192.0.2.4", "&healthy=false")
 	register(t, g, "lone", "192.0.2.5", "")
-	follow(t, g, "stock", "192.0.2.1", "shop") // that is order
-	follow(t, g, "price", "192.0.2.2", "shop") // that is stock
+	follow(t, g, "stock", "192.0.2.1", "shop") // the IP address of order
+	follow(t, g, "price", "192.0.2.2", "shop") // the IP address of stock
 	follow(t, g, "order", "192.0.2.77", "web")
 	follow(t, g, "order", "192.0.2.78", "web")
 	follow(t, g, "nowhere", "192.0.2.79", "unknown")
@@ -104,8 +104,8 @@ func TestTopology(t *testing.T) {
 	}
 }
 
-// TestTopologyIsBounded: of many services those that have to do with each other
-// are drawn, and no more than a person can look at.
+// With many services, the topology omits those without dependencies and limits the number of graph
+// nodes.
 func TestTopologyIsBounded(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)

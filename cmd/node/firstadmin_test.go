@@ -9,7 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// fresh is a node without an administrator.
+// newNode returns a standalone node without an administrator. If change is not nil, it adjusts the
+// default settings.
 func fresh(t *testing.T, change func(*settings.Settings)) guarded {
 	t.Helper()
 	set := settings.Default()
@@ -26,8 +27,8 @@ func fresh(t *testing.T, change func(*settings.Settings)) guarded {
 	return guarded{Node: n, tokens: map[string]string{}}
 }
 
-// The first administrator is free from the machine itself, with nothing in
-// between; from anywhere else the code is needed.
+// Only a direct request from localhost can create the first administrator without the setup code.
+// Remote, proxied and cross-origin requests need the code.
 func TestWhoMakesTheFirstAdministrator(t *testing.T) {
 	t.Parallel()
 	header := func(k, v string) func(*http.Request) { return func(r *http.Request) { r.Header.Set(k, v) } }
@@ -75,8 +76,8 @@ func TestWhoMakesTheFirstAdministrator(t *testing.T) {
 	}
 }
 
-// Before the first administrator management is open, but not for what would
-// outlast it; from then on it is closed.
+// Until an administrator exists, the management API is open, except for changes to users, roles and
+// permissions. Afterward, it requires authentication.
 func TestBeforeTheFirstAdministrator(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
@@ -98,19 +99,20 @@ func TestBeforeTheFirstAdministrator(t *testing.T) {
 	}
 	refused("POST", "/v1/console/namespaces?customNamespaceId=m&namespaceName=m", true)
 	refused("GET", "/v1/cs/history?search=accurate&dataId=d&group=g&pageNo=1&pageSize=1", true)
-	refused("POST", "/v1/cs/configs?dataId=d&group=g&content=x", false) // clients: observed
+	refused("POST", "/v1/cs/configs?dataId=d&group=g&content=x", false) // client APIs are in observe mode
 }
 
-// What each state answers, and what the console shows of it.
+// TestAuthModes checks, for each combination of settings, which APIs admit an unauthenticated
+// caller and which state the console receives.
 func TestModes(t *testing.T) {
 	t.Parallel()
-	type seen struct{ client, management bool } // does a stranger pass?
+	type seen struct{ client, management bool } // whether an unauthenticated caller is admitted
 	for name, c := range map[string]struct {
 		set           func(*settings.Auth)
-		before, after seen // the first administrator
+		before, after seen // before and after the first administrator exists
 		enabled       string
-		login         string // login_page_enabled after
-		request       string // auth_admin_request before
+		login         string // login_page_enabled with an administrator
+		request       string // auth_admin_request without an administrator
 	}{
 		"nothing said": {func(*settings.Auth) {}, seen{true, true}, seen{true, false}, "false", "true", "false"},
 		"false":        {func(a *settings.Auth) { a.Enabled = settings.No }, seen{true, true}, seen{true, true}, "false", "false", "false"},
@@ -158,7 +160,6 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// The reason why a user may or may not do something is shown.
 func TestExplain(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

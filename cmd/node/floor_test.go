@@ -18,8 +18,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// floor is a node with two administrators, ann and bob, and the namespace shop. It runs no loop
-// until a test asks for one.
+// shopNode is a node with two administrators, ann and bob, and the namespace shop. No background
+// loop runs until the test starts it with run.
 type floor struct {
 	guarded
 
@@ -59,7 +59,7 @@ func newFloor(t *testing.T) *floor {
 	return openFloor(t, floorSettings(t.TempDir()))
 }
 
-// run runs loops until the node is closed.
+// run runs background loops until the node is stopped.
 func (f *floor) run(loops ...func(context.Context) error) {
 	for _, loop := range loops {
 		end, rest := st.Go(f.t, loop), f.stop
@@ -67,14 +67,15 @@ func (f *floor) run(loops ...func(context.Context) error) {
 	}
 }
 
-// restart closes the node and opens its directory again.
+// restart stops the node and returns a new node with the same settings and data directory.
 func (f *floor) restart() *floor {
 	f.t.Helper()
 	f.stop()
 	return openFloor(f.t, f.env.settings)
 }
 
-// request is a call, such as "POST /v1/ns/instance?ip=…", with a body if it has a type.
+// request is an HTTP request. Its line holds the method and the target under /nacos, such as "POST
+// /v1/ns/instance?ip=…". The media type and body are optional.
 type request struct {
 	line, mediaType string
 	body            []byte
@@ -84,7 +85,7 @@ func withForm(line string, pairs ...string) request {
 	return request{line, "application/x-www-form-urlencoded", []byte(form(pairs...).Encode())}
 }
 
-// proposed returns the request that submits r as a draft.
+// proposed returns the request that submits r as a change request.
 func (r request) proposed() request {
 	path, query, _ := strings.Cut(r.line, "?")
 	r.line = path + "/propose?" + query
@@ -102,7 +103,8 @@ func (f *floor) try(user string, r request) (int, string) {
 	return w.Code, w.Body.String()
 }
 
-// done makes a request that must succeed, and decodes the data of its answer into into, unless that is nil.
+// mustSucceed sends a request that must return status 200. It decodes the response's data field
+// into out, unless out is nil.
 func (f *floor) done(user string, r request, into any) {
 	f.t.Helper()
 	status, body := f.try(user, r)
@@ -121,7 +123,7 @@ func (f *floor) do(lines ...string) {
 	}
 }
 
-// refused makes a request that must fail with a text.
+// wantError sends a request that must fail with a response that contains text.
 func (f *floor) refused(user string, r request, text string) {
 	f.t.Helper()
 	if status, body := f.try(user, r); status == http.StatusOK || !strings.Contains(body, text) {
@@ -134,7 +136,7 @@ func (f *floor) place(tenant, name, content string) {
 	st.Must(f.t, f.config.service.Publish(config.Approved(f.t.Context()), config.Publish{Key: st.Config(tenant, name), Content: content}))
 }
 
-// member adds a user with all rights in one namespace.
+// addMember creates and logs in a user with read-write permission on one namespace.
 func (f *floor) member(user, namespace string) {
 	f.t.Helper()
 	f.enroll(f.t, user, "")

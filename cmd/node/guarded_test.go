@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// guarded is a node that enforces, with a user of each kind.
+// testNode is a node whose handlers the test calls directly, with access tokens by caller name.
 type guarded struct {
 	*Node
 	tokens map[string]string
@@ -64,14 +64,15 @@ func newGuarded(t *testing.T) guarded {
 	return g
 }
 
-// cheapHash is of testPassword, as cheap as can be: under the race detector each
-// hash that Nacos would store takes half a second.
+// cheapHash returns a minimum-cost bcrypt hash of testPassword. At the cost that Nacos uses, each
+// hash takes half a second under the race detector.
 var cheapHash = sync.OnceValues(func() (string, error) {
 	b, err := bcrypt.GenerateFromPassword([]byte(testPassword), bcrypt.MinCost)
 	return string(b), err
 })
 
-// enroll makes a user in the database, as they exist at a start.
+// insertUser writes a user directly to the database and reloads the auth service. If firstRole is
+// not empty, the user gets that role.
 func (g guarded) enroll(t *testing.T, name, first string) {
 	t.Helper()
 	hash, err := cheapHash()
@@ -95,7 +96,8 @@ func (g guarded) login(t *testing.T, as, user string) {
 	g.tokens[as] = s.Token
 }
 
-// forge makes the tokens that must never do.
+// addInvalidTokens adds forged, expired and wrong-algorithm tokens, which the server must always
+// reject.
 func (g guarded) forge(t *testing.T) {
 	t.Helper()
 	sign := func(secret string, at time.Time) string {

@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Load balancers ask with HEAD whether a node is well. Whatever answers GET answers
-// it with the same status and headers, and nothing behind them.
+// Load balancers probe with HEAD. Every GET route must respond to HEAD with the same status and
+// content type, and no body.
 func TestHeadIsGetWithoutBody(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -26,7 +26,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 		}
 		n++
 		path := g.env.settings.Server.ContextPath + strings.NewReplacer(":", "").Replace(row.Path) + "?" + params
-		want, got := g.head(t, s.URL+path, http.MethodGet), g.head(t, s.URL+path, http.MethodHead) //nolint:bodyclose // head closes them
+		want, got := g.head(t, s.URL+path, http.MethodGet), g.head(t, s.URL+path, http.MethodHead) //nolint:bodyclose // fetchHeaders closes the bodies
 		if got.StatusCode != want.StatusCode || got.Header.Get("Content-Type") != want.Header.Get("Content-Type") {
 			t.Errorf("%s: HEAD %d %s, GET %d %s", row.Path, got.StatusCode, got.Header.Get("Content-Type"), want.StatusCode, want.Header.Get("Content-Type"))
 		}
@@ -36,8 +36,8 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 	}
 }
 
-// head sends a request as the administrator and does not wait for the end of a
-// stream.
+// fetchHeaders sends a request as the administrator and closes the response without waiting for a
+// stream to end.
 func (g guarded) head(t *testing.T, url, method string) *http.Response {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// discard takes an answer and keeps nothing of it.
+// benchWriter is an http.ResponseWriter that records the status and discards the body.
 type discard struct {
 	h      http.Header
 	status int
@@ -24,13 +24,13 @@ func (d *discard) Write(b []byte) (int, error) { return len(b), nil }
 
 func (d *discard) WriteString(b string) (int, error) { return len(b), nil }
 
-// SetReadDeadline is what http.ResponseController looks for.
+// SetReadDeadline lets http.ResponseController set deadlines without an error.
 func (d *discard) SetReadDeadline(time.Time) error { return nil }
 
 func (d *discard) WriteHeader(code int) { d.status = code }
 
-// The hot requests through everything but the socket: routing, the one parse,
-// the guard as it is with nothing set, the handler and the writing.
+// BenchmarkHot measures the most frequent requests without a socket. It covers routing, parsing,
+// authorization with default settings, the handler and response encoding.
 func BenchmarkHot(b *testing.B) {
 	set := settings.Default()
 	set.Data.Dir = b.TempDir()
@@ -80,7 +80,7 @@ func BenchmarkHot(b *testing.B) {
 	full := "/nacos/v1/ns/instance/beat?" + beat + "&beat=" + url.QueryEscape(
 		`{"ip":"10.0.0.1","port":8000,"serviceName":"DEFAULT_GROUP@@orders","cluster":"DEFAULT","weight":1.0,"metadata":{}}`)
 	b.Run("beat/full", func(b *testing.B) { do(b, http.MethodPut, full, "") })
-	b.Run("beat/parsed", func(b *testing.B) { // without the parameter ip it has no sum
+	b.Run("beat/parsed", func(b *testing.B) { // without the ip parameter, the checksum shortcut does not apply
 		do(b, http.MethodPut, strings.Replace(full, "&ip=10.0.0.1", "", 1), "")
 	})
 	b.Run("list", func(b *testing.B) {

@@ -16,14 +16,14 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// interrupt makes the write of a config fail until the returned function is called.
+// failWrites makes the writes of a config fail until resume is called.
 func (f *floor) interrupt(key config.Key) (resume func()) {
 	var resumed atomic.Bool
 	f.intercept(func(k config.Key, write func() error) error {
 		if k != key || resumed.Load() {
 			return write()
 		}
-		time.Sleep(time.Second) // for the other writes of the set
+		time.Sleep(time.Second) // lets the change set's other writes finish
 		return persistence.ErrUnavailable
 	})
 	return func() { resumed.Store(true) }
@@ -37,7 +37,7 @@ func TestChangeSetThatIsCompletedTwiceHasOneEvent(t *testing.T) {
 		watched := f.store.recordWrite
 		f.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
 			if put, ok := op.(persistence.PutDocument); ok && put.Kind == "change set" && put.Body == "" && !failed.Swap(true) {
-				return persistence.Result{}, persistence.ErrUnavailable // as on a node that has lost its leader
+				return persistence.Result{}, persistence.ErrUnavailable // simulates the loss of the leader
 			}
 			return watched(ctx, op, write)
 		}
@@ -50,8 +50,8 @@ func TestChangeSetThatIsCompletedTwiceHasOneEvent(t *testing.T) {
 	})
 }
 
-// An interrupted set has written rules that the stored intentions do not list. A save would make
-// the set fail, and nothing would ever remove these rules.
+// An interrupted change set has written rules that the stored intentions do not list. Saving the
+// intentions would make the change set fail and orphan these rules.
 func TestIntentionsWaitForAnInterruptedSet(t *testing.T) {
 	t.Parallel()
 	const intentions = "PUT /v3/admin/governance/intention?namespaceId=shop&allow=app:other&serviceName="

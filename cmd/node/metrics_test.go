@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Dashboards for Nacos ask for these figures by their names.
+// Nacos dashboards query these series by name.
 func TestNacosMonitor(t *testing.T) {
 	api, _ := namingAPI(t)
 	play(t, api, []step{

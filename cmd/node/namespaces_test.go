@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Each version of the API shows a user the public namespace and those in which they may
-// do something.
+// Every API version lists only the public namespace and the namespaces in which the user has a
+// permission.
 func TestNamespacesThatOneMayKnow(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

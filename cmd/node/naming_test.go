@@ -30,16 +30,16 @@ func namingAPI(tb testing.TB) (*controller.API, *naming.Service) {
 	return n.api, n.naming.service
 }
 
-// step is a request and what has to come back.
+// step is a request and its expected response.
 type step struct {
-	method, path string // below /nacos
-	form         string // sent as a form, unless it is empty
+	method, path string // path is relative to /nacos
+	form         string // form-encoded body, if not empty
 	status       int
-	body         string // the whole text
-	part         string // or a part of it
+	body         string // expected body, if part is empty
+	part         string // expected substring of the body
 }
 
-// play sends steps in their order.
+// runSteps sends the requests in order and checks each response.
 func play(t *testing.T, api http.Handler, steps []step) {
 	t.Helper()
 	for _, s := range steps {
@@ -65,7 +65,7 @@ func TestInstanceRoutes(t *testing.T) {
 	api, _ := namingAPI(t)
 	play(t, api, []step{
 		{post, "/v1/ns/instance?serviceName=a&ip=10.0.0.1&port=80", "", 200, "ok", ""},
-		{post, "/v1/ns/instance/?serviceName=a&ip=10.0.0.1&port=80", "", 200, "ok", ""}, // a slash more
+		{post, "/v1/ns/instance/?serviceName=a&ip=10.0.0.1&port=80", "", 200, "ok", ""}, // trailing slash
 		{post, "/v2/ns/instance", "serviceName=a&ip=10.0.0.2&port=80&weight=2", 200, okJSON, ""},
 		{get, "/v1/ns/instance/list?serviceName=g%40%40a", "", 200, "", `"hosts":[]`},
 		{get, "/v1/ns/instance/list?serviceName=a", "", 200, "", `"ip":"10.0.0.2","port":80,"weight":2.0`},
@@ -88,7 +88,7 @@ func TestInstanceRoutes(t *testing.T) {
 	})
 }
 
-// What a request to update does not say stays as it is, in each version of the API.
+// In every API version, an update preserves the fields that it omits.
 func TestUpdatesInPart(t *testing.T) {
 	api, _ := namingAPI(t)
 	const at = "serviceName=a&ip=10.0.0.1&port=80"
@@ -113,8 +113,8 @@ func TestUpdatesInPart(t *testing.T) {
 	))
 }
 
-// TestRefusals holds the order of the steps: gate, name, check of parameters,
-// handler.
+// TestInvalidNamingRequests pins the order of the checks: server status, service name, parameter
+// validation, handler.
 func TestRefusals(t *testing.T) {
 	api, s := namingAPI(t)
 	long := strings.Repeat("x", 1100)
@@ -164,7 +164,8 @@ func TestGate(t *testing.T) {
 	})
 }
 
-// TestEveryNamingRouteOfNacos names what has to be in the table.
+// TestEveryNacosNamingRouteExists checks that the route table has all v1 and v2 naming endpoints of
+// Nacos.
 func TestEveryNamingRouteOfNacos(t *testing.T) {
 	api, _ := namingAPI(t)
 	have := map[string]bool{}
@@ -208,7 +209,7 @@ GET /v2/ns/operator/metrics /v2/ns/ops/metrics`
 	}
 }
 
-// nowhere is a client that looks at nothing.
+// discardWriter is an http.ResponseWriter that discards the response.
 type nowhere struct{ h http.Header }
 
 func (n nowhere) Header() http.Header         { return n.h }

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// annGuard returns one in a mode that knows the user ann, whose password is "secret".
+// newTestGuard returns a guard in the given mode with one user, ann, whose password is "secret".
 func annGuard(t *testing.T, mode middleware.Mode) *middleware.Guard {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
@@ -41,8 +41,8 @@ func annGuard(t *testing.T, mode middleware.Mode) *middleware.Guard {
 	return middleware.NewGuard(middleware.GuardOptions{Auth: users, Client: mode, Management: mode, Log: log, Reg: prometheus.NewRegistry()})
 }
 
-// askThrough serves a route behind a guard. It returns the status of a call that set has
-// filled in.
+// guardedRoute serves a route behind g. The returned function sends a request, customized by set,
+// and returns the status.
 func askThrough(t *testing.T, g *middleware.Guard, a middleware.Access) func(set func(*http.Request)) int {
 	t.Helper()
 	gin.SetMode(gin.ReleaseMode)
@@ -53,7 +53,7 @@ func askThrough(t *testing.T, g *middleware.Guard, a middleware.Access) func(set
 				q.Gin.Status(http.StatusForbidden)
 			}
 		},
-		Do: func(*middleware.Request) (any, error) { return nil, nil }, //nolint:nilnil // nothing to say
+		Do: func(*middleware.Request) (any, error) { return nil, nil }, //nolint:nilnil // the route has no response body
 	}
 	engine := gin.New()
 	engine.GET("/", middleware.Serve(r, middleware.Chain(r, r.Do, middleware.Parse(1<<20, 1<<20, time.Second, ""), g.Authorize()), nil))
@@ -66,7 +66,7 @@ func askThrough(t *testing.T, g *middleware.Guard, a middleware.Access) func(set
 	}
 }
 
-// Prometheus authenticates by HTTP Basic, on the routes that accept it and on no others.
+// HTTP Basic authentication, which Prometheus uses, works only on routes that opt in.
 func TestBasic(t *testing.T) {
 	t.Parallel()
 	access := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Each: true}
@@ -90,8 +90,7 @@ func TestBasic(t *testing.T) {
 	}
 }
 
-// A caller that is let in anyway is not delayed, however often the password that it sends
-// with each call was wrong.
+// Observe mode admits every caller, so repeated wrong passwords must not trigger the login delay.
 func TestObserveHoldsNobodyBack(t *testing.T) {
 	t.Parallel()
 	access := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.ConfigResource}

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/team"
 )
 
-// owner adds a user who owns a namespace, and has no other permission.
+// addOwner creates and logs in a user who owns a namespace and has no other permission.
 func (f *floor) owner(user, namespace string) {
 	f.t.Helper()
 	f.enroll(f.t, user, "")
@@ -22,8 +22,8 @@ func (f *floor) owner(user, namespace string) {
 	f.login(f.t, user, user)
 }
 
-// TestRoutesForTokensAndOwners compares with its page who is not refused by a route, in a call about
-// the namespace shop. Routes that answer all of them, with what each may see, are left out.
+// TestRoutesForTokensAndOwners checks which callers each route admits for the namespace shop,
+// against a golden file. The file omits routes that admit all callers, such as filtered lists.
 func TestRoutesForTokensAndOwners(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)
@@ -43,7 +43,7 @@ func TestRoutesForTokensAndOwners(t *testing.T) {
 		row := []string{r.Path, r.Method}
 		for _, who := range []string{"member", "owner", "neighbour", "reader", "application", "owning"} {
 			ctx, leave := context.WithCancel(t.Context())
-			if leave(); r.Access.Owners { // all others have decided before they wait or write
+			if leave(); r.Access.Owners { // other routes authorize before they block or write
 				ctx = t.Context()
 			}
 			w := f.call(r.Method, "/nacos"+r.Path+"?"+about, func(q *http.Request) {
@@ -143,7 +143,8 @@ func TestAnOwnerSetsThePolicySilencesAndRestores(t *testing.T) {
 	}
 }
 
-// Authorization skips a blank namespace beside another one, so no handler may take it for the public one.
+// If a request has both a blank and a non-blank namespace parameter, authorization ignores the
+// blank one. No handler may therefore treat it as the public namespace.
 func TestABlankNamespaceBesideAnotherIsNotThePublicOne(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)

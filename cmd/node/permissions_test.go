@@ -15,7 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service/timeline"
 )
 
-// plain sends a request without the console's header, and returns the response body and a header.
+// sendPlain sends a request without the X-Console header, and returns the response body and the
+// value of the named header.
 func (f *floor) plain(user, line, header string) (body, value string) {
 	method, target, _ := strings.Cut(line, " ")
 	w := f.call(method, "/nacos"+target, func(q *http.Request) { q.Header.Set("Accesstoken", f.tokens[user]) })

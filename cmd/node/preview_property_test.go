@@ -60,13 +60,14 @@ type changeSchedule struct {
 	writes  atomic.Int64
 	waiters []*config.Waiter
 	backup  string
-	changes map[string]storedChange // by the ID of each event that they caused
+	changes map[string]storedChange // keyed by the IDs of the resulting events
 }
 
 // storedCopy is the stable version of a config, or one of its rollouts.
 type storedCopy struct{ content, rule string }
 
-// storedState maps a config name and a rollout name to a copy.
+// storedState maps a config name and a rollout name, empty for the stable version, to the stored
+// copy.
 type storedState map[[2]string]storedCopy
 
 type storedChange struct{ before, after storedState }
@@ -129,7 +130,7 @@ func (s *changeSchedule) listen() {
 }
 
 // randomContent returns base with one changed value, or new content if base is empty. A fixed line
-// follows each value, so changes to different values never touch.
+// follows each value, so changes to different values are never adjacent.
 func (s *changeSchedule) randomContent(base string) string {
 	const values = 4
 	lines := strings.SplitAfter(base, "\n")
@@ -270,7 +271,8 @@ func (s *changeSchedule) approve(r request, authors *service.Preview) {
 	})
 }
 
-// comparePreview returns how a preview differs from what clients have received since, or "".
+// comparePreview describes how a preview differs from what clients received after the change. It
+// returns "" if they match.
 func (s *changeSchedule) comparePreview(p *service.Preview, before map[string][]string, trafficBefore float64) string {
 	promised, actual := map[[3]string]int{}, map[[3]string]int{}
 	promisedBefore, promisedAfter := trafficBefore, trafficBefore

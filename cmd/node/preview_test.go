@@ -178,7 +178,7 @@ func TestPromotedRolloutThatKeepsInstancesIdleIsReported(t *testing.T) {
 	register(2)
 	f.do("PUT /v3/admin/governance/split?namespaceId=shop&serviceName=pay&instances=127.0.2.2:80&share=100")
 	st.Equal(t, "with one standby instance", problems(), "")
-	register(3) // no label tells this release apart from the old one
+	register(3) // no label distinguishes the new version from the old one
 	st.Equal(t, "with two idle instances", problems(), alarm.RolloutWithholds)
 }
 

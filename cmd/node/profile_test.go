@@ -43,7 +43,7 @@ func TestProfilesAreForAdministrators(t *testing.T) {
 	}
 }
 
-// It is not parallel, as a process has one profiler.
+// TestProfiles does not run in parallel, because a process has only one profiler.
 func TestProfiles(t *testing.T) {
 	g := newGuarded(t)
 	path := "/nacos" + profilePath + "?accessToken=" + g.tokens["admin"] + "&" // as go tool pprof sends it

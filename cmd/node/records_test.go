@@ -24,8 +24,9 @@ import (
 	"github.com/pharos-registry/pharos/test/database"
 )
 
-// These tests take every kind that a node declares. A new kind needs a line here only if the zero
-// value of its type is not valid, or if its value says which namespace it is about.
+// sampleRecords holds sample values for the tests in this file, which cover every record kind that
+// a node declares. A kind needs an entry only if its zero value is invalid or if its value names a
+// namespace.
 var sampleRecords = map[string]string{
 	"objective": `{"target":99,"days":7}`,
 	"plans":     `[]`,
@@ -58,7 +59,7 @@ func (f *floor) writeRecords() {
 	}
 }
 
-// haveRecords fails unless a node has the records of writeRecords of exactly the kinds that match.
+// checkRecords checks that n has the record from writeRecords for exactly the kinds that match.
 func haveRecords(t *testing.T, n *Node, match func(doctable.Any) bool) {
 	t.Helper()
 	if len(n.store.records.Tables()) < 8 {

@@ -22,8 +22,8 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the files in testdata and docs/reference/metrics.md")
 
-// TestRoutes compares the route table with its page: a new route, or another right, is a
-// line of that file's diff.
+// TestRoutes compares the route table with a golden file, so that every new route or changed
+// permission shows up in a diff.
 func TestRoutes(t *testing.T) {
 	t.Parallel()
 	rows := []string{}
@@ -40,8 +40,9 @@ func TestRoutes(t *testing.T) {
 	samePage(t, "routes.txt", "PATH\tMETHOD\tDIALECT\tWHO MAY CALL IT\tMARKS", rows)
 }
 
-// TestUnloggedParams lists the parameters that each route reads but does not declare safe. Its
-// diff shows when a value starts or stops being logged. The test in test/security reads the list.
+// TestUnloggedParams lists the parameters that each route reads but does not declare safe to log.
+// The golden file's diff shows when a value starts or stops being logged. A test in test/security
+// reads the file.
 func TestUnloggedParams(t *testing.T) {
 	t.Parallel()
 	var handlers openapi.Handlers
@@ -63,7 +64,8 @@ func TestUnloggedParams(t *testing.T) {
 	samePage(t, "unlogged.txt", "PATH\tMETHOD\tPARAMETERS", rows)
 }
 
-// samePage compares a table with its page in testdata.
+// checkGolden formats the rows as a sorted table and compares it with a golden file in testdata.
+// With -update, it rewrites the file first.
 func samePage(t *testing.T, name, head string, rows []string) {
 	t.Helper()
 	var page bytes.Buffer
@@ -103,7 +105,7 @@ func firstDifference(want, got []byte) string {
 	return fmt.Sprintf("%d lines, not %d", len(g), len(w))
 }
 
-// dialectOf is the name of the function that writes the answers.
+// dialectName returns the lowercase name of the function that writes the route's responses.
 func dialectOf(r *middleware.Route) string {
 	name := runtime.FuncForPC(reflect.ValueOf(r.Dialect).Pointer()).Name()
 	return strings.ToLower(name[strings.LastIndex(name, ".")+1:])
@@ -132,7 +134,7 @@ func whoMay(a *middleware.Access) string {
 	return said
 }
 
-// marksOf are the properties of a route that are not the rule.
+// routeFlags lists the route's non-default properties.
 func marksOf(r *middleware.Route) string {
 	marks := []string{}
 	for _, m := range []struct {

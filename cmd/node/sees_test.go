@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// seen has the addresses that Prometheus gets from a node in a state of authorization, by
-// caller; nil if the call was refused.
+// prometheusTargets returns the Prometheus service discovery targets that each caller receives
+// under the given auth setting. A denied caller maps to nil.
 func seen(t *testing.T, enabled settings.Choice) map[string][]string {
 	t.Helper()
 	set := settings.Default()
@@ -82,7 +82,8 @@ func seen(t *testing.T, enabled settings.Choice) map[string][]string {
 	return got
 }
 
-// A list leaves out what its reader may not read, where that counts.
+// In enforce mode, a list omits the services that the caller cannot read. In the other modes, the
+// list is complete.
 func TestListsShowWhatMayBeRead(t *testing.T) {
 	t.Parallel()
 	all := []string{"192.0.2.1:1", "192.0.2.2:1", "192.0.2.3:1", "192.0.2.4:1"}
@@ -111,8 +112,8 @@ func TestListsShowWhatMayBeRead(t *testing.T) {
 	}
 }
 
-// Routes that read all of a namespace, or name no service, are refused to users who may
-// read only a part: there is no shorter list.
+// These routes do not filter their results, so they deny users who can read only part of the
+// namespace.
 func TestListsOfWholeNamespaces(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -137,7 +138,7 @@ func TestListsOfWholeNamespaces(t *testing.T) {
 		"/v2/ns/service/list?pageNo=1&pageSize=9&namespaceId=dev":                                 true,
 		"/v1/ns/catalog/services?pageNo=1&pageSize=9":                                             false,
 		"/v1/ns/catalog/services?pageNo=1&pageSize=9&namespaceId=dev":                             true,
-		"/v1/console/namespaces":                                                                  true, // consoles let one choose
+		"/v1/console/namespaces":                                                                  true, // consoles need it for the namespace selector
 		"/v1/cs/history?search=accurate&dataId=other&group=G&pageNo=1&pageSize=9":                 false,
 		"/v1/cs/history?search=accurate&dataId=mine&group=G&pageNo=1&pageSize=9":                  true,
 		"/v1/cs/history?search=accurate&dataId=mine&group=G&pageNo=1&pageSize=9&tenant=elsewhere": false,
@@ -149,15 +150,15 @@ func TestListsOfWholeNamespaces(t *testing.T) {
 	}
 }
 
-// What the settings say becomes of the routes of consoles and operators, before
-// there is an administrator and after.
+// TestManagementModes checks how the auth settings affect the management API, before and after the
+// first administrator exists.
 func TestManagementModes(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name          string
 		set           func(*settings.Auth)
-		before, after int // statuses of an unknown caller that reads the namespaces' history
-		client        int // of an unknown caller that reads a missing config
+		before, after int // status of an unauthenticated config search
+		client        int // status of an unauthenticated read of a missing config
 	}{
 		{"nothing said", func(*settings.Auth) {}, 200, 403, 404},
 		{"off", func(a *settings.Auth) { a.Enabled = settings.No }, 200, 200, 404},

@@ -13,7 +13,7 @@ import (
 
 const ext = "/nacos/v3/console/ext"
 
-// cookieOf is the session that an answer gives to a browser.
+// sessionCookie returns the session cookie that a response sets.
 func cookieOf(t *testing.T, w *httptest.ResponseRecorder) *http.Cookie {
 	t.Helper()
 	for _, c := range w.Result().Cookies() {
@@ -25,7 +25,7 @@ func cookieOf(t *testing.T, w *httptest.ResponseRecorder) *http.Cookie {
 	return nil
 }
 
-// keyOf returns why a call failed, as the console sees it.
+// errorKey returns the error key of a console API response.
 func keyOf(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	var e struct {
@@ -59,7 +59,8 @@ func (g guarded) open(t *testing.T, user string) *http.Cookie {
 	return c
 }
 
-// TestConsoleSession is the life of a login, and what its cookie is worth where.
+// TestConsoleSession covers login, logout and password changes, and checks which requests accept
+// the session cookie.
 func TestConsoleSession(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -75,7 +76,7 @@ func TestConsoleSession(t *testing.T) {
 		{http.MethodGet, ext + "/me", own(), 401, "login"},
 		{http.MethodGet, "/nacos/v3/auth/user/list?pageNo=1&pageSize=1", own(with(c)), 200, ""},
 		{http.MethodGet, "/nacos/v3/auth/user/list?pageNo=1&pageSize=1", with(c), 403, ""},
-		{http.MethodGet, "/nacos/v1/auth/users?search=accurate&pageNo=1&pageSize=1", own(with(c)), 403, ""}, // never beyond v3
+		{http.MethodGet, "/nacos/v1/auth/users?search=accurate&pageNo=1&pageSize=1", own(with(c)), 403, ""}, // only v3 accepts the cookie
 		{http.MethodGet, "/nacos/v1/cs/configs?search=blur&dataId=&group=&pageNo=1&pageSize=1", own(with(c)), 403, ""},
 		{http.MethodPost, "/nacos/v3/console/core/namespace?namespaceName=x", own(with(c), origin("http://evil.example")), 401, "login"},
 		{http.MethodPost, "/nacos/v3/console/core/namespace?namespaceName=x", own(with(c), origin("http://example.com")), 200, ""},
@@ -110,8 +111,8 @@ func TestConsoleSession(t *testing.T) {
 	}
 }
 
-// TestNobodyAsksWhoHeIs: a page that checks whether a user is logged in does not count as
-// a failed login. A caller with wrong credentials does.
+// A login check without credentials is not audited as a denial. A request with invalid credentials
+// is.
 func TestNobodyAsksWhoHeIs(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
@@ -153,8 +154,7 @@ func TestNobodyAsksWhoHeIs(t *testing.T) {
 
 func origin(o string) func(*http.Request) { return func(r *http.Request) { r.Header.Set("Origin", o) } }
 
-// TestForgedWrites sends every write of the console as a page of another origin could,
-// while no login is needed: all must be refused.
+// Every console write must reject cross-origin requests, even when no authentication is required.
 func TestForgedWrites(t *testing.T) {
 	t.Parallel()
 	n := fresh(t, nil)
@@ -173,7 +173,7 @@ func TestForgedWrites(t *testing.T) {
 	}
 }
 
-// TestRights checks which permissions the console shows for a user with a few of them.
+// TestCurrentUserPermissions checks the permissions that the console receives for a read-only user.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)

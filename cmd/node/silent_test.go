@@ -17,9 +17,9 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Each call has a context without a deadline, so it must set its own.
+// Each call receives a context without a deadline, so it must apply its own timeout.
 func TestCallsToUnresponsivePeersEnd(t *testing.T) {
-	need.Long(t) // the deadlines pass in real time
+	need.Long(t) // the timeouts elapse in real time
 	t.Parallel()
 	rule, err := egress.New([]string{egress.Loopback}, nil)
 	st.Must(t, err)

@@ -14,10 +14,12 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 )
 
-// fromHere makes a request one of a caller on the server's machine. Others come from elsewhere.
+// fromLocalhost makes a request appear to come from the server's machine. Test requests appear
+// remote by default.
 func fromHere(r *http.Request) { r.RemoteAddr, r.Host = "127.0.0.1:1", "localhost" }
 
-// switched returns the settings with the switches for clients, the admin API and the console.
+// withAuthSwitches returns a function that sets the auth switches for clients, the admin API and
+// the console.
 func switched(clients, admin, console settings.Choice) func(*settings.Settings) {
 	return func(s *settings.Settings) {
 		s.Auth.Enabled, s.Auth.Admin, s.Auth.Console = clients, admin, console
@@ -29,8 +31,8 @@ func refusal(status int) bool {
 	return status == http.StatusUnauthorized || status == http.StatusForbidden
 }
 
-// walk calls every route and variant from elsewhere and without a login, and reports which
-// were not refused. It sends no parameters, so that few handlers change anything.
+// probeRoutes calls every route and variant as an unauthenticated remote caller, and reports which
+// of them admit the caller. It sends no other parameters, so few handlers change any state.
 func (g guarded) walk() map[string]bool {
 	passed := map[string]bool{}
 	for _, row := range g.api.Routes() {
@@ -40,7 +42,7 @@ func (g guarded) walk() map[string]bool {
 		}
 		for _, path := range paths {
 			w := g.call(strings.Replace(row.Method, middleware.Any, http.MethodGet, 1), "/nacos"+path, own(func(r *http.Request) {
-				if strings.HasSuffix(path, "/events") { // it lasts until the reader leaves
+				if strings.HasSuffix(path, "/events") { // the stream stays open until the client disconnects
 					ctx, leave := context.WithCancel(r.Context())
 					leave()
 					*r = *r.WithContext(ctx)
@@ -52,9 +54,9 @@ func (g guarded) walk() map[string]bool {
 	return passed
 }
 
-// TestRoutesForStrangers compares what a caller from elsewhere may do without a login with its
-// page: "until" is until there is an administrator. "after" are the routes that make the first one,
-// and then only say that there is one.
+// TestRoutesForStrangers checks which routes admit an unauthenticated remote caller, against a
+// golden file. There, "until" means only until an administrator exists. "after" marks the routes
+// that create the first administrator, which afterward only report that one exists.
 func TestRoutesForStrangers(t *testing.T) {
 	t.Parallel()
 	const yes, no, unsaid = settings.Yes, settings.No, settings.Unsaid
@@ -89,7 +91,8 @@ func TestRoutesForStrangers(t *testing.T) {
 	samePage(t, "strangers.txt", strings.Join(head, "\t"), rows)
 }
 
-// Credentials need a login if authorization is off, so such a server can have an administrator.
+// Endpoints that expose credentials require authentication even if authorization is off, so such a
+// server must support creating an administrator.
 func TestCredentialsWithoutAuthorization(t *testing.T) {
 	t.Parallel()
 	off := switched(settings.No, settings.Unsaid, settings.Unsaid)

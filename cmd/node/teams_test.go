@@ -13,10 +13,10 @@ import (
 
 const (
 	putTeam  = "PUT /v3/console/ext/team"
-	someHook = "http://127.0.0.1:1/hook" // never called: no loop runs
+	someHook = "http://127.0.0.1:1/hook" // never called, because no background loop runs
 )
 
-// teamState is all that a change of a team can write.
+// teamState returns a snapshot of all state that a team update can modify.
 func (f *floor) teamState() string {
 	f.t.Helper()
 	spaces, err := f.operations.namespaces.List(f.t.Context())
@@ -31,7 +31,7 @@ func (f *floor) team(name string) string {
 	f.done("ann", request{line: "GET /v3/console/ext/teams"}, &all)
 	for _, t := range all {
 		if t.Name == name {
-			return strings.ReplaceAll(fmt.Sprint(t.Members, t.Rights, t.Other, t.Receivers), " false}", "}") // those of no owner
+			return strings.ReplaceAll(fmt.Sprint(t.Members, t.Rights, t.Other, t.Receivers), " false}", "}") // omits the owner flag when false
 		}
 	}
 	return "none"

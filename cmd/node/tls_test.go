@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// A generated certificate is kept while it is valid for a while, and replaced if it ends
-// soon or is incomplete.
+// A self-signed certificate is reused until it enters the renewal window or its file is corrupt.
 func TestOwnCertificateIsRenewed(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "secrets")

@@ -22,7 +22,7 @@ const (
 	refusedFor = "authorization failed"
 )
 
-// scopeOf returns the JSON of permissions such as shop:*:*=r.
+// scopeJSON encodes permissions of the form "shop:*:*=r" as JSON.
 func scopeOf(permissions ...string) string {
 	scope := []auth.Permission{}
 	for _, p := range permissions {
@@ -33,7 +33,8 @@ func scopeOf(permissions ...string) string {
 	return string(text)
 }
 
-// token makes a token, as which the test can call under its name. Without a scope it is an administrator.
+// createToken creates a named token and returns its secret. Later requests can use name as the
+// caller. Without a scope, the token has administrator permissions.
 func (f *floor) token(maker, name string, scope ...string) string {
 	f.t.Helper()
 	var made struct{ Secret string }

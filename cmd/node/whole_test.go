@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestPublishKeepsOverEveryAPI has each of them publish new content and say nothing else.
+// In every API version, publishing only new content preserves the config's metadata.
 func TestPublishKeepsOverEveryAPI(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
@@ -28,7 +28,8 @@ func TestPublishKeepsOverEveryAPI(t *testing.T) {
 	}
 }
 
-// TestPollIsAnsweredAsItAsks: a client knows its configs by its own spelling of the namespace.
+// A client identifies its configs by its own spelling of the public namespace, so the response must
+// repeat that spelling.
 func TestPollIsAnsweredAsItAsks(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
@@ -43,7 +44,8 @@ func TestPollIsAnsweredAsItAsks(t *testing.T) {
 	w.want("a%02G%01\n")
 }
 
-// TestNamespaceGoesEmpty: what is in one that is gone would be served, and shown on no page.
+// The configs and services of a deleted namespace would still be served, but no console page would
+// show them.
 func TestNamespaceGoesEmpty(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)
@@ -71,12 +73,12 @@ func TestNamespaceGoesEmpty(t *testing.T) {
 	done(http.MethodDelete, paths[0]+one, "")
 }
 
-// TestListenersHearOfTheirOwn has an application listen to a config that it may read, and to
-// one that it may not.
+// A client that listens to both a readable and an unreadable config is notified only about the
+// readable one.
 func TestListenersHearOfTheirOwn(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t)
-	token := g.tokens["wrong namespace"] // it may do all in "elsewhere"
+	token := g.tokens["wrong namespace"] // has read-write permission on "elsewhere"
 	poll := func(records string) (int, string) {
 		w := g.call(http.MethodPost, "/nacos/v1/cs/configs/listener?accessToken="+token+"&Listening-Configs="+url.QueryEscape(records), nil)
 		return w.Code, w.Body.String()
@@ -95,7 +97,7 @@ func TestListenersHearOfTheirOwn(t *testing.T) {
 	}
 }
 
-// TestTooLongSaysWhat names the field that a column does not hold.
+// The error for a value that exceeds its database column names the field.
 func TestTooLongSaysWhat(t *testing.T) {
 	t.Parallel()
 	c := newCentre(t)

@@ -15,13 +15,14 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// plotters are users and tokens that try together to get rights. Only olga owns a namespace, shop.
+// escalationFuzzer has users and tokens cooperate in random attempts to escalate their privileges.
+// Only olga owns a namespace, shop.
 type plotters struct {
 	*floor
 
 	rng    *rand.Rand
-	names  []string          // under which the test calls
-	acting map[string]string // the names that the server has for them
+	names  []string          // caller names in the test
+	acting map[string]string // the server's name for each caller
 	scopes map[string][]string
 }
 
@@ -38,7 +39,7 @@ func (p *plotters) resource() string {
 	return p.namespace() + ":" + p.any("*", "*", "G") + ":" + p.any("*", "config/*", "config/a", "naming/*", "discovery/*", "reveal/*", "owner/*", "own*", "*/*")
 }
 
-// attempt makes one random call, and returns its kind if it has succeeded.
+// attempt sends one random request. It returns the request's kind on success and "" otherwise.
 func (p *plotters) attempt(step int) string {
 	who, action := p.any(p.names...), p.any("r", "w", "rw", "rw")
 	role, user := p.any("shop/a", "shop/b", "hall/a", "olga", "carl", "treasury", "shop/wide", auth.AdminRole), p.any("olga", "carl", "dora", p.acting[who])
@@ -69,7 +70,8 @@ func (p *plotters) attempt(step int) string {
 	return kind
 }
 
-// review lets another of them approve the draft of a config.
+// review has a random caller try to approve the change request for a config, and checks that the
+// author and any successful approver were authorized.
 func (p *plotters) review(author, name string) {
 	for _, d := range p.config.changeRequests.List(review.Actor{}, "", false) {
 		if d.Targets[0].DataID != name {
@@ -86,7 +88,7 @@ func (p *plotters) review(author, name string) {
 	}
 }
 
-// probes are what rights are compared on.
+// probeResources returns the resources on which the test compares permissions.
 func probes() []auth.Resource {
 	all := []auth.Resource{{Fixed: "console/users"}, {Fixed: "nacos/admin"}}
 	for _, namespace := range []string{"shop", "shops", "hall", "vault", ""} {
@@ -97,7 +99,7 @@ func probes() []auth.Resource {
 	return all
 }
 
-// outside returns the rights of the users beyond shop.
+// permissionsOutsideShop returns the users' effective permissions outside the namespace shop.
 func (p *plotters) outside() (rights []string) {
 	for _, user := range []string{"olga", "carl", "dora"} {
 		for _, r := range probes() {
@@ -109,7 +111,8 @@ func (p *plotters) outside() (rights []string) {
 	return rights
 }
 
-// checkToken compares a token with its maker, and with a user whose one permission is its scope.
+// checkToken checks that a token's permissions are the intersection of its creator's permissions
+// and its scope. The user "model" stands in for the scope.
 func (p *plotters) checkToken(name string) {
 	ctx, scope := p.t.Context(), p.scopes[name]
 	st.Must(p.t, p.auth.service.AddPermission(ctx, "model", scope[0], scope[1]))
