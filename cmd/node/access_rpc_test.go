@@ -61,11 +61,11 @@ func typeRules() map[string]typeRule {
 
 // checkRPCAccess sends every gRPC request type as each caller, checks the outcome, and writes one
 // table row per type.
-func (g guarded) typeMatrix(t *testing.T, table io.Writer, callers []string) {
+func (g testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []string) {
 	t.Helper()
 	rules := typeRules()
 	address := g.serveRPC(t)
-	naming, config := connect(t, address, "naming"), connect(t, address, "config")
+	naming, config := dialRPC(t, address, "naming"), dialRPC(t, address, "config")
 	names := map[string]middleware.Module{}
 	for _, x := range g.rpc.server.Types() {
 		names[x.Name] = x.Module
@@ -85,9 +85,9 @@ func (g guarded) typeMatrix(t *testing.T, table io.Writer, callers []string) {
 		}
 		cells := []string{"gRPC " + name}
 		for _, c := range callers {
-			answer := over.ask(name, rules[name].body, g.tokens[c])
+			answer := over.call(name, rules[name].body, g.tokens[c])
 			passed := !strings.Contains(answer, `"errorCode":403`)
-			if passed != expected(rules[name].access, c) || passed && !strings.Contains(answer, `"resultCode":200`) && !strings.Contains(answer, `"errorCode":300`) {
+			if passed != wantAllowed(rules[name].access, c) || passed && !strings.Contains(answer, `"resultCode":200`) && !strings.Contains(answer, `"errorCode":300`) {
 				t.Errorf("%s by %s: %s", name, c, answer)
 			}
 			cells = append(cells, map[bool]string{true: "yes", false: "-"}[passed])
@@ -97,7 +97,7 @@ func (g guarded) typeMatrix(t *testing.T, table io.Writer, callers []string) {
 }
 
 // serveRPC serves gRPC until the test ends and returns the listen address.
-func (g guarded) serveRPC(t *testing.T) string {
+func (g testNode) serveRPC(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -116,11 +116,11 @@ func (g guarded) serveRPC(t *testing.T) string {
 }
 
 // payloadCodec is the client-side gRPC codec for rpc.Payload.
-type payloads struct{}
+type payloadCodec struct{}
 
-func (payloads) Name() string { return "proto" }
+func (payloadCodec) Name() string { return "proto" }
 
-func (payloads) Marshal(v any) (mem.BufferSlice, error) {
+func (payloadCodec) Marshal(v any) (mem.BufferSlice, error) {
 	p, ok := v.(*rpc.Payload)
 	if !ok {
 		return nil, errors.New("no payload")
@@ -128,7 +128,7 @@ func (payloads) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.SliceBuffer(p.Append(nil))}, nil
 }
 
-func (payloads) Unmarshal(b mem.BufferSlice, v any) (err error) {
+func (payloadCodec) Unmarshal(b mem.BufferSlice, v any) (err error) {
 	p, ok := v.(*rpc.Payload)
 	if !ok {
 		return errors.New("no payload")
@@ -138,17 +138,17 @@ func (payloads) Unmarshal(b mem.BufferSlice, v any) (err error) {
 }
 
 // rpcClient is a gRPC connection that behaves like a Nacos SDK.
-type connection struct {
+type rpcClient struct {
 	t  *testing.T
 	cc *grpc.ClientConn
 }
 
 // dialRPC opens a connection for a module, "naming" or "config", and waits until the server
 // acknowledges the setup.
-func connect(t *testing.T, address, module string) connection {
+func dialRPC(t *testing.T, address, module string) rpcClient {
 	t.Helper()
 	cc, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(payloads{})))
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(payloadCodec{})))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,8 +157,8 @@ func connect(t *testing.T, address, module string) connection {
 		cancel()
 		_ = cc.Close()
 	})
-	c := connection{t, cc}
-	c.ask("ServerCheckRequest", `{}`, "")
+	c := rpcClient{t, cc}
+	c.call("ServerCheckRequest", `{}`, "")
 	stream, err := cc.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
 	if err != nil {
 		t.Fatal(err)
@@ -175,7 +175,7 @@ func connect(t *testing.T, address, module string) connection {
 }
 
 // call sends a unary request and returns the response body.
-func (c connection) ask(kind, body, token string) string {
+func (c rpcClient) call(kind, body, token string) string {
 	c.t.Helper()
 	p := rpc.Payload{Type: kind, Body: []byte(body)}
 	if token != "" {

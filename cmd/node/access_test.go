@@ -16,14 +16,14 @@ import (
 
 // sampleQuery names a config, a service and a user, so that it passes the parameter checks of most
 // handlers.
-const params = "serviceName=s&dataId=d&group=G&groupName=G&ip=192.0.2.1&port=80&content=x&pageNo=1&pageSize=1&search=accurate" +
+const sampleQuery = "serviceName=s&dataId=d&group=G&groupName=G&ip=192.0.2.1&port=80&content=x&pageNo=1&pageSize=1&search=accurate" +
 	"&key=G%40%40s&username=somebody&newPassword=another&Listening-Configs=d%02G%02%01"
 
 // A route has the Client class exactly when some version of a Nacos SDK calls it. The list below is
 // an independent check of the route table.
-func TestClasses(t *testing.T) {
+func TestRouteClasses(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	client := map[string]bool{}
 	for s := range strings.FieldsSeq(`
 		POST/v1/ns/instance DELETE/v1/ns/instance PUT/v1/ns/instance PATCH/v1/ns/instance GET/v1/ns/instance
@@ -59,7 +59,7 @@ func TestClasses(t *testing.T) {
 
 // wantAllowed reports whether the caller should pass a route's authorization. It restates the rules
 // independently of middleware.Guard.
-func expected(a middleware.Access, caller string) bool {
+func wantAllowed(a middleware.Access, caller string) bool {
 	byName := a.Resource == middleware.NamingResource || a.Resource == middleware.ConfigResource || a.Resource == "lock"
 	switch {
 	case a.Class == middleware.Public, caller == "admin":
@@ -78,7 +78,7 @@ func expected(a middleware.Access, caller string) bool {
 // TestAccessMatrix calls every HTTP route and gRPC request type as every kind of caller.
 func TestAccessMatrix(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	callers := []string{"anonymous", "no role", "wrong namespace", "read only", "write only", "admin", "forged", "expired", "other algorithm", "alg:none"}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 1, ' ', 0)
 	_, _ = fmt.Fprintln(table, "route\t"+strings.Join(callers, "\t"))
@@ -86,12 +86,12 @@ func TestAccessMatrix(t *testing.T) {
 		if row.Access.Self && row.Access.Action == middleware.Write { // depends on the target user; tested separately
 			continue
 		}
-		g.matrix(t, table, row, row.Access, callers, "")
+		g.checkRouteAccess(t, table, row, row.Access, callers, "")
 		for _, v := range row.Variants {
-			g.matrix(t, table, row, v.Access, callers, "&"+v.Param+"="+v.Value)
+			g.checkRouteAccess(t, table, row, v.Access, callers, "&"+v.Param+"="+v.Value)
 		}
 	}
-	g.typeMatrix(t, table, callers)
+	g.checkRPCAccess(t, table, callers)
 	if testing.Verbose() {
 		_ = table.Flush()
 	}
@@ -99,13 +99,13 @@ func TestAccessMatrix(t *testing.T) {
 
 // checkRouteAccess calls a route, or one of its variants, as each caller, checks the outcome, and
 // writes a table row.
-func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, access middleware.Access, callers []string, variant string) {
+func (g testNode) checkRouteAccess(t *testing.T, table io.Writer, row *middleware.Route, access middleware.Access, callers []string, variant string) {
 	t.Helper()
 	method := row.Method
 	if method == middleware.Any {
 		method = http.MethodGet
 	}
-	query := params
+	query := sampleQuery
 	if variant == "" && len(row.Variants) > 0 { // the base route, without a variant
 		query = strings.Replace(query, "&search=accurate", "", 1)
 	} else if variant != "" {
@@ -129,7 +129,7 @@ func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, ac
 		})
 		passed := w.Code != http.StatusForbidden && (w.Code != http.StatusUnauthorized || !row.Ours)
 		cells = append(cells, map[bool]string{true: "yes", false: "-"}[passed])
-		if !access.Each && passed != expected(access, c) { // per-resource routes are tested separately
+		if !access.Each && passed != wantAllowed(access, c) { // per-resource routes are tested separately
 			t.Errorf("%s by %s: %d %s", cells[0], c, w.Code, w.Body)
 		}
 		if c == "admin" { // the request may have deleted users
@@ -140,12 +140,12 @@ func (g guarded) matrix(t *testing.T, table io.Writer, row *middleware.Route, ac
 }
 
 // When a request selects configs by ID or in a list, each config is authorized individually.
-func TestEachConfig(t *testing.T) {
+func TestConfigsAreAuthorizedIndividually(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	ctx := g.env.settings.Server.ContextPath
-	as := func(who string) func(*http.Request) {
-		return func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) }
+	as := func(caller string) func(*http.Request) {
+		return func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[caller]) }
 	}
 	if w := g.call(http.MethodPost, ctx+"/v1/cs/configs?dataId=d&group=G&content=x", as("admin")); w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
@@ -157,24 +157,24 @@ func TestEachConfig(t *testing.T) {
 		{"GET", "/v1/cs/configs?exportV2=true&ids=&group=G&dataId=d", "r"},
 		{"DELETE", "/v1/cs/configs?delType=ids&ids=1", "w"},
 	} {
-		for _, who := range []string{"anonymous", "no role", "wrong namespace", "forged", "read only", "write only", "admin"} {
-			want := who == "admin" || who == "read only" && c.action == "r" || who == "write only" && c.action == "w"
+		for _, caller := range []string{"anonymous", "no role", "wrong namespace", "forged", "read only", "write only", "admin"} {
+			want := caller == "admin" || caller == "read only" && c.action == "r" || caller == "write only" && c.action == "w"
 			w := g.call(c.method, ctx+c.path, func(r *http.Request) {
-				as(who)(r)
+				as(caller)(r)
 				r.Header.Set("Long-Pulling-Timeout", "10000")
 				r.Header.Set("Long-Pulling-Timeout-No-Hangup", "true")
 			})
 			if (w.Code != http.StatusForbidden) != want {
-				t.Errorf("%s %s by %s: %d %s", c.method, c.path, who, w.Code, w.Body)
+				t.Errorf("%s %s by %s: %d %s", c.method, c.path, caller, w.Code, w.Body)
 			}
 		}
 	}
 }
 
 // Only the user and an administrator may change the user's password.
-func TestPasswordIsOnesOwn(t *testing.T) {
+func TestPasswordChangeAuthorization(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	for caller, want := range map[string]int{"anonymous": 403, "read only": 403, "forged": 403, "no role": 200, "admin": 200} {
 		w := g.call(http.MethodPut, g.env.settings.Server.ContextPath+"/v1/auth/users?username=no+role&newPassword=another", func(r *http.Request) {
 			r.Header.Set("Authorization", "Bearer "+g.tokens[caller])
@@ -182,14 +182,14 @@ func TestPasswordIsOnesOwn(t *testing.T) {
 		if w.Code != want {
 			t.Errorf("%s: %d %s, want %d", caller, w.Code, w.Body, want)
 		}
-		g.restore(t)
+		g.resetNoRolePassword(t)
 	}
 }
 
 // The cases are known authorization bypasses of Nacos and similar request manipulations.
-func TestWaysRound(t *testing.T) {
+func TestAuthorizationBypassesFail(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	const users = "/v1/auth/users?search=accurate&pageNo=1&pageSize=9"
 	ctx := g.env.settings.Server.ContextPath
 	header := func(k, v string) func(*http.Request) { return func(r *http.Request) { r.Header.Set(k, v) } }
@@ -232,9 +232,9 @@ func TestWaysRound(t *testing.T) {
 
 // Handlers parse names in different ways. A user with permission for one service or config must not
 // be able to exploit the differences to reach another.
-func TestReadingsOfNames(t *testing.T) {
+func TestAmbiguousNamesGrantNoAccess(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	ctx, base := t.Context(), g.env.settings.Server.ContextPath
 	for _, err := range []error{
 		g.auth.service.CreateUser(ctx, "narrow", testPassword),
@@ -296,9 +296,9 @@ func TestReadingsOfNames(t *testing.T) {
 }
 
 // A request whose tenant and namespaceId differ needs permission for both namespaces.
-func TestTwoSpellings(t *testing.T) {
+func TestBothNamespaceParamsAreAuthorized(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	for _, q := range []string{
 		"/v1/cs/configs?dataId=d&group=G&tenant=elsewhere&namespaceId=", "/v1/cs/configs?dataId=d&group=G&tenant=elsewhere&namespaceId=other",
 		"/v1/cs/configs?dataId=d&group=G&tenant=other&namespaceId=elsewhere", "/v2/cs/config?dataId=d&group=G&tenant=elsewhere&namespaceId=other",

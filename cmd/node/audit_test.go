@@ -16,18 +16,18 @@ import (
 )
 
 // send sends a request with a body as the given user.
-func (g guarded) send(t *testing.T, who, method, path, contentType string, body []byte) *httptest.ResponseRecorder {
+func (g testNode) send(t *testing.T, caller, method, path, contentType string, body []byte) *httptest.ResponseRecorder {
 	t.Helper()
 	r := httptest.NewRequestWithContext(context.Background(), method, g.env.settings.Server.ContextPath+path, bytes.NewReader(body))
 	r.Header.Set("Content-Type", contentType)
-	r.Header.Set("Authorization", "Bearer "+g.tokens[who])
+	r.Header.Set("Authorization", "Bearer "+g.tokens[caller])
 	w := httptest.NewRecorder()
 	g.api.ServeHTTP(w, r)
 	return w
 }
 
 // lastAuditRecord returns the newest audit record that contains path.
-func (g guarded) audited(t *testing.T, path string) audit.Record {
+func (g testNode) lastAuditRecord(t *testing.T, path string) audit.Record {
 	t.Helper()
 	found, err := g.auth.audit.Find(audit.Query{Contains: path, Limit: 1})
 	if err != nil || len(found) == 0 {
@@ -37,10 +37,10 @@ func (g guarded) audited(t *testing.T, path string) audit.Record {
 }
 
 // A response whose JSON envelope reports an error must not be audited as a success.
-func TestAuditOfRefusalsInEnvelopes(t *testing.T) {
+func TestAuditRecordsEnvelopeErrors(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
-	for _, c := range []struct{ who, method, path, body, outcome, said string }{
+	g := newEnforcingNode(t)
+	for _, c := range []struct{ caller, method, path, body, outcome, said string }{
 		{"no role", "PUT", "/v1/auth/users/password", "oldPassword=wrong&newPassword=another", audit.Denied, "Old password is invalid"},
 		{"no role", "PUT", "/v1/auth/users/password", "oldPassword=" + url.QueryEscape(testPassword) + "&newPassword=another", audit.Done, ""},
 		{"admin", "POST", "/v1/auth/users", "username=nacos&password=x", audit.Failed, "User `nacos` is default admin user."},
@@ -52,9 +52,9 @@ func TestAuditOfRefusalsInEnvelopes(t *testing.T) {
 		if strings.HasPrefix(c.body, "[") {
 			kind = "application/json"
 		}
-		w := g.send(t, c.who, c.method, c.path, kind, []byte(c.body))
+		w := g.send(t, c.caller, c.method, c.path, kind, []byte(c.body))
 		path, _, _ := strings.Cut(c.path, "?")
-		r := g.audited(t, path)
+		r := g.lastAuditRecord(t, path)
 		if r.Method != c.method || r.Outcome != c.outcome || !strings.HasPrefix(r.Error, c.said) || c.said == "" && r.Error != "" {
 			t.Errorf("%s %s was answered %d %s and written down as %s %q", c.method, c.path, w.Code, w.Body, r.Outcome, r.Error)
 		}
@@ -63,9 +63,9 @@ func TestAuditOfRefusalsInEnvelopes(t *testing.T) {
 
 // When a request selects configs by ID or uploads an archive, the audit record lists the MD5 of
 // each config.
-func TestAuditOfManyConfigs(t *testing.T) {
+func TestAuditRecordsBatchDigests(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	const (
 		one = "9dd4e461268c8034f5c8564e155c67a6" // md5 of "x"
 		two = "415290769594460e2e485922904f345d" // md5 of "y"
@@ -98,14 +98,14 @@ func TestAuditOfManyConfigs(t *testing.T) {
 	if w := g.send(t, "admin", http.MethodPost, "/v1/cs/configs?import=true&policy=OVERWRITE", m.FormDataContentType(), form.Bytes()); !strings.Contains(w.Body.String(), `"succCount":2`) {
 		t.Fatal(w.Code, w.Body)
 	}
-	r := g.audited(t, "/v1/cs/configs")
+	r := g.lastAuditRecord(t, "/v1/cs/configs")
 	if r.Before != "2 configs: a+G "+one+", new+G -" || r.After != "2 configs: a+G "+two+", new+G "+two {
 		t.Errorf("import: before %q, after %q", r.Before, r.After)
 	}
 	if w := g.send(t, "admin", http.MethodDelete, "/v1/cs/configs?delType=ids&ids=1,2,99", "", nil); w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
-	r = g.audited(t, "/v1/cs/configs")
+	r = g.lastAuditRecord(t, "/v1/cs/configs")
 	if want := regexp.MustCompile(`^2 configs: a\+G ` + two + `, b\+G ` + one + `$`); !want.MatchString(r.Before) || r.After != "" {
 		t.Errorf("removal: before %q, after %q", r.Before, r.After)
 	}

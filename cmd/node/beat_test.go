@@ -11,14 +11,14 @@ import (
 
 // The server skips parsing a heartbeat that repeats the previous one. This optimization must not
 // change any response.
-func TestBeatComesAgain(t *testing.T) {
+func TestRepeatedHeartbeats(t *testing.T) {
 	api, _ := namingAPI(t)
 	const ok, unknown = `"code":10200`, `"code":20404`
 	const at = "/v1/ns/instance/beat?serviceName=g%40%40s&ip=10.0.0.1&port=80"
 	full := func(ip string) string {
 		return "&beat=" + url.QueryEscape(`{"ip":"`+ip+`","port":80,"serviceName":"g@@s","cluster":"c"}`)
 	}
-	play(t, api, []step{
+	runSteps(t, api, []step{
 		{put, at, "", 200, "", unknown},
 		{put, at + full("10.0.0.1"), "", 200, "", ok},
 		{put, at + full("10.0.0.1"), "", 200, "", ok},

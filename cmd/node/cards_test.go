@@ -12,27 +12,27 @@ const governanceAPI = "/nacos/v3/admin/governance"
 
 func TestGovernanceRequests(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
-	call := func(who, method, path string, want int) string {
+	g := newEnforcingNode(t)
+	call := func(caller, method, path string, want int) string {
 		t.Helper()
-		w := g.call(method, path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) })
+		w := g.call(method, path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[caller]) })
 		if w.Code != want {
-			t.Errorf("%s %s by %s: %d %s", method, path, who, w.Code, w.Body)
+			t.Errorf("%s %s by %s: %d %s", method, path, caller, w.Code, w.Body)
 		}
 		return w.Body.String()
 	}
 	call("admin", "PUT", governanceAPI+"/card?serviceName=hidden&lifecycle=retired", 200)
 	call("admin", "GET", "/nacos/v1/ns/instance/list?serviceName=hidden", 200)
-	if log := call("admin", "GET", ext+"/audit", 200); !strings.Contains(log, `"lifecycle":"retired"`) {
+	if log := call("admin", "GET", consoleAPI+"/audit", 200); !strings.Contains(log, `"lifecycle":"retired"`) {
 		t.Errorf("audit log: %s", log)
 	}
 	for _, path := range []string{
 		governanceAPI + "/card/list", governanceAPI + "/card/export", governanceAPI + "/findings",
-		governanceAPI + "/dependency/export?format=dot", ext + "/topology?days=1",
+		governanceAPI + "/dependency/export?format=dot", consoleAPI + "/topology?days=1",
 	} {
-		for _, who := range []string{"wrong namespace", "write only", "read only"} {
-			if body := call(who, "GET", path, 200); strings.Contains(body, "hidden") != (who == "read only") {
-				t.Errorf("%s for %s: %s", path, who, body)
+		for _, caller := range []string{"wrong namespace", "write only", "read only"} {
+			if body := call(caller, "GET", path, 200); strings.Contains(body, "hidden") != (caller == "read only") {
+				t.Errorf("%s for %s: %s", path, caller, body)
 			}
 		}
 	}
@@ -45,10 +45,10 @@ func TestGovernanceRequests(t *testing.T) {
 
 func TestUnusedConfigsWithoutNaming(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig })
+	g := newNode(t, func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig })
 	for _, step := range [][2]string{{"POST", `"unused":{"total":1,`}, {"GET", `"unused":{"total":0,`}} {
 		g.call(step[0], "/nacos/v1/cs/configs?dataId=d&group=G&content=a", nil)
-		w := g.call("GET", governanceAPI+"/findings", fromHere)
+		w := g.call("GET", governanceAPI+"/findings", fromLocalhost)
 		if !strings.Contains(w.Body.String(), step[1]) {
 			t.Errorf("after %s: %s", step[0], w.Body)
 		}

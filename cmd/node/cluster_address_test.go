@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-func TestSelfAddress(t *testing.T) {
+func TestDetectAddress(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestLastIPv4(t *testing.T) {
 	}
 }
 
-func TestWorker(t *testing.T) {
+func TestSnowflakeWorkerID(t *testing.T) {
 	for _, tt := range []struct {
 		said int
 		self string

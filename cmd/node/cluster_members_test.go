@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-func TestOwnAddress(t *testing.T) {
+func TestAdvertisedAddress(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestOwnAddress(t *testing.T) {
 }
 
 // The outbound rules apply to the IP address that the address server's host name resolves to.
-func TestAddressServerIsJudged(t *testing.T) {
+func TestAddressServerObeysOutboundRules(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "10.0.0.1:8848") }))
 	defer srv.Close()
 	_, port, _ := net.SplitHostPort(srv.Listener.Addr().String())
@@ -72,7 +72,7 @@ func TestAddressServerIsJudged(t *testing.T) {
 	}
 }
 
-func TestSources(t *testing.T) {
+func TestMemberSource(t *testing.T) {
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "cluster.conf")
 	if err := os.WriteFile(conf, []byte("10.0.0.1\n"), 0o600); err != nil {

@@ -22,19 +22,19 @@ import (
 )
 
 // httpNode is a node whose API is served on a real socket, with long polling set up as in Run.
-type centre struct {
+type httpNode struct {
 	*Node
 	tb   testing.TB
 	url  string
 	busy atomic.Int32 // number of running handlers
 }
 
-func newCentre(tb testing.TB) *centre {
+func newHTTPNode(tb testing.TB) *httpNode {
 	tb.Helper()
-	return newCentreOf(tb, settings.Default())
+	return newHTTPNodeWith(tb, settings.Default())
 }
 
-func newCentreOf(tb testing.TB, set settings.Settings) *centre {
+func newHTTPNodeWith(tb testing.TB, set settings.Settings) *httpNode {
 	tb.Helper()
 	set.Data.Dir = tb.TempDir()
 	set.Cluster.Standalone = true
@@ -43,7 +43,7 @@ func newCentreOf(tb testing.TB, set settings.Settings) *centre {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = n.Close() })
-	c := &centre{Node: n, tb: tb}
+	c := &httpNode{Node: n, tb: tb}
 	srv := httptest.NewServer(http.HandlerFunc(c.handle))
 	tb.Cleanup(srv.Close)
 	back := n.config.longPolls.Listener(srv.Config)
@@ -54,13 +54,13 @@ func newCentreOf(tb testing.TB, set settings.Settings) *centre {
 }
 
 // handle serves a request and tracks the number of running handlers for waitParked.
-func (c *centre) handle(w http.ResponseWriter, r *http.Request) {
+func (c *httpNode) handle(w http.ResponseWriter, r *http.Request) {
 	c.busy.Add(1)
 	c.api.ServeHTTP(w, r)
 	c.busy.Add(-1)
 }
 
-func (c *centre) call(method, path, body string, header ...string) (int, http.Header, string) {
+func (c *httpNode) call(method, path, body string, header ...string) (int, http.Header, string) {
 	c.tb.Helper()
 	req, err := http.NewRequestWithContext(c.tb.Context(), method, c.url+path, strings.NewReader(body))
 	if err != nil {
@@ -84,7 +84,7 @@ func (c *centre) call(method, path, body string, header ...string) (int, http.He
 	return res.StatusCode, res.Header, string(b)
 }
 
-func (c *centre) publish(id, content string) {
+func (c *httpNode) publish(id, content string) {
 	c.tb.Helper()
 	form := url.Values{"dataId": {id}, "group": {"G"}, "content": {content}}
 	if status, _, body := c.call(http.MethodPost, "/v1/cs/configs", form.Encode()); status != http.StatusOK || body != "true" {
@@ -95,7 +95,7 @@ func (c *centre) publish(id, content string) {
 // waitParked waits until no handler is running and n long polls are parked. The count alone is not
 // enough: a poll is counted just before it registers its listeners, which is complete only when its
 // handler returns.
-func (c *centre) parked(n int) {
+func (c *httpNode) waitParked(n int) {
 	c.tb.Helper()
 	wait.Eventually(c.tb, func() error {
 		if busy, parked := c.busy.Load(), c.config.longPolls.Parked(); busy > 0 || parked != n {
@@ -106,13 +106,13 @@ func (c *centre) parked(n int) {
 }
 
 // pollConn is a raw TCP connection for sending long-poll requests.
-type wire struct {
+type pollConn struct {
 	tb   testing.TB
 	conn net.Conn
 	r    *bufio.Reader
 }
 
-func (c *centre) dial() *wire {
+func (c *httpNode) dial() *pollConn {
 	c.tb.Helper()
 	u, err := url.Parse(c.url)
 	if err != nil {
@@ -124,10 +124,10 @@ func (c *centre) dial() *wire {
 	}
 	c.tb.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
-	return &wire{c.tb, conn, bufio.NewReader(conn)}
+	return &pollConn{c.tb, conn, bufio.NewReader(conn)}
 }
 
-func (w *wire) poll(proto, timeout string, records ...string) {
+func (w *pollConn) poll(proto, timeout string, records ...string) {
 	w.tb.Helper()
 	body := "Listening-Configs=" + url.QueryEscape(strings.Join(records, ""))
 	_, err := fmt.Fprintf(w.conn, "POST /nacos/v1/cs/configs/listener %s\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"+
@@ -137,7 +137,7 @@ func (w *wire) poll(proto, timeout string, records ...string) {
 	}
 }
 
-func (w *wire) want(body string) {
+func (w *pollConn) wantResponse(body string) {
 	w.tb.Helper()
 	res, err := http.ReadResponse(w.r, nil)
 	if err != nil {
@@ -156,52 +156,52 @@ func (w *wire) want(body string) {
 	}
 }
 
-const nothing = "\x02G\x02\x01" // follows a data ID: group G, empty MD5
+const noMD5Suffix = "\x02G\x02\x01" // follows a data ID: group G, empty MD5
 
-func TestPollIsAnsweredByPublish(t *testing.T) {
-	c := newCentre(t)
+func TestPublishCompletesLongPoll(t *testing.T) {
+	c := newHTTPNode(t)
 	w := c.dial()
 	for i := range 3 { // reuses the connection
 		id := fmt.Sprint("d", i)
-		w.poll("HTTP/1.1", "600000", id+nothing, "other"+nothing)
-		c.parked(1)
+		w.poll("HTTP/1.1", "600000", id+noMD5Suffix, "other"+noMD5Suffix)
+		c.waitParked(1)
 		if got := c.config.service.Cache().WatchersOf(config.Key{Group: "G", DataID: id}); len(got) != 1 || got[0].Viewer.IP != "127.0.0.1" {
 			t.Fatalf("watchers %v", got)
 		}
 		c.publish(id, "v")
-		w.want(id + "%02G%01\n")
+		w.wantResponse(id + "%02G%01\n")
 	}
-	c.deserted()
+	c.waitNoListeners()
 }
 
 // waitNoListeners waits until the test client listens to no config.
-func (c *centre) deserted() {
+func (c *httpNode) waitNoListeners() {
 	c.tb.Helper()
 	wait.True(c.tb, "nobody listens", func() bool { return len(c.config.service.Cache().WatchedBy("127.0.0.1")) == 0 })
 }
 
 func TestPollOverHTTP10(t *testing.T) {
-	c := newCentre(t)
+	c := newHTTPNode(t)
 	w := c.dial()
-	w.poll("HTTP/1.0", "600000", "d"+nothing)
+	w.poll("HTTP/1.0", "600000", "d"+noMD5Suffix)
 	key := config.Key{Group: "G", DataID: "d"}
 	wait.True(c.tb, "somebody listens", func() bool { return len(c.config.service.Cache().WatchersOf(key)) > 0 })
 	c.publish("d", "v")
-	w.want("d%02G%01\n")
-	c.deserted()
+	w.wantResponse("d%02G%01\n")
+	c.waitNoListeners()
 }
 
-func TestPollEndsWithItsTime(t *testing.T) {
-	c := newCentre(t)
+func TestLongPollTimeout(t *testing.T) {
+	c := newHTTPNode(t)
 	c.publish("com.alibaba.nacos.meta.switch", "MIN_LONG_POOLING_TIMEOUT=100\nfixedDelayTime=50")
 	w := c.dial()
 	start := time.Now()
-	w.poll("HTTP/1.1", "250", "d"+nothing)
-	w.want("")
+	w.poll("HTTP/1.1", "250", "d"+noMD5Suffix)
+	w.wantResponse("")
 	if d := time.Since(start); d < 200*time.Millisecond {
 		t.Errorf("answered after %v, want 200 ms", d)
 	}
-	w.poll("HTTP/1.1", "abc", "d"+nothing)
+	w.poll("HTTP/1.1", "abc", "d"+noMD5Suffix)
 	res, err := http.ReadResponse(w.r, nil)
 	if err != nil || res.StatusCode != http.StatusBadRequest {
 		t.Errorf("a timeout that is no number: %v %v", res, err)
@@ -209,19 +209,19 @@ func TestPollEndsWithItsTime(t *testing.T) {
 	_ = res.Body.Close()
 }
 
-func TestPollOfClientThatLeaves(t *testing.T) {
-	c := newCentre(t)
+func TestLongPollClientDisconnects(t *testing.T) {
+	c := newHTTPNode(t)
 	w := c.dial()
-	w.poll("HTTP/1.1", "600000", "d"+nothing)
-	c.parked(1)
+	w.poll("HTTP/1.1", "600000", "d"+noMD5Suffix)
+	c.waitParked(1)
 	_ = w.conn.Close()
-	c.deserted()
+	c.waitNoListeners()
 	wait.True(c.tb, "nothing is parked", func() bool { return c.config.longPolls.Parked() == 0 })
 }
 
 // Only clients with a listed IP address receive the beta release.
-func TestBetaIsSeenByItsAddress(t *testing.T) {
-	c := newCentre(t)
+func TestBetaMatchesClientIP(t *testing.T) {
+	c := newHTTPNode(t)
 	c.publish("d", "formal")
 	if status, _, body := c.call(http.MethodPost, "/v1/cs/configs", "dataId=d&group=G&content=beta", "betaIps", "10.0.0.1"); status != http.StatusOK {
 		t.Fatal(status, body)
@@ -236,10 +236,10 @@ func TestBetaIsSeenByItsAddress(t *testing.T) {
 
 // A capacity update with neither group nor tenant is rejected, but still computes the usage of
 // every group and namespace.
-func TestCapacityOfAll(t *testing.T) {
+func TestCapacityUpdateWithoutTarget(t *testing.T) {
 	set := settings.Default()
 	set.Config.ManageCapacity = false // so that publishing creates no capacity rows
-	c := newCentreOf(t, set)
+	c := newHTTPNodeWith(t, set)
 	c.publish("d", "v")
 	if status, _, body := c.call(http.MethodPost, "/v1/cs/configs", "tenant=dev&dataId=d&group=G&content=x"); status != http.StatusOK {
 		t.Fatal(status, body)
@@ -262,8 +262,8 @@ func TestCapacityOfAll(t *testing.T) {
 }
 
 // When the database is closed, reads still succeed and writes fail with status 503.
-func TestDatabaseAway(t *testing.T) {
-	c := newCentre(t)
+func TestDatabaseUnavailable(t *testing.T) {
+	c := newHTTPNode(t)
 	c.publish("d", "v")
 	if err := c.store.mainDB.Close(); err != nil {
 		t.Fatal(err)
@@ -284,7 +284,7 @@ func TestDatabaseAway(t *testing.T) {
 // Content is limited to 10 MiB. Longer content is rejected, as is a form larger than any valid
 // content requires.
 func TestLargeContent(t *testing.T) {
-	c := newCentre(t)
+	c := newHTTPNode(t)
 	letters := strings.Repeat("x", 10<<20)
 	if status, _, body := c.call(http.MethodPost, "/v1/cs/configs", "dataId=d&group=G&content="+letters); status != http.StatusOK {
 		t.Fatalf("%d %.100s", status, body)
@@ -305,22 +305,22 @@ func TestLargeContent(t *testing.T) {
 }
 
 // statusWriter is an http.ResponseWriter that records the status and discards the body.
-type sink struct {
+type statusWriter struct {
 	h      http.Header
 	status int
 }
 
-func (s *sink) Header() http.Header         { return s.h }
-func (s *sink) Write(b []byte) (int, error) { return len(b), nil }
-func (s *sink) WriteHeader(status int)      { s.status = status }
+func (s *statusWriter) Header() http.Header         { return s.h }
+func (s *statusWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (s *statusWriter) WriteHeader(status int)      { s.status = status }
 
 // benchmarkRequest benchmarks a request by calling the API handler directly.
-func (c *centre) request(b *testing.B, method, target, body string, header http.Header) {
+func (c *httpNode) benchmarkRequest(b *testing.B, method, target, body string, header http.Header) {
 	b.Helper()
 	req := httptest.NewRequestWithContext(context.Background(), method, target, http.NoBody)
 	req.Header = header
 	r := bytes.NewReader([]byte(body))
-	w := &sink{h: http.Header{}}
+	w := &statusWriter{h: http.Header{}}
 	b.ReportAllocs()
 	for b.Loop() {
 		clear(w.h)
@@ -337,15 +337,15 @@ func (c *centre) request(b *testing.B, method, target, body string, header http.
 }
 
 func BenchmarkGetConfig(b *testing.B) {
-	c := newCentre(b)
+	c := newHTTPNode(b)
 	c.publish("d", strings.Repeat("x", 1024))
-	c.request(b, http.MethodGet, "/nacos/v1/cs/configs?dataId=d&group=G&tenant=", "", http.Header{"Client-Version": {"1.4.8"}})
+	c.benchmarkRequest(b, http.MethodGet, "/nacos/v1/cs/configs?dataId=d&group=G&tenant=", "", http.Header{"Client-Version": {"1.4.8"}})
 }
 
 func BenchmarkListenNoHangup(b *testing.B) {
-	c := newCentre(b)
+	c := newHTTPNode(b)
 	c.publish("d", strings.Repeat("x", 1024))
-	c.request(b, http.MethodPost, "/nacos/v1/cs/configs/listener", "Listening-Configs=d%02G%02%01", http.Header{
+	c.benchmarkRequest(b, http.MethodPost, "/nacos/v1/cs/configs/listener", "Listening-Configs=d%02G%02%01", http.Header{
 		"Content-Type": {"application/x-www-form-urlencoded"}, "Long-Pulling-Timeout": {"600000"}, "Long-Pulling-Timeout-No-Hangup": {"true"},
 	})
 }

@@ -28,14 +28,14 @@ func BenchmarkConsole(b *testing.B) {
 	if err := n.config.service.Load(b.Context()); err != nil {
 		b.Fatal(err)
 	}
-	fill(b, n, 12_000, 100_000)
+	populate(b, n, 12_000, 100_000)
 	for _, path := range []string{
-		ext + "/configs?facets=true", ext + "/configs?q=0119", ext + "/configs?pageNo=100", ext + "/services", ext + "/instances", ext + "/clients",
-		ext + "/overview", ext + "/search?q=0119", "/nacos/v1/cs/configs?search=blur&dataId=*011*&group=&pageNo=1&pageSize=10",
+		consoleAPI + "/configs?facets=true", consoleAPI + "/configs?q=0119", consoleAPI + "/configs?pageNo=100", consoleAPI + "/services", consoleAPI + "/instances", consoleAPI + "/clients",
+		consoleAPI + "/overview", consoleAPI + "/search?q=0119", "/nacos/v1/cs/configs?search=blur&dataId=*011*&group=&pageNo=1&pageSize=10",
 		"/nacos/v1/cs/configs?search=accurate&dataId=&group=&pageNo=1200&pageSize=10",
 		"/nacos/v1/ns/catalog/services?hasIpCount=true&pageNo=1&pageSize=10",
 	} {
-		b.Run(strings.TrimPrefix(path, ext), func(b *testing.B) {
+		b.Run(strings.TrimPrefix(path, consoleAPI), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				r := httptest.NewRequestWithContext(b.Context(), http.MethodGet, path, http.NoBody)
@@ -50,7 +50,7 @@ func BenchmarkConsole(b *testing.B) {
 }
 
 // populate publishes configs and registers instances, ten per service.
-func fill(b *testing.B, n *Node, configs, instances int) {
+func populate(b *testing.B, n *Node, configs, instances int) {
 	b.Helper()
 	body := strings.Repeat("key: value\n", 90)
 	var wg sync.WaitGroup

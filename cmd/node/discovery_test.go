@@ -14,42 +14,42 @@ import (
 
 // newNodeWithGrants returns a node that enforces authorization. For each entry of grants, it
 // creates a user and a role of that name with read-write permission on the resource.
-func applications(t *testing.T, grants map[string]string) guarded {
+func newNodeWithGrants(t *testing.T, grants map[string]string) testNode {
 	t.Helper()
-	g := fresh(t, func(s *settings.Settings) { s.Auth.Enabled, s.Auth.TokenSecret = settings.Yes, testSecret })
-	g.enroll(t, auth.AdminName, auth.AdminRole)
+	g := newNode(t, func(s *settings.Settings) { s.Auth.Enabled, s.Auth.TokenSecret = settings.Yes, testSecret })
+	g.insertUser(t, auth.AdminName, auth.AdminRole)
 	g.login(t, "admin", auth.AdminName)
 	for name, resource := range grants {
-		g.enroll(t, name, name)
+		g.insertUser(t, name, name)
 		st.Must(t, g.auth.service.AddPermission(t.Context(), name, resource, "rw"))
 		g.login(t, name, name)
 	}
 	return g
 }
 
-func instanceOf(service string) url.Values {
+func instanceParams(service string) url.Values {
 	return url.Values{"serviceName": {service}, "groupName": {"G"}, "ip": {"192.0.2.1"}, "port": {"80"}, "pageNo": {"1"}, "pageSize": {"9"}}
 }
 
 func TestDiscoveryOverHTTP(t *testing.T) {
 	t.Parallel()
-	g := applications(t, map[string]string{"narrow": ":G:discovery/*", "wide": ":G:naming/*", "other": ":G:discovery/other", "older": ":G:d*"})
+	g := newNodeWithGrants(t, map[string]string{"narrow": ":G:discovery/*", "wide": ":G:naming/*", "other": ":G:discovery/other", "older": ":G:d*"})
 	for call := range strings.SplitSeq("POST /v1/ns/instance,PUT /v1/ns/instance/beat,GET /v1/ns/instance/list,GET /v1/ns/service/list,DELETE /v1/ns/instance,"+
 		"POST /v2/ns/instance,PUT /v2/ns/instance,GET /v2/ns/instance/list,GET /v2/ns/service/list,DELETE /v2/ns/instance,"+
 		"POST /v3/client/ns/instance,GET /v3/client/ns/instance/list,DELETE /v3/client/ns/instance", ",") {
 		method, path, _ := strings.Cut(call, " ")
-		for who, want := range map[string]int{"narrow": http.StatusOK, "wide": http.StatusOK, "other": http.StatusForbidden, "older": http.StatusForbidden} {
-			if got := g.asking(who, method, path, instanceOf("s")); got.Code != want {
-				t.Errorf("%s by %s: %+v", call, who, got)
+		for caller, want := range map[string]int{"narrow": http.StatusOK, "wide": http.StatusOK, "other": http.StatusForbidden, "older": http.StatusForbidden} {
+			if got := g.callAs(caller, method, path, instanceParams("s")); got.Code != want {
+				t.Errorf("%s by %s: %+v", call, caller, got)
 			}
 		}
 	}
 	for call := range strings.SplitSeq("PUT /v1/ns/service,DELETE /v2/ns/service,PUT /v1/ns/instance/metadata/batch,PUT /v1/ns/cluster,GET /v1/ns/catalog/instances,"+
 		"GET /v3/admin/ns/instance/list,GET /v3/console/ns/instance/list,DELETE /v3/admin/governance/intention,PUT /v3/admin/governance/card", ",") {
 		method, path, _ := strings.Cut(call, " ")
-		for who, refused := range map[string]bool{"narrow": true, "wide": false} {
-			if got := g.asking(who, method, path, instanceOf("s")); refusal(got.Code) != refused {
-				t.Errorf("%s by %s: %+v", call, who, got)
+		for caller, refused := range map[string]bool{"narrow": true, "wide": false} {
+			if got := g.callAs(caller, method, path, instanceParams("s")); isDenied(got.Code) != refused {
+				t.Errorf("%s by %s: %+v", call, caller, got)
 			}
 		}
 	}
@@ -57,33 +57,33 @@ func TestDiscoveryOverHTTP(t *testing.T) {
 
 func TestDiscoveryOverGRPC(t *testing.T) {
 	t.Parallel()
-	g := applications(t, map[string]string{"narrow": ":G:discovery/*", "one": ":G:discovery/s", "other": "dev:G:discovery/*"})
-	c := connect(t, g.serveRPC(t), "naming")
+	g := newNodeWithGrants(t, map[string]string{"narrow": ":G:discovery/*", "one": ":G:discovery/s", "other": "dev:G:discovery/*"})
+	c := dialRPC(t, g.serveRPC(t), "naming")
 	for name, rule := range typeRules() {
 		if rule.access.Class == middleware.Public {
 			continue
 		}
-		for who, may := range map[string]bool{"narrow": rule.access.Resource == auth.Naming, "other": false} {
-			if got := c.ask(name, rule.body, g.tokens[who]); strings.Contains(got, `"errorCode":403`) == may {
-				t.Errorf("%s by %s: %s", name, who, got)
+		for caller, may := range map[string]bool{"narrow": rule.access.Resource == auth.Naming, "other": false} {
+			if got := c.call(name, rule.body, g.tokens[caller]); strings.Contains(got, `"errorCode":403`) == may {
+				t.Errorf("%s by %s: %s", name, caller, got)
 			}
 		}
 	}
 	const watch = "NamingFuzzyWatchRequest"
-	if got := c.ask(watch, typeRules()[watch].body, g.tokens["one"]); !strings.Contains(got, `"resultCode":200`) {
+	if got := c.call(watch, typeRules()[watch].body, g.tokens["one"]); !strings.Contains(got, `"resultCode":200`) {
 		t.Errorf("a watch of which a part may be read: %s", got)
 	}
 }
 
-func TestDoctorNamesApplicationsThatGovern(t *testing.T) {
+func TestDoctorReportsOverprivilegedApplications(t *testing.T) {
 	t.Parallel()
-	g := applications(t, map[string]string{"narrow": ":G:discovery/*", "wide": ":G:naming/*", "operator": ":G:naming/*"})
-	for who, path := range map[string]string{"narrow": "/v1/ns/instance", "wide": "/v1/ns/instance", "operator": "/v3/admin/ns/instance"} {
-		if got := g.asking(who, http.MethodPost, path, instanceOf("s")); got.Code != http.StatusOK {
-			t.Fatalf("%s: %+v", who, got)
+	g := newNodeWithGrants(t, map[string]string{"narrow": ":G:discovery/*", "wide": ":G:naming/*", "operator": ":G:naming/*"})
+	for caller, path := range map[string]string{"narrow": "/v1/ns/instance", "wide": "/v1/ns/instance", "operator": "/v3/admin/ns/instance"} {
+		if got := g.callAs(caller, http.MethodPost, path, instanceParams("s")); got.Code != http.StatusOK {
+			t.Fatalf("%s: %+v", caller, got)
 		}
 	}
-	report := func() string { return g.asking("admin", http.MethodGet, "/v3/admin/core/doctor", nil).Body }
+	report := func() string { return g.callAs("admin", http.MethodGet, "/v3/admin/core/doctor", nil).Body }
 	if got := report(); !strings.Contains(got, `"users":"wide"`) {
 		t.Errorf("the doctor does not name the application alone: %s", got)
 	}

@@ -12,7 +12,7 @@ import (
 // In every API version, registrations, deregistrations and heartbeats have a Distro tag, which
 // forwards them to the instance's owner. The receiving node handles durable writes and reads
 // itself.
-func TestTagsOfRoutes(t *testing.T) {
+func TestDistroRouteTags(t *testing.T) {
 	set := settings.Default()
 	set.Data.Dir = t.TempDir()
 	set.Cluster.Standalone = true

@@ -13,14 +13,14 @@ import (
 )
 
 // planResponse is a bulk plan as the console receives it.
-type seenPlan struct {
+type planResponse struct {
 	PlanID, State, Undoes       string
 	Done, Of, Undoable, Refused int
 	Effects, Outcomes           map[string]int
-	Items                       []seenItem
+	Items                       []planItem
 }
 
-type seenItem struct {
+type planItem struct {
 	Target struct {
 		NamespaceID, DataID, GroupName, ServiceName, IP string
 	}
@@ -39,7 +39,7 @@ type seenItem struct {
 }
 
 // summary returns the item's name, effect, warnings and outcome on one line.
-func (i *seenItem) summary() string {
+func (i *planItem) summary() string {
 	words := []string{i.Target.DataID + i.Target.ServiceName, i.Effect}
 	for _, w := range i.Warnings {
 		words = append(words, w.Key+w.Params["n"])
@@ -50,7 +50,7 @@ func (i *seenItem) summary() string {
 	return strings.Join(append(words, i.Outcome), " ")
 }
 
-func (p *seenPlan) summary() (out []string) {
+func (p *planResponse) summary() (out []string) {
 	for i := range p.Items {
 		out = append(out, p.Items[i].summary())
 	}
@@ -59,9 +59,9 @@ func (p *seenPlan) summary() (out []string) {
 
 // callBulk calls a bulk plan endpoint and returns the plan, status and error key. An empty user
 // sends no credentials.
-func (g guarded) bulk(t *testing.T, who, method, path string, more url.Values) (p seenPlan, status int, key string) {
+func (g testNode) callBulk(t *testing.T, caller, method, path string, more url.Values) (p planResponse, status int, key string) {
 	t.Helper()
-	w := g.asking(who, method, "/v3/console/ext/bulk"+path, more)
+	w := g.callAs(caller, method, "/v3/console/ext/bulk"+path, more)
 	var e struct {
 		Data  json.RawMessage
 		Error struct{ Key string }
@@ -78,32 +78,32 @@ func (g guarded) bulk(t *testing.T, who, method, path string, more url.Values) (
 }
 
 // mustBulk posts to a bulk plan endpoint and fails the test unless the request succeeds.
-func (g guarded) must(t *testing.T, who, path string, more url.Values) seenPlan {
+func (g testNode) mustBulk(t *testing.T, caller, path string, more url.Values) planResponse {
 	t.Helper()
-	p, status, key := g.bulk(t, who, http.MethodPost, path, more)
+	p, status, key := g.callBulk(t, caller, http.MethodPost, path, more)
 	if status != http.StatusOK {
 		t.Fatal(path, status, key)
 	}
 	return p
 }
 
-func (g guarded) publish(t *testing.T, ns, dataID, content string, more ...string) {
+func (g testNode) publish(t *testing.T, ns, dataID, content string, more ...string) {
 	t.Helper()
 	all := append([]string{"namespaceId", ns, "groupName", "G", "dataId", dataID, "content", content, "expect", "any"}, more...)
-	if w := g.asking("admin", http.MethodPost, "/v3/console/ext/config/publish", form(all...)); w.Code != http.StatusOK {
+	if w := g.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form(all...)); w.Code != http.StatusOK {
 		t.Fatal(w)
 	}
 }
 
 // configDetail is a config's content and metadata. Content is empty if the config does not exist.
-type one struct{ Content, Type, Desc, AppName, ConfigTags string }
+type configDetail struct{ Content, Type, Desc, AppName, ConfigTags string }
 
-func (g guarded) contentOf(t *testing.T, ns, dataID string) one {
+func (g testNode) getConfig(t *testing.T, ns, dataID string) configDetail {
 	t.Helper()
-	var e struct{ Data one }
-	w := g.asking("admin", http.MethodGet, "/v3/console/ext/config", form("namespaceId", ns, "groupName", "G", "dataId", dataID))
+	var e struct{ Data configDetail }
+	w := g.callAs("admin", http.MethodGet, "/v3/console/ext/config", form("namespaceId", ns, "groupName", "G", "dataId", dataID))
 	if w.Code == http.StatusNotFound {
-		return one{}
+		return configDetail{}
 	}
 	if err := json.Unmarshal([]byte(w.Body), &e); err != nil {
 		t.Fatal(w)
@@ -111,7 +111,7 @@ func (g guarded) contentOf(t *testing.T, ns, dataID string) one {
 	return e.Data
 }
 
-func chosenIDs(names ...string) string {
+func configSelection(names ...string) string {
 	all := []map[string]string{}
 	for _, n := range names {
 		all = append(all, map[string]string{"groupName": "G", "dataId": n})
@@ -122,62 +122,62 @@ func chosenIDs(names ...string) string {
 
 // TestBulkDeleteConfigs checks that a plan previews its effects, is applied only once, skips
 // configs that changed after planning, and can be undone.
-func TestDeletePlan(t *testing.T) {
+func TestBulkDeleteConfigs(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	g.publish(t, "public", "a.yaml", "a: 1", "type", "yaml", "desc", "why", "appName", "shop", "tags", "x,y")
 	g.publish(t, "public", "b.json", "{}", "type", "json")
 	g.publish(t, "public", "c.txt", "first")
 	g.publish(t, "public", "c.txt", "some", "betaIps", "192.0.2.7")
 	g.publish(t, "public", "other.txt", "stays")
-	before := g.contentOf(t, "public", "a.yaml")
-	p := g.must(t, "", "/plan", form("action", "config.delete", "selection", chosenIDs("a.yaml", "b.json", "c.txt", "none")))
+	before := g.getConfig(t, "public", "a.yaml")
+	p := g.mustBulk(t, "", "/plan", form("action", "config.delete", "selection", configSelection("a.yaml", "b.json", "c.txt", "none")))
 	want := []string{"a.yaml delete waiting", "b.json delete waiting", "c.txt delete gray1 waiting", "none none missing waiting"}
 	if d := cmp.Diff(want, p.summary()); d != "" || p.State != "planned" || p.Items[0].Before.Size != 4 || p.Items[0].Before.Type != "yaml" || p.Items[0].After != nil {
 		t.Fatalf("%+v %s", p, d)
 	}
-	if g.contentOf(t, "public", "a.yaml") != before {
+	if g.getConfig(t, "public", "a.yaml") != before {
 		t.Fatal("a plan has changed something")
 	}
-	if _, status, _ := g.bulk(t, "", http.MethodPost, "/"+p.PlanID+"/undo-plan", nil); status != http.StatusConflict {
+	if _, status, _ := g.callBulk(t, "", http.MethodPost, "/"+p.PlanID+"/undo-plan", nil); status != http.StatusConflict {
 		t.Errorf("what was not done is undone: %d", status)
 	}
 	g.publish(t, "public", "b.json", `{"somebody":"else"}`)
 	for range 2 { // the second apply is a no-op
-		p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
+		p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
 		want = []string{"a.yaml delete done", "b.json delete conflict", "c.txt delete gray1 done", "none none missing skipped"}
 		if d := cmp.Diff(want, p.summary()); d != "" || p.State != "applied" || p.Done != 4 || p.Undoable != 2 || p.Items[1].Error == "" {
 			t.Fatalf("%+v %s", p, d)
 		}
 		g.publish(t, "public", "c.txt", "again") // must not be deleted again
 	}
-	if g.contentOf(t, "public", "a.yaml").Content != "" || g.contentOf(t, "public", "b.json").Content == "" || g.contentOf(t, "public", "c.txt").Content != "again" {
+	if g.getConfig(t, "public", "a.yaml").Content != "" || g.getConfig(t, "public", "b.json").Content == "" || g.getConfig(t, "public", "c.txt").Content != "again" {
 		t.Error("something else was done than planned")
 	}
-	u := g.must(t, "", "/"+p.PlanID+"/undo-plan", nil)
+	u := g.mustBulk(t, "", "/"+p.PlanID+"/undo-plan", nil)
 	want = []string{"c.txt create changed waiting", "a.yaml create waiting"}
 	if d := cmp.Diff(want, u.summary()); d != "" || u.Undoes != p.PlanID {
 		t.Fatalf("%+v %s", u, d)
 	}
-	u = g.must(t, "", "/"+u.PlanID+"/apply", nil)
+	u = g.mustBulk(t, "", "/"+u.PlanID+"/apply", nil)
 	if d := cmp.Diff([]string{"c.txt create changed conflict", "a.yaml create done"}, u.summary()); d != "" {
 		t.Error(d)
 	}
-	if d := cmp.Diff(before, g.contentOf(t, "public", "a.yaml")); d != "" || g.contentOf(t, "public", "c.txt").Content != "again" {
+	if d := cmp.Diff(before, g.getConfig(t, "public", "a.yaml")); d != "" || g.getConfig(t, "public", "c.txt").Content != "again" {
 		t.Errorf("it is not what it was: %s", d)
 	}
-	if again, _, _ := g.bulk(t, "", http.MethodGet, "/"+u.PlanID, nil); cmp.Diff(u, again) != "" {
+	if again, _, _ := g.callBulk(t, "", http.MethodGet, "/"+u.PlanID, nil); cmp.Diff(u, again) != "" {
 		t.Errorf("read: %+v", again)
 	}
-	redo := g.must(t, "", "/"+g.must(t, "", "/"+u.PlanID+"/undo-plan", nil).PlanID+"/apply", nil)
-	if redo.Outcomes["done"] != 1 || g.contentOf(t, "public", "a.yaml").Content != "" {
+	redo := g.mustBulk(t, "", "/"+g.mustBulk(t, "", "/"+u.PlanID+"/undo-plan", nil).PlanID+"/apply", nil)
+	if redo.Outcomes["done"] != 1 || g.getConfig(t, "public", "a.yaml").Content != "" {
 		t.Errorf("an undo is not undone: %+v", redo)
 	}
-	auditedActs(t, g)
+	checkBulkAuditRecords(t, g)
 }
 
 // checkBulkAuditRecords checks that each applied item has its own audit record.
-func auditedActs(t *testing.T, g guarded) {
+func checkBulkAuditRecords(t *testing.T, g testNode) {
 	t.Helper()
 	found, err := g.auth.audit.Find(audit.Query{Contains: "/apply", Limit: 100})
 	if err != nil {
@@ -198,12 +198,12 @@ func auditedActs(t *testing.T, g guarded) {
 
 // TestBulkCloneConfigs checks both conflict policies, and that an undo reverts created and
 // overwritten configs.
-func TestClonePlan(t *testing.T) {
+func TestBulkCloneConfigs(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
-	g.twoSpaces(t, map[string]string{"new.yaml": "n: 1", "same.yaml": "s: 1", "old.yaml": "o: 2"}, map[string]string{"same.yaml": "s: 1", "old.yaml": "o: 1"})
-	was := g.contentOf(t, "dev", "old.yaml")
-	chosen := chosenIDs("new.yaml", "same.yaml", "old.yaml")
+	g := newNode(t, nil)
+	g.seedTwoNamespaces(t, map[string]string{"new.yaml": "n: 1", "same.yaml": "s: 1", "old.yaml": "o: 2"}, map[string]string{"same.yaml": "s: 1", "old.yaml": "o: 1"})
+	was := g.getConfig(t, "dev", "old.yaml")
+	chosen := configSelection("new.yaml", "same.yaml", "old.yaml")
 	for _, c := range []struct {
 		policy string
 		want   []string
@@ -211,38 +211,38 @@ func TestClonePlan(t *testing.T) {
 		{"SKIP", []string{"new.yaml create waiting", "same.yaml none same waiting", "old.yaml none exists waiting"}},
 		{"OVERWRITE", []string{"new.yaml create waiting", "same.yaml none same waiting", "old.yaml update waiting"}},
 	} {
-		p := g.must(t, "", "/plan", form("action", "config.clone", "targetNamespaceId", "dev", "policy", c.policy, "selection", chosen))
+		p := g.mustBulk(t, "", "/plan", form("action", "config.clone", "targetNamespaceId", "dev", "policy", c.policy, "selection", chosen))
 		if d := cmp.Diff(c.want, p.summary()); d != "" {
 			t.Fatal(d)
 		}
 		if c.policy == "SKIP" {
 			continue
 		}
-		p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
-		if p.Outcomes["done"] != 2 || p.Outcomes["skipped"] != 1 || g.contentOf(t, "dev", "old.yaml").Content != "o: 2" || g.contentOf(t, "dev", "new.yaml").Type != "yaml" {
+		p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
+		if p.Outcomes["done"] != 2 || p.Outcomes["skipped"] != 1 || g.getConfig(t, "dev", "old.yaml").Content != "o: 2" || g.getConfig(t, "dev", "new.yaml").Type != "yaml" {
 			t.Errorf("%+v", p)
 		}
-		u := g.must(t, "", "/"+p.PlanID+"/undo-plan", nil)
+		u := g.mustBulk(t, "", "/"+p.PlanID+"/undo-plan", nil)
 		if d := cmp.Diff([]string{"old.yaml update waiting", "new.yaml delete waiting"}, u.summary()); d != "" {
 			t.Error(d)
 		}
-		g.must(t, "", "/"+u.PlanID+"/apply", nil)
-		if g.contentOf(t, "dev", "old.yaml") != was || g.contentOf(t, "dev", "new.yaml").Content != "" {
+		g.mustBulk(t, "", "/"+u.PlanID+"/apply", nil)
+		if g.getConfig(t, "dev", "old.yaml") != was || g.getConfig(t, "dev", "new.yaml").Content != "" {
 			t.Error("it is not what it was")
 		}
 	}
-	p := g.must(t, "", "/plan", form("action", "config.clone", "targetNamespaceId", "public", "selection", `[{"groupName":"G","dataId":"new.yaml","asDataId":"renamed.yaml"}]`))
+	p := g.mustBulk(t, "", "/plan", form("action", "config.clone", "targetNamespaceId", "public", "selection", `[{"groupName":"G","dataId":"new.yaml","asDataId":"renamed.yaml"}]`))
 	g.publish(t, "public", "new.yaml", "n: 2") // the source changes after planning
-	if p = g.must(t, "", "/"+p.PlanID+"/apply", nil); p.Outcomes["conflict"] != 1 || g.contentOf(t, "public", "renamed.yaml").Content != "" {
+	if p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil); p.Outcomes["conflict"] != 1 || g.getConfig(t, "public", "renamed.yaml").Content != "" {
 		t.Errorf("%+v", p)
 	}
 }
 
 // TestBulkUpdateInstances disables a host's instances across services and checks that an undo
 // restores the exact previous overrides.
-func TestInstancePlan(t *testing.T) {
+func TestBulkUpdateInstances(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	register(t, g, "order", "192.0.2.1", "&weight=3")
 	register(t, g, "pay", "192.0.2.1", "&enabled=false")
 	register(t, g, "stock", "192.0.2.1", "")
@@ -250,15 +250,15 @@ func TestInstancePlan(t *testing.T) {
 	if w := g.call(http.MethodPut, "/nacos/v1/ns/instance?serviceName=stock&ip=192.0.2.1&port=8080&weight=7&metadata=by%3Doperator", nil); w.Code != http.StatusOK {
 		t.Fatal(w.Body)
 	}
-	before := [][]instanceSeen{}
+	before := [][]instanceRow{}
 	for _, s := range []string{"order", "pay", "stock"} {
 		before = append(before, g.instances(t, "serviceName", s))
 	}
-	p := g.must(t, "", "/plan", form("action", "instance.disable", "query", "true", "host", "192.0.2.1"))
+	p := g.mustBulk(t, "", "/plan", form("action", "instance.disable", "query", "true", "host", "192.0.2.1"))
 	if d := cmp.Diff([]string{"order update last waiting", "pay none same waiting", "stock update waiting"}, p.summary()); d != "" || !p.Items[0].Before.Enabled || p.Items[0].After.Enabled || p.Items[0].After.Weight != 3 {
 		t.Fatalf("%+v %s", p, d)
 	}
-	p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
+	p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
 	off := 0
 	for _, in := range g.instances(t, "enabled", "false") {
 		if in.IP == "192.0.2.1" {
@@ -268,56 +268,56 @@ func TestInstancePlan(t *testing.T) {
 	if p.Outcomes["done"] != 2 || off != 3 || len(g.instances(t, "enabled", "true")) != 1 {
 		t.Errorf("%+v, off %d", p, off)
 	}
-	g.must(t, "", "/"+g.must(t, "", "/"+p.PlanID+"/undo-plan", nil).PlanID+"/apply", nil)
+	g.mustBulk(t, "", "/"+g.mustBulk(t, "", "/"+p.PlanID+"/undo-plan", nil).PlanID+"/apply", nil)
 	for i, s := range []string{"order", "pay", "stock"} {
 		if d := cmp.Diff(before[i], g.instances(t, "serviceName", s), cmp.FilterPath(func(p cmp.Path) bool { return p.Last().String() == ".LastBeat" }, cmp.Ignore())); d != "" {
 			t.Errorf("%s is not as it was: %s", s, d)
 		}
 	}
-	weight := func(value string) seenPlan {
-		return g.must(t, "", "/plan", form("action", "instance.weight", "value", value, "query", "true", "serviceName", "stock"))
+	weight := func(value string) planResponse {
+		return g.mustBulk(t, "", "/plan", form("action", "instance.weight", "value", value, "query", "true", "serviceName", "stock"))
 	}
 	p, q := weight("5"), weight("6")
-	g.must(t, "", "/"+p.PlanID+"/apply", nil)
-	if q = g.must(t, "", "/"+q.PlanID+"/apply", nil); q.Outcomes["conflict"] != 2 {
+	g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
+	if q = g.mustBulk(t, "", "/"+q.PlanID+"/apply", nil); q.Outcomes["conflict"] != 2 {
 		t.Errorf("what changed meanwhile is changed: %+v", q)
 	}
-	p = g.must(t, "", "/plan", form("action", "instance.reset", "query", "true", "serviceName", "stock"))
-	p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
+	p = g.mustBulk(t, "", "/plan", form("action", "instance.reset", "query", "true", "serviceName", "stock"))
+	p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
 	if got := g.instances(t, "serviceName", "stock"); p.Outcomes["done"] != 2 || got[0].Weight != 1 || got[0].Operator.Weight || got[0].Metadata["by"] != "" {
 		t.Errorf("%+v %+v", p, got)
 	}
-	p = g.must(t, "", "/plan", form("action", "instance.deregister", "selection", `[{"serviceName":"stock","ip":"192.0.2.11","port":8080,"ephemeral":true}]`))
+	p = g.mustBulk(t, "", "/plan", form("action", "instance.deregister", "selection", `[{"serviceName":"stock","ip":"192.0.2.11","port":8080,"ephemeral":true}]`))
 	if d := cmp.Diff([]string{"stock delete no_undo comes_back waiting"}, p.summary()); d != "" {
 		t.Error(d)
 	}
-	p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
-	if _, status, _ := g.bulk(t, "", http.MethodPost, "/"+p.PlanID+"/undo-plan", nil); status != http.StatusNotFound || len(g.instances(t, "serviceName", "stock")) != 1 {
+	p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
+	if _, status, _ := g.callBulk(t, "", http.MethodPost, "/"+p.PlanID+"/undo-plan", nil); status != http.StatusNotFound || len(g.instances(t, "serviceName", "stock")) != 1 {
 		t.Errorf("%d %+v", status, p)
 	}
 }
 
 // TestBulkDeleteServices checks that only empty services are deleted and that an undo recreates
 // them.
-func TestServicePlan(t *testing.T) {
+func TestBulkDeleteServices(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	for _, name := range []string{"empty", "filled", "soon"} {
 		if w := g.call(http.MethodPost, "/nacos/v1/ns/service?protectThreshold=0.5&metadata=a%3Db&serviceName="+name, nil); w.Code != http.StatusOK {
 			t.Fatal(w.Body)
 		}
 	}
 	register(t, g, "filled", "192.0.2.1", "&ephemeral=false")
-	p := g.must(t, "", "/plan", form("action", "service.delete", "query", "true", "state", "empty"))
+	p := g.mustBulk(t, "", "/plan", form("action", "service.delete", "query", "true", "state", "empty"))
 	if d := cmp.Diff([]string{"empty delete waiting", "soon delete waiting"}, p.summary()); d != "" {
 		t.Fatal(d)
 	}
-	all := g.must(t, "", "/plan", form("action", "service.delete", "selection", `[{"serviceName":"filled"},{"serviceName":"none"}]`))
+	all := g.mustBulk(t, "", "/plan", form("action", "service.delete", "selection", `[{"serviceName":"filled"},{"serviceName":"none"}]`))
 	if d := cmp.Diff([]string{"filled none not_empty1 waiting", "none none missing waiting"}, all.summary()); d != "" {
 		t.Error(d)
 	}
 	register(t, g, "soon", "192.0.2.2", "&ephemeral=false")
-	p = g.must(t, "", "/"+p.PlanID+"/apply", nil)
+	p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
 	if d := cmp.Diff([]string{"empty delete done", "soon delete conflict"}, p.summary()); d != "" {
 		t.Error(d)
 	}
@@ -327,7 +327,7 @@ func TestServicePlan(t *testing.T) {
 	if strings.Contains(get(), `"protectThreshold"`) {
 		t.Errorf("it is there: %s", get())
 	}
-	g.must(t, "", "/"+g.must(t, "", "/"+p.PlanID+"/undo-plan", nil).PlanID+"/apply", nil)
+	g.mustBulk(t, "", "/"+g.mustBulk(t, "", "/"+p.PlanID+"/undo-plan", nil).PlanID+"/apply", nil)
 	if s := get(); !strings.Contains(s, `"protectThreshold":0.5`) || !strings.Contains(s, `"a":"b"`) {
 		t.Errorf("it is not what it was: %s", s)
 	}

@@ -18,7 +18,7 @@ type keyChanges struct {
 	Counts                              struct{ Added, Removed, Changed int }
 }
 
-type comparedSpaces struct {
+type compareResponse struct {
 	OnlyLeft, OnlyRight, Equal []struct{ DataID string }
 	Different                  []keyChanges
 	Same                       int
@@ -27,15 +27,15 @@ type comparedSpaces struct {
 }
 
 // seedTwoNamespaces creates the namespace dev and publishes left to public and right to dev.
-func (g guarded) twoSpaces(t *testing.T, left, right map[string]string) {
+func (g testNode) seedTwoNamespaces(t *testing.T, left, right map[string]string) {
 	t.Helper()
-	if w := g.call(http.MethodPost, "/nacos/v1/console/namespaces?customNamespaceId=dev&namespaceName=dev", own()); w.Code != http.StatusOK {
+	if w := g.call(http.MethodPost, "/nacos/v1/console/namespaces?customNamespaceId=dev&namespaceName=dev", asConsole()); w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
 	for ns, all := range map[string]map[string]string{"public": left, "dev": right} {
 		for name, content := range all {
 			kind := name[strings.LastIndexByte(name, '.')+1:]
-			if status, key := g.ask(t, http.MethodPost, "/config/publish", form("namespaceId", ns, "groupName", "G", "dataId", name, "content", content, "type", kind, "expect", "absent"), nil); status != http.StatusOK {
+			if status, key := g.callConsole(t, http.MethodPost, "/config/publish", form("namespaceId", ns, "groupName", "G", "dataId", name, "content", content, "type", kind, "expect", "absent"), nil); status != http.StatusOK {
 				t.Fatal(name, status, key)
 			}
 		}
@@ -44,16 +44,16 @@ func (g guarded) twoSpaces(t *testing.T, left, right map[string]string) {
 
 func TestCompareNamespaces(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	many := strings.Builder{}
 	for i := range 60 {
 		many.WriteString("k" + strconv.Itoa(i) + "=1\n")
 	}
-	g.twoSpaces(t,
+	g.seedTwoNamespaces(t,
 		map[string]string{"same.yaml": "a: 1", "left.json": "{}", "app.yaml": "a: 1\nb: 2\nc: {d: 3}\n", "words.text": "one", "many.properties": "x=1"},
 		map[string]string{"same.yaml": "a: 1", "right.json": "{}", "app.yaml": "b: 3\nc: {d: 3, e: 4}\n", "words.text": "two", "many.properties": many.String()})
-	var got comparedSpaces
-	if status, key := g.ask(t, http.MethodGet, "/compare", form("left", "public", "right", "dev"), &got); status != http.StatusOK {
+	var got compareResponse
+	if status, key := g.callConsole(t, http.MethodGet, "/compare", form("left", "public", "right", "dev"), &got); status != http.StatusOK {
 		t.Fatal(status, key)
 	}
 	if d := cmp.Diff(map[string]int{"left": 1, "right": 1, "different": 3, "same": 1}, got.Counts); d != "" || got.Same != 1 || got.TotalCount != 5 {
@@ -82,8 +82,8 @@ func TestCompareNamespaces(t *testing.T) {
 		{[]string{"groupName", "other"}, 0, ""},
 		{[]string{"dataId", "*.json", "state", "right,left"}, 2, "left.json right.json"},
 	} {
-		got = comparedSpaces{}
-		g.ask(t, http.MethodGet, "/compare", form(append([]string{"left", "public", "right", "dev"}, c.more...)...), &got)
+		got = compareResponse{}
+		g.callConsole(t, http.MethodGet, "/compare", form(append([]string{"left", "public", "right", "dev"}, c.more...)...), &got)
 		names := []string{}
 		for _, l := range [][]struct{ DataID string }{got.OnlyLeft, got.OnlyRight, got.Equal} {
 			for _, x := range l {
@@ -101,7 +101,7 @@ func TestCompareNamespaces(t *testing.T) {
 		left, right, state string
 		status             int
 	}{{"public", "", "", 400}, {"", "dev", "", 400}, {"dev", "dev", "", 400}, {"public", "nowhere", "", 404}, {"public", "dev", "odd", 400}} {
-		if status, _ := g.ask(t, http.MethodGet, "/compare", form("left", c.left, "right", c.right, "state", c.state), nil); status != c.status {
+		if status, _ := g.callConsole(t, http.MethodGet, "/compare", form("left", c.left, "right", c.right, "state", c.state), nil); status != c.status {
 			t.Errorf("%+v: %d", c, status)
 		}
 	}
@@ -111,22 +111,22 @@ func TestCompareNamespaces(t *testing.T) {
 // must omit configs that the user cannot read.
 func TestCompareHidesSecrets(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
-	for _, who := range []string{"reader", "revealer"} {
-		if err := g.auth.service.AddPermission(t.Context(), "role of "+who, "dev:*:config/*", "r"); err != nil {
+	g := newMaskingNode(t)
+	for _, caller := range []string{"reader", "revealer"} {
+		if err := g.auth.service.AddPermission(t.Context(), "role of "+caller, "dev:*:config/*", "r"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	post := func(content string) {
-		if a := g.asking("admin", http.MethodPost, "/v3/console/ext/config/publish", form("namespaceId", "dev", "groupName", "G", "dataId", "a.yaml", "content", content, "type", "yaml", "expect", "any")); a.Code != http.StatusOK {
+		if a := g.callAs("admin", http.MethodPost, "/v3/console/ext/config/publish", form("namespaceId", "dev", "groupName", "G", "dataId", "a.yaml", "content", content, "type", "yaml", "expect", "any")); a.Code != http.StatusOK {
 			t.Fatal(a)
 		}
 	}
 	for _, c := range []struct {
-		who, guess string
-		total      int
-		masked     bool
-		changed    []string
+		caller, guess string
+		total         int
+		masked        bool
+		changed       []string
 	}{
 		{"reader", "wrong", 1, true, []string{"db.user"}},
 		{"reader", "newHunter", 1, true, []string{"db.user"}}, // a correct guess looks the same
@@ -136,8 +136,8 @@ func TestCompareHidesSecrets(t *testing.T) {
 		{"blind", "wrong", 0, false, nil},
 	} {
 		post(fmt.Sprintf("db:\n  password: %s\n  user: other\n", c.guess))
-		a := g.asking(c.who, http.MethodGet, "/v3/console/ext/compare", form("left", "public", "right", "dev"))
-		var got struct{ Data comparedSpaces }
+		a := g.callAs(c.caller, http.MethodGet, "/v3/console/ext/compare", form("left", "public", "right", "dev"))
+		var got struct{ Data compareResponse }
 		if err := json.Unmarshal([]byte(a.Body), &got); err != nil || a.Code != http.StatusOK {
 			t.Fatal(c, a)
 		}

@@ -12,9 +12,9 @@ import (
 
 // callConsole calls the console API from localhost and returns the status and error key. It decodes
 // the response's data field into data, unless data is nil.
-func (g guarded) ask(t *testing.T, method, path string, form url.Values, data any) (status int, key string) {
+func (g testNode) callConsole(t *testing.T, method, path string, form url.Values, data any) (status int, key string) {
 	t.Helper()
-	w := g.call(method, ext+path+"?"+form.Encode(), own(fromHere))
+	w := g.call(method, consoleAPI+path+"?"+form.Encode(), asConsole(fromLocalhost))
 	var e struct {
 		Data  json.RawMessage `json:"data"`
 		Error struct {
@@ -44,7 +44,7 @@ func configForm(more ...string) url.Values {
 	return form(append([]string{"groupName", "G", "dataId", "a.yaml", "namespaceId", "public"}, more...)...)
 }
 
-type overtaken struct {
+type conflictResponse struct {
 	Current struct {
 		Exists       bool
 		MD5, Content string
@@ -53,38 +53,38 @@ type overtaken struct {
 
 // A user cannot overwrite a version that they have not seen. The conflict response includes the
 // current content, for a merge.
-func TestPublishExpecting(t *testing.T) {
+func TestPublishCompareAndSet(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	var first, second struct{ MD5, ID, Version string }
-	if status, _ := g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent", "type", "yaml", "tags", "x,y", "desc", "why"), &first); status != 200 || first.MD5 == "" || first.Version == "" {
+	if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent", "type", "yaml", "tags", "x,y", "desc", "why"), &first); status != 200 || first.MD5 == "" || first.Version == "" {
 		t.Fatalf("%d %+v", status, first)
 	}
-	var lost overtaken
+	var lost conflictResponse
 	for what, expect := range map[string]string{"absent": "absent", "another digest": strings.Repeat("0", 32)} {
-		status, key := g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 2", "expect", expect), &lost)
+		status, key := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 2", "expect", expect), &lost)
 		if status != http.StatusConflict || key != "conflict" || lost.Current.Content != "a: 1" || lost.Current.MD5 != first.MD5 {
 			t.Errorf("%s: %d %s %+v", what, status, key, lost)
 		}
 	}
-	if status, _ := g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 2", "expect", first.MD5), &second); status != 200 || second.Version == first.Version {
+	if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 2", "expect", first.MD5), &second); status != 200 || second.Version == first.Version {
 		t.Fatalf("%d %+v", status, second)
 	}
 	var one struct{ Content, Type, Desc, ConfigTags, Version string }
-	if g.ask(t, http.MethodGet, "/config", configForm(), &one); one.Content != "a: 2" || one.Type != "yaml" || one.Desc != "why" || one.ConfigTags != "x,y" {
+	if g.callConsole(t, http.MethodGet, "/config", configForm(), &one); one.Content != "a: 2" || one.Type != "yaml" || one.Desc != "why" || one.ConfigTags != "x,y" {
 		t.Errorf("what was not given is lost: %+v", one)
 	}
-	if status, key := g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 3"), nil); status != 400 || key != "missing" {
+	if status, key := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 3"), nil); status != 400 || key != "missing" {
 		t.Errorf("without expect: %d %s", status, key)
 	}
-	if status, key := g.ask(t, http.MethodDelete, "/config", configForm("expect", first.MD5), &lost); status != http.StatusConflict || key != "conflict" {
+	if status, key := g.callConsole(t, http.MethodDelete, "/config", configForm("expect", first.MD5), &lost); status != http.StatusConflict || key != "conflict" {
 		t.Errorf("a removal of what is no longer there: %d %s", status, key)
 	}
-	if status, _ := g.ask(t, http.MethodDelete, "/config", configForm("expect", second.MD5), nil); status != 200 {
+	if status, _ := g.callConsole(t, http.MethodDelete, "/config", configForm("expect", second.MD5), nil); status != 200 {
 		t.Errorf("removal: %d", status)
 	}
-	lost = overtaken{}
-	if status, _ := g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 4", "expect", second.MD5), &lost); status != http.StatusConflict || lost.Current.Exists {
+	lost = conflictResponse{}
+	if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 4", "expect", second.MD5), &lost); status != http.StatusConflict || lost.Current.Exists {
 		t.Errorf("a publish over a removal: %d %+v", status, lost)
 	}
 }
@@ -95,9 +95,9 @@ type versionRow struct {
 }
 
 // TestConfigVersions lists a config's versions with various page sizes and restores one of them.
-func TestVersions(t *testing.T) {
+func TestConfigVersions(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	md5s := []string{}
 	for i := range 4 {
 		var p struct{ MD5 string }
@@ -105,7 +105,7 @@ func TestVersions(t *testing.T) {
 		if i > 0 {
 			expect = md5s[i-1]
 		}
-		if status, _ := g.ask(t, http.MethodPost, "/config/publish", configForm("content", fmt.Sprint("v: ", i), "expect", expect), &p); status != 200 {
+		if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", fmt.Sprint("v: ", i), "expect", expect), &p); status != 200 {
 			t.Fatal(status)
 		}
 		md5s = append(md5s, p.MD5)
@@ -114,7 +114,7 @@ func TestVersions(t *testing.T) {
 	for size := 1; size <= 5; size++ {
 		var all []versionRow
 		for no := 1; len(all) < 4; no++ {
-			g.ask(t, http.MethodGet, "/config/versions", configForm("pageNo", strconv.Itoa(no), "pageSize", strconv.Itoa(size)), &page)
+			g.callConsole(t, http.MethodGet, "/config/versions", configForm("pageNo", strconv.Itoa(no), "pageSize", strconv.Itoa(size)), &page)
 			if len(page.PageItems) == 0 {
 				t.Fatalf("%d of 4 versions in pages of %d", len(all), size)
 			}
@@ -139,47 +139,47 @@ func TestVersions(t *testing.T) {
 				Content  string
 				Previous *string
 			}
-			g.ask(t, http.MethodGet, "/config/version", configForm("nid", v.NID), &one)
+			g.callConsole(t, http.MethodGet, "/config/version", configForm("nid", v.NID), &one)
 			if want := fmt.Sprint("v: ", 3-i); one.Content != want {
 				t.Errorf("the content of version %d is %q", 3-i, one.Content)
 			}
 		}
 		var back struct{ MD5 string }
-		if status, key := g.ask(t, http.MethodPost, "/config/restore", configForm("nid", all[2].NID, "expect", md5s[2]), nil); status != http.StatusConflict {
+		if status, key := g.callConsole(t, http.MethodPost, "/config/restore", configForm("nid", all[2].NID, "expect", md5s[2]), nil); status != http.StatusConflict {
 			t.Errorf("restored over what was not seen: %d %s", status, key)
 		}
-		if status, _ := g.ask(t, http.MethodPost, "/config/restore", configForm("nid", all[2].NID, "expect", md5s[3]), &back); status != 200 || back.MD5 != md5s[1] {
+		if status, _ := g.callConsole(t, http.MethodPost, "/config/restore", configForm("nid", all[2].NID, "expect", md5s[3]), &back); status != 200 || back.MD5 != md5s[1] {
 			t.Errorf("restored %d %+v, want %s", status, back, md5s[1])
 		}
 	}
 }
 
-func TestRecycle(t *testing.T) {
+func TestRestoreFromRecycleBin(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
-	g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), nil)
-	g.ask(t, http.MethodDelete, "/config", configForm("expect", "any"), nil)
+	g := newNode(t, nil)
+	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), nil)
+	g.callConsole(t, http.MethodDelete, "/config", configForm("expect", "any"), nil)
 	var bin, all struct{ Items []versionRow }
-	if g.ask(t, http.MethodGet, "/recycle", form("namespaceId", "public"), &bin); len(bin.Items) != 1 || bin.Items[0].Kind != "remove" {
+	if g.callConsole(t, http.MethodGet, "/recycle", form("namespaceId", "public"), &bin); len(bin.Items) != 1 || bin.Items[0].Kind != "remove" {
 		t.Fatalf("%+v", bin)
 	}
-	if status, _ := g.ask(t, http.MethodPost, "/config/restore", configForm("nid", bin.Items[0].NID, "expect", "absent"), nil); status != 200 {
+	if status, _ := g.callConsole(t, http.MethodPost, "/config/restore", configForm("nid", bin.Items[0].NID, "expect", "absent"), nil); status != 200 {
 		t.Fatal(status)
 	}
-	if g.ask(t, http.MethodGet, "/recycle", form(), &bin); len(bin.Items) != 0 {
+	if g.callConsole(t, http.MethodGet, "/recycle", form(), &bin); len(bin.Items) != 0 {
 		t.Errorf("what is there again lies in the bin: %+v", bin)
 	}
-	if g.ask(t, http.MethodGet, "/releases", form(), &all); len(all.Items) != 3 {
+	if g.callConsole(t, http.MethodGet, "/releases", form(), &all); len(all.Items) != 3 {
 		t.Errorf("%+v", all)
 	}
 }
 
-func TestGrayPromote(t *testing.T) {
+func TestPromoteRollout(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	var formal, gray struct{ MD5 string }
-	g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), &formal)
-	if status, _ := g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 2", "expect", "absent", "betaIps", "192.0.2.1"), &gray); status != 200 || gray.MD5 == formal.MD5 {
+	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), &formal)
+	if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 2", "expect", "absent", "betaIps", "192.0.2.1"), &gray); status != 200 || gray.MD5 == formal.MD5 {
 		t.Fatalf("%d %+v", status, gray)
 	}
 	var one struct {
@@ -189,30 +189,30 @@ func TestGrayPromote(t *testing.T) {
 			Addresses          []string
 		}
 	}
-	if g.ask(t, http.MethodGet, "/config", configForm(), &one); one.MD5 != formal.MD5 || len(one.Gray) != 1 || one.Gray[0].Content != "a: 2" || one.Gray[0].Addresses[0] != "192.0.2.1" {
+	if g.callConsole(t, http.MethodGet, "/config", configForm(), &one); one.MD5 != formal.MD5 || len(one.Gray) != 1 || one.Gray[0].Content != "a: 2" || one.Gray[0].Addresses[0] != "192.0.2.1" {
 		t.Errorf("%+v", one)
 	}
-	if status, _ := g.ask(t, http.MethodPost, "/config/gray/promote", configForm("name", "beta", "expect", formal.MD5, "expectGray", "other"), nil); status != http.StatusConflict {
+	if status, _ := g.callConsole(t, http.MethodPost, "/config/gray/promote", configForm("name", "beta", "expect", formal.MD5, "expectGray", "other"), nil); status != http.StatusConflict {
 		t.Errorf("a gray copy that was not seen: %d", status)
 	}
-	if status, _ := g.ask(t, http.MethodPost, "/config/gray/promote", configForm("name", "beta", "expect", formal.MD5, "expectGray", gray.MD5), nil); status != 200 {
+	if status, _ := g.callConsole(t, http.MethodPost, "/config/gray/promote", configForm("name", "beta", "expect", formal.MD5, "expectGray", gray.MD5), nil); status != 200 {
 		t.Errorf("%d", status)
 	}
 	one.Gray = nil
-	if g.ask(t, http.MethodGet, "/config", configForm(), &one); one.MD5 != gray.MD5 || len(one.Gray) != 0 {
+	if g.callConsole(t, http.MethodGet, "/config", configForm(), &one); one.MD5 != gray.MD5 || len(one.Gray) != 0 {
 		t.Errorf("%+v", one)
 	}
 }
 
 // TestConfigList checks the filters, sort orders, facets and pagination of the console's config
 // list.
-func TestConfigsTable(t *testing.T) {
+func TestConfigList(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	for i := range 30 {
 		f := form("groupName", fmt.Sprint("G", i%3), "dataId", fmt.Sprintf("c%02d.yaml", i), "content", strings.Repeat("x", i+1)+"needle"+strconv.Itoa(i%2), "expect", "absent",
 			"type", []string{"yaml", "json"}[i%2], "appName", fmt.Sprint("app", i%5), "tags", fmt.Sprint("t", i%4))
-		if status, _ := g.ask(t, http.MethodPost, "/config/publish", f, nil); status != 200 {
+		if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", f, nil); status != 200 {
 			t.Fatal(status)
 		}
 	}
@@ -255,7 +255,7 @@ func TestConfigsTable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		g.ask(t, http.MethodGet, "/configs", v, &p)
+		g.callConsole(t, http.MethodGet, "/configs", v, &p)
 		first := ""
 		if len(p.PageItems) > 0 {
 			first = p.PageItems[0].DataID
@@ -265,13 +265,13 @@ func TestConfigsTable(t *testing.T) {
 		}
 	}
 	var p page
-	g.ask(t, http.MethodGet, "/configs", form("facets", "true", "pageSize", "5"), &p)
+	g.callConsole(t, http.MethodGet, "/configs", form("facets", "true", "pageSize", "5"), &p)
 	if f := p.Facets["type"]; len(f) != 2 || f[0].Count+f[1].Count != 30 || len(p.PageItems) != 5 || p.PageItems[0].May != "rw" {
 		t.Errorf("%+v", p)
 	}
 	for _, bad := range []string{"sort=secret", "state=any", "pageNo=0", "pageSize=-1", "q=" + strings.Repeat("a", 300)} {
 		v, _ := url.ParseQuery(bad)
-		if status, key := g.ask(t, http.MethodGet, "/configs", v, nil); status != 400 || key != "invalid" {
+		if status, key := g.callConsole(t, http.MethodGet, "/configs", v, nil); status != 400 || key != "invalid" {
 			t.Errorf("%s: %d %s", bad, status, key)
 		}
 	}

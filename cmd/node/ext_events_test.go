@@ -12,9 +12,9 @@ import (
 )
 
 // eventReader reads the console's server-sent event stream.
-type reader struct{ s *bufio.Scanner }
+type eventReader struct{ s *bufio.Scanner }
 
-func (c *centre) reader(ctx context.Context, query string, cookie *http.Cookie) *reader {
+func (c *httpNode) openEvents(ctx context.Context, query string, cookie *http.Cookie) *eventReader {
 	c.tb.Helper()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url+"/v3/console/ext/events?"+query, nil)
 	if err != nil {
@@ -31,11 +31,11 @@ func (c *centre) reader(ctx context.Context, query string, cookie *http.Cookie) 
 	if ct := res.Header.Get("Content-Type"); res.StatusCode != http.StatusOK || ct != "text/event-stream" {
 		c.tb.Fatalf("%s %s", res.Status, ct)
 	}
-	return &reader{s: bufio.NewScanner(res.Body)}
+	return &eventReader{s: bufio.NewScanner(res.Body)}
 }
 
 // next blocks until the next event arrives and returns it.
-func (r *reader) next(t *testing.T) (name, data string) {
+func (r *eventReader) next(t *testing.T) (name, data string) {
 	t.Helper()
 	for r.s.Scan() {
 		line := r.s.Text()
@@ -52,7 +52,7 @@ func (r *reader) next(t *testing.T) (name, data string) {
 
 // startMonitor runs the console's monitor until the test ends. The returned context is canceled at
 // that time.
-func (c *centre) running() context.Context {
+func (c *httpNode) startMonitor() context.Context {
 	c.tb.Helper()
 	ctx, cancel := context.WithCancel(c.tb.Context())
 	done := make(chan error, 1)
@@ -67,17 +67,17 @@ func (c *centre) running() context.Context {
 }
 
 // TestEventStream checks topic invalidations over both server-sent events and long polling.
-func TestEvents(t *testing.T) {
+func TestEventStream(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
-	ctx := c.running()
-	all, one := c.reader(ctx, "", nil), c.reader(ctx, "topics=config/public/G/*,access", nil)
-	for _, r := range []*reader{all, one} {
+	c := newHTTPNode(t)
+	ctx := c.startMonitor()
+	all, one := c.openEvents(ctx, "", nil), c.openEvents(ctx, "topics=config/public/G/*,access", nil)
+	for _, r := range []*eventReader{all, one} {
 		if name, data := r.next(t); name != "hello" || !strings.Contains(data, `"epoch"`) {
 			t.Fatalf("%s %s", name, data)
 		}
 	}
-	topics := func(r *reader) []string {
+	topics := func(r *eventReader) []string {
 		t.Helper()
 		for {
 			name, data := r.next(t)
@@ -99,7 +99,7 @@ func TestEvents(t *testing.T) {
 	if got, want := topics(one), []string{"config/public/G/a.b"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
-	g := guarded{Node: c.Node}
+	g := testNode{Node: c.Node}
 	register(t, g, "order", "192.0.2.1", "")
 	if got := topics(all); !slices.Contains(got, "service/public/DEFAULT_GROUP/order") || !slices.Contains(got, "services/public") {
 		t.Errorf("%q", got)
@@ -110,12 +110,12 @@ func TestEvents(t *testing.T) {
 		Topics []string
 		Reset  bool
 	}
-	if g.ask(t, http.MethodGet, "/changes", form("epoch", "another", "seq", "1"), &polled); !polled.Reset {
+	if g.callConsole(t, http.MethodGet, "/changes", form("epoch", "another", "seq", "1"), &polled); !polled.Reset {
 		t.Errorf("%+v", polled)
 	}
 	var publishing sync.WaitGroup
 	publishing.Go(func() { c.publish("polled", "one") })
-	if g.ask(t, http.MethodGet, "/changes", form("epoch", polled.Epoch, "seq", itoa(polled.Seq), "wait", "10", "topics", "config/*"), &polled); polled.Reset || len(polled.Topics) != 1 {
+	if g.callConsole(t, http.MethodGet, "/changes", form("epoch", polled.Epoch, "seq", itoa(polled.Seq), "wait", "10", "topics", "config/*"), &polled); polled.Reset || len(polled.Topics) != 1 {
 		t.Errorf("%+v", polled)
 	}
 	publishing.Wait() // the response may arrive after the event
@@ -135,19 +135,19 @@ func TestEvents(t *testing.T) {
 func itoa(n uint64) string { b, _ := json.Marshal(n); return string(b) }
 
 // An event stream omits topics that its user cannot read, and closes when the session ends.
-func TestEventsOfUsers(t *testing.T) {
+func TestEventStreamAuthorization(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
-	ctx := c.running()
+	c := newHTTPNode(t)
+	ctx := c.startMonitor()
 	if _, err := c.auth.service.CreateAdmin(ctx, testPassword); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.auth.service.CreateUser(ctx, "li", testPassword); err != nil {
 		t.Fatal(err)
 	}
-	g := guarded{Node: c.Node}
-	admin, li := g.open(t, "nacos"), g.open(t, "li")
-	sees, blind := c.reader(ctx, "topics=config/*,access", admin), c.reader(ctx, "topics=config/*,access", li)
+	g := testNode{Node: c.Node}
+	admin, li := g.openSession(t, "nacos"), g.openSession(t, "li")
+	sees, blind := c.openEvents(ctx, "topics=config/*,access", admin), c.openEvents(ctx, "topics=config/*,access", li)
 	sees.next(t)
 	blind.next(t)
 	c.publish("secret", "one")
@@ -162,7 +162,7 @@ func TestEventsOfUsers(t *testing.T) {
 	if _, data := blind.next(t); strings.Contains(data, "secret") || !strings.Contains(data, "access") {
 		t.Errorf("a user without rights receives %s", data)
 	}
-	g.call(http.MethodDelete, ext+"/session", own(with(li)))
+	g.call(http.MethodDelete, consoleAPI+"/session", asConsole(withCookie(li)))
 	c.publish("secret", "two")
 	_ = c.auth.service.CreateUser(ctx, "zhao", testPassword)
 	for {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-type activitySeen struct {
+type activityResponse struct {
 	Items []struct {
 		Kind, IP, By, Node string
 		At                 int64
@@ -27,11 +27,11 @@ type activitySeen struct {
 
 // TestInstanceEvents checks that a service's instance events name their author, and that flapping
 // instances are reported.
-func TestActivityOfAService(t *testing.T) {
+func TestInstanceEvents(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
-	as := func(who string) func(*http.Request) {
-		return func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) }
+	g := newEnforcingNode(t)
+	as := func(caller string) func(*http.Request) {
+		return func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[caller]) }
 	}
 	do := func(method, path string, pairs ...string) {
 		t.Helper()
@@ -46,9 +46,9 @@ func TestActivityOfAService(t *testing.T) {
 	do(http.MethodPost, "/nacos/v1/ns/instance", "serviceName", "order", "ip", "192.0.2.2", "port", "80")
 	do(http.MethodPut, "/nacos/v1/ns/instance", "serviceName", "order", "ip", "192.0.2.2", "port", "80", "weight", "5", "enabled", "false")
 
-	ask := func(who string, pairs ...string) (seen activitySeen, status int) {
+	ask := func(caller string, pairs ...string) (seen activityResponse, status int) {
 		t.Helper()
-		w := g.call(http.MethodGet, ext+"/services/activity?"+form(append([]string{"serviceName", "order"}, pairs...)...).Encode(), as(who))
+		w := g.call(http.MethodGet, consoleAPI+"/services/activity?"+form(append([]string{"serviceName", "order"}, pairs...)...).Encode(), as(caller))
 		if w.Code == http.StatusOK {
 			if err := json.Unmarshal(w.Body.Bytes(), &struct{ Data any }{&seen}); err != nil {
 				t.Fatal(err, w.Body)
@@ -79,12 +79,12 @@ func TestActivityOfAService(t *testing.T) {
 	if other, _ := ask("admin", "namespaceId", "elsewhere"); other.Total != 0 {
 		t.Errorf("%+v", other)
 	}
-	for who, want := range map[string]int{"read only": http.StatusOK, "no role": http.StatusForbidden, "wrong namespace": http.StatusForbidden, "write only": http.StatusForbidden} {
-		if _, status := ask(who); status != want {
-			t.Errorf("%s: %d", who, status)
+	for caller, want := range map[string]int{"read only": http.StatusOK, "no role": http.StatusForbidden, "wrong namespace": http.StatusForbidden, "write only": http.StatusForbidden} {
+		if _, status := ask(caller); status != want {
+			t.Errorf("%s: %d", caller, status)
 		}
 	}
-	if w := g.call(http.MethodGet, ext+"/services/activity?"+url.Values{"serviceName": {" "}}.Encode(), as("admin")); w.Code != http.StatusBadRequest {
+	if w := g.call(http.MethodGet, consoleAPI+"/services/activity?"+url.Values{"serviceName": {" "}}.Encode(), as("admin")); w.Code != http.StatusBadRequest {
 		t.Errorf("without a name: %d", w.Code)
 	}
 }

@@ -11,10 +11,10 @@ import (
 // TestOverview checks the overview's verdict, counts, problems and namespace filter.
 func TestOverview(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	register(t, g, "well", "192.0.2.1", "")
 	register(t, g, "sick", "192.0.2.1", "&healthy=false")
-	g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), nil)
+	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), nil)
 	var o struct {
 		Verdict struct {
 			Level   string
@@ -32,7 +32,7 @@ func TestOverview(t *testing.T) {
 		}
 		Changes []struct{ Kind, DataID string }
 	}
-	if status, key := g.ask(t, http.MethodGet, "/overview", nil, &o); status != 200 {
+	if status, key := g.callConsole(t, http.MethodGet, "/overview", nil, &o); status != 200 {
 		t.Fatal(status, key)
 	}
 	if o.Verdict.Level != "bad" || o.Tiles.Nodes.Up != 1 || o.Tiles.Services.Total != 2 || o.Tiles.Services.Unhealthy != 1 || o.Tiles.Instances.Healthy != 1 ||
@@ -42,15 +42,15 @@ func TestOverview(t *testing.T) {
 	if len(o.Problems) < 2 || o.Problems[0].Kind != "no_healthy_instance" || o.Problems[0].Target.Name != "sick" {
 		t.Errorf("%+v", o.Problems)
 	}
-	if g.ask(t, http.MethodGet, "/overview", form("namespaceId", "dev"), &o); o.Tiles.Services.Total != 0 || o.Tiles.Configs.Total != 0 {
+	if g.callConsole(t, http.MethodGet, "/overview", form("namespaceId", "dev"), &o); o.Tiles.Services.Total != 0 || o.Tiles.Configs.Total != 0 {
 		t.Errorf("of another namespace: %+v", o.Tiles)
 	}
 }
 
 // The console's lists omit resources that the user cannot read.
-func TestListsOfOurs(t *testing.T) {
+func TestConsoleListsAreFilteredByPermission(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	admin := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens["admin"]) }
 	for _, path := range []string{
 		"/nacos/v1/ns/instance?serviceName=hidden&ip=192.0.2.77&port=1", "/nacos/v3/console/cs/config?groupName=G&dataId=hidden&content=hidden",
@@ -63,18 +63,18 @@ func TestListsOfOurs(t *testing.T) {
 		"/configs", "/services", "/instances", "/clients", "/releases", "/recycle", "/listeners", "/overview",
 		"/search?q=hidden&kinds=config,content,service,instance,user", "/topology", "/client?clientId=192.0.2.77:1%23true",
 	} {
-		for _, who := range []string{"wrong namespace", "no role", "admin"} {
-			w := g.call(http.MethodGet, ext+path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) })
+		for _, caller := range []string{"wrong namespace", "no role", "admin"} {
+			w := g.call(http.MethodGet, consoleAPI+path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[caller]) })
 			body := strings.ReplaceAll(w.Body.String(), `"hidden"`, "hidden")
 			shown := strings.Contains(body, "hidden") || strings.Contains(body, "192.0.2.77")
-			if shown && who != "admin" || w.Code != http.StatusOK && w.Code != http.StatusNotFound {
-				t.Errorf("%s is shown to %s: %d %s", path, who, w.Code, w.Body)
+			if shown && caller != "admin" || w.Code != http.StatusOK && w.Code != http.StatusNotFound {
+				t.Errorf("%s is shown to %s: %d %s", path, caller, w.Code, w.Body)
 			}
-			if empty := path == "/recycle" || path == "/listeners" || path == "/overview"; who == "admin" && !shown && !empty {
+			if empty := path == "/recycle" || path == "/listeners" || path == "/overview"; caller == "admin" && !shown && !empty {
 				t.Errorf("%s is not shown to the administrator: %d %s", path, w.Code, w.Body)
 			}
 		}
-		if w := g.call(http.MethodGet, ext+path, nil); w.Code != http.StatusUnauthorized {
+		if w := g.call(http.MethodGet, consoleAPI+path, nil); w.Code != http.StatusUnauthorized {
 			t.Errorf("%s without a login: %d %s", path, w.Code, w.Body)
 		}
 	}
@@ -82,9 +82,9 @@ func TestListsOfOurs(t *testing.T) {
 
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	register(t, g, "order", "192.0.2.33", "")
-	g.ask(t, http.MethodPost, "/config/publish", configForm("content", "a: 1\nhost: redis.internal\n", "expect", "absent", "desc", "of orders"), nil)
+	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1\nhost: redis.internal\n", "expect", "absent", "desc", "of orders"), nil)
 	for query, want := range map[string][]string{
 		"q=order":               {"config a.yaml", "service order"},
 		"q=ORDER&kinds=service": {"service order"},
@@ -104,7 +104,7 @@ func TestSearch(t *testing.T) {
 				Line                int
 			}
 		}
-		g.ask(t, http.MethodGet, "/search", v, &found)
+		g.callConsole(t, http.MethodGet, "/search", v, &found)
 		got := []string{}
 		for _, h := range found.Items {
 			got = append(got, h.Kind+" "+h.Name)
@@ -119,26 +119,26 @@ func TestSearch(t *testing.T) {
 	}
 	for _, bad := range []string{"", "q=" + strings.Repeat("x", 200), "q=a&limit=0"} {
 		v, _ := url.ParseQuery(bad)
-		if status, _ := g.ask(t, http.MethodGet, "/search", v, nil); status != 400 {
+		if status, _ := g.callConsole(t, http.MethodGet, "/search", v, nil); status != 400 {
 			t.Errorf("%q: %d", bad, status)
 		}
 	}
 }
 
-func TestMetricsOfConsole(t *testing.T) {
+func TestConsoleMetrics(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
-	g := guarded{Node: c.Node}
-	ctx := c.running()
+	c := newHTTPNode(t)
+	g := testNode{Node: c.Node}
+	ctx := c.startMonitor()
 	var m struct {
 		Step   int
 		T      []int64
 		Series map[string][]*float64
 	}
-	ticks := c.reader(ctx, "", nil)
+	ticks := c.openEvents(ctx, "", nil)
 	for seen := 0; seen < 2; {
 		if name, _ := ticks.next(t); name == "tick" {
-			g.ask(t, http.MethodGet, "/metrics", form("range", "15m"), &m) // counted at the next tick
+			g.callConsole(t, http.MethodGet, "/metrics", form("range", "15m"), &m) // counted at the next tick
 			seen++
 		}
 	}
@@ -153,16 +153,16 @@ func TestMetricsOfConsole(t *testing.T) {
 	if v := m.Series["http.rate"]; *v[len(v)-1] <= 0 {
 		t.Error("requests are not counted")
 	}
-	if status, key := g.ask(t, http.MethodGet, "/metrics", form("range", "7d"), nil); status != 400 || key != "invalid" {
+	if status, key := g.callConsole(t, http.MethodGet, "/metrics", form("range", "7d"), nil); status != 400 || key != "invalid" {
 		t.Errorf("%d %s", status, key)
 	}
 }
 
 // TestConsoleAdminEndpoints covers the cluster, audit log, permission explanation, switch, code
 // sample and settings endpoints.
-func TestAdministration(t *testing.T) {
+func TestConsoleAdminEndpoints(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	var cl struct {
 		Mode  string
 		Nodes []struct {
@@ -173,12 +173,12 @@ func TestAdministration(t *testing.T) {
 		}
 		Answered struct{ Of, OK int }
 	}
-	if g.ask(t, http.MethodGet, "/cluster", nil, &cl); cl.Mode != "standalone" || len(cl.Nodes) != 1 || !cl.Nodes[0].Self || cl.Nodes[0].State != "UP" || cl.Nodes[0].Load.Goroutines == 0 ||
+	if g.callConsole(t, http.MethodGet, "/cluster", nil, &cl); cl.Mode != "standalone" || len(cl.Nodes) != 1 || !cl.Nodes[0].Self || cl.Nodes[0].State != "UP" || cl.Nodes[0].Load.Goroutines == 0 ||
 		cl.Nodes[0].Raft != nil || cl.Answered.OK != 1 {
 		t.Errorf("%+v", cl)
 	}
 	for i := range 5 {
-		g.ask(t, http.MethodPost, "/config/publish", form("groupName", "G", "dataId", "d"+itoa(uint64(i)), "content", "x", "expect", "absent"), nil)
+		g.callConsole(t, http.MethodPost, "/config/publish", form("groupName", "G", "dataId", "d"+itoa(uint64(i)), "content", "x", "expect", "absent"), nil)
 	}
 	type page struct {
 		Items []struct{ Path, Outcome string }
@@ -187,7 +187,7 @@ func TestAdministration(t *testing.T) {
 	var seen int
 	for cursor := ""; ; {
 		var p page
-		if status, key := g.ask(t, http.MethodGet, "/audit", form("limit", "2", "cursor", cursor), &p); status != 200 {
+		if status, key := g.callConsole(t, http.MethodGet, "/audit", form("limit", "2", "cursor", cursor), &p); status != 200 {
 			t.Fatal(status, key)
 		}
 		seen += len(p.Items)
@@ -202,22 +202,22 @@ func TestAdministration(t *testing.T) {
 		Allowed bool
 		Reason  string
 	}
-	if status, _ := g.ask(t, http.MethodGet, "/rights/explain", form("username", "nobody", "action", "r", "resource", "console/users"), &ex); status != 200 || ex.Allowed || ex.Reason == "" {
+	if status, _ := g.callConsole(t, http.MethodGet, "/rights/explain", form("username", "nobody", "action", "r", "resource", "console/users"), &ex); status != 200 || ex.Allowed || ex.Reason == "" {
 		t.Errorf("%d %+v", status, ex)
 	}
 	var sw []struct {
 		Name  string
 		Value any
 	}
-	if g.ask(t, http.MethodGet, "/switches", nil, &sw); len(sw) < 20 {
+	if g.callConsole(t, http.MethodGet, "/switches", nil, &sw); len(sw) < 20 {
 		t.Errorf("%v", sw)
 	}
-	if status, _ := g.ask(t, http.MethodPut, "/switches", form("name", "pushEnabled", "value", "false"), nil); status != 200 || g.naming.service.Switches().Push {
+	if status, _ := g.callConsole(t, http.MethodPut, "/switches", form("name", "pushEnabled", "value", "false"), nil); status != 200 || g.naming.service.Switches().Push {
 		t.Errorf("the switch is not turned: %d", status)
 	}
 	for _, query := range [][]string{{"dataId", `a"b$c`, "groupName", "G"}, {"serviceName", "order"}} {
 		var all []struct{ Language, Code string }
-		if g.ask(t, http.MethodGet, "/samples", form(query...), &all); len(all) < 6 {
+		if g.callConsole(t, http.MethodGet, "/samples", form(query...), &all); len(all) < 6 {
 			t.Errorf("%v", all)
 		}
 		for _, s := range all {
@@ -226,7 +226,7 @@ func TestAdministration(t *testing.T) {
 			}
 		}
 	}
-	if status, key := g.ask(t, http.MethodGet, "/settings", nil, nil); status != 501 || key != "unsupported" {
+	if status, key := g.callConsole(t, http.MethodGet, "/settings", nil, nil); status != 501 || key != "unsupported" {
 		t.Errorf("%d %s", status, key)
 	}
 }

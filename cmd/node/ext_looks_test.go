@@ -20,19 +20,19 @@ import (
 )
 
 // callConsolePort sends a request to the handler of the dedicated console port.
-func (g guarded) atConsole(t *testing.T, who, method, target, body string) answered {
+func (g testNode) callConsolePort(t *testing.T, caller, method, target, body string) response {
 	t.Helper()
 	r := httptest.NewRequestWithContext(t.Context(), method, target, strings.NewReader(body))
-	if token := g.tokens[who]; token != "" {
+	if token := g.tokens[caller]; token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	w := httptest.NewRecorder()
 	g.consolePortHandler(g.api).ServeHTTP(w, r)
-	return answered{w.Code, w.Body.String()}
+	return response{w.Code, w.Body.String()}
 }
 
 // revealRecords returns the audit records of the secrets that user has viewed, newest first.
-func (g guarded) looks(t *testing.T, user string) (found []audit.Record) {
+func (g testNode) revealRecords(t *testing.T, user string) (found []audit.Record) {
 	t.Helper()
 	all, err := g.auth.audit.Find(audit.Query{User: user, Limit: 1000})
 	if err != nil {
@@ -48,12 +48,12 @@ func (g guarded) looks(t *testing.T, user string) (found []audit.Record) {
 
 // secretQuery returns the ID of the config that newMaskingNode creates, and a query that selects
 // the config and its second version in every API version.
-func (g guarded) secretQuery(t *testing.T) (query, id string) {
+func (g testNode) secretQuery(t *testing.T) (query, id string) {
 	t.Helper()
 	var versions struct {
 		Data struct{ PageItems []struct{ NID string } }
 	}
-	if err := json.Unmarshal([]byte(g.asking("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
+	if err := json.Unmarshal([]byte(g.callAs("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
 		t.Fatal(err)
 	}
 	id = strconv.FormatInt(g.config.service.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
@@ -61,13 +61,13 @@ func (g guarded) secretQuery(t *testing.T) (query, id string) {
 }
 
 // The client and admin APIs mask secrets on the console port, but not on the main port.
-func TestSecretsOnTheConsolesPort(t *testing.T) {
+func TestConsolePortMasksSecrets(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
+	g := newMaskingNode(t)
 	query, id := g.secretQuery(t)
-	text := func(a answered) string {
+	text := func(a response) string {
 		if strings.HasPrefix(a.Body, "PK") {
-			a = unzipped(t, a)
+			a = unzipResponse(t, a)
 		}
 		return a.Body
 	}
@@ -76,15 +76,15 @@ func TestSecretsOnTheConsolesPort(t *testing.T) {
 		/v2/cs/history/detail? /v2/cs/history/previous? /v2/cs/config/searchDetail?config_detail= /v3/client/cs/config? /v3/admin/cs/config?
 		/v3/admin/cs/config/beta? /v3/admin/cs/config/gray?grayName=beta /v3/admin/cs/config/export? /v3/admin/cs/history? /v3/admin/cs/history/previous?`) {
 		target := path + "&" + query
-		if got := text(g.atConsole(t, "reader", http.MethodGet, target, "")); strings.Contains(got, "Hunter") || !strings.Contains(got, mask.Token) {
+		if got := text(g.callConsolePort(t, "reader", http.MethodGet, target, "")); strings.Contains(got, "Hunter") || !strings.Contains(got, mask.Token) {
 			t.Errorf("%s shows a reader %s", path, got)
 		}
-		before := len(g.looks(t, "revealer"))
-		if got := text(g.atConsole(t, "revealer", http.MethodGet, target, "")); !strings.Contains(got, "Hunter") || len(g.looks(t, "revealer")) != before+1 {
+		before := len(g.revealRecords(t, "revealer"))
+		if got := text(g.callConsolePort(t, "revealer", http.MethodGet, target, "")); !strings.Contains(got, "Hunter") || len(g.revealRecords(t, "revealer")) != before+1 {
 			t.Errorf("%s shows one who may see secrets %s, or does not record it", path, got)
 		}
 		w := g.call(http.MethodGet, "/nacos"+target+"&masked=true&accessToken="+g.tokens["reader"], nil)
-		if got := text(answered{w.Code, w.Body.String()}); !strings.Contains(got, "Hunter") {
+		if got := text(response{w.Code, w.Body.String()}); !strings.Contains(got, "Hunter") {
 			t.Errorf("%s gives a program on the main port %s", path, got)
 		}
 	}
@@ -94,7 +94,7 @@ func TestSecretsOnTheConsolesPort(t *testing.T) {
 		{http.MethodPost, "/v1/cs/configs?clone=true&tenant=", `[{"cfgId":` + id + `,"dataId":"copy","group":"G"}]`},
 		{http.MethodPost, "/v1/cs/configs?dataId=a.yaml&group=G&content=password=" + mask.Token},
 	} {
-		if got := g.atConsole(t, "reader", c[0], c[1], c[2]); got.Code < http.StatusBadRequest {
+		if got := g.callConsolePort(t, "reader", c[0], c[1], c[2]); got.Code < http.StatusBadRequest {
 			t.Errorf("%v is not refused: %+v", c, got)
 		}
 	}
@@ -102,15 +102,15 @@ func TestSecretsOnTheConsolesPort(t *testing.T) {
 
 // If the console requires authentication, its port masks secrets even when client authentication is
 // off.
-func TestSecretsOnTheConsolesPortWithoutALogin(t *testing.T) {
+func TestConsolePortMasksSecretsWithoutClientAuth(t *testing.T) {
 	t.Parallel()
 	for _, clients := range []settings.Choice{settings.Unsaid, settings.No} {
-		g := fresh(t, func(s *settings.Settings) {
+		g := newNode(t, func(s *settings.Settings) {
 			s.Console.Mask, s.Auth.Enabled, s.Auth.Console = true, clients, settings.Yes
 		})
 		const target = "/v1/cs/configs?dataId=a&group=G"
 		g.call(http.MethodPost, "/nacos"+target+"&content=password=Hunter", nil)
-		if got := g.atConsole(t, "", http.MethodGet, target, ""); got.Body != "password="+mask.Token {
+		if got := g.callConsolePort(t, "", http.MethodGet, target, ""); got.Body != "password="+mask.Token {
 			t.Errorf("with nacos.core.auth.enabled=%s: %+v", clients, got)
 		}
 	}
@@ -118,12 +118,12 @@ func TestSecretsOnTheConsolesPortWithoutALogin(t *testing.T) {
 
 // Every response that contains an unmasked secret is audited, even if the caller did not use the
 // reveal endpoint.
-func TestLooksAtSecretsAreAudited(t *testing.T) {
+func TestSecretReadsAreAudited(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
+	g := newMaskingNode(t)
 	query, _ := g.secretQuery(t)
 	var draft struct{ Data struct{ DraftID string } }
-	proposed := g.asking("reader", http.MethodPost, "/v3/admin/cs/config/propose", configForm("content", "db:\n  password: nextHunter\n"))
+	proposed := g.callAs("reader", http.MethodPost, "/v3/admin/cs/config/propose", configForm("content", "db:\n  password: nextHunter\n"))
 	if err := json.Unmarshal([]byte(proposed.Body), &draft); err != nil {
 		t.Fatal(err)
 	}
@@ -132,25 +132,25 @@ func TestLooksAtSecretsAreAudited(t *testing.T) {
 		"/v3/admin/core/transfer/record?kind=config&name=a.yaml", "/v3/admin/core/transfer/history?kind=config&name=a.yaml", "/v3/admin/cs/draft?draftId=" + draft.Data.DraftID,
 	} {
 		target := "/nacos" + path + "&" + query + "&accessToken=" + g.tokens["admin"]
-		before := len(g.looks(t, auth.AdminName))
+		before := len(g.revealRecords(t, auth.AdminName))
 		g.call(http.MethodGet, target+"&masked=true", nil)
 		w := g.call(http.MethodGet, target, nil)
-		if found := g.looks(t, auth.AdminName); len(found) != before+1 || found[0].Params["dataId"] != "a.yaml" || found[0].Params["shown"] != "db.password" {
+		if found := g.revealRecords(t, auth.AdminName); len(found) != before+1 || found[0].Params["dataId"] != "a.yaml" || found[0].Params["shown"] != "db.password" {
 			t.Errorf("%s: %d %.200q, with %d new records", path, w.Code, w.Body, len(found)-before)
 		}
 	}
-	if found := g.looks(t, "reader"); len(found) > 0 {
+	if found := g.revealRecords(t, "reader"); len(found) > 0 {
 		t.Errorf("one who saw nothing has looked: %v", found)
 	}
 }
 
 // openEventStream opens the console's event stream and returns its body once the response headers
 // have arrived.
-func (g guarded) stream(t *testing.T, who string) io.Reader {
+func (g testNode) openEventStream(t *testing.T, caller string) io.Reader {
 	t.Helper()
 	s := httptest.NewServer(g.api)
 	t.Cleanup(s.Close)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+ext+"/events?accessToken="+g.tokens[who], nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+consoleAPI+"/events?accessToken="+g.tokens[caller], nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,17 +163,17 @@ func (g guarded) stream(t *testing.T, who string) io.Reader {
 }
 
 // announceChange notifies the event streams that the topics have changed.
-func (g guarded) changed(t *testing.T, topics ...live.Topic) {
+func (g testNode) announceChange(t *testing.T, topics ...live.Topic) {
 	t.Helper()
 	g.operations.monitor.Events.Changed(topics...)
 	go func() { _ = g.operations.monitor.Events.Run(t.Context()) }()
 }
 
-func TestFeedNamesOnlyKnownNamespaces(t *testing.T) {
+func TestEventStreamOmitsHiddenNamespaces(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
-	lines := bufio.NewScanner(g.stream(t, "wrong namespace"))
-	g.changed(t, live.Topic{Kind: live.Configs, Namespace: "hall"}, live.Topic{Kind: live.Services, Namespace: "hall"},
+	g := newEnforcingNode(t)
+	lines := bufio.NewScanner(g.openEventStream(t, "wrong namespace"))
+	g.announceChange(t, live.Topic{Kind: live.Configs, Namespace: "hall"}, live.Topic{Kind: live.Services, Namespace: "hall"},
 		live.Topic{Kind: live.Configs, Namespace: "elsewhere"}, live.Topic{Kind: live.Services, Namespace: "public"})
 	for lines.Scan() {
 		if strings.Contains(lines.Text(), "configs/elsewhere") {
@@ -185,12 +185,12 @@ func TestFeedNamesOnlyKnownNamespaces(t *testing.T) {
 	}
 }
 
-func TestFeedOfAStrangerEndsWithTheSetUp(t *testing.T) {
+func TestUnauthenticatedEventStreamClosesAfterSetup(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
-	feed := g.stream(t, "")
-	g.enroll(t, auth.AdminName, auth.AdminRole)
-	g.changed(t, live.Topic{Kind: live.Configs, Namespace: "hall"})
+	g := newNode(t, nil)
+	feed := g.openEventStream(t, "")
+	g.insertUser(t, auth.AdminName, auth.AdminRole)
+	g.announceChange(t, live.Topic{Kind: live.Configs, Namespace: "hall"})
 	if got, err := io.ReadAll(feed); err != nil || strings.Contains(string(got), "hall") {
 		t.Errorf("the feed says %q, %v", got, err)
 	}

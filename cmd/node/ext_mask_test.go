@@ -24,7 +24,7 @@ import (
 // newMaskingNode returns a node with secret masking enabled and a config whose versions and canary
 // all contain a secret. The user "reader" can read the config, "revealer" can also reveal it, and
 // "blind" has only the reveal permission.
-func veiled(t *testing.T) guarded {
+func newMaskingNode(t *testing.T) testNode {
 	t.Helper()
 	set := settings.Default()
 	set.Data.Dir, set.Cluster.Standalone = t.TempDir(), true
@@ -35,7 +35,7 @@ func veiled(t *testing.T) guarded {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Close() })
-	g := guarded{Node: n, tokens: map[string]string{}}
+	g := testNode{Node: n, tokens: map[string]string{}}
 	ctx := context.Background()
 	if _, err := n.auth.service.CreateAdmin(ctx, testPassword); err != nil {
 		t.Fatal(err)
@@ -54,37 +54,37 @@ func veiled(t *testing.T) guarded {
 		g.login(t, name, name)
 	}
 	post := func(path string, form url.Values) {
-		if w := g.asking("admin", http.MethodPost, path, form); w.Code != http.StatusOK {
+		if w := g.callAs("admin", http.MethodPost, path, form); w.Code != http.StatusOK {
 			t.Fatal(path, w.Code, w.Body)
 		}
 	}
 	post("/v1/console/namespaces", form("customNamespaceId", "dev", "namespaceName", "dev"))
-	for _, content := range []string{"db:\n  password: oldHunter\n", secretive} {
+	for _, content := range []string{"db:\n  password: oldHunter\n", secretContent} {
 		post("/v3/console/cs/config", configForm("content", content, "type", "yaml"))
 	}
 	post("/v3/console/ext/config/publish", configForm("content", "db:\n  password: grayHunter\n", "betaIps", "192.0.2.7", "expect", "absent"))
 	return g
 }
 
-const secretive = "db:\n  password: newHunter\n  user: app\n"
+const secretContent = "db:\n  password: newHunter\n  user: app\n"
 
 // response is the status and body of an HTTP response.
-type answered struct {
+type response struct {
 	Code int
 	Body string
 }
 
-func (g guarded) asking(who, method, path string, form url.Values) answered {
-	w := g.call(method, "/nacos"+path+"?"+form.Encode(), own(func(r *http.Request) {
-		if token := g.tokens[who]; token != "" {
+func (g testNode) callAs(caller, method, path string, form url.Values) response {
+	w := g.call(method, "/nacos"+path+"?"+form.Encode(), asConsole(func(r *http.Request) {
+		if token := g.tokens[caller]; token != "" {
 			r.Header.Set("Authorization", "Bearer "+token)
 		}
 	}))
-	return answered{w.Code, w.Body.String()}
+	return response{w.Code, w.Body.String()}
 }
 
 // unzipResponse replaces a ZIP response body with the concatenated content of its files.
-func unzipped(t *testing.T, a answered) answered {
+func unzipResponse(t *testing.T, a response) response {
 	t.Helper()
 	z, err := zip.NewReader(strings.NewReader(a.Body), int64(len(a.Body)))
 	if err != nil {
@@ -106,7 +106,7 @@ func unzipped(t *testing.T, a answered) answered {
 }
 
 // zipConfig returns a ZIP archive that contains the single config G/a.yaml.
-func unzippable(t *testing.T, content string) []byte {
+func zipConfig(t *testing.T, content string) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
@@ -122,13 +122,13 @@ func unzippable(t *testing.T, content string) []byte {
 
 // Every console endpoint that returns content masks secrets for users without the reveal
 // permission. The client APIs never mask.
-func TestSecretsAreHidden(t *testing.T) {
+func TestSecretsAreMasked(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
+	g := newMaskingNode(t)
 	var versions struct {
 		Data struct{ PageItems []struct{ NID, Kind string } }
 	}
-	if err := json.Unmarshal([]byte(g.asking("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
+	if err := json.Unmarshal([]byte(g.callAs("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
 		t.Fatal(err)
 	}
 	published := versions.Data.PageItems[1].NID // item 0 is the canary
@@ -147,80 +147,80 @@ func TestSecretsAreHidden(t *testing.T) {
 		"an archive of Nacos": {path: "/v3/console/cs/config/export2", zip: true},
 		"a lost race":         {method: http.MethodPost, path: "/v3/console/ext/config/publish", more: form("content", "x: 1", "expect", strings.Repeat("0", 32))},
 	} {
-		for who, sees := range map[string]bool{"reader": false, "revealer": true, "admin": true} {
+		for caller, sees := range map[string]bool{"reader": false, "revealer": true, "admin": true} {
 			f := configForm()
 			maps.Copy(f, c.more)
 			if c.method == "" {
 				c.method = http.MethodGet
 			}
-			a := g.asking(who, c.method, c.path, f)
+			a := g.callAs(caller, c.method, c.path, f)
 			if c.zip {
-				a = unzipped(t, a)
+				a = unzipResponse(t, a)
 			}
 			if strings.Contains(a.Body, "Hunter") != sees || strings.Contains(a.Body, mask.Token) == sees || !strings.Contains(a.Body, "password") {
-				t.Errorf("%s: %s is shown %d %s", name, who, a.Code, a.Body)
+				t.Errorf("%s: %s is shown %d %s", name, caller, a.Code, a.Body)
 			}
 			if sees && !c.zip && c.method == http.MethodGet {
 				f.Set("masked", "true")
-				if a := g.asking(who, c.method, c.path, f); strings.Contains(a.Body, "Hunter") {
-					t.Errorf("%s: %s did not want to see %s", name, who, a.Body)
+				if a := g.callAs(caller, c.method, c.path, f); strings.Contains(a.Body, "Hunter") {
+					t.Errorf("%s: %s did not want to see %s", name, caller, a.Body)
 				}
 			}
 		}
 	}
 	for _, path := range []string{"/v1/cs/configs", "/v2/cs/config"} {
-		if a := g.asking("reader", http.MethodGet, path, configForm("group", "G", "tenant", "")); !strings.Contains(a.Body, "newHunter") {
+		if a := g.callAs("reader", http.MethodGet, path, configForm("group", "G", "tenant", "")); !strings.Contains(a.Body, "newHunter") {
 			t.Errorf("%s: a client gets %s", path, a.Body)
 		}
 	}
 }
 
 // A user without the reveal permission cannot find a secret, or confirm a guess, by searching.
-func TestSecretsAreNotFound(t *testing.T) {
+func TestSecretsAreNotSearchable(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
-	for who, sees := range map[string]bool{"reader": false, "revealer": true, "admin": true} {
+	g := newMaskingNode(t)
+	for caller, sees := range map[string]bool{"reader": false, "revealer": true, "admin": true} {
 		for _, c := range []struct {
 			text  string
 			found bool
 		}{{"newHunter", sees}, {"user: app", true}} {
-			a := g.asking(who, http.MethodGet, "/v3/console/ext/configs", form("namespaceId", "public", "content", c.text, "pageNo", "1", "pageSize", "9"))
+			a := g.callAs(caller, http.MethodGet, "/v3/console/ext/configs", form("namespaceId", "public", "content", c.text, "pageNo", "1", "pageSize", "9"))
 			if strings.Contains(a.Body, "a.yaml") != c.found {
-				t.Errorf("%s looks for %q and receives %s", who, c.text, a.Body)
+				t.Errorf("%s looks for %q and receives %s", caller, c.text, a.Body)
 			}
 		}
-		a := g.asking(who, http.MethodGet, "/v3/console/ext/search", form("q", "password", "kinds", "content"))
+		a := g.callAs(caller, http.MethodGet, "/v3/console/ext/search", form("q", "password", "kinds", "content"))
 		if !strings.Contains(a.Body, mask.Token) || strings.Contains(a.Body, "Hunter") {
-			t.Errorf("%s finds %s", who, a.Body)
+			t.Errorf("%s finds %s", caller, a.Body)
 		}
 	}
 	detail := form("namespaceId", "public", "configDetail", "*newHunter*", "pageNo", "1", "pageSize", "9")
-	if a := g.asking("reader", http.MethodGet, "/v3/console/cs/config/searchDetail", detail); a.Code != http.StatusForbidden {
+	if a := g.callAs("reader", http.MethodGet, "/v3/console/cs/config/searchDetail", detail); a.Code != http.StatusForbidden {
 		t.Errorf("the search of Nacos: %+v", a)
 	}
-	if a := g.asking("admin", http.MethodGet, "/v3/console/cs/config/searchDetail", detail); a.Code != http.StatusOK || !strings.Contains(a.Body, "a.yaml") {
+	if a := g.callAs("admin", http.MethodGet, "/v3/console/cs/config/searchDetail", detail); a.Code != http.StatusOK || !strings.Contains(a.Body, "a.yaml") {
 		t.Errorf("the search of Nacos: %+v", a)
 	}
 }
 
 func TestURLPasswordIsMaskedInSearches(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
+	g := newMaskingNode(t)
 	const content = "uri: mongodb://shop:urlHunter@db/shop\n"
 	masked := strings.Replace(content, "urlHunter", mask.Token, 1)
-	if a := g.asking("admin", http.MethodPost, "/v3/console/cs/config", configForm("content", content)); a.Code != http.StatusOK {
+	if a := g.callAs("admin", http.MethodPost, "/v3/console/cs/config", configForm("content", content)); a.Code != http.StatusOK {
 		t.Fatalf("publish: %+v", a)
 	}
-	for _, a := range []answered{
-		g.asking("reader", http.MethodGet, "/v3/console/ext/config", configForm()),
-		g.asking("admin", http.MethodGet, "/v3/console/ext/search", form("q", "mongodb", "kinds", "content")),
-		g.asking("admin", http.MethodPost, "/v3/console/ext/keys/find", form("namespaceId", "public", "key", "uri")),
+	for _, a := range []response{
+		g.callAs("reader", http.MethodGet, "/v3/console/ext/config", configForm()),
+		g.callAs("admin", http.MethodGet, "/v3/console/ext/search", form("q", "mongodb", "kinds", "content")),
+		g.callAs("admin", http.MethodPost, "/v3/console/ext/keys/find", form("namespaceId", "public", "key", "uri")),
 	} {
 		if !strings.Contains(a.Body, strings.TrimSpace(masked)) || strings.Contains(a.Body, "urlHunter") {
 			t.Errorf("got %+v, want a response with %q", a, masked)
 		}
 	}
-	if a := g.asking("admin", http.MethodPost, "/v3/console/cs/config", configForm("content", masked)); a.Code != http.StatusBadRequest {
+	if a := g.callAs("admin", http.MethodPost, "/v3/console/cs/config", configForm("content", masked)); a.Code != http.StatusBadRequest {
 		t.Errorf("publishing the masked URL: %+v", a)
 	}
 }
@@ -228,10 +228,10 @@ func TestURLPasswordIsMaskedInSearches(t *testing.T) {
 // TestReveal checks which users may reveal which secret, and the resulting audit records.
 func TestReveal(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
+	g := newMaskingNode(t)
 	const path = "/v3/console/ext/config/reveal"
 	for name, c := range map[string]struct {
-		who    string
+		caller string
 		form   url.Values
 		status int
 		want   string
@@ -250,13 +250,13 @@ func TestReveal(t *testing.T) {
 		"of what has been before": {"admin", configForm("md5", strings.Repeat("0", 32)), 409, `"key":"conflict"`},
 		"a line that is none":     {"admin", configForm("line", "x"), 400, `"key":"invalid"`},
 	} {
-		a := g.asking(c.who, http.MethodPost, path, c.form)
+		a := g.callAs(c.caller, http.MethodPost, path, c.form)
 		if a.Code != c.status || !strings.Contains(a.Body, c.want) || c.status != 200 && c.status != 409 && strings.Contains(a.Body, "Hunter") {
 			t.Errorf("%s: %d %s, want %d %s", name, a.Code, a.Body, c.status, c.want)
 		}
 	}
-	g.asking("revealer", http.MethodPost, path, configForm("line", "2"))
-	r := g.audited(t, path)
+	g.callAs("revealer", http.MethodPost, path, configForm("line", "2"))
+	r := g.lastAuditRecord(t, path)
 	b, err := json.Marshal(r)
 	if err != nil {
 		t.Fatal(err)
@@ -264,29 +264,29 @@ func TestReveal(t *testing.T) {
 	if r.User != "revealer" || r.Outcome != audit.Done || r.Params["dataId"] != "a.yaml" || r.Params["groupName"] != "G" || r.Params["shown"] != "db.password" || strings.Contains(string(b), "Hunter") {
 		t.Errorf("written down as %s", b)
 	}
-	g.asking("reader", http.MethodPost, path, configForm("line", "2"))
-	if r := g.audited(t, path); r.User != "reader" || r.Outcome != audit.Denied {
+	g.callAs("reader", http.MethodPost, path, configForm("line", "2"))
+	if r := g.lastAuditRecord(t, path); r.User != "reader" || r.Outcome != audit.Denied {
 		t.Errorf("a refusal is written down as %+v", r)
 	}
-	open := fresh(t, nil)
-	if status, key := open.ask(t, http.MethodPost, "/config/reveal", configForm(), nil); status != http.StatusNotImplemented || key != "unsupported" {
+	open := newNode(t, nil)
+	if status, key := open.callConsole(t, http.MethodPost, "/config/reveal", configForm(), nil); status != http.StatusNotImplemented || key != "unsupported" {
 		t.Errorf("where nothing is hidden: %d %s", status, key)
 	}
 }
 
 // A user who reads masked content can neither publish the placeholders nor clone the config to get
 // at its secrets.
-func TestMaskedContentIsRefused(t *testing.T) {
+func TestMaskedContentIsRejected(t *testing.T) {
 	t.Parallel()
-	g := veiled(t)
-	masked := strings.ReplaceAll(secretive, "newHunter", mask.Token)
+	g := newMaskingNode(t)
+	masked := strings.ReplaceAll(secretContent, "newHunter", mask.Token)
 	for _, path := range []string{"/v3/console/ext/config/publish", "/v3/console/cs/config"} {
-		a := g.asking("admin", http.MethodPost, path, configForm("content", masked, "expect", "any"))
+		a := g.callAs("admin", http.MethodPost, path, configForm("content", masked, "expect", "any"))
 		if a.Code != http.StatusBadRequest || !strings.Contains(a.Body, `"key":"masked"`) {
 			t.Errorf("%s: %+v", path, a)
 		}
 	}
-	archive := unzippable(t, masked)
+	archive := zipConfig(t, masked)
 	for _, path := range []string{"/v3/console/ext/config/import", "/v3/console/cs/config/import"} {
 		var body bytes.Buffer
 		m := multipart.NewWriter(&body)
@@ -302,20 +302,20 @@ func TestMaskedContentIsRefused(t *testing.T) {
 			t.Errorf("%s: %d %s", path, w.Code, w.Body)
 		}
 	}
-	if a := g.asking("admin", http.MethodGet, "/v1/cs/configs", form("dataId", "a.yaml", "group", "G")); a.Body != secretive {
+	if a := g.callAs("admin", http.MethodGet, "/v1/cs/configs", form("dataId", "a.yaml", "group", "G")); a.Body != secretContent {
 		t.Errorf("the config is %s", a.Body)
 	}
-	if a := g.asking("reader", http.MethodPost, "/v3/console/ext/config/publish", configForm("content", "db:\n  password: replaced\n", "expect", "any")); a.Code != http.StatusOK {
+	if a := g.callAs("reader", http.MethodPost, "/v3/console/ext/config/publish", configForm("content", "db:\n  password: replaced\n", "expect", "any")); a.Code != http.StatusOK {
 		t.Errorf("with a value in its place: %+v", a)
 	}
 	id := g.config.service.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID
-	for who, status := range map[string]int{"reader": http.StatusForbidden, "revealer": http.StatusOK} {
-		body, err := json.Marshal([]map[string]any{{"cfgId": id, "dataId": "copy-of-" + who, "group": "G"}})
+	for caller, status := range map[string]int{"reader": http.StatusForbidden, "revealer": http.StatusOK} {
+		body, err := json.Marshal([]map[string]any{{"cfgId": id, "dataId": "copy-of-" + caller, "group": "G"}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if w := g.send(t, who, http.MethodPost, "/v3/console/cs/config/clone?targetNamespaceId=&policy=ABORT", "application/json", body); w.Code != status {
-			t.Errorf("a copy by %s: %d %s", who, w.Code, w.Body)
+		if w := g.send(t, caller, http.MethodPost, "/v3/console/cs/config/clone?targetNamespaceId=&policy=ABORT", "application/json", body); w.Code != status {
+			t.Errorf("a copy by %s: %d %s", caller, w.Code, w.Body)
 		}
 	}
 }

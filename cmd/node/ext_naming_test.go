@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func register(t *testing.T, g guarded, service, ip, more string) {
+func register(t *testing.T, g testNode, service, ip, more string) {
 	t.Helper()
 	w := g.call(http.MethodPost, "/nacos/v1/ns/instance?serviceName="+service+"&ip="+ip+"&port=8080"+more, nil)
 	if w.Code != http.StatusOK {
@@ -21,7 +21,7 @@ func register(t *testing.T, g guarded, service, ip, more string) {
 	}
 }
 
-type instanceSeen struct {
+type instanceRow struct {
 	IP               string
 	Enabled, Healthy bool
 	Weight           float64
@@ -39,20 +39,20 @@ type instanceSeen struct {
 	Since    int64
 }
 
-func (g guarded) instances(t *testing.T, more ...string) []instanceSeen {
+func (g testNode) instances(t *testing.T, more ...string) []instanceRow {
 	t.Helper()
-	var p struct{ PageItems []instanceSeen }
-	if status, key := g.ask(t, http.MethodGet, "/instances", form(more...), &p); status != 200 {
+	var p struct{ PageItems []instanceRow }
+	if status, key := g.callConsole(t, http.MethodGet, "/instances", form(more...), &p); status != 200 {
 		t.Fatal(status, key)
 	}
 	return p.PageItems
 }
 
 // The instance list distinguishes the values that the client registered from operator overrides.
-func TestInstanceSources(t *testing.T) {
+func TestInstanceOverrides(t *testing.T) {
 	t.Parallel()
 	began := time.Now().UnixMilli()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	register(t, g, "order", "192.0.2.1", "&weight=3&metadata=zone%3Da")
 	register(t, g, "order", "192.0.2.2", "")
 	register(t, g, "pay", "192.0.2.1", "")
@@ -62,7 +62,7 @@ func TestInstanceSources(t *testing.T) {
 			Done   int
 			Failed []struct{ Error string }
 		}
-		if status, key := g.ask(t, http.MethodPost, "/instances/batch", form("action", action, "value", value, "instances", instances), &out); status != 200 {
+		if status, key := g.callConsole(t, http.MethodPost, "/instances/batch", form("action", action, "value", value, "instances", instances), &out); status != 200 {
 			t.Fatal(action, status, key)
 		}
 		return out.Done, len(out.Failed)
@@ -98,7 +98,7 @@ func TestInstanceSources(t *testing.T) {
 		t.Error("it is still there")
 	}
 	for _, bad := range [][2]string{{"explode", one}, {"enable", "no json"}, {"weight", one}} {
-		if status, key := g.ask(t, http.MethodPost, "/instances/batch", form("action", bad[0], "value", "-1", "instances", bad[1]), nil); status != 400 || key != "invalid" {
+		if status, key := g.callConsole(t, http.MethodPost, "/instances/batch", form("action", bad[0], "value", "-1", "instances", bad[1]), nil); status != 400 || key != "invalid" {
 			t.Errorf("%v: %d %s", bad, status, key)
 		}
 	}
@@ -106,9 +106,9 @@ func TestInstanceSources(t *testing.T) {
 
 // TestServiceList checks the filters, sorting and pagination of the console's service list with
 // 3,000 services.
-func TestServicesTable(t *testing.T) {
+func TestServiceList(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	const n = 3000
 	for i := range n {
 		register(t, g, fmt.Sprintf("s%04d", i), "192.0.2.1", "")
@@ -134,7 +134,7 @@ func TestServicesTable(t *testing.T) {
 		{[]string{"state", "down"}, 0, ""},
 	} {
 		var p page
-		g.ask(t, http.MethodGet, "/services", form(c.query...), &p)
+		g.callConsole(t, http.MethodGet, "/services", form(c.query...), &p)
 		first := ""
 		if len(p.PageItems) > 0 {
 			first = p.PageItems[0].ServiceName
@@ -143,17 +143,17 @@ func TestServicesTable(t *testing.T) {
 			t.Errorf("%v: %d from %s (%+v), want %d from %s", c.query, p.TotalCount, first, p.Summary, c.total, c.first)
 		}
 	}
-	if status, key := g.ask(t, http.MethodGet, "/services", form("state", "odd"), nil); status != 400 || key != "invalid" {
+	if status, key := g.callConsole(t, http.MethodGet, "/services", form("state", "odd"), nil); status != 400 || key != "invalid" {
 		t.Errorf("%d %s", status, key)
 	}
 }
 
-func sum(s string) string {
+func md5Hex(s string) string {
 	b := md5.Sum([]byte(s))
 	return hex.EncodeToString(b[:])
 }
 
-type convergenceSeen struct {
+type convergenceResponse struct {
 	Target  struct{ MD5, Version string }
 	Counts  map[string]int
 	Clients []struct {
@@ -164,18 +164,18 @@ type convergenceSeen struct {
 
 // TestConfigConvergence tracks two clients with the same IP address through a publish. One polls
 // again with the new version, while the other stays outdated.
-func TestConvergence(t *testing.T) {
+func TestConfigConvergence(t *testing.T) {
 	began := time.Now().UnixMilli()
-	c := newCentre(t)
-	g := guarded{Node: c.Node}
-	ask := func() (v convergenceSeen) {
+	c := newHTTPNode(t)
+	g := testNode{Node: c.Node}
+	ask := func() (v convergenceResponse) {
 		t.Helper()
-		if status, key := g.ask(t, http.MethodGet, "/config/convergence", form("dataId", "d", "groupName", "G"), &v); status != 200 {
+		if status, key := g.callConsole(t, http.MethodGet, "/config/convergence", form("dataId", "d", "groupName", "G"), &v); status != 200 {
 			t.Fatal(status, key)
 		}
 		return v
 	}
-	counts := func(current, behind int) convergenceSeen {
+	counts := func(current, behind int) convergenceResponse {
 		t.Helper()
 		v := ask()
 		if v.Counts["current"] != current || v.Counts["behind"] != behind || v.Counts["total"] != current+behind {
@@ -185,48 +185,48 @@ func TestConvergence(t *testing.T) {
 	}
 	c.publish("d", "one")
 	quick, stuck := c.dial(), c.dial()
-	record := func(content string) string { return "d\x02G\x02" + sum(content) + "\x01" }
+	record := func(content string) string { return "d\x02G\x02" + md5Hex(content) + "\x01" }
 	quick.poll("HTTP/1.1", "600000", record("one"))
 	stuck.poll("HTTP/1.1", "600000", record("one"))
-	c.parked(2)
+	c.waitParked(2)
 	if v := counts(2, 0); v.Clients[0].Version == "" || v.Clients[0].Version != v.Target.Version {
 		t.Errorf("%+v", v)
 	}
 	first := ask().Target.Version
 	c.publish("d", "two")
-	quick.want("d%02G%01\n")
+	quick.wantResponse("d%02G%01\n")
 	v := counts(0, 2)
-	if b := v.Clients[0]; b.State != "behind" || b.MD5 != sum("one") || b.Version != first || v.Target.Version == first || b.Since < began {
+	if b := v.Clients[0]; b.State != "behind" || b.MD5 != md5Hex("one") || b.Version != first || v.Target.Version == first || b.Since < began {
 		t.Errorf("%+v", v)
 	}
 	quick.poll("HTTP/1.1", "600000", record("two"))
-	c.parked(1)
+	c.waitParked(1)
 	if v := counts(1, 1); v.Clients[0].State != "behind" || v.Clients[0].Address != stuck.conn.LocalAddr().String() {
 		t.Errorf("%+v", v)
 	}
 	var p struct{ TotalCount int }
-	if g.ask(t, http.MethodGet, "/listeners", form("state", "behind"), &p); p.TotalCount != 1 {
+	if g.callConsole(t, http.MethodGet, "/listeners", form("state", "behind"), &p); p.TotalCount != 1 {
 		t.Errorf("%d are behind", p.TotalCount)
 	}
-	stuck.want("d%02G%01\n")
+	stuck.wantResponse("d%02G%01\n")
 	stuck.poll("HTTP/1.1", "600000", record("two"))
-	c.parked(2)
+	c.waitParked(2)
 	counts(2, 0)
 
 	quick.poll("HTTP/1.1", "600000", record("one")) // queued behind the parked poll
 	stranger := c.dial()
 	stranger.poll("HTTP/1.1", "600000", record("something else"))
-	stranger.want("d%02G%01\n")
-	if v := counts(2, 1); v.Clients[0].MD5 != sum("something else") || v.Clients[0].Version != "" {
+	stranger.wantResponse("d%02G%01\n")
+	if v := counts(2, 1); v.Clients[0].MD5 != md5Hex("something else") || v.Clients[0].Version != "" {
 		t.Errorf("%+v", v)
 	}
 }
 
 // The instance list reports why each unhealthy instance is unhealthy.
-func TestCauses(t *testing.T) {
+func TestUnhealthyInstanceCauses(t *testing.T) {
 	t.Parallel()
 	began := time.Now().UnixMilli()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- g.naming.service.Run(ctx) }()
@@ -240,7 +240,7 @@ func TestCauses(t *testing.T) {
 	register(t, g, "order", "192.0.2.1", stays+",preserved.heart.beat.timeout%3D1000,preserved.heart.beat.interval%3D500")
 	register(t, g, "order", "192.0.2.2", stays+beats+"&healthy=false")
 	register(t, g, "order", "192.0.2.3", stays+beats)
-	var all []instanceSeen
+	var all []instanceRow
 	wait.True(t, "the silent instance is unhealthy", func() bool {
 		all = g.instances(t, "serviceName", "order")
 		return len(all) == 3 && !all[0].Healthy
@@ -257,15 +257,15 @@ func TestCauses(t *testing.T) {
 
 // A service whose instances are all disabled is reported as a problem in any namespace. A plan that
 // disables the last instance carries a warning.
-func TestOutOfTraffic(t *testing.T) {
+func TestFullyDisabledServiceIsReported(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	register(t, g, "pay", "192.0.2.1", "&namespaceId=prod")
 	register(t, g, "pay", "192.0.2.2", "&namespaceId=prod")
 	off := func(ip string) string {
 		t.Helper()
-		p := g.must(t, "", "/plan", form("action", "instance.disable", "namespaceId", "prod", "selection", `[{"serviceName":"pay","ip":"`+ip+`","port":8080,"ephemeral":true}]`))
-		g.must(t, "", "/"+p.PlanID+"/apply", nil)
+		p := g.mustBulk(t, "", "/plan", form("action", "instance.disable", "namespaceId", "prod", "selection", `[{"serviceName":"pay","ip":"`+ip+`","port":8080,"ephemeral":true}]`))
+		g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
 		return p.summary()[0]
 	}
 	if first, last := off("192.0.2.1"), off("192.0.2.2"); first != "pay update waiting" || last != "pay update last waiting" {
@@ -275,7 +275,7 @@ func TestOutOfTraffic(t *testing.T) {
 		Problems []struct{ Kind, Severity string }
 		Tiles    struct{ Services map[string]int }
 	}
-	g.ask(t, http.MethodGet, "/overview", nil, &o)
+	g.callConsole(t, http.MethodGet, "/overview", nil, &o)
 	if o.Tiles.Services["offline"] != 1 || len(o.Problems) == 0 || o.Problems[0].Kind != "out_of_traffic" || o.Problems[0].Severity != "bad" {
 		t.Errorf("%+v", o)
 	}
@@ -285,7 +285,7 @@ func TestOutOfTraffic(t *testing.T) {
 			Healthy, Serving         int
 		}
 	}
-	g.ask(t, http.MethodGet, "/services", form("all", "true", "state", "offline"), &found)
+	g.callConsole(t, http.MethodGet, "/services", form("all", "true", "state", "offline"), &found)
 	if len(found.PageItems) != 1 || found.PageItems[0].NamespaceID != "prod" || found.PageItems[0].Healthy != 2 || found.PageItems[0].Serving != 0 {
 		t.Errorf("%+v", found)
 	}
@@ -295,11 +295,11 @@ func TestOutOfTraffic(t *testing.T) {
 }
 
 // If clients must authenticate, the code samples include credentials.
-func TestSamplesLogIn(t *testing.T) {
+func TestCodeSamplesIncludeCredentials(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	for _, query := range []string{"dataId=a.yaml", "serviceName=order"} {
-		w := g.call(http.MethodGet, ext+"/samples?"+query, own(func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens["admin"]) }))
+		w := g.call(http.MethodGet, consoleAPI+"/samples?"+query, asConsole(func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens["admin"]) }))
 		if n := strings.Count(w.Body.String(), "your password"); n < 7 || strings.Contains(w.Body.String(), "{login}") {
 			t.Errorf("%d of the samples log in: %s", n, w.Body)
 		}

@@ -9,19 +9,19 @@ import (
 )
 
 // noopListener is a config listener that ignores notifications.
-type sleeper struct{ viewer config.Viewer }
+type noopListener struct{ viewer config.Viewer }
 
-func (*sleeper) Changed(*config.Key)     {}
-func (s *sleeper) Viewer() config.Viewer { return s.viewer }
-func (s *sleeper) Client() *config.Client {
+func (*noopListener) Changed(*config.Key)     {}
+func (s *noopListener) Viewer() config.Viewer { return s.viewer }
+func (s *noopListener) Client() *config.Client {
 	return &config.Client{Address: s.viewer.IP + ":1", IP: s.viewer.IP}
 }
 
 // When a peer queries this node on behalf of a console user, the response contains only data that
 // the user can read.
-func TestPeersAreToldWhoAsks(t *testing.T) {
+func TestPeerQueriesAreFilteredByUser(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	admin := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens["admin"]) }
 	for _, path := range []string{
 		"/nacos/v1/ns/instance?serviceName=hidden&ip=192.0.2.77&port=1", "/nacos/v3/console/cs/config?groupName=G&dataId=hidden&content=hidden",
@@ -31,15 +31,15 @@ func TestPeersAreToldWhoAsks(t *testing.T) {
 		}
 	}
 	var w config.Waiter
-	g.config.service.Cache().WatchAny(&w, config.Key{Group: "G", DataID: "hidden"}, &sleeper{config.Viewer{IP: "192.0.2.77"}})
+	g.config.service.Cache().WatchAny(&w, config.Key{Group: "G", DataID: "hidden"}, &noopListener{config.Viewer{IP: "192.0.2.77"}})
 	for _, kind := range []string{`"clients"`, `"client","id":"192.0.2.77:1#true"`, `"lists"`} {
-		for who, sees := range map[string]bool{`"user":"wrong namespace",`: false, `"user":"no role",`: false, `"user":"",`: false, `"user":"read only",`: true, `"user":"nacos",`: true, "": true} {
-			answer, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + who + `"rows":10,"kind":` + kind + `}`))
+		for caller, sees := range map[string]bool{`"user":"wrong namespace",`: false, `"user":"no role",`: false, `"user":"",`: false, `"user":"read only",`: true, `"user":"nacos",`: true, "": true} {
+			answer, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + caller + `"rows":10,"kind":` + kind + `}`))
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got := strings.Contains(string(answer), "192.0.2.77"); got != sees {
-				t.Errorf("%s by %q receives %s", kind, who, answer)
+				t.Errorf("%s by %q receives %s", kind, caller, answer)
 			}
 		}
 	}

@@ -9,32 +9,32 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-type policySeen struct {
+type policyRow struct {
 	NamespaceID             string
 	Protected, NoteRequired bool
 	Color, Label            string
 }
 
 // setPolicy sets the policy of a namespace and returns all namespace policies.
-func (g guarded) setPolicy(t *testing.T, ns string, more ...string) (out []policySeen) {
+func (g testNode) setPolicy(t *testing.T, ns string, more ...string) (out []policyRow) {
 	t.Helper()
-	if status, key := g.ask(t, http.MethodPut, "/namespace/policy", form(append([]string{"namespaceId", ns}, more...)...), nil); status != http.StatusOK {
+	if status, key := g.callConsole(t, http.MethodPut, "/namespace/policy", form(append([]string{"namespaceId", ns}, more...)...), nil); status != http.StatusOK {
 		t.Fatal(status, key)
 	}
-	if status, key := g.ask(t, http.MethodGet, "/namespace/policies", nil, &out); status != http.StatusOK {
+	if status, key := g.callConsole(t, http.MethodGet, "/namespace/policies", nil, &out); status != http.StatusOK {
 		t.Fatal(status, key)
 	}
 	return out
 }
 
 // TestNamespacePolicies checks that a policy is validated, stored, and deleted with its namespace.
-func TestPolicies(t *testing.T) {
+func TestNamespacePolicies(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
-	g.twoSpaces(t, nil, nil)
+	g := newNode(t, nil)
+	g.seedTwoNamespaces(t, nil, nil)
 	g.setPolicy(t, "dev", "color", "green")
 	got := g.setPolicy(t, "public", "protected", "true", "noteRequired", "true", "color", "red", "label", " Prod 一 ")
-	want := []policySeen{{NamespaceID: "dev", Color: "green"}, {"public", true, true, "red", "Prod 一"}}
+	want := []policyRow{{NamespaceID: "dev", Color: "green"}, {"public", true, true, "red", "Prod 一"}}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
@@ -46,17 +46,17 @@ func TestPolicies(t *testing.T) {
 		"too long a label":   form("namespaceId", "dev", "label", strings.Repeat("x", 25)),
 		"a label of control": form("namespaceId", "dev", "label", "a\x07"),
 	} {
-		if status, key := g.ask(t, http.MethodPut, "/namespace/policy", p, nil); status/100 != 4 {
+		if status, key := g.callConsole(t, http.MethodPut, "/namespace/policy", p, nil); status/100 != 4 {
 			t.Errorf("%s: %d %s", name, status, key)
 		}
 	}
 	if got = g.setPolicy(t, "public"); cmp.Diff(want[:1], got) != "" {
 		t.Errorf("what is off has no row: %+v", got)
 	}
-	if w := g.call(http.MethodDelete, "/nacos/v3/console/core/namespace?namespaceId=dev", own()); w.Code != http.StatusOK {
+	if w := g.call(http.MethodDelete, "/nacos/v3/console/core/namespace?namespaceId=dev", asConsole()); w.Code != http.StatusOK {
 		t.Fatal(w.Body)
 	}
-	g.ask(t, http.MethodGet, "/namespace/policies", nil, &got)
+	g.callConsole(t, http.MethodGet, "/namespace/policies", nil, &got)
 	if len(got) != 0 {
 		t.Errorf("it outlives its namespace: %+v", got)
 	}
@@ -64,18 +64,18 @@ func TestPolicies(t *testing.T) {
 
 // A console write to a protected namespace must confirm the namespace by name. Writes through the
 // client APIs are unaffected.
-func TestProtected(t *testing.T) {
+func TestProtectedNamespace(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
-	g.twoSpaces(t, map[string]string{"a.yaml": "a: 1", "b.yaml": "b: 1"}, map[string]string{"a.yaml": "a: 2"})
-	gone := g.must(t, "", "/plan", form("action", "config.delete", "selection", chosenIDs("b.yaml")))
-	copied := g.must(t, "", "/plan", form("action", "config.clone", "namespaceId", "dev", "targetNamespaceId", "public", "policy", "OVERWRITE", "selection", chosenIDs("a.yaml")))
+	g := newNode(t, nil)
+	g.seedTwoNamespaces(t, map[string]string{"a.yaml": "a: 1", "b.yaml": "b: 1"}, map[string]string{"a.yaml": "a: 2"})
+	gone := g.mustBulk(t, "", "/plan", form("action", "config.delete", "selection", configSelection("b.yaml")))
+	copied := g.mustBulk(t, "", "/plan", form("action", "config.clone", "namespaceId", "dev", "targetNamespaceId", "public", "policy", "OVERWRITE", "selection", configSelection("a.yaml")))
 	g.setPolicy(t, "public", "protected", "true")
 	refused := func(name, method, path string, p url.Values) {
 		t.Helper()
 		for _, confirm := range []string{"", "dev", "PUBLIC"} {
 			p.Set("confirm", confirm)
-			if status, key := g.ask(t, method, path, p, nil); status != http.StatusBadRequest || key != "unconfirmed" {
+			if status, key := g.callConsole(t, method, path, p, nil); status != http.StatusBadRequest || key != "unconfirmed" {
 				t.Errorf("%s, %q: %d %s", name, confirm, status, key)
 			}
 		}
@@ -84,7 +84,7 @@ func TestProtected(t *testing.T) {
 	works := func(name, method, path string, p url.Values) {
 		t.Helper()
 		refused(name, method, path, p)
-		if status, key := g.ask(t, method, path, p, nil); status != http.StatusOK {
+		if status, key := g.callConsole(t, method, path, p, nil); status != http.StatusOK {
 			t.Errorf("%s: %d %s", name, status, key)
 		}
 	}
@@ -94,14 +94,14 @@ func TestProtected(t *testing.T) {
 	works("gray again", http.MethodPost, "/config/publish", configForm("content", "a: 5", "expect", "absent", "betaIps", "192.0.2.1"))
 	works("end of gray", http.MethodDelete, "/config/gray", configForm("name", "beta"))
 	works("delete", http.MethodDelete, "/config", configForm("expect", "any"))
-	works("restore", http.MethodPost, "/config/restore", configForm("expect", "absent", "nid", g.newest(t)))
+	works("restore", http.MethodPost, "/config/restore", configForm("expect", "absent", "nid", g.latestVersionID(t)))
 	works("plan to delete", http.MethodPost, "/bulk/"+gone.PlanID+"/apply", form())
 	refused("plan to copy", http.MethodPost, "/bulk/"+copied.PlanID+"/apply", form())
 	refused("import", http.MethodPost, "/config/import", form("namespaceId", "public", "policy", "SKIP"))
-	if got := g.contentOf(t, "public", "b.yaml").Content; got != "" {
+	if got := g.getConfig(t, "public", "b.yaml").Content; got != "" {
 		t.Errorf("%q is left", got)
 	}
-	if status, key := g.ask(t, http.MethodPost, "/config/publish", form("namespaceId", "dev", "groupName", "G", "dataId", "a.yaml", "content", "a: 9", "expect", "any"), nil); status != http.StatusOK {
+	if status, key := g.callConsole(t, http.MethodPost, "/config/publish", form("namespaceId", "dev", "groupName", "G", "dataId", "a.yaml", "content", "a: 9", "expect", "any"), nil); status != http.StatusOK {
 		t.Errorf("another namespace: %d %s", status, key)
 	}
 	if w := g.call(http.MethodPost, "/nacos/v1/cs/configs?dataId=a.yaml&group=G&content=a:9", nil); w.Code != http.StatusOK {
@@ -110,29 +110,29 @@ func TestProtected(t *testing.T) {
 }
 
 // latestVersionID returns the history ID of the latest version of a.yaml in the public namespace.
-func (g guarded) newest(t *testing.T) string {
+func (g testNode) latestVersionID(t *testing.T) string {
 	t.Helper()
-	return g.versionsOf(t)[0].NID
+	return g.configVersions(t)[0].NID
 }
 
-type noteSeen struct{ NID, Kind, Note string }
+type noteRow struct{ NID, Kind, Note string }
 
-func (g guarded) versionsOf(t *testing.T) []noteSeen {
+func (g testNode) configVersions(t *testing.T) []noteRow {
 	t.Helper()
-	var page struct{ PageItems []noteSeen }
-	if status, key := g.ask(t, http.MethodGet, "/config/versions", configForm(), &page); status != http.StatusOK || len(page.PageItems) == 0 {
+	var page struct{ PageItems []noteRow }
+	if status, key := g.callConsole(t, http.MethodGet, "/config/versions", configForm(), &page); status != http.StatusOK || len(page.PageItems) == 0 {
 		t.Fatal(status, key)
 	}
 	return page.PageItems
 }
 
 // A change note is required if the namespace policy says so, and appears in the version list.
-func TestNotes(t *testing.T) {
+func TestChangeNotes(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	publish := func(content string, more ...string) (int, string) {
 		t.Helper()
-		return g.ask(t, http.MethodPost, "/config/publish", configForm(append([]string{"content", content, "expect", "any"}, more...)...), nil)
+		return g.callConsole(t, http.MethodPost, "/config/publish", configForm(append([]string{"content", content, "expect", "any"}, more...)...), nil)
 	}
 	if status, key := publish("a: 1", "note", " for the \U0001F680 "); status != http.StatusOK {
 		t.Fatal(status, key)
@@ -149,13 +149,13 @@ func TestNotes(t *testing.T) {
 	if status, key := publish("a: 2", "note", "what for"); status != http.StatusOK {
 		t.Fatal(status, key)
 	}
-	p := g.must(t, "", "/plan", form("action", "config.delete", "selection", chosenIDs("a.yaml")))
-	if _, status, key := g.bulk(t, "", http.MethodPost, "/"+p.PlanID+"/apply", nil); status != http.StatusBadRequest || key != "note_required" {
+	p := g.mustBulk(t, "", "/plan", form("action", "config.delete", "selection", configSelection("a.yaml")))
+	if _, status, key := g.callBulk(t, "", http.MethodPost, "/"+p.PlanID+"/apply", nil); status != http.StatusBadRequest || key != "note_required" {
 		t.Errorf("%d %s", status, key)
 	}
-	g.must(t, "", "/"+p.PlanID+"/apply", form("note", "nobody reads it"))
+	g.mustBulk(t, "", "/"+p.PlanID+"/apply", form("note", "nobody reads it"))
 	var got []string
-	for _, v := range g.versionsOf(t) {
+	for _, v := range g.configVersions(t) {
 		got = append(got, v.Kind+": "+v.Note)
 	}
 	want := []string{"remove: nobody reads it", "publish: what for", "create: for the \U0001F680"}

@@ -14,24 +14,26 @@ import (
 )
 
 // countingListener is a config listener that counts its notifications.
-type counted struct {
-	client config.Client
-	told   atomic.Int64
+type countingListener struct {
+	client        config.Client
+	notifications atomic.Int64
 }
 
-func (c *counted) Changed(*config.Key)    { c.told.Add(1) }
-func (c *counted) Viewer() config.Viewer  { return config.Viewer{IP: c.client.IP, Tag: c.client.Tag} }
-func (c *counted) Client() *config.Client { return &c.client }
+func (c *countingListener) Changed(*config.Key) { c.notifications.Add(1) }
+func (c *countingListener) Viewer() config.Viewer {
+	return config.Viewer{IP: c.client.IP, Tag: c.client.Tag}
+}
+func (c *countingListener) Client() *config.Client { return &c.client }
 
 // addListeners registers listeners for G/a.yaml and returns them by address. Each argument has the
 // form "ip:port" or "ip:port/tag".
-func (g guarded) listening(t *testing.T, addresses ...string) map[string]*counted {
+func (g testNode) addListeners(t *testing.T, addresses ...string) map[string]*countingListener {
 	t.Helper()
-	out := map[string]*counted{}
+	out := map[string]*countingListener{}
 	for _, x := range addresses {
 		address, tag, _ := strings.Cut(x, "/")
 		ip, _, _ := strings.Cut(address, ":")
-		c := &counted{client: config.Client{Address: address, IP: ip, Tag: tag}}
+		c := &countingListener{client: config.Client{Address: address, IP: ip, Tag: tag}}
 		g.config.service.Cache().WatchAny(&config.Waiter{}, config.Key{Group: "G", DataID: "a.yaml"}, c)
 		out[address] = c
 	}
@@ -41,14 +43,14 @@ func (g guarded) listening(t *testing.T, addresses ...string) map[string]*counte
 // A repush notifies only the selected clients.
 func TestRepush(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
-	clients := g.listening(t, "192.0.2.1:5", "192.0.2.1:6", "192.0.2.2:5")
+	g := newNode(t, nil)
+	clients := g.addListeners(t, "192.0.2.1:5", "192.0.2.1:6", "192.0.2.2:5")
 	var out struct {
 		Told    int
 		Results []struct{ Address, Node, Result string }
 		Nodes   []struct{ OK bool }
 	}
-	if status, key := g.ask(t, http.MethodPost, "/config/repush", configForm("connections", "192.0.2.1:6, 192.0.2.9:1,192.0.2.1:6"), &out); status != 200 {
+	if status, key := g.callConsole(t, http.MethodPost, "/config/repush", configForm("connections", "192.0.2.1:6, 192.0.2.9:1,192.0.2.1:6"), &out); status != 200 {
 		t.Fatal(status, key)
 	}
 	if out.Told != 1 || len(out.Results) != 2 || out.Results[0].Result != "told" || out.Results[0].Address != "192.0.2.1:6" || out.Results[0].Node == "" ||
@@ -60,7 +62,7 @@ func TestRepush(t *testing.T) {
 		if address == "192.0.2.1:6" {
 			want = 1
 		}
-		if got := c.told.Load(); got != want {
+		if got := c.notifications.Load(); got != want {
 			t.Errorf("%s was notified %d times, want %d", address, got, want)
 		}
 	}
@@ -73,29 +75,29 @@ func TestRepush(t *testing.T) {
 			}
 		}), ","), "invalid"},
 	} {
-		if status, key := g.ask(t, http.MethodPost, "/config/repush", configForm("connections", c.connections), nil); status != 400 || key != c.key {
+		if status, key := g.callConsole(t, http.MethodPost, "/config/repush", configForm("connections", c.connections), nil); status != 400 || key != c.key {
 			t.Errorf("%s: %d %s", name, status, key)
 		}
 	}
-	guarded := newGuarded(t)
-	for who, status := range map[string]int{"read only": 403, "write only": 200, "anonymous": 401, "admin": 200} {
-		w := guarded.call(http.MethodPost, ext+"/config/repush?"+configForm("connections", "192.0.2.1:6").Encode(), own(func(r *http.Request) {
-			if token := guarded.tokens[who]; token != "" {
+	guarded := newEnforcingNode(t)
+	for caller, status := range map[string]int{"read only": 403, "write only": 200, "anonymous": 401, "admin": 200} {
+		w := guarded.call(http.MethodPost, consoleAPI+"/config/repush?"+configForm("connections", "192.0.2.1:6").Encode(), asConsole(func(r *http.Request) {
+			if token := guarded.tokens[caller]; token != "" {
 				r.Header.Set("Authorization", "Bearer "+token)
 			}
 		}))
 		if w.Code != status {
-			t.Errorf("by %s: %d %s", who, w.Code, w.Body)
+			t.Errorf("by %s: %d %s", caller, w.Code, w.Body)
 		}
 	}
 }
 
 // The preview lists exactly the clients that a rollout rule matches, and reports for each whether
 // another rollout takes precedence.
-func TestGrayPreview(t *testing.T) {
+func TestRolloutRulePreview(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
-	g.listening(t, "192.0.2.1:5", "192.0.2.1:6/blue", "192.0.2.2:5/blue", "192.0.2.3:5/green", "192.0.2.4:5")
+	g := newNode(t, nil)
+	g.addListeners(t, "192.0.2.1:5", "192.0.2.1:6/blue", "192.0.2.2:5/blue", "192.0.2.3:5/green", "192.0.2.4:5")
 	type match struct {
 		Address string
 		Sees    bool
@@ -106,7 +108,7 @@ func TestGrayPreview(t *testing.T) {
 			Matched      []match
 			Count, Total int
 		}
-		if status, key := g.ask(t, http.MethodPost, "/config/gray/preview", configForm(more...), &out); status != 200 {
+		if status, key := g.callConsole(t, http.MethodPost, "/config/gray/preview", configForm(more...), &out); status != 200 {
 			t.Fatal(name, status, key)
 		}
 		if out.Count != len(out.Matched) || out.Total != 5 {
@@ -121,7 +123,7 @@ func TestGrayPreview(t *testing.T) {
 	check("by tag", []match{{"192.0.2.1:6", true}, {"192.0.2.2:5", true}}, "kind", "tag", "tag", "blue")
 	check("nobody", []match{}, "kind", "tag", "tag", "red")
 	for _, c := range [][]string{{"expect", "absent", "content", "a: 1"}, {"expect", "absent", "content", "a: 2", "betaIps", "192.0.2.2"}} {
-		if status, key := g.ask(t, http.MethodPost, "/config/publish", configForm(c...), nil); status != 200 {
+		if status, key := g.callConsole(t, http.MethodPost, "/config/publish", configForm(c...), nil); status != 200 {
 			t.Fatal(status, key)
 		}
 	}
@@ -131,7 +133,7 @@ func TestGrayPreview(t *testing.T) {
 		"no kind": {"betaIps", "192.0.2.1"}, "another kind": {"kind", "percent"}, "no address": {"kind", "ip"}, "no tag": {"kind", "tag", "betaIps", "192.0.2.1"}, "a bad tag": {"kind", "tag", "tag", "a b"},
 		"a bad term": {"kind", "ip", "betaIps", "share:ten"},
 	} {
-		if status, key := g.ask(t, http.MethodPost, "/config/gray/preview", configForm(bad...), nil); status != 400 {
+		if status, key := g.callConsole(t, http.MethodPost, "/config/gray/preview", configForm(bad...), nil); status != 400 {
 			t.Errorf("%s: %d %s", name, status, key)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-type sessionsSeen struct {
+type sessionsResponse struct {
 	TotalCount int
 	PageItems  []struct {
 		ID, Username, Address, Agent string
@@ -20,9 +20,9 @@ type sessionsSeen struct {
 	Nodes []struct{ OK bool }
 }
 
-func (g guarded) sessions(t *testing.T, query string, set func(*http.Request)) (out sessionsSeen) {
+func (g testNode) sessions(t *testing.T, query string, set func(*http.Request)) (out sessionsResponse) {
 	t.Helper()
-	w := g.call(http.MethodGet, ext+"/sessions?"+query, set)
+	w := g.call(http.MethodGet, consoleAPI+"/sessions?"+query, set)
 	if err := json.Unmarshal(w.Body.Bytes(), &struct{ Data any }{&out}); err != nil || w.Code != http.StatusOK {
 		t.Fatal(w.Code, w.Body)
 	}
@@ -30,7 +30,7 @@ func (g guarded) sessions(t *testing.T, query string, set func(*http.Request)) (
 }
 
 // sessionID returns the ID of the session that the cookie belongs to.
-func (g guarded) idOf(t *testing.T, c *http.Cookie) string {
+func (g testNode) sessionID(t *testing.T, c *http.Cookie) string {
 	t.Helper()
 	s, err := g.auth.service.Session(c.Value)
 	if err != nil {
@@ -42,34 +42,34 @@ func (g guarded) idOf(t *testing.T, c *http.Cookie) string {
 // Users see their own sessions. A user with permission to manage users sees all sessions.
 func TestSessionsAreListed(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
-	admin, one, two := g.open(t, "nacos"), g.open(t, "no+role"), g.open(t, "no+role")
+	g := newEnforcingNode(t)
+	admin, one, two := g.openSession(t, "nacos"), g.openSession(t, "no+role"), g.openSession(t, "no+role")
 	agent := func(r *http.Request) {
 		r.Header.Set("User-Agent", "a browser")
 		r.RemoteAddr = "192.0.2.9:1"
 	}
-	got := g.sessions(t, "", own(with(one), agent))
+	got := g.sessions(t, "", asConsole(withCookie(one), agent))
 	if got.TotalCount != 2 || len(got.PageItems) != 2 || len(got.Nodes) != 1 || !got.Nodes[0].OK {
 		t.Fatalf("%+v", got)
 	}
 	first := got.PageItems[0]
-	if !first.Current || first.ID != g.idOf(t, one) || first.Username != "no role" || first.Address != "192.0.2.9" || first.Agent != "a browser" ||
+	if !first.Current || first.ID != g.sessionID(t, one) || first.Username != "no role" || first.Address != "192.0.2.9" || first.Agent != "a browser" ||
 		first.Since == 0 || first.Expires <= first.Since || first.LastSeen < first.Since {
 		t.Errorf("%+v", first)
 	}
-	if other := got.PageItems[1]; other.Current || other.ID != g.idOf(t, two) {
+	if other := got.PageItems[1]; other.Current || other.ID != g.sessionID(t, two) {
 		t.Errorf("%+v", other)
 	}
-	if all := g.sessions(t, "", own(with(admin))); all.TotalCount != 3 || !all.PageItems[0].Current || all.PageItems[0].Username != "nacos" {
+	if all := g.sessions(t, "", asConsole(withCookie(admin))); all.TotalCount != 3 || !all.PageItems[0].Current || all.PageItems[0].Username != "nacos" {
 		t.Errorf("%+v", all)
 	}
 	bearer := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens["admin"]) }
 	for query, n := range map[string]int{"q=no+role": 2, "q=192.0.2.9": 1, "q=nothing": 0, "pageNo=2&pageSize=2": 3} {
-		if got := g.sessions(t, query, own(bearer)); got.TotalCount != n || len(got.PageItems) > 0 && got.PageItems[0].Current {
+		if got := g.sessions(t, query, asConsole(bearer)); got.TotalCount != n || len(got.PageItems) > 0 && got.PageItems[0].Current {
 			t.Errorf("%s: %+v", query, got)
 		}
 	}
-	if got := g.sessions(t, "pageNo=2&pageSize=2", own(bearer)); len(got.PageItems) != 1 {
+	if got := g.sessions(t, "pageNo=2&pageSize=2", asConsole(bearer)); len(got.PageItems) != 1 {
 		t.Errorf("the second page: %+v", got)
 	}
 	// A peer can query the sessions of one user or of all users.
@@ -84,13 +84,13 @@ func TestSessionsAreListed(t *testing.T) {
 
 // Users can revoke their own sessions, and a user with permission to manage users can revoke any
 // session. Every attempt is audited.
-func TestSessionsAreEnded(t *testing.T) {
+func TestRevokeSessions(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
-	admin, mine, other, third, theirs := g.open(t, "nacos"), g.open(t, "no+role"), g.open(t, "no+role"), g.open(t, "no+role"), g.open(t, "read+only")
-	id := func(c *http.Cookie) string { return "id=" + url.QueryEscape(g.idOf(t, c)) }
+	g := newEnforcingNode(t)
+	admin, mine, other, third, theirs := g.openSession(t, "nacos"), g.openSession(t, "no+role"), g.openSession(t, "no+role"), g.openSession(t, "no+role"), g.openSession(t, "read+only")
+	id := func(c *http.Cookie) string { return "id=" + url.QueryEscape(g.sessionID(t, c)) }
 	live := func(c *http.Cookie) bool {
-		return g.call(http.MethodGet, ext+"/me", own(with(c))).Code == http.StatusOK
+		return g.call(http.MethodGet, consoleAPI+"/me", asConsole(withCookie(c))).Code == http.StatusOK
 	}
 	for _, x := range []struct {
 		name, query string
@@ -119,8 +119,8 @@ func TestSessionsAreEnded(t *testing.T) {
 			return len(found)
 		}
 		before := count()
-		w := g.call(http.MethodDelete, ext+"/sessions?"+x.query, own(with(x.as)))
-		if w.Code != x.status || x.key != "" && keyOf(t, w) != x.key {
+		w := g.call(http.MethodDelete, consoleAPI+"/sessions?"+x.query, asConsole(withCookie(x.as)))
+		if w.Code != x.status || x.key != "" && errorKey(t, w) != x.key {
 			t.Errorf("%s: %d %s", x.name, w.Code, w.Body)
 		}
 		if x.status == 200 && !strings.Contains(w.Body.String(), `{"ended":1}`) {
@@ -141,10 +141,10 @@ func TestSessionsAreEnded(t *testing.T) {
 	if !live(admin) || live(mine) || live(theirs) {
 		t.Error("at the end only the administrator is logged in")
 	}
-	if again := g.open(t, "no+role"); !live(again) {
+	if again := g.openSession(t, "no+role"); !live(again) {
 		t.Error("who logs in again is not let in")
 	}
-	if w := g.call(http.MethodDelete, ext+"/sessions?others=true", with(admin)); w.Code != http.StatusForbidden {
+	if w := g.call(http.MethodDelete, consoleAPI+"/sessions?others=true", withCookie(admin)); w.Code != http.StatusForbidden {
 		t.Errorf("without the header: %d %s", w.Code, w.Body)
 	}
 }

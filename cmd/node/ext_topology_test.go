@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-type topologySeen struct {
+type topologyResponse struct {
 	Nodes []struct {
 		ID, Health                  string
 		Instances, Healthy, Members int
@@ -23,7 +23,7 @@ type topologySeen struct {
 	Answered []struct{ OK bool }
 }
 
-func (s *topologySeen) words() (nodes, edges []string) {
+func (s *topologyResponse) describe() (nodes, edges []string) {
 	for _, n := range s.Nodes {
 		nodes = append(nodes, n.ID+" "+n.Health)
 	}
@@ -35,7 +35,7 @@ func (s *topologySeen) words() (nodes, edges []string) {
 }
 
 // subscribeUDP subscribes to a service as a Nacos 1.x client does.
-func follow(t *testing.T, g guarded, service, ip, app string) {
+func subscribeUDP(t *testing.T, g testNode, service, ip, app string) {
 	t.Helper()
 	w := g.call(http.MethodGet, "/nacos/v1/ns/instance/list?"+form("serviceName", service, "udpPort", "4000", "clientIP", ip, "app", app).Encode(), func(r *http.Request) {
 		r.RemoteAddr = ip + ":50000"
@@ -48,17 +48,17 @@ func follow(t *testing.T, g guarded, service, ip, app string) {
 
 func TestTopology(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	register(t, g, "order", "192.0.2.1", "")
 	register(t, g, "stock", "192.0.2.2", "")
 	register(t, g, "stock", "192.0.2.3", "&healthy=false")
 	register(t, g, "price", "192.0.2.4", "&healthy=false")
 	register(t, g, "lone", "192.0.2.5", "")
-	follow(t, g, "stock", "192.0.2.1", "shop") // the IP address of order
-	follow(t, g, "price", "192.0.2.2", "shop") // the IP address of stock
-	follow(t, g, "order", "192.0.2.77", "web")
-	follow(t, g, "order", "192.0.2.78", "web")
-	follow(t, g, "nowhere", "192.0.2.79", "unknown")
+	subscribeUDP(t, g, "stock", "192.0.2.1", "shop") // the IP address of order
+	subscribeUDP(t, g, "price", "192.0.2.2", "shop") // the IP address of stock
+	subscribeUDP(t, g, "order", "192.0.2.77", "web")
+	subscribeUDP(t, g, "order", "192.0.2.78", "web")
+	subscribeUDP(t, g, "nowhere", "192.0.2.79", "unknown")
 	const at = "service:DEFAULT_GROUP@@"
 	line := func(from, to string, n int) string { return fmt.Sprintf("%s > %s%s %d", from, at, to, n) }
 	for name, tt := range map[string]struct {
@@ -81,11 +81,11 @@ func TestTopology(t *testing.T) {
 		"groups":    {[]string{"groupBy", "group"}, []string{"application:web unknown", "client:192.0.2.79 unknown", "group:DEFAULT_GROUP unknown"}, []string{"application:web > group:DEFAULT_GROUP 2", "client:192.0.2.79 > group:DEFAULT_GROUP 1"}},
 		"elsewhere": {[]string{"namespaceId", "other"}, nil, nil},
 	} {
-		var seen topologySeen
-		if status, key := g.ask(t, http.MethodGet, "/topology", form(tt.ask...), &seen); status != 200 || len(seen.Answered) != 1 {
+		var seen topologyResponse
+		if status, key := g.callConsole(t, http.MethodGet, "/topology", form(tt.ask...), &seen); status != 200 || len(seen.Answered) != 1 {
 			t.Fatal(name, status, key)
 		}
-		nodes, edges := seen.words()
+		nodes, edges := seen.describe()
 		slices.Sort(tt.edges)
 		if d := cmp.Diff(tt.nodes, nodes) + cmp.Diff(tt.edges, edges); d != "" {
 			t.Errorf("%s: -want +got\n%s", name, d)
@@ -95,11 +95,11 @@ func TestTopology(t *testing.T) {
 		}
 	}
 	for _, wrong := range [][]string{{"depth", "0"}, {"depth", "9"}, {"groupBy", "zone"}} {
-		if status, _ := g.ask(t, http.MethodGet, "/topology", form(wrong...), nil); status != http.StatusBadRequest {
+		if status, _ := g.callConsole(t, http.MethodGet, "/topology", form(wrong...), nil); status != http.StatusBadRequest {
 			t.Errorf("%v: %d", wrong, status)
 		}
 	}
-	if status, key := g.ask(t, http.MethodGet, "/topology", form("focus", at+"none"), nil); status != http.StatusNotFound || key != "not_found" {
+	if status, key := g.callConsole(t, http.MethodGet, "/topology", form("focus", at+"none"), nil); status != http.StatusNotFound || key != "not_found" {
 		t.Errorf("%d %s", status, key)
 	}
 }
@@ -108,18 +108,18 @@ func TestTopology(t *testing.T) {
 // nodes.
 func TestTopologyIsBounded(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	for i := range 200 {
 		register(t, g, fmt.Sprint("s", i), fmt.Sprint("192.0.2.", i), "")
 	}
-	var seen topologySeen
-	if g.ask(t, http.MethodGet, "/topology", nil, &seen); len(seen.Nodes) != 0 || seen.Alone != 200 {
+	var seen topologyResponse
+	if g.callConsole(t, http.MethodGet, "/topology", nil, &seen); len(seen.Nodes) != 0 || seen.Alone != 200 {
 		t.Errorf("%d nodes, %d alone", len(seen.Nodes), seen.Alone)
 	}
 	for i := range 180 {
-		follow(t, g, fmt.Sprint("s", i), "198.51.100.7", "busy")
+		subscribeUDP(t, g, fmt.Sprint("s", i), "198.51.100.7", "busy")
 	}
-	if g.ask(t, http.MethodGet, "/topology", nil, &seen); len(seen.Nodes) > 150 || len(seen.Nodes) < 140 || seen.Alone != 20 {
+	if g.callConsole(t, http.MethodGet, "/topology", nil, &seen); len(seen.Nodes) > 150 || len(seen.Nodes) < 140 || seen.Alone != 20 {
 		t.Errorf("%d nodes, %d alone", len(seen.Nodes), seen.Alone)
 	}
 	members, subscribers := 0, 0

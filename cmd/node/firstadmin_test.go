@@ -11,7 +11,7 @@ import (
 
 // newNode returns a standalone node without an administrator. If change is not nil, it adjusts the
 // default settings.
-func fresh(t *testing.T, change func(*settings.Settings)) guarded {
+func newNode(t *testing.T, change func(*settings.Settings)) testNode {
 	t.Helper()
 	set := settings.Default()
 	set.Data.Dir = t.TempDir()
@@ -24,12 +24,12 @@ func fresh(t *testing.T, change func(*settings.Settings)) guarded {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Close() })
-	return guarded{Node: n, tokens: map[string]string{}}
+	return testNode{Node: n, tokens: map[string]string{}}
 }
 
 // Only a direct request from localhost can create the first administrator without the setup code.
 // Remote, proxied and cross-origin requests need the code.
-func TestWhoMakesTheFirstAdministrator(t *testing.T) {
+func TestFirstAdministratorSetupCode(t *testing.T) {
 	t.Parallel()
 	header := func(k, v string) func(*http.Request) { return func(r *http.Request) { r.Header.Set(k, v) } }
 	for name, c := range map[string]struct {
@@ -61,7 +61,7 @@ func TestWhoMakesTheFirstAdministrator(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := fresh(t, nil)
+			g := newNode(t, nil)
 			code := strings.Replace(c.code, "right", g.auth.setupCode, 1)
 			w := g.call(http.MethodPost, g.env.settings.Server.ContextPath+"/v1/auth/users/admin?password=a-first-password&code="+code, func(r *http.Request) {
 				r.RemoteAddr, r.Host = c.from, c.host
@@ -80,7 +80,7 @@ func TestWhoMakesTheFirstAdministrator(t *testing.T) {
 // permissions. Afterward, it requires authentication.
 func TestBeforeTheFirstAdministrator(t *testing.T) {
 	t.Parallel()
-	g := fresh(t, nil)
+	g := newNode(t, nil)
 	base := g.env.settings.Server.ContextPath
 	refused := func(method, path string, want bool) {
 		t.Helper()
@@ -104,7 +104,7 @@ func TestBeforeTheFirstAdministrator(t *testing.T) {
 
 // TestAuthModes checks, for each combination of settings, which APIs admit an unauthenticated
 // caller and which state the console receives.
-func TestModes(t *testing.T) {
+func TestAuthModes(t *testing.T) {
 	t.Parallel()
 	type seen struct{ client, management bool } // whether an unauthenticated caller is admitted
 	for name, c := range map[string]struct {
@@ -132,7 +132,7 @@ func TestModes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g := fresh(t, func(s *settings.Settings) { c.set(&s.Auth) })
+			g := newNode(t, func(s *settings.Settings) { c.set(&s.Auth) })
 			base := g.env.settings.Server.ContextPath
 			look := func() seen {
 				return seen{
@@ -160,9 +160,9 @@ func TestModes(t *testing.T) {
 	}
 }
 
-func TestExplain(t *testing.T) {
+func TestExplainPermission(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	base := g.env.settings.Server.ContextPath
 	for query, want := range map[string]string{
 		"username=nacos&action=w&resource=console/users":                      `"allowed":true,"reason":"the user is an administrator"`,

@@ -20,29 +20,29 @@ import (
 
 // shopNode is a node with two administrators, ann and bob, and the namespace shop. No background
 // loop runs until the test starts it with run.
-type floor struct {
-	guarded
+type shopNode struct {
+	testNode
 
 	t    *testing.T
 	stop func()
 }
 
-func floorSettings(dir string) settings.Settings {
+func shopSettings(dir string) settings.Settings {
 	set := settings.Default()
 	set.Data.Dir, set.Cluster.Standalone, set.Auth.Enabled, set.Auth.TokenSecret = dir, true, settings.Yes, testSecret
 	return set
 }
 
-func openFloor(t *testing.T, set settings.Settings) *floor {
+func openShopNode(t *testing.T, set settings.Settings) *shopNode {
 	t.Helper()
 	n, err := New(set, Options{Log: slog.New(slog.DiscardHandler)})
 	st.Must(t, err)
-	f := &floor{guarded: guarded{n, map[string]string{}}, t: t, stop: func() { st.Must(t, n.Close()) }}
+	f := &shopNode{testNode: testNode{n, map[string]string{}}, t: t, stop: func() { st.Must(t, n.Close()) }}
 	t.Cleanup(func() { f.stop() })
 	isNew := !n.auth.service.HasAdmin()
 	if isNew {
-		f.enroll(t, "ann", auth.AdminRole)
-		f.enroll(t, "bob", "")
+		f.insertUser(t, "ann", auth.AdminRole)
+		f.insertUser(t, "bob", "")
 		_, err = n.store.mainDB.Apply(t.Context(), persistence.AddRole{Role: auth.AdminRole, User: "bob"})
 		st.Must(t, errors.Join(err, n.auth.service.Reload(t.Context())))
 	}
@@ -54,13 +54,13 @@ func openFloor(t *testing.T, set settings.Settings) *floor {
 	return f
 }
 
-func newFloor(t *testing.T) *floor {
+func newShopNode(t *testing.T) *shopNode {
 	t.Helper()
-	return openFloor(t, floorSettings(t.TempDir()))
+	return openShopNode(t, shopSettings(t.TempDir()))
 }
 
 // run runs background loops until the node is stopped.
-func (f *floor) run(loops ...func(context.Context) error) {
+func (f *shopNode) run(loops ...func(context.Context) error) {
 	for _, loop := range loops {
 		end, rest := st.Go(f.t, loop), f.stop
 		f.stop = func() { end(); rest() }
@@ -68,10 +68,10 @@ func (f *floor) run(loops ...func(context.Context) error) {
 }
 
 // restart stops the node and returns a new node with the same settings and data directory.
-func (f *floor) restart() *floor {
+func (f *shopNode) restart() *shopNode {
 	f.t.Helper()
 	f.stop()
-	return openFloor(f.t, f.env.settings)
+	return openShopNode(f.t, f.env.settings)
 }
 
 // request is an HTTP request. Its line holds the method and the target under /nacos, such as "POST
@@ -81,7 +81,7 @@ type request struct {
 	body            []byte
 }
 
-func withForm(line string, pairs ...string) request {
+func formRequest(line string, pairs ...string) request {
 	return request{line, "application/x-www-form-urlencoded", []byte(form(pairs...).Encode())}
 }
 
@@ -92,7 +92,7 @@ func (r request) proposed() request {
 	return r
 }
 
-func (f *floor) try(user string, r request) (int, string) {
+func (f *shopNode) sendAs(user string, r request) (int, string) {
 	method, target, _ := strings.Cut(r.line, " ")
 	q := httptest.NewRequestWithContext(f.t.Context(), method, "/nacos"+target, bytes.NewReader(r.body))
 	q.Header.Set("Content-Type", r.mediaType)
@@ -105,41 +105,41 @@ func (f *floor) try(user string, r request) (int, string) {
 
 // mustSucceed sends a request that must return status 200. It decodes the response's data field
 // into out, unless out is nil.
-func (f *floor) done(user string, r request, into any) {
+func (f *shopNode) mustSucceed(user string, r request, out any) {
 	f.t.Helper()
-	status, body := f.try(user, r)
+	status, body := f.sendAs(user, r)
 	if status != http.StatusOK {
 		f.t.Fatalf("%s: %d %s", r.line, status, body)
 	}
-	if into != nil {
-		st.Must(f.t, json.Unmarshal([]byte(body), &struct{ Data any }{into}))
+	if out != nil {
+		st.Must(f.t, json.Unmarshal([]byte(body), &struct{ Data any }{out}))
 	}
 }
 
-func (f *floor) do(lines ...string) {
+func (f *shopNode) mustDo(lines ...string) {
 	f.t.Helper()
 	for _, line := range lines {
-		f.done("ann", request{line: line}, nil)
+		f.mustSucceed("ann", request{line: line}, nil)
 	}
 }
 
 // wantError sends a request that must fail with a response that contains text.
-func (f *floor) refused(user string, r request, text string) {
+func (f *shopNode) wantError(user string, r request, text string) {
 	f.t.Helper()
-	if status, body := f.try(user, r); status == http.StatusOK || !strings.Contains(body, text) {
+	if status, body := f.sendAs(user, r); status == http.StatusOK || !strings.Contains(body, text) {
 		f.t.Errorf("%s: %d %s, want a refusal with %q", r.line, status, body, text)
 	}
 }
 
-func (f *floor) place(tenant, name, content string) {
+func (f *shopNode) seedConfig(tenant, name, content string) {
 	f.t.Helper()
 	st.Must(f.t, f.config.service.Publish(config.Approved(f.t.Context()), config.Publish{Key: st.Config(tenant, name), Content: content}))
 }
 
 // addMember creates and logs in a user with read-write permission on one namespace.
-func (f *floor) member(user, namespace string) {
+func (f *shopNode) addMember(user, namespace string) {
 	f.t.Helper()
-	f.enroll(f.t, user, "")
+	f.insertUser(f.t, user, "")
 	st.Must(f.t, errors.Join(f.auth.service.AddRole(f.t.Context(), user, user), f.auth.service.AddPermission(f.t.Context(), user, namespace+":*:*", "rw")))
 	f.login(f.t, user, user)
 }

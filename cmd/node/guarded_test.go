@@ -18,7 +18,7 @@ import (
 )
 
 // testNode is a node whose handlers the test calls directly, with access tokens by caller name.
-type guarded struct {
+type testNode struct {
 	*Node
 	tokens map[string]string
 }
@@ -29,7 +29,7 @@ const (
 	testPassword = "correct horse"
 )
 
-func newGuarded(t *testing.T) guarded {
+func newEnforcingNode(t *testing.T) testNode {
 	t.Helper()
 	set := settings.Default()
 	set.Data.Dir = t.TempDir()
@@ -41,14 +41,14 @@ func newGuarded(t *testing.T) guarded {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Close() })
-	g := guarded{Node: n, tokens: map[string]string{"anonymous": ""}}
+	g := testNode{Node: n, tokens: map[string]string{"anonymous": ""}}
 	ctx := t.Context()
-	g.enroll(t, auth.AdminName, auth.AdminRole)
+	g.insertUser(t, auth.AdminName, auth.AdminRole)
 	g.login(t, "admin", auth.AdminName)
 	for _, u := range []struct{ name, resource, action string }{
 		{"no role", "", ""}, {"read only", ":*:*", "r"}, {"write only", ":*:*", "w"}, {"wrong namespace", "elsewhere:*:*", "rw"},
 	} {
-		g.enroll(t, u.name, "")
+		g.insertUser(t, u.name, "")
 		var steps []error
 		if u.resource != "" {
 			steps = append(steps, n.auth.service.AddRole(ctx, "role of "+u.name, u.name), n.auth.service.AddPermission(ctx, "role of "+u.name, u.resource, u.action))
@@ -60,7 +60,7 @@ func newGuarded(t *testing.T) guarded {
 		}
 		g.login(t, u.name, u.name)
 	}
-	g.forge(t)
+	g.addInvalidTokens(t)
 	return g
 }
 
@@ -73,11 +73,11 @@ var cheapHash = sync.OnceValues(func() (string, error) {
 
 // insertUser writes a user directly to the database and reloads the auth service. If firstRole is
 // not empty, the user gets that role.
-func (g guarded) enroll(t *testing.T, name, first string) {
+func (g testNode) insertUser(t *testing.T, name, firstRole string) {
 	t.Helper()
 	hash, err := cheapHash()
 	if err == nil {
-		_, err = g.store.mainDB.Apply(t.Context(), persistence.CreateUser{Name: name, Password: hash, First: first})
+		_, err = g.store.mainDB.Apply(t.Context(), persistence.CreateUser{Name: name, Password: hash, First: firstRole})
 	}
 	if err == nil {
 		err = g.auth.service.Reload(t.Context())
@@ -87,7 +87,7 @@ func (g guarded) enroll(t *testing.T, name, first string) {
 	}
 }
 
-func (g guarded) login(t *testing.T, as, user string) {
+func (g testNode) login(t *testing.T, as, user string) {
 	t.Helper()
 	s, err := g.auth.service.Login(context.Background(), user, testPassword, "")
 	if err != nil {
@@ -98,7 +98,7 @@ func (g guarded) login(t *testing.T, as, user string) {
 
 // addInvalidTokens adds forged, expired and wrong-algorithm tokens, which the server must always
 // reject.
-func (g guarded) forge(t *testing.T) {
+func (g testNode) addInvalidTokens(t *testing.T) {
 	t.Helper()
 	sign := func(secret string, at time.Time) string {
 		s, err := auth.NewSigner(secret, time.Hour)
@@ -118,7 +118,7 @@ func (g guarded) forge(t *testing.T) {
 	g.tokens["alg:none"] = "eyJhbGciOiJub25lIn0." + good[1] + "."
 }
 
-func (g guarded) call(method, path string, set func(*http.Request)) *httptest.ResponseRecorder {
+func (g testNode) call(method, path string, set func(*http.Request)) *httptest.ResponseRecorder {
 	r := httptest.NewRequestWithContext(context.Background(), method, path, nil)
 	r.Header.Set("Long-Pulling-Timeout-No-Hangup", "true")
 	r.Header.Set("Long-Pulling-Timeout", "10000")
@@ -130,7 +130,7 @@ func (g guarded) call(method, path string, set func(*http.Request)) *httptest.Re
 	return w
 }
 
-func (g guarded) restore(t *testing.T) {
+func (g testNode) resetNoRolePassword(t *testing.T) {
 	t.Helper()
 	if err := g.auth.service.ChangePassword(context.Background(), "no role", testPassword); err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 // content type, and no body.
 func TestHeadIsGetWithoutBody(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	s := httptest.NewServer(g.api)
 	t.Cleanup(s.Close)
 	n := 0
@@ -25,8 +25,8 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 			continue
 		}
 		n++
-		path := g.env.settings.Server.ContextPath + strings.NewReplacer(":", "").Replace(row.Path) + "?" + params
-		want, got := g.head(t, s.URL+path, http.MethodGet), g.head(t, s.URL+path, http.MethodHead) //nolint:bodyclose // fetchHeaders closes the bodies
+		path := g.env.settings.Server.ContextPath + strings.NewReplacer(":", "").Replace(row.Path) + "?" + sampleQuery
+		want, got := g.fetchHeaders(t, s.URL+path, http.MethodGet), g.fetchHeaders(t, s.URL+path, http.MethodHead) //nolint:bodyclose // fetchHeaders closes the bodies
 		if got.StatusCode != want.StatusCode || got.Header.Get("Content-Type") != want.Header.Get("Content-Type") {
 			t.Errorf("%s: HEAD %d %s, GET %d %s", row.Path, got.StatusCode, got.Header.Get("Content-Type"), want.StatusCode, want.Header.Get("Content-Type"))
 		}
@@ -38,7 +38,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 
 // fetchHeaders sends a request as the administrator and closes the response without waiting for a
 // stream to end.
-func (g guarded) head(t *testing.T, url, method string) *http.Response {
+func (g testNode) fetchHeaders(t *testing.T, url, method string) *http.Response {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()

@@ -13,21 +13,21 @@ import (
 )
 
 // benchWriter is an http.ResponseWriter that records the status and discards the body.
-type discard struct {
+type benchWriter struct {
 	h      http.Header
 	status int
 }
 
-func (d *discard) Header() http.Header { return d.h }
+func (d *benchWriter) Header() http.Header { return d.h }
 
-func (d *discard) Write(b []byte) (int, error) { return len(b), nil }
+func (d *benchWriter) Write(b []byte) (int, error) { return len(b), nil }
 
-func (d *discard) WriteString(b string) (int, error) { return len(b), nil }
+func (d *benchWriter) WriteString(b string) (int, error) { return len(b), nil }
 
 // SetReadDeadline lets http.ResponseController set deadlines without an error.
-func (d *discard) SetReadDeadline(time.Time) error { return nil }
+func (d *benchWriter) SetReadDeadline(time.Time) error { return nil }
 
-func (d *discard) WriteHeader(code int) { d.status = code }
+func (d *benchWriter) WriteHeader(code int) { d.status = code }
 
 // BenchmarkHot measures the most frequent requests without a socket. It covers routing, parsing,
 // authorization with default settings, the handler and response encoding.
@@ -47,7 +47,7 @@ func BenchmarkHot(b *testing.B) {
 			b.Fatal(err)
 		}
 		body := strings.NewReader("")
-		w := &discard{h: http.Header{}}
+		w := &benchWriter{h: http.Header{}}
 		r := &http.Request{
 			Method: method, URL: u, RequestURI: target, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Host: "localhost", RemoteAddr: "192.0.2.1:4711",
 			Header: http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Client-Version": {"1.4.6"}},

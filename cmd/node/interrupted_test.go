@@ -17,9 +17,9 @@ import (
 )
 
 // failWrites makes the writes of a config fail until resume is called.
-func (f *floor) interrupt(key config.Key) (resume func()) {
+func (f *shopNode) failWrites(key config.Key) (resume func()) {
 	var resumed atomic.Bool
-	f.intercept(func(k config.Key, write func() error) error {
+	f.interceptWrites(func(k config.Key, write func() error) error {
 		if k != key || resumed.Load() {
 			return write()
 		}
@@ -29,10 +29,10 @@ func (f *floor) interrupt(key config.Key) (resume func()) {
 	return func() { resumed.Store(true) }
 }
 
-func TestChangeSetThatIsCompletedTwiceHasOneEvent(t *testing.T) {
+func TestRetriedChangeSetHasOneEvent(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newFloor(t)
+		f := newShopNode(t)
 		var failed atomic.Bool
 		watched := f.store.recordWrite
 		f.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
@@ -41,11 +41,11 @@ func TestChangeSetThatIsCompletedTwiceHasOneEvent(t *testing.T) {
 			}
 			return watched(ctx, op, write)
 		}
-		f.refused("bob", applying("new"), "the server will complete them")
+		f.wantError("bob", applyRequest("new"), "the server will complete them")
 		f.run(f.config.journal.Run)
 		time.Sleep(time.Minute)
-		st.Equal(t, "sets in the journal", f.unfinished(), 0)
-		st.Equal(t, "events", said(f.events("ann", "kinds=change+set")), "bob update change set shop/apply")
+		st.Equal(t, "sets in the journal", f.pendingChangeSets(), 0)
+		st.Equal(t, "events", describeEvents(f.events("ann", "kinds=change+set")), "bob update change set shop/apply")
 		f.stop()
 	})
 }
@@ -55,30 +55,30 @@ func TestChangeSetThatIsCompletedTwiceHasOneEvent(t *testing.T) {
 func TestIntentionsWaitForAnInterruptedSet(t *testing.T) {
 	t.Parallel()
 	const intentions = "PUT /v3/admin/governance/intention?namespaceId=shop&allow=app:other&serviceName="
-	for name, begin := range map[string]func(*floor, *prepared){
-		"draft": func(f *floor, p *prepared) {
-			f.interrupt(p.Keys[1])
-			f.done("bob", f.submit(p), nil)
+	for name, begin := range map[string]func(*shopNode, *preparedChange){
+		"draft": func(f *shopNode, p *preparedChange) {
+			f.failWrites(p.Keys[1])
+			f.mustSucceed("bob", f.submit(p), nil)
 		},
-		"restore": func(f *floor, p *prepared) {
-			f.done("ann", p.request, nil)
+		"restore": func(f *shopNode, p *preparedChange) {
+			f.mustSucceed("ann", p.request, nil)
 			file, err := f.operations.backups.Create(f.t.Context())
 			st.Must(f.t, err)
-			f.do("DELETE /v3/admin/governance/intention?namespaceId=shop&serviceName=pay")
-			f.interrupt(p.Keys[1])
-			f.refused("ann", request{line: "POST /v3/console/ext/timemachine/restore?namespaceId=shop&backup=" + file.Name}, "the server will complete them")
+			f.mustDo("DELETE /v3/admin/governance/intention?namespaceId=shop&serviceName=pay")
+			f.failWrites(p.Keys[1])
+			f.wantError("ann", request{line: "POST /v3/console/ext/timemachine/restore?namespaceId=shop&backup=" + file.Name}, "the server will complete them")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				f := newFloor(t)
+				f := newShopNode(t)
 				p := f.prepare("intentions")
 				begin(f, p)
 				f = f.restart()
 				st.Equal(t, "rules after the interruption", p.changed(f), [2]bool{true, false})
-				f.refused("ann", request{line: intentions + "pay"}, "other changes are being applied")
-				f.do(intentions + "unrelated")
+				f.wantError("ann", request{line: intentions + "pay"}, "other changes are being applied")
+				f.mustDo(intentions + "unrelated")
 				f.run(f.config.journal.Run)
 				time.Sleep(time.Minute)
 				st.Equal(t, "rules", p.changed(f), [2]bool{true, true})
@@ -89,57 +89,57 @@ func TestIntentionsWaitForAnInterruptedSet(t *testing.T) {
 	}
 }
 
-func TestDraftWaitsForAnInterruptedSaveOfIntentions(t *testing.T) {
+func TestChangeRequestWaitsForInterruptedIntentionSave(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := newFloor(t)
+		f := newShopNode(t)
 		p := f.prepare("intentions")
 		var d review.Draft
-		f.done("ann", request{line: strings.Replace(p.line, "dubbo=a,b", "dubbo=c", 1)}.proposed(), &d)
-		resume := f.interrupt(p.Keys[1])
-		f.refused("ann", p.request, "the server will complete them")
+		f.mustSucceed("ann", request{line: strings.Replace(p.line, "dubbo=a,b", "dubbo=c", 1)}.proposed(), &d)
+		resume := f.failWrites(p.Keys[1])
+		f.wantError("ann", p.request, "the server will complete them")
 		f.run(f.config.changeRequests.Run)
-		f.done("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
+		f.mustSucceed("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
 		resume()
 		f.run(f.config.journal.Run)
 		time.Sleep(time.Minute)
 		st.Equal(t, "rules of the save", p.changed(f), [2]bool{true, true})
-		f.done("ann", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
+		f.mustSucceed("ann", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
 		st.Equal(t, "state of the draft", d.State, review.Outdated)
 		f.stop()
 	})
 }
 
-func TestMissingKeyOfAnInterruptedDraftIsReported(t *testing.T) {
+func TestInterruptedChangeRequestReportsMissingKey(t *testing.T) {
 	t.Parallel()
 	oldKey, newKey := []byte(strings.Repeat("1", 32)), []byte(strings.Repeat("2", 32))
-	set := floorSettings(t.TempDir())
+	set := shopSettings(t.TempDir())
 	set.Config.EncryptionKey = base64.StdEncoding.EncodeToString(oldKey)
 	synctest.Test(t, func(t *testing.T) {
-		f := openFloor(t, set)
+		f := openShopNode(t, set)
 		p := f.prepare("apply")
-		f.interrupt(p.Keys[1])
-		f.done("bob", f.submit(p), nil)
+		f.failWrites(p.Keys[1])
+		f.mustSucceed("bob", f.submit(p), nil)
 		f.stop()
 
 		set.Config.EncryptionKey = base64.StdEncoding.EncodeToString(newKey)
-		f = openFloor(t, set)
+		f = openShopNode(t, set)
 		f.run(f.config.journal.Run, f.config.changeRequests.Run, f.alarms.service.Run)
 		time.Sleep(3 * time.Minute)
 		why := "encrypted with the key " + seal.KeyOf(oldKey).ID + ", which this node lacks; add that key to pharos.config.encryption.old-keys"
 		for _, line := range []string{"GET /v3/admin/governance/alarm/list", "GET /v3/admin/core/doctor"} {
-			if _, body := f.try("ann", request{line: line}); !strings.Contains(body, "change_set_stuck") || !strings.Contains(body, why) {
+			if _, body := f.sendAs("ann", request{line: line}); !strings.Contains(body, "change_set_stuck") || !strings.Contains(body, why) {
 				t.Errorf("%s does not name the key: %s", line, body)
 			}
 		}
 		var later review.Draft
-		f.done("ann", withForm("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", `[{"groupName":"G","dataId":"c","expect":"any","content":"new"}]`).proposed(), &later)
-		f.refused("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + later.ID}, why)
-		f.refused("ann", request{line: "PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&allow=app:web"}, why)
+		f.mustSucceed("ann", formRequest("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", `[{"groupName":"G","dataId":"c","expect":"any","content":"new"}]`).proposed(), &later)
+		f.wantError("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + later.ID}, why)
+		f.wantError("ann", request{line: "PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&allow=app:web"}, why)
 		f.stop()
 
 		set.Config.EncryptionOldKeys = []string{base64.StdEncoding.EncodeToString(oldKey)}
-		f = openFloor(t, set)
+		f = openShopNode(t, set)
 		f.run(f.config.journal.Run, f.config.changeRequests.Run)
 		time.Sleep(time.Minute)
 		st.Equal(t, "the interrupted draft", p.changed(f), [2]bool{true, true})

@@ -9,7 +9,7 @@ import (
 // Nacos dashboards query these series by name.
 func TestNacosMonitor(t *testing.T) {
 	api, _ := namingAPI(t)
-	play(t, api, []step{
+	runSteps(t, api, []step{
 		{post, "/v1/ns/instance", "serviceName=a&ip=10.0.0.1&port=80", 200, "ok", ""},
 		{post, "/v1/ns/instance", "serviceName=a&ip=10.0.0.2&port=80", 200, "ok", ""},
 		{post, "/v1/cs/configs", "dataId=d&group=g&content=x", 200, "true", ""},

@@ -40,7 +40,7 @@ type step struct {
 }
 
 // runSteps sends the requests in order and checks each response.
-func play(t *testing.T, api http.Handler, steps []step) {
+func runSteps(t *testing.T, api http.Handler, steps []step) {
 	t.Helper()
 	for _, s := range steps {
 		r := httptest.NewRequest(s.method, "/nacos"+s.path, strings.NewReader(s.form))
@@ -63,7 +63,7 @@ const (
 
 func TestInstanceRoutes(t *testing.T) {
 	api, _ := namingAPI(t)
-	play(t, api, []step{
+	runSteps(t, api, []step{
 		{post, "/v1/ns/instance?serviceName=a&ip=10.0.0.1&port=80", "", 200, "ok", ""},
 		{post, "/v1/ns/instance/?serviceName=a&ip=10.0.0.1&port=80", "", 200, "ok", ""}, // trailing slash
 		{post, "/v2/ns/instance", "serviceName=a&ip=10.0.0.2&port=80&weight=2", 200, okJSON, ""},
@@ -89,7 +89,7 @@ func TestInstanceRoutes(t *testing.T) {
 }
 
 // In every API version, an update preserves the fields that it omits.
-func TestUpdatesInPart(t *testing.T) {
+func TestPartialInstanceUpdates(t *testing.T) {
 	api, _ := namingAPI(t)
 	const at = "serviceName=a&ip=10.0.0.1&port=80"
 	steps := []step{{post, "/v1/ns/instance?" + at + "&weight=2", "", 200, "ok", ""}}
@@ -106,7 +106,7 @@ func TestUpdatesInPart(t *testing.T) {
 			step{put, c.path + "?serviceName=a&ip=10.0.0.1&port=81&enabled=false", "", 404, "", "no matched ip found!"},
 		)
 	}
-	play(t, api, append(steps,
+	runSteps(t, api, append(steps,
 		step{patch, "/v2/ns/instance?serviceName=DEFAULT_GROUP%40%40a&ip=10.0.0.1&port=80&weight=10001&enabled=true&metadata=", "", 400, "", `"code":21001`},
 		step{del, "/v2/core/cluster/nodes", "", 400, "", `"code":10000,"message":"parameter missing","data":"Required request parameter 'addresses'`},
 		step{put, "/v2/core/cluster/node/list", "a=b", 400, `{"code":20003,"message":"MediaType Error","data":"Content type 'application/x-www-form-urlencoded;charset=UTF-8' not supported"}`, ""},
@@ -115,10 +115,10 @@ func TestUpdatesInPart(t *testing.T) {
 
 // TestInvalidNamingRequests pins the order of the checks: server status, service name, parameter
 // validation, handler.
-func TestRefusals(t *testing.T) {
+func TestInvalidNamingRequests(t *testing.T) {
 	api, s := namingAPI(t)
 	long := strings.Repeat("x", 1100)
-	play(t, api, []step{
+	runSteps(t, api, []step{
 		{post, "/v1/ns/instance", "", 400, "Param 'serviceName' is required.", ""},
 		{post, "/v1/ns/instance?serviceName=a", "", 400, "Param 'ip' is required.", ""},
 		{post, "/v1/ns/instance?serviceName=a&ip=1", "", 400, "Param 'port' is required.", ""},
@@ -146,10 +146,10 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-func TestGate(t *testing.T) {
+func TestServerStatusGate(t *testing.T) {
 	api, _ := namingAPI(t)
 	const closed = "server is DOWNnow, please try again later!"
-	play(t, api, []step{
+	runSteps(t, api, []step{
 		{put, "/v1/ns/operator/switches?entry=limitedUrlMap&value=%2Fnacos%2Fv1%2Fns%2Fx%3A429", "", 200, "ok", ""},
 		{get, "/v1/ns/xyz", "", 429, "", ""},
 		{put, "/v1/ns/operator/switches?entry=overriddenServerStatus&value=DOWN", "", 200, "ok", ""},
@@ -166,7 +166,7 @@ func TestGate(t *testing.T) {
 
 // TestEveryNacosNamingRouteExists checks that the route table has all v1 and v2 naming endpoints of
 // Nacos.
-func TestEveryNamingRouteOfNacos(t *testing.T) {
+func TestEveryNacosNamingRouteExists(t *testing.T) {
 	api, _ := namingAPI(t)
 	have := map[string]bool{}
 	for _, r := range api.Routes() {
@@ -210,11 +210,11 @@ GET /v2/ns/operator/metrics /v2/ns/ops/metrics`
 }
 
 // discardWriter is an http.ResponseWriter that discards the response.
-type nowhere struct{ h http.Header }
+type discardWriter struct{ h http.Header }
 
-func (n nowhere) Header() http.Header         { return n.h }
-func (n nowhere) Write(b []byte) (int, error) { return len(b), nil }
-func (n nowhere) WriteHeader(int)             {}
+func (n discardWriter) Header() http.Header         { return n.h }
+func (n discardWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (n discardWriter) WriteHeader(int)             {}
 
 func benchmarkRoute(b *testing.B, method, path, form string) {
 	b.Helper()
@@ -226,7 +226,7 @@ func benchmarkRoute(b *testing.B, method, path, form string) {
 			b.Fatal(w.Body)
 		}
 	}
-	w := nowhere{http.Header{}}
+	w := discardWriter{http.Header{}}
 	r := httptest.NewRequest(method, "/nacos"+path, http.NoBody)
 	if form != "" {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -235,16 +235,16 @@ func benchmarkRoute(b *testing.B, method, path, form string) {
 	b.ReportAllocs()
 	for b.Loop() {
 		if form != "" {
-			r.Body = body{strings.NewReader(form)}
+			r.Body = stringBody{strings.NewReader(form)}
 		}
 		clear(w.h)
 		api.ServeHTTP(w, r)
 	}
 }
 
-type body struct{ *strings.Reader }
+type stringBody struct{ *strings.Reader }
 
-func (body) Close() error { return nil }
+func (stringBody) Close() error { return nil }
 
 func BenchmarkRouteRegister(b *testing.B) {
 	benchmarkRoute(b, post, "/v1/ns/instance", "serviceName=a&ip=10.0.0.1&port=80&ephemeral=true&metadata=%7B%22v%22%3A%221%22%7D")

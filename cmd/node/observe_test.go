@@ -18,7 +18,7 @@ import (
 )
 
 // newTestGuard returns a guard in the given mode with one user, ann, whose password is "secret".
-func annGuard(t *testing.T, mode middleware.Mode) *middleware.Guard {
+func newTestGuard(t *testing.T, mode middleware.Mode) *middleware.Guard {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
@@ -43,7 +43,7 @@ func annGuard(t *testing.T, mode middleware.Mode) *middleware.Guard {
 
 // guardedRoute serves a route behind g. The returned function sends a request, customized by set,
 // and returns the status.
-func askThrough(t *testing.T, g *middleware.Guard, a middleware.Access) func(set func(*http.Request)) int {
+func guardedRoute(t *testing.T, g *middleware.Guard, a middleware.Access) func(set func(*http.Request)) int {
 	t.Helper()
 	gin.SetMode(gin.ReleaseMode)
 	r := &middleware.Route{
@@ -67,7 +67,7 @@ func askThrough(t *testing.T, g *middleware.Guard, a middleware.Access) func(set
 }
 
 // HTTP Basic authentication, which Prometheus uses, works only on routes that opt in.
-func TestBasic(t *testing.T) {
+func TestBasicAuth(t *testing.T) {
 	t.Parallel()
 	access := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Each: true}
 	for _, c := range []struct {
@@ -83,7 +83,7 @@ func TestBasic(t *testing.T) {
 			t.Parallel()
 			access := access
 			access.Basic = c.taken
-			if got := askThrough(t, annGuard(t, middleware.Enforce), access)(func(r *http.Request) { r.SetBasicAuth("ann", c.password) }); got != c.want {
+			if got := guardedRoute(t, newTestGuard(t, middleware.Enforce), access)(func(r *http.Request) { r.SetBasicAuth("ann", c.password) }); got != c.want {
 				t.Errorf("status %d, want %d", got, c.want)
 			}
 		})
@@ -91,13 +91,13 @@ func TestBasic(t *testing.T) {
 }
 
 // Observe mode admits every caller, so repeated wrong passwords must not trigger the login delay.
-func TestObserveHoldsNobodyBack(t *testing.T) {
+func TestObserveModeDoesNotThrottle(t *testing.T) {
 	t.Parallel()
 	access := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.ConfigResource}
 	for name, calls := range map[string]func(t *testing.T, g *middleware.Guard) func(){
 		"HTTP": func(t *testing.T, g *middleware.Guard) func() {
 			t.Helper()
-			call := askThrough(t, g, access)
+			call := guardedRoute(t, g, access)
 			return func() {
 				if got := call(func(r *http.Request) { r.URL.RawQuery = "dataId=d&group=g&username=ann&password=guess" }); got != http.StatusOK {
 					t.Errorf("status %d", got)
@@ -118,7 +118,7 @@ func TestObserveHoldsNobodyBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				call, start := calls(t, annGuard(t, middleware.Observe)), time.Now()
+				call, start := calls(t, newTestGuard(t, middleware.Observe)), time.Now()
 				for range 25 {
 					call()
 				}

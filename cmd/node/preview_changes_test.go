@@ -26,7 +26,7 @@ func (s *changeSchedule) randomChange() (kind string, r request) {
 			return !e.Undoable || !known
 		})
 		if len(undoable) > 0 {
-			return "undo", undoing(undoable[s.rand.IntN(len(undoable))])
+			return "undo", undoRequest(undoable[s.rand.IntN(len(undoable))])
 		}
 	case 2:
 		return s.randomServiceChange()
@@ -44,23 +44,23 @@ func (s *changeSchedule) randomConfigChange() (kind string, r request) {
 	target := s.pick("share:10", "share:50", "share:100", "count:1", "count:3", "127.0.1.1,127.0.1.2", "127.0.1.3", "net:127.0.1.0/30")
 	switch kind = s.pick("publish", "publish", "publish", "canary", "canary", "tag", "retarget", "retarget", "promote", "abort", "restore", "delete"); kind {
 	case "canary":
-		return kind, withForm("POST"+ext+"/publish"+key, "betaIps", target, "content", s.randomContent(cmp.Or(stored[[2]string{name, "beta"}].content, stable)))
+		return kind, formRequest("POST"+ext+"/publish"+key, "betaIps", target, "content", s.randomContent(cmp.Or(stored[[2]string{name, "beta"}].content, stable)))
 	case "tag":
-		return kind, withForm("POST"+ext+"/publish"+key, "tag", "t", "content", s.randomContent(stable))
+		return kind, formRequest("POST"+ext+"/publish"+key, "tag", "t", "content", s.randomContent(stable))
 	case "retarget":
-		return kind, withForm("POST"+ext+"/gray/widen"+key, "betaIps", target)
+		return kind, formRequest("POST"+ext+"/gray/widen"+key, "betaIps", target)
 	case "promote":
-		return kind, withForm("POST"+ext+"/gray/promote"+key, "name", rollout)
+		return kind, formRequest("POST"+ext+"/gray/promote"+key, "name", rollout)
 	case "abort":
 		return kind, request{line: "DELETE" + ext + "/gray" + key + "&name=" + rollout}
 	case "restore":
 		_, versions, err := s.config.service.Releases(s.t.Context(), st.Config("shop", name), 1, 8)
 		st.Must(s.t, err)
-		return kind, withForm("POST"+ext+"/restore"+key, "nid", versions[s.rand.IntN(len(versions))].NID)
+		return kind, formRequest("POST"+ext+"/restore"+key, "nid", versions[s.rand.IntN(len(versions))].NID)
 	case "delete":
 		return kind, request{line: "DELETE" + ext + key}
 	}
-	return kind, withForm("POST"+ext+"/publish"+key, "type", "yaml", "desc", s.pick("one", "two"), "content", s.randomContent(stable))
+	return kind, formRequest("POST"+ext+"/publish"+key, "type", "yaml", "desc", s.pick("one", "two"), "content", s.randomContent(stable))
 }
 
 func (s *changeSchedule) randomBulkChange() (kind string, r request) {
@@ -80,16 +80,16 @@ func (s *changeSchedule) randomBulkChange() (kind string, r request) {
 		for _, name := range scheduleConfigs {
 			items = append(items, map[string]any{"groupName": "G", "dataId": name, "expect": "any", "content": s.randomContent(stored[[2]string{name, ""}].content)})
 		}
-		return kind, withForm(ext+"/config/apply", "namespaceId", "shop", "content", encode())
+		return kind, formRequest(ext+"/config/apply", "namespaceId", "shop", "content", encode())
 	case "replace":
 		for _, rollout := range []string{"", "beta", "tag_t"} {
 			if c, ok := stored[[2]string{name, rollout}]; ok {
 				items = append(items, map[string]any{"namespaceId": "shop", "groupName": "G", "dataId": name, "grayName": rollout, "md5": config.Digest(c.content), "hits": []int{0}})
 			}
 		}
-		return kind, withForm(ext+"/keys/replace", "namespaceId", "shop", "key", s.pick("key0", "key1", "key2"), "secretReplacement", s.pick("v5", "v6"), "selection", encode())
+		return kind, formRequest(ext+"/keys/replace", "namespaceId", "shop", "key", s.pick("key0", "key1", "key2"), "secretReplacement", s.pick("v5", "v6"), "selection", encode())
 	case "copy":
-		return kind, withForm(ext+"/keys/copy", "namespaceId", "shop", "groupName", "G", "dataId", name, "sourceNamespaceId", "public",
+		return kind, formRequest(ext+"/keys/copy", "namespaceId", "shop", "groupName", "G", "dataId", name, "sourceNamespaceId", "public",
 			"sourceMd5", source.MD5, "targetMd5", config.Digest(stable), "keys", s.pick(`["key0"]`, `["key1"]`, `["key3"]`))
 	case "clone":
 		return kind, request{"POST /v3/console/cs/config/clone?targetNamespaceId=shop&policy=OVERWRITE", "application/json", fmt.Appendf(nil, `[{"cfgId":%d}]`, source.ID)}
@@ -99,7 +99,7 @@ func (s *changeSchedule) randomBulkChange() (kind string, r request) {
 		return kind, request{line: ext + "/timemachine/restore?namespaceId=shop&prune=" + s.pick("true", "false") + "&backup=" + s.backup}
 	}
 	var plan struct{ PlanID string }
-	s.done("ann", withForm(ext+"/bulk/plan", "namespaceId", "shop", "action", "config.delete", "selection", chosenIDs(name)), &plan)
+	s.mustSucceed("ann", formRequest(ext+"/bulk/plan", "namespaceId", "shop", "action", "config.delete", "selection", configSelection(name)), &plan)
 	return kind, request{line: ext + "/bulk/" + plan.PlanID + "/apply"}
 }
 
@@ -126,5 +126,5 @@ func (s *changeSchedule) randomServiceChange() (kind string, r request) {
 	case "service-end":
 		return kind, request{line: "DELETE" + split + key + "&safe=" + s.pick("true", "false")}
 	}
-	return kind, withForm("PUT"+split+key, "instances", "version=2", "share", s.pick("1", "10", "33.3", "50", "100"))
+	return kind, formRequest("PUT"+split+key, "instances", "version=2", "share", s.pick("1", "10", "33.3", "50", "100"))
 }

@@ -54,7 +54,7 @@ const scheduleClients = 10
 
 // changeSchedule is a server with listening clients and a service of two versions.
 type changeSchedule struct {
-	*floor
+	*shopNode
 
 	rand    *rand.Rand
 	writes  atomic.Int64
@@ -87,19 +87,19 @@ func (c *scheduleClient) Viewer() config.Viewer {
 
 func newChangeSchedule(t *testing.T, seed uint64) *changeSchedule {
 	t.Helper()
-	s := &changeSchedule{floor: newFloor(t), rand: rand.New(rand.NewPCG(seed, 37)), changes: map[string]storedChange{}}
+	s := &changeSchedule{shopNode: newShopNode(t), rand: rand.New(rand.NewPCG(seed, 37)), changes: map[string]storedChange{}}
 	watched := s.store.recordWrite
 	s.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
 		s.writes.Add(1)
 		return watched(ctx, op, write)
 	}
-	s.floor.run(s.config.changeRequests.Run)
+	s.shopNode.run(s.config.changeRequests.Run)
 	for _, name := range scheduleConfigs {
-		s.place("", name, s.randomContent(""))
-		s.place("shop", name, s.randomContent(""))
+		s.seedConfig("", name, s.randomContent(""))
+		s.seedConfig("shop", name, s.randomContent(""))
 	}
 	for i := range 4 {
-		s.done("ann", withForm("POST /v1/ns/instance", "namespaceId", "shop", "serviceName", "pay", "ip", fmt.Sprint("127.0.2.", i+1), "port", "80",
+		s.mustSucceed("ann", formRequest("POST /v1/ns/instance", "namespaceId", "shop", "serviceName", "pay", "ip", fmt.Sprint("127.0.2.", i+1), "port", "80",
 			"metadata", fmt.Sprintf(`{"version":"%d"}`, 1+i/3)), nil)
 	}
 	file, err := s.operations.backups.Create(t.Context())
@@ -185,7 +185,7 @@ func (s *changeSchedule) received() map[string][]string {
 
 // canaryTraffic returns the percentage of calls that a weighted balancer sends to version 2 of the service.
 func (s *changeSchedule) canaryTraffic() float64 {
-	_, body := s.try("ann", request{line: "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"})
+	_, body := s.sendAs("ann", request{line: "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"})
 	var list struct {
 		Hosts []struct {
 			Weight   float64
@@ -214,12 +214,12 @@ func (s *changeSchedule) run(kind string, r request) bool {
 	t := s.t
 	stored, received, traffic := s.stored(), s.received(), s.canaryTraffic()
 	writes, newest := s.writes.Load(), s.events("ann", "limit=1")[0].ID
-	status, body := s.try("ann", r.dryRun())
+	status, body := s.sendAs("ann", r.dryRun())
 	if s.writes.Load() != writes || !maps.Equal(s.stored(), stored) || s.canaryTraffic() != traffic || s.events("ann", "limit=1")[0].ID != newest {
 		t.Fatalf("the dry run of %s %s wrote something", r.line, r.body)
 	}
 	if status != http.StatusOK {
-		if realStatus, realBody := s.try("ann", r); realStatus != status {
+		if realStatus, realBody := s.sendAs("ann", r); realStatus != status {
 			t.Fatalf("%s %s: the dry run returned %d %s, but the write returned %d %s", r.line, r.body, status, body, realStatus, realBody)
 		}
 		if kind == "undo" {
@@ -232,7 +232,7 @@ func (s *changeSchedule) run(kind string, r request) bool {
 	if onlyConfigs := !slices.ContainsFunc(preview.Effects, func(e service.Effect) bool { return e.Kind != "config" }); onlyConfigs && len(preview.Effects) > 0 && s.rand.IntN(5) == 0 {
 		s.approve(r, &preview)
 	} else {
-		s.done("ann", r, nil)
+		s.mustSucceed("ann", r, nil)
 	}
 	after := s.stored()
 	for _, e := range s.events("ann", "limit=20") {
@@ -253,8 +253,8 @@ func (s *changeSchedule) run(kind string, r request) bool {
 // approve makes a change through a change request, whose preview must equal the author's.
 func (s *changeSchedule) approve(r request, authors *service.Preview) {
 	var d review.View
-	s.done("ann", r.proposed(), &d)
-	s.done("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
+	s.mustSucceed("ann", r.proposed(), &d)
+	s.mustSucceed("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
 	describe := func(p *service.Preview) string {
 		return st.Join(p.Effects, func(e service.Effect) string {
 			b, _ := json.Marshal([]any{e.Subject, e.Before, e.After, e.Clients, e.Traffic, e.Attributes})
@@ -264,7 +264,7 @@ func (s *changeSchedule) approve(r request, authors *service.Preview) {
 	if got, want := describe(d.Preview), describe(authors); got != want {
 		s.t.Fatalf("%s %s: the approver sees\n%s\nbut the author saw\n%s", r.line, r.body, got, want)
 	}
-	s.done("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
+	s.mustSucceed("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
 	// The leader's last write, which records the change set, can follow the response.
 	wait.Equal(s.t, "the change set is in the change history", true, func() bool {
 		return slices.ContainsFunc(s.events("ann", "kinds=change+set&limit=5"), func(e *timeline.Event) bool { return e.Subject.Part == d.ID })

@@ -16,8 +16,8 @@ import (
 
 const previewedConfig = "?namespaceId=shop&groupName=G&dataId=a&expect=any"
 
-func publishing(content string, more ...string) request {
-	return withForm("POST /v3/console/ext/config/publish"+previewedConfig, append(more, "content", content)...)
+func publishRequest(content string, more ...string) request {
+	return formRequest("POST /v3/console/ext/config/publish"+previewedConfig, append(more, "content", content)...)
 }
 
 // summarize describes a preview in one line.
@@ -28,46 +28,46 @@ func summarize(p *service.Preview) string {
 	})
 }
 
-func (f *floor) preview(user string, r request) *service.Preview {
+func (f *shopNode) preview(user string, r request) *service.Preview {
 	f.t.Helper()
 	var p service.Preview
-	f.done(user, r.dryRun(), &p)
+	f.mustSucceed(user, r.dryRun(), &p)
 	return &p
 }
 
 func TestPreviewNamesEachRolloutStep(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	const ext = " /v3/console/ext/config"
 	for _, step := range []struct {
 		request request
 		want    string
 	}{
-		{publishing("1"), `create "" to "1"`},
-		{publishing("1"), ``},
-		{publishing("1", "desc", "new"), `metadata "1" to "1"`},
-		{publishing("2", "betaIps", "share:10"), `rollout-start "1" to "2"`},
+		{publishRequest("1"), `create "" to "1"`},
+		{publishRequest("1"), ``},
+		{publishRequest("1", "desc", "new"), `metadata "1" to "1"`},
+		{publishRequest("2", "betaIps", "share:10"), `rollout-start "1" to "2"`},
 		{request{line: "POST" + ext + "/gray/widen" + previewedConfig + "&betaIps=share:50"}, `rollout-update "1" to "2"`},
-		{publishing("3", "betaIps", "share:50"), `rollout-update "2" to "3"`},
+		{publishRequest("3", "betaIps", "share:50"), `rollout-update "2" to "3"`},
 		{request{line: "POST" + ext + "/gray/promote" + previewedConfig + "&name=beta"}, `rollout-promote "1" to "3"`},
-		{publishing("4", "betaIps", "share:10"), `rollout-start "3" to "4"`},
-		{publishing("5"), `update "3" to "5" rollout_excluded`},
+		{publishRequest("4", "betaIps", "share:10"), `rollout-start "3" to "4"`},
+		{publishRequest("5"), `update "3" to "5" rollout_excluded`},
 		{request{line: "DELETE" + ext + "/gray" + previewedConfig + "&name=beta"}, `rollout-abort "4" to "5"`},
 		{request{line: "DELETE" + ext + previewedConfig}, `delete "5" to ""`},
 	} {
 		if p := f.preview("ann", step.request); summarize(p) != step.want || p.Namespace != "shop" {
 			t.Errorf("%s %s: got %s in %s, want %s", step.request.line, step.request.body, summarize(p), p.Namespace, step.want)
 		}
-		f.done("ann", step.request, nil)
+		f.mustSucceed("ann", step.request, nil)
 	}
 }
 
 func TestPreviewOfPromotionIncludesClientOfAnotherRollout(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.done("ann", publishing("stable"), nil)
-	f.done("ann", publishing("tagged", "tag", "t"), nil)
-	f.done("ann", publishing("canary", "betaIps", "127.0.1.1"), nil)
+	f := newShopNode(t)
+	f.mustSucceed("ann", publishRequest("stable"), nil)
+	f.mustSucceed("ann", publishRequest("tagged", "tag", "t"), nil)
+	f.mustSucceed("ann", publishRequest("canary", "betaIps", "127.0.1.1"), nil)
 	var w config.Waiter
 	f.config.service.Cache().WatchAny(&w, st.Config("shop", "a"), new(scheduleClient(0))) // matches both rollouts
 	defer w.Cancel()
@@ -77,33 +77,33 @@ func TestPreviewOfPromotionIncludesClientOfAnotherRollout(t *testing.T) {
 
 func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	f.run(f.config.changeRequests.Run)
-	f.place("shop", "a", "stable")
-	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
-	start := publishing("canary", "betaIps", "share:10")
+	f.seedConfig("shop", "a", "stable")
+	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+	start := publishRequest("canary", "betaIps", "share:10")
 	if !f.preview("ann", start).RequiresApproval {
 		t.Error("the preview of a new rollout does not require approval")
 	}
 	var d review.View
-	f.done("ann", start.proposed(), &d)
+	f.mustSucceed("ann", start.proposed(), &d)
 	check := func(when string) {
 		t.Helper()
-		f.done("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
+		f.mustSucceed("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
 		if got, want := summarize(d.Preview), `rollout-start "stable" to "canary"`; got != want || d.Changes[0].Stable != nil {
 			t.Errorf("%s: got %s and the stable version %v, want %s", when, got, d.Changes[0].Stable, want)
 		}
 	}
 	check("before the approval")
-	f.done("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
-	f.place("shop", "a", "later")
+	f.mustSucceed("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
+	f.seedConfig("shop", "a", "later")
 	check("after a later change")
 
 	abort := request{line: "DELETE /v3/console/ext/config/gray" + previewedConfig + "&name=beta"}
 	if f.preview("ann", abort).RequiresApproval {
 		t.Error("the preview of an abort requires approval")
 	}
-	f.done("ann", abort, nil)
+	f.mustSucceed("ann", abort, nil)
 
 	// Without a stable version, an abort would take the config away from its clients.
 	k := st.Config("shop", "b")
@@ -112,42 +112,42 @@ func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	if !f.preview("ann", abort).RequiresApproval {
 		t.Error("the preview of removing the only version does not require approval")
 	}
-	f.refused("ann", abort, "require approval")
+	f.wantError("ann", abort, "require approval")
 }
 
 func TestPreviewHidesWhatTheCallerMayNotRead(t *testing.T) {
 	t.Parallel()
-	set := floorSettings(t.TempDir())
+	set := shopSettings(t.TempDir())
 	set.Console.Mask = true
-	f := openFloor(t, set)
-	f.place("shop", "a", "password: oldHunter\ntoken: sameToken\n")
-	f.member("carl", "shop")
-	f.member("dora", "hall")
-	f.enroll(t, "writer", "")
+	f := openShopNode(t, set)
+	f.seedConfig("shop", "a", "password: oldHunter\ntoken: sameToken\n")
+	f.addMember("carl", "shop")
+	f.addMember("dora", "hall")
+	f.insertUser(t, "writer", "")
 	st.Must(t, f.auth.service.AddRole(t.Context(), "writers", "writer"))
 	st.Must(t, f.auth.service.AddPermission(t.Context(), "writers", "shop:*:*", "w"))
 	f.login(t, "writer", "writer")
-	change := publishing("password: newHunter\ntoken: sameToken\n", "masked", "true")
+	change := publishRequest("password: newHunter\ntoken: sameToken\n", "masked", "true")
 
 	e := f.preview("carl", change).Effects[0]
 	if *e.Before != "password: ___MASKED___\ntoken: ___MASKED___\n" || *e.After != "password: ___MASKED___(new)\ntoken: ___MASKED___\n" || !e.SecretsDiffer {
 		t.Errorf("masked preview: %q to %q, secrets differ: %v", *e.Before, *e.After, e.SecretsDiffer)
 	}
-	if status, body := f.try("carl", publishing(*e.After)); status == 200 {
+	if status, body := f.sendAs("carl", publishRequest(*e.After)); status == 200 {
 		t.Errorf("the content of a masked preview was published: %s", body)
 	}
 	if e = f.preview("writer", change).Effects[0]; e.Before != nil || e.After != nil || !e.Truncated {
 		b, _ := json.Marshal(e)
 		t.Errorf("a user who cannot read the config got %s", b)
 	}
-	if status, body := f.try("dora", change.dryRun()); status != 403 {
+	if status, body := f.sendAs("dora", change.dryRun()); status != 403 {
 		t.Errorf("a user of another namespace got %d %s", status, body)
 	}
 }
 
 func TestDryRunsAndApprovalsFailClosed(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	dry, _ := service.WithDryRun(t.Context())
 	if err := f.operations.namespaces.Create(dry, "new", "new", nil); !service.Is(err, service.Unsupported) {
 		t.Errorf("creating a namespace in a dry run: %v", err)
@@ -167,16 +167,16 @@ func TestDryRunsAndApprovalsFailClosed(t *testing.T) {
 
 func TestPromotedRolloutThatKeepsInstancesIdleIsReported(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	register := func(host int) {
-		f.do(fmt.Sprintf("POST /v1/ns/instance?namespaceId=shop&serviceName=pay&ip=127.0.2.%d&port=80", host))
+		f.mustDo(fmt.Sprintf("POST /v1/ns/instance?namespaceId=shop&serviceName=pay&ip=127.0.2.%d&port=80", host))
 	}
 	problems := func() string {
 		return st.Join(f.alarms.findRolloutProblems(), func(x alarm.Finding) string { return x.Condition })
 	}
 	register(1)
 	register(2)
-	f.do("PUT /v3/admin/governance/split?namespaceId=shop&serviceName=pay&instances=127.0.2.2:80&share=100")
+	f.mustDo("PUT /v3/admin/governance/split?namespaceId=shop&serviceName=pay&instances=127.0.2.2:80&share=100")
 	st.Equal(t, "with one standby instance", problems(), "")
 	register(3) // no label distinguishes the new version from the old one
 	st.Equal(t, "with two idle instances", problems(), alarm.RolloutWithholds)
@@ -184,16 +184,16 @@ func TestPromotedRolloutThatKeepsInstancesIdleIsReported(t *testing.T) {
 
 func TestSentinelRuleWithCommentIsPublishedWithWarning(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	apply := func(content string) request {
 		steps, err := json.Marshal([]map[string]string{{"groupName": "SENTINEL_GROUP", "dataId": "pay-flow-rules", "expect": "any", "content": content}})
 		st.Must(t, err)
-		return withForm("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", string(steps))
+		return formRequest("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", string(steps))
 	}
 	commented := apply(`[/* checkout */ {"resource":"/pay","count":5}]`)
 	if w := f.preview("ann", commented).Effects[0].Warnings; len(w) != 1 || !strings.Contains(w[0].Message, "Spring Cloud Alibaba loads none") {
 		t.Errorf("warnings: %v", w)
 	}
-	f.done("ann", commented, nil)
-	f.refused("ann", apply(`[/* checkout */ {"resource":"/pay","count":-5}]`), "invalid rules")
+	f.mustSucceed("ann", commented, nil)
+	f.wantError("ann", apply(`[/* checkout */ {"resource":"/pay","count":-5}]`), "invalid rules")
 }

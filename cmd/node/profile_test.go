@@ -21,13 +21,13 @@ func TestProfilesAreForAdministrators(t *testing.T) {
 	t.Parallel()
 	stacks := url.Values{"kind": {"goroutine"}}
 	for _, enabled := range []settings.Choice{settings.Yes, settings.Unsaid, settings.No} {
-		g := fresh(t, switched(enabled, settings.Unsaid, settings.Unsaid))
-		if w := g.call(http.MethodGet, "/nacos"+profilePath+"?kind=goroutine", fromHere); !refusal(w.Code) {
+		g := newNode(t, withAuthSwitches(enabled, settings.Unsaid, settings.Unsaid))
+		if w := g.call(http.MethodGet, "/nacos"+profilePath+"?kind=goroutine", fromLocalhost); !isDenied(w.Code) {
 			t.Errorf("authorization %v: %d on the server's machine before there is an administrator", enabled, w.Code)
 		}
-		g.enroll(t, auth.AdminName, auth.AdminRole)
+		g.insertUser(t, auth.AdminName, auth.AdminRole)
 		g.login(t, "admin", auth.AdminName)
-		g.enroll(t, "ann", "")
+		g.insertUser(t, "ann", "")
 		g.login(t, "ann", "ann")
 		if err := g.auth.service.AddRole(t.Context(), "all", "ann"); err != nil {
 			t.Fatal(err)
@@ -35,9 +35,9 @@ func TestProfilesAreForAdministrators(t *testing.T) {
 		if err := g.auth.service.AddPermission(t.Context(), "all", "*:*:*", "rw"); err != nil {
 			t.Fatal(err)
 		}
-		for who, want := range map[string]int{"": http.StatusUnauthorized, "ann": http.StatusForbidden, "admin": http.StatusOK} {
-			if got := g.asking(who, http.MethodGet, profilePath, stacks).Code; got != want {
-				t.Errorf("authorization %v: %d for %q, want %d", enabled, got, who, want)
+		for caller, want := range map[string]int{"": http.StatusUnauthorized, "ann": http.StatusForbidden, "admin": http.StatusOK} {
+			if got := g.callAs(caller, http.MethodGet, profilePath, stacks).Code; got != want {
+				t.Errorf("authorization %v: %d for %q, want %d", enabled, got, caller, want)
 			}
 		}
 	}
@@ -45,7 +45,7 @@ func TestProfilesAreForAdministrators(t *testing.T) {
 
 // TestProfiles does not run in parallel, because a process has only one profiler.
 func TestProfiles(t *testing.T) {
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	path := "/nacos" + profilePath + "?accessToken=" + g.tokens["admin"] + "&" // as go tool pprof sends it
 
 	ctx, leave := context.WithCancel(t.Context())

@@ -10,7 +10,7 @@ import (
 // TestLoginBehindProxy sends a console login with the headers that proxies and other sites produce.
 func TestLoginBehindProxy(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	const allowed, denied, deniedWithHint = "allowed", "denied", "denied with a hint"
 	for name, c := range map[string]struct{ origin, host, forwardedHost, fetchSite, want string }{
 		"Host is forwarded":             {"http://reg.example:8080", "reg.example:8080", "", "", allowed},
@@ -27,7 +27,7 @@ func TestLoginBehindProxy(t *testing.T) {
 		"cross-site despite equal Host": {"https://reg.example", "reg.example", "", "cross-site", denied},
 		"same site, another origin":     {"https://evil.reg.example", "reg.example", "", "same-site", denied},
 	} {
-		w := g.call(http.MethodPost, ext+"/session?username=nacos&password="+url.QueryEscape(testPassword), own(origin(c.origin), func(r *http.Request) {
+		w := g.call(http.MethodPost, consoleAPI+"/session?username=nacos&password="+url.QueryEscape(testPassword), asConsole(withOrigin(c.origin), func(r *http.Request) {
 			r.Host = c.host
 			r.Header.Set("X-Forwarded-Host", c.forwardedHost)
 			r.Header.Set("Sec-Fetch-Site", c.fetchSite)
@@ -36,7 +36,7 @@ func TestLoginBehindProxy(t *testing.T) {
 		switch {
 		case w.Code == http.StatusOK:
 			got = allowed
-		case w.Code != http.StatusForbidden || keyOf(t, w) != "csrf" || len(w.Result().Cookies()) > 0:
+		case w.Code != http.StatusForbidden || errorKey(t, w) != "csrf" || len(w.Result().Cookies()) > 0:
 		case strings.Contains(got, "proxy_set_header Host $http_host;") && strings.Contains(got, `"header":"Host"`):
 			got = deniedWithHint
 		default:

@@ -46,13 +46,13 @@ func sampleKey(kind *doctable.Kind, namespace, name string) doctable.Key {
 	}
 }
 
-func (f *floor) writeRecord(t doctable.Any, namespace, name string) error {
+func (f *shopNode) writeRecord(t doctable.Any, namespace, name string) error {
 	value := strings.ReplaceAll(cmp.Or(sampleRecords[t.Kind().Name], "{}"), "shop", namespace)
 	_, err := t.Write(f.t.Context(), doctable.Ref{Key: sampleKey(t.Kind(), namespace, name), Author: "ann"}, []byte(value))
 	return err
 }
 
-func (f *floor) writeRecords() {
+func (f *shopNode) writeRecords() {
 	f.t.Helper()
 	for _, t := range f.store.records.Tables() {
 		st.Must(f.t, f.writeRecord(t, "shop", "pay"))
@@ -60,7 +60,7 @@ func (f *floor) writeRecords() {
 }
 
 // checkRecords checks that n has the record from writeRecords for exactly the kinds that match.
-func haveRecords(t *testing.T, n *Node, match func(doctable.Any) bool) {
+func checkRecords(t *testing.T, n *Node, match func(doctable.Any) bool) {
 	t.Helper()
 	if len(n.store.records.Tables()) < 8 {
 		t.Fatalf("the node declares only %d kinds", len(n.store.records.Tables()))
@@ -75,22 +75,22 @@ func everyKind(doctable.Any) bool { return true }
 
 func TestRecordsSurviveARestartAndABackup(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	f.writeRecords()
 	f = f.restart()
-	haveRecords(t, f.Node, everyKind)
+	checkRecords(t, f.Node, everyKind)
 
 	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
-	set := floorSettings(t.TempDir())
+	set := shopSettings(t.TempDir())
 	_, err = Restore{Settings: &set, From: filepath.Join(f.env.settings.Data.Dir, "backups", file.Name)}.Run(t.Context())
 	st.Must(t, err)
-	haveRecords(t, openFloor(t, set).Node, everyKind)
+	checkRecords(t, openShopNode(t, set).Node, everyKind)
 }
 
 func TestRecordsArriveWithASnapshot(t *testing.T) {
 	t.Parallel()
-	f, set := newFloor(t), floorSettings(t.TempDir())
+	f, set := newShopNode(t), shopSettings(t.TempDir())
 	f.writeRecords()
 	snapshot, err := persistence.NewLog(f.store.embeddedDB).Snapshot()
 	st.Must(t, err)
@@ -108,33 +108,33 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 		return nil
 	})
 	st.Must(t, persistence.NewLog(n.store.embeddedDB).Restore(snapshot))
-	haveRecords(t, n, everyKind)
+	checkRecords(t, n, everyKind)
 	if len(meanwhile) != 2 || !errors.Is(meanwhile[1], errReloading) || errors.Is(n.cluster.checkReady(), errReloading) {
 		t.Errorf("a reload that fails: the node said %v, and then %v", meanwhile, n.cluster.checkReady())
 	}
 }
 
-func TestRecordsSurviveALostDirectory(t *testing.T) {
+func TestRecordsSurviveDataDirectoryLoss(t *testing.T) {
 	t.Parallel()
-	database.Each(t, testRecordsSurviveALostDirectory)
+	database.Each(t, testRecordsSurviveDataDirectoryLoss)
 }
 
-func testRecordsSurviveALostDirectory(t *testing.T, db database.Server) {
+func testRecordsSurviveDataDirectoryLoss(t *testing.T, db database.Server) {
 	t.Helper()
-	keys, set := db.Settings(db.Create("records")), floorSettings(t.TempDir())
+	keys, set := db.Settings(db.Create("records")), shopSettings(t.TempDir())
 	set.Storage.Platform, set.Storage.Sources = keys["spring.datasource.platform"], []settings.DataSource{{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}}
-	f := openFloor(t, set)
+	f := openShopNode(t, set)
 	f.writeRecords()
 	st.Must(t, f.copier.copy.Keep(t.Context()))
 	st.Must(t, f.copier.copy.Release(t.Context()))
 	f.stop()
 	set.Data.Dir = t.TempDir()
-	haveRecords(t, openFloor(t, set).Node, everyKind)
+	checkRecords(t, openShopNode(t, set).Node, everyKind)
 }
 
-func TestTimeMachineAndLinksTakePortableRecords(t *testing.T) {
+func TestRestoreAndReplicationCopyPortableRecords(t *testing.T) {
 	t.Parallel()
-	f, other := newFloor(t), newFloor(t)
+	f, other := newShopNode(t), newShopNode(t)
 	portable := func(t doctable.Any) bool { return t.Kind().Portable }
 	f.writeRecords()
 	listing, err := f.operations.transfer.ListRecords(t.Context(), "")
@@ -144,7 +144,7 @@ func TestTimeMachineAndLinksTakePortableRecords(t *testing.T) {
 		st.Must(t, err)
 		st.Must(t, other.operations.transfer.Put(t.Context(), transfer.Change{Key: e.Key, Record: r, Origin: "east"}, config.Author{User: "ann"}))
 	}
-	haveRecords(t, other.Node, func(t doctable.Any) bool { return portable(t) && t.Kind().Name != "split" })
+	checkRecords(t, other.Node, func(t doctable.Any) bool { return portable(t) && t.Kind().Name != "split" })
 
 	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
@@ -152,23 +152,23 @@ func TestTimeMachineAndLinksTakePortableRecords(t *testing.T) {
 		_, err := table.Write(t.Context(), doctable.Ref{Key: sampleKey(table.Kind(), "shop", "pay")}, nil)
 		st.Must(t, err)
 	}
-	f.do("POST /v3/console/ext/timemachine/restore?namespaceId=shop&backup=" + file.Name)
-	haveRecords(t, f.Node, portable)
+	f.mustDo("POST /v3/console/ext/timemachine/restore?namespaceId=shop&backup=" + file.Name)
+	checkRecords(t, f.Node, portable)
 }
 
-func TestRecordsGoWithTheirOwner(t *testing.T) {
+func TestRecordsAreDeletedWithServiceOrNamespace(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	f.writeRecords()
 	const pay, remove = "/v1/ns/service?namespaceId=shop&groupName=G&serviceName=pay", "DELETE /v3/admin/core/namespace?namespaceId=shop"
-	f.do("POST "+pay, "DELETE "+pay)
+	f.mustDo("POST "+pay, "DELETE "+pay)
 	stays := func(t doctable.Any) bool { return !t.Kind().EndsWithService }
-	haveRecords(t, f.Node, stays)
+	checkRecords(t, f.Node, stays)
 
 	for _, table := range f.store.records.Tables() {
 		if why := table.Kind().Keeps; why != "" {
-			f.refused("ann", request{line: remove}, why)
-			haveRecords(t, f.Node, stays)
+			f.wantError("ann", request{line: remove}, why)
+			checkRecords(t, f.Node, stays)
 		}
 	}
 	for _, table := range f.store.records.Tables() {
@@ -178,15 +178,15 @@ func TestRecordsGoWithTheirOwner(t *testing.T) {
 			st.Must(t, err)
 		}
 	}
-	f.do(remove)
-	haveRecords(t, f.Node, func(t doctable.Any) bool {
+	f.mustDo(remove)
+	checkRecords(t, f.Node, func(t doctable.Any) bool {
 		return t.Kind().Of == doctable.OfServer && sampleRecords[t.Kind().Name] == ""
 	})
 }
 
 func TestParallelWritesOfARecordAllSucceed(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	for _, table := range f.store.records.Tables() {
 		var g errgroup.Group
 		for range 30 {
@@ -203,31 +203,31 @@ func TestParallelWritesOfARecordAllSucceed(t *testing.T) {
 	}
 }
 
-func TestRoutesOfAllRecords(t *testing.T) {
+func TestGenericRecordRoutes(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.member("carl", "hall")
+	f := newShopNode(t)
+	f.addMember("carl", "hall")
 	const at = "/v3/admin/governance/record?namespaceId=shop&serviceName=pay&kind="
-	f.done("bob", withForm("PUT "+at+"objective", "content", `{"target":99.5,"days":7}`), nil)
-	f.refused("ann", withForm("PUT "+at+"objective", "content", `{"target":7,"days":7}`), "target must be")
-	f.refused("ann", withForm("PUT "+at+"intentions", "content", `{}`), "kind must be one of")
-	f.refused("ann", request{line: "GET " + at + "receiver"}, "kind must be one of")
-	f.refused("carl", request{line: "GET " + at + "objective"}, "authorization failed")
-	f.refused("ann", request{line: "PUT /v3/admin/governance/sla/objective?namespaceId=shop&serviceName=pay&revision=7"}, "changed by another request")
-	f.do("PUT /v3/admin/governance/sla/objective?namespaceId=shop&serviceName=pay&revision=1&days=9")
+	f.mustSucceed("bob", formRequest("PUT "+at+"objective", "content", `{"target":99.5,"days":7}`), nil)
+	f.wantError("ann", formRequest("PUT "+at+"objective", "content", `{"target":7,"days":7}`), "target must be")
+	f.wantError("ann", formRequest("PUT "+at+"intentions", "content", `{}`), "kind must be one of")
+	f.wantError("ann", request{line: "GET " + at + "receiver"}, "kind must be one of")
+	f.wantError("carl", request{line: "GET " + at + "objective"}, "authorization failed")
+	f.wantError("ann", request{line: "PUT /v3/admin/governance/sla/objective?namespaceId=shop&serviceName=pay&revision=7"}, "changed by another request")
+	f.mustDo("PUT /v3/admin/governance/sla/objective?namespaceId=shop&serviceName=pay&revision=1&days=9")
 	var history []doctable.Record[sla.Objective]
-	f.done("ann", request{line: "GET " + strings.Replace(at, "?", "/history?", 1) + "objective"}, &history)
+	f.mustSucceed("ann", request{line: "GET " + strings.Replace(at, "?", "/history?", 1) + "objective"}, &history)
 	st.Equal(t, "history", st.Join(history, func(r doctable.Record[sla.Objective]) string { return fmt.Sprint(r.Author, " ", r.Value.Days) }), "ann 9, bob 7")
 }
 
-func TestAClientWithoutALoginRemovesNoRecord(t *testing.T) {
+func TestUnauthenticatedClientDeletesNoRecord(t *testing.T) {
 	t.Parallel()
-	set := floorSettings(t.TempDir())
+	set := shopSettings(t.TempDir())
 	set.Auth.Enabled = settings.Default().Auth.Enabled
-	f := openFloor(t, set)
+	f := openShopNode(t, set)
 	f.writeRecords()
 	for _, method := range []string{"POST", "DELETE"} {
-		f.done("", request{line: method + " /v1/ns/service?namespaceId=shop&groupName=G&serviceName=pay"}, nil)
+		f.mustSucceed("", request{line: method + " /v1/ns/service?namespaceId=shop&groupName=G&serviceName=pay"}, nil)
 	}
-	haveRecords(t, f.Node, everyKind)
+	checkRecords(t, f.Node, everyKind)
 }

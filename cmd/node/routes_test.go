@@ -27,17 +27,17 @@ var update = flag.Bool("update", false, "regenerate the files in testdata and do
 func TestRoutes(t *testing.T) {
 	t.Parallel()
 	rows := []string{}
-	for _, r := range newGuarded(t).api.Routes() {
-		rows = append(rows, strings.Join([]string{r.Path, r.Method, dialectOf(r), whoMay(&r.Access), marksOf(r)}, "\t"))
+	for _, r := range newEnforcingNode(t).api.Routes() {
+		rows = append(rows, strings.Join([]string{r.Path, r.Method, dialectName(r), describeAccess(&r.Access), routeFlags(r)}, "\t"))
 		if a := r.Access; a.Class == middleware.Client && a.Resource == middleware.NamingResource && a.Action == middleware.Read && !a.Wide && !a.Each && r.Lookup == nil {
 			t.Errorf("%s %s shows a client a service, but has no Lookup: intentions would not apply", r.Method, r.Path)
 		}
 		for i := range r.Variants {
 			v := &r.Variants[i]
-			rows = append(rows, strings.Join([]string{r.Path + "?" + v.Param + "=" + v.Value, r.Method, dialectOf(r), whoMay(&v.Access), marksOf(r)}, "\t"))
+			rows = append(rows, strings.Join([]string{r.Path + "?" + v.Param + "=" + v.Value, r.Method, dialectName(r), describeAccess(&v.Access), routeFlags(r)}, "\t"))
 		}
 	}
-	samePage(t, "routes.txt", "PATH\tMETHOD\tDIALECT\tWHO MAY CALL IT\tMARKS", rows)
+	checkGolden(t, "routes.txt", "PATH\tMETHOD\tDIALECT\tWHO MAY CALL IT\tMARKS", rows)
 }
 
 // TestUnloggedParams lists the parameters that each route reads but does not declare safe to log.
@@ -51,7 +51,7 @@ func TestUnloggedParams(t *testing.T) {
 		t.Fatal(err)
 	}
 	var rows []string
-	for _, r := range newGuarded(t).api.Routes() {
+	for _, r := range newEnforcingNode(t).api.Routes() {
 		h := handlers.Of(r.Method, r.Path)
 		if h == nil {
 			t.Fatalf("%s %s is not in handlers.json; run go test ./test/openapi -run TestHandlers -update", r.Method, r.Path)
@@ -61,12 +61,12 @@ func TestUnloggedParams(t *testing.T) {
 			rows = append(rows, r.Path+"\t"+r.Method+"\t"+strings.Join(unlogged, " "))
 		}
 	}
-	samePage(t, "unlogged.txt", "PATH\tMETHOD\tPARAMETERS", rows)
+	checkGolden(t, "unlogged.txt", "PATH\tMETHOD\tPARAMETERS", rows)
 }
 
 // checkGolden formats the rows as a sorted table and compares it with a golden file in testdata.
 // With -update, it rewrites the file first.
-func samePage(t *testing.T, name, head string, rows []string) {
+func checkGolden(t *testing.T, name, head string, rows []string) {
 	t.Helper()
 	var page bytes.Buffer
 	table := tabwriter.NewWriter(&page, 0, 0, 2, ' ', 0)
@@ -106,36 +106,36 @@ func firstDifference(want, got []byte) string {
 }
 
 // dialectName returns the lowercase name of the function that writes the route's responses.
-func dialectOf(r *middleware.Route) string {
+func dialectName(r *middleware.Route) string {
 	name := runtime.FuncForPC(reflect.ValueOf(r.Dialect).Pointer()).Name()
 	return strings.ToLower(name[strings.LastIndex(name, ".")+1:])
 }
 
-func whoMay(a *middleware.Access) string {
+func describeAccess(a *middleware.Access) string {
 	if a.Class == middleware.Public {
 		return "everybody"
 	}
 	class := map[middleware.Class]string{middleware.Client: "client", middleware.Management: "management"}[a.Class]
 	action := map[middleware.Action]string{middleware.Read: "read", middleware.Write: "write"}[a.Action]
-	said := class + ": " + action + " " + a.Resource
+	desc := class + ": " + action + " " + a.Resource
 	if a.Discovery {
-		said += " or discovery"
+		desc += " or discovery"
 	}
 	switch {
 	case a.Owners:
-		said += ", or an owner"
+		desc += ", or an owner"
 	case a.Self:
-		said += ", their own"
+		desc += ", their own"
 	case a.Each:
-		said += ", each one"
+		desc += ", each one"
 	case a.Wide:
-		said += ", all of them"
+		desc += ", all of them"
 	}
-	return said
+	return desc
 }
 
 // routeFlags lists the route's non-default properties.
-func marksOf(r *middleware.Route) string {
+func routeFlags(r *middleware.Route) string {
 	marks := []string{}
 	for _, m := range []struct {
 		name string

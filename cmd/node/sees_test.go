@@ -15,7 +15,7 @@ import (
 
 // prometheusTargets returns the Prometheus service discovery targets that each caller receives
 // under the given auth setting. A denied caller maps to nil.
-func seen(t *testing.T, enabled settings.Choice) map[string][]string {
+func prometheusTargets(t *testing.T, enabled settings.Choice) map[string][]string {
 	t.Helper()
 	set := settings.Default()
 	set.Data.Dir = t.TempDir()
@@ -27,7 +27,7 @@ func seen(t *testing.T, enabled settings.Choice) map[string][]string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = n.Close() })
-	g := guarded{Node: n, tokens: map[string]string{"anonymous": ""}}
+	g := testNode{Node: n, tokens: map[string]string{"anonymous": ""}}
 	ctx := context.Background()
 	if _, err := n.auth.service.CreateAdmin(ctx, testPassword); err != nil {
 		t.Fatal(err)
@@ -59,37 +59,37 @@ func seen(t *testing.T, enabled settings.Choice) map[string][]string {
 		}
 	}
 	got := map[string][]string{}
-	for who, token := range g.tokens {
+	for caller, token := range g.tokens {
 		w := g.call(http.MethodGet, set.Server.ContextPath+"/prometheus", func(r *http.Request) {
 			if token != "" {
 				r.Header.Set("Authorization", "Bearer "+token)
 			}
 		})
 		if w.Code == http.StatusForbidden || w.Code == http.StatusUnauthorized {
-			got[who] = nil
+			got[caller] = nil
 			continue
 		}
 		var all []struct{ Targets []string }
 		if err := json.Unmarshal(w.Body.Bytes(), &all); err != nil {
-			t.Fatalf("%s: %d %s: %v", who, w.Code, w.Body, err)
+			t.Fatalf("%s: %d %s: %v", caller, w.Code, w.Body, err)
 		}
-		got[who] = []string{}
+		got[caller] = []string{}
 		for _, x := range all {
-			got[who] = append(got[who], x.Targets...)
+			got[caller] = append(got[caller], x.Targets...)
 		}
-		slices.Sort(got[who])
+		slices.Sort(got[caller])
 	}
 	return got
 }
 
 // In enforce mode, a list omits the services that the caller cannot read. In the other modes, the
 // list is complete.
-func TestListsShowWhatMayBeRead(t *testing.T) {
+func TestPrometheusTargetsAreFilteredByPermission(t *testing.T) {
 	t.Parallel()
 	all := []string{"192.0.2.1:1", "192.0.2.2:1", "192.0.2.3:1", "192.0.2.4:1"}
 	everybody := map[string][]string{}
-	for _, who := range []string{"anonymous", "admin", "one service", "one group", "one namespace", "configs", "no role"} {
-		everybody[who] = all
+	for _, caller := range []string{"anonymous", "admin", "one service", "one group", "one namespace", "configs", "no role"} {
+		everybody[caller] = all
 	}
 	for _, c := range []struct {
 		name    string
@@ -105,7 +105,7 @@ func TestListsShowWhatMayBeRead(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			if d := cmp.Diff(c.want, seen(t, c.enabled)); d != "" {
+			if d := cmp.Diff(c.want, prometheusTargets(t, c.enabled)); d != "" {
 				t.Error(d)
 			}
 		})
@@ -114,9 +114,9 @@ func TestListsShowWhatMayBeRead(t *testing.T) {
 
 // These routes do not filter their results, so they deny users who can read only part of the
 // namespace.
-func TestListsOfWholeNamespaces(t *testing.T) {
+func TestUnfilteredListsRequireNamespacePermission(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	ctx, base := t.Context(), g.env.settings.Server.ContextPath
 	for _, err := range []error{
 		g.auth.service.CreateUser(ctx, "part", testPassword), g.auth.service.AddRole(ctx, "part", "part"),
@@ -185,7 +185,7 @@ func TestManagementModes(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = n.Close() })
-			g := guarded{Node: n}
+			g := testNode{Node: n}
 			const list = "/v1/cs/configs?search=accurate&dataId=&group=&pageNo=1&pageSize=9"
 			if w := g.call(http.MethodGet, set.Server.ContextPath+list, nil); w.Code != c.before {
 				t.Errorf("before the first administrator: %d %s, want %d", w.Code, w.Body, c.before)

@@ -18,7 +18,7 @@ import (
 )
 
 // Each call receives a context without a deadline, so it must apply its own timeout.
-func TestCallsToUnresponsivePeersEnd(t *testing.T) {
+func TestCallsToUnresponsiveServersTimeOut(t *testing.T) {
 	need.Long(t) // the timeouts elapse in real time
 	t.Parallel()
 	rule, err := egress.New([]string{egress.Loopback}, nil)
@@ -45,10 +45,10 @@ func TestCallsToUnresponsivePeersEnd(t *testing.T) {
 		},
 		"identity provider": func(t *testing.T, address string) func(context.Context) error {
 			t.Helper()
-			set := floorSettings(t.TempDir())
+			set := shopSettings(t.TempDir())
 			set.Outbound.Allow, set.Auth.OIDC.Issuer, set.Auth.OIDC.ClientID = []string{egress.Loopback}, "http://"+address, "pharos"
 			set.Auth.SystemType = "oidc"
-			f := openFloor(t, set)
+			f := openShopNode(t, set)
 			f.run(f.auth.service.FollowProvider)
 			return func(ctx context.Context) error {
 				_, _, err := f.auth.service.BeginLogin(ctx, "http://127.0.0.1/callback", "/")

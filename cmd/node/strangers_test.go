@@ -16,24 +16,24 @@ import (
 
 // fromLocalhost makes a request appear to come from the server's machine. Test requests appear
 // remote by default.
-func fromHere(r *http.Request) { r.RemoteAddr, r.Host = "127.0.0.1:1", "localhost" }
+func fromLocalhost(r *http.Request) { r.RemoteAddr, r.Host = "127.0.0.1:1", "localhost" }
 
 // withAuthSwitches returns a function that sets the auth switches for clients, the admin API and
 // the console.
-func switched(clients, admin, console settings.Choice) func(*settings.Settings) {
+func withAuthSwitches(clients, admin, console settings.Choice) func(*settings.Settings) {
 	return func(s *settings.Settings) {
 		s.Auth.Enabled, s.Auth.Admin, s.Auth.Console = clients, admin, console
 		s.Outbound.Allow = []string{"none"}
 	}
 }
 
-func refusal(status int) bool {
+func isDenied(status int) bool {
 	return status == http.StatusUnauthorized || status == http.StatusForbidden
 }
 
 // probeRoutes calls every route and variant as an unauthenticated remote caller, and reports which
 // of them admit the caller. It sends no other parameters, so few handlers change any state.
-func (g guarded) walk() map[string]bool {
+func (g testNode) probeRoutes() map[string]bool {
 	passed := map[string]bool{}
 	for _, row := range g.api.Routes() {
 		paths := []string{row.Path}
@@ -41,14 +41,14 @@ func (g guarded) walk() map[string]bool {
 			paths = append(paths, row.Path+"?"+v.Param+"="+v.Value)
 		}
 		for _, path := range paths {
-			w := g.call(strings.Replace(row.Method, middleware.Any, http.MethodGet, 1), "/nacos"+path, own(func(r *http.Request) {
+			w := g.call(strings.Replace(row.Method, middleware.Any, http.MethodGet, 1), "/nacos"+path, asConsole(func(r *http.Request) {
 				if strings.HasSuffix(path, "/events") { // the stream stays open until the client disconnects
 					ctx, leave := context.WithCancel(r.Context())
 					leave()
 					*r = *r.WithContext(ctx)
 				}
 			}))
-			passed[path+"\t"+row.Method] = !refusal(w.Code)
+			passed[path+"\t"+row.Method] = !isDenied(w.Code)
 		}
 	}
 	return passed
@@ -65,22 +65,22 @@ func TestRoutesForStrangers(t *testing.T) {
 		name string
 		set  func(*settings.Settings)
 	}{
-		{"OBSERVE", switched(unsaid, unsaid, unsaid)},
-		{"ENFORCE", switched(yes, unsaid, unsaid)},
-		{"OFF", switched(no, unsaid, unsaid)},
-		{"CLIENTS OFF", switched(no, yes, yes)},
-		{"ADMIN OFF", switched(yes, no, yes)},
-		{"CONSOLE OFF", switched(yes, yes, no)},
-		{"BOTH OFF", switched(yes, no, no)},
+		{"OBSERVE", withAuthSwitches(unsaid, unsaid, unsaid)},
+		{"ENFORCE", withAuthSwitches(yes, unsaid, unsaid)},
+		{"OFF", withAuthSwitches(no, unsaid, unsaid)},
+		{"CLIENTS OFF", withAuthSwitches(no, yes, yes)},
+		{"ADMIN OFF", withAuthSwitches(yes, no, yes)},
+		{"CONSOLE OFF", withAuthSwitches(yes, yes, no)},
+		{"BOTH OFF", withAuthSwitches(yes, no, no)},
 	} {
-		g := fresh(t, m.set)
-		before := g.walk()
+		g := newNode(t, m.set)
+		before := g.probeRoutes()
 		if g.auth.service.HasAdmin() {
 			t.Fatalf("%s: a stranger has made an administrator", m.name)
 		}
-		g.enroll(t, auth.AdminName, auth.AdminRole)
+		g.insertUser(t, auth.AdminName, auth.AdminRole)
 		head = append(head, m.name)
-		for route, after := range g.walk() {
+		for route, after := range g.probeRoutes() {
 			cells[route] += "\t" + cmp.Or(map[[2]bool]string{{true, true}: "always", {true, false}: "until", {false, true}: "after"}[[2]bool{before[route], after}], "-")
 		}
 	}
@@ -88,34 +88,34 @@ func TestRoutesForStrangers(t *testing.T) {
 	for route, row := range cells {
 		rows = append(rows, route+row)
 	}
-	samePage(t, "strangers.txt", strings.Join(head, "\t"), rows)
+	checkGolden(t, "strangers.txt", strings.Join(head, "\t"), rows)
 }
 
 // Endpoints that expose credentials require authentication even if authorization is off, so such a
 // server must support creating an administrator.
 func TestCredentialsWithoutAuthorization(t *testing.T) {
 	t.Parallel()
-	off := switched(settings.No, settings.Unsaid, settings.Unsaid)
-	g := fresh(t, off)
-	if w := g.call(http.MethodGet, ext+"/backups/file", fromHere); !refusal(w.Code) || !strings.Contains(w.Body.String(), "create the first administrator") {
+	off := withAuthSwitches(settings.No, settings.Unsaid, settings.Unsaid)
+	g := newNode(t, off)
+	if w := g.call(http.MethodGet, consoleAPI+"/backups/file", fromLocalhost); !isDenied(w.Code) || !strings.Contains(w.Body.String(), "create the first administrator") {
 		t.Errorf("a backup without a login: %d %.200q", w.Code, w.Body)
 	}
 	if g.auth.setupCode == "" {
 		t.Error("there is no code for the first administrator")
 	}
-	g = fresh(t, func(s *settings.Settings) {
+	g = newNode(t, func(s *settings.Settings) {
 		off(s)
 		s.Auth.AdminPassword = testPassword
 	})
 	g.login(t, "admin", auth.AdminName)
 	for _, path := range []string{"/v3/console/ext/backups/file", "/v3/admin/core/bundle"} {
-		if stranger, admin := g.asking("", http.MethodGet, path, nil), g.asking("admin", http.MethodGet, path, nil); !refusal(stranger.Code) || admin.Code != http.StatusOK {
+		if stranger, admin := g.callAs("", http.MethodGet, path, nil), g.callAs("admin", http.MethodGet, path, nil); !isDenied(stranger.Code) || admin.Code != http.StatusOK {
 			t.Errorf("%s: %d for a stranger, %d for the administrator", path, stranger.Code, admin.Code)
 		}
 	}
 }
 
-func TestSwitchesOfManagement(t *testing.T) {
+func TestAdminAndConsoleAuthSwitches(t *testing.T) {
 	t.Parallel()
 	const yes, no, unsaid = settings.Yes, settings.No, settings.Unsaid
 	for _, c := range []struct {
@@ -130,13 +130,13 @@ func TestSwitchesOfManagement(t *testing.T) {
 		{no, yes, unsaid, false, false, []string{"auth_open"}},
 		{no, unsaid, unsaid, true, true, []string{"auth_open", "management_open"}},
 	} {
-		g := fresh(t, switched(c.clients, c.admin, c.console))
-		g.enroll(t, auth.AdminName, auth.AdminRole)
+		g := newNode(t, withAuthSwitches(c.clients, c.admin, c.console))
+		g.insertUser(t, auth.AdminName, auth.AdminRole)
 		const admin, console = "/v3/admin/core/namespace/list", "/v3/console/core/namespace/list"
-		if refusal(g.asking("", http.MethodGet, admin, nil).Code) == c.adminOpen || refusal(g.asking("", http.MethodGet, console, nil).Code) == c.consoleOpen {
+		if isDenied(g.callAs("", http.MethodGet, admin, nil).Code) == c.adminOpen || isDenied(g.callAs("", http.MethodGet, console, nil).Code) == c.consoleOpen {
 			t.Errorf("%+v: the APIs do not obey their own switches", c)
 		}
-		if got := g.atConsole(t, "", http.MethodGet, admin, ""); refusal(got.Code) == (c.adminOpen && c.consoleOpen) {
+		if got := g.callConsolePort(t, "", http.MethodGet, admin, ""); isDenied(got.Code) == (c.adminOpen && c.consoleOpen) {
 			t.Errorf("%+v: the admin API on the console's port: %+v", c, got)
 		}
 		var found, want doctor.Findings

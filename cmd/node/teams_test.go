@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	putTeam  = "PUT /v3/console/ext/team"
-	someHook = "http://127.0.0.1:1/hook" // never called, because no background loop runs
+	putTeam    = "PUT /v3/console/ext/team"
+	webhookURL = "http://127.0.0.1:1/hook" // never called, because no background loop runs
 )
 
 // teamState returns a snapshot of all state that a team update can modify.
-func (f *floor) teamState() string {
+func (f *shopNode) teamState() string {
 	f.t.Helper()
 	spaces, err := f.operations.namespaces.List(f.t.Context())
 	st.Must(f.t, err)
@@ -25,10 +25,10 @@ func (f *floor) teamState() string {
 		st.Join(f.alarms.service.Receivers(), func(r alarm.ReceiverView) string { return fmt.Sprint(r.Name, r.Teams) }))
 }
 
-func (f *floor) team(name string) string {
+func (f *shopNode) describeTeam(name string) string {
 	f.t.Helper()
 	var all []team.Team
-	f.done("ann", request{line: "GET /v3/console/ext/teams"}, &all)
+	f.mustSucceed("ann", request{line: "GET /v3/console/ext/teams"}, &all)
 	for _, t := range all {
 		if t.Name == name {
 			return strings.ReplaceAll(fmt.Sprint(t.Members, t.Rights, t.Other, t.Receivers), " false}", "}") // omits the owner flag when false
@@ -39,14 +39,14 @@ func (f *floor) team(name string) string {
 
 func TestTeamIsARole(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	create := withForm(putTeam, "name", "pay", "join", `["cy","bob"]`, "passwords", `{"cy":"cy's own password"}`, "newNamespaces", `["qa"]`, "secretUrl", someHook,
+	f := newShopNode(t)
+	create := formRequest(putTeam, "name", "pay", "join", `["cy","bob"]`, "passwords", `{"cy":"cy's own password"}`, "newNamespaces", `["qa"]`, "secretUrl", webhookURL,
 		"rights", `[{"namespaceId":"shop","config":"rw","naming":"rw"},{"namespaceId":"qa","config":"r"},{"namespaceId":"public","config":"r","naming":"r"}]`)
-	f.done("ann", create, nil)
+	f.mustSucceed("ann", create, nil)
 	first := f.teamState()
-	f.done("ann", create, nil)
+	f.mustSucceed("ann", create, nil)
 	st.Equal(t, "after a repetition", f.teamState(), first)
-	st.Equal(t, "the team", f.team("pay"), "[bob cy] [{public r r} {qa r } {shop rw rw}] [] [pay]")
+	st.Equal(t, "the team", f.describeTeam("pay"), "[bob cy] [{public r r} {qa r } {shop rw rw}] [] [pay]")
 	st.Equal(t, "its permissions", fmt.Sprint(f.auth.service.Permissions("pay", false)), "[{pay :*:* r} {pay qa:*:config/* r} {pay shop:*:* rw}]")
 	if _, err := f.auth.service.Password(t.Context(), "cy", "cy's own password", "127.0.0.1"); err != nil {
 		t.Error(err)
@@ -55,19 +55,19 @@ func TestTeamIsARole(t *testing.T) {
 	for _, p := range [][2]string{{"shop:G:config/*", "rw"}, {"shop:*:reveal/*", "r"}, {"qa:*:*", "w"}} {
 		st.Must(t, f.auth.service.AddPermission(t.Context(), "pay", p[0], p[1]))
 	}
-	f.done("ann", withForm(putTeam, "name", "pay", "leave", `["bob"]`, "untell", `["pay"]`, "rights", `[{"namespaceId":"shop","config":"r","naming":"rw"},{"namespaceId":"qa"}]`), nil)
-	st.Equal(t, "the changed team", f.team("pay"), "[cy] [{public r r} {shop r rw}] [{qa:*:* w} {shop:*:reveal/* r} {shop:G:config/* rw}] []")
+	f.mustSucceed("ann", formRequest(putTeam, "name", "pay", "leave", `["bob"]`, "untell", `["pay"]`, "rights", `[{"namespaceId":"shop","config":"r","naming":"rw"},{"namespaceId":"qa"}]`), nil)
+	st.Equal(t, "the changed team", f.describeTeam("pay"), "[cy] [{public r r} {shop r rw}] [{qa:*:* w} {shop:*:reveal/* r} {shop:G:config/* rw}] []")
 	st.Equal(t, "receivers, as one without a team would get everything", len(f.alarms.service.Receivers()), 0)
 
-	f.do("DELETE /v3/console/ext/team?name=pay")
-	st.Equal(t, "the deleted team and its users", fmt.Sprint(f.team("pay"), f.auth.service.Users("", false)), "none[ann bob cy]")
+	f.mustDo("DELETE /v3/console/ext/team?name=pay")
+	st.Equal(t, "the deleted team and its users", fmt.Sprint(f.describeTeam("pay"), f.auth.service.Users("", false)), "none[ann bob cy]")
 }
 
-func TestRefusedTeamWritesNothing(t *testing.T) {
+func TestRejectedTeamUpdateWritesNothing(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.member("carl", "shop")
-	f.do("PUT /v3/admin/governance/alarm/receiver?name=ops&type=webhook&secretUrl=" + someHook)
+	f := newShopNode(t)
+	f.addMember("carl", "shop")
+	f.mustDo("PUT /v3/admin/governance/alarm/receiver?name=ops&type=webhook&secretUrl=" + webhookURL)
 	before := f.teamState()
 	for _, c := range [][3]string{
 		{"name", auth.AdminRole, "is the administrator role"},
@@ -90,18 +90,18 @@ func TestRefusedTeamWritesNothing(t *testing.T) {
 	} {
 		all := map[string]string{
 			"name": "pay", "join": `["cy","bob"]`, "passwords": `{"cy":"a password"}`, "newNamespaces": `["qa","a b"]`,
-			"rights": `[{"namespaceId":"qa","config":"rw"}]`, "secretUrl": someHook + "2",
+			"rights": `[{"namespaceId":"qa","config":"rw"}]`, "secretUrl": webhookURL + "2",
 		}
 		all[c[0]] = c[1]
 		var pairs []string
 		for name, value := range all {
 			pairs = append(pairs, name, value)
 		}
-		f.refused("ann", withForm(putTeam, pairs...), c[2])
+		f.wantError("ann", formRequest(putTeam, pairs...), c[2])
 	}
-	f.refused("ann", withForm(putTeam, "name", "carl", "leave", `["carl"]`), "at least one member")
-	f.refused("ann", request{line: "DELETE /v3/console/ext/team?name=" + auth.AdminRole}, "is the administrator role")
-	f.refused("carl", withForm(putTeam, "name", "carl", "rights", `[{"namespaceId":"public","config":"rw"}]`), "")
-	f.refused("carl", request{line: "GET /v3/console/ext/teams"}, "")
+	f.wantError("ann", formRequest(putTeam, "name", "carl", "leave", `["carl"]`), "at least one member")
+	f.wantError("ann", request{line: "DELETE /v3/console/ext/team?name=" + auth.AdminRole}, "is the administrator role")
+	f.wantError("carl", formRequest(putTeam, "name", "carl", "rights", `[{"namespaceId":"public","config":"rw"}]`), "")
+	f.wantError("carl", request{line: "GET /v3/console/ext/teams"}, "")
 	st.Equal(t, "after the refusals", f.teamState(), before)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // A self-signed certificate is reused until it enters the renewal window or its file is corrupt.
-func TestOwnCertificateIsRenewed(t *testing.T) {
+func TestSelfSignedCertificateIsRenewed(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "secrets")
 	cert, key := filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	postToken  = "POST /v3/console/ext/token"
-	readShop   = "GET /v1/cs/configs?tenant=shop&group=G&dataId=a"
-	writeShop  = "POST /v1/cs/configs?tenant=shop&group=G&dataId=a&content=2"
-	refusedFor = "authorization failed"
+	postToken         = "POST /v3/console/ext/token"
+	readShop          = "GET /v1/cs/configs?tenant=shop&group=G&dataId=a"
+	writeShop         = "POST /v1/cs/configs?tenant=shop&group=G&dataId=a&content=2"
+	authFailedMessage = "authorization failed"
 )
 
 // scopeJSON encodes permissions of the form "shop:*:*=r" as JSON.
-func scopeOf(permissions ...string) string {
+func scopeJSON(permissions ...string) string {
 	scope := []auth.Permission{}
 	for _, p := range permissions {
 		resource, action, _ := strings.Cut(p, "=")
@@ -35,89 +35,89 @@ func scopeOf(permissions ...string) string {
 
 // createToken creates a named token and returns its secret. Later requests can use name as the
 // caller. Without a scope, the token has administrator permissions.
-func (f *floor) token(maker, name string, scope ...string) string {
+func (f *shopNode) createToken(creator, name string, scope ...string) string {
 	f.t.Helper()
 	var made struct{ Secret string }
-	f.done(maker, withForm(postToken, "name", name, "scope", scopeOf(scope...), "admin", strconv.FormatBool(len(scope) == 0)), &made)
+	f.mustSucceed(creator, formRequest(postToken, "name", name, "scope", scopeJSON(scope...), "admin", strconv.FormatBool(len(scope) == 0)), &made)
 	f.tokens[name] = made.Secret
 	return made.Secret
 }
 
-func TestATokenHasItsScopeWithinTheRightsOfItsMaker(t *testing.T) {
+func TestTokenIsLimitedByScopeAndCreator(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.member("carl", "shop")
-	f.do(writeShop)
-	secret := f.token("carl", "ci", "shop:*:config/*=r")
-	f.done("ci", request{line: readShop}, nil)
-	f.done("", request{line: readShop + "&username=any&password=" + secret}, nil)
-	f.refused("ci", request{line: writeShop}, refusedFor)
-	f.refused("ci", request{line: "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"}, refusedFor)
+	f := newShopNode(t)
+	f.addMember("carl", "shop")
+	f.mustDo(writeShop)
+	secret := f.createToken("carl", "ci", "shop:*:config/*=r")
+	f.mustSucceed("ci", request{line: readShop}, nil)
+	f.mustSucceed("", request{line: readShop + "&username=any&password=" + secret}, nil)
+	f.wantError("ci", request{line: writeShop}, authFailedMessage)
+	f.wantError("ci", request{line: "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"}, authFailedMessage)
 
 	st.Must(t, f.auth.service.RemovePermission(t.Context(), "carl", "shop:*:*", "rw"))
-	f.refused("ci", request{line: readShop}, refusedFor)
+	f.wantError("ci", request{line: readShop}, authFailedMessage)
 	st.Must(t, f.auth.service.AddPermission(t.Context(), "carl", "shop:G:*", "r"))
-	f.done("ci", request{line: readShop}, nil)
+	f.mustSucceed("ci", request{line: readShop}, nil)
 
 	st.Must(t, f.auth.service.ChangePassword(t.Context(), "carl", "another long password"))
 	f = f.restart()
 	f.tokens["ci"] = secret
-	f.done("ci", request{line: readShop}, nil)
+	f.mustSucceed("ci", request{line: readShop}, nil)
 
 	st.Must(t, f.auth.service.RemoveUser(t.Context(), "carl"))
-	f.refused("ci", request{line: readShop}, "token expired")
-	f.member("carl", "shop")
-	f.refused("ci", request{line: readShop}, "token expired")
+	f.wantError("ci", request{line: readShop}, "token expired")
+	f.addMember("carl", "shop")
+	f.wantError("ci", request{line: readShop}, "token expired")
 }
 
-func TestRefusedTokens(t *testing.T) {
+func TestRejectedTokenRequests(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.member("carl", "shop")
-	f.token("carl", "ci", "shop:*:*=rw")
-	f.token("ann", "root")
-	shop := scopeOf("shop:*:*=r")
+	f := newShopNode(t)
+	f.addMember("carl", "shop")
+	f.createToken("carl", "ci", "shop:*:*=rw")
+	f.createToken("ann", "root")
+	shop := scopeJSON("shop:*:*=r")
 	for _, c := range []struct {
-		who  string
-		form []string
-		want string
+		caller string
+		form   []string
+		want   string
 	}{
 		{"carl", []string{"name", "ci", "scope", shop}, "already"},
 		{"carl", []string{"name", "a b", "scope", shop}, "1 to 40"},
 		{"carl", []string{"name", "x"}, "either a scope"},
 		{"carl", []string{"name", "x", "admin", "true"}, "only an administrator"},
 		{"carl", []string{"name", "x", "scope", "shop"}, "JSON list"},
-		{"carl", []string{"name", "x", "scope", scopeOf("*:*:*=r")}, "cannot exceed your own permissions"},
-		{"carl", []string{"name", "x", "scope", scopeOf("shop:*:reveal/*=r")}, "cannot exceed your own permissions"},
-		{"carl", []string{"name", "x", "scope", scopeOf("shop:*:owner/*=rw")}, "cannot exceed your own permissions"},
-		{"carl", []string{"name", "x", "scope", scopeOf("shop:*:*=x")}, "action must be"},
+		{"carl", []string{"name", "x", "scope", scopeJSON("*:*:*=r")}, "cannot exceed your own permissions"},
+		{"carl", []string{"name", "x", "scope", scopeJSON("shop:*:reveal/*=r")}, "cannot exceed your own permissions"},
+		{"carl", []string{"name", "x", "scope", scopeJSON("shop:*:owner/*=rw")}, "cannot exceed your own permissions"},
+		{"carl", []string{"name", "x", "scope", scopeJSON("shop:*:*=x")}, "action must be"},
 		{"carl", []string{"name", "x", "scope", shop, "duration", "0s"}, "lifetime must be between"},
 		{"carl", []string{"name", "x", "scope", shop, "duration", "90000h"}, "lifetime must be between"},
-		{"ann", []string{"name", "x", "scope", scopeOf("console/users=rw")}, "token with administrator permissions"},
+		{"ann", []string{"name", "x", "scope", scopeJSON("console/users=rw")}, "token with administrator permissions"},
 		{"ci", []string{"name", "x", "scope", shop}, "not allowed with a named token"},
 		{"root", []string{"name", "x", "scope", shop}, "not allowed with a named token"},
 	} {
-		f.refused(c.who, withForm(postToken, c.form...), c.want)
+		f.wantError(c.caller, formRequest(postToken, c.form...), c.want)
 	}
-	f.refused("carl", request{line: "DELETE /v3/console/ext/token?name=root&username=ann"}, "only the token's creator")
-	f.refused("", withForm("POST /v3/console/ext/session", "username", "carl", "password", f.tokens["ci"]), "incorrect username or password")
-	f.refused("carl", withForm("PUT /v3/console/ext/me/password", "old", f.tokens["ci"], "new", "chosen by a thief"), "incorrect username or password")
-	f.refused("ci", withForm("PUT /v1/auth/users", "username", "carl", "newPassword", "chosen by a thief"), refusedFor)
+	f.wantError("carl", request{line: "DELETE /v3/console/ext/token?name=root&username=ann"}, "only the token's creator")
+	f.wantError("", formRequest("POST /v3/console/ext/session", "username", "carl", "password", f.tokens["ci"]), "incorrect username or password")
+	f.wantError("carl", formRequest("PUT /v3/console/ext/me/password", "old", f.tokens["ci"], "new", "chosen by a thief"), "incorrect username or password")
+	f.wantError("ci", formRequest("PUT /v1/auth/users", "username", "carl", "newPassword", "chosen by a thief"), authFailedMessage)
 
-	for who, want := range map[string]string{"carl": "ci", "ann": "root, ci", "ci": ""} {
+	for caller, want := range map[string]string{"carl": "ci", "ann": "root, ci", "ci": ""} {
 		var all []auth.NamedToken
-		f.done(who, request{line: "GET /v3/console/ext/tokens"}, &all)
-		st.Equal(t, "the tokens that "+who+" sees", st.Join(all, func(x auth.NamedToken) string { return x.Name }), want)
+		f.mustSucceed(caller, request{line: "GET /v3/console/ext/tokens"}, &all)
+		st.Equal(t, "the tokens that "+caller+" sees", st.Join(all, func(x auth.NamedToken) string { return x.Name }), want)
 	}
 }
 
-func TestTheSecretOfATokenIsStoredNowhere(t *testing.T) {
+func TestTokenSecretIsNeverStored(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	secret := f.token("ann", "ci", "shop:*:*=rw")
-	f.done("", request{line: writeShop + "&username=ci&password=" + secret}, nil)
+	f := newShopNode(t)
+	secret := f.createToken("ann", "ci", "shop:*:*=rw")
+	f.mustSucceed("", request{line: writeShop + "&username=ci&password=" + secret}, nil)
 	for _, page := range []string{"/v3/console/ext/tokens", "/v3/console/ext/timeline", "/v1/auth/audit"} {
-		if status, body := f.try("ann", request{line: "GET " + page}); status != http.StatusOK || !strings.Contains(body, "ci") || strings.Contains(body, secret) || strings.Contains(body, `"hash"`) {
+		if status, body := f.sendAs("ann", request{line: "GET " + page}); status != http.StatusOK || !strings.Contains(body, "ci") || strings.Contains(body, secret) || strings.Contains(body, `"hash"`) {
 			t.Errorf("%s: %d %s", page, status, body)
 		}
 	}
@@ -137,67 +137,67 @@ func TestTheSecretOfATokenIsStoredNowhere(t *testing.T) {
 	st.Equal(t, "a file names the token", named, true)
 }
 
-func TestATokenIsNoSecondPersonInAReview(t *testing.T) {
+func TestTokenCannotActAsSecondApprover(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
-	f.token("ann", "ci", "shop:*:*=rw")
-	f.token("ann", "other", "shop:*:*=rw")
-	f.token("bob", "root")
+	f := newShopNode(t)
+	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+	f.createToken("ann", "ci", "shop:*:*=rw")
+	f.createToken("ann", "other", "shop:*:*=rw")
+	f.createToken("bob", "root")
 	var d review.Draft
-	f.done("ci", withForm("POST /v3/admin/cs/config/propose", "namespaceId", "shop", "groupName", "G", "dataId", "a", "content", "1"), &d)
+	f.mustSucceed("ci", formRequest("POST /v3/admin/cs/config/propose", "namespaceId", "shop", "groupName", "G", "dataId", "a", "content", "1"), &d)
 	st.Equal(t, "the author", d.Author, "ann (token ci)")
-	for who, want := range map[string]string{"ann": "your own change request", "other": "your own change request", "root": "a named token cannot approve"} {
-		f.refused(who, withForm("POST /v3/admin/cs/draft/approve", "draftId", d.ID), want)
+	for caller, want := range map[string]string{"ann": "your own change request", "other": "your own change request", "root": "a named token cannot approve"} {
+		f.wantError(caller, formRequest("POST /v3/admin/cs/draft/approve", "draftId", d.ID), want)
 	}
-	f.refused("other", withForm("POST /v3/admin/cs/draft/withdraw", "draftId", d.ID), "only the author")
-	f.done("ann", withForm("POST /v3/admin/cs/draft/withdraw", "draftId", d.ID), nil)
+	f.wantError("other", formRequest("POST /v3/admin/cs/draft/withdraw", "draftId", d.ID), "only the author")
+	f.mustSucceed("ann", formRequest("POST /v3/admin/cs/draft/withdraw", "draftId", d.ID), nil)
 }
 
-func TestTheDoctorNamesProgramsWithAnAdministratorsPassword(t *testing.T) {
+func TestDoctorReportsClientsUsingAdminPassword(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.member("carl", "shop")
+	f := newShopNode(t)
+	f.addMember("carl", "shop")
 	for agent, login := range map[string][2]string{
 		"Nacos-Java-Client:v2.5.1": {"bob", testPassword}, "Mozilla/5.0": {"bob", testPassword}, "pharos login": {"bob", testPassword},
-		"of carl": {"carl", testPassword}, "with a token": {"bob", f.token("bob", "root")},
+		"of carl": {"carl", testPassword}, "with a token": {"bob", f.createToken("bob", "root")},
 	} {
 		w := f.call(http.MethodPost, "/nacos/v1/auth/users/login?"+form("username", login[0], "password", login[1]).Encode(), func(r *http.Request) { r.Header.Set("User-Agent", agent) })
 		st.Equal(t, "the login of "+agent, w.Code, http.StatusOK)
 	}
 	const finding = "password: Nacos-Java-Client:v2.5.1 at 192.0.2.1 as bob."
-	if _, report := f.try("ann", request{line: "GET /v3/admin/core/doctor"}); !strings.Contains(report, finding) {
+	if _, report := f.sendAs("ann", request{line: "GET /v3/admin/core/doctor"}); !strings.Contains(report, finding) {
 		t.Errorf("the report lacks %q: %s", finding, report)
 	}
 	st.Must(t, f.auth.service.ChangePassword(t.Context(), "bob", "another long password"))
-	if _, report := f.try("ann", request{line: "GET /v3/admin/core/doctor"}); strings.Contains(report, "admin_password_held") {
+	if _, report := f.sendAs("ann", request{line: "GET /v3/admin/core/doctor"}); strings.Contains(report, "admin_password_held") {
 		t.Errorf("the finding outlasts its cure: %s", report)
 	}
 }
 
-func TestIntentionsHoldForTheTokensOfAUser(t *testing.T) {
+func TestIntentionsApplyToUserTokens(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.token("bob", "web", "shop:*:discovery/*=r")
-	f.token("ann", "batch", "shop:*:discovery/*=r")
+	f := newShopNode(t)
+	f.createToken("bob", "web", "shop:*:discovery/*=r")
+	f.createToken("ann", "batch", "shop:*:discovery/*=r")
 	const list = "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"
 	for _, rule := range [][]string{{"default", "allow", "deny", "user:bob"}, {"default", "deny", "allow", "user:ann (token batch)"}} {
-		f.done("ann", withForm("PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&mode=enforce", rule...), nil)
-		f.done("batch", request{line: list}, nil)
-		f.refused("web", request{line: list}, "")
+		f.mustSucceed("ann", formRequest("PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&mode=enforce", rule...), nil)
+		f.mustSucceed("batch", request{line: list}, nil)
+		f.wantError("web", request{line: list}, "")
 	}
 }
 
 func TestUDPSubscriptionEndsWithItsPermission(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	k := st.Service("shop", "pay")
 	for i, user := range []string{"revoked", "intact"} {
-		f.member(user, "shop")
+		f.addMember(user, "shop")
 		f.naming.service.Subscribe(naming.Subscriber{Key: k, IP: "127.0.0.1", Port: uint16(1 + i), App: user, Agent: "Nacos-Java-Client:v1.4.0", By: naming.Caller{User: user}})
 	}
 	st.Equal(t, "the subscribers at first", len(f.naming.service.Subscribers(k)), 2)
-	f.do("DELETE /v3/auth/role?role=revoked")
+	f.mustDo("DELETE /v3/auth/role?role=revoked")
 	f.naming.service.Reauthorize()
 	st.Equal(t, "the subscribers", st.Join(f.naming.service.Subscribers(k), func(s naming.Subscriber) string { return s.App }), "intact")
 }

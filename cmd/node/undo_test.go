@@ -21,10 +21,10 @@ func configStep(name, step string) request {
 	text := func(i int) string { return strings.ReplaceAll(words[i], "|", "\n") }
 	query := "?namespaceId=shop&groupName=G&expect=any&name=beta&dataId=" + name
 	return map[string]request{
-		"publish":  withForm("POST"+ext+"/publish"+query, "content", text(1), "desc", words[2]),
-		"start":    withForm("POST"+ext+"/publish"+query, "betaIps", words[1], "content", text(2)),
-		"describe": withForm("PUT /v3/admin/cs/config/metadata"+query, "desc", words[1]),
-		"widen":    withForm("POST"+ext+"/gray/widen"+query, "betaIps", words[1]),
+		"publish":  formRequest("POST"+ext+"/publish"+query, "content", text(1), "desc", words[2]),
+		"start":    formRequest("POST"+ext+"/publish"+query, "betaIps", words[1], "content", text(2)),
+		"describe": formRequest("PUT /v3/admin/cs/config/metadata"+query, "desc", words[1]),
+		"widen":    formRequest("POST"+ext+"/gray/widen"+query, "betaIps", words[1]),
 		"promote":  {line: "POST" + ext + "/gray/promote" + query},
 		"abort":    {line: "DELETE" + ext + "/gray" + query},
 		"delete":   {line: "DELETE" + ext + query},
@@ -32,7 +32,7 @@ func configStep(name, step string) request {
 }
 
 // configState returns a config's content and description, and its rollout's target and content.
-func configState(f *floor, name string) string {
+func configState(f *shopNode, name string) string {
 	var parts []string
 	r, err := f.config.service.Detail(f.t.Context(), st.Config("shop", name))
 	if st.Must(f.t, err); r != nil {
@@ -49,9 +49,9 @@ func configState(f *floor, name string) string {
 
 func TestUndoOfConfigChanges(t *testing.T) {
 	t.Parallel()
-	set := floorSettings(t.TempDir())
+	set := shopSettings(t.TempDir())
 	set.Console.Mask = true
-	f := openFloor(t, set)
+	f := openShopNode(t, set)
 	const rollout = "publish a=1;b=1, start share:10 a=2;b=1, "
 	for name, c := range map[string]struct {
 		steps string
@@ -79,7 +79,7 @@ func TestUndoOfConfigChanges(t *testing.T) {
 		"cipher-a":          {"publish a=1;b=1, publish a=2;b=1, publish a=2;b=2", []int{1}, "undo_conflict"},
 	} {
 		for step := range strings.SplitSeq(c.steps, ", ") {
-			f.done("ann", configStep(name, step), nil)
+			f.mustSucceed("ann", configStep(name, step), nil)
 		}
 		events, before := f.events("ann", "kinds=config&name="+name), configState(f, name)
 		var selected []*timeline.Event
@@ -87,23 +87,23 @@ func TestUndoOfConfigChanges(t *testing.T) {
 			selected = append(selected, events[len(events)-1-i])
 		}
 		if c.want == "undo_conflict" {
-			f.refused("ann", undoing(selected...), c.want)
+			f.wantError("ann", undoRequest(selected...), c.want)
 			st.Equal(t, name, configState(f, name), before)
 			continue
 		}
-		f.done("ann", undoing(selected...), nil)
+		f.mustSucceed("ann", undoRequest(selected...), nil)
 		st.Equal(t, name, configState(f, name), c.want)
 		if len(selected) == 1 {
 			var again config.Applied
-			f.done("ann", undoing(selected...), &again)
+			f.mustSucceed("ann", undoRequest(selected...), &again)
 			st.Equal(t, name+": writes of a second undo", again.Done, 0)
 		}
 	}
 
 	for _, content := range []string{"a=1;password=hush1", "a=1;password=hush2", "a=1;password=hush3"} {
-		f.done("ann", configStep("secret", "publish "+content), nil)
+		f.mustSucceed("ann", configStep("secret", "publish "+content), nil)
 	}
-	status, body := f.try("ann", undoing(f.events("ann", "name=secret")[1]))
+	status, body := f.sendAs("ann", undoRequest(f.events("ann", "name=secret")[1]))
 	if status != http.StatusConflict || strings.Contains(body, "hush") || !strings.Contains(body, `"current":"password=___MASKED___"`) || !strings.Contains(body, `"line":"2"`) {
 		t.Errorf("a conflict in a secret: %d %s", status, body)
 	}
@@ -111,16 +111,16 @@ func TestUndoOfConfigChanges(t *testing.T) {
 
 func TestUndoDryRunOfOtherSubjects(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
-	f.do("POST /v1/ns/instance"+pay1, "PUT /v1/ns/instance"+pay1+"&weight=2", "PUT /v1/ns/instance"+pay1+"&weight=3", "PUT /v3/admin/governance/card"+pay+"&owner=ann",
+	f := newShopNode(t)
+	f.mustDo("POST /v1/ns/instance"+payInstanceQuery, "PUT /v1/ns/instance"+payInstanceQuery+"&weight=2", "PUT /v1/ns/instance"+payInstanceQuery+"&weight=3", "PUT /v3/admin/governance/card"+payQuery+"&owner=ann",
 		"POST /v3/admin/core/namespace?namespaceId=full&namespaceName=full", "POST /v1/cs/configs?tenant=full&group=G&dataId=a&content=1")
 	dryRun := func(query string) request {
-		return request{line: strings.Replace(undoing(f.events("ann", query)...).line, "?", "/dry-run?", 1)}
+		return request{line: strings.Replace(undoRequest(f.events("ann", query)...).line, "?", "/dry-run?", 1)}
 	}
 	events := len(f.events("ann", ""))
 	for kind, want := range map[string]string{"instance": `update {"weight":3,"enabled":true} {"weight":1,"enabled":true}`, "card": "delete"} {
 		var p service.Preview
-		f.done("ann", dryRun("kinds="+kind), &p)
+		f.mustSucceed("ann", dryRun("kinds="+kind), &p)
 		st.Equal(t, kind, st.Join(p.Effects, func(e service.Effect) string {
 			if e.After == nil {
 				return e.Action
@@ -128,31 +128,31 @@ func TestUndoDryRunOfOtherSubjects(t *testing.T) {
 			return e.Action + " " + strings.Join(strings.Fields(*e.Before), "") + " " + strings.Join(strings.Fields(*e.After), "")
 		}), want)
 	}
-	f.refused("ann", dryRun("kinds=namespace&namespaceId=full"), "still contains")
+	f.wantError("ann", dryRun("kinds=namespace&namespaceId=full"), "still contains")
 	st.Equal(t, "events after the dry runs", len(f.events("ann", "")), events)
 }
 
 func TestResubmitMergesOntoCurrentContent(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	f := newShopNode(t)
 	const base = " /v3/admin/cs/draft"
 	var old, next review.Draft
-	f.done("ann", configStep("app", "publish a=1;b=1"), nil)
-	f.done("ann", configStep("app", "publish a=2;b=1").proposed(), &old)
-	resubmit := func(pairs ...string) request { return withForm("POST"+base+"/resubmit?draftId="+old.ID, pairs...) }
-	f.refused("ann", resubmit(), "only a rejected")
-	f.done("bob", request{line: "POST" + base + "/reject?draftId=" + old.ID}, nil)
-	f.done("ann", configStep("app", "publish a=1;b=2"), nil)
+	f.mustSucceed("ann", configStep("app", "publish a=1;b=1"), nil)
+	f.mustSucceed("ann", configStep("app", "publish a=2;b=1").proposed(), &old)
+	resubmit := func(pairs ...string) request { return formRequest("POST"+base+"/resubmit?draftId="+old.ID, pairs...) }
+	f.wantError("ann", resubmit(), "only a rejected")
+	f.mustSucceed("bob", request{line: "POST" + base + "/reject?draftId=" + old.ID}, nil)
+	f.mustSucceed("ann", configStep("app", "publish a=1;b=2"), nil)
 
 	var view review.View
-	f.done("ann", request{line: "GET" + base + "?draftId=" + old.ID}, &view)
+	f.mustSucceed("ann", request{line: "GET" + base + "?draftId=" + old.ID}, &view)
 	st.Equal(t, "canResubmit", view.CanResubmit, true)
 	var rebased review.Rebased
-	f.done("ann", request{line: "GET" + base + "/rebase?draftId=" + old.ID}, &rebased)
+	f.mustSucceed("ann", request{line: "GET" + base + "/rebase?draftId=" + old.ID}, &rebased)
 	st.Equal(t, "merged", *rebased.Changes[0].Merged, "a=2\nb=2")
-	f.done("bob", resubmit(), &next)
-	f.refused("bob", request{line: "POST" + base + "/approve?draftId=" + next.ID}, "review_own")
-	f.done("ann", request{line: "GET" + base + "?draftId=" + next.ID}, &view)
+	f.mustSucceed("bob", resubmit(), &next)
+	f.wantError("bob", request{line: "POST" + base + "/approve?draftId=" + next.ID}, "review_own")
+	f.mustSucceed("ann", request{line: "GET" + base + "?draftId=" + next.ID}, &view)
 	st.Equal(t, "the new request", view.Changes[0].After.Content, "a=2\nb=2")
 
 	edited := func(name, content string) request {
@@ -160,14 +160,14 @@ func TestResubmitMergesOntoCurrentContent(t *testing.T) {
 		st.Must(t, err)
 		return resubmit("contents", string(b))
 	}
-	f.done("ann", configStep("app", "publish a=3;b=2"), nil)
-	f.member("dora", "hall")
-	f.refused("dora", resubmit(), "not found")
-	f.refused("ann", resubmit(), "resubmit_conflict")
-	f.refused("ann", edited("G/other", "a=4"), "not in the change request")
-	f.refused("ann", edited("G/app", "password=___MASKED___"), "placeholder")
-	f.done("ann", edited("G/app", "a=4"), &next)
-	f.done("ann", request{line: "GET" + base + "?draftId=" + next.ID}, &view)
+	f.mustSucceed("ann", configStep("app", "publish a=3;b=2"), nil)
+	f.addMember("dora", "hall")
+	f.wantError("dora", resubmit(), "not found")
+	f.wantError("ann", resubmit(), "resubmit_conflict")
+	f.wantError("ann", edited("G/other", "a=4"), "not in the change request")
+	f.wantError("ann", edited("G/app", "password=___MASKED___"), "placeholder")
+	f.mustSucceed("ann", edited("G/app", "a=4"), &next)
+	f.mustSucceed("ann", request{line: "GET" + base + "?draftId=" + next.ID}, &view)
 	st.Equal(t, "the edited request", view.Changes[0].After.Content, "a=4")
 	st.Equal(t, "the config", configState(f, "app"), "a=3;b=2")
 }

@@ -8,9 +8,9 @@ import (
 )
 
 // In every API version, publishing only new content preserves the config's metadata.
-func TestPublishKeepsOverEveryAPI(t *testing.T) {
+func TestPublishPreservesMetadata(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
+	c := newHTTPNode(t)
 	first := form("dataId", "a", "group", "G", "content", "a: 1", "type", "yaml", "desc", "why", "config_tags", "x,y", "appName", "shop", "use", "u")
 	for path, group := range map[string]string{"/v1/cs/configs": "group", "/v2/cs/config": "group", "/v3/console/cs/config": "groupName"} {
 		if status, _, body := c.call(http.MethodPost, "/v1/cs/configs", first.Encode()); status != http.StatusOK {
@@ -30,25 +30,25 @@ func TestPublishKeepsOverEveryAPI(t *testing.T) {
 
 // A client identifies its configs by its own spelling of the public namespace, so the response must
 // repeat that spelling.
-func TestPollIsAnsweredAsItAsks(t *testing.T) {
+func TestLongPollEchoesNamespaceSpelling(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
+	c := newHTTPNode(t)
 	w := c.dial()
 	w.poll("HTTP/1.1", "20000", "a\x02G\x02\x02public\x01")
-	c.parked(1)
+	c.waitParked(1)
 	c.publish("a", "1")
-	w.want("a%02G%02public%01\n")
+	w.wantResponse("a%02G%02public%01\n")
 	w.poll("HTTP/1.1", "20000", "a\x02G\x02\x02public\x01")
-	w.want("a%02G%02public%01\n")
+	w.wantResponse("a%02G%02public%01\n")
 	w.poll("HTTP/1.1", "20000", "a\x02G\x02\x01")
-	w.want("a%02G%01\n")
+	w.wantResponse("a%02G%01\n")
 }
 
 // The configs and services of a deleted namespace would still be served, but no console page would
 // show them.
-func TestNamespaceGoesEmpty(t *testing.T) {
+func TestOnlyEmptyNamespaceCanBeDeleted(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
+	c := newHTTPNode(t)
 	const one = "?namespaceId=attic"
 	paths := []string{"/v1/console/namespaces", "/v2/console/namespace", "/v3/console/core/namespace"}
 	refused := func(what string) {
@@ -75,9 +75,9 @@ func TestNamespaceGoesEmpty(t *testing.T) {
 
 // A client that listens to both a readable and an unreadable config is notified only about the
 // readable one.
-func TestListenersHearOfTheirOwn(t *testing.T) {
+func TestListenersAreNotifiedOnlyOfReadableConfigs(t *testing.T) {
 	t.Parallel()
-	g := newGuarded(t)
+	g := newEnforcingNode(t)
 	token := g.tokens["wrong namespace"] // has read-write permission on "elsewhere"
 	poll := func(records string) (int, string) {
 		w := g.call(http.MethodPost, "/nacos/v1/cs/configs/listener?accessToken="+token+"&Listening-Configs="+url.QueryEscape(records), nil)
@@ -90,17 +90,17 @@ func TestListenersHearOfTheirOwn(t *testing.T) {
 	if status, _ := poll(other); status != http.StatusForbidden {
 		t.Errorf("a poll for what may not be read alone: %d", status)
 	}
-	listen := connect(t, g.serveRPC(t), "config")
+	listen := dialRPC(t, g.serveRPC(t), "config")
 	const ask = `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","tenant":"","md5":"old"},{"dataId":"a","group":"G","tenant":"elsewhere","md5":"old"}]}`
-	if answer := listen.ask("ConfigBatchListenRequest", ask, token); !strings.Contains(answer, `"tenant":"elsewhere"`) || strings.Contains(answer, `"tenant":""`) {
+	if answer := listen.call("ConfigBatchListenRequest", ask, token); !strings.Contains(answer, `"tenant":"elsewhere"`) || strings.Contains(answer, `"tenant":""`) {
 		t.Errorf("over gRPC: %s", answer)
 	}
 }
 
 // The error for a value that exceeds its database column names the field.
-func TestTooLongSaysWhat(t *testing.T) {
+func TestTooLongErrorNamesField(t *testing.T) {
 	t.Parallel()
-	c := newCentre(t)
+	c := newHTTPNode(t)
 	long := func(n int) string { return strings.Repeat("n", n) }
 	for want, x := range map[string]struct{ path, body string }{
 		"dataId":        {"/v1/cs/configs", "group=G&content=x&dataId=" + long(256)},
