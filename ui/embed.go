@@ -1,6 +1,6 @@
 //go:build !noui
 
-// Package ui is the web console as it is built and committed in dist.
+// Package ui embeds the web console, whose build output is committed in dist.
 package ui
 
 import (
@@ -11,11 +11,11 @@ import (
 //go:embed all:dist
 var dist embed.FS
 
-// Files are the files of the console with index.html at the root, nil in a
-// binary that was built without it.
+// Files returns the console's files, with index.html at the root. It returns nil in a binary built
+// with the noui tag.
 func Files() fs.FS {
 	sub, err := fs.Sub(dist, "dist")
-	if err != nil { // only for a name that is no path
+	if err != nil { // occurs only for an invalid path
 		return nil
 	}
 	return sub

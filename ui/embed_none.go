@@ -1,11 +1,9 @@
 //go:build noui
 
-// Package ui is the web console as it is built and committed in dist. This
-// binary is built without it.
+// Package ui embeds the web console. The noui build tag omits it.
 package ui
 
 import "io/fs"
 
-// Files are the files of the console with index.html at the root, nil in a
-// binary that was built without it.
+// Files returns nil, because this binary was built without the console.
 func Files() fs.FS { return nil }

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// records shows the audit log.
+// auditHandlers serves the audit log.
 type records struct{ Deps }
 
 // redact hides the parameters that the record's route does not declare safe. Earlier releases
@@ -27,13 +27,13 @@ func (a *records) redact(r *audit.Record) {
 	r.Redact(safe)
 }
 
-// The number of audit records that one call returns.
+// The default and maximum number of audit records in a response.
 const (
 	auditUsual = 100
 	auditMost  = 10_000
 )
 
-// list answers the newest records of this node: as JSON, or as CSV with format=csv.
+// list returns this node's newest audit records as JSON, or as CSV if format=csv.
 func (a *records) list(q *middleware.Request) (any, error) {
 	query, err := auditQuery(q)
 	if err != nil {
@@ -84,26 +84,26 @@ func auditCSV(q *middleware.Request, all []audit.Record) (any, error) {
 	return middleware.Raw{ContentType: []string{"text/csv;charset=UTF-8"}, Body: b.Bytes()}, nil
 }
 
-// auditPage is a part of the audit log that goes on at Next.
+// auditPage is one page of the audit log. Next is the cursor of the following page.
 type auditPage struct {
 	Items []audit.Record `json:"items"`
 	Next  string         `json:"next"`
-	Nodes []peers.Answer `json:"nodes"` // the records of one that did not answer are missing
+	Nodes []peers.Answer `json:"nodes"` // records of unreachable nodes are missing
 }
 
-// maxAuditPage bounds the records of one answer.
+// maxAuditPage is the maximum number of records in an auditPage.
 const maxAuditPage = 500
 
 const askAudit = "audit"
 
-// here answers another node.
+// localRecords returns this node's matching audit records for a peer's query.
 func (a *records) here(query audit.Query) []audit.Record {
 	query.Limit = min(max(query.Limit, 1), auditMost)
-	found, _ := a.Audit.FindRedacted(query, a.redact) // that node reports a fault of its own log
+	found, _ := a.Audit.FindRedacted(query, a.redact) // read errors are not reported to peers
 	return found
 }
 
-// browse answers the records of all nodes.
+// listCluster returns one page of the merged audit records of all nodes, newest first.
 func (a *records) browse(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	query := audit.Query{
@@ -124,7 +124,7 @@ func (a *records) browse(q *middleware.Request) (any, error) {
 	}
 	found, err := a.Audit.FindRedacted(query, a.redact)
 	nodes := peers.Ask(q.Context(), a.Peers, askAudit, query, func(more []audit.Record) {
-		for _, r := range more { // a node of an earlier release does not redact
+		for _, r := range more { // nodes running an earlier release do not redact
 			if a.redact(&r); query.Matches(&r) {
 				found = append(found, r)
 			}

@@ -44,11 +44,11 @@ type grantView struct {
 	Role     string `json:"role"`
 	Resource string `json:"resource"`
 	Action   string `json:"action"`
-	Warning  string `json:"warning,omitempty"` // only for the Pharos console
+	Warning  string `json:"warning,omitempty"` // set only for the Pharos console
 }
 
-// permissions lists permissions; without the parameter search it reports whether one
-// exists.
+// permissions lists permissions. Without the search parameter, it instead reports whether the given
+// permission exists.
 func (a *users) permissions(q *middleware.Request) (any, error) {
 	if q.Params.Get("search") == "" {
 		f := form.Of(q)

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// search returns how a list is searched: exactly or by a pattern. Without that parameter no
-// handler of the reference matches.
+// parseSearchMode reports whether the request selects pattern matching (blur) or exact matching. A
+// missing search parameter is an error, because no Nacos handler matches such a request.
 func search(q *middleware.Request) (blur bool, err error) {
 	switch q.Params.Get("search") {
 	case "accurate":
@@ -23,8 +23,8 @@ func search(q *middleware.Request) (blur bool, err error) {
 	}
 }
 
-// echoed lists the parameters of a request as Spring does in its errors.
-// Parameters that are not declared safe are omitted.
+// formatParams formats the request parameters as Spring does in error messages. Parameters that are
+// not declared safe are omitted.
 func echoed(q *middleware.Request) string {
 	s := ""
 	q.Params.Each(func(name, value string) {
@@ -39,7 +39,7 @@ func echoed(q *middleware.Request) string {
 	return s
 }
 
-// paged returns the page that the parameters name.
+// paginate returns the page of all selected by pageNo and pageSize, converting each item with view.
 func paged[T, V any](q *middleware.Request, all []T, view func(T) V) (any, error) {
 	f := form.Of(q)
 	no, size := f.Declared("pageNo", "int"), f.Declared("pageSize", "int")

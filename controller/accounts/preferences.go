@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// needLogin refuses an anonymous caller, even if no login is required elsewhere.
+// requireLogin denies unauthenticated callers, even if authentication is not required elsewhere.
 func needLogin(q *middleware.Request) error {
 	if q.User != "" {
 		return nil
@@ -25,7 +25,7 @@ func (a *sessions) preferences(q *middleware.Request) (any, error) {
 	return a.Preferences.Of(q.Context(), q.User)
 }
 
-// setPreference stores a value of the caller's under a key, or removes it.
+// setPreference stores or removes one of the caller's preferences.
 func (a *sessions) setPreference(q *middleware.Request) (any, error) {
 	if err := needLogin(q); err != nil {
 		return nil, err

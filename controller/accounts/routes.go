@@ -1,5 +1,5 @@
-// Package accounts is the HTTP interface of users, roles, permissions, sessions and the
-// audit log, in all versions of the API.
+// Package accounts implements the HTTP handlers for users, roles, permissions, teams, tokens,
+// sessions, single sign-on and the audit log, in all API versions.
 package accounts
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/preference"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Auth        *auth.Service
 	Guard       *middleware.Guard
@@ -27,13 +27,14 @@ type Deps struct {
 	Events      *live.Events
 
 	ContextPath string                         // "/nacos", or "" for the root
-	SetUp       func(*middleware.Request) bool // reports whether a caller may create the first administrator
-	SafeParams  middleware.SafeParams          // for showing the audit log; nil hides all parameters
+	SetUp       func(*middleware.Request) bool // reports whether the caller may create the first administrator
+	SafeParams  middleware.SafeParams          // used to redact audit records; nil hides all parameters
 }
 
-// The permissions. Accounts that were changed before there is an administrator would stay in force.
+// Access rules for the routes. Writes are Closed because account changes made before the first
+// administrator exists would remain in effect afterward.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var (
 	open        = middleware.Access{Class: middleware.Public}
 	readUsers   = middleware.Manage(middleware.Read, "console/users")
@@ -48,7 +49,7 @@ var (
 	readAudit   = middleware.Manage(middleware.Read, "console/audit")
 )
 
-// own returns the access of a route that every user may call for themselves.
+// selfAccess returns the access rule for a route that any user may call for their own account.
 func own(do middleware.Action, resource string) middleware.Access {
 	a := middleware.Manage(do, resource)
 	a.Self = true
@@ -60,20 +61,20 @@ const safeParams = `
 	action admin cluster duration error error_description format from id join key leave name namespaces newNamespaces others outcome resource rights
 	role scope search tell to type untell user`
 
-// Routes returns the routes of Nacos's API.
+// Routes returns the Nacos-compatible account routes.
 func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(v1Routes(d), v3Routes(d), signOnRoutes(d))))
 }
 
-// v1Routes returns the routes below /v1/auth.
+// v1Routes returns the routes under /v1/auth.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	a := &users{d}
 	self := own(middleware.Write, "console/user/password").Closed()
 	const roles, grants = "/v1/auth/roles", "/v1/auth/permissions"
-	user := middleware.Below("/v1/auth/users", "/v1/auth") // Nacos has the routes of users twice
+	user := middleware.Below("/v1/auth/users", "/v1/auth") // Nacos serves user routes under both prefixes
 	rows := []middleware.Route{
-		{Method: post, Paths: append(user("/login"), "/v2/auth/user/login"), Access: open, Login: true, Do: a.login}, // Hyperf asks the last
+		{Method: post, Paths: append(user("/login"), "/v2/auth/user/login"), Access: open, Login: true, Do: a.login}, // Hyperf uses the v2 path
 		{Method: post, Paths: user("/logout"), Access: self, Do: a.logout},
 		{Method: post, Paths: user("/admin"), Access: open, Audited: true, Do: a.createAdmin},
 		{Method: post, Paths: user(""), Access: writeUsers, Do: a.create},
@@ -98,7 +99,7 @@ func v1Routes(d Deps) []middleware.Route {
 	return append(rows, middleware.Route{Method: get, Path: "/v1/auth/audit", Dialect: dialect.V2, Access: readAudit, Do: (&records{d}).list})
 }
 
-// v3Routes returns users, roles and permissions in Nacos 3.
+// v3Routes returns the Nacos 3 routes for users, roles and permissions.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const user, role, grant = "/v3/auth/user", "/v3/auth/role", "/v3/auth/permission"
@@ -132,8 +133,8 @@ func v3Routes(d Deps) []middleware.Route {
 	return dialect.V3Rows(middleware.Core, rows)
 }
 
-// ConsoleRoutes returns the routes for the console of Pharos. It registers an answer for
-// the other nodes, so call it before the node serves.
+// ConsoleRoutes returns the account routes of the Pharos console. It also registers peer query
+// handlers, so it must be called before the node starts serving.
 func ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	s, r := &sessions{d}, &records{d}
@@ -148,7 +149,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: post, Path: "/setup", Access: open, Audited: true, Do: s.setup},
 		{Method: put, Path: "/me/password", Access: own(middleware.Write, password).Closed(), Do: s.changePassword},
 
-		// The handlers ask whether the caller may manage those of other users.
+		// These handlers check whether the caller may manage other users' sessions and tokens.
 		{Method: get, Path: "/sessions", Access: own(middleware.Read, others).Open(), Do: s.list},
 		{Method: del, Path: "/sessions", Access: own(middleware.Write, others), Do: s.end},
 
@@ -165,7 +166,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	}))
 }
 
-// unwrappedResult returns a handler without the envelope around its value.
+// unwrappedResult wraps a handler so that it returns its data without the dialect.Result envelope.
 func unwrappedResult(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)

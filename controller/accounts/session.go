@@ -13,22 +13,22 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// sessions answers what users of the console ask about themselves.
+// sessionHandlers serves console logins, sessions and preferences.
 type sessions struct{ Deps }
 
-// identity is the caller with their permissions.
+// identity describes the caller and their permissions.
 type identity struct {
 	User       string                 `json:"username"`
 	Admin      bool                   `json:"admin"`
 	Login      bool                   `json:"loginRequired"`
-	Expires    int64                  `json:"expires"` // 0: there is no session
+	Expires    int64                  `json:"expires"` // Unix milliseconds; 0 if there is no session
 	Roles      []string               `json:"roles"`
 	Global     map[string]string      `json:"global"`
 	Namespaces map[string]reachedView `json:"namespaces"`
 	Events     eventsAt               `json:"events"`
 }
 
-// eventsAt is the position in the stream of events for pages.
+// eventsAt is the current position in the console's event stream.
 type eventsAt struct {
 	Epoch string `json:"epoch"`
 	Seq   uint64 `json:"seq"`
@@ -38,14 +38,14 @@ type reachedView struct {
 	Config string `json:"config"`
 	Naming string `json:"naming"`
 	Part   bool   `json:"part"`
-	Reads  bool   `json:"reads"` // one of the rights on parts lets them read
+	Reads  bool   `json:"reads"` // a partial permission includes read access
 	Owner  bool   `json:"owner,omitempty"`
 }
 
-// globals are the rights that are on no namespace, by the names that the console
-// has for them.
+// globalResources maps the console's names for permissions outside any namespace to their
+// resources.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var globals = map[string]string{
 	"users": "console/users", "roles": "console/roles", "permissions": "console/permissions", "namespaces": "console/namespaces",
 	"cluster": "/v1/core/cluster", "audit": "console/audit", "switches": "naming/switches", "settings": "nacos/admin",
@@ -70,8 +70,8 @@ func (a *sessions) me(q *middleware.Request) (any, error) {
 	return m, nil
 }
 
-// who returns the permissions of a user. If no login is required, every caller has all of
-// them.
+// buildIdentity returns the identity of user. If authentication is not required, every caller has
+// all permissions.
 func (a *sessions) who(q *middleware.Request, user string) (*identity, error) {
 	all, err := a.Namespaces.Named(q.Context())
 	if err != nil {
@@ -100,7 +100,7 @@ func (a *sessions) who(q *middleware.Request, user string) (*identity, error) {
 	return m, nil
 }
 
-// giveSession gives the browser a new session, and returns its expiry.
+// startSession creates a session, sets its cookie, and returns its expiry in Unix milliseconds.
 func (a *sessions) giveSession(q *middleware.Request, user string) (expires int64, err error) {
 	text, s, err := a.Auth.OpenSession(user)
 	if err != nil {
@@ -112,7 +112,7 @@ func (a *sessions) giveSession(q *middleware.Request, user string) (expires int6
 }
 
 func (a *sessions) setCookie(q *middleware.Request, value string, expires time.Time) {
-	http.SetCookie(q.Gin.Writer, &http.Cookie{ //nolint:gosec // Secure only over TLS: otherwise the browser would not send it
+	http.SetCookie(q.Gin.Writer, &http.Cookie{ //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
 		Name: middleware.SessionCookie, Value: value, Path: "/", Expires: expires, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: secure(q.HTTP()),
 	})
@@ -122,7 +122,7 @@ func secure(r *http.Request) bool {
 	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
 }
 
-// loggedIn answers a caller who has just authenticated.
+// completeLogin starts a session for an authenticated user and returns their identity.
 func (a *sessions) loggedIn(q *middleware.Request, user string) (any, error) {
 	expires, err := a.giveSession(q, user)
 	if err != nil {
@@ -141,8 +141,8 @@ func wrongPassword() error {
 	return dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "password", "incorrect username or password")
 }
 
-// throttled is how long a caller should wait after too many failed logins, in seconds. The
-// guard queues them itself; by then it may have room.
+// loginRetrySeconds is the retry delay suggested after too many failed logins. Throttled logins are
+// queued on the server, and the queue may have room by then.
 const throttled = 30
 
 func (a *sessions) open(q *middleware.Request) (any, error) {
@@ -198,7 +198,7 @@ func (a *sessions) setup(q *middleware.Request) (any, error) {
 	return a.loggedIn(q, auth.AdminName)
 }
 
-// changePassword changes the caller's password, given the old one, and ends their other
+// changePassword verifies the caller's old password, sets the new one, and ends their other
 // sessions.
 func (a *sessions) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)

@@ -14,10 +14,10 @@ import (
 
 // allUsers is the resource that a caller needs to manage the sessions of other users.
 //
-//nolint:gochecknoglobals // a constant
+//nolint:gochecknoglobals // never modified
 var allUsers = auth.Resource{Fixed: "console/users"}
 
-// sessionLine is a session in the console's table.
+// sessionLine is a row in the console's session table. Times are Unix milliseconds.
 type sessionLine struct {
 	ID      string `json:"id"`
 	User    string `json:"username"`
@@ -29,15 +29,16 @@ type sessionLine struct {
 	Current bool   `json:"current"`
 }
 
-// askSessions is the name of the question between nodes.
+// querySessions is the name of the peer query for sessions.
 const askSessions = "sessions"
 
-// userQuestion asks another node for what concerns a user, or all of them.
+// sessionsQuery requests a peer's sessions for one user, or for all users if User is nil.
 type userQuestion struct {
 	User *string `json:"user,omitempty"`
 }
 
-// here returns the sessions that this node has seen, of one user or of all.
+// localSessions returns the sessions that this node has seen for user, or for all users if user is
+// nil.
 func (a *sessions) here(user *string) []sessionLine {
 	seen := a.Auth.SessionsSeen(user)
 	out := make([]sessionLine, 0, len(seen))
@@ -45,15 +46,15 @@ func (a *sessions) here(user *string) []sessionLine {
 		s := &seen[i]
 		out = append(out, sessionLine{
 			ID: s.ID, User: s.User, Address: s.Address, Agent: s.Agent,
-			Since:   min(s.Issued.UnixMilli(), s.Last.UnixMilli()), // the time of issue is of whole seconds
+			Since:   min(s.Issued.UnixMilli(), s.Last.UnixMilli()), // Issued has a resolution of one second
 			Expires: s.Expires.UnixMilli(), Seen: s.Last.UnixMilli(),
 		})
 	}
 	return out
 }
 
-// everywhere returns the sessions of all nodes, each once, as reported by the node that saw
-// it last.
+// clusterSessions merges the sessions of all nodes. If several nodes report a session, the most
+// recent sighting and the latest expiry are used.
 func (a *sessions) everywhere(q *middleware.Request, user *string) ([]sessionLine, []peers.Answer) {
 	byID := map[string]sessionLine{}
 	take := func(lines []sessionLine) {
@@ -84,8 +85,8 @@ func (a *sessions) everywhere(q *middleware.Request, user *string) ([]sessionLin
 	return out, nodes
 }
 
-// currentSession returns the session of the caller's browser; a caller with a token has
-// none.
+// currentSession returns the session in the caller's cookie, or the zero value if there is none, as
+// with token authentication.
 func (a *sessions) currentSession(q *middleware.Request) auth.ConsoleSession {
 	s, err := a.Auth.Session(q.Cookie(middleware.SessionCookie))
 	if err != nil || q.User != "" && s.User != q.User {
@@ -94,7 +95,7 @@ func (a *sessions) currentSession(q *middleware.Request) auth.ConsoleSession {
 	return s
 }
 
-// list lists the caller's sessions, and those of all users if they may manage users.
+// list returns the caller's sessions, or all sessions if the caller may manage users.
 func (a *sessions) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
@@ -112,12 +113,13 @@ func (a *sessions) list(q *middleware.Request) (any, error) {
 	return dialect.Gathered[sessionLine]{Page: dialect.NewPage(len(all), pageNo, size, all[from:to]), Nodes: nodes}, nil
 }
 
-// endedSessions is what came of ending sessions.
+// endedSessions is the response to a request that ends sessions.
 type endedSessions struct {
-	Ended int `json:"ended"` // that were known of
+	Ended int `json:"ended"` // counts only sessions that a node has seen
 }
 
-// end ends one session, or all of a user but that of the caller.
+// revoke ends one session, or with others=true, all of a user's sessions except the caller's
+// current one.
 func (a *sessions) end(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, id := cmp.Or(f.Text("username"), q.User), f.Text("id")

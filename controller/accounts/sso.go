@@ -15,20 +15,22 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// signOn answers browsers and command lines that log in at the identity provider.
+// ssoHandlers serves OIDC single sign-on for browsers and the command line.
 type signOn struct{ sessions }
 
 const (
-	// ssoPath is where Nacos has these routes, so providers know its callback already.
+	// ssoPath matches the Nacos path, so callback URLs already registered with an identity provider
+	// keep working.
 	ssoPath = "/v1/auth/oidc"
-	// home leads from them to the console. It is relative, as a proxy may have removed a prefix,
-	// and only a fragment is ever added: no caller chooses the site.
+	// consoleRoot is the console URL relative to the SSO routes. It is relative because a proxy may
+	// have stripped a prefix. Only a fragment is ever appended, so callers cannot redirect to
+	// another site.
 	home = "../../../"
 
-	ticketCookie = "nc_sso"    // a login that has begun
-	hintCookie   = "nc_sso_id" // the ID token, by which the provider knows the session to end
+	ticketCookie = "nc_sso"    // state of a login in progress
+	hintCookie   = "nc_sso_id" // ID token that identifies the provider's session at logout
 
-	// Limits in bytes, so that each cookie fits into the 4096 of a browser.
+	// Size limits in bytes, which keep each cookie within a browser's limit of 4096.
 	maxBase = 512
 	maxPage = 1024
 	maxHint = 3800
@@ -52,8 +54,9 @@ func redirect(to string) middleware.Raw {
 	}}
 }
 
-// browser is the dialect of pages that a browser passes through. The login page explains a
-// failure by its key, so that no link can put a text there.
+// browserDialect is the response format for routes that a browser is redirected through. It
+// redirects failures to the login page with an error key rather than a message, so that a crafted
+// link cannot display arbitrary text.
 func browser(q *middleware.Request, v any, err error) {
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.NotFound {
 		key := e.Key
@@ -65,8 +68,9 @@ func browser(q *middleware.Request, v any, err error) {
 	dialect.V2(q, v, err)
 }
 
-// consoleAt returns the address of the console as the browser has it, without a slash at its end.
-// Behind a proxy only the page knows that, but another site must not name it.
+// consoleURL returns the console's URL as the browser sees it, without a trailing slash. Behind a
+// proxy only the page knows this URL, so the reported value is used if the request is same-origin
+// or the hosts match.
 func consoleAt(q *middleware.Request, said string) string {
 	r := q.HTTP()
 	forwarded, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ",")
@@ -82,16 +86,16 @@ func consoleAt(q *middleware.Request, said string) string {
 	if secure(r) {
 		at.Scheme = "https"
 	}
-	if asked, err := url.ParseRequestURI(r.RequestURI); err == nil { // the console's port has changed the path of the URL
+	if asked, err := url.ParseRequestURI(r.RequestURI); err == nil { // on the console port, r.URL.Path has been rewritten
 		at.Path = strings.TrimSuffix(path.Dir(path.Clean(asked.Path)), ssoPath)
 	}
 	return at.String()
 }
 
-// keep gives the browser a cookie for these routes alone: without a Path it takes their folder,
-// whatever a proxy has put before that. It lasts until the browser is closed; "" removes it.
+// setSSOCookie sets a browser-session cookie, or deletes it if value is empty. Path is omitted so
+// that the browser scopes the cookie to the SSO routes, including any proxy prefix.
 func keep(q *middleware.Request, name, value string, site http.SameSite) {
-	c := &http.Cookie{Name: name, Value: value, HttpOnly: true, SameSite: site, Secure: secure(q.HTTP())} //nolint:gosec // as in setCookie
+	c := &http.Cookie{Name: name, Value: value, HttpOnly: true, SameSite: site, Secure: secure(q.HTTP())} //nolint:gosec // see setCookie
 	if value == "" {
 		c.MaxAge = -1
 	}
@@ -101,7 +105,7 @@ func keep(q *middleware.Request, name, value string, site http.SameSite) {
 func (a *signOn) begin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	base, page := consoleAt(q, f.Text("base")), f.Text("page")
-	// JSON would write each of & < > in six bytes.
+	// JSON escapes each of & < > as six bytes, which counts toward the cookie size.
 	if len(page)+5*strings.Count(page, "&") > maxPage || strings.ContainsFunc(page, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\`, r) }) {
 		page = ""
 	}
@@ -110,7 +114,7 @@ func (a *signOn) begin(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	a.warnIfHostRewritten(q, f.Text("base"), base)
-	keep(q, ticketCookie, ticket, http.SameSiteLaxMode) // the provider's site leads back
+	keep(q, ticketCookie, ticket, http.SameSiteLaxMode) // Lax: the callback is a cross-site redirect
 	return redirect(at), nil
 }
 
@@ -122,12 +126,13 @@ func (a *signOn) finish(q *middleware.Request) (any, error) {
 	if q.User = who.User; err != nil {
 		return nil, err
 	}
-	// The browser withholds the session from the page that this leads to, as another site began
-	// the way. The page needs none, and its calls have it.
+	// The redirect chain started on another site, so the browser omits the SameSite=Strict session
+	// cookie when it loads the console page. The page itself needs no session, and its API calls
+	// include the cookie.
 	if _, err := a.giveSession(q, who.User); err != nil {
 		return nil, err
 	}
-	if len(who.IDToken) > maxHint { // the provider then asks whether to log out
+	if len(who.IDToken) > maxHint { // without the hint, the provider prompts before logging out
 		who.IDToken = ""
 	}
 	keep(q, ticketCookie, "", http.SameSiteLaxMode)
@@ -135,7 +140,8 @@ func (a *signOn) finish(q *middleware.Request) (any, error) {
 	return redirect(home + "#" + who.Page), nil
 }
 
-// leave sends a browser whose session here has ended on to the provider's logout.
+// logout redirects the browser to the identity provider's logout page, after its Pharos session has
+// ended.
 func (a *signOn) leave(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	keep(q, hintCookie, "", http.SameSiteStrictMode)
@@ -170,7 +176,8 @@ type polledView struct {
 	Slower bool   `json:"slowDown"`
 }
 
-// finishDevice audits the login itself: the column Audited would record each poll.
+// finishDevice polls a device login. It writes the audit record itself, because Route.Audited would
+// record every poll.
 func (a *signOn) finishDevice(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ticket := f.Required("deviceCode")
@@ -180,7 +187,7 @@ func (a *signOn) finishDevice(q *middleware.Request) (any, error) {
 	s, slower, err := a.Auth.FinishDevice(q.Context(), ticket)
 	if s.Token != "" {
 		r := q.HTTP()
-		// A full disk must not keep people out; the next audited call logs it.
+		// A full disk must not block logins. The next audited request logs the failure.
 		_ = a.Audit.Append(audit.Record{Time: q.Arrived, User: s.User, Address: q.Address(), Outcome: audit.Done, Method: r.Method, Path: r.URL.Path, Params: map[string]string{}})
 	}
 	return polledView{s.Token, int64(s.TTL.Seconds()), s.User, slower}, err

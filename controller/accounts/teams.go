@@ -15,7 +15,8 @@ import (
 
 type teams struct{ *team.Service }
 
-// TeamRoutes returns the routes of teams. The service decides what an owner may see and change.
+// TeamRoutes returns the team routes. The team service decides which teams a namespace owner may
+// read and change.
 func TeamRoutes(s *team.Service) []middleware.Route {
 	a := &teams{s}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
@@ -27,7 +28,8 @@ func TeamRoutes(s *team.Service) []middleware.Route {
 
 func (a *teams) list(q *middleware.Request) (any, error) { return a.List(q.Viewer()), nil }
 
-// save takes a form and not one JSON body, so that the audit log has all but the secrets.
+// save creates or updates a team. It accepts separate form fields instead of one JSON body, so that
+// the audit log can record everything except the secrets.
 func (a *teams) save(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	c := &team.Change{
@@ -35,7 +37,7 @@ func (a *teams) save(q *middleware.Request) (any, error) {
 		Target: notify.Target{Type: f.Optional("type", notify.Webhook), URL: strings.TrimSpace(f.Text("secretUrl")), Secret: f.Text("secret")},
 	}
 	decode := func(name, text string, into any) {
-		if text != "" && json.Unmarshal([]byte(text), into) != nil { // its error may quote a password
+		if text != "" && json.Unmarshal([]byte(text), into) != nil { // the JSON error could quote a password
 			f.Fail(service.BadParam, "%s is not valid JSON or has the wrong structure; see docs/reference/http-api.md", name)
 		}
 	}

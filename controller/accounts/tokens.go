@@ -11,10 +11,10 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// tokens answers requests about named tokens.
+// tokenHandlers serves named tokens.
 type tokens struct{ Deps }
 
-// list lists the caller's tokens, and to an administrator those of all users.
+// list returns the caller's tokens, or all tokens if the caller is an administrator.
 func (a *tokens) list(q *middleware.Request) (any, error) {
 	creator := &q.User
 	if q.Viewer().Admin() {

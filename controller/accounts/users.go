@@ -11,11 +11,11 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// users answers requests about users, roles and permissions.
+// userHandlers serves users, roles and permissions.
 type users struct{ Deps }
 
-// login answers flat, without an envelope, and carries the token in a header
-// too.
+// login authenticates with a token or a password. The response has no envelope, and repeats the
+// token in the Authorization header.
 func (a *users) login(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, password := f.Declared("username", "String"), f.Declared("password", "String")
@@ -50,8 +50,8 @@ func (a *users) logout(q *middleware.Request) (any, error) {
 	return dialect.RestOK("logout ok!"), a.Auth.Logout(q.Context(), q.User)
 }
 
-// createAdmin creates the first administrator. A caller on another machine needs the code
-// from the log.
+// createAdmin creates the first administrator. A remote caller must supply the one-time code from
+// the server log.
 func (a *users) createAdmin(q *middleware.Request) (any, error) {
 	if a.Auth.HasAdmin() {
 		return haveAdmin(), nil
@@ -125,7 +125,7 @@ func (a *users) selfOrAdmin(q *middleware.Request, name string) error {
 	}
 }
 
-// changeOwnPassword wants the old password too.
+// changeOwnPassword changes the caller's password after verifying the old one.
 func (a *users) changeOwnPassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	old, password := f.Declared("oldPassword", "String"), f.Declared("newPassword", "String")
@@ -144,14 +144,14 @@ func (a *users) changeOwnPassword(q *middleware.Request) (any, error) {
 	return dialect.RestOK("Update password success"), a.Auth.ChangePassword(q.Context(), q.User, password)
 }
 
-// maskedHash stands in for the password hash of a user: no client needs it.
+// maskedHash replaces the password hash in responses, because no client needs it.
 const maskedHash = "******"
 
 type userView struct {
 	Name     string   `json:"username"`
 	Password string   `json:"password"`
-	Groups   []string `json:"groups,omitempty"` // of a user from outside
-	Admin    bool     `json:"admin,omitempty"`  // such a user is an administrator, which no role shows
+	Groups   []string `json:"groups,omitempty"` // set for external users
+	Admin    bool     `json:"admin,omitempty"`  // an external administrator, who has no role binding to show it
 }
 
 func (a *users) list(q *middleware.Request) (any, error) {
@@ -177,7 +177,7 @@ func (a *users) roleNames(q *middleware.Request) (any, error) {
 	return dialect.NotNull(a.Auth.RolesContaining(text)), f.Err
 }
 
-// explain reports whether a user may do a thing, and why.
+// explain reports whether a user may perform an action on a resource, and why.
 func (a *users) explain(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, action := f.Declared("username", "String"), f.Declared("action", "String")

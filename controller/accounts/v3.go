@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// searched wraps a handler of v1 that requires the parameter search, which in v3 defaults
-// to an exact search.
+// withDefaultSearch adapts a v1 handler that requires the search parameter to v3, where it defaults
+// to exact matching.
 func searched(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Params.Get("search") != "blur" {
@@ -21,13 +21,13 @@ func searched(do middleware.Handler) middleware.Handler {
 
 func (a *users) createAdminV3(q *middleware.Request) (any, error) {
 	v, err := a.createAdmin(q)
-	if r, ok := v.(dialect.RestResult); ok { // there is one already
+	if r, ok := v.(dialect.RestResult); ok { // an administrator already exists
 		return dialect.NewResult(r.Code, "have admin user cannot use it.", nil), err
 	}
 	return v, err
 }
 
-// createV3 refuses the name of the first administrator, as v1 does.
+// createV3 creates a user. Like v1, it rejects the username reserved for the first administrator.
 func (a *users) createV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("username") == auth.AdminName {
 		return nil, service.Errorf(service.BadParam, "the username '%s' is reserved for the first administrator; create that user with POST /v3/auth/user/admin", auth.AdminName)

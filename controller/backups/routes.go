@@ -1,4 +1,4 @@
-// Package backups is the HTTP interface of backups and of the time machine.
+// Package backups implements the HTTP handlers for backups and point-in-time restore.
 package backups
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/timemachine"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Backups     *backup.Service
 	TimeMachine *timemachine.Service
@@ -34,7 +34,8 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "at backup expect items kind name part prune"
 
-// Routes returns the routes, which are for administrators. Owners may take their namespace back.
+// Routes returns the backup and restore routes. They require an administrator, except that owners
+// may list backups and restore their own namespaces.
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &handlers{d}
@@ -50,14 +51,15 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Do: a.namespaces},
 		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Do: a.item},
 		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restore},
-		// A parameter would not do: an older server would ignore it and restore everything.
+		// This is a separate path because an older server would ignore an unknown parameter and
+		// restore everything.
 		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restoreChosen},
 	}))
 }
 
 func (a *handlers) list(q *middleware.Request) (any, error) {
 	all, err := a.Backups.List(q.Context())
-	var schedule backup.Schedule // an owner needs only the names
+	var schedule backup.Schedule // omitted for owners, who need only the backup names
 	if q.Viewer().Admin() {
 		schedule = a.Backups.Schedule()
 	}

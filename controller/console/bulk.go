@@ -19,37 +19,38 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// BulkDeps are what the handlers of plans need.
+// BulkDeps holds the dependencies of the bulk operation handlers.
 type BulkDeps struct {
 	Acts       *bulk.Acts
-	Config     *config.Service // nil: switched off, as the next two
+	Config     *config.Service // this and the next two are nil if their module is disabled
 	Listeners  *listeners.Service
 	Naming     *naming.Service
 	Namespaces *namespace.Service
-	Masker     *mask.Masker // nil: secrets are not hidden
+	Masker     *mask.Masker // nil if masking is disabled
 	Audit      *audit.Log
 }
 
-// plans answers requests about plans of many acts.
+// bulkHandlers serves bulk plans, which apply one action to many items.
 type plans struct{ BulkDeps }
 
-// maxBulkBody limits the form of a selection, in bytes.
+// maxBulkBody is the maximum size in bytes of a request body that contains a selection.
 const maxBulkBody = 2 << 20
 
-// BulkRoutes returns the routes of plans. Each act asks for its own permissions.
+// BulkRoutes returns the routes for bulk plans. Permissions are checked separately for each
+// operation in a plan.
 func BulkRoutes(d BulkDeps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &plans{d}
 	read, write := middleware.ManageEach(middleware.Read, "console/bulk"), middleware.ManageEach(middleware.Write, "console/bulk")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.plan}, // it changes nothing
+		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.plan}, // planning writes nothing
 		{Method: get, Path: "/bulk/:id", Access: read.Open(), Do: a.get},
 		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Action: "bulk", Do: a.apply},
 		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Do: a.planUndo},
 	}))
 }
 
-// plan plans an action on everything that the request has chosen.
+// plan creates a bulk plan that applies an action to the selected items.
 func (a *plans) plan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	action := f.FullText("action")
@@ -63,7 +64,7 @@ func (a *plans) plan(q *middleware.Request) (any, error) {
 	return a.Acts.Plan(q.Context(), form.Actor(q, a.Masker), action, "", acts)
 }
 
-// get returns a plan of the caller.
+// get returns one of the caller's plans.
 func (a *plans) get(q *middleware.Request) (any, error) {
 	p, err := a.Acts.Get(q.User, q.Gin.Param("id"))
 	if err != nil {
@@ -72,11 +73,11 @@ func (a *plans) get(q *middleware.Request) (any, error) {
 	return p.View(), nil
 }
 
-// maxApply limits the time that a plan may take. The caller may leave: the plan is continued,
-// and can be read.
+// applyTimeout limits how long applying a plan may take. If the caller disconnects, the plan
+// continues and its result can be read later.
 const maxApply = 10 * time.Minute
 
-// apply does the acts of a plan.
+// apply executes the pending operations of a plan.
 func (a *plans) apply(q *middleware.Request) (any, error) {
 	p, err := a.Acts.Get(q.User, q.Gin.Param("id"))
 	if err != nil {
@@ -98,9 +99,9 @@ func (a *plans) apply(q *middleware.Request) (any, error) {
 	return p.View(), err
 }
 
-// record writes an act to the audit log, as if it had been called by itself. A failure of
-// the log is not reported here: the record of the whole call, which follows, fails too, and
-// that is logged.
+// auditOperation writes one operation of a plan to the audit log as if it were a separate request.
+// Write errors are ignored here, because the record for the whole request then fails too, and that
+// failure is logged.
 func (a *plans) record(q *middleware.Request, act bulk.Record, how bulk.Outcome, msg string) {
 	r := audit.Record{
 		Time: time.Now(), User: q.User, Address: q.Address(), Method: q.HTTP().Method, Path: q.HTTP().URL.Path, Resource: act.Resource,
@@ -116,7 +117,7 @@ func (a *plans) record(q *middleware.Request, act bulk.Record, how bulk.Outcome,
 	_ = a.Audit.Append(r)
 }
 
-// planUndo plans to undo what a plan has done.
+// planUndo creates a plan that reverts an applied plan.
 func (a *plans) planUndo(q *middleware.Request) (any, error) {
 	id := q.Gin.Param("id")
 	p, err := a.Acts.Get(q.User, id)

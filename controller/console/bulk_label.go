@@ -11,15 +11,16 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// maxLabel bounds each value of a relabel, in bytes: no column is wider.
+// maxLabelBytes limits each value of a relabel action. No database column for these values is
+// wider.
 const maxLabel = 1024
 
-// maxApp is how long an application's name may be, in characters: the width of Nacos's
-// column.
+// maxAppNameLen is the maximum length of an application name in characters, which is the width of
+// the Nacos column.
 const maxApp = 128
 
-// relabelOf reads a relabel out of the parameters of a plan. Their names are others
-// than those of the list of configs, whose parameters may choose the configs.
+// parseRelabel parses the parameters of a relabel action. Their names differ from the config list
+// filters, because the same request may use those filters to select configs.
 func relabelOf(f *form.Form) (r bulk.Relabel) {
 	value := func(name string) *string {
 		p := f.OrNil(name)
@@ -29,7 +30,7 @@ func relabelOf(f *form.Form) (r bulk.Relabel) {
 		if len(*p) > maxLabel {
 			f.Fail(service.BadParam, "%s is longer than %d bytes", name, maxLabel)
 		}
-		v := strings.TrimSpace(strings.Clone(*p)) // a plan outlives its request
+		v := strings.TrimSpace(strings.Clone(*p)) // the plan outlives the request buffer
 		return &v
 	}
 	r.Type, r.App, r.Desc = value("setType"), value("setAppName"), value("setDesc")
@@ -53,7 +54,7 @@ func relabelOf(f *form.Form) (r bulk.Relabel) {
 	return r
 }
 
-// tagsIn returns the tags of a list with commas.
+// splitTags splits a comma-separated list and drops blank entries. It never returns nil.
 func tagsIn(list *string) []string {
 	tags := []string{}
 	if list == nil {

@@ -5,14 +5,14 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// capabilities is what the console has to know before a login.
+// capabilities is the server information that the console needs before login.
 type capabilities struct {
 	Level    int              `json:"apiLevel"`
 	Product  string           `json:"product"`
 	Version  string           `json:"version"`
 	Nacos    string           `json:"compatible"`
 	Build    string           `json:"uiBuild"`
-	Now      int64            `json:"serverTime"` // unix ms
+	Now      int64            `json:"serverTime"` // Unix milliseconds
 	Mode     string           `json:"mode"`
 	Function string           `json:"function"`
 	Modules  map[string]bool  `json:"modules"`

@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The actions of plans.
+// Bulk actions.
 const (
 	actDeleteConfigs = "config.delete"
 	actCloneConfigs  = "config.clone"
@@ -29,8 +29,8 @@ const (
 	actDeleteService = "service.delete"
 )
 
-// chosen returns an act for everything that a request has chosen: by a selection, or by the
-// parameters of the list in which it would be found.
+// buildOperations returns one operation for each selected item. A request selects items either
+// explicitly or with the filters of the corresponding list.
 func (a *plans) chosen(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	off := a.Naming == nil
 	var choose func(*middleware.Request, *form.Form, string) ([]bulk.Act, error)
@@ -65,8 +65,8 @@ func tooMany() error {
 	return service.Errorf(service.TooLarge, "a bulk change is limited to %d items", bulk.MaxItems)
 }
 
-// chosenBy reads the selection of a request into out; it reports false if a query is made
-// instead.
+// parseSelection decodes the selection parameter. The boolean result is false if the request
+// selects by filter (query=true) instead.
 func chosenBy[T any](f *form.Form) (chosen []T, selected bool) {
 	if f.Bool("query", false) {
 		return nil, false
@@ -84,17 +84,17 @@ func chosenBy[T any](f *form.Form) (chosen []T, selected bool) {
 	return chosen, true
 }
 
-// chosenConfig is a config of a selection.
+// selectedConfig identifies a config in a bulk selection.
 type chosenConfig struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
-	MD5    string `json:"md5"`     // as it was seen; "": whatever is there
-	AsGrp  string `json:"asGroup"` // of a copy; "": the same
+	MD5    string `json:"md5"`     // expected content MD5; empty matches any
+	AsGrp  string `json:"asGroup"` // target group of a clone; empty keeps the group
 	AsID   string `json:"asDataId"`
 }
 
 func (a *plans) chosenConfigs(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
-	tenant := strings.Clone(form.Tenant(q)) // a plan outlives its request
+	tenant := strings.Clone(form.Tenant(q)) // the plan outlives the request buffer
 	chosen, selected := chosenBy[chosenConfig](f)
 	if !selected {
 		var err error
@@ -142,7 +142,8 @@ func (a *plans) chosenConfigs(q *middleware.Request, f *form.Form, action string
 	return acts, nil
 }
 
-// cloneTarget returns where configs are copied to, and whether what is there is replaced.
+// cloneTarget returns the target namespace of a clone, and whether existing configs are
+// overwritten.
 func (a *plans) cloneTarget(q *middleware.Request, f *form.Form) (tenant string, overwrite bool, err error) {
 	tenant = strings.Clone(config.Namespace(f.FullText("targetNamespaceId")))
 	policy := config.Policy(f.Optional("policy", string(config.Skip)))
@@ -155,7 +156,7 @@ func (a *plans) cloneTarget(q *middleware.Request, f *form.Form) (tenant string,
 	return tenant, policy == config.Overwrite, err
 }
 
-// queriedConfigs returns those that GET configs would find.
+// findConfigs returns the configs that the config list would return for the request's filters.
 func (a *plans) queriedConfigs(q *middleware.Request, f *form.Form, tenant string) ([]chosenConfig, error) {
 	filter := f.ConfigFilter()
 	if f.Err != nil {
@@ -215,7 +216,7 @@ func (a *plans) chosenInstances(q *middleware.Request, f *form.Form, action stri
 	return acts, nil
 }
 
-// changeOf returns what an action does to each instance.
+// parseInstanceChange returns the change that action applies to each instance.
 func changeOf(f *form.Form, action string) (c bulk.InstanceChange) {
 	switch action {
 	case actEnable, actDisable:
@@ -235,14 +236,15 @@ func changeOf(f *form.Form, action string) (c bulk.InstanceChange) {
 	return c
 }
 
-// maxNaming bounds what names one thing of naming, in bytes: no longer one exists.
+// maxNamingKeyBytes limits the combined length of the names that identify a service or an instance.
+// No valid key is longer.
 const maxNaming = 2048
 
 func errNames() error {
 	return service.Errorf(service.BadParam, "a service, group, cluster or address in the selection is too long")
 }
 
-// chosenService is a service of a selection.
+// selectedService identifies a service in a bulk selection.
 type chosenService struct {
 	Group   string `json:"groupName"`
 	Service string `json:"serviceName"`
@@ -257,7 +259,7 @@ func (a *plans) chosenServices(q *middleware.Request, f *form.Form, _ string) ([
 			return nil, f.Err
 		}
 		for _, v := range catalog.Services(a.Naming, q.Viewer(), &filter) {
-			if len(v.Instances) == 0 { // a query is for those that can be deleted
+			if len(v.Instances) == 0 { // only empty services can be deleted
 				chosen = append(chosen, chosenService{v.Key.Group, v.Key.Service})
 			}
 		}

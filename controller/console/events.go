@@ -17,17 +17,17 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Bounds of streams of events.
+// Event stream limits.
 const (
-	maxStreams  = 200              // of one node
-	streamBeat  = 15 * time.Second // between two signs of life
-	streamWrite = 10 * time.Second // for a reader to take what is written
-	maxTopics   = 100              // that one reader wants
-	maxWait     = 30               // seconds of a long poll
-	topicBytes  = 1024             // of one topic
+	maxStreams  = 200              // per node
+	streamBeat  = 15 * time.Second // between keepalive comments
+	streamWrite = 10 * time.Second // for writing one event
+	maxTopics   = 100              // per subscriber
+	maxWait     = 30               // for a long poll
+	topicBytes  = 1024             // per topic name
 )
 
-// topicsOf returns the topics that a subscriber wants; none means all.
+// parseTopics returns the requested topics. An empty list means all topics.
 func topicsOf(f *form.Form) []string {
 	all := service.Items(f.Text("topics"))
 	if len(all) > maxTopics {
@@ -41,7 +41,8 @@ func topicsOf(f *form.Form) []string {
 	return all
 }
 
-// topicName returns a topic as a subscriber knows it.
+// topicName returns the wire name of a topic: its kind, followed by the escaped namespace, group
+// and name as path segments.
 func topicName(t live.Topic) string {
 	var name strings.Builder
 	name.WriteString(t.Kind)
@@ -57,8 +58,8 @@ func topicName(t live.Topic) string {
 	return name.String()
 }
 
-// wants reports whether a reader wants a topic: by its name, or by that of one
-// above with /* behind it.
+// matchesTopic reports whether name matches one of the wanted topics, either exactly or by a prefix
+// that ends in "*". An empty list matches every topic.
 func wants(wanted []string, name string) bool {
 	if len(wanted) == 0 || name == live.Everything {
 		return true
@@ -69,7 +70,8 @@ func wants(wanted []string, name string) bool {
 	})
 }
 
-// visibleTopics returns the names of an event's topics that a subscriber wants and may see.
+// visibleTopics returns the names of the topics that the subscriber requested and has permission to
+// see.
 func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) []string {
 	var out []string
 	who := q.Viewer()
@@ -87,14 +89,14 @@ func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) 
 	return out
 }
 
-// stream writes server-sent events.
+// eventStream writes server-sent events.
 type stream struct {
 	w    http.ResponseWriter
 	conn *http.ResponseController
 	b    bytes.Buffer
 }
 
-// send writes an event, a comment if it has no name.
+// send writes and flushes an event, or a keepalive comment if name is empty.
 func (s *stream) send(name string, data any) error {
 	s.b.Reset()
 	if name == "" {
@@ -108,7 +110,7 @@ func (s *stream) send(name string, data any) error {
 		s.b.Write(b)
 		s.b.WriteString("\n\n")
 	}
-	_ = s.conn.SetWriteDeadline(time.Now().Add(streamWrite)) // there is none in tests
+	_ = s.conn.SetWriteDeadline(time.Now().Add(streamWrite)) // test recorders do not support deadlines
 	if _, err := s.w.Write(s.b.Bytes()); err != nil {
 		return err
 	}
@@ -138,7 +140,7 @@ func (a *pages) events(q *middleware.Request) (any, error) {
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no")
 	h.Set("X-Content-Type-Options", "nosniff")
-	if q.HTTP().Method == http.MethodHead { // there is no body that could go on
+	if q.HTTP().Method == http.MethodHead { // a HEAD response has no body to stream
 		return middleware.Answered{}, nil
 	}
 	s := &stream{w: q.Gin.Writer, conn: http.NewResponseController(q.Gin.Writer)}
@@ -149,7 +151,8 @@ func (a *pages) events(q *middleware.Request) (any, error) {
 	return middleware.Answered{}, nil
 }
 
-// follow writes events until there is a reason to end.
+// streamEvents writes events until the client disconnects or loses authorization, a write fails, or
+// the server stops.
 func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted []string) {
 	beat := time.NewTicker(streamBeat)
 	defer beat.Stop()
@@ -166,7 +169,7 @@ func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted 
 		case ev := <-r.C():
 			if !a.stillIn(q) {
 				reason := "login"
-				if !q.Guarded() { // the browser connects again, with the session that it may have by now
+				if !q.Guarded() { // the browser reconnects, possibly with a new session
 					reason = "setup"
 				}
 				_ = s.send("bye", map[string]string{"reason": reason})
@@ -180,7 +183,7 @@ func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted 
 	}
 }
 
-// pass writes an event, if it has anything for its reader.
+// forwardEvent sends the parts of ev that the subscriber requested and may see, if any.
 func pass(q *middleware.Request, s *stream, ev live.Event, wanted []string) error {
 	if ev.Tick != nil {
 		if !wants(wanted, live.Metrics) {
@@ -194,10 +197,10 @@ func pass(q *middleware.Request, s *stream, ev live.Event, wanted []string) erro
 	return nil
 }
 
-// stillIn reports whether a reader would be let in now.
+// isStillAuthorized reports whether the request would still be authorized now.
 func (a *pages) stillIn(q *middleware.Request) bool { return q.StillIn() == nil }
 
-// changes answers a long poll for what has changed since a number.
+// changes serves a long poll for the topics that changed after a sequence number.
 func (a *pages) changes(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, epoch, wait := topicsOf(&f), f.Text("epoch"), f.Integer("wait", 0)

@@ -14,13 +14,13 @@ import (
 
 type clients struct{ fleet *fleet.Service }
 
-// FleetRoutes returns the routes of clients. A caller sees of each what it does with the services and
-// configs that they may read.
+// FleetRoutes returns the routes that list clients. For each client, a caller sees only the
+// services and configs that the caller may read.
 func FleetRoutes(f *fleet.Service) []middleware.Route {
 	const get = http.MethodGet
 	a, each := &clients{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
-		dialect.ExtRows(middleware.Core, []middleware.Route{ // of services, configs or both
+		dialect.ExtRows(middleware.Core, []middleware.Route{ // available with either module
 			{Method: get, Path: "/fleet", Access: each.Open(), Do: a.list},
 			{Method: get, Path: "/fleet/client", Access: each.Open(), Do: a.one},
 		}),
@@ -33,7 +33,7 @@ func FleetRoutes(f *fleet.Service) []middleware.Route {
 func (a *clients) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
-	f.Search("q") // refused if they are too long
+	f.Search("q") // only validates the length
 	f.Search("namespaceId")
 	if f.Err != nil {
 		return nil, f.Err
@@ -52,7 +52,7 @@ func (a *clients) list(q *middleware.Request) (any, error) {
 func (a *clients) one(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, app := f.FullText("client"), f.Text("app")
-	f.Search("client") // refused if it is too long
+	f.Search("client") // only validates the length
 	if f.Err != nil {
 		return nil, f.Err
 	}

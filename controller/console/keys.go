@@ -17,15 +17,15 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
-// byKey answers requests about single values of configs.
+// keyHandlers serves find, replace, compare and copy for individual keys within configs.
 type byKey struct {
 	keys   *bykey.Service
 	spaces *namespace.Service
-	masker *mask.Masker // nil: secrets are not hidden
+	masker *mask.Masker // nil if masking is disabled
 }
 
-// KeyRoutes returns the routes that find, replace and copy values. A value may be a secret, so it
-// comes in a body, under a name that no log records.
+// KeyRoutes returns the routes that find, replace and copy config values. A value may be a secret,
+// so it is sent in the request body, in a parameter that is never logged.
 func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Masker) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &byKey{keys, spaces, masker}
@@ -83,7 +83,7 @@ func (a *byKey) replace(q *middleware.Request) (any, error) {
 		out, err = a.keys.Replace(q.Context(), who, form.Tenant(q), r)
 	}
 	if err != nil && r.In(who.By.Note) {
-		q.Params.Set("note", "***") // the audit log also records a call that is refused for its note
+		q.Params.Set("note", "***") // the note may contain the value, and rejected requests are audited too
 	}
 	return out, err
 }

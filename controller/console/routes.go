@@ -1,5 +1,6 @@
-// Package console is the HTTP interface for the parts of the console of Pharos that are not
-// about one noun: the overview, search, events, and acts on many things at once.
+// Package console implements the HTTP handlers for Pharos console features that span resource
+// types: the overview, search, the event stream, bulk operations, find and replace, clients and
+// change history.
 package console
 
 import (
@@ -15,38 +16,38 @@ import (
 	"github.com/pharos-registry/pharos/service/live"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Monitor *live.Monitor
 	Auth    *auth.Service
 	Guard   *middleware.Guard
-	SetUp   func(*middleware.Request) bool // reports whether a caller may create the first administrator
+	SetUp   func(*middleware.Request) bool // reports whether the caller may create the first administrator
 	Closing <-chan struct{}                // closed when the server stops
 	About   About
 }
 
-// About is what the console shows of the server and needs before a login.
+// About describes the server to the console. It is available before login.
 type About struct {
-	Version    string // of Pharos
-	Nacos      string // the compatible version of Nacos
+	Version    string // Pharos version
+	Nacos      string // compatible Nacos version
 	Mode       string // standalone or cluster
 	Function   string // all, naming or config
 	AuthSystem string // nacos, ldap or oidc
-	Enforced   bool   // SDKs have to log in
+	Enforced   bool   // SDK requests require authentication
 
-	// Build returns the version of the front-end, "" if its files may change at any time. It
-	// reads them on the first call.
+	// Build returns the digest of the console files, or "" if they can change at any time. The
+	// first call reads the files.
 	Build func() string
 
-	HasConfig, HasNaming bool // which of the two are switched on
+	HasConfig, HasNaming bool // enabled modules
 
-	Port        int    // of the API
+	Port        int    // HTTP API port
 	ContextPath string // "/nacos", or "" for the root
-	MaxContent  int64  // characters of a config
-	MaxImport   int64  // bytes of an archive
+	MaxContent  int64  // maximum config length in characters
+	MaxImport   int64  // maximum import archive size in bytes
 }
 
-// pages answers requests of the console's pages.
+// pageHandlers serves the overview, search, events and code samples.
 type pages struct{ Deps }
 
 // safeParams are the parameters of this package's routes whose values may be logged.
@@ -56,7 +57,7 @@ const safeParams = `
 	selection seq series setAppName setDesc setTags setType sourceMd5 sourceNamespaceId state tags targetMd5
 	targetNamespaceId to topics type user value wait weight without`
 
-// Routes returns the routes of the console's pages.
+// Routes returns the routes for the overview, search, events and code samples.
 func Routes(d Deps) []middleware.Route {
 	const get = http.MethodGet
 	a := &pages{d}
@@ -98,15 +99,15 @@ func (a *pages) pending(q *middleware.Request) (any, error) {
 	return a.Monitor.Pending(q.Viewer()), nil
 }
 
-// leader reports whether the cluster can write.
+// leader reports whether the cluster can accept writes.
 func (a *pages) leader(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
 
-// spans returns the lengths of time that a chart can show.
+// chartRanges returns the time ranges that a chart can show, by name.
 func spans() map[string]time.Duration {
 	return map[string]time.Duration{"15m": 15 * time.Minute, "1h": time.Hour, "6h": 6 * time.Hour, "24h": 24 * time.Hour}
 }
 
-// metrics returns figures of this node.
+// metrics returns this node's time series for the console's charts.
 func (a *pages) metrics(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	span, ok := spans()[f.Optional("range", "15m")]
@@ -120,7 +121,8 @@ func (a *pages) metrics(q *middleware.Request) (any, error) {
 	return a.Monitor.Figures(span, names), nil
 }
 
-// marks returns the releases and the changes of leader between two moments.
+// marks returns chart annotations: the releases and leader changes in a time range, by default the
+// last 24 hours.
 func (a *pages) marks(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	from, to := f.Moment("from"), f.Moment("to")
@@ -136,7 +138,7 @@ func (a *pages) marks(q *middleware.Request) (any, error) {
 	return a.Monitor.Marks(q.Context(), q.Viewer(), from, to)
 }
 
-// Limits of a search: the bytes of its text, and its results.
+// Search limits: the query length in bytes, and the number of results.
 const (
 	maxQuery = 100
 	maxHits  = 200

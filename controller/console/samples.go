@@ -11,24 +11,24 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// sample is a piece of a program that uses what the console shows.
+// sample is a code snippet that shows how to use a config or a service.
 type sample struct {
 	Language string `json:"language"`
 	Title    string `json:"title"`
 	Code     string `json:"code"`
 }
 
-// place is what samples are filled with.
+// sampleParams holds the values substituted into code samples.
 type place struct {
 	server    string // host:port
 	base      string // http://host:port/nacos
-	namespace string // "" for the public one
+	namespace string // empty for the public namespace
 	group     string
 	name      string
 }
 
-// placeOfBrowser returns the address that the browser has called, from the request or a
-// proxy's headers.
+// serverParams returns the server address for code samples. The host and scheme come from the
+// request or its X-Forwarded headers.
 func (a *pages) placeOfBrowser(q *middleware.Request) place {
 	r := q.HTTP()
 	host := r.Host
@@ -43,7 +43,7 @@ func (a *pages) placeOfBrowser(q *middleware.Request) place {
 	if strings.Contains(name, ":") {
 		name = "[" + name + "]"
 	}
-	server := name + ":" + strconv.Itoa(a.About.Port) // SDKs do not come by the port of the console
+	server := name + ":" + strconv.Itoa(a.About.Port) // SDKs use the API port, not the console port
 	return place{server: server, base: scheme + "://" + server + a.About.ContextPath}
 }
 
@@ -64,9 +64,9 @@ func (a *pages) samples(q *middleware.Request) (any, error) {
 	return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present")
 }
 
-// logins are what each language adds if clients have to log in.
+// loginSnippets holds the code added to a sample when authentication is enabled, by language.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var logins = map[string]string{
 	"bash": `# this server requires authentication: set your password and run this first
 PASSWORD='your password'
@@ -86,13 +86,14 @@ properties.put("password", "your password");
 `,
 }
 
-// fill fills the address into samples, and the credentials if a login is required.
+// renderSamples fills in the placeholders of the samples, and adds credentials if authentication is
+// enabled.
 func (a *pages) fill(q *middleware.Request, p place, all []sample) []sample {
 	out := make([]sample, 0, len(all))
 	for _, s := range all {
 		login, token := "", ""
 		if a.About.Enforced {
-			login, token = logins[s.Language], ` -H "accessToken: $TOKEN"` //nolint:gosec // a variable of the shell
+			login, token = logins[s.Language], ` -H "accessToken: $TOKEN"` //nolint:gosec // a shell variable, not a credential
 		}
 		s.Code = strings.NewReplacer("{login}", login, "{token}", token).Replace(s.Code)
 		out = append(out, s)
@@ -100,8 +101,8 @@ func (a *pages) fill(q *middleware.Request, p place, all []sample) []sample {
 	return p.fill(out, q.User)
 }
 
-// fill puts the place into samples. What stands in a text of the program is
-// quoted, what stands in an address is escaped.
+// fill substitutes p into the samples. Names are escaped for string literals in lowercase
+// placeholders, and for URLs in capitalized ones.
 func (p place) fill(all []sample, user string) []sample {
 	r := strings.NewReplacer(
 		"{user}", quoted(user), "{User}", url.QueryEscape(user),
@@ -116,14 +117,14 @@ func (p place) fill(all []sample, user string) []sample {
 	return out
 }
 
-// quoted returns a text between quotation marks, as all of the languages read it.
+// escapeLiteral escapes s for use inside a double-quoted string literal in the sample languages.
 func quoted(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "", "$", `\u0024`).Replace(s)
 }
 
-// configSamples read a config and listen to it.
+// configSamples show how to read a config and listen for changes.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var configSamples = []sample{
 	{"bash", "curl", `{login}# read
 curl{token} '{base}/v1/cs/configs?tenant={Namespace}&group={Group}&dataId={Name}'
@@ -180,9 +181,9 @@ var content = await configs.GetConfig("{name}", "{group}", 5000);
 `},
 }
 
-// serviceSamples register an instance and look for others.
+// serviceSamples show how to register an instance and discover others.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var serviceSamples = []sample{
 	{"bash", "curl", `{login}# register, then send a heartbeat every 5 seconds
 curl{token} -X POST '{base}/v1/ns/instance?namespaceId={Namespace}&groupName={Group}&serviceName={Name}&ip=127.0.0.1&port=8080'

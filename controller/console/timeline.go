@@ -19,7 +19,8 @@ type changes struct {
 	namespaces *namespace.Service
 }
 
-// TimelineRoutes returns the routes of the timeline. Each event has the permissions of its subject.
+// TimelineRoutes returns the change history routes. Access to each event requires permission on the
+// resource that it changed.
 func TimelineRoutes(t *timeline.Service, namespaces *namespace.Service) []middleware.Route {
 	a := &changes{t, namespaces}
 	read, write := middleware.ManageEach(middleware.Read, "console/timeline"), middleware.ManageEach(middleware.Write, "console/timeline")

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// maxText limits each parameter of a question, in bytes.
+// maxParamBytes limits each parameter of an explain request.
 const maxText = 1024
 
 func text(f *form.Form, name string) string {
@@ -26,7 +26,8 @@ func text(f *form.Form, name string) string {
 	return v
 }
 
-// clientOf reads whom a question is about. What another user may do is not for everybody to know.
+// parseClient returns the client that an explain request is about. Naming another user reveals
+// their permissions, so it requires read access to console/permissions.
 func clientOf(q *middleware.Request, f *form.Form) explain.Client {
 	c := explain.Client{IP: text(f, "clientIp"), User: text(f, "clientUser")}
 	if c.IP != "" && net.ParseIP(c.IP) == nil {
@@ -69,7 +70,8 @@ func (a *handlers) explainConfig(q *middleware.Request) (_ any, err error) {
 	return a.Explain.Config(q.Context(), asked, q.Viewer())
 }
 
-// labelsOf reads labels as an SDK is given them, and as it would send them.
+// parseLabels parses labels in the SDK's configuration syntax, and adds the "app_" prefix that the
+// SDK would send.
 func labelsOf(f *form.Form) config.Labels {
 	sent := map[string]string{}
 	for pair := range strings.FieldsFuncSeq(text(f, "labels"), func(r rune) bool { return r == ',' }) {

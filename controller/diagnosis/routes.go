@@ -1,5 +1,5 @@
-// Package diagnosis is the HTTP interface for troubleshooting and maintenance: the doctor,
-// explanations, drains, the support bundle and profiles.
+// Package diagnosis implements the HTTP handlers for troubleshooting and maintenance: the doctor,
+// explain, node drains, the support bundle and profiling.
 package diagnosis
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/explain"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Doctor  *doctor.Service
 	Explain *explain.Service
@@ -36,7 +36,7 @@ type handlers struct {
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "clientIp clientUser clusters connection force healthyOnly instance kind labels md5 node seconds tag"
 
-// Routes returns the routes.
+// Routes returns the troubleshooting and maintenance routes.
 func Routes(d Deps) []middleware.Route {
 	const get, core = http.MethodGet, "/v3/admin/core/"
 	a := &handlers{Deps: d}
@@ -44,7 +44,8 @@ func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.V3Rows(middleware.Core, []middleware.Route{
 			{Method: get, Path: core + "doctor", Access: read.Open(), Do: a.doctor},
-			// Its logs are not filtered by permissions, so it is for administrators, as the audit log.
+			// The logs in a bundle are not filtered by permission, so it requires the same access
+			// as the audit log.
 			{Method: get, Path: core + "bundle", Access: middleware.Manage(middleware.Read, "console/audit").Always(), Session: middleware.Alone, Do: a.bundle},
 			{Method: get, Path: core + "profile", Access: middleware.Manage(middleware.Read, "console/profiles").Closed().Always(), Audited: true, Do: a.profile},
 			{Method: get, Path: core + "drain", Access: read.Open(), Do: a.drainStatus},
@@ -77,7 +78,7 @@ func (a *handlers) profile(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	q.LongPoll = true // the caller decides how long it takes
+	q.LongPoll = true // the caller chooses the duration
 	return dialect.Download(q, a.Log, "pharos-profile", func(w io.Writer) error { return a.profiles.Write(q.Context(), w, kind, seconds) })
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/resolve"
 )
 
-// stateView says whether and where this node answers DNS.
+// stateView describes whether this node serves DNS, and on which address.
 type stateView struct {
 	Enabled bool   `json:"enabled"`
 	Bind    string `json:"bindAddress"`
@@ -26,7 +26,7 @@ func (a *handlers) stateView() stateView {
 
 func (a *handlers) state(*middleware.Request) (any, error) { return a.stateView(), nil }
 
-// names returns the names under which a service resolves.
+// names returns the DNS names that resolve to a service.
 func (a *handlers) names(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
@@ -45,7 +45,7 @@ func (a *handlers) names(q *middleware.Request) (any, error) {
 	}{a.stateView(), each(own, shown), each(aliases, shown)}, nil
 }
 
-// answerLine is a record of an answer.
+// answerLine is a resource record in a DNS answer.
 type answerLine struct {
 	Name  string `json:"name"`
 	Type  string `json:"type"`
@@ -58,19 +58,19 @@ func lineOf(rr dns.RR) answerLine {
 	return answerLine{shown(h.Name), dns.Type(h.Rrtype).String(), h.Ttl, strings.TrimPrefix(rr.String(), h.String())}
 }
 
-// lookupView is what a client would be answered.
+// lookupView is the DNS answer that a client would receive.
 type lookupView struct {
 	Rcode      string       `json:"rcode"`
 	Records    []answerLine `json:"records"`
 	Additional []answerLine `json:"additional"`
-	Foreign    string       `json:"foreign,omitempty"` // the name that only an upstream server could answer
-	Cause      string       `json:"cause,omitempty"`   // of SERVFAIL
+	Foreign    string       `json:"foreign,omitempty"` // name that only an upstream server can resolve
+	Cause      string       `json:"cause,omitempty"`   // reason for a SERVFAIL
 }
 
-// maxLines limits the records of a lookup.
+// maxLookupRecords limits the number of records that a lookup returns.
 const maxLines = 1000
 
-// lookup answers a question as if a client had asked it. It forwards nothing.
+// lookup resolves a DNS query as if a client had sent it, but never forwards it upstream.
 func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, kind := dns.Fqdn(strings.TrimSpace(f.FullText("name"))), strings.ToUpper(f.Optional("type", "A"))
@@ -102,7 +102,7 @@ func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	return v, nil
 }
 
-// each returns the view of each item; it is never nil.
+// mapSlice applies view to each item. It never returns nil.
 func each[T, V any](items []T, view func(T) V) []V {
 	out := make([]V, len(items))
 	for i, item := range items {

@@ -11,13 +11,13 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// recordView is a record with the state of its check on this node.
+// recordView is a DNS record with its health check status on this node.
 type recordView struct {
 	ID string `json:"id"`
 	zones.Record
 
 	Failing bool   `json:"failing"`
-	Cause   string `json:"cause,omitempty"` // why the check fails, or is not made
+	Cause   string `json:"cause,omitempty"` // why the check fails or is skipped
 }
 
 func (a *handlers) recordOf(e *zones.Entry) recordView {
@@ -36,7 +36,8 @@ func permit(q *middleware.Request) zones.Permit {
 	return func(k naming.Key) error { return q.May(k.Resource(), auth.Read) }
 }
 
-// readRecord changes the fields that a request names. An empty ttl, networks or check removes it.
+// applyRecordParams updates the fields of r that the request specifies. An empty ttl, networks or
+// check parameter clears the field.
 func readRecord(f *form.Form, r *zones.Record) {
 	for name, field := range map[string]*string{"name": &r.Name, "type": &r.Type, "value": &r.Value, "check": &r.Check} {
 		if v := f.OrNil(name); v != nil {

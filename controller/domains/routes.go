@@ -1,4 +1,4 @@
-// Package domains is the HTTP interface of DNS: zones, their records, and what names resolve to.
+// Package domains implements the HTTP handlers for DNS zones, records and test lookups.
 package domains
 
 import (
@@ -10,13 +10,13 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Zones    *zones.Service
-	Resolver *resolve.Resolver // nil if this node does not answer DNS
+	Resolver *resolve.Resolver // nil if DNS is disabled on this node
 	Scheme   resolve.Scheme
 	Bind     string
-	Port     func() int // the system may choose it, after the routes are built
+	Port     func() int // the OS may assign the port after the routes are built
 }
 
 type handlers struct{ Deps }
@@ -24,7 +24,7 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "client comment dryRun fileName id name networks replace serial skipUnsupported ttl type value weight zone"
 
-// Routes are the routes below /v3/admin/dns.
+// Routes returns the routes under /v3/admin/dns.
 func Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const base, resource = "/v3/admin/dns", "console/dns"

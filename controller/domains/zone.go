@@ -31,10 +31,10 @@ func (a *handlers) viewOf(z *zones.Zone) zoneView {
 	return v
 }
 
-// shown returns an absolute name as people write it.
+// trimDot removes the trailing dot from a fully qualified name, for display.
 func shown(name string) string { return strings.TrimSuffix(name, ".") }
 
-// refOf reads the zone of a change.
+// parseZoneRef returns the zone that a write applies to, with its expected serial.
 func refOf(f *form.Form) zones.Ref {
 	serial, err := strconv.ParseUint(f.Optional("serial", "0"), 10, 32)
 	if err != nil {
@@ -76,7 +76,7 @@ func (a *handlers) zone(q *middleware.Request) (any, error) {
 	}{a.viewOf(z), records}, nil
 }
 
-// readSettings changes the settings that a request names.
+// applySettingsParams updates the zone settings that the request specifies.
 func readSettings(f *form.Form, s *zones.Settings) {
 	s.TTL = f.Int("ttl", s.TTL)
 	if v := f.TextOrNil("networks"); v != nil {

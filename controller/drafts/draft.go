@@ -18,7 +18,8 @@ func (a *handlers) actor(q *middleware.Request) review.Actor {
 	return review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
 }
 
-// audit describes a draft in the audit log, which outlives it.
+// auditDraft adds a summary of a change request to the audit record, because the audit log outlives
+// the change request.
 func audit(q *middleware.Request, d *review.Draft) {
 	const named = 20
 	if d != nil {
@@ -27,7 +28,8 @@ func audit(q *middleware.Request, d *review.Draft) {
 	}
 }
 
-// propose returns a handler that saves as a draft what write would change.
+// propose returns a handler that saves the changes of write as a change request instead of applying
+// them.
 func (a *handlers) propose(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error { return runIn(ctx, q, write) })

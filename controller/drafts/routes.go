@@ -1,4 +1,4 @@
-// Package drafts is the HTTP interface of drafts and their review.
+// Package drafts implements the HTTP handlers for change requests, approval policies and dry runs.
 package drafts
 
 import (
@@ -11,12 +11,12 @@ import (
 	"github.com/pharos-registry/pharos/service/review"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Drafts     *review.Service
 	Gate       *review.Gate
 	Namespaces *namespace.Service
-	Masker     *mask.Masker // nil if secrets are shown
+	Masker     *mask.Masker // nil if masking is disabled
 }
 
 type handlers struct{ Deps }

@@ -31,7 +31,7 @@ func (a *handlers) listCallers(q *middleware.Request) (any, error) {
 	}{list, dialect.NewPage(len(rows), pageNo, size, rows[from:to])}, nil
 }
 
-// deniedCounts has the number of denied callers of each service, by group@@name.
+// deniedCounts holds the number of denied callers of each service, keyed by group@@name.
 type deniedCounts struct {
 	Counts   map[string]int `json:"counts"`
 	Lossy    bool           `json:"lossy"`
@@ -55,7 +55,8 @@ func (a *handlers) countDenied(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// markDenied gives the edges with a denied caller the mode of their service's intentions.
+// markDenied sets Denied on each edge that includes a denied caller, to the intention mode of the
+// target service.
 func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, by string) {
 	drawn := func(n live.GraphNode) string {
 		if by == byGroup && n.Kind == live.ServiceNode {

@@ -23,7 +23,8 @@ func namespaceOf(f *form.Form) string {
 	return ns
 }
 
-// keyOf reads a service, whose name may include its group.
+// parseServiceKey parses and validates the service parameters. The service name may have the form
+// GROUP@@NAME.
 func keyOf(f *form.Form) naming.Key {
 	k := f.ServiceKey()
 	f.Keep(legal.NamespaceID(k.Namespace))
@@ -44,10 +45,12 @@ func refOf(q *middleware.Request, f *form.Form) card.Ref {
 	return ref
 }
 
-// maxWarnings limits the calls that come with a card; the findings have more.
+// maxWarnings limits each list of deprecated calls in a cardView. The findings endpoint returns
+// more.
 const maxWarnings = 20
 
-// cardView is a card with the consequences of life cycles.
+// cardView is a catalog entry with the calls to or from its service that involve a deprecated
+// service.
 type cardView struct {
 	*card.Entry
 
@@ -87,7 +90,7 @@ func (a *handlers) saveCard(q *middleware.Request) (any, error) {
 			change[field] = *text
 		}
 	}
-	if f.Err == nil && !a.Naming.View(ref.Key).Exists { // with the checks of names switched off, any may be registered
+	if f.Err == nil && !a.Naming.View(ref.Key).Exists { // an existing service may have any name if validation is disabled
 		f.Keep(cmp.Or(legal.Group(ref.Key.Group), legal.ServiceName(ref.Key.Service)))
 	}
 	if f.Err != nil {
@@ -117,7 +120,7 @@ func (a *handlers) cardHistory(q *middleware.Request) (any, error) {
 	return slices.DeleteFunc(all, func(v *card.Version) bool { return v.Modified < start }), err
 }
 
-// matching returns the entries that a request selects.
+// findEntries returns the catalog entries that match the request's filters.
 func (a *handlers) matching(q *middleware.Request, f *form.Form) ([]*card.Entry, error) {
 	filter := card.Filter{
 		Namespace: namespaceOf(f), Text: f.Search("q"), Unowned: f.Strict("unowned"), Team: f.Optional("team", ""), Tag: f.Optional("tag", ""),
@@ -144,7 +147,7 @@ func (a *handlers) listCards(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, rows), nil
 }
 
-// formatOf reads the format of an export: JSON, or one other.
+// parseFormat returns the requested export format, which must be "json" or other.
 func formatOf(f *form.Form, other string) string {
 	format := f.Optional("format", "json")
 	if format != "json" && format != other {

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// report returns the dependencies of the namespace and the period that a request names.
+// usageReport returns the recorded dependencies for the requested namespace and number of days.
 func (a *handlers) report(q *middleware.Request, f *form.Form) (*usage.Report, error) {
 	ns, days := namespaceOf(f), f.Integer("days", usage.DefaultDays)
 	if days < 1 || days > usage.MaxDays {

@@ -41,10 +41,11 @@ func (a *steering) listIntentions(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
 }
 
-// policyRef asks for each rule what its own editor would.
+// policyRef identifies the intentions that a request writes. Its Permit function applies the same
+// checks to each rule config as editing that rule directly would.
 func (a *steering) policyRef(q *middleware.Request, f *form.Form) intention.Ref {
 	by := form.Signed(q)
-	by.User = q.User // not a name that a parameter claims
+	by.User = q.User // ignore any username supplied in a parameter
 	return intention.Ref{Key: keyOf(f), Revision: f.IntegerOrNil("revision"), By: by, Permit: func(k config.Key) error {
 		r := config.Resource(k)
 		return cmp.Or(q.May(r, auth.Read), q.May(r, auth.Write), a.Namespaces.Check(q.Context(), form.Consent(q), nil, []string{k.Tenant}))

@@ -8,7 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/rollout"
 )
 
-// confirmed returns the error of a form, or that of a write to a protected namespace.
+// checkWrite returns the form's error, or an error if a write to a protected namespace is not
+// confirmed.
 func (a *steering) confirmed(q *middleware.Request, f *form.Form) error {
 	if f.Err != nil {
 		return f.Err

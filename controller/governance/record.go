@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
-// maxRecordBytes limits the JSON of a record that a user writes.
+// maxRecordBytes limits the size of a record's JSON in a write request.
 const maxRecordBytes = 16 << 10
 
 type records struct {
@@ -21,8 +21,9 @@ type records struct {
 	namespaces *namespace.Service
 }
 
-// RecordRoutes returns the routes that all kinds of records of services have, with the
-// permissions of their service. Kinds that check their values can also be written by them.
+// RecordRoutes returns the generic routes for per-service records of any kind. They require
+// permission on the service. Only kinds that validate their values can be written through these
+// routes.
 func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []middleware.Route {
 	const base = "/v3/admin/governance/record"
 	a := &records{registry, namespaces}

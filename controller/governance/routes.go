@@ -1,4 +1,5 @@
-// Package governance is the HTTP interface of service cards, dependencies, traffic plans and intentions.
+// Package governance implements the HTTP handlers for catalog entries, dependencies, service
+// rollouts, rollout plans and intentions.
 package governance
 
 import (
@@ -20,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Cards  *card.Service
 	Usage  *usage.Service
@@ -40,7 +41,7 @@ type handlers struct {
 	callers *callers.Service
 }
 
-// askUses asks another node for its present subscribers.
+// queryUses is the name of the peer query for current subscriptions.
 const askUses = "uses"
 
 // safeParams are the parameters of this package's routes whose values may be logged.
@@ -49,8 +50,9 @@ const safeParams = `
 	guard id instances ip kind lifecycle links mode others owner port revision safe seconds sentinelApp sentinelResources share
 	successor sunset tag tags team timeout to unowned weight`
 
-// Routes returns the routes below /v3/admin/governance, and the console's graph. It registers
-// an answer for the other nodes, so call it before the node serves.
+// Routes returns the catalog and dependency routes under /v3/admin/governance, and the console's
+// dependency graph. It also registers a peer query handler, so it must be called before the node
+// starts serving.
 func Routes(d Deps) []middleware.Route {
 	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
@@ -68,7 +70,7 @@ func Routes(d Deps) []middleware.Route {
 			{Method: get, Path: base + "/card/export", Access: each.Open(), Do: a.exportCards},
 			{Method: get, Path: base + "/dependency", Access: read.Open(), Do: a.dependencies},
 		}),
-		dialect.V3Rows(middleware.Core, []middleware.Route{ // of services, configs or both
+		dialect.V3Rows(middleware.Core, []middleware.Route{ // available with either module
 			{Method: get, Path: base + "/findings", Access: each.Open(), Do: a.findings},
 			{Method: get, Path: base + "/dependency/export", Access: each.Open(), Do: a.exportDependencies},
 		}),
@@ -80,7 +82,8 @@ func Routes(d Deps) []middleware.Route {
 	))
 }
 
-// SteeringDeps are what the handlers of plans and intentions need.
+// SteeringDeps holds the dependencies of the traffic control handlers: rollouts, rollout plans and
+// intentions.
 type SteeringDeps struct {
 	Plans      *rollout.Service
 	Intentions *intention.Service
@@ -89,7 +92,8 @@ type SteeringDeps struct {
 
 type steering struct{ SteeringDeps }
 
-// SteeringRoutes returns the routes of plans, splits and intentions, which have the permissions of their service.
+// SteeringRoutes returns the traffic control routes: service rollouts (splits), rollout plans and
+// intentions. They require permission on the service.
 func SteeringRoutes(d SteeringDeps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"

@@ -17,13 +17,13 @@ import (
 
 // Limits of the dependency graph.
 const (
-	maxDrawn = 150  // nodes: more are unreadable
-	maxEdges = 1000 // those of the most subscribers
-	maxDepth = 5    // steps from the focus
-	maxFocus = 1024 // bytes of its id
+	maxDrawn = 150  // a larger graph is unreadable
+	maxEdges = 1000 // edges with the most subscribers are kept
+	maxDepth = 5    // hops from the focus node
+	maxFocus = 1024 // length of the focus node's ID
 )
 
-// Ways to put subscribers and services together.
+// Values of the groupBy parameter, which selects how graph nodes are aggregated.
 const (
 	byApplication = "application"
 	byClient      = "client"
@@ -36,13 +36,13 @@ type topologyFilter struct {
 	ByAddress bool   `json:"byAddress,omitempty"`
 }
 
-// usesQuestion asks another node for its subscribers.
+// usesQuery requests a peer's current subscriptions.
 type usesQuestion struct {
-	User     *string        `json:"user,omitempty"` // the viewer; nil sees everything
+	User     *string        `json:"user,omitempty"` // whose permissions apply; nil means unrestricted
 	Topology topologyFilter `json:"topology"`
 }
 
-// topologyNode is a node as the console draws it.
+// topologyNode is a node in the console's dependency graph.
 type topologyNode struct {
 	ID          string `json:"id"`
 	Kind        string `json:"kind"`
@@ -51,14 +51,14 @@ type topologyNode struct {
 	Health      string `json:"health"`
 	Instances   int    `json:"instances"`
 	Healthy     int    `json:"healthy"`
-	State       string `json:"state,omitempty"` // of a service, as in sla.Status
+	State       string `json:"state,omitempty"` // for a service; see sla.Status
 	Serving     int    `json:"serving"`
 	Usual       int    `json:"usual"`
 	Expected    int    `json:"expected"`
 	Subscribers int    `json:"subscribers"`
-	Self        int    `json:"self"` // that are its own
+	Self        int    `json:"self"` // subscribers that belong to this node itself
 	Members     int    `json:"members"`
-	Lifecycle   string `json:"lifecycle,omitempty"` // of its saved card
+	Lifecycle   string `json:"lifecycle,omitempty"` // from the saved catalog entry
 }
 
 type topologyEdge struct {
@@ -68,33 +68,33 @@ type topologyEdge struct {
 	Inferred    bool   `json:"inferred"`
 	Queries     int64  `json:"queries,omitempty"`
 	LastSeen    int64  `json:"lastSeen,omitempty"`
-	Denied      string `json:"denied,omitempty"` // the mode of the intentions that deny some of its callers
+	Denied      string `json:"denied,omitempty"` // intention mode, if some of the callers are denied
 }
 
 // topologyView is the dependency graph.
 type topologyView struct {
 	Nodes     []topologyNode `json:"nodes"`
 	Edges     []topologyEdge `json:"edges"`
-	Alone     int            `json:"alone"`  // services without edges, which are left out
-	Impact    *impact        `json:"impact"` // of the focus
+	Alone     int            `json:"alone"`  // number of omitted services that have no edges
+	Impact    *impact        `json:"impact"` // nil without a focus node
 	Truncated bool           `json:"truncated"`
 	Answered  []peers.Answer `json:"answered"`
 }
 
-// impact is what is hit when a node goes down.
+// impact counts the services and subscribers affected if a graph node fails.
 type impact struct {
 	Services    int `json:"services"`
 	Subscribers int `json:"subscribers"`
 }
 
-// use is a naming.Use and how often it is there.
+// useCount is a subscription and the number of times it occurs.
 type use struct {
 	naming.Use
 
 	Count int `json:"count"`
 }
 
-// usesHere returns the subscriptions on this node.
+// localUses returns the subscriptions on this node that the viewer may see.
 func (a *handlers) usesHere(f *topologyFilter, who auth.Viewer) (out peers.Rows[use]) {
 	uses := a.Naming.Uses(func(k naming.Key) bool {
 		return k.Namespace == f.Namespace && who.Sees(k.Resource())
@@ -155,8 +155,9 @@ func (a *handlers) topology(q *middleware.Request) (any, error) {
 	return view, nil
 }
 
-// graph returns the recorded dependencies if a request names days, else the present
-// subscribers. Only of those are all addresses known.
+// buildGraph builds the graph from recorded dependencies if the request specifies days, and
+// otherwise from current subscriptions. Grouping by address always uses current subscriptions,
+// because only they include every address.
 func (a *handlers) graph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
 	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
 		all := a.usesHere(&filter, who)
@@ -181,7 +182,7 @@ func (a *handlers) graph(q *middleware.Request, f *form.Form, filter topologyFil
 	return g, nil
 }
 
-// callerNode returns a caller in the graph of a namespace.
+// callerNode returns the node that represents caller p in the graph of namespace ns.
 func callerNode(p usage.Party, ns string) live.GraphNode {
 	switch {
 	case p.Kind == usage.KindOthers:
@@ -197,7 +198,7 @@ func callerNode(p usage.Party, ns string) live.GraphNode {
 	}
 }
 
-// graphOf builds the graph of the present subscribers.
+// graphOf builds a graph from current subscriptions.
 func graphOf(uses []use) *live.Graph {
 	g := live.NewGraph()
 	for i := range uses {
@@ -218,7 +219,7 @@ func serviceNode(k naming.Key) live.GraphNode {
 	return live.GraphNode{Kind: live.ServiceNode, Group: k.Group, Name: k.Service}
 }
 
-// nodeOf returns the node of an id.
+// parseNodeID is the inverse of live.GraphNode.ID.
 func nodeOf(id string) live.GraphNode {
 	kind, name, _ := strings.Cut(id, ":")
 	n := live.GraphNode{Kind: kind, Name: name}
@@ -228,7 +229,7 @@ func nodeOf(id string) live.GraphNode {
 	return n
 }
 
-// loneServices returns those that have no part in g.
+// isolatedServices returns the visible services in ns that do not appear in g.
 func (a *handlers) loneServices(g *live.Graph, ns string, who auth.Viewer) (lone []live.GraphNode) {
 	for _, k := range a.Naming.Names(ns) {
 		if n := serviceNode(k); !g.Has(n) && who.Sees(k.Resource()) {
@@ -250,13 +251,13 @@ func impactOf(g *live.Graph, n live.GraphNode) *impact {
 	return i
 }
 
-// The health of a node is the level of an sla.Health, with these exceptions.
+// A graph node's health is an sla.Health level, or one of these values.
 const (
 	healthEmpty   = "empty"   // replaces the level "idle"
-	healthUnknown = "unknown" // it is no service
+	healthUnknown = "unknown" // the node is not a service
 )
 
-// draw adds the nodes and edges of g to view.
+// fillView adds the nodes and edges of g to view.
 func (a *handlers) draw(view *topologyView, g *live.Graph, ns string) {
 	view.Nodes, view.Edges = []topologyNode{}, []topologyEdge{}
 	for _, n := range g.Nodes() {

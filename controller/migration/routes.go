@@ -1,4 +1,4 @@
-// Package migration is the HTTP interface that pharos migrate and pharos replicate use.
+// Package migration implements the HTTP handlers used by pharos migrate and pharos replicate.
 package migration
 
 import (
@@ -15,11 +15,11 @@ import (
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Transfer *transfer.Server
-	MaxBody  int64        // of a publish
-	Masker   *mask.Masker // nil if secrets are shown
+	MaxBody  int64        // maximum body size of a config publish, in bytes
+	Masker   *mask.Masker // nil if masking is disabled
 }
 
 type handlers struct{ Deps }
@@ -27,8 +27,8 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "kind name namespaces part sum"
 
-// Routes returns the routes. They are for administrators: a listing that permissions had
-// filtered would hide differences.
+// Routes returns the transfer routes. They require an administrator, because a listing filtered by
+// permissions would hide differences.
 func Routes(d Deps) []middleware.Route {
 	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/core/transfer/"
 	a := &handlers{d}
@@ -45,7 +45,7 @@ func Routes(d Deps) []middleware.Route {
 }
 
 func keyOf(q *middleware.Request) transfer.Key {
-	p := func(name string) string { return strings.Clone(q.Params.Get(name)) } // a key outlives the request
+	p := func(name string) string { return strings.Clone(q.Params.Get(name)) } // the key outlives the request buffer
 	return transfer.Key{Kind: transfer.Kind(p("kind")), Namespace: p("namespaceId"), Group: p("groupName"), Name: p("name"), Part: p("part")}
 }
 
@@ -77,20 +77,21 @@ func (a *handlers) get(q *middleware.Request) (any, error) {
 	return r, err
 }
 
-// shown returns a content as the caller sees it. That is whole for administrators, but the
-// audit log records their look at its secrets.
+// revealContent returns config content as the caller may see it. Administrators see it unmasked,
+// and the audit log records that they viewed its secrets.
 func (a *handlers) shown(q *middleware.Request, content string) string {
 	k := keyOf(q)
 	return form.Secrets(q, a.Masker).Show(config.Key{Tenant: k.Namespace, Group: k.Group, DataID: k.Name}, content)
 }
 
-// put reads a change from the parameter content, of which the audit log keeps only the digest.
+// put returns a handler that applies the change in the content parameter. The audit log stores only
+// a digest of that parameter.
 func (a *handlers) put(account bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		var c struct {
 			transfer.Change
 
-			Versions [transfer.MaxVersions + 1]*transfer.Version `json:"history"` // an array bounds what is decoded
+			Versions [transfer.MaxVersions + 1]*transfer.Version `json:"history"` // a fixed-size array limits how many versions are decoded
 		}
 		if json.Unmarshal([]byte(q.Params.Get("content")), &c) != nil {
 			return nil, service.Errorf(service.BadParam, "content must be a JSON object with record, expect and origin")

@@ -30,9 +30,9 @@ type section struct {
 	title     string
 	text      string // Markdown
 	params    []*param
-	endpoints []string // of an operation: method and path
+	endpoints []string // for an operation: "METHOD /path" entries
 	parent    *section
-	children  []*section // of a subject: its operations
+	children  []*section // for a subject: its operations
 }
 
 // param describes one or more parameters with the same text.

@@ -16,11 +16,11 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 )
 
-// api is what the descriptions are checked against.
+// api holds the descriptions, and the routes and handlers that they are checked against.
 type api struct {
 	docs     *descriptions
 	handlers Handlers
-	access   map[string]string // by method and path, as routes.txt words it
+	access   map[string]string // access column of routes.txt, by method and path
 }
 
 // loadAPI reads the route table from its golden file, which TestRoutes in cmd/node keeps current.

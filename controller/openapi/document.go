@@ -22,7 +22,7 @@ const (
 	mediaText = "text/plain"
 )
 
-// render returns the document.
+// render returns the OpenAPI document as JSON.
 func (d Deps) render() ([]byte, error) {
 	var known Handlers
 	if err := json.Unmarshal(inferred, &known); err != nil {
@@ -34,7 +34,7 @@ func (d Deps) render() ([]byte, error) {
 	}
 	paths := map[string]object{}
 	for _, r := range d.Table() {
-		if strings.Contains(r.Path, "*") { // OpenAPI has no wildcards; these refuse what Pharos lacks
+		if strings.Contains(r.Path, "*") { // OpenAPI has no wildcards; these routes are stubs for unsupported features
 			continue
 		}
 		h, doc := known.Of(r.Method, r.Path), docs.operation(r.Method, r.Path)
@@ -82,7 +82,8 @@ func components(schemas map[string]Schema) object {
 	}
 }
 
-// template converts a path of Gin, and returns the names of its variables.
+// pathTemplate converts a Gin path to an OpenAPI path template, and returns the names of its
+// variables.
 func template(path string) (_ string, variables []string) {
 	parts := strings.Split(path, "/")
 	for i, part := range parts {
@@ -101,7 +102,8 @@ func parameter(doc *section, in, name string, s Schema, required bool) object {
 	return p
 }
 
-// operation describes a route. h is nil if nothing is known of its handler.
+// operation builds the OpenAPI operation for a route. h is nil if handlers.json has no entry for
+// it.
 func operation(method string, r *middleware.Route, h *Handler, doc *section, variables []string) object {
 	op := object{
 		"operationId": method + camel(r.Path), "tags": tags(r.Path, doc), "security": security(&r.Access),

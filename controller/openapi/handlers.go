@@ -19,25 +19,26 @@ type Schema = map[string]any
 
 // Handlers is the content of handlers.json.
 type Handlers struct {
-	Routes  map[string]*Handler `json:"routes"` // by method and path, as their row has them
+	Routes  map[string]*Handler `json:"routes"` // keyed by method and path, as declared in the route table
 	Schemas map[string]Schema   `json:"schemas"`
 }
 
-// Handler is what the handler of a route reads and returns.
+// Handler describes the inputs and responses of a route's handler.
 type Handler struct {
 	Params   map[string]Schema `json:"params,omitempty"`
 	Required []string          `json:"required,omitempty"`
 	Headers  []string          `json:"headers,omitempty"`
 	Files    []string          `json:"files,omitempty"`
-	Body     Schema            `json:"body,omitzero"` // in JSON
+	Body     Schema            `json:"body,omitzero"` // JSON request body
 
-	Values []Schema            `json:"values,omitempty"` // which the dialect writes
-	Data   []Schema            `json:"data,omitempty"`   // of an envelope that the handler makes itself
-	Raw    map[string][]Schema `json:"raw,omitempty"`    // whole answers, by media type
+	Values []Schema            `json:"values,omitempty"` // return values, which the route's dialect encodes
+	Data   []Schema            `json:"data,omitempty"`   // data of envelopes that the handler builds itself
+	Raw    map[string][]Schema `json:"raw,omitempty"`    // complete responses, by media type
 }
 
-// Of returns the handler of a route, nil if it is unknown. One under "* /ending" wraps the
-// handler of the path without that ending: it reads what both read, and has its own answers.
+// Of returns the handler of a route, or nil if it is unknown. An entry keyed "* /suffix" wraps the
+// handler of the path without that suffix: the result has the parameters of both, and the responses
+// of the wrapper.
 func (all *Handlers) Of(method, path string) *Handler {
 	if h := cmp.Or(all.Routes[method+" "+path], all.Routes[method+" "+strings.TrimPrefix(path, dialect.ExtPath)]); h != nil || path == "" {
 		return h
@@ -54,7 +55,7 @@ func (all *Handlers) Of(method, path string) *Handler {
 	return &h
 }
 
-// AnyOf returns the schema of values that match one of these.
+// AnyOf returns a schema that matches any of the given schemas. Duplicates are removed.
 func AnyOf(all ...Schema) Schema {
 	var distinct []Schema
 	for _, s := range all {

@@ -1,7 +1,7 @@
-// Package openapi describes the HTTP API in OpenAPI 3.1. Paths, permissions and envelopes come
-// from the route table of the running server, parameters and values from handlers.json, which
-// test/openapi infers from the source of the handlers. Summaries and descriptions come from the
-// api*.txt files beside the routes.
+// Package openapi serves an OpenAPI 3.1 description of the HTTP API. Paths, permissions and
+// envelopes come from the running server's route table. Parameters and response schemas come from
+// handlers.json, which test/openapi infers from the handlers' source. Summaries and descriptions
+// come from the api*.txt files next to the routes.
 package openapi
 
 import (
@@ -12,14 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// Deps are what the handler needs.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
-	Table       func() []*middleware.Route // called at the first request
+	Table       func() []*middleware.Route // called on the first request
 	Version     string
 	ContextPath string // "/nacos", or "" for the root
 }
 
-// Routes returns the route of the document.
+// Routes returns the route that serves /openapi.json.
 func Routes(d Deps) []middleware.Route {
 	rendered := sync.OnceValues(d.render)
 	return []middleware.Route{{

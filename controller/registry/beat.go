@@ -12,20 +12,20 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// beats answers the heartbeats of one version of the API.
+// beatHandlers serves instance heartbeats for one API version.
 type beats struct {
 	Deps
 
 	v1   bool
-	key  func(*form.Form) naming.Key // reads the service
-	seed maphash.Seed                // of the sums of known heartbeats
+	key  func(*form.Form) naming.Key // parses the service key
+	seed maphash.Seed                // for request fingerprints
 }
 
 func newBeats(d Deps, v1 bool, key func(*form.Form) naming.Key) *beats {
 	return &beats{d, v1, key, maphash.MakeSeed()}
 }
 
-// beat answers a heartbeat.
+// beat handles a heartbeat.
 func (a *beats) beat(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	known := a.sumOf(q, &f)
@@ -46,7 +46,7 @@ func (a *beats) beat(q *middleware.Request) (any, error) {
 		b.IP = f.Optional("ip", "")
 		b.Port = f.ParsePort(f.Optional("port", "0"))
 	} else {
-		b.IP, b.Port = info.IP, uint16(info.Port) //nolint:gosec // readBeat limits it
+		b.IP, b.Port = info.IP, uint16(info.Port) //nolint:gosec // parseBeat checks the range
 		if info.Cluster == "" {
 			info.Cluster = f.Optional("clusterName", naming.DefaultCluster)
 		}
@@ -61,19 +61,20 @@ func (a *beats) beat(q *middleware.Request) (any, error) {
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Body: reply}), err
 }
 
-// sumOf returns the instance that the parameters name, with a sum of the whole request; a
-// blank Beat if the parameters do not name it. A heartbeat with the same sum as the last
-// one is not parsed and checked again. That saves an allocation and 15 to 40% of the
-// processor time: see beat/full and beat/parsed of BenchmarkHot.
+// fingerprint returns the instance identified by the parameters, with a hash of the whole request
+// in Sum. It returns the zero Beat if the fast path does not apply.
+//
+// A heartbeat with the same hash as the previous one is not parsed or validated again. That saves
+// an allocation and 15 to 40% of the CPU time; see beat/full and beat/parsed in BenchmarkHot.
 func (a *beats) sumOf(q *middleware.Request, f *form.Form) naming.Beat {
 	r := q.HTTP()
-	if q.Params.Get("beat") == "" || // a light one is cheap
-		r.ContentLength != 0 && q.Params.Body == nil { // the parts of a multipart form, for example
+	if q.Params.Get("beat") == "" || // a light heartbeat is already cheap
+		r.ContentLength != 0 && q.Params.Body == nil { // the raw body is unavailable, as with a multipart form
 		return naming.Beat{}
 	}
 	b := naming.Beat{Key: a.key(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0"))}
 	if b.IP == "" || f.Err != nil {
-		f.Err = nil // it may not matter, and the first error must be returned
+		f.Err = nil // the slow path reports errors in the right order
 		return naming.Beat{}
 	}
 	b.Sum = maphash.String(a.seed, r.URL.RawQuery)
@@ -83,7 +84,8 @@ func (a *beats) sumOf(q *middleware.Request, f *form.Form) naming.Beat {
 	return b
 }
 
-// readBeat reads the description of the instance in a heartbeat, nil if there is none.
+// parseBeat parses the instance details in the beat parameter. It returns nil for a light
+// heartbeat, which has none.
 func readBeat(q *middleware.Request) (*naming.BeatInfo, error) {
 	raw := strings.TrimSpace(q.Params.Get("beat"))
 	if raw == "" {
@@ -99,8 +101,7 @@ func readBeat(q *middleware.Request) (*naming.BeatInfo, error) {
 	return &info, nil
 }
 
-// check checks the parameters of a heartbeat, and the description of its instance, nil if
-// there is none.
+// validate checks a heartbeat's parameters and instance details. info is nil for a light heartbeat.
 func (a *beats) check(q *middleware.Request, info *naming.BeatInfo) error {
 	if a.NoParamCheck {
 		return nil
@@ -112,8 +113,8 @@ func (a *beats) check(q *middleware.Request, info *naming.BeatInfo) error {
 	if err := cmp.Or(legal.IP(info.IP), legal.Cluster(info.Cluster)); err != nil {
 		return err
 	}
-	// The reference does not check the metadata, and stores what no registration may have.
-	// Few heartbeats have so much that it must be counted.
+	// Nacos does not validate heartbeat metadata, so it stores metadata that a registration would
+	// reject. The raw length is compared first, so that few heartbeats need an exact count.
 	if raw := info.Metadata(); len(raw) > a.MaxMetadata {
 		if n, err := a.Naming.MetadataLength(raw); err == nil && n > a.MaxMetadata {
 			return legal.Illegal("Metadata", legal.TooLong(a.MaxMetadata))
@@ -122,27 +123,27 @@ func (a *beats) check(q *middleware.Request, info *naming.BeatInfo) error {
 	return nil
 }
 
-// tag names the client that a heartbeat belongs to: that of its description, or else that of
-// the parameters.
+// tag returns the Distro tag of a heartbeat: the address in its instance details, or else the
+// address in its parameters.
 func (a *beats) tag(q *middleware.Request) string {
 	if info, err := readBeat(q); err == nil && info != nil && info.IP != "" {
-		return naming.Address(info.IP, uint16(info.Port)) //nolint:gosec // readBeat limits it
+		return naming.Address(info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}
 	f := form.Of(q)
 	return tagOf(&f)
 }
 
-// answers reports whether this node may answer a heartbeat for which another one is the
-// owner.
+// canServeLocally reports whether this node may handle a heartbeat even though another node owns
+// the client.
 func (a *beats) answers(q *middleware.Request) bool {
 	f := form.Of(q)
 	info, err := readBeat(q)
 	if err != nil {
-		return true // it will be refused
+		return true // any node can reject it
 	}
 	k := a.key(&f)
 	if info != nil {
-		return f.Err != nil || a.Naming.Answers(k, info.IP, uint16(info.Port)) //nolint:gosec // readBeat limits it
+		return f.Err != nil || a.Naming.Answers(k, info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}
 	ip, port := f.Optional("ip", ""), f.ParsePort(f.Optional("port", "0"))
 	return f.Err != nil || a.Naming.Answers(k, ip, port)

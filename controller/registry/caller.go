@@ -6,7 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// lookup returns the column for a handler that reads its service by key.
+// lookup returns a Route.Lookup function that parses the service with key.
 func lookup(key func(*form.Form) naming.Key) middleware.Lookup {
 	return func(q *middleware.Request) (naming.Key, bool) {
 		f := form.Of(q)
@@ -15,7 +15,7 @@ func lookup(key func(*form.Form) naming.Key) middleware.Lookup {
 	}
 }
 
-// hides reports whether the intentions of a service leave it out of a client's list.
+// isHidden reports whether a service's intentions hide it from the caller's service lists.
 func (d *Deps) hides(q *middleware.Request, k naming.Key) bool {
 	return d.Intentions.Covers(k) && d.Intentions.Hides(k, q.Caller())
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// catalogCluster is a cluster as the console shows it.
+// catalogCluster is a cluster in the Nacos catalog API.
 type catalogCluster struct {
 	Service         string           `json:"serviceName"`
 	Name            string           `json:"name"`
@@ -33,8 +33,7 @@ type catalogServiceInfo struct {
 	Metadata  *naming.Metadata `json:"metadata"`
 }
 
-// catalogued returns what a service shows, or the console's error of one that is
-// not there.
+// catalogView returns the view of a service, or the catalog API's error if it does not exist.
 func (a *services) catalogued(k naming.Key) (*naming.View, error) {
 	v := a.Naming.View(k)
 	if !v.Exists {
@@ -88,14 +87,14 @@ func (a *services) catalogInstances(q *middleware.Request) (any, error) {
 	return map[string]any{"list": v.List(all[from:to]), "count": len(all)}, nil
 }
 
-// serviceRow is a service in the console's table.
+// serviceRow is a row in the Nacos console's service table.
 type serviceRow struct {
 	Name     string `json:"name"`
 	Group    string `json:"groupName"`
 	Clusters int    `json:"clusterCount"`
 	IPs      int    `json:"ipCount"`
 	Healthy  int    `json:"healthyInstanceCount"`
-	Trigger  string `json:"triggerFlag"` // true or false, as text
+	Trigger  string `json:"triggerFlag"` // "true" if the protection threshold is reached
 }
 
 func rowOf(v *naming.View) serviceRow {
@@ -104,14 +103,14 @@ func rowOf(v *naming.View) serviceRow {
 	}
 }
 
-// serviceWithInstances is a service in the console's table with all of its hosts.
+// serviceWithInstances is a service and all its instances in the Nacos catalog API.
 type serviceWithInstances struct {
 	Namespace *string                   `json:"namespace"`
 	Name      string                    `json:"serviceName"`
 	Group     string                    `json:"groupName"`
 	Clusters  map[string]clusterOfHosts `json:"clusterMap"`
 	Metadata  *naming.Metadata          `json:"metadata"`
-	Threshold service.Float             `json:"protectThreshold"` // always 0 here
+	Threshold service.Float             `json:"protectThreshold"` // always 0 in this response
 	Selector  *string                   `json:"selector"`
 	Ephemeral *bool                     `json:"ephemeral"`
 }
@@ -145,9 +144,9 @@ func withInstances(v *naming.View) serviceWithInstances {
 	return out
 }
 
-// found returns the first n services that match a search and that the caller may read, and how
-// many there are: the route's permission is for groupName, which a search ignores. The parameter
-// filled drops empty ones.
+// search returns the first n services that match the request and that the caller may read, and the
+// total number of matches. It checks permission for each service, because the route is authorized
+// by groupName, which a search ignores. nonEmptyParam names the flag that excludes empty services.
 func (a *services) found(q *middleware.Request, f *form.Form, filled string, n int) (first []naming.Key, total int) {
 	namespace, only := f.Namespace(), f.Flag(filled, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")
@@ -163,14 +162,14 @@ func (a *services) found(q *middleware.Request, f *form.Form, filled string, n i
 		}
 		return !unfiltered || len(all) < n
 	})
-	for _, b := range all { // with no lock held, as the expressions are the caller's
+	for _, b := range all { // match outside the lock, because the caller supplies the patterns
 		if k := b.Key(); unfiltered || name.MatchString(k.Service) && group.MatchString(k.Group) && q.Sees(k.Resource()) {
 			if total++; len(first) < n {
 				first = append(first, k)
 			}
 		}
 	}
-	if unfiltered { // the rest need not be visited to be counted
+	if unfiltered { // the iteration stopped early, so use the totals
 		sums := a.Naming.Sum(naming.Scope{Namespace: namespace})
 		if total = sums.Services; only {
 			total -= sums.Empty
@@ -179,7 +178,7 @@ func (a *services) found(q *middleware.Request, f *form.Form, filled string, n i
 	return first, total
 }
 
-// views returns the Views of some services.
+// views returns the view of each service in keys.
 func (a *services) views(keys []naming.Key) []*naming.View {
 	out := make([]*naming.View, len(keys))
 	for i, k := range keys {
@@ -198,7 +197,7 @@ func (a *services) catalogServices(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	from, to := 0, len(all)
-	if total >= size { // a list shorter than a page is on every page
+	if total >= size { // a list shorter than one page is returned for every pageNo
 		from, to = dialect.Window(len(all), pageNo, size)
 	}
 	if full {
@@ -215,8 +214,8 @@ func (a *services) catalogServices(q *middleware.Request) (any, error) {
 	return map[string]any{"count": total, "serviceList": rows}, nil
 }
 
-// catalogInstancesV2 lists the instances of all clusters. healthyOnly and
-// enabledOnly are filters of three states.
+// catalogInstancesV2 lists the instances of all clusters. healthyOnly and enabledOnly are
+// three-state filters: true, false or absent.
 func (a *services) catalogInstancesV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
@@ -241,8 +240,8 @@ func (a *services) catalogInstancesV2(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// groupOf returns the group that a name carries, else the default one: a groupName beside
-// it means nothing here.
+// groupOf returns the group in a GROUP@@NAME service name, or the default group. The v2 catalog
+// ignores the groupName parameter.
 func groupOf(name string) string {
 	if g, _, ok := strings.Cut(name, "@@"); ok {
 		return strings.TrimSpace(g)

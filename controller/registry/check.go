@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// checked returns the check of names and lengths that runs after authorization. Its errors
+// validateWith returns middleware that validates names and lengths after authorization. Its errors
 // are the same in every dialect.
 func (d Deps) checked(v1 bool, check func(*checker) error) middleware.Middleware {
 	return func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
@@ -27,11 +27,11 @@ func (d Deps) checked(v1 bool, check func(*checker) error) middleware.Middleware
 	}
 }
 
-// checkedLater is for a handler that checks the parameters itself, together with others that
-// it has to parse anyway.
+// skipValidation is the Validate middleware for handlers that validate their own parameters while
+// parsing them.
 func checkedLater(_ *middleware.Route, next middleware.Handler) middleware.Handler { return next }
 
-// checker checks the parameters of one request.
+// validator validates the parameters of one request.
 type checker struct {
 	Deps
 
@@ -39,7 +39,7 @@ type checker struct {
 	p  *middleware.Params
 }
 
-// either returns the first of two parameters that is there.
+// either returns the parameter name if it is present, and otherwise the parameter other.
 func (c *checker) either(name, other string) string {
 	if v, ok := c.p.Lookup(name); ok {
 		return v
@@ -47,7 +47,7 @@ func (c *checker) either(name, other string) string {
 	return c.p.Get(other)
 }
 
-// names checks the namespace, the service and the group.
+// checkNames validates the namespace, service name and group.
 func (c *checker) names() error {
 	if err := legal.NamespaceID(c.p.Get("namespaceId")); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (c *checker) names() error {
 	return legal.Group(group)
 }
 
-// standard checks the parameters of most routes.
+// checkStandard validates the parameters that most routes share.
 func (c *checker) standard() error {
 	if err := c.names(); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (c *checker) standard() error {
 	return c.metadata()
 }
 
-// list checks parameters with several clusters and no instance.
+// checkList validates a list request, which has a comma-separated list of clusters and no instance.
 func (c *checker) list() error {
 	if err := c.names(); err != nil {
 		return err
@@ -99,7 +99,7 @@ func (c *checker) list() error {
 	return nil
 }
 
-// instanceRef is an element of the parameter instances. Numbers and booleans may be texts.
+// instanceRef is an element of the instances parameter. The port may be a JSON number or string.
 type instanceRef struct {
 	IP      string      `json:"ip"`
 	Port    json.Number `json:"port"`
@@ -114,7 +114,7 @@ func instanceRefs(raw string) (refs []instanceRef, err error) {
 	return refs, err
 }
 
-// batch checks parameters with instances in JSON.
+// checkBatch validates a batch request, which lists its instances as JSON.
 func (c *checker) batch() error {
 	if err := c.names(); err != nil {
 		return err
@@ -153,7 +153,8 @@ func (c *checker) metadata() error {
 	return nil
 }
 
-// page returns a failure of the check itself, which the reference does not handle.
+// internalError returns the HTTP 500 response that Nacos sends when its parameter check fails with
+// an unhandled exception.
 func (c *checker) page(why string) error {
 	if c.v1 {
 		why = "Server failed, caused: " + why + ";"

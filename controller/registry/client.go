@@ -9,10 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// clients answers requests about the clients of services.
+// clientHandlers serves information about naming clients.
 type clients struct{ Deps }
 
-// clientV2 is a client as v2 shows it. Ports are texts.
+// clientV2 is a client in the v2 API, which encodes the port as a string.
 type clientV2 struct {
 	ID        string `json:"clientId"`
 	Ephemeral bool   `json:"ephemeral"`
@@ -23,7 +23,7 @@ type clientV2 struct {
 	Port string `json:"clientPort"`
 }
 
-// clientConnection is what only a client with a connection shows.
+// clientConnection holds the fields that only gRPC clients have.
 type clientConnection struct {
 	Type    string `json:"connectType"`
 	App     string `json:"appName"`
@@ -75,8 +75,8 @@ func (a *clients) client(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// showConnection adds what is known of the connection of a client. Of one to
-// another node this one knows no more than the naming client.
+// addConnection adds the details of a client's gRPC connection. They are available only if the
+// client is connected to this node.
 func (a *clients) showConnection(out *clientV2) {
 	out.Type = "connection"
 	for _, x := range a.Nodes.Clients() {
@@ -129,8 +129,8 @@ func addressOf(s naming.Subscriber) string {
 	return naming.Address(s.IP, s.Port)
 }
 
-// publishersOf lists the clients that publish a service at an address. As in the reference
-// both parts of the address must be given.
+// publishersOf lists the clients that registered an instance of a service at an address. As in
+// Nacos, both ip and port must match.
 func (a *clients) publishersOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	port := f.Integer("port", -1)

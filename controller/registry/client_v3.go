@@ -5,7 +5,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// clientSummary is a client as v3 shows it. Only one with a connection has the last members.
+// clientSummary is a client in the v3 API. The fields from Transport on are set only for gRPC
+// clients.
 type clientSummary struct {
 	ID        string  `json:"clientId"`
 	Ephemeral bool    `json:"ephemeral"`
@@ -71,7 +72,7 @@ func (a *clients) subscribesV3(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-// addressFilter returns which addresses the optional parameters ip and port select.
+// addressFilter returns a predicate for the optional ip and port parameters.
 func addressFilter(f *form.Form) func(ip string, port uint16) bool {
 	wantPort, wantIP := f.Integer("port", -1), f.Optional("ip", "")
 	return func(ip string, port uint16) bool {

@@ -17,27 +17,27 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// ConsoleDeps are what the handlers for the console of Pharos need.
+// ConsoleDeps holds the dependencies of the Pharos console handlers.
 type ConsoleDeps struct {
 	Naming    *naming.Service
 	Nodes     *nodes.Service
 	Peers     *peers.Nodes
 	Auth      *auth.Service
-	Listeners *listeners.Service // nil: the configuration centre is switched off
+	Listeners *listeners.Service // nil if the config module is disabled
 	Causes    *causes.Service
 	Acts      *bulk.Acts
 
 	Availability catalog.Availability
 
-	MaxMetadata  int // as in Deps
+	MaxMetadata  int // see Deps
 	NoParamCheck bool
 }
 
-// ConsoleRoutes returns the routes for the console of Pharos. It registers answers for the
-// other nodes, so call it before the node serves.
+// ConsoleRoutes returns the service discovery routes of the Pharos console. It also registers peer
+// query handlers, so it must be called before the node starts serving.
 func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 	const get, put = http.MethodGet, http.MethodPut
-	base := Deps{Naming: d.Naming, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck} // for switches and checks
+	base := Deps{Naming: d.Naming, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck} // enough for switches and validation
 	op := &operators{base}
 	pages := browse.Routes(browse.Deps{
 		Naming: d.Naming, Nodes: d.Nodes, Peers: d.Peers, Auth: d.Auth, Listeners: d.Listeners, Causes: d.Causes, Acts: d.Acts, Availability: d.Availability,

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// PluginRoutes are the two routes of Nacos 1.x that the first CoreDNS plugin calls. A "dom" is
-// a service of the default group.
+// PluginRoutes returns the two Nacos 1.x routes that the original CoreDNS plugin calls. A "dom" is
+// a service in the default group.
 func PluginRoutes(d Deps) []middleware.Route {
 	access := clientRead
 	access.Each = true
@@ -25,11 +25,12 @@ func PluginRoutes(d Deps) []middleware.Route {
 
 type plugin struct{ Deps }
 
-// pluginPoll is how often the plugin asks again, in ms. It gets no pushes: it cannot read
-// those of 2.x.
+// pluginPollMillis is the polling interval sent to the plugin. The plugin receives no pushes,
+// because it cannot parse the 2.x format.
 const pluginPoll = 1000
 
-// fromPlugin reports whether the plugin itself asks. Its User-Agent is that of Go.
+// isFromPlugin reports whether the request comes from the CoreDNS plugin. It also checks
+// Client-Version, because the plugin sends Go's default User-Agent.
 func fromPlugin(q *middleware.Request) bool {
 	return strings.HasPrefix(q.Header("Client-Version"), "Nacos-DNS") || strings.HasPrefix(form.Agent(q), "Nacos-DNS")
 }
@@ -42,13 +43,13 @@ func (p *plugin) names(q *middleware.Request) (any, error) {
 			count++
 		}
 	}
-	if public := doms[naming.DefaultNamespace]; fromPlugin(q) { // it knows no namespaces
+	if public := doms[naming.DefaultNamespace]; fromPlugin(q) { // the plugin does not support namespaces
 		return map[string]any{"count": len(public), "doms": dialect.NotNull(public)}, nil
 	}
 	return map[string]any{"count": count, "doms": doms}, nil
 }
 
-// pluginHost is an instance as Nacos 1.x lists it.
+// pluginHost is an instance in the Nacos 1.x list format.
 type pluginHost struct {
 	IP        string            `json:"ip"`
 	Port      uint16            `json:"port"`
@@ -68,7 +69,8 @@ func pluginKey(f *form.Form) naming.Key {
 	return naming.Key{Namespace: f.Namespace(), Group: naming.DefaultGroup, Service: f.Required("dom")}
 }
 
-// pluginLookup tells nothing of intentions to a caller whom the handler refuses anyway.
+// pluginLookup is the Route.Lookup of the plugin's instance list. It skips callers without read
+// permission, whom the handler denies anyway, so that they learn nothing about intentions.
 func pluginLookup(q *middleware.Request) (naming.Key, bool) {
 	k, ok := lookup(pluginKey)(q)
 	return k, ok && q.Sees(k.Resource())
@@ -87,7 +89,8 @@ func (p *plugin) hosts(q *middleware.Request) (any, error) {
 	selected, _ := v.Select(clusters, healthyOnly, f.Optional("clientIP", ""), p.Naming.Labels())
 	hosts := []pluginHost{}
 	for _, in := range selected {
-		// The plugin panics over a list without a usable host, but keeps its last one for an empty one.
+		// The plugin panics on a list that has only unusable hosts, but keeps its previous list if
+		// the new one is empty.
 		if fromPlugin(q) && (!in.Healthy || in.Weight <= 0) {
 			continue
 		}

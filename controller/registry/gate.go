@@ -8,13 +8,13 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// gate returns what precedes every v1 route, ahead of authorization: the URLs that an
-// operator has limited, the state of the server, and the format of the service's name.
+// gate returns the middleware that runs before authorization on every v1 route. It checks the URLs
+// that an operator has blocked, the server status, and the service name format.
 func gate(n *naming.Service) middleware.Middleware {
 	closed := Closed(n)
 	return func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
 		return func(q *middleware.Request) (any, error) {
-			if q.FromPeer { // the node that has forwarded it has checked it
+			if q.FromPeer { // the forwarding node has already checked it
 				return next(q)
 			}
 			if raw, is := closed(q); is {
@@ -28,8 +28,8 @@ func gate(n *naming.Service) middleware.Middleware {
 	}
 }
 
-// Closed returns the function that reports whether a request below /v1/ns must not pass, and
-// its answer then.
+// Closed returns a function that reports whether a request under /v1/ns is blocked by the limited
+// URL switch or the server status, and if so, returns the response to send.
 func Closed(n *naming.Service) func(*middleware.Request) (answer middleware.Raw, is bool) {
 	return func(q *middleware.Request) (middleware.Raw, bool) {
 		r, sw := q.HTTP(), n.Switches()
@@ -51,8 +51,8 @@ func Closed(n *naming.Service) func(*middleware.Request) (answer middleware.Raw,
 	}
 }
 
-// checkName refuses a grouped name without a group or a service. A name without a group gets
-// one later, and a missing one is left to the handler.
+// checkName rejects a GROUP@@NAME value with an empty group or name. A name without a group gets
+// one later, and the handler reports a missing name.
 func checkName(name string) error {
 	if !strings.Contains(name, "@@") {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// instances answers requests about instances.
+// instanceHandlers serves instance registration and queries.
 type instances struct{ Deps }
 
 func (a *instances) register(q *middleware.Request) (any, error) {
@@ -63,7 +63,7 @@ func (a *instances) patch(q *middleware.Request) (any, error) {
 	return done(q, a.Naming.Patch(q.Context(), &p))
 }
 
-// instanceV1 is an instance as its own route shows it.
+// instanceV1 is the response of GET /v1/ns/instance.
 type instanceV1 struct {
 	Service  string           `json:"service"`
 	IP       string           `json:"ip"`
@@ -112,7 +112,8 @@ func (a *instances) list(q *middleware.Request) (any, error) {
 	}), nil
 }
 
-// queried records a query for a service. ip is the address that its parameters name, if any.
+// recordQuery records a service query for dependency tracking. If ip is empty, the client's address
+// is used.
 func (d *Deps) queried(q *middleware.Request, k naming.Key, ip, app string) {
 	if ip == "" {
 		ip = form.ClientIP(q)
@@ -120,7 +121,8 @@ func (d *Deps) queried(q *middleware.Request, k naming.Key, ip, app string) {
 	d.Queries.Service(k, ip, app)
 }
 
-// subscribe records the caller of a list, and subscribes it to notifications over UDP.
+// subscribe records a list query, and subscribes the caller to UDP pushes if it supplied an address
+// and a port.
 func (a *instances) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
 	a.queried(q, l.Key, l.Consumer, app)
 	if port > 0 && port <= 65535 && l.Consumer != "" {
@@ -191,12 +193,12 @@ func (a *instances) answerBatch(q *middleware.Request, f *form.Form, b *naming.B
 	return map[string]any{"updated": updated}, nil
 }
 
-// okText is the answer to most writes of v1.
+// okText is the response to most v1 writes.
 //
-//nolint:gochecknoglobals // a constant
+//nolint:gochecknoglobals // never modified
 var okText = any(&middleware.Raw{ContentType: middleware.TextPlain, Body: []byte("ok")})
 
-// done answers a write of v1: ok, as text.
+// okV1 returns the response to a v1 write: err, or "ok" as plain text.
 func done(q *middleware.Request, err error) (any, error) {
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// okV2 answers a write of v2.
+// okV2 returns the response to a v2 write.
 func okV2(err error) (any, error) { return "ok", err }
 
 func (a *instances) registrationV2(q *middleware.Request) (*naming.Registration, error) {
@@ -44,7 +44,8 @@ func (a *instances) updateV2(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.Update(q.Context(), r, saidOf(q, &f, "enabled")))
 }
 
-// patchV2 requires every field, as Nacos declares them, and answers without an envelope.
+// patchV2 updates an instance. As in Nacos, every field is required and the response has no
+// envelope.
 func (a *instances) patchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := naming.Patch{By: q.User, IP: f.Declared("ip", "String")}
@@ -73,7 +74,7 @@ func (a *instances) patchV2(q *middleware.Request) (any, error) {
 	return okText, nil
 }
 
-// instanceDetail is an instance as its own v2 route shows it.
+// instanceDetail is the response of GET /v2/ns/instance.
 type instanceDetail struct {
 	Service  string           `json:"serviceName"`
 	IP       string           `json:"ip"`
@@ -104,7 +105,7 @@ func (a *instances) instanceV2(q *middleware.Request) (any, error) {
 	return instanceDetail{k.Grouped(), in.IP, in.Port, in.Cluster, service.Double(in.Weight), in.Healthy, dialect.InstanceID(in, k), dialect.Metadata(in.Metadata)}, nil
 }
 
-// The envelope around an answer that is made in advance.
+// The parts of the result envelope, for wrapping a pre-encoded response.
 const (
 	envelopeHead = `{"code":0,"message":"success","data":`
 	envelopeTail = `}`
@@ -134,7 +135,7 @@ func (a *instances) statusesV2(q *middleware.Request) (any, error) {
 	return rawJSON(v)
 }
 
-// rawJSON returns an answer of v2 that has no envelope.
+// rawJSON encodes v as a v2 response without an envelope.
 func rawJSON(v any) (any, error) {
 	b, err := dialect.JSON(v)
 	return middleware.Raw{ContentType: middleware.JSON, Body: b}, err

@@ -11,10 +11,10 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// instanceMissing is the code that makes a client register again.
+// codeInstanceNotFound is the result code that makes a client register again.
 const instanceMissing = 21003
 
-// registerOrRenew registers an instance or, with heartBeat=true, takes its heartbeat.
+// registerOrRenew registers an instance, or handles its heartbeat if heartBeat=true.
 func (a *instances) registerOrRenew(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	renews := f.Flag("heartBeat", false)
@@ -30,8 +30,8 @@ func (a *instances) registerOrRenew(q *middleware.Request) (any, error) {
 	return dialect.NewResult(instanceMissing, "instance not found", nil), nil
 }
 
-// renewsHere reports whether a request is a heartbeat that this node may answer although
-// another one is the owner.
+// canRenewLocally reports whether the request is a heartbeat that this node may handle even though
+// another node owns the client.
 func (a *instances) renewsHere(q *middleware.Request) bool {
 	f := form.Of(q)
 	if !f.Flag("heartBeat", false) {
@@ -41,8 +41,9 @@ func (a *instances) renewsHere(q *middleware.Request) bool {
 	return f.Err != nil || a.Naming.Answers(r.Key, r.IP, r.Port)
 }
 
-// clusterOf returns the clusters of a list for programs: the default one, as in Nacos 3.0, or
-// "" for all if the parameter is there and empty, as SDKs of later versions send it.
+// clusterOf returns the cluster filter of a v3 list request. If clusterName is absent, it returns
+// the default cluster, as Nacos 3.0 does. Later SDKs send an empty value, which selects all
+// clusters.
 func clusterOf(f *form.Form) string {
 	if name := f.OrNil("clusterName"); name != nil {
 		return strings.TrimSpace(*name)
@@ -65,8 +66,8 @@ func (a *instances) discover(q *middleware.Request) (any, error) {
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: head, Body: a.Naming.List(l).Hosts, Tail: []byte(envelopeTail)}), nil
 }
 
-// registered returns the instances of a cluster, or of all for "", as operators see them:
-// disabled ones too, and with their true health.
+// adminInstances returns the instances in cluster, or in all clusters if it is empty. Unlike a
+// client's list, it includes disabled instances and reports actual health.
 func (a *instances) registered(f *form.Form, cluster string) (*naming.View, []*naming.Instance, error) {
 	k, healthy := f.ServiceKeyV2(), f.Flag("healthyOnly", false)
 	if f.Err != nil {
@@ -92,7 +93,7 @@ func (a *instances) listAll(q *middleware.Request) (any, error) {
 	return v.List(all), nil
 }
 
-// listV3 is listAll in pages.
+// listV3 is the paginated form of listAll.
 func (a *instances) listV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Integer("pageNo", 1), min(max(f.Integer("pageSize", form.DefaultRows), 1), form.MaxRows)
@@ -116,7 +117,7 @@ func (a *instances) instanceV3(q *middleware.Request) (any, error) {
 	return a.Naming.View(r.Key).JSON(in), nil
 }
 
-// updateV3 is updateV2 with persistent instances as the default.
+// updateV3 is like updateV2, but ephemeral defaults to false.
 func (a *instances) updateV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := registrationV2Of(q, &f, false)
@@ -126,7 +127,8 @@ func (a *instances) updateV3(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.Update(q.Context(), &r, saidOf(q, &f, "enabled")))
 }
 
-// patchV3 changes only what the request names. Nacos resets weight and enabled otherwise.
+// patchV3 changes only the fields that the request specifies. Nacos instead resets weight and
+// enabled if they are omitted.
 func (a *instances) patchV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := registrationV2Of(q, &f, true)

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// operators answers requests about the state and the switches of service discovery.
+// operatorHandlers serves the status, metrics and switches of service discovery.
 type operators struct{ Deps }
 
 func (a *operators) pushState(q *middleware.Request) (any, error) {
@@ -46,14 +46,14 @@ func (a *operators) setSwitch(q *middleware.Request) (any, error) {
 	return done(q, a.Naming.SetSwitch(q.Context(), entry, value, debug))
 }
 
-// namingMetric is the state of the server and how much it holds. Members that
-// were not asked for are left out.
+// namingMetric holds the server status and registry counts. Fields that were not requested are
+// omitted.
 type namingMetric struct {
 	Status      string   `json:"status"`
 	Services    *int     `json:"serviceCount,omitempty"`
 	Instances   *int     `json:"instanceCount,omitempty"`
 	Subscribers *int     `json:"subscribeCount,omitempty"`
-	OwnedIPs    *int     `json:"responsibleInstanceCount,omitempty"` // v1 alone
+	OwnedIPs    *int     `json:"responsibleInstanceCount,omitempty"` // v1 only
 	Clients     *int     `json:"clientCount,omitempty"`
 	Connected   *int     `json:"connectionBasedClientCount,omitempty"`
 	Ephemeral   *int     `json:"ephemeralIpPortClientCount,omitempty"`
@@ -106,13 +106,14 @@ func (a *operators) metricsV3(q *middleware.Request) (any, error) {
 	return m, f.Err
 }
 
-// servers lists the nodes as Nacos did before 2.2. nacos-operator asks for it, without a login.
+// servers lists the nodes in the format that Nacos used before 2.2. nacos-operator calls it without
+// authentication.
 func (a *operators) servers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
 	all := slices.DeleteFunc(a.Ops.Members(""), func(m ops.Member) bool { return healthy && m.State != ops.Up })
 	groups := a.Ops.Self().ExtendInfo.RaftMetaData.Groups
-	groups["naming_persistent_service"] = groups["naming_persistent_service_v2"] // where it looks for the leader
+	groups["naming_persistent_service"] = groups["naming_persistent_service_v2"] // nacos-operator reads the leader from this group
 	for i := range all {
 		all[i].ExtendInfo.RaftMetaData.Groups = groups
 	}
@@ -139,7 +140,7 @@ func (a *operators) log(q *middleware.Request) (any, error) {
 	return done(q, nil)
 }
 
-// setSwitchV2 is setSwitch, where a bad value is the server's failure.
+// setSwitchV2 is like setSwitch, but reports an invalid value as an internal server error.
 func (a *operators) setSwitchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	debug := f.Flag("debug", false)
@@ -159,8 +160,8 @@ func (a *operators) healthServer(*middleware.Request) (any, error) {
 	return map[string]string{"msg": "Hello! I am Nacos-Naming and healthy! total services: " + strconv.Itoa(n) + ", local port:" + strconv.Itoa(a.Ops.Port())}, nil
 }
 
-// checkersJSON are the checkers that clients know, with the defaults of their
-// members. Clients compare it, so checkers of ours are not in it.
+// checkersJSON lists the Nacos health checker types with their default fields. Clients compare this
+// value, so it omits Pharos's own checker types.
 const checkersJSON = `{"TCP":{},"HTTP":{"path":"","headers":"","expectedResponseCode":200},"MYSQL":{"user":null,"pwd":null,"cmd":null},"NONE":{}}`
 
 func healthCheckers(*middleware.Request) (any, error) {
@@ -169,7 +170,7 @@ func healthCheckers(*middleware.Request) (any, error) {
 
 func healthCheckersV3(*middleware.Request) (any, error) { return json.RawMessage(checkersJSON), nil }
 
-// switchLine is a switch and how it stands.
+// switchLine is a naming switch and its current value.
 type switchLine struct {
 	Name  string `json:"name"`
 	Value any    `json:"value"`
@@ -177,7 +178,7 @@ type switchLine struct {
 
 func (a *operators) switchList(*middleware.Request) (any, error) { return a.switchLines(), nil }
 
-// switchesV3 shows the switches, of which v3 has renamed five.
+// switchesV3 returns the naming switches, five of which have different names in v3.
 func (a *operators) switchesV3(*middleware.Request) (any, error) {
 	renamed := map[string]string{
 		"pushGoVersion": "pushVersionOfGo", "pushJavaVersion": "pushVersionOfJava", "pushPythonVersion": "pushVersionOfPython",

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// PrometheusRoutes returns the routes from which Prometheus gets instances as targets.
+// PrometheusRoutes returns the routes that expose instances to Prometheus HTTP service discovery.
 func PrometheusRoutes(d Deps) []middleware.Route {
 	read := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Each: true, Basic: true}
 	rows := []middleware.Route{
@@ -29,7 +29,7 @@ func PrometheusRoutes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, d.rows(dialect.V1, rows))
 }
 
-// target is an instance in the form of Prometheus's HTTP discovery.
+// target is an instance in the format of Prometheus HTTP service discovery.
 type target struct {
 	Targets []string          `json:"targets"`
 	Labels  map[string]string `json:"labels"`
@@ -60,8 +60,8 @@ func targetOf(i *naming.Instance) target {
 	return t
 }
 
-// labelName returns a metadata key as a label of Prometheus, which refuses a whole answer for
-// one label with other characters than letters, digits and underscores.
+// labelName converts a metadata key to a valid Prometheus label name. Prometheus rejects the whole
+// response if any label name contains characters other than letters, digits and underscores.
 func labelName(s string) string {
 	name := strings.Map(func(r rune) rune {
 		if r == '_' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {

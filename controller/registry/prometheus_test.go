@@ -2,7 +2,7 @@ package registry
 
 import "testing"
 
-// Prometheus refuses all targets for one label whose name it does not take.
+// Prometheus rejects all targets if any label name is invalid.
 func TestLabelName(t *testing.T) {
 	for key, want := range map[string]string{
 		"version": "version", "app.version": "app_version", "preserved.heart-beat": "preserved_heart_beat", "kubernetes.io/zone": "kubernetes_io_zone",

@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// registrationOf returns the instance of a v1 request. ephemeral is the default kind.
+// parseRegistration parses the instance in a v1 request. ephemeral is the default if the request
+// omits it.
 func registrationOf(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
 	r := naming.Registration{ShowID: true, By: q.User}
 	r.Key = f.ServiceKey()
@@ -25,8 +26,8 @@ func registrationOf(q *middleware.Request, f *form.Form, ephemeral bool) naming.
 	return r
 }
 
-// registrationV2Of returns the instance of a v2 request. Values that do not convert are
-// refused before missing ones.
+// parseRegistrationV2 parses the instance in a v2 request. Malformed values are reported before
+// missing ones.
 func registrationV2Of(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
 	r := naming.Registration{
 		Weight: f.Decimal("weight", 1), Healthy: f.Flag("healthy", true), Enabled: f.Flag("enabled", true),
@@ -40,28 +41,28 @@ func registrationV2Of(q *middleware.Request, f *form.Form, ephemeral bool) namin
 	return r
 }
 
-// saidOf returns which values an update of an instance names. enabled are the names under
-// which it may give that one.
+// specifiedFields reports which fields an instance update specifies. enabled lists the parameter
+// names accepted for the enabled field.
 func saidOf(q *middleware.Request, f *form.Form, enabled ...string) naming.Said {
 	filled := func(name string) bool { return f.Optional(name, "") != "" }
-	_, metadata := q.Params.Lookup("metadata") // an update without it removes the metadata
+	_, metadata := q.Params.Lookup("metadata") // an empty value counts as specified
 	return naming.Said{Weight: filled("weight"), Enabled: slices.ContainsFunc(enabled, filled), Metadata: metadata}
 }
 
-// specV2Of returns the service of a v2 request to create or update one.
+// parseSpecV2 parses the service in a v2 create or update request.
 func specV2Of(q *middleware.Request, f *form.Form) naming.Spec {
 	s := naming.Spec{
 		Ephemeral: f.Flag("ephemeral", false), Threshold: float32(f.Decimal("protectThreshold", 0)),
 		Metadata: q.Params.Get("metadata"), Selector: f.Optional("selector", ""),
 	}
-	if s.Threshold != s.Threshold || s.Threshold > 1e9 || s.Threshold < -1e9 { // JSON cannot have them
+	if s.Threshold != s.Threshold || s.Threshold > 1e9 || s.Threshold < -1e9 { // JSON cannot encode NaN or infinity
 		f.Fail(service.BadParam, "protectThreshold is not a number")
 	}
 	s.Key = f.ServiceKeyV2()
 	return s
 }
 
-// tagV1 names the client that a v1 write belongs to: see tagOf.
+// tagV1 returns the Distro tag of a v1 write. See tagOf.
 func (a *instances) tagV1(q *middleware.Request) string {
 	f := form.Of(q)
 	if !f.Bool("ephemeral", a.Naming.Switches().DefaultEphemeral) {
@@ -70,7 +71,7 @@ func (a *instances) tagV1(q *middleware.Request) string {
 	return tagOf(&f)
 }
 
-// tagV2 names the client that a v2 or v3 write belongs to: see tagOf.
+// tagV2 returns the Distro tag of a v2 or v3 write. See tagOf.
 func (a *instances) tagV2(q *middleware.Request) string {
 	f := form.Of(q)
 	if !f.Flag("ephemeral", a.Naming.Switches().DefaultEphemeral) {
@@ -79,8 +80,8 @@ func (a *instances) tagV2(q *middleware.Request) string {
 	return tagOf(&f)
 }
 
-// tagOf returns the address of the client in the parameters, by which its owner is found. A
-// persistent instance has no owner, as any node may write its row: its tag is "".
+// tagOf returns the Distro tag of a request: the client address that determines its owner node. For
+// a persistent instance, callers use an empty tag instead, because any node may write it.
 func tagOf(f *form.Form) string {
 	ip := f.Optional("ip", "")
 	if ip == "" {
@@ -88,7 +89,7 @@ func tagOf(f *form.Form) string {
 	}
 	port := f.Optional("port", "0")
 	if n, err := strconv.ParseUint(port, 10, 16); err == nil {
-		return naming.Address(ip, uint16(n)) // of several spellings the one in the client's id
+		return naming.Address(ip, uint16(n)) // canonical form, as in the client ID
 	}
 	return ip + ":" + port
 }

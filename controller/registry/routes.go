@@ -1,5 +1,5 @@
-// Package registry is the HTTP interface of service discovery: services, instances and their
-// clients, in all versions of the API.
+// Package registry implements the HTTP handlers for service discovery: services, instances and
+// clients, in all API versions.
 package registry
 
 import (
@@ -17,24 +17,24 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Naming *naming.Service
 	Nodes  *nodes.Service
 	Ops    *ops.Service
-	Pushes *push.Stats             // to SDKs
-	Owner  func(tag string) string // returns the node that owns a client, by its address
+	Pushes *push.Stats             // statistics of pushes to SDKs
+	Owner  func(tag string) string // returns the node that owns a client address
 
 	Queries    *usage.Queries
 	Intentions *intention.Gate
 
-	MaxMetadata  int  // characters of an instance's metadata
-	NoParamCheck bool // names and lengths are not checked
+	MaxMetadata  int  // maximum length of instance metadata in characters
+	NoParamCheck bool // disables validation of names and lengths
 }
 
-// The permissions: those of SDKs, and those of operators.
+// Access rules for SDK routes and management routes.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var (
 	clientRead  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Discovery: true}
 	clientWrite = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.NamingResource, Discovery: true}
@@ -50,15 +50,15 @@ var (
 	adminWrite  = middleware.Manage(middleware.Write, "nacos/admin")
 )
 
-// bare returns an access for handlers that use ServiceKeyV2, which takes the first part of a
-// name with a group.
+// bare sets Access.Bare. It is for handlers that use ServiceKeyV2, which keeps only the first part
+// of a name that contains "@@".
 func bare(a middleware.Access) middleware.Access {
 	a.Bare = true
 	return a
 }
 
-// governing returns an access for the routes of clients that are about a service's settings, or
-// about many instances at once: the permission to register is not enough.
+// withoutDiscovery returns an access rule that the discovery permission does not satisfy. It is for
+// client routes that access a service's settings or change many instances.
 func governing(a middleware.Access) middleware.Access {
 	a.Discovery = false
 	return a
@@ -72,13 +72,13 @@ const safeParams = `
 	logLevel logName metadata name onlyStatus owner port protectThreshold reset selector serviceNameParam state team to
 	udpPort unowned useInstancePort4Check valid value weight withInstances`
 
-// Routes returns the routes of Nacos's API.
+// Routes returns the Nacos-compatible service discovery routes.
 func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(v1Routes(d), v2Routes(d), v3Routes(d), clientRoutes(d), adminRoutes(d))))
 }
 
-// rows completes rows: their module, a dialect unless they have one, and the check of their
-// parameters.
+// withDefaults assigns the routes to the naming module, and sets the dialect and parameter
+// validation of those that have none.
 func (d Deps) rows(write middleware.Dialect, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Module = middleware.Naming
@@ -92,8 +92,8 @@ func (d Deps) rows(write middleware.Dialect, rows []middleware.Route) []middlewa
 	return rows
 }
 
-// v1Routes returns the routes below /v1/ns. A handler that Nacos declares without a verb
-// answers only GET there.
+// v1Routes returns the routes under /v1/ns. Routes that Nacos declares without an HTTP method
+// accept only GET.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del, patch = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodPatch
 	in, svc, op := &instances{d}, &services{d}, &operators{d}
@@ -148,7 +148,7 @@ func v1Routes(d Deps) []middleware.Route {
 	return d.rows(dialect.V1, rows)
 }
 
-// v2Routes returns the routes below /v2/ns.
+// v2Routes returns the routes under /v2/ns.
 func v2Routes(d Deps) []middleware.Route {
 	const get, post, put, del, patch = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodPatch
 	in, svc, cl, op := &instances{d}, &services{d}, &clients{d}, &operators{d}
@@ -193,7 +193,7 @@ func v2Routes(d Deps) []middleware.Route {
 	return d.rows(dialect.V2, rows)
 }
 
-// v3Routes returns services and instances for the console of Nacos 3.
+// v3Routes returns the service and instance routes of the Nacos 3 console.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const service, instance = "/v3/console/ns/service", "/v3/console/ns/instance"
@@ -215,7 +215,7 @@ func v3Routes(d Deps) []middleware.Route {
 	}))
 }
 
-// clientRoutes returns the routes below /v3/client/ns, for programs without an SDK.
+// clientRoutes returns the routes under /v3/client/ns, for applications without an SDK.
 func clientRoutes(d Deps) []middleware.Route {
 	const instance = "/v3/client/ns/instance"
 	in := &instances{d}
@@ -226,7 +226,7 @@ func clientRoutes(d Deps) []middleware.Route {
 	}))
 }
 
-// adminRoutes returns the routes below /v3/admin/ns.
+// adminRoutes returns the routes under /v3/admin/ns.
 func adminRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const ns = "/v3/admin/ns/"

@@ -12,10 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// services answers requests about services.
+// serviceHandlers serves service management and queries.
 type services struct{ Deps }
 
-// threshold reads a protection threshold.
+// parseThreshold parses a protection threshold, and reports whether it is a finite number.
 func threshold(s string) (float32, bool) {
 	n, err := strconv.ParseFloat(s, 32)
 	return float32(n), err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
@@ -37,7 +37,7 @@ func (a *services) create(q *middleware.Request) (any, error) {
 func (a *services) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := naming.Spec{Key: f.ServiceKey(), Metadata: f.Optional("metadata", ""), Selector: f.Optional("selector", "")}
-	if n, ok := threshold(f.Required("protectThreshold")); ok { // what is no number is 0
+	if n, ok := threshold(f.Required("protectThreshold")); ok { // an invalid number is treated as 0
 		s.Threshold = n
 	}
 	if f.Err != nil {
@@ -55,7 +55,7 @@ func (a *services) remove(q *middleware.Request) (any, error) {
 	return done(q, a.Naming.DeleteService(q.Context(), k))
 }
 
-// serviceV1 is a service as its own route shows it.
+// serviceV1 is the response of GET /v1/ns/service.
 type serviceV1 struct {
 	Namespace string           `json:"namespaceId"`
 	Group     string           `json:"groupName"`
@@ -72,7 +72,7 @@ type clusterV1 struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-// existing returns what a service shows, or the error of one that is not there.
+// requireService returns the view of a service, or an error if it does not exist.
 func (a *services) existing(k naming.Key) (*naming.View, error) {
 	v := a.Naming.View(k)
 	if !v.Exists {
@@ -99,7 +99,8 @@ func (a *services) service(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// namesWindow returns the bounds of a page, as Nacos pages the names of services.
+// pageBounds returns the slice bounds of a page, following the Nacos pagination rules for service
+// names.
 func namesWindow(total, pageNo, size int) (from, to int, err error) {
 	start := max(int64(pageNo)-1, 0) * int64(size)
 	if size < 0 {
@@ -115,10 +116,9 @@ func namesWindow(total, pageNo, size int) (from, to int, err error) {
 	return int(start), int(end), nil
 }
 
-// namesPage returns one page of the names of a group's services, and how many there are in
-// all.
+// namesPage returns one page of the service names in a group, and their total number.
 func (a *services) namesPage(q *middleware.Request, namespace, group string, pageNo, size int) (int, []string, error) {
-	_, end, _ := namesWindow(math.MaxInt32, pageNo, size) // the error comes again
+	_, end, _ := namesWindow(math.MaxInt32, pageNo, size) // the second call reports any error
 	names, total := a.Naming.FirstNames(namespace, group, end, a.Intentions.Hidden(namespace, group, q.Caller()))
 	from, to, err := namesWindow(len(names), pageNo, size)
 	if err != nil {
@@ -161,7 +161,7 @@ func (a *services) names(q *middleware.Request) (any, error) {
 	return map[string]any{"META-INF/services": names, "count": count}, nil
 }
 
-// subscriberV1 is a subscriber as v1 shows it.
+// subscriberV1 is a subscriber in the v1 API.
 type subscriberV1 struct {
 	Address   string `json:"addrStr"`
 	Agent     string `json:"agent"`
@@ -173,7 +173,7 @@ type subscriberV1 struct {
 	Cluster   string `json:"cluster"`
 }
 
-// subscribers lists subscribers. The names in the request match as substrings.
+// subscribers lists the subscribers of services whose names contain the requested names.
 func (a *services) subscribers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()

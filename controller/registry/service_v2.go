@@ -37,7 +37,7 @@ func (a *services) removeV2(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.DeleteService(q.Context(), k))
 }
 
-// serviceDetail is a service as v2 shows it.
+// serviceDetail is a service in the v2 API.
 type serviceDetail struct {
 	Namespace string                   `json:"namespace"`
 	Name      string                   `json:"serviceName"`
@@ -79,7 +79,7 @@ func (a *services) serviceV2(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// maxNames bounds a page of names of services.
+// maxNamesPerPage is the maximum page size of the v2 service list.
 const maxNames = 500
 
 func (a *services) listV2(q *middleware.Request) (any, error) {

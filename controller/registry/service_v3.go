@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// quotedService returns a service as the reference writes it in its errors.
+// quotedService formats a service as Nacos does in error messages.
 func quotedService(k naming.Key, ephemeral bool) string {
 	return "Service{namespace='" + naming.Quote(k.Namespace) + "', group='" + naming.Quote(k.Group) + "', name='" + naming.Quote(k.Service) +
 		"', ephemeral=" + strconv.FormatBool(ephemeral) + ", revision=0}"
@@ -34,7 +34,7 @@ func (a *services) updateV3(q *middleware.Request) (any, error) {
 	return okV2(err)
 }
 
-// serviceDetailV3 is a service as v3 shows it.
+// serviceDetailV3 is a service in the v3 API.
 type serviceDetailV3 struct {
 	Namespace string                     `json:"namespaceId"`
 	Name      string                     `json:"serviceName"`
@@ -55,7 +55,7 @@ type clusterDetailV3 struct {
 	Hosts           *string          `json:"hosts"` // always null
 }
 
-// existingV3 returns the view of a service, or the error of v3 if it does not exist.
+// requireServiceV3 returns the view of a service, or the v3 error if it does not exist.
 func existingV3(n *naming.Service, k naming.Key) (*naming.View, error) {
 	v := n.View(k)
 	if !v.Exists {
@@ -64,7 +64,8 @@ func existingV3(n *naming.Service, k naming.Key) (*naming.View, error) {
 	return v, nil
 }
 
-// serviceV3 shows a service. existing has the error for one that does not exist.
+// serviceV3 returns a handler that describes a service. find looks up the service and determines
+// the not-found error.
 func (a *services) serviceV3(existing func(naming.Key) (*naming.View, error)) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
@@ -96,7 +97,8 @@ func (a *services) removeV3(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.DeleteService(q.Context(), k))
 }
 
-// listV3 lists services. detailed shows one with its instances.
+// listV3 returns a handler that lists services. If withInstances=true, detailed formats each
+// service.
 func (a *services) listV3(detailed func(*naming.View) any) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
@@ -117,8 +119,8 @@ func (a *services) listV3(detailed func(*naming.View) any) middleware.Handler {
 	}
 }
 
-// withHosts shows a service with its instances as the admin API does, which leaves most other
-// members at their defaults.
+// withHosts formats a service with its instances as the Nacos admin API does, leaving most other
+// fields at their defaults.
 func withHosts(v *naming.View) any {
 	hosts := map[string][]json.RawMessage{}
 	for _, in := range v.Instances {

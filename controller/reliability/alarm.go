@@ -96,7 +96,7 @@ func (a *handlers) removeSilence(q *middleware.Request) (any, error) {
 	return true, a.Alarms.EndSilence(q.Context(), q.Viewer(), q.Params.Get("id"))
 }
 
-// conditionLine is a condition as people choose it.
+// conditionLine describes an alarm type that users can select.
 type conditionLine struct {
 	ID       string  `json:"id"`
 	Title    string  `json:"title"`

@@ -1,4 +1,4 @@
-// Package reliability is the HTTP interface of availability, objectives and alarms.
+// Package reliability implements the HTTP handlers for availability reports, objectives and alarms.
 package reliability
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	SLA    *sla.Service
 	Alarms *alarm.Service
@@ -24,7 +24,7 @@ const safeParams = `
 	alarms atMinShare changes comment condition conditions days duration ended from id minShare name namespaces revision target teams to
 	type user`
 
-// Routes returns the routes below /v3/admin/governance/sla and /alarm.
+// Routes returns the sla and alarm routes under /v3/admin/governance.
 func Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const base, resource = "/v3/admin/governance", "console/alarms"

@@ -57,7 +57,8 @@ func (a *handlers) setObjective(q *middleware.Request) (any, error) {
 		if o.Revision = int64(f.Int("revision", int(o.Revision))); f.Err != nil {
 			return service.Errorf(service.BadParam, "target and minShare must be numbers, such as 99.9; days and revision must be integers")
 		}
-		// A new share without atMinShare means "less than", as it always has.
+		// For compatibility, changing minShare without atMinShare selects a strict "less than"
+		// comparison.
 		o.AtMinShare = o.AtMinShare && o.MinShare == was
 		if f.Text("atMinShare") != "" {
 			o.AtMinShare = f.Strict("atMinShare")

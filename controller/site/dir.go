@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// Dir is a front-end in a directory, which is read for every request: another console in
-// the place of ours, or ours during development. Nothing outside of the directory is
-// served, wherever its links lead.
+// Dir serves a front end from a directory, reading it on every request. It is used for a
+// replacement console and during development. Files outside the directory are never served, even
+// through symbolic links.
 type Dir struct{ root *os.Root }
 
-// OpenDir opens the front-end in a directory.
+// OpenDir opens the front end in the named directory, which must contain index.html.
 func OpenDir(name string) (*Dir, error) {
 	root, err := os.OpenRoot(name)
 	if err != nil {
@@ -30,12 +30,12 @@ func OpenDir(name string) (*Dir, error) {
 // Close closes the directory.
 func (d *Dir) Close() error { return d.root.Close() }
 
-// Build returns "": files may change at any time.
+// Build returns "", because the files can change at any time.
 func (*Dir) Build() string { return "" }
 
-// Serve answers a request for the file of that name below the page, "" for the page itself.
-// It reports false, having done nothing, if there is none. What others' front-ends load is
-// not known, so there is no content policy.
+// Serve serves the named file, or index.html if name is empty. If the file does not exist, it
+// writes nothing and returns false. It sets no Content-Security-Policy, because a third-party front
+// end may load anything.
 func (d *Dir) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if name == "" {
 		name = indexName
@@ -47,7 +47,7 @@ func (d *Dir) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if err != nil {
 		return false
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }() // read-only file
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
 		return false
@@ -62,8 +62,7 @@ func (d *Dir) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	return true
 }
 
-// hidden reports whether a part of a path begins with a dot: such files are not
-// meant for others.
+// isHidden reports whether any path element begins with a dot. Such files are not served.
 func hidden(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
 		if strings.HasPrefix(part, ".") {

@@ -1,5 +1,5 @@
-// Package site serves the files of a web front-end: the console that is built
-// into the binary, or a directory in its place.
+// Package site serves a web front end: either the console embedded in the binary, or a directory
+// that replaces it.
 package site
 
 import (
@@ -21,39 +21,37 @@ import (
 	"sync"
 )
 
-// Site is a front-end in memory. Its files have the same names in every build;
-// what changes is a path segment before those below assets/, which is the digest
-// of the whole. So a browser may keep them for ever.
+// Site serves a front end from memory. Asset URLs contain a digest of all files, so they change
+// with every build and browsers can cache them indefinitely.
 type Site struct {
-	load  func() // before the fields below are read
+	load  func() // must be called before reading the fields below
 	files map[string]*file
 	build string
 }
 
-// file is one file, and what it is sent as.
+// file is a static file and its response metadata.
 type file struct {
 	raw  []byte
-	kind string // content type
-	etag string // "" if no two answers are the same
+	kind string
+	etag string // empty if the content differs in every response
 
 	once sync.Once
-	gz   []byte // made when it is first asked for
+	gz   []byte // compressed content, created on first use
 }
 
-// ErrNoIndex is returned for files without an index.html.
+// ErrNoIndex is returned if a front end has no index.html.
 var ErrNoIndex = errors.New("index.html not found")
 
-// indexName is the file that is the page.
 const indexName = "index.html"
 
-// The directory of the page's assets, and the one that the served page names.
+// The asset directory in the file system, and the URL prefix that replaces it in the served page.
 const (
 	assets = "assets/"
-	keyed  = "a/" // and the build, and a slash
+	keyed  = "a/" // followed by the build digest and a slash
 )
 
-// New returns the front-end in fsys, which does not change. Its files are read when the
-// first of them is asked for: most servers of a fleet never show a page.
+// New returns a Site for fsys, which must not change. The files are read on first use, because most
+// servers never serve the console.
 func New(fsys fs.FS) (*Site, error) {
 	if _, err := fs.Stat(fsys, indexName); err != nil {
 		return nil, errors.Join(ErrNoIndex, err)
@@ -63,12 +61,13 @@ func New(fsys fs.FS) (*Site, error) {
 	return s, nil
 }
 
-// read reads all files. Unreadable ones are left out.
+// read loads all readable files, computes the build digest, and rewrites the asset URLs in
+// index.html.
 func (s *Site) read(fsys fs.FS) {
 	s.files = map[string]*file{}
-	_ = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error { // the function returns no error
+	_ = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error { // the callback never returns an error
 		if err != nil || d.IsDir() {
-			return nil //nolint:nilerr // one file less
+			return nil //nolint:nilerr // skip unreadable entries
 		}
 		if raw, err := fs.ReadFile(fsys, name); err == nil {
 			s.files[name] = newFile(name, raw)
@@ -77,7 +76,7 @@ func (s *Site) read(fsys fs.FS) {
 	})
 	all := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(s.files)) {
-		_, _ = fmt.Fprintf(all, "%s %s\n", name, s.files[name].etag) // a hash takes all
+		_, _ = fmt.Fprintf(all, "%s %s\n", name, s.files[name].etag) // writing to a hash cannot fail
 	}
 	s.build = hex.EncodeToString(all.Sum(nil)[:6])
 	if index := s.files[indexName]; index != nil {
@@ -91,8 +90,8 @@ func newFile(name string, raw []byte) *file {
 	return &file{raw: raw, kind: kindOf(name), etag: `"` + hex.EncodeToString(sum[:12]) + `"`}
 }
 
-// kindOf returns the content type of a file. The table of the machine is not asked: on some
-// a .js is text/plain, which no browser runs under nosniff.
+// contentTypeOf returns the content type of a file. Common types bypass the system MIME table,
+// because some systems map .js to text/plain, which browsers do not run under nosniff.
 func kindOf(name string) string {
 	switch path.Ext(name) {
 	case ".js", ".mjs":
@@ -122,8 +121,8 @@ func (s *Site) Build() string {
 	return s.build
 }
 
-// policy returns what a page of ours may do: load what is here, and nothing else. Its code
-// editor makes a style sheet, which has to name the nonce of the page.
+// contentSecurityPolicy returns a policy that allows only same-origin resources and data URLs for
+// images and fonts. The nonce permits the style sheet that the code editor generates.
 func policy(nonce string) string {
 	styles := "style-src 'self'"
 	if nonce != "" {
@@ -133,14 +132,14 @@ func policy(nonce string) string {
 		"connect-src 'self'; worker-src 'self'; object-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'"
 }
 
-// mark stands in the page where the nonce of each answer comes.
+// noncePlaceholder in index.html is replaced with a new nonce in each response.
 const mark = "%nonce%"
 
-// noFeatures is the permissions policy: the console needs none of these features.
+// permissionsPolicy disables browser features that the console does not use.
 const noFeatures = "accelerometer=(), camera=(), geolocation=(), gyroscope=(), magnetometer=(), microphone=(), payment=(), usb=()"
 
-// Serve answers a request for the file of that name below the page, "" for the page itself.
-// It reports false, having done nothing, if there is none.
+// Serve serves the named file, or index.html if name is empty. If the file does not exist, it
+// writes nothing and returns false.
 func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	s.load()
 	if name == "" {
@@ -151,7 +150,7 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 		build, below, _ := strings.Cut(rest, "/")
 		name, lasting = assets+below, build == s.build
 		if !lasting && s.files[name] != nil && path.Ext(name) == ".js" {
-			// An old page that loads a part of the new build would be a mix of both.
+			// A page from an earlier build must not load scripts from this one.
 			w.Header().Set("Cache-Control", "no-store")
 			http.Error(w, "this file belongs to a different console version; reload the page", http.StatusGone)
 			return true
@@ -166,11 +165,11 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	h.Set("Content-Security-Policy", policy(""))
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Permissions-Policy", noFeatures)
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" { // on plain HTTP a browser only complains of it
+	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" { // browsers warn about this header over plain HTTP
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	}
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	h.Set("X-Frame-Options", "DENY") // for browsers that know no frame-ancestors
+	h.Set("X-Frame-Options", "DENY") // for browsers without frame-ancestors support
 	h.Set("Cache-Control", "no-cache")
 	if lasting {
 		h.Set("Cache-Control", "public, max-age=31536000, immutable")
@@ -184,7 +183,7 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	return true
 }
 
-// packable is the size from which a file is worth compressing.
+// minCompressBytes is the size that a file must exceed to be compressed.
 const packable = 1024
 
 func (f *file) send(w http.ResponseWriter, r *http.Request) {
@@ -209,7 +208,7 @@ func (f *file) send(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(http.StatusOK) // the router has already set 404
 	if r.Method != http.MethodHead {
-		_, _ = w.Write(body) // the client may have gone
+		_, _ = w.Write(body) // the client may have disconnected
 	}
 }
 
@@ -222,12 +221,12 @@ func (f *file) pack() {
 	if err == nil {
 		err = z.Close()
 	}
-	if f.gz = b.Bytes(); err != nil { // a buffer takes all
+	if f.gz = b.Bytes(); err != nil { // writing to a buffer cannot fail
 		f.gz = f.raw
 	}
 }
 
-// matches reports whether an If-None-Match names the etag.
+// matchesETag reports whether an If-None-Match header contains etag.
 func matches(header, etag string) bool {
 	for part := range strings.SplitSeq(header, ",") {
 		if strings.TrimPrefix(strings.TrimSpace(part), "W/") == etag {
@@ -237,7 +236,7 @@ func matches(header, etag string) bool {
 	return false
 }
 
-// takesGzip reports whether an Accept-Encoding has gzip, and not with q=0.
+// acceptsGzip reports whether an Accept-Encoding header allows gzip.
 func takesGzip(header string) bool {
 	for part := range strings.SplitSeq(header, ",") {
 		name, q, _ := strings.Cut(strings.TrimSpace(part), ";")

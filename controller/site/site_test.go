@@ -18,7 +18,7 @@ type server interface {
 	Serve(w http.ResponseWriter, r *http.Request, name string) bool
 }
 
-// answer is what was served.
+// response is a recorded HTTP response.
 type answer struct {
 	status int
 	h      http.Header
@@ -55,8 +55,8 @@ func built(t *testing.T, more string) *site.Site {
 	return s
 }
 
-// TestBuildInPath is the way that browsers keep files for ever and still get
-// new ones: the page names the build, and with it the files' addresses change.
+// TestBuildInPath checks that asset URLs include the build digest, so that browsers can cache
+// assets indefinitely and still load a new build.
 func TestBuildInPath(t *testing.T) {
 	one, two := built(t, ""), built(t, "//")
 	if one.Build() == two.Build() {
@@ -128,8 +128,8 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
-// TestNonce: the page names the nonce of its policy, and no two answers have the same one,
-// so that the nonce of one page is useless for another.
+// TestNonce checks that the page contains the nonce of its Content-Security-Policy, and that each
+// response has a new nonce.
 func TestNonce(t *testing.T) {
 	s, err := site.New(fstest.MapFS{
 		"index.html":    {Data: []byte(`<meta property="csp-nonce" nonce="%nonce%">` + script)},
@@ -165,7 +165,7 @@ func TestNoIndex(t *testing.T) {
 	}
 }
 
-// TestDir reads what is in the directory, and nothing that lies beside it.
+// TestDir checks that only regular, non-hidden files inside the directory are served.
 func TestDir(t *testing.T) {
 	top := t.TempDir()
 	dir := filepath.Join(top, "site")

@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// absentRoutes returns the routes of what Nacos 3 has and this server has not: the registry
-// for AI, and plugins. Callers can ask what there is; everything else is refused.
+// unsupportedRoutes returns stubs for the Nacos 3 features that Pharos lacks: the AI registry and
+// plugins. Capability and list queries succeed, and all other requests are rejected.
 func absentRoutes() []middleware.Route {
 	noAI, noPlugins := unsupported("Pharos has no AI registry"), unsupported("Pharos has no plugins")
 	capabilities := map[string]any{
@@ -22,7 +22,8 @@ func absentRoutes() []middleware.Route {
 	})
 }
 
-// except answers a GET of one path below a wildcard with v. Gin allows no row for it.
+// stubPath returns a handler that responds to a GET of path with v, and passes other requests to
+// rest. Gin does not allow a separate route under a wildcard.
 func except(path string, v any, rest middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Gin.Param("any") == path && q.HTTP().Method == http.MethodGet {
@@ -32,7 +33,7 @@ func except(path string, v any, rest middleware.Handler) middleware.Handler {
 	}
 }
 
-// unsupported answers requests for what this server does not have.
+// unsupported returns a handler that rejects every request as unsupported.
 func unsupported(why string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
 		return nil, service.Errorf(service.Unsupported, "not supported: %s", why)

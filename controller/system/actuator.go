@@ -40,7 +40,7 @@ func actuatorAnswer(status int, v any) (any, error) {
 	return middleware.Raw{Status: status, ContentType: []string{actuatorJSON}, Body: b}, err
 }
 
-// metrics calls the handler of Prometheus, which writes the answer itself.
+// metrics delegates to the Prometheus handler, which writes the response itself.
 func (a *server) metrics(q *middleware.Request) (any, error) {
 	a.Metrics.ServeHTTP(q.Gin.Writer, q.HTTP())
 	return middleware.Answered{}, nil

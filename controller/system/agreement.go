@@ -6,21 +6,21 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 )
 
-// agreementView is how far this node agrees with the others.
+// agreementView is the result of the consistency check between this node and its peers.
 type agreementView struct {
-	Agrees      bool             `json:"agrees"` // no difference counts
-	Ready       bool             `json:"ready"`  // it is not the one that is odd
+	Agrees      bool             `json:"agrees"` // no differences are reported
+	Ready       bool             `json:"ready"`  // false if this node is the one that diverges
 	Reason      string           `json:"reason,omitempty"`
 	Looks       int64            `json:"looks"`
 	Peers       []comparedView   `json:"peers"`
 	Differences []differenceView `json:"differences"`
-	More        bool             `json:"more"` // there are others
+	More        bool             `json:"more"` // Differences is truncated
 	Repairs     map[string]int64 `json:"repairs"`
 }
 
 type comparedView struct {
 	Address string `json:"address"`
-	At      int64  `json:"at"` // ms; 0: never answered
+	At      int64  `json:"at"` // Unix milliseconds; 0 if the peer never responded
 	Error   string `json:"error,omitempty"`
 }
 
@@ -28,16 +28,16 @@ type differenceView struct {
 	Kind    string `json:"kind"`
 	Key     string `json:"key"`
 	Address string `json:"address"`
-	Mine    string `json:"mine"`   // digest, "" if this node has nothing
-	Theirs  string `json:"theirs"` // the same of the other one
-	Since   int64  `json:"since"`  // ms
+	Mine    string `json:"mine"`   // local digest; empty if the data is missing
+	Theirs  string `json:"theirs"` // the peer's digest
+	Since   int64  `json:"since"`  // Unix milliseconds
 	Looks   int    `json:"looks"`
 }
 
-// divergence returns what this node and the others disagree on.
+// divergence reports the data that differs between this node and its peers.
 func (a *operators) divergence(*middleware.Request) (any, error) {
 	v := agreementView{Agrees: true, Ready: true, Peers: []comparedView{}, Differences: []differenceView{}, Repairs: map[string]int64{}}
-	if a.Agreement == nil { // it stands alone
+	if a.Agreement == nil { // standalone mode
 		return dialect.RestOK(v), nil
 	}
 	r := a.Agreement.Report()

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// members answers requests about the nodes of the cluster.
+// memberHandlers serves cluster membership.
 type members struct{ Deps }
 
 func (a *members) self(*middleware.Request) (any, error) { return dialect.RestOK(a.Ops.Self()), nil }
@@ -40,8 +40,9 @@ func (a *members) addresses(*middleware.Request) (any, error) {
 	return dialect.RestOK(all), nil
 }
 
-// serverList lists the nodes that are up as an address server does, for clients that are set
-// up with an endpoint. Higress refuses a line with a port; SDKs assume 8848 without one.
+// serverList lists the available nodes in the format of a Nacos address server, for clients
+// configured with an endpoint. Ports are omitted by default, because Higress rejects them; SDKs
+// then assume 8848.
 func (a *members) serverList(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ports := f.Flag("ports", false)
@@ -62,8 +63,8 @@ func (a *members) health(*middleware.Request) (any, error) { return dialect.Rest
 
 func (a *members) healthV2(*middleware.Request) (any, error) { return a.Ops.State(), nil }
 
-// report receives the state of another node. Its answer carries this node as a text that
-// holds JSON.
+// report receives another node's state, and responds with this node's state as a JSON-encoded
+// string.
 func (a *members) report(q *middleware.Request) (any, error) {
 	var m ops.Member
 	if err := form.ReadJSON(q, &m); err != nil {
@@ -109,7 +110,8 @@ func (a *members) lookupV2(q *middleware.Request) (any, error) {
 	return true, a.Ops.SwitchLookup(kind)
 }
 
-// leave answers what Nacos has shut: members come and go by the list.
+// leave returns the handler for a member removal endpoint, which Nacos has disabled. Membership is
+// controlled by the member list.
 func leave(name string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
 		return dialect.RestFail(http.StatusMethodNotAllowed, name+" API not allow to use temporarily."), nil
@@ -118,7 +120,7 @@ func leave(name string) middleware.Handler {
 
 func leaveV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	if f.Declared("addresses", "List"); f.Err != nil { // in the envelope that the answer proper does without
+	if f.Declared("addresses", "List"); f.Err != nil { // only this error uses the v2 envelope
 		w, msg := dialect.Failure(f.Err)
 		b, err := dialect.JSON(dialect.NewResult(w.Code, w.Text, msg))
 		return middleware.Raw{Status: w.Status, ContentType: middleware.JSON, Body: b}, err
@@ -126,13 +128,13 @@ func leaveV2(q *middleware.Request) (any, error) {
 	return leave("DELETE /v2/core/cluster/nodes")(q)
 }
 
-// wantsJSON refuses a body that does not say that it is JSON.
+// requireJSON rejects a request body whose content type is not JSON.
 func wantsJSON(q *middleware.Request) error {
 	said := q.Header("Content-Type")
 	kind, params, err := mime.ParseMediaType(said)
 	switch {
 	case err == nil && (kind == "application/json" || strings.HasPrefix(kind, "application/") && strings.HasSuffix(kind, "+json")),
-		said == "" && q.HTTP().ContentLength == 0: // there is none
+		said == "" && q.HTTP().ContentLength == 0: // no body
 		return nil
 	case said == "":
 		said = "application/octet-stream"
@@ -142,17 +144,17 @@ func wantsJSON(q *middleware.Request) error {
 	return service.Errorf(service.BadMedia, "Content type '%s' not supported", naming.Quote(said))
 }
 
-// listV3 lists the nodes for the console of Nacos 3.
+// listV3 lists the nodes for the Nacos 3 console.
 func (a *members) listV3(q *middleware.Request) (any, error) {
 	return a.Ops.Members(q.Params.Get("keyword")), nil
 }
 
-// states returns the nodes with what is wrong in the cluster.
+// clusterStatus returns the state of each node and any cluster problems.
 func (a *members) states(q *middleware.Request) (any, error) {
 	return a.Nodes.Cluster(q.Context()), nil
 }
 
-// compare compares what all nodes hold.
+// compare compares the data of all nodes.
 func (a *members) compare(q *middleware.Request) (any, error) {
 	return a.Nodes.Compare(q.Context(), q.Viewer()), nil
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// server answers requests about this server.
+// serverHandlers serves this server's health, state and settings.
 type server struct{ Deps }
 
-// live answers probes of liveness.
+// liveness returns a liveness probe handler that responds with text.
 func live(text string) middleware.Handler {
 	return func(*middleware.Request) (any, error) { return text, nil }
 }
 
-// ready answers probes of readiness.
+// readiness returns a readiness probe handler that responds with text if the node is ready.
 func (a *server) ready(text string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
 		if err := cmp.Or(a.Probed(), a.agrees()); err != nil {
@@ -26,8 +26,8 @@ func (a *server) ready(text string) middleware.Handler {
 	}
 }
 
-// agrees returns why this node should not be used although it runs: its data differs from
-// that of the others.
+// checkConsistency returns an error if this node should not receive traffic because its data
+// diverges from its peers' data.
 func (d Deps) agrees() error {
 	if d.Agreement == nil {
 		return nil

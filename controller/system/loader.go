@@ -12,10 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 )
 
-// loaders spreads the clients over the nodes of the cluster.
+// loaderHandlers serves the Nacos loader API, which balances gRPC connections across nodes.
 type loaders struct{ Deps }
 
-// loaderConnection is a long connection as Nacos shows it.
+// loaderConnection is a gRPC connection in the Nacos loader API.
 type loaderConnection struct {
 	Traced    bool              `json:"traced"`
 	Abilities map[string]bool   `json:"abilityTable"`
@@ -45,7 +45,7 @@ type loaderMeta struct {
 	SDK        bool              `json:"sdkSource"`
 }
 
-// current lists the long connections by id.
+// current returns this node's gRPC connections by ID.
 func (a *loaders) current(*middleware.Request) (any, error) {
 	out := map[string]loaderConnection{}
 	for _, c := range a.Nodes.Clients() {
@@ -65,10 +65,10 @@ func (a *loaders) current(*middleware.Request) (any, error) {
 	return out, nil
 }
 
-// grpcOffset is the difference between the port of gRPC and that of HTTP, which clients add.
+// grpcOffset is the number that clients add to the HTTP port to get the gRPC port.
 const grpcOffset = 1000
 
-// shed asks the oldest clients to connect to another server, until a number of them is left.
+// shed tells the oldest clients to reconnect to another node, until count connections remain.
 func (a *loaders) shed(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	count := f.Declared("count", "Integer")
@@ -83,8 +83,8 @@ func (a *loaders) shed(q *middleware.Request) (any, error) {
 	return "success", nil
 }
 
-// redirect asks a client to connect to another server. It succeeds for an unknown one, too,
-// as in Nacos.
+// redirect tells a client to reconnect to another node. As in Nacos, it also succeeds for an
+// unknown connection ID.
 func (a *loaders) redirect(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("connectionId", "String")
@@ -95,18 +95,18 @@ func (a *loaders) redirect(q *middleware.Request) (any, error) {
 	return "success", nil
 }
 
-// cluster returns how busy all nodes are.
+// cluster returns the load of every node.
 func (a *loaders) cluster(q *middleware.Request) (any, error) { return a.Nodes.Loads(q.Context()), nil }
 
-// defaultFactor is how far a node may be from the average before it gives or takes
-// connections.
+// defaultLoaderFactor is the fraction by which a node's connection count may differ from the
+// average before it is rebalanced.
 const defaultFactor = 0.1
 
 // balance moves clients from busy nodes to others.
 func (a *loaders) balance(q *middleware.Request) (any, error) {
 	factor := defaultFactor
 	f := form.Of(q)
-	if text := f.Either("loaderFactor", "loaderFactorStr", ""); text != "" { // the maintainer SDK sends the second
+	if text := f.Either("loaderFactor", "loaderFactorStr", ""); text != "" { // the maintainer SDK sends loaderFactorStr
 		var err error
 		if factor, err = strconv.ParseFloat(text, 64); err != nil || math.IsNaN(factor) || factor < 0 {
 			return nil, service.Errorf(service.BadParam, "For input string: \"%s\"", text)
@@ -126,7 +126,7 @@ func (a *loaders) balanceV3(q *middleware.Request) (any, error) {
 	return nil, err
 }
 
-// clusterV3 is cluster with flat items, and with the threshold as a text.
+// clusterV3 is like cluster, but flattens each item and encodes the threshold as a string.
 func (a *loaders) clusterV3(q *middleware.Request) (any, error) {
 	type item struct {
 		Address string `json:"address"`

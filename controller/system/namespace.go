@@ -12,10 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// namespaces answers requests about namespaces.
+// namespaceHandlers serves namespace management.
 type namespaces struct{ Deps }
 
-// namespaceView is a namespace on the wire of v1 and v2.
+// namespaceView is a namespace in API responses.
 type namespaceView struct {
 	ID      string  `json:"namespace"`
 	Name    string  `json:"namespaceShowName"`
@@ -25,7 +25,8 @@ type namespaceView struct {
 	Type    int     `json:"type"`
 }
 
-// read reads, depending on a parameter, the list, one namespace, or whether one exists.
+// read serves three v1 operations, selected by parameters: get one namespace, check whether one
+// exists, or list them all.
 func (a *namespaces) read(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	all, exist := q.Params.Get("show") == "all", q.Params.Get("checkNamespaceIdExist") == "true"
@@ -54,7 +55,7 @@ func (a *namespaces) read(q *middleware.Request) (any, error) {
 	}
 }
 
-// exists reports whether there is a namespace that the caller may know.
+// exists reports whether the namespace exists and is visible to the caller.
 func (a *namespaces) exists(q *middleware.Request, id string) (bool, error) {
 	there, err := a.Namespaces.Exists(q.Context(), id)
 	return there && q.Viewer().Knows(id), err
@@ -91,7 +92,8 @@ func (a *namespaces) add(q *middleware.Request, id, name string, desc *string) e
 	return a.Namespaces.Create(q.Context(), id, name, desc)
 }
 
-// create answers false, not an error, for what cannot be made.
+// create creates a namespace. If the service rejects the ID or name, the v1 response is false
+// rather than an error.
 func (a *namespaces) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Declared("customNamespaceId", "String"), f.Declared("namespaceName", "String")
@@ -110,7 +112,7 @@ func (a *namespaces) update(q *middleware.Request) (any, error) {
 	return orFalse(a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc")))
 }
 
-// orFalse turns a refusal of the name or the id into false.
+// orFalse converts a NamespaceInvalid error to a false response.
 func orFalse(err error) (any, error) {
 	if service.Is(err, service.NamespaceInvalid) {
 		return false, nil
@@ -145,7 +147,7 @@ func (a *namespaces) remove(q *middleware.Request) (any, error) {
 	return true, a.Namespaces.Remove(q.Context(), id)
 }
 
-// maxName is the bound of Nacos's check, in characters.
+// maxNameLen is the Nacos limit for a namespace name, in characters.
 const maxName = 256
 
 func checkName(v string) error {

@@ -13,7 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
-// namespaceIn maps the id of v3 to ours.
+// internalNamespaceID converts a v3 namespace ID to the internal form, in which the public
+// namespace is "".
 func namespaceIn(id string) string {
 	if id == service.PublicNamespace {
 		return ""
@@ -21,7 +22,7 @@ func namespaceIn(id string) string {
 	return strings.TrimSpace(id)
 }
 
-// typePrivate is the kind of all namespaces but the public one in v3.
+// typePrivate is the v3 type of every namespace except the public one.
 const typePrivate = 1
 
 func viewV3(n namespace.Namespace) namespaceView {
@@ -65,7 +66,7 @@ func (a *namespaces) existsV3(q *middleware.Request) (any, error) {
 	return a.exists(q, id)
 }
 
-// taken returns the refusal of a namespace that exists already.
+// alreadyExists returns the v3 error for creating a namespace that already exists.
 func taken(id string) error {
 	what := "namespaceId [" + id + "]"
 	if id == service.PublicNamespace {
@@ -83,7 +84,8 @@ func (a *namespaces) createV3(q *middleware.Request) (any, error) {
 	return a.createNew(q, id, name, f.OrNil("namespaceDesc"))
 }
 
-// createAsAdmin leaves the check of names to the service, whose errors the admin API has.
+// createAsAdmin creates a namespace for the admin API. It leaves name validation to the service,
+// whose errors match that API.
 func (a *namespaces) createAsAdmin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
@@ -113,7 +115,8 @@ func (a *namespaces) updateAsAdmin(q *middleware.Request) (any, error) {
 	return true, a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
 }
 
-// count returns how many stored namespaces have an id, 0 or 1. The public one is not stored.
+// count returns 1 if a stored namespace has the requested ID, and otherwise 0. The public namespace
+// is not stored.
 func (a *namespaces) count(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")

@@ -12,7 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// operators answers requests about the log and the data of this node.
+// operatorHandlers serves operational endpoints: log levels, Raft commands, ID generators and
+// consistency checks.
 type operators struct{ Deps }
 
 func (a *operators) ids(*middleware.Request) (any, error) { return dialect.RestOK(a.Ops.IDs()), nil }
@@ -29,7 +30,8 @@ func (a *operators) idsV2(*middleware.Request) (any, error) {
 	return dialect.RestOK(all), nil
 }
 
-// raft answers failures inside the envelope, with HTTP none the wiser.
+// raft runs a Raft maintenance command. Failures are reported in the envelope, not in the HTTP
+// status.
 func (a *operators) raft(q *middleware.Request) (any, error) {
 	var c ops.RaftCommand
 	if err := form.ReadJSON(q, &c); err != nil {
@@ -63,7 +65,8 @@ func (a *operators) logV2(q *middleware.Request) (any, error) {
 	return dialect.RestOK(nil), nil
 }
 
-// logV3 takes JSON, as Nacos does, or the form that its maintainer SDK sends.
+// logV3 sets a log level. It accepts JSON, as Nacos does, or the form that the maintainer SDK
+// sends.
 func (a *operators) logV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("logName") != "" {
 		return a.log(q)
@@ -71,7 +74,8 @@ func (a *operators) logV3(q *middleware.Request) (any, error) {
 	return a.logV2(q)
 }
 
-// raftV3 takes JSON or a form, as logV3. Unlike Nacos, it reports a failure.
+// raftV3 runs a Raft maintenance command given as JSON or a form. Unlike Nacos, it reports
+// failures.
 func (a *operators) raftV3(q *middleware.Request) (any, error) {
 	c := ops.RaftCommand{Group: q.Params.Get("groupId"), Command: q.Params.Get("command"), Value: q.Params.Get("value")}
 	if c.Command == "" {

@@ -23,7 +23,7 @@ func policyViewOf(id string, p namespace.Policy) policyView {
 	return policyView{service.NamespaceID(id), p.Protected, p.Note, p.Color, p.Label}
 }
 
-// policies returns the policies of the namespaces that the caller may know of.
+// policies returns the policies of the namespaces that are visible to the caller.
 func (a *namespaces) policies(q *middleware.Request) (any, error) {
 	all, err := a.Namespaces.Policies(q.Context())
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package system is the HTTP interface of the server itself: its health, its state and
-// settings, the nodes of the cluster, and namespaces.
+// Package system implements the HTTP handlers for the server itself: health, state, settings,
+// cluster membership and namespaces.
 package system
 
 import (
@@ -14,29 +14,29 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Ops        *ops.Service
 	Nodes      *nodes.Service
-	Agreement  *agreement.Auditor // nil: this node is alone
+	Agreement  *agreement.Auditor // consistency checker; nil in standalone mode
 	Namespaces *namespace.Service
-	Probed     func() error // returns why probes of readiness should fail
-	Metrics    http.Handler // in the format of Prometheus; nil: none
+	Probed     func() error // returns an error if readiness probes should fail
+	Metrics    http.Handler // Prometheus handler; nil disables the endpoint
 	SetUp      SetUp
 
 	ContextPath string // "/nacos", or "" for the root
 }
 
-// SetUp is what the server shows of how it was set up.
+// SetUp provides the server configuration that the API exposes.
 type SetUp struct {
-	State    func() map[string]*string // the values of server/state
-	Settings func() Settings           // nil: not shown
-	ConfDir  string                    // the directory of the announcements and the guide
+	State    func() map[string]*string // response of the server/state endpoint
+	Settings func() Settings           // nil if settings are not exposed
+	ConfDir  string                    // directory of the announcement and guide files
 }
 
-// The permissions.
+// Access rules for the routes.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var (
 	open         = middleware.Access{Class: middleware.Public}
 	adminRead    = middleware.Manage(middleware.Read, "nacos/admin")
@@ -48,7 +48,7 @@ var (
 	spaceRead    = middleware.Manage(middleware.Read, "console/namespaces")
 	spaceWrite   = middleware.Manage(middleware.Write, "console/namespaces")
 
-	// Every user may know the namespaces in which they may do something.
+	// Any user may list the namespaces in which they have a permission.
 	spaceList = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: "console/namespaces", Self: true}
 )
 
@@ -58,7 +58,7 @@ const safeParams = `
 	keyword label loaderFactor loaderFactorStr logLevel logName namespaceDesc namespaceName namespaceShowName noteRequired
 	ports protected redirectAddress show state type value`
 
-// Routes returns all routes of the server itself.
+// Routes returns the health, state, cluster and namespace routes.
 func Routes(d Deps) []middleware.Route {
 	nacos := dialect.NacosRows(slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), adminRoutes(d), absentRoutes()))
 	return middleware.DeclareSafe(safeParams, append(nacos, consoleRoutes(d)...))
@@ -142,7 +142,7 @@ func namespaceRoutes(d Deps) []middleware.Route {
 	}
 }
 
-// v3Routes returns those for the console of Nacos 3.
+// v3Routes returns the routes of the Nacos 3 console.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const server3, space, cluster = "/v3/console/server/", "/v3/console/core/namespace", "/v3/console/core/cluster/"
@@ -167,7 +167,7 @@ func v3Routes(d Deps) []middleware.Route {
 	return dialect.V3Rows(middleware.Core, rows)
 }
 
-// adminRoutes returns the routes below /v3/admin/core.
+// adminRoutes returns the routes under /v3/admin/core.
 func adminRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const core = "/v3/admin/core/"
@@ -175,7 +175,7 @@ func adminRoutes(d Deps) []middleware.Route {
 	return dialect.ProgramRows(middleware.Core, []middleware.Route{
 		{Method: get, Path: core + "state", Access: open, Do: s.stateV3},
 		{Method: get, Path: core + "state/liveness", Access: open, Do: live("ok")},
-		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: open, Do: s.ready("ok")}, // the maintainer SDK asks the second
+		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: open, Do: s.ready("ok")}, // the maintainer SDK uses ops/readiness
 
 		{Method: get, Path: core + "namespace/list", Access: spaceList, Do: n.listV3},
 		{Method: get, Path: core + "namespace/check", Access: spaceList, Do: n.count},
@@ -201,7 +201,7 @@ func adminRoutes(d Deps) []middleware.Route {
 	})
 }
 
-// consoleRoutes returns those for the console of Pharos.
+// consoleRoutes returns the routes of the Pharos console.
 func consoleRoutes(d Deps) []middleware.Route {
 	n, s, c := &namespaces{d}, &server{d}, &members{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{

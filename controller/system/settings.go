@@ -5,19 +5,19 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Settings is what the server was set to.
+// Settings is the server's effective configuration.
 type Settings struct {
 	Sections []SettingsSection `json:"sections"`
 	Derived  []Setting         `json:"derived"`
 }
 
-// SettingsSection is a part of the settings.
+// SettingsSection is a titled group of settings.
 type SettingsSection struct {
 	Title string    `json:"title"`
 	Items []Setting `json:"items"`
 }
 
-// Setting is one thing that was set, or follows from what was.
+// Setting is a configured or derived value.
 type Setting struct {
 	Key    string `json:"key"`
 	Value  string `json:"value"` // masked if it is a secret

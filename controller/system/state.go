@@ -13,10 +13,11 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// state returns the settings for consoles: texts, or null for what is not set.
+// state returns the settings that consoles need. Values are strings, or null if unset.
 func (a *server) state(*middleware.Request) (any, error) { return a.SetUp.State(), nil }
 
-// stateV3 says that there is no AI: the console of Nacos 3.2 shows its menus otherwise.
+// stateV3 is like state, but also reports AI features as disabled. Otherwise the Nacos 3.2 console
+// shows their menus.
 func (a *server) stateV3(*middleware.Request) (any, error) {
 	state := a.SetUp.State()
 	state["ai_enabled"], state["copilot_enabled"] = new("false"), new("false")
@@ -36,7 +37,7 @@ func (a *server) guide(*middleware.Request) (any, error) {
 	return a.confFile("console-guide.conf", "The console is disabled. Set nacos.console.ui.enabled=true to enable it.")
 }
 
-// announcements returns the default texts of the console, by language.
+// announcements returns the default console announcement for each language.
 func announcements() map[string]string {
 	return map[string]string{
 		"zh-CN": "本服务由 Pharos 提供。在生产环境中请开启鉴权：nacos.core.auth.enabled=true。",
@@ -44,11 +45,11 @@ func announcements() map[string]string {
 	}
 }
 
-// maxConfFile bounds, in bytes, a text that the console shows.
+// maxConfFileBytes limits the size of an announcement or guide file.
 const maxConfFile = 64 << 10
 
-// confFile returns the text of a file that the operator put into the conf folder, def if
-// there is none, null if there is no def either.
+// readConfFile responds with the content of a file in the conf directory. If the file is missing,
+// too large or not a regular file, it responds with def, or with null if def is empty.
 func (a *server) confFile(name, def string) (any, error) {
 	path := filepath.Join(a.SetUp.ConfDir, name)
 	info, err := os.Stat(path)
@@ -58,7 +59,7 @@ func (a *server) confFile(name, def string) (any, error) {
 		}
 		return dialect.RestOK(def), nil
 	}
-	b, err := os.ReadFile(path) //nolint:gosec // the callers choose among fixed names
+	b, err := os.ReadFile(path) //nolint:gosec // callers pass fixed or validated names
 	if err != nil {
 		return nil, service.Wrap(service.Internal, err, "failed to read the announcement or guide file")
 	}

@@ -1,4 +1,5 @@
-// Package traffic is the HTTP interface of the rules that Sentinel, Dubbo and Spring Cloud Gateway obey.
+// Package traffic implements the HTTP handlers for Sentinel, Dubbo and Spring Cloud Gateway traffic
+// rules.
 package traffic
 
 import (
@@ -12,12 +13,12 @@ import (
 	"github.com/pharos-registry/pharos/service/rules"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Rules        *rules.Service
 	Config       *config.Service
 	Namespaces   *namespace.Service
-	Masker       *mask.Masker // nil if secrets are shown
+	Masker       *mask.Masker // nil if masking is disabled
 	NoParamCheck bool
 }
 
@@ -26,7 +27,8 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "callers expect kind preset"
 
-// Routes are the routes below /v3/admin/governance/rule. A rule has the permissions of its config.
+// Routes returns the routes under /v3/admin/governance/rule. Access to a rule requires permission
+// on the config that stores it.
 func Routes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	const base, resource = "/v3/admin/governance/rule", middleware.ConfigResource

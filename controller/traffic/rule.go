@@ -59,7 +59,8 @@ func (a *handlers) rule(q *middleware.Request) (any, error) {
 	}{r, q.Rights(config.Resource(ref.Key))}, err
 }
 
-// change reads the value from the parameter content, of which the audit log keeps only the digest.
+// parseChange parses a rule change. The value is sent in the content parameter, because the audit
+// log stores only a digest of that parameter.
 func (a *handlers) change(q *middleware.Request) (c rules.Change, err error) {
 	f := form.Of(q)
 	c = rules.Change{Ref: a.ref(q, &f), Preset: f.Text("preset"), Expect: strings.ToLower(f.Text("expect"))}
@@ -88,7 +89,7 @@ func (a *handlers) publish(q *middleware.Request) (any, error) {
 	if c.Expect == "" && c.Preset == "" {
 		return nil, service.Errorf(service.ParamMissing, "expect is required because content replaces all rules in the config; set expect to the MD5 that you read, to \"absent\" or to \"any\"")
 	}
-	// A refusal tells something of what the config holds, so the writer must be a reader too.
+	// A rejection can reveal config content, so publishing also requires read permission.
 	if err = cmp.Or(q.May(config.Resource(c.Key), auth.Read), a.consent(q, c.Key)); err != nil {
 		return nil, err
 	}

@@ -13,29 +13,29 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Bounds of what befell the instances of a service.
+// Limits for instance events.
 const (
-	// flapWindow is how far back changes of presence and health are counted, and
-	// flapChanges how many of them are usual: two restarts within it are four.
+	// An instance is flapping if its registration or health changes more than flapThreshold times
+	// within flapWindow. Two restarts cause four changes.
 	flapWindow  = 10 * time.Minute
 	flapChanges = 4
 
-	happenedRows = 200 // by default
+	happenedRows = 200
 	maxHappened  = 1000
 )
 
-// happened is what a node knows of what befell the instances of a service.
+// instanceEvents holds the instance events that one node has recorded for a service.
 type happened struct {
-	Since int64          `json:"since"` // unix ms; nothing after it is missing
+	Since int64          `json:"since"` // Unix milliseconds; Items is complete from this time on
 	Items []happenedLine `json:"items"`
 }
 
-// happenedQuestion asks another node for it.
+// eventsQuery requests a peer's instance events for a service.
 type happenedQuestion struct {
 	Service naming.Key `json:"service"`
 }
 
-// happenedLine is something that befell an instance.
+// happenedLine is an instance event, such as a registration or a health change.
 type happenedLine struct {
 	At      int64        `json:"at"`
 	Kind    string       `json:"kind"`
@@ -47,24 +47,24 @@ type happenedLine struct {
 	Node    string       `json:"node"`
 }
 
-// operatorDid is what of an instance an operator has changed.
+// operatorDid describes the overrides that an operator set in an instance event.
 type operatorDid struct {
 	Weight   *service.Double `json:"weight"`
 	Enabled  *bool           `json:"enabled"`
 	Metadata bool            `json:"metadata"`
 }
 
-// flap is an instance that comes and goes.
+// flap describes a flapping instance.
 type flap struct {
 	IP      string `json:"ip"`
 	Port    uint16 `json:"port"`
 	Cluster string `json:"clusterName"`
 	Changes int    `json:"changes"`
-	First   int64  `json:"first"` // unix ms of the first of them
+	First   int64  `json:"first"` // time of the first change, in Unix milliseconds
 	Last    int64  `json:"last"`
 }
 
-// happenedHere returns the events that this node has recorded for the instances of k.
+// localEvents returns the events that this node has recorded for the instances of k.
 func (a *browser) happenedHere(k naming.Key) happened {
 	all, since := a.Naming.Happenings(k)
 	out := happened{Since: since.UnixMilli()}
@@ -100,7 +100,7 @@ func (a *browser) activity(q *middleware.Request) (any, error) {
 	flapping := flapsOf(all.Items, time.Now().Add(-flapWindow).UnixMilli())
 	items := slices.DeleteFunc(all.Items, func(l happenedLine) bool { return l.At < from })
 	slices.SortStableFunc(items, func(x, y happenedLine) int { return cmp.Compare(x.At, y.At) })
-	slices.Reverse(items) // of two at one time the later one, too, comes first
+	slices.Reverse(items) // newest first, even among events with equal timestamps
 	total := len(items)
 	items = items[:min(total, max(limit, 1), maxHappened)]
 	if items == nil {
@@ -112,8 +112,8 @@ func (a *browser) activity(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-// flapsOf returns the instances whose presence or health has changed more often than is
-// usual since a time, unix ms, those that did most first.
+// findFlapping returns the instances with more than flapThreshold registration or health changes
+// since the given Unix millisecond time, most changes first.
 func flapsOf(all []happenedLine, since int64) []flap {
 	type at struct {
 		ip      string

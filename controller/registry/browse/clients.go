@@ -17,10 +17,11 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// connection is the kind of a client with a connection. The others have those of services.
+// kindConnection is the kind of a gRPC client. Other clients are catalog.Ephemeral or
+// catalog.Persistent.
 const connection = "connection"
 
-// clientLine is a client in the console's table.
+// clientLine is a row in the console's client table.
 type clientLine struct {
 	ID         string `json:"clientId"`
 	IP         string `json:"ip"`
@@ -31,10 +32,10 @@ type clientLine struct {
 	Subscribes int    `json:"subscribes"`
 	App        string `json:"app"`
 	Agent      string `json:"agent"`
-	Node       string `json:"node"` // that holds the connection, or owns the client
+	Node       string `json:"node"` // node that holds the connection or owns the client
 }
 
-// clientDetail is a client with all that is known of it.
+// clientDetail is a client with its registrations, subscriptions and config listeners.
 type clientDetail struct {
 	clientLine
 	Published  []placeOf            `json:"published"`
@@ -56,8 +57,8 @@ type placeOf struct {
 	App       string `json:"app,omitempty"`
 }
 
-// clientOfNaming returns a client as far as the caller may see it, and false if they may
-// see nothing of it.
+// namingClient returns a naming client with the registrations and subscriptions that the viewer may
+// see. It returns false if there are none.
 func (a *browser) clientOfNaming(who auth.Viewer, id, ns string) (clientDetail, bool) {
 	c, err := a.Naming.Client(id)
 	if err != nil {
@@ -94,21 +95,21 @@ func (a *browser) clientOfNaming(who auth.Viewer, id, ns string) (clientDetail, 
 	return d, d.Publishes+d.Subscribes > 0
 }
 
-// clientFilter is what the table of clients shows.
+// clientFilter selects rows of the client table.
 type clientFilter struct {
-	Namespace string `json:"namespace,omitempty"` // "": all
+	Namespace string `json:"namespace,omitempty"` // empty means all namespaces
 	Kind      string `json:"kind,omitempty"`
 	Text      string `json:"text,omitempty"`
 }
 
-// clientsQuestion asks another node for the first rows of its clients.
+// clientsQuery requests the first Rows matching clients from a peer.
 type clientsQuestion struct {
-	User    *string      `json:"user,omitempty"` // the viewer; nil sees everything
+	User    *string      `json:"user,omitempty"` // whose permissions apply; nil means unrestricted
 	Clients clientFilter `json:"clients"`
 	Rows    int          `json:"rows"`
 }
 
-// clientQuestion asks another node what it knows of one client.
+// clientQuery requests the details of one client from a peer.
 type clientQuestion struct {
 	User *string `json:"user,omitempty"`
 	ID   string  `json:"id"`
@@ -118,7 +119,7 @@ func (a *browser) clients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	filter := clientFilter{f.Text("namespaceId"), f.Text("kind"), f.Text("q")}
-	f.Search("q") // refused if it is too long
+	f.Search("q") // only validates the length
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -132,8 +133,8 @@ func compareClients(x, y clientLine) int {
 	return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(x.Node, y.Node))
 }
 
-// clientsHere returns the clients that this node owns, and those that subscribe here.
-// Replicas are left out.
+// localClients returns the clients that this node owns or that subscribe through it. Replicas are
+// omitted.
 func (a *browser) clientsHere(f *clientFilter, who auth.Viewer, rows int) (out peers.Rows[clientLine]) {
 	text := service.SearchFor(f.Text)
 	var match func(*naming.ClientInfo) bool
@@ -172,7 +173,7 @@ func (a *browser) client(q *middleware.Request) (any, error) {
 	who := q.Viewer()
 	details := []clientDetail{a.clientHere(id, who)}
 	answered := peers.Ask(q.Context(), a.Peers, askClient, clientQuestion{who.User, id}, func(d clientDetail) { details = append(details, d) })
-	// The owner has the latest state of what the client publishes.
+	// Put the owner's report first, because it has the client's latest registrations.
 	slices.SortStableFunc(details, func(x, y clientDetail) int { return cmp.Compare(rankOf(&x), rankOf(&y)) })
 	d := details[0]
 	for i := range details[1:] {
@@ -189,12 +190,13 @@ func (a *browser) client(q *middleware.Request) (any, error) {
 	return d, nil
 }
 
-// eachOnce keeps one row for a config that several nodes report: the one that is behind, if any.
+// dedupeListens keeps one row per config. If nodes disagree, it keeps the row in which the listener
+// is outdated.
 func eachOnce(all []listeners.Listened) []listeners.Listened {
 	config := func(x, y listeners.Listened) int {
 		return cmp.Or(cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group), cmp.Compare(x.Namespace, y.Namespace))
 	}
-	slices.SortFunc(all, func(x, y listeners.Listened) int { return cmp.Or(config(x, y), cmp.Compare(x.State, y.State)) }) // "behind" is first
+	slices.SortFunc(all, func(x, y listeners.Listened) int { return cmp.Or(config(x, y), cmp.Compare(x.State, y.State)) }) // "behind" sorts first
 	return slices.CompactFunc(all, func(x, y listeners.Listened) bool { return config(x, y) == 0 })
 }
 
@@ -209,8 +211,8 @@ func rankOf(d *clientDetail) int {
 	}
 }
 
-// clientHere returns what this node knows of a client. It has no id if only the configs
-// that its address listens to are known.
+// localClient returns this node's details for a client. The ID is empty if the node knows only the
+// config listeners at the client's address.
 func (a *browser) clientHere(id string, who auth.Viewer) clientDetail {
 	d, ok := a.clientOfNaming(who, id, "")
 	if !ok {
@@ -224,7 +226,8 @@ func (a *browser) clientHere(id string, who auth.Viewer) clientDetail {
 	return d
 }
 
-// addressIn returns the address in a client's id, "" if the id is not an address.
+// ipFromClientID returns the IP address in a client ID of the form ip:port#ephemeral, or "" for any
+// other ID.
 func addressIn(id string) string {
 	address, _, ok := strings.Cut(id, "#")
 	if i := strings.LastIndexByte(address, ':'); ok && i > 0 {
@@ -233,7 +236,7 @@ func addressIn(id string) string {
 	return ""
 }
 
-// moveClient asks a client of gRPC to connect to another node.
+// moveClient tells a gRPC client to reconnect to another node.
 func (a *browser) moveClient(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, to := f.FullText("clientId"), f.Text("to")

@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// instanceLine is an instance in the console's table, with where its values come
-// from.
+// instanceLine is a row in the console's instance table. It separates operator overrides from the
+// values that the client registered.
 type instanceLine struct {
 	Namespace string           `json:"namespaceId"`
 	Group     string           `json:"groupName"`
@@ -29,7 +29,7 @@ type instanceLine struct {
 	Healthy   bool             `json:"healthy"`
 	Enabled   bool             `json:"enabled"`
 	Weight    service.Double   `json:"weight"`
-	Effective *float64         `json:"effectiveWeight,omitempty"` // what callers get, if a split decides that
+	Effective *float64         `json:"effectiveWeight,omitempty"` // weight sent to callers during a rollout
 	Ephemeral bool             `json:"ephemeral"`
 	Metadata  *naming.Metadata `json:"metadata"`
 	Client    string           `json:"clientId"`
@@ -37,20 +37,20 @@ type instanceLine struct {
 	Operator  operatorSet      `json:"operator"`
 	Sent      sentValues       `json:"client"`
 	May       string           `json:"may"`
-	Cause     string           `json:"cause"` // why it is unhealthy, or is not checked
-	Since     int64            `json:"since"` // when that began, unix ms; 0: not known
+	Cause     string           `json:"cause"` // why the instance is unhealthy or unchecked
+	Since     int64            `json:"since"` // when Cause began, in Unix milliseconds; 0 if unknown
 
 	key naming.Key
 }
 
-// operatorSet says which values an operator has set.
+// operatorSet indicates which values an operator has overridden.
 type operatorSet struct {
 	Weight   bool     `json:"weight"`
 	Enabled  bool     `json:"enabled"`
 	Metadata []string `json:"metadata"`
 }
 
-// sentValues are those that the client sends.
+// sentValues holds the values that the client registered, before overrides.
 type sentValues struct {
 	Weight   service.Double   `json:"weight"`
 	Enabled  bool             `json:"enabled"`
@@ -74,7 +74,6 @@ func instanceLineOf(k naming.Key, d *naming.Detail) instanceLine {
 	return l
 }
 
-// instances lists instances.
 func (a *browser) instances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := f.InstanceFilter()
@@ -96,7 +95,7 @@ func (a *browser) instances(q *middleware.Request) (any, error) {
 	return dialect.NewPage(total, pageNo, size, lines), nil
 }
 
-// explain sets why instances are unhealthy, or are not checked.
+// addCauses sets Cause and Since on instances that are unhealthy or unchecked.
 func (a *browser) explain(ctx context.Context, lines []instanceLine) {
 	var (
 		asked []causes.Instance
@@ -119,10 +118,10 @@ type failedInstance struct {
 	Error string `json:"error"`
 }
 
-// maxChosen limits the instances of one call.
+// maxBatchInstances limits the number of instances in one batch request.
 const maxChosen = 1000
 
-// changeInstances changes several instances at once, without a plan.
+// changeInstances changes several instances immediately, without a bulk plan.
 func (a *browser) changeInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ns, change, raw := f.Namespace(), instanceChangeOf(&f), f.FullText("instances")
@@ -151,7 +150,7 @@ func (a *browser) changeInstances(q *middleware.Request) (any, error) {
 	return map[string]any{"done": done, "failed": failed}, nil
 }
 
-// instanceChangeOf reads what is to be changed.
+// parseInstanceChange parses the action and value parameters of a batch request.
 func instanceChangeOf(f *form.Form) (c bulk.InstanceChange) {
 	action, value := f.FullText("action"), f.Text("value")
 	if f.Err != nil {

@@ -1,4 +1,5 @@
-// Package browse shows services, instances and clients in the console of Pharos.
+// Package browse implements the HTTP handlers for the service, instance and client pages of the
+// Pharos console.
 package browse
 
 import (
@@ -15,13 +16,13 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Naming    *naming.Service
 	Nodes     *nodes.Service
 	Peers     *peers.Nodes
 	Auth      *auth.Service
-	Listeners *listeners.Service // nil: the configuration centre is switched off
+	Listeners *listeners.Service // nil if the config module is disabled
 	Causes    *causes.Service
 	Acts      *bulk.Acts
 
@@ -30,15 +31,15 @@ type Deps struct {
 
 type browser struct{ Deps }
 
-// The questions that nodes ask each other.
+// Names of peer queries.
 const (
 	askClients  = "clients"
 	askClient   = "client"
 	askHappened = "happened"
 )
 
-// Routes returns the rows for dialect.ExtRows. It registers answers for the other nodes, so
-// call it before the node serves.
+// Routes returns routes to pass to dialect.ExtRows. It also registers peer query handlers, so it
+// must be called before the node starts serving.
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &browser{d}
@@ -60,7 +61,8 @@ func Routes(d Deps) []middleware.Route {
 	}
 }
 
-// sees returns which services a user may see, in one namespace or, if ns is "", in all.
+// visibleIn returns a predicate for the services that the viewer may see in namespace ns, or in any
+// namespace if ns is empty.
 func sees(who auth.Viewer, ns string) func(naming.Key) bool {
 	return func(k naming.Key) bool { return (ns == "" || k.Namespace == ns) && who.Sees(k.Resource()) }
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// serviceLine is a service in the console's table.
+// serviceLine is a row in the console's service table.
 type serviceLine struct {
 	Namespace   string        `json:"namespaceId"`
 	Group       string        `json:"groupName"`
@@ -24,11 +24,11 @@ type serviceLine struct {
 	Instances   int           `json:"instances"`
 	Healthy     int           `json:"healthy"`
 	Disabled    int           `json:"disabled"`
-	Serving     int           `json:"serving"` // healthy, enabled, and with a weight
+	Serving     int           `json:"serving"` // healthy, enabled instances with a nonzero weight
 	Usual       int           `json:"usual"`
 	Expected    int           `json:"expected"`
-	State       string        `json:"state"` // as in sla.Status
-	Level       string        `json:"level"` // as in sla.Health
+	State       string        `json:"state"` // see sla.Status
+	Level       string        `json:"level"` // see sla.Health
 	Subscribers int           `json:"subscribers"`
 	Threshold   service.Float `json:"protectThreshold"`
 	Protected   bool          `json:"protected"`
@@ -39,7 +39,7 @@ type serviceLine struct {
 	SLA         *sla.Summary  `json:"sla,omitempty"`
 }
 
-// cardLine is what the table shows of a card.
+// cardLine is a catalog entry as shown in the service table.
 type cardLine struct {
 	card.Card
 
@@ -63,10 +63,11 @@ type servicesPage struct {
 	dialect.Page[serviceLine]
 	Summary catalog.Summary `json:"summary"`
 	Board   *sla.Board      `json:"board,omitempty"`
-	Nodes   []peers.Answer  `json:"nodes,omitempty"` // that were queried for subscribers
+	Nodes   []peers.Answer  `json:"nodes,omitempty"` // nodes queried for subscriber counts
 }
 
-// serviceQuery reads the filters. With details, services that have only a card are listed too.
+// parseServiceQuery parses the service filters. If details is true, the query also matches services
+// that have only a catalog entry.
 func serviceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
 	query := &catalog.ServiceQuery{ServiceFilter: f.ServiceFilter(), Name: f.Text("serviceName")}
 	if details {
@@ -76,7 +77,6 @@ func serviceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
 	return query
 }
 
-// services lists services.
 func (a *browser) services(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
@@ -112,7 +112,7 @@ func (a *browser) services(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// rowsOf returns the rows of a page.
+// rowsOf converts a sort order and page number to a row range.
 func rowsOf(o form.Order, pageNo, size int) catalog.Rows {
 	from, to := dialect.Window(math.MaxInt32, pageNo, size)
 	return catalog.Rows{From: from, To: to, By: o.By, Descending: o.Descending()}

@@ -1,5 +1,5 @@
-// Package profile records Go's profiles of this process. They have the names of functions and
-// files, and no values: neither arguments nor the command line.
+// Package profile records Go runtime profiles of this process. Profiles contain function and file
+// names, but no values such as arguments or the command line.
 package profile
 
 import (
@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The longest recordings, in seconds. A busy server writes megabytes of a trace each second,
-// which wait in memory for a slow reader.
+// Maximum recording durations. A busy server produces megabytes of trace data per second, which is
+// buffered in memory if the reader is slow.
 const (
 	longestCPU   = 120
 	longestTrace = 10
@@ -23,12 +23,13 @@ const (
 
 var errBusy = service.Errorf(service.TooMany, "a CPU profile or trace is already being recorded; try again when it finishes")
 
-// Recorder records profiles. The zero value is ready.
+// Recorder records profiles. The zero value is ready to use.
 type Recorder struct {
-	recording sync.Mutex // held for a CPU profile or a trace; nobody waits for it
+	recording sync.Mutex // held during a CPU profile or trace; only acquired with TryLock
 }
 
-// Write writes a profile of a kind: cpu or trace, which take so many seconds, or heap or goroutine.
+// Write writes a profile to w. The kinds cpu and trace record for the given number of seconds; heap
+// and goroutine are snapshots.
 func (r *Recorder) Write(ctx context.Context, w io.Writer, kind string, seconds int) error {
 	switch kind {
 	case "cpu":
@@ -36,7 +37,7 @@ func (r *Recorder) Write(ctx context.Context, w io.Writer, kind string, seconds 
 	case "trace":
 		return r.record(ctx, seconds, longestTrace, func() error { return trace.Start(w) }, trace.Stop)
 	case "heap":
-		runtime.GC() // the profile is as old as the last collection
+		runtime.GC() // the heap profile reflects the last collection
 		fallthrough
 	case "goroutine":
 		return pprof.Lookup(kind).WriteTo(w, 0)
@@ -45,7 +46,7 @@ func (r *Recorder) Write(ctx context.Context, w io.Writer, kind string, seconds 
 	}
 }
 
-// record lets a recording run for its time, or until the caller has left.
+// record runs a recording for the given number of seconds, or until ctx is canceled.
 func (r *Recorder) record(ctx context.Context, seconds, longest int, start func() error, stop func()) error {
 	if seconds < 1 || seconds > longest {
 		return service.Errorf(service.BadParam, "seconds must be between 1 and %d", longest)
@@ -54,7 +55,7 @@ func (r *Recorder) record(ctx context.Context, seconds, longest int, start func(
 		return errBusy
 	}
 	defer r.recording.Unlock()
-	if start() != nil { // another part of the process records
+	if start() != nil { // other code in this process is already recording
 		return errBusy
 	}
 	defer stop()
