@@ -15,11 +15,11 @@ import (
 )
 
 // auditHandlers serves the audit log.
-type records struct{ Deps }
+type auditHandlers struct{ Deps }
 
 // redact hides the parameters that the record's route does not declare safe. Earlier releases
 // recorded some of them.
-func (a *records) redact(r *audit.Record) {
+func (a *auditHandlers) redact(r *audit.Record) {
 	var safe []string
 	if a.SafeParams != nil {
 		safe = a.SafeParams(r.Method, r.Path)
@@ -29,13 +29,13 @@ func (a *records) redact(r *audit.Record) {
 
 // The default and maximum number of audit records in a response.
 const (
-	auditUsual = 100
-	auditMost  = 10_000
+	defaultAuditLimit = 100
+	maxAuditLimit     = 10_000
 )
 
 // list returns this node's newest audit records as JSON, or as CSV if format=csv.
-func (a *records) list(q *middleware.Request) (any, error) {
-	query, err := auditQuery(q)
+func (a *auditHandlers) list(q *middleware.Request) (any, error) {
+	query, err := parseAuditQuery(q)
 	if err != nil {
 		return nil, err
 	}
@@ -49,12 +49,12 @@ func (a *records) list(q *middleware.Request) (any, error) {
 	return found, nil
 }
 
-func auditQuery(q *middleware.Request) (audit.Query, error) {
+func parseAuditQuery(q *middleware.Request) (audit.Query, error) {
 	f := form.Of(q)
 	query := audit.Query{User: f.Optional("username", ""), Outcome: f.Optional("outcome", ""), Contains: f.Optional("contains", "")}
 	var err error
-	if query.Limit, err = strconv.Atoi(f.Optional("limit", strconv.Itoa(auditUsual))); err != nil || query.Limit < 1 || query.Limit > auditMost {
-		return query, service.Errorf(service.BadParam, "limit must be between 1 and %d", auditMost)
+	if query.Limit, err = strconv.Atoi(f.Optional("limit", strconv.Itoa(defaultAuditLimit))); err != nil || query.Limit < 1 || query.Limit > maxAuditLimit {
+		return query, service.Errorf(service.BadParam, "limit must be between 1 and %d", maxAuditLimit)
 	}
 	for name, at := range map[string]*time.Time{"from": &query.From, "to": &query.To} {
 		if v := f.Optional(name, ""); v != "" {
@@ -94,17 +94,17 @@ type auditPage struct {
 // maxAuditPage is the maximum number of records in an auditPage.
 const maxAuditPage = 500
 
-const askAudit = "audit"
+const queryAudit = "audit"
 
 // localRecords returns this node's matching audit records for a peer's query.
-func (a *records) here(query audit.Query) []audit.Record {
-	query.Limit = min(max(query.Limit, 1), auditMost)
+func (a *auditHandlers) localRecords(query audit.Query) []audit.Record {
+	query.Limit = min(max(query.Limit, 1), maxAuditLimit)
 	found, _ := a.Audit.FindRedacted(query, a.redact) // read errors are not reported to peers
 	return found
 }
 
 // listCluster returns one page of the merged audit records of all nodes, newest first.
-func (a *records) browse(q *middleware.Request) (any, error) {
+func (a *auditHandlers) listCluster(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	query := audit.Query{
 		User: f.Text("user"), Outcome: f.Text("outcome"), Contains: f.Text("contains"), From: f.Moment("from"), To: f.Moment("to"), Limit: f.Limit(maxAuditPage),
@@ -120,10 +120,10 @@ func (a *records) browse(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	if q.Params.Get("format") == "csv" {
-		query.Limit = auditMost
+		query.Limit = maxAuditLimit
 	}
 	found, err := a.Audit.FindRedacted(query, a.redact)
-	nodes := peers.Ask(q.Context(), a.Peers, askAudit, query, func(more []audit.Record) {
+	nodes := peers.Ask(q.Context(), a.Peers, queryAudit, query, func(more []audit.Record) {
 		for _, r := range more { // nodes running an earlier release do not redact
 			if a.redact(&r); query.Matches(&r) {
 				found = append(found, r)

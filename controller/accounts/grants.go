@@ -14,15 +14,15 @@ type roleView struct {
 	User string `json:"username"`
 }
 
-func (a *users) roles(q *middleware.Request) (any, error) {
-	blur, err := search(q)
+func (a *userHandlers) roles(q *middleware.Request) (any, error) {
+	blur, err := parseSearchMode(q)
 	if err != nil {
 		return nil, err
 	}
-	return paged(q, a.Auth.Roles(q.Params.Get("username"), q.Params.Get("role"), blur), func(b auth.RoleBinding) roleView { return roleView(b) })
+	return paginate(q, a.Auth.Roles(q.Params.Get("username"), q.Params.Get("role"), blur), func(b auth.RoleBinding) roleView { return roleView(b) })
 }
 
-func (a *users) addRole(q *middleware.Request) (any, error) {
+func (a *userHandlers) addRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, user := f.Declared("role", "String"), f.Declared("username", "String")
 	if err := cmp.Or(f.Err, q.Viewer().MayStaff(role)); err != nil {
@@ -31,7 +31,7 @@ func (a *users) addRole(q *middleware.Request) (any, error) {
 	return dialect.RestOK("add role ok!"), a.Auth.AddRole(q.Context(), role, user)
 }
 
-func (a *users) removeRole(q *middleware.Request) (any, error) {
+func (a *userHandlers) removeRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, user := f.Declared("role", "String"), q.Params.Get("username")
 	if err := cmp.Or(f.Err, q.Viewer().MayDismiss(role)); err != nil {
@@ -49,7 +49,7 @@ type grantView struct {
 
 // permissions lists permissions. Without the search parameter, it instead reports whether the given
 // permission exists.
-func (a *users) permissions(q *middleware.Request) (any, error) {
+func (a *userHandlers) permissions(q *middleware.Request) (any, error) {
 	if q.Params.Get("search") == "" {
 		f := form.Of(q)
 		role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
@@ -58,11 +58,11 @@ func (a *users) permissions(q *middleware.Request) (any, error) {
 		}
 		return dialect.Success(a.Auth.HasPermission(role, resource, action)), nil
 	}
-	blur, err := search(q)
+	blur, err := parseSearchMode(q)
 	if err != nil {
 		return nil, err
 	}
-	return paged(q, q.Viewer().Owned(a.Auth.Permissions(q.Params.Get("role"), blur)), func(g auth.Grant) grantView {
+	return paginate(q, q.Viewer().Owned(a.Auth.Permissions(q.Params.Get("role"), blur)), func(g auth.Grant) grantView {
 		v := grantView{Role: g.Role, Resource: g.Resource, Action: g.Action}
 		if middleware.FromConsole(q) {
 			v.Warning = auth.Permission{Resource: g.Resource, Action: g.Action}.Warning()
@@ -71,7 +71,7 @@ func (a *users) permissions(q *middleware.Request) (any, error) {
 	})
 }
 
-func (a *users) addPermission(q *middleware.Request) (any, error) {
+func (a *userHandlers) addPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
 	if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {
@@ -84,7 +84,7 @@ func (a *users) addPermission(q *middleware.Request) (any, error) {
 	return dialect.RestOK("add permission ok!"), err
 }
 
-func (a *users) removePermission(q *middleware.Request) (any, error) {
+func (a *userHandlers) removePermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
 	if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {

@@ -12,20 +12,20 @@ import (
 
 // parseSearchMode reports whether the request selects pattern matching (blur) or exact matching. A
 // missing search parameter is an error, because no Nacos handler matches such a request.
-func search(q *middleware.Request) (blur bool, err error) {
+func parseSearchMode(q *middleware.Request) (blur bool, err error) {
 	switch q.Params.Get("search") {
 	case "accurate":
 		return false, nil
 	case "blur":
 		return true, nil
 	default:
-		return false, service.Errorf(service.Internal, "Parameter conditions \"search=accurate\" OR \"search=blur\" not met for actual request parameters: %s", echoed(q))
+		return false, service.Errorf(service.Internal, "Parameter conditions \"search=accurate\" OR \"search=blur\" not met for actual request parameters: %s", formatParams(q))
 	}
 }
 
 // formatParams formats the request parameters as Spring does in error messages. Parameters that are
 // not declared safe are omitted.
-func echoed(q *middleware.Request) string {
+func formatParams(q *middleware.Request) string {
 	s := ""
 	q.Params.Each(func(name, value string) {
 		if !slices.Contains(q.Route.Safe, name) {
@@ -40,7 +40,7 @@ func echoed(q *middleware.Request) string {
 }
 
 // paginate returns the page of all selected by pageNo and pageSize, converting each item with view.
-func paged[T, V any](q *middleware.Request, all []T, view func(T) V) (any, error) {
+func paginate[T, V any](q *middleware.Request, all []T, view func(T) V) (any, error) {
 	f := form.Of(q)
 	no, size := f.Declared("pageNo", "int"), f.Declared("pageSize", "int")
 	if f.Err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // requireLogin denies unauthenticated callers, even if authentication is not required elsewhere.
-func needLogin(q *middleware.Request) error {
+func requireLogin(q *middleware.Request) error {
 	if q.User != "" {
 		return nil
 	}
@@ -18,16 +18,16 @@ func needLogin(q *middleware.Request) error {
 }
 
 // preferences returns the caller's preferences, by key.
-func (a *sessions) preferences(q *middleware.Request) (any, error) {
-	if err := needLogin(q); err != nil {
+func (a *sessionHandlers) preferences(q *middleware.Request) (any, error) {
+	if err := requireLogin(q); err != nil {
 		return nil, err
 	}
 	return a.Preferences.Of(q.Context(), q.User)
 }
 
 // setPreference stores or removes one of the caller's preferences.
-func (a *sessions) setPreference(q *middleware.Request) (any, error) {
-	if err := needLogin(q); err != nil {
+func (a *sessionHandlers) setPreference(q *middleware.Request) (any, error) {
+	if err := requireLogin(q); err != nil {
 		return nil, err
 	}
 	f := form.Of(q)

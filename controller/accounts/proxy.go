@@ -10,7 +10,7 @@ import (
 // warnIfHostRewritten logs a warning if the console URL that the page reported has a different
 // host than the URL derived from the request. The redirect URI is then wrong, and only the
 // identity provider reports the failure.
-func (a *signOn) warnIfHostRewritten(q *middleware.Request, reported, derived string) {
+func (a *ssoHandlers) warnIfHostRewritten(q *middleware.Request, reported, derived string) {
 	page, err := url.Parse(reported)
 	if err != nil || page.Host == "" || q.Header("Sec-Fetch-Site") != "" {
 		return

@@ -36,21 +36,21 @@ type Deps struct {
 //
 //nolint:gochecknoglobals // read-only table
 var (
-	open        = middleware.Access{Class: middleware.Public}
-	readUsers   = middleware.Manage(middleware.Read, "console/users")
-	writeUsers  = middleware.Manage(middleware.Write, "console/users").Closed()
-	readRoles   = middleware.Manage(middleware.Read, "console/roles")
-	writeRoles  = middleware.Manage(middleware.Write, "console/roles").Closed()
-	readGrants  = middleware.Manage(middleware.Read, "console/permissions")
-	writeGrants = middleware.Manage(middleware.Write, "console/permissions").Closed()
-	staff       = writeRoles.OrOwner()
-	seeGrants   = readGrants.OrOwner()
-	setGrants   = writeGrants.OrOwner()
-	readAudit   = middleware.Manage(middleware.Read, "console/audit")
+	publicAccess       = middleware.Access{Class: middleware.Public}
+	readUsers          = middleware.Manage(middleware.Read, "console/users")
+	writeUsers         = middleware.Manage(middleware.Write, "console/users").Closed()
+	readRoles          = middleware.Manage(middleware.Read, "console/roles")
+	writeRoles         = middleware.Manage(middleware.Write, "console/roles").Closed()
+	readGrants         = middleware.Manage(middleware.Read, "console/permissions")
+	writeGrants        = middleware.Manage(middleware.Write, "console/permissions").Closed()
+	assignRoles        = writeRoles.OrOwner()
+	readGrantsOrOwner  = readGrants.OrOwner()
+	writeGrantsOrOwner = writeGrants.OrOwner()
+	readAudit          = middleware.Manage(middleware.Read, "console/audit")
 )
 
 // selfAccess returns the access rule for a route that any user may call for their own account.
-func own(do middleware.Action, resource string) middleware.Access {
+func selfAccess(do middleware.Action, resource string) middleware.Access {
 	a := middleware.Manage(do, resource)
 	a.Self = true
 	return a
@@ -63,20 +63,20 @@ const safeParams = `
 
 // Routes returns the Nacos-compatible account routes.
 func Routes(d Deps) []middleware.Route {
-	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(v1Routes(d), v3Routes(d), signOnRoutes(d))))
+	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(v1Routes(d), v3Routes(d), ssoRoutes(d))))
 }
 
 // v1Routes returns the routes under /v1/auth.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
-	a := &users{d}
-	self := own(middleware.Write, "console/user/password").Closed()
+	a := &userHandlers{d}
+	self := selfAccess(middleware.Write, "console/user/password").Closed()
 	const roles, grants = "/v1/auth/roles", "/v1/auth/permissions"
 	user := middleware.Below("/v1/auth/users", "/v1/auth") // Nacos serves user routes under both prefixes
 	rows := []middleware.Route{
-		{Method: post, Paths: append(user("/login"), "/v2/auth/user/login"), Access: open, Login: true, Do: a.login}, // Hyperf uses the v2 path
+		{Method: post, Paths: append(user("/login"), "/v2/auth/user/login"), Access: publicAccess, Login: true, Do: a.login}, // Hyperf uses the v2 path
 		{Method: post, Paths: user("/logout"), Access: self, Do: a.logout},
-		{Method: post, Paths: user("/admin"), Access: open, Audited: true, Do: a.createAdmin},
+		{Method: post, Paths: user("/admin"), Access: publicAccess, Audited: true, Do: a.createAdmin},
 		{Method: post, Paths: user(""), Access: writeUsers, Do: a.create},
 		{Method: del, Paths: user(""), Access: writeUsers, Do: a.remove},
 		{Method: put, Paths: user(""), Access: self, Do: a.changePassword},
@@ -86,44 +86,44 @@ func v1Routes(d Deps) []middleware.Route {
 
 		{Method: get, Path: roles, Access: readRoles, Do: a.roles},
 		{Method: get, Path: roles + "/search", Access: readRoles, Do: a.roleNames},
-		{Method: post, Path: roles, Access: staff, Do: a.addRole},
-		{Method: del, Path: roles, Access: staff, Do: a.removeRole},
-		{Method: get, Path: grants, Access: seeGrants, Do: a.permissions},
-		{Method: post, Path: grants, Access: setGrants, Do: a.addPermission},
-		{Method: del, Path: grants, Access: setGrants, Do: a.removePermission},
+		{Method: post, Path: roles, Access: assignRoles, Do: a.addRole},
+		{Method: del, Path: roles, Access: assignRoles, Do: a.removeRole},
+		{Method: get, Path: grants, Access: readGrantsOrOwner, Do: a.permissions},
+		{Method: post, Path: grants, Access: writeGrantsOrOwner, Do: a.addPermission},
+		{Method: del, Path: grants, Access: writeGrantsOrOwner, Do: a.removePermission},
 		{Method: get, Path: "/v1/auth/rights/explain", Access: readGrants, Do: a.explain},
 	}
 	for i := range rows {
 		rows[i].Dialect = dialect.V1Core
 	}
-	return append(rows, middleware.Route{Method: get, Path: "/v1/auth/audit", Dialect: dialect.V2, Access: readAudit, Do: (&records{d}).list})
+	return append(rows, middleware.Route{Method: get, Path: "/v1/auth/audit", Dialect: dialect.V2, Access: readAudit, Do: (&auditHandlers{d}).list})
 }
 
 // v3Routes returns the Nacos 3 routes for users, roles and permissions.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const user, role, grant = "/v3/auth/user", "/v3/auth/role", "/v3/auth/permission"
-	a := &users{d}
-	self := own(middleware.Write, "console/user/password").Closed()
+	a := &userHandlers{d}
+	self := selfAccess(middleware.Write, "console/user/password").Closed()
 	rows := []middleware.Route{
-		{Method: post, Path: user + "/login", Dialect: dialect.V3Login, Access: open, Login: true, Do: a.login},
+		{Method: post, Path: user + "/login", Dialect: dialect.V3Login, Access: publicAccess, Login: true, Do: a.login},
 		{Method: post, Path: user + "/logout", Access: self, Do: dialect.Unwrapped(a.logout)},
-		{Method: post, Path: user + "/admin", Access: open, Audited: true, Do: a.createAdminV3},
+		{Method: post, Path: user + "/admin", Access: publicAccess, Audited: true, Do: a.createAdminV3},
 		{Method: post, Path: user, Access: writeUsers, Do: a.createV3},
 		{Method: del, Path: user, Access: writeUsers, Do: dialect.Unwrapped(a.remove)},
 		{Method: put, Path: user, Access: self, Do: dialect.Unwrapped(a.changePassword)},
-		{Method: get, Path: user + "/list", Access: readUsers, Do: searched(a.list)},
+		{Method: get, Path: user + "/list", Access: readUsers, Do: withDefaultSearch(a.list)},
 		{Method: get, Path: user + "/search", Access: writeUsers, Unrecorded: true, Do: a.names},
 
-		{Method: post, Path: role, Access: staff, Do: dialect.Unwrapped(a.addRole)},
-		{Method: del, Path: role, Access: staff, Do: dialect.Unwrapped(a.removeRole)},
-		{Method: get, Path: role + "/list", Access: readRoles, Do: searched(a.roles)},
+		{Method: post, Path: role, Access: assignRoles, Do: dialect.Unwrapped(a.addRole)},
+		{Method: del, Path: role, Access: assignRoles, Do: dialect.Unwrapped(a.removeRole)},
+		{Method: get, Path: role + "/list", Access: readRoles, Do: withDefaultSearch(a.roles)},
 		{Method: get, Path: role + "/search", Access: readRoles, Do: a.roleNames},
 
-		{Method: post, Path: grant, Access: setGrants, Do: dialect.Unwrapped(a.addPermission)},
-		{Method: del, Path: grant, Access: setGrants, Do: dialect.Unwrapped(a.removePermission)},
-		{Method: get, Path: grant, Access: seeGrants, Do: a.hasPermission},
-		{Method: get, Path: grant + "/list", Access: seeGrants, Do: searched(a.permissions)},
+		{Method: post, Path: grant, Access: writeGrantsOrOwner, Do: dialect.Unwrapped(a.addPermission)},
+		{Method: del, Path: grant, Access: writeGrantsOrOwner, Do: dialect.Unwrapped(a.removePermission)},
+		{Method: get, Path: grant, Access: readGrantsOrOwner, Do: a.hasPermission},
+		{Method: get, Path: grant + "/list", Access: readGrantsOrOwner, Do: withDefaultSearch(a.permissions)},
 	}
 	for i := range rows {
 		if rows[i].Dialect == nil {
@@ -137,32 +137,32 @@ func v3Routes(d Deps) []middleware.Route {
 // handlers, so it must be called before the node starts serving.
 func ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
-	s, r := &sessions{d}, &records{d}
-	peers.Handle(d.Peers, askSessions, func(q userQuestion) []sessionLine { return s.here(q.User) })
-	peers.Handle(d.Peers, askAudit, r.here)
+	s, r := &sessionHandlers{d}, &auditHandlers{d}
+	peers.Handle(d.Peers, querySessions, func(q sessionsQuery) []sessionLine { return s.localSessions(q.User) })
+	peers.Handle(d.Peers, queryAudit, r.localRecords)
 	const password, others, prefs, named = "console/user/password", "console/user/sessions", "console/user/prefs", "console/user/tokens"
-	t := &tokens{d}
+	t := &tokenHandlers{d}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: "/me", Access: own(middleware.Read, password).Open(), WhoAmI: true, Do: s.me},
-		{Method: post, Path: "/session", Access: open, Login: true, Audited: true, Do: s.open},
-		{Method: del, Path: "/session", Access: open, Do: s.close},
-		{Method: post, Path: "/setup", Access: open, Audited: true, Do: s.setup},
-		{Method: put, Path: "/me/password", Access: own(middleware.Write, password).Closed(), Do: s.changePassword},
+		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password).Open(), WhoAmI: true, Do: s.me},
+		{Method: post, Path: "/session", Access: publicAccess, Login: true, Audited: true, Do: s.login},
+		{Method: del, Path: "/session", Access: publicAccess, Do: s.logout},
+		{Method: post, Path: "/setup", Access: publicAccess, Audited: true, Do: s.setup},
+		{Method: put, Path: "/me/password", Access: selfAccess(middleware.Write, password).Closed(), Do: s.changePassword},
 
 		// These handlers check whether the caller may manage other users' sessions and tokens.
-		{Method: get, Path: "/sessions", Access: own(middleware.Read, others).Open(), Do: s.list},
-		{Method: del, Path: "/sessions", Access: own(middleware.Write, others), Do: s.end},
+		{Method: get, Path: "/sessions", Access: selfAccess(middleware.Read, others).Open(), Do: s.list},
+		{Method: del, Path: "/sessions", Access: selfAccess(middleware.Write, others), Do: s.revoke},
 
-		{Method: get, Path: "/tokens", Access: own(middleware.Read, named).Closed().Always(), Do: t.list},
-		{Method: post, Path: "/token", Access: own(middleware.Write, named).Closed().Always(), Do: t.create},
-		{Method: del, Path: "/token", Access: own(middleware.Write, named).Closed().Always(), Do: t.revoke},
+		{Method: get, Path: "/tokens", Access: selfAccess(middleware.Read, named).Closed().Always(), Do: t.list},
+		{Method: post, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.create},
+		{Method: del, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.revoke},
 
-		{Method: get, Path: "/prefs", Access: own(middleware.Read, prefs).Open(), Do: s.preferences},
-		{Method: put, Path: "/prefs", Access: own(middleware.Write, prefs).Open(), Unrecorded: true, Do: s.setPreference},
+		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs).Open(), Do: s.preferences},
+		{Method: put, Path: "/prefs", Access: selfAccess(middleware.Write, prefs).Open(), Unrecorded: true, Do: s.setPreference},
 
-		{Method: get, Path: "/rights/explain", Access: readGrants.Open(), Do: unwrappedResult((&users{d}).explain)},
-		{Method: get, Path: "/user/login", Access: readUsers.Open(), Do: (&signOn{sessions: *s}).explainLogin},
-		{Method: get, Path: "/audit", Access: readAudit.Open(), Do: r.browse},
+		{Method: get, Path: "/rights/explain", Access: readGrants.Open(), Do: unwrappedResult((&userHandlers{d}).explain)},
+		{Method: get, Path: "/user/login", Access: readUsers.Open(), Do: (&ssoHandlers{sessionHandlers: *s}).explainLogin},
+		{Method: get, Path: "/audit", Access: readAudit.Open(), Do: r.listCluster},
 	}))
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // sessionHandlers serves console logins, sessions and preferences.
-type sessions struct{ Deps }
+type sessionHandlers struct{ Deps }
 
 // identity describes the caller and their permissions.
 type identity struct {
@@ -46,13 +46,13 @@ type reachedView struct {
 // resources.
 //
 //nolint:gochecknoglobals // read-only table
-var globals = map[string]string{
+var globalResources = map[string]string{
 	"users": "console/users", "roles": "console/roles", "permissions": "console/permissions", "namespaces": "console/namespaces",
 	"cluster": "/v1/core/cluster", "audit": "console/audit", "switches": "naming/switches", "settings": "nacos/admin",
 }
 
-func (a *sessions) me(q *middleware.Request) (any, error) {
-	m, err := a.who(q, q.User)
+func (a *sessionHandlers) me(q *middleware.Request) (any, error) {
+	m, err := a.buildIdentity(q, q.User)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (a *sessions) me(q *middleware.Request) (any, error) {
 
 // buildIdentity returns the identity of user. If authentication is not required, every caller has
 // all permissions.
-func (a *sessions) who(q *middleware.Request, user string) (*identity, error) {
+func (a *sessionHandlers) buildIdentity(q *middleware.Request, user string) (*identity, error) {
 	all, err := a.Namespaces.Named(q.Context())
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func (a *sessions) who(q *middleware.Request, user string) (*identity, error) {
 		Global: map[string]string{}, Namespaces: map[string]reachedView{}, Events: eventsAt{a.Events.Epoch(), a.Events.Last()},
 	}
 	m.Admin = !m.Login || a.Auth.IsAdmin(user)
-	for name, resource := range globals {
+	for name, resource := range globalResources {
 		m.Global[name] = auth.ReadWrite
 		if !m.Admin {
 			m.Global[name] = a.Auth.Actions(user, auth.Resource{Fixed: resource})
@@ -101,7 +101,7 @@ func (a *sessions) who(q *middleware.Request, user string) (*identity, error) {
 }
 
 // startSession creates a session, sets its cookie, and returns its expiry in Unix milliseconds.
-func (a *sessions) giveSession(q *middleware.Request, user string) (expires int64, err error) {
+func (a *sessionHandlers) startSession(q *middleware.Request, user string) (expires int64, err error) {
 	text, s, err := a.Auth.OpenSession(user)
 	if err != nil {
 		return 0, err
@@ -111,24 +111,24 @@ func (a *sessions) giveSession(q *middleware.Request, user string) (expires int6
 	return s.Expires.UnixMilli(), nil
 }
 
-func (a *sessions) setCookie(q *middleware.Request, value string, expires time.Time) {
+func (a *sessionHandlers) setCookie(q *middleware.Request, value string, expires time.Time) {
 	http.SetCookie(q.Gin.Writer, &http.Cookie{ //nolint:gosec // a browser would not send a Secure cookie over plain HTTP
 		Name: middleware.SessionCookie, Value: value, Path: "/", Expires: expires, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		Secure: secure(q.HTTP()),
+		Secure: isHTTPS(q.HTTP()),
 	})
 }
 
-func secure(r *http.Request) bool {
+func isHTTPS(r *http.Request) bool {
 	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
 }
 
 // completeLogin starts a session for an authenticated user and returns their identity.
-func (a *sessions) loggedIn(q *middleware.Request, user string) (any, error) {
-	expires, err := a.giveSession(q, user)
+func (a *sessionHandlers) completeLogin(q *middleware.Request, user string) (any, error) {
+	expires, err := a.startSession(q, user)
 	if err != nil {
 		return nil, err
 	}
-	m, err := a.who(q, user)
+	m, err := a.buildIdentity(q, user)
 	if err != nil {
 		return nil, err
 	}
@@ -143,9 +143,9 @@ func wrongPassword() error {
 
 // loginRetrySeconds is the retry delay suggested after too many failed logins. Throttled logins are
 // queued on the server, and the queue may have room by then.
-const throttled = 30
+const loginRetrySeconds = 30
 
-func (a *sessions) open(q *middleware.Request) (any, error) {
+func (a *sessionHandlers) login(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, password := f.FullText("username"), f.FullText("password")
 	if f.Err != nil {
@@ -153,12 +153,12 @@ func (a *sessions) open(q *middleware.Request) (any, error) {
 	}
 	user, err := a.Auth.Password(q.Context(), name, password, q.Address())
 	if err != nil {
-		return nil, refusedLogin(err)
+		return nil, loginError(err)
 	}
-	return a.loggedIn(q, user)
+	return a.completeLogin(q, user)
 }
 
-func refusedLogin(err error) error {
+func loginError(err error) error {
 	if service.Is(err, service.Unauthorized) {
 		return wrongPassword()
 	}
@@ -166,18 +166,18 @@ func refusedLogin(err error) error {
 		return err
 	}
 	k := dialect.Refuse(http.StatusTooManyRequests, service.TooMany, "throttled", "too many failed logins; try again later")
-	k.Params = map[string]string{"retryAfter": strconv.Itoa(throttled)}
+	k.Params = map[string]string{"retryAfter": strconv.Itoa(loginRetrySeconds)}
 	return k
 }
 
-func (a *sessions) close(q *middleware.Request) (any, error) {
+func (a *sessionHandlers) logout(q *middleware.Request) (any, error) {
 	a.Auth.CloseSession(q.Context(), q.Cookie(middleware.SessionCookie))
 	a.setCookie(q, "", time.Unix(1, 0))
 	return true, nil
 }
 
 // setup creates the first administrator and logs them in.
-func (a *sessions) setup(q *middleware.Request) (any, error) {
+func (a *sessionHandlers) setup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	password := f.FullText("password")
 	switch {
@@ -195,12 +195,12 @@ func (a *sessions) setup(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.loggedIn(q, auth.AdminName)
+	return a.completeLogin(q, auth.AdminName)
 }
 
 // changePassword verifies the caller's old password, sets the new one, and ends their other
 // sessions.
-func (a *sessions) changePassword(q *middleware.Request) (any, error) {
+func (a *sessionHandlers) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	old, password := f.FullText("old"), f.FullText("new")
 	switch {
@@ -210,11 +210,11 @@ func (a *sessions) changePassword(q *middleware.Request) (any, error) {
 		return nil, dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "login", "not logged in")
 	}
 	if _, err := a.Auth.Password(q.Context(), q.User, old, q.Address()); err != nil {
-		return nil, refusedLogin(err)
+		return nil, loginError(err)
 	}
 	if err := a.Auth.ChangePassword(q.Context(), q.User, password); err != nil {
 		return nil, err
 	}
-	_, err := a.giveSession(q, q.User)
+	_, err := a.startSession(q, q.User)
 	return err == nil, err
 }

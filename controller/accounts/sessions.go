@@ -30,16 +30,16 @@ type sessionLine struct {
 }
 
 // querySessions is the name of the peer query for sessions.
-const askSessions = "sessions"
+const querySessions = "sessions"
 
 // sessionsQuery requests a peer's sessions for one user, or for all users if User is nil.
-type userQuestion struct {
+type sessionsQuery struct {
 	User *string `json:"user,omitempty"`
 }
 
 // localSessions returns the sessions that this node has seen for user, or for all users if user is
 // nil.
-func (a *sessions) here(user *string) []sessionLine {
+func (a *sessionHandlers) localSessions(user *string) []sessionLine {
 	seen := a.Auth.SessionsSeen(user)
 	out := make([]sessionLine, 0, len(seen))
 	for i := range seen {
@@ -55,9 +55,9 @@ func (a *sessions) here(user *string) []sessionLine {
 
 // clusterSessions merges the sessions of all nodes. If several nodes report a session, the most
 // recent sighting and the latest expiry are used.
-func (a *sessions) everywhere(q *middleware.Request, user *string) ([]sessionLine, []peers.Answer) {
+func (a *sessionHandlers) clusterSessions(q *middleware.Request, user *string) ([]sessionLine, []peers.Answer) {
 	byID := map[string]sessionLine{}
-	take := func(lines []sessionLine) {
+	merge := func(lines []sessionLine) {
 		for _, l := range lines {
 			known, ok := byID[l.ID]
 			expires := max(l.Expires, known.Expires)
@@ -68,8 +68,8 @@ func (a *sessions) everywhere(q *middleware.Request, user *string) ([]sessionLin
 			byID[l.ID] = l
 		}
 	}
-	take(a.here(user))
-	nodes := peers.Ask(q.Context(), a.Peers, askSessions, userQuestion{user}, take)
+	merge(a.localSessions(user))
+	nodes := peers.Ask(q.Context(), a.Peers, querySessions, sessionsQuery{user}, merge)
 	current := a.currentSession(q).ID
 	out := make([]sessionLine, 0, len(byID))
 	for _, l := range byID {
@@ -87,7 +87,7 @@ func (a *sessions) everywhere(q *middleware.Request, user *string) ([]sessionLin
 
 // currentSession returns the session in the caller's cookie, or the zero value if there is none, as
 // with token authentication.
-func (a *sessions) currentSession(q *middleware.Request) auth.ConsoleSession {
+func (a *sessionHandlers) currentSession(q *middleware.Request) auth.ConsoleSession {
 	s, err := a.Auth.Session(q.Cookie(middleware.SessionCookie))
 	if err != nil || q.User != "" && s.User != q.User {
 		return auth.ConsoleSession{}
@@ -96,18 +96,18 @@ func (a *sessions) currentSession(q *middleware.Request) auth.ConsoleSession {
 }
 
 // list returns the caller's sessions, or all sessions if the caller may manage users.
-func (a *sessions) list(q *middleware.Request) (any, error) {
+func (a *sessionHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	text := f.Search("q")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	whose := &q.User
+	userFilter := &q.User
 	if q.Sees(allUsers) {
-		whose = nil
+		userFilter = nil
 	}
-	all, nodes := a.everywhere(q, whose)
+	all, nodes := a.clusterSessions(q, userFilter)
 	all = slices.DeleteFunc(all, func(l sessionLine) bool { return !text.Match(l.User) && !text.Match(l.Address) })
 	from, to := dialect.Window(len(all), pageNo, size)
 	return dialect.Gathered[sessionLine]{Page: dialect.NewPage(len(all), pageNo, size, all[from:to]), Nodes: nodes}, nil
@@ -120,7 +120,7 @@ type endedSessions struct {
 
 // revoke ends one session, or with others=true, all of a user's sessions except the caller's
 // current one.
-func (a *sessions) end(q *middleware.Request) (any, error) {
+func (a *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, id := cmp.Or(f.Text("username"), q.User), f.Text("id")
 	others := f.Bool("others", false)
@@ -138,7 +138,7 @@ func (a *sessions) end(q *middleware.Request) (any, error) {
 			return nil, err
 		}
 	}
-	all, _ := a.everywhere(q, &user)
+	all, _ := a.clusterSessions(q, &user)
 	if others {
 		kept := a.currentSession(q)
 		n := len(all)

@@ -16,7 +16,7 @@ import (
 )
 
 // ssoHandlers serves OIDC single sign-on for browsers and the command line.
-type signOn struct{ sessions }
+type ssoHandlers struct{ sessionHandlers }
 
 const (
 	// ssoPath matches the Nacos path, so callback URLs already registered with an identity provider
@@ -25,26 +25,26 @@ const (
 	// consoleRoot is the console URL relative to the SSO routes. It is relative because a proxy may
 	// have stripped a prefix. Only a fragment is ever appended, so callers cannot redirect to
 	// another site.
-	home = "../../../"
+	consoleRoot = "../../../"
 
 	ticketCookie = "nc_sso"    // state of a login in progress
 	hintCookie   = "nc_sso_id" // ID token that identifies the provider's session at logout
 
 	// Size limits in bytes, which keep each cookie within a browser's limit of 4096.
-	maxBase = 512
-	maxPage = 1024
-	maxHint = 3800
+	maxBaseURLBytes    = 512
+	maxReturnPageBytes = 1024
+	maxIDTokenBytes    = 3800
 )
 
-func signOnRoutes(d Deps) []middleware.Route {
+func ssoRoutes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	a := &signOn{sessions{d}}
+	a := &ssoHandlers{sessionHandlers{d}}
 	return []middleware.Route{
-		{Method: get, Path: ssoPath + "/login", Dialect: browser, Access: open, Do: a.begin},
-		{Method: get, Path: ssoPath + "/callback", Dialect: browser, Access: open, Login: true, Audited: true, Do: a.finish},
-		{Method: get, Path: ssoPath + "/logout", Dialect: browser, Access: open, Do: a.leave},
-		{Method: post, Path: ssoPath + "/device", Dialect: dialect.V2, Access: open, Login: true, Do: a.beginDevice},
-		{Method: post, Path: ssoPath + "/device/token", Dialect: dialect.V2, Access: open, Login: true, Do: a.finishDevice},
+		{Method: get, Path: ssoPath + "/login", Dialect: browserDialect, Access: publicAccess, Do: a.beginLogin},
+		{Method: get, Path: ssoPath + "/callback", Dialect: browserDialect, Access: publicAccess, Login: true, Audited: true, Do: a.finishLogin},
+		{Method: get, Path: ssoPath + "/logout", Dialect: browserDialect, Access: publicAccess, Do: a.logout},
+		{Method: post, Path: ssoPath + "/device", Dialect: dialect.V2, Access: publicAccess, Login: true, Do: a.beginDevice},
+		{Method: post, Path: ssoPath + "/device/token", Dialect: dialect.V2, Access: publicAccess, Login: true, Do: a.finishDevice},
 	}
 }
 
@@ -57,13 +57,13 @@ func redirect(to string) middleware.Raw {
 // browserDialect is the response format for routes that a browser is redirected through. It
 // redirects failures to the login page with an error key rather than a message, so that a crafted
 // link cannot display arbitrary text.
-func browser(q *middleware.Request, v any, err error) {
+func browserDialect(q *middleware.Request, v any, err error) {
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.NotFound {
 		key := e.Key
 		if !strings.HasPrefix(key, "sso_") {
 			key = "unavailable"
 		}
-		v, err = redirect(home+"#/login?sso="+key), nil
+		v, err = redirect(consoleRoot+"#/login?sso="+key), nil
 	}
 	dialect.V2(q, v, err)
 }
@@ -71,42 +71,42 @@ func browser(q *middleware.Request, v any, err error) {
 // consoleURL returns the console's URL as the browser sees it, without a trailing slash. Behind a
 // proxy only the page knows this URL, so the reported value is used if the request is same-origin
 // or the hosts match.
-func consoleAt(q *middleware.Request, said string) string {
+func consoleURL(q *middleware.Request, reported string) string {
 	r := q.HTTP()
 	forwarded, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ",")
 	at := url.URL{Scheme: "http", Host: strings.TrimSpace(forwarded)}
 	if at.Host == "" {
 		at.Host = r.Host
 	}
-	u, err := url.Parse(said)
-	if err == nil && len(said) <= maxBase && (u.Scheme == "http" || u.Scheme == "https") &&
+	u, err := url.Parse(reported)
+	if err == nil && len(reported) <= maxBaseURLBytes && (u.Scheme == "http" || u.Scheme == "https") &&
 		(r.Header.Get("Sec-Fetch-Site") == "same-origin" || strings.EqualFold(u.Host, at.Host)) {
 		return strings.TrimSuffix((&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String(), "/")
 	}
-	if secure(r) {
+	if isHTTPS(r) {
 		at.Scheme = "https"
 	}
-	if asked, err := url.ParseRequestURI(r.RequestURI); err == nil { // on the console port, r.URL.Path has been rewritten
-		at.Path = strings.TrimSuffix(path.Dir(path.Clean(asked.Path)), ssoPath)
+	if requestURL, err := url.ParseRequestURI(r.RequestURI); err == nil { // on the console port, r.URL.Path has been rewritten
+		at.Path = strings.TrimSuffix(path.Dir(path.Clean(requestURL.Path)), ssoPath)
 	}
 	return at.String()
 }
 
 // setSSOCookie sets a browser-session cookie, or deletes it if value is empty. Path is omitted so
 // that the browser scopes the cookie to the SSO routes, including any proxy prefix.
-func keep(q *middleware.Request, name, value string, site http.SameSite) {
-	c := &http.Cookie{Name: name, Value: value, HttpOnly: true, SameSite: site, Secure: secure(q.HTTP())} //nolint:gosec // see setCookie
+func setSSOCookie(q *middleware.Request, name, value string, site http.SameSite) {
+	c := &http.Cookie{Name: name, Value: value, HttpOnly: true, SameSite: site, Secure: isHTTPS(q.HTTP())} //nolint:gosec // see setCookie
 	if value == "" {
 		c.MaxAge = -1
 	}
 	http.SetCookie(q.Gin.Writer, c)
 }
 
-func (a *signOn) begin(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) beginLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	base, page := consoleAt(q, f.Text("base")), f.Text("page")
+	base, page := consoleURL(q, f.Text("base")), f.Text("page")
 	// JSON escapes each of & < > as six bytes, which counts toward the cookie size.
-	if len(page)+5*strings.Count(page, "&") > maxPage || strings.ContainsFunc(page, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\`, r) }) {
+	if len(page)+5*strings.Count(page, "&") > maxReturnPageBytes || strings.ContainsFunc(page, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\`, r) }) {
 		page = ""
 	}
 	at, ticket, err := a.Auth.BeginLogin(q.Context(), base+ssoPath+"/callback", page)
@@ -114,11 +114,11 @@ func (a *signOn) begin(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	a.warnIfHostRewritten(q, f.Text("base"), base)
-	keep(q, ticketCookie, ticket, http.SameSiteLaxMode) // Lax: the callback is a cross-site redirect
+	setSSOCookie(q, ticketCookie, ticket, http.SameSiteLaxMode) // Lax: the callback is a cross-site redirect
 	return redirect(at), nil
 }
 
-func (a *signOn) finish(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	who, err := a.Auth.FinishLogin(q.Context(), auth.Callback{
 		Ticket: q.Cookie(ticketCookie), State: f.Text("state"), Code: f.Text("code"), Error: f.Text("error"), Description: f.Text("error_description"),
@@ -129,30 +129,30 @@ func (a *signOn) finish(q *middleware.Request) (any, error) {
 	// The redirect chain started on another site, so the browser omits the SameSite=Strict session
 	// cookie when it loads the console page. The page itself needs no session, and its API calls
 	// include the cookie.
-	if _, err := a.giveSession(q, who.User); err != nil {
+	if _, err := a.startSession(q, who.User); err != nil {
 		return nil, err
 	}
-	if len(who.IDToken) > maxHint { // without the hint, the provider prompts before logging out
+	if len(who.IDToken) > maxIDTokenBytes { // without the hint, the provider prompts before logging out
 		who.IDToken = ""
 	}
-	keep(q, ticketCookie, "", http.SameSiteLaxMode)
-	keep(q, hintCookie, who.IDToken, http.SameSiteStrictMode)
-	return redirect(home + "#" + who.Page), nil
+	setSSOCookie(q, ticketCookie, "", http.SameSiteLaxMode)
+	setSSOCookie(q, hintCookie, who.IDToken, http.SameSiteStrictMode)
+	return redirect(consoleRoot + "#" + who.Page), nil
 }
 
 // logout redirects the browser to the identity provider's logout page, after its Pharos session has
 // ended.
-func (a *signOn) leave(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) logout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	keep(q, hintCookie, "", http.SameSiteStrictMode)
-	at, err := a.Auth.LogoutAt(q.Context(), q.Cookie(hintCookie), consoleAt(q, f.Text("base")))
+	setSSOCookie(q, hintCookie, "", http.SameSiteStrictMode)
+	at, err := a.Auth.LogoutAt(q.Context(), q.Cookie(hintCookie), consoleURL(q, f.Text("base")))
 	switch {
 	case service.Is(err, service.Unavailable):
-		at = home + "#/login?sso=sso_logout"
+		at = consoleRoot + "#/login?sso=sso_logout"
 	case err != nil:
 		return nil, err
 	case at == "":
-		at = home
+		at = consoleRoot
 	}
 	return redirect(at), nil
 }
@@ -164,7 +164,7 @@ type deviceView struct {
 	Interval int64  `json:"interval"` // seconds
 }
 
-func (a *signOn) beginDevice(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) beginDevice(q *middleware.Request) (any, error) {
 	d, err := a.Auth.BeginDevice(q.Context())
 	return deviceView{d.Ticket, d.UserCode, d.URL, int64(d.Interval.Seconds())}, err
 }
@@ -178,7 +178,7 @@ type polledView struct {
 
 // finishDevice polls a device login. It writes the audit record itself, because Route.Audited would
 // record every poll.
-func (a *signOn) finishDevice(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) finishDevice(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ticket := f.Required("deviceCode")
 	if f.Err != nil {
@@ -194,7 +194,7 @@ func (a *signOn) finishDevice(q *middleware.Request) (any, error) {
 }
 
 // explainLogin returns the claims of a user's last login and the source of each role.
-func (a *signOn) explainLogin(q *middleware.Request) (any, error) {
+func (a *ssoHandlers) explainLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user := f.Required("username")
 	if f.Err != nil {

@@ -13,24 +13,24 @@ import (
 	"github.com/pharos-registry/pharos/service/team"
 )
 
-type teams struct{ *team.Service }
+type teamHandlers struct{ *team.Service }
 
 // TeamRoutes returns the team routes. The team service decides which teams a namespace owner may
 // read and change.
 func TeamRoutes(s *team.Service) []middleware.Route {
-	a := &teams{s}
+	a := &teamHandlers{s}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/teams", Access: seeGrants.Open(), Do: a.list},
-		{Method: http.MethodPut, Path: "/team", Access: setGrants, Do: a.save},
-		{Method: http.MethodDelete, Path: "/team", Access: setGrants, Do: a.remove},
+		{Method: http.MethodGet, Path: "/teams", Access: readGrantsOrOwner.Open(), Do: a.list},
+		{Method: http.MethodPut, Path: "/team", Access: writeGrantsOrOwner, Do: a.save},
+		{Method: http.MethodDelete, Path: "/team", Access: writeGrantsOrOwner, Do: a.remove},
 	}))
 }
 
-func (a *teams) list(q *middleware.Request) (any, error) { return a.List(q.Viewer()), nil }
+func (a *teamHandlers) list(q *middleware.Request) (any, error) { return a.List(q.Viewer()), nil }
 
 // save creates or updates a team. It accepts separate form fields instead of one JSON body, so that
 // the audit log can record everything except the secrets.
-func (a *teams) save(q *middleware.Request) (any, error) {
+func (a *teamHandlers) save(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	c := &team.Change{
 		Name: f.Required("name"), Language: f.Optional("language", "en"),
@@ -54,7 +54,7 @@ func (a *teams) save(q *middleware.Request) (any, error) {
 	return true, a.Save(q.Context(), q.Viewer(), c)
 }
 
-func (a *teams) remove(q *middleware.Request) (any, error) {
+func (a *teamHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name := f.Required("name")
 	if f.Err != nil {

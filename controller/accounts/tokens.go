@@ -12,10 +12,10 @@ import (
 )
 
 // tokenHandlers serves named tokens.
-type tokens struct{ Deps }
+type tokenHandlers struct{ Deps }
 
 // list returns the caller's tokens, or all tokens if the caller is an administrator.
-func (a *tokens) list(q *middleware.Request) (any, error) {
+func (a *tokenHandlers) list(q *middleware.Request) (any, error) {
 	creator := &q.User
 	if q.Viewer().Admin() {
 		creator = nil
@@ -33,10 +33,10 @@ type tokenView struct {
 	Warnings []string `json:"warnings,omitempty"` // about permissions in the scope that can never match
 }
 
-func (a *tokens) create(q *middleware.Request) (any, error) {
+func (a *tokenHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	t := auth.NamedToken{Name: f.Required("name"), Admin: f.Strict("admin")}
-	valid, err := time.ParseDuration(f.Optional("duration", a.Auth.DefaultTokenLifetime().String()))
+	lifetime, err := time.ParseDuration(f.Optional("duration", a.Auth.DefaultTokenLifetime().String()))
 	if err != nil {
 		f.Fail(service.BadParam, "invalid duration; use a value such as 12h or 2160h")
 	}
@@ -47,7 +47,7 @@ func (a *tokens) create(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	q.Gin.Writer.Header().Set("Cache-Control", "no-store")
-	secret, t, err := a.Auth.CreateToken(q.Context(), q.User, t, valid)
+	secret, t, err := a.Auth.CreateToken(q.Context(), q.User, t, lifetime)
 	return struct {
 		auth.NamedToken
 
@@ -56,11 +56,11 @@ func (a *tokens) create(q *middleware.Request) (any, error) {
 	}{t, secret, t.Warnings()}, err
 }
 
-func (a *tokens) revoke(q *middleware.Request) (any, error) {
+func (a *tokenHandlers) revoke(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	maker, name := cmp.Or(f.Text("username"), auth.Person(q.User)), f.Required("name")
+	creator, name := cmp.Or(f.Text("username"), auth.Person(q.User)), f.Required("name")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Auth.RevokeToken(q.Context(), q.Viewer(), maker, name)
+	return true, a.Auth.RevokeToken(q.Context(), q.Viewer(), creator, name)
 }

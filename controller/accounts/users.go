@@ -12,11 +12,11 @@ import (
 )
 
 // userHandlers serves users, roles and permissions.
-type users struct{ Deps }
+type userHandlers struct{ Deps }
 
 // login authenticates with a token or a password. The response has no envelope, and repeats the
 // token in the Authorization header.
-func (a *users) login(q *middleware.Request) (any, error) {
+func (a *userHandlers) login(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, password := f.Declared("username", "String"), f.Declared("password", "String")
 	if f.Err != nil {
@@ -43,7 +43,7 @@ func (a *users) login(q *middleware.Request) (any, error) {
 	}{s.Token, int64(s.TTL.Seconds()), s.Admin, s.User}, nil
 }
 
-func (a *users) logout(q *middleware.Request) (any, error) {
+func (a *userHandlers) logout(q *middleware.Request) (any, error) {
 	if q.User == "" {
 		return nil, &middleware.PageError{Status: http.StatusUnauthorized, Msg: "session expired!"}
 	}
@@ -52,9 +52,9 @@ func (a *users) logout(q *middleware.Request) (any, error) {
 
 // createAdmin creates the first administrator. A remote caller must supply the one-time code from
 // the server log.
-func (a *users) createAdmin(q *middleware.Request) (any, error) {
+func (a *userHandlers) createAdmin(q *middleware.Request) (any, error) {
 	if a.Auth.HasAdmin() {
-		return haveAdmin(), nil
+		return adminExistsResult(), nil
 	}
 	if !a.SetUp(q) {
 		return nil, &middleware.PageError{
@@ -64,7 +64,7 @@ func (a *users) createAdmin(q *middleware.Request) (any, error) {
 	}
 	password, err := a.Auth.CreateAdmin(q.Context(), q.Params.Get("password"))
 	if errors.Is(err, auth.ErrAdminExists) {
-		return haveAdmin(), nil
+		return adminExistsResult(), nil
 	}
 	return struct {
 		User     string `json:"username"`
@@ -72,11 +72,11 @@ func (a *users) createAdmin(q *middleware.Request) (any, error) {
 	}{auth.AdminName, password}, err
 }
 
-func haveAdmin() dialect.RestResult {
+func adminExistsResult() dialect.RestResult {
 	return dialect.RestResult{Code: http.StatusConflict, Data: "have admin user cannot use it"}
 }
 
-func (a *users) create(q *middleware.Request) (any, error) {
+func (a *userHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, password := f.Declared("username", "String"), f.Declared("password", "String")
 	if f.Err != nil {
@@ -89,7 +89,7 @@ func (a *users) create(q *middleware.Request) (any, error) {
 	return dialect.RestOK("create user ok!"), a.Auth.CreateUser(q.Context(), name, password)
 }
 
-func (a *users) remove(q *middleware.Request) (any, error) {
+func (a *userHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name := f.Declared("username", "String")
 	if f.Err != nil {
@@ -99,19 +99,19 @@ func (a *users) remove(q *middleware.Request) (any, error) {
 }
 
 // changePassword changes a password: administrators may change any, other users their own.
-func (a *users) changePassword(q *middleware.Request) (any, error) {
+func (a *userHandlers) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, password := f.Declared("username", "String"), f.Declared("newPassword", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.selfOrAdmin(q, name); err != nil {
+	if err := a.requireSelfOrAdmin(q, name); err != nil {
 		return nil, err
 	}
 	return dialect.RestOK("update user ok!"), a.Auth.ChangePassword(q.Context(), name, password)
 }
 
-func (a *users) selfOrAdmin(q *middleware.Request, name string) error {
+func (a *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {
 	switch {
 	case !q.Guarded(): // auth is off, or there is no administrator yet
 		return nil
@@ -126,7 +126,7 @@ func (a *users) selfOrAdmin(q *middleware.Request, name string) error {
 }
 
 // changeOwnPassword changes the caller's password after verifying the old one.
-func (a *users) changeOwnPassword(q *middleware.Request) (any, error) {
+func (a *userHandlers) changeOwnPassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	old, password := f.Declared("oldPassword", "String"), f.Declared("newPassword", "String")
 	if f.Err != nil {
@@ -154,31 +154,31 @@ type userView struct {
 	Admin    bool     `json:"admin,omitempty"`  // an external administrator, who has no role binding to show it
 }
 
-func (a *users) list(q *middleware.Request) (any, error) {
-	blur, err := search(q)
+func (a *userHandlers) list(q *middleware.Request) (any, error) {
+	blur, err := parseSearchMode(q)
 	if err != nil {
 		return nil, err
 	}
-	return paged(q, a.Auth.Users(q.Params.Get("username"), blur), func(n string) userView {
+	return paginate(q, a.Auth.Users(q.Params.Get("username"), blur), func(n string) userView {
 		groups := a.Auth.GroupsOf(n)
 		return userView{n, maskedHash, groups, groups != nil && a.Auth.IsAdmin(n)}
 	})
 }
 
-func (a *users) names(q *middleware.Request) (any, error) {
+func (a *userHandlers) names(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := f.Declared("username", "String")
 	return dialect.NotNull(a.Auth.UsersContaining(text)), f.Err
 }
 
-func (a *users) roleNames(q *middleware.Request) (any, error) {
+func (a *userHandlers) roleNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := f.Declared("role", "String")
 	return dialect.NotNull(a.Auth.RolesContaining(text)), f.Err
 }
 
 // explain reports whether a user may perform an action on a resource, and why.
-func (a *users) explain(q *middleware.Request) (any, error) {
+func (a *userHandlers) explain(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, action := f.Declared("username", "String"), f.Declared("action", "String")
 	if f.Err != nil {

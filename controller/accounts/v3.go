@@ -10,7 +10,7 @@ import (
 
 // withDefaultSearch adapts a v1 handler that requires the search parameter to v3, where it defaults
 // to exact matching.
-func searched(do middleware.Handler) middleware.Handler {
+func withDefaultSearch(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Params.Get("search") != "blur" {
 			q.Params.Set("search", "accurate")
@@ -19,7 +19,7 @@ func searched(do middleware.Handler) middleware.Handler {
 	}
 }
 
-func (a *users) createAdminV3(q *middleware.Request) (any, error) {
+func (a *userHandlers) createAdminV3(q *middleware.Request) (any, error) {
 	v, err := a.createAdmin(q)
 	if r, ok := v.(dialect.RestResult); ok { // an administrator already exists
 		return dialect.NewResult(r.Code, "have admin user cannot use it.", nil), err
@@ -28,14 +28,14 @@ func (a *users) createAdminV3(q *middleware.Request) (any, error) {
 }
 
 // createV3 creates a user. Like v1, it rejects the username reserved for the first administrator.
-func (a *users) createV3(q *middleware.Request) (any, error) {
+func (a *userHandlers) createV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("username") == auth.AdminName {
 		return nil, service.Errorf(service.BadParam, "the username '%s' is reserved for the first administrator; create that user with POST /v3/auth/user/admin", auth.AdminName)
 	}
 	return dialect.Unwrapped(a.create)(q)
 }
 
-func (a *users) hasPermission(q *middleware.Request) (any, error) {
+func (a *userHandlers) hasPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
 	if f.Keep(q.Viewer().MayGrant(resource)); f.Err != nil {

@@ -53,7 +53,7 @@ func Routes(d Deps) []middleware.Route {
 		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restore},
 		// This is a separate path because an older server would ignore an unknown parameter and
 		// restore everything.
-		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restoreChosen},
+		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restoreSelected},
 	}))
 }
 
@@ -86,30 +86,30 @@ func (a *handlers) download(q *middleware.Request) (any, error) {
 	return dialect.Download(q, a.Log, cmp.Or(name, "pharos-backup.zip"), func(w io.Writer) error { return a.Backups.Download(q.Context(), w, name) })
 }
 
-func (a *handlers) queryOf(q *middleware.Request) (timemachine.Query, error) {
+func (a *handlers) parseQuery(q *middleware.Request) (timemachine.Query, error) {
 	f := form.Of(q)
-	past := timemachine.Query{
+	query := timemachine.Query{
 		Tenant: form.Tenant(q), Backup: q.Params.Get("backup"), At: f.Moment("at"), Group: q.Params.Get("groupName"), Name: q.Params.Get("name"),
 	}
-	past.Start = a.Namespaces.VisibleHistory(q.Viewer(), past.Tenant)
-	return past, cmp.Or(q.Viewer().MustOwn(past.Tenant), f.Err, legal.NamespaceID(past.Tenant))
+	query.Start = a.Namespaces.VisibleHistory(q.Viewer(), query.Tenant)
+	return query, cmp.Or(q.Viewer().MustOwn(query.Tenant), f.Err, legal.NamespaceID(query.Tenant))
 }
 
 func (a *handlers) view(q *middleware.Request) (any, error) {
-	past, err := a.queryOf(q)
+	query, err := a.parseQuery(q)
 	if err != nil {
 		return nil, err
 	}
-	return a.TimeMachine.View(q.Context(), &past)
+	return a.TimeMachine.View(q.Context(), &query)
 }
 
 func (a *handlers) item(q *middleware.Request) (any, error) {
-	past, err := a.queryOf(q)
+	query, err := a.parseQuery(q)
 	f := form.Of(q)
-	if past.Name = f.Required("name"); err != nil || f.Err != nil {
+	if query.Name = f.Required("name"); err != nil || f.Err != nil {
 		return nil, cmp.Or(err, f.Err)
 	}
-	return a.TimeMachine.Item(q.Context(), &past, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, a.Masker).Show)
+	return a.TimeMachine.Item(q.Context(), &query, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, a.Masker).Show)
 }
 
 func (a *handlers) namespaces(q *middleware.Request) (any, error) {
@@ -122,23 +122,23 @@ func (a *handlers) namespaces(q *middleware.Request) (any, error) {
 	return slices.DeleteFunc(all, func(n timemachine.Namespace) bool { return !q.Viewer().Owns(n.ID) }), err
 }
 
-func (a *handlers) requestOf(q *middleware.Request) (*timemachine.Request, error) {
-	past, err := a.queryOf(q)
-	f, in := form.Of(q), []string{past.Tenant}
-	r := timemachine.Request{Query: past, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), By: form.Signed(q)}
+func (a *handlers) parseRestoreRequest(q *middleware.Request) (*timemachine.Request, error) {
+	query, err := a.parseQuery(q)
+	f, in := form.Of(q), []string{query.Tenant}
+	r := timemachine.Request{Query: query, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), By: form.Signed(q)}
 	return &r, cmp.Or(err, f.Err, a.Namespaces.Check(q.Context(), form.Consent(q), in, in))
 }
 
 func (a *handlers) restore(q *middleware.Request) (any, error) {
-	r, err := a.requestOf(q)
+	r, err := a.parseRestoreRequest(q)
 	if err != nil {
 		return nil, err
 	}
 	return a.TimeMachine.Restore(q.Context(), r)
 }
 
-func (a *handlers) restoreChosen(q *middleware.Request) (any, error) {
-	r, err := a.requestOf(q)
+func (a *handlers) restoreSelected(q *middleware.Request) (any, error) {
+	r, err := a.parseRestoreRequest(q)
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ type BulkDeps struct {
 }
 
 // bulkHandlers serves bulk plans, which apply one action to many items.
-type plans struct{ BulkDeps }
+type bulkHandlers struct{ BulkDeps }
 
 // maxBulkBody is the maximum size in bytes of a request body that contains a selection.
 const maxBulkBody = 2 << 20
@@ -40,7 +40,7 @@ const maxBulkBody = 2 << 20
 // operation in a plan.
 func BulkRoutes(d BulkDeps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	a := &plans{d}
+	a := &bulkHandlers{d}
 	read, write := middleware.ManageEach(middleware.Read, "console/bulk"), middleware.ManageEach(middleware.Write, "console/bulk")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.plan}, // planning writes nothing
@@ -51,13 +51,13 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 }
 
 // plan creates a bulk plan that applies an action to the selected items.
-func (a *plans) plan(q *middleware.Request) (any, error) {
+func (a *bulkHandlers) plan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	action := f.FullText("action")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	acts, err := a.chosen(q, &f, action)
+	acts, err := a.buildOperations(q, &f, action)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (a *plans) plan(q *middleware.Request) (any, error) {
 }
 
 // get returns one of the caller's plans.
-func (a *plans) get(q *middleware.Request) (any, error) {
+func (a *bulkHandlers) get(q *middleware.Request) (any, error) {
 	p, err := a.Acts.Get(q.User, q.Gin.Param("id"))
 	if err != nil {
 		return nil, err
@@ -75,10 +75,10 @@ func (a *plans) get(q *middleware.Request) (any, error) {
 
 // applyTimeout limits how long applying a plan may take. If the caller disconnects, the plan
 // continues and its result can be read later.
-const maxApply = 10 * time.Minute
+const applyTimeout = 10 * time.Minute
 
 // apply executes the pending operations of a plan.
-func (a *plans) apply(q *middleware.Request) (any, error) {
+func (a *bulkHandlers) apply(q *middleware.Request) (any, error) {
 	p, err := a.Acts.Get(q.User, q.Gin.Param("id"))
 	if err != nil {
 		return nil, err
@@ -90,9 +90,9 @@ func (a *plans) apply(q *middleware.Request) (any, error) {
 	if config.IsDryRun(q.Context()) {
 		return nil, a.Acts.DryRun(q.Context(), form.Actor(q, a.Masker), p.Pending())
 	}
-	ctx, done := context.WithTimeout(context.WithoutCancel(q.Context()), maxApply)
+	ctx, done := context.WithTimeout(context.WithoutCancel(q.Context()), applyTimeout)
 	defer done()
-	err = a.Acts.Apply(ctx, form.Actor(q, a.Masker), p, func(r bulk.Record, how bulk.Outcome, msg string) { a.record(q, r, how, msg) })
+	err = a.Acts.Apply(ctx, form.Actor(q, a.Masker), p, func(r bulk.Record, outcome bulk.Outcome, msg string) { a.auditOperation(q, r, outcome, msg) })
 	if errors.Is(err, bulk.ErrExpired) {
 		return nil, dialect.Refuse(http.StatusGone, service.Conflict, "expired", "the bulk plan has expired; create a new plan")
 	}
@@ -102,12 +102,12 @@ func (a *plans) apply(q *middleware.Request) (any, error) {
 // auditOperation writes one operation of a plan to the audit log as if it were a separate request.
 // Write errors are ignored here, because the record for the whole request then fails too, and that
 // failure is logged.
-func (a *plans) record(q *middleware.Request, act bulk.Record, how bulk.Outcome, msg string) {
+func (a *bulkHandlers) auditOperation(q *middleware.Request, act bulk.Record, outcome bulk.Outcome, msg string) {
 	r := audit.Record{
 		Time: time.Now(), User: q.User, Address: q.Address(), Method: q.HTTP().Method, Path: q.HTTP().URL.Path, Resource: act.Resource,
 		Params: act.Names, Outcome: audit.Failed, Error: msg, Before: act.Before,
 	}
-	switch how {
+	switch outcome {
 	case bulk.Done:
 		r.Outcome, r.After = audit.Done, act.After
 	case bulk.Denied:
@@ -118,7 +118,7 @@ func (a *plans) record(q *middleware.Request, act bulk.Record, how bulk.Outcome,
 }
 
 // planUndo creates a plan that reverts an applied plan.
-func (a *plans) planUndo(q *middleware.Request) (any, error) {
+func (a *bulkHandlers) planUndo(q *middleware.Request) (any, error) {
 	id := q.Gin.Param("id")
 	p, err := a.Acts.Get(q.User, id)
 	if err != nil {

@@ -13,22 +13,22 @@ import (
 
 // maxLabelBytes limits each value of a relabel action. No database column for these values is
 // wider.
-const maxLabel = 1024
+const maxLabelBytes = 1024
 
 // maxAppNameLen is the maximum length of an application name in characters, which is the width of
 // the Nacos column.
-const maxApp = 128
+const maxAppNameLen = 128
 
 // parseRelabel parses the parameters of a relabel action. Their names differ from the config list
 // filters, because the same request may use those filters to select configs.
-func relabelOf(f *form.Form) (r bulk.Relabel) {
+func parseRelabel(f *form.Form) (r bulk.Relabel) {
 	value := func(name string) *string {
 		p := f.OrNil(name)
 		if p == nil {
 			return nil
 		}
-		if len(*p) > maxLabel {
-			f.Fail(service.BadParam, "%s is longer than %d bytes", name, maxLabel)
+		if len(*p) > maxLabelBytes {
+			f.Fail(service.BadParam, "%s is longer than %d bytes", name, maxLabelBytes)
 		}
 		v := strings.TrimSpace(strings.Clone(*p)) // the plan outlives the request buffer
 		return &v
@@ -38,11 +38,11 @@ func relabelOf(f *form.Form) (r bulk.Relabel) {
 		f.Fail(service.BadParam, "setType is not a known config type")
 	}
 	if v := value("setTags"); v != nil {
-		r.Tags = tagsIn(v)
+		r.Tags = splitTags(v)
 	}
-	r.Add, r.Remove = tagsIn(value("addTags")), tagsIn(value("removeTags"))
-	if r.App != nil && utf8.RuneCountInString(*r.App) > maxApp {
-		f.Fail(service.BadParam, "setAppName is limited to %d characters", maxApp)
+	r.Add, r.Remove = splitTags(value("addTags")), splitTags(value("removeTags"))
+	if r.App != nil && utf8.RuneCountInString(*r.App) > maxAppNameLen {
+		f.Fail(service.BadParam, "setAppName is limited to %d characters", maxAppNameLen)
 	}
 	joined := strings.Join(slices.Concat(r.Tags, r.Add), ",")
 	if err := (&config.Publish{Desc: r.Desc, Tags: &joined}).CheckAbout(); err != nil {
@@ -55,7 +55,7 @@ func relabelOf(f *form.Form) (r bulk.Relabel) {
 }
 
 // splitTags splits a comma-separated list and drops blank entries. It never returns nil.
-func tagsIn(list *string) []string {
+func splitTags(list *string) []string {
 	tags := []string{}
 	if list == nil {
 		return tags

@@ -29,7 +29,7 @@ type authState struct {
 	System    string `json:"system"`
 }
 
-func (a *pages) capabilities(q *middleware.Request) (any, error) {
+func (a *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 	about := &a.About
 	c := capabilities{
 		Level: 1, Product: "pharos", Version: about.Version, Nacos: about.Nacos, Build: about.Build(), Now: q.Arrived.UnixMilli(), Mode: about.Mode, Function: about.Function,

@@ -31,20 +31,20 @@ const (
 
 // buildOperations returns one operation for each selected item. A request selects items either
 // explicitly or with the filters of the corresponding list.
-func (a *plans) chosen(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
-	off := a.Naming == nil
+func (a *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
+	disabled := a.Naming == nil
 	var choose func(*middleware.Request, *form.Form, string) ([]bulk.Act, error)
 	switch action {
 	case actDeleteConfigs, actCloneConfigs, actLabelConfigs:
-		off, choose = a.Config == nil, a.chosenConfigs
+		disabled, choose = a.Config == nil, a.configOperations
 	case actEnable, actDisable, actWeight, actReset, actDeregister:
-		choose = a.chosenInstances
+		choose = a.instanceOperations
 	case actDeleteService:
-		choose = a.chosenServices
+		choose = a.serviceOperations
 	default:
 		return nil, service.Errorf(service.BadParam, "unknown bulk action")
 	}
-	if off {
+	if disabled {
 		return nil, service.Errorf(service.Unsupported, "this action is unavailable because its module is disabled by nacos.functionMode")
 	}
 	acts, err := choose(q, f, action)
@@ -56,18 +56,18 @@ func (a *plans) chosen(q *middleware.Request, f *form.Form, action string) ([]bu
 	case len(acts) == 0:
 		return nil, service.Errorf(service.BadParam, "no items are selected")
 	case len(acts) > bulk.MaxItems:
-		return nil, tooMany()
+		return nil, tooManyItems()
 	}
 	return acts, nil
 }
 
-func tooMany() error {
+func tooManyItems() error {
 	return service.Errorf(service.TooLarge, "a bulk change is limited to %d items", bulk.MaxItems)
 }
 
 // parseSelection decodes the selection parameter. The boolean result is false if the request
 // selects by filter (query=true) instead.
-func chosenBy[T any](f *form.Form) (chosen []T, selected bool) {
+func parseSelection[T any](f *form.Form) (chosen []T, selected bool) {
 	if f.Bool("query", false) {
 		return nil, false
 	}
@@ -79,13 +79,13 @@ func chosenBy[T any](f *form.Form) (chosen []T, selected bool) {
 		f.Fail(service.BadParam, "selection must be a JSON array")
 	}
 	if len(chosen) > bulk.MaxItems {
-		f.Err = tooMany()
+		f.Err = tooManyItems()
 	}
 	return chosen, true
 }
 
 // selectedConfig identifies a config in a bulk selection.
-type chosenConfig struct {
+type selectedConfig struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
 	MD5    string `json:"md5"`     // expected content MD5; empty matches any
@@ -93,16 +93,16 @@ type chosenConfig struct {
 	AsID   string `json:"asDataId"`
 }
 
-func (a *plans) chosenConfigs(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
+func (a *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	tenant := strings.Clone(form.Tenant(q)) // the plan outlives the request buffer
-	chosen, selected := chosenBy[chosenConfig](f)
+	chosen, selected := parseSelection[selectedConfig](f)
 	if !selected {
 		var err error
-		if chosen, err = a.queriedConfigs(q, f, tenant); err != nil {
+		if chosen, err = a.findConfigs(q, f, tenant); err != nil {
 			return nil, err
 		}
 	}
-	target, overwrite, how := tenant, false, bulk.Relabel{}
+	target, overwrite, relabel := tenant, false, bulk.Relabel{}
 	switch action {
 	case actCloneConfigs:
 		var err error
@@ -110,7 +110,7 @@ func (a *plans) chosenConfigs(q *middleware.Request, f *form.Form, action string
 			return nil, err
 		}
 	case actLabelConfigs:
-		how = relabelOf(f)
+		relabel = parseRelabel(f)
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -131,7 +131,7 @@ func (a *plans) chosenConfigs(q *middleware.Request, f *form.Form, action string
 		case action == actDeleteConfigs:
 			acts = append(acts, bulk.RemoveConfig(from, c.MD5))
 		case action == actLabelConfigs:
-			acts = append(acts, bulk.LabelConfig(from, how, c.MD5))
+			acts = append(acts, bulk.LabelConfig(from, relabel, c.MD5))
 		case from == to:
 			return nil, service.Errorf(service.BadParam, "a clone within the same namespace requires a different group or data ID")
 		default:
@@ -144,7 +144,7 @@ func (a *plans) chosenConfigs(q *middleware.Request, f *form.Form, action string
 
 // cloneTarget returns the target namespace of a clone, and whether existing configs are
 // overwritten.
-func (a *plans) cloneTarget(q *middleware.Request, f *form.Form) (tenant string, overwrite bool, err error) {
+func (a *bulkHandlers) cloneTarget(q *middleware.Request, f *form.Form) (tenant string, overwrite bool, err error) {
 	tenant = strings.Clone(config.Namespace(f.FullText("targetNamespaceId")))
 	policy := config.Policy(f.Optional("policy", string(config.Skip)))
 	if policy != config.Skip && policy != config.Overwrite {
@@ -157,7 +157,7 @@ func (a *plans) cloneTarget(q *middleware.Request, f *form.Form) (tenant string,
 }
 
 // findConfigs returns the configs that the config list would return for the request's filters.
-func (a *plans) queriedConfigs(q *middleware.Request, f *form.Form, tenant string) ([]chosenConfig, error) {
+func (a *bulkHandlers) findConfigs(q *middleware.Request, f *form.Form, tenant string) ([]selectedConfig, error) {
 	filter := f.ConfigFilter()
 	if f.Err != nil {
 		return nil, f.Err
@@ -167,21 +167,21 @@ func (a *plans) queriedConfigs(q *middleware.Request, f *form.Form, tenant strin
 		return nil, err
 	}
 	if len(found) > bulk.MaxItems {
-		return nil, tooMany()
+		return nil, tooManyItems()
 	}
-	out := make([]chosenConfig, 0, len(found))
+	out := make([]selectedConfig, 0, len(found))
 	for _, x := range found {
-		out = append(out, chosenConfig{Group: x.Key.Group, DataID: x.Key.DataID, MD5: x.Item.Formal.MD5})
+		out = append(out, selectedConfig{Group: x.Key.Group, DataID: x.Key.DataID, MD5: x.Item.Formal.MD5})
 	}
-	slices.SortFunc(out, func(x, y chosenConfig) int {
+	slices.SortFunc(out, func(x, y selectedConfig) int {
 		return cmp.Or(cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group))
 	})
 	return out, nil
 }
 
-func (a *plans) chosenInstances(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
+func (a *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	ns := strings.Clone(f.Namespace())
-	chosen, selected := chosenBy[bulk.Instance](f)
+	chosen, selected := parseSelection[bulk.Instance](f)
 	if !selected {
 		filter := f.InstanceFilter()
 		if f.Err != nil {
@@ -189,7 +189,7 @@ func (a *plans) chosenInstances(q *middleware.Request, f *form.Form, action stri
 		}
 		found := catalog.Instances(a.Naming, q.Viewer(), &filter)
 		if len(found) > bulk.MaxItems {
-			return nil, tooMany()
+			return nil, tooManyItems()
 		}
 		slices.SortFunc(found, catalog.CompareInstances("serviceName"))
 		for _, p := range found {
@@ -197,15 +197,15 @@ func (a *plans) chosenInstances(q *middleware.Request, f *form.Form, action stri
 			chosen = append(chosen, bulk.Instance{Group: p.Key.Group, Service: p.Key.Service, Cluster: in.Cluster, IP: in.IP, Port: in.Port, Ephemeral: in.Ephemeral})
 		}
 	}
-	change := changeOf(f, action)
+	change := parseInstanceChange(f, action)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	acts, seen := make([]bulk.Act, 0, len(chosen)), map[bulk.Instance]bool{}
 	for _, c := range chosen {
 		c.Group, c.Cluster = cmp.Or(c.Group, naming.DefaultGroup), cmp.Or(c.Cluster, naming.DefaultCluster)
-		if len(c.Group)+len(c.Service)+len(c.Cluster)+len(c.IP) > maxNaming {
-			return nil, errNames()
+		if len(c.Group)+len(c.Service)+len(c.Cluster)+len(c.IP) > maxNamingKeyBytes {
+			return nil, namesTooLong()
 		}
 		if seen[c] {
 			return nil, service.Errorf(service.BadParam, "the selection contains the same instance twice")
@@ -217,7 +217,7 @@ func (a *plans) chosenInstances(q *middleware.Request, f *form.Form, action stri
 }
 
 // parseInstanceChange returns the change that action applies to each instance.
-func changeOf(f *form.Form, action string) (c bulk.InstanceChange) {
+func parseInstanceChange(f *form.Form, action string) (c bulk.InstanceChange) {
 	switch action {
 	case actEnable, actDisable:
 		on := action == actEnable
@@ -238,21 +238,21 @@ func changeOf(f *form.Form, action string) (c bulk.InstanceChange) {
 
 // maxNamingKeyBytes limits the combined length of the names that identify a service or an instance.
 // No valid key is longer.
-const maxNaming = 2048
+const maxNamingKeyBytes = 2048
 
-func errNames() error {
+func namesTooLong() error {
 	return service.Errorf(service.BadParam, "a service, group, cluster or address in the selection is too long")
 }
 
 // selectedService identifies a service in a bulk selection.
-type chosenService struct {
+type selectedService struct {
 	Group   string `json:"groupName"`
 	Service string `json:"serviceName"`
 }
 
-func (a *plans) chosenServices(q *middleware.Request, f *form.Form, _ string) ([]bulk.Act, error) {
+func (a *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ string) ([]bulk.Act, error) {
 	ns := strings.Clone(f.Namespace())
-	chosen, selected := chosenBy[chosenService](f)
+	chosen, selected := parseSelection[selectedService](f)
 	if !selected {
 		filter := f.ServiceFilter()
 		if f.Err != nil {
@@ -260,18 +260,18 @@ func (a *plans) chosenServices(q *middleware.Request, f *form.Form, _ string) ([
 		}
 		for _, v := range catalog.Services(a.Naming, q.Viewer(), &filter) {
 			if len(v.Instances) == 0 { // only empty services can be deleted
-				chosen = append(chosen, chosenService{v.Key.Group, v.Key.Service})
+				chosen = append(chosen, selectedService{v.Key.Group, v.Key.Service})
 			}
 		}
-		slices.SortFunc(chosen, func(x, y chosenService) int {
+		slices.SortFunc(chosen, func(x, y selectedService) int {
 			return cmp.Or(cmp.Compare(x.Service, y.Service), cmp.Compare(x.Group, y.Group))
 		})
 	}
-	acts, seen := make([]bulk.Act, 0, len(chosen)), map[chosenService]bool{}
+	acts, seen := make([]bulk.Act, 0, len(chosen)), map[selectedService]bool{}
 	for _, c := range chosen {
 		c.Group = cmp.Or(c.Group, naming.DefaultGroup)
-		if len(c.Group)+len(c.Service) > maxNaming {
-			return nil, errNames()
+		if len(c.Group)+len(c.Service) > maxNamingKeyBytes {
+			return nil, namesTooLong()
 		}
 		if seen[c] {
 			return nil, service.Errorf(service.BadParam, "the selection contains the same service twice")

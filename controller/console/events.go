@@ -19,23 +19,23 @@ import (
 
 // Event stream limits.
 const (
-	maxStreams  = 200              // per node
-	streamBeat  = 15 * time.Second // between keepalive comments
-	streamWrite = 10 * time.Second // for writing one event
-	maxTopics   = 100              // per subscriber
-	maxWait     = 30               // for a long poll
-	topicBytes  = 1024             // per topic name
+	maxStreams         = 200              // per node
+	keepaliveInterval  = 15 * time.Second // between keepalive comments
+	streamWriteTimeout = 10 * time.Second // for writing one event
+	maxTopics          = 100              // per subscriber
+	maxWaitSeconds     = 30               // for a long poll
+	maxTopicBytes      = 1024             // per topic name
 )
 
 // parseTopics returns the requested topics. An empty list means all topics.
-func topicsOf(f *form.Form) []string {
+func parseTopics(f *form.Form) []string {
 	all := service.Items(f.Text("topics"))
 	if len(all) > maxTopics {
 		f.Fail(service.BadParam, "topics is limited to %d entries", maxTopics)
 	}
 	for _, t := range all {
-		if len(t) > topicBytes {
-			f.Fail(service.BadParam, "a topic is longer than %d bytes", topicBytes)
+		if len(t) > maxTopicBytes {
+			f.Fail(service.BadParam, "a topic is longer than %d bytes", maxTopicBytes)
 		}
 	}
 	return all
@@ -60,13 +60,13 @@ func topicName(t live.Topic) string {
 
 // matchesTopic reports whether name matches one of the wanted topics, either exactly or by a prefix
 // that ends in "*". An empty list matches every topic.
-func wants(wanted []string, name string) bool {
+func matchesTopic(wanted []string, name string) bool {
 	if len(wanted) == 0 || name == live.Everything {
 		return true
 	}
 	return slices.ContainsFunc(wanted, func(w string) bool {
-		above, all := strings.CutSuffix(w, "*")
-		return w == name || all && strings.HasPrefix(name, above)
+		prefix, all := strings.CutSuffix(w, "*")
+		return w == name || all && strings.HasPrefix(name, prefix)
 	})
 }
 
@@ -78,7 +78,7 @@ func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) 
 	for _, t := range topics {
 		name := topicName(t)
 		switch {
-		case !wants(wanted, name),
+		case !matchesTopic(wanted, name),
 			t.Namespace != service.PublicNamespace && !who.Knows(t.Namespace),
 			t.Kind == live.Config && !q.Sees(config.Resource(config.Key{Tenant: t.Namespace, Group: t.Group, DataID: t.Name})),
 			t.Kind == live.Service && !q.Sees(naming.Key{Namespace: t.Namespace, Group: t.Group, Service: t.Name}.Resource()):
@@ -90,14 +90,14 @@ func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) 
 }
 
 // eventStream writes server-sent events.
-type stream struct {
+type eventStream struct {
 	w    http.ResponseWriter
 	conn *http.ResponseController
 	b    bytes.Buffer
 }
 
 // send writes and flushes an event, or a keepalive comment if name is empty.
-func (s *stream) send(name string, data any) error {
+func (s *eventStream) send(name string, data any) error {
 	s.b.Reset()
 	if name == "" {
 		s.b.WriteString(": still here\n\n")
@@ -110,7 +110,7 @@ func (s *stream) send(name string, data any) error {
 		s.b.Write(b)
 		s.b.WriteString("\n\n")
 	}
-	_ = s.conn.SetWriteDeadline(time.Now().Add(streamWrite)) // test recorders do not support deadlines
+	_ = s.conn.SetWriteDeadline(time.Now().Add(streamWriteTimeout)) // test recorders do not support deadlines
 	if _, err := s.w.Write(s.b.Bytes()); err != nil {
 		return err
 	}
@@ -118,15 +118,15 @@ func (s *stream) send(name string, data any) error {
 }
 
 // hello returns the first event of a stream.
-func (a *pages) hello(seq uint64) map[string]any {
+func (a *pageHandlers) hello(seq uint64) map[string]any {
 	return map[string]any{"epoch": a.Monitor.Events.Epoch(), "seq": seq, "node": a.Monitor.Node(), "uiBuild": a.About.Build()}
 }
 
 // events streams changes to a subscriber until it disconnects, its session ends or the
 // server stops.
-func (a *pages) events(q *middleware.Request) (any, error) {
+func (a *pageHandlers) events(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	wanted := topicsOf(&f)
+	wanted := parseTopics(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -143,18 +143,18 @@ func (a *pages) events(q *middleware.Request) (any, error) {
 	if q.HTTP().Method == http.MethodHead { // a HEAD response has no body to stream
 		return middleware.Answered{}, nil
 	}
-	s := &stream{w: q.Gin.Writer, conn: http.NewResponseController(q.Gin.Writer)}
+	s := &eventStream{w: q.Gin.Writer, conn: http.NewResponseController(q.Gin.Writer)}
 	if _, err := s.w.Write([]byte("retry: 2000\n")); err != nil || s.send("hello", a.hello(seq)) != nil {
 		return middleware.Answered{}, nil
 	}
-	a.follow(q, r, s, wanted)
+	a.streamEvents(q, r, s, wanted)
 	return middleware.Answered{}, nil
 }
 
 // streamEvents writes events until the client disconnects or loses authorization, a write fails, or
 // the server stops.
-func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted []string) {
-	beat := time.NewTicker(streamBeat)
+func (a *pageHandlers) streamEvents(q *middleware.Request, r *live.Reader, s *eventStream, wanted []string) {
+	beat := time.NewTicker(keepaliveInterval)
 	defer beat.Stop()
 	for {
 		var err error
@@ -167,7 +167,7 @@ func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted 
 		case <-beat.C:
 			err = s.send("", nil)
 		case ev := <-r.C():
-			if !a.stillIn(q) {
+			if !a.isStillAuthorized(q) {
 				reason := "login"
 				if !q.Guarded() { // the browser reconnects, possibly with a new session
 					reason = "setup"
@@ -175,7 +175,7 @@ func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted 
 				_ = s.send("bye", map[string]string{"reason": reason})
 				return
 			}
-			err = pass(q, s, ev, wanted)
+			err = forwardEvent(q, s, ev, wanted)
 		}
 		if err != nil {
 			return
@@ -184,9 +184,9 @@ func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted 
 }
 
 // forwardEvent sends the parts of ev that the subscriber requested and may see, if any.
-func pass(q *middleware.Request, s *stream, ev live.Event, wanted []string) error {
+func forwardEvent(q *middleware.Request, s *eventStream, ev live.Event, wanted []string) error {
 	if ev.Tick != nil {
-		if !wants(wanted, live.Metrics) {
+		if !matchesTopic(wanted, live.Metrics) {
 			return nil
 		}
 		return s.send("tick", map[string]any{"t": ev.At.UnixMilli(), "values": ev.Tick})
@@ -198,18 +198,18 @@ func pass(q *middleware.Request, s *stream, ev live.Event, wanted []string) erro
 }
 
 // isStillAuthorized reports whether the request would still be authorized now.
-func (a *pages) stillIn(q *middleware.Request) bool { return q.StillIn() == nil }
+func (a *pageHandlers) isStillAuthorized(q *middleware.Request) bool { return q.StillIn() == nil }
 
 // changes serves a long poll for the topics that changed after a sequence number.
-func (a *pages) changes(q *middleware.Request) (any, error) {
+func (a *pageHandlers) changes(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	wanted, epoch, wait := topicsOf(&f), f.Text("epoch"), f.Integer("wait", 0)
+	wanted, epoch, wait := parseTopics(&f), f.Text("epoch"), f.Integer("wait", 0)
 	seq := uint64(max(f.Millis("seq"), 0))
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	q.LongPoll = true
-	end := time.NewTimer(time.Duration(min(max(wait, 0), maxWait)) * time.Second)
+	end := time.NewTimer(time.Duration(min(max(wait, 0), maxWaitSeconds)) * time.Second)
 	defer end.Stop()
 	for {
 		events, last, known, wake := a.Monitor.Events.Since(seq)
@@ -230,7 +230,7 @@ func (a *pages) changes(q *middleware.Request) (any, error) {
 		seq = last
 		select {
 		case <-wake:
-			if !a.stillIn(q) { // the next poll is denied
+			if !a.isStillAuthorized(q) { // the next poll is denied
 				return out, nil
 			}
 		case <-end.C:

@@ -12,17 +12,17 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-type clients struct{ fleet *fleet.Service }
+type fleetHandlers struct{ fleet *fleet.Service }
 
 // FleetRoutes returns the routes that list clients. For each client, a caller sees only the
 // services and configs that the caller may read.
 func FleetRoutes(f *fleet.Service) []middleware.Route {
 	const get = http.MethodGet
-	a, each := &clients{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
+	a, each := &fleetHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.ExtRows(middleware.Core, []middleware.Route{ // available with either module
 			{Method: get, Path: "/fleet", Access: each.Open(), Do: a.list},
-			{Method: get, Path: "/fleet/client", Access: each.Open(), Do: a.one},
+			{Method: get, Path: "/fleet/client", Access: each.Open(), Do: a.get},
 		}),
 		dialect.ExtRows(middleware.Config, []middleware.Route{
 			{Method: get, Path: "/config/usedby", Access: middleware.Manage(middleware.Read, middleware.ConfigResource).Open(), Do: a.usedBy},
@@ -30,7 +30,7 @@ func FleetRoutes(f *fleet.Service) []middleware.Route {
 	))
 }
 
-func (a *clients) list(q *middleware.Request) (any, error) {
+func (a *fleetHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	f.Search("q") // only validates the length
@@ -49,7 +49,7 @@ func (a *clients) list(q *middleware.Request) (any, error) {
 	}{dialect.NewPage(len(found.Clients)+found.More, pageNo, size, append([]*fleet.Client{}, found.Clients[from:to]...)), found.Truncated, found.Nodes}, nil
 }
 
-func (a *clients) one(q *middleware.Request) (any, error) {
+func (a *fleetHandlers) get(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, app := f.FullText("client"), f.Text("app")
 	f.Search("client") // only validates the length
@@ -67,7 +67,7 @@ func (a *clients) one(q *middleware.Request) (any, error) {
 	}{c, answered}, nil
 }
 
-func (a *clients) usedBy(q *middleware.Request) (any, error) {
+func (a *fleetHandlers) usedBy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {

@@ -18,17 +18,17 @@ import (
 )
 
 // keyHandlers serves find, replace, compare and copy for individual keys within configs.
-type byKey struct {
-	keys   *bykey.Service
-	spaces *namespace.Service
-	masker *mask.Masker // nil if masking is disabled
+type keyHandlers struct {
+	keys       *bykey.Service
+	namespaces *namespace.Service
+	masker     *mask.Masker // nil if masking is disabled
 }
 
 // KeyRoutes returns the routes that find, replace and copy config values. A value may be a secret,
 // so it is sent in the request body, in a parameter that is never logged.
 func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Masker) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	a := &byKey{keys, spaces, masker}
+	a := &keyHandlers{keys, spaces, masker}
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
 		{Method: post, Path: "/keys/find", Access: read.Open(), Do: a.find},
@@ -40,46 +40,46 @@ func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Mask
 	}))
 }
 
-func keyQuery(f *form.Form) keypaths.Query {
+func parseKeyQuery(f *form.Form) keypaths.Query {
 	return keypaths.Query{Key: strings.TrimSpace(f.Text("key")), Value: f.Text("secretValue"), Match: f.Text("match")}
 }
 
-func (a *byKey) find(q *middleware.Request) (any, error) {
+func (a *keyHandlers) find(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	query, tenant := keyQuery(&f), f.TenantFilter()
+	query, tenant := parseKeyQuery(&f), f.TenantFilter()
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.keys.Find(q.Context(), form.Actor(q, a.masker), tenant, query)
 }
 
-func replacementOf(q *middleware.Request) (*bykey.Replacement, error) {
+func parseReplacement(q *middleware.Request) (*bykey.Replacement, error) {
 	f := form.Of(q)
-	r := &bykey.Replacement{Query: keyQuery(&f), With: f.Declared("secretReplacement", "String")}
+	r := &bykey.Replacement{Query: parseKeyQuery(&f), With: f.Declared("secretReplacement", "String")}
 	if json.Unmarshal([]byte(f.FullText("selection")), &r.Chosen) != nil {
 		f.Fail(service.BadParam, "selection must be a JSON array of configs, each with the hits to replace")
 	}
 	return r, f.Err
 }
 
-func (a *byKey) preview(q *middleware.Request) (any, error) {
-	r, err := replacementOf(q)
+func (a *keyHandlers) preview(q *middleware.Request) (any, error) {
+	r, err := parseReplacement(q)
 	if err != nil {
 		return nil, err
 	}
 	return a.keys.Preview(q.Context(), form.Actor(q, a.masker), r)
 }
 
-func (a *byKey) consent(q *middleware.Request) error {
+func (a *keyHandlers) checkConfirmation(q *middleware.Request) error {
 	in := []string{form.Tenant(q)}
-	return a.spaces.Check(q.Context(), form.Consent(q), in, in)
+	return a.namespaces.Check(q.Context(), form.Consent(q), in, in)
 }
 
-func (a *byKey) replace(q *middleware.Request) (any, error) {
-	r, err := replacementOf(q)
+func (a *keyHandlers) replace(q *middleware.Request) (any, error) {
+	r, err := parseReplacement(q)
 	who := form.Actor(q, a.masker)
 	var out *config.Applied
-	if err = cmp.Or(err, a.consent(q)); err == nil {
+	if err = cmp.Or(err, a.checkConfirmation(q)); err == nil {
 		out, err = a.keys.Replace(q.Context(), who, form.Tenant(q), r)
 	}
 	if err != nil && r.In(who.By.Note) {
@@ -88,25 +88,25 @@ func (a *byKey) replace(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func transferOf(q *middleware.Request, f *form.Form) *bykey.Transfer {
+func parseTransfer(q *middleware.Request, f *form.Form) *bykey.Transfer {
 	target := bykey.Copy{Namespace: service.NamespaceID(form.Tenant(q)), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
 	t := &bykey.Transfer{Source: target, Target: target}
 	t.Source.Namespace = f.FullText("sourceNamespaceId")
 	return t
 }
 
-func (a *byKey) compare(q *middleware.Request) (any, error) {
+func (a *keyHandlers) compare(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	t := transferOf(q, &f)
+	t := parseTransfer(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.keys.Compare(q.Context(), form.Actor(q, a.masker), t)
 }
 
-func chosenKeys(q *middleware.Request) (*bykey.Transfer, error) {
+func parseKeySelection(q *middleware.Request) (*bykey.Transfer, error) {
 	f := form.Of(q)
-	t := transferOf(q, &f)
+	t := parseTransfer(q, &f)
 	t.Source.MD5, t.Target.MD5 = f.FullText("sourceMd5"), f.FullText("targetMd5")
 	if json.Unmarshal([]byte(f.FullText("keys")), &t.Paths) != nil {
 		f.Fail(service.BadParam, "keys must be a JSON array of paths")
@@ -114,17 +114,17 @@ func chosenKeys(q *middleware.Request) (*bykey.Transfer, error) {
 	return t, f.Err
 }
 
-func (a *byKey) previewCopy(q *middleware.Request) (any, error) {
-	t, err := chosenKeys(q)
+func (a *keyHandlers) previewCopy(q *middleware.Request) (any, error) {
+	t, err := parseKeySelection(q)
 	if err != nil {
 		return nil, err
 	}
 	return a.keys.PreviewCopy(q.Context(), form.Actor(q, a.masker), t)
 }
 
-func (a *byKey) copyKeys(q *middleware.Request) (any, error) {
-	t, err := chosenKeys(q)
-	if err = cmp.Or(err, a.consent(q)); err != nil {
+func (a *keyHandlers) copyKeys(q *middleware.Request) (any, error) {
+	t, err := parseKeySelection(q)
+	if err = cmp.Or(err, a.checkConfirmation(q)); err != nil {
 		return nil, err
 	}
 	return a.keys.Copy(q.Context(), form.Actor(q, a.masker), t)

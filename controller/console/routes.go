@@ -48,7 +48,7 @@ type About struct {
 }
 
 // pageHandlers serves the overview, search, events and code samples.
-type pages struct{ Deps }
+type pageHandlers struct{ Deps }
 
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
@@ -60,7 +60,7 @@ const safeParams = `
 // Routes returns the routes for the overview, search, events and code samples.
 func Routes(d Deps) []middleware.Route {
 	const get = http.MethodGet
-	a := &pages{d}
+	a := &pageHandlers{d}
 	own := func(resource string) middleware.Access {
 		r := middleware.Manage(middleware.Read, resource)
 		r.Self = true
@@ -83,34 +83,34 @@ func Routes(d Deps) []middleware.Route {
 }
 
 // overview returns the state of everything that the caller may see.
-func (a *pages) overview(q *middleware.Request) (any, error) {
+func (a *pageHandlers) overview(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	return a.Monitor.GlanceIn(q.Context(), q.Viewer(), f.Text("namespaceId"), f.Text("language"))
 }
 
 // healthMap returns the health of every service that the caller may see.
-func (a *pages) healthMap(q *middleware.Request) (any, error) {
+func (a *pageHandlers) healthMap(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	return a.Monitor.HealthMap(q.Viewer(), f.Text("namespaceId")), nil
 }
 
 // pending counts the firing alarms and the open change requests.
-func (a *pages) pending(q *middleware.Request) (any, error) {
+func (a *pageHandlers) pending(q *middleware.Request) (any, error) {
 	return a.Monitor.Pending(q.Viewer()), nil
 }
 
 // leader reports whether the cluster can accept writes.
-func (a *pages) leader(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
+func (a *pageHandlers) leader(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
 
 // chartRanges returns the time ranges that a chart can show, by name.
-func spans() map[string]time.Duration {
+func chartRanges() map[string]time.Duration {
 	return map[string]time.Duration{"15m": 15 * time.Minute, "1h": time.Hour, "6h": 6 * time.Hour, "24h": 24 * time.Hour}
 }
 
 // metrics returns this node's time series for the console's charts.
-func (a *pages) metrics(q *middleware.Request) (any, error) {
+func (a *pageHandlers) metrics(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	span, ok := spans()[f.Optional("range", "15m")]
+	span, ok := chartRanges()[f.Optional("range", "15m")]
 	if !ok {
 		f.Fail(service.BadParam, "range must be 15m, 1h, 6h or 24h")
 	}
@@ -123,7 +123,7 @@ func (a *pages) metrics(q *middleware.Request) (any, error) {
 
 // marks returns chart annotations: the releases and leader changes in a time range, by default the
 // last 24 hours.
-func (a *pages) marks(q *middleware.Request) (any, error) {
+func (a *pageHandlers) marks(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	from, to := f.Moment("from"), f.Moment("to")
 	if f.Err != nil {
@@ -140,18 +140,18 @@ func (a *pages) marks(q *middleware.Request) (any, error) {
 
 // Search limits: the query length in bytes, and the number of results.
 const (
-	maxQuery = 100
-	maxHits  = 200
+	maxQueryBytes = 100
+	maxHits       = 200
 )
 
 // search searches everything that the caller may see.
-func (a *pages) search(q *middleware.Request) (any, error) {
+func (a *pageHandlers) search(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := strings.ToLower(strings.TrimSpace(f.FullText("q")))
 	s := live.Query{Text: text, Kinds: service.Items(f.Text("kinds")), Namespace: f.TenantFilter(), Prefer: f.Text("prefer")}
 	limit := f.Limit(maxHits)
-	if len(text) > maxQuery {
-		f.Fail(service.BadParam, "q is longer than %d bytes", maxQuery)
+	if len(text) > maxQueryBytes {
+		f.Fail(service.BadParam, "q is longer than %d bytes", maxQueryBytes)
 	}
 	if f.Err != nil {
 		return nil, f.Err

@@ -19,7 +19,7 @@ type sample struct {
 }
 
 // sampleParams holds the values substituted into code samples.
-type place struct {
+type sampleParams struct {
 	server    string // host:port
 	base      string // http://host:port/nacos
 	namespace string // empty for the public namespace
@@ -29,7 +29,7 @@ type place struct {
 
 // serverParams returns the server address for code samples. The host and scheme come from the
 // request or its X-Forwarded headers.
-func (a *pages) placeOfBrowser(q *middleware.Request) place {
+func (a *pageHandlers) serverParams(q *middleware.Request) sampleParams {
 	r := q.HTTP()
 	host := r.Host
 	if h, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ","); h != "" {
@@ -44,22 +44,22 @@ func (a *pages) placeOfBrowser(q *middleware.Request) place {
 		name = "[" + name + "]"
 	}
 	server := name + ":" + strconv.Itoa(a.About.Port) // SDKs use the API port, not the console port
-	return place{server: server, base: scheme + "://" + server + a.About.ContextPath}
+	return sampleParams{server: server, base: scheme + "://" + server + a.About.ContextPath}
 }
 
-func (a *pages) samples(q *middleware.Request) (any, error) {
+func (a *pageHandlers) samples(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	p := a.placeOfBrowser(q)
+	p := a.serverParams(q)
 	p.group = f.Optional("groupName", naming.DefaultGroup)
 	p.namespace = form.Tenant(q)
 	dataID, svc := f.Text("dataId"), f.Text("serviceName")
 	switch {
 	case dataID != "":
 		p.name = dataID
-		return a.fill(q, p, configSamples), nil
+		return a.renderSamples(q, p, configSamples), nil
 	case svc != "":
 		p.name = svc
-		return a.fill(q, p, serviceSamples), nil
+		return a.renderSamples(q, p, serviceSamples), nil
 	}
 	return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present")
 }
@@ -67,7 +67,7 @@ func (a *pages) samples(q *middleware.Request) (any, error) {
 // loginSnippets holds the code added to a sample when authentication is enabled, by language.
 //
 //nolint:gochecknoglobals // read-only table
-var logins = map[string]string{
+var loginSnippets = map[string]string{
 	"bash": `# this server requires authentication: set your password and run this first
 PASSWORD='your password'
 TOKEN=$(curl -s '{base}/v1/auth/login' -d 'username={User}' --data-urlencode "password=$PASSWORD" | sed 's/.*"accessToken":"\([^"]*\)".*/\1/')
@@ -88,12 +88,12 @@ properties.put("password", "your password");
 
 // renderSamples fills in the placeholders of the samples, and adds credentials if authentication is
 // enabled.
-func (a *pages) fill(q *middleware.Request, p place, all []sample) []sample {
+func (a *pageHandlers) renderSamples(q *middleware.Request, p sampleParams, all []sample) []sample {
 	out := make([]sample, 0, len(all))
 	for _, s := range all {
 		login, token := "", ""
 		if a.About.Enforced {
-			login, token = logins[s.Language], ` -H "accessToken: $TOKEN"` //nolint:gosec // a shell variable, not a credential
+			login, token = loginSnippets[s.Language], ` -H "accessToken: $TOKEN"` //nolint:gosec // a shell variable, not a credential
 		}
 		s.Code = strings.NewReplacer("{login}", login, "{token}", token).Replace(s.Code)
 		out = append(out, s)
@@ -103,11 +103,11 @@ func (a *pages) fill(q *middleware.Request, p place, all []sample) []sample {
 
 // fill substitutes p into the samples. Names are escaped for string literals in lowercase
 // placeholders, and for URLs in capitalized ones.
-func (p place) fill(all []sample, user string) []sample {
+func (p sampleParams) fill(all []sample, user string) []sample {
 	r := strings.NewReplacer(
-		"{user}", quoted(user), "{User}", url.QueryEscape(user),
+		"{user}", escapeLiteral(user), "{User}", url.QueryEscape(user),
 		"{server}", p.server, "{base}", p.base,
-		"{namespace}", quoted(p.namespace), "{group}", quoted(p.group), "{name}", quoted(p.name),
+		"{namespace}", escapeLiteral(p.namespace), "{group}", escapeLiteral(p.group), "{name}", escapeLiteral(p.name),
 		"{Namespace}", url.QueryEscape(p.namespace), "{Group}", url.QueryEscape(p.group), "{Name}", url.QueryEscape(p.name),
 	)
 	out := make([]sample, 0, len(all))
@@ -118,7 +118,7 @@ func (p place) fill(all []sample, user string) []sample {
 }
 
 // escapeLiteral escapes s for use inside a double-quoted string literal in the sample languages.
-func quoted(s string) string {
+func escapeLiteral(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "", "$", `\u0024`).Replace(s)
 }
 

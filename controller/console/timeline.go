@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/timeline"
 )
 
-type changes struct {
+type historyHandlers struct {
 	timeline   *timeline.Service
 	namespaces *namespace.Service
 }
@@ -22,7 +22,7 @@ type changes struct {
 // TimelineRoutes returns the change history routes. Access to each event requires permission on the
 // resource that it changed.
 func TimelineRoutes(t *timeline.Service, namespaces *namespace.Service) []middleware.Route {
-	a := &changes{t, namespaces}
+	a := &historyHandlers{t, namespaces}
 	read, write := middleware.ManageEach(middleware.Read, "console/timeline"), middleware.ManageEach(middleware.Write, "console/timeline")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: http.MethodGet, Path: "/timeline", Access: read.Open(), Do: a.list},
@@ -30,12 +30,12 @@ func TimelineRoutes(t *timeline.Service, namespaces *namespace.Service) []middle
 	}))
 }
 
-func (a *changes) list(q *middleware.Request) (any, error) {
-	const most = 500
+func (a *historyHandlers) list(q *middleware.Request) (any, error) {
+	const maxEvents = 500
 	f := form.Of(q)
 	query := timeline.Query{
 		From: f.Moment("from"), To: f.Moment("to"), Namespace: f.Text("namespaceId"), Kinds: service.Items(f.Text("kinds")),
-		Group: f.Text("groupName"), Name: f.Text("name"), User: f.Text("user"), Cursor: f.Text("cursor"), Limit: f.Limit(most),
+		Group: f.Text("groupName"), Name: f.Text("name"), User: f.Text("user"), Cursor: f.Text("cursor"), Limit: f.Limit(maxEvents),
 		Without: service.Items(f.Text("without")),
 	}
 	if f.Err != nil {
@@ -44,7 +44,7 @@ func (a *changes) list(q *middleware.Request) (any, error) {
 	return a.timeline.List(q.Context(), &query, q.Viewer())
 }
 
-func (a *changes) undo(q *middleware.Request) (any, error) {
+func (a *historyHandlers) undo(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	u := timeline.Undoing{IDs: service.Items(f.FullText("ids")), By: form.Signed(q), Viewer: q.Viewer()}
 	if f.Err != nil {

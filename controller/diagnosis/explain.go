@@ -15,12 +15,12 @@ import (
 )
 
 // maxParamBytes limits each parameter of an explain request.
-const maxText = 1024
+const maxParamBytes = 1024
 
-func text(f *form.Form, name string) string {
+func limitedParam(f *form.Form, name string) string {
 	v := f.Optional(name, "")
-	if len(v) > maxText {
-		f.Fail(service.BadParam, "%s is limited to %d bytes", name, maxText)
+	if len(v) > maxParamBytes {
+		f.Fail(service.BadParam, "%s is limited to %d bytes", name, maxParamBytes)
 		return ""
 	}
 	return v
@@ -28,8 +28,8 @@ func text(f *form.Form, name string) string {
 
 // parseClient returns the client that an explain request is about. Naming another user reveals
 // their permissions, so it requires read access to console/permissions.
-func clientOf(q *middleware.Request, f *form.Form) explain.Client {
-	c := explain.Client{IP: text(f, "clientIp"), User: text(f, "clientUser")}
+func parseClient(q *middleware.Request, f *form.Form) explain.Client {
+	c := explain.Client{IP: limitedParam(f, "clientIp"), User: limitedParam(f, "clientUser")}
 	if c.IP != "" && net.ParseIP(c.IP) == nil {
 		f.Fail(service.BadParam, "the client address must be an IP address without a port")
 	}
@@ -41,40 +41,40 @@ func clientOf(q *middleware.Request, f *form.Form) explain.Client {
 
 func (a *handlers) explainInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	asked := explain.InstanceQuestion{Key: f.ServiceKey(), Client: clientOf(q, &f), Clusters: text(&f, "clusters"), HealthyOnly: f.Flag("healthyOnly", false)}
-	asked.Language = text(&f, "language")
-	f.Keep(legal.NamespaceID(asked.Key.Namespace))
-	if strings.Count(text(&f, "serviceName"), "@@") > 1 {
+	query := explain.InstanceQuestion{Key: f.ServiceKey(), Client: parseClient(q, &f), Clusters: limitedParam(&f, "clusters"), HealthyOnly: f.Flag("healthyOnly", false)}
+	query.Language = limitedParam(&f, "language")
+	f.Keep(legal.NamespaceID(query.Key.Namespace))
+	if strings.Count(limitedParam(&f, "serviceName"), "@@") > 1 {
 		f.Fail(service.BadParam, "serviceName must have the form NAME or GROUP@@NAME")
 	}
-	if at := text(&f, "instance"); at != "" {
+	if at := limitedParam(&f, "instance"); at != "" {
 		ip, port, err := net.SplitHostPort(at)
 		if err != nil {
 			f.Fail(service.BadParam, "instance must have the form IP:PORT")
 		}
-		asked.Instance = naming.Address(ip, f.ParsePort(port))
+		query.Instance = naming.Address(ip, f.ParsePort(port))
 	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Explain.Instances(q.Context(), asked, q.Viewer())
+	return a.Explain.Instances(q.Context(), query, q.Viewer())
 }
 
 func (a *handlers) explainConfig(q *middleware.Request) (_ any, err error) {
 	f := form.Of(q)
-	asked := explain.ConfigQuestion{Client: clientOf(q, &f), MD5: strings.ToLower(text(&f, "md5")), Tag: text(&f, "tag"), Labels: labelsOf(&f)}
-	asked.Connection, asked.Language = text(&f, "connection"), text(&f, "language")
-	if asked.Key, err = f.CheckedConfigKey(); err != nil {
+	query := explain.ConfigQuestion{Client: parseClient(q, &f), MD5: strings.ToLower(limitedParam(&f, "md5")), Tag: limitedParam(&f, "tag"), Labels: parseLabels(&f)}
+	query.Connection, query.Language = limitedParam(&f, "connection"), limitedParam(&f, "language")
+	if query.Key, err = f.CheckedConfigKey(); err != nil {
 		return nil, err
 	}
-	return a.Explain.Config(q.Context(), asked, q.Viewer())
+	return a.Explain.Config(q.Context(), query, q.Viewer())
 }
 
 // parseLabels parses labels in the SDK's configuration syntax, and adds the "app_" prefix that the
 // SDK would send.
-func labelsOf(f *form.Form) config.Labels {
+func parseLabels(f *form.Form) config.Labels {
 	sent := map[string]string{}
-	for pair := range strings.FieldsFuncSeq(text(f, "labels"), func(r rune) bool { return r == ',' }) {
+	for pair := range strings.FieldsFuncSeq(limitedParam(f, "labels"), func(r rune) bool { return r == ',' }) {
 		key, value, ok := strings.Cut(strings.TrimSpace(pair), "=")
 		if !ok {
 			f.Fail(service.BadParam, "labels must be comma-separated key=value pairs")

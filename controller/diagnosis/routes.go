@@ -72,9 +72,9 @@ func (a *handlers) bundle(q *middleware.Request) (any, error) {
 }
 
 func (a *handlers) profile(q *middleware.Request) (any, error) {
-	const usual = 5 // seconds
+	const defaultSeconds = 5 // seconds
 	f := form.Of(q)
-	kind, seconds := f.Optional("kind", "cpu"), f.Int("seconds", usual)
+	kind, seconds := f.Optional("kind", "cpu"), f.Int("seconds", defaultSeconds)
 	if f.Err != nil {
 		return nil, f.Err
 	}

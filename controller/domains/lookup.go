@@ -21,7 +21,7 @@ type stateView struct {
 }
 
 func (a *handlers) stateView() stateView {
-	return stateView{a.Resolver != nil, a.Bind, a.Port(), shown(a.Scheme.Suffix)}
+	return stateView{a.Resolver != nil, a.Bind, a.Port(), trimDot(a.Scheme.Suffix)}
 }
 
 func (a *handlers) state(*middleware.Request) (any, error) { return a.stateView(), nil }
@@ -42,7 +42,7 @@ func (a *handlers) names(q *middleware.Request) (any, error) {
 
 		Names   []string `json:"names"`
 		Aliases []string `json:"aliases"`
-	}{a.stateView(), each(own, shown), each(aliases, shown)}, nil
+	}{a.stateView(), mapSlice(own, trimDot), mapSlice(aliases, trimDot)}, nil
 }
 
 // answerLine is a resource record in a DNS answer.
@@ -55,7 +55,7 @@ type answerLine struct {
 
 func lineOf(rr dns.RR) answerLine {
 	h := rr.Header()
-	return answerLine{shown(h.Name), dns.Type(h.Rrtype).String(), h.Ttl, strings.TrimPrefix(rr.String(), h.String())}
+	return answerLine{trimDot(h.Name), dns.Type(h.Rrtype).String(), h.Ttl, strings.TrimPrefix(rr.String(), h.String())}
 }
 
 // lookupView is the DNS answer that a client would receive.
@@ -68,13 +68,13 @@ type lookupView struct {
 }
 
 // maxLookupRecords limits the number of records that a lookup returns.
-const maxLines = 1000
+const maxLookupRecords = 1000
 
 // lookup resolves a DNS query as if a client had sent it, but never forwards it upstream.
 func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, kind := dns.Fqdn(strings.TrimSpace(f.FullText("name"))), strings.ToUpper(f.Optional("type", "A"))
-	if reverse, err := dns.ReverseAddr(shown(name)); err == nil && kind == "PTR" {
+	if reverse, err := dns.ReverseAddr(trimDot(name)); err == nil && kind == "PTR" {
 		name = reverse
 	}
 	client, err := netip.ParseAddr(f.Optional("client", form.ClientIP(q)))
@@ -91,11 +91,11 @@ func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	found := a.Resolver.Resolve(resolve.Question{Name: name, Type: dns.StringToType[kind], Client: client.Unmap().WithZone(""), Room: maxLines, Trial: true})
+	found := a.Resolver.Resolve(resolve.Question{Name: name, Type: dns.StringToType[kind], Client: client.Unmap().WithZone(""), Room: maxLookupRecords, Trial: true})
 	if found.Foreign != "" && len(found.Records) == 0 {
 		found.Rcode = dns.RcodeRefused
 	}
-	v := lookupView{Rcode: dns.RcodeToString[found.Rcode], Records: each(found.Records, lineOf), Additional: each(found.Additional, lineOf), Foreign: shown(found.Foreign)}
+	v := lookupView{Rcode: dns.RcodeToString[found.Rcode], Records: mapSlice(found.Records, lineOf), Additional: mapSlice(found.Additional, lineOf), Foreign: trimDot(found.Foreign)}
 	if found.Err != nil {
 		v.Cause = found.Err.Error()
 	}
@@ -103,7 +103,7 @@ func (a *handlers) lookup(q *middleware.Request) (any, error) {
 }
 
 // mapSlice applies view to each item. It never returns nil.
-func each[T, V any](items []T, view func(T) V) []V {
+func mapSlice[T, V any](items []T, view func(T) V) []V {
 	out := make([]V, len(items))
 	for i, item := range items {
 		out[i] = view(item)

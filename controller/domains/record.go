@@ -32,13 +32,13 @@ func (a *handlers) recordOf(e *zones.Entry) recordView {
 	return v
 }
 
-func permit(q *middleware.Request) zones.Permit {
+func serviceReadCheck(q *middleware.Request) zones.Permit {
 	return func(k naming.Key) error { return q.May(k.Resource(), auth.Read) }
 }
 
 // applyRecordParams updates the fields of r that the request specifies. An empty ttl, networks or
 // check parameter clears the field.
-func readRecord(f *form.Form, r *zones.Record) {
+func applyRecordParams(f *form.Form, r *zones.Record) {
 	for name, field := range map[string]*string{"name": &r.Name, "type": &r.Type, "value": &r.Value, "check": &r.Check} {
 		if v := f.OrNil(name); v != nil {
 			*field = strings.TrimSpace(*v)
@@ -63,17 +63,17 @@ func (a *handlers) addRecord(q *middleware.Request) (any, error) {
 	return a.putRecord(q, &f, "")
 }
 
-func (a *handlers) changeRecord(q *middleware.Request) (any, error) {
+func (a *handlers) updateRecord(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	return a.putRecord(q, &f, f.FullText("id"))
 }
 
 func (a *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (any, error) {
-	ref := refOf(f)
-	if readRecord(f, &zones.Record{}); f.Err != nil {
+	ref := parseZoneRef(f)
+	if applyRecordParams(f, &zones.Record{}); f.Err != nil {
 		return nil, f.Err
 	}
-	e, err := a.Zones.PutRecord(q.Context(), ref, id, func(r *zones.Record) { readRecord(f, r) }, permit(q))
+	e, err := a.Zones.PutRecord(q.Context(), ref, id, func(r *zones.Record) { applyRecordParams(f, r) }, serviceReadCheck(q))
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (a *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (an
 
 func (a *handlers) removeRecord(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, id := refOf(&f), f.FullText("id")
+	ref, id := parseZoneRef(&f), f.FullText("id")
 	if f.Err != nil {
 		return nil, f.Err
 	}

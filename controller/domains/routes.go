@@ -47,7 +47,7 @@ func Routes(d Deps) []middleware.Route {
 		{Method: post, Path: base + "/zone/import", Access: write, MaxBody: encodedFile, Do: a.importFile},
 
 		{Method: post, Path: base + "/record", Access: write, Do: a.addRecord},
-		{Method: put, Path: base + "/record", Access: write, Do: a.changeRecord},
+		{Method: put, Path: base + "/record", Access: write, Do: a.updateRecord},
 		{Method: del, Path: base + "/record", Access: write, Do: a.removeRecord},
 	}))
 }

@@ -22,7 +22,7 @@ type zoneView struct {
 }
 
 func (a *handlers) viewOf(z *zones.Zone) zoneView {
-	v := zoneView{Name: shown(z.Name), Settings: z.Settings, Serial: z.Serial, Count: len(z.Entries)}
+	v := zoneView{Name: trimDot(z.Name), Settings: z.Settings, Serial: z.Serial, Count: len(z.Entries)}
 	for _, e := range z.Entries {
 		if a.Zones.Checks.Down(e) {
 			v.Failing++
@@ -32,10 +32,10 @@ func (a *handlers) viewOf(z *zones.Zone) zoneView {
 }
 
 // trimDot removes the trailing dot from a fully qualified name, for display.
-func shown(name string) string { return strings.TrimSuffix(name, ".") }
+func trimDot(name string) string { return strings.TrimSuffix(name, ".") }
 
 // parseZoneRef returns the zone that a write applies to, with its expected serial.
-func refOf(f *form.Form) zones.Ref {
+func parseZoneRef(f *form.Form) zones.Ref {
 	serial, err := strconv.ParseUint(f.Optional("serial", "0"), 10, 32)
 	if err != nil {
 		f.Fail(service.BadParam, "serial must be a non-negative integer; use the serial returned when you read the zone")
@@ -51,7 +51,7 @@ func (a *handlers) list(*middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *handlers) named(q *middleware.Request) (*zones.Zone, error) {
+func (a *handlers) requestedZone(q *middleware.Request) (*zones.Zone, error) {
 	f := form.Of(q)
 	name := f.FullText("zone")
 	if f.Err != nil {
@@ -61,7 +61,7 @@ func (a *handlers) named(q *middleware.Request) (*zones.Zone, error) {
 }
 
 func (a *handlers) zone(q *middleware.Request) (any, error) {
-	z, err := a.named(q)
+	z, err := a.requestedZone(q)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (a *handlers) zone(q *middleware.Request) (any, error) {
 }
 
 // applySettingsParams updates the zone settings that the request specifies.
-func readSettings(f *form.Form, s *zones.Settings) {
+func applySettingsParams(f *form.Form, s *zones.Settings) {
 	s.TTL = f.Int("ttl", s.TTL)
 	if v := f.TextOrNil("networks"); v != nil {
 		s.Networks = service.Items(*v)
@@ -90,7 +90,7 @@ func readSettings(f *form.Form, s *zones.Settings) {
 func (a *handlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, set := f.FullText("zone"), zones.Settings{TTL: zones.DefaultTTL}
-	if readSettings(&f, &set); f.Err != nil {
+	if applySettingsParams(&f, &set); f.Err != nil {
 		return nil, f.Err
 	}
 	return true, a.Zones.Create(q.Context(), name, set)
@@ -98,16 +98,16 @@ func (a *handlers) create(q *middleware.Request) (any, error) {
 
 func (a *handlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := refOf(&f)
-	if readSettings(&f, &zones.Settings{}); f.Err != nil {
+	ref := parseZoneRef(&f)
+	if applySettingsParams(&f, &zones.Settings{}); f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Zones.Update(q.Context(), ref, func(s *zones.Settings) { readSettings(&f, s) })
+	return true, a.Zones.Update(q.Context(), ref, func(s *zones.Settings) { applySettingsParams(&f, s) })
 }
 
 func (a *handlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := refOf(&f)
+	ref := parseZoneRef(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -115,7 +115,7 @@ func (a *handlers) remove(q *middleware.Request) (any, error) {
 }
 
 func (a *handlers) export(q *middleware.Request) (any, error) {
-	z, err := a.named(q)
+	z, err := a.requestedZone(q)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (a *handlers) export(q *middleware.Request) (any, error) {
 
 func (a *handlers) importFile(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	in := zones.Import{Ref: refOf(&f), Replace: f.Strict("replace"), DryRun: f.Strict("dryRun"), May: permit(q)}
+	in := zones.Import{Ref: parseZoneRef(&f), Replace: f.Strict("replace"), DryRun: f.Strict("dryRun"), May: serviceReadCheck(q)}
 	in.FileName, in.SkipUnsupported = f.Optional("fileName", ""), f.Strict("skipUnsupported")
 	if file, ok := q.Params.File("file"); ok {
 		b, err := io.ReadAll(io.NewSectionReader(file, 0, min(file.Size(), zones.MaxBytes+1)))

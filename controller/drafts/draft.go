@@ -20,11 +20,11 @@ func (a *handlers) actor(q *middleware.Request) review.Actor {
 
 // auditDraft adds a summary of a change request to the audit record, because the audit log outlives
 // the change request.
-func audit(q *middleware.Request, d *review.Draft) {
-	const named = 20
+func auditDraft(q *middleware.Request, d *review.Draft) {
+	const maxListed = 20
 	if d != nil {
 		q.Params.Set("namespaceId", d.Namespace)
-		q.After = fmt.Sprintf("draft %s by %s is %s; %d configs: %v", d.ID, d.Author, d.State, len(d.Targets), d.Targets[:min(len(d.Targets), named)])
+		q.After = fmt.Sprintf("draft %s by %s is %s; %d configs: %v", d.ID, d.Author, d.State, len(d.Targets), d.Targets[:min(len(d.Targets), maxListed)])
 	}
 }
 
@@ -32,8 +32,8 @@ func audit(q *middleware.Request, d *review.Draft) {
 // them.
 func (a *handlers) propose(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error { return runIn(ctx, q, write) })
-		audit(q, d)
+		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error { return runWithContext(ctx, q, write) })
+		auditDraft(q, d)
 		return d, err
 	}
 }
@@ -70,7 +70,7 @@ func (a *handlers) decide(to review.State) middleware.Handler {
 			return nil, f.Err
 		}
 		d, err := a.Drafts.Decide(q.Context(), a.actor(q), id, to, form.Signed(q).Note)
-		audit(q, d)
+		auditDraft(q, d)
 		return d, err
 	}
 }
@@ -80,7 +80,7 @@ func (a *handlers) policies(q *middleware.Request) (any, error) {
 	return slices.DeleteFunc(a.Gate.Policies(), func(p *review.Policy) bool { return !who.Knows(config.Namespace(p.Namespace)) }), nil
 }
 
-func (a *handlers) require(q *middleware.Request) (any, error) {
+func (a *handlers) requireApproval(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
 	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))
@@ -89,11 +89,11 @@ func (a *handlers) require(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	return true, a.Gate.Require(q.Context(), a.actor(q), review.Policy{
-		Namespace: service.NamespaceID(space.ID), Approvers: items(f.Text("approvers")), Exempt: items(f.Text("exempt")),
+		Namespace: service.NamespaceID(space.ID), Approvers: splitList(f.Text("approvers")), Exempt: splitList(f.Text("exempt")),
 	})
 }
 
-func items(list string) (all []string) {
+func splitList(list string) (all []string) {
 	for item := range strings.SplitSeq(list, ",") {
 		if item = strings.TrimSpace(item); item != "" {
 			all = append(all, item)
@@ -102,7 +102,7 @@ func items(list string) (all []string) {
 	return all
 }
 
-func (a *handlers) lift(q *middleware.Request) (any, error) {
+func (a *handlers) removePolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
 	if f.Keep(q.Viewer().MustOwn(form.Tenant(q))); f.Err != nil {

@@ -13,13 +13,13 @@ import (
 func (a *handlers) preview(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		return a.Drafts.Preview(q.Context(), a.actor(q), q.Route.Action, service.NamespaceID(form.Tenant(q)), func(ctx context.Context) error {
-			return runIn(ctx, q, write)
+			return runWithContext(ctx, q, write)
 		})
 	}
 }
 
-// runIn calls a handler with a different context, and discards its response.
-func runIn(ctx context.Context, q *middleware.Request, write middleware.Handler) error {
+// runWithContext calls a handler with a different context, and discards its response.
+func runWithContext(ctx context.Context, q *middleware.Request, write middleware.Handler) error {
 	request := q.Gin.Request
 	defer func() { q.Gin.Request = request }()
 	q.Gin.Request = request.WithContext(ctx)

@@ -41,8 +41,8 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 		{Method: get, Path: base + "/rebase", Access: read.Open(), Do: a.rebase},
 		{Method: post, Path: base + "/resubmit", Access: write, MaxBody: maxResubmitBody, Do: a.resubmit},
 		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.policies},
-		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.require},
-		{Method: http.MethodDelete, Path: base + "/policy", Access: owner, Do: a.lift},
+		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.requireApproval},
+		{Method: http.MethodDelete, Path: base + "/policy", Access: owner, Do: a.removePolicy},
 	})
 	rows = middleware.DeclareSafe(safeParams, rows)
 	for _, table := range others {

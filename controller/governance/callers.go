@@ -14,9 +14,9 @@ import (
 
 func (a *handlers) listCallers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, search := keyOf(&f), f.Search("q")
+	k, search := parseServiceKey(&f), f.Search("q")
 	pageNo, size := f.Page()
-	r, err := a.report(q, &f)
+	r, err := a.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ type deniedCounts struct {
 
 func (a *handlers) countDenied(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ns := namespaceOf(&f)
+	ns := parseNamespace(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -57,23 +57,23 @@ func (a *handlers) countDenied(q *middleware.Request) (any, error) {
 
 // markDenied sets Denied on each edge that includes a denied caller, to the intention mode of the
 // target service.
-func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, by string) {
+func (a *handlers) markDenied(q *middleware.Request, view *topologyView, ns, groupBy string) {
 	drawn := func(n live.GraphNode) string {
-		if by == byGroup && n.Kind == live.ServiceNode {
+		if groupBy == byGroup && n.Kind == live.ServiceNode {
 			n = live.GraphNode{Kind: live.GroupNode, Name: n.Group}
 		}
 		return n.ID()
 	}
 	named, drawnEdges := map[string]live.GraphNode{}, map[[2]string]bool{}
 	for _, e := range view.Edges {
-		from := nodeOf(e.From)
+		from := parseNodeID(e.From)
 		named[from.Name], drawnEdges[[2]string{e.From, e.To}] = from, true
 	}
 	denied, calls := map[[2]string]naming.Key{}, a.callers.Denied(q.Context(), ns, q.Viewer()).Calls
 	for i := range calls {
 		c := &calls[i]
 		from := callerNode(c.From, ns)
-		if by == byClient {
+		if groupBy == byClient {
 			from = live.GraphNode{Kind: live.ClientNode, Name: c.IP}
 		}
 		if n, ok := named[c.Alias()]; ok && drawnEdges[[2]string{n.ID(), drawn(serviceNode(c.To))}] {

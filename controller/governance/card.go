@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-func namespaceOf(f *form.Form) string {
+func parseNamespace(f *form.Form) string {
 	ns := f.Namespace()
 	f.Keep(legal.NamespaceID(ns))
 	return ns
@@ -25,7 +25,7 @@ func namespaceOf(f *form.Form) string {
 
 // parseServiceKey parses and validates the service parameters. The service name may have the form
 // GROUP@@NAME.
-func keyOf(f *form.Form) naming.Key {
+func parseServiceKey(f *form.Form) naming.Key {
 	k := f.ServiceKey()
 	f.Keep(legal.NamespaceID(k.Namespace))
 	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 {
@@ -34,8 +34,8 @@ func keyOf(f *form.Form) naming.Key {
 	return k
 }
 
-func refOf(q *middleware.Request, f *form.Form) card.Ref {
-	ref := card.Ref{Key: keyOf(f), Revision: card.AnyRevision, Author: q.User}
+func parseCardRef(q *middleware.Request, f *form.Form) card.Ref {
+	ref := card.Ref{Key: parseServiceKey(f), Revision: card.AnyRevision, Author: q.User}
 	if text := f.Optional("revision", ""); text != "" {
 		var err error
 		if ref.Revision, err = strconv.ParseInt(text, 10, 64); err != nil || ref.Revision < 0 {
@@ -75,7 +75,7 @@ func viewOf(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
 
 func (a *handlers) card(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k := keyOf(&f)
+	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -84,7 +84,7 @@ func (a *handlers) card(q *middleware.Request) (any, error) {
 
 func (a *handlers) saveCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, change := refOf(q, &f), card.Change{}
+	ref, change := parseCardRef(q, &f), card.Change{}
 	for _, field := range card.Fields() {
 		if text := f.TextOrNil(field); text != nil {
 			change[field] = *text
@@ -102,7 +102,7 @@ func (a *handlers) saveCard(q *middleware.Request) (any, error) {
 
 func (a *handlers) removeCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := refOf(q, &f)
+	ref := parseCardRef(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -111,7 +111,7 @@ func (a *handlers) removeCard(q *middleware.Request) (any, error) {
 
 func (a *handlers) cardHistory(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k := keyOf(&f)
+	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -121,9 +121,9 @@ func (a *handlers) cardHistory(q *middleware.Request) (any, error) {
 }
 
 // findEntries returns the catalog entries that match the request's filters.
-func (a *handlers) matching(q *middleware.Request, f *form.Form) ([]*card.Entry, error) {
+func (a *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*card.Entry, error) {
 	filter := card.Filter{
-		Namespace: namespaceOf(f), Text: f.Search("q"), Unowned: f.Strict("unowned"), Team: f.Optional("team", ""), Tag: f.Optional("tag", ""),
+		Namespace: parseNamespace(f), Text: f.Search("q"), Unowned: f.Strict("unowned"), Team: f.Optional("team", ""), Tag: f.Optional("tag", ""),
 		Lifecycle: f.Optional("lifecycle", ""), Criticality: f.Optional("criticality", ""),
 	}
 	if f.Err != nil {
@@ -135,7 +135,7 @@ func (a *handlers) matching(q *middleware.Request, f *form.Form) ([]*card.Entry,
 func (a *handlers) listCards(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
-	all, err := a.matching(q, &f)
+	all, err := a.findEntries(q, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (a *handlers) listCards(q *middleware.Request) (any, error) {
 }
 
 // parseFormat returns the requested export format, which must be "json" or other.
-func formatOf(f *form.Form, other string) string {
+func parseFormat(f *form.Form, other string) string {
 	format := f.Optional("format", "json")
 	if format != "json" && format != other {
 		f.Fail(service.BadParam, "format must be json or %s", other)
@@ -158,8 +158,8 @@ func formatOf(f *form.Form, other string) string {
 
 func (a *handlers) exportCards(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	format := formatOf(&f, "csv")
-	all, err := a.matching(q, &f)
+	format := parseFormat(&f, "csv")
+	all, err := a.findEntries(q, &f)
 	if err != nil {
 		return nil, err
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 // usageReport returns the recorded dependencies for the requested namespace and number of days.
-func (a *handlers) report(q *middleware.Request, f *form.Form) (*usage.Report, error) {
-	ns, days := namespaceOf(f), f.Integer("days", usage.DefaultDays)
+func (a *handlers) usageReport(q *middleware.Request, f *form.Form) (*usage.Report, error) {
+	ns, days := parseNamespace(f), f.Integer("days", usage.DefaultDays)
 	if days < 1 || days > usage.MaxDays {
 		f.Fail(service.BadParam, "days must be between 1 and %d", usage.MaxDays)
 	}
@@ -25,14 +25,14 @@ func (a *handlers) report(q *middleware.Request, f *form.Form) (*usage.Report, e
 	return a.Usage.Report(q.Context(), ns, days, q.Viewer()), nil
 }
 
-func bounded[T any](all []T) peers.Rows[T] {
+func truncateRows[T any](all []T) peers.Rows[T] {
 	return peers.Rows[T]{Total: len(all), Rows: all[:min(len(all), peers.MaxRows)]}
 }
 
 func (a *handlers) dependencies(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	p := usage.OfService(keyOf(&f))
-	r, err := a.report(q, &f)
+	p := usage.OfService(parseServiceKey(&f))
+	r, err := a.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -44,15 +44,15 @@ func (a *handlers) dependencies(q *middleware.Request) (any, error) {
 		Impact peers.Rows[usage.Affected] `json:"impact"`
 	}{
 		r.Coverage,
-		bounded(r.Where(func(e *usage.Edge) bool { return e.To == p })),
-		bounded(r.Where(func(e *usage.Edge) bool { return e.From == p })),
-		bounded(r.Impact(p)),
+		truncateRows(r.Where(func(e *usage.Edge) bool { return e.To == p })),
+		truncateRows(r.Where(func(e *usage.Edge) bool { return e.From == p })),
+		truncateRows(r.Impact(p)),
 	}, nil
 }
 
 func (a *handlers) findings(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r, err := a.report(q, &f)
+	r, err := a.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -62,13 +62,13 @@ func (a *handlers) findings(q *middleware.Request) (any, error) {
 		Deprecated peers.Rows[card.Call]     `json:"deprecatedCalls"`
 		Cycles     peers.Rows[[]usage.Party] `json:"cycles"`
 		Unused     peers.Rows[usage.Party]   `json:"unused"`
-	}{r.Coverage, bounded(a.Cards.DeprecatedCalls(r.Edges)), bounded(r.Cycles()), bounded(a.Usage.Unused(r))}, nil
+	}{r.Coverage, truncateRows(a.Cards.DeprecatedCalls(r.Edges)), truncateRows(r.Cycles()), truncateRows(a.Usage.Unused(r))}, nil
 }
 
 func (a *handlers) exportDependencies(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	format := formatOf(&f, "dot")
-	r, err := a.report(q, &f)
+	format := parseFormat(&f, "dot")
+	r, err := a.usageReport(q, &f)
 	if err != nil {
 		return nil, err
 	}

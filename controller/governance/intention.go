@@ -11,27 +11,27 @@ import (
 	"github.com/pharos-registry/pharos/service/intention"
 )
 
-func (a *steering) intentions(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) intentions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k := keyOf(&f)
+	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Intentions.Get(q.Context(), k, q.Viewer()), nil
 }
 
-func (a *steering) denied(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) denied(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k := keyOf(&f)
+	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Intentions.Denied(q.Context(), k), nil
 }
 
-func (a *steering) listIntentions(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) listIntentions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ns := namespaceOf(&f)
+	ns := parseNamespace(&f)
 	pageNo, size := f.Page()
 	if f.Err != nil {
 		return nil, f.Err
@@ -43,16 +43,16 @@ func (a *steering) listIntentions(q *middleware.Request) (any, error) {
 
 // policyRef identifies the intentions that a request writes. Its Permit function applies the same
 // checks to each rule config as editing that rule directly would.
-func (a *steering) policyRef(q *middleware.Request, f *form.Form) intention.Ref {
+func (a *trafficHandlers) policyRef(q *middleware.Request, f *form.Form) intention.Ref {
 	by := form.Signed(q)
 	by.User = q.User // ignore any username supplied in a parameter
-	return intention.Ref{Key: keyOf(f), Revision: f.IntegerOrNil("revision"), By: by, Permit: func(k config.Key) error {
+	return intention.Ref{Key: parseServiceKey(f), Revision: f.IntegerOrNil("revision"), By: by, Permit: func(k config.Key) error {
 		r := config.Resource(k)
 		return cmp.Or(q.May(r, auth.Read), q.May(r, auth.Write), a.Namespaces.Check(q.Context(), form.Consent(q), nil, []string{k.Tenant}))
 	}}
 }
 
-func (a *steering) saveIntentions(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) saveIntentions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref, change := a.policyRef(q, &f), intention.Change{}
 	for _, field := range intention.Fields() {
@@ -60,17 +60,17 @@ func (a *steering) saveIntentions(q *middleware.Request) (any, error) {
 			change[field] = *text
 		}
 	}
-	if err := a.confirmed(q, &f); err != nil {
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	revision, err := a.Intentions.Save(q.Context(), ref, change)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *steering) removeIntentions(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) removeIntentions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := a.policyRef(q, &f)
-	if err := a.confirmed(q, &f); err != nil {
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	return true, a.Intentions.Remove(q.Context(), ref)

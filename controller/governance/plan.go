@@ -10,7 +10,7 @@ import (
 
 // checkWrite returns the form's error, or an error if a write to a protected namespace is not
 // confirmed.
-func (a *steering) confirmed(q *middleware.Request, f *form.Form) error {
+func (a *trafficHandlers) checkWrite(q *middleware.Request, f *form.Form) error {
 	if f.Err != nil {
 		return f.Err
 	}
@@ -23,7 +23,7 @@ func checkConfirmed(namespaces *namespace.Service, q *middleware.Request, f *for
 	return namespaces.Check(q.Context(), form.Consent(q), []string{config.Namespace(f.Namespace())}, nil)
 }
 
-func planOf(f *form.Form) rollout.Request {
+func parsePlan(f *form.Form) rollout.Request {
 	r := rollout.Defaults(f.Required("kind"))
 	r.Instances, r.Weight, r.Force = f.Required("instances"), f.Decimal("weight", 0), f.Flag("force", false)
 	r.Seconds, r.Timeout, r.Grace = f.Integer("seconds", r.Seconds), f.Integer("timeout", r.Timeout), f.Integer("grace", r.Grace)
@@ -31,47 +31,47 @@ func planOf(f *form.Form) rollout.Request {
 	return r
 }
 
-func (a *steering) listPlans(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) listPlans(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k := keyOf(&f)
+	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Plans.List(k), nil
 }
 
-func (a *steering) plan(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) plan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, id := keyOf(&f), f.Long("id")
+	k, id := parseServiceKey(&f), f.Long("id")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Plans.Get(q.Context(), k, id)
 }
 
-func (a *steering) previewPlan(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) previewPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, r := keyOf(&f), planOf(&f)
+	k, r := parseServiceKey(&f), parsePlan(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Plans.PreviewContext(q.Context(), k, r)
 }
 
-func (a *steering) startPlan(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) startPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, r := keyOf(&f), planOf(&f)
-	if err := a.confirmed(q, &f); err != nil {
+	k, r := parseServiceKey(&f), parsePlan(&f)
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	p, err := a.Plans.Start(q.Context(), k, r, q.User)
 	return map[string]int64{"id": p.ID}, err
 }
 
-func (a *steering) undoPlan(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) undoPlan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, id, force := keyOf(&f), f.Long("id"), f.Flag("force", false)
-	if err := a.confirmed(q, &f); err != nil {
+	k, id, force := parseServiceKey(&f), f.Long("id"), f.Flag("force", false)
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	return true, a.Plans.Undo(q.Context(), k, id, force, q.User)

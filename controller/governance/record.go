@@ -16,7 +16,7 @@ import (
 // maxRecordBytes limits the size of a record's JSON in a write request.
 const maxRecordBytes = 16 << 10
 
-type records struct {
+type recordHandlers struct {
 	registry   *doctable.Registry
 	namespaces *namespace.Service
 }
@@ -26,7 +26,7 @@ type records struct {
 // routes.
 func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []middleware.Route {
 	const base = "/v3/admin/governance/record"
-	a := &records{registry, namespaces}
+	a := &recordHandlers{registry, namespaces}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: http.MethodGet, Path: base, Access: read.Open(), Do: a.get},
@@ -36,8 +36,8 @@ func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []
 	}))
 }
 
-func (a *records) table(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
-	kind, k := f.Required("kind"), keyOf(f).Record()
+func (a *recordHandlers) table(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
+	kind, k := f.Required("kind"), parseServiceKey(f).Record()
 	var known []string
 	for _, t := range a.registry.Tables() {
 		if t.Kind().Of != doctable.OfService || t.Kind().Secret || writing && !t.Checked() {
@@ -51,7 +51,7 @@ func (a *records) table(f *form.Form, writing bool) (doctable.Any, doctable.Key)
 	return nil, k
 }
 
-func (a *records) get(q *middleware.Request) (any, error) {
+func (a *recordHandlers) get(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	t, k := a.table(&f, false)
 	if f.Err != nil {
@@ -60,7 +60,7 @@ func (a *records) get(q *middleware.Request) (any, error) {
 	return t.Read(k), nil
 }
 
-func (a *records) history(q *middleware.Request) (any, error) {
+func (a *recordHandlers) history(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	t, k := a.table(&f, false)
 	if f.Err != nil {
@@ -71,7 +71,7 @@ func (a *records) history(q *middleware.Request) (any, error) {
 	return slices.DeleteFunc(all, func(r doctable.Text) bool { return r.Modified < start && r.Revision != current }), err
 }
 
-func (a *records) put(q *middleware.Request) (any, error) {
+func (a *recordHandlers) put(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	value := f.FullText("content")
 	if len(value) > maxRecordBytes {
@@ -80,12 +80,12 @@ func (a *records) put(q *middleware.Request) (any, error) {
 	return a.write(q, &f, []byte(value))
 }
 
-func (a *records) remove(q *middleware.Request) (any, error) {
+func (a *recordHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	return a.write(q, &f, nil)
 }
 
-func (a *records) write(q *middleware.Request, f *form.Form, value []byte) (any, error) {
+func (a *recordHandlers) write(q *middleware.Request, f *form.Form, value []byte) (any, error) {
 	t, k := a.table(f, true)
 	ref := doctable.Ref{Key: k, Revision: f.IntegerOrNil("revision"), Author: q.User}
 	if f.Err != nil {

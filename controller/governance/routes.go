@@ -42,7 +42,7 @@ type handlers struct {
 }
 
 // queryUses is the name of the peer query for current subscriptions.
-const askUses = "uses"
+const queryUses = "uses"
 
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
@@ -57,7 +57,7 @@ func Routes(d Deps) []middleware.Route {
 	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
 	a := &handlers{d, callers.New(d.Naming, d.Usage, d.Gate, d.Peers)}
-	peers.Handle(d.Peers, askUses, func(q usesQuestion) peers.Rows[use] { return a.usesHere(&q.Topology, d.Auth.Viewer(q.User)) })
+	peers.Handle(d.Peers, queryUses, func(q usesQuery) peers.Rows[useCount] { return a.localUses(&q.Topology, d.Auth.Viewer(q.User)) })
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
@@ -90,14 +90,14 @@ type SteeringDeps struct {
 	Namespaces *namespace.Service
 }
 
-type steering struct{ SteeringDeps }
+type trafficHandlers struct{ SteeringDeps }
 
 // SteeringRoutes returns the traffic control routes: service rollouts (splits), rollout plans and
 // intentions. They require permission on the service.
 func SteeringRoutes(d SteeringDeps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
-	a := &steering{d}
+	a := &trafficHandlers{d}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: get, Path: base + "/plan", Access: read.Open(), Do: a.plan},
@@ -108,7 +108,7 @@ func SteeringRoutes(d SteeringDeps) []middleware.Route {
 		{Method: get, Path: base + "/split", Access: read.Open(), Do: a.split},
 		{Method: put, Path: base + "/split", Access: write, Action: "rollout-set", Do: a.saveSplit},
 		{Method: del, Path: base + "/split", Access: write, Action: "rollout-end", Do: a.endSplit},
-		{Method: post, Path: base + "/split/hold", Access: write, Action: "rollout-pause", Do: a.holdSplit},
+		{Method: post, Path: base + "/split/hold", Access: write, Action: "rollout-pause", Do: a.pauseSplit},
 		{Method: post, Path: base + "/split/back", Access: write, Action: "rollout-abort", Do: a.rollBackSplit},
 		{Method: get, Path: base + "/split/preview", Access: read.Open(), Do: a.previewSplit},
 		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listSplits},

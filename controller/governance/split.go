@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/rollout"
 )
 
-func splitOf(f *form.Form) rollout.SplitRequest {
+func parseSplit(f *form.Form) rollout.SplitRequest {
 	r := rollout.SplitRequest{
 		Instances: f.TextOrNil("instances"), Others: f.TextOrNil("others"), Guard: f.TextOrNil("guard"),
 		Seconds: f.Integer("seconds", 0), Force: f.Flag("force", false),
@@ -19,21 +19,21 @@ func splitOf(f *form.Form) rollout.SplitRequest {
 }
 
 func splitRef(q *middleware.Request, f *form.Form) rollout.SplitRef {
-	return rollout.SplitRef{Key: keyOf(f), Revision: f.IntegerOrNil("revision"), By: q.User}
+	return rollout.SplitRef{Key: parseServiceKey(f), Revision: f.IntegerOrNil("revision"), By: q.User}
 }
 
-func (a *steering) split(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) split(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k := keyOf(&f)
+	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Plans.Traffic(q.Context(), k), nil
 }
 
-func (a *steering) listSplits(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) listSplits(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ns := namespaceOf(&f)
+	ns := parseNamespace(&f)
 	if f.AllNamespaces() {
 		ns = ""
 	}
@@ -46,49 +46,49 @@ func (a *steering) listSplits(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
 }
 
-func (a *steering) previewSplit(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) previewSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, r := keyOf(&f), splitOf(&f)
+	k, r := parseServiceKey(&f), parseSplit(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Plans.PreviewSplit(k, r)
 }
 
-func (a *steering) saveSplit(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) saveSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, r := splitRef(q, &f), splitOf(&f)
-	if err := a.confirmed(q, &f); err != nil {
+	ref, r := splitRef(q, &f), parseSplit(&f)
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	revision, err := a.Plans.SetSplit(q.Context(), ref, r)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *steering) holdSplit(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) pauseSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := splitRef(q, &f)
-	if err := a.confirmed(q, &f); err != nil {
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	revision, err := a.Plans.HoldSplit(q.Context(), ref)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *steering) rollBackSplit(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) rollBackSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := splitRef(q, &f)
-	if err := a.confirmed(q, &f); err != nil {
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	revision, err := a.Plans.RollBackSplit(q.Context(), ref)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (a *steering) endSplit(q *middleware.Request) (any, error) {
+func (a *trafficHandlers) endSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref, force, safe := splitRef(q, &f), f.Flag("force", false), f.Flag("safe", false)
-	if err := a.confirmed(q, &f); err != nil {
+	if err := a.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
 	if safe && !force {

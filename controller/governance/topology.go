@@ -17,10 +17,10 @@ import (
 
 // Limits of the dependency graph.
 const (
-	maxDrawn = 150  // a larger graph is unreadable
-	maxEdges = 1000 // edges with the most subscribers are kept
-	maxDepth = 5    // hops from the focus node
-	maxFocus = 1024 // length of the focus node's ID
+	maxGraphNodes = 150  // a larger graph is unreadable
+	maxEdges      = 1000 // edges with the most subscribers are kept
+	maxDepth      = 5    // hops from the focus node
+	maxFocusBytes = 1024 // length of the focus node's ID
 )
 
 // Values of the groupBy parameter, which selects how graph nodes are aggregated.
@@ -37,7 +37,7 @@ type topologyFilter struct {
 }
 
 // usesQuery requests a peer's current subscriptions.
-type usesQuestion struct {
+type usesQuery struct {
 	User     *string        `json:"user,omitempty"` // whose permissions apply; nil means unrestricted
 	Topology topologyFilter `json:"topology"`
 }
@@ -88,14 +88,14 @@ type impact struct {
 }
 
 // useCount is a subscription and the number of times it occurs.
-type use struct {
+type useCount struct {
 	naming.Use
 
 	Count int `json:"count"`
 }
 
 // localUses returns the subscriptions on this node that the viewer may see.
-func (a *handlers) usesHere(f *topologyFilter, who auth.Viewer) (out peers.Rows[use]) {
+func (a *handlers) localUses(f *topologyFilter, who auth.Viewer) (out peers.Rows[useCount]) {
 	uses := a.Naming.Uses(func(k naming.Key) bool {
 		return k.Namespace == f.Namespace && who.Sees(k.Resource())
 	}, f.ByAddress)
@@ -104,68 +104,68 @@ func (a *handlers) usesHere(f *topologyFilter, who auth.Viewer) (out peers.Rows[
 		if len(out.Rows) == peers.MaxRows {
 			break
 		}
-		out.Rows = append(out.Rows, use{u, n})
+		out.Rows = append(out.Rows, useCount{u, n})
 	}
 	return out
 }
 
 func (a *handlers) topology(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	filter := topologyFilter{Namespace: namespaceOf(&f)}
-	by, focus, depth := f.Optional("groupBy", byApplication), f.Text("focus"), f.Integer("depth", 1)
-	if by != byApplication && by != byClient && by != byGroup {
+	filter := topologyFilter{Namespace: parseNamespace(&f)}
+	groupBy, focus, depth := f.Optional("groupBy", byApplication), f.Text("focus"), f.Integer("depth", 1)
+	if groupBy != byApplication && groupBy != byClient && groupBy != byGroup {
 		f.Fail(service.BadParam, "groupBy must be application, client or group")
 	}
-	if len(focus) > maxFocus || depth < 1 || depth > maxDepth {
+	if len(focus) > maxFocusBytes || depth < 1 || depth > maxDepth {
 		f.Fail(service.BadParam, "focus must be the ID of a graph node, and depth must be between 1 and %d", maxDepth)
 	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	filter.ByAddress = by == byClient
+	filter.ByAddress = groupBy == byClient
 	who := q.Viewer()
 	var view topologyView
-	g, err := a.graph(q, &f, filter, &view)
+	g, err := a.buildGraph(q, &f, filter, &view)
 	if err != nil {
 		return nil, err
 	}
-	lone := a.loneServices(g, filter.Namespace, who)
-	if focus == "" && g.Len()+len(lone) > maxDrawn && by != byGroup {
-		view.Alone = len(lone)
+	isolated := a.isolatedServices(g, filter.Namespace, who)
+	if focus == "" && g.Len()+len(isolated) > maxGraphNodes && groupBy != byGroup {
+		view.Alone = len(isolated)
 	} else {
-		for _, n := range lone {
+		for _, n := range isolated {
 			g.Put(n)
 		}
 	}
-	if by == byGroup {
+	if groupBy == byGroup {
 		g = g.Grouped()
 	}
 	var at live.GraphNode
 	if focus != "" {
-		at = nodeOf(focus)
+		at = parseNodeID(focus)
 		if !g.Has(at) {
 			return nil, service.Errorf(service.NotFound, "graph node %q not found", focus)
 		}
 		view.Impact = impactOf(g, at)
 		g = g.Around(at, depth)
 	}
-	g = g.Bounded(maxDrawn, at)
-	a.draw(&view, g, filter.Namespace)
-	a.markDenied(q, &view, filter.Namespace, by)
+	g = g.Bounded(maxGraphNodes, at)
+	a.fillView(&view, g, filter.Namespace)
+	a.markDenied(q, &view, filter.Namespace, groupBy)
 	return view, nil
 }
 
 // buildGraph builds the graph from recorded dependencies if the request specifies days, and
 // otherwise from current subscriptions. Grouping by address always uses current subscriptions,
 // because only they include every address.
-func (a *handlers) graph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
+func (a *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
 	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
-		all := a.usesHere(&filter, who)
-		view.Answered = peers.Ask(q.Context(), a.Peers, askUses, usesQuestion{who.User, filter}, all.Add)
+		all := a.localUses(&filter, who)
+		view.Answered = peers.Ask(q.Context(), a.Peers, queryUses, usesQuery{who.User, filter}, all.Add)
 		view.Truncated = all.Total > len(all.Rows)
 		return graphOf(all.Rows), nil
 	}
-	r, err := a.report(q, f)
+	r, err := a.usageReport(q, f)
 	if err != nil {
 		return nil, err
 	}
@@ -199,7 +199,7 @@ func callerNode(p usage.Party, ns string) live.GraphNode {
 }
 
 // graphOf builds a graph from current subscriptions.
-func graphOf(uses []use) *live.Graph {
+func graphOf(uses []useCount) *live.Graph {
 	g := live.NewGraph()
 	for i := range uses {
 		u := &uses[i]
@@ -220,7 +220,7 @@ func serviceNode(k naming.Key) live.GraphNode {
 }
 
 // parseNodeID is the inverse of live.GraphNode.ID.
-func nodeOf(id string) live.GraphNode {
+func parseNodeID(id string) live.GraphNode {
 	kind, name, _ := strings.Cut(id, ":")
 	n := live.GraphNode{Kind: kind, Name: name}
 	if kind == live.ServiceNode {
@@ -230,13 +230,13 @@ func nodeOf(id string) live.GraphNode {
 }
 
 // isolatedServices returns the visible services in ns that do not appear in g.
-func (a *handlers) loneServices(g *live.Graph, ns string, who auth.Viewer) (lone []live.GraphNode) {
+func (a *handlers) isolatedServices(g *live.Graph, ns string, who auth.Viewer) (isolated []live.GraphNode) {
 	for _, k := range a.Naming.Names(ns) {
 		if n := serviceNode(k); !g.Has(n) && who.Sees(k.Resource()) {
-			lone = append(lone, n)
+			isolated = append(isolated, n)
 		}
 	}
-	return lone
+	return isolated
 }
 
 func impactOf(g *live.Graph, n live.GraphNode) *impact {
@@ -258,7 +258,7 @@ const (
 )
 
 // fillView adds the nodes and edges of g to view.
-func (a *handlers) draw(view *topologyView, g *live.Graph, ns string) {
+func (a *handlers) fillView(view *topologyView, g *live.Graph, ns string) {
 	view.Nodes, view.Edges = []topologyNode{}, []topologyEdge{}
 	for _, n := range g.Nodes() {
 		t := topologyNode{ID: n.ID(), Kind: n.Kind, Group: n.Group, Name: n.Name, Health: healthUnknown, Subscribers: g.Subscribers(n), Self: g.Self(n), Members: g.Members(n)}

@@ -44,7 +44,7 @@ func Routes(d Deps) []middleware.Route {
 	}))
 }
 
-func keyOf(q *middleware.Request) transfer.Key {
+func parseKey(q *middleware.Request) transfer.Key {
 	p := func(name string) string { return strings.Clone(q.Params.Get(name)) } // the key outlives the request buffer
 	return transfer.Key{Kind: transfer.Kind(p("kind")), Namespace: p("namespaceId"), Group: p("groupName"), Name: p("name"), Part: p("part")}
 }
@@ -62,25 +62,25 @@ func (a *handlers) records(q *middleware.Request) (any, error) {
 }
 
 func (a *handlers) history(q *middleware.Request) (any, error) {
-	all, err := a.Transfer.History(q.Context(), keyOf(q))
+	all, err := a.Transfer.History(q.Context(), parseKey(q))
 	for i := range all {
-		all[i].Content = a.shown(q, all[i].Content)
+		all[i].Content = a.revealContent(q, all[i].Content)
 	}
 	return all, err
 }
 
 func (a *handlers) get(q *middleware.Request) (any, error) {
-	r, err := a.Transfer.Get(q.Context(), keyOf(q))
-	if content, ok := r["content"]; ok && keyOf(q).Kind.IsConfig() {
-		r["content"] = a.shown(q, content)
+	r, err := a.Transfer.Get(q.Context(), parseKey(q))
+	if content, ok := r["content"]; ok && parseKey(q).Kind.IsConfig() {
+		r["content"] = a.revealContent(q, content)
 	}
 	return r, err
 }
 
 // revealContent returns config content as the caller may see it. Administrators see it unmasked,
 // and the audit log records that they viewed its secrets.
-func (a *handlers) shown(q *middleware.Request, content string) string {
-	k := keyOf(q)
+func (a *handlers) revealContent(q *middleware.Request, content string) string {
+	k := parseKey(q)
 	return form.Secrets(q, a.Masker).Show(config.Key{Tenant: k.Namespace, Group: k.Group, DataID: k.Name}, content)
 }
 
@@ -96,7 +96,7 @@ func (a *handlers) put(account bool) middleware.Handler {
 		if json.Unmarshal([]byte(q.Params.Get("content")), &c) != nil {
 			return nil, service.Errorf(service.BadParam, "content must be a JSON object with record, expect and origin")
 		}
-		if c.Key = keyOf(q); c.Key.Kind.IsAccount() != account {
+		if c.Key = parseKey(q); c.Key.Kind.IsAccount() != account {
 			return nil, service.Errorf(service.BadParam, "wrong endpoint for this kind: send users, roles and permissions to transfer/account, and all other kinds to transfer/record")
 		}
 		for _, v := range c.Versions {

@@ -132,7 +132,7 @@ func (s *section) addParam(line string) error {
 	p := &param{text: text}
 	for name := range strings.SplitSeq(names, ", ") {
 		name, extra := strings.CutPrefix(name, "+")
-		if s.own(name) != nil {
+		if s.ownParam(name) != nil {
 			return fmt.Errorf("parameter %q is described twice", name)
 		}
 		if p.names = append(p.names, name); extra {
@@ -143,8 +143,8 @@ func (s *section) addParam(line string) error {
 	return nil
 }
 
-// own returns the description of a parameter in s itself, or nil.
-func (s *section) own(name string) *param {
+// ownParam returns the description of a parameter in s itself, or nil.
+func (s *section) ownParam(name string) *param {
 	if i := slices.IndexFunc(s.params, func(p *param) bool { return slices.Contains(p.names, name) }); i >= 0 {
 		return s.params[i]
 	}
@@ -154,7 +154,7 @@ func (s *section) own(name string) *param {
 // lookup returns the nearest description of a parameter, or nil.
 func (s *section) lookup(name string) *param {
 	for ; s != nil; s = s.parent {
-		if p := s.own(name); p != nil {
+		if p := s.ownParam(name); p != nil {
 			return p
 		}
 	}

@@ -29,7 +29,7 @@ func loadAPI(t *testing.T) *api {
 	a := &api{access: map[string]string{}}
 	table, readErr := os.ReadFile("../../cmd/node/testdata/routes.txt")
 	docs, parseErr := parseDescriptions(controller.Descriptions())
-	if err := errors.Join(readErr, parseErr, json.Unmarshal(inferred, &a.handlers)); err != nil {
+	if err := errors.Join(readErr, parseErr, json.Unmarshal(handlersJSON, &a.handlers)); err != nil {
 		t.Fatal(err)
 	}
 	a.docs = docs
@@ -48,7 +48,7 @@ func loadAPI(t *testing.T) *api {
 func (a *api) inputs(endpoint string) map[string]bool {
 	method, path, _ := strings.Cut(endpoint, " ")
 	all := map[string]bool{}
-	_, variables := template(path)
+	_, variables := pathTemplate(path)
 	for _, name := range variables {
 		all[name] = true
 	}

@@ -25,7 +25,7 @@ const (
 // render returns the OpenAPI document as JSON.
 func (d Deps) render() ([]byte, error) {
 	var known Handlers
-	if err := json.Unmarshal(inferred, &known); err != nil {
+	if err := json.Unmarshal(handlersJSON, &known); err != nil {
 		return nil, err
 	}
 	docs, err := parseDescriptions(controller.Descriptions())
@@ -39,7 +39,7 @@ func (d Deps) render() ([]byte, error) {
 		}
 		h, doc := known.Of(r.Method, r.Path), docs.operation(r.Method, r.Path)
 		method := strings.ToLower(strings.Replace(r.Method, middleware.Any, http.MethodGet, 1))
-		path, variables := template(r.Path)
+		path, variables := pathTemplate(r.Path)
 		if paths[path] == nil {
 			paths[path] = object{}
 		}
@@ -84,7 +84,7 @@ func components(schemas map[string]Schema) object {
 
 // pathTemplate converts a Gin path to an OpenAPI path template, and returns the names of its
 // variables.
-func template(path string) (_ string, variables []string) {
+func pathTemplate(path string) (_ string, variables []string) {
 	parts := strings.Split(path, "/")
 	for i, part := range parts {
 		if name, ok := strings.CutPrefix(part, ":"); ok {
@@ -106,7 +106,7 @@ func parameter(doc *section, in, name string, s Schema, required bool) object {
 // it.
 func operation(method string, r *middleware.Route, h *Handler, doc *section, variables []string) object {
 	op := object{
-		"operationId": method + camel(r.Path), "tags": tags(r.Path, doc), "security": security(&r.Access),
+		"operationId": method + camelCase(r.Path), "tags": tags(r.Path, doc), "security": security(&r.Access),
 		"summary": doc.title, "description": strings.TrimSpace(doc.description() + "\n\n" + permissions(r)),
 	}
 	if h == nil {
@@ -119,12 +119,12 @@ func operation(method string, r *middleware.Route, h *Handler, doc *section, var
 	}
 	switch {
 	case h.Body != nil:
-		params = append(params, h.query(doc)...)
+		params = append(params, h.queryParams(doc)...)
 		op["requestBody"] = object{"description": doc.paramText(bodyParam), "content": object{mediaJSON: object{"schema": h.Body}}}
 	case method == "get", method == "delete":
-		params = append(params, h.query(doc)...)
+		params = append(params, h.queryParams(doc)...)
 	case len(h.Params)+len(h.Files) > 0:
-		op["requestBody"] = object{"content": h.forms(doc), "required": len(h.Required) > 0}
+		op["requestBody"] = object{"content": h.formContent(doc), "required": len(h.Required) > 0}
 	}
 	for _, name := range h.Headers {
 		params = append(params, parameter(doc, "header", name, Typed("string"), false))
@@ -136,7 +136,7 @@ func operation(method string, r *middleware.Route, h *Handler, doc *section, var
 		op["parameters"] = params
 	}
 	responses := object{"default": object{"$ref": "#/components/responses/Error"}}
-	if content := h.answers(enveloped(r.Dialect)); len(content) > 0 {
+	if content := h.responseContent(usesEnvelope(r.Dialect)); len(content) > 0 {
 		responses["200"] = object{"description": "OK", "content": content}
 	}
 	op["responses"] = responses
@@ -156,14 +156,14 @@ func (h *Handler) withExtra(doc *section) *Handler {
 	return &all
 }
 
-func (h *Handler) query(doc *section) (params []object) {
+func (h *Handler) queryParams(doc *section) (params []object) {
 	for _, name := range slices.Sorted(maps.Keys(h.Params)) {
 		params = append(params, parameter(doc, "query", name, h.Params[name], slices.Contains(h.Required, name)))
 	}
 	return params
 }
 
-func (h *Handler) forms(doc *section) object {
+func (h *Handler) formContent(doc *section) object {
 	content, fields := object{}, map[string]Schema{}
 	for name, s := range h.Params {
 		fields[name] = Schema{"description": doc.paramText(name)}
@@ -182,7 +182,7 @@ func (h *Handler) forms(doc *section) object {
 	return content
 }
 
-func (h *Handler) answers(wrapped bool) object {
+func (h *Handler) responseContent(wrapped bool) object {
 	byMedia, values, data := map[string][]Schema{}, h.Values, h.Data
 	if wrapped {
 		values, data = nil, slices.Concat(values, data)
@@ -212,8 +212,8 @@ func envelope(data Schema) Schema {
 	return Object(map[string]Schema{"code": Typed("integer"), "message": Typed("string"), "data": data}, "code", "message", "data")
 }
 
-// enveloped reports whether a dialect writes values inside a dialect.Result.
-func enveloped(d middleware.Dialect) bool {
+// usesEnvelope reports whether a dialect writes values inside a dialect.Result.
+func usesEnvelope(d middleware.Dialect) bool {
 	return slices.ContainsFunc([]middleware.Dialect{dialect.V2, dialect.V2cs, dialect.V2Catalog, dialect.V3, dialect.V3Auth, dialect.V3Client},
 		func(e middleware.Dialect) bool { return reflect.ValueOf(e).Pointer() == reflect.ValueOf(d).Pointer() })
 }
@@ -283,7 +283,7 @@ func tag(path string) string {
 	}
 }
 
-func camel(path string) string {
+func camelCase(path string) string {
 	var b strings.Builder
 	for word := range strings.FieldsFuncSeq(strings.ReplaceAll(path, ":", "by/"), unicode.IsPunct) {
 		b.WriteString(strings.ToUpper(word[:1]) + word[1:])

@@ -12,7 +12,7 @@ import (
 )
 
 //go:embed handlers.json
-var inferred []byte
+var handlersJSON []byte
 
 // Schema is a JSON Schema.
 type Schema = map[string]any

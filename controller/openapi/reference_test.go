@@ -145,7 +145,7 @@ func (a *api) paramLines(op *section) (lines []string) {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(inherited)) {
 		p := op.lookup(name)
-		if p != nil && p.text != ignored && (p != a.docs.common.own(name) || !slices.Contains(implicit, name)) {
+		if p != nil && p.text != ignored && (p != a.docs.common.ownParam(name) || !slices.Contains(implicit, name)) {
 			names = append(names, a.paramName(op, name))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // beatHandlers serves instance heartbeats for one API version.
-type beats struct {
+type beatHandlers struct {
 	Deps
 
 	v1   bool
@@ -21,22 +21,22 @@ type beats struct {
 	seed maphash.Seed                // for request fingerprints
 }
 
-func newBeats(d Deps, v1 bool, key func(*form.Form) naming.Key) *beats {
-	return &beats{d, v1, key, maphash.MakeSeed()}
+func newBeatHandlers(d Deps, v1 bool, key func(*form.Form) naming.Key) *beatHandlers {
+	return &beatHandlers{d, v1, key, maphash.MakeSeed()}
 }
 
 // beat handles a heartbeat.
-func (a *beats) beat(q *middleware.Request) (any, error) {
+func (a *beatHandlers) beat(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	known := a.sumOf(q, &f)
+	known := a.fingerprint(q, &f)
 	if known.Sum != 0 {
 		if reply, ok := a.Naming.BeatAgain(&known); ok {
 			return q.Reply(middleware.Raw{ContentType: middleware.JSON, Body: reply}), nil
 		}
 	}
-	info, err := readBeat(q)
+	info, err := parseBeat(q)
 	if err == nil {
-		err = a.check(q, info)
+		err = a.validate(q, info)
 	}
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (a *beats) beat(q *middleware.Request) (any, error) {
 //
 // A heartbeat with the same hash as the previous one is not parsed or validated again. That saves
 // an allocation and 15 to 40% of the CPU time; see beat/full and beat/parsed in BenchmarkHot.
-func (a *beats) sumOf(q *middleware.Request, f *form.Form) naming.Beat {
+func (a *beatHandlers) fingerprint(q *middleware.Request, f *form.Form) naming.Beat {
 	r := q.HTTP()
 	if q.Params.Get("beat") == "" || // a light heartbeat is already cheap
 		r.ContentLength != 0 && q.Params.Body == nil { // the raw body is unavailable, as with a multipart form
@@ -86,7 +86,7 @@ func (a *beats) sumOf(q *middleware.Request, f *form.Form) naming.Beat {
 
 // parseBeat parses the instance details in the beat parameter. It returns nil for a light
 // heartbeat, which has none.
-func readBeat(q *middleware.Request) (*naming.BeatInfo, error) {
+func parseBeat(q *middleware.Request) (*naming.BeatInfo, error) {
 	raw := strings.TrimSpace(q.Params.Get("beat"))
 	if raw == "" {
 		return nil, nil //nolint:nilnil // a light heartbeat
@@ -102,12 +102,12 @@ func readBeat(q *middleware.Request) (*naming.BeatInfo, error) {
 }
 
 // validate checks a heartbeat's parameters and instance details. info is nil for a light heartbeat.
-func (a *beats) check(q *middleware.Request, info *naming.BeatInfo) error {
+func (a *beatHandlers) validate(q *middleware.Request, info *naming.BeatInfo) error {
 	if a.NoParamCheck {
 		return nil
 	}
-	c := checker{a.Deps, a.v1, &q.Params}
-	if err := c.standard(); err != nil || info == nil {
+	c := validator{a.Deps, a.v1, &q.Params}
+	if err := c.checkStandard(); err != nil || info == nil {
 		return err
 	}
 	if err := cmp.Or(legal.IP(info.IP), legal.Cluster(info.Cluster)); err != nil {
@@ -125,8 +125,8 @@ func (a *beats) check(q *middleware.Request, info *naming.BeatInfo) error {
 
 // tag returns the Distro tag of a heartbeat: the address in its instance details, or else the
 // address in its parameters.
-func (a *beats) tag(q *middleware.Request) string {
-	if info, err := readBeat(q); err == nil && info != nil && info.IP != "" {
+func (a *beatHandlers) tag(q *middleware.Request) string {
+	if info, err := parseBeat(q); err == nil && info != nil && info.IP != "" {
 		return naming.Address(info.IP, uint16(info.Port)) //nolint:gosec // parseBeat checks the range
 	}
 	f := form.Of(q)
@@ -135,9 +135,9 @@ func (a *beats) tag(q *middleware.Request) string {
 
 // canServeLocally reports whether this node may handle a heartbeat even though another node owns
 // the client.
-func (a *beats) answers(q *middleware.Request) bool {
+func (a *beatHandlers) canServeLocally(q *middleware.Request) bool {
 	f := form.Of(q)
-	info, err := readBeat(q)
+	info, err := parseBeat(q)
 	if err != nil {
 		return true // any node can reject it
 	}

@@ -16,6 +16,6 @@ func lookup(key func(*form.Form) naming.Key) middleware.Lookup {
 }
 
 // isHidden reports whether a service's intentions hide it from the caller's service lists.
-func (d *Deps) hides(q *middleware.Request, k naming.Key) bool {
+func (d *Deps) isHidden(q *middleware.Request, k naming.Key) bool {
 	return d.Intentions.Covers(k) && d.Intentions.Hides(k, q.Caller())
 }

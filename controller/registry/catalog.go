@@ -34,7 +34,7 @@ type catalogServiceInfo struct {
 }
 
 // catalogView returns the view of a service, or the catalog API's error if it does not exist.
-func (a *services) catalogued(k naming.Key) (*naming.View, error) {
+func (a *serviceHandlers) catalogView(k naming.Key) (*naming.View, error) {
 	v := a.Naming.View(k)
 	if !v.Exists {
 		return nil, service.Errorf(service.NotFound, "service %s is not found!", v.Grouped)
@@ -42,13 +42,13 @@ func (a *services) catalogued(k naming.Key) (*naming.View, error) {
 	return v, nil
 }
 
-func (a *services) catalogService(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) catalogService(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.catalogued(k)
+	v, err := a.catalogView(k)
 	if err != nil {
 		return nil, err
 	}
@@ -63,14 +63,14 @@ func (a *services) catalogService(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-func (a *services) catalogInstances(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) catalogInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, cluster := f.DeclaredServiceKey(), f.Declared("clusterName", "String")
 	pageNo, size := int(f.DeclaredInt("pageNo", "int")), int(f.DeclaredInt("pageSize", "int"))
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.catalogued(k)
+	v, err := a.catalogView(k)
 	if err != nil {
 		return nil, err
 	}
@@ -147,8 +147,8 @@ func withInstances(v *naming.View) serviceWithInstances {
 // search returns the first n services that match the request and that the caller may read, and the
 // total number of matches. It checks permission for each service, because the route is authorized
 // by groupName, which a search ignores. nonEmptyParam names the flag that excludes empty services.
-func (a *services) found(q *middleware.Request, f *form.Form, filled string, n int) (first []naming.Key, total int) {
-	namespace, only := f.Namespace(), f.Flag(filled, false)
+func (a *serviceHandlers) search(q *middleware.Request, f *form.Form, nonEmptyParam string, n int) (first []naming.Key, total int) {
+	namespace, only := f.Namespace(), f.Flag(nonEmptyParam, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")
 	if f.Err != nil {
 		return nil, 0
@@ -179,7 +179,7 @@ func (a *services) found(q *middleware.Request, f *form.Form, filled string, n i
 }
 
 // views returns the view of each service in keys.
-func (a *services) views(keys []naming.Key) []*naming.View {
+func (a *serviceHandlers) views(keys []naming.Key) []*naming.View {
 	out := make([]*naming.View, len(keys))
 	for i, k := range keys {
 		out[i] = a.Naming.View(k)
@@ -187,12 +187,12 @@ func (a *services) views(keys []naming.Key) []*naming.View {
 	return out
 }
 
-func (a *services) catalogServices(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) catalogServices(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	full := f.Flag("withInstances", false)
 	pageNo, size := f.PrimitiveInt("pageNo"), f.PrimitiveInt("pageSize")
 	_, end := dialect.Window(math.MaxInt32, pageNo, size)
-	all, total := a.found(q, &f, "hasIpCount", max(end, size))
+	all, total := a.search(q, &f, "hasIpCount", max(end, size))
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -216,7 +216,7 @@ func (a *services) catalogServices(q *middleware.Request) (any, error) {
 
 // catalogInstancesV2 lists the instances of all clusters. healthyOnly and enabledOnly are
 // three-state filters: true, false or absent.
-func (a *services) catalogInstancesV2(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) catalogInstancesV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	k.Group = groupOf(q.Params.Get("serviceName"))
@@ -250,7 +250,7 @@ func groupOf(name string) string {
 }
 
 // updateCluster updates the settings of a cluster.
-func (a *services) updateCluster(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) updateCluster(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := naming.ClusterSpec{Cluster: f.Required("clusterName")}
 	r.Key = f.ServiceKey()
@@ -260,5 +260,5 @@ func (a *services) updateCluster(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.UpdateCluster(q.Context(), &r))
+	return okV1(q, a.Naming.UpdateCluster(q.Context(), &r))
 }

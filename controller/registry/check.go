@@ -13,13 +13,13 @@ import (
 
 // validateWith returns middleware that validates names and lengths after authorization. Its errors
 // are the same in every dialect.
-func (d Deps) checked(v1 bool, check func(*checker) error) middleware.Middleware {
+func (d Deps) validateWith(v1 bool, check func(*validator) error) middleware.Middleware {
 	return func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
 		if d.NoParamCheck {
 			return next
 		}
 		return func(q *middleware.Request) (any, error) {
-			if err := check(&checker{d, v1, &q.Params}); err != nil {
+			if err := check(&validator{d, v1, &q.Params}); err != nil {
 				return nil, err
 			}
 			return next(q)
@@ -29,10 +29,10 @@ func (d Deps) checked(v1 bool, check func(*checker) error) middleware.Middleware
 
 // skipValidation is the Validate middleware for handlers that validate their own parameters while
 // parsing them.
-func checkedLater(_ *middleware.Route, next middleware.Handler) middleware.Handler { return next }
+func skipValidation(_ *middleware.Route, next middleware.Handler) middleware.Handler { return next }
 
 // validator validates the parameters of one request.
-type checker struct {
+type validator struct {
 	Deps
 
 	v1 bool
@@ -40,7 +40,7 @@ type checker struct {
 }
 
 // either returns the parameter name if it is present, and otherwise the parameter other.
-func (c *checker) either(name, other string) string {
+func (c *validator) either(name, other string) string {
 	if v, ok := c.p.Lookup(name); ok {
 		return v
 	}
@@ -48,7 +48,7 @@ func (c *checker) either(name, other string) string {
 }
 
 // checkNames validates the namespace, service name and group.
-func (c *checker) names() error {
+func (c *validator) checkNames() error {
 	if err := legal.NamespaceID(c.p.Get("namespaceId")); err != nil {
 		return err
 	}
@@ -66,8 +66,8 @@ func (c *checker) names() error {
 }
 
 // checkStandard validates the parameters that most routes share.
-func (c *checker) standard() error {
-	if err := c.names(); err != nil {
+func (c *validator) checkStandard() error {
+	if err := c.checkNames(); err != nil {
 		return err
 	}
 	if err := legal.Cluster(c.either("clusterName", "cluster")); err != nil {
@@ -79,12 +79,12 @@ func (c *checker) standard() error {
 	if err := legal.Port(c.either("port", "checkPort")); err != nil {
 		return err
 	}
-	return c.metadata()
+	return c.checkMetadata()
 }
 
 // checkList validates a list request, which has a comma-separated list of clusters and no instance.
-func (c *checker) list() error {
-	if err := c.names(); err != nil {
+func (c *validator) checkList() error {
+	if err := c.checkNames(); err != nil {
 		return err
 	}
 	clusters := c.p.Get("clusters")
@@ -106,7 +106,7 @@ type instanceRef struct {
 	Cluster string      `json:"clusterName"`
 }
 
-func instanceRefs(raw string) (refs []instanceRef, err error) {
+func parseInstanceRefs(raw string) (refs []instanceRef, err error) {
 	if strings.TrimSpace(raw) == "" {
 		return nil, nil
 	}
@@ -115,16 +115,16 @@ func instanceRefs(raw string) (refs []instanceRef, err error) {
 }
 
 // checkBatch validates a batch request, which lists its instances as JSON.
-func (c *checker) batch() error {
-	if err := c.names(); err != nil {
+func (c *validator) checkBatch() error {
+	if err := c.checkNames(); err != nil {
 		return err
 	}
-	if err := c.metadata(); err != nil {
+	if err := c.checkMetadata(); err != nil {
 		return err
 	}
-	refs, err := instanceRefs(c.p.Get("instances"))
+	refs, err := parseInstanceRefs(c.p.Get("instances"))
 	if err != nil {
-		return c.page("errCode: 101, errMsg: Nacos deserialize for class [Instance] failed, cause error[instances must be a JSON array of instances]")
+		return c.internalError("errCode: 101, errMsg: Nacos deserialize for class [Instance] failed, cause error[instances must be a JSON array of instances]")
 	}
 	for _, r := range refs {
 		if err := cmp.Or(legal.IP(r.IP), legal.Port(r.Port.String()), legal.Cluster(r.Cluster)); err != nil {
@@ -134,7 +134,7 @@ func (c *checker) batch() error {
 	return nil
 }
 
-func (c *checker) metadata() error {
+func (c *validator) checkMetadata() error {
 	raw := strings.TrimSpace(c.p.Get("metadata"))
 	if raw == "" {
 		return nil
@@ -142,11 +142,11 @@ func (c *checker) metadata() error {
 	n, err := c.Naming.MetadataLength(raw)
 	switch {
 	case err != nil:
-		why := "metadata format incorrect:" + naming.Quote(raw)
+		reason := "metadata format incorrect:" + naming.Quote(raw)
 		if c.v1 {
-			return c.page("ErrCode:400, ErrMsg:" + why + ";caused: " + why)
+			return c.internalError("ErrCode:400, ErrMsg:" + reason + ";caused: " + reason)
 		}
-		return c.page("ErrCode:400, ErrMsg:" + why)
+		return c.internalError("ErrCode:400, ErrMsg:" + reason)
 	case n > c.MaxMetadata:
 		return legal.Illegal("Metadata", legal.TooLong(c.MaxMetadata))
 	}
@@ -155,9 +155,9 @@ func (c *checker) metadata() error {
 
 // internalError returns the HTTP 500 response that Nacos sends when its parameter check fails with
 // an unhandled exception.
-func (c *checker) page(why string) error {
+func (c *validator) internalError(reason string) error {
 	if c.v1 {
-		why = "Server failed, caused: " + why + ";"
+		reason = "Server failed, caused: " + reason + ";"
 	}
-	return &middleware.PageError{Status: http.StatusInternalServerError, Msg: why}
+	return &middleware.PageError{Status: http.StatusInternalServerError, Msg: reason}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // clientHandlers serves information about naming clients.
-type clients struct{ Deps }
+type clientHandlers struct{ Deps }
 
 // clientV2 is a client in the v2 API, which encodes the port as a string.
 type clientV2 struct {
@@ -56,9 +56,9 @@ type subscriberV2 struct {
 	Addr  string `json:"addr"`
 }
 
-func (a *clients) list(*middleware.Request) (any, error) { return a.Naming.Clients(), nil }
+func (a *clientHandlers) list(*middleware.Request) (any, error) { return a.Naming.Clients(), nil }
 
-func (a *clients) client(q *middleware.Request) (any, error) {
+func (a *clientHandlers) client(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {
@@ -70,14 +70,14 @@ func (a *clients) client(q *middleware.Request) (any, error) {
 	}
 	out := clientV2{ID: c.ID, Ephemeral: c.Ephemeral, Updated: c.Updated, Type: "ipPort", IP: c.IP, Port: strconv.Itoa(int(c.Port))}
 	if c.Connected {
-		a.showConnection(&out)
+		a.addConnection(&out)
 	}
 	return out, nil
 }
 
 // addConnection adds the details of a client's gRPC connection. They are available only if the
 // client is connected to this node.
-func (a *clients) showConnection(out *clientV2) {
+func (a *clientHandlers) addConnection(out *clientV2) {
 	out.Type = "connection"
 	for _, x := range a.Nodes.Clients() {
 		if x.ID == out.ID {
@@ -88,7 +88,7 @@ func (a *clients) showConnection(out *clientV2) {
 	}
 }
 
-func (a *clients) publishes(q *middleware.Request) (any, error) {
+func (a *clientHandlers) publishes(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {
@@ -105,7 +105,7 @@ func (a *clients) publishes(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *clients) subscribes(q *middleware.Request) (any, error) {
+func (a *clientHandlers) subscribes(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("clientId", "String")
 	if f.Err != nil {
@@ -131,7 +131,7 @@ func addressOf(s naming.Subscriber) string {
 
 // publishersOf lists the clients that registered an instance of a service at an address. As in
 // Nacos, both ip and port must match.
-func (a *clients) publishersOf(q *middleware.Request) (any, error) {
+func (a *clientHandlers) publishersOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	port := f.Integer("port", -1)
 	k, ip := f.BoundServiceKey(), f.Optional("ip", "")
@@ -151,7 +151,7 @@ func (a *clients) publishersOf(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *clients) subscribersOf(q *middleware.Request) (any, error) {
+func (a *clientHandlers) subscribersOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, k := addressFilter(&f), f.BoundServiceKey()
 	if f.Err != nil {

@@ -42,7 +42,7 @@ type clientSubscriber struct {
 	Address string  `json:"address"`
 }
 
-func (a *clients) clientV3(q *middleware.Request) (any, error) {
+func (a *clientHandlers) clientV3(q *middleware.Request) (any, error) {
 	v, err := a.client(q)
 	c, _ := v.(clientV2)
 	out := clientSummary{ID: c.ID, Ephemeral: c.Ephemeral, Updated: c.Updated, Type: c.Type}
@@ -52,7 +52,7 @@ func (a *clients) clientV3(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func (a *clients) publishesV3(q *middleware.Request) (any, error) {
+func (a *clientHandlers) publishesV3(q *middleware.Request) (any, error) {
 	v, err := a.publishes(q)
 	all, _ := v.([]publicationV2)
 	out := make([]clientService, len(all))
@@ -62,7 +62,7 @@ func (a *clients) publishesV3(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func (a *clients) subscribesV3(q *middleware.Request) (any, error) {
+func (a *clientHandlers) subscribesV3(q *middleware.Request) (any, error) {
 	v, err := a.subscribes(q)
 	all, _ := v.([]subscriptionV2)
 	out := make([]clientService, len(all))
@@ -80,7 +80,7 @@ func addressFilter(f *form.Form) func(ip string, port uint16) bool {
 	}
 }
 
-func (a *clients) publishersV3(q *middleware.Request) (any, error) {
+func (a *clientHandlers) publishersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientPublisher{}
 	for _, p := range a.Naming.Publishers(f.ServiceKeyV2()) {
@@ -91,7 +91,7 @@ func (a *clients) publishersV3(q *middleware.Request) (any, error) {
 	return out, f.Err
 }
 
-func (a *clients) subscribersV3(q *middleware.Request) (any, error) {
+func (a *clientHandlers) subscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientSubscriber{}
 	for _, s := range a.Naming.Subscribers(f.ServiceKeyV2()) {

@@ -38,11 +38,11 @@ type ConsoleDeps struct {
 func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 	const get, put = http.MethodGet, http.MethodPut
 	base := Deps{Naming: d.Naming, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck} // enough for switches and validation
-	op := &operators{base}
+	op := &operatorHandlers{base}
 	pages := browse.Routes(browse.Deps{
 		Naming: d.Naming, Nodes: d.Nodes, Peers: d.Peers, Auth: d.Auth, Listeners: d.Listeners, Causes: d.Causes, Acts: d.Acts, Availability: d.Availability,
 	})
-	return middleware.DeclareSafe(safeParams, base.rows(dialect.V3, dialect.ExtRows(middleware.Naming, slices.Concat(pages, []middleware.Route{
+	return middleware.DeclareSafe(safeParams, base.withDefaults(dialect.V3, dialect.ExtRows(middleware.Naming, slices.Concat(pages, []middleware.Route{
 		{Method: get, Path: "/switches", Access: middleware.Manage(middleware.Read, "naming/switches").Open(), Do: op.switchList},
 		{Method: put, Path: "/switches", Access: switchWrite.Open(), Do: op.setListedSwitch},
 	}))))

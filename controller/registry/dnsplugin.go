@@ -16,34 +16,34 @@ import (
 func PluginRoutes(d Deps) []middleware.Route {
 	access := clientRead
 	access.Each = true
-	p, closed := &plugin{d}, gate(d.Naming)
-	return middleware.DeclareSafe(safeParams, d.rows(dialect.V1, []middleware.Route{
+	p, closed := &pluginHandlers{d}, gate(d.Naming)
+	return middleware.DeclareSafe(safeParams, d.withDefaults(dialect.V1, []middleware.Route{
 		{Method: http.MethodGet, Path: "/v1/ns/api/allDomNames", Access: access, Gate: closed, Do: p.names},
 		{Method: http.MethodGet, Path: "/v1/ns/api/srvIPXT", Access: access, Gate: closed, Lookup: pluginLookup, Do: p.hosts},
 	}))
 }
 
-type plugin struct{ Deps }
+type pluginHandlers struct{ Deps }
 
 // pluginPollMillis is the polling interval sent to the plugin. The plugin receives no pushes,
 // because it cannot parse the 2.x format.
-const pluginPoll = 1000
+const pluginPollMillis = 1000
 
 // isFromPlugin reports whether the request comes from the CoreDNS plugin. It also checks
 // Client-Version, because the plugin sends Go's default User-Agent.
-func fromPlugin(q *middleware.Request) bool {
+func isFromPlugin(q *middleware.Request) bool {
 	return strings.HasPrefix(q.Header("Client-Version"), "Nacos-DNS") || strings.HasPrefix(form.Agent(q), "Nacos-DNS")
 }
 
-func (p *plugin) names(q *middleware.Request) (any, error) {
+func (p *pluginHandlers) names(q *middleware.Request) (any, error) {
 	doms, count := map[string][]string{}, 0
 	for _, k := range p.Naming.Names("") {
-		if k.Group == naming.DefaultGroup && q.Sees(k.Resource()) && !p.hides(q, k) {
+		if k.Group == naming.DefaultGroup && q.Sees(k.Resource()) && !p.isHidden(q, k) {
 			doms[k.Namespace] = append(doms[k.Namespace], k.Service)
 			count++
 		}
 	}
-	if public := doms[naming.DefaultNamespace]; fromPlugin(q) { // the plugin does not support namespaces
+	if public := doms[naming.DefaultNamespace]; isFromPlugin(q) { // the plugin does not support namespaces
 		return map[string]any{"count": len(public), "doms": dialect.NotNull(public)}, nil
 	}
 	return map[string]any{"count": count, "doms": doms}, nil
@@ -76,7 +76,7 @@ func pluginLookup(q *middleware.Request) (naming.Key, bool) {
 	return k, ok && q.Sees(k.Resource())
 }
 
-func (p *plugin) hosts(q *middleware.Request) (any, error) {
+func (p *pluginHandlers) hosts(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := pluginKey(&f)
 	clusters, healthyOnly := f.Optional("clusters", ""), f.IsTrue("healthyOnly", false)
@@ -84,14 +84,14 @@ func (p *plugin) hosts(q *middleware.Request) (any, error) {
 	if f.Keep(p.Naming.Known(k)); f.Err != nil {
 		return nil, f.Err
 	}
-	p.queried(q, k, f.Optional("clientIP", ""), "")
+	p.recordQuery(q, k, f.Optional("clientIP", ""), "")
 	v := p.Naming.View(k)
 	selected, _ := v.Select(clusters, healthyOnly, f.Optional("clientIP", ""), p.Naming.Labels())
 	hosts := []pluginHost{}
 	for _, in := range selected {
 		// The plugin panics on a list that has only unusable hosts, but keeps its previous list if
 		// the new one is empty.
-		if fromPlugin(q) && (!in.Healthy || in.Weight <= 0) {
+		if isFromPlugin(q) && (!in.Healthy || in.Weight <= 0) {
 			continue
 		}
 		hosts = append(hosts, pluginHost{
@@ -101,6 +101,6 @@ func (p *plugin) hosts(q *middleware.Request) (any, error) {
 	}
 	return map[string]any{
 		"dom": k.Service, "name": v.Grouped, "hosts": hosts, "clusters": clusters, "metadata": v.Metadata().Map(),
-		"cacheMillis": pluginPoll, "lastRefTime": q.Arrived.UnixMilli(), "checksum": "", "useSpecifiedURL": false, "env": f.Optional("env", ""),
+		"cacheMillis": pluginPollMillis, "lastRefTime": q.Arrived.UnixMilli(), "checksum": "", "useSpecifiedURL": false, "env": f.Optional("env", ""),
 	}, nil
 }

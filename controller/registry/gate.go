@@ -17,7 +17,7 @@ func gate(n *naming.Service) middleware.Middleware {
 			if q.FromPeer { // the forwarding node has already checked it
 				return next(q)
 			}
-			if raw, is := closed(q); is {
+			if raw, blocked := closed(q); blocked {
 				return raw, nil
 			}
 			if err := checkName(q.Params.Get("serviceName")); err != nil {
@@ -30,7 +30,7 @@ func gate(n *naming.Service) middleware.Middleware {
 
 // Closed returns a function that reports whether a request under /v1/ns is blocked by the limited
 // URL switch or the server status, and if so, returns the response to send.
-func Closed(n *naming.Service) func(*middleware.Request) (answer middleware.Raw, is bool) {
+func Closed(n *naming.Service) func(*middleware.Request) (response middleware.Raw, blocked bool) {
 	return func(q *middleware.Request) (middleware.Raw, bool) {
 		r, sw := q.HTTP(), n.Switches()
 		if len(sw.LimitedURLs) > 0 {

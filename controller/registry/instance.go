@@ -13,36 +13,36 @@ import (
 )
 
 // instanceHandlers serves instance registration and queries.
-type instances struct{ Deps }
+type instanceHandlers struct{ Deps }
 
-func (a *instances) register(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) register(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := registrationOf(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistration(q, &f, a.Naming.Switches().DefaultEphemeral)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.Register(q.Context(), &r))
+	return okV1(q, a.Naming.Register(q.Context(), &r))
 }
 
-func (a *instances) deregister(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) deregister(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := registrationOf(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistration(q, &f, a.Naming.Switches().DefaultEphemeral)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.Deregister(q.Context(), &r))
+	return okV1(q, a.Naming.Deregister(q.Context(), &r))
 }
 
-func (a *instances) update(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := registrationOf(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistration(q, &f, a.Naming.Switches().DefaultEphemeral)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.Update(q.Context(), &r, saidOf(q, &f, "enabled", "enable")))
+	return okV1(q, a.Naming.Update(q.Context(), &r, specifiedFields(q, &f, "enabled", "enable")))
 }
 
-func (a *instances) patch(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) patch(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := naming.Patch{By: q.User, Key: f.ServiceKey(), IP: f.Required("ip"), Port: f.Port()}
 	p.Cluster = f.Either("clusterName", "cluster", naming.DefaultCluster)
@@ -60,7 +60,7 @@ func (a *instances) patch(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.Patch(q.Context(), &p))
+	return okV1(q, a.Naming.Patch(q.Context(), &p))
 }
 
 // instanceV1 is the response of GET /v1/ns/instance.
@@ -75,7 +75,7 @@ type instanceV1 struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-func (a *instances) instance(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) instance(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, ip, port := f.ServiceKey(), f.Required("ip"), f.Port()
 	cluster := f.Optional("clusterName", naming.DefaultCluster)
@@ -89,7 +89,7 @@ func (a *instances) instance(q *middleware.Request) (any, error) {
 	return instanceV1{k.Grouped(), in.IP, in.Port, in.Cluster, service.Double(in.Weight), in.Healthy, dialect.InstanceID(in, k), dialect.Metadata(in.Metadata)}, nil
 }
 
-func (a *instances) list(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	l := naming.List{
 		Key:         f.ServiceKey(),
@@ -105,16 +105,16 @@ func (a *instances) list(q *middleware.Request) (any, error) {
 	if err := a.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	ans := a.Naming.List(l)
+	result := a.Naming.List(l)
 	return q.Reply(middleware.Raw{
-		ContentType: middleware.JSON, Length: ans.Length,
-		Head: naming.AppendHead(q.Scratch(), q.Arrived), Body: ans.Body,
+		ContentType: middleware.JSON, Length: result.Length,
+		Head: naming.AppendHead(q.Scratch(), q.Arrived), Body: result.Body,
 	}), nil
 }
 
 // recordQuery records a service query for dependency tracking. If ip is empty, the client's address
 // is used.
-func (d *Deps) queried(q *middleware.Request, k naming.Key, ip, app string) {
+func (d *Deps) recordQuery(q *middleware.Request, k naming.Key, ip, app string) {
 	if ip == "" {
 		ip = form.ClientIP(q)
 	}
@@ -123,8 +123,8 @@ func (d *Deps) queried(q *middleware.Request, k naming.Key, ip, app string) {
 
 // subscribe records a list query, and subscribes the caller to UDP pushes if it supplied an address
 // and a port.
-func (a *instances) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
-	a.queried(q, l.Key, l.Consumer, app)
+func (a *instanceHandlers) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
+	a.recordQuery(q, l.Key, l.Consumer, app)
 	if port > 0 && port <= 65535 && l.Consumer != "" {
 		a.Naming.Subscribe(naming.Subscriber{
 			Key: l.Key, IP: l.Consumer, Port: uint16(port), Clusters: l.Clusters, App: app, Agent: form.Agent(q), By: q.Caller(),
@@ -132,7 +132,7 @@ func (a *instances) subscribe(q *middleware.Request, l *naming.List, port int, a
 	}
 }
 
-func (a *instances) statuses(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) statuses(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	key := f.Declared("key", "String")
 	if f.Err != nil {
@@ -141,7 +141,7 @@ func (a *instances) statuses(q *middleware.Request) (any, error) {
 	return a.statusesOf(q, key)
 }
 
-func (a *instances) statusesOf(q *middleware.Request, key string) (any, error) {
+func (a *instanceHandlers) statusesOf(q *middleware.Request, key string) (any, error) {
 	k, err := naming.ParseKey(key)
 	if err == nil {
 		err = q.MayRequested(k.Resource(), auth.Read)
@@ -156,15 +156,15 @@ func (a *instances) statusesOf(q *middleware.Request, key string) (any, error) {
 	return map[string]any{"ips": ips}, nil
 }
 
-func (a *instances) batchMetadata(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) batchMetadata(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	b := naming.Batch{Key: f.ServiceKey(), Metadata: f.Required("metadata")}
-	return a.answerBatch(q, &f, &b)
+	return a.applyBatch(q, &f, &b)
 }
 
-func (a *instances) answerBatch(q *middleware.Request, f *form.Form, b *naming.Batch) (any, error) {
+func (a *instanceHandlers) applyBatch(q *middleware.Request, f *form.Form, b *naming.Batch) (any, error) {
 	b.By, b.Remove = q.User, q.HTTP().Method == http.MethodDelete
-	refs, err := instanceRefs(f.Optional("instances", ""))
+	refs, err := parseInstanceRefs(f.Optional("instances", ""))
 	if err != nil {
 		f.Keep(err)
 	}
@@ -199,7 +199,7 @@ func (a *instances) answerBatch(q *middleware.Request, f *form.Form, b *naming.B
 var okText = any(&middleware.Raw{ContentType: middleware.TextPlain, Body: []byte("ok")})
 
 // okV1 returns the response to a v1 write: err, or "ok" as plain text.
-func done(q *middleware.Request, err error) (any, error) {
+func okV1(q *middleware.Request, err error) (any, error) {
 	if err != nil {
 		return nil, err
 	}

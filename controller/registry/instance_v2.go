@@ -13,13 +13,13 @@ import (
 // okV2 returns the response to a v2 write.
 func okV2(err error) (any, error) { return "ok", err }
 
-func (a *instances) registrationV2(q *middleware.Request) (*naming.Registration, error) {
+func (a *instanceHandlers) registrationV2(q *middleware.Request) (*naming.Registration, error) {
 	f := form.Of(q)
-	r := registrationV2Of(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistrationV2(q, &f, a.Naming.Switches().DefaultEphemeral)
 	return &r, f.Err
 }
 
-func (a *instances) registerV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) registerV2(q *middleware.Request) (any, error) {
 	r, err := a.registrationV2(q)
 	if err != nil {
 		return nil, err
@@ -27,7 +27,7 @@ func (a *instances) registerV2(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.Register(q.Context(), r))
 }
 
-func (a *instances) deregisterV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) deregisterV2(q *middleware.Request) (any, error) {
 	r, err := a.registrationV2(q)
 	if err != nil {
 		return nil, err
@@ -35,18 +35,18 @@ func (a *instances) deregisterV2(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.Deregister(q.Context(), r))
 }
 
-func (a *instances) updateV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) updateV2(q *middleware.Request) (any, error) {
 	r, err := a.registrationV2(q)
 	if err != nil {
 		return nil, err
 	}
 	f := form.Of(q)
-	return okV2(a.Naming.Update(q.Context(), r, saidOf(q, &f, "enabled")))
+	return okV2(a.Naming.Update(q.Context(), r, specifiedFields(q, &f, "enabled")))
 }
 
 // patchV2 updates an instance. As in Nacos, every field is required and the response has no
 // envelope.
-func (a *instances) patchV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := naming.Patch{By: q.User, IP: f.Declared("ip", "String")}
 	meta := f.Declared("metadata", "String")
@@ -86,7 +86,7 @@ type instanceDetail struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-func (a *instances) instanceV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) instanceV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.BoundServiceKey()
 	ip, port := f.Declared("ip", "String"), f.Declared("port", "Integer")
@@ -111,7 +111,7 @@ const (
 	envelopeTail = `}`
 )
 
-func (a *instances) listV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) listV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	port, only := f.Integer("port", 0), f.Flag("healthyOnly", false)
 	l := naming.List{Key: f.BoundServiceKey(), Clusters: f.Optional("clusterName", ""), HealthyOnly: only, Consumer: f.Optional("ip", "")}
@@ -122,12 +122,12 @@ func (a *instances) listV2(q *middleware.Request) (any, error) {
 	if err := a.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	ans := a.Naming.List(l)
+	result := a.Naming.List(l)
 	head := append(q.Scratch(), envelopeHead...)
-	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, q.Arrived), Body: ans.Body, Tail: []byte(envelopeTail)}), nil
+	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, q.Arrived), Body: result.Body, Tail: []byte(envelopeTail)}), nil
 }
 
-func (a *instances) statusesV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) statusesV2(q *middleware.Request) (any, error) {
 	v, err := a.statusesOf(q, q.Gin.Param("key"))
 	if err != nil {
 		return nil, err
@@ -141,13 +141,13 @@ func rawJSON(v any) (any, error) {
 	return middleware.Raw{ContentType: middleware.JSON, Body: b}, err
 }
 
-func (a *instances) batchMetadataV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) batchMetadataV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	b := naming.Batch{Key: f.ServiceKeyV2(), Metadata: f.Field("metadata", "String")}
-	return a.answerBatch(q, &f, &b)
+	return a.applyBatch(q, &f, &b)
 }
 
-func (a *instances) forceHealthV2(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) forceHealthV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
 	f.Field("healthy", "Boolean")
@@ -164,7 +164,7 @@ func (a *instances) forceHealthV2(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.ForceHealth(q.Context(), k, ip, port, cluster, healthy, q.User))
 }
 
-func (a *instances) forceHealth(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) forceHealth(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Either("healthy", "valid", "")
 	if healthy == "" {
@@ -175,5 +175,5 @@ func (a *instances) forceHealth(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.ForceHealth(q.Context(), k, ip, port, cluster, form.Yes(healthy), q.User))
+	return okV1(q, a.Naming.ForceHealth(q.Context(), k, ip, port, cluster, form.Yes(healthy), q.User))
 }

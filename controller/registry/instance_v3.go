@@ -12,13 +12,13 @@ import (
 )
 
 // codeInstanceNotFound is the result code that makes a client register again.
-const instanceMissing = 21003
+const codeInstanceNotFound = 21003
 
 // registerOrRenew registers an instance, or handles its heartbeat if heartBeat=true.
-func (a *instances) registerOrRenew(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) registerOrRenew(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	renews := f.Flag("heartBeat", false)
-	r := registrationV2Of(q, &f, a.Naming.Switches().DefaultEphemeral)
+	r := parseRegistrationV2(q, &f, a.Naming.Switches().DefaultEphemeral)
 	switch {
 	case f.Err != nil:
 		return nil, f.Err
@@ -27,17 +27,17 @@ func (a *instances) registerOrRenew(q *middleware.Request) (any, error) {
 	case a.Naming.Renew(r.Key, r.IP, r.Port):
 		return "ok", nil
 	}
-	return dialect.NewResult(instanceMissing, "instance not found", nil), nil
+	return dialect.NewResult(codeInstanceNotFound, "instance not found", nil), nil
 }
 
 // canRenewLocally reports whether the request is a heartbeat that this node may handle even though
 // another node owns the client.
-func (a *instances) renewsHere(q *middleware.Request) bool {
+func (a *instanceHandlers) canRenewLocally(q *middleware.Request) bool {
 	f := form.Of(q)
 	if !f.Flag("heartBeat", false) {
 		return false
 	}
-	r := registrationV2Of(q, &f, true)
+	r := parseRegistrationV2(q, &f, true)
 	return f.Err != nil || a.Naming.Answers(r.Key, r.IP, r.Port)
 }
 
@@ -52,7 +52,7 @@ func clusterOf(f *form.Form) string {
 }
 
 // discover lists the instances that a consumer may call.
-func (a *instances) discover(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) discover(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	l := naming.List{Key: f.ServiceKeyV2(), Clusters: clusterOf(&f)}
 	if f.Err != nil {
@@ -61,19 +61,19 @@ func (a *instances) discover(q *middleware.Request) (any, error) {
 	if err := a.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	a.queried(q, l.Key, "", f.Optional("app", ""))
+	a.recordQuery(q, l.Key, "", f.Optional("app", ""))
 	head := append(q.Scratch(), envelopeHead...)
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: head, Body: a.Naming.List(l).Hosts, Tail: []byte(envelopeTail)}), nil
 }
 
 // adminInstances returns the instances in cluster, or in all clusters if it is empty. Unlike a
 // client's list, it includes disabled instances and reports actual health.
-func (a *instances) registered(f *form.Form, cluster string) (*naming.View, []*naming.Instance, error) {
+func (a *instanceHandlers) adminInstances(f *form.Form, cluster string) (*naming.View, []*naming.Instance, error) {
 	k, healthy := f.ServiceKeyV2(), f.Flag("healthyOnly", false)
 	if f.Err != nil {
 		return nil, nil, f.Err
 	}
-	v, err := existingV3(a.Naming, k)
+	v, err := requireServiceV3(a.Naming, k)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -84,9 +84,9 @@ func (a *instances) registered(f *form.Form, cluster string) (*naming.View, []*n
 	return v, slices.DeleteFunc(all, func(in *naming.Instance) bool { return healthy && !in.Healthy }), nil
 }
 
-func (a *instances) listAll(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) listAll(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	v, all, err := a.registered(&f, clusterOf(&f))
+	v, all, err := a.adminInstances(&f, clusterOf(&f))
 	if err != nil {
 		return nil, err
 	}
@@ -94,10 +94,10 @@ func (a *instances) listAll(q *middleware.Request) (any, error) {
 }
 
 // listV3 is the paginated form of listAll.
-func (a *instances) listV3(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) listV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Integer("pageNo", 1), min(max(f.Integer("pageSize", form.DefaultRows), 1), form.MaxRows)
-	v, all, err := a.registered(&f, f.Optional("clusterName", naming.DefaultCluster))
+	v, all, err := a.adminInstances(&f, f.Optional("clusterName", naming.DefaultCluster))
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (a *instances) listV3(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, v.List(all[from:to])), nil
 }
 
-func (a *instances) instanceV3(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) instanceV3(q *middleware.Request) (any, error) {
 	r, err := a.registrationV2(q)
 	if err != nil {
 		return nil, err
@@ -118,25 +118,25 @@ func (a *instances) instanceV3(q *middleware.Request) (any, error) {
 }
 
 // updateV3 is like updateV2, but ephemeral defaults to false.
-func (a *instances) updateV3(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) updateV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := registrationV2Of(q, &f, false)
+	r := parseRegistrationV2(q, &f, false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return okV2(a.Naming.Update(q.Context(), &r, saidOf(q, &f, "enabled")))
+	return okV2(a.Naming.Update(q.Context(), &r, specifiedFields(q, &f, "enabled")))
 }
 
 // patchV3 changes only the fields that the request specifies. Nacos instead resets weight and
 // enabled if they are omitted.
-func (a *instances) patchV3(q *middleware.Request) (any, error) {
+func (a *instanceHandlers) patchV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := registrationV2Of(q, &f, true)
+	r := parseRegistrationV2(q, &f, true)
 	if err := cmp.Or(f.Err, naming.CheckWeight(r.Weight)); err != nil {
 		return nil, err
 	}
 	p := naming.Patch{By: q.User, Key: r.Key, IP: r.IP, Port: r.Port, Cluster: r.Cluster, Enabled: f.FlagOrNil("enabled")}
-	if saidOf(q, &f).Weight {
+	if specifiedFields(q, &f).Weight {
 		p.Weight = &r.Weight
 	}
 	if strings.TrimSpace(r.Metadata) != "" {

@@ -16,9 +16,9 @@ import (
 )
 
 // operatorHandlers serves the status, metrics and switches of service discovery.
-type operators struct{ Deps }
+type operatorHandlers struct{ Deps }
 
-func (a *operators) pushState(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) pushState(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	detail, reset := f.Flag("detail", false), f.Flag("reset", false)
 	if f.Err != nil {
@@ -35,15 +35,17 @@ func (a *operators) pushState(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *operators) switches(*middleware.Request) (any, error) { return a.Naming.Switches(), nil }
+func (a *operatorHandlers) switches(*middleware.Request) (any, error) {
+	return a.Naming.Switches(), nil
+}
 
-func (a *operators) setSwitch(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) setSwitch(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	entry, value, debug := f.Declared("entry", "String"), f.Declared("value", "String"), f.Flag("debug", false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.SetSwitch(q.Context(), entry, value, debug))
+	return okV1(q, a.Naming.SetSwitch(q.Context(), entry, value, debug))
 }
 
 // namingMetric holds the server status and registry counts. Fields that were not requested are
@@ -64,7 +66,7 @@ type namingMetric struct {
 	Memory      *float64 `json:"mem,omitempty"`
 }
 
-func (a *operators) metricsOf(onlyStatus bool) namingMetric {
+func (a *operatorHandlers) metricsOf(onlyStatus bool) namingMetric {
 	m := namingMetric{Status: a.Naming.Status()}
 	if onlyStatus {
 		return m
@@ -79,7 +81,7 @@ func (a *operators) metricsOf(onlyStatus bool) namingMetric {
 	return m
 }
 
-func (a *operators) metrics(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) metrics(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	only := f.Flag("onlyStatus", true)
 	if f.Err != nil {
@@ -88,7 +90,7 @@ func (a *operators) metrics(q *middleware.Request) (any, error) {
 	return a.metricsOf(only), nil
 }
 
-func (a *operators) metricsV2(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) metricsV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	only := f.Flag("onlyStatus", true)
 	if f.Err != nil {
@@ -99,7 +101,7 @@ func (a *operators) metricsV2(q *middleware.Request) (any, error) {
 	return m, nil
 }
 
-func (a *operators) metricsV3(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) metricsV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	m := a.metricsOf(f.Flag("onlyStatus", true))
 	m.OwnedIPs, m.CPU, m.Load, m.Memory = nil, nil, nil, nil
@@ -108,7 +110,7 @@ func (a *operators) metricsV3(q *middleware.Request) (any, error) {
 
 // servers lists the nodes in the format that Nacos used before 2.2. nacos-operator calls it without
 // authentication.
-func (a *operators) servers(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) servers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
 	all := slices.DeleteFunc(a.Ops.Members(""), func(m ops.Member) bool { return healthy && m.State != ops.Up })
@@ -121,7 +123,7 @@ func (a *operators) servers(q *middleware.Request) (any, error) {
 }
 
 // ownerOf returns the node that owns a client's address.
-func (a *operators) ownerOf(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) ownerOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ip, port := f.Declared("ip", "String"), f.Declared("port", "String")
 	if f.Err != nil {
@@ -130,18 +132,18 @@ func (a *operators) ownerOf(q *middleware.Request) (any, error) {
 	return map[string]string{"responsibleServer": a.Owner(ip + ":" + port)}, nil
 }
 
-func (a *operators) log(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) log(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, level := f.Declared("logName", "String"), f.Declared("logLevel", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	a.Ops.SetLogLevel(name, level)
-	return done(q, nil)
+	return okV1(q, nil)
 }
 
 // setSwitchV2 is like setSwitch, but reports an invalid value as an internal server error.
-func (a *operators) setSwitchV2(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) setSwitchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	debug := f.Flag("debug", false)
 	entry, value := f.Field("entry", "String"), f.Field("value", "String")
@@ -155,7 +157,7 @@ func (a *operators) setSwitchV2(q *middleware.Request) (any, error) {
 	return okV2(err)
 }
 
-func (a *operators) healthServer(*middleware.Request) (any, error) {
+func (a *operatorHandlers) healthServer(*middleware.Request) (any, error) {
 	n := a.Naming.Counts().Services
 	return map[string]string{"msg": "Hello! I am Nacos-Naming and healthy! total services: " + strconv.Itoa(n) + ", local port:" + strconv.Itoa(a.Ops.Port())}, nil
 }
@@ -176,10 +178,10 @@ type switchLine struct {
 	Value any    `json:"value"`
 }
 
-func (a *operators) switchList(*middleware.Request) (any, error) { return a.switchLines(), nil }
+func (a *operatorHandlers) switchList(*middleware.Request) (any, error) { return a.switchLines(), nil }
 
 // switchesV3 returns the naming switches, five of which have different names in v3.
-func (a *operators) switchesV3(*middleware.Request) (any, error) {
+func (a *operatorHandlers) switchesV3(*middleware.Request) (any, error) {
 	renamed := map[string]string{
 		"pushGoVersion": "pushVersionOfGo", "pushJavaVersion": "pushVersionOfJava", "pushPythonVersion": "pushVersionOfPython",
 		"pushCVersion": "pushVersionOfC", "pushCSharpVersion": "pushVersionOfCsharp",
@@ -191,7 +193,7 @@ func (a *operators) switchesV3(*middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *operators) switchLines() []switchLine {
+func (a *operatorHandlers) switchLines() []switchLine {
 	v := reflect.ValueOf(a.Naming.Switches()).Elem()
 	lines := make([]switchLine, 0, v.NumField())
 	for i := range v.NumField() {
@@ -203,7 +205,7 @@ func (a *operators) switchLines() []switchLine {
 	return lines
 }
 
-func (a *operators) setListedSwitch(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) setListedSwitch(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, value := f.FullText("name"), f.Text("value")
 	if f.Err != nil {

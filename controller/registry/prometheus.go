@@ -26,7 +26,7 @@ func PrometheusRoutes(d Deps) []middleware.Route {
 	for i := range rows {
 		rows[i].Access = read
 	}
-	return middleware.DeclareSafe(safeParams, d.rows(dialect.V1, rows))
+	return middleware.DeclareSafe(safeParams, d.withDefaults(dialect.V1, rows))
 }
 
 // target is an instance in the format of Prometheus HTTP service discovery.
@@ -39,7 +39,7 @@ type target struct {
 func targets(d Deps, match func(*middleware.Request, naming.Key) bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		all := []target{}
-		for _, v := range d.Naming.Views(func(k naming.Key) bool { return match(q, k) && q.Sees(k.Resource()) && !d.hides(q, k) }) {
+		for _, v := range d.Naming.Views(func(k naming.Key) bool { return match(q, k) && q.Sees(k.Resource()) && !d.isHidden(q, k) }) {
 			for _, i := range v.Instances {
 				all = append(all, targetOf(i))
 			}

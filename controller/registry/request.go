@@ -12,7 +12,7 @@ import (
 
 // parseRegistration parses the instance in a v1 request. ephemeral is the default if the request
 // omits it.
-func registrationOf(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
+func parseRegistration(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
 	r := naming.Registration{ShowID: true, By: q.User}
 	r.Key = f.ServiceKey()
 	r.IP = f.Required("ip")
@@ -28,7 +28,7 @@ func registrationOf(q *middleware.Request, f *form.Form, ephemeral bool) naming.
 
 // parseRegistrationV2 parses the instance in a v2 request. Malformed values are reported before
 // missing ones.
-func registrationV2Of(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
+func parseRegistrationV2(q *middleware.Request, f *form.Form, ephemeral bool) naming.Registration {
 	r := naming.Registration{
 		Weight: f.Decimal("weight", 1), Healthy: f.Flag("healthy", true), Enabled: f.Flag("enabled", true),
 		Ephemeral: f.Flag("ephemeral", ephemeral),
@@ -43,14 +43,14 @@ func registrationV2Of(q *middleware.Request, f *form.Form, ephemeral bool) namin
 
 // specifiedFields reports which fields an instance update specifies. enabled lists the parameter
 // names accepted for the enabled field.
-func saidOf(q *middleware.Request, f *form.Form, enabled ...string) naming.Said {
+func specifiedFields(q *middleware.Request, f *form.Form, enabled ...string) naming.Said {
 	filled := func(name string) bool { return f.Optional(name, "") != "" }
 	_, metadata := q.Params.Lookup("metadata") // an empty value counts as specified
 	return naming.Said{Weight: filled("weight"), Enabled: slices.ContainsFunc(enabled, filled), Metadata: metadata}
 }
 
 // parseSpecV2 parses the service in a v2 create or update request.
-func specV2Of(q *middleware.Request, f *form.Form) naming.Spec {
+func parseSpecV2(q *middleware.Request, f *form.Form) naming.Spec {
 	s := naming.Spec{
 		Ephemeral: f.Flag("ephemeral", false), Threshold: float32(f.Decimal("protectThreshold", 0)),
 		Metadata: q.Params.Get("metadata"), Selector: f.Optional("selector", ""),
@@ -63,7 +63,7 @@ func specV2Of(q *middleware.Request, f *form.Form) naming.Spec {
 }
 
 // tagV1 returns the Distro tag of a v1 write. See tagOf.
-func (a *instances) tagV1(q *middleware.Request) string {
+func (a *instanceHandlers) tagV1(q *middleware.Request) string {
 	f := form.Of(q)
 	if !f.Bool("ephemeral", a.Naming.Switches().DefaultEphemeral) {
 		return ""
@@ -72,7 +72,7 @@ func (a *instances) tagV1(q *middleware.Request) string {
 }
 
 // tagV2 returns the Distro tag of a v2 or v3 write. See tagOf.
-func (a *instances) tagV2(q *middleware.Request) string {
+func (a *instanceHandlers) tagV2(q *middleware.Request) string {
 	f := form.Of(q)
 	if !f.Flag("ephemeral", a.Naming.Switches().DefaultEphemeral) {
 		return ""

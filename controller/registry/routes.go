@@ -36,10 +36,10 @@ type Deps struct {
 //
 //nolint:gochecknoglobals // read-only table
 var (
-	clientRead  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Discovery: true}
-	clientWrite = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.NamingResource, Discovery: true}
-	clientList  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Wide: true, Discovery: true}
-	open        = middleware.Access{Class: middleware.Public}
+	clientRead   = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Discovery: true}
+	clientWrite  = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.NamingResource, Discovery: true}
+	clientList   = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Wide: true, Discovery: true}
+	publicAccess = middleware.Access{Class: middleware.Public}
 
 	read        = middleware.Manage(middleware.Read, middleware.NamingResource)
 	write       = middleware.Manage(middleware.Write, middleware.NamingResource)
@@ -59,7 +59,7 @@ func bare(a middleware.Access) middleware.Access {
 
 // withoutDiscovery returns an access rule that the discovery permission does not satisfy. It is for
 // client routes that access a service's settings or change many instances.
-func governing(a middleware.Access) middleware.Access {
+func withoutDiscovery(a middleware.Access) middleware.Access {
 	a.Discovery = false
 	return a
 }
@@ -79,14 +79,14 @@ func Routes(d Deps) []middleware.Route {
 
 // withDefaults assigns the routes to the naming module, and sets the dialect and parameter
 // validation of those that have none.
-func (d Deps) rows(write middleware.Dialect, rows []middleware.Route) []middleware.Route {
+func (d Deps) withDefaults(write middleware.Dialect, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Module = middleware.Naming
 		if rows[i].Dialect == nil {
 			rows[i].Dialect = write
 		}
 		if rows[i].Validate == nil {
-			rows[i].Validate = d.checked(false, (*checker).standard)
+			rows[i].Validate = d.validateWith(false, (*validator).checkStandard)
 		}
 	}
 	return rows
@@ -96,9 +96,9 @@ func (d Deps) rows(write middleware.Dialect, rows []middleware.Route) []middlewa
 // accept only GET.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del, patch = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodPatch
-	in, svc, op := &instances{d}, &services{d}, &operators{d}
-	beat := newBeats(d, true, (*form.Form).ServiceKey)
-	inList, batch := d.checked(true, (*checker).list), d.checked(true, (*checker).batch)
+	in, svc, op := &instanceHandlers{d}, &serviceHandlers{d}, &operatorHandlers{d}
+	beat := newBeatHandlers(d, true, (*form.Form).ServiceKey)
+	inList, batch := d.validateWith(true, (*validator).checkList), d.validateWith(true, (*validator).checkBatch)
 	operator := middleware.Below("/v1/ns/operator", "/v1/ns/ops")
 	rows := []middleware.Route{
 		{Method: post, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.tagV1, Do: in.register},
@@ -106,20 +106,20 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Path: "/v1/ns/instance", Access: clientWrite, Do: in.update},
 		{Method: patch, Path: "/v1/ns/instance", Access: clientWrite, Do: in.patch},
 		{Method: get, Path: "/v1/ns/instance", Access: clientRead, Lookup: lookup((*form.Form).ServiceKey), Do: in.instance},
-		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: checkedLater, Tag: beat.tag, Copy: beat.answers, Do: beat.beat},
+		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.tag, Copy: beat.canServeLocally, Do: beat.beat},
 		{Method: get, Path: "/v1/ns/instance/list", Access: clientRead, Validate: inList, Lookup: lookup((*form.Form).ServiceKey), Do: in.list},
 		{Method: get, Path: "/v1/ns/instance/statuses", Access: readEach, Do: in.statuses},
-		{Method: put, Path: "/v1/ns/instance/metadata/batch", Access: governing(clientWrite), Validate: batch, Do: in.batchMetadata},
-		{Method: del, Path: "/v1/ns/instance/metadata/batch", Access: governing(clientWrite), Validate: batch, Do: in.batchMetadata},
+		{Method: put, Path: "/v1/ns/instance/metadata/batch", Access: withoutDiscovery(clientWrite), Validate: batch, Do: in.batchMetadata},
+		{Method: del, Path: "/v1/ns/instance/metadata/batch", Access: withoutDiscovery(clientWrite), Validate: batch, Do: in.batchMetadata},
 
-		{Method: post, Path: "/v1/ns/service", Access: governing(clientWrite), Do: svc.create},
-		{Method: del, Path: "/v1/ns/service", Access: governing(clientWrite), Do: svc.remove},
-		{Method: put, Path: "/v1/ns/service", Access: governing(clientWrite), Do: svc.update},
-		{Method: get, Path: "/v1/ns/service", Access: governing(clientRead), Lookup: lookup((*form.Form).DeclaredServiceKey), Do: svc.service},
+		{Method: post, Path: "/v1/ns/service", Access: withoutDiscovery(clientWrite), Do: svc.create},
+		{Method: del, Path: "/v1/ns/service", Access: withoutDiscovery(clientWrite), Do: svc.remove},
+		{Method: put, Path: "/v1/ns/service", Access: withoutDiscovery(clientWrite), Do: svc.update},
+		{Method: get, Path: "/v1/ns/service", Access: withoutDiscovery(clientRead), Lookup: lookup((*form.Form).DeclaredServiceKey), Do: svc.service},
 		{Method: get, Path: "/v1/ns/service/list", Access: clientList, Do: svc.list},
 		{Method: get, Path: "/v1/ns/service/names", Access: clientList, Do: svc.names},
 		{Method: get, Path: "/v1/ns/service/subscribers", Access: read, Do: svc.subscribers},
-		{Method: get, Path: "/v1/ns/service/selector/types", Access: open, Do: selectorTypes},
+		{Method: get, Path: "/v1/ns/service/selector/types", Access: publicAccess, Do: selectorTypes},
 
 		{Method: get, Path: "/v1/ns/catalog/service", Access: read, Do: svc.catalogService},
 		{Method: get, Path: "/v1/ns/catalog/instances", Access: read, Do: svc.catalogInstances},
@@ -127,33 +127,33 @@ func v1Routes(d Deps) []middleware.Route {
 
 		{Method: put, Path: "/v1/ns/cluster", Access: write, Do: svc.updateCluster},
 		{Method: put, Paths: []string{"/v1/ns/health", "/v1/ns/health/instance"}, Access: write, Do: in.forceHealth},
-		{Method: get, Path: "/v1/ns/health/server", Access: open, Do: op.healthServer},
-		{Method: get, Path: "/v1/ns/health/checkers", Access: open, Do: healthCheckers},
+		{Method: get, Path: "/v1/ns/health/server", Access: publicAccess, Do: op.healthServer},
+		{Method: get, Path: "/v1/ns/health/checkers", Access: publicAccess, Do: healthCheckers},
 
 		{Method: get, Paths: operator("/push/state"), Access: adminRead, Do: op.pushState},
-		{Method: get, Paths: operator("/switches"), Access: open, Do: op.switches},
+		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.switches},
 		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitch},
-		{Method: get, Paths: operator("/metrics"), Access: open, Do: op.metrics},
-		{Method: get, Paths: operator("/distro/client"), Access: open, Do: op.ownerOf},
-		{Method: get, Paths: operator("/servers"), Access: open, Do: op.servers},
+		{Method: get, Paths: operator("/metrics"), Access: publicAccess, Do: op.metrics},
+		{Method: get, Paths: operator("/distro/client"), Access: publicAccess, Do: op.ownerOf},
+		{Method: get, Paths: operator("/servers"), Access: publicAccess, Do: op.servers},
 		{Method: put, Paths: operator("/log"), Access: adminWrite, Do: op.log},
 	}
-	closed, standard := gate(d.Naming), d.checked(true, (*checker).standard)
+	closed, standard := gate(d.Naming), d.validateWith(true, (*validator).checkStandard)
 	for i := range rows {
 		rows[i].Gate = closed
 		if rows[i].Validate == nil {
 			rows[i].Validate = standard
 		}
 	}
-	return d.rows(dialect.V1, rows)
+	return d.withDefaults(dialect.V1, rows)
 }
 
 // v2Routes returns the routes under /v2/ns.
 func v2Routes(d Deps) []middleware.Route {
 	const get, post, put, del, patch = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodPatch
-	in, svc, cl, op := &instances{d}, &services{d}, &clients{d}, &operators{d}
-	beat := newBeats(d, false, (*form.Form).GroupedServiceKey)
-	inList, batch := d.checked(false, (*checker).list), d.checked(false, (*checker).batch)
+	in, svc, cl, op := &instanceHandlers{d}, &serviceHandlers{d}, &clientHandlers{d}, &operatorHandlers{d}
+	beat := newBeatHandlers(d, false, (*form.Form).GroupedServiceKey)
+	inList, batch := d.validateWith(false, (*validator).checkList), d.validateWith(false, (*validator).checkBatch)
 	catalogV2 := read
 	catalogV2.NoGroup = true
 	bareRead, bareWrite, bareList, bareEach, bareHealth := bare(clientRead), bare(clientWrite), bare(clientList), bare(readEach), bare(write)
@@ -165,15 +165,15 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: patch, Path: "/v2/ns/instance", Access: clientWrite, Do: in.patchV2},
 		{Method: get, Path: "/v2/ns/instance", Access: bareRead, Lookup: lookup((*form.Form).BoundServiceKey), Do: in.instanceV2},
 		{Method: get, Path: "/v2/ns/instance/list", Access: bareRead, Validate: inList, Lookup: lookup((*form.Form).BoundServiceKey), Do: in.listV2},
-		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: checkedLater, Tag: beat.tag, Copy: beat.answers, Do: beat.beat},
+		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: skipValidation, Tag: beat.tag, Copy: beat.canServeLocally, Do: beat.beat},
 		{Method: middleware.Any, Path: "/v2/ns/instance/statuses/:key", Access: bareEach, Do: in.statusesV2},
-		{Method: put, Path: "/v2/ns/instance/metadata/batch", Access: governing(bareWrite), Validate: batch, Do: in.batchMetadataV2},
-		{Method: del, Path: "/v2/ns/instance/metadata/batch", Access: governing(bareWrite), Validate: batch, Do: in.batchMetadataV2},
+		{Method: put, Path: "/v2/ns/instance/metadata/batch", Access: withoutDiscovery(bareWrite), Validate: batch, Do: in.batchMetadataV2},
+		{Method: del, Path: "/v2/ns/instance/metadata/batch", Access: withoutDiscovery(bareWrite), Validate: batch, Do: in.batchMetadataV2},
 
-		{Method: post, Path: "/v2/ns/service", Access: governing(bareWrite), Do: svc.createV2},
-		{Method: del, Path: "/v2/ns/service", Access: governing(bareWrite), Do: svc.removeV2},
-		{Method: put, Path: "/v2/ns/service", Access: governing(bareWrite), Do: svc.updateV2},
-		{Method: get, Path: "/v2/ns/service", Access: governing(bareRead), Lookup: lookup((*form.Form).BoundServiceKey), Do: svc.serviceV2},
+		{Method: post, Path: "/v2/ns/service", Access: withoutDiscovery(bareWrite), Do: svc.createV2},
+		{Method: del, Path: "/v2/ns/service", Access: withoutDiscovery(bareWrite), Do: svc.removeV2},
+		{Method: put, Path: "/v2/ns/service", Access: withoutDiscovery(bareWrite), Do: svc.updateV2},
+		{Method: get, Path: "/v2/ns/service", Access: withoutDiscovery(bareRead), Lookup: lookup((*form.Form).BoundServiceKey), Do: svc.serviceV2},
 		{Method: get, Path: "/v2/ns/service/list", Access: bareList, Do: svc.listV2},
 		{Method: middleware.Any, Path: "/v2/ns/catalog/instances", Dialect: dialect.V2Catalog, Access: catalogV2, Do: svc.catalogInstancesV2},
 
@@ -186,30 +186,30 @@ func v2Routes(d Deps) []middleware.Route {
 
 		{Method: put, Paths: []string{"/v2/ns/health", "/v2/ns/health/instance"}, Access: bareHealth, Do: in.forceHealthV2},
 
-		{Method: get, Paths: operator("/switches"), Access: open, Do: op.switches},
+		{Method: get, Paths: operator("/switches"), Access: publicAccess, Do: op.switches},
 		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitchV2},
-		{Method: get, Paths: operator("/metrics"), Access: open, Do: op.metricsV2},
+		{Method: get, Paths: operator("/metrics"), Access: publicAccess, Do: op.metricsV2},
 	}
-	return d.rows(dialect.V2, rows)
+	return d.withDefaults(dialect.V2, rows)
 }
 
 // v3Routes returns the service and instance routes of the Nacos 3 console.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const service, instance = "/v3/console/ns/service", "/v3/console/ns/instance"
-	in, svc := &instances{d}, &services{d}
+	in, svc := &instanceHandlers{d}, &serviceHandlers{d}
 	bareRead, bareWrite := bare(read), bare(write)
-	return d.rows(dialect.V3, dialect.V3Rows(middleware.Naming, []middleware.Route{
+	return d.withDefaults(dialect.V3, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: post, Path: service, Access: bareWrite, Do: svc.createV2},
 		{Method: put, Path: service, Access: bareWrite, Do: svc.updateV3},
 		{Method: del, Path: service, Access: bareWrite, Do: svc.removeV2},
-		{Method: get, Path: service, Access: bareRead, Do: svc.serviceV3(func(k naming.Key) (*naming.View, error) { return existingV3(d.Naming, k) })},
+		{Method: get, Path: service, Access: bareRead, Do: svc.serviceV3(func(k naming.Key) (*naming.View, error) { return requireServiceV3(d.Naming, k) })},
 		{Method: get, Path: service + "/list", Access: list, Do: svc.listV3(func(v *naming.View) any { return withInstances(v) })},
 		{Method: get, Path: service + "/subscribers", Access: bareRead, Do: svc.subscribersV3},
-		{Method: get, Path: service + "/selector/types", Access: open, Do: selectorTypesV3},
+		{Method: get, Path: service + "/selector/types", Access: publicAccess, Do: selectorTypesV3},
 		{Method: put, Path: service + "/cluster", Access: bareWrite, Do: svc.updateClusterV3},
 
-		{Method: get, Path: instance + "/list", Access: bareRead, Validate: d.checked(false, (*checker).list), Do: in.listV3},
+		{Method: get, Path: instance + "/list", Access: bareRead, Validate: d.validateWith(false, (*validator).checkList), Do: in.listV3},
 		{Method: put, Path: instance, Access: bareWrite, Do: in.updateV3},
 		{Method: del, Path: instance, Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
 	}))
@@ -218,11 +218,11 @@ func v3Routes(d Deps) []middleware.Route {
 // clientRoutes returns the routes under /v3/client/ns, for applications without an SDK.
 func clientRoutes(d Deps) []middleware.Route {
 	const instance = "/v3/client/ns/instance"
-	in := &instances{d}
-	return d.rows(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
-		{Method: http.MethodPost, Path: instance, Access: bare(clientWrite), Tag: in.tagV2, Copy: in.renewsHere, Do: in.registerOrRenew},
+	in := &instanceHandlers{d}
+	return d.withDefaults(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
+		{Method: http.MethodPost, Path: instance, Access: bare(clientWrite), Tag: in.tagV2, Copy: in.canRenewLocally, Do: in.registerOrRenew},
 		{Method: http.MethodDelete, Path: instance, Access: bare(clientWrite), Tag: in.tagV2, Do: in.deregisterV2},
-		{Method: http.MethodGet, Path: instance + "/list", Access: bare(clientRead), Validate: d.checked(false, (*checker).list), Lookup: lookup((*form.Form).ServiceKeyV2), Do: in.discover},
+		{Method: http.MethodGet, Path: instance + "/list", Access: bare(clientRead), Validate: d.validateWith(false, (*validator).checkList), Lookup: lookup((*form.Form).ServiceKeyV2), Do: in.discover},
 	}))
 }
 
@@ -230,30 +230,30 @@ func clientRoutes(d Deps) []middleware.Route {
 func adminRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const ns = "/v3/admin/ns/"
-	in, svc, cl, op := &instances{d}, &services{d}, &clients{d}, &operators{d}
+	in, svc, cl, op := &instanceHandlers{d}, &serviceHandlers{d}, &clientHandlers{d}, &operatorHandlers{d}
 	bareRead, bareWrite := bare(read), bare(write)
-	batch := d.checked(false, (*checker).batch)
-	return d.rows(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
+	batch := d.validateWith(false, (*validator).checkBatch)
+	return d.withDefaults(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
 		{Method: post, Path: ns + "service", Access: bareWrite, Do: svc.createV2},
 		{Method: put, Path: ns + "service", Access: bareWrite, Do: svc.updateV2},
 		{Method: del, Path: ns + "service", Access: bareWrite, Do: svc.removeV3},
-		{Method: get, Path: ns + "service", Access: bareRead, Do: svc.serviceV3(svc.existing)},
+		{Method: get, Path: ns + "service", Access: bareRead, Do: svc.serviceV3(svc.requireService)},
 		{Method: get, Path: ns + "service/list", Access: list, Do: svc.listV3(withHosts)},
 		{Method: get, Path: ns + "service/subscribers", Access: bareRead, Do: svc.subscribersV3},
-		{Method: get, Path: ns + "service/selector/types", Access: open, Do: selectorTypesV3},
+		{Method: get, Path: ns + "service/selector/types", Access: publicAccess, Do: selectorTypesV3},
 		{Method: put, Path: ns + "cluster", Access: bareWrite, Do: svc.updateClusterV3},
 
 		{Method: post, Path: ns + "instance", Access: bareWrite, Tag: in.tagV2, Do: in.registerV2},
 		{Method: del, Path: ns + "instance", Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
 		{Method: put, Path: ns + "instance", Access: bareWrite, Do: in.updateV2},
 		{Method: get, Path: ns + "instance", Access: bareRead, Do: in.instanceV3},
-		{Method: get, Path: ns + "instance/list", Access: bareRead, Validate: d.checked(false, (*checker).list), Do: in.listAll},
+		{Method: get, Path: ns + "instance/list", Access: bareRead, Validate: d.validateWith(false, (*validator).checkList), Do: in.listAll},
 		{Method: put, Path: ns + "instance/partial", Access: bareWrite, Do: in.patchV3},
 		{Method: put, Path: ns + "instance/metadata/batch", Access: bareWrite, Validate: batch, Do: in.batchMetadataV2},
 		{Method: del, Path: ns + "instance/metadata/batch", Access: bareWrite, Validate: batch, Do: in.batchMetadataV2},
 
 		{Method: put, Path: ns + "health/instance", Access: bareWrite, Do: in.forceHealthV2},
-		{Method: get, Path: ns + "health/checkers", Access: open, Do: healthCheckersV3},
+		{Method: get, Path: ns + "health/checkers", Access: publicAccess, Do: healthCheckersV3},
 
 		{Method: get, Path: ns + "client/list", Access: adminRead, Do: cl.list},
 		{Method: get, Path: ns + "client", Access: adminRead, Do: cl.clientV3},

@@ -13,46 +13,46 @@ import (
 )
 
 // serviceHandlers serves service management and queries.
-type services struct{ Deps }
+type serviceHandlers struct{ Deps }
 
 // parseThreshold parses a protection threshold, and reports whether it is a finite number.
-func threshold(s string) (float32, bool) {
+func parseThreshold(s string) (float32, bool) {
 	n, err := strconv.ParseFloat(s, 32)
 	return float32(n), err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
 }
 
-func (a *services) create(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := naming.Spec{Key: f.DeclaredServiceKey(), Metadata: f.Optional("metadata", ""), Selector: f.Optional("selector", "")}
 	var ok bool
-	if s.Threshold, ok = threshold(f.Optional("protectThreshold", "0")); !ok {
+	if s.Threshold, ok = parseThreshold(f.Optional("protectThreshold", "0")); !ok {
 		f.Fail(service.BadParam, "For input string: \"%s\"", f.Optional("protectThreshold", ""))
 	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.CreateService(q.Context(), &s))
+	return okV1(q, a.Naming.CreateService(q.Context(), &s))
 }
 
-func (a *services) update(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := naming.Spec{Key: f.ServiceKey(), Metadata: f.Optional("metadata", ""), Selector: f.Optional("selector", "")}
-	if n, ok := threshold(f.Required("protectThreshold")); ok { // an invalid number is treated as 0
+	if n, ok := parseThreshold(f.Required("protectThreshold")); ok { // an invalid number is treated as 0
 		s.Threshold = n
 	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.UpdateService(q.Context(), &s))
+	return okV1(q, a.Naming.UpdateService(q.Context(), &s))
 }
 
-func (a *services) remove(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return done(q, a.Naming.DeleteService(q.Context(), k))
+	return okV1(q, a.Naming.DeleteService(q.Context(), k))
 }
 
 // serviceV1 is the response of GET /v1/ns/service.
@@ -73,7 +73,7 @@ type clusterV1 struct {
 }
 
 // requireService returns the view of a service, or an error if it does not exist.
-func (a *services) existing(k naming.Key) (*naming.View, error) {
+func (a *serviceHandlers) requireService(k naming.Key) (*naming.View, error) {
 	v := a.Naming.View(k)
 	if !v.Exists {
 		return nil, service.Errorf(service.ServiceMissing, "service not found, namespace: %s, serviceName: %s", k.Namespace, v.Grouped)
@@ -81,13 +81,13 @@ func (a *services) existing(k naming.Key) (*naming.View, error) {
 	return v, nil
 }
 
-func (a *services) service(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) service(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.existing(k)
+	v, err := a.requireService(k)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (a *services) service(q *middleware.Request) (any, error) {
 
 // pageBounds returns the slice bounds of a page, following the Nacos pagination rules for service
 // names.
-func namesWindow(total, pageNo, size int) (from, to int, err error) {
+func pageBounds(total, pageNo, size int) (from, to int, err error) {
 	start := max(int64(pageNo)-1, 0) * int64(size)
 	if size < 0 {
 		start = 0
@@ -117,17 +117,17 @@ func namesWindow(total, pageNo, size int) (from, to int, err error) {
 }
 
 // namesPage returns one page of the service names in a group, and their total number.
-func (a *services) namesPage(q *middleware.Request, namespace, group string, pageNo, size int) (int, []string, error) {
-	_, end, _ := namesWindow(math.MaxInt32, pageNo, size) // the second call reports any error
+func (a *serviceHandlers) namesPage(q *middleware.Request, namespace, group string, pageNo, size int) (int, []string, error) {
+	_, end, _ := pageBounds(math.MaxInt32, pageNo, size) // the second call reports any error
 	names, total := a.Naming.FirstNames(namespace, group, end, a.Intentions.Hidden(namespace, group, q.Caller()))
-	from, to, err := namesWindow(len(names), pageNo, size)
+	from, to, err := pageBounds(len(names), pageNo, size)
 	if err != nil {
 		return 0, nil, err
 	}
 	return total, names[from:to], nil
 }
 
-func (a *services) list(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := form.Number(f.Required("pageNo")), form.Number(f.Required("pageSize"))
 	namespace, group := f.Namespace(), f.Optional("groupName", naming.DefaultGroup)
@@ -141,7 +141,7 @@ func (a *services) list(q *middleware.Request) (any, error) {
 	}{count, names}, err
 }
 
-func (a *services) names(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) names(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	namespace, re := f.Optional("namespaceId", ""), f.Pattern("expr")
 	if f.Err != nil {
@@ -153,7 +153,7 @@ func (a *services) names(q *middleware.Request) (any, error) {
 	}
 	count := 0
 	for _, k := range a.Naming.Names(namespace) {
-		if g := k.Grouped(); re.MatchString(g) && q.Sees(k.Resource()) && !a.hides(q, k) {
+		if g := k.Grouped(); re.MatchString(g) && q.Sees(k.Resource()) && !a.isHidden(q, k) {
 			names[k.Namespace] = append(names[k.Namespace], g)
 			count++
 		}
@@ -174,18 +174,18 @@ type subscriberV1 struct {
 }
 
 // subscribers lists the subscribers of services whose names contain the requested names.
-func (a *services) subscribers(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) subscribers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()
 	pageNo, size := f.Int("pageNo", 1), f.Int("pageSize", 1000)
-	everywhere := f.IsTrue("aggregation", true)
+	allNodes := f.IsTrue("aggregation", true)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := a.Naming.SubscribersLike(q.Context(), k, everywhere)
+	all := a.Naming.SubscribersLike(q.Context(), k, allNodes)
 	found := slices.DeleteFunc(all, func(s naming.Subscriber) bool { return !q.Sees(s.Key.Resource()) })
 	out := []subscriberV1{}
-	if from, to, err := namesWindow(len(found), pageNo, size); err == nil {
+	if from, to, err := pageBounds(len(found), pageNo, size); err == nil {
 		for _, s := range found[from:to] {
 			addr := s.IP
 			if s.Port != 0 {

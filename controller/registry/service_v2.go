@@ -10,25 +10,25 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-func (a *services) createV2(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) createV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	s := specV2Of(q, &f)
+	s := parseSpecV2(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return okV2(a.Naming.CreateService(q.Context(), &s))
 }
 
-func (a *services) updateV2(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) updateV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	s := specV2Of(q, &f)
+	s := parseSpecV2(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	return okV2(a.Naming.UpdateService(q.Context(), &s))
 }
 
-func (a *services) removeV2(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) removeV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.BoundServiceKey()
 	if f.Err != nil {
@@ -56,13 +56,13 @@ type clusterDetail struct {
 	Hosts    *string          `json:"hosts"` // always null
 }
 
-func (a *services) serviceV2(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) serviceV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.BoundServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.existing(k)
+	v, err := a.requireService(k)
 	if err != nil {
 		return nil, err
 	}
@@ -80,11 +80,11 @@ func (a *services) serviceV2(q *middleware.Request) (any, error) {
 }
 
 // maxNamesPerPage is the maximum page size of the v2 service list.
-const maxNames = 500
+const maxNamesPerPage = 500
 
-func (a *services) listV2(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) listV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	pageNo, size := f.Integer("pageNo", 1), min(f.Integer("pageSize", 20), maxNames)
+	pageNo, size := f.Integer("pageNo", 1), min(f.Integer("pageSize", 20), maxNamesPerPage)
 	namespace, group := f.Namespace(), f.Optional("groupName", naming.DefaultGroup)
 	if f.Err != nil {
 		return nil, f.Err

@@ -19,9 +19,9 @@ func quotedService(k naming.Key, ephemeral bool) string {
 		"', ephemeral=" + strconv.FormatBool(ephemeral) + ", revision=0}"
 }
 
-func (a *services) updateV3(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) updateV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	s := specV2Of(q, &f)
+	s := parseSpecV2(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -56,7 +56,7 @@ type clusterDetailV3 struct {
 }
 
 // requireServiceV3 returns the view of a service, or the v3 error if it does not exist.
-func existingV3(n *naming.Service, k naming.Key) (*naming.View, error) {
+func requireServiceV3(n *naming.Service, k naming.Key) (*naming.View, error) {
 	v := n.View(k)
 	if !v.Exists {
 		return nil, dialect.NotFoundV3("service " + naming.Quote(v.Grouped) + " is not found!")
@@ -66,14 +66,14 @@ func existingV3(n *naming.Service, k naming.Key) (*naming.View, error) {
 
 // serviceV3 returns a handler that describes a service. find looks up the service and determines
 // the not-found error.
-func (a *services) serviceV3(existing func(naming.Key) (*naming.View, error)) middleware.Handler {
+func (a *serviceHandlers) serviceV3(find func(naming.Key) (*naming.View, error)) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		k := f.ServiceKeyV2()
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		v, err := existing(k)
+		v, err := find(k)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func (a *services) serviceV3(existing func(naming.Key) (*naming.View, error)) mi
 	}
 }
 
-func (a *services) removeV3(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) removeV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
 	if f.Err != nil {
@@ -99,13 +99,13 @@ func (a *services) removeV3(q *middleware.Request) (any, error) {
 
 // listV3 returns a handler that lists services. If withInstances=true, detailed formats each
 // service.
-func (a *services) listV3(detailed func(*naming.View) any) middleware.Handler {
+func (a *serviceHandlers) listV3(detailed func(*naming.View) any) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		pageNo, size := f.Page()
 		full := f.Flag("withInstances", false)
 		_, end := dialect.Window(math.MaxInt32, pageNo, size)
-		all, total := a.found(q, &f, "ignoreEmptyService", end)
+		all, total := a.search(q, &f, "ignoreEmptyService", end)
 		if f.Err != nil {
 			return nil, f.Err
 		}
@@ -148,15 +148,15 @@ type subscriberV3 struct {
 	Address   string `json:"address"`
 }
 
-func (a *services) subscribersV3(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) subscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKeyV2()
 	pageNo, size := f.Page()
-	everywhere := f.IsTrue("aggregation", true)
+	allNodes := f.IsTrue("aggregation", true)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := a.Naming.SubscribersOf(q.Context(), k, everywhere)
+	all := a.Naming.SubscribersOf(q.Context(), k, allNodes)
 	from, to := dialect.Window(len(all), pageNo, size)
 	rows := []subscriberV3{}
 	for _, s := range all[from:to] {
@@ -167,7 +167,7 @@ func (a *services) subscribersV3(q *middleware.Request) (any, error) {
 
 func selectorTypesV3(*middleware.Request) (any, error) { return []string{"label", "none"}, nil }
 
-func (a *services) updateClusterV3(q *middleware.Request) (any, error) {
+func (a *serviceHandlers) updateClusterV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := naming.ClusterSpec{Key: f.ServiceKeyV2(), Cluster: f.Field("clusterName", "String")}
 	f.Field("checkPort", "Integer")

@@ -18,18 +18,18 @@ func (a *handlers) alarms(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ended, language := f.Strict("ended"), f.Optional("language", "en")
 	f.Keep(alarm.CheckLanguage(language))
-	var of service.Subject
+	var subject service.Subject
 	if f.Text("serviceName") != "" {
 		k := f.ServiceKey()
-		of = service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+		subject = service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 	}
 	pageNo, size := f.Page()
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	all := a.Alarms.List(ended, language, q.Viewer())
-	if of.Name != "" {
-		all = slices.DeleteFunc(all, func(x alarm.View) bool { return x.Subject != of })
+	if subject.Name != "" {
+		all = slices.DeleteFunc(all, func(x alarm.View) bool { return x.Subject != subject })
 	}
 	from, to := dialect.Window(len(all), pageNo, size)
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-func keyOf(q *middleware.Request) (naming.Key, error) {
+func parseServiceKey(q *middleware.Request) (naming.Key, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()
 	f.Keep(legal.NamespaceID(k.Namespace))
@@ -23,7 +23,7 @@ func keyOf(q *middleware.Request) (naming.Key, error) {
 }
 
 func (a *handlers) report(q *middleware.Request) (any, error) {
-	k, err := keyOf(q)
+	k, err := parseServiceKey(q)
 	if err != nil {
 		return nil, err
 	}
@@ -47,19 +47,19 @@ func (a *handlers) board(q *middleware.Request) (any, error) {
 }
 
 func (a *handlers) setObjective(q *middleware.Request) (any, error) {
-	k, err := keyOf(q)
+	k, err := parseServiceKey(q)
 	if err != nil {
 		return nil, err
 	}
 	return true, a.SLA.SetObjective(q.Context(), k, func(o *sla.Objective) error {
-		f, was := form.Of(q), o.MinShare
+		f, oldMinShare := form.Of(q), o.MinShare
 		o.Target, o.Days, o.MinShare = f.Double("target", o.Target), f.Int("days", o.Days), f.Double("minShare", o.MinShare)
 		if o.Revision = int64(f.Int("revision", int(o.Revision))); f.Err != nil {
 			return service.Errorf(service.BadParam, "target and minShare must be numbers, such as 99.9; days and revision must be integers")
 		}
 		// For compatibility, changing minShare without atMinShare selects a strict "less than"
 		// comparison.
-		o.AtMinShare = o.AtMinShare && o.MinShare == was
+		o.AtMinShare = o.AtMinShare && o.MinShare == oldMinShare
 		if f.Text("atMinShare") != "" {
 			o.AtMinShare = f.Strict("atMinShare")
 		}
@@ -68,7 +68,7 @@ func (a *handlers) setObjective(q *middleware.Request) (any, error) {
 }
 
 func (a *handlers) resetObjective(q *middleware.Request) (any, error) {
-	k, err := keyOf(q)
+	k, err := parseServiceKey(q)
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func (d *Dir) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if name == "" {
 		name = indexName
 	}
-	if !fs.ValidPath(name) || hidden(name) {
+	if !fs.ValidPath(name) || isHidden(name) {
 		return false
 	}
 	f, err := d.root.Open(name)
@@ -57,13 +57,13 @@ func (d *Dir) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	h.Set("X-Frame-Options", "SAMEORIGIN")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache")
-	h.Set("Content-Type", kindOf(name))
+	h.Set("Content-Type", contentTypeOf(name))
 	http.ServeContent(w, r, path.Base(name), info.ModTime(), io.ReadSeeker(f))
 	return true
 }
 
 // isHidden reports whether any path element begins with a dot. Such files are not served.
-func hidden(name string) bool {
+func isHidden(name string) bool {
 	for part := range strings.SplitSeq(name, "/") {
 		if strings.HasPrefix(part, ".") {
 			return true

@@ -31,9 +31,9 @@ type Site struct {
 
 // file is a static file and its response metadata.
 type file struct {
-	raw  []byte
-	kind string
-	etag string // empty if the content differs in every response
+	raw         []byte
+	contentType string
+	etag        string // empty if the content differs in every response
 
 	once sync.Once
 	gz   []byte // compressed content, created on first use
@@ -46,8 +46,8 @@ const indexName = "index.html"
 
 // The asset directory in the file system, and the URL prefix that replaces it in the served page.
 const (
-	assets = "assets/"
-	keyed  = "a/" // followed by the build digest and a slash
+	assetsDir       = "assets/"
+	versionedPrefix = "a/" // followed by the build digest and a slash
 )
 
 // New returns a Site for fsys, which must not change. The files are read on first use, because most
@@ -80,19 +80,19 @@ func (s *Site) read(fsys fs.FS) {
 	}
 	s.build = hex.EncodeToString(all.Sum(nil)[:6])
 	if index := s.files[indexName]; index != nil {
-		page := bytes.ReplaceAll(index.raw, []byte("./"+assets), []byte("./"+keyed+s.build+"/"))
+		page := bytes.ReplaceAll(index.raw, []byte("./"+assetsDir), []byte("./"+versionedPrefix+s.build+"/"))
 		s.files[indexName] = newFile(indexName, page)
 	}
 }
 
 func newFile(name string, raw []byte) *file {
 	sum := sha256.Sum256(raw)
-	return &file{raw: raw, kind: kindOf(name), etag: `"` + hex.EncodeToString(sum[:12]) + `"`}
+	return &file{raw: raw, contentType: contentTypeOf(name), etag: `"` + hex.EncodeToString(sum[:12]) + `"`}
 }
 
 // contentTypeOf returns the content type of a file. Common types bypass the system MIME table,
 // because some systems map .js to text/plain, which browsers do not run under nosniff.
-func kindOf(name string) string {
+func contentTypeOf(name string) string {
 	switch path.Ext(name) {
 	case ".js", ".mjs":
 		return "text/javascript; charset=utf-8"
@@ -123,7 +123,7 @@ func (s *Site) Build() string {
 
 // contentSecurityPolicy returns a policy that allows only same-origin resources and data URLs for
 // images and fonts. The nonce permits the style sheet that the code editor generates.
-func policy(nonce string) string {
+func contentSecurityPolicy(nonce string) string {
 	styles := "style-src 'self'"
 	if nonce != "" {
 		styles += " 'nonce-" + nonce + "'"
@@ -133,10 +133,10 @@ func policy(nonce string) string {
 }
 
 // noncePlaceholder in index.html is replaced with a new nonce in each response.
-const mark = "%nonce%"
+const noncePlaceholder = "%nonce%"
 
 // permissionsPolicy disables browser features that the console does not use.
-const noFeatures = "accelerometer=(), camera=(), geolocation=(), gyroscope=(), magnetometer=(), microphone=(), payment=(), usb=()"
+const permissionsPolicy = "accelerometer=(), camera=(), geolocation=(), gyroscope=(), magnetometer=(), microphone=(), payment=(), usb=()"
 
 // Serve serves the named file, or index.html if name is empty. If the file does not exist, it
 // writes nothing and returns false.
@@ -145,11 +145,11 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if name == "" {
 		name = indexName
 	}
-	lasting := false
-	if rest, ok := strings.CutPrefix(name, keyed); ok {
-		build, below, _ := strings.Cut(rest, "/")
-		name, lasting = assets+below, build == s.build
-		if !lasting && s.files[name] != nil && path.Ext(name) == ".js" {
+	immutable := false
+	if rest, ok := strings.CutPrefix(name, versionedPrefix); ok {
+		build, asset, _ := strings.Cut(rest, "/")
+		name, immutable = assetsDir+asset, build == s.build
+		if !immutable && s.files[name] != nil && path.Ext(name) == ".js" {
 			// A page from an earlier build must not load scripts from this one.
 			w.Header().Set("Cache-Control", "no-store")
 			http.Error(w, "this file belongs to a different console version; reload the page", http.StatusGone)
@@ -162,44 +162,44 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	}
 	h := w.Header()
 	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Security-Policy", policy(""))
+	h.Set("Content-Security-Policy", contentSecurityPolicy(""))
 	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("Permissions-Policy", noFeatures)
+	h.Set("Permissions-Policy", permissionsPolicy)
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" { // browsers warn about this header over plain HTTP
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	}
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("X-Frame-Options", "DENY") // for browsers without frame-ancestors support
 	h.Set("Cache-Control", "no-cache")
-	if lasting {
+	if immutable {
 		h.Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
 	if name == indexName {
 		nonce := rand.Text()
-		h.Set("Content-Security-Policy", policy(nonce))
-		f = &file{raw: bytes.ReplaceAll(f.raw, []byte(mark), []byte(nonce)), kind: f.kind}
+		h.Set("Content-Security-Policy", contentSecurityPolicy(nonce))
+		f = &file{raw: bytes.ReplaceAll(f.raw, []byte(noncePlaceholder), []byte(nonce)), contentType: f.contentType}
 	}
 	f.send(w, r)
 	return true
 }
 
 // minCompressBytes is the size that a file must exceed to be compressed.
-const packable = 1024
+const minCompressBytes = 1024
 
 func (f *file) send(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Content-Type", f.kind)
+	h.Set("Content-Type", f.contentType)
 	if f.etag != "" {
 		h.Set("ETag", f.etag)
-		if matches(r.Header.Get("If-None-Match"), f.etag) {
+		if matchesETag(r.Header.Get("If-None-Match"), f.etag) {
 			w.WriteHeader(http.StatusNotModified)
 			return
 		}
 	}
 	h.Set("Vary", "Accept-Encoding")
 	body := f.raw
-	if f.etag != "" && len(f.raw) > packable && takesGzip(r.Header.Get("Accept-Encoding")) {
-		f.once.Do(f.pack)
+	if f.etag != "" && len(f.raw) > minCompressBytes && acceptsGzip(r.Header.Get("Accept-Encoding")) {
+		f.once.Do(f.compress)
 		if len(f.gz) < len(f.raw) {
 			body = f.gz
 			h.Set("Content-Encoding", "gzip")
@@ -212,7 +212,7 @@ func (f *file) send(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (f *file) pack() {
+func (f *file) compress() {
 	var b bytes.Buffer
 	z, err := gzip.NewWriterLevel(&b, gzip.BestCompression)
 	if err == nil {
@@ -227,7 +227,7 @@ func (f *file) pack() {
 }
 
 // matchesETag reports whether an If-None-Match header contains etag.
-func matches(header, etag string) bool {
+func matchesETag(header, etag string) bool {
 	for part := range strings.SplitSeq(header, ",") {
 		if strings.TrimPrefix(strings.TrimSpace(part), "W/") == etag {
 			return true
@@ -237,7 +237,7 @@ func matches(header, etag string) bool {
 }
 
 // acceptsGzip reports whether an Accept-Encoding header allows gzip.
-func takesGzip(header string) bool {
+func acceptsGzip(header string) bool {
 	for part := range strings.SplitSeq(header, ",") {
 		name, q, _ := strings.Cut(strings.TrimSpace(part), ";")
 		if name == "gzip" {

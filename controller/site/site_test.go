@@ -19,13 +19,13 @@ type server interface {
 }
 
 // response is a recorded HTTP response.
-type answer struct {
+type response struct {
 	status int
 	h      http.Header
 	body   string
 }
 
-func ask(t *testing.T, s server, name string, headers ...string) answer {
+func get(t *testing.T, s server, name string, headers ...string) response {
 	t.Helper()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)
 	for i := 0; i+1 < len(headers); i += 2 {
@@ -35,12 +35,12 @@ func ask(t *testing.T, s server, name string, headers ...string) answer {
 	if !s.Serve(w, r, name) {
 		w.Code = http.StatusNotFound
 	}
-	return answer{w.Code, w.Header(), w.Body.String()}
+	return response{w.Code, w.Header(), w.Body.String()}
 }
 
 var script = strings.Repeat("console.log(1);\n", 200)
 
-func built(t *testing.T, more string) *site.Site {
+func newSite(t *testing.T, more string) *site.Site {
 	t.Helper()
 	s, err := site.New(fstest.MapFS{
 		"index.html":       {Data: []byte(`<script type="module" src="./assets/app.js"></script>`)},
@@ -58,11 +58,11 @@ func built(t *testing.T, more string) *site.Site {
 // TestBuildInPath checks that asset URLs include the build digest, so that browsers can cache
 // assets indefinitely and still load a new build.
 func TestBuildInPath(t *testing.T) {
-	one, two := built(t, ""), built(t, "//")
+	one, two := newSite(t, ""), newSite(t, "//")
 	if one.Build() == two.Build() {
 		t.Fatal("two builds have one name")
 	}
-	page := ask(t, one, "")
+	page := get(t, one, "")
 	if got, want := page.body, "./a/"+one.Build()+"/app.js"; !strings.Contains(got, want) {
 		t.Errorf("the page is %q, without %q", got, want)
 	}
@@ -81,17 +81,17 @@ func TestBuildInPath(t *testing.T) {
 		"assets":                        {http.StatusNotFound, ""},
 		"../site.go":                    {http.StatusNotFound, ""},
 	} {
-		r := ask(t, one, name)
+		r := get(t, one, name)
 		if got := r.h.Get("Cache-Control"); r.status != want.status || got != want.keep {
 			t.Errorf("%s: %d %q, want %d %q", name, r.status, got, want.status, want.keep)
 		}
 	}
 }
 
-func TestPacked(t *testing.T) {
-	s := built(t, "")
+func TestGzipAndETag(t *testing.T) {
+	s := newSite(t, "")
 	name := "a/" + s.Build() + "/app.js"
-	r := ask(t, s, name, "Accept-Encoding", "br, gzip")
+	r := get(t, s, name, "Accept-Encoding", "br, gzip")
 	if r.h.Get("Content-Encoding") != "gzip" {
 		t.Fatalf("not packed: %v", r.h)
 	}
@@ -102,19 +102,19 @@ func TestPacked(t *testing.T) {
 	if b, err := io.ReadAll(z); err != nil || string(b) != script {
 		t.Errorf("unpacked %d bytes, %v", len(b), err)
 	}
-	if again := ask(t, s, name, "If-None-Match", r.h.Get("Etag")); again.status != http.StatusNotModified {
+	if again := get(t, s, name, "If-None-Match", r.h.Get("Etag")); again.status != http.StatusNotModified {
 		t.Errorf("asked again with the etag: %d", again.status)
 	}
-	for _, refuses := range []string{"", "br", "gzip;q=0"} {
-		r := ask(t, s, name, "Accept-Encoding", refuses)
+	for _, encoding := range []string{"", "br", "gzip;q=0"} {
+		r := get(t, s, name, "Accept-Encoding", encoding)
 		if r.h.Get("Content-Encoding") != "" || r.body != script {
-			t.Errorf("with Accept-Encoding %q it is packed", refuses)
+			t.Errorf("with Accept-Encoding %q it is packed", encoding)
 		}
 	}
 }
 
-func TestPolicy(t *testing.T) {
-	h := ask(t, built(t, ""), "", "X-Forwarded-Proto", "https").h
+func TestSecurityHeaders(t *testing.T) {
+	h := get(t, newSite(t, ""), "", "X-Forwarded-Proto", "https").h
 	for name, part := range map[string]string{
 		"Content-Security-Policy": "frame-ancestors 'none'", "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
 		"Permissions-Policy": "camera=()", "Cross-Origin-Opener-Policy": "same-origin",
@@ -140,7 +140,7 @@ func TestNonce(t *testing.T) {
 	}
 	seen := map[string]bool{}
 	for range 3 {
-		r := ask(t, s, "", "Accept-Encoding", "gzip", "If-None-Match", "*")
+		r := get(t, s, "", "Accept-Encoding", "gzip", "If-None-Match", "*")
 		_, after, _ := strings.Cut(r.body, `nonce="`)
 		nonce, _, _ := strings.Cut(after, `"`)
 		if len(nonce) < 22 || seen[nonce] || r.status != http.StatusOK || r.h.Get("Etag") != "" {
@@ -151,7 +151,7 @@ func TestNonce(t *testing.T) {
 			t.Errorf("the policy %q does not name the nonce %q", csp, nonce)
 		}
 	}
-	if csp := ask(t, s, "a/"+s.Build()+"/app.js").h.Get("Content-Security-Policy"); strings.Contains(csp, "nonce-") {
+	if csp := get(t, s, "a/"+s.Build()+"/app.js").h.Get("Content-Security-Policy"); strings.Contains(csp, "nonce-") {
 		t.Errorf("a script has a policy with a nonce: %s", csp)
 	}
 }
@@ -188,13 +188,13 @@ func TestDir(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = d.Close() })
 	for name, want := range map[string]string{"": "page", "index.html": "page", "js/app.js": "app"} {
-		r := ask(t, d, name)
+		r := get(t, d, name)
 		if got := r.body; r.status != http.StatusOK || got != want {
 			t.Errorf("%q is %d %q, want %q", name, r.status, got, want)
 		}
 	}
 	for _, name := range []string{"../secret", "js/../../secret", "link", "js", ".env", ".git/config", "/etc/passwd", "js//app.js", "none"} {
-		if r := ask(t, d, name); r.status != http.StatusNotFound {
+		if r := get(t, d, name); r.status != http.StatusNotFound {
 			t.Errorf("%q is served: %d %q", name, r.status, r.body)
 		}
 	}

@@ -10,21 +10,21 @@ import (
 
 // unsupportedRoutes returns stubs for the Nacos 3 features that Pharos lacks: the AI registry and
 // plugins. Capability and list queries succeed, and all other requests are rejected.
-func absentRoutes() []middleware.Route {
+func unsupportedRoutes() []middleware.Route {
 	noAI, noPlugins := unsupported("Pharos has no AI registry"), unsupported("Pharos has no plugins")
 	capabilities := map[string]any{
 		"schemaVersion": 1, "capabilities": map[string]bool{"radV1": false, "mcp": false, "skill": false, "prompt": false, "agentSpec": false},
 	}
 	return dialect.V3Rows(middleware.Core, []middleware.Route{
-		{Method: middleware.Any, Paths: []string{"/v3/console/ai/*any", "/v3/console/copilot/*any", "/v3/admin/ai/*any"}, Access: open, Do: noAI},
-		{Method: middleware.Any, Path: "/v3/client/ai/*any", Access: open, Do: except("/capabilities", capabilities, noAI)},
-		{Method: middleware.Any, Paths: []string{"/v3/console/plugin/*any", "/v3/admin/core/plugin/*any"}, Access: open, Do: except("/list", []any{}, noPlugins)},
+		{Method: middleware.Any, Paths: []string{"/v3/console/ai/*any", "/v3/console/copilot/*any", "/v3/admin/ai/*any"}, Access: publicAccess, Do: noAI},
+		{Method: middleware.Any, Path: "/v3/client/ai/*any", Access: publicAccess, Do: stubPath("/capabilities", capabilities, noAI)},
+		{Method: middleware.Any, Paths: []string{"/v3/console/plugin/*any", "/v3/admin/core/plugin/*any"}, Access: publicAccess, Do: stubPath("/list", []any{}, noPlugins)},
 	})
 }
 
 // stubPath returns a handler that responds to a GET of path with v, and passes other requests to
 // rest. Gin does not allow a separate route under a wildcard.
-func except(path string, v any, rest middleware.Handler) middleware.Handler {
+func stubPath(path string, v any, rest middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Gin.Param("any") == path && q.HTTP().Method == http.MethodGet {
 			return v, nil
@@ -34,8 +34,8 @@ func except(path string, v any, rest middleware.Handler) middleware.Handler {
 }
 
 // unsupported returns a handler that rejects every request as unsupported.
-func unsupported(why string) middleware.Handler {
+func unsupported(reason string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
-		return nil, service.Errorf(service.Unsupported, "not supported: %s", why)
+		return nil, service.Errorf(service.Unsupported, "not supported: %s", reason)
 	}
 }

@@ -15,7 +15,7 @@ type link struct {
 	Templated bool   `json:"templated"`
 }
 
-func (a *server) actuator(q *middleware.Request) (any, error) {
+func (a *serverHandlers) actuator(q *middleware.Request) (any, error) {
 	scheme := "http://"
 	if q.HTTP().TLS != nil {
 		scheme = "https://"
@@ -25,23 +25,23 @@ func (a *server) actuator(q *middleware.Request) (any, error) {
 	if a.Metrics != nil {
 		links["prometheus"] = link{Href: base + "/prometheus"}
 	}
-	return actuatorAnswer(http.StatusOK, map[string]any{"_links": links})
+	return actuatorResponse(http.StatusOK, map[string]any{"_links": links})
 }
 
-func (a *server) health(*middleware.Request) (any, error) {
+func (a *serverHandlers) health(*middleware.Request) (any, error) {
 	if err := a.Probed(); err != nil {
-		return actuatorAnswer(http.StatusServiceUnavailable, map[string]string{"status": "DOWN"})
+		return actuatorResponse(http.StatusServiceUnavailable, map[string]string{"status": "DOWN"})
 	}
-	return actuatorAnswer(http.StatusOK, map[string]string{"status": "UP"})
+	return actuatorResponse(http.StatusOK, map[string]string{"status": "UP"})
 }
 
-func actuatorAnswer(status int, v any) (any, error) {
+func actuatorResponse(status int, v any) (any, error) {
 	b, err := dialect.JSON(v)
 	return middleware.Raw{Status: status, ContentType: []string{actuatorJSON}, Body: b}, err
 }
 
 // metrics delegates to the Prometheus handler, which writes the response itself.
-func (a *server) metrics(q *middleware.Request) (any, error) {
+func (a *serverHandlers) metrics(q *middleware.Request) (any, error) {
 	a.Metrics.ServeHTTP(q.Gin.Writer, q.HTTP())
 	return middleware.Answered{}, nil
 }

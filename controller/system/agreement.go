@@ -35,14 +35,14 @@ type differenceView struct {
 }
 
 // divergence reports the data that differs between this node and its peers.
-func (a *operators) divergence(*middleware.Request) (any, error) {
+func (a *operatorHandlers) divergence(*middleware.Request) (any, error) {
 	v := agreementView{Agrees: true, Ready: true, Peers: []comparedView{}, Differences: []differenceView{}, Repairs: map[string]int64{}}
 	if a.Agreement == nil { // standalone mode
 		return dialect.RestOK(v), nil
 	}
 	r := a.Agreement.Report()
 	v.Agrees, v.Looks, v.More, v.Repairs = len(r.Differences) == 0, r.Rounds, r.More, r.Repairs
-	if err := a.agrees(); err != nil {
+	if err := a.checkConsistency(); err != nil {
 		v.Ready, v.Reason = false, err.Error()
 	}
 	for _, p := range r.Peers {

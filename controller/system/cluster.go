@@ -16,21 +16,23 @@ import (
 )
 
 // memberHandlers serves cluster membership.
-type members struct{ Deps }
+type memberHandlers struct{ Deps }
 
-func (a *members) self(*middleware.Request) (any, error) { return dialect.RestOK(a.Ops.Self()), nil }
+func (a *memberHandlers) self(*middleware.Request) (any, error) {
+	return dialect.RestOK(a.Ops.Self()), nil
+}
 
-func (a *members) selfV2(*middleware.Request) (any, error) { return a.Ops.Self(), nil }
+func (a *memberHandlers) selfV2(*middleware.Request) (any, error) { return a.Ops.Self(), nil }
 
-func (a *members) list(q *middleware.Request) (any, error) {
+func (a *memberHandlers) list(q *middleware.Request) (any, error) {
 	return dialect.RestOK(a.Ops.Members(q.Params.Get("keyword"))), nil
 }
 
-func (a *members) listV2(q *middleware.Request) (any, error) {
+func (a *memberHandlers) listV2(q *middleware.Request) (any, error) {
 	return a.Ops.InState(q.Params.Get("address"), q.Params.Get("state"))
 }
 
-func (a *members) addresses(*middleware.Request) (any, error) {
+func (a *memberHandlers) addresses(*middleware.Request) (any, error) {
 	var all []string
 	for _, m := range a.Ops.Members("") {
 		if m.State == ops.Up || m.State == ops.Suspicious {
@@ -43,7 +45,7 @@ func (a *members) addresses(*middleware.Request) (any, error) {
 // serverList lists the available nodes in the format of a Nacos address server, for clients
 // configured with an endpoint. Ports are omitted by default, because Higress rejects them; SDKs
 // then assume 8848.
-func (a *members) serverList(q *middleware.Request) (any, error) {
+func (a *memberHandlers) serverList(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ports := f.Flag("ports", false)
 	var lines []string
@@ -59,13 +61,15 @@ func (a *members) serverList(q *middleware.Request) (any, error) {
 	return middleware.Raw{ContentType: middleware.TextPlain, Body: []byte(strings.Join(slices.Compact(lines), ""))}, f.Err
 }
 
-func (a *members) health(*middleware.Request) (any, error) { return dialect.RestOK(a.Ops.State()), nil }
+func (a *memberHandlers) health(*middleware.Request) (any, error) {
+	return dialect.RestOK(a.Ops.State()), nil
+}
 
-func (a *members) healthV2(*middleware.Request) (any, error) { return a.Ops.State(), nil }
+func (a *memberHandlers) healthV2(*middleware.Request) (any, error) { return a.Ops.State(), nil }
 
 // report receives another node's state, and responds with this node's state as a JSON-encoded
 // string.
-func (a *members) report(q *middleware.Request) (any, error) {
+func (a *memberHandlers) report(q *middleware.Request) (any, error) {
 	var m ops.Member
 	if err := form.ReadJSON(q, &m); err != nil {
 		return nil, err
@@ -77,9 +81,9 @@ func (a *members) report(q *middleware.Request) (any, error) {
 	return dialect.RestOK(string(b)), err
 }
 
-func (a *members) updateV2(q *middleware.Request) (any, error) {
+func (a *memberHandlers) updateV2(q *middleware.Request) (any, error) {
 	var all []ops.Member
-	if err := cmp.Or(wantsJSON(q), form.ReadJSON(q, &all)); err != nil {
+	if err := cmp.Or(requireJSON(q), form.ReadJSON(q, &all)); err != nil {
 		return nil, err
 	}
 	if len(all) == 0 {
@@ -88,7 +92,7 @@ func (a *members) updateV2(q *middleware.Request) (any, error) {
 	return true, nil
 }
 
-func (a *members) lookup(q *middleware.Request) (any, error) {
+func (a *memberHandlers) lookup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	kind := f.Declared("type", "String")
 	if f.Err != nil {
@@ -101,7 +105,7 @@ func (a *members) lookup(q *middleware.Request) (any, error) {
 	return dialect.RestOK(nil), nil
 }
 
-func (a *members) lookupV2(q *middleware.Request) (any, error) {
+func (a *memberHandlers) lookupV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	kind := f.Present("type")
 	if f.Err != nil {
@@ -129,32 +133,32 @@ func leaveV2(q *middleware.Request) (any, error) {
 }
 
 // requireJSON rejects a request body whose content type is not JSON.
-func wantsJSON(q *middleware.Request) error {
-	said := q.Header("Content-Type")
-	kind, params, err := mime.ParseMediaType(said)
+func requireJSON(q *middleware.Request) error {
+	contentType := q.Header("Content-Type")
+	kind, params, err := mime.ParseMediaType(contentType)
 	switch {
 	case err == nil && (kind == "application/json" || strings.HasPrefix(kind, "application/") && strings.HasSuffix(kind, "+json")),
-		said == "" && q.HTTP().ContentLength == 0: // no body
+		contentType == "" && q.HTTP().ContentLength == 0: // no body
 		return nil
-	case said == "":
-		said = "application/octet-stream"
+	case contentType == "":
+		contentType = "application/octet-stream"
 	case params["charset"] == "":
-		said += ";charset=UTF-8"
+		contentType += ";charset=UTF-8"
 	}
-	return service.Errorf(service.BadMedia, "Content type '%s' not supported", naming.Quote(said))
+	return service.Errorf(service.BadMedia, "Content type '%s' not supported", naming.Quote(contentType))
 }
 
 // listV3 lists the nodes for the Nacos 3 console.
-func (a *members) listV3(q *middleware.Request) (any, error) {
+func (a *memberHandlers) listV3(q *middleware.Request) (any, error) {
 	return a.Ops.Members(q.Params.Get("keyword")), nil
 }
 
 // clusterStatus returns the state of each node and any cluster problems.
-func (a *members) states(q *middleware.Request) (any, error) {
+func (a *memberHandlers) clusterStatus(q *middleware.Request) (any, error) {
 	return a.Nodes.Cluster(q.Context()), nil
 }
 
 // compare compares the data of all nodes.
-func (a *members) compare(q *middleware.Request) (any, error) {
+func (a *memberHandlers) compare(q *middleware.Request) (any, error) {
 	return a.Nodes.Compare(q.Context(), q.Viewer()), nil
 }

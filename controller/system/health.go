@@ -9,17 +9,17 @@ import (
 )
 
 // serverHandlers serves this server's health, state and settings.
-type server struct{ Deps }
+type serverHandlers struct{ Deps }
 
 // liveness returns a liveness probe handler that responds with text.
-func live(text string) middleware.Handler {
+func liveness(text string) middleware.Handler {
 	return func(*middleware.Request) (any, error) { return text, nil }
 }
 
 // readiness returns a readiness probe handler that responds with text if the node is ready.
-func (a *server) ready(text string) middleware.Handler {
+func (a *serverHandlers) readiness(text string) middleware.Handler {
 	return func(*middleware.Request) (any, error) {
-		if err := cmp.Or(a.Probed(), a.agrees()); err != nil {
+		if err := cmp.Or(a.Probed(), a.checkConsistency()); err != nil {
 			return nil, service.Wrap(service.Internal, err, "server is not ready: "+err.Error())
 		}
 		return text, nil
@@ -28,7 +28,7 @@ func (a *server) ready(text string) middleware.Handler {
 
 // checkConsistency returns an error if this node should not receive traffic because its data
 // diverges from its peers' data.
-func (d Deps) agrees() error {
+func (d Deps) checkConsistency() error {
 	if d.Agreement == nil {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // loaderHandlers serves the Nacos loader API, which balances gRPC connections across nodes.
-type loaders struct{ Deps }
+type loaderHandlers struct{ Deps }
 
 // loaderConnection is a gRPC connection in the Nacos loader API.
 type loaderConnection struct {
@@ -46,7 +46,7 @@ type loaderMeta struct {
 }
 
 // current returns this node's gRPC connections by ID.
-func (a *loaders) current(*middleware.Request) (any, error) {
+func (a *loaderHandlers) current(*middleware.Request) (any, error) {
 	out := map[string]loaderConnection{}
 	for _, c := range a.Nodes.Clients() {
 		host, text, _ := net.SplitHostPort(c.Remote)
@@ -69,7 +69,7 @@ func (a *loaders) current(*middleware.Request) (any, error) {
 const grpcOffset = 1000
 
 // shed tells the oldest clients to reconnect to another node, until count connections remain.
-func (a *loaders) shed(q *middleware.Request) (any, error) {
+func (a *loaderHandlers) shed(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	count := f.Declared("count", "Integer")
 	if f.Err != nil {
@@ -85,7 +85,7 @@ func (a *loaders) shed(q *middleware.Request) (any, error) {
 
 // redirect tells a client to reconnect to another node. As in Nacos, it also succeeds for an
 // unknown connection ID.
-func (a *loaders) redirect(q *middleware.Request) (any, error) {
+func (a *loaderHandlers) redirect(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("connectionId", "String")
 	if f.Err != nil {
@@ -96,15 +96,17 @@ func (a *loaders) redirect(q *middleware.Request) (any, error) {
 }
 
 // cluster returns the load of every node.
-func (a *loaders) cluster(q *middleware.Request) (any, error) { return a.Nodes.Loads(q.Context()), nil }
+func (a *loaderHandlers) cluster(q *middleware.Request) (any, error) {
+	return a.Nodes.Loads(q.Context()), nil
+}
 
 // defaultLoaderFactor is the fraction by which a node's connection count may differ from the
 // average before it is rebalanced.
-const defaultFactor = 0.1
+const defaultLoaderFactor = 0.1
 
 // balance moves clients from busy nodes to others.
-func (a *loaders) balance(q *middleware.Request) (any, error) {
-	factor := defaultFactor
+func (a *loaderHandlers) balance(q *middleware.Request) (any, error) {
+	factor := defaultLoaderFactor
 	f := form.Of(q)
 	if text := f.Either("loaderFactor", "loaderFactorStr", ""); text != "" { // the maintainer SDK sends loaderFactorStr
 		var err error
@@ -118,16 +120,16 @@ func (a *loaders) balance(q *middleware.Request) (any, error) {
 	return "Ok", nil
 }
 
-func (a *loaders) balanceV3(q *middleware.Request) (any, error) {
-	said, err := a.balance(q)
-	if said == "Fail" {
+func (a *loaderHandlers) balanceV3(q *middleware.Request) (any, error) {
+	result, err := a.balance(q)
+	if result == "Fail" {
 		return dialect.Failed("Smart reload failed, please try again later."), nil
 	}
 	return nil, err
 }
 
 // clusterV3 is like cluster, but flattens each item and encodes the threshold as a string.
-func (a *loaders) clusterV3(q *middleware.Request) (any, error) {
+func (a *loaderHandlers) clusterV3(q *middleware.Request) (any, error) {
 	type item struct {
 		Address string `json:"address"`
 		SDK     int    `json:"sdkConCount"`

@@ -13,7 +13,7 @@ import (
 )
 
 // namespaceHandlers serves namespace management.
-type namespaces struct{ Deps }
+type namespaceHandlers struct{ Deps }
 
 // namespaceView is a namespace in API responses.
 type namespaceView struct {
@@ -27,7 +27,7 @@ type namespaceView struct {
 
 // read serves three v1 operations, selected by parameters: get one namespace, check whether one
 // exists, or list them all.
-func (a *namespaces) read(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) read(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	all, exist := q.Params.Get("show") == "all", q.Params.Get("checkNamespaceIdExist") == "true"
 	switch {
@@ -56,12 +56,12 @@ func (a *namespaces) read(q *middleware.Request) (any, error) {
 }
 
 // exists reports whether the namespace exists and is visible to the caller.
-func (a *namespaces) exists(q *middleware.Request, id string) (bool, error) {
-	there, err := a.Namespaces.Exists(q.Context(), id)
-	return there && q.Viewer().Knows(id), err
+func (a *namespaceHandlers) exists(q *middleware.Request, id string) (bool, error) {
+	found, err := a.Namespaces.Exists(q.Context(), id)
+	return found && q.Viewer().Knows(id), err
 }
 
-func (a *namespaces) listV2(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) listV2(q *middleware.Request) (any, error) {
 	all, err := a.Namespaces.Known(q.Context(), q.Viewer().Knows)
 	views := make([]namespaceView, 0, len(all))
 	for _, n := range all {
@@ -70,7 +70,7 @@ func (a *namespaces) listV2(q *middleware.Request) (any, error) {
 	return views, err
 }
 
-func (a *namespaces) getV2(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) getV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
@@ -81,7 +81,7 @@ func (a *namespaces) getV2(q *middleware.Request) (any, error) {
 }
 
 // add creates a namespace. With inherit=true it continues a deleted namespace of the same ID.
-func (a *namespaces) add(q *middleware.Request, id, name string, desc *string) error {
+func (a *namespaceHandlers) add(q *middleware.Request, id, name string, desc *string) error {
 	f := form.Of(q)
 	switch inherit := f.Flag("inherit", false); {
 	case f.Err != nil:
@@ -94,7 +94,7 @@ func (a *namespaces) add(q *middleware.Request, id, name string, desc *string) e
 
 // create creates a namespace. If the service rejects the ID or name, the v1 response is false
 // rather than an error.
-func (a *namespaces) create(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Declared("customNamespaceId", "String"), f.Declared("namespaceName", "String")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
@@ -103,7 +103,7 @@ func (a *namespaces) create(q *middleware.Request) (any, error) {
 	return orFalse(a.add(q, id, name, f.OrNil("namespaceDesc")))
 }
 
-func (a *namespaces) update(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Declared("namespace", "String"), f.Declared("namespaceShowName", "String")
 	if f.Err != nil {
@@ -120,7 +120,7 @@ func orFalse(err error) (any, error) {
 	return true, err
 }
 
-func (a *namespaces) createV2(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) createV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
@@ -129,7 +129,7 @@ func (a *namespaces) createV2(q *middleware.Request) (any, error) {
 	return true, a.add(q, id, name, f.OrNil("namespaceDesc"))
 }
 
-func (a *namespaces) updateV2(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) updateV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
@@ -138,7 +138,7 @@ func (a *namespaces) updateV2(q *middleware.Request) (any, error) {
 	return true, a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
 }
 
-func (a *namespaces) remove(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
@@ -148,15 +148,15 @@ func (a *namespaces) remove(q *middleware.Request) (any, error) {
 }
 
 // maxNameLen is the Nacos limit for a namespace name, in characters.
-const maxName = 256
+const maxNameLen = 256
 
 func checkName(v string) error {
 	const name = "namespaceShowName"
 	switch {
 	case strings.TrimSpace(v) == "":
 		return nil
-	case utf8.RuneCountInString(v) > maxName:
-		return legal.Illegal(name, legal.TooLong(maxName))
+	case utf8.RuneCountInString(v) > maxNameLen:
+		return legal.Illegal(name, legal.TooLong(maxNameLen))
 	case strings.ContainsAny(v, "@#$%^&*"):
 		return legal.Illegal(name, legal.BadChars)
 	}

@@ -15,7 +15,7 @@ import (
 
 // internalNamespaceID converts a v3 namespace ID to the internal form, in which the public
 // namespace is "".
-func namespaceIn(id string) string {
+func internalNamespaceID(id string) string {
 	if id == service.PublicNamespace {
 		return ""
 	}
@@ -36,7 +36,7 @@ func viewV3(n namespace.Namespace) namespaceView {
 	return v
 }
 
-func (a *namespaces) listV3(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) listV3(q *middleware.Request) (any, error) {
 	all, err := a.Namespaces.Known(q.Context(), q.Viewer().Knows)
 	views := make([]namespaceView, 0, len(all))
 	for _, n := range all {
@@ -45,17 +45,17 @@ func (a *namespaces) listV3(q *middleware.Request) (any, error) {
 	return views, err
 }
 
-func (a *namespaces) getV3(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Present("namespaceId")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id)); err != nil {
 		return nil, err
 	}
-	n, err := a.Namespaces.Get(q.Context(), namespaceIn(id))
+	n, err := a.Namespaces.Get(q.Context(), internalNamespaceID(id))
 	return viewV3(n), err
 }
 
-func (a *namespaces) existsV3(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) existsV3(q *middleware.Request) (any, error) {
 	id := q.Params.Get("customNamespaceId")
 	if err := legal.NamespaceID(id); err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (a *namespaces) existsV3(q *middleware.Request) (any, error) {
 }
 
 // alreadyExists returns the v3 error for creating a namespace that already exists.
-func taken(id string) error {
+func alreadyExists(id string) error {
 	what := "namespaceId [" + id + "]"
 	if id == service.PublicNamespace {
 		what += " is default namespace id and"
@@ -75,7 +75,7 @@ func taken(id string) error {
 	return dialect.Coded(dialect.Wire{Status: http.StatusBadRequest, Code: 22002, Text: "namespace already exist"}, what+" already exist.")
 }
 
-func (a *namespaces) createV3(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) createV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := strings.TrimSpace(q.Params.Get("customNamespaceId")), f.Present("namespaceName")
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
@@ -86,7 +86,7 @@ func (a *namespaces) createV3(q *middleware.Request) (any, error) {
 
 // createAsAdmin creates a namespace for the admin API. It leaves name validation to the service,
 // whose errors match that API.
-func (a *namespaces) createAsAdmin(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) createAsAdmin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if f.Err != nil {
@@ -95,18 +95,18 @@ func (a *namespaces) createAsAdmin(q *middleware.Request) (any, error) {
 	return a.createNew(q, strings.TrimSpace(id), name, f.OrNil("namespaceDesc"))
 }
 
-func (a *namespaces) createNew(q *middleware.Request, id, name string, desc *string) (any, error) {
-	there, err := a.Namespaces.Exists(q.Context(), id)
+func (a *namespaceHandlers) createNew(q *middleware.Request, id, name string, desc *string) (any, error) {
+	found, err := a.Namespaces.Exists(q.Context(), id)
 	switch {
 	case err != nil:
 		return nil, err
-	case there, id == service.PublicNamespace:
-		return nil, taken(id)
+	case found, id == service.PublicNamespace:
+		return nil, alreadyExists(id)
 	}
 	return true, a.add(q, id, name, desc)
 }
 
-func (a *namespaces) updateAsAdmin(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) updateAsAdmin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
 	if f.Err != nil {
@@ -117,13 +117,13 @@ func (a *namespaces) updateAsAdmin(q *middleware.Request) (any, error) {
 
 // count returns 1 if a stored namespace has the requested ID, and otherwise 0. The public namespace
 // is not stored.
-func (a *namespaces) count(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) count(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.Declared("namespaceId", "String")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if there, err := a.exists(q, id); !there {
+	if found, err := a.exists(q, id); !found {
 		return 0, err
 	}
 	return 1, nil

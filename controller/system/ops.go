@@ -14,11 +14,13 @@ import (
 
 // operatorHandlers serves operational endpoints: log levels, Raft commands, ID generators and
 // consistency checks.
-type operators struct{ Deps }
+type operatorHandlers struct{ Deps }
 
-func (a *operators) ids(*middleware.Request) (any, error) { return dialect.RestOK(a.Ops.IDs()), nil }
+func (a *operatorHandlers) ids(*middleware.Request) (any, error) {
+	return dialect.RestOK(a.Ops.IDs()), nil
+}
 
-func (a *operators) idsV2(*middleware.Request) (any, error) {
+func (a *operatorHandlers) idsV2(*middleware.Request) (any, error) {
 	type item struct {
 		Resource string `json:"resource"`
 		Info     ops.ID `json:"info"`
@@ -32,7 +34,7 @@ func (a *operators) idsV2(*middleware.Request) (any, error) {
 
 // raft runs a Raft maintenance command. Failures are reported in the envelope, not in the HTTP
 // status.
-func (a *operators) raft(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) raft(q *middleware.Request) (any, error) {
 	var c ops.RaftCommand
 	if err := form.ReadJSON(q, &c); err != nil {
 		return nil, err
@@ -43,7 +45,7 @@ func (a *operators) raft(q *middleware.Request) (any, error) {
 	return dialect.RestOK(nil), nil
 }
 
-func (a *operators) log(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) log(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, level := f.Declared("logName", "String"), f.Declared("logLevel", "String")
 	if f.Err != nil {
@@ -53,7 +55,7 @@ func (a *operators) log(q *middleware.Request) (any, error) {
 	return strconv.Itoa(http.StatusOK), nil
 }
 
-func (a *operators) logV2(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) logV2(q *middleware.Request) (any, error) {
 	var r struct {
 		Name  string `json:"logName"`
 		Level string `json:"logLevel"`
@@ -67,7 +69,7 @@ func (a *operators) logV2(q *middleware.Request) (any, error) {
 
 // logV3 sets a log level. It accepts JSON, as Nacos does, or the form that the maintainer SDK
 // sends.
-func (a *operators) logV3(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) logV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("logName") != "" {
 		return a.log(q)
 	}
@@ -76,7 +78,7 @@ func (a *operators) logV3(q *middleware.Request) (any, error) {
 
 // raftV3 runs a Raft maintenance command given as JSON or a form. Unlike Nacos, it reports
 // failures.
-func (a *operators) raftV3(q *middleware.Request) (any, error) {
+func (a *operatorHandlers) raftV3(q *middleware.Request) (any, error) {
 	c := ops.RaftCommand{Group: q.Params.Get("groupId"), Command: q.Params.Get("command"), Value: q.Params.Get("value")}
 	if c.Command == "" {
 		if err := form.ReadJSON(q, &c); err != nil {

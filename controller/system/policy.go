@@ -24,7 +24,7 @@ func policyViewOf(id string, p namespace.Policy) policyView {
 }
 
 // policies returns the policies of the namespaces that are visible to the caller.
-func (a *namespaces) policies(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) policies(q *middleware.Request) (any, error) {
 	all, err := a.Namespaces.Policies(q.Context())
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (a *namespaces) policies(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-func (a *namespaces) setPolicy(q *middleware.Request) (any, error) {
+func (a *namespaceHandlers) setPolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
 	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))

@@ -38,18 +38,18 @@ type SetUp struct {
 //
 //nolint:gochecknoglobals // read-only table
 var (
-	open         = middleware.Access{Class: middleware.Public}
-	adminRead    = middleware.Manage(middleware.Read, "nacos/admin")
-	adminWrite   = middleware.Manage(middleware.Write, "nacos/admin")
-	clusterRead  = middleware.Manage(middleware.Read, "/v1/core/cluster")
-	clusterWrite = middleware.Manage(middleware.Write, "/v1/core/cluster")
-	loaderRead   = middleware.Manage(middleware.Read, "/v2/core/loader")
-	loaderWrite  = middleware.Manage(middleware.Write, "/v2/core/loader")
-	spaceRead    = middleware.Manage(middleware.Read, "console/namespaces")
-	spaceWrite   = middleware.Manage(middleware.Write, "console/namespaces")
+	publicAccess   = middleware.Access{Class: middleware.Public}
+	adminRead      = middleware.Manage(middleware.Read, "nacos/admin")
+	adminWrite     = middleware.Manage(middleware.Write, "nacos/admin")
+	clusterRead    = middleware.Manage(middleware.Read, "/v1/core/cluster")
+	clusterWrite   = middleware.Manage(middleware.Write, "/v1/core/cluster")
+	loaderRead     = middleware.Manage(middleware.Read, "/v2/core/loader")
+	loaderWrite    = middleware.Manage(middleware.Write, "/v2/core/loader")
+	namespaceRead  = middleware.Manage(middleware.Read, "console/namespaces")
+	namespaceWrite = middleware.Manage(middleware.Write, "console/namespaces")
 
 	// Any user may list the namespaces in which they have a permission.
-	spaceList = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: "console/namespaces", Self: true}
+	namespaceList = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: "console/namespaces", Self: true}
 )
 
 // safeParams are the parameters of this package's routes whose values may be logged.
@@ -60,28 +60,28 @@ const safeParams = `
 
 // Routes returns the health, state, cluster and namespace routes.
 func Routes(d Deps) []middleware.Route {
-	nacos := dialect.NacosRows(slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), adminRoutes(d), absentRoutes()))
+	nacos := dialect.NacosRows(slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), adminRoutes(d), unsupportedRoutes()))
 	return middleware.DeclareSafe(safeParams, append(nacos, consoleRoutes(d)...))
 }
 
 func serverRoutes(d Deps) []middleware.Route {
 	const get = http.MethodGet
-	a := &server{d}
+	a := &serverHandlers{d}
 	rows := []middleware.Route{
-		{Method: get, Path: "/v1/console/health/liveness", Dialect: dialect.V1, Access: open, Do: live("OK")},
-		{Method: get, Path: "/v1/console/health/readiness", Dialect: dialect.V1, Access: open, Do: a.ready("OK")},
-		{Method: get, Path: "/v2/console/health/liveness", Dialect: dialect.V2, Access: open, Do: live("ok")},
-		{Method: get, Path: "/v2/console/health/readiness", Dialect: dialect.V2, Access: open, Do: a.ready("ok")},
+		{Method: get, Path: "/v1/console/health/liveness", Dialect: dialect.V1, Access: publicAccess, Do: liveness("OK")},
+		{Method: get, Path: "/v1/console/health/readiness", Dialect: dialect.V1, Access: publicAccess, Do: a.readiness("OK")},
+		{Method: get, Path: "/v2/console/health/liveness", Dialect: dialect.V2, Access: publicAccess, Do: liveness("ok")},
+		{Method: get, Path: "/v2/console/health/readiness", Dialect: dialect.V2, Access: publicAccess, Do: a.readiness("ok")},
 
-		{Method: get, Path: "/v1/console/server/state", Dialect: dialect.V1Core, Access: open, Do: a.state},
-		{Method: get, Path: "/v1/console/server/announcement", Dialect: dialect.V1Core, Access: open, Do: a.announcement},
-		{Method: get, Path: "/v1/console/server/guide", Dialect: dialect.V1Core, Access: open, Do: a.guide},
+		{Method: get, Path: "/v1/console/server/state", Dialect: dialect.V1Core, Access: publicAccess, Do: a.state},
+		{Method: get, Path: "/v1/console/server/announcement", Dialect: dialect.V1Core, Access: publicAccess, Do: a.announcement},
+		{Method: get, Path: "/v1/console/server/guide", Dialect: dialect.V1Core, Access: publicAccess, Do: a.guide},
 
-		{Method: get, Path: "/actuator", Dialect: dialect.V1Core, Access: open, Do: a.actuator},
-		{Method: get, Path: "/actuator/health", Dialect: dialect.V1Core, Access: open, Do: a.health},
+		{Method: get, Path: "/actuator", Dialect: dialect.V1Core, Access: publicAccess, Do: a.actuator},
+		{Method: get, Path: "/actuator/health", Dialect: dialect.V1Core, Access: publicAccess, Do: a.health},
 	}
 	if d.Metrics != nil {
-		rows = append(rows, middleware.Route{Method: get, Path: "/actuator/prometheus", Dialect: dialect.V1Core, Access: open, Do: a.metrics})
+		rows = append(rows, middleware.Route{Method: get, Path: "/actuator/prometheus", Dialect: dialect.V1Core, Access: publicAccess, Do: a.metrics})
 	}
 	return rows
 }
@@ -89,9 +89,9 @@ func serverRoutes(d Deps) []middleware.Route {
 func clusterRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const v1, v2 = "/v1/core/", "/v2/core/"
-	c, o, l := &members{d}, &operators{d}, &loaders{d}
+	c, o, l := &memberHandlers{d}, &operatorHandlers{d}, &loaderHandlers{d}
 	return []middleware.Route{
-		{Method: get, Path: "/serverlist", Dialect: dialect.V1Core, Access: open, Do: c.serverList},
+		{Method: get, Path: "/serverlist", Dialect: dialect.V1Core, Access: publicAccess, Do: c.serverList},
 
 		{Method: get, Path: v1 + "cluster/self", Dialect: dialect.V1Core, Access: clusterRead, Do: c.self},
 		{Method: get, Path: v1 + "cluster/nodes", Dialect: dialect.V1Core, Access: clusterRead, Do: c.list},
@@ -109,8 +109,8 @@ func clusterRoutes(d Deps) []middleware.Route {
 		{Method: del, Path: v2 + "cluster/nodes", Dialect: dialect.V2Bare, Access: adminWrite, Do: leaveV2},
 
 		{Method: get, Path: v1 + "ops/divergence", Dialect: dialect.V1Core, Access: adminRead, Do: o.divergence},
-		{Method: get, Path: v1 + "ops/idInfo", Dialect: dialect.V1Core, Access: open, Do: o.ids},
-		{Method: get, Path: v2 + "ops/ids", Dialect: dialect.V2Bare, Access: open, Do: o.idsV2},
+		{Method: get, Path: v1 + "ops/idInfo", Dialect: dialect.V1Core, Access: publicAccess, Do: o.ids},
+		{Method: get, Path: v2 + "ops/ids", Dialect: dialect.V2Bare, Access: publicAccess, Do: o.idsV2},
 		{Method: post, Path: v1 + "ops/raft", Dialect: dialect.V1Core, Access: adminWrite, Do: o.raft},
 		{Method: post, Path: v2 + "ops/raft", Dialect: dialect.V2Bare, Access: adminWrite, Do: o.raft},
 		{Method: put, Path: v1 + "ops/log", Dialect: dialect.V1Core, Access: adminWrite, Do: o.log},
@@ -127,18 +127,18 @@ func clusterRoutes(d Deps) []middleware.Route {
 func namespaceRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const v1, v2 = "/v1/console/namespaces", "/v2/console/namespace"
-	a := &namespaces{d}
+	a := &namespaceHandlers{d}
 	return []middleware.Route{
-		{Method: get, Path: v1, Dialect: dialect.V1Core, Access: spaceList, Do: a.read},
-		{Method: post, Path: v1, Dialect: dialect.V1Core, Access: spaceWrite, Do: a.create},
-		{Method: put, Path: v1, Dialect: dialect.V1Core, Access: spaceWrite, Do: a.update},
-		{Method: del, Path: v1, Dialect: dialect.V1Core, Access: spaceWrite, Do: a.remove},
+		{Method: get, Path: v1, Dialect: dialect.V1Core, Access: namespaceList, Do: a.read},
+		{Method: post, Path: v1, Dialect: dialect.V1Core, Access: namespaceWrite, Do: a.create},
+		{Method: put, Path: v1, Dialect: dialect.V1Core, Access: namespaceWrite, Do: a.update},
+		{Method: del, Path: v1, Dialect: dialect.V1Core, Access: namespaceWrite, Do: a.remove},
 
-		{Method: get, Path: v2 + "/list", Dialect: dialect.V2, Access: spaceList, Do: a.listV2},
-		{Method: get, Path: v2, Dialect: dialect.V2, Access: spaceRead, Do: a.getV2},
-		{Method: post, Path: v2, Dialect: dialect.V2, Access: spaceWrite, Do: a.createV2},
-		{Method: put, Path: v2, Dialect: dialect.V2, Access: spaceWrite, Do: a.updateV2},
-		{Method: del, Path: v2, Dialect: dialect.V2, Access: spaceWrite, Do: a.remove},
+		{Method: get, Path: v2 + "/list", Dialect: dialect.V2, Access: namespaceList, Do: a.listV2},
+		{Method: get, Path: v2, Dialect: dialect.V2, Access: namespaceRead, Do: a.getV2},
+		{Method: post, Path: v2, Dialect: dialect.V2, Access: namespaceWrite, Do: a.createV2},
+		{Method: put, Path: v2, Dialect: dialect.V2, Access: namespaceWrite, Do: a.updateV2},
+		{Method: del, Path: v2, Dialect: dialect.V2, Access: namespaceWrite, Do: a.remove},
 	}
 }
 
@@ -146,20 +146,20 @@ func namespaceRoutes(d Deps) []middleware.Route {
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const server3, space, cluster = "/v3/console/server/", "/v3/console/core/namespace", "/v3/console/core/cluster/"
-	s, n, c := &server{d}, &namespaces{d}, &members{d}
+	s, n, c := &serverHandlers{d}, &namespaceHandlers{d}, &memberHandlers{d}
 	rows := []middleware.Route{
-		{Method: get, Path: "/v3/console/health/liveness", Access: open, Do: live("ok")},
-		{Method: get, Path: "/v3/console/health/readiness", Access: open, Do: s.ready("ok")},
-		{Method: get, Path: server3 + "state", Dialect: dialect.V3Bare, Access: open, Do: s.stateV3},
-		{Method: get, Path: server3 + "announcement", Access: open, Do: s.announcementV3},
-		{Method: get, Path: server3 + "guide", Access: open, Do: dialect.Unwrapped(s.guide)},
+		{Method: get, Path: "/v3/console/health/liveness", Access: publicAccess, Do: liveness("ok")},
+		{Method: get, Path: "/v3/console/health/readiness", Access: publicAccess, Do: s.readiness("ok")},
+		{Method: get, Path: server3 + "state", Dialect: dialect.V3Bare, Access: publicAccess, Do: s.stateV3},
+		{Method: get, Path: server3 + "announcement", Access: publicAccess, Do: s.announcementV3},
+		{Method: get, Path: server3 + "guide", Access: publicAccess, Do: dialect.Unwrapped(s.guide)},
 
-		{Method: get, Path: space + "/list", Access: spaceList, Do: n.listV3},
-		{Method: get, Path: space, Access: spaceRead, Do: n.getV3},
-		{Method: get, Path: space + "/exist", Access: spaceList, Do: n.existsV3},
-		{Method: post, Path: space, Access: spaceWrite, Do: n.createV3},
-		{Method: put, Path: space, Access: spaceWrite, Do: n.updateV2},
-		{Method: del, Path: space, Access: spaceWrite, Do: n.remove},
+		{Method: get, Path: space + "/list", Access: namespaceList, Do: n.listV3},
+		{Method: get, Path: space, Access: namespaceRead, Do: n.getV3},
+		{Method: get, Path: space + "/exist", Access: namespaceList, Do: n.existsV3},
+		{Method: post, Path: space, Access: namespaceWrite, Do: n.createV3},
+		{Method: put, Path: space, Access: namespaceWrite, Do: n.updateV2},
+		{Method: del, Path: space, Access: namespaceWrite, Do: n.remove},
 
 		{Method: get, Path: cluster + "nodes", Access: clusterRead, Do: c.listV3},
 		{Method: post, Path: cluster + "server/leave", Access: clusterWrite, Do: unsupported("to remove a node, change the cluster's member list")},
@@ -171,18 +171,18 @@ func v3Routes(d Deps) []middleware.Route {
 func adminRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const core = "/v3/admin/core/"
-	s, n, c, o, l := &server{d}, &namespaces{d}, &members{d}, &operators{d}, &loaders{d}
+	s, n, c, o, l := &serverHandlers{d}, &namespaceHandlers{d}, &memberHandlers{d}, &operatorHandlers{d}, &loaderHandlers{d}
 	return dialect.ProgramRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: core + "state", Access: open, Do: s.stateV3},
-		{Method: get, Path: core + "state/liveness", Access: open, Do: live("ok")},
-		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: open, Do: s.ready("ok")}, // the maintainer SDK uses ops/readiness
+		{Method: get, Path: core + "state", Access: publicAccess, Do: s.stateV3},
+		{Method: get, Path: core + "state/liveness", Access: publicAccess, Do: liveness("ok")},
+		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: publicAccess, Do: s.readiness("ok")}, // the maintainer SDK uses ops/readiness
 
-		{Method: get, Path: core + "namespace/list", Access: spaceList, Do: n.listV3},
-		{Method: get, Path: core + "namespace/check", Access: spaceList, Do: n.count},
-		{Method: get, Path: core + "namespace", Access: spaceRead, Do: n.getV3},
-		{Method: post, Path: core + "namespace", Access: spaceWrite, Do: n.createAsAdmin},
-		{Method: put, Path: core + "namespace", Access: spaceWrite, Do: n.updateAsAdmin},
-		{Method: del, Path: core + "namespace", Access: spaceWrite, Do: n.remove},
+		{Method: get, Path: core + "namespace/list", Access: namespaceList, Do: n.listV3},
+		{Method: get, Path: core + "namespace/check", Access: namespaceList, Do: n.count},
+		{Method: get, Path: core + "namespace", Access: namespaceRead, Do: n.getV3},
+		{Method: post, Path: core + "namespace", Access: namespaceWrite, Do: n.createAsAdmin},
+		{Method: put, Path: core + "namespace", Access: namespaceWrite, Do: n.updateAsAdmin},
+		{Method: del, Path: core + "namespace", Access: namespaceWrite, Do: n.remove},
 
 		{Method: get, Path: core + "cluster/node/self", Access: adminRead, Do: c.selfV2},
 		{Method: get, Path: core + "cluster/node/list", Access: adminRead, Do: c.listV2},
@@ -203,12 +203,12 @@ func adminRoutes(d Deps) []middleware.Route {
 
 // consoleRoutes returns the routes of the Pharos console.
 func consoleRoutes(d Deps) []middleware.Route {
-	n, s, c := &namespaces{d}, &server{d}, &members{d}
+	n, s, c := &namespaceHandlers{d}, &serverHandlers{d}, &memberHandlers{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/namespace/policies", Access: spaceList.Open(), Do: n.policies},
-		{Method: http.MethodPut, Path: "/namespace/policy", Access: spaceWrite.OrOwner(), Do: n.setPolicy},
+		{Method: http.MethodGet, Path: "/namespace/policies", Access: namespaceList.Open(), Do: n.policies},
+		{Method: http.MethodPut, Path: "/namespace/policy", Access: namespaceWrite.OrOwner(), Do: n.setPolicy},
 		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), Do: s.settings},
-		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead.Open(), Do: c.states},
+		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead.Open(), Do: c.clusterStatus},
 		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead.Open(), Do: c.compare},
 	})
 }

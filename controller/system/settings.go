@@ -26,7 +26,7 @@ type Setting struct {
 	Doc    string `json:"doc,omitempty"`
 }
 
-func (a *server) settings(*middleware.Request) (any, error) {
+func (a *serverHandlers) settings(*middleware.Request) (any, error) {
 	if a.SetUp.Settings == nil {
 		return nil, service.Errorf(service.Unsupported, "settings are not available on this node")
 	}

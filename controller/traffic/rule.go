@@ -37,7 +37,7 @@ func (a *handlers) list(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), err
 }
 
-func (a *handlers) ref(q *middleware.Request, f *form.Form) rules.Ref {
+func (a *handlers) parseRef(q *middleware.Request, f *form.Form) rules.Ref {
 	k, err := f.CheckedConfigKey()
 	if err == nil && !a.NoParamCheck {
 		err = cmp.Or(legal.NamespaceID(k.Tenant), legal.DataID(k.DataID), legal.Group(k.Group))
@@ -48,7 +48,7 @@ func (a *handlers) ref(q *middleware.Request, f *form.Form) rules.Ref {
 
 func (a *handlers) rule(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := a.ref(q, &f)
+	ref := a.parseRef(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -61,28 +61,28 @@ func (a *handlers) rule(q *middleware.Request) (any, error) {
 
 // parseChange parses a rule change. The value is sent in the content parameter, because the audit
 // log stores only a digest of that parameter.
-func (a *handlers) change(q *middleware.Request) (c rules.Change, err error) {
+func (a *handlers) parseChange(q *middleware.Request) (c rules.Change, err error) {
 	f := form.Of(q)
-	c = rules.Change{Ref: a.ref(q, &f), Preset: f.Text("preset"), Expect: strings.ToLower(f.Text("expect"))}
+	c = rules.Change{Ref: a.parseRef(q, &f), Preset: f.Text("preset"), Expect: strings.ToLower(f.Text("expect"))}
 	c.Value, err = rules.ParseValue(f.FullText("content"))
 	return c, cmp.Or(f.Err, err)
 }
 
 func (a *handlers) preview(q *middleware.Request) (any, error) {
-	c, err := a.change(q)
+	c, err := a.parseChange(q)
 	if err != nil {
 		return nil, err
 	}
 	return a.Rules.Preview(q.Context(), c)
 }
 
-func (a *handlers) consent(q *middleware.Request, k config.Key) error {
+func (a *handlers) checkConfirmation(q *middleware.Request, k config.Key) error {
 	in := []string{k.Tenant}
 	return a.Namespaces.Check(q.Context(), form.Consent(q), in, in)
 }
 
 func (a *handlers) publish(q *middleware.Request) (any, error) {
-	c, err := a.change(q)
+	c, err := a.parseChange(q)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (a *handlers) publish(q *middleware.Request) (any, error) {
 		return nil, service.Errorf(service.ParamMissing, "expect is required because content replaces all rules in the config; set expect to the MD5 that you read, to \"absent\" or to \"any\"")
 	}
 	// A rejection can reveal config content, so publishing also requires read permission.
-	if err = cmp.Or(q.May(config.Resource(c.Key), auth.Read), a.consent(q, c.Key)); err != nil {
+	if err = cmp.Or(q.May(config.Resource(c.Key), auth.Read), a.checkConfirmation(q, c.Key)); err != nil {
 		return nil, err
 	}
 	q.Before = a.Config.MD5(c.Key, "")
@@ -103,11 +103,11 @@ func (a *handlers) publish(q *middleware.Request) (any, error) {
 
 func (a *handlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, expect := a.ref(q, &f), strings.ToLower(f.FullText("expect"))
+	ref, expect := a.parseRef(q, &f), strings.ToLower(f.FullText("expect"))
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.consent(q, ref.Key); err != nil {
+	if err := a.checkConfirmation(q, ref.Key); err != nil {
 		return nil, err
 	}
 	q.Before = a.Config.MD5(ref.Key, "")

@@ -17,21 +17,21 @@ import (
 const (
 	// An instance is flapping if its registration or health changes more than flapThreshold times
 	// within flapWindow. Two restarts cause four changes.
-	flapWindow  = 10 * time.Minute
-	flapChanges = 4
+	flapWindow    = 10 * time.Minute
+	flapThreshold = 4
 
-	happenedRows = 200
-	maxHappened  = 1000
+	defaultEventLimit = 200
+	maxEventLimit     = 1000
 )
 
 // instanceEvents holds the instance events that one node has recorded for a service.
-type happened struct {
+type instanceEvents struct {
 	Since int64          `json:"since"` // Unix milliseconds; Items is complete from this time on
 	Items []happenedLine `json:"items"`
 }
 
 // eventsQuery requests a peer's instance events for a service.
-type happenedQuestion struct {
+type eventsQuery struct {
 	Service naming.Key `json:"service"`
 }
 
@@ -65,9 +65,9 @@ type flap struct {
 }
 
 // localEvents returns the events that this node has recorded for the instances of k.
-func (a *browser) happenedHere(k naming.Key) happened {
+func (a *handlers) localEvents(k naming.Key) instanceEvents {
 	all, since := a.Naming.Happenings(k)
-	out := happened{Since: since.UnixMilli()}
+	out := instanceEvents{Since: since.UnixMilli()}
 	for i := range all {
 		h := &all[i]
 		line := happenedLine{At: h.At, Kind: h.Kind, IP: h.IP, Port: h.Port, Cluster: h.Cluster, By: h.By, Node: a.Peers.Self()}
@@ -83,61 +83,61 @@ func (a *browser) happenedHere(k naming.Key) happened {
 	return out
 }
 
-func (a *browser) activity(q *middleware.Request) (any, error) {
+func (a *handlers) activity(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := naming.Key{Namespace: f.Namespace(), Group: f.Optional("groupName", naming.DefaultGroup), Service: f.FullText("serviceName")}
-	from, limit := f.Millis("from"), f.Integer("limit", happenedRows)
+	from, limit := f.Millis("from"), f.Integer("limit", defaultEventLimit)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	if err := q.MayRequested(k.Resource(), auth.Read); err != nil {
 		return nil, err
 	}
-	all := a.happenedHere(k)
-	nodes := peers.Ask(q.Context(), a.Peers, askHappened, happenedQuestion{k}, func(more happened) {
+	all := a.localEvents(k)
+	nodes := peers.Ask(q.Context(), a.Peers, queryEvents, eventsQuery{k}, func(more instanceEvents) {
 		all.Items, all.Since = append(all.Items, more.Items...), max(all.Since, more.Since)
 	})
-	flapping := flapsOf(all.Items, time.Now().Add(-flapWindow).UnixMilli())
+	flapping := findFlapping(all.Items, time.Now().Add(-flapWindow).UnixMilli())
 	items := slices.DeleteFunc(all.Items, func(l happenedLine) bool { return l.At < from })
 	slices.SortStableFunc(items, func(x, y happenedLine) int { return cmp.Compare(x.At, y.At) })
 	slices.Reverse(items) // newest first, even among events with equal timestamps
 	total := len(items)
-	items = items[:min(total, max(limit, 1), maxHappened)]
+	items = items[:min(total, max(limit, 1), maxEventLimit)]
 	if items == nil {
 		items = []happenedLine{}
 	}
 	return map[string]any{
 		"items": items, "total": total, "since": all.Since, "flapping": flapping,
-		"window": flapWindow.Milliseconds(), "usual": flapChanges, "nodes": nodes,
+		"window": flapWindow.Milliseconds(), "usual": flapThreshold, "nodes": nodes,
 	}, nil
 }
 
 // findFlapping returns the instances with more than flapThreshold registration or health changes
 // since the given Unix millisecond time, most changes first.
-func flapsOf(all []happenedLine, since int64) []flap {
+func findFlapping(all []happenedLine, since int64) []flap {
 	type at struct {
 		ip      string
 		port    uint16
 		cluster string
 	}
-	by := map[at]*flap{}
+	byInstance := map[at]*flap{}
 	for i := range all {
 		l := &all[i]
 		if l.At < since || l.Kind == naming.Operated || l.Kind == naming.Altered {
 			continue
 		}
 		k := at{l.IP, l.Port, l.Cluster}
-		f := by[k]
+		f := byInstance[k]
 		if f == nil {
 			f = &flap{IP: l.IP, Port: l.Port, Cluster: l.Cluster, First: l.At, Last: l.At}
-			by[k] = f
+			byInstance[k] = f
 		}
 		f.Changes++
 		f.First, f.Last = min(f.First, l.At), max(f.Last, l.At)
 	}
 	out := []flap{}
-	for _, f := range by {
-		if f.Changes > flapChanges {
+	for _, f := range byInstance {
+		if f.Changes > flapThreshold {
 			out = append(out, *f)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 
 // kindConnection is the kind of a gRPC client. Other clients are catalog.Ephemeral or
 // catalog.Persistent.
-const connection = "connection"
+const kindConnection = "connection"
 
 // clientLine is a row in the console's client table.
 type clientLine struct {
@@ -59,7 +59,7 @@ type placeOf struct {
 
 // namingClient returns a naming client with the registrations and subscriptions that the viewer may
 // see. It returns false if there are none.
-func (a *browser) clientOfNaming(who auth.Viewer, id, ns string) (clientDetail, bool) {
+func (a *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, bool) {
 	c, err := a.Naming.Client(id)
 	if err != nil {
 		return clientDetail{}, false
@@ -67,11 +67,11 @@ func (a *browser) clientOfNaming(who auth.Viewer, id, ns string) (clientDetail, 
 	d := clientDetail{clientLine: clientLine{ID: c.ID, IP: c.IP, Port: c.Port, Seen: c.Updated, Kind: catalog.Persistent, Node: a.Peers.Self()}, Published: []placeOf{}, Subscribed: []placeOf{}}
 	switch {
 	case c.Connected:
-		d.Kind = connection
+		d.Kind = kindConnection
 	case c.Ephemeral:
 		d.Kind = catalog.Ephemeral
 	}
-	sees := sees(who, ns)
+	sees := visibleIn(who, ns)
 	published, err := a.Naming.Published(id)
 	if err != nil {
 		return d, false
@@ -103,19 +103,19 @@ type clientFilter struct {
 }
 
 // clientsQuery requests the first Rows matching clients from a peer.
-type clientsQuestion struct {
+type clientsQuery struct {
 	User    *string      `json:"user,omitempty"` // whose permissions apply; nil means unrestricted
 	Clients clientFilter `json:"clients"`
 	Rows    int          `json:"rows"`
 }
 
 // clientQuery requests the details of one client from a peer.
-type clientQuestion struct {
+type clientQuery struct {
 	User *string `json:"user,omitempty"`
 	ID   string  `json:"id"`
 }
 
-func (a *browser) clients(q *middleware.Request) (any, error) {
+func (a *handlers) clients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	filter := clientFilter{f.Text("namespaceId"), f.Text("kind"), f.Text("q")}
@@ -124,9 +124,9 @@ func (a *browser) clients(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	who, rows := q.Viewer(), a.Peers.Need(pageNo, size)
-	all := a.clientsHere(&filter, who, rows)
-	answered := peers.Ask(q.Context(), a.Peers, askClients, clientsQuestion{who.User, filter, rows}, all.Add)
-	return dialect.Gather(all, rows, pageNo, size, compareClients, answered), nil
+	all := a.localClients(&filter, who, rows)
+	peerStatus := peers.Ask(q.Context(), a.Peers, queryClients, clientsQuery{who.User, filter, rows}, all.Add)
+	return dialect.Gather(all, rows, pageNo, size, compareClients, peerStatus), nil
 }
 
 func compareClients(x, y clientLine) int {
@@ -135,7 +135,7 @@ func compareClients(x, y clientLine) int {
 
 // localClients returns the clients that this node owns or that subscribe through it. Replicas are
 // omitted.
-func (a *browser) clientsHere(f *clientFilter, who auth.Viewer, rows int) (out peers.Rows[clientLine]) {
+func (a *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out peers.Rows[clientLine]) {
 	text := service.SearchFor(f.Text)
 	var match func(*naming.ClientInfo) bool
 	if !text.Blank() || f.Kind != "" {
@@ -146,7 +146,7 @@ func (a *browser) clientsHere(f *clientFilter, who auth.Viewer, rows int) (out p
 	var ids []string
 	ids, out.Total = a.Naming.FirstClients(naming.Scope{Namespace: f.Namespace, Who: who}, rows, match)
 	for _, id := range ids {
-		if d, ok := a.clientOfNaming(who, id, f.Namespace); ok {
+		if d, ok := a.namingClient(who, id, f.Namespace); ok {
 			out.Rows = append(out.Rows, d.clientLine)
 		}
 	}
@@ -156,7 +156,7 @@ func (a *browser) clientsHere(f *clientFilter, who auth.Viewer, rows int) (out p
 func kindOfClient(c *naming.ClientInfo) string {
 	switch {
 	case c.Connected:
-		return connection
+		return kindConnection
 	case c.Ephemeral:
 		return catalog.Ephemeral
 	default:
@@ -164,17 +164,17 @@ func kindOfClient(c *naming.ClientInfo) string {
 	}
 }
 
-func (a *browser) client(q *middleware.Request) (any, error) {
+func (a *handlers) client(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id := f.FullText("clientId")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	who := q.Viewer()
-	details := []clientDetail{a.clientHere(id, who)}
-	answered := peers.Ask(q.Context(), a.Peers, askClient, clientQuestion{who.User, id}, func(d clientDetail) { details = append(details, d) })
+	details := []clientDetail{a.localClient(id, who)}
+	peerStatus := peers.Ask(q.Context(), a.Peers, queryClient, clientQuery{who.User, id}, func(d clientDetail) { details = append(details, d) })
 	// Put the owner's report first, because it has the client's latest registrations.
-	slices.SortStableFunc(details, func(x, y clientDetail) int { return cmp.Compare(rankOf(&x), rankOf(&y)) })
+	slices.SortStableFunc(details, func(x, y clientDetail) int { return cmp.Compare(reportPriority(&x), reportPriority(&y)) })
 	d := details[0]
 	for i := range details[1:] {
 		x := &details[1+i]
@@ -185,14 +185,14 @@ func (a *browser) client(q *middleware.Request) (any, error) {
 	if d.ID == "" {
 		return nil, nodes.ErrNoClient()
 	}
-	d.Listens = eachOnce(d.Listens)
-	d.Subscribes, d.Nodes, d.Own = len(d.Subscribed), answered, false
+	d.Listens = dedupeListens(d.Listens)
+	d.Subscribes, d.Nodes, d.Own = len(d.Subscribed), peerStatus, false
 	return d, nil
 }
 
 // dedupeListens keeps one row per config. If nodes disagree, it keeps the row in which the listener
 // is outdated.
-func eachOnce(all []listeners.Listened) []listeners.Listened {
+func dedupeListens(all []listeners.Listened) []listeners.Listened {
 	config := func(x, y listeners.Listened) int {
 		return cmp.Or(cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group), cmp.Compare(x.Namespace, y.Namespace))
 	}
@@ -200,7 +200,7 @@ func eachOnce(all []listeners.Listened) []listeners.Listened {
 	return slices.CompactFunc(all, func(x, y listeners.Listened) bool { return config(x, y) == 0 })
 }
 
-func rankOf(d *clientDetail) int {
+func reportPriority(d *clientDetail) int {
 	switch {
 	case d.Own:
 		return 0
@@ -213,14 +213,14 @@ func rankOf(d *clientDetail) int {
 
 // localClient returns this node's details for a client. The ID is empty if the node knows only the
 // config listeners at the client's address.
-func (a *browser) clientHere(id string, who auth.Viewer) clientDetail {
-	d, ok := a.clientOfNaming(who, id, "")
+func (a *handlers) localClient(id string, who auth.Viewer) clientDetail {
+	d, ok := a.namingClient(who, id, "")
 	if !ok {
 		d = clientDetail{Published: []placeOf{}, Subscribed: []placeOf{}}
 	}
 	d.Own = ok && a.Naming.AnswersFor(id)
 	d.Listens = []listeners.Listened{}
-	if ip := cmp.Or(d.IP, addressIn(id)); ip != "" && a.Listeners != nil {
+	if ip := cmp.Or(d.IP, ipFromClientID(id)); ip != "" && a.Listeners != nil {
 		d.Listens = a.Listeners.Listened(who, ip)
 	}
 	return d
@@ -228,7 +228,7 @@ func (a *browser) clientHere(id string, who auth.Viewer) clientDetail {
 
 // ipFromClientID returns the IP address in a client ID of the form ip:port#ephemeral, or "" for any
 // other ID.
-func addressIn(id string) string {
+func ipFromClientID(id string) string {
 	address, _, ok := strings.Cut(id, "#")
 	if i := strings.LastIndexByte(address, ':'); ok && i > 0 {
 		return address[:i]
@@ -237,7 +237,7 @@ func addressIn(id string) string {
 }
 
 // moveClient tells a gRPC client to reconnect to another node.
-func (a *browser) moveClient(q *middleware.Request) (any, error) {
+func (a *handlers) moveClient(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, to := f.FullText("clientId"), f.Text("to")
 	if f.Err != nil {

@@ -74,7 +74,7 @@ func instanceLineOf(k naming.Key, d *naming.Detail) instanceLine {
 	return l
 }
 
-func (a *browser) instances(q *middleware.Request) (any, error) {
+func (a *handlers) instances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := f.InstanceFilter()
 	pageNo, size := f.Page()
@@ -91,24 +91,24 @@ func (a *browser) instances(q *middleware.Request) (any, error) {
 		line.May = q.Rights(p.Key.Resource())
 		lines = append(lines, line)
 	}
-	a.explain(q.Context(), lines)
+	a.addCauses(q.Context(), lines)
 	return dialect.NewPage(total, pageNo, size, lines), nil
 }
 
 // addCauses sets Cause and Since on instances that are unhealthy or unchecked.
-func (a *browser) explain(ctx context.Context, lines []instanceLine) {
+func (a *handlers) addCauses(ctx context.Context, lines []instanceLine) {
 	var (
-		asked []causes.Instance
-		of    []*instanceLine
+		instances []causes.Instance
+		targets   []*instanceLine
 	)
 	for i := range lines {
 		if l := &lines[i]; !l.Healthy || !l.Ephemeral {
-			asked = append(asked, causes.Instance{Key: l.key, At: naming.At{IP: l.IP, Port: l.Port, Cluster: l.Cluster}, Healthy: l.Healthy})
-			of = append(of, l)
+			instances = append(instances, causes.Instance{Key: l.key, At: naming.At{IP: l.IP, Port: l.Port, Cluster: l.Cluster}, Healthy: l.Healthy})
+			targets = append(targets, l)
 		}
 	}
-	for i, c := range a.Causes.Of(ctx, asked) {
-		of[i].Cause, of[i].Since = c.Text, c.Since
+	for i, c := range a.Causes.Of(ctx, instances) {
+		targets[i].Cause, targets[i].Since = c.Text, c.Since
 	}
 }
 
@@ -119,20 +119,20 @@ type failedInstance struct {
 }
 
 // maxBatchInstances limits the number of instances in one batch request.
-const maxChosen = 1000
+const maxBatchInstances = 1000
 
 // changeInstances changes several instances immediately, without a bulk plan.
-func (a *browser) changeInstances(q *middleware.Request) (any, error) {
+func (a *handlers) changeInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ns, change, raw := f.Namespace(), instanceChangeOf(&f), f.FullText("instances")
+	ns, change, raw := f.Namespace(), parseInstanceChange(&f), f.FullText("instances")
 	var chosen []bulk.Instance
 	if f.Err == nil {
 		if err := json.Unmarshal([]byte(raw), &chosen); err != nil {
 			f.Fail(service.BadParam, "instances must be a JSON array of instances")
 		}
 	}
-	if len(chosen) > maxChosen {
-		f.Fail(service.TooLarge, "a batch is limited to %d instances", maxChosen)
+	if len(chosen) > maxBatchInstances {
+		f.Fail(service.TooLarge, "a batch is limited to %d instances", maxBatchInstances)
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -151,7 +151,7 @@ func (a *browser) changeInstances(q *middleware.Request) (any, error) {
 }
 
 // parseInstanceChange parses the action and value parameters of a batch request.
-func instanceChangeOf(f *form.Form) (c bulk.InstanceChange) {
+func parseInstanceChange(f *form.Form) (c bulk.InstanceChange) {
 	action, value := f.FullText("action"), f.Text("value")
 	if f.Err != nil {
 		return c

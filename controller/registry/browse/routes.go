@@ -29,25 +29,25 @@ type Deps struct {
 	Availability catalog.Availability
 }
 
-type browser struct{ Deps }
+type handlers struct{ Deps }
 
 // Names of peer queries.
 const (
-	askClients  = "clients"
-	askClient   = "client"
-	askHappened = "happened"
+	queryClients = "clients"
+	queryClient  = "client"
+	queryEvents  = "happened"
 )
 
 // Routes returns routes to pass to dialect.ExtRows. It also registers peer query handlers, so it
 // must be called before the node starts serving.
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	a := &browser{d}
-	peers.Handle(d.Peers, askClients, func(q clientsQuestion) peers.Rows[clientLine] {
-		return a.clientsHere(&q.Clients, d.Auth.Viewer(q.User), peers.Bounded(q.Rows))
+	a := &handlers{d}
+	peers.Handle(d.Peers, queryClients, func(q clientsQuery) peers.Rows[clientLine] {
+		return a.localClients(&q.Clients, d.Auth.Viewer(q.User), peers.Bounded(q.Rows))
 	})
-	peers.Handle(d.Peers, askClient, func(q clientQuestion) clientDetail { return a.clientHere(q.ID, d.Auth.Viewer(q.User)) })
-	peers.Handle(d.Peers, askHappened, func(q happenedQuestion) happened { return a.happenedHere(q.Service) })
+	peers.Handle(d.Peers, queryClient, func(q clientQuery) clientDetail { return a.localClient(q.ID, d.Auth.Viewer(q.User)) })
+	peers.Handle(d.Peers, queryEvents, func(q eventsQuery) instanceEvents { return a.localEvents(q.Service) })
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
 	readEach := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return []middleware.Route{
@@ -63,6 +63,6 @@ func Routes(d Deps) []middleware.Route {
 
 // visibleIn returns a predicate for the services that the viewer may see in namespace ns, or in any
 // namespace if ns is empty.
-func sees(who auth.Viewer, ns string) func(naming.Key) bool {
+func visibleIn(who auth.Viewer, ns string) func(naming.Key) bool {
 	return func(k naming.Key) bool { return (ns == "" || k.Namespace == ns) && who.Sees(k.Resource()) }
 }

@@ -47,7 +47,7 @@ type cardLine struct {
 	StillCalled    bool     `json:"stillCalled,omitempty"`
 }
 
-func (a *browser) serviceLineOf(v *naming.View) serviceLine {
+func (a *handlers) serviceLineOf(v *naming.View) serviceLine {
 	st := a.Availability.Of(v)
 	health := st.HealthWith(int(st.Serving), len(v.Instances))
 	return serviceLine{
@@ -68,7 +68,7 @@ type servicesPage struct {
 
 // parseServiceQuery parses the service filters. If details is true, the query also matches services
 // that have only a catalog entry.
-func serviceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
+func parseServiceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
 	query := &catalog.ServiceQuery{ServiceFilter: f.ServiceFilter(), Name: f.Text("serviceName")}
 	if details {
 		query.Cards = &card.Filter{Text: f.Search("text"), Lifecycle: f.Text("lifecycle"), Criticality: f.Text("criticality"), Unowned: f.Strict("unowned")}
@@ -77,12 +77,12 @@ func serviceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
 	return query
 }
 
-func (a *browser) services(q *middleware.Request) (any, error) {
+func (a *handlers) services(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	o := f.Order("serviceName", "groupName", "instances", "healthy", "subscribers", "kind", "owner", "sla")
 	details, board := f.Strict("details"), f.Strict("board")
-	query := serviceQuery(&f, details)
+	query := parseServiceQuery(&f, details)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -118,7 +118,7 @@ func rowsOf(o form.Order, pageNo, size int) catalog.Rows {
 	return catalog.Rows{From: from, To: to, By: o.By, Descending: o.Descending()}
 }
 
-func (a *browser) addCards(q *middleware.Request, lines []serviceLine, keys []naming.Key) {
+func (a *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []naming.Key) {
 	cards := a.Availability.Cards
 	if cards == nil {
 		return
@@ -140,7 +140,7 @@ func (a *browser) addCards(q *middleware.Request, lines []serviceLine, keys []na
 	}
 }
 
-func (a *browser) addSLA(q *middleware.Request, lines []serviceLine, keys []naming.Key, daily bool) {
+func (a *handlers) addSLA(q *middleware.Request, lines []serviceLine, keys []naming.Key, daily bool) {
 	if a.Availability.SLA == nil {
 		return
 	}

@@ -17,8 +17,8 @@ import (
 // Maximum recording durations. A busy server produces megabytes of trace data per second, which is
 // buffered in memory if the reader is slow.
 const (
-	longestCPU   = 120
-	longestTrace = 10
+	maxCPUSeconds   = 120
+	maxTraceSeconds = 10
 )
 
 var errBusy = service.Errorf(service.TooMany, "a CPU profile or trace is already being recorded; try again when it finishes")
@@ -33,9 +33,9 @@ type Recorder struct {
 func (r *Recorder) Write(ctx context.Context, w io.Writer, kind string, seconds int) error {
 	switch kind {
 	case "cpu":
-		return r.record(ctx, seconds, longestCPU, func() error { return pprof.StartCPUProfile(w) }, pprof.StopCPUProfile)
+		return r.record(ctx, seconds, maxCPUSeconds, func() error { return pprof.StartCPUProfile(w) }, pprof.StopCPUProfile)
 	case "trace":
-		return r.record(ctx, seconds, longestTrace, func() error { return trace.Start(w) }, trace.Stop)
+		return r.record(ctx, seconds, maxTraceSeconds, func() error { return trace.Start(w) }, trace.Stop)
 	case "heap":
 		runtime.GC() // the heap profile reflects the last collection
 		fallthrough
@@ -47,9 +47,9 @@ func (r *Recorder) Write(ctx context.Context, w io.Writer, kind string, seconds 
 }
 
 // record runs a recording for the given number of seconds, or until ctx is canceled.
-func (r *Recorder) record(ctx context.Context, seconds, longest int, start func() error, stop func()) error {
-	if seconds < 1 || seconds > longest {
-		return service.Errorf(service.BadParam, "seconds must be between 1 and %d", longest)
+func (r *Recorder) record(ctx context.Context, seconds, maxSeconds int, start func() error, stop func()) error {
+	if seconds < 1 || seconds > maxSeconds {
+		return service.Errorf(service.BadParam, "seconds must be between 1 and %d", maxSeconds)
 	}
 	if !r.recording.TryLock() {
 		return errBusy
