@@ -12,10 +12,12 @@ import (
 	"github.com/pharos-registry/pharos/test/badinput"
 )
 
-// formHead is the head of a registration, without its length and its end.
+// registerHeaders is the start of a registration request, without Content-Length or the blank line
+// that ends the headers.
 const formHead = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\n"
 
-// abuse measures what bad requests cost a server. That they are refused is for test/badinput.
+// abuse measures the memory that malformed requests cost a server. test/badinput checks that they
+// are rejected.
 func (b *bench) abuse(ctx context.Context) error {
 	announced, halfOpen := b.size(1000), b.size(10_000)
 	b.table("a fresh server is sent", "RSS grows by, MB", "a good request then takes, ms")
@@ -23,7 +25,8 @@ func (b *bench) abuse(ctx context.Context) error {
 		b.abused(ctx, "40 forms of 10 MB", 200, largeForms),
 		b.abused(ctx, thousands(announced)+" bodies of 10 MB that are only announced", announced*64>>10,
 			unfinished(announced, formHead+"Content-Length: 10000000\r\n\r\nserviceName=")),
-		// Each has a goroutine, its stack and two buffers of net/http; the target is twice that.
+		// Each connection costs a goroutine, its stack and two net/http buffers. The goal is twice
+		// that.
 		b.abused(ctx, thousands(halfOpen)+" heads without an end", halfOpen*32>>10, unfinished(halfOpen, formHead+"X-Slow")),
 	}
 	for _, a := range badinput.Archives(min(b.size(200), 200), b.size(100_000)) {
@@ -35,7 +38,8 @@ func (b *bench) abuse(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// abused prints a row of abuse. The context of send ends when the row is printed.
+// measureAbuse runs send against a fresh server and prints one table row. The context passed to
+// send is canceled after the row is printed.
 func (b *bench) abused(ctx context.Context, name string, most int, send func(ctx context.Context, host string) error) error {
 	t, err := b.open(ctx)
 	if err != nil {
@@ -57,7 +61,7 @@ func (b *bench) abused(ctx context.Context, name string, most int, send func(ctx
 	return nil
 }
 
-// largeForms sends forms just above the limit, with a length and in chunks.
+// sendLargeForms sends forms just over the size limit, both with Content-Length and chunked.
 func largeForms(ctx context.Context, host string) error {
 	form := "serviceName=a&metadata=" + strings.Repeat("x", 10<<20)
 	for _, request := range [][]byte{
@@ -69,14 +73,15 @@ func largeForms(ctx context.Context, host string) error {
 			if err != nil {
 				return err
 			}
-			_, _, _ = w.call(request, readyLimit) // the server may hang up while it is sent
+			_, _, _ = w.call(request, readyLimit) // the server may close the connection mid-request
 			w.close()
 		}
 	}
 	return nil
 }
 
-// unfinished begins a request on each of n connections, which stay until the context ends.
+// sendIncomplete returns a function that sends a partial request on each of n connections, and
+// keeps them open until its context is canceled.
 func unfinished(n int, begin string) func(context.Context, string) error {
 	return func(ctx context.Context, host string) error {
 		for range n {
@@ -89,7 +94,7 @@ func unfinished(n int, begin string) func(context.Context, string) error {
 				return err
 			}
 		}
-		pause(ctx, time.Second) // until the server has read them
+		pause(ctx, time.Second) // let the server read them
 		return nil
 	}
 }

@@ -11,13 +11,13 @@ import (
 	"strings"
 )
 
-// The account of the clients, on servers that live for one measure and listen on loopback.
+// The benchmark's account. It exists only on temporary servers that listen on loopback.
 const (
 	benchUser     = "bench"
 	benchPassword = "only-for-the-bench"
 )
 
-// auth measures the operations with authorization enforced, as a user who is no administrator.
+// auth measures each operation with authorization enforced, as a non-administrator.
 func (b *bench) auth(ctx context.Context) error {
 	groups, err := b.groups()
 	if err != nil {
@@ -33,7 +33,7 @@ func (b *bench) auth(ctx context.Context) error {
 		if !group[0].grpc() {
 			at = append(at, ofBare)
 		}
-		if group[0].kind == "HealthCheckRequest" { // it has no token
+		if group[0].kind == "HealthCheckRequest" { // health checks carry no token
 			group = group[1:]
 		}
 		err := compare(ctx, at, b.guarded, func(l lineup) error {
@@ -48,12 +48,12 @@ func (b *bench) auth(ctx context.Context) error {
 	return nil
 }
 
-// guarded starts a server that enforces authorization, and logs its clients in.
+// startWithAuth starts a server that enforces authorization, and obtains a token for its clients.
 func (b *bench) guarded(ctx context.Context, p place) (c *contender, err error) {
 	switch p {
 	case ofBare:
 		if c, err = single(openBare(ctx)); err == nil {
-			c.token = strings.Repeat("t", 64) // as long as the shorter of the two, that of r-nacos
+			c.token = strings.Repeat("t", 64) // the length of an r-nacos token, the shorter kind
 		}
 		return c, err
 	case ofRnacos:
@@ -81,7 +81,7 @@ func refusesStrangers(ctx context.Context, t *target) error {
 	return nil
 }
 
-// pharosUser creates a user who may read and write one group, and returns a token of that user.
+// createPharosUser creates a user who may read and write one group, and returns the user's token.
 func pharosUser(ctx context.Context, t *target) (string, error) {
 	if err := submit(ctx, t.base+"/v1/auth/users/admin", url.Values{"password": {benchPassword}}, nil, nil); err != nil {
 		return "", err
@@ -105,7 +105,7 @@ func logIn(ctx context.Context, t *target, user string) (string, error) {
 	return answer.AccessToken, err
 }
 
-// submit posts a form, and reads the JSON of the answer into result, unless that is nil.
+// postForm posts a form, and decodes the JSON response into result unless result is nil.
 func submit(ctx context.Context, to string, form url.Values, headers map[string]string, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
@@ -113,7 +113,7 @@ func submit(ctx context.Context, to string, form url.Values, headers map[string]
 	if err != nil {
 		return fmt.Errorf("submit: %w", err)
 	}
-	req.Close = true // the next server has the same port
+	req.Close = true // the next server reuses the port
 	req.Header.Set("Content-Type", formType)
 	for name, value := range headers {
 		req.Header.Set(name, value)

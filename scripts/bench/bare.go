@@ -10,8 +10,8 @@ import (
 	"github.com/gin-gonic/gin"
 )
 
-// bare serves constants of the size of real answers and parses nothing: what
-// Gin and net/http cost by themselves.
+// serveBaseline runs a Gin server that parses nothing and returns constant responses of realistic
+// size. It measures the cost of Gin and net/http alone.
 func bare(ctx context.Context, addr string) error {
 	gin.SetMode(gin.ReleaseMode)
 	r := gin.New()

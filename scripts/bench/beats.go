@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// The registry of a large company: what the server must carry all day.
+// The heartbeat workload, which models the steady load of a large registry.
 const (
 	manyInstances = 100_000
 	manyServices  = 10_000
 	beatEvery     = 5 * time.Second
-	beatPasses    = 4 // the first is not measured
+	beatPasses    = 4 // the first pass is a warm-up
 
-	// askedCores is what the beats may take where the bare server's beat takes
-	// askedBare.
+	// goalCores is the CPU goal on a machine where a heartbeat costs the baseline server
+	// referenceBeatCPU. The goal is scaled for other machines.
 	askedCores = 0.5
 	askedBare  = 17 * time.Microsecond
 )
 
-// beats registers the instances and lets them beat, spread evenly as they are
-// in life, and gives the server's memory and its share of a core. The bare
-// server gets the same beats in turn, which says what the machine is worth.
+// heartbeats registers instances, sends their heartbeats at an even rate, and reports the server's
+// memory and CPU use. The baseline server receives the same heartbeats, to calibrate the goal for
+// this machine.
 func (b *bench) beats(ctx context.Context) error {
 	t, err := b.open(ctx)
 	if err != nil {
@@ -60,15 +60,15 @@ func (b *bench) beats(ctx context.Context) error {
 	return nil
 }
 
-// pulse is what beats cost a server.
+// heartbeatCost is the measured cost of heartbeats on one server.
 type pulse struct {
 	cores float64
-	took  time.Duration // what was measured of it
-	each  time.Duration // processor time of one beat
-	bad   int64         // answers other than 200
+	took  time.Duration // length of the measured period
+	each  time.Duration // CPU time per heartbeat
+	bad   int64         // number of non-200 responses
 }
 
-// beating sends the beats of n instances, some passes of them.
+// sendHeartbeats sends beatPasses rounds of heartbeats for n instances.
 func beating(ctx context.Context, t *target, n int) (pulse, error) {
 	requests := make([][]byte, n)
 	for i := range requests {

@@ -18,21 +18,23 @@ import (
 )
 
 const (
-	// standByEvery is how often the bystander makes each of its calls to each node.
+	// bystanderInterval is how often the bystander sends each kind of request to each node.
 	standByEvery = 100 * time.Millisecond
-	// sdkPatience is how long SDKs wait for an answer.
+	// sdkTimeout is how long SDKs wait for a response.
 	sdkPatience = 3 * time.Second
-	// standByTurns is how many connections take turns at one call, so that none waits for an earlier one.
+	// bystanderConns is the number of connections that take turns sending one kind of request, so
+	// that no request waits for an earlier one.
 	standByTurns = int(sdkPatience / standByEvery)
-	// standByKinds are its calls: register, list and read.
+	// bystanderOps is the number of request kinds: register, list and read.
 	standByKinds = 3
-	// quietConfig is what the bystander reads.
+	// quietConfig is the data ID that the bystander reads.
 	quietConfig = "quiet"
 )
 
-// bystander starts a client that has nothing to do with a storm. It is a process of its own, so
-// that it does not queue behind the generator's goroutines. end returns its calls' times, in
-// ms. It leaves when ctx ends.
+// startBystander starts a client that is not involved in the storm, to measure its latency. It runs
+// in a separate process, so that it does not queue behind the load generator's goroutines. end
+// stops the measurement and returns the latencies in milliseconds. The process exits when ctx is
+// canceled.
 func (c *crowd) bystander(ctx context.Context) (end func() ([]float64, error), err error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -46,9 +48,9 @@ func (c *crowd) bystander(ctx context.Context) (end func() ([]float64, error), e
 		return nil, fmt.Errorf("start the bystander: %w", err)
 	}
 	out := bufio.NewReader(pipe)
-	_, _ = out.ReadString('\n') // it is connected, or has failed, which end reports
+	_, _ = out.ReadString('\n') // wait until it connects; end reports a failure
 	return func() (times []float64, _ error) {
-		c.running.Go(func() { // Wait closes the pipe, so it comes last
+		c.running.Go(func() { // Wait closes the pipe, so it must run last
 			<-ctx.Done()
 			_ = cmd.Wait()
 		})
@@ -59,7 +61,7 @@ func (c *crowd) bystander(ctx context.Context) (end func() ([]float64, error), e
 	}, nil
 }
 
-// standByCall returns the type of the i-th connection's call, and two bodies that take turns.
+// bystanderRequest returns the request type for connection i, and two bodies to alternate between.
 func standByCall(i int) [3]string {
 	own, list := "quiet"+strconv.Itoa(i), aboutService("quiet0", `"cluster":""`)
 	const read = `{"group":"G","tenant":"","dataId":"` + quietConfig + `"}`
@@ -70,8 +72,9 @@ func standByCall(i int) [3]string {
 	}[i%standByKinds]
 }
 
-// standBy is that process. It registers, lists and reads at each node until its input ends. It
-// writes the times then, and stays connected until it is ended, so that its instances raise no alarm.
+// runBystander is the main function of the bystander process. It registers, lists and reads on each
+// node until standard input is closed, and then prints the latencies. It stays connected until ctx
+// is canceled, so that the loss of its instances raises no alarm.
 func standBy(ctx context.Context, hosts []string) (err error) {
 	all := make([]*sdk, standByTurns*len(hosts)*standByKinds)
 	for i := range all {
@@ -88,7 +91,7 @@ func standBy(ctx context.Context, hosts []string) (err error) {
 		wg.Go(func() { times[i], errs[i] = callEvenly(calling, s, standByCall(i), first) })
 	}
 	fmt.Println("connected")
-	_, _ = io.Copy(io.Discard, os.Stdin) // any end of it is the sign to stop
+	_, _ = io.Copy(io.Discard, os.Stdin) // EOF or an error is the signal to stop
 	stop()
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
@@ -101,7 +104,8 @@ func standBy(ctx context.Context, hosts []string) (err error) {
 	return nil
 }
 
-// callEvenly repeats a call until ctx ends. Each counts from when it was due.
+// callPeriodically repeats a call until ctx is canceled. Each latency is measured from the time the
+// call was due.
 func callEvenly(ctx context.Context, s *sdk, call [3]string, due time.Time) (times []float64, err error) {
 	for ; ; due = due.Add(sdkPatience) {
 		if wait := time.Until(due); wait > 0 && !pause(ctx, wait) {

@@ -8,32 +8,33 @@ import (
 )
 
 const (
-	// changePace is how many changes a second one node gets while their cost is measured.
+	// changeRate is the number of changes per second sent to one node while their cost is measured.
 	changePace = 2000
 
-	// What the nodes of the computed table may use: half of 4 cores and of 8 GB.
+	// The resources assumed for capacity estimates: half of a node with 4 cores and 8 GB.
 	usableCores = 2
 	usableBytes = 4 << 30
 )
 
-// nodeCosts is what the nodes of one cluster pay.
+// nodeCosts holds the CPU costs of the nodes in one cluster.
 type nodeCosts struct {
-	rest        float64 // cores of a node, on average
-	owner, peer float64 // µs of CPU for a change, beyond that
+	rest        float64 // average cores used by an idle node
+	owner, peer float64 // additional CPU per change, in µs
 }
 
-// replicaCosts is what full copies cost.
+// replicaCosts holds the costs of replicating every instance to every node.
 type replicaCosts struct {
 	two, three nodeCosts
-	bytes      float64 // of memory for an instance, at the node that needs most
-	load       float64 // µs of CPU for a replica, at the node that joins
+	bytes      float64 // memory per instance, on the node that uses the most
+	load       float64 // CPU per replica on the joining node, in µs
 }
 
-// costs measures the cluster at rest, and then while the first node gets changes of its instances.
+// measureCosts measures the cluster while idle, and then while the first node receives changes to
+// instances that it owns.
 func (g *growing) costs(ctx context.Context) (c nodeCosts, err error) {
 	progress("join: %d nodes at rest, and with changes", len(g.nodes))
 	own := g.ownedBy(0)
-	span := 10 * time.Second // two rounds of digests
+	span := 10 * time.Second // two anti-entropy rounds
 	if g.n > 0 {
 		span = time.Duration(g.seconds) * time.Second
 	}
@@ -64,8 +65,9 @@ func (g *growing) costs(ctx context.Context) (c nodeCosts, err error) {
 
 var errRestless = errors.New("the nodes do not come to rest")
 
-// rest is spent for the first span in which the nodes are quiet: the work that follows a fill or a
-// join would count as their rest, and be subtracted from the cost of changes.
+// measureIdle returns the result of measureCPU for the first period in which all nodes are idle.
+// Otherwise, the work that follows a fill or a join would count as idle cost and be subtracted from
+// the cost of changes.
 func (g *growing) rest(ctx context.Context, span time.Duration) (cpu []float64, took float64, err error) {
 	const quiet = 0.15 // cores
 	for began := time.Now(); time.Since(began) < readyLimit && ctx.Err() == nil; {
@@ -78,7 +80,7 @@ func (g *growing) rest(ctx context.Context, span time.Duration) (cpu []float64, 
 	return nil, 0, errRestless
 }
 
-// spent returns the seconds of CPU that each node uses while work runs, and the seconds that it runs.
+// measureCPU runs work, and returns each node's CPU time and the elapsed time, in seconds.
 func (g *growing) spent(work func() error) (cpu []float64, took float64, err error) {
 	began := time.Now()
 	for _, t := range g.nodes {
@@ -91,7 +93,7 @@ func (g *growing) spent(work func() error) (cpu []float64, took float64, err err
 	return cpu, time.Since(began).Seconds(), err
 }
 
-// reportCosts prints the costs that were measured with n instances, and what follows for larger clusters.
+// reportCosts prints the costs measured with n instances, and extrapolates them to larger clusters.
 func (b *bench) reportCosts(c *replicaCosts, n int) {
 	b.table("what a node pays", "of 2 nodes", "of 3 nodes")
 	b.line("memory (RSS) for an instance, own or replica, bytes", "", c.bytes)
@@ -112,7 +114,7 @@ func (b *bench) reportCosts(c *replicaCosts, n int) {
 	}
 }
 
-// roughly keeps two digits of a number that is computed.
+// twoDigits truncates an estimate to two significant digits.
 func roughly(x float64) float64 {
 	unit := 1.0
 	for x/unit >= 100 && unit < 1e12 {

@@ -16,15 +16,15 @@ import (
 const (
 	members = 3
 
-	pace   = 1000 // registrations a second while it is measured how soon others list them
-	every  = 10   // one of so many registrations is followed
-	patrol = 64   // connections that follow
+	pace   = 1000 // registrations per second while measuring replication delay
+	every  = 10   // one in this many registrations is tracked
+	patrol = 64   // connections that poll for tracked registrations
 
-	lost = 5 * time.Second // after which a followed write is given up
+	lost = 5 * time.Second // a write not visible by then counts as lost
 )
 
-// cluster measures three nodes on this machine: durable and ephemeral writes beside r-nacos and the
-// release, then how soon the others serve what one node has taken, and the loss of the leader.
+// cluster benchmarks three nodes on this machine. It compares durable and ephemeral writes with
+// r-nacos and the last release, and then measures replication delay and leader failover.
 func (b *bench) cluster(ctx context.Context) error {
 	b.printf("\n%s The connections are spread over the nodes, whose CPU time and memory are added up. Pairs are Pharos; r-nacos.", b.method())
 	b.table("on three nodes", "requests/s", "CPU µs", "÷ r-nacos", "÷ release", "p99 ms", "memory, MB")
@@ -56,7 +56,7 @@ func (b *bench) clusterRow(ctx context.Context, op *operation) error {
 	})
 }
 
-// clustered starts three nodes.
+// startClustered starts a three-node deployment of the given kind.
 func (b *bench) clustered(ctx context.Context, p place) (*contender, error) {
 	if p == ofRnacos {
 		return b.rnacosOf(ctx, members, false)
@@ -68,7 +68,7 @@ func (b *bench) clustered(ctx context.Context, p place) (*contender, error) {
 	return &contender{nodes: nodes, stop: stop}, err
 }
 
-// delays measures how long a cluster takes to pass a write on, and to replace its leader.
+// measureDelays measures how long a cluster takes to replicate a write and to replace its leader.
 func (b *bench) delays(ctx context.Context) error {
 	nodes, stop, err := b.openCluster(ctx)
 	if err != nil {
@@ -93,7 +93,7 @@ func (b *bench) delays(ctx context.Context) error {
 	return nil
 }
 
-// openCluster starts fresh nodes that know each other.
+// openCluster starts a fresh three-node Pharos cluster.
 func (b *bench) openCluster(ctx context.Context) (nodes []*target, stop func(), err error) {
 	dir, err := os.MkdirTemp("", "pharos-bench-")
 	if err != nil {
@@ -136,8 +136,9 @@ func (b *bench) openCluster(ctx context.Context) (nodes []*target, stop func(), 
 	return nodes, stop, nil
 }
 
-// listed registers instances at an even pace, each with a node in turn, and follows some of them.
-// It returns the milliseconds from the answer until each other node lists it.
+// registrationDelays registers instances at a fixed rate, spread over the nodes, and tracks a
+// sample of them. It returns the milliseconds from each response until each other node lists the
+// instance.
 func (b *bench) listed(ctx context.Context, nodes []*target) ([]float64, error) {
 	n := max(b.size(pace*max(10, b.seconds)), pace)
 	f := &follower{ctx: ctx, nodes: nodes, todo: make(chan followed, n*members)}
@@ -156,14 +157,14 @@ func (b *bench) listed(ctx context.Context, nodes []*target) ([]float64, error) 
 	return f.took, err
 }
 
-// followed is an instance that was just registered.
+// trackedInstance is a newly registered instance that has yet to appear on another node.
 type followed struct {
 	service, ip string
-	on          int // the node that is to list it
+	on          int // index of the node to poll
 	at          time.Time
 }
 
-// follower registers instances and looks for them on the other nodes.
+// replicationTracker registers instances and polls for them on the other nodes.
 type follower struct {
 	ctx   context.Context
 	nodes []*target
@@ -172,10 +173,10 @@ type follower struct {
 	mu     sync.Mutex // guards the following fields
 	took   []float64  // milliseconds
 	failed int
-	err    error // the last one
+	err    error // most recent failure
 }
 
-// register sends one worker's share of the registrations in time.
+// register sends one worker's share of the registrations on schedule.
 func (f *follower) register(worker, n int, began time.Time) error {
 	with := worker % len(f.nodes)
 	host := f.nodes[with].host
@@ -206,7 +207,7 @@ func (f *follower) register(worker, n int, began time.Time) error {
 	return nil
 }
 
-// run follows one instance after another.
+// run polls for each tracked instance in turn and records its delay.
 func (f *follower) run() {
 	for one := range f.todo {
 		t := f.nodes[one.on]
@@ -221,7 +222,8 @@ func (f *follower) run() {
 	}
 }
 
-// until repeats a request until the answer has the text, and returns how long after a moment that is.
+// pollUntil repeats a request until the response contains text, and returns the time elapsed from
+// since.
 func (t *target) until(ctx context.Context, since time.Time, request []byte, text string) (time.Duration, error) {
 	w, err := dial(ctx, t.host)
 	if err != nil {

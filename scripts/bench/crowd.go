@@ -16,52 +16,53 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// Each instance of a storm has one of two marks in its metadata. Counting a byte that a list has
-// nowhere else tells its state without parsing it.
+// Each instance in a storm has one of two marker bytes in its metadata. These bytes occur nowhere
+// else in an instance list, so counting them gives the list's state without parsing it.
 const (
 	markOld = '~'
 	markNew = '^'
 )
 
-// hotConfig is the config that guests listen to.
+// hotConfig is the data ID that storm clients listen to.
 const hotConfig = "hot"
 
-// crowd is the gRPC clients of a storm.
+// clientPool is the state shared by the gRPC clients of a storm.
 type crowd struct {
-	hosts   []string // the gRPC ports of the nodes
+	hosts   []string // gRPC addresses of the nodes
 	running sync.WaitGroup
 
-	pushes  atomic.Int64                  // of lists and configs
-	lacking atomic.Int64                  // lists with fewer instances than their service had at any time
-	empty   atomic.Int64                  // those of them with none
-	network atomic.Pointer[chan struct{}] // closed at the end of a break; nil before one
-	failure atomic.Pointer[error]         // the first call that failed on a connection that should work
+	pushes  atomic.Int64                  // instance list and config pushes received
+	lacking atomic.Int64                  // lists with fewer instances than the service ever had
+	empty   atomic.Int64                  // incomplete lists that were empty
+	network atomic.Pointer[chan struct{}] // non-nil during a network outage; closed when it ends
+	failure atomic.Pointer[error]         // first unexpected call failure
 }
 
-// guest is one client of a crowd.
+// stormClient is one simulated SDK client in a storm.
 type guest struct {
 	of      *crowd
 	index   int
-	offers  []string // bodies of its registrations
+	offers  []string // request bodies
 	lists   []guestList
 	listens bool
 
-	leave func() // ends its connection
+	leave func() // closes the connection
 
-	mu  sync.Mutex // guards md5, and the state of lists
-	md5 string     // of hotConfig as it has read it
+	mu  sync.Mutex // guards md5 and the state in lists
+	md5 string     // of hotConfig, as last read
 }
 
-// guestList is a service that a guest subscribes to.
+// subscription is a storm client's view of one service.
 type guestList struct {
 	name  string
-	least int // instances that the service has all the time
+	least int // the service never has fewer instances than this
 
-	old, fresh int  // instances by their mark
-	pushed     bool // on this connection, so that the answer to the subscription may be older
+	old, fresh int  // instance counts by marker
+	pushed     bool // a push has arrived on this connection, so the subscribe response may be stale
 }
 
-// offer is the request that registers some instances of a service, at the addresses from a number on.
+// batchRegisterBody returns a request body that registers n instances of a service, at consecutive
+// addresses starting at index from.
 func offer(service string, from, n int, mark byte) string {
 	all := make([]string, n)
 	for i := range all {
@@ -74,7 +75,7 @@ func aboutService(name, members string) string {
 	return `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"` + name + `",` + members + `}`
 }
 
-// newCrowd returns a crowd for some nodes.
+// newClientPool returns a pool whose clients connect to the given nodes.
 func newCrowd(nodes []*target) *crowd {
 	c := &crowd{}
 	for _, n := range nodes {
@@ -83,7 +84,7 @@ func newCrowd(nodes []*target) *crowd {
 	return c
 }
 
-// guests returns n clients that are not connected yet, as describe makes them.
+// newClients returns n unconnected clients, each initialized by configure.
 func (c *crowd) guests(n int, describe func(*guest)) []*guest {
 	all := make([]*guest, n)
 	for i := range all {
@@ -93,7 +94,7 @@ func (c *crowd) guests(n int, describe func(*guest)) []*guest {
 	return all
 }
 
-// eachGuest calls do with every guest, for so many at once.
+// forEachClient calls do for every client, with limited concurrency. It stops after an error.
 func eachGuest(all []*guest, atOnce int, do func(*guest) error) error {
 	var wg sync.WaitGroup
 	var next atomic.Int64
@@ -114,7 +115,7 @@ func eachGuest(all []*guest, atOnce int, do func(*guest) error) error {
 	return nil
 }
 
-// broken reports whether the network is broken, and then waits until it works again.
+// waitOutage reports whether a network outage is in progress, and if so, blocks until it ends.
 func (c *crowd) broken(ctx context.Context) bool {
 	over := c.network.Load()
 	if over == nil {
@@ -127,7 +128,8 @@ func (c *crowd) broken(ctx context.Context) bool {
 	return true
 }
 
-// join connects to any node, registers, subscribes and listens. The guest stays until it leaves or ctx ends.
+// join connects to a random node, and then registers, subscribes and listens. The client stays
+// connected until disconnect is called or ctx is canceled.
 func (g *guest) join(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	g.leave = cancel
@@ -153,7 +155,7 @@ func (g *guest) join(ctx context.Context) error {
 	return nil
 }
 
-// connect tries one node after another, as SDKs do.
+// connect tries random nodes until one accepts the connection, as SDKs do.
 func (g *guest) connect(ctx context.Context, bell chan<- struct{}) (*sdk, error) {
 	for began := time.Now(); ; {
 		s, err := connect(ctx, g.of.hosts[rand.N(len(g.of.hosts))], loopback(g.index), func(p *rpc.Payload) {
@@ -186,7 +188,8 @@ func (g *guest) introduce(s *sdk) error {
 	return g.refresh(s)
 }
 
-// stay checks the idle connection, and fetches the config when the bell rings, until the connection ends.
+// keepAlive sends health checks and refetches the config after each change notification, until the
+// connection closes.
 func (g *guest) stay(ctx context.Context, s *sdk, bell <-chan struct{}) (err error) {
 	for wait := rand.N(checkEvery); err == nil; wait = checkEvery {
 		select {
@@ -204,7 +207,8 @@ func (g *guest) stay(ctx context.Context, s *sdk, bell <-chan struct{}) (err err
 	return err
 }
 
-// refresh does what the Java SDK does: it listens, reads what has changed, and listens again until nothing has.
+// refresh updates the config as the Java SDK does: it listens, reads the config if it has changed,
+// and repeats until it is current.
 func (g *guest) refresh(s *sdk) error {
 	const named = `"group":"G","tenant":"","dataId":"` + hotConfig + `"`
 	for {
@@ -228,14 +232,13 @@ func (g *guest) holds() string {
 	return g.md5
 }
 
-// textMember returns the first member of that name in some JSON.
+// jsonString returns the value of the first string field with the given name in body.
 func textMember(body []byte, name string) string {
 	_, rest, _ := bytes.Cut(body, []byte(`"`+name+`":"`))
 	text, _, _ := bytes.Cut(rest, []byte(`"`))
 	return string(text)
 }
 
-// take handles a push.
 func (g *guest) take(p *rpc.Payload, bell chan<- struct{}) {
 	switch p.Type {
 	case "ConfigChangeNotifyRequest":
@@ -255,7 +258,7 @@ func (g *guest) take(p *rpc.Payload, bell chan<- struct{}) {
 	}
 }
 
-// see notes the state of a list.
+// recordList updates a subscription from an instance list, and counts the list if it is incomplete.
 func (g *guest) see(l *guestList, body []byte, pushed bool) {
 	old, fresh := bytes.Count(body, []byte{markOld}), bytes.Count(body, []byte{markNew})
 	if old+fresh < l.least {
@@ -271,7 +274,7 @@ func (g *guest) see(l *guestList, body []byte, pushed bool) {
 	}
 }
 
-// sees reports whether the i-th list of the guest has so many instances of each mark.
+// hasCounts reports whether subscription i has exactly these numbers of instances with each marker.
 func (g *guest) sees(i, old, fresh int) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -280,7 +283,7 @@ func (g *guest) sees(i, old, fresh int) bool {
 
 var errStorm = errors.New("a promise was broken")
 
-// await returns when every guest is as wanted at one time.
+// await waits until wanted is true for all clients in the same pass.
 func (c *crowd) await(ctx context.Context, all []*guest, wanted func(*guest) bool) error {
 	for began := time.Now(); ; {
 		if err := c.failure.Load(); err != nil {

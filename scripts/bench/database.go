@@ -13,10 +13,10 @@ import (
 	"github.com/pharos-registry/pharos/test/postgres"
 )
 
-// postgresGoal is the least rate of publishing on a PostgreSQL, as a share of that on a MySQL.
+// postgresGoal is the minimum publish rate on PostgreSQL, as a fraction of the rate on MySQL.
 const postgresGoal = 0.8
 
-// databases measures publishing on external databases, of which each server gets its own.
+// databases measures publishing on external databases. Each server has its own database.
 func (b *bench) databases(ctx context.Context) error {
 	b.printf("\n%s Pairs are Pharos; the release.", b.method())
 	b.table("HTTP publish 1 KB on", "requests/s", "÷ MySQL (goal)", "CPU µs of the server", "÷ release", "CPU µs of the database", "p99 ms")
@@ -72,7 +72,7 @@ func (b *bench) onDatabase(ctx context.Context, p place) (*contender, error) {
 	return c, nil
 }
 
-// startPostgres is startMariaDB for a PostgreSQL.
+// startPostgres is like startMariaDB, but for PostgreSQL.
 func startPostgres(ctx context.Context, dir string, port int) (*target, string, error) {
 	c := postgres.Cluster{Dir: dir, Port: port}
 	if err := c.Create(ctx); err != nil {
@@ -91,18 +91,18 @@ func startPostgres(ctx context.Context, dir string, port int) (*target, string, 
 	return t, onPlatform("postgresql", host+"/nacos"), nil
 }
 
-// onPlatform returns the arguments that make a server use a database.
+// databaseArgs returns the server arguments that select an external database.
 func onPlatform(platform, url string) string {
 	return fmt.Sprintf("--set spring.datasource.platform=%s --set db.num=1 --set db.url.0=jdbc:%[1]s://%s --set db.user.0=%s --set db.password.0=%s "+
-		"--set db.pool.config.connectionTimeout=20000", // on a busy machine a publish waits, and is not refused
+		"--set db.pool.config.connectionTimeout=20000", // on a busy machine, wait rather than fail a publish
 		platform, url, benchUser, benchPassword)
 }
 
-// childrenCPU is the processor time of the living children of a process.
+// childrenCPU returns the CPU time of a process's running children.
 func childrenCPU(pid int) (sum time.Duration) {
-	all, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is sound
+	all, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is valid
 	for _, file := range all {
-		if text, _ := os.ReadFile(file); bytes.Contains(text, fmt.Appendf(nil, "\nPPid:\t%d\n", pid)) { // else it has ended
+		if text, _ := os.ReadFile(file); bytes.Contains(text, fmt.Appendf(nil, "\nPPid:\t%d\n", pid)) { // unreadable if the process has exited
 			child, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
 			sum += (&target{pid: child}).cpu()
 		}
@@ -110,14 +110,14 @@ func childrenCPU(pid int) (sum time.Duration) {
 	return sum
 }
 
-// startMariaDB runs one in an empty directory with its defaults, by which a commit is on the disk.
-// It returns the arguments that make a server use it.
+// startMariaDB starts MariaDB in an empty directory with default settings, which make commits
+// durable. It also returns the Pharos arguments that select this database.
 func startMariaDB(ctx context.Context, dir string, port int) (*target, string, error) {
 	options := []string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--tmpdir=" + dir}
 	if os.Getuid() == 0 {
-		options = append(options, "--user=root") // without which it refuses to run
+		options = append(options, "--user=root") // required to run as root
 	}
-	install := exec.CommandContext(ctx, "mariadb-install-db", append(options, "--skip-test-db", "--force")...) // or it asks DNS for this host
+	install := exec.CommandContext(ctx, "mariadb-install-db", append(options, "--skip-test-db", "--force")...) // --force skips a DNS lookup of this host
 	if out, err := install.CombinedOutput(); err != nil {
 		return nil, "", fmt.Errorf("install (Debian: apt-get install mariadb-server): %w\n%s", err, out)
 	}
@@ -133,7 +133,7 @@ func startMariaDB(ctx context.Context, dir string, port int) (*target, string, e
 	}
 	t := &target{name: "MariaDB", host: host, port: port, pid: cmd.Process.Pid, kill: func() {
 		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // how it ends does not matter here
+		_ = cmd.Wait() // the exit status is irrelevant
 	}}
 	for began := time.Now(); !greets(ctx, host); {
 		if time.Since(began) > readyLimit || !pause(ctx, 20*time.Millisecond) {
@@ -145,14 +145,15 @@ func startMariaDB(ctx context.Context, dir string, port int) (*target, string, e
 	return t, onPlatform("mysql", host+"/nacos?characterEncoding=utf8&serverTimezone=UTC"), nil
 }
 
-// greets tells whether a server speaks first on a connection, as a MySQL does once it is ready.
+// sendsGreeting reports whether a server sends data on a new connection, as MySQL does once it is
+// ready.
 func greets(ctx context.Context, host string) bool {
 	w, err := dial(ctx, host)
 	if err != nil {
 		return false
 	}
 	defer w.close()
-	_ = w.conn.SetReadDeadline(time.Now().Add(readyLimit)) // the read fails too
+	_ = w.conn.SetReadDeadline(time.Now().Add(readyLimit)) // on failure, the read fails too
 	_, err = w.in.ReadByte()
 	return err == nil
 }

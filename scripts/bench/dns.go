@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// dns drives Pharos and CoreDNS, whose hosts plugin has the same answers, in turn with dnsperf.
+// dns runs dnsperf alternately against Pharos and CoreDNS, whose hosts plugin serves the same
+// records.
 func (b *bench) dns(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "dns-bench-")
 	if err != nil {
@@ -48,7 +49,7 @@ func (b *bench) dns(ctx context.Context) error {
 	err = spread(ctx, t.host, n, func(i int) []byte {
 		return post(t.host, "/v1/ns/instance", url.Values{
 			"serviceName": {name(i)}, "ip": {address(i)}, "port": {"8000"},
-			"metadata": {"preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"}, // no beats are needed
+			"metadata": {"preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"}, // avoids the need for heartbeats
 		})
 	})
 	if err != nil {
@@ -58,12 +59,12 @@ func (b *bench) dns(ctx context.Context) error {
 	return b.compareDNS(ctx, dir, name(n-1)+".nacos.", &nameServer{target: t, port: ours}, &nameServer{target: &target{name: "CoreDNS", pid: core.Process.Pid}, port: theirs})
 }
 
-// nameServer is a DNS server with the figures of its rounds.
+// nameServer is a DNS server and its results for each round.
 type nameServer struct {
 	*target
 
 	port        string
-	rates, cpus []float64 // queries a second; µs for each
+	rates, cpus []float64 // queries per second, and CPU µs per query
 	lost        float64
 }
 
@@ -84,7 +85,7 @@ func (b *bench) compareDNS(ctx context.Context, dir, last string, servers ...*na
 	return nil
 }
 
-// await waits until the server has all addresses of a name.
+// await waits until the server resolves name to all its addresses.
 func (s *nameServer) await(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()

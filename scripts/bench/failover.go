@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// failover kills the leader several times, and returns the milliseconds from each kill until another
-// node has answered a publish, which is repeated while it is refused.
+// failover kills the leader several times, and returns the milliseconds from each kill until a
+// publish succeeds on another node.
 func (b *bench) failover(ctx context.Context, nodes []*target) (took []float64, err error) {
 	write := b.population().httpPublish()
 	for i := range 2*b.rounds - 1 {
@@ -40,7 +40,7 @@ func (b *bench) failover(ctx context.Context, nodes []*target) (took []float64, 
 	return took, nil
 }
 
-// leaderAmong waits until the first node names a leader, and returns its index.
+// findLeader waits until the first node reports a leader, and returns the leader's index.
 func leaderAmong(ctx context.Context, nodes []*target) (int, error) {
 	w, err := dial(ctx, nodes[0].host)
 	if err != nil {

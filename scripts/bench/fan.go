@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// fan collects the rounds of a fan-out: how long until each receiver was told.
+// fanOutStats collects notification latencies over several fan-out rounds.
 type fan struct {
 	name                  string
 	n                     int
@@ -13,7 +13,7 @@ type fan struct {
 	rounds, lost          int
 }
 
-// add takes one round's times in milliseconds; receivers without one are lost.
+// add records one round's latencies in milliseconds. Receivers without a latency count as lost.
 func (f *fan) add(times []float64) {
 	f.rounds++
 	f.lost += f.n - len(times)
@@ -27,13 +27,14 @@ func (f *fan) add(times []float64) {
 	f.last = append(f.last, times[len(times)-1])
 }
 
-// String is the line of the report: medians over the rounds.
+// String summarizes the rounds, using the median of each statistic.
 func (f *fan) String() string {
 	return fmt.Sprintf("%s: n=%d rounds=%d  first %.1f  p50 %.1f  p99 %.1f  last %.1f ms (worst round %.1f)  lost %d",
 		f.name, f.n, f.rounds, quantile(f.first, 0.5), quantile(f.mid, 0.5), quantile(f.p99, 0.5), quantile(f.last, 0.5), quantile(f.last, 1), f.lost)
 }
 
-// notified writes the row of a fan-out, with the most milliseconds that the last receiver should wait.
+// reportFanOut prints a fan-out row. goal is the maximum latency of the last receiver, in
+// milliseconds.
 func (b *bench) notified(from, to string, f *fan, most float64) {
 	b.line(from, to, quantile(f.first, 0.5), atMost(quantile(f.last, 0.5), most), quantile(f.last, 1), f.lost)
 }

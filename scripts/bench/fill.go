@@ -9,31 +9,32 @@ import (
 	"time"
 )
 
-// lasting are the arguments of a server whose instances need no beats for two hours.
+// longTTLArgs are server arguments that keep instances for two hours without heartbeats.
 const lasting = "--set nacos.naming.client.expired.time=2h"
 
-// lastingMetadata is what such an instance registers with.
+// longTTLMetadata is instance metadata that sets the heartbeat timeouts to two hours.
 const lastingMetadata = `{"preserved.heart.beat.timeout":"7200000","preserved.ip.delete.timeout":"7200000"}`
 
-// loopback is the i-th of 16 million addresses of this machine.
+// loopback returns the i-th of about 16 million loopback addresses.
 func loopback(i int) string { return fmt.Sprintf("127.%d.%d.%d", 1+i>>16, i>>8&255, i&255) }
 
-// lastingInstance is the request that registers the i-th instance, which needs no beats.
+// registerLongTTL returns a request that registers instance i with longTTLMetadata.
 func lastingInstance(host, service string, i, weight int) []byte {
 	return query(host, http.MethodPost, "/v1/ns/instance", url.Values{
 		"serviceName": {service}, "ip": {loopback(i)}, "port": {"80"}, "weight": {strconv.Itoa(weight)}, "metadata": {lastingMetadata},
 	})
 }
 
-// fill registers the instances from one number up to another, ten for each of the services s0, s1 and so on.
+// fill registers the instances in the range [from, to), ten for each of the services s0, s1 and so
+// on.
 func fill(ctx context.Context, host string, from, to int) error {
 	return pipelined(ctx, host, to-from, func(i int) []byte {
 		return lastingInstance(host, "s"+strconv.Itoa((from+i)/hosts), from+i, 1)
 	})
 }
 
-// pipelined sends n requests over one connection, many in a packet, which takes the least of the
-// machine. One that is not answered with 200 is an error.
+// sendPipelined sends n requests in batches over one connection, which minimizes the client's CPU
+// use. A status other than 200 is an error.
 func pipelined(ctx context.Context, host string, n int, request func(i int) []byte) error {
 	w, err := dial(ctx, host)
 	if err != nil {
@@ -61,7 +62,7 @@ func pipelined(ctx context.Context, host string, n int, request func(i int) []by
 	return ctx.Err()
 }
 
-// cost is the CPU time that the server uses while work runs, divided by n.
+// cost returns the server's CPU time while work runs, divided by n.
 func (t *target) cost(n int, work func() error) (time.Duration, error) {
 	before := t.cpu()
 	err := work()

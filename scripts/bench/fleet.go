@@ -18,34 +18,34 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// What each application of a fleet does.
+// The behavior of each application in a fleet.
 const (
-	listened   = 20              // configs, of which the first is common to all
-	common     = "common"        // the service and the config that all follow
-	checkEvery = 5 * time.Second // as SDKs check an idle connection
-	retryEvery = time.Second     // on average, to connect
+	listened   = 20              // all applications share the first config
+	common     = "common"        // name of the service and config that all applications watch
+	checkEvery = 5 * time.Second // the SDKs' health check interval
+	retryEvery = time.Second     // average delay before connecting
 )
 
-// fleet is many applications with a connection each.
+// fleet is a set of simulated applications, each with one connection.
 type fleet struct {
 	apps    []*app
-	ready   atomic.Int64           // applications that have registered, subscribed and listen
-	joins   atomic.Int64           // how often one became ready
-	empty   atomic.Int64           // empty lists that were answered or pushed
-	content atomic.Pointer[string] // of the common config
+	ready   atomic.Int64           // applications that have registered, subscribed and started listening
+	joins   atomic.Int64           // total number of times an application became ready
+	empty   atomic.Int64           // empty instance lists received
+	content atomic.Pointer[string] // content of the shared config
 }
 
-// app is one application.
+// app is one simulated application in a fleet.
 type app struct {
 	of    *fleet
 	index int
 	conn  atomic.Pointer[net.Conn]
-	told  atomic.Int64    // unix ns of the first notification about common since it was reset
-	sees  [2]atomic.Int64 // instances of the two other services that it follows
+	told  atomic.Int64    // Unix nanoseconds of the first notification for the shared name; 0 after a reset
+	sees  [2]atomic.Int64 // instance counts of the two other services that it subscribes to
 }
 
-// newFleet starts n applications that live until stop is called, and connect again after each
-// end of their connection.
+// newFleet starts n applications that run until stop is called. Each reconnects whenever its
+// connection closes.
 func newFleet(ctx context.Context, n int, live func(*app, context.Context) error) (f *fleet, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -56,7 +56,7 @@ func newFleet(ctx context.Context, n int, live func(*app, context.Context) error
 		f.apps[i] = a
 		all.Go(func() {
 			for pause(ctx, rand.N(2*retryEvery)) {
-				_ = live(a, ctx) // one that never succeeds keeps the fleet from settling
+				_ = live(a, ctx) // persistent failures surface as a convergence timeout
 			}
 		})
 	}
@@ -66,7 +66,7 @@ func newFleet(ctx context.Context, n int, live func(*app, context.Context) error
 	}
 }
 
-// cut ends all connections, as the restart of a proxy does.
+// disconnectAll closes all connections, as a proxy restart would.
 func (f *fleet) cut() {
 	for _, a := range f.apps {
 		if c := a.conn.Load(); c != nil {
@@ -75,7 +75,8 @@ func (f *fleet) cut() {
 	}
 }
 
-// hold makes c the connection of the application, until release is called or ctx ends.
+// attach records c as the application's connection. The connection is closed when release is called
+// or ctx is canceled.
 func (a *app) hold(ctx context.Context, c net.Conn) (release func()) {
 	a.conn.Store(&c)
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
@@ -85,19 +86,20 @@ func (a *app) hold(ctx context.Context, c net.Conn) (release func()) {
 	}
 }
 
-// join counts the application as ready until leave is called.
+// markReady counts the application as ready until leave is called.
 func (a *app) join() (leave func()) {
 	a.of.ready.Add(1)
 	a.of.joins.Add(1)
 	return func() { a.of.ready.Add(-1) }
 }
 
-// service returns the service of the application, or one of the next ones.
+// service returns the name of the application's own service if next is 0, or of a subsequent
+// service.
 func (a *app) service(next int) string {
 	return "svc-" + strconv.Itoa((a.index+next)%(len(a.of.apps)/hosts))
 }
 
-// configs returns the names and digests of the configs that the application listens to.
+// configs returns the data IDs and MD5s of the configs that the application listens to.
 func (a *app) configs() [][2]string {
 	all := [][2]string{{common, digest(*a.of.content.Load())}}
 	for i := 1; i < listened; i++ {
@@ -106,7 +108,7 @@ func (a *app) configs() [][2]string {
 	return all
 }
 
-// overGRPC lives as an SDK of 2.x does, until the connection ends.
+// runGRPC simulates a 2.x SDK until the connection closes.
 func (a *app) overGRPC(ctx context.Context, host string) error {
 	s, err := connect(ctx, host, address(a.index), func(p *rpc.Payload) { a.saw(p.Body) })
 	if err != nil {
@@ -123,7 +125,7 @@ func (a *app) overGRPC(ctx context.Context, host string) error {
 		case <-s.answers:
 			return net.ErrClosed
 		case <-time.After(wait):
-			if now := a.of.content.Load(); now != held { // it reports the new digest
+			if now := a.of.content.Load(); now != held { // report the new MD5
 				held, err = now, a.listen(s, 1)
 			} else {
 				_, err = s.call("HealthCheckRequest", `{"module":"internal"}`)
@@ -133,16 +135,16 @@ func (a *app) overGRPC(ctx context.Context, host string) error {
 	return err
 }
 
-// appService begins a request about a service.
+// appService is the format of the start of a naming request body.
 const appService = `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":%q,`
 
-// appInstance is the request that registers an application.
+// appInstance returns the request body that registers an application's instance.
 func appInstance(service, ip string) string {
 	const instance = `"type":"registerInstance","instance":{"ip":%q,"port":8080,"weight":1,"healthy":true,"enabled":true,"ephemeral":true,"clusterName":"DEFAULT"}}`
 	return fmt.Sprintf(appService+instance, service, ip)
 }
 
-// introduce registers, subscribes and listens.
+// setUp registers the instance, subscribes to services and listens to configs.
 func (a *app) introduce(s *sdk) error {
 	if _, err := s.call("InstanceRequest", appInstance(a.service(0), address(a.index))); err != nil {
 		return err
@@ -173,7 +175,7 @@ func (a *app) countEmpty(body []byte) {
 	}
 }
 
-// saw notes a push.
+// handlePush records a config or instance list notification.
 func (a *app) saw(body []byte) {
 	a.countEmpty(body)
 	if bytes.Contains(body, []byte(`"`+common+`"`)) {
@@ -187,7 +189,7 @@ func (a *app) saw(body []byte) {
 	}
 }
 
-// overHTTP listens as an SDK of 1.x does, until the connection ends.
+// runHTTP simulates the long polling of a 1.x SDK until the connection closes.
 func (a *app) overHTTP(ctx context.Context, host string) error {
 	w, err := dial(ctx, host)
 	if err != nil {
@@ -200,7 +202,7 @@ func (a *app) overHTTP(ctx context.Context, host string) error {
 	defer a.join()()
 	for err == nil {
 		if err = a.poll(w, host); a.told.Load() != 0 {
-			pause(ctx, time.Second) // or the next polls would take the machine from the fan-out
+			pause(ctx, time.Second) // new polls would compete with the fan-out for CPU
 		}
 	}
 	return err

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// group is measures that write rows of one table.
+// group is a set of benchmarks that write rows of the same table.
 type group struct {
 	columns []string
 	rows    []measure
@@ -33,7 +33,7 @@ func footprint() group {
 	}}
 }
 
-func (g group) run(b *bench, ctx context.Context) (err error) { //nolint:revive // the order of a method of bench
+func (g group) run(b *bench, ctx context.Context) (err error) { //nolint:revive // matches the signature of bench method expressions
 	b.table(g.columns...)
 	for _, m := range g.rows {
 		err = errors.Join(err, m.run(b, ctx))
@@ -41,7 +41,7 @@ func (g group) run(b *bench, ctx context.Context) (err error) { //nolint:revive 
 	return err
 }
 
-// parts are the measures of the groups, each as a table of its own.
+// groupMembers returns the benchmarks in all groups, each wrapped to print its own table.
 func parts() (all []measure) {
 	for _, g := range []group{notifications(), footprint()} {
 		for _, m := range g.rows {

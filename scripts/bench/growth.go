@@ -14,43 +14,44 @@ import (
 )
 
 const (
-	// growthAllowed is how many times faster than its answer a cost may grow: a larger heap misses
-	// the processor's caches more often, and a figure varies.
+	// maxGrowthFactor is how many times faster than its response size an operation's cost may grow.
+	// It allows for cache misses in a larger heap, and for measurement noise.
 	growthAllowed = 3
-	// growthSteps is the number of sizes, each ten times the last.
+	// growthSteps is the number of data sizes. Each is ten times the previous one.
 	growthSteps = 3
-	// growthCalls is how often one round makes an operation.
+	// growthCalls is the number of requests per operation in one round.
 	growthCalls = 20
-	// growthPatience is about the CPU time of a round of a costly operation, which makes fewer calls.
+	// growthCPUBudget is the approximate CPU time of one round. Expensive operations send fewer
+	// requests to stay within it.
 	growthPatience = 50 * time.Millisecond
 )
 
-// axis is something of which a server gets more and more.
+// axis is a dimension along which a server's data grows, such as the number of configs.
 type axis struct {
-	key, name string // for the command line, and for the reader
+	key, name string // command-line name and display name
 	most      int
-	grow      func(ctx context.Context, s *site, to int) error // from s.size; it may end the server
-	probes    func(s *site) []probe                            // in the order in which a round makes them
+	grow      func(ctx context.Context, s *site, to int) error // grows from s.size; may stop the server
+	probes    func(s *site) []probe                            // in execution order
 }
 
 // probe is an operation whose cost is measured.
 type probe struct {
 	name    string
-	request func(i int) []byte // the i-th of a round
-	has     string             // a part of each right answer
-	writes  bool               // another probe undoes it, so a round has to make all its calls
+	request func(i int) []byte // builds request i of a round
+	has     string             // substring of every correct response
+	writes  bool               // paired with a probe that undoes it, so no request may be skipped
 }
 
-// site is a server that grows.
+// growthServer is a server whose data grows during the benchmark.
 type site struct {
 	*target
 
 	dir   string
 	size  int
-	token string // of the administrator
+	token string // administrator's access token
 }
 
-// curve has the figures of one row at each size.
+// curve holds the cost and response size of one operation at each data size.
 type curve struct {
 	name         string
 	cost, answer [growthSteps]float64
@@ -60,14 +61,14 @@ func (c *curve) grown() float64       { return c.cost[growthSteps-1] / c.cost[0]
 func (c *curve) answerGrown() float64 { return c.answer[growthSteps-1] / c.answer[0] }
 func (c *curve) goal() float64        { return growthAllowed * max(1, c.answerGrown()) }
 
-// band has the curves of one axis.
+// axisResult holds the curves measured along one axis.
 type band struct {
 	name   string
 	sizes  [growthSteps]int
 	curves []curve
 }
 
-// grow shows how the cost of each operation grows with what a server holds.
+// grow measures how the cost of each operation grows with the server's data size.
 func (b *bench) grow(ctx context.Context) error {
 	var bands []band
 	for _, a := range growthAxes(max(1, b.size(1_000_000)/1000) * 1000) {
@@ -87,7 +88,7 @@ func (b *bench) grow(ctx context.Context) error {
 	return b.drawGrowth(bands)
 }
 
-// climb takes one server through the sizes of an axis, and starts it anew at each.
+// measureAxis measures one server at each size of an axis, restarting it at each size.
 func (b *bench) climb(ctx context.Context, a axis) (d band, err error) {
 	s := &site{}
 	if s.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
@@ -125,7 +126,7 @@ func growthAdmin() url.Values {
 	return url.Values{"username": {"nacos"}, "password": {"first-Lamp-17"}}
 }
 
-// growTo fills the server up to a size, starts it anew and logs in.
+// growTo fills the server to the given size, restarts it and logs in.
 func (s *site) growTo(ctx context.Context, a axis, size int) error {
 	if err := a.grow(ctx, s, size); err != nil {
 		return fmt.Errorf("fill: %w", err)
@@ -151,8 +152,8 @@ func (s *site) logIn(ctx context.Context) error {
 	return nil
 }
 
-// measure adds the costs at the present size to a band. Each is the median of some rounds, which
-// leaves out those that met a timer or the garbage collector.
+// measure adds the costs at the current size to d. Each cost is the median of several rounds, which
+// excludes rounds disturbed by a timer or the garbage collector.
 func (s *site) measure(ctx context.Context, d *band, step int, probes []probe, rounds int) error {
 	w, err := dial(ctx, s.host)
 	if err != nil {
@@ -178,9 +179,9 @@ func (s *site) measure(ctx context.Context, d *band, step int, probes []probe, r
 	return nil
 }
 
-// round makes an operation some times, and returns the server's CPU time for one, and the bytes of
-// an answer. All calls but the first are sent at once: waking the server for each would cost more
-// than most operations do, and hide their growth.
+// round repeats an operation, and returns the server's CPU time per request and the response size
+// in bytes. All requests after the first are pipelined, because waking the server for each would
+// cost more than most operations and hide their growth.
 func (s *site) round(w *wire, p probe) (cost time.Duration, answer int, err error) {
 	before, calls := s.cpu(), growthCalls
 	if answer, err = p.call(w, 0, 1); err != nil {
@@ -193,7 +194,7 @@ func (s *site) round(w *wire, p probe) (cost time.Duration, answer int, err erro
 	return (s.cpu() - before) / time.Duration(calls), answer, err
 }
 
-// call makes the requests from one number up to another, and returns the bytes of the last answer.
+// call pipelines the requests in the range [from, to), and returns the size of the last response.
 func (p *probe) call(w *wire, from, to int) (answer int, err error) {
 	var packet []byte
 	for i := from; i < to; i++ {

@@ -14,7 +14,7 @@ import (
 	_ "github.com/ncruces/go-sqlite3/driver" // the database/sql driver
 )
 
-// growthAxes returns what grows, if the largest size is most.
+// growthAxes returns the axes to measure, scaled to maxSize.
 func growthAxes(most int) []axis {
 	few := max(1, most/10_000) * 100
 	return []axis{
@@ -25,17 +25,18 @@ func growthAxes(most int) []axis {
 	}
 }
 
-// spot returns the place of the i-th call of a round among n things, so that a round spans them all.
+// sampleIndex maps request i of a round to one of n items, so that a round covers the whole range.
 func spot(i, n int) int { return i * n / growthCalls }
 
-// ask is the request of the administrator with these parameters, which are in URL encoding.
+// adminRequest builds a request with the administrator's token. format and args produce the
+// URL-encoded parameters.
 func (s *site) ask(method, path, format string, args ...any) []byte {
-	q, _ := url.ParseQuery(fmt.Sprintf(format, args...)) // the probes fail if it is malformed
+	q, _ := url.ParseQuery(fmt.Sprintf(format, args...)) // a malformed query makes the probe fail
 	q.Set("accessToken", s.token)
 	return query(s.host, method, path, q)
 }
 
-// view is a probe that always asks for the same first page.
+// firstPageProbe returns a probe that always requests the same first page.
 func (s *site) view(name, path, params, has string) probe {
 	request := s.ask(http.MethodGet, path, "pageNo=1&pageSize=20&%s", params)
 	return probe{name: name, has: has, request: func(int) []byte { return request }}
@@ -43,7 +44,7 @@ func (s *site) view(name, path, params, has string) probe {
 
 func totalOf(n int) string { return fmt.Sprintf(`"totalCount":%d,`, n) }
 
-// watching are the probes that look at the whole server.
+// globalProbes returns the probes that read server-wide data.
 func (s *site) watching(sought string, total int) []probe {
 	return []probe{
 		s.view("search", "/v3/console/ext/search", "q="+sought, `"name":"`+sought),
@@ -53,7 +54,8 @@ func (s *site) watching(sought string, total int) []probe {
 	}
 }
 
-// registering are the probes of a further instance in the services that of names.
+// instanceProbes returns probes that register, heartbeat, list and deregister an extra instance.
+// params returns the service parameters for request i.
 func (s *site) registering(of func(i int) string) []probe {
 	call := func(method, path string) func(int) []byte {
 		return func(i int) []byte {
@@ -87,8 +89,8 @@ func (s *site) inOneService() []probe {
 	}, s.watching("large", s.size))
 }
 
-// copyConfig copies the rows of the first config, c0.yaml, as those from one number up to another, in 20
-// groups and 100 for an application. Publishing a million would take minutes.
+// copyConfigSQL duplicates the rows of the first config, c0.yaml, for a range of indexes, with 20
+// groups and 100 configs per application. Publishing a million configs would take minutes.
 const copyConfig = `PRAGMA synchronous = off; PRAGMA journal_mode = off; PRAGMA cache_size = -200000; BEGIN;
 WITH RECURSIVE n(i) AS (SELECT %[1]d UNION ALL SELECT i + 1 FROM n WHERE i + 1 < %[2]d)
 INSERT INTO config_info (data_id, group_id, app_name, tenant_id, md5, gmt_create, gmt_modified, type, src_user, src_ip, content)
@@ -101,10 +103,10 @@ UPDATE group_capacity SET usage = %[2]d WHERE group_id = '';
 UPDATE group_capacity SET usage = (SELECT COUNT(*) FROM config_info c WHERE c.tenant_id = '' AND c.group_id = group_capacity.group_id) WHERE group_id <> '';
 COMMIT`
 
-// growthContent is that of all configs.
+// growthContent is the content of every config.
 const growthContent = "port: 8080"
 
-// growConfigs writes configs into the database while the server is down.
+// growConfigs stops the server and inserts configs directly into its database.
 func growConfigs(ctx context.Context, s *site, to int) error {
 	if s.size == 0 {
 		first := url.Values{"dataId": {"c0.yaml"}, "group": {"G0"}, "appName": {"app0"}, "type": {"yaml"}, "content": {growthContent}}
@@ -121,7 +123,8 @@ func growConfigs(ctx context.Context, s *site, to int) error {
 	return errors.Join(err, db.Close())
 }
 
-// configuring are the probes of the configs that of names, and of a further one beside each.
+// configProbes returns probes that read the existing config named by key, and that publish and
+// delete an extra config next to it.
 func (s *site) configuring(of func(i int) (tenant, group, dataID string)) []probe {
 	call := func(method, path, more string, further bool) func(int) []byte {
 		return func(i int) []byte {
@@ -146,7 +149,7 @@ func (s *site) configuring(of func(i int) (tenant, group, dataID string)) []prob
 	}
 }
 
-// browsing are the probes of the lists of a namespace with n configs.
+// listProbes returns probes for the list endpoints of a namespace with n configs.
 func (s *site) browsing(tenant string, n int) []probe {
 	return []probe{
 		s.view("page of configs, with facets", "/v3/console/ext/configs", "facets=true&namespaceId="+tenant, totalOf(n)),
@@ -164,14 +167,14 @@ func (s *site) amongConfigs() []probe {
 }
 
 func growNamespaces(ctx context.Context, s *site, to int) error {
-	const conns = 32 // whose writes are committed together
+	const conns = 32 // concurrent writes share a commit
 	for _, each := range []struct{ path, form string }{
 		{"/v1/console/namespaces", "customNamespaceId=n%d&namespaceName=n%[1]d"},
 		{"/v1/cs/configs", "tenant=n%d&group=G&dataId=c%[1]d.yaml"},
 		{"/v1/ns/instance", "namespaceId=n%d&serviceName=s&ip=127.1.0.1&port=80"},
 	} {
 		err := inTurn(ctx, s.host, conns, to-s.size, func(i int) []byte {
-			form, _ := url.ParseQuery(fmt.Sprintf(each.form, s.size+i)) // the server refuses what is malformed
+			form, _ := url.ParseQuery(fmt.Sprintf(each.form, s.size+i)) // the server rejects a malformed form
 			form.Set("accessToken", s.token)
 			form.Set("content", growthContent)
 			form.Set("metadata", lastingMetadata)

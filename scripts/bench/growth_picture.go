@@ -12,7 +12,7 @@ import (
 // growthPicture is the chart's file name. The chart shows no goals, so it can be copied to docs/images.
 const growthPicture = "growth.svg"
 
-// The layout of the picture, in pixels.
+// Chart layout. Sizes are in pixels.
 const (
 	plotsInRow            = 7
 	cellWidth, cellHeight = 126, 106
@@ -20,7 +20,8 @@ const (
 	headingHeight         = 30
 )
 
-// growthStyle has colours that can be read on white and on black: a picture cannot know the theme of its page.
+// growthStyle uses colors that are legible on both white and black, because an image cannot detect
+// the page's theme.
 const growthStyle = `<style>text{font:11px system-ui,sans-serif;fill:#7d8590}.head{font-size:13px;font-weight:600}` +
 	`path{fill:none;stroke-linecap:round;stroke-linejoin:round}.grid{stroke:#7d8590;opacity:.25}.answer{stroke:#7d8590;stroke-dasharray:2 4;stroke-width:1.5}` +
 	`path.cost{stroke:#2f81f7;stroke-width:2}text.cost{fill:#2f81f7}</style>`
@@ -58,7 +59,7 @@ func growthSVG(bands []band) string {
 }
 
 func drawCurve(g *strings.Builder, c *curve, x, y int) {
-	const top, lineHeight, letters = 32, 12, 20 // of the plot below its name, which may have two lines of so many letters
+	const top, lineHeight, letters = 32, 12, 20 // plot offset below the title, and the title's line height and characters per line
 	fmt.Fprintf(g, `<g transform="translate(%d %d)">`, x, y)
 	first, second := c.name, ""
 	if len(first) > letters {

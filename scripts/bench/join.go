@@ -18,22 +18,23 @@ import (
 	"time"
 )
 
-// joinPace is how many registrations, and how many lists, clients send in a second while a node joins.
-// They take joinClients connections each, so that one slow answer does not hold up all later requests.
+// While a node joins, clients send joinRate registrations and joinRate list requests per second.
+// Each kind uses joinClients connections, so that one slow response does not delay later requests.
 const joinPace, joinClients = 200, 50
 
-// growing is a cluster that gets a further node.
+// joinCluster is a two-node cluster that a third node joins.
 type growing struct {
 	*bench
 
 	dir, secret string
-	ports       []int // of the nodes, and of the one to come
+	ports       []int // includes the node that joins later
 	nodes       []*target
 	instances   int
-	weight      int // that changes have set last
+	weight      int // instance weight set by the latest change
 }
 
-// join measures how a third node gets the instances of two, and what a node pays for its replicas.
+// join measures how a third node loads the instances of two existing nodes, and what replicas cost
+// each node.
 func (b *bench) join(ctx context.Context) (err error) {
 	g := &growing{bench: b, secret: rand.Text(), instances: b.size(1_000_000), weight: 1}
 	defer g.close()
@@ -61,7 +62,7 @@ func (b *bench) join(ctx context.Context) (err error) {
 	return nil
 }
 
-// begin starts the first two nodes.
+// start starts the first two nodes.
 func (g *growing) begin(ctx context.Context) (err error) {
 	if g.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
 		return fmt.Errorf("data directory: %w", err)
@@ -98,7 +99,7 @@ func (g *growing) close() {
 	_ = os.RemoveAll(g.dir)
 }
 
-// onEach runs fn for all nodes at once.
+// onEach runs fn for all nodes concurrently.
 func (g *growing) onEach(fn func(node int) error) error {
 	errs := make([]error, len(g.nodes))
 	var wg sync.WaitGroup
@@ -109,8 +110,8 @@ func (g *growing) onEach(fn func(node int) error) error {
 	return errors.Join(errs...)
 }
 
-// ownedBy returns the numbers of the instances that a node owns, by the hash of Nacos. Requests
-// for them are not forwarded.
+// ownedBy returns the indexes of the instances that a node owns under the Nacos Distro hash. The
+// node does not forward requests for them.
 func (g *growing) ownedBy(node int) (own []int) {
 	for i := range g.instances {
 		var h int32
@@ -124,7 +125,8 @@ func (g *growing) ownedBy(node int) (own []int) {
 	return own
 }
 
-// registration is the request that registers the i-th instance, as fill does.
+// registration returns a request that registers instance i on a node, using the same service names
+// as fill.
 func (g *growing) registration(node, i int) []byte {
 	return lastingInstance(g.nodes[node].host, "s"+strconv.Itoa(i/hosts), i, g.weight)
 }
@@ -132,7 +134,7 @@ func (g *growing) registration(node, i int) []byte {
 // populate registers each instance at its owner.
 func (g *growing) populate(ctx context.Context) error {
 	progress("join: registering %s instances", thousands(g.instances))
-	pause(ctx, 2*time.Second) // for each node to hear that the other is up
+	pause(ctx, 2*time.Second) // let the nodes discover each other
 	err := g.onEach(func(node int) error {
 		own := g.ownedBy(node)
 		return pipelined(ctx, g.nodes[node].host, len(own), func(i int) []byte { return g.registration(node, own[i]) })
@@ -158,8 +160,8 @@ func (g *growing) awaitAll(ctx context.Context) error {
 	})
 }
 
-// addThird starts the third node while clients register at the first and list at the second. It
-// returns the new node's CPU time for each replica, in µs.
+// addThird starts the third node while clients register on the first and list on the second. It
+// returns the new node's CPU time per replica, in µs.
 func (g *growing) addThird(ctx context.Context) (float64, error) {
 	progress("join: the third node starts")
 	n, host := g.instances, g.nodes[1].host
@@ -183,7 +185,7 @@ func (g *growing) addThird(ctx context.Context) (float64, error) {
 	if err == nil {
 		cpu = third.cpu()
 		has, err = third.instanceCount(ctx)
-		pause(ctx, time.Duration(g.seconds)*time.Second) // while the nodes share the instances anew
+		pause(ctx, time.Duration(g.seconds)*time.Second) // include the ownership rebalancing
 	}
 	joined.Store(true)
 	err = errors.Join(err, <-ended)
@@ -201,7 +203,8 @@ func (g *growing) addThird(ctx context.Context) (float64, error) {
 	return float64(cpu.Microseconds()) / float64(n), g.awaitAll(ctx)
 }
 
-// manySteadily is steadily for joinClients clients, which share joinPace and the numbers of their requests.
+// sendAtJoinRate runs sendAtRate on joinClients connections, which share joinRate and one sequence
+// of request indexes.
 func manySteadily(ctx context.Context, host string, request func(i int) []byte, more func(i int) bool) ([]float64, error) {
 	var next atomic.Int64
 	var wg sync.WaitGroup
@@ -216,8 +219,9 @@ func manySteadily(ctx context.Context, host string, request func(i int) []byte, 
 	return slices.Concat(took...), errors.Join(errs...)
 }
 
-// steadily sends so many requests a second over one connection, for as long as more says. It returns
-// the milliseconds from when each was due until its answer. One that is refused is an error.
+// sendAtRate sends rate requests per second over one connection while more returns true. It returns
+// each latency in milliseconds, measured from when the request was due. A rejected request is an
+// error.
 func steadily(ctx context.Context, host string, rate int, request func(i int) []byte, more func(i int) bool) (took []float64, err error) {
 	w, err := dial(ctx, host)
 	if err != nil {

@@ -9,18 +9,18 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// contender is a server or a cluster that is driven in turn with others.
+// deployment is a server or cluster under comparison.
 type contender struct {
 	nodes    []*target
-	database []*target // its processes, if the server has one beside it
-	token    string    // of its clients; "" if they need no login
+	database []*target // external database processes, if any
+	token    string    // client access token; empty if authentication is disabled
 	stop     func()
 
-	sdks   []*sdk    // live as long as it does, and with them their instances
-	seeded time.Time // when it last got its data
+	sdks   []*sdk    // kept open so that their instances stay registered
+	seeded time.Time // when the test data was last loaded
 }
 
-// place is the part that a contender has in a comparison.
+// serverKind identifies a deployment in a comparison.
 type place int
 
 const (
@@ -28,7 +28,7 @@ const (
 	ofRnacos
 	ofRelease
 	ofBare
-	ofPostgres // Pharos on a PostgreSQL, beside Pharos on a MySQL
+	ofPostgres // Pharos on PostgreSQL, compared with Pharos on MySQL
 	places
 )
 
@@ -36,7 +36,7 @@ func (p place) String() string {
 	return [places]string{"Pharos", "r-nacos", "the release", "bare Gin", "Pharos on PostgreSQL"}[p]
 }
 
-// contenderError is a failure of one contender.
+// deploymentError is a failure of one deployment.
 type contenderError struct {
 	of  place
 	err error
@@ -45,10 +45,10 @@ type contenderError struct {
 func (e contenderError) Error() string { return e.of.String() + ": " + e.err.Error() }
 func (e contenderError) Unwrap() error { return e.err }
 
-// lineup is the contenders of a comparison; a place may be empty.
+// deploymentSet holds the deployments of a comparison by kind. Unused kinds are nil.
 type lineup [places]*contender
 
-// entrants are the places for which the command line names a program.
+// enabledKinds returns Pharos and the other kinds whose binaries were given on the command line.
 func (b *bench) entrants() []place {
 	all := []place{ofPharos}
 	if b.rnacos != "" {
@@ -60,7 +60,7 @@ func (b *bench) entrants() []place {
 	return all
 }
 
-// compare starts a contender for each of the places, runs work, and ends them.
+// compare starts a deployment of each kind, runs work, and stops them.
 func compare(ctx context.Context, at []place, start func(context.Context, place) (*contender, error), work func(lineup) error) error {
 	var l lineup
 	for _, p := range at {
@@ -74,7 +74,7 @@ func compare(ctx context.Context, at []place, start func(context.Context, place)
 	return work(l)
 }
 
-// standalone starts one server with its defaults.
+// standalone starts a single server with default settings.
 func (b *bench) standalone(ctx context.Context, p place) (*contender, error) {
 	switch p {
 	case ofRnacos:
@@ -102,10 +102,11 @@ func (c *contender) close() {
 	c.stop()
 }
 
-// connect opens gRPC connections until there are n. pushed, unless nil, gets the pushes to the new ones.
+// connect opens gRPC connections until there are n. If pushed is not nil, it receives the pushes to
+// the new connections.
 func (c *contender) connect(ctx context.Context, n int, pushed func(i int, p *rpc.Payload)) error {
 	for i := len(c.sdks); i < n; i++ {
-		ip, port, _ := net.SplitHostPort(c.nodes[i%len(c.nodes)].host) // an ill-formed one fails to connect
+		ip, port, _ := net.SplitHostPort(c.nodes[i%len(c.nodes)].host) // a malformed address fails to connect
 		number, _ := strconv.Atoi(port)
 		s, err := connect(ctx, net.JoinHostPort(ip, strconv.Itoa(number+1000)), address(i), func(p *rpc.Payload) {
 			if pushed != nil {

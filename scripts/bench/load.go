@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// asker sends the next request of one connection, and checks its answer.
+// requestFunc sends the next request on one connection and checks the response.
 type asker func() error
 
-// sideBySide runs work for 0 to n-1 at once. The first error ends the context of the others, and is returned.
+// runParallel runs work concurrently for 0 to n-1. The first error cancels the others and is
+// returned.
 func sideBySide(ctx context.Context, n int, work func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -28,7 +29,7 @@ func sideBySide(ctx context.Context, n int, work func(ctx context.Context, i int
 	return context.Cause(ctx)
 }
 
-// closedLoop sends on each connection as fast as it is answered, and counts the requests.
+// closedLoop sends requests back to back on each connection, and returns the number completed.
 func closedLoop(ctx context.Context, askers []asker, length time.Duration) (int, error) {
 	var n atomic.Int64
 	end := time.Now().Add(length)
@@ -44,9 +45,9 @@ func closedLoop(ctx context.Context, askers []asker, length time.Duration) (int,
 	return int(n.Load()), err
 }
 
-// openLoop sends so many requests a second, each on a connection that is free, and returns the
-// milliseconds from the moment at which each was due until its answer. So a server that stalls is
-// charged for all the requests that had to wait, and not only for those that were under way.
+// openLoop sends rate requests per second on whichever connections are free, and returns each
+// latency in milliseconds. Latency is measured from when a request was due, so a stall counts
+// against every request that it delays (no coordinated omission).
 func openLoop(ctx context.Context, askers []asker, rate float64, length time.Duration) ([]float64, error) {
 	took := make([]float64, max(1, int(rate*length.Seconds())))
 	var taken atomic.Int64
@@ -65,7 +66,7 @@ func openLoop(ctx context.Context, askers []asker, rate float64, length time.Dur
 	return took, err
 }
 
-// quantile sorts the values and gives the one at a share of them, 0 of none.
+// quantile sorts values in place and returns the given quantile, or zero if values is empty.
 func quantile[T cmp.Ordered](values []T, share float64) T {
 	var zero T
 	if len(values) == 0 {

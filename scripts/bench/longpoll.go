@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// pollHeaders make a long poll that is answered after 29.5 s at the latest.
+// pollTimeout is the header that makes the server end a long poll after 29.5 seconds.
 const pollTimeout = "Long-Pulling-Timeout: 30000"
 
 // publish writes a config.
@@ -20,8 +20,8 @@ func publish(ctx context.Context, host, id, content string) error {
 	return once(ctx, host, post(host, "/v1/cs/configs", url.Values{"dataId": {id}, "group": {"G"}, "content": {content}}))
 }
 
-// poll is a long poll of configs that all have this content, or are missing
-// when it is "".
+// poll returns a long poll request for configs that all have the given content. Empty content means
+// that they do not exist.
 func poll(host, content string, ids ...string) []byte {
 	var keys strings.Builder
 	for _, id := range ids {
@@ -30,7 +30,7 @@ func poll(host, content string, ids ...string) []byte {
 	return post(host, "/v1/cs/configs/listener", url.Values{"Listening-Configs": {keys.String()}}, pollTimeout)
 }
 
-// digest returns the digest of a content, "" for a missing config.
+// digest returns the MD5 of content, or "" for a missing config.
 func digest(content string) string {
 	if content == "" {
 		return ""
@@ -57,8 +57,8 @@ func dialAll(ctx context.Context, host string, n int) (wires []*wire, closeAll f
 	return wires, closeAll, nil
 }
 
-// longPoll measures from just before a publish is sent until each of the
-// parked polls has its answer.
+// longPoll measures the time from just before a publish until each waiting long poll receives its
+// response.
 func (b *bench) longPoll(ctx context.Context, own int, most float64) error {
 	t, err := b.open(ctx)
 	if err != nil {
@@ -88,8 +88,8 @@ func (b *bench) longPoll(ctx context.Context, own int, most float64) error {
 	return nil
 }
 
-// wakeAll parks a poll on each connection, publishes, and gives the time in
-// milliseconds of each answer that names the config.
+// wakeAll starts a long poll on each connection and then publishes. It returns the latency in
+// milliseconds of each response that names the config.
 func (b *bench) wakeAll(ctx context.Context, t *target, wires []*wire, id, content, next string) ([]float64, error) {
 	request := poll(t.host, content, id)
 	var mu sync.Mutex // guards ended
@@ -107,7 +107,7 @@ func (b *bench) wakeAll(ctx context.Context, t *target, wires []*wire, id, conte
 			ended = append(ended, at)
 		})
 	}
-	if !pause(ctx, 3*time.Second) { // all are parked by then
+	if !pause(ctx, 3*time.Second) { // let all polls reach the server
 		return nil, ctx.Err()
 	}
 	began := time.Now()
@@ -124,7 +124,7 @@ func (b *bench) wakeAll(ctx context.Context, t *target, wires []*wire, id, conte
 	return times, nil
 }
 
-// parked measures what a long poll of three keys costs while it waits.
+// pollMemory measures the memory used by a waiting long poll for three configs.
 func (b *bench) parked(ctx context.Context) error {
 	t, err := b.open(ctx)
 	if err != nil {

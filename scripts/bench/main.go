@@ -1,11 +1,11 @@
-// Command bench measures a Pharos server from outside, beside a Gin server
-// that parses nothing, which is the yardstick of the machine it runs on.
+// Command bench runs black-box benchmarks against a Pharos server. It compares the results with a
+// baseline Gin server that parses nothing, which calibrates them for the machine.
 //
 //	bench [flags] MEASURE...
 //
-// Absolute figures hold for one machine and hour; compare the ratios within one
-// run. The server's own CPU time per request is the figure to trust most: it
-// does not depend on how fast the load generator is.
+// Absolute numbers vary between machines and runs, so compare ratios within one run. Server CPU
+// time per request is the most reliable number, because it does not depend on the speed of the load
+// generator.
 package main
 
 import (
@@ -23,28 +23,28 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// bench is one run of the program: where to measure and how long.
+// bench holds the options of one run.
 type bench struct {
 	out     io.Writer
-	pharos  string        // path of the binary
-	base    string        // a server that runs already; "" starts a fresh one for each measure
-	pid     int           // its process, for CPU and memory
-	release string        // path of the last release's binary; "" measures none
-	report  string        // file for a copy of the output; "" only prints it
-	misses  string        // the directory for profiles of missed goals; "" records none
-	rnacos  string        // path of another server's binary; "" measures none
-	coredns string        // path of the binary that the measure dns compares with
-	args    string        // further arguments of the server, by spaces
-	only    string        // operations to measure, by commas; "" is all
-	conns   int           // connections of the load generator
+	pharos  string        // path of the Pharos binary
+	base    string        // URL of a running server; if empty, each benchmark starts its own
+	pid     int           // process ID of the running server, for CPU and memory
+	release string        // path of the last release's binary; optional
+	report  string        // file that receives a copy of the output; optional
+	misses  string        // directory for CPU profiles of missed goals; optional
+	rnacos  string        // path of the r-nacos binary; optional
+	coredns string        // path of the CoreDNS binary, for the dns benchmark
+	args    string        // extra server arguments, separated by spaces
+	only    string        // comma-separated operations to measure; empty means all
+	conns   int           // number of load generator connections
 	seconds int           // length of one round of load
-	rounds  int           // rounds of which the median counts
-	n       int           // size of a fan-out; 0 is the measure's own
-	wait    time.Duration // how long a fan-out is waited for
-	hold    time.Duration // how long a fleet rests
+	rounds  int           // number of rounds; the median is reported
+	n       int           // workload size; 0 uses each benchmark's default
+	wait    time.Duration // timeout of a fan-out
+	hold    time.Duration // duration of idle measurements
 }
 
-// measure is one thing that can be asked for on the command line.
+// benchmark is a measurement that can be selected on the command line.
 type measure struct {
 	name, about string
 	run         func(*bench, context.Context) error
@@ -120,14 +120,14 @@ func run(ctx context.Context, args []string) error {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	for _, program := range []*string{&b.pharos, &b.release, &b.rnacos, &b.coredns} {
-		if path, err := server.Install(*program, dir); err == nil { // a missing one fails where it is needed
+		if path, err := server.Install(*program, dir); err == nil { // a missing binary causes an error only when used
 			*program = path
 		}
 	}
 	return b.all(ctx, f.Args())
 }
 
-// all runs the named measures; one that fails does not keep the others back.
+// runAll runs the named benchmarks, continuing after failures.
 func (b *bench) all(ctx context.Context, names []string) error {
 	var errs []error
 	var results strings.Builder
@@ -153,7 +153,7 @@ func (b *bench) all(ctx context.Context, names []string) error {
 			if err := ctx.Err(); err != nil {
 				return fmt.Errorf("ended: %w", err)
 			}
-			// Save after each measure, so that an interrupted run keeps its results.
+			// Save after each benchmark, so that an interrupted run keeps its results.
 			errs = append(errs, b.saveReport(b.about(ctx, time.Since(began)), results.String()))
 		}
 		if !found {
@@ -174,7 +174,7 @@ func usage(f *flag.FlagSet) {
 	f.PrintDefaults()
 }
 
-// size is the fan-out's size: what the command line says, else the measure's own.
+// size returns the workload size from the -n flag, or def if the flag is unset.
 func (b *bench) size(own int) int {
 	if b.n > 0 {
 		return b.n

@@ -12,14 +12,15 @@ import (
 	"time"
 )
 
-// The goals of a large registry.
+// Goals for a large registry.
 const (
-	millionBytes  = 700  // of resident memory for an instance
-	millionGrowth = 1.3  // of a cost, from a tenth of the size
-	millionCores  = 0.05 // at rest
+	millionBytes  = 700  // resident memory per instance
+	millionGrowth = 1.3  // cost at full size, relative to a tenth of the size
+	millionCores  = 0.05 // while idle
 )
 
-// filled is a server that is being filled, and its figures: at a tenth of the size, and at all of it.
+// filledServer is a server that is being filled with instances, and its results. The arrays hold
+// the costs at a tenth of the size and at full size.
 type filled struct {
 	*target
 
@@ -29,13 +30,13 @@ type filled struct {
 	resting
 }
 
-// resting are the figures of a server that gets no requests.
+// idleUsage is the resource usage of an idle server, in MB and cores.
 type resting struct{ memory, cores float64 }
 
-// million measures what a registry of a million instances costs one node, beside the release,
-// and then Nacos's own scenario.
+// million measures one node with a million instances: first over HTTP, compared with the last
+// release, and then in Nacos's own benchmark scenario.
 func (b *bench) million(ctx context.Context) error {
-	n := max(b.size(1_000_000), 20*hosts) / (20 * hosts) * (20 * hosts) // whole services in each half of a tenth
+	n := max(b.size(1_000_000), 20*hosts) / (20 * hosts) * (20 * hosts) // a twentieth of n must be a whole number of services
 	if err := b.millionOverHTTP(ctx, n); err != nil {
 		return err
 	}
@@ -84,7 +85,7 @@ func (b *bench) millionOverHTTP(ctx context.Context, n int) error {
 	return b.recovery(ctx, now, former, n)
 }
 
-// allAtOnce does something with all servers at once.
+// forEachServer calls do for all servers concurrently.
 func allAtOnce(all []*filled, do func(*filled) error) error {
 	errs := make([]error, len(all))
 	var wg sync.WaitGroup
@@ -102,8 +103,9 @@ func (f *filled) grow(ctx context.Context, size int) error {
 	return fill(ctx, f.host, from, size)
 }
 
-// measure takes the costs of a stage. Those of a registration are of one doubling, so that they
-// include the same share of collections, and of tables and files that grow, at any size.
+// measure records the costs of one stage. The registration cost is averaged over a doubling of the
+// registry, so that at any size it includes the same share of garbage collection and of table and
+// file growth.
 func (f *filled) measure(ctx context.Context, stage, size, changes int) (err error) {
 	if f.registration[stage], err = f.cost(size-f.has, func() error { return f.grow(ctx, size) }); err != nil {
 		return err
@@ -112,8 +114,8 @@ func (f *filled) measure(ctx context.Context, stage, size, changes int) (err err
 	return err
 }
 
-// changeAndList changes the weight of an instance and lists its service, n times. The services are
-// a thousand at either stage, spread over all that there are.
+// changeAndList changes an instance's weight and lists its service, n times. At either stage it
+// uses up to 1,000 services, spread over the whole registry.
 func (f *filled) changeAndList(ctx context.Context, stage, n int) error {
 	w, err := dial(ctx, f.host)
 	if err != nil {
@@ -138,8 +140,8 @@ func (f *filled) changeAndList(ctx context.Context, stage, n int) error {
 	return ctx.Err()
 }
 
-// atRest lets a server finish its work, measures it without requests, and checks that it still
-// has n instances.
+// measureIdle waits for a server to finish background work, measures it without load, and checks
+// that it still has n instances.
 func (b *bench) atRest(ctx context.Context, t *target, n int) (r resting, err error) {
 	pause(ctx, min(b.hold/2, time.Minute))
 	began, used := time.Now(), t.cpu()
@@ -157,11 +159,12 @@ func (b *bench) atRest(ctx context.Context, t *target, n int) (r resting, err er
 	return r, err
 }
 
-// bytesEach divides MB among n instances.
+// bytesPerInstance converts a total in MB to bytes for each of n instances.
 func bytesEach(mb float64, n int) float64 { return mb * (1 << 20) / float64(n) }
 
 func (b *bench) reportMillion(all []*filled, n int) {
-	// row writes a figure of each server, and Pharos's beside its goal if there is one.
+	// row prints one value for each server, and shows the goal next to Pharos's value unless goal
+	// is 0.
 	row := func(name string, goal float64, of func(*filled) float64) {
 		cells := []any{name, of(all[0]), ""}
 		if goal != 0 {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// ops measures each operation on Pharos, r-nacos, the release and bare Gin.
+// ops measures each operation on Pharos, r-nacos, the last release and the baseline server.
 func (b *bench) ops(ctx context.Context) error {
 	groups, err := b.groups()
 	if err != nil {
@@ -41,8 +41,9 @@ func (b *bench) method() string {
 
 func (b *bench) population() population { return population(max(b.size(services*hosts)/hosts, 100)) }
 
-// groups are the operations that the command line selects, by protocol and by the data that they
-// need. Each group gets fresh servers, so that none pays for instances of another that expire.
+// groups returns the selected operations, grouped by protocol and by the data that they need. Each
+// group runs on fresh servers, so that the expiry of one group's instances does not affect the
+// next.
 func (b *bench) groups() (groups [][]*operation, err error) {
 	only := strings.Split(b.only, ",")
 	var last *operation
@@ -62,7 +63,7 @@ func (b *bench) groups() (groups [][]*operation, err error) {
 	return groups, nil
 }
 
-// contests measures operations that need the same data, and reports each when it is done.
+// measureOperations measures operations that need the same data, and reports each as it finishes.
 func (b *bench) contests(ctx context.Context, l lineup, ops []*operation, withLatency bool, report func(*operation, *tally)) error {
 	for _, op := range ops {
 		c := &contest{bench: b, length: time.Duration(b.seconds) * time.Second}
@@ -82,18 +83,18 @@ func (b *bench) contests(ctx context.Context, l lineup, ops []*operation, withLa
 	return nil
 }
 
-// contest is the measurement of one operation. The contenders take turns in each round, so that
-// drift of the machine falls on all.
+// comparison measures one operation on several deployments. They take turns in each round, so that
+// changes in machine speed affect all of them equally.
 type contest struct {
 	*bench
 
-	length  time.Duration // of a turn
+	length  time.Duration // duration of one turn
 	entered []place
 	traffic [places]*traffic
 	tally   tally
 }
 
-// enter prepares the requests and warms the contenders up.
+// prepare builds the requests and warms up the deployments.
 func (c *contest) enter(ctx context.Context, l lineup, op *operation) (err error) {
 	if op.durable {
 		l[ofBare] = nil
@@ -114,8 +115,9 @@ func (c *contest) saturate(ctx context.Context) error {
 	return c.turns(ctx, c.rounds, c.entered, func(t *traffic, f *figures) error { return t.saturate(ctx, c.length, f) })
 }
 
-// steady measures the p99 of Pharos and of r-nacos, or else of the release, at half the rate of the
-// slower one; of databases it measures all. At saturation on shared cores it would measure the scheduler.
+// measureLatency measures the p99 latency of Pharos and of r-nacos, or else of the last release, at
+// half the throughput of the slower one. A database comparison measures all deployments. At
+// saturation on shared cores, the latency would reflect the OS scheduler instead.
 func (c *contest) steady(ctx context.Context) error {
 	both := slices.DeleteFunc(slices.Clone(c.entered), func(p place) bool { return p == ofBare })
 	both = both[:min(2, len(both))]
@@ -143,9 +145,9 @@ func (c *contest) turns(ctx context.Context, rounds int, of []place, turn func(*
 	return nil
 }
 
-// seed gives a contender its data, unless it has them.
+// seed loads a deployment's test data if it is missing or about to expire.
 func (c *contest) seed(ctx context.Context, p place) error {
-	const healthyFor = 12 * time.Second // HTTP instances are for 15 s after a sign of life
+	const healthyFor = 12 * time.Second // HTTP instances become unhealthy 15 s after a heartbeat
 	op, to, all := c.traffic[p].op, c.traffic[p].to, c.population()
 	fades := op.naming && !op.grpc() && time.Since(to.seeded)+c.length > healthyFor
 	if p == ofBare || !to.seeded.IsZero() && !fades {
@@ -164,7 +166,7 @@ func (c *contest) seed(ctx context.Context, p place) error {
 		return err
 	}
 	err = t.pass(ctx)
-	if errors.Is(err, errRefused) && pause(ctx, 2*time.Second) { // on a busy machine, servers that have just started run into their time limits
+	if errors.Is(err, errRefused) && pause(ctx, 2*time.Second) { // newly started servers may time out on a busy machine
 		progress("%s: once more after: %v", p, err)
 		err = t.pass(ctx)
 	}

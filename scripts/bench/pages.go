@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// pageGoal is how many registrations a page may cost.
+// pageGoal is the maximum CPU cost of a page, as a multiple of the cost of a registration.
 const pageGoal = 2000
 
-// pageRequest is a request that shows something of the whole registry.
+// pageRequest is a request that lists or summarizes the whole registry.
 type pageRequest struct {
 	name, path, params string
-	has                string // a right answer has this
+	has                string // substring of a correct response
 }
 
-// pageRequests are the requests as the console and the SDKs make them.
+// pageRequests returns the requests as the console and SDKs send them.
 func pageRequests() []pageRequest {
 	const ext, first = "/v3/console/ext", "namespaceId=public&pageNo=1&pageSize=20"
 	return []pageRequest{
@@ -40,8 +40,8 @@ func pageRequests() []pageRequest {
 	}
 }
 
-// pages measures what those requests cost servers that fill has filled. former may be nil.
-// registration is what one of those costs the first server.
+// measurePages measures the cost of pageRequests on servers populated by fill. release may be nil.
+// registration is the cost of one registration on the current server.
 func (b *bench) pages(ctx context.Context, now, former *target, registration time.Duration) error {
 	costs, err := pageCosts(ctx, now, 5)
 	if err != nil {
@@ -49,7 +49,7 @@ func (b *bench) pages(ctx context.Context, now, former *target, registration tim
 	}
 	var before []time.Duration
 	if former != nil {
-		if before, err = pageCosts(ctx, former, 1); err != nil { // once, as a page takes it seconds
+		if before, err = pageCosts(ctx, former, 1); err != nil { // only once, because each page takes it seconds
 			return fmt.Errorf("the release: %w", err)
 		}
 	}
@@ -64,8 +64,8 @@ func (b *bench) pages(ctx context.Context, now, former *target, registration tim
 	return nil
 }
 
-// pageCosts returns the median CPU time of each request. Some instances change before each one,
-// so that no answer can be used again.
+// pageCosts returns the median CPU time of each request. It changes some instances before each
+// request, so that no cached response can be reused.
 func pageCosts(ctx context.Context, t *target, times int) ([]time.Duration, error) {
 	w, err := dial(ctx, t.host)
 	if err != nil {
@@ -78,7 +78,7 @@ func pageCosts(ctx context.Context, t *target, times int) ([]time.Duration, erro
 	}
 	var medians []time.Duration
 	for n, r := range pageRequests() {
-		params, _ := url.ParseQuery(r.params + "&accessToken=" + token) // they are well-formed
+		params, _ := url.ParseQuery(r.params + "&accessToken=" + token) // the parameters are well-formed
 		costs := make([]time.Duration, times)
 		for round := range costs {
 			change := func(i int) []byte { return lastingInstance(t.host, "s"+strconv.Itoa(i/hosts), i, 2+n*times+round) }
@@ -86,7 +86,7 @@ func pageCosts(ctx context.Context, t *target, times int) ([]time.Duration, erro
 				return nil, err
 			}
 			if costs[round], err = t.cost(1, func() error { return r.ask(w, query(t.host, http.MethodGet, r.path, params)) }); err != nil {
-				if errors.Is(err, errNoRoute) && times == 1 { // the release lacks it
+				if errors.Is(err, errNoRoute) && times == 1 { // the last release lacks this endpoint
 					costs[round] = 0
 					continue
 				}
@@ -112,7 +112,7 @@ func (r *pageRequest) ask(w *wire, request []byte) error {
 	return err
 }
 
-// adminToken creates the administrator of a server, and logs in.
+// adminToken creates the server's administrator and returns an access token.
 func adminToken(w *wire, host string) (string, error) {
 	account := url.Values{"username": {"nacos"}, "password": {"first-Lamp-17"}}
 	if err := w.succeeds(post(host, "/v1/auth/users/admin", account)); err != nil {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// profileMisses saves a CPU profile of each probe whose cost has grown more than it may.
+// profileMisses saves a CPU profile of each read-only probe that missed its growth goal.
 func (s *site) profileMisses(ctx context.Context, dir, prefix string, d *band, probes []probe) error {
 	for i, p := range probes {
 		if c := &d.curves[i]; dir == "" || p.writes || c.grown() <= c.goal() {
@@ -26,7 +26,7 @@ func (s *site) profileMisses(ctx context.Context, dir, prefix string, d *band, p
 	return nil
 }
 
-// profile repeats a probe while the server records.
+// profile repeats a probe while the server records a CPU profile, and saves it to file.
 func (s *site) profile(ctx context.Context, p probe, file string) error {
 	w, err := dial(ctx, s.host)
 	if err != nil {
@@ -49,5 +49,5 @@ func (s *site) profile(ctx context.Context, p probe, file string) error {
 		}
 		return err
 	})
-	return g.Wait() //nolint:wrapcheck // the caller names the probe
+	return g.Wait() //nolint:wrapcheck // the caller adds the probe's name
 }

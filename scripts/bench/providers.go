@@ -10,11 +10,11 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// providerCount is the number of clients in Nacos's report "nacos2-naming-benchmark". Each
-// registers services of its own over one connection, so there are as many services as instances.
+// providerCount is the number of clients in the Nacos report "nacos2-naming-benchmark". Each client
+// registers its own services over one connection, with one instance per service.
 const providerCount = 100
 
-// providers measures that scenario with n instances on a fresh server.
+// providers runs the Nacos benchmark scenario with n instances on a fresh server.
 func (b *bench) providers(ctx context.Context, n int) error {
 	t, err := b.open(ctx)
 	if err != nil {
@@ -30,7 +30,7 @@ func (b *bench) providers(ctx context.Context, n int) error {
 		defer func() { _ = clients[i].conn.Close() }()
 	}
 	progress("million: %d clients register %s services each", providerCount, thousands(each))
-	var costs []float64 // of the steps; the second and the last are the doublings to a tenth and to all
+	var costs []float64 // per step; the second and last are the doublings to a tenth and to full size
 	from := 0
 	for _, to := range []int{each / 20, each / 10, each / 2, each} {
 		cost, err := t.cost((to-from)*providerCount, func() error { return provide(ctx, clients, from, to) })
@@ -40,7 +40,7 @@ func (b *bench) providers(ctx context.Context, n int) error {
 		costs, from = append(costs, cost.Seconds()*1e6), to
 	}
 	peak := t.peak()
-	r, err := b.atRest(ctx, t, n) // the server asks a silent client whether it is there, and gets an answer
+	r, err := b.atRest(ctx, t, n) // idle clients stay connected by responding to server probes
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (b *bench) providers(ctx context.Context, n int) error {
 	return nil
 }
 
-// provide has all clients at once register their services from one number up to another.
+// registerServices makes all clients concurrently register their services in the range [from, to).
 func provide(ctx context.Context, clients []*sdk, from, to int) error {
 	const request = `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s%d-%d","type":"registerInstance",` +
 		`"instance":{"ip":%q,"port":80,"weight":1,"healthy":true,"enabled":true,"ephemeral":true,"clusterName":"DEFAULT","metadata":{}}}`

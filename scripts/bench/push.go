@@ -11,7 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// push measures a change of a service of ten instances until all its gRPC subscribers have it.
+// push measures the time until all gRPC subscribers receive a change to a service with ten
+// instances.
 func (b *bench) push(ctx context.Context) error {
 	n, changes := max(b.size(1000), hosts), 2*b.rounds-1
 	return compare(ctx, b.entrants(), b.standalone, func(l lineup) (err error) {
@@ -23,7 +24,7 @@ func (b *bench) push(ctx context.Context) error {
 		}
 		var t tally
 		for round := range 1 + changes {
-			if round == 1 { // the first change was mixed with the pushes that follow a subscription
+			if round == 1 { // discard the first round, which overlaps the initial pushes
 				t = tally{}
 			}
 			for _, p := range b.entrants() {
@@ -40,16 +41,16 @@ func (b *bench) push(ctx context.Context) error {
 	})
 }
 
-// audience is the subscribers of one service. The first ten are its instances, too.
+// subscriberGroup is the subscribers of one service. The first ten also register its instances.
 type audience struct {
 	*contender
 
 	awaited atomic.Pointer[news]
 }
 
-// news is a change on its way.
+// pendingPush tracks the delivery of one change.
 type news struct {
-	mark    []byte // by which it is known in a push
+	mark    []byte // identifies the change in a push
 	seen    []atomic.Bool
 	missing atomic.Int64
 	last    chan time.Time
@@ -62,7 +63,7 @@ func gather(ctx context.Context, c *contender, n int) (*audience, error) {
 	if err := c.connect(ctx, n, a.saw); err != nil {
 		return nil, err
 	}
-	for i, s := range c.sdks[:hosts] { // without metadata, as r-nacos holds on to the first that it gets
+	for i, s := range c.sdks[:hosts] { // no metadata yet, because r-nacos keeps the first metadata it receives
 		if _, err := s.call("InstanceRequest", registerBody(pushedService, i, "")); err != nil {
 			return nil, err
 		}
@@ -85,7 +86,8 @@ func (a *audience) saw(i int, p *rpc.Payload) {
 	}
 }
 
-// change changes the metadata of an instance, and adds what it took to tell everybody to the figures.
+// change updates an instance's metadata, and records the latency and CPU cost of notifying all
+// subscribers.
 func (a *audience) change(ctx context.Context, round int, limit time.Duration, f *figures) error {
 	// Health checks, as SDKs send them, keep the server from probing its clients during the push.
 	for _, s := range a.sdks {
@@ -109,7 +111,7 @@ func (a *audience) change(ctx context.Context, round int, limit time.Duration, f
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	pause(ctx, 200*time.Millisecond) // the acknowledgements count too
+	pause(ctx, 200*time.Millisecond) // include the cost of the acknowledgments
 	f.add(serverCPU, float64((cpuOf(a.nodes)-cpu).Microseconds())/float64(len(a.sdks)))
 	return nil
 }

@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// recovered is what a start after kill -9 took.
+// recoveryCost is the cost of starting after kill -9.
 type recovered struct {
 	seconds, cpu, diskMB, peakMB float64
 }
 
-// recovery kills two servers that have n instances each, and measures their next start, one after the
-// other. former, the last release, may be nil. Both are stopped afterwards.
+// recovery kills servers that hold n instances each, and measures their restarts one at a time.
+// release may be nil. The servers are left stopped.
 func (b *bench) recovery(ctx context.Context, now, former *target, n int) error {
 	if now.kill == nil {
 		return errors.New("a server that the bench has not started cannot be restarted")
@@ -55,7 +55,7 @@ func (b *bench) recovery(ctx context.Context, now, former *target, n int) error 
 	return nil
 }
 
-// startWith starts a server that was killed, checks that it has n instances, and stops it.
+// measureRestart restarts a killed server, checks that it has n instances, and kills it again.
 func (t *target) startWith(ctx context.Context, n int) (r recovered, err error) {
 	r.diskMB = float64(bytesIn(t.data)) / (1 << 20)
 	next, err := t.again(ctx)
@@ -71,7 +71,8 @@ func (t *target) startWith(ctx context.Context, n int) (r recovered, err error) 
 	return r, err
 }
 
-// awaitWritten waits until the server's file of instances has been left alone for a second.
+// awaitCheckpoint waits until the size of the server's checkpoint file has been stable for a
+// second.
 func (t *target) awaitWritten(ctx context.Context) error {
 	file := filepath.Join(t.data, "instances.bin")
 	for before := int64(-1); ; {
@@ -85,7 +86,7 @@ func (t *target) awaitWritten(ctx context.Context) error {
 	}
 }
 
-// bytesIn returns the size of a file, or of all files in a directory; 0 if there is none.
+// diskUsage returns the size in bytes of a file or directory tree, or 0 if it does not exist.
 func bytesIn(path string) (sum int64) {
 	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil && !info.IsDir() {
@@ -96,7 +97,7 @@ func bytesIn(path string) (sum int64) {
 	return sum
 }
 
-// instanceCount asks the server how many instances it has.
+// instanceCount returns the number of instances that the server reports.
 func (t *target) instanceCount(ctx context.Context) (int, error) {
 	w, err := dial(ctx, t.host)
 	if err != nil {

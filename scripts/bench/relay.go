@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// relayed publishes with each node in turn, and returns the milliseconds from each answer until the
-// next node serves the content.
+// publishDelays publishes on each node in turn, and returns the milliseconds from each response
+// until the next node serves the new content.
 func (b *bench) relayed(ctx context.Context, nodes []*target) ([]float64, error) {
 	var took []float64
 	for i := range 10 * members * b.rounds {

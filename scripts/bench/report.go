@@ -17,17 +17,17 @@ func (b *bench) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(b.out, format+"\n", args...)
 }
 
-// progress says what is being done. It is not a part of the report.
+// progress prints a status message to standard error, outside the report.
 func progress(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, time.Now().Format(time.TimeOnly)+" "+format+"\n", args...)
 }
 
-// table begins a table.
+// table prints a table header.
 func (b *bench) table(columns ...string) {
 	b.printf("\n| %s |\n|%s", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
 }
 
-// line writes a row of a table. A float64 is written as a figure.
+// row prints a table row. It formats numbers, and shows empty cells as a dash.
 func (b *bench) line(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, cell := range cells {
@@ -44,7 +44,7 @@ func (b *bench) line(cells ...any) {
 	b.printf("| %s |", strings.Join(texts, " | "))
 }
 
-// figure writes a number with no more digits than a measurement has.
+// formatNumber formats a measurement with about three significant digits.
 func figure(x float64) string {
 	switch size := math.Abs(x); {
 	case math.IsNaN(x), math.IsInf(x, 0):
@@ -71,10 +71,10 @@ func thousands(n int) string {
 	}
 }
 
-// atMost writes a figure beside its goal, and marks it if it falls short.
+// atMost formats x with its goal, and highlights it if x exceeds the goal.
 func atMost(x, goal float64) string { return judged(x, "≤", goal, x <= goal) }
 
-// atLeast is atMost for a figure of which more is better.
+// atLeast is like atMost, for values where higher is better.
 func atLeast(x, goal float64) string { return judged(x, "≥", goal, x >= goal) }
 
 func judged(x float64, sign string, goal float64, met bool) string {
@@ -88,9 +88,9 @@ func judged(x float64, sign string, goal float64, met bool) string {
 	return fmt.Sprintf("**%s (missed: %s %s)**", figure(x), sign, limit)
 }
 
-// about describes the run.
+// describeRun returns the date, duration, version and machine of the run.
 func (b *bench) about(ctx context.Context, took time.Duration) string {
-	version, _ := exec.CommandContext(ctx, b.pharos, "version").Output() // the measures have said why it does not run
+	version, _ := exec.CommandContext(ctx, b.pharos, "version").Output() // the benchmarks already report a broken binary
 	first, _, _ := strings.Cut(string(version), "\n")
 	return fmt.Sprintf("Measured on %s in %.0f minutes, with `%s`, on %s with %d cores, which the load generator shares.",
 		time.Now().Format(time.DateOnly), took.Minutes(), first, runtime.GOOS, runtime.NumCPU())

@@ -8,24 +8,24 @@ import (
 	"strings"
 )
 
-// operation is a kind of request: a row of the tables. There are ten different requests of it for
+// operation is a kind of request, reported as one table row. The load has ten distinct requests for
 // each service or config.
 type operation struct {
-	name, title string // for the flag -ops, and for the reader
-	naming      bool   // it needs instances, and not configs
-	durable     bool   // it writes, which the bare server does not
+	name, title string // name for the -ops flag, and display name
+	naming      bool   // needs instances rather than configs
+	durable     bool   // writes to storage, so the baseline is not comparable
 
-	kind                  string // its type over gRPC; "" is HTTP
+	kind                  string // gRPC request type; empty for HTTP
 	method, path, headers string
-	text                  func(i int) string // the parameters or the JSON of the i-th request
+	text                  func(i int) string // form parameters or JSON body of request i
 
-	want  string // what a right answer has,
-	times int    // so many times; 0 is once
+	want  string // substring of a correct response
+	times int    // required occurrences of want; 0 means 1
 }
 
 func (op *operation) grpc() bool { return op.kind != "" }
 
-// overHTTP is the i-th request as the Java SDK 1.4 sends it.
+// httpRequest returns request i as the Java SDK 1.4 sends it.
 func (op *operation) overHTTP(host, token string, i int) []byte {
 	parameters, body, headers := op.text(i), "", op.headers
 	if op.method == http.MethodPost {
@@ -41,20 +41,21 @@ func (op *operation) overHTTP(host, token string, i int) []byte {
 		op.method, strings.TrimSuffix(op.path+"?"+parameters, "?"), host, agent, agent, headers, body)
 }
 
-// population is the number of services, which have ten instances each, and of configs.
+// dataset is the size of the test data: the number of configs, and of services with ten instances
+// each.
 type population int
 
 func (p population) service(i int) string { return "bench-svc-" + strconv.Itoa(i%int(p)) }
 
-// read is a config that never changes.
+// readConfigID returns the data ID of a config that never changes.
 func (p population) read(i int) string { return "bench-" + strconv.Itoa(i%int(p)) }
 
-// written is a config that nobody listens to.
+// writeConfigID returns the data ID of a config that has no listeners.
 func (p population) written(i int) string { return "written-" + strconv.Itoa(i%int(p)) }
 
 func kilobyte() string { return strings.Repeat("k=v;", 256) }
 
-// operations are all rows. Those that need the same data follow each other.
+// operations returns all operations. Those that need the same data are adjacent.
 func (p population) operations() []*operation {
 	return []*operation{
 		p.httpRegister(), p.httpBeat(), p.httpList(), p.httpRead(), p.httpListen(), p.httpPublish(),
@@ -116,7 +117,7 @@ func (p population) httpPublish() *operation {
 	}
 }
 
-// configSeed creates the configs with its first 2p requests.
+// configSeed returns an operation whose first 2p requests create the configs.
 func (p population) configSeed() *operation {
 	op := p.httpPublish()
 	op.text = func(i int) string {
@@ -129,7 +130,7 @@ func (p population) configSeed() *operation {
 	return op
 }
 
-// namingBody and configBody are the JSON of a call with further fields.
+// namingBody returns the JSON body of a naming request with additional fields.
 func namingBody(service, fields string) string {
 	return fmt.Sprintf(`{"headers":{},"namespace":"public","serviceName":%q,"groupName":"DEFAULT_GROUP",%s,"module":"naming"}`, service, fields)
 }
@@ -138,14 +139,15 @@ func configBody(id, fields string) string {
 	return fmt.Sprintf(`{"headers":{},"dataId":%q,"group":"DEFAULT_GROUP","tenant":"",%s"module":"config"}`, id, fields)
 }
 
-// registerBody registers the i-th instance.
+// registerBody returns the request body that registers instance i.
 func registerBody(service string, i int, metadata string) string {
 	return namingBody(service, fmt.Sprintf(`"type":"registerInstance","instance":{"ip":%q,"port":8000,"weight":1.0,"healthy":true,"enabled":true,`+
 		`"ephemeral":true,"clusterName":"DEFAULT","metadata":{%s},"instanceHeartBeatInterval":5000,"instanceHeartBeatTimeOut":15000,`+
 		`"ipDeleteTimeout":30000,"instanceIdGenerator":"simple"}`, address(i), metadata))
 }
 
-// grpcRegister gives a service the instances of ten neighbouring connections, as one holds only one of each service.
+// grpcRegister registers each service's instances from ten adjacent connections, because a
+// connection holds only one instance per service.
 func (p population) grpcRegister() *operation {
 	return &operation{
 		name: "grpc-register", title: "gRPC register again", naming: true, kind: "InstanceRequest",
@@ -167,7 +169,8 @@ func (p population) grpcRead() *operation {
 	}
 }
 
-// grpcListen sends an outdated digest, so that the answer names the config, as it does over HTTP.
+// grpcListen sends an outdated MD5, so that the response names the config, as in the HTTP
+// operation.
 func (p population) grpcListen() *operation {
 	const body = `{"headers":{},"listen":true,"configListenContexts":[{"group":"DEFAULT_GROUP","md5":%q,"dataId":%q,"tenant":""}],"module":"config"}`
 	return &operation{

@@ -12,13 +12,16 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// silentTime is how long connections are silent before their memory counts. Servers probe them only later.
+// silentDuration is how long connections stay silent before their memory is measured. Servers start
+// to probe them only later.
 const silentTime = 8 * time.Second
 
-// silentCost is the memory of a silent connection with one instance, in KB; NaN of a server that is not given.
+// silentCost is the memory in KB of a silent connection with one instance, for each server. It is
+// NaN for a server that was not measured.
 type silentCost struct{ pharos, release, rnacos float64 }
 
-// silentAll measures that on a fresh server of each kind. Without gRPC there is no such connection.
+// measureSilentAll runs measureSilent on a fresh server of each kind. It measures nothing unless
+// grpc is true.
 func (b *bench) silentAll(ctx context.Context, grpc bool) (silentCost, error) {
 	c := silentCost{math.NaN(), math.NaN(), math.NaN()}
 	if !grpc {
@@ -48,7 +51,8 @@ func (b *bench) silentAll(ctx context.Context, grpc bool) (silentCost, error) {
 	return c, err
 }
 
-// silentOn returns by how many KB a server grows for each of 5,000 connections.
+// measureSilent opens 5,000 silent connections by default, and returns the server's memory growth
+// per connection in KB.
 func (b *bench) silentOn(ctx context.Context, t *target) (float64, error) {
 	all, before := make([]*sdk, b.size(5000)), t.rss()
 	defer func() {
@@ -77,16 +81,16 @@ func (b *bench) silentOn(ctx context.Context, t *target) (float64, error) {
 	}
 	pause(ctx, min(silentTime, b.hold))
 	grown := t.rss() - before
-	return grown * 1024 / float64(len(all)), each(func(i int) error { // none was dropped
+	return grown * 1024 / float64(len(all)), each(func(i int) error { // check that none was dropped
 		_, err := all[i].call("HealthCheckRequest", `{"module":"internal"}`)
 		return err
 	})
 }
 
-// restCost is what a fleet costs while nothing changes.
+// idleCost is the cost of an idle fleet: memory per application, and total CPU.
 type restCost struct{ kb, cores float64 }
 
-// restingFleet measures that on a server of its own. The figures of a nil bench are NaN.
+// measureIdleFleet measures an idle fleet on a fresh server. If b is nil, the results are NaN.
 func (b *bench) restingFleet(ctx context.Context, grpc bool) (restCost, error) {
 	if b == nil {
 		return restCost{math.NaN(), math.NaN()}, nil
@@ -99,10 +103,11 @@ func (b *bench) restingFleet(ctx context.Context, grpc bool) (restCost, error) {
 	return s.rest(ctx)
 }
 
-// rest returns the CPU over the time of the rest, and the memory of an application at its end.
+// measureIdle returns the average CPU use over the idle period, and the memory per application at
+// its end.
 func (s *scale) rest(ctx context.Context) (c restCost, _ error) {
 	const parts = 5
-	pause(ctx, min(2*time.Second, s.hold)) // for the pushes that greet subscribers
+	pause(ctx, min(2*time.Second, s.hold)) // wait for the initial pushes to subscribers
 	joins, before, began := s.fleet.joins.Load(), s.server.cpu(), time.Now()
 	for range parts {
 		pause(ctx, s.hold/parts)

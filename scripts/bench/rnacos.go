@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// openRnacos starts r-nacos, a server of the same protocols written in Rust, as it comes.
+// openRnacos starts r-nacos, a Rust implementation of the Nacos protocols, with default settings.
 func (b *bench) openRnacos(ctx context.Context) (*target, error) {
 	c, err := b.rnacosOf(ctx, 1, false)
 	if err != nil {
@@ -21,8 +21,8 @@ func (b *bench) openRnacos(ctx context.Context) (*target, error) {
 	return c.nodes[0], nil
 }
 
-// rnacosOf starts r-nacos on n nodes. After some starts 0.8.8 accepts publishes and stores nothing,
-// which would flatter its figures, so it is then started anew.
+// deployRnacos starts r-nacos on n nodes. Version 0.8.8 sometimes starts in a state where it
+// accepts publishes but stores nothing. That would inflate its results, so the startup is retried.
 func (b *bench) rnacosOf(ctx context.Context, n int, guarded bool) (c *contender, err error) {
 	for range 4 {
 		c = new(contender)
@@ -57,7 +57,7 @@ func (b *bench) startRnacos(ctx context.Context, c *contender, n int, guarded bo
 			return err
 		}
 		c.nodes = append(c.nodes, t)
-		pause(ctx, 2*time.Second) // it answers before its Raft has begun
+		pause(ctx, 2*time.Second) // it reports ready before Raft has started
 	}
 	if guarded {
 		if c.token, err = rnacosUser(ctx, c.nodes[0]); err != nil {
@@ -85,13 +85,13 @@ func (b *bench) rnacosNode(ctx context.Context, settings []string) (*target, err
 		return nil, err
 	}
 	t.stop = func() {
-		t.kill() // its orderly end takes seconds
+		t.kill() // a graceful shutdown takes seconds
 		_ = os.RemoveAll(dir)
 	}
 	return t, nil
 }
 
-// stores checks that what is published at each node is served by the next.
+// checkReplication checks that a config published on each node is served by the next node.
 func stores(ctx context.Context, c *contender) error {
 	one := population(len(c.nodes))
 	for i, t := range c.nodes {
@@ -106,7 +106,7 @@ func stores(ctx context.Context, c *contender) error {
 	return nil
 }
 
-// rnacosUser creates a developer through the console of r-nacos, and returns a token of that user.
+// createRnacosUser creates a developer account through the r-nacos console, and returns its token.
 func rnacosUser(ctx context.Context, t *target) (string, error) {
 	console := "http://127.0.0.1:" + strconv.Itoa(t.port+1001) + "/rnacos/api/console"
 	var session struct{ Data struct{ Token string } }

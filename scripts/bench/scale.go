@@ -11,29 +11,30 @@ import (
 	"time"
 )
 
-// scale is one run of a fleet against a server.
+// fleetRun is one run of a fleet against a server.
 type scale struct {
 	*bench
 
 	grpc    bool
 	dir     string
 	server  *target
-	empty   float64 // its memory without the fleet, in MB
+	empty   float64 // server memory without the fleet, in MB
 	fleet   *fleet
-	leave   func() // ends the fleet
+	leave   func()
 	changes int
 }
 
-// Times of a run.
+// Timing of a fleet run.
 const (
 	settleLimit = 2 * time.Minute
-	// graceTime is longer than a server shows the instances of connections that have ended.
+	// gracePeriod is longer than the time that a server retains the instances of closed
+	// connections.
 	graceTime = 17 * time.Second
 )
 
 var errScale = errors.New("the fleet was not served")
 
-// connections measures 10,000 applications, over gRPC or with long polls.
+// connections measures a server with 10,000 applications that use gRPC or long polling.
 func (b *bench) connections(ctx context.Context, grpc bool) error {
 	silent, err := b.silentAll(ctx, grpc)
 	if err != nil {
@@ -62,7 +63,7 @@ func (b *bench) connections(ctx context.Context, grpc bool) error {
 	)
 }
 
-// gather starts a server and a fleet, and waits until that has settled.
+// startFleet starts a server and a fleet, and waits until the fleet has converged.
 func (b *bench) gather(ctx context.Context, grpc bool) (_ *scale, err error) {
 	s := &scale{bench: b, grpc: grpc}
 	if s.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
@@ -94,7 +95,7 @@ func (b *bench) gather(ctx context.Context, grpc bool) (_ *scale, err error) {
 	return s, nil
 }
 
-// close ends the server first, so that it does no work for the fleet's end.
+// close kills the server first, so that it does not process the fleet's disconnections.
 func (s *scale) close() {
 	if s.server != nil {
 		s.server.kill()
@@ -105,8 +106,8 @@ func (s *scale) close() {
 	_ = os.RemoveAll(s.dir)
 }
 
-// settle waits until every application has joined since the fleet had so many joins, and sees
-// all instances.
+// awaitConvergence waits until every application has connected since the join counter had the value
+// joins, and sees all instances.
 func (s *scale) settle(ctx context.Context, joins int64) (time.Duration, error) {
 	f, began := s.fleet, time.Now()
 	n := int64(len(f.apps))
@@ -119,7 +120,7 @@ func (s *scale) settle(ctx context.Context, joins int64) (time.Duration, error) 
 	return time.Since(began), nil
 }
 
-// changeService gives the one instance of the common service another weight.
+// changeService changes the weight of the shared service's only instance.
 func (s *scale) changeService(ctx context.Context, round int) error {
 	return once(ctx, s.server.host, post(s.server.host, "/v1/ns/instance", url.Values{
 		"serviceName": {common}, "ip": {"127.0.0.1"}, "port": {"1"}, "weight": {strconv.Itoa(round + 1)},
@@ -146,16 +147,16 @@ func (s *scale) reportFan(f *fan) {
 	s.line(f.name+", until the last has it, ms", atMost(quantile(f.last, 0.5), 1000))
 }
 
-// fanOut measures from just before a change is sent until each application is notified.
+// fanOut measures the time from just before a change until each application is notified.
 func (s *scale) fanOut(ctx context.Context, f *fan, rounds int, change func(context.Context, int) error, report func(*fan)) error {
 	apps := s.fleet.apps
 	f.n = len(apps)
-	each := 400 * time.Microsecond // in which a long poll is back
+	each := 400 * time.Microsecond // time allowed per application to poll again
 	if s.grpc {
 		each /= 4
 	}
 	for range rounds {
-		pause(ctx, time.Second+time.Duration(len(apps))*each) // until the last round has died down
+		pause(ctx, time.Second+time.Duration(len(apps))*each) // let the previous round finish
 		for _, a := range apps {
 			a.told.Store(0)
 		}
@@ -182,7 +183,7 @@ func (s *scale) fanOut(ctx context.Context, f *fan, rounds int, change func(cont
 	return nil
 }
 
-// reconnect measures from a fault until the fleet has settled.
+// reconnect injects a fault and measures the time until the fleet has converged.
 func (s *scale) reconnect(ctx context.Context, name string, fault func() error) error {
 	pause(ctx, 2*time.Second)
 	s.fleet.empty.Store(0)
@@ -201,7 +202,7 @@ func (s *scale) reconnect(ctx context.Context, name string, fault func() error) 
 	return nil
 }
 
-// kill kills the server and starts it again.
+// killAndRestart kills the server and restarts it on the same port and data.
 func (s *scale) kill(ctx context.Context) error {
 	s.server.kill()
 	again, err := s.openAt(ctx, s.dir, s.server.port)
@@ -211,8 +212,8 @@ func (s *scale) kill(ctx context.Context) error {
 	return err
 }
 
-// nothingLost checks that all instances outlast the time in which old ones are shown, and that
-// all applications are still notified.
+// checkNothingLost checks that all instances outlive the grace period, and that all applications
+// still receive notifications.
 func (s *scale) nothingLost(ctx context.Context) error {
 	if s.grpc {
 		pause(ctx, min(graceTime, s.hold))

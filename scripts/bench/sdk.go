@@ -19,31 +19,32 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-// sdk is a gRPC connection that sends what the Java SDK 2.5 sends. It writes HTTP/2 frames itself:
-// 10,000 clients of the gRPC library would take more of the machine than the server that is measured.
+// sdk is a gRPC connection that imitates the Java SDK 2.5. It writes HTTP/2 frames directly,
+// because 10,000 grpc-go clients would use more resources than the server under test.
 type sdk struct {
 	conn    net.Conn
 	ip      string
-	token   string // of a login; "" sends none
+	token   string // access token; empty to send none
 	frames  *http2.Framer
 	pushed  func(*rpc.Payload)
-	answers chan []byte // to the one call under way; closed at the end of the connection
+	answers chan []byte // for the single call in flight; closed when the connection ends
 
-	mu      sync.Mutex // guards the following fields, and writes of frames
+	mu      sync.Mutex // guards the following fields and frame writes
 	out     bytes.Buffer
 	block   bytes.Buffer
 	headers *hpack.Encoder
-	next    uint32 // id of a stream
+	next    uint32 // next stream ID
 }
 
 const (
-	// pushStream follows the stream of the server check.
+	// pushStream is the ID of the bidirectional stream, which is opened right after the server
+	// check.
 	pushStream = 3
-	// window is that of gRPC for Java, which refills it when half is used.
+	// windowSize is the flow control window of grpc-java, which refills it when half is used.
 	window = 1 << 20
-	// frameLimit is the size of a frame that every server takes.
+	// maxFrameSize is the frame size that every HTTP/2 server must accept.
 	frameLimit = 1 << 14
-	// prefix is the length of the flag and the size before a gRPC message.
+	// prefixLen is the length of the compression flag and size that precede a gRPC message.
 	prefix = 5
 
 	internalBody = `{"headers":{},"module":"internal"}`
@@ -53,7 +54,8 @@ const (
 
 var errRefused = errors.New("refused")
 
-// connect opens a connection and its stream. pushed, unless nil, gets each push, which is acknowledged.
+// connect opens a connection and its push stream. Every push is acknowledged, and passed to pushed
+// if that is not nil.
 func connect(ctx context.Context, host, ip string, pushed func(*rpc.Payload)) (*sdk, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", host)
 	if err != nil {
@@ -63,12 +65,12 @@ func connect(ctx context.Context, host, ip string, pushed func(*rpc.Payload)) (*
 	s.frames, s.headers = http2.NewFramer(&s.out, bufio.NewReader(conn)), hpack.NewEncoder(&s.block)
 	s.frames.SetReuseFrames()
 	s.write(func() {
-		const initial = 1<<16 - 1 // of every HTTP/2 connection
+		const initial = 1<<16 - 1 // default HTTP/2 connection window
 		s.out.WriteString(http2.ClientPreface)
 		_ = s.frames.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: window})
 		_ = s.frames.WriteWindowUpdate(0, window-initial)
 	})
-	go s.read() // ends with the connection
+	go s.read() // exits when the connection closes
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	defer context.AfterFunc(ctx, s.close)()
@@ -81,7 +83,7 @@ func connect(ctx context.Context, host, ip string, pushed func(*rpc.Payload)) (*
 
 func (s *sdk) close() { _ = s.conn.Close() }
 
-// setUp makes the connection known to the server.
+// setUp performs the Nacos connection handshake.
 func (s *sdk) setUp(ctx context.Context) error {
 	checked, err := s.call("ServerCheckRequest", internalBody)
 	if err != nil {
@@ -96,7 +98,7 @@ func (s *sdk) setUp(ctx context.Context) error {
 		}
 		return nil
 	}
-	// Other servers do not confirm the setup, but refuse calls until they have read it.
+	// Other servers do not acknowledge the setup, but reject calls until they have processed it.
 	for pause(ctx, time.Millisecond) {
 		if _, err = s.call("HealthCheckRequest", internalBody); err == nil {
 			return nil
@@ -105,7 +107,8 @@ func (s *sdk) setUp(ctx context.Context) error {
 	return errors.Join(ctx.Err(), err)
 }
 
-// write sends the frames that fill writes, as one packet. A failure ends read.
+// write calls fill with mu held, and sends the resulting frames in one write. Errors are ignored,
+// because readLoop then fails too.
 func (s *sdk) write(fill func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +116,7 @@ func (s *sdk) write(fill func()) {
 	_, _ = s.out.WriteTo(s.conn)
 }
 
-// open starts a stream.
+// openStream starts a stream and returns its ID. The caller must hold mu.
 func (s *sdk) open(path string) uint32 {
 	id := s.next
 	s.next += 2
@@ -134,7 +137,8 @@ func (s *sdk) open(path string) uint32 {
 	return id
 }
 
-// data writes a packed message. It does not count the server's window, of which a message must be a small part.
+// writeData writes an encoded message. It ignores the server's flow control window, so the message
+// must be much smaller than that window.
 func (s *sdk) data(stream uint32, packed []byte) {
 	for ; len(packed) > frameLimit; packed = packed[frameLimit:] {
 		_ = s.frames.WriteData(stream, false, packed[:frameLimit])
@@ -150,7 +154,7 @@ func prefixed(p *rpc.Payload) []byte {
 	return b
 }
 
-// pack makes a request as it goes over the wire, with the headers that the SDK gives its kind.
+// encode returns a request in wire format, with the headers that the SDK sends for its type.
 func (s *sdk) pack(kind, body string) []byte {
 	p := &rpc.Payload{Type: kind, ClientIP: s.ip, Body: []byte(body)}
 	switch {
@@ -173,7 +177,7 @@ func (s *sdk) pack(kind, body string) []byte {
 	return prefixed(p)
 }
 
-// call sends a request and returns its answer, if that is a success.
+// call sends a request and returns the response body. An unsuccessful result code is an error.
 func (s *sdk) call(kind, body string) ([]byte, error) {
 	answer, err := s.ask(s.pack(kind, body))
 	if err != nil {
@@ -182,7 +186,7 @@ func (s *sdk) call(kind, body string) ([]byte, error) {
 	return answer, nil
 }
 
-// ask is call for a request that is packed already.
+// callEncoded is like call, for a request that is already encoded.
 func (s *sdk) ask(packed []byte) ([]byte, error) {
 	s.write(func() { s.data(s.open("/Request/request"), packed) })
 	answer := <-s.answers
@@ -192,11 +196,11 @@ func (s *sdk) ask(packed []byte) ([]byte, error) {
 	return answer, nil
 }
 
-// inflow is what has come in on a stream, or on the whole connection.
+// inflow is the receive state of a stream or of the whole connection.
 type inflow struct {
 	stream   uint32
-	used     uint32 // of its window
-	rest     []byte // a message that is not complete yet
+	used     uint32 // bytes of the window consumed
+	rest     []byte // incomplete message
 	answered bool
 }
 
@@ -235,7 +239,7 @@ func (s *sdk) read() {
 	}
 }
 
-// confirm answers the server's settings and pings.
+// ackControlFrame acknowledges the server's SETTINGS and PING frames.
 func (s *sdk) confirm(f http2.Frame) {
 	switch f := f.(type) {
 	case *http2.SettingsFrame:
@@ -247,7 +251,8 @@ func (s *sdk) confirm(f http2.Frame) {
 	}
 }
 
-// refill counts received bytes, and gives them back to each window that is half used.
+// refill accounts for n received bytes, and sends a window update for each window that is half
+// consumed.
 func (s *sdk) refill(n uint32, flows ...*inflow) {
 	for _, f := range flows {
 		if f.used += n; f.used >= window/2 {
@@ -257,21 +262,21 @@ func (s *sdk) refill(n uint32, flows ...*inflow) {
 	}
 }
 
-// messages calls fn for each complete message in b, and returns the rest.
+// parseMessages calls fn for each complete message in b, and returns the remaining bytes.
 func messages(b []byte, fn func(*rpc.Payload)) []byte {
 	for len(b) >= prefix {
 		end := prefix + int(binary.BigEndian.Uint32(b[1:]))
 		if len(b) < end {
-			return slices.Grow(b, end-len(b)) // a long message is not copied for each of its frames
+			return slices.Grow(b, end-len(b)) // avoid copying a long message for each frame
 		}
-		p, _ := rpc.ParsePayload(b[prefix:end]) // an empty payload counts as refused or lost
+		p, _ := rpc.ParsePayload(b[prefix:end]) // an empty payload counts as rejected or lost
 		fn(&p)
 		b = b[end:]
 	}
 	return slices.Clone(b)
 }
 
-// take handles a push.
+// handlePush delivers and acknowledges a server push.
 func (s *sdk) take(p *rpc.Payload) {
 	if p.Type == "SetupAckRequest" {
 		s.answers <- nil

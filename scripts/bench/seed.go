@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// The shape of what is there before the load begins.
+// The default size of the test data.
 const (
 	services = 1000
 	hosts    = 10
 )
 
-// workers is the number of connections that seed and beat.
+// workers is the number of connections that load test data and send heartbeats.
 const workers = 64
 
-// address is the i-th instance's IP address.
+// address returns the IP address of instance i.
 func address(i int) string {
 	return fmt.Sprintf("10.%d.%d.%d", i/62500, i/250%250, i%250+1)
 }
@@ -32,8 +32,8 @@ func seedConfigs(ctx context.Context, host string, n int) error {
 	})
 }
 
-// spread sends n requests over some connections as fast as they are answered.
-// One that is not answered with 200 is an error.
+// sendAll sends n requests as fast as possible over several connections. A status other than 200 is
+// an error.
 func spread(ctx context.Context, host string, n int, request func(i int) []byte) error {
 	bad, err := paced(ctx, host, n, 0, request)
 	if err == nil && bad > 0 {
@@ -42,8 +42,8 @@ func spread(ctx context.Context, host string, n int, request func(i int) []byte)
 	return err
 }
 
-// paced sends n requests, evenly over the given time when it is not 0, and
-// tells how many were not answered with 200.
+// sendPaced sends n requests, spread evenly over the given duration unless it is 0. It returns the
+// number of responses with a status other than 200.
 func paced(ctx context.Context, host string, n int, over time.Duration, request func(i int) []byte) (bad int64, err error) {
 	var failed atomic.Int64
 	var wg sync.WaitGroup

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// starts is how many starts are timed.
+// startupRuns is the number of startups that are timed.
 const starts = 5
 
-// start times a server on an empty data directory, from exec to the first
-// answer of the readiness endpoint.
+// start measures startup on an empty data directory, from exec until the first successful readiness
+// probe.
 func (b *bench) start(ctx context.Context) error {
 	var ready, rss []float64
 	for range starts {
@@ -32,7 +32,7 @@ func (b *bench) start(ctx context.Context) error {
 	return nil
 }
 
-// restart times a start on a database full of configs.
+// restart measures startup on a database with many configs.
 func (b *bench) restart(ctx context.Context) error {
 	n := b.size(50_000)
 	dir, err := os.MkdirTemp("", "pharos-bench-")

@@ -15,12 +15,13 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// bulkLimit is how long a request of the measures of memory may take: an export has a gigabyte.
+// bulkTimeout is the request timeout of the memory benchmarks, in which an export can reach a
+// gigabyte.
 const bulkLimit = 20 * time.Minute
 
 var errImport = errors.New("not all configs were imported")
 
-// stored shows that the memory of a server does not grow with what it stores.
+// storageMemory checks that a server's memory does not grow with the amount of stored data.
 func (b *bench) stored(ctx context.Context) error {
 	b.table("peak memory (VmHWM), MB", "published", "started", "read, searched and exported", "imported elsewhere")
 	return errors.Join(
@@ -30,7 +31,7 @@ func (b *bench) stored(ctx context.Context) error {
 	)
 }
 
-// store prints the row of n configs of so many bytes, with the goals in MB.
+// measureStorage prints the table row for n configs of size bytes each. The goals are in MB.
 func (b *bench) store(ctx context.Context, n, size int, most, mostStarted float64) error {
 	own := *b
 	own.base, own.args = "", b.args+" --set pharos.limits.upload=2GB"
@@ -67,14 +68,14 @@ func (b *bench) store(ctx context.Context, n, size int, most, mostStarted float6
 	return nil
 }
 
-// readAll reads each config, searches, and returns an export.
+// readAll reads every config, runs searches, and returns an export archive.
 func readAll(ctx context.Context, host string, n int) (archive []byte, err error) {
 	if err := inTurn(ctx, host, 8, n, func(i int) []byte { return query(host, http.MethodGet, "/v1/cs/configs", sizedKey(i)) }); err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
 	for _, q := range []url.Values{
 		{"search": {"blur"}, "dataId": {""}, "group": {""}, "pageNo": {"1"}, "pageSize": {"10"}},
-		{"search": {"blur"}, "dataId": {""}, "group": {""}, "pageNo": {"1"}, "pageSize": {"100"}}, // refused if it is too large
+		{"search": {"blur"}, "dataId": {""}, "group": {""}, "pageNo": {"1"}, "pageSize": {"100"}}, // the server may reject this as too large
 		{"exportV2": {"true"}, "tenant": {""}, "group": {""}, "dataId": {""}, "appName": {""}, "ids": {""}},
 	} {
 		if archive, err = patiently(ctx, host, query(host, http.MethodGet, "/v1/cs/configs", q)); err != nil {
@@ -84,8 +85,8 @@ func readAll(ctx context.Context, host string, n int) (archive []byte, err error
 	return archive, nil
 }
 
-// logged shows that the replicated log is bounded in bytes: on the nodes that take large
-// publishes, and on one that has missed them all.
+// raftLogMemory checks that the Raft log's memory is bounded, both on the nodes that accept large
+// publishes and on a node that missed them all.
 func (b *bench) logged(ctx context.Context) error {
 	nodes, stop, err := b.openCluster(ctx)
 	if err != nil {
@@ -94,7 +95,7 @@ func (b *bench) logged(ctx context.Context) error {
 	defer stop()
 	nodes[2].stop()
 	n, host := b.size(500), nodes[0].host
-	// The node that left may have been the leader.
+	// The stopped node may have been the leader.
 	if err := wait.Poll(ctx, func() error { return once(ctx, host, sized(host, 0, 1)) }); err != nil {
 		return err
 	}
@@ -119,14 +120,15 @@ func sizedKey(i int) url.Values {
 	return url.Values{"dataId": {"sized-" + strconv.Itoa(i)}, "group": {"G"}}
 }
 
-// sized is the publish of a content of its own, and of so many bytes.
+// sizedPublish returns a request that publishes config i with distinct content of size bytes.
 func sized(host string, i, size int) []byte {
 	form, line := sizedKey(i), fmt.Sprintf("key.%d = some value of it\n", i)
 	form.Set("content", strings.Repeat(line, size/len(line)+1)[:size])
 	return post(host, "/v1/cs/configs", form)
 }
 
-// inTurn is spread over few connections, as the requests under way count for the memory.
+// sendLimited is like sendAll, but uses only conns connections, because requests in flight add to
+// the server's memory.
 func inTurn(ctx context.Context, host string, conns, n int, request func(i int) []byte) error {
 	errs := make([]error, conns)
 	var wg sync.WaitGroup
@@ -146,7 +148,8 @@ func inTurn(ctx context.Context, host string, conns, n int, request func(i int) 
 	return errors.Join(errs...)
 }
 
-// patiently makes one long request on a connection of its own, and returns the body of any answer.
+// callSlow sends one long-running request on a new connection, and returns the response body
+// regardless of the status.
 func patiently(ctx context.Context, host string, request []byte) ([]byte, error) {
 	w, err := dial(ctx, host)
 	if err != nil {
@@ -158,7 +161,7 @@ func patiently(ctx context.Context, host string, request []byte) ([]byte, error)
 	return body, err
 }
 
-// upload is the import of an archive as the bytes of a request.
+// importRequest returns a request that imports an archive.
 func upload(host string, archive []byte) []byte {
 	const boundary = "the-boundary-of-the-bench"
 	body := fmt.Appendf(nil, "--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"configs.zip\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, archive)

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// networkBreak silences all clients for longer than the nodes wait for them. Then they come back
-// together, each to any node. Each offers an instance, follows a service of ten and a config, and
-// misses a publish.
+// networkBreak makes all clients unresponsive for longer than the server's timeout, and then
+// reconnects them simultaneously to random nodes. Each client registers an instance, subscribes to
+// a service with ten instances, listens to a config, and misses one publish.
 func (s *storm) networkBreak(ctx context.Context) (*stormPlan, error) {
-	n := max(s.size(10000), 600) / hosts * hosts // a node takes the loss of fewer than 100 for the end of their clients
+	n := max(s.size(10000), 600) / hosts * hosts // a node treats the loss of fewer than 100 clients as ordinary disconnections
 	name := func(i int) string { return "s" + strconv.Itoa(i%(n/hosts)) }
 	all := s.guests(n, func(g *guest) {
 		g.offers, g.listens = []string{offer(name(g.index), g.index, 1, markOld)}, true
@@ -27,7 +27,7 @@ func (s *storm) networkBreak(ctx context.Context) (*stormPlan, error) {
 	last := digest("1")
 	return &stormPlan{
 		title: fmt.Sprintf("%s clients after a network break of %.0f s", thousands(n), s.lasts(5.4).Seconds()), watchers: all,
-		changes: 2*hosts + 1, // each instance is registered anew, and its predecessor is removed
+		changes: 2*hosts + 1, // each instance is registered again and its predecessor removed, plus the publish
 		rage: func(ctx context.Context) error {
 			over := make(chan struct{})
 			s.network.Store(&over)
@@ -50,11 +50,12 @@ func (s *storm) networkBreak(ctx context.Context) (*stormPlan, error) {
 	}, s.await(ctx, all, func(g *guest) bool { return g.sees(0, hosts, 0) })
 }
 
-// rollingRestart replaces the instances of one service at an even pace, a twentieth of them at most at a time.
+// rollingRestart replaces the instances of one service at a steady rate, at most 5% at a time.
 func (s *storm) rollingRestart(ctx context.Context) (*stormPlan, error) {
 	n := max(s.size(10000)/5, 20)
 	providers := s.guests(n, func(g *guest) { g.offers = []string{offer("large", g.index, 1, markOld)} })
-	// A node may learn of the ends of instances well before their successors, so the bound is generous.
+	// A node may learn of deregistrations well before their replacements, so the lower bound is
+	// generous.
 	watchers := s.guests(n/4, func(g *guest) { g.lists = []guestList{{name: "large", least: n / 2}} })
 	if err := errors.Join(s.enter(ctx, providers), s.enter(ctx, watchers)); err != nil {
 		return nil, err
@@ -75,7 +76,7 @@ func (s *storm) rollingRestart(ctx context.Context) (*stormPlan, error) {
 	}, s.await(ctx, watchers, func(g *guest) bool { return g.sees(0, n, 0) })
 }
 
-// changingConfig publishes a config ten times a second, at each node in turn.
+// changingConfig publishes a config ten times per second, rotating through the nodes.
 func (s *storm) changingConfig(ctx context.Context) (*stormPlan, error) {
 	const apart = 100 * time.Millisecond
 	all := s.guests(s.size(10000), func(g *guest) { g.listens = true })
@@ -86,7 +87,7 @@ func (s *storm) changingConfig(ctx context.Context) (*stormPlan, error) {
 		rage: func(ctx context.Context) error {
 			var wg sync.WaitGroup
 			errs, began := make([]error, publishes-1), time.Now()
-			for i := range errs { // none waits for the one before it, or a slow cluster would get a weaker storm
+			for i := range errs { // publish concurrently, or a slow cluster would receive less load
 				pause(ctx, time.Duration(i)*apart-time.Since(began))
 				wg.Go(func() { errs[i] = s.publishHot(ctx, i+1) })
 			}
@@ -97,7 +98,8 @@ func (s *storm) changingConfig(ctx context.Context) (*stormPlan, error) {
 	}, s.enter(ctx, all)
 }
 
-// publishHot publishes a version of the config. After a failure it tries the other nodes, as SDKs do.
+// publishHot publishes a version of hotConfig. After a failure it tries the other nodes, as SDKs
+// do.
 func (s *storm) publishHot(ctx context.Context, version int) (err error) {
 	for try := range s.nodes {
 		if err = publish(ctx, s.nodes[(version+try)%len(s.nodes)].host, hotConfig, strconv.Itoa(version)); err == nil {
@@ -108,11 +110,12 @@ func (s *storm) publishHot(ctx context.Context, version int) (err error) {
 	return err
 }
 
-// massEnd ends the 100 connections that offer nearly all instances. Every tenth service keeps one, and
-// must not be pushed empty. The others must, and raise alarms until the instances are back.
+// massDisconnect closes the 100 connections that hold nearly all instances. Every tenth service
+// keeps one instance, and must never be pushed as empty. The other services must become empty and
+// raise alarms until their instances return.
 func (s *storm) massEnd(ctx context.Context) (*stormPlan, error) {
 	const connections, batch, batches, keeps = 100, 5, 4, 10
-	count := max(s.size(10000)/2, 2*keeps) // of services
+	count := max(s.size(10000)/2, 2*keeps) // number of services
 	name := func(i int) string { return "s" + strconv.Itoa(i) }
 	providers := s.guests(connections, func(g *guest) {
 		for i := g.index; i < count*batches; i += connections {

@@ -15,41 +15,41 @@ import (
 	"time"
 )
 
-// Goals of a storm.
+// Goals for a storm.
 const (
-	mergedShare  = 0.5 // pushes that a client gets, of the changes that concern it
-	memoryReturn = 1.5 // memory after it, of that before
+	mergedShare  = 0.5 // pushes to a client per change that affects it
+	memoryReturn = 1.5 // memory after the storm, relative to before
 )
 
-// storm is one of the storms on a cluster of its own.
+// storm is one burst-load scenario, run on its own cluster.
 type storm struct {
 	*bench
 	*crowd
 
 	nodes            []*target
-	firing, resolved atomic.Int64 // messages that the receiver of alarms has got
+	firing, resolved atomic.Int64 // notifications delivered to the alarm receiver
 }
 
-// stormPlan is a storm whose clients are in place.
+// stormPlan describes a storm whose clients are connected and ready.
 type stormPlan struct {
 	title    string
-	watchers []*guest                        // those that are notified
-	changes  int                             // that concern each of them
-	rage     func(ctx context.Context) error // returns after the last change
-	last     func(*guest) bool               // whether a watcher has the last state
-	after    func(ctx context.Context) error // what follows once all have it; may be nil
-	alarms   int64                           // messages of each kind that a receiver should get
+	watchers []*guest                        // clients that receive notifications
+	changes  int                             // number of changes that affect each watcher
+	rage     func(ctx context.Context) error // causes the storm; returns after the last change
+	last     func(*guest) bool               // reports whether a watcher has the final state
+	after    func(ctx context.Context) error // optional; runs after all watchers have converged
+	alarms   int64                           // expected number of firing, and of resolved, notifications
 }
 
-// stormResult is what a storm has done.
+// stormResult holds the measurements of a storm.
 type stormResult struct {
-	pushes              float64 // for each watcher
+	pushes              float64 // per watcher
 	settled             time.Duration
-	before, peak, after float64 // MB of all nodes
+	before, peak, after float64 // total memory of all nodes, in MB
 	calls               []float64
 }
 
-// storms measures four storms on three nodes. -ops selects some of them.
+// storms runs four burst-load scenarios on three nodes. The -ops flag selects a subset.
 func (b *bench) storms(ctx context.Context) error {
 	b.table("storm", "changes, pushes for a client", "pushes ÷ changes", "all have the last state after, s", "lists that lacked instances; that were empty",
 		"MB of all nodes: before, peak, after", "after ÷ before", "messages to a receiver: firing, resolved", "bystander: p99 ms", "slowest ms")
@@ -80,7 +80,7 @@ func (b *bench) oneStorm(ctx context.Context, plan func(*storm, context.Context)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // a message that is cut off counts, too
+		body, _ := io.ReadAll(r.Body) // a truncated notification still counts
 		title := textMember(body, "title")
 		progress("the receiver got %q, %d KB", title, len(body)>>10)
 		if strings.Contains(title, " 0 firing") {
@@ -107,11 +107,12 @@ func (b *bench) oneStorm(ctx context.Context, plan func(*storm, context.Context)
 	return s.report(p, r)
 }
 
-// trial reports whether the storm is small, and too short for alarms and for memory to return.
+// isSmallRun reports whether -n has scaled the storm down, making it too short for alarms to fire
+// or for memory to be released.
 func (s *storm) trial() bool { return s.n > 0 }
 
-// lasts returns so many times the length of a round. That of a full storm is fixed, as it has to
-// outlast the limits of the nodes.
+// duration returns the length of the given number of rounds. In a full-size storm the round length
+// is fixed, because the storm must outlast the server's timeouts.
 func (s *storm) lasts(rounds float64) time.Duration {
 	round := 5 * time.Second
 	if s.trial() {
@@ -120,7 +121,7 @@ func (s *storm) lasts(rounds float64) time.Duration {
 	return time.Duration(rounds * float64(round))
 }
 
-// enter connects guests as fast as the nodes take them.
+// connectAll connects clients as fast as the nodes accept them.
 func (s *storm) enter(ctx context.Context, all []*guest) error {
 	return eachGuest(all, workers, func(g *guest) error { return g.join(ctx) })
 }
@@ -132,9 +133,9 @@ func (s *storm) memory() (sum float64) {
 	return sum
 }
 
-// observe runs a storm and the calm after it, with a bystander.
+// observe runs a storm and the recovery after it, and measures memory and bystander latency.
 func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err error) {
-	pause(ctx, 2*time.Second) // new subscribers get a push of their own
+	pause(ctx, 2*time.Second) // wait for the initial pushes to subscribers
 	end, err := s.bystander(ctx)
 	if err != nil {
 		return r, err
@@ -156,7 +157,7 @@ func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err e
 	r.settled, err = s.settle(ctx, p)
 	progress("%s: the nodes used %.1f s of CPU", p.title, (cpuOf(s.nodes) - used).Seconds())
 	var failed error
-	r.calls, failed = end() // the calm would thin out its slow calls
+	r.calls, failed = end() // calls during recovery would dilute the slow ones
 	if err = errors.Join(err, failed); err == nil {
 		err = s.calm(ctx, p, &r)
 	}
@@ -166,7 +167,8 @@ func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err e
 	return r, err
 }
 
-// settle returns the time from the last change until all watchers have it.
+// runToConvergence runs the storm, and returns the time from the last change until all watchers
+// have the final state.
 func (s *storm) settle(ctx context.Context, p *stormPlan) (time.Duration, error) {
 	if err := p.rage(ctx); err != nil {
 		return 0, err
@@ -176,7 +178,8 @@ func (s *storm) settle(ctx context.Context, p *stormPlan) (time.Duration, error)
 	return time.Since(began), err
 }
 
-// calm checks that the last state lasts, and gives memory some time to return.
+// awaitRecovery checks that the final state is stable, and waits a limited time for memory to be
+// released.
 func (s *storm) calm(ctx context.Context, p *stormPlan, r *stormResult) error {
 	pause(ctx, s.lasts(1))
 	if err := s.await(ctx, p.watchers, p.last); err != nil {
@@ -194,7 +197,8 @@ func (s *storm) calm(ctx context.Context, p *stormPlan, r *stormResult) error {
 	return nil
 }
 
-// awaitMessage waits until the receiver has got a message of a kind. report finds out if it has not.
+// awaitMessage waits until the given notification counter is nonzero. On timeout it returns
+// silently, and report detects the missing notification.
 func (s *storm) awaitMessage(ctx context.Context, kind *atomic.Int64) {
 	for began := time.Now(); !s.trial() && kind.Load() == 0 && time.Since(began) < settleLimit; {
 		if !pause(ctx, 100*time.Millisecond) {
@@ -203,14 +207,14 @@ func (s *storm) awaitMessage(ctx context.Context, kind *atomic.Int64) {
 	}
 }
 
-// report prints the row of a storm, and returns the promises that it has broken.
+// report prints the storm's table row, and returns an error that lists any violated guarantees.
 func (s *storm) report(p *stormPlan, r stormResult) error {
 	merged, kept := r.pushes/float64(p.changes), r.after/r.before
 	lacking, slowest, firing, resolved := int(s.lacking.Load()), slices.Max(append(r.calls, 0)), s.firing.Load(), s.resolved.Load()
 	s.line(p.title, thousands(p.changes)+", "+figure(r.pushes), atMost(merged, mergedShare), r.settled.Seconds(), atMost(float64(lacking), 0)+"; "+thousands(int(s.empty.Load())),
 		figure(r.before)+", "+figure(r.peak)+", "+figure(r.after), atMost(kept, memoryReturn),
 		fmt.Sprintf("%d, %d", firing, resolved), quantile(r.calls, 0.99), atMost(slowest, milliseconds(sdkPatience)))
-	full := !s.trial() // a small storm needs no merging, and its memory is mostly that of an empty server
+	full := !s.trial() // a small storm needs no push coalescing, and its memory is mostly fixed overhead
 	var broken []string
 	for promise, isBroken := range map[string]bool{
 		"changes were not merged":                            full && merged > mergedShare,

@@ -2,27 +2,28 @@ package main
 
 import "math"
 
-// quantity is something that a round measures.
+// metric identifies a value measured in each round.
 type quantity int
 
 const (
-	perSecond   quantity = iota // requests
-	serverCPU                   // µs for each
-	databaseCPU                 // µs for each
+	perSecond   quantity = iota // requests per second
+	serverCPU                   // µs per request
+	databaseCPU                 // µs per request
 	residentMB
-	latency // ms
+	latency // milliseconds
 	quantities
 )
 
-// figures are the rounds of one contender.
+// samples holds one deployment's values for each metric, one per round.
 type figures [quantities][]float64
 
 func (f *figures) add(q quantity, x float64) { f[q] = append(f[q], x) }
 
-// tally is the figures of all contenders for one row.
+// results holds the samples of all deployments for one table row.
 type tally [places]figures
 
-// of is the median of the rounds. What was not measured is not a number, which a table shows as a dash.
+// median returns the median over the rounds, or NaN if the metric was not measured. Tables show NaN
+// as a dash.
 func (t *tally) of(p place, q quantity) float64 {
 	if len(t[p][q]) == 0 {
 		return math.NaN()
@@ -30,22 +31,22 @@ func (t *tally) of(p place, q quantity) float64 {
 	return quantile(t[p][q], 0.5)
 }
 
-// pair writes the figures of Pharos and of another.
+// pair formats the medians of Pharos and another deployment.
 func (t *tally) pair(other place, q quantity) string {
 	return figure(t.of(ofPharos, q)) + "; " + figure(t.of(other, q))
 }
 
-// cpuTo is the CPU time of Pharos as a share of another's.
+// cpuRatio returns Pharos's CPU time divided by another deployment's.
 func (t *tally) cpuTo(other place) float64 { return t.of(ofPharos, serverCPU) / t.of(other, serverCPU) }
 
-// The goals for CPU time.
+// Goals for CPU time per request.
 const (
-	grpcGoal = 0.7 // of r-nacos's
-	httpGoal = 0.6 // of r-nacos's, or
-	bareGoal = 1.1 // of bare Gin's, where that is more
+	grpcGoal = 0.7 // relative to r-nacos
+	httpGoal = 0.6 // relative to r-nacos
+	bareGoal = 1.1 // relative to the baseline; replaces httpGoal if it allows more
 )
 
-// cpuVerdict writes the CPU time of Pharos as a share of r-nacos's, beside its goal.
+// cpuVerdict formats the CPU ratio of Pharos to r-nacos with its goal.
 func (t *tally) cpuVerdict(grpc bool) string {
 	share, goal := t.cpuTo(ofRnacos), httpGoal
 	if math.IsNaN(share) {
@@ -60,7 +61,7 @@ func (t *tally) cpuVerdict(grpc bool) string {
 	return atMost(share, goal)
 }
 
-// latencyVerdict writes the latency of Pharos with that of r-nacos as its goal.
+// latencyVerdict formats Pharos's latency, with the latency of r-nacos as the goal.
 func (t *tally) latencyVerdict() string {
 	own, goal := t.of(ofPharos, latency), t.of(ofRnacos, latency)
 	if math.IsNaN(goal) {

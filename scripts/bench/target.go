@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// readyLimit is how long a server may take until it answers.
+// readyTimeout is how long a server may take to start or to respond.
 const readyLimit = 3 * time.Minute
 
 // target is a server under measurement.
@@ -28,23 +28,23 @@ type target struct {
 	host  string // host:port
 	port  int
 	pid   int
-	forks bool          // its children do the work
-	data  string        // its data directory, "" if that is not known
-	ready time.Duration // from its start to the first ready answer
-	stop  func()        // ends it; its data stay
-	kill  func()        // ends it as kill -9 does
+	forks bool          // include the CPU time of child processes
+	data  string        // data directory; empty if unknown
+	ready time.Duration // time from startup until ready
+	stop  func()        // shuts the server down gracefully
+	kill  func()        // sends SIGKILL
 
-	again func(context.Context) (*target, error) // ends it and starts it anew on its data
+	again func(context.Context) (*target, error) // stops the server and starts it on the same data
 }
 
-// with returns a bench whose servers get further arguments.
+// withArgs returns a copy of b that passes additional arguments to its servers.
 func (b *bench) with(args ...string) *bench {
 	other := *b
 	other.args = strings.Join(append([]string{b.args}, args...), " ")
 	return &other
 }
 
-// former returns a bench whose servers are the last release, nil if there is none to compare with.
+// lastRelease returns a copy of b that runs the last release, or nil if none was given.
 func (b *bench) former() *bench {
 	if b.release == "" {
 		return nil
@@ -54,7 +54,7 @@ func (b *bench) former() *bench {
 	return &other
 }
 
-// open starts a fresh Pharos, or takes the one that the command line names.
+// open starts a fresh Pharos server, or returns the one given by the -base flag.
 func (b *bench) open(ctx context.Context) (*target, error) {
 	if b.base != "" {
 		host := strings.TrimPrefix(b.base, "http://")
@@ -77,7 +77,7 @@ func (b *bench) open(ctx context.Context) (*target, error) {
 	return t, nil
 }
 
-// openOn starts Pharos on a data directory, which stays.
+// openOn starts Pharos in dir, which is not removed when the server stops.
 func (b *bench) openOn(ctx context.Context, dir string) (*target, error) {
 	port, err := freePort()
 	if err != nil {
@@ -92,7 +92,7 @@ func (b *bench) openAt(ctx context.Context, dir string, port int) (*target, erro
 	return launch(ctx, "pharos", port, filepath.Join(dir, "log"), b.pharos, args...)
 }
 
-// openBare starts the yardstick: this very program.
+// openBaseline starts the baseline server, by running this program with the bare argument.
 func openBare(ctx context.Context) (*target, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -114,14 +114,14 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 	defer func() { _ = out.Close() }()
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), program, args...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(cmd.Environ(), "PHAROS_OUTBOUND_ALLOW=loopback") // what is registered are addresses of somebody else's
+	cmd.Env = append(cmd.Environ(), "PHAROS_OUTBOUND_ALLOW=loopback") // the registered addresses may belong to real hosts
 	began := time.Now()
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
 	ended := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // how it ends does not matter here
+		_ = cmd.Wait() // the exit status is irrelevant
 		close(ended)
 	}()
 	host := "127.0.0.1:" + strconv.Itoa(port)
@@ -142,7 +142,7 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 		_ = cmd.Process.Kill()
 		<-ended
 	}
-	halt := t.stop // callers add the removal of the data to that
+	halt := t.stop // callers may wrap t.stop to remove the data
 	t.again = func(ctx context.Context) (*target, error) {
 		halt()
 		return launch(ctx, name, port, log, program, args...)
@@ -171,7 +171,7 @@ func (t *target) awaitReady(ctx context.Context, ended <-chan struct{}) error {
 		}
 		if r, err := http.DefaultClient.Do(req); err == nil {
 			_ = r.Body.Close()
-			if r.StatusCode == http.StatusOK || r.StatusCode == http.StatusForbidden { // r-nacos can want a login even here
+			if r.StatusCode == http.StatusOK || r.StatusCode == http.StatusForbidden { // r-nacos may require authentication even here
 				return nil
 			}
 		}
@@ -185,7 +185,7 @@ func (t *target) awaitReady(ctx context.Context, ended <-chan struct{}) error {
 	}
 }
 
-// cpu is the processor time that the server has used, 0 where it is not known.
+// cpu returns the server's total CPU time, or 0 if it is unavailable.
 func (t *target) cpu() time.Duration {
 	d, err := server.CPU(t.pid)
 	if err != nil {
@@ -197,7 +197,7 @@ func (t *target) cpu() time.Duration {
 	return d
 }
 
-// rss is the server's resident memory in MB, 0 where it is not known.
+// rss returns the server's resident memory in MB, or 0 if it is unavailable.
 func (t *target) rss() float64 {
 	n, err := server.RSS(t.pid)
 	if err != nil {
@@ -206,7 +206,7 @@ func (t *target) rss() float64 {
 	return float64(n) / (1 << 20)
 }
 
-// peak is the most memory that the server has had resident, in MB; 0 where it is not known.
+// peak returns the server's peak resident memory in MB, or 0 if it is unavailable.
 func (t *target) peak() float64 {
 	n, err := server.PeakRSS(t.pid)
 	if err != nil {
@@ -215,8 +215,8 @@ func (t *target) peak() float64 {
 	return float64(n) / (1 << 20)
 }
 
-// freePort finds an HTTP port whose neighbours for gRPC (+1000, +1001) and
-// peers (−1000) are free too.
+// freePort returns a free HTTP port whose gRPC ports (+1000, +1001) and peer port (-1000) are also
+// free.
 func freePort() (int, error) { return freePortFrom(21000) }
 
 func freePortFrom(first int) (int, error) {
@@ -229,7 +229,7 @@ func freePortFrom(first int) (int, error) {
 }
 
 func free(port int) bool {
-	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)) //nolint:noctx // closed at once
+	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)) //nolint:noctx // closed immediately
 	if err != nil {
 		return false
 	}

@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// traffic is the requests of one operation to one contender. They are made before the load begins,
-// so that making them takes nothing of the machine.
+// workload holds the requests of one operation for one deployment. They are built in advance, so
+// that building them uses no CPU during the measurement.
 type traffic struct {
 	op    *operation
 	to    *contender
 	lanes []*lane
 }
 
-// lane is one connection with its share of the requests, which it sends round and round.
+// connLoad is one connection and its share of the requests, which it sends in a cycle.
 type lane struct {
 	host     string
 	sdk      *sdk // nil for HTTP
@@ -28,7 +28,7 @@ type lane struct {
 
 var errWrongAnswer = errors.New("a wrong answer")
 
-// newTraffic deals n requests out to connections, and those to the nodes.
+// newWorkload distributes n requests over connections, and the connections over the nodes.
 func (b *bench) newTraffic(ctx context.Context, c *contender, op *operation, n int) (*traffic, error) {
 	t := &traffic{op: op, to: c, lanes: make([]*lane, min(b.conns, n))}
 	if op.grpc() {
@@ -51,8 +51,9 @@ func (b *bench) newTraffic(ctx context.Context, c *contender, op *operation, n i
 	return t, nil
 }
 
-// connected runs work with an asker for each lane. HTTP connections are new each time, as r-nacos
-// closes them while the others have their turn. Work that takes far longer than expected is ended.
+// withConnections calls work with a requestFunc for each connection. HTTP connections are reopened
+// each time, because r-nacos closes idle ones during other deployments' turns. Work that takes far
+// longer than expected is aborted.
 func (t *traffic) connected(ctx context.Context, expected time.Duration, work func([]asker) error) error {
 	ctx, cancel := context.WithTimeout(ctx, expected+2*readyLimit)
 	defer cancel()
@@ -72,7 +73,7 @@ func (t *traffic) connected(ctx context.Context, expected time.Duration, work fu
 		if err != nil {
 			return err
 		}
-		w.in, w.reused = bufio.NewReaderSize(w.conn, 8<<10), new(bytes.Buffer) // an answer takes one read, and no memory
+		w.in, w.reused = bufio.NewReaderSize(w.conn, 8<<10), new(bytes.Buffer) // one read and no allocation per response
 		wires = append(wires, w)
 		askers[k], conns[k] = t.asker(l, w.ask), w.conn
 	}
@@ -81,7 +82,7 @@ func (t *traffic) connected(ctx context.Context, expected time.Duration, work fu
 			_ = c.Close()
 		}
 	})()
-	err := sideBySide(ctx, len(askers), func(_ context.Context, k int) error { return askers[k]() }) // accepting is not measured
+	err := sideBySide(ctx, len(askers), func(_ context.Context, k int) error { return askers[k]() }) // keep connection setup out of the measurement
 	if err == nil {
 		err = work(askers)
 	}
@@ -103,11 +104,11 @@ func (t *traffic) asker(l *lane, ask func([]byte) ([]byte, error)) asker {
 	}
 }
 
-// pass sends each request once.
+// sendOnce sends each request once.
 func (t *traffic) pass(ctx context.Context) error {
 	return t.connected(ctx, 0, func(askers []asker) error {
 		return sideBySide(ctx, len(askers), func(_ context.Context, k int) (err error) {
-			for left := len(t.lanes[k].requests) - 1; left > 0 && err == nil; left-- { // connected has sent one
+			for left := len(t.lanes[k].requests) - 1; left > 0 && err == nil; left-- { // withConnections already sent one
 				err = askers[k]()
 			}
 			return err
@@ -115,13 +116,13 @@ func (t *traffic) pass(ctx context.Context) error {
 	})
 }
 
-// saturate adds a round at the highest rate to the figures.
+// saturate runs one round at maximum throughput and adds the results to f.
 func (t *traffic) saturate(ctx context.Context, length time.Duration, f *figures) error {
 	return t.connected(ctx, length, func(askers []asker) error {
 		began, cpu, stored := time.Now(), cpuOf(t.to.nodes), cpuOf(t.to.database)
 		n, err := closedLoop(ctx, askers, length)
 		f.add(perSecond, float64(n)/time.Since(began).Seconds())
-		pause(ctx, 50*time.Millisecond) // what a server puts off counts too
+		pause(ctx, 50*time.Millisecond) // include work that the server defers
 		f.add(serverCPU, float64((cpuOf(t.to.nodes)-cpu).Microseconds())/float64(n))
 		f.add(databaseCPU, float64((cpuOf(t.to.database)-stored).Microseconds())/float64(n))
 		f.add(residentMB, t.to.rss())
@@ -129,7 +130,7 @@ func (t *traffic) saturate(ctx context.Context, length time.Duration, f *figures
 	})
 }
 
-// steady adds a round at a fixed rate to the figures.
+// measureLatency runs one round at a fixed rate and adds the p99 latency to f.
 func (t *traffic) steady(ctx context.Context, rate float64, length time.Duration, f *figures) error {
 	return t.connected(ctx, length, func(askers []asker) error {
 		took, err := openLoop(ctx, askers, rate, length)

@@ -15,20 +15,20 @@ import (
 	"time"
 )
 
-// pushed is what a 1.x server sends to a subscriber.
+// udpPush is the packet that a 1.x server sends to a subscriber.
 type pushed struct {
 	Type        string `json:"type"`
 	LastRefTime int64  `json:"lastRefTime"`
-	Data        string `json:"data"` // a service as JSON
+	Data        string `json:"data"` // the service, encoded as JSON
 }
 
-// subscriber is one UDP receiver, as a 1.x SDK has it.
+// subscriber receives UDP pushes like a 1.x SDK.
 type subscriber struct {
 	conn *net.UDPConn
-	told chan telling // every push that came in; dropped when nobody reads
+	told chan telling // pushes are dropped if the channel is full
 }
 
-// telling is one push and when it came.
+// receivedPush is a push and its arrival time.
 type telling struct {
 	at   time.Time
 	data string
@@ -40,7 +40,7 @@ func newSubscriber() (*subscriber, error) {
 		return nil, fmt.Errorf("subscriber: %w", err)
 	}
 	s := &subscriber{conn: conn, told: make(chan telling, 16)}
-	go s.serve() // until close
+	go s.serve() // exits when close is called
 	return s, nil
 }
 
@@ -70,7 +70,7 @@ func (s *subscriber) serve() {
 	}
 }
 
-// plain unpacks a push that came compressed.
+// decompress returns the content of a push, which may be gzipped. It returns nil on error.
 func plain(b []byte) []byte {
 	if !bytes.HasPrefix(b, []byte{0x1f, 0x8b}) {
 		return b
@@ -86,8 +86,8 @@ func plain(b []byte) []byte {
 	return out
 }
 
-// subscribe asks for the list with the subscriber's port, which is what makes
-// it one for the next 10 s.
+// subscribe returns a list request with the subscriber's UDP port, which subscribes it for the next
+// 10 seconds.
 func (s *subscriber) subscribe(host, service string, app int) []byte {
 	return query(host, "GET", "/v1/ns/instance/list", url.Values{
 		"serviceName": {service}, "healthyOnly": {"false"}, "clientIP": {"127.0.0.1"}, "app": {"app" + strconv.Itoa(app)},
@@ -95,8 +95,8 @@ func (s *subscriber) subscribe(host, service string, app int) []byte {
 	})
 }
 
-// await gives the time of the first push for which done is true; false when
-// none came in time.
+// await returns the arrival time of the first push for which done is true. It returns false on
+// timeout or cancellation.
 func (s *subscriber) await(ctx context.Context, limit time.Duration, done func(data string) bool) (time.Time, bool) {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
@@ -114,13 +114,12 @@ func (s *subscriber) await(ctx context.Context, limit time.Duration, done func(d
 	}
 }
 
-// instance is the form of a registration.
+// instanceForm returns the parameters of a registration.
 func instance(service, ip string) url.Values {
 	return url.Values{"serviceName": {service}, "ip": {ip}, "port": {"80"}, "ephemeral": {"true"}}
 }
 
-// udp measures from just before an instance is registered until each of the
-// subscribers has been told of it.
+// udp measures the time from just before a registration until each UDP subscriber is notified.
 func (b *bench) udp(ctx context.Context) error {
 	t, err := b.open(ctx)
 	if err != nil {
@@ -156,8 +155,7 @@ func (b *bench) udp(ctx context.Context) error {
 	return nil
 }
 
-// tellAll registers an instance and gives the time in milliseconds until each
-// subscriber knew it.
+// notifyAll registers an instance, and returns the milliseconds until each subscriber receives it.
 func (b *bench) tellAll(ctx context.Context, t *target, subscribers []*subscriber, service, ip string) ([]float64, error) {
 	var mu sync.Mutex // guards times
 	var times []float64
@@ -181,11 +179,11 @@ func (b *bench) tellAll(ctx context.Context, t *target, subscribers []*subscribe
 	return times, nil
 }
 
-// noticeLimit is when a push counts as lost: long after an SDK polls by itself.
+// pushTimeout is the delay after which a push counts as lost.
 const noticeLimit = 5 * time.Second
 
-// notice measures what one application sees: an instance that comes, changes
-// and goes, by the push that 1.x SDKs take.
+// singleSubscriber measures the UDP push latency that one 1.x application sees when an instance is
+// registered, changed and deregistered.
 func (b *bench) notice(ctx context.Context) error {
 	t, err := b.open(ctx)
 	if err != nil {
@@ -218,7 +216,7 @@ func (b *bench) notice(ctx context.Context) error {
 			if err := once(ctx, t.host, s.subscribe(t.host, service, 0)); err != nil {
 				return err
 			}
-			if !pause(ctx, 200*time.Millisecond) { // one change at a time, as they happen
+			if !pause(ctx, 200*time.Millisecond) { // keep the changes from being coalesced
 				return ctx.Err()
 			}
 			began := time.Now()

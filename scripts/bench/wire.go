@@ -16,18 +16,18 @@ import (
 	"time"
 )
 
-// agent is what the measured clients call themselves.
+// userAgent identifies the benchmark's HTTP clients as the Java SDK.
 const agent = "Nacos-Java-Client:v1.4.6"
 
 // formType is the content type of a form.
 const formType = "application/x-www-form-urlencoded"
 
-// wire is one kept-alive HTTP connection with as little work on the client's
-// side as can be, since client and server share the machine.
+// httpConn is a minimal keep-alive HTTP client connection. It does as little work as possible,
+// because the client and server share the machine.
 type wire struct {
 	conn   net.Conn
 	in     *bufio.Reader
-	reused *bytes.Buffer // holds each body until the next, unless nil
+	reused *bytes.Buffer // if not nil, holds each body until the next response
 }
 
 func dial(ctx context.Context, host string) (*wire, error) {
@@ -40,7 +40,7 @@ func dial(ctx context.Context, host string) (*wire, error) {
 
 func (w *wire) close() { _ = w.conn.Close() }
 
-// call sends a request and reads its answer.
+// call sends a request and reads its response.
 func (w *wire) call(request []byte, limit time.Duration) (status int, body []byte, err error) {
 	if err := w.send(request); err != nil {
 		return 0, nil, err
@@ -57,7 +57,7 @@ func (w *wire) send(request []byte) error {
 
 var errAnswer = errors.New("not an HTTP answer")
 
-// receive reads one answer.
+// receive reads one response.
 func (w *wire) receive(limit time.Duration) (status int, body []byte, err error) {
 	if err := w.conn.SetReadDeadline(time.Now().Add(limit)); err != nil {
 		return 0, nil, fmt.Errorf("receive: %w", err)
@@ -96,7 +96,7 @@ func (w *wire) body(length int, chunked bool) (body []byte, err error) {
 		return body, err
 	}
 	if _, err = into.ReadFrom(httputil.NewChunkedReader(w.in)); err == nil {
-		_, err = w.in.Discard(len("\r\n")) // behind the last chunk
+		_, err = w.in.Discard(len("\r\n")) // CRLF after the last chunk
 	}
 	return into.Bytes(), err
 }
@@ -123,7 +123,7 @@ func (w *wire) headers() (length int, chunked bool, err error) {
 	}
 }
 
-// post is a form as the bytes of a request.
+// post returns the bytes of a POST request with a form body.
 func post(host, path string, form url.Values, headers ...string) []byte {
 	body := form.Encode()
 	var b strings.Builder
@@ -135,12 +135,12 @@ func post(host, path string, form url.Values, headers ...string) []byte {
 	return []byte(b.String())
 }
 
-// query is a request without a body.
+// query returns the bytes of a request without a body.
 func query(host, method, path string, q url.Values) []byte {
 	return fmt.Appendf(nil, "%s /nacos%s?%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nClient-Version: %s\r\nContent-Length: 0\r\n\r\n", method, path, q.Encode(), host, agent, agent)
 }
 
-// once makes one request on a connection of its own; anything but 200 is an error.
+// callOnce sends one request on a new connection. A status other than 200 is an error.
 func once(ctx context.Context, host string, request []byte) error {
 	w, err := dial(ctx, host)
 	if err != nil {
@@ -150,13 +150,13 @@ func once(ctx context.Context, host string, request []byte) error {
 	return w.succeeds(request)
 }
 
-// succeeds makes a request; anything but 200 is an error.
+// callOK sends a request. A status other than 200 is an error.
 func (w *wire) succeeds(request []byte) error {
 	_, err := w.ask(request)
 	return err
 }
 
-// ask is succeeds that returns the body.
+// fetch is like callOK, but also returns the response body.
 func (w *wire) ask(request []byte) ([]byte, error) {
 	status, body, err := w.call(request, 30*time.Second)
 	if err == nil && status != http.StatusOK {
@@ -165,7 +165,7 @@ func (w *wire) ask(request []byte) ([]byte, error) {
 	return body, err
 }
 
-// pause waits so that the server comes to rest; false when the run is over.
+// pause sleeps for d. It returns false if ctx is canceled first.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
