@@ -14,7 +14,7 @@ import (
 
 // registerHeaders is the start of a registration request, without Content-Length or the blank line
 // that ends the headers.
-const formHead = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\n"
+const registerHeaders = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\n"
 
 // abuse measures the memory that malformed requests cost a server. test/badinput checks that they
 // are rejected.
@@ -22,16 +22,16 @@ func (b *bench) abuse(ctx context.Context) error {
 	announced, halfOpen := b.size(1000), b.size(10_000)
 	b.table("a fresh server is sent", "RSS grows by, MB", "a good request then takes, ms")
 	errs := []error{
-		b.abused(ctx, "40 forms of 10 MB", 200, largeForms),
-		b.abused(ctx, thousands(announced)+" bodies of 10 MB that are only announced", announced*64>>10,
-			unfinished(announced, formHead+"Content-Length: 10000000\r\n\r\nserviceName=")),
+		b.measureAbuse(ctx, "40 forms of 10 MB", 200, sendLargeForms),
+		b.measureAbuse(ctx, thousands(announced)+" bodies of 10 MB that are only announced", announced*64>>10,
+			sendIncomplete(announced, registerHeaders+"Content-Length: 10000000\r\n\r\nserviceName=")),
 		// Each connection costs a goroutine, its stack and two net/http buffers. The goal is twice
 		// that.
-		b.abused(ctx, thousands(halfOpen)+" heads without an end", halfOpen*32>>10, unfinished(halfOpen, formHead+"X-Slow")),
+		b.measureAbuse(ctx, thousands(halfOpen)+" heads without an end", halfOpen*32>>10, sendIncomplete(halfOpen, registerHeaders+"X-Slow")),
 	}
 	for _, a := range badinput.Archives(min(b.size(200), 200), b.size(100_000)) {
-		errs = append(errs, b.abused(ctx, "an import: "+a.Name, a.Growth, func(ctx context.Context, host string) error {
-			_, err := patiently(ctx, host, upload(host, a.Bytes))
+		errs = append(errs, b.measureAbuse(ctx, "an import: "+a.Name, a.Growth, func(ctx context.Context, host string) error {
+			_, err := callSlow(ctx, host, importRequest(host, a.Bytes))
 			return err
 		}))
 	}
@@ -40,7 +40,7 @@ func (b *bench) abuse(ctx context.Context) error {
 
 // measureAbuse runs send against a fresh server and prints one table row. The context passed to
 // send is canceled after the row is printed.
-func (b *bench) abused(ctx context.Context, name string, most int, send func(ctx context.Context, host string) error) error {
+func (b *bench) measureAbuse(ctx context.Context, name string, goal int, send func(ctx context.Context, host string) error) error {
 	t, err := b.open(ctx)
 	if err != nil {
 		return err
@@ -52,28 +52,28 @@ func (b *bench) abused(ctx context.Context, name string, most int, send func(ctx
 	if err := send(ctx, t.host); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	began := time.Now()
-	if err := once(ctx, t.host, query(t.host, http.MethodGet, "/v1/ns/service/list", url.Values{"pageNo": {"1"}, "pageSize": {"1"}})); err != nil {
+	start := time.Now()
+	if err := callOnce(ctx, t.host, query(t.host, http.MethodGet, "/v1/ns/service/list", url.Values{"pageNo": {"1"}, "pageSize": {"1"}})); err != nil {
 		return fmt.Errorf("after %s: %w", name, err)
 	}
-	took := time.Since(began)
-	b.line(name, atMost(t.rss()-before, float64(most)), atMost(milliseconds(took), 1000))
+	took := time.Since(start)
+	b.row(name, atMost(t.rss()-before, float64(goal)), atMost(milliseconds(took), 1000))
 	return nil
 }
 
 // sendLargeForms sends forms just over the size limit, both with Content-Length and chunked.
-func largeForms(ctx context.Context, host string) error {
+func sendLargeForms(ctx context.Context, host string) error {
 	form := "serviceName=a&metadata=" + strings.Repeat("x", 10<<20)
 	for _, request := range [][]byte{
-		fmt.Appendf(nil, "%sContent-Length: %d\r\n\r\n%s", formHead, len(form), form),
-		fmt.Appendf(nil, "%sTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", formHead, len(form), form),
+		fmt.Appendf(nil, "%sContent-Length: %d\r\n\r\n%s", registerHeaders, len(form), form),
+		fmt.Appendf(nil, "%sTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", registerHeaders, len(form), form),
 	} {
 		for range 20 {
 			w, err := dial(ctx, host)
 			if err != nil {
 				return err
 			}
-			_, _, _ = w.call(request, readyLimit) // the server may close the connection mid-request
+			_, _, _ = w.call(request, readyTimeout) // the server may close the connection mid-request
 			w.close()
 		}
 	}
@@ -82,7 +82,7 @@ func largeForms(ctx context.Context, host string) error {
 
 // sendIncomplete returns a function that sends a partial request on each of n connections, and
 // keeps them open until its context is canceled.
-func unfinished(n int, begin string) func(context.Context, string) error {
+func sendIncomplete(n int, begin string) func(context.Context, string) error {
 	return func(ctx context.Context, host string) error {
 		for range n {
 			w, err := dial(ctx, host)

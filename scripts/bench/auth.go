@@ -23,22 +23,22 @@ func (b *bench) auth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.printf("\n%s Pairs are Pharos; r-nacos.", b.method())
+	b.printf("\n%s Pairs are Pharos; r-nacos.", b.describeMethod())
 	b.table("operation, with a token", "CPU µs", "÷ r-nacos", "÷ bare Gin")
 	for _, group := range groups {
-		at := []place{ofPharos}
+		at := []serverKind{kindPharos}
 		if b.rnacos != "" {
-			at = append(at, ofRnacos)
+			at = append(at, kindRnacos)
 		}
-		if !group[0].grpc() {
-			at = append(at, ofBare)
+		if !group[0].isGRPC() {
+			at = append(at, kindBaseline)
 		}
 		if group[0].kind == "HealthCheckRequest" { // health checks carry no token
 			group = group[1:]
 		}
-		err := compare(ctx, at, b.guarded, func(l lineup) error {
-			return b.contests(ctx, l, group, false, func(op *operation, t *tally) {
-				b.line(op.title, t.pair(ofRnacos, serverCPU), t.cpuVerdict(op.grpc()), t.cpuTo(ofBare))
+		err := compare(ctx, at, b.startWithAuth, func(l deploymentSet) error {
+			return b.measureOperations(ctx, l, group, false, func(op *operation, t *results) {
+				b.row(op.title, t.pair(kindRnacos, serverCPU), t.cpuVerdict(op.isGRPC()), t.cpuRatio(kindBaseline))
 			})
 		})
 		if err != nil {
@@ -49,24 +49,24 @@ func (b *bench) auth(ctx context.Context) error {
 }
 
 // startWithAuth starts a server that enforces authorization, and obtains a token for its clients.
-func (b *bench) guarded(ctx context.Context, p place) (c *contender, err error) {
+func (b *bench) startWithAuth(ctx context.Context, p serverKind) (c *deployment, err error) {
 	switch p {
-	case ofBare:
-		if c, err = single(openBare(ctx)); err == nil {
+	case kindBaseline:
+		if c, err = single(openBaseline(ctx)); err == nil {
 			c.token = strings.Repeat("t", 64) // the length of an r-nacos token, the shorter kind
 		}
 		return c, err
-	case ofRnacos:
-		c, err = b.rnacosOf(ctx, 1, true)
+	case kindRnacos:
+		c, err = b.deployRnacos(ctx, 1, true)
 	default:
-		enforcing := b.with("--set nacos.core.auth.enabled=true")
+		enforcing := b.withArgs("--set nacos.core.auth.enabled=true")
 		enforcing.base = ""
 		if c, err = single(enforcing.open(ctx)); err == nil {
-			c.token, err = pharosUser(ctx, c.nodes[0])
+			c.token, err = createPharosUser(ctx, c.nodes[0])
 		}
 	}
 	if err == nil {
-		err = refusesStrangers(ctx, c.nodes[0])
+		err = checkAuthEnforced(ctx, c.nodes[0])
 	}
 	if err != nil && c != nil {
 		c.stop()
@@ -74,16 +74,16 @@ func (b *bench) guarded(ctx context.Context, p place) (c *contender, err error) 
 	return c, err
 }
 
-func refusesStrangers(ctx context.Context, t *target) error {
-	if err := once(ctx, t.host, population(1).httpRegister().overHTTP(t.host, "", 0)); !errors.Is(err, errRefused) {
+func checkAuthEnforced(ctx context.Context, t *target) error {
+	if err := callOnce(ctx, t.host, dataset(1).httpRegister().httpRequest(t.host, "", 0)); !errors.Is(err, errRejected) {
 		return errors.Join(errors.New("a request without a token was not refused"), err)
 	}
 	return nil
 }
 
 // createPharosUser creates a user who may read and write one group, and returns the user's token.
-func pharosUser(ctx context.Context, t *target) (string, error) {
-	if err := submit(ctx, t.base+"/v1/auth/users/admin", url.Values{"password": {benchPassword}}, nil, nil); err != nil {
+func createPharosUser(ctx context.Context, t *target) (string, error) {
+	if err := postForm(ctx, t.base+"/v1/auth/users/admin", url.Values{"password": {benchPassword}}, nil, nil); err != nil {
 		return "", err
 	}
 	token, err := logIn(ctx, t, "nacos")
@@ -92,7 +92,7 @@ func pharosUser(ctx context.Context, t *target) (string, error) {
 	}
 	form := url.Values{"username": {benchUser}, "password": {benchPassword}, "role": {benchUser}, "resource": {":DEFAULT_GROUP:*"}, "action": {"rw"}}
 	for _, path := range []string{"users", "roles", "permissions"} {
-		if err := submit(ctx, t.base+"/v1/auth/"+path, form, map[string]string{"Authorization": "Bearer " + token}, nil); err != nil {
+		if err := postForm(ctx, t.base+"/v1/auth/"+path, form, map[string]string{"Authorization": "Bearer " + token}, nil); err != nil {
 			return "", err
 		}
 	}
@@ -100,14 +100,14 @@ func pharosUser(ctx context.Context, t *target) (string, error) {
 }
 
 func logIn(ctx context.Context, t *target, user string) (string, error) {
-	var answer struct{ AccessToken string }
-	err := submit(ctx, t.base+"/v1/auth/users/login", url.Values{"username": {user}, "password": {benchPassword}}, nil, &answer)
-	return answer.AccessToken, err
+	var response struct{ AccessToken string }
+	err := postForm(ctx, t.base+"/v1/auth/users/login", url.Values{"username": {user}, "password": {benchPassword}}, nil, &response)
+	return response.AccessToken, err
 }
 
 // postForm posts a form, and decodes the JSON response into result unless result is nil.
-func submit(ctx context.Context, to string, form url.Values, headers map[string]string, result any) error {
-	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+func postForm(ctx context.Context, to string, form url.Values, headers map[string]string, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to, strings.NewReader(form.Encode()))
 	if err != nil {
@@ -126,7 +126,7 @@ func submit(ctx context.Context, to string, form url.Values, headers map[string]
 	body, err := io.ReadAll(r.Body)
 	switch {
 	case err == nil && r.StatusCode != http.StatusOK:
-		err = errRefused
+		err = errRejected
 	case err == nil && result != nil:
 		err = json.Unmarshal(body, result)
 	}

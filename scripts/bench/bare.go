@@ -12,10 +12,10 @@ import (
 
 // serveBaseline runs a Gin server that parses nothing and returns constant responses of realistic
 // size. It measures the cost of Gin and net/http alone.
-func bare(ctx context.Context, addr string) error {
+func serveBaseline(ctx context.Context, addr string) error {
 	gin.SetMode(gin.ReleaseMode)
 	r := gin.New()
-	answer := func(contentType, body string) gin.HandlerFunc {
+	response := func(contentType, body string) gin.HandlerFunc {
 		b := []byte(body)
 		return func(c *gin.Context) { c.Data(http.StatusOK, contentType, b) }
 	}
@@ -24,13 +24,13 @@ func bare(ctx context.Context, addr string) error {
 	list := `{"name":"DEFAULT_GROUP@@bench-svc-1","groupName":"DEFAULT_GROUP","clusters":"","cacheMillis":10000,"hosts":[` +
 		strings.Repeat(host+",", 9) + host + `],"lastRefTime":1700000000000,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}`
 	const jsonType, textType = "application/json;charset=UTF-8", "text/html;charset=UTF-8"
-	r.GET("/nacos/v1/console/health/readiness", answer(textType, "OK"))
-	r.GET("/nacos/v1/ns/instance/list", answer(jsonType, list))
-	r.PUT("/nacos/v1/ns/instance/beat", answer(jsonType, `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`))
-	r.POST("/nacos/v1/ns/instance", answer(textType, "ok"))
-	r.GET("/nacos/v1/cs/configs", answer("text/plain;charset=UTF-8", kilobyte()))
-	r.POST("/nacos/v1/cs/configs", answer(textType, "true"))
-	r.POST("/nacos/v1/cs/configs/listener", answer(jsonType, "bench-1%02DEFAULT_GROUP%01\n"))
+	r.GET("/nacos/v1/console/health/readiness", response(textType, "OK"))
+	r.GET("/nacos/v1/ns/instance/list", response(jsonType, list))
+	r.PUT("/nacos/v1/ns/instance/beat", response(jsonType, `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`))
+	r.POST("/nacos/v1/ns/instance", response(textType, "ok"))
+	r.GET("/nacos/v1/cs/configs", response("text/plain;charset=UTF-8", kilobyte()))
+	r.POST("/nacos/v1/cs/configs", response(textType, "true"))
+	r.POST("/nacos/v1/cs/configs/listener", response(jsonType, "bench-1%02DEFAULT_GROUP%01\n"))
 	s := &http.Server{Addr: addr, Handler: r, ReadHeaderTimeout: time.Minute}
 	context.AfterFunc(ctx, func() { _ = s.Close() })
 	if err := s.ListenAndServe(); ctx.Err() == nil {

@@ -12,88 +12,88 @@ import (
 const (
 	manyInstances = 100_000
 	manyServices  = 10_000
-	beatEvery     = 5 * time.Second
+	beatInterval  = 5 * time.Second
 	beatPasses    = 4 // the first pass is a warm-up
 
 	// goalCores is the CPU goal on a machine where a heartbeat costs the baseline server
 	// referenceBeatCPU. The goal is scaled for other machines.
-	askedCores = 0.5
-	askedBare  = 17 * time.Microsecond
+	goalCores        = 0.5
+	referenceBeatCPU = 17 * time.Microsecond
 )
 
 // heartbeats registers instances, sends their heartbeats at an even rate, and reports the server's
 // memory and CPU use. The baseline server receives the same heartbeats, to calibrate the goal for
 // this machine.
-func (b *bench) beats(ctx context.Context) error {
+func (b *bench) heartbeats(ctx context.Context) error {
 	t, err := b.open(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.stop()
-	yardstick, err := openBare(ctx)
+	baseline, err := openBaseline(ctx)
 	if err != nil {
 		return err
 	}
-	defer yardstick.stop()
+	defer baseline.stop()
 	n := b.size(manyInstances)
-	its, err := beating(ctx, yardstick, n)
+	baselineCost, err := sendHeartbeats(ctx, baseline, n)
 	if err != nil {
 		return err
 	}
-	err = spread(ctx, t.host, n, func(i int) []byte {
+	err = sendAll(ctx, t.host, n, func(i int) []byte {
 		return post(t.host, "/v1/ns/instance", url.Values{
-			"serviceName": {many(i)}, "ip": {address(i)}, "port": {"8000"}, "ephemeral": {"true"}, "metadata": {`{"v":"1"}`},
+			"serviceName": {manyServiceName(i)}, "ip": {address(i)}, "port": {"8000"}, "ephemeral": {"true"}, "metadata": {`{"v":"1"}`},
 		})
 	})
 	if err != nil {
 		return err
 	}
-	mine, err := beating(ctx, t, n)
+	cost, err := sendHeartbeats(ctx, t, n)
 	if err != nil {
 		return err
 	}
-	if mine.bad > 0 {
-		return fmt.Errorf("%d beats were %w", mine.bad, errRefused)
+	if cost.failed > 0 {
+		return fmt.Errorf("%d beats were %w", cost.failed, errRejected)
 	}
-	b.line(thousands(n)+" instances that beat every 5 s: memory (RSS), MB", atMost(t.rss(), 150))
-	b.line("their CPU in cores; the goal is 0.5 where a beat costs the bare server 17 µs", atMost(mine.cores, askedCores*float64(its.each)/float64(askedBare)))
+	b.row(thousands(n)+" instances that beat every 5 s: memory (RSS), MB", atMost(t.rss(), 150))
+	b.row("their CPU in cores; the goal is 0.5 where a beat costs the bare server 17 µs", atMost(cost.cores, goalCores*float64(baselineCost.perBeat)/float64(referenceBeatCPU)))
 	return nil
 }
 
 // heartbeatCost is the measured cost of heartbeats on one server.
-type pulse struct {
-	cores float64
-	took  time.Duration // length of the measured period
-	each  time.Duration // CPU time per heartbeat
-	bad   int64         // number of non-200 responses
+type heartbeatCost struct {
+	cores   float64
+	took    time.Duration // length of the measured period
+	perBeat time.Duration // CPU time per heartbeat
+	failed  int64         // number of non-200 responses
 }
 
 // sendHeartbeats sends beatPasses rounds of heartbeats for n instances.
-func beating(ctx context.Context, t *target, n int) (pulse, error) {
+func sendHeartbeats(ctx context.Context, t *target, n int) (heartbeatCost, error) {
 	requests := make([][]byte, n)
 	for i := range requests {
 		requests[i] = query(t.host, "PUT", "/v1/ns/instance/beat", url.Values{
-			"serviceName": {many(i)}, "ip": {address(i)}, "port": {"8000"}, "namespaceId": {"public"}, "clusterName": {"DEFAULT"}, "beat": {""},
+			"serviceName": {manyServiceName(i)}, "ip": {address(i)}, "port": {"8000"}, "namespaceId": {"public"}, "clusterName": {"DEFAULT"}, "beat": {""},
 		})
 	}
-	var p pulse
+	var p heartbeatCost
 	var used time.Duration
 	var measured time.Time
 	for pass := range beatPasses {
 		if pass == 1 {
-			measured, used, p.bad = time.Now(), t.cpu(), 0
+			measured, used, p.failed = time.Now(), t.cpu(), 0
 		}
-		failed, err := paced(ctx, t.host, n, beatEvery, func(i int) []byte { return requests[i] })
+		failed, err := sendPaced(ctx, t.host, n, beatInterval, func(i int) []byte { return requests[i] })
 		if err != nil {
 			return p, err
 		}
-		p.bad += failed
+		p.failed += failed
 	}
 	p.took = time.Since(measured)
 	used = t.cpu() - used
 	p.cores = used.Seconds() / p.took.Seconds()
-	p.each = used / time.Duration(n*(beatPasses-1))
+	p.perBeat = used / time.Duration(n*(beatPasses-1))
 	return p, nil
 }
 
-func many(i int) string { return "DEFAULT_GROUP@@many-" + strconv.Itoa(i%manyServices) }
+func manyServiceName(i int) string { return "DEFAULT_GROUP@@many-" + strconv.Itoa(i%manyServices) }

@@ -19,14 +19,14 @@ import (
 
 const (
 	// bystanderInterval is how often the bystander sends each kind of request to each node.
-	standByEvery = 100 * time.Millisecond
+	bystanderInterval = 100 * time.Millisecond
 	// sdkTimeout is how long SDKs wait for a response.
-	sdkPatience = 3 * time.Second
+	sdkTimeout = 3 * time.Second
 	// bystanderConns is the number of connections that take turns sending one kind of request, so
 	// that no request waits for an earlier one.
-	standByTurns = int(sdkPatience / standByEvery)
+	bystanderConns = int(sdkTimeout / bystanderInterval)
 	// bystanderOps is the number of request kinds: register, list and read.
-	standByKinds = 3
+	bystanderOps = 3
 	// quietConfig is the data ID that the bystander reads.
 	quietConfig = "quiet"
 )
@@ -35,7 +35,7 @@ const (
 // in a separate process, so that it does not queue behind the load generator's goroutines. end
 // stops the measurement and returns the latencies in milliseconds. The process exits when ctx is
 // canceled.
-func (c *crowd) bystander(ctx context.Context) (end func() ([]float64, error), err error) {
+func (c *clientPool) startBystander(ctx context.Context) (end func() ([]float64, error), err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("where this program is: %w", err)
@@ -62,33 +62,33 @@ func (c *crowd) bystander(ctx context.Context) (end func() ([]float64, error), e
 }
 
 // bystanderRequest returns the request type for connection i, and two bodies to alternate between.
-func standByCall(i int) [3]string {
-	own, list := "quiet"+strconv.Itoa(i), aboutService("quiet0", `"cluster":""`)
+func bystanderRequest(i int) [3]string {
+	own, list := "quiet"+strconv.Itoa(i), serviceBody("quiet0", `"cluster":""`)
 	const read = `{"group":"G","tenant":"","dataId":"` + quietConfig + `"}`
-	return [standByKinds][3]string{
-		{"BatchInstanceRequest", offer(own, i, 1, markOld), offer(own, i, 1, markNew)},
+	return [bystanderOps][3]string{
+		{"BatchInstanceRequest", batchRegisterBody(own, i, 1, markOld), batchRegisterBody(own, i, 1, markNew)},
 		{"ServiceQueryRequest", list, list},
 		{"ConfigQueryRequest", read, read},
-	}[i%standByKinds]
+	}[i%bystanderOps]
 }
 
 // runBystander is the main function of the bystander process. It registers, lists and reads on each
 // node until standard input is closed, and then prints the latencies. It stays connected until ctx
 // is canceled, so that the loss of its instances raises no alarm.
-func standBy(ctx context.Context, hosts []string) (err error) {
-	all := make([]*sdk, standByTurns*len(hosts)*standByKinds)
+func runBystander(ctx context.Context, hosts []string) (err error) {
+	all := make([]*sdk, bystanderConns*len(hosts)*bystanderOps)
 	for i := range all {
-		if all[i], err = connect(ctx, hosts[i/standByKinds%len(hosts)], loopback(i), func(*rpc.Payload) {}); err != nil {
+		if all[i], err = connect(ctx, hosts[i/bystanderOps%len(hosts)], loopback(i), func(*rpc.Payload) {}); err != nil {
 			return err
 		}
 	}
 	calling, stop := context.WithCancel(ctx)
 	defer stop()
 	var wg sync.WaitGroup
-	times, errs, began := make([][]float64, len(all)), make([]error, len(all)), time.Now()
+	times, errs, start := make([][]float64, len(all)), make([]error, len(all)), time.Now()
 	for i, s := range all {
-		first := began.Add(sdkPatience * time.Duration(i) / time.Duration(len(all)))
-		wg.Go(func() { times[i], errs[i] = callEvenly(calling, s, standByCall(i), first) })
+		first := start.Add(sdkTimeout * time.Duration(i) / time.Duration(len(all)))
+		wg.Go(func() { times[i], errs[i] = callPeriodically(calling, s, bystanderRequest(i), first) })
 	}
 	fmt.Println("connected")
 	_, _ = io.Copy(io.Discard, os.Stdin) // EOF or an error is the signal to stop
@@ -106,12 +106,12 @@ func standBy(ctx context.Context, hosts []string) (err error) {
 
 // callPeriodically repeats a call until ctx is canceled. Each latency is measured from the time the
 // call was due.
-func callEvenly(ctx context.Context, s *sdk, call [3]string, due time.Time) (times []float64, err error) {
-	for ; ; due = due.Add(sdkPatience) {
+func callPeriodically(ctx context.Context, s *sdk, call [3]string, due time.Time) (times []float64, err error) {
+	for ; ; due = due.Add(sdkTimeout) {
 		if wait := time.Until(due); wait > 0 && !pause(ctx, wait) {
 			return times, nil
 		}
-		limit := time.AfterFunc(readyLimit, func() { _ = s.conn.Close() })
+		limit := time.AfterFunc(readyTimeout, func() { _ = s.conn.Close() })
 		_, err := s.call(call[0], call[1+len(times)%2])
 		if limit.Stop(); err != nil {
 			return nil, err

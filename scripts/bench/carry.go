@@ -9,7 +9,7 @@ import (
 
 const (
 	// changeRate is the number of changes per second sent to one node while their cost is measured.
-	changePace = 2000
+	changeRate = 2000
 
 	// The resources assumed for capacity estimates: half of a node with 4 cores and 8 GB.
 	usableCores = 2
@@ -18,7 +18,7 @@ const (
 
 // nodeCosts holds the CPU costs of the nodes in one cluster.
 type nodeCosts struct {
-	rest        float64 // average cores used by an idle node
+	idle        float64 // average cores used by an idle node
 	owner, peer float64 // additional CPU per change, in µs
 }
 
@@ -31,20 +31,20 @@ type replicaCosts struct {
 
 // measureCosts measures the cluster while idle, and then while the first node receives changes to
 // instances that it owns.
-func (g *growing) costs(ctx context.Context) (c nodeCosts, err error) {
+func (g *joinCluster) measureCosts(ctx context.Context) (c nodeCosts, err error) {
 	progress("join: %d nodes at rest, and with changes", len(g.nodes))
 	own := g.ownedBy(0)
 	span := 10 * time.Second // two anti-entropy rounds
 	if g.n > 0 {
 		span = time.Duration(g.seconds) * time.Second
 	}
-	rest, took, err := g.rest(ctx, span)
+	rest, took, err := g.measureIdle(ctx, span)
 	if err != nil {
 		return c, err
 	}
 	n, end := 0, time.Now().Add(span)
-	busy, tookBusy, err := g.spent(func() error {
-		sent, err := steadily(ctx, g.nodes[0].host, changePace, func(i int) []byte {
+	busy, tookBusy, err := g.measureCPU(func() error {
+		sent, err := sendAtRate(ctx, g.nodes[0].host, changeRate, func(i int) []byte {
 			g.weight = g.weight%9999 + 1
 			return g.registration(0, own[i*7919%len(own)])
 		}, func(i int) bool { return i == 0 || time.Now().Before(end) })
@@ -53,7 +53,7 @@ func (g *growing) costs(ctx context.Context) (c nodeCosts, err error) {
 	})
 	for i := range g.nodes {
 		cores := rest[i] / took
-		c.rest += cores / float64(len(g.nodes))
+		c.idle += cores / float64(len(g.nodes))
 		if each := (busy[i] - cores*tookBusy) * 1e6 / float64(n); i == 0 {
 			c.owner = each
 		} else {
@@ -63,26 +63,26 @@ func (g *growing) costs(ctx context.Context) (c nodeCosts, err error) {
 	return c, err
 }
 
-var errRestless = errors.New("the nodes do not come to rest")
+var errNotIdle = errors.New("the nodes do not come to rest")
 
 // measureIdle returns the result of measureCPU for the first period in which all nodes are idle.
 // Otherwise, the work that follows a fill or a join would count as idle cost and be subtracted from
 // the cost of changes.
-func (g *growing) rest(ctx context.Context, span time.Duration) (cpu []float64, took float64, err error) {
+func (g *joinCluster) measureIdle(ctx context.Context, span time.Duration) (cpu []float64, took float64, err error) {
 	const quiet = 0.15 // cores
-	for began := time.Now(); time.Since(began) < readyLimit && ctx.Err() == nil; {
-		cpu, took, _ = g.spent(func() error { pause(ctx, span); return nil })
+	for start := time.Now(); time.Since(start) < readyTimeout && ctx.Err() == nil; {
+		cpu, took, _ = g.measureCPU(func() error { pause(ctx, span); return nil })
 		if slices.Max(cpu)/took < quiet {
 			return cpu, took, nil
 		}
 		progress("join: a node still takes %.2f cores", slices.Max(cpu)/took)
 	}
-	return nil, 0, errRestless
+	return nil, 0, errNotIdle
 }
 
 // measureCPU runs work, and returns each node's CPU time and the elapsed time, in seconds.
-func (g *growing) spent(work func() error) (cpu []float64, took float64, err error) {
-	began := time.Now()
+func (g *joinCluster) measureCPU(work func() error) (cpu []float64, took float64, err error) {
+	start := time.Now()
 	for _, t := range g.nodes {
 		cpu = append(cpu, -t.cpu().Seconds())
 	}
@@ -90,17 +90,17 @@ func (g *growing) spent(work func() error) (cpu []float64, took float64, err err
 	for i, t := range g.nodes {
 		cpu[i] += t.cpu().Seconds()
 	}
-	return cpu, time.Since(began).Seconds(), err
+	return cpu, time.Since(start).Seconds(), err
 }
 
 // reportCosts prints the costs measured with n instances, and extrapolates them to larger clusters.
 func (b *bench) reportCosts(c *replicaCosts, n int) {
 	b.table("what a node pays", "of 2 nodes", "of 3 nodes")
-	b.line("memory (RSS) for an instance, own or replica, bytes", "", c.bytes)
-	b.line("CPU to load a replica, µs", "", c.load)
-	b.line("CPU at rest, cores", c.two.rest, c.three.rest)
-	b.line("CPU for a change at its owner, with the request, µs", c.two.owner, c.three.owner)
-	b.line("CPU for a change at each other node, µs", c.two.peer, c.three.peer)
+	b.row("memory (RSS) for an instance, own or replica, bytes", "", c.bytes)
+	b.row("CPU to load a replica, µs", "", c.load)
+	b.row("CPU at rest, cores", c.two.idle, c.three.idle)
+	b.row("CPU for a change at its owner, with the request, µs", c.two.owner, c.three.owner)
+	b.row("CPU for a change at each other node, µs", c.two.peer, c.three.peer)
 
 	b.printf("\nComputed from these costs, not measured: nodes of 4 cores and 8 GB that use half of each. Every further node " +
 		"adds to the others' costs what the third has added. Heartbeats and queries are not counted.")
@@ -108,14 +108,14 @@ func (b *bench) reportCosts(c *replicaCosts, n int) {
 	instances := usableBytes / c.bytes
 	for _, nodes := range []float64{3, 5, 9} {
 		grown := func(two, three float64) float64 { return three + (nodes-3)*max(three-two, 0) }
-		rest := grown(c.two.rest, c.three.rest) * instances / float64(n)
+		rest := grown(c.two.idle, c.three.idle) * instances / float64(n)
 		change := (grown(c.two.owner, c.three.owner) + (nodes-1)*c.three.peer) / nodes
-		b.line(int(nodes), roughly(instances), rest, roughly(max(usableCores-rest, 0)*1e6/change))
+		b.row(int(nodes), twoDigits(instances), rest, twoDigits(max(usableCores-rest, 0)*1e6/change))
 	}
 }
 
 // twoDigits truncates an estimate to two significant digits.
-func roughly(x float64) float64 {
+func twoDigits(x float64) float64 {
 	unit := 1.0
 	for x/unit >= 100 && unit < 1e12 {
 		unit *= 10

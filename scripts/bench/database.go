@@ -18,26 +18,26 @@ const postgresGoal = 0.8
 
 // databases measures publishing on external databases. Each server has its own database.
 func (b *bench) databases(ctx context.Context) error {
-	b.printf("\n%s Pairs are Pharos; the release.", b.method())
+	b.printf("\n%s Pairs are Pharos; the release.", b.describeMethod())
 	b.table("HTTP publish 1 KB on", "requests/s", "÷ MySQL (goal)", "CPU µs of the server", "÷ release", "CPU µs of the database", "p99 ms")
-	at := []place{ofPharos, ofPostgres}
+	at := []serverKind{kindPharos, kindPostgres}
 	if b.release != "" {
-		at = append(at, ofRelease)
+		at = append(at, kindRelease)
 	}
-	return compare(ctx, at, b.onDatabase, func(l lineup) error {
-		return b.contests(ctx, l, []*operation{b.population().httpPublish()}, true, func(_ *operation, t *tally) {
-			b.line("MySQL (MariaDB)", t.pair(ofRelease, perSecond), "", t.pair(ofRelease, serverCPU), t.cpuTo(ofRelease),
-				t.pair(ofRelease, databaseCPU), t.pair(ofRelease, latency))
-			rate := t.of(ofPostgres, perSecond)
-			b.line("PostgreSQL", rate, atLeast(rate/t.of(ofPharos, perSecond), postgresGoal), t.of(ofPostgres, serverCPU), "",
-				t.of(ofPostgres, databaseCPU), t.of(ofPostgres, latency))
+	return compare(ctx, at, b.startWithDatabase, func(l deploymentSet) error {
+		return b.measureOperations(ctx, l, []*operation{b.dataset().httpPublish()}, true, func(_ *operation, t *results) {
+			b.row("MySQL (MariaDB)", t.pair(kindRelease, perSecond), "", t.pair(kindRelease, serverCPU), t.cpuRatio(kindRelease),
+				t.pair(kindRelease, databaseCPU), t.pair(kindRelease, latency))
+			rate := t.median(kindPostgres, perSecond)
+			b.row("PostgreSQL", rate, atLeast(rate/t.median(kindPharos, perSecond), postgresGoal), t.median(kindPostgres, serverCPU), "",
+				t.median(kindPostgres, databaseCPU), t.median(kindPostgres, latency))
 		})
 	})
 }
 
-func (b *bench) onDatabase(ctx context.Context, p place) (*contender, error) {
+func (b *bench) startWithDatabase(ctx context.Context, p serverKind) (*deployment, error) {
 	start := startMariaDB
-	if p == ofPostgres {
+	if p == kindPostgres {
 		start = startPostgres
 	}
 	port, err := freePort()
@@ -57,7 +57,7 @@ func (b *bench) onDatabase(ctx context.Context, p place) (*contender, error) {
 		t.kill()
 		_ = os.RemoveAll(dir)
 	}
-	own := b.with(args)
+	own := b.withArgs(args)
 	own.base = ""
 	c, err := own.standalone(ctx, p)
 	if err != nil {
@@ -88,11 +88,11 @@ func startPostgres(ctx context.Context, dir string, port int) (*target, string, 
 	}
 	host := "127.0.0.1:" + strconv.Itoa(port)
 	t := &target{name: "PostgreSQL", host: host, port: port, pid: c.PID(), kill: c.Crash, forks: true}
-	return t, onPlatform("postgresql", host+"/nacos"), nil
+	return t, databaseArgs("postgresql", host+"/nacos"), nil
 }
 
 // databaseArgs returns the server arguments that select an external database.
-func onPlatform(platform, url string) string {
+func databaseArgs(platform, url string) string {
 	return fmt.Sprintf("--set spring.datasource.platform=%s --set db.num=1 --set db.url.0=jdbc:%[1]s://%s --set db.user.0=%s --set db.password.0=%s "+
 		"--set db.pool.config.connectionTimeout=20000", // on a busy machine, wait rather than fail a publish
 		platform, url, benchUser, benchPassword)
@@ -135,25 +135,25 @@ func startMariaDB(ctx context.Context, dir string, port int) (*target, string, e
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait() // the exit status is irrelevant
 	}}
-	for began := time.Now(); !greets(ctx, host); {
-		if time.Since(began) > readyLimit || !pause(ctx, 20*time.Millisecond) {
+	for start := time.Now(); !sendsGreeting(ctx, host); {
+		if time.Since(start) > readyTimeout || !pause(ctx, 20*time.Millisecond) {
 			t.kill()
 			text, _ := os.ReadFile(log)
 			return nil, "", fmt.Errorf("it does not answer:\n%s", text)
 		}
 	}
-	return t, onPlatform("mysql", host+"/nacos?characterEncoding=utf8&serverTimezone=UTC"), nil
+	return t, databaseArgs("mysql", host+"/nacos?characterEncoding=utf8&serverTimezone=UTC"), nil
 }
 
 // sendsGreeting reports whether a server sends data on a new connection, as MySQL does once it is
 // ready.
-func greets(ctx context.Context, host string) bool {
+func sendsGreeting(ctx context.Context, host string) bool {
 	w, err := dial(ctx, host)
 	if err != nil {
 		return false
 	}
 	defer w.close()
-	_ = w.conn.SetReadDeadline(time.Now().Add(readyLimit)) // on failure, the read fails too
+	_ = w.conn.SetReadDeadline(time.Now().Add(readyTimeout)) // on failure, the read fails too
 	_, err = w.in.ReadByte()
 	return err == nil
 }

@@ -22,12 +22,12 @@ func (b *bench) dns(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	const ours, theirs = "15353", "15354"
+	const pharosPort, corednsPort = "15353", "15354"
 	n := b.size(manyInstances)
-	name := func(i int) string { return "svc-" + strconv.Itoa(i/hosts) }
-	files := map[string][]byte{"Corefile": fmt.Appendf(nil, "nacos:%s {\nbind 127.0.0.1\nhosts %s/hosts {\nttl 5\nreload 0\n}\n}\n", theirs, dir)}
+	name := func(i int) string { return "svc-" + strconv.Itoa(i/instancesPerService) }
+	files := map[string][]byte{"Corefile": fmt.Appendf(nil, "nacos:%s {\nbind 127.0.0.1\nhosts %s/hosts {\nttl 5\nreload 0\n}\n}\n", corednsPort, dir)}
 	for i := range n {
-		if files["hosts"] = fmt.Appendf(files["hosts"], "%s %s.nacos\n", address(i), name(i)); i%hosts == 0 {
+		if files["hosts"] = fmt.Appendf(files["hosts"], "%s %s.nacos\n", address(i), name(i)); i%instancesPerService == 0 {
 			files["queries"] = fmt.Appendf(files["queries"], "%s.nacos A\n", name(i))
 		}
 	}
@@ -41,12 +41,12 @@ func (b *bench) dns(ctx context.Context) error {
 		return fmt.Errorf("CoreDNS: %w", err)
 	}
 	defer func() { _, _ = core.Process.Kill(), core.Wait() }()
-	t, err := b.with("--set pharos.dns.port="+ours).openOn(ctx, dir)
+	t, err := b.withArgs("--set pharos.dns.port="+pharosPort).openOn(ctx, dir)
 	if err != nil {
 		return err
 	}
 	defer t.stop()
-	err = spread(ctx, t.host, n, func(i int) []byte {
+	err = sendAll(ctx, t.host, n, func(i int) []byte {
 		return post(t.host, "/v1/ns/instance", url.Values{
 			"serviceName": {name(i)}, "ip": {address(i)}, "port": {"8000"},
 			"metadata": {"preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"}, // avoids the need for heartbeats
@@ -55,8 +55,8 @@ func (b *bench) dns(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.table(thousands(n/hosts)+" services of 10 instances", "queries/s", "CPU µs", "lost", "memory (RSS), MB")
-	return b.compareDNS(ctx, dir, name(n-1)+".nacos.", &nameServer{target: t, port: ours}, &nameServer{target: &target{name: "CoreDNS", pid: core.Process.Pid}, port: theirs})
+	b.table(thousands(n/instancesPerService)+" services of 10 instances", "queries/s", "CPU µs", "lost", "memory (RSS), MB")
+	return b.compareDNS(ctx, dir, name(n-1)+".nacos.", &nameServer{target: t, port: pharosPort}, &nameServer{target: &target{name: "CoreDNS", pid: core.Process.Pid}, port: corednsPort})
 }
 
 // nameServer is a DNS server and its results for each round.
@@ -80,20 +80,20 @@ func (b *bench) compareDNS(ctx context.Context, dir, last string, servers ...*na
 		}
 	}
 	for _, s := range servers {
-		b.line(strings.Replace(s.name, "pharos", "Pharos", 1), quantile(s.rates, 0.5), quantile(s.cpus, 0.5), s.lost, s.rss())
+		b.row(strings.Replace(s.name, "pharos", "Pharos", 1), quantile(s.rates, 0.5), quantile(s.cpus, 0.5), s.lost, s.rss())
 	}
 	return nil
 }
 
 // await waits until the server resolves name to all its addresses.
 func (s *nameServer) await(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	r := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+s.port)
 	}}
 	for pause(ctx, 200*time.Millisecond) {
-		if found, _ := r.LookupIP(ctx, "ip4", name); len(found) == hosts {
+		if found, _ := r.LookupIP(ctx, "ip4", name); len(found) == instancesPerService {
 			return nil
 		}
 	}

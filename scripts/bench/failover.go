@@ -14,24 +14,24 @@ import (
 // failover kills the leader several times, and returns the milliseconds from each kill until a
 // publish succeeds on another node.
 func (b *bench) failover(ctx context.Context, nodes []*target) (took []float64, err error) {
-	write := b.population().httpPublish()
+	write := b.dataset().httpPublish()
 	for i := range 2*b.rounds - 1 {
-		old, err := leaderAmong(ctx, nodes)
+		old, err := findLeader(ctx, nodes)
 		if err != nil {
 			return nil, err
 		}
-		other := nodes[(old+1+i%2)%members]
-		if _, err := other.until(ctx, time.Now(), write.overHTTP(other.host, "", 2*i), write.want); err != nil {
+		other := nodes[(old+1+i%2)%clusterSize]
+		if _, err := other.pollUntil(ctx, time.Now(), write.httpRequest(other.host, "", 2*i), write.want); err != nil {
 			return nil, fmt.Errorf("before the kill: %w", err)
 		}
-		began := time.Now()
+		start := time.Now()
 		nodes[old].kill()
-		d, err := other.until(ctx, began, write.overHTTP(other.host, "", 2*i+1), write.want)
+		d, err := other.pollUntil(ctx, start, write.httpRequest(other.host, "", 2*i+1), write.want)
 		if err != nil {
 			return nil, fmt.Errorf("after the kill: %w", err)
 		}
 		took = append(took, milliseconds(d))
-		back, err := nodes[old].again(ctx)
+		back, err := nodes[old].restart(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -41,15 +41,15 @@ func (b *bench) failover(ctx context.Context, nodes []*target) (took []float64, 
 }
 
 // findLeader waits until the first node reports a leader, and returns the leader's index.
-func leaderAmong(ctx context.Context, nodes []*target) (int, error) {
+func findLeader(ctx context.Context, nodes []*target) (int, error) {
 	w, err := dial(ctx, nodes[0].host)
 	if err != nil {
 		return 0, err
 	}
 	defer w.close()
 	leading := regexp.MustCompile(`"leader":\s*\\*"[0-9.]+:(\d+)`)
-	for began := time.Now(); time.Since(began) < readyLimit && pause(ctx, 100*time.Millisecond); {
-		body, err := w.ask(query(nodes[0].host, http.MethodGet, "/v1/core/cluster/nodes", nil))
+	for start := time.Now(); time.Since(start) < readyTimeout && pause(ctx, 100*time.Millisecond); {
+		body, err := w.fetch(query(nodes[0].host, http.MethodGet, "/v1/core/cluster/nodes", nil))
 		if err != nil {
 			return 0, fmt.Errorf("the members: %w", err)
 		}

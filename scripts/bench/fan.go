@@ -6,7 +6,7 @@ import (
 )
 
 // fanOutStats collects notification latencies over several fan-out rounds.
-type fan struct {
+type fanOutStats struct {
 	name                  string
 	n                     int
 	first, mid, p99, last []float64
@@ -14,7 +14,7 @@ type fan struct {
 }
 
 // add records one round's latencies in milliseconds. Receivers without a latency count as lost.
-func (f *fan) add(times []float64) {
+func (f *fanOutStats) add(times []float64) {
 	f.rounds++
 	f.lost += f.n - len(times)
 	if len(times) == 0 {
@@ -28,13 +28,13 @@ func (f *fan) add(times []float64) {
 }
 
 // String summarizes the rounds, using the median of each statistic.
-func (f *fan) String() string {
+func (f *fanOutStats) String() string {
 	return fmt.Sprintf("%s: n=%d rounds=%d  first %.1f  p50 %.1f  p99 %.1f  last %.1f ms (worst round %.1f)  lost %d",
 		f.name, f.n, f.rounds, quantile(f.first, 0.5), quantile(f.mid, 0.5), quantile(f.p99, 0.5), quantile(f.last, 0.5), quantile(f.last, 1), f.lost)
 }
 
 // reportFanOut prints a fan-out row. goal is the maximum latency of the last receiver, in
 // milliseconds.
-func (b *bench) notified(from, to string, f *fan, most float64) {
-	b.line(from, to, quantile(f.first, 0.5), atMost(quantile(f.last, 0.5), most), quantile(f.last, 1), f.lost)
+func (b *bench) reportFanOut(from, to string, f *fanOutStats, goal float64) {
+	b.row(from, to, quantile(f.first, 0.5), atMost(quantile(f.last, 0.5), goal), quantile(f.last, 1), f.lost)
 }

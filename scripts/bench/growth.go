@@ -16,34 +16,34 @@ import (
 const (
 	// maxGrowthFactor is how many times faster than its response size an operation's cost may grow.
 	// It allows for cache misses in a larger heap, and for measurement noise.
-	growthAllowed = 3
+	maxGrowthFactor = 3
 	// growthSteps is the number of data sizes. Each is ten times the previous one.
 	growthSteps = 3
 	// growthCalls is the number of requests per operation in one round.
 	growthCalls = 20
 	// growthCPUBudget is the approximate CPU time of one round. Expensive operations send fewer
 	// requests to stay within it.
-	growthPatience = 50 * time.Millisecond
+	growthCPUBudget = 50 * time.Millisecond
 )
 
 // axis is a dimension along which a server's data grows, such as the number of configs.
 type axis struct {
 	key, name string // command-line name and display name
-	most      int
-	grow      func(ctx context.Context, s *site, to int) error // grows from s.size; may stop the server
-	probes    func(s *site) []probe                            // in execution order
+	maxSize   int
+	grow      func(ctx context.Context, s *growthServer, to int) error // grows from s.size; may stop the server
+	probes    func(s *growthServer) []probe                            // in execution order
 }
 
 // probe is an operation whose cost is measured.
 type probe struct {
 	name    string
 	request func(i int) []byte // builds request i of a round
-	has     string             // substring of every correct response
+	want    string             // substring of every correct response
 	writes  bool               // paired with a probe that undoes it, so no request may be skipped
 }
 
 // growthServer is a server whose data grows during the benchmark.
-type site struct {
+type growthServer struct {
 	*target
 
 	dir   string
@@ -53,16 +53,16 @@ type site struct {
 
 // curve holds the cost and response size of one operation at each data size.
 type curve struct {
-	name         string
-	cost, answer [growthSteps]float64
+	name               string
+	cost, responseSize [growthSteps]float64
 }
 
-func (c *curve) grown() float64       { return c.cost[growthSteps-1] / c.cost[0] }
-func (c *curve) answerGrown() float64 { return c.answer[growthSteps-1] / c.answer[0] }
-func (c *curve) goal() float64        { return growthAllowed * max(1, c.answerGrown()) }
+func (c *curve) costGrowth() float64     { return c.cost[growthSteps-1] / c.cost[0] }
+func (c *curve) responseGrowth() float64 { return c.responseSize[growthSteps-1] / c.responseSize[0] }
+func (c *curve) goal() float64           { return maxGrowthFactor * max(1, c.responseGrowth()) }
 
 // axisResult holds the curves measured along one axis.
-type band struct {
+type axisResult struct {
 	name   string
 	sizes  [growthSteps]int
 	curves []curve
@@ -70,18 +70,18 @@ type band struct {
 
 // grow measures how the cost of each operation grows with the server's data size.
 func (b *bench) grow(ctx context.Context) error {
-	var bands []band
+	var bands []axisResult
 	for _, a := range growthAxes(max(1, b.size(1_000_000)/1000) * 1000) {
 		if b.only != "" && !slices.Contains(strings.Split(b.only, ","), a.key) {
 			continue
 		}
-		d, err := b.climb(ctx, a)
+		d, err := b.measureAxis(ctx, a)
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.name, err)
 		}
 		b.table("CPU µs, by the number of "+a.name, thousands(d.sizes[0]), thousands(d.sizes[1]), thousands(d.sizes[2]), "answer grows ×", "cost grows × (goal)")
 		for _, c := range d.curves {
-			b.line(c.name, c.cost[0], c.cost[1], c.cost[2], c.answerGrown(), atMost(c.grown(), c.goal()))
+			b.row(c.name, c.cost[0], c.cost[1], c.cost[2], c.responseGrowth(), atMost(c.costGrowth(), c.goal()))
 		}
 		bands = append(bands, d)
 	}
@@ -89,37 +89,37 @@ func (b *bench) grow(ctx context.Context) error {
 }
 
 // measureAxis measures one server at each size of an axis, restarting it at each size.
-func (b *bench) climb(ctx context.Context, a axis) (d band, err error) {
-	s := &site{}
+func (b *bench) measureAxis(ctx context.Context, a axis) (d axisResult, err error) {
+	s := &growthServer{}
 	if s.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
 		return d, fmt.Errorf("data directory: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(s.dir) }()
-	if s.target, err = b.with(lasting).openOn(ctx, s.dir); err != nil {
+	if s.target, err = b.withArgs(longTTLArgs).openOn(ctx, s.dir); err != nil {
 		return d, err
 	}
 	defer func() { s.kill() }()
-	if err := once(ctx, s.host, post(s.host, "/v1/auth/users/admin", growthAdmin())); err != nil {
+	if err := callOnce(ctx, s.host, post(s.host, "/v1/auth/users/admin", growthAdmin())); err != nil {
 		return d, fmt.Errorf("the first administrator: %w", err)
 	}
 	if err := s.logIn(ctx); err != nil {
 		return d, err
 	}
-	d = band{name: a.name, sizes: [growthSteps]int{a.most / 100, a.most / 10, a.most}}
+	d = axisResult{name: a.name, sizes: [growthSteps]int{a.maxSize / 100, a.maxSize / 10, a.maxSize}}
 	memory, start := curve{name: "memory (RSS) after a start, MB"}, curve{name: "start until ready, ms"}
 	for step, size := range d.sizes {
 		progress("growth: %s %s", thousands(size), a.name)
 		if err := s.growTo(ctx, a, size); err != nil {
 			return d, err
 		}
-		memory.cost[step], memory.answer[step] = s.rss(), float64(size)
-		start.cost[step], start.answer[step] = milliseconds(s.ready), float64(size)
+		memory.cost[step], memory.responseSize[step] = s.rss(), float64(size)
+		start.cost[step], start.responseSize[step] = milliseconds(s.ready), float64(size)
 		if err := s.measure(ctx, &d, step, a.probes(s), 3*b.rounds); err != nil {
 			return d, err
 		}
 	}
 	d.curves = append(d.curves, memory, start)
-	return d, s.profileMisses(ctx, b.misses, a.key, &d, a.probes(s))
+	return d, s.profileMisses(ctx, b.profileDir, a.key, &d, a.probes(s))
 }
 
 func growthAdmin() url.Values {
@@ -127,11 +127,11 @@ func growthAdmin() url.Values {
 }
 
 // growTo fills the server to the given size, restarts it and logs in.
-func (s *site) growTo(ctx context.Context, a axis, size int) error {
+func (s *growthServer) growTo(ctx context.Context, a axis, size int) error {
 	if err := a.grow(ctx, s, size); err != nil {
 		return fmt.Errorf("fill: %w", err)
 	}
-	t, err := s.again(ctx)
+	t, err := s.restart(ctx)
 	if err != nil {
 		return err
 	}
@@ -139,8 +139,8 @@ func (s *site) growTo(ctx context.Context, a axis, size int) error {
 	return s.logIn(ctx)
 }
 
-func (s *site) logIn(ctx context.Context) error {
-	body, err := patiently(ctx, s.host, post(s.host, "/v1/auth/users/login", growthAdmin()))
+func (s *growthServer) logIn(ctx context.Context) error {
+	body, err := callSlow(ctx, s.host, post(s.host, "/v1/auth/users/login", growthAdmin()))
 	if err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ func (s *site) logIn(ctx context.Context) error {
 
 // measure adds the costs at the current size to d. Each cost is the median of several rounds, which
 // excludes rounds disturbed by a timer or the garbage collector.
-func (s *site) measure(ctx context.Context, d *band, step int, probes []probe, rounds int) error {
+func (s *growthServer) measure(ctx context.Context, d *axisResult, step int, probes []probe, rounds int) error {
 	w, err := dial(ctx, s.host)
 	if err != nil {
 		return err
@@ -167,13 +167,13 @@ func (s *site) measure(ctx context.Context, d *band, step int, probes []probe, r
 	costs := make([][]float64, len(probes))
 	for range rounds {
 		for i, p := range probes {
-			cost, answer, err := s.round(w, p)
+			cost, response, err := s.round(w, p)
 			if err != nil {
 				return fmt.Errorf("%s among %d: %w", p.name, s.size, err)
 			}
 			costs[i] = append(costs[i], float64(cost)/float64(time.Microsecond))
 			c := &d.curves[i]
-			c.name, c.cost[step], c.answer[step] = p.name, quantile(costs[i], 0.5), float64(answer)
+			c.name, c.cost[step], c.responseSize[step] = p.name, quantile(costs[i], 0.5), float64(response)
 		}
 	}
 	return nil
@@ -182,20 +182,20 @@ func (s *site) measure(ctx context.Context, d *band, step int, probes []probe, r
 // round repeats an operation, and returns the server's CPU time per request and the response size
 // in bytes. All requests after the first are pipelined, because waking the server for each would
 // cost more than most operations and hide their growth.
-func (s *site) round(w *wire, p probe) (cost time.Duration, answer int, err error) {
+func (s *growthServer) round(w *httpConn, p probe) (cost time.Duration, response int, err error) {
 	before, calls := s.cpu(), growthCalls
-	if answer, err = p.call(w, 0, 1); err != nil {
+	if response, err = p.call(w, 0, 1); err != nil {
 		return 0, 0, err
 	}
 	if !p.writes {
-		calls = min(calls, 1+int(growthPatience/max(1, s.cpu()-before)))
+		calls = min(calls, 1+int(growthCPUBudget/max(1, s.cpu()-before)))
 	}
 	_, err = p.call(w, 1, calls)
-	return (s.cpu() - before) / time.Duration(calls), answer, err
+	return (s.cpu() - before) / time.Duration(calls), response, err
 }
 
 // call pipelines the requests in the range [from, to), and returns the size of the last response.
-func (p *probe) call(w *wire, from, to int) (answer int, err error) {
+func (p *probe) call(w *httpConn, from, to int) (response int, err error) {
 	var packet []byte
 	for i := from; i < to; i++ {
 		packet = append(packet, p.request(i)...)
@@ -204,14 +204,14 @@ func (p *probe) call(w *wire, from, to int) (answer int, err error) {
 		return 0, err
 	}
 	for range to - from {
-		status, body, err := w.receive(readyLimit)
+		status, body, err := w.receive(readyTimeout)
 		if err != nil {
 			return 0, err
 		}
-		if status != http.StatusOK || !bytes.Contains(body, []byte(p.has)) {
-			return 0, fmt.Errorf("answered %d without %s: %.300s", status, p.has, body)
+		if status != http.StatusOK || !bytes.Contains(body, []byte(p.want)) {
+			return 0, fmt.Errorf("answered %d without %s: %.300s", status, p.want, body)
 		}
-		answer = len(body)
+		response = len(body)
 	}
-	return answer, nil
+	return response, nil
 }

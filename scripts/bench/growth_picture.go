@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// growthPicture is the chart's file name. The chart shows no goals, so it can be copied to docs/images.
-const growthPicture = "growth.svg"
+// growthChartFile is the chart's file name. The chart shows no goals, so it can be copied to docs/images.
+const growthChartFile = "growth.svg"
 
 // Chart layout. Sizes are in pixels.
 const (
@@ -27,20 +27,20 @@ const growthStyle = `<style>text{font:11px system-ui,sans-serif;fill:#7d8590}.he
 	`path.cost{stroke:#2f81f7;stroke-width:2}text.cost{fill:#2f81f7}</style>`
 
 // drawGrowth writes the chart beside the -report file, if there is one, and links to it.
-func (b *bench) drawGrowth(bands []band) error {
+func (b *bench) drawGrowth(bands []axisResult) error {
 	if b.report == "" {
 		return nil
 	}
-	path := filepath.Join(filepath.Dir(b.report), growthPicture)
+	path := filepath.Join(filepath.Dir(b.report), growthChartFile)
 	if err := os.WriteFile(path, []byte(growthSVG(bands)), 0o644); err != nil {
 		return fmt.Errorf("write the picture: %w", err)
 	}
-	b.printf("\n![Growth in the cost of each operation, compared with the size of its response](%s)", growthPicture)
+	b.printf("\n![Growth in the cost of each operation, compared with the size of its response](%s)", growthChartFile)
 	return nil
 }
 
 // growthSVG draws a small plot for each curve, all on the same logarithmic scales.
-func growthSVG(bands []band) string {
+func growthSVG(bands []axisResult) string {
 	var g strings.Builder
 	g.WriteString(`<path class="cost" d="M2 12h20"/><text x="28" y="16">cost</text>` +
 		`<path class="answer" d="M66 12h20"/><text x="92" y="16">response size (data size for memory and startup)</text>` +
@@ -78,7 +78,7 @@ func drawCurve(g *strings.Builder, c *curve, x, y int) {
 		}
 		g.WriteString(`"/>`)
 	}
-	line("answer", c.answer)
+	line("answer", c.responseSize)
 	line("cost", c.cost)
-	fmt.Fprintf(g, `<text class="cost" y="%d">×%s</text></g>`+"\n", top+lineHeight+2, figure(c.grown()))
+	fmt.Fprintf(g, `<text class="cost" y="%d">×%s</text></g>`+"\n", top+lineHeight+2, formatNumber(c.costGrowth()))
 }

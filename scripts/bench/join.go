@@ -20,10 +20,10 @@ import (
 
 // While a node joins, clients send joinRate registrations and joinRate list requests per second.
 // Each kind uses joinClients connections, so that one slow response does not delay later requests.
-const joinPace, joinClients = 200, 50
+const joinRate, joinClients = 200, 50
 
 // joinCluster is a two-node cluster that a third node joins.
-type growing struct {
+type joinCluster struct {
 	*bench
 
 	dir, secret string
@@ -36,9 +36,9 @@ type growing struct {
 // join measures how a third node loads the instances of two existing nodes, and what replicas cost
 // each node.
 func (b *bench) join(ctx context.Context) (err error) {
-	g := &growing{bench: b, secret: rand.Text(), instances: b.size(1_000_000), weight: 1}
+	g := &joinCluster{bench: b, secret: rand.Text(), instances: b.size(1_000_000), weight: 1}
 	defer g.close()
-	if err := g.begin(ctx); err != nil {
+	if err := g.start(ctx); err != nil {
 		return err
 	}
 	empty := g.nodes[0].rss()
@@ -46,13 +46,13 @@ func (b *bench) join(ctx context.Context) (err error) {
 		return err
 	}
 	var c replicaCosts
-	if c.two, err = g.costs(ctx); err != nil {
+	if c.two, err = g.measureCosts(ctx); err != nil {
 		return err
 	}
 	if c.load, err = g.addThird(ctx); err != nil {
 		return err
 	}
-	if c.three, err = g.costs(ctx); err != nil {
+	if c.three, err = g.measureCosts(ctx); err != nil {
 		return err
 	}
 	for _, t := range g.nodes {
@@ -63,7 +63,7 @@ func (b *bench) join(ctx context.Context) (err error) {
 }
 
 // start starts the first two nodes.
-func (g *growing) begin(ctx context.Context) (err error) {
+func (g *joinCluster) start(ctx context.Context) (err error) {
 	if g.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
@@ -81,16 +81,16 @@ func (g *growing) begin(ctx context.Context) (err error) {
 	})
 }
 
-func (g *growing) launchNode(ctx context.Context, i int, more ...string) (*target, error) {
+func (g *joinCluster) launchNode(ctx context.Context, i int, more ...string) (*target, error) {
 	name := strconv.Itoa(i + 1)
 	args := slices.Concat([]string{
 		"--mode", "cluster", "--bind", "127.0.0.1", "--port", strconv.Itoa(g.ports[i]), "--data", filepath.Join(g.dir, name),
 		"--set", "pharos.cluster.secret=" + g.secret, "--set", "nacos.console.port=0",
-	}, more, strings.Fields(g.with(lasting).args))
+	}, more, strings.Fields(g.withArgs(longTTLArgs).args))
 	return launch(ctx, "node "+name, g.ports[i], filepath.Join(g.dir, name+".log"), g.pharos, args...)
 }
 
-func (g *growing) close() {
+func (g *joinCluster) close() {
 	for _, t := range g.nodes {
 		if t != nil {
 			t.kill()
@@ -100,7 +100,7 @@ func (g *growing) close() {
 }
 
 // onEach runs fn for all nodes concurrently.
-func (g *growing) onEach(fn func(node int) error) error {
+func (g *joinCluster) onEach(fn func(node int) error) error {
 	errs := make([]error, len(g.nodes))
 	var wg sync.WaitGroup
 	for i := range g.nodes {
@@ -112,7 +112,7 @@ func (g *growing) onEach(fn func(node int) error) error {
 
 // ownedBy returns the indexes of the instances that a node owns under the Nacos Distro hash. The
 // node does not forward requests for them.
-func (g *growing) ownedBy(node int) (own []int) {
+func (g *joinCluster) ownedBy(node int) (own []int) {
 	for i := range g.instances {
 		var h int32
 		for _, c := range loopback(i) + ":80" {
@@ -127,17 +127,17 @@ func (g *growing) ownedBy(node int) (own []int) {
 
 // registration returns a request that registers instance i on a node, using the same service names
 // as fill.
-func (g *growing) registration(node, i int) []byte {
-	return lastingInstance(g.nodes[node].host, "s"+strconv.Itoa(i/hosts), i, g.weight)
+func (g *joinCluster) registration(node, i int) []byte {
+	return registerLongTTL(g.nodes[node].host, "s"+strconv.Itoa(i/instancesPerService), i, g.weight)
 }
 
 // populate registers each instance at its owner.
-func (g *growing) populate(ctx context.Context) error {
+func (g *joinCluster) populate(ctx context.Context) error {
 	progress("join: registering %s instances", thousands(g.instances))
 	pause(ctx, 2*time.Second) // let the nodes discover each other
 	err := g.onEach(func(node int) error {
 		own := g.ownedBy(node)
-		return pipelined(ctx, g.nodes[node].host, len(own), func(i int) []byte { return g.registration(node, own[i]) })
+		return sendPipelined(ctx, g.nodes[node].host, len(own), func(i int) []byte { return g.registration(node, own[i]) })
 	})
 	if err != nil {
 		return err
@@ -146,14 +146,14 @@ func (g *growing) populate(ctx context.Context) error {
 }
 
 // awaitAll waits until each node has all instances.
-func (g *growing) awaitAll(ctx context.Context) error {
+func (g *joinCluster) awaitAll(ctx context.Context) error {
 	return g.onEach(func(node int) error {
-		for began := time.Now(); ; {
+		for start := time.Now(); ; {
 			has, err := g.nodes[node].instanceCount(ctx)
 			if err != nil || has == g.instances {
 				return err
 			}
-			if time.Since(began) > readyLimit || !pause(ctx, 500*time.Millisecond) {
+			if time.Since(start) > readyTimeout || !pause(ctx, 500*time.Millisecond) {
 				return fmt.Errorf("node %d has %d instances, not %d", node+1, has, g.instances)
 			}
 		}
@@ -162,20 +162,20 @@ func (g *growing) awaitAll(ctx context.Context) error {
 
 // addThird starts the third node while clients register on the first and list on the second. It
 // returns the new node's CPU time per replica, in µs.
-func (g *growing) addThird(ctx context.Context) (float64, error) {
+func (g *joinCluster) addThird(ctx context.Context) (float64, error) {
 	progress("join: the third node starts")
 	n, host := g.instances, g.nodes[1].host
 	requests := []func(int) []byte{
 		func(i int) []byte { return g.registration(0, n+i) },
 		func(i int) []byte {
-			return query(host, http.MethodGet, "/v1/ns/instance/list", url.Values{"serviceName": {"s" + strconv.Itoa(i*7919%n/hosts)}})
+			return query(host, http.MethodGet, "/v1/ns/instance/list", url.Values{"serviceName": {"s" + strconv.Itoa(i*7919%n/instancesPerService)}})
 		},
 	}
 	var joined atomic.Bool
 	took, ended := make([][]float64, len(requests)), make(chan error)
 	go func() {
 		ended <- g.onEach(func(node int) (err error) {
-			took[node], err = manySteadily(ctx, g.nodes[node].host, requests[node], func(int) bool { return !joined.Load() })
+			took[node], err = sendAtJoinRate(ctx, g.nodes[node].host, requests[node], func(int) bool { return !joined.Load() })
 			return err
 		})
 	}()
@@ -197,22 +197,22 @@ func (g *growing) addThird(ctx context.Context) (float64, error) {
 		return 0, fmt.Errorf("the third node is ready with %d instances of %d", has, n)
 	}
 	g.table("a third node joins two that have "+thousands(n)+" instances", "measured")
-	g.line("from its start until it is ready and has them all, s", atMost(third.ready.Seconds(), 60))
-	g.line("p99 of "+thousands(len(took[0]))+" registrations meanwhile, none refused, ms", quantile(took[0], 0.99))
-	g.line("p99 of "+thousands(len(took[1]))+" lists meanwhile, none refused, ms", quantile(took[1], 0.99))
+	g.row("from its start until it is ready and has them all, s", atMost(third.ready.Seconds(), 60))
+	g.row("p99 of "+thousands(len(took[0]))+" registrations meanwhile, none refused, ms", quantile(took[0], 0.99))
+	g.row("p99 of "+thousands(len(took[1]))+" lists meanwhile, none refused, ms", quantile(took[1], 0.99))
 	return float64(cpu.Microseconds()) / float64(n), g.awaitAll(ctx)
 }
 
 // sendAtJoinRate runs sendAtRate on joinClients connections, which share joinRate and one sequence
 // of request indexes.
-func manySteadily(ctx context.Context, host string, request func(i int) []byte, more func(i int) bool) ([]float64, error) {
+func sendAtJoinRate(ctx context.Context, host string, request func(i int) []byte, more func(i int) bool) ([]float64, error) {
 	var next atomic.Int64
 	var wg sync.WaitGroup
 	took, errs := make([][]float64, joinClients), make([]error, joinClients)
 	for c := range joinClients {
 		wg.Go(func() {
-			pause(ctx, time.Duration(c)*time.Second/joinPace)
-			took[c], errs[c] = steadily(ctx, host, joinPace/joinClients, func(int) []byte { return request(int(next.Add(1) - 1)) }, more)
+			pause(ctx, time.Duration(c)*time.Second/joinRate)
+			took[c], errs[c] = sendAtRate(ctx, host, joinRate/joinClients, func(int) []byte { return request(int(next.Add(1) - 1)) }, more)
 		})
 	}
 	wg.Wait()
@@ -222,18 +222,18 @@ func manySteadily(ctx context.Context, host string, request func(i int) []byte, 
 // sendAtRate sends rate requests per second over one connection while more returns true. It returns
 // each latency in milliseconds, measured from when the request was due. A rejected request is an
 // error.
-func steadily(ctx context.Context, host string, rate int, request func(i int) []byte, more func(i int) bool) (took []float64, err error) {
+func sendAtRate(ctx context.Context, host string, rate int, request func(i int) []byte, more func(i int) bool) (took []float64, err error) {
 	w, err := dial(ctx, host)
 	if err != nil {
 		return nil, err
 	}
 	defer w.close()
-	for i, began := 0, time.Now(); more(i); i++ {
-		due := began.Add(time.Duration(i) * time.Second / time.Duration(rate))
+	for i, start := 0, time.Now(); more(i); i++ {
+		due := start.Add(time.Duration(i) * time.Second / time.Duration(rate))
 		if ahead := time.Until(due); ahead > 0 && !pause(ctx, ahead) {
 			return took, ctx.Err()
 		}
-		if err := w.succeeds(request(i)); err != nil {
+		if err := w.callOK(request(i)); err != nil {
 			return took, err
 		}
 		took = append(took, milliseconds(time.Since(due)))

@@ -10,7 +10,7 @@ import (
 )
 
 // deployment is a server or cluster under comparison.
-type contender struct {
+type deployment struct {
 	nodes    []*target
 	database []*target // external database processes, if any
 	token    string    // client access token; empty if authentication is disabled
@@ -21,52 +21,52 @@ type contender struct {
 }
 
 // serverKind identifies a deployment in a comparison.
-type place int
+type serverKind int
 
 const (
-	ofPharos place = iota
-	ofRnacos
-	ofRelease
-	ofBare
-	ofPostgres // Pharos on PostgreSQL, compared with Pharos on MySQL
-	places
+	kindPharos serverKind = iota
+	kindRnacos
+	kindRelease
+	kindBaseline
+	kindPostgres // Pharos on PostgreSQL, compared with Pharos on MySQL
+	numKinds
 )
 
-func (p place) String() string {
-	return [places]string{"Pharos", "r-nacos", "the release", "bare Gin", "Pharos on PostgreSQL"}[p]
+func (p serverKind) String() string {
+	return [numKinds]string{"Pharos", "r-nacos", "the release", "bare Gin", "Pharos on PostgreSQL"}[p]
 }
 
 // deploymentError is a failure of one deployment.
-type contenderError struct {
-	of  place
-	err error
+type deploymentError struct {
+	kind serverKind
+	err  error
 }
 
-func (e contenderError) Error() string { return e.of.String() + ": " + e.err.Error() }
-func (e contenderError) Unwrap() error { return e.err }
+func (e deploymentError) Error() string { return e.kind.String() + ": " + e.err.Error() }
+func (e deploymentError) Unwrap() error { return e.err }
 
 // deploymentSet holds the deployments of a comparison by kind. Unused kinds are nil.
-type lineup [places]*contender
+type deploymentSet [numKinds]*deployment
 
 // enabledKinds returns Pharos and the other kinds whose binaries were given on the command line.
-func (b *bench) entrants() []place {
-	all := []place{ofPharos}
+func (b *bench) enabledKinds() []serverKind {
+	all := []serverKind{kindPharos}
 	if b.rnacos != "" {
-		all = append(all, ofRnacos)
+		all = append(all, kindRnacos)
 	}
 	if b.release != "" {
-		all = append(all, ofRelease)
+		all = append(all, kindRelease)
 	}
 	return all
 }
 
 // compare starts a deployment of each kind, runs work, and stops them.
-func compare(ctx context.Context, at []place, start func(context.Context, place) (*contender, error), work func(lineup) error) error {
-	var l lineup
+func compare(ctx context.Context, at []serverKind, start func(context.Context, serverKind) (*deployment, error), work func(deploymentSet) error) error {
+	var l deploymentSet
 	for _, p := range at {
 		c, err := start(ctx, p)
 		if err != nil {
-			return contenderError{p, err}
+			return deploymentError{p, err}
 		}
 		l[p] = c
 		defer c.close()
@@ -75,27 +75,27 @@ func compare(ctx context.Context, at []place, start func(context.Context, place)
 }
 
 // standalone starts a single server with default settings.
-func (b *bench) standalone(ctx context.Context, p place) (*contender, error) {
+func (b *bench) standalone(ctx context.Context, p serverKind) (*deployment, error) {
 	switch p {
-	case ofRnacos:
+	case kindRnacos:
 		return single(b.openRnacos(ctx))
-	case ofRelease:
-		return single(b.former().open(ctx))
-	case ofBare:
-		return single(openBare(ctx))
+	case kindRelease:
+		return single(b.lastRelease().open(ctx))
+	case kindBaseline:
+		return single(openBaseline(ctx))
 	default:
 		return single(b.open(ctx))
 	}
 }
 
-func single(t *target, err error) (*contender, error) {
+func single(t *target, err error) (*deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &contender{nodes: []*target{t}, stop: t.stop}, nil
+	return &deployment{nodes: []*target{t}, stop: t.stop}, nil
 }
 
-func (c *contender) close() {
+func (c *deployment) close() {
 	for _, s := range c.sdks {
 		s.close()
 	}
@@ -104,7 +104,7 @@ func (c *contender) close() {
 
 // connect opens gRPC connections until there are n. If pushed is not nil, it receives the pushes to
 // the new connections.
-func (c *contender) connect(ctx context.Context, n int, pushed func(i int, p *rpc.Payload)) error {
+func (c *deployment) connect(ctx context.Context, n int, pushed func(i int, p *rpc.Payload)) error {
 	for i := len(c.sdks); i < n; i++ {
 		ip, port, _ := net.SplitHostPort(c.nodes[i%len(c.nodes)].host) // a malformed address fails to connect
 		number, _ := strconv.Atoi(port)
@@ -122,7 +122,7 @@ func (c *contender) connect(ctx context.Context, n int, pushed func(i int, p *rp
 	return nil
 }
 
-func (c *contender) rss() (sum float64) {
+func (c *deployment) rss() (sum float64) {
 	for _, t := range c.nodes {
 		sum += t.rss()
 	}

@@ -10,11 +10,11 @@ import (
 )
 
 // requestFunc sends the next request on one connection and checks the response.
-type asker func() error
+type requestFunc func() error
 
 // runParallel runs work concurrently for 0 to n-1. The first error cancels the others and is
 // returned.
-func sideBySide(ctx context.Context, n int, work func(ctx context.Context, i int) error) error {
+func runParallel(ctx context.Context, n int, work func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup
@@ -30,12 +30,12 @@ func sideBySide(ctx context.Context, n int, work func(ctx context.Context, i int
 }
 
 // closedLoop sends requests back to back on each connection, and returns the number completed.
-func closedLoop(ctx context.Context, askers []asker, length time.Duration) (int, error) {
+func closedLoop(ctx context.Context, senders []requestFunc, length time.Duration) (int, error) {
 	var n atomic.Int64
 	end := time.Now().Add(length)
-	err := sideBySide(ctx, len(askers), func(ctx context.Context, i int) error {
+	err := runParallel(ctx, len(senders), func(ctx context.Context, i int) error {
 		for ctx.Err() == nil && time.Now().Before(end) {
-			if err := askers[i](); err != nil {
+			if err := senders[i](); err != nil {
 				return err
 			}
 			n.Add(1)
@@ -48,15 +48,15 @@ func closedLoop(ctx context.Context, askers []asker, length time.Duration) (int,
 // openLoop sends rate requests per second on whichever connections are free, and returns each
 // latency in milliseconds. Latency is measured from when a request was due, so a stall counts
 // against every request that it delays (no coordinated omission).
-func openLoop(ctx context.Context, askers []asker, rate float64, length time.Duration) ([]float64, error) {
+func openLoop(ctx context.Context, senders []requestFunc, rate float64, length time.Duration) ([]float64, error) {
 	took := make([]float64, max(1, int(rate*length.Seconds())))
 	var taken atomic.Int64
-	began := time.Now()
-	err := sideBySide(ctx, len(askers), func(ctx context.Context, i int) error {
+	start := time.Now()
+	err := runParallel(ctx, len(senders), func(ctx context.Context, i int) error {
 		for k := int(taken.Add(1)) - 1; k < len(took) && ctx.Err() == nil; k = int(taken.Add(1)) - 1 {
-			due := began.Add(length * time.Duration(k) / time.Duration(len(took)))
+			due := start.Add(length * time.Duration(k) / time.Duration(len(took)))
 			time.Sleep(time.Until(due))
-			if err := askers[i](); err != nil {
+			if err := senders[i](); err != nil {
 				return err
 			}
 			took[k] = milliseconds(time.Since(due))

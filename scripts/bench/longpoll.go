@@ -17,7 +17,7 @@ const pollTimeout = "Long-Pulling-Timeout: 30000"
 
 // publish writes a config.
 func publish(ctx context.Context, host, id, content string) error {
-	return once(ctx, host, post(host, "/v1/cs/configs", url.Values{"dataId": {id}, "group": {"G"}, "content": {content}}))
+	return callOnce(ctx, host, post(host, "/v1/cs/configs", url.Values{"dataId": {id}, "group": {"G"}, "content": {content}}))
 }
 
 // poll returns a long poll request for configs that all have the given content. Empty content means
@@ -40,9 +40,9 @@ func digest(content string) string {
 }
 
 // dialAll opens n connections.
-func dialAll(ctx context.Context, host string, n int) (wires []*wire, closeAll func(), err error) {
+func dialAll(ctx context.Context, host string, n int) (httpConns []*httpConn, closeAll func(), err error) {
 	closeAll = func() {
-		for _, w := range wires {
+		for _, w := range httpConns {
 			w.close()
 		}
 	}
@@ -52,14 +52,14 @@ func dialAll(ctx context.Context, host string, n int) (wires []*wire, closeAll f
 			closeAll()
 			return nil, nil, err
 		}
-		wires = append(wires, w)
+		httpConns = append(httpConns, w)
 	}
-	return wires, closeAll, nil
+	return httpConns, closeAll, nil
 }
 
 // longPoll measures the time from just before a publish until each waiting long poll receives its
 // response.
-func (b *bench) longPoll(ctx context.Context, own int, most float64) error {
+func (b *bench) longPoll(ctx context.Context, own int, goal float64) error {
 	t, err := b.open(ctx)
 	if err != nil {
 		return err
@@ -69,33 +69,33 @@ func (b *bench) longPoll(ctx context.Context, own int, most float64) error {
 	if err := publish(ctx, t.host, id, content); err != nil {
 		return err
 	}
-	wires, closeAll, err := dialAll(ctx, t.host, n)
+	httpConns, closeAll, err := dialAll(ctx, t.host, n)
 	if err != nil {
 		return err
 	}
 	defer closeAll()
-	f := fan{n: n}
+	f := fanOutStats{n: n}
 	for round := range b.rounds {
 		next := fmt.Sprintf("v%d", round+1)
-		times, err := b.wakeAll(ctx, t, wires, id, content, next)
+		times, err := b.wakeAll(ctx, t, httpConns, id, content, next)
 		if err != nil {
 			return err
 		}
 		content = next
 		f.add(times)
 	}
-	b.notified("a publish", thousands(n)+" waiting long polls", &f, most)
+	b.reportFanOut("a publish", thousands(n)+" waiting long polls", &f, goal)
 	return nil
 }
 
 // wakeAll starts a long poll on each connection and then publishes. It returns the latency in
 // milliseconds of each response that names the config.
-func (b *bench) wakeAll(ctx context.Context, t *target, wires []*wire, id, content, next string) ([]float64, error) {
+func (b *bench) wakeAll(ctx context.Context, t *target, httpConns []*httpConn, id, content, next string) ([]float64, error) {
 	request := poll(t.host, content, id)
 	var mu sync.Mutex // guards ended
 	var ended []time.Time
 	var wg sync.WaitGroup
-	for _, w := range wires {
+	for _, w := range httpConns {
 		wg.Go(func() {
 			status, body, err := w.call(request, b.wait+30*time.Second)
 			at := time.Now()
@@ -110,22 +110,22 @@ func (b *bench) wakeAll(ctx context.Context, t *target, wires []*wire, id, conte
 	if !pause(ctx, 3*time.Second) { // let all polls reach the server
 		return nil, ctx.Err()
 	}
-	began := time.Now()
+	start := time.Now()
 	if err := publish(ctx, t.host, id, next); err != nil {
 		return nil, err
 	}
 	wg.Wait()
 	var times []float64
 	for _, at := range ended {
-		if at.After(began) {
-			times = append(times, milliseconds(at.Sub(began)))
+		if at.After(start) {
+			times = append(times, milliseconds(at.Sub(start)))
 		}
 	}
 	return times, nil
 }
 
 // pollMemory measures the memory used by a waiting long poll for three configs.
-func (b *bench) parked(ctx context.Context) error {
+func (b *bench) pollMemory(ctx context.Context) error {
 	t, err := b.open(ctx)
 	if err != nil {
 		return err
@@ -136,12 +136,12 @@ func (b *bench) parked(ctx context.Context) error {
 		return ctx.Err()
 	}
 	before := t.rss()
-	wires, closeAll, err := dialAll(ctx, t.host, n)
+	httpConns, closeAll, err := dialAll(ctx, t.host, n)
 	if err != nil {
 		return err
 	}
 	defer closeAll()
-	for i, w := range wires {
+	for i, w := range httpConns {
 		ids := []string{fmt.Sprintf("parked-%d-a", i), fmt.Sprintf("parked-%d-b", i), fmt.Sprintf("parked-%d-c", i)}
 		if err := w.send(poll(t.host, "", ids...)); err != nil {
 			return err
@@ -150,7 +150,7 @@ func (b *bench) parked(ctx context.Context) error {
 	if !pause(ctx, 5*time.Second) {
 		return ctx.Err()
 	}
-	b.line("memory (RSS) of a waiting long poll of three configs, of "+thousands(n)+", KB", atMost((t.rss()-before)*1024/float64(n), 10))
+	b.row("memory (RSS) of a waiting long poll of three configs, of "+thousands(n)+", KB", atMost((t.rss()-before)*1024/float64(n), 10))
 	return nil
 }
 

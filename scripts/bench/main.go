@@ -25,33 +25,33 @@ import (
 
 // bench holds the options of one run.
 type bench struct {
-	out     io.Writer
-	pharos  string        // path of the Pharos binary
-	base    string        // URL of a running server; if empty, each benchmark starts its own
-	pid     int           // process ID of the running server, for CPU and memory
-	release string        // path of the last release's binary; optional
-	report  string        // file that receives a copy of the output; optional
-	misses  string        // directory for CPU profiles of missed goals; optional
-	rnacos  string        // path of the r-nacos binary; optional
-	coredns string        // path of the CoreDNS binary, for the dns benchmark
-	args    string        // extra server arguments, separated by spaces
-	only    string        // comma-separated operations to measure; empty means all
-	conns   int           // number of load generator connections
-	seconds int           // length of one round of load
-	rounds  int           // number of rounds; the median is reported
-	n       int           // workload size; 0 uses each benchmark's default
-	wait    time.Duration // timeout of a fan-out
-	hold    time.Duration // duration of idle measurements
+	out        io.Writer
+	pharos     string        // path of the Pharos binary
+	base       string        // URL of a running server; if empty, each benchmark starts its own
+	pid        int           // process ID of the running server, for CPU and memory
+	release    string        // path of the last release's binary; optional
+	report     string        // file that receives a copy of the output; optional
+	profileDir string        // directory for CPU profiles of missed goals; optional
+	rnacos     string        // path of the r-nacos binary; optional
+	coredns    string        // path of the CoreDNS binary, for the dns benchmark
+	args       string        // extra server arguments, separated by spaces
+	only       string        // comma-separated operations to measure; empty means all
+	conns      int           // number of load generator connections
+	seconds    int           // length of one round of load
+	rounds     int           // number of rounds; the median is reported
+	n          int           // workload size; 0 uses each benchmark's default
+	wait       time.Duration // timeout of a fan-out
+	hold       time.Duration // duration of idle measurements
 }
 
 // benchmark is a measurement that can be selected on the command line.
-type measure struct {
+type benchmark struct {
 	name, about string
 	run         func(*bench, context.Context) error
 }
 
-func measures() []measure {
-	return []measure{
+func benchmarks() []benchmark {
+	return []benchmark{
 		{"ops", "each operation over HTTP and gRPC under load, beside r-nacos, the release and bare Gin", (*bench).ops},
 		{"auth", "the same with authorization enforced", (*bench).auth},
 		{"push", "a change until 1,000 gRPC subscribers are told, beside r-nacos and the release", (*bench).push},
@@ -66,7 +66,7 @@ func measures() []measure {
 		{"storms", "three nodes: a network break, a rolling restart, a config that keeps changing, and 100,000 instances that end together", (*bench).storms},
 		{"dns", "dnsperf on 10,000 services of 10 instances, beside CoreDNS", (*bench).dns},
 		{"footprint", "start, restart, parked, beats and log", footprint().run},
-		{"stored", "peak memory while up to a gigabyte of configs is published, read, exported and imported", (*bench).stored},
+		{"stored", "peak memory while up to a gigabyte of configs is published, read, exported and imported", (*bench).storageMemory},
 		{"abuse", "memory that huge, unfinished and lying requests take", (*bench).abuse},
 	}
 }
@@ -83,17 +83,17 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) == 2 && args[0] == "bare" {
-		return bare(ctx, args[1])
+		return serveBaseline(ctx, args[1])
 	}
 	if len(args) > 1 && args[0] == "bystander" {
-		return standBy(ctx, args[1:])
+		return runBystander(ctx, args[1:])
 	}
 	b := &bench{out: os.Stdout}
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.StringVar(&b.pharos, "pharos", "pharos", "path of the `binary`")
 	f.StringVar(&b.release, "release", "", "path of the `binary` of the last release, to compare with")
 	f.StringVar(&b.report, "report", "", "also save the results to this Markdown `file`, with the growth chart beside it")
-	f.StringVar(&b.misses, "profiles", "", "`directory` for a CPU profile of each operation that misses its goal in the measure growth")
+	f.StringVar(&b.profileDir, "profiles", "", "`directory` for a CPU profile of each operation that misses its goal in the measure growth")
 	f.StringVar(&b.rnacos, "rnacos", "", "path of the `binary` of r-nacos, to compare with")
 	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the `binary` of CoreDNS, for the measure dns")
 	f.StringVar(&b.base, "base", "", "`http://host:port` of a server that runs already")
@@ -124,20 +124,20 @@ func run(ctx context.Context, args []string) error {
 			*program = path
 		}
 	}
-	return b.all(ctx, f.Args())
+	return b.runAll(ctx, f.Args())
 }
 
 // runAll runs the named benchmarks, continuing after failures.
-func (b *bench) all(ctx context.Context, names []string) error {
+func (b *bench) runAll(ctx context.Context, names []string) error {
 	var errs []error
 	var results strings.Builder
-	began := time.Now()
+	start := time.Now()
 	b.out = io.MultiWriter(b.out, &results)
 	for _, name := range names {
 		found := false
-		from := measures()
+		from := benchmarks()
 		if name != "all" {
-			from = append(from, parts()...)
+			from = append(from, groupMembers()...)
 		}
 		for _, m := range from {
 			if m.name != name && name != "all" {
@@ -154,7 +154,7 @@ func (b *bench) all(ctx context.Context, names []string) error {
 				return fmt.Errorf("ended: %w", err)
 			}
 			// Save after each benchmark, so that an interrupted run keeps its results.
-			errs = append(errs, b.saveReport(b.about(ctx, time.Since(began)), results.String()))
+			errs = append(errs, b.saveReport(b.describeRun(ctx, time.Since(start)), results.String()))
 		}
 		if !found {
 			return fmt.Errorf("no measure is called %q", name)
@@ -166,7 +166,7 @@ func (b *bench) all(ctx context.Context, names []string) error {
 func usage(f *flag.FlagSet) {
 	var b strings.Builder
 	b.WriteString("bench [flags] MEASURE...\n\n")
-	for _, m := range append(measures(), parts()...) {
+	for _, m := range append(benchmarks(), groupMembers()...) {
 		fmt.Fprintf(&b, "  %-14s %s\n", m.name, m.about)
 	}
 	b.WriteString("  all            each of them\n  bare ADDR      serve the yardstick\n\n")
@@ -175,9 +175,9 @@ func usage(f *flag.FlagSet) {
 }
 
 // size returns the workload size from the -n flag, or def if the flag is unset.
-func (b *bench) size(own int) int {
+func (b *bench) size(def int) int {
 	if b.n > 0 {
 		return b.n
 	}
-	return own
+	return def
 }

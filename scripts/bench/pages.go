@@ -19,7 +19,7 @@ const pageGoal = 2000
 // pageRequest is a request that lists or summarizes the whole registry.
 type pageRequest struct {
 	name, path, params string
-	has                string // substring of a correct response
+	want               string // substring of a correct response
 }
 
 // pageRequests returns the requests as the console and SDKs send them.
@@ -42,14 +42,14 @@ func pageRequests() []pageRequest {
 
 // measurePages measures the cost of pageRequests on servers populated by fill. release may be nil.
 // registration is the cost of one registration on the current server.
-func (b *bench) pages(ctx context.Context, now, former *target, registration time.Duration) error {
+func (b *bench) measurePages(ctx context.Context, now, release *target, registration time.Duration) error {
 	costs, err := pageCosts(ctx, now, 5)
 	if err != nil {
 		return err
 	}
 	var before []time.Duration
-	if former != nil {
-		if before, err = pageCosts(ctx, former, 1); err != nil { // only once, because each page takes it seconds
+	if release != nil {
+		if before, err = pageCosts(ctx, release, 1); err != nil { // only once, because each page takes it seconds
 			return fmt.Errorf("the release: %w", err)
 		}
 	}
@@ -59,7 +59,7 @@ func (b *bench) pages(ctx context.Context, now, former *target, registration tim
 		if before != nil && before[i] > 0 {
 			release = before[i].Seconds() * 1000
 		}
-		b.line(r.name, costs[i].Seconds()*1000, release, atMost(float64(costs[i])/float64(registration), pageGoal))
+		b.row(r.name, costs[i].Seconds()*1000, release, atMost(float64(costs[i])/float64(registration), pageGoal))
 	}
 	return nil
 }
@@ -81,11 +81,13 @@ func pageCosts(ctx context.Context, t *target, times int) ([]time.Duration, erro
 		params, _ := url.ParseQuery(r.params + "&accessToken=" + token) // the parameters are well-formed
 		costs := make([]time.Duration, times)
 		for round := range costs {
-			change := func(i int) []byte { return lastingInstance(t.host, "s"+strconv.Itoa(i/hosts), i, 2+n*times+round) }
-			if err := pipelined(ctx, t.host, 2*hosts, change); err != nil {
+			change := func(i int) []byte {
+				return registerLongTTL(t.host, "s"+strconv.Itoa(i/instancesPerService), i, 2+n*times+round)
+			}
+			if err := sendPipelined(ctx, t.host, 2*instancesPerService, change); err != nil {
 				return nil, err
 			}
-			if costs[round], err = t.cost(1, func() error { return r.ask(w, query(t.host, http.MethodGet, r.path, params)) }); err != nil {
+			if costs[round], err = t.cost(1, func() error { return r.send(w, query(t.host, http.MethodGet, r.path, params)) }); err != nil {
 				if errors.Is(err, errNoRoute) && times == 1 { // the last release lacks this endpoint
 					costs[round] = 0
 					continue
@@ -101,30 +103,30 @@ func pageCosts(ctx context.Context, t *target, times int) ([]time.Duration, erro
 
 var errNoRoute = errors.New("there is no such route")
 
-func (r *pageRequest) ask(w *wire, request []byte) error {
-	status, body, err := w.call(request, 5*readyLimit)
+func (r *pageRequest) send(w *httpConn, request []byte) error {
+	status, body, err := w.call(request, 5*readyTimeout)
 	if status == http.StatusNotFound {
 		return errNoRoute
 	}
-	if err == nil && (status != http.StatusOK || !bytes.Contains(body, []byte(r.has))) {
-		return fmt.Errorf("answered %d without %s: %.200s", status, r.has, body)
+	if err == nil && (status != http.StatusOK || !bytes.Contains(body, []byte(r.want))) {
+		return fmt.Errorf("answered %d without %s: %.200s", status, r.want, body)
 	}
 	return err
 }
 
 // adminToken creates the server's administrator and returns an access token.
-func adminToken(w *wire, host string) (string, error) {
+func adminToken(w *httpConn, host string) (string, error) {
 	account := url.Values{"username": {"nacos"}, "password": {"first-Lamp-17"}}
-	if err := w.succeeds(post(host, "/v1/auth/users/admin", account)); err != nil {
+	if err := w.callOK(post(host, "/v1/auth/users/admin", account)); err != nil {
 		return "", fmt.Errorf("create the administrator: %w", err)
 	}
-	status, body, err := w.call(post(host, "/v1/auth/users/login", account), readyLimit)
+	status, body, err := w.call(post(host, "/v1/auth/users/login", account), readyTimeout)
 	if err != nil {
 		return "", err
 	}
-	var answer struct{ AccessToken string }
-	if json.Unmarshal(body, &answer) != nil || answer.AccessToken == "" {
+	var response struct{ AccessToken string }
+	if json.Unmarshal(body, &response) != nil || response.AccessToken == "" {
 		return "", fmt.Errorf("the login was answered %d %.200s", status, body)
 	}
-	return answer.AccessToken, nil
+	return response.AccessToken, nil
 }

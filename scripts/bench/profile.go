@@ -12,9 +12,9 @@ import (
 )
 
 // profileMisses saves a CPU profile of each read-only probe that missed its growth goal.
-func (s *site) profileMisses(ctx context.Context, dir, prefix string, d *band, probes []probe) error {
+func (s *growthServer) profileMisses(ctx context.Context, dir, prefix string, d *axisResult, probes []probe) error {
 	for i, p := range probes {
-		if c := &d.curves[i]; dir == "" || p.writes || c.grown() <= c.goal() {
+		if c := &d.curves[i]; dir == "" || p.writes || c.costGrowth() <= c.goal() {
 			continue
 		}
 		file := filepath.Join(dir, strings.ReplaceAll(prefix+" "+p.name, " ", "-")+".pprof")
@@ -27,7 +27,7 @@ func (s *site) profileMisses(ctx context.Context, dir, prefix string, d *band, p
 }
 
 // profile repeats a probe while the server records a CPU profile, and saves it to file.
-func (s *site) profile(ctx context.Context, p probe, file string) error {
+func (s *growthServer) profile(ctx context.Context, p probe, file string) error {
 	w, err := dial(ctx, s.host)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (s *site) profile(ctx context.Context, p probe, file string) error {
 	var g errgroup.Group
 	g.Go(func() error {
 		defer done()
-		body, err := patiently(ctx, s.host, s.ask(http.MethodGet, "/v3/admin/core/profile", "kind=cpu&seconds=3"))
+		body, err := callSlow(ctx, s.host, s.adminRequest(http.MethodGet, "/v3/admin/core/profile", "kind=cpu&seconds=3"))
 		if err != nil {
 			return err
 		}

@@ -33,29 +33,29 @@ func (b *bench) providers(ctx context.Context, n int) error {
 	var costs []float64 // per step; the second and last are the doublings to a tenth and to full size
 	from := 0
 	for _, to := range []int{each / 20, each / 10, each / 2, each} {
-		cost, err := t.cost((to-from)*providerCount, func() error { return provide(ctx, clients, from, to) })
+		cost, err := t.cost((to-from)*providerCount, func() error { return registerServices(ctx, clients, from, to) })
 		if err != nil {
 			return err
 		}
 		costs, from = append(costs, cost.Seconds()*1e6), to
 	}
 	peak := t.peak()
-	r, err := b.atRest(ctx, t, n) // idle clients stay connected by responding to server probes
+	r, err := b.measureIdle(ctx, t, n) // idle clients stay connected by responding to server probes
 	if err != nil {
 		return err
 	}
 	b.table(fmt.Sprintf("%d gRPC clients with %s services each", providerCount, thousands(each)), "Pharos")
-	b.line("memory (RSS) at rest, bytes an instance", atMost(bytesEach(r.memory, n), millionBytes))
-	b.line("at its peak under load", bytesEach(peak, n))
-	b.line("CPU at rest, cores", atMost(r.cores, millionCores))
-	b.line("a first registration among "+thousands(n/10)+", CPU µs", costs[1])
-	b.line("among "+thousands(n), costs[3])
-	b.line("the ratio of the two", atMost(costs[3]/costs[1], millionGrowth))
+	b.row("memory (RSS) at rest, bytes an instance", atMost(bytesPerInstance(r.memory, n), millionBytes))
+	b.row("at its peak under load", bytesPerInstance(peak, n))
+	b.row("CPU at rest, cores", atMost(r.cores, millionCores))
+	b.row("a first registration among "+thousands(n/10)+", CPU µs", costs[1])
+	b.row("among "+thousands(n), costs[3])
+	b.row("the ratio of the two", atMost(costs[3]/costs[1], millionGrowth))
 	return nil
 }
 
 // registerServices makes all clients concurrently register their services in the range [from, to).
-func provide(ctx context.Context, clients []*sdk, from, to int) error {
+func registerServices(ctx context.Context, clients []*sdk, from, to int) error {
 	const request = `{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s%d-%d","type":"registerInstance",` +
 		`"instance":{"ip":%q,"port":80,"weight":1,"healthy":true,"enabled":true,"ephemeral":true,"clusterName":"DEFAULT","metadata":{}}}`
 	errs := make([]error, len(clients))

@@ -13,52 +13,52 @@ import (
 )
 
 // recoveryCost is the cost of starting after kill -9.
-type recovered struct {
+type recoveryCost struct {
 	seconds, cpu, diskMB, peakMB float64
 }
 
 // recovery kills servers that hold n instances each, and measures their restarts one at a time.
 // release may be nil. The servers are left stopped.
-func (b *bench) recovery(ctx context.Context, now, former *target, n int) error {
+func (b *bench) recovery(ctx context.Context, now, release *target, n int) error {
 	if now.kill == nil {
 		return errors.New("a server that the bench has not started cannot be restarted")
 	}
 	servers := []*target{now}
-	if former != nil {
-		servers = append(servers, former)
+	if release != nil {
+		servers = append(servers, release)
 	}
 	for _, t := range servers {
-		if err := t.awaitWritten(ctx); err != nil {
+		if err := t.awaitCheckpoint(ctx); err != nil {
 			return err
 		}
 		t.kill()
 	}
-	took := make([]recovered, len(servers))
+	took := make([]recoveryCost, len(servers))
 	for i, t := range servers {
 		var err error
-		if took[i], err = t.startWith(ctx, n); err != nil {
+		if took[i], err = t.measureRestart(ctx, n); err != nil {
 			return err
 		}
 	}
 	b.table("after `kill -9`, with all "+thousands(n)+" instances", "Pharos", "release", "÷ release")
-	row := func(name string, of func(recovered) float64, judge func(float64) string) {
-		if former == nil {
-			b.line(name, of(took[0]), "", "")
+	row := func(name string, of func(recoveryCost) float64, judge func(float64) string) {
+		if release == nil {
+			b.row(name, of(took[0]), "", "")
 			return
 		}
-		b.line(name, of(took[0]), of(took[1]), judge(of(took[0])/of(took[1])))
+		b.row(name, of(took[0]), of(took[1]), judge(of(took[0])/of(took[1])))
 	}
-	row("until ready, s", func(r recovered) float64 { return r.seconds }, func(x float64) string { return atMost(x, 1.0/3) })
-	row("CPU until then, s", func(r recovered) float64 { return r.cpu }, figure)
-	row("peak memory until then, MB", func(r recovered) float64 { return r.peakMB }, figure)
-	row("data directory, MB", func(r recovered) float64 { return r.diskMB }, figure)
+	row("until ready, s", func(r recoveryCost) float64 { return r.seconds }, func(x float64) string { return atMost(x, 1.0/3) })
+	row("CPU until then, s", func(r recoveryCost) float64 { return r.cpu }, formatNumber)
+	row("peak memory until then, MB", func(r recoveryCost) float64 { return r.peakMB }, formatNumber)
+	row("data directory, MB", func(r recoveryCost) float64 { return r.diskMB }, formatNumber)
 	return nil
 }
 
 // measureRestart restarts a killed server, checks that it has n instances, and kills it again.
-func (t *target) startWith(ctx context.Context, n int) (r recovered, err error) {
-	r.diskMB = float64(bytesIn(t.data)) / (1 << 20)
-	next, err := t.again(ctx)
+func (t *target) measureRestart(ctx context.Context, n int) (r recoveryCost, err error) {
+	r.diskMB = float64(diskUsage(t.data)) / (1 << 20)
+	next, err := t.restart(ctx)
 	if err != nil {
 		return r, err
 	}
@@ -73,11 +73,11 @@ func (t *target) startWith(ctx context.Context, n int) (r recovered, err error) 
 
 // awaitCheckpoint waits until the size of the server's checkpoint file has been stable for a
 // second.
-func (t *target) awaitWritten(ctx context.Context) error {
+func (t *target) awaitCheckpoint(ctx context.Context) error {
 	file := filepath.Join(t.data, "instances.bin")
 	for before := int64(-1); ; {
-		size := bytesIn(file)
-		if size == before && bytesIn(file+".new") == 0 {
+		size := diskUsage(file)
+		if size == before && diskUsage(file+".new") == 0 {
 			return nil
 		}
 		if before = size; !pause(ctx, time.Second) {
@@ -87,7 +87,7 @@ func (t *target) awaitWritten(ctx context.Context) error {
 }
 
 // diskUsage returns the size in bytes of a file or directory tree, or 0 if it does not exist.
-func bytesIn(path string) (sum int64) {
+func diskUsage(path string) (sum int64) {
 	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil && !info.IsDir() {
 			sum += info.Size()
@@ -104,7 +104,7 @@ func (t *target) instanceCount(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	defer w.close()
-	status, body, err := w.call(query(t.host, http.MethodGet, "/v1/ns/operator/metrics", url.Values{"onlyStatus": {"false"}}), readyLimit)
+	status, body, err := w.call(query(t.host, http.MethodGet, "/v1/ns/operator/metrics", url.Values{"onlyStatus": {"false"}}), readyTimeout)
 	if err != nil {
 		return 0, err
 	}

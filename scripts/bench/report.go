@@ -28,7 +28,7 @@ func (b *bench) table(columns ...string) {
 }
 
 // row prints a table row. It formats numbers, and shows empty cells as a dash.
-func (b *bench) line(cells ...any) {
+func (b *bench) row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, cell := range cells {
 		if texts[i] = fmt.Sprint(cell); texts[i] == "" {
@@ -36,7 +36,7 @@ func (b *bench) line(cells ...any) {
 		}
 		switch x := cell.(type) {
 		case float64:
-			texts[i] = figure(x)
+			texts[i] = formatNumber(x)
 		case int:
 			texts[i] = thousands(x)
 		}
@@ -45,7 +45,7 @@ func (b *bench) line(cells ...any) {
 }
 
 // formatNumber formats a measurement with about three significant digits.
-func figure(x float64) string {
+func formatNumber(x float64) string {
 	switch size := math.Abs(x); {
 	case math.IsNaN(x), math.IsInf(x, 0):
 		return "–"
@@ -72,24 +72,24 @@ func thousands(n int) string {
 }
 
 // atMost formats x with its goal, and highlights it if x exceeds the goal.
-func atMost(x, goal float64) string { return judged(x, "≤", goal, x <= goal) }
+func atMost(x, goal float64) string { return formatWithGoal(x, "≤", goal, x <= goal) }
 
 // atLeast is like atMost, for values where higher is better.
-func atLeast(x, goal float64) string { return judged(x, "≥", goal, x >= goal) }
+func atLeast(x, goal float64) string { return formatWithGoal(x, "≥", goal, x >= goal) }
 
-func judged(x float64, sign string, goal float64, met bool) string {
-	limit := figure(goal)
+func formatWithGoal(x float64, sign string, goal float64, met bool) string {
+	limit := formatNumber(goal)
 	if strings.Contains(limit, ".") {
 		limit = strings.TrimSuffix(strings.TrimRight(limit, "0"), ".")
 	}
 	if met {
-		return fmt.Sprintf("%s (%s %s)", figure(x), sign, limit)
+		return fmt.Sprintf("%s (%s %s)", formatNumber(x), sign, limit)
 	}
-	return fmt.Sprintf("**%s (missed: %s %s)**", figure(x), sign, limit)
+	return fmt.Sprintf("**%s (missed: %s %s)**", formatNumber(x), sign, limit)
 }
 
 // describeRun returns the date, duration, version and machine of the run.
-func (b *bench) about(ctx context.Context, took time.Duration) string {
+func (b *bench) describeRun(ctx context.Context, took time.Duration) string {
 	version, _ := exec.CommandContext(ctx, b.pharos, "version").Output() // the benchmarks already report a broken binary
 	first, _, _ := strings.Cut(string(version), "\n")
 	return fmt.Sprintf("Measured on %s in %.0f minutes, with `%s`, on %s with %d cores, which the load generator shares.",

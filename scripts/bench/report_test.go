@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestGoals(t *testing.T) {
+func TestFormatWithGoal(t *testing.T) {
 	for got, want := range map[string]string{
 		atMost(0.6234, 0.7):     "0.62 (≤ 0.7)",
 		atMost(1234567, 2000):   "**1,234,567 (missed: ≤ 2,000)**",

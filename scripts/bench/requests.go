@@ -23,10 +23,10 @@ type operation struct {
 	times int    // required occurrences of want; 0 means 1
 }
 
-func (op *operation) grpc() bool { return op.kind != "" }
+func (op *operation) isGRPC() bool { return op.kind != "" }
 
 // httpRequest returns request i as the Java SDK 1.4 sends it.
-func (op *operation) overHTTP(host, token string, i int) []byte {
+func (op *operation) httpRequest(host, token string, i int) []byte {
 	parameters, body, headers := op.text(i), "", op.headers
 	if op.method == http.MethodPost {
 		parameters, body = "", parameters
@@ -38,25 +38,25 @@ func (op *operation) overHTTP(host, token string, i int) []byte {
 		parameters = strings.TrimPrefix(parameters+"&accessToken="+token, "&")
 	}
 	return fmt.Appendf(nil, "%s /nacos%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nClient-Version: %s\r\n%s\r\n%s",
-		op.method, strings.TrimSuffix(op.path+"?"+parameters, "?"), host, agent, agent, headers, body)
+		op.method, strings.TrimSuffix(op.path+"?"+parameters, "?"), host, userAgent, userAgent, headers, body)
 }
 
 // dataset is the size of the test data: the number of configs, and of services with ten instances
 // each.
-type population int
+type dataset int
 
-func (p population) service(i int) string { return "bench-svc-" + strconv.Itoa(i%int(p)) }
+func (p dataset) service(i int) string { return "bench-svc-" + strconv.Itoa(i%int(p)) }
 
 // readConfigID returns the data ID of a config that never changes.
-func (p population) read(i int) string { return "bench-" + strconv.Itoa(i%int(p)) }
+func (p dataset) readConfigID(i int) string { return "bench-" + strconv.Itoa(i%int(p)) }
 
 // writeConfigID returns the data ID of a config that has no listeners.
-func (p population) written(i int) string { return "written-" + strconv.Itoa(i%int(p)) }
+func (p dataset) writeConfigID(i int) string { return "written-" + strconv.Itoa(i%int(p)) }
 
 func kilobyte() string { return strings.Repeat("k=v;", 256) }
 
 // operations returns all operations. Those that need the same data are adjacent.
-func (p population) operations() []*operation {
+func (p dataset) operations() []*operation {
 	return []*operation{
 		p.httpRegister(), p.httpBeat(), p.httpList(), p.httpRead(), p.httpListen(), p.httpPublish(),
 		{name: "grpc-health", title: "gRPC health check", naming: true, kind: "HealthCheckRequest", text: func(int) string { return internalBody }},
@@ -64,7 +64,7 @@ func (p population) operations() []*operation {
 	}
 }
 
-func (p population) httpRegister() *operation {
+func (p dataset) httpRegister() *operation {
 	return &operation{
 		name: "register", title: "HTTP register again", naming: true, method: http.MethodPost, path: "/v1/ns/instance", want: "ok",
 		text: func(i int) string {
@@ -73,7 +73,7 @@ func (p population) httpRegister() *operation {
 	}
 }
 
-func (p population) httpBeat() *operation {
+func (p dataset) httpBeat() *operation {
 	const beat = `{"ip":%q,"port":8000,"serviceName":%q,"cluster":"DEFAULT","weight":1.0,"metadata":{}}`
 	return &operation{
 		name: "beat", title: "HTTP heartbeat", naming: true, method: http.MethodPut, path: "/v1/ns/instance/beat", want: "10200",
@@ -86,44 +86,44 @@ func (p population) httpBeat() *operation {
 	}
 }
 
-func (p population) httpList() *operation {
+func (p dataset) httpList() *operation {
 	return &operation{
-		name: "list", title: "HTTP list 10 instances", naming: true, method: http.MethodGet, path: "/v1/ns/instance/list", want: `"ip":`, times: hosts,
+		name: "list", title: "HTTP list 10 instances", naming: true, method: http.MethodGet, path: "/v1/ns/instance/list", want: `"ip":`, times: instancesPerService,
 		text: func(i int) string { return "healthyOnly=false&serviceName=" + p.service(i) },
 	}
 }
 
-func (p population) httpRead() *operation {
+func (p dataset) httpRead() *operation {
 	return &operation{
 		name: "get", title: "HTTP read 1 KB", method: http.MethodGet, path: "/v1/cs/configs", want: kilobyte(),
-		text: func(i int) string { return "group=DEFAULT_GROUP&dataId=" + p.read(i) },
+		text: func(i int) string { return "group=DEFAULT_GROUP&dataId=" + p.readConfigID(i) },
 	}
 }
 
-func (p population) httpListen() *operation {
+func (p dataset) httpListen() *operation {
 	return &operation{
 		name: "listen", title: "HTTP listen, answered at once", method: http.MethodPost, path: "/v1/cs/configs/listener", want: "bench-",
 		headers: pollTimeout + "\r\nLong-Pulling-Timeout-No-Hangup: true\r\n",
-		text:    func(i int) string { return "Listening-Configs=" + p.read(i) + "%02DEFAULT_GROUP%02stale%01" },
+		text:    func(i int) string { return "Listening-Configs=" + p.readConfigID(i) + "%02DEFAULT_GROUP%02stale%01" },
 	}
 }
 
-func (p population) httpPublish() *operation {
+func (p dataset) httpPublish() *operation {
 	return &operation{
 		name: "publish", title: "HTTP publish 1 KB", durable: true, method: http.MethodPost, path: "/v1/cs/configs", want: "true",
 		text: func(i int) string {
-			return "group=DEFAULT_GROUP&dataId=" + p.written(i) + "&content=" + kilobyte() + strconv.Itoa(i)
+			return "group=DEFAULT_GROUP&dataId=" + p.writeConfigID(i) + "&content=" + kilobyte() + strconv.Itoa(i)
 		},
 	}
 }
 
 // configSeed returns an operation whose first 2p requests create the configs.
-func (p population) configSeed() *operation {
+func (p dataset) configSeed() *operation {
 	op := p.httpPublish()
 	op.text = func(i int) string {
-		id := p.read(i)
+		id := p.readConfigID(i)
 		if i >= int(p) {
-			id = p.written(i)
+			id = p.writeConfigID(i)
 		}
 		return "group=DEFAULT_GROUP&dataId=" + id + "&content=" + url.QueryEscape(kilobyte())
 	}
@@ -148,42 +148,42 @@ func registerBody(service string, i int, metadata string) string {
 
 // grpcRegister registers each service's instances from ten adjacent connections, because a
 // connection holds only one instance per service.
-func (p population) grpcRegister() *operation {
+func (p dataset) grpcRegister() *operation {
 	return &operation{
 		name: "grpc-register", title: "gRPC register again", naming: true, kind: "InstanceRequest",
-		text: func(i int) string { return registerBody(p.service(i/hosts), i, "") },
+		text: func(i int) string { return registerBody(p.service(i/instancesPerService), i, "") },
 	}
 }
 
-func (p population) grpcList() *operation {
+func (p dataset) grpcList() *operation {
 	return &operation{
-		name: "grpc-list", title: "gRPC list 10 instances", naming: true, kind: "ServiceQueryRequest", want: `"ip":`, times: hosts,
+		name: "grpc-list", title: "gRPC list 10 instances", naming: true, kind: "ServiceQueryRequest", want: `"ip":`, times: instancesPerService,
 		text: func(i int) string { return namingBody(p.service(i), `"cluster":"","healthyOnly":false,"udpPort":0`) },
 	}
 }
 
-func (p population) grpcRead() *operation {
+func (p dataset) grpcRead() *operation {
 	return &operation{
 		name: "grpc-get", title: "gRPC read 1 KB", kind: "ConfigQueryRequest", want: kilobyte(),
-		text: func(i int) string { return configBody(p.read(i), `"notify":false,`) },
+		text: func(i int) string { return configBody(p.readConfigID(i), `"notify":false,`) },
 	}
 }
 
 // grpcListen sends an outdated MD5, so that the response names the config, as in the HTTP
 // operation.
-func (p population) grpcListen() *operation {
+func (p dataset) grpcListen() *operation {
 	const body = `{"headers":{},"listen":true,"configListenContexts":[{"group":"DEFAULT_GROUP","md5":%q,"dataId":%q,"tenant":""}],"module":"config"}`
 	return &operation{
 		name: "grpc-listen", title: "gRPC listen, answered at once", kind: "ConfigBatchListenRequest", want: "bench-",
-		text: func(i int) string { return fmt.Sprintf(body, digest("stale"), p.read(i)) },
+		text: func(i int) string { return fmt.Sprintf(body, digest("stale"), p.readConfigID(i)) },
 	}
 }
 
-func (p population) grpcPublish() *operation {
+func (p dataset) grpcPublish() *operation {
 	return &operation{
 		name: "grpc-publish", title: "gRPC publish 1 KB", durable: true, kind: "ConfigPublishRequest",
 		text: func(i int) string {
-			return configBody(p.written(i), fmt.Sprintf(`"content":"%s%d","additionMap":{"type":"text","encryptedDataKey":""},`, kilobyte(), i))
+			return configBody(p.writeConfigID(i), fmt.Sprintf(`"content":"%s%d","additionMap":{"type":"text","encryptedDataKey":""},`, kilobyte(), i))
 		},
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // silentDuration is how long connections stay silent before their memory is measured. Servers start
 // to probe them only later.
-const silentTime = 8 * time.Second
+const silentDuration = 8 * time.Second
 
 // silentCost is the memory in KB of a silent connection with one instance, for each server. It is
 // NaN for a server that was not measured.
@@ -22,7 +22,7 @@ type silentCost struct{ pharos, release, rnacos float64 }
 
 // measureSilentAll runs measureSilent on a fresh server of each kind. It measures nothing unless
 // grpc is true.
-func (b *bench) silentAll(ctx context.Context, grpc bool) (silentCost, error) {
+func (b *bench) measureSilentAll(ctx context.Context, grpc bool) (silentCost, error) {
 	c := silentCost{math.NaN(), math.NaN(), math.NaN()}
 	if !grpc {
 		return c, nil
@@ -36,13 +36,13 @@ func (b *bench) silentAll(ctx context.Context, grpc bool) (silentCost, error) {
 				return err
 			}
 			defer t.stop()
-			*into, err = b.silentOn(ctx, t)
+			*into, err = b.measureSilent(ctx, t)
 			return err
 		})
 	}
 	measure(&c.pharos, b.open)
-	if former := b.former(); former != nil {
-		measure(&c.release, former.open)
+	if release := b.lastRelease(); release != nil {
+		measure(&c.release, release.open)
 	}
 	if b.rnacos != "" {
 		measure(&c.rnacos, b.openRnacos)
@@ -53,7 +53,7 @@ func (b *bench) silentAll(ctx context.Context, grpc bool) (silentCost, error) {
 
 // measureSilent opens 5,000 silent connections by default, and returns the server's memory growth
 // per connection in KB.
-func (b *bench) silentOn(ctx context.Context, t *target) (float64, error) {
+func (b *bench) measureSilent(ctx context.Context, t *target) (float64, error) {
 	all, before := make([]*sdk, b.size(5000)), t.rss()
 	defer func() {
 		for _, s := range all {
@@ -72,14 +72,14 @@ func (b *bench) silentOn(ctx context.Context, t *target) (float64, error) {
 	}
 	err := each(func(i int) (err error) {
 		if all[i], err = connect(ctx, "127.0.0.1:"+strconv.Itoa(t.port+1000), address(i), func(*rpc.Payload) {}); err == nil {
-			_, err = all[i].call("InstanceRequest", appInstance("svc-"+strconv.Itoa(i/hosts), address(i)))
+			_, err = all[i].call("InstanceRequest", appInstance("svc-"+strconv.Itoa(i/instancesPerService), address(i)))
 		}
 		return err
 	})
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", t.name, err)
 	}
-	pause(ctx, min(silentTime, b.hold))
+	pause(ctx, min(silentDuration, b.hold))
 	grown := t.rss() - before
 	return grown * 1024 / float64(len(all)), each(func(i int) error { // check that none was dropped
 		_, err := all[i].call("HealthCheckRequest", `{"module":"internal"}`)
@@ -88,51 +88,51 @@ func (b *bench) silentOn(ctx context.Context, t *target) (float64, error) {
 }
 
 // idleCost is the cost of an idle fleet: memory per application, and total CPU.
-type restCost struct{ kb, cores float64 }
+type idleCost struct{ kb, cores float64 }
 
 // measureIdleFleet measures an idle fleet on a fresh server. If b is nil, the results are NaN.
-func (b *bench) restingFleet(ctx context.Context, grpc bool) (restCost, error) {
+func (b *bench) measureIdleFleet(ctx context.Context, grpc bool) (idleCost, error) {
 	if b == nil {
-		return restCost{math.NaN(), math.NaN()}, nil
+		return idleCost{math.NaN(), math.NaN()}, nil
 	}
-	s, err := b.gather(ctx, grpc)
+	s, err := b.startFleet(ctx, grpc)
 	if err != nil {
-		return restCost{}, err
+		return idleCost{}, err
 	}
 	defer s.close()
-	return s.rest(ctx)
+	return s.measureIdle(ctx)
 }
 
 // measureIdle returns the average CPU use over the idle period, and the memory per application at
 // its end.
-func (s *scale) rest(ctx context.Context) (c restCost, _ error) {
+func (s *fleetRun) measureIdle(ctx context.Context) (c idleCost, _ error) {
 	const parts = 5
 	pause(ctx, min(2*time.Second, s.hold)) // wait for the initial pushes to subscribers
-	joins, before, began := s.fleet.joins.Load(), s.server.cpu(), time.Now()
+	joins, before, start := s.fleet.joins.Load(), s.server.cpu(), time.Now()
 	for range parts {
 		pause(ctx, s.hold/parts)
-		c = restCost{(s.server.rss() - s.empty) * 1024 / float64(len(s.fleet.apps)), float64(s.server.cpu()-before) / float64(time.Since(began))}
+		c = idleCost{(s.server.rss() - s.baseRSS) * 1024 / float64(len(s.fleet.apps)), float64(s.server.cpu()-before) / float64(time.Since(start))}
 		progress("at rest: %.1f KB each, %.3f cores", c.kb, c.cores)
 	}
 	if n := s.fleet.joins.Load() - joins; n > 0 {
-		return c, fmt.Errorf("%w: %d connected again at rest", errScale, n)
+		return c, fmt.Errorf("%w: %d connected again at rest", errFleet, n)
 	}
 	return c, nil
 }
 
-func (s *scale) reportRest(silent silentCost, now, was restCost) {
-	apps, ratio := thousands(len(s.fleet.apps)), now.cores/was.cores
+func (s *fleetRun) reportIdle(silent silentCost, now, previous idleCost) {
+	apps, ratio := thousands(len(s.fleet.apps)), now.cores/previous.cores
 	if !s.grpc {
 		s.table("at rest", "Pharos", "release")
-		s.line("memory of an application with a long poll, KB", atMost(now.kb, 10), was.kb)
-		s.line("CPU for "+apps+" of them, cores", now.cores, was.cores)
+		s.row("memory of an application with a long poll, KB", atMost(now.kb, 10), previous.kb)
+		s.row("CPU for "+apps+" of them, cores", now.cores, previous.cores)
 		return
 	}
 	s.table("at rest", "Pharos", "release", "r-nacos")
-	s.line("memory of a silent connection with one instance, KB", atMost(silent.pharos, 32), silent.release, silent.rnacos)
-	s.line("memory of an application, KB", atMost(now.kb, 60), was.kb, "")
-	s.line("CPU for "+apps+" applications, cores", now.cores, was.cores, "")
+	s.row("memory of a silent connection with one instance, KB", atMost(silent.pharos, 32), silent.release, silent.rnacos)
+	s.row("memory of an application, KB", atMost(now.kb, 60), previous.kb, "")
+	s.row("CPU for "+apps+" applications, cores", now.cores, previous.cores, "")
 	if !math.IsNaN(ratio) {
-		s.line("that CPU ÷ the release's", atMost(ratio, 0.6), "", "")
+		s.row("that CPU ÷ the release's", atMost(ratio, 0.6), "", "")
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // openRnacos starts r-nacos, a Rust implementation of the Nacos protocols, with default settings.
 func (b *bench) openRnacos(ctx context.Context) (*target, error) {
-	c, err := b.rnacosOf(ctx, 1, false)
+	c, err := b.deployRnacos(ctx, 1, false)
 	if err != nil {
 		return nil, err
 	}
@@ -23,15 +23,15 @@ func (b *bench) openRnacos(ctx context.Context) (*target, error) {
 
 // deployRnacos starts r-nacos on n nodes. Version 0.8.8 sometimes starts in a state where it
 // accepts publishes but stores nothing. That would inflate its results, so the startup is retried.
-func (b *bench) rnacosOf(ctx context.Context, n int, guarded bool) (c *contender, err error) {
+func (b *bench) deployRnacos(ctx context.Context, n int, withAuth bool) (c *deployment, err error) {
 	for range 4 {
-		c = new(contender)
+		c = new(deployment)
 		c.stop = func() {
 			for _, t := range c.nodes {
 				t.stop()
 			}
 		}
-		if err = b.startRnacos(ctx, c, n, guarded); err == nil {
+		if err = b.startRnacos(ctx, c, n, withAuth); err == nil {
 			return c, nil
 		}
 		c.stop()
@@ -43,13 +43,13 @@ func (b *bench) rnacosOf(ctx context.Context, n int, guarded bool) (c *contender
 	return nil, err
 }
 
-func (b *bench) startRnacos(ctx context.Context, c *contender, n int, guarded bool) (err error) {
+func (b *bench) startRnacos(ctx context.Context, c *deployment, n int, withAuth bool) (err error) {
 	for i := range n {
 		settings := []string{"RNACOS_RAFT_NODE_ID=" + strconv.Itoa(i+1)}
 		if i > 0 {
 			settings = append(settings, "RNACOS_RAFT_JOIN_ADDR=127.0.0.1:"+strconv.Itoa(c.nodes[0].port+1000))
 		}
-		if guarded {
+		if withAuth {
 			settings = append(settings, "RNACOS_ENABLE_OPEN_API_AUTH=true", "RNACOS_CONSOLE_ENABLE_CAPTCHA=false", "RNACOS_INIT_ADMIN_PASSWORD="+benchPassword)
 		}
 		t, err := b.rnacosNode(ctx, settings)
@@ -59,12 +59,12 @@ func (b *bench) startRnacos(ctx context.Context, c *contender, n int, guarded bo
 		c.nodes = append(c.nodes, t)
 		pause(ctx, 2*time.Second) // it reports ready before Raft has started
 	}
-	if guarded {
-		if c.token, err = rnacosUser(ctx, c.nodes[0]); err != nil {
+	if withAuth {
+		if c.token, err = createRnacosUser(ctx, c.nodes[0]); err != nil {
 			return err
 		}
 	}
-	return stores(ctx, c)
+	return checkReplication(ctx, c)
 }
 
 func (b *bench) rnacosNode(ctx context.Context, settings []string) (*target, error) {
@@ -92,14 +92,14 @@ func (b *bench) rnacosNode(ctx context.Context, settings []string) (*target, err
 }
 
 // checkReplication checks that a config published on each node is served by the next node.
-func stores(ctx context.Context, c *contender) error {
-	one := population(len(c.nodes))
+func checkReplication(ctx context.Context, c *deployment) error {
+	one := dataset(len(c.nodes))
 	for i, t := range c.nodes {
-		if err := once(ctx, t.host, one.configSeed().overHTTP(t.host, c.token, i)); err != nil {
+		if err := callOnce(ctx, t.host, one.configSeed().httpRequest(t.host, c.token, i)); err != nil {
 			return fmt.Errorf("publish: %w", err)
 		}
 		next := c.nodes[(i+1)%len(c.nodes)]
-		if _, err := next.until(ctx, time.Now(), one.httpRead().overHTTP(next.host, c.token, i), "k=v;"); err != nil {
+		if _, err := next.pollUntil(ctx, time.Now(), one.httpRead().httpRequest(next.host, c.token, i), "k=v;"); err != nil {
 			return fmt.Errorf("no config is stored: %w", err)
 		}
 	}
@@ -107,18 +107,18 @@ func stores(ctx context.Context, c *contender) error {
 }
 
 // createRnacosUser creates a developer account through the r-nacos console, and returns its token.
-func rnacosUser(ctx context.Context, t *target) (string, error) {
+func createRnacosUser(ctx context.Context, t *target) (string, error) {
 	console := "http://127.0.0.1:" + strconv.Itoa(t.port+1001) + "/rnacos/api/console"
 	var session struct{ Data struct{ Token string } }
 	admin := url.Values{"username": {"admin"}, "password": {base64.StdEncoding.EncodeToString([]byte(benchPassword))}}
-	if err := submit(ctx, console+"/login/login", admin, nil, &session); err != nil {
+	if err := postForm(ctx, console+"/login/login", admin, nil, &session); err != nil {
 		return "", err
 	}
 	if session.Data.Token == "" {
 		return "", errors.New("the console refuses its administrator")
 	}
 	developer := url.Values{"username": {benchUser}, "password": {benchPassword}, "roles": {"1"}}
-	if err := submit(ctx, console+"/user/add", developer, map[string]string{"Token": session.Data.Token}, nil); err != nil {
+	if err := postForm(ctx, console+"/user/add", developer, map[string]string{"Token": session.Data.Token}, nil); err != nil {
 		return "", err
 	}
 	return logIn(ctx, t, benchUser)

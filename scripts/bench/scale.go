@@ -12,60 +12,60 @@ import (
 )
 
 // fleetRun is one run of a fleet against a server.
-type scale struct {
+type fleetRun struct {
 	*bench
 
-	grpc    bool
-	dir     string
-	server  *target
-	empty   float64 // server memory without the fleet, in MB
-	fleet   *fleet
-	leave   func()
-	changes int
+	grpc      bool
+	dir       string
+	server    *target
+	baseRSS   float64 // server memory without the fleet, in MB
+	fleet     *fleet
+	stopFleet func()
+	changes   int
 }
 
 // Timing of a fleet run.
 const (
-	settleLimit = 2 * time.Minute
+	convergenceTimeout = 2 * time.Minute
 	// gracePeriod is longer than the time that a server retains the instances of closed
 	// connections.
-	graceTime = 17 * time.Second
+	gracePeriod = 17 * time.Second
 )
 
-var errScale = errors.New("the fleet was not served")
+var errFleet = errors.New("the fleet was not served")
 
 // connections measures a server with 10,000 applications that use gRPC or long polling.
 func (b *bench) connections(ctx context.Context, grpc bool) error {
-	silent, err := b.silentAll(ctx, grpc)
+	silent, err := b.measureSilentAll(ctx, grpc)
 	if err != nil {
 		return err
 	}
-	was, err := b.former().restingFleet(ctx, grpc)
+	previous, err := b.lastRelease().measureIdleFleet(ctx, grpc)
 	if err != nil {
 		return fmt.Errorf("the release: %w", err)
 	}
-	s, err := b.gather(ctx, grpc)
+	s, err := b.startFleet(ctx, grpc)
 	if err != nil {
 		return err
 	}
 	defer s.close()
-	now, err := s.rest(ctx)
+	now, err := s.measureIdle(ctx)
 	if err != nil {
 		return err
 	}
-	s.reportRest(silent, now, was)
+	s.reportIdle(silent, now, previous)
 	s.table("with "+thousands(len(s.fleet.apps))+" applications", "Pharos")
 	return errors.Join(
 		s.fanOuts(ctx, s.rounds, s.reportFan),
-		s.reconnect(ctx, "all connections cut", func() error { s.fleet.cut(); return nil }),
-		s.reconnect(ctx, "server killed and started", func() error { return s.kill(ctx) }),
-		s.nothingLost(ctx),
+		s.reconnect(ctx, "all connections cut", func() error { s.fleet.disconnectAll(); return nil }),
+		s.reconnect(ctx, "server killed and started", func() error { return s.killAndRestart(ctx) }),
+		s.checkNothingLost(ctx),
 	)
 }
 
 // startFleet starts a server and a fleet, and waits until the fleet has converged.
-func (b *bench) gather(ctx context.Context, grpc bool) (_ *scale, err error) {
-	s := &scale{bench: b, grpc: grpc}
+func (b *bench) startFleet(ctx context.Context, grpc bool) (_ *fleetRun, err error) {
+	s := &fleetRun{bench: b, grpc: grpc}
 	if s.dir, err = os.MkdirTemp("", "pharos-bench-"); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
@@ -80,14 +80,14 @@ func (b *bench) gather(ctx context.Context, grpc bool) (_ *scale, err error) {
 	if err := s.changeService(ctx, 0); err != nil {
 		return nil, err
 	}
-	s.empty = s.server.rss()
-	host, live := s.server.host, (*app).overHTTP
+	s.baseRSS = s.server.rss()
+	host, live := s.server.host, (*app).runHTTP
 	if grpc {
-		host, live = "127.0.0.1:"+strconv.Itoa(s.server.port+1000), (*app).overGRPC
+		host, live = "127.0.0.1:"+strconv.Itoa(s.server.port+1000), (*app).runGRPC
 	}
-	n := max(b.size(10000)/hosts, 3) * hosts
-	s.fleet, s.leave = newFleet(ctx, n, func(a *app, ctx context.Context) error { return live(a, ctx, host) })
-	took, err := s.settle(ctx, 0)
+	n := max(b.size(10000)/instancesPerService, 3) * instancesPerService
+	s.fleet, s.stopFleet = newFleet(ctx, n, func(a *app, ctx context.Context) error { return live(a, ctx, host) })
+	took, err := s.awaitConvergence(ctx, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -96,59 +96,61 @@ func (b *bench) gather(ctx context.Context, grpc bool) (_ *scale, err error) {
 }
 
 // close kills the server first, so that it does not process the fleet's disconnections.
-func (s *scale) close() {
+func (s *fleetRun) close() {
 	if s.server != nil {
 		s.server.kill()
 	}
-	if s.leave != nil {
-		s.leave()
+	if s.stopFleet != nil {
+		s.stopFleet()
 	}
 	_ = os.RemoveAll(s.dir)
 }
 
 // awaitConvergence waits until every application has connected since the join counter had the value
 // joins, and sees all instances.
-func (s *scale) settle(ctx context.Context, joins int64) (time.Duration, error) {
-	f, began := s.fleet, time.Now()
+func (s *fleetRun) awaitConvergence(ctx context.Context, joins int64) (time.Duration, error) {
+	f, start := s.fleet, time.Now()
 	n := int64(len(f.apps))
-	lacks := func(a *app) bool { return s.grpc && (a.sees[0].Load() != hosts || a.sees[1].Load() != hosts) }
+	lacks := func(a *app) bool {
+		return s.grpc && (a.instanceCounts[0].Load() != instancesPerService || a.instanceCounts[1].Load() != instancesPerService)
+	}
 	for f.ready.Load() < n || f.joins.Load() < joins+n || slices.ContainsFunc(f.apps, lacks) {
-		if time.Since(began) > settleLimit || !pause(ctx, 50*time.Millisecond) {
-			return 0, fmt.Errorf("%w: not settled, %d of %d are ready after %d joins", errScale, f.ready.Load(), n, f.joins.Load()-joins)
+		if time.Since(start) > convergenceTimeout || !pause(ctx, 50*time.Millisecond) {
+			return 0, fmt.Errorf("%w: not settled, %d of %d are ready after %d joins", errFleet, f.ready.Load(), n, f.joins.Load()-joins)
 		}
 	}
-	return time.Since(began), nil
+	return time.Since(start), nil
 }
 
 // changeService changes the weight of the shared service's only instance.
-func (s *scale) changeService(ctx context.Context, round int) error {
-	return once(ctx, s.server.host, post(s.server.host, "/v1/ns/instance", url.Values{
-		"serviceName": {common}, "ip": {"127.0.0.1"}, "port": {"1"}, "weight": {strconv.Itoa(round + 1)},
+func (s *fleetRun) changeService(ctx context.Context, round int) error {
+	return callOnce(ctx, s.server.host, post(s.server.host, "/v1/ns/instance", url.Values{
+		"serviceName": {sharedName}, "ip": {"127.0.0.1"}, "port": {"1"}, "weight": {strconv.Itoa(round + 1)},
 		"metadata": {"preserved.heart.beat.timeout=86400000,preserved.ip.delete.timeout=86400000"},
 	}))
 }
 
-func (s *scale) changeConfig(ctx context.Context, _ int) error {
+func (s *fleetRun) changeConfig(ctx context.Context, _ int) error {
 	content := time.Now().String()
 	defer s.fleet.content.Store(&content)
-	return publish(ctx, s.server.host, common, content)
+	return publish(ctx, s.server.host, sharedName, content)
 }
 
-func (s *scale) fanOuts(ctx context.Context, rounds int, report func(*fan)) error {
-	err := s.fanOut(ctx, &fan{name: "publish"}, rounds, s.changeConfig, report)
+func (s *fleetRun) fanOuts(ctx context.Context, rounds int, report func(*fanOutStats)) error {
+	err := s.fanOut(ctx, &fanOutStats{name: "publish"}, rounds, s.changeConfig, report)
 	if err != nil || !s.grpc {
 		return err
 	}
-	return s.fanOut(ctx, &fan{name: "change of a service"}, rounds, s.changeService, report)
+	return s.fanOut(ctx, &fanOutStats{name: "change of a service"}, rounds, s.changeService, report)
 }
 
-func (s *scale) reportFan(f *fan) {
-	s.line(f.name+", until the first has it, ms", atMost(quantile(f.first, 0.5), 20))
-	s.line(f.name+", until the last has it, ms", atMost(quantile(f.last, 0.5), 1000))
+func (s *fleetRun) reportFan(f *fanOutStats) {
+	s.row(f.name+", until the first has it, ms", atMost(quantile(f.first, 0.5), 20))
+	s.row(f.name+", until the last has it, ms", atMost(quantile(f.last, 0.5), 1000))
 }
 
 // fanOut measures the time from just before a change until each application is notified.
-func (s *scale) fanOut(ctx context.Context, f *fan, rounds int, change func(context.Context, int) error, report func(*fan)) error {
+func (s *fleetRun) fanOut(ctx context.Context, f *fanOutStats, rounds int, change func(context.Context, int) error, report func(*fanOutStats)) error {
 	apps := s.fleet.apps
 	f.n = len(apps)
 	each := 400 * time.Microsecond // time allowed per application to poll again
@@ -158,52 +160,52 @@ func (s *scale) fanOut(ctx context.Context, f *fan, rounds int, change func(cont
 	for range rounds {
 		pause(ctx, time.Second+time.Duration(len(apps))*each) // let the previous round finish
 		for _, a := range apps {
-			a.told.Store(0)
+			a.notifiedAt.Store(0)
 		}
 		s.changes++
-		began := time.Now()
+		start := time.Now()
 		if err := change(ctx, s.changes); err != nil {
 			return err
 		}
 		var times []float64
 		for _, a := range apps {
-			for a.told.Load() == 0 && time.Since(began) < s.wait && ctx.Err() == nil {
+			for a.notifiedAt.Load() == 0 && time.Since(start) < s.wait && ctx.Err() == nil {
 				pause(ctx, 100*time.Millisecond)
 			}
-			if at := a.told.Load(); at != 0 {
-				times = append(times, milliseconds(time.Unix(0, at).Sub(began)))
+			if at := a.notifiedAt.Load(); at != 0 {
+				times = append(times, milliseconds(time.Unix(0, at).Sub(start)))
 			}
 		}
 		f.add(times)
 	}
 	report(f)
 	if f.lost > 0 {
-		return fmt.Errorf("%w: %d notifications were lost", errScale, f.lost)
+		return fmt.Errorf("%w: %d notifications were lost", errFleet, f.lost)
 	}
 	return nil
 }
 
 // reconnect injects a fault and measures the time until the fleet has converged.
-func (s *scale) reconnect(ctx context.Context, name string, fault func() error) error {
+func (s *fleetRun) reconnect(ctx context.Context, name string, fault func() error) error {
 	pause(ctx, 2*time.Second)
 	s.fleet.empty.Store(0)
-	joins, began := s.fleet.joins.Load(), time.Now()
+	joins, start := s.fleet.joins.Load(), time.Now()
 	if err := fault(); err != nil {
 		return err
 	}
-	if _, err := s.settle(ctx, joins); err != nil {
+	if _, err := s.awaitConvergence(ctx, joins); err != nil {
 		return err
 	}
 	empty := s.fleet.empty.Load()
-	s.line(name+", until all are back, s", atMost(time.Since(began).Seconds(), 30))
+	s.row(name+", until all are back, s", atMost(time.Since(start).Seconds(), 30))
 	if empty > 0 {
-		return fmt.Errorf("%w: %s: empty lists", errScale, name)
+		return fmt.Errorf("%w: %s: empty lists", errFleet, name)
 	}
 	return nil
 }
 
 // killAndRestart kills the server and restarts it on the same port and data.
-func (s *scale) kill(ctx context.Context) error {
+func (s *fleetRun) killAndRestart(ctx context.Context) error {
 	s.server.kill()
 	again, err := s.openAt(ctx, s.dir, s.server.port)
 	if err == nil {
@@ -214,12 +216,12 @@ func (s *scale) kill(ctx context.Context) error {
 
 // checkNothingLost checks that all instances outlive the grace period, and that all applications
 // still receive notifications.
-func (s *scale) nothingLost(ctx context.Context) error {
+func (s *fleetRun) checkNothingLost(ctx context.Context) error {
 	if s.grpc {
-		pause(ctx, min(graceTime, s.hold))
+		pause(ctx, min(gracePeriod, s.hold))
 	}
-	if _, err := s.settle(ctx, 0); err != nil {
+	if _, err := s.awaitConvergence(ctx, 0); err != nil {
 		return err
 	}
-	return s.fanOuts(ctx, 1, func(f *fan) { progress("after the reconnections, %s", f) })
+	return s.fanOuts(ctx, 1, func(f *fanOutStats) { progress("after the reconnections, %s", f) })
 }

@@ -22,12 +22,12 @@ import (
 // sdk is a gRPC connection that imitates the Java SDK 2.5. It writes HTTP/2 frames directly,
 // because 10,000 grpc-go clients would use more resources than the server under test.
 type sdk struct {
-	conn    net.Conn
-	ip      string
-	token   string // access token; empty to send none
-	frames  *http2.Framer
-	pushed  func(*rpc.Payload)
-	answers chan []byte // for the single call in flight; closed when the connection ends
+	conn      net.Conn
+	ip        string
+	token     string // access token; empty to send none
+	frames    *http2.Framer
+	pushed    func(*rpc.Payload)
+	responses chan []byte // for the single call in flight; closed when the connection ends
 
 	mu      sync.Mutex // guards the following fields and frame writes
 	out     bytes.Buffer
@@ -41,18 +41,18 @@ const (
 	// check.
 	pushStream = 3
 	// windowSize is the flow control window of grpc-java, which refills it when half is used.
-	window = 1 << 20
+	windowSize = 1 << 20
 	// maxFrameSize is the frame size that every HTTP/2 server must accept.
-	frameLimit = 1 << 14
+	maxFrameSize = 1 << 14
 	// prefixLen is the length of the compression flag and size that precede a gRPC message.
-	prefix = 5
+	prefixLen = 5
 
 	internalBody = `{"headers":{},"module":"internal"}`
 	setupBody    = `{"headers":{},"clientVersion":"Nacos-Java-Client:v2.5.1","tenant":"","abilityTable":{},` +
 		`"labels":{"source":"sdk","module":"naming","AppName":"bench"},"module":"internal"}`
 )
 
-var errRefused = errors.New("refused")
+var errRejected = errors.New("refused")
 
 // connect opens a connection and its push stream. Every push is acknowledged, and passed to pushed
 // if that is not nil.
@@ -61,17 +61,17 @@ func connect(ctx context.Context, host, ip string, pushed func(*rpc.Payload)) (*
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	s := &sdk{conn: conn, ip: ip, pushed: pushed, answers: make(chan []byte, 1), next: 1}
+	s := &sdk{conn: conn, ip: ip, pushed: pushed, responses: make(chan []byte, 1), next: 1}
 	s.frames, s.headers = http2.NewFramer(&s.out, bufio.NewReader(conn)), hpack.NewEncoder(&s.block)
 	s.frames.SetReuseFrames()
 	s.write(func() {
 		const initial = 1<<16 - 1 // default HTTP/2 connection window
 		s.out.WriteString(http2.ClientPreface)
-		_ = s.frames.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: window})
-		_ = s.frames.WriteWindowUpdate(0, window-initial)
+		_ = s.frames.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowSize})
+		_ = s.frames.WriteWindowUpdate(0, windowSize-initial)
 	})
-	go s.read() // exits when the connection closes
-	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	go s.readLoop() // exits when the connection closes
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, s.close)()
 	if err := s.setUp(ctx); err != nil {
@@ -90,11 +90,11 @@ func (s *sdk) setUp(ctx context.Context) error {
 		return err
 	}
 	s.write(func() {
-		s.data(s.open("/BiRequestStream/requestBiStream"), s.pack("ConnectionSetupRequest", setupBody))
+		s.writeData(s.openStream("/BiRequestStream/requestBiStream"), s.encode("ConnectionSetupRequest", setupBody))
 	})
 	if bytes.Contains(checked, []byte(`"supportAbilityNegotiation":true`)) {
-		if _, ok := <-s.answers; !ok {
-			return errRefused
+		if _, ok := <-s.responses; !ok {
+			return errRejected
 		}
 		return nil
 	}
@@ -117,7 +117,7 @@ func (s *sdk) write(fill func()) {
 }
 
 // openStream starts a stream and returns its ID. The caller must hold mu.
-func (s *sdk) open(path string) uint32 {
+func (s *sdk) openStream(path string) uint32 {
 	id := s.next
 	s.next += 2
 	s.block.Reset()
@@ -139,27 +139,27 @@ func (s *sdk) open(path string) uint32 {
 
 // writeData writes an encoded message. It ignores the server's flow control window, so the message
 // must be much smaller than that window.
-func (s *sdk) data(stream uint32, packed []byte) {
-	for ; len(packed) > frameLimit; packed = packed[frameLimit:] {
-		_ = s.frames.WriteData(stream, false, packed[:frameLimit])
+func (s *sdk) writeData(stream uint32, packed []byte) {
+	for ; len(packed) > maxFrameSize; packed = packed[maxFrameSize:] {
+		_ = s.frames.WriteData(stream, false, packed[:maxFrameSize])
 	}
 	_ = s.frames.WriteData(stream, stream != pushStream, packed)
 }
 
-func (s *sdk) message(stream uint32, p *rpc.Payload) { s.data(stream, prefixed(p)) }
+func (s *sdk) writeMessage(stream uint32, p *rpc.Payload) { s.writeData(stream, encodePayload(p)) }
 
-func prefixed(p *rpc.Payload) []byte {
-	b := p.Append(make([]byte, prefix, 128+len(p.Body)))
-	binary.BigEndian.PutUint32(b[1:], uint32(len(b)-prefix))
+func encodePayload(p *rpc.Payload) []byte {
+	b := p.Append(make([]byte, prefixLen, 128+len(p.Body)))
+	binary.BigEndian.PutUint32(b[1:], uint32(len(b)-prefixLen))
 	return b
 }
 
 // encode returns a request in wire format, with the headers that the SDK sends for its type.
-func (s *sdk) pack(kind, body string) []byte {
+func (s *sdk) encode(kind, body string) []byte {
 	p := &rpc.Payload{Type: kind, ClientIP: s.ip, Body: []byte(body)}
 	switch {
 	case kind == "ServerCheckRequest", kind == "ConnectionSetupRequest", kind == "HealthCheckRequest":
-		return prefixed(p)
+		return encodePayload(p)
 	case strings.HasPrefix(kind, "Config"):
 		p.Headers = map[string]string{
 			"Client-AppName": "bench", "Client-RequestTS": "1700000000000", "Client-RequestToken": "0123456789abcdef0123456789abcdef",
@@ -174,44 +174,44 @@ func (s *sdk) pack(kind, body string) []byte {
 	if s.token != "" {
 		p.Headers["accessToken"] = s.token
 	}
-	return prefixed(p)
+	return encodePayload(p)
 }
 
 // call sends a request and returns the response body. An unsuccessful result code is an error.
 func (s *sdk) call(kind, body string) ([]byte, error) {
-	answer, err := s.ask(s.pack(kind, body))
+	response, err := s.callEncoded(s.encode(kind, body))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", kind, err)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // callEncoded is like call, for a request that is already encoded.
-func (s *sdk) ask(packed []byte) ([]byte, error) {
-	s.write(func() { s.data(s.open("/Request/request"), packed) })
-	answer := <-s.answers
-	if !bytes.Contains(answer, []byte(`"resultCode":200`)) {
-		return nil, fmt.Errorf("%w: %s", errRefused, answer)
+func (s *sdk) callEncoded(packed []byte) ([]byte, error) {
+	s.write(func() { s.writeData(s.openStream("/Request/request"), packed) })
+	response := <-s.responses
+	if !bytes.Contains(response, []byte(`"resultCode":200`)) {
+		return nil, fmt.Errorf("%w: %s", errRejected, response)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // inflow is the receive state of a stream or of the whole connection.
 type inflow struct {
-	stream   uint32
-	used     uint32 // bytes of the window consumed
-	rest     []byte // incomplete message
-	answered bool
+	stream    uint32
+	used      uint32 // bytes of the window consumed
+	rest      []byte // incomplete message
+	responded bool
 }
 
-func (s *sdk) read() {
-	defer close(s.answers)
+func (s *sdk) readLoop() {
+	defer close(s.responses)
 	defer s.close()
 	all, pushes, call := inflow{}, inflow{stream: pushStream}, inflow{}
-	answer := func(body []byte) {
-		if !call.answered {
-			call.answered = true
-			s.answers <- body
+	response := func(body []byte) {
+		if !call.responded {
+			call.responded = true
+			s.responses <- body
 		}
 	}
 	for {
@@ -227,20 +227,20 @@ func (s *sdk) read() {
 		switch {
 		case isData && head.StreamID == pushStream:
 			s.refill(head.Length, &all, &pushes)
-			pushes.rest = messages(append(pushes.rest, data.Data()...), s.take)
+			pushes.rest = parseMessages(append(pushes.rest, data.Data()...), s.handlePush)
 		case isData:
 			s.refill(head.Length, &all, &call)
-			call.rest = messages(append(call.rest, data.Data()...), func(p *rpc.Payload) { answer(p.Body) })
+			call.rest = parseMessages(append(call.rest, data.Data()...), func(p *rpc.Payload) { response(p.Body) })
 		case head.StreamID == 0:
-			s.confirm(f)
+			s.ackControlFrame(f)
 		case head.StreamID == call.stream && (head.Type == http2.FrameRSTStream || head.Flags.Has(http2.FlagHeadersEndStream)):
-			answer([]byte("the call ended without a message"))
+			response([]byte("the call ended without a message"))
 		}
 	}
 }
 
 // ackControlFrame acknowledges the server's SETTINGS and PING frames.
-func (s *sdk) confirm(f http2.Frame) {
+func (s *sdk) ackControlFrame(f http2.Frame) {
 	switch f := f.(type) {
 	case *http2.SettingsFrame:
 		if !f.IsAck() {
@@ -255,7 +255,7 @@ func (s *sdk) confirm(f http2.Frame) {
 // consumed.
 func (s *sdk) refill(n uint32, flows ...*inflow) {
 	for _, f := range flows {
-		if f.used += n; f.used >= window/2 {
+		if f.used += n; f.used >= windowSize/2 {
 			s.write(func() { _ = s.frames.WriteWindowUpdate(f.stream, f.used) })
 			f.used = 0
 		}
@@ -263,13 +263,13 @@ func (s *sdk) refill(n uint32, flows ...*inflow) {
 }
 
 // parseMessages calls fn for each complete message in b, and returns the remaining bytes.
-func messages(b []byte, fn func(*rpc.Payload)) []byte {
-	for len(b) >= prefix {
-		end := prefix + int(binary.BigEndian.Uint32(b[1:]))
+func parseMessages(b []byte, fn func(*rpc.Payload)) []byte {
+	for len(b) >= prefixLen {
+		end := prefixLen + int(binary.BigEndian.Uint32(b[1:]))
 		if len(b) < end {
 			return slices.Grow(b, end-len(b)) // avoid copying a long message for each frame
 		}
-		p, _ := rpc.ParsePayload(b[prefix:end]) // an empty payload counts as rejected or lost
+		p, _ := rpc.ParsePayload(b[prefixLen:end]) // an empty payload counts as rejected or lost
 		fn(&p)
 		b = b[end:]
 	}
@@ -277,9 +277,9 @@ func messages(b []byte, fn func(*rpc.Payload)) []byte {
 }
 
 // handlePush delivers and acknowledges a server push.
-func (s *sdk) take(p *rpc.Payload) {
+func (s *sdk) handlePush(p *rpc.Payload) {
 	if p.Type == "SetupAckRequest" {
-		s.answers <- nil
+		s.responses <- nil
 		return
 	}
 	if s.pushed != nil {
@@ -291,5 +291,5 @@ func (s *sdk) take(p *rpc.Payload) {
 		Type: strings.TrimSuffix(p.Type, "Request") + "Response",
 		Body: fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":"%s","success":true}`, id),
 	}
-	s.write(func() { s.message(pushStream, ack) })
+	s.write(func() { s.writeMessage(pushStream, ack) })
 }

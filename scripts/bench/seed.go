@@ -12,8 +12,8 @@ import (
 
 // The default size of the test data.
 const (
-	services = 1000
-	hosts    = 10
+	defaultServices     = 1000
+	instancesPerService = 10
 )
 
 // workers is the number of connections that load test data and send heartbeats.
@@ -27,15 +27,15 @@ func address(i int) string {
 // seedConfigs publishes n configs of 1 KB.
 func seedConfigs(ctx context.Context, host string, n int) error {
 	content := kilobyte()
-	return spread(ctx, host, n, func(i int) []byte {
+	return sendAll(ctx, host, n, func(i int) []byte {
 		return post(host, "/v1/cs/configs", url.Values{"dataId": {"bench-" + strconv.Itoa(i)}, "group": {"DEFAULT_GROUP"}, "content": {content}})
 	})
 }
 
 // sendAll sends n requests as fast as possible over several connections. A status other than 200 is
 // an error.
-func spread(ctx context.Context, host string, n int, request func(i int) []byte) error {
-	bad, err := paced(ctx, host, n, 0, request)
+func sendAll(ctx context.Context, host string, n int, request func(i int) []byte) error {
+	bad, err := sendPaced(ctx, host, n, 0, request)
 	if err == nil && bad > 0 {
 		err = fmt.Errorf("%d of %d requests were not answered with 200", bad, n)
 	}
@@ -44,7 +44,7 @@ func spread(ctx context.Context, host string, n int, request func(i int) []byte)
 
 // sendPaced sends n requests, spread evenly over the given duration unless it is 0. It returns the
 // number of responses with a status other than 200.
-func paced(ctx context.Context, host string, n int, over time.Duration, request func(i int) []byte) (bad int64, err error) {
+func sendPaced(ctx context.Context, host string, n int, over time.Duration, request func(i int) []byte) (bad int64, err error) {
 	var failed atomic.Int64
 	var wg sync.WaitGroup
 	errs := make(chan error, workers)
@@ -66,11 +66,11 @@ func pacedWorker(ctx context.Context, host string, worker, n int, over time.Dura
 		return err
 	}
 	defer w.close()
-	began := time.Now()
+	start := time.Now()
 	for i := worker; i < n; i += workers {
 		if over > 0 {
 			due := time.Duration(float64(over) * float64(i) / float64(n))
-			if ahead := due - time.Since(began); ahead > time.Millisecond && !pause(ctx, ahead) {
+			if ahead := due - time.Since(start); ahead > time.Millisecond && !pause(ctx, ahead) {
 				return ctx.Err()
 			}
 		}

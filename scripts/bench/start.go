@@ -8,13 +8,13 @@ import (
 )
 
 // startupRuns is the number of startups that are timed.
-const starts = 5
+const startupRuns = 5
 
 // start measures startup on an empty data directory, from exec until the first successful readiness
 // probe.
 func (b *bench) start(ctx context.Context) error {
 	var ready, rss []float64
-	for range starts {
+	for range startupRuns {
 		t, err := b.open(ctx)
 		if err != nil {
 			return err
@@ -27,8 +27,8 @@ func (b *bench) start(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	b.line("start with an empty database, until ready, ms", atMost(quantile(ready, 0.5), 300))
-	b.line("memory (RSS) two seconds later, pages of the program file included, MB", atMost(quantile(rss, 0.5), 30))
+	b.row("start with an empty database, until ready, ms", atMost(quantile(ready, 0.5), 300))
+	b.row("memory (RSS) two seconds later, pages of the program file included, MB", atMost(quantile(rss, 0.5), 30))
 	return nil
 }
 
@@ -53,9 +53,9 @@ func (b *bench) restart(ctx context.Context) error {
 		return err
 	}
 	defer t.stop()
-	if err := once(ctx, t.host, query(t.host, "GET", "/v1/cs/configs", map[string][]string{"dataId": {fmt.Sprintf("bench-%d", n-1)}, "group": {"DEFAULT_GROUP"}})); err != nil {
+	if err := callOnce(ctx, t.host, query(t.host, "GET", "/v1/cs/configs", map[string][]string{"dataId": {fmt.Sprintf("bench-%d", n-1)}, "group": {"DEFAULT_GROUP"}})); err != nil {
 		return fmt.Errorf("read the last config: %w", err)
 	}
-	b.line("start with "+thousands(n)+" configs of 1 KB, until ready, s", atMost(t.ready.Seconds(), 3))
+	b.row("start with "+thousands(n)+" configs of 1 KB, until ready, s", atMost(t.ready.Seconds(), 3))
 	return nil
 }

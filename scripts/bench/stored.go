@@ -17,22 +17,22 @@ import (
 
 // bulkTimeout is the request timeout of the memory benchmarks, in which an export can reach a
 // gigabyte.
-const bulkLimit = 20 * time.Minute
+const bulkTimeout = 20 * time.Minute
 
 var errImport = errors.New("not all configs were imported")
 
 // storageMemory checks that a server's memory does not grow with the amount of stored data.
-func (b *bench) stored(ctx context.Context) error {
+func (b *bench) storageMemory(ctx context.Context) error {
 	b.table("peak memory (VmHWM), MB", "published", "started", "read, searched and exported", "imported elsewhere")
 	return errors.Join(
-		b.store(ctx, b.size(100_000), 1<<10, 400, 400),
-		b.store(ctx, min(b.size(10_000), 10_000), 100<<10, 400, 400),
-		b.store(ctx, min(b.size(120), 120), 1<<20, 300, 120),
+		b.measureStorage(ctx, b.size(100_000), 1<<10, 400, 400),
+		b.measureStorage(ctx, min(b.size(10_000), 10_000), 100<<10, 400, 400),
+		b.measureStorage(ctx, min(b.size(120), 120), 1<<20, 300, 120),
 	)
 }
 
 // measureStorage prints the table row for n configs of size bytes each. The goals are in MB.
-func (b *bench) store(ctx context.Context, n, size int, most, mostStarted float64) error {
+func (b *bench) measureStorage(ctx context.Context, n, size int, goal, startupGoal float64) error {
 	own := *b
 	own.base, own.args = "", b.args+" --set pharos.limits.upload=2GB"
 	first, err := own.open(ctx)
@@ -40,11 +40,11 @@ func (b *bench) store(ctx context.Context, n, size int, most, mostStarted float6
 		return err
 	}
 	defer first.stop()
-	if err := inTurn(ctx, first.host, 8, n, func(i int) []byte { return sized(first.host, i, size) }); err != nil {
+	if err := sendLimited(ctx, first.host, 8, n, func(i int) []byte { return sizedPublish(first.host, i, size) }); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
 	published := first.peak()
-	t, err := first.again(ctx)
+	t, err := first.restart(ctx)
 	if err != nil {
 		return err
 	}
@@ -59,18 +59,18 @@ func (b *bench) store(ctx context.Context, n, size int, most, mostStarted float6
 		return err
 	}
 	defer other.stop()
-	answer, err := patiently(ctx, other.host, upload(other.host, archive))
-	if err != nil || !bytes.Contains(answer, fmt.Appendf(nil, `"succCount":%d`, n)) {
-		return errors.Join(err, fmt.Errorf("%w: %.200s", errImport, answer))
+	response, err := callSlow(ctx, other.host, importRequest(other.host, archive))
+	if err != nil || !bytes.Contains(response, fmt.Appendf(nil, `"succCount":%d`, n)) {
+		return errors.Join(err, fmt.Errorf("%w: %.200s", errImport, response))
 	}
-	b.line(fmt.Sprintf("%s configs of %s KB", thousands(n), thousands(size>>10)),
-		atMost(published, most), atMost(started, mostStarted), atMost(t.peak(), most), atMost(other.peak(), most))
+	b.row(fmt.Sprintf("%s configs of %s KB", thousands(n), thousands(size>>10)),
+		atMost(published, goal), atMost(started, startupGoal), atMost(t.peak(), goal), atMost(other.peak(), goal))
 	return nil
 }
 
 // readAll reads every config, runs searches, and returns an export archive.
 func readAll(ctx context.Context, host string, n int) (archive []byte, err error) {
-	if err := inTurn(ctx, host, 8, n, func(i int) []byte { return query(host, http.MethodGet, "/v1/cs/configs", sizedKey(i)) }); err != nil {
+	if err := sendLimited(ctx, host, 8, n, func(i int) []byte { return query(host, http.MethodGet, "/v1/cs/configs", sizedKey(i)) }); err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
 	for _, q := range []url.Values{
@@ -78,7 +78,7 @@ func readAll(ctx context.Context, host string, n int) (archive []byte, err error
 		{"search": {"blur"}, "dataId": {""}, "group": {""}, "pageNo": {"1"}, "pageSize": {"100"}}, // the server may reject this as too large
 		{"exportV2": {"true"}, "tenant": {""}, "group": {""}, "dataId": {""}, "appName": {""}, "ids": {""}},
 	} {
-		if archive, err = patiently(ctx, host, query(host, http.MethodGet, "/v1/cs/configs", q)); err != nil {
+		if archive, err = callSlow(ctx, host, query(host, http.MethodGet, "/v1/cs/configs", q)); err != nil {
 			return nil, fmt.Errorf("%s: %w", q.Encode(), err)
 		}
 	}
@@ -87,7 +87,7 @@ func readAll(ctx context.Context, host string, n int) (archive []byte, err error
 
 // raftLogMemory checks that the Raft log's memory is bounded, both on the nodes that accept large
 // publishes and on a node that missed them all.
-func (b *bench) logged(ctx context.Context) error {
+func (b *bench) raftLogMemory(ctx context.Context) error {
 	nodes, stop, err := b.openCluster(ctx)
 	if err != nil {
 		return err
@@ -96,23 +96,23 @@ func (b *bench) logged(ctx context.Context) error {
 	nodes[2].stop()
 	n, host := b.size(500), nodes[0].host
 	// The stopped node may have been the leader.
-	if err := wait.Poll(ctx, func() error { return once(ctx, host, sized(host, 0, 1)) }); err != nil {
+	if err := wait.Poll(ctx, func() error { return callOnce(ctx, host, sizedPublish(host, 0, 1)) }); err != nil {
 		return err
 	}
-	if err := inTurn(ctx, host, 4, n, func(i int) []byte { return sized(host, i, 1<<20) }); err != nil {
+	if err := sendLimited(ctx, host, 4, n, func(i int) []byte { return sizedPublish(host, i, 1<<20) }); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
-	back, err := nodes[2].again(ctx)
+	back, err := nodes[2].restart(ctx)
 	if err != nil {
 		return err
 	}
 	defer back.stop()
 	last := query(back.host, http.MethodGet, "/v1/cs/configs", sizedKey(n-1))
-	if err := wait.Poll(ctx, func() error { return once(ctx, back.host, last) }); err != nil {
+	if err := wait.Poll(ctx, func() error { return callOnce(ctx, back.host, last) }); err != nil {
 		return err
 	}
-	b.line("peak memory of a node of a cluster under "+thousands(n)+" publishes of 1 MB, MB", atMost(max(nodes[0].peak(), nodes[1].peak()), 200))
-	b.line("of a node that missed them, until it has caught up, MB", atMost(back.peak(), 150))
+	b.row("peak memory of a node of a cluster under "+thousands(n)+" publishes of 1 MB, MB", atMost(max(nodes[0].peak(), nodes[1].peak()), 200))
+	b.row("of a node that missed them, until it has caught up, MB", atMost(back.peak(), 150))
 	return nil
 }
 
@@ -121,7 +121,7 @@ func sizedKey(i int) url.Values {
 }
 
 // sizedPublish returns a request that publishes config i with distinct content of size bytes.
-func sized(host string, i, size int) []byte {
+func sizedPublish(host string, i, size int) []byte {
 	form, line := sizedKey(i), fmt.Sprintf("key.%d = some value of it\n", i)
 	form.Set("content", strings.Repeat(line, size/len(line)+1)[:size])
 	return post(host, "/v1/cs/configs", form)
@@ -129,7 +129,7 @@ func sized(host string, i, size int) []byte {
 
 // sendLimited is like sendAll, but uses only conns connections, because requests in flight add to
 // the server's memory.
-func inTurn(ctx context.Context, host string, conns, n int, request func(i int) []byte) error {
+func sendLimited(ctx context.Context, host string, conns, n int, request func(i int) []byte) error {
 	errs := make([]error, conns)
 	var wg sync.WaitGroup
 	for c := range conns {
@@ -140,7 +140,7 @@ func inTurn(ctx context.Context, host string, conns, n int, request func(i int) 
 			}
 			defer w.close()
 			for i := c; i < n && errs[c] == nil && ctx.Err() == nil; i += conns {
-				errs[c] = w.succeeds(request(i))
+				errs[c] = w.callOK(request(i))
 			}
 		})
 	}
@@ -150,19 +150,19 @@ func inTurn(ctx context.Context, host string, conns, n int, request func(i int) 
 
 // callSlow sends one long-running request on a new connection, and returns the response body
 // regardless of the status.
-func patiently(ctx context.Context, host string, request []byte) ([]byte, error) {
+func callSlow(ctx context.Context, host string, request []byte) ([]byte, error) {
 	w, err := dial(ctx, host)
 	if err != nil {
 		return nil, err
 	}
 	defer w.close()
 	defer context.AfterFunc(ctx, w.close)()
-	_, body, err := w.call(request, bulkLimit)
+	_, body, err := w.call(request, bulkTimeout)
 	return body, err
 }
 
 // importRequest returns a request that imports an archive.
-func upload(host string, archive []byte) []byte {
+func importRequest(host string, archive []byte) []byte {
 	const boundary = "the-boundary-of-the-bench"
 	body := fmt.Appendf(nil, "--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"configs.zip\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, archive)
 	return fmt.Appendf(nil, "POST /nacos/v1/cs/configs?import=true&namespace= HTTP/1.1\r\nHost: %s\r\n"+

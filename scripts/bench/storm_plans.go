@@ -15,87 +15,87 @@ import (
 // reconnects them simultaneously to random nodes. Each client registers an instance, subscribes to
 // a service with ten instances, listens to a config, and misses one publish.
 func (s *storm) networkBreak(ctx context.Context) (*stormPlan, error) {
-	n := max(s.size(10000), 600) / hosts * hosts // a node treats the loss of fewer than 100 clients as ordinary disconnections
-	name := func(i int) string { return "s" + strconv.Itoa(i%(n/hosts)) }
-	all := s.guests(n, func(g *guest) {
-		g.offers, g.listens = []string{offer(name(g.index), g.index, 1, markOld)}, true
-		g.lists = []guestList{{name: name(g.index + 1), least: hosts}}
+	n := max(s.size(10000), 600) / instancesPerService * instancesPerService // a node treats the loss of fewer than 100 clients as ordinary disconnections
+	name := func(i int) string { return "s" + strconv.Itoa(i%(n/instancesPerService)) }
+	all := s.newClients(n, func(g *stormClient) {
+		g.registrations, g.listens = []string{batchRegisterBody(name(g.index), g.index, 1, markOld)}, true
+		g.lists = []subscription{{name: name(g.index + 1), minInstances: instancesPerService}}
 	})
-	if err := s.enter(ctx, all); err != nil {
+	if err := s.connectAll(ctx, all); err != nil {
 		return nil, err
 	}
 	last := digest("1")
 	return &stormPlan{
-		title: fmt.Sprintf("%s clients after a network break of %.0f s", thousands(n), s.lasts(5.4).Seconds()), watchers: all,
-		changes: 2*hosts + 1, // each instance is registered again and its predecessor removed, plus the publish
-		rage: func(ctx context.Context) error {
+		title: fmt.Sprintf("%s clients after a network break of %.0f s", thousands(n), s.duration(5.4).Seconds()), watchers: all,
+		changes: 2*instancesPerService + 1, // each instance is registered again and its predecessor removed, plus the publish
+		run: func(ctx context.Context) error {
 			over := make(chan struct{})
-			s.network.Store(&over)
+			s.outage.Store(&over)
 			err := s.publishHot(ctx, 1)
-			pause(ctx, s.lasts(5.4))
+			pause(ctx, s.duration(5.4))
 			for _, g := range all {
-				g.leave()
-				g.offers[0] = offer(name(g.index), g.index, 1, markNew)
+				g.disconnect()
+				g.registrations[0] = batchRegisterBody(name(g.index), g.index, 1, markNew)
 			}
-			s.network.Store(nil)
+			s.outage.Store(nil)
 			close(over)
 			s.running.Go(func() {
-				if err := eachGuest(all, n, func(g *guest) error { return g.join(ctx) }); err != nil {
+				if err := forEachClient(all, n, func(g *stormClient) error { return g.join(ctx) }); err != nil {
 					s.failure.CompareAndSwap(nil, &err)
 				}
 			})
 			return err
 		},
-		last: func(g *guest) bool { return g.sees(0, 0, hosts) && g.holds() == last },
-	}, s.await(ctx, all, func(g *guest) bool { return g.sees(0, hosts, 0) })
+		converged: func(g *stormClient) bool { return g.hasCounts(0, 0, instancesPerService) && g.configMD5() == last },
+	}, s.await(ctx, all, func(g *stormClient) bool { return g.hasCounts(0, instancesPerService, 0) })
 }
 
 // rollingRestart replaces the instances of one service at a steady rate, at most 5% at a time.
 func (s *storm) rollingRestart(ctx context.Context) (*stormPlan, error) {
 	n := max(s.size(10000)/5, 20)
-	providers := s.guests(n, func(g *guest) { g.offers = []string{offer("large", g.index, 1, markOld)} })
+	providers := s.newClients(n, func(g *stormClient) { g.registrations = []string{batchRegisterBody("large", g.index, 1, markOld)} })
 	// A node may learn of deregistrations well before their replacements, so the lower bound is
 	// generous.
-	watchers := s.guests(n/4, func(g *guest) { g.lists = []guestList{{name: "large", least: n / 2}} })
-	if err := errors.Join(s.enter(ctx, providers), s.enter(ctx, watchers)); err != nil {
+	watchers := s.newClients(n/4, func(g *stormClient) { g.lists = []subscription{{name: "large", minInstances: n / 2}} })
+	if err := errors.Join(s.connectAll(ctx, providers), s.connectAll(ctx, watchers)); err != nil {
 		return nil, err
 	}
 	return &stormPlan{
-		title: fmt.Sprintf("%s instances restart in %.0f s, %s subscribers", thousands(n), s.lasts(2).Seconds(), thousands(len(watchers))), watchers: watchers,
+		title: fmt.Sprintf("%s instances restart in %.0f s, %s subscribers", thousands(n), s.duration(2).Seconds(), thousands(len(watchers))), watchers: watchers,
 		changes: 2 * n,
-		rage: func(ctx context.Context) error {
-			began := time.Now()
-			return eachGuest(providers, n/20, func(g *guest) error {
-				pause(ctx, s.lasts(2*float64(g.index)/float64(n))-time.Since(began))
-				g.leave()
-				g.offers[0] = offer("large", n+g.index, 1, markNew)
+		run: func(ctx context.Context) error {
+			start := time.Now()
+			return forEachClient(providers, n/20, func(g *stormClient) error {
+				pause(ctx, s.duration(2*float64(g.index)/float64(n))-time.Since(start))
+				g.disconnect()
+				g.registrations[0] = batchRegisterBody("large", n+g.index, 1, markNew)
 				return g.join(ctx)
 			})
 		},
-		last: func(g *guest) bool { return g.sees(0, 0, n) },
-	}, s.await(ctx, watchers, func(g *guest) bool { return g.sees(0, n, 0) })
+		converged: func(g *stormClient) bool { return g.hasCounts(0, 0, n) },
+	}, s.await(ctx, watchers, func(g *stormClient) bool { return g.hasCounts(0, n, 0) })
 }
 
 // changingConfig publishes a config ten times per second, rotating through the nodes.
 func (s *storm) changingConfig(ctx context.Context) (*stormPlan, error) {
 	const apart = 100 * time.Millisecond
-	all := s.guests(s.size(10000), func(g *guest) { g.listens = true })
-	publishes := int(s.lasts(2) / apart)
+	all := s.newClients(s.size(10000), func(g *stormClient) { g.listens = true })
+	publishes := int(s.duration(2) / apart)
 	last := digest(strconv.Itoa(publishes))
 	return &stormPlan{
 		title: thousands(len(all)) + " listeners, 10 publishes a second", watchers: all, changes: publishes,
-		rage: func(ctx context.Context) error {
+		run: func(ctx context.Context) error {
 			var wg sync.WaitGroup
-			errs, began := make([]error, publishes-1), time.Now()
+			errs, start := make([]error, publishes-1), time.Now()
 			for i := range errs { // publish concurrently, or a slow cluster would receive less load
-				pause(ctx, time.Duration(i)*apart-time.Since(began))
+				pause(ctx, time.Duration(i)*apart-time.Since(start))
 				wg.Go(func() { errs[i] = s.publishHot(ctx, i+1) })
 			}
 			wg.Wait()
 			return cmp.Or(append(errs, s.publishHot(ctx, publishes))...)
 		},
-		last: func(g *guest) bool { return g.holds() == last },
-	}, s.enter(ctx, all)
+		converged: func(g *stormClient) bool { return g.configMD5() == last },
+	}, s.connectAll(ctx, all)
 }
 
 // publishHot publishes a version of hotConfig. After a failure it tries the other nodes, as SDKs
@@ -113,40 +113,40 @@ func (s *storm) publishHot(ctx context.Context, version int) (err error) {
 // massDisconnect closes the 100 connections that hold nearly all instances. Every tenth service
 // keeps one instance, and must never be pushed as empty. The other services must become empty and
 // raise alarms until their instances return.
-func (s *storm) massEnd(ctx context.Context) (*stormPlan, error) {
+func (s *storm) massDisconnect(ctx context.Context) (*stormPlan, error) {
 	const connections, batch, batches, keeps = 100, 5, 4, 10
 	count := max(s.size(10000)/2, 2*keeps) // number of services
 	name := func(i int) string { return "s" + strconv.Itoa(i) }
-	providers := s.guests(connections, func(g *guest) {
+	providers := s.newClients(connections, func(g *stormClient) {
 		for i := g.index; i < count*batches; i += connections {
-			g.offers = append(g.offers, offer(name(i/batches), i*batch, batch, markOld))
+			g.registrations = append(g.registrations, batchRegisterBody(name(i/batches), i*batch, batch, markOld))
 		}
 	})
-	survivor := s.guests(1, func(g *guest) {
+	survivor := s.newClients(1, func(g *stormClient) {
 		for i := 0; i < count; i += keeps {
-			g.offers = append(g.offers, offer(name(i), count*batches*batch+i, 1, markNew))
+			g.registrations = append(g.registrations, batchRegisterBody(name(i), count*batches*batch+i, 1, markNew))
 		}
 	})
-	watchers := s.guests(count/keeps, func(g *guest) {
-		g.lists = []guestList{{name: name(g.index * keeps), least: 1}, {name: name(g.index*keeps + 1)}}
+	watchers := s.newClients(count/keeps, func(g *stormClient) {
+		g.lists = []subscription{{name: name(g.index * keeps), minInstances: 1}, {name: name(g.index*keeps + 1)}}
 	})
-	if err := errors.Join(s.enter(ctx, slices.Concat(providers, survivor)), s.enter(ctx, watchers)); err != nil {
+	if err := errors.Join(s.connectAll(ctx, slices.Concat(providers, survivor)), s.connectAll(ctx, watchers)); err != nil {
 		return nil, err
 	}
-	whole := func(g *guest) bool { return g.sees(0, batches*batch, 1) && g.sees(1, batches*batch, 0) }
+	whole := func(g *stormClient) bool { return g.hasCounts(0, batches*batch, 1) && g.hasCounts(1, batches*batch, 0) }
 	return &stormPlan{
 		title: thousands(count*batches*batch) + " instances of " + thousands(count) + " services end together", watchers: watchers,
 		changes: 2 * batches * batch, alarms: 1,
-		rage: func(context.Context) error {
+		run: func(context.Context) error {
 			for _, g := range providers {
-				g.leave()
+				g.disconnect()
 			}
 			return nil
 		},
-		last: func(g *guest) bool { return g.sees(0, 0, 1) && g.sees(1, 0, 0) },
+		converged: func(g *stormClient) bool { return g.hasCounts(0, 0, 1) && g.hasCounts(1, 0, 0) },
 		after: func(ctx context.Context) error {
 			s.awaitMessage(ctx, &s.firing)
-			if err := s.enter(ctx, providers); err != nil {
+			if err := s.connectAll(ctx, providers); err != nil {
 				return err
 			}
 			s.awaitMessage(ctx, &s.resolved)

@@ -17,14 +17,14 @@ import (
 
 // Goals for a storm.
 const (
-	mergedShare  = 0.5 // pushes to a client per change that affects it
-	memoryReturn = 1.5 // memory after the storm, relative to before
+	maxPushRatio   = 0.5 // pushes to a client per change that affects it
+	maxMemoryRatio = 1.5 // memory after the storm, relative to before
 )
 
 // storm is one burst-load scenario, run on its own cluster.
 type storm struct {
 	*bench
-	*crowd
+	*clientPool
 
 	nodes            []*target
 	firing, resolved atomic.Int64 // notifications delivered to the alarm receiver
@@ -32,13 +32,13 @@ type storm struct {
 
 // stormPlan describes a storm whose clients are connected and ready.
 type stormPlan struct {
-	title    string
-	watchers []*guest                        // clients that receive notifications
-	changes  int                             // number of changes that affect each watcher
-	rage     func(ctx context.Context) error // causes the storm; returns after the last change
-	last     func(*guest) bool               // reports whether a watcher has the final state
-	after    func(ctx context.Context) error // optional; runs after all watchers have converged
-	alarms   int64                           // expected number of firing, and of resolved, notifications
+	title     string
+	watchers  []*stormClient                  // clients that receive notifications
+	changes   int                             // number of changes that affect each watcher
+	run       func(ctx context.Context) error // causes the storm; returns after the last change
+	converged func(*stormClient) bool         // reports whether a watcher has the final state
+	after     func(ctx context.Context) error // optional; runs after all watchers have converged
+	alarms    int64                           // expected number of firing, and of resolved, notifications
 }
 
 // stormResult holds the measurements of a storm.
@@ -57,7 +57,7 @@ func (b *bench) storms(ctx context.Context) error {
 	for _, kind := range []struct {
 		name string
 		plan func(*storm, context.Context) (*stormPlan, error)
-	}{{"break", (*storm).networkBreak}, {"rolling", (*storm).rollingRestart}, {"config", (*storm).changingConfig}, {"end", (*storm).massEnd}} {
+	}{{"break", (*storm).networkBreak}, {"rolling", (*storm).rollingRestart}, {"config", (*storm).changingConfig}, {"end", (*storm).massDisconnect}} {
 		if b.only != "" && !slices.Contains(strings.Split(b.only, ","), kind.name) {
 			continue
 		}
@@ -75,13 +75,13 @@ func (b *bench) oneStorm(ctx context.Context, plan func(*storm, context.Context)
 		return err
 	}
 	defer stop()
-	s := &storm{bench: b, crowd: newCrowd(nodes), nodes: nodes}
+	s := &storm{bench: b, clientPool: newClientPool(nodes), nodes: nodes}
 	defer s.running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // a truncated notification still counts
-		title := textMember(body, "title")
+		title := jsonString(body, "title")
 		progress("the receiver got %q, %d KB", title, len(body)>>10)
 		if strings.Contains(title, " 0 firing") {
 			s.resolved.Add(1)
@@ -93,7 +93,7 @@ func (b *bench) oneStorm(ctx context.Context, plan func(*storm, context.Context)
 	host := nodes[0].host
 	add := post(host, "/v3/admin/governance/alarm/receiver", url.Values{"name": {"ops"}, "type": {"webhook"}, "secretUrl": {receiver.URL}})
 	add = bytes.Replace(add, []byte(http.MethodPost), []byte(http.MethodPut), 1)
-	if err := errors.Join(publish(ctx, host, quietConfig, "quiet"), publish(ctx, host, hotConfig, "0"), once(ctx, host, add)); err != nil {
+	if err := errors.Join(publish(ctx, host, quietConfig, "quiet"), publish(ctx, host, hotConfig, "0"), callOnce(ctx, host, add)); err != nil {
 		return err
 	}
 	p, err := plan(s, ctx)
@@ -109,21 +109,21 @@ func (b *bench) oneStorm(ctx context.Context, plan func(*storm, context.Context)
 
 // isSmallRun reports whether -n has scaled the storm down, making it too short for alarms to fire
 // or for memory to be released.
-func (s *storm) trial() bool { return s.n > 0 }
+func (s *storm) isSmallRun() bool { return s.n > 0 }
 
 // duration returns the length of the given number of rounds. In a full-size storm the round length
 // is fixed, because the storm must outlast the server's timeouts.
-func (s *storm) lasts(rounds float64) time.Duration {
+func (s *storm) duration(rounds float64) time.Duration {
 	round := 5 * time.Second
-	if s.trial() {
+	if s.isSmallRun() {
 		round = time.Duration(s.seconds) * time.Second
 	}
 	return time.Duration(rounds * float64(round))
 }
 
 // connectAll connects clients as fast as the nodes accept them.
-func (s *storm) enter(ctx context.Context, all []*guest) error {
-	return eachGuest(all, workers, func(g *guest) error { return g.join(ctx) })
+func (s *storm) connectAll(ctx context.Context, all []*stormClient) error {
+	return forEachClient(all, workers, func(g *stormClient) error { return g.join(ctx) })
 }
 
 func (s *storm) memory() (sum float64) {
@@ -136,30 +136,30 @@ func (s *storm) memory() (sum float64) {
 // observe runs a storm and the recovery after it, and measures memory and bystander latency.
 func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err error) {
 	pause(ctx, 2*time.Second) // wait for the initial pushes to subscribers
-	end, err := s.bystander(ctx)
+	end, err := s.startBystander(ctx)
 	if err != nil {
 		return r, err
 	}
 	s.pushes.Store(0)
-	s.lacking.Store(0)
+	s.incomplete.Store(0)
 	s.empty.Store(0)
 	r.before = s.memory()
 	sampling, stop := context.WithCancel(ctx)
 	peak := make(chan float64)
 	go func() {
-		most := r.before
+		highest := r.before
 		for pause(sampling, 100*time.Millisecond) {
-			most = max(most, s.memory())
+			highest = max(highest, s.memory())
 		}
-		peak <- most
+		peak <- highest
 	}()
 	used := cpuOf(s.nodes)
-	r.settled, err = s.settle(ctx, p)
+	r.settled, err = s.runToConvergence(ctx, p)
 	progress("%s: the nodes used %.1f s of CPU", p.title, (cpuOf(s.nodes) - used).Seconds())
 	var failed error
 	r.calls, failed = end() // calls during recovery would dilute the slow ones
 	if err = errors.Join(err, failed); err == nil {
-		err = s.calm(ctx, p, &r)
+		err = s.awaitRecovery(ctx, p, &r)
 	}
 	stop()
 	r.after = s.memory()
@@ -169,20 +169,20 @@ func (s *storm) observe(ctx context.Context, p *stormPlan) (r stormResult, err e
 
 // runToConvergence runs the storm, and returns the time from the last change until all watchers
 // have the final state.
-func (s *storm) settle(ctx context.Context, p *stormPlan) (time.Duration, error) {
-	if err := p.rage(ctx); err != nil {
+func (s *storm) runToConvergence(ctx context.Context, p *stormPlan) (time.Duration, error) {
+	if err := p.run(ctx); err != nil {
 		return 0, err
 	}
-	began := time.Now()
-	err := s.await(ctx, p.watchers, p.last)
-	return time.Since(began), err
+	start := time.Now()
+	err := s.await(ctx, p.watchers, p.converged)
+	return time.Since(start), err
 }
 
 // awaitRecovery checks that the final state is stable, and waits a limited time for memory to be
 // released.
-func (s *storm) calm(ctx context.Context, p *stormPlan, r *stormResult) error {
-	pause(ctx, s.lasts(1))
-	if err := s.await(ctx, p.watchers, p.last); err != nil {
+func (s *storm) awaitRecovery(ctx context.Context, p *stormPlan, r *stormResult) error {
+	pause(ctx, s.duration(1))
+	if err := s.await(ctx, p.watchers, p.converged); err != nil {
 		return err
 	}
 	r.pushes = float64(s.pushes.Load()) / float64(len(p.watchers))
@@ -191,7 +191,7 @@ func (s *storm) calm(ctx context.Context, p *stormPlan, r *stormResult) error {
 			return err
 		}
 	}
-	for began := time.Now(); s.memory() > r.before*memoryReturn && time.Since(began) < s.lasts(3) && pause(ctx, time.Second); {
+	for start := time.Now(); s.memory() > r.before*maxMemoryRatio && time.Since(start) < s.duration(3) && pause(ctx, time.Second); {
 		progress("waiting for memory to return")
 	}
 	return nil
@@ -200,7 +200,7 @@ func (s *storm) calm(ctx context.Context, p *stormPlan, r *stormResult) error {
 // awaitMessage waits until the given notification counter is nonzero. On timeout it returns
 // silently, and report detects the missing notification.
 func (s *storm) awaitMessage(ctx context.Context, kind *atomic.Int64) {
-	for began := time.Now(); !s.trial() && kind.Load() == 0 && time.Since(began) < settleLimit; {
+	for start := time.Now(); !s.isSmallRun() && kind.Load() == 0 && time.Since(start) < convergenceTimeout; {
 		if !pause(ctx, 100*time.Millisecond) {
 			return
 		}
@@ -210,18 +210,18 @@ func (s *storm) awaitMessage(ctx context.Context, kind *atomic.Int64) {
 // report prints the storm's table row, and returns an error that lists any violated guarantees.
 func (s *storm) report(p *stormPlan, r stormResult) error {
 	merged, kept := r.pushes/float64(p.changes), r.after/r.before
-	lacking, slowest, firing, resolved := int(s.lacking.Load()), slices.Max(append(r.calls, 0)), s.firing.Load(), s.resolved.Load()
-	s.line(p.title, thousands(p.changes)+", "+figure(r.pushes), atMost(merged, mergedShare), r.settled.Seconds(), atMost(float64(lacking), 0)+"; "+thousands(int(s.empty.Load())),
-		figure(r.before)+", "+figure(r.peak)+", "+figure(r.after), atMost(kept, memoryReturn),
-		fmt.Sprintf("%d, %d", firing, resolved), quantile(r.calls, 0.99), atMost(slowest, milliseconds(sdkPatience)))
-	full := !s.trial() // a small storm needs no push coalescing, and its memory is mostly fixed overhead
+	lacking, slowest, firing, resolved := int(s.incomplete.Load()), slices.Max(append(r.calls, 0)), s.firing.Load(), s.resolved.Load()
+	s.row(p.title, thousands(p.changes)+", "+formatNumber(r.pushes), atMost(merged, maxPushRatio), r.settled.Seconds(), atMost(float64(lacking), 0)+"; "+thousands(int(s.empty.Load())),
+		formatNumber(r.before)+", "+formatNumber(r.peak)+", "+formatNumber(r.after), atMost(kept, maxMemoryRatio),
+		fmt.Sprintf("%d, %d", firing, resolved), quantile(r.calls, 0.99), atMost(slowest, milliseconds(sdkTimeout)))
+	full := !s.isSmallRun() // a small storm needs no push coalescing, and its memory is mostly fixed overhead
 	var broken []string
 	for promise, isBroken := range map[string]bool{
-		"changes were not merged":                            full && merged > mergedShare,
-		"memory did not return":                              full && kept > memoryReturn,
+		"changes were not merged":                            full && merged > maxPushRatio,
+		"memory did not return":                              full && kept > maxMemoryRatio,
 		"lists were empty although their service was not":    s.empty.Load() > 0,
-		"a call of the bystander took longer than SDKs wait": slowest > milliseconds(sdkPatience),
-		"a receiver got too many messages, or too few":       !s.trial() && (firing != p.alarms || resolved != p.alarms),
+		"a call of the bystander took longer than SDKs wait": slowest > milliseconds(sdkTimeout),
+		"a receiver got too many messages, or too few":       !s.isSmallRun() && (firing != p.alarms || resolved != p.alarms),
 	} {
 		if isBroken {
 			broken = append(broken, promise)

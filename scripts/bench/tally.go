@@ -3,28 +3,28 @@ package main
 import "math"
 
 // metric identifies a value measured in each round.
-type quantity int
+type metric int
 
 const (
-	perSecond   quantity = iota // requests per second
-	serverCPU                   // µs per request
-	databaseCPU                 // µs per request
+	perSecond   metric = iota // requests per second
+	serverCPU                 // µs per request
+	databaseCPU               // µs per request
 	residentMB
 	latency // milliseconds
-	quantities
+	numMetrics
 )
 
 // samples holds one deployment's values for each metric, one per round.
-type figures [quantities][]float64
+type samples [numMetrics][]float64
 
-func (f *figures) add(q quantity, x float64) { f[q] = append(f[q], x) }
+func (f *samples) add(q metric, x float64) { f[q] = append(f[q], x) }
 
 // results holds the samples of all deployments for one table row.
-type tally [places]figures
+type results [numKinds]samples
 
 // median returns the median over the rounds, or NaN if the metric was not measured. Tables show NaN
 // as a dash.
-func (t *tally) of(p place, q quantity) float64 {
+func (t *results) median(p serverKind, q metric) float64 {
 	if len(t[p][q]) == 0 {
 		return math.NaN()
 	}
@@ -32,27 +32,29 @@ func (t *tally) of(p place, q quantity) float64 {
 }
 
 // pair formats the medians of Pharos and another deployment.
-func (t *tally) pair(other place, q quantity) string {
-	return figure(t.of(ofPharos, q)) + "; " + figure(t.of(other, q))
+func (t *results) pair(other serverKind, q metric) string {
+	return formatNumber(t.median(kindPharos, q)) + "; " + formatNumber(t.median(other, q))
 }
 
 // cpuRatio returns Pharos's CPU time divided by another deployment's.
-func (t *tally) cpuTo(other place) float64 { return t.of(ofPharos, serverCPU) / t.of(other, serverCPU) }
+func (t *results) cpuRatio(other serverKind) float64 {
+	return t.median(kindPharos, serverCPU) / t.median(other, serverCPU)
+}
 
 // Goals for CPU time per request.
 const (
-	grpcGoal = 0.7 // relative to r-nacos
-	httpGoal = 0.6 // relative to r-nacos
-	bareGoal = 1.1 // relative to the baseline; replaces httpGoal if it allows more
+	grpcGoal     = 0.7 // relative to r-nacos
+	httpGoal     = 0.6 // relative to r-nacos
+	baselineGoal = 1.1 // relative to the baseline; replaces httpGoal if it allows more
 )
 
 // cpuVerdict formats the CPU ratio of Pharos to r-nacos with its goal.
-func (t *tally) cpuVerdict(grpc bool) string {
-	share, goal := t.cpuTo(ofRnacos), httpGoal
+func (t *results) cpuVerdict(grpc bool) string {
+	share, goal := t.cpuRatio(kindRnacos), httpGoal
 	if math.IsNaN(share) {
 		return ""
 	}
-	if floor := bareGoal * t.of(ofBare, serverCPU) / t.of(ofRnacos, serverCPU); floor > goal {
+	if floor := baselineGoal * t.median(kindBaseline, serverCPU) / t.median(kindRnacos, serverCPU); floor > goal {
 		goal = floor
 	}
 	if grpc {
@@ -62,10 +64,10 @@ func (t *tally) cpuVerdict(grpc bool) string {
 }
 
 // latencyVerdict formats Pharos's latency, with the latency of r-nacos as the goal.
-func (t *tally) latencyVerdict() string {
-	own, goal := t.of(ofPharos, latency), t.of(ofRnacos, latency)
+func (t *results) latencyVerdict() string {
+	own, goal := t.median(kindPharos, latency), t.median(kindRnacos, latency)
 	if math.IsNaN(goal) {
-		return figure(own)
+		return formatNumber(own)
 	}
 	return atMost(own, goal)
 }

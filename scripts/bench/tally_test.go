@@ -2,20 +2,20 @@ package main
 
 import "testing"
 
-func TestGoalOfARow(t *testing.T) {
+func TestCPUVerdict(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		cpu  map[place]float64
+		cpu  map[serverKind]float64
 		grpc bool
 		want string
 	}{
-		{"gRPC", map[place]float64{ofPharos: 65, ofRnacos: 100}, true, "0.65 (≤ 0.7)"},
-		{"HTTP without a bare server", map[place]float64{ofPharos: 65, ofRnacos: 100}, false, "**0.65 (missed: ≤ 0.6)**"},
-		{"HTTP where Gin is cheap", map[place]float64{ofPharos: 55, ofRnacos: 100, ofBare: 30}, false, "0.55 (≤ 0.6)"},
-		{"HTTP where Gin is the bound", map[place]float64{ofPharos: 65, ofRnacos: 100, ofBare: 60}, false, "0.65 (≤ 0.66)"},
-		{"nothing to compare with", map[place]float64{ofPharos: 65, ofBare: 60}, false, ""},
+		{"gRPC", map[serverKind]float64{kindPharos: 65, kindRnacos: 100}, true, "0.65 (≤ 0.7)"},
+		{"HTTP without a bare server", map[serverKind]float64{kindPharos: 65, kindRnacos: 100}, false, "**0.65 (missed: ≤ 0.6)**"},
+		{"HTTP where Gin is cheap", map[serverKind]float64{kindPharos: 55, kindRnacos: 100, kindBaseline: 30}, false, "0.55 (≤ 0.6)"},
+		{"HTTP where Gin is the bound", map[serverKind]float64{kindPharos: 65, kindRnacos: 100, kindBaseline: 60}, false, "0.65 (≤ 0.66)"},
+		{"nothing to compare with", map[serverKind]float64{kindPharos: 65, kindBaseline: 60}, false, ""},
 	} {
-		var row tally
+		var row results
 		for p, cpu := range c.cpu {
 			row[p].add(serverCPU, cpu)
 		}

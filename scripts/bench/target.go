@@ -19,7 +19,7 @@ import (
 )
 
 // readyTimeout is how long a server may take to start or to respond.
-const readyLimit = 3 * time.Minute
+const readyTimeout = 3 * time.Minute
 
 // target is a server under measurement.
 type target struct {
@@ -34,18 +34,18 @@ type target struct {
 	stop  func()        // shuts the server down gracefully
 	kill  func()        // sends SIGKILL
 
-	again func(context.Context) (*target, error) // stops the server and starts it on the same data
+	restart func(context.Context) (*target, error) // stops the server and starts it on the same data
 }
 
 // withArgs returns a copy of b that passes additional arguments to its servers.
-func (b *bench) with(args ...string) *bench {
+func (b *bench) withArgs(args ...string) *bench {
 	other := *b
 	other.args = strings.Join(append([]string{b.args}, args...), " ")
 	return &other
 }
 
 // lastRelease returns a copy of b that runs the last release, or nil if none was given.
-func (b *bench) former() *bench {
+func (b *bench) lastRelease() *bench {
 	if b.release == "" {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (b *bench) openAt(ctx context.Context, dir string, port int) (*target, erro
 }
 
 // openBaseline starts the baseline server, by running this program with the bare argument.
-func openBare(ctx context.Context) (*target, error) {
+func openBaseline(ctx context.Context) (*target, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("where this program is: %w", err)
@@ -115,7 +115,7 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 	cmd := exec.CommandContext(context.WithoutCancel(ctx), program, args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = append(cmd.Environ(), "PHAROS_OUTBOUND_ALLOW=loopback") // the registered addresses may belong to real hosts
-	began := time.Now()
+	start := time.Now()
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
@@ -133,7 +133,7 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		select {
 		case <-ended:
-		case <-time.After(readyLimit):
+		case <-time.After(readyTimeout):
 			_ = cmd.Process.Kill()
 			<-ended
 		}
@@ -143,7 +143,7 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 		<-ended
 	}
 	halt := t.stop // callers may wrap t.stop to remove the data
-	t.again = func(ctx context.Context) (*target, error) {
+	t.restart = func(ctx context.Context) (*target, error) {
 		halt()
 		return launch(ctx, name, port, log, program, args...)
 	}
@@ -153,14 +153,14 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 		text, _ := os.ReadFile(log)
 		return nil, fmt.Errorf("%s: %w\n%s", name, err, text)
 	}
-	t.ready = time.Since(began)
+	t.ready = time.Since(start)
 	return t, nil
 }
 
-var errEnded = errors.New("ended before it was ready")
+var errExited = errors.New("ended before it was ready")
 
 func (t *target) awaitReady(ctx context.Context, ended <-chan struct{}) error {
-	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
@@ -178,7 +178,7 @@ func (t *target) awaitReady(ctx context.Context, ended <-chan struct{}) error {
 		select {
 		case <-tick.C:
 		case <-ended:
-			return errEnded
+			return errExited
 		case <-ctx.Done():
 			return fmt.Errorf("not ready: %w", ctx.Err())
 		}
@@ -221,14 +221,14 @@ func freePort() (int, error) { return freePortFrom(21000) }
 
 func freePortFrom(first int) (int, error) {
 	for port := first; port < 30000; port++ {
-		if free(port) && free(port+1000) && free(port+1001) && free(port-1000) {
+		if isPortFree(port) && isPortFree(port+1000) && isPortFree(port+1001) && isPortFree(port-1000) {
 			return port, nil
 		}
 	}
 	return 0, fmt.Errorf("no free port between %d and 30000", first)
 }
 
-func free(port int) bool {
+func isPortFree(port int) bool {
 	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)) //nolint:noctx // closed immediately
 	if err != nil {
 		return false

@@ -12,39 +12,39 @@ import (
 
 // workload holds the requests of one operation for one deployment. They are built in advance, so
 // that building them uses no CPU during the measurement.
-type traffic struct {
+type workload struct {
 	op    *operation
-	to    *contender
-	lanes []*lane
+	to    *deployment
+	conns []*connLoad
 }
 
 // connLoad is one connection and its share of the requests, which it sends in a cycle.
-type lane struct {
+type connLoad struct {
 	host     string
 	sdk      *sdk // nil for HTTP
 	requests [][]byte
 	sent     int
 }
 
-var errWrongAnswer = errors.New("a wrong answer")
+var errWrongResponse = errors.New("a wrong answer")
 
 // newWorkload distributes n requests over connections, and the connections over the nodes.
-func (b *bench) newTraffic(ctx context.Context, c *contender, op *operation, n int) (*traffic, error) {
-	t := &traffic{op: op, to: c, lanes: make([]*lane, min(b.conns, n))}
-	if op.grpc() {
-		if err := c.connect(ctx, len(t.lanes), nil); err != nil {
+func (b *bench) newWorkload(ctx context.Context, c *deployment, op *operation, n int) (*workload, error) {
+	t := &workload{op: op, to: c, conns: make([]*connLoad, min(b.conns, n))}
+	if op.isGRPC() {
+		if err := c.connect(ctx, len(t.conns), nil); err != nil {
 			return nil, err
 		}
 	}
-	for k := range t.lanes {
-		l := &lane{host: c.nodes[k%len(c.nodes)].host}
-		t.lanes[k] = l
-		for i := k; i < n; i += len(t.lanes) {
-			if op.grpc() {
+	for k := range t.conns {
+		l := &connLoad{host: c.nodes[k%len(c.nodes)].host}
+		t.conns[k] = l
+		for i := k; i < n; i += len(t.conns) {
+			if op.isGRPC() {
 				l.sdk = c.sdks[k]
-				l.requests = append(l.requests, l.sdk.pack(op.kind, op.text(i)))
+				l.requests = append(l.requests, l.sdk.encode(op.kind, op.text(i)))
 			} else {
-				l.requests = append(l.requests, op.overHTTP(l.host, c.token, i))
+				l.requests = append(l.requests, op.httpRequest(l.host, c.token, i))
 			}
 		}
 	}
@@ -54,19 +54,19 @@ func (b *bench) newTraffic(ctx context.Context, c *contender, op *operation, n i
 // withConnections calls work with a requestFunc for each connection. HTTP connections are reopened
 // each time, because r-nacos closes idle ones during other deployments' turns. Work that takes far
 // longer than expected is aborted.
-func (t *traffic) connected(ctx context.Context, expected time.Duration, work func([]asker) error) error {
-	ctx, cancel := context.WithTimeout(ctx, expected+2*readyLimit)
+func (t *workload) withConnections(ctx context.Context, expected time.Duration, work func([]requestFunc) error) error {
+	ctx, cancel := context.WithTimeout(ctx, expected+2*readyTimeout)
 	defer cancel()
-	askers, conns := make([]asker, len(t.lanes)), make([]net.Conn, len(t.lanes))
-	var wires []*wire
+	senders, conns := make([]requestFunc, len(t.conns)), make([]net.Conn, len(t.conns))
+	var httpConns []*httpConn
 	defer func() {
-		for _, w := range wires {
+		for _, w := range httpConns {
 			w.close()
 		}
 	}()
-	for k, l := range t.lanes {
+	for k, l := range t.conns {
 		if l.sdk != nil {
-			askers[k], conns[k] = t.asker(l, l.sdk.ask), l.sdk.conn
+			senders[k], conns[k] = t.newRequestFunc(l, l.sdk.callEncoded), l.sdk.conn
 			continue
 		}
 		w, err := dial(ctx, l.host)
@@ -74,17 +74,17 @@ func (t *traffic) connected(ctx context.Context, expected time.Duration, work fu
 			return err
 		}
 		w.in, w.reused = bufio.NewReaderSize(w.conn, 8<<10), new(bytes.Buffer) // one read and no allocation per response
-		wires = append(wires, w)
-		askers[k], conns[k] = t.asker(l, w.ask), w.conn
+		httpConns = append(httpConns, w)
+		senders[k], conns[k] = t.newRequestFunc(l, w.fetch), w.conn
 	}
 	defer context.AfterFunc(ctx, func() {
 		for _, c := range conns {
 			_ = c.Close()
 		}
 	})()
-	err := sideBySide(ctx, len(askers), func(_ context.Context, k int) error { return askers[k]() }) // keep connection setup out of the measurement
+	err := runParallel(ctx, len(senders), func(_ context.Context, k int) error { return senders[k]() }) // keep connection setup out of the measurement
 	if err == nil {
-		err = work(askers)
+		err = work(senders)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", t.op.title, err)
@@ -92,24 +92,24 @@ func (t *traffic) connected(ctx context.Context, expected time.Duration, work fu
 	return nil
 }
 
-func (t *traffic) asker(l *lane, ask func([]byte) ([]byte, error)) asker {
+func (t *workload) newRequestFunc(l *connLoad, ask func([]byte) ([]byte, error)) requestFunc {
 	want, times := []byte(t.op.want), max(t.op.times, 1)
 	return func() error {
-		answer, err := ask(l.requests[l.sent%len(l.requests)])
+		response, err := ask(l.requests[l.sent%len(l.requests)])
 		l.sent++
-		if err == nil && len(want) > 0 && bytes.Count(answer, want) != times {
-			return fmt.Errorf("%w: %.300s", errWrongAnswer, answer)
+		if err == nil && len(want) > 0 && bytes.Count(response, want) != times {
+			return fmt.Errorf("%w: %.300s", errWrongResponse, response)
 		}
 		return err
 	}
 }
 
 // sendOnce sends each request once.
-func (t *traffic) pass(ctx context.Context) error {
-	return t.connected(ctx, 0, func(askers []asker) error {
-		return sideBySide(ctx, len(askers), func(_ context.Context, k int) (err error) {
-			for left := len(t.lanes[k].requests) - 1; left > 0 && err == nil; left-- { // withConnections already sent one
-				err = askers[k]()
+func (t *workload) sendOnce(ctx context.Context) error {
+	return t.withConnections(ctx, 0, func(senders []requestFunc) error {
+		return runParallel(ctx, len(senders), func(_ context.Context, k int) (err error) {
+			for remaining := len(t.conns[k].requests) - 1; remaining > 0 && err == nil; remaining-- { // withConnections already sent one
+				err = senders[k]()
 			}
 			return err
 		})
@@ -117,11 +117,11 @@ func (t *traffic) pass(ctx context.Context) error {
 }
 
 // saturate runs one round at maximum throughput and adds the results to f.
-func (t *traffic) saturate(ctx context.Context, length time.Duration, f *figures) error {
-	return t.connected(ctx, length, func(askers []asker) error {
-		began, cpu, stored := time.Now(), cpuOf(t.to.nodes), cpuOf(t.to.database)
-		n, err := closedLoop(ctx, askers, length)
-		f.add(perSecond, float64(n)/time.Since(began).Seconds())
+func (t *workload) saturate(ctx context.Context, length time.Duration, f *samples) error {
+	return t.withConnections(ctx, length, func(senders []requestFunc) error {
+		start, cpu, stored := time.Now(), cpuOf(t.to.nodes), cpuOf(t.to.database)
+		n, err := closedLoop(ctx, senders, length)
+		f.add(perSecond, float64(n)/time.Since(start).Seconds())
 		pause(ctx, 50*time.Millisecond) // include work that the server defers
 		f.add(serverCPU, float64((cpuOf(t.to.nodes)-cpu).Microseconds())/float64(n))
 		f.add(databaseCPU, float64((cpuOf(t.to.database)-stored).Microseconds())/float64(n))
@@ -131,9 +131,9 @@ func (t *traffic) saturate(ctx context.Context, length time.Duration, f *figures
 }
 
 // measureLatency runs one round at a fixed rate and adds the p99 latency to f.
-func (t *traffic) steady(ctx context.Context, rate float64, length time.Duration, f *figures) error {
-	return t.connected(ctx, length, func(askers []asker) error {
-		took, err := openLoop(ctx, askers, rate, length)
+func (t *workload) measureLatency(ctx context.Context, rate float64, length time.Duration, f *samples) error {
+	return t.withConnections(ctx, length, func(senders []requestFunc) error {
+		took, err := openLoop(ctx, senders, rate, length)
 		f.add(latency, quantile(took, 0.99))
 		return err
 	})

@@ -16,7 +16,7 @@ import (
 )
 
 // udpPush is the packet that a 1.x server sends to a subscriber.
-type pushed struct {
+type udpPush struct {
 	Type        string `json:"type"`
 	LastRefTime int64  `json:"lastRefTime"`
 	Data        string `json:"data"` // the service, encoded as JSON
@@ -24,12 +24,12 @@ type pushed struct {
 
 // subscriber receives UDP pushes like a 1.x SDK.
 type subscriber struct {
-	conn *net.UDPConn
-	told chan telling // pushes are dropped if the channel is full
+	conn   *net.UDPConn
+	pushes chan receivedPush // pushes are dropped if the channel is full
 }
 
 // receivedPush is a push and its arrival time.
-type telling struct {
+type receivedPush struct {
 	at   time.Time
 	data string
 }
@@ -39,7 +39,7 @@ func newSubscriber() (*subscriber, error) {
 	if err != nil {
 		return nil, fmt.Errorf("subscriber: %w", err)
 	}
-	s := &subscriber{conn: conn, told: make(chan telling, 16)}
+	s := &subscriber{conn: conn, pushes: make(chan receivedPush, 16)}
 	go s.serve() // exits when close is called
 	return s, nil
 }
@@ -55,8 +55,8 @@ func (s *subscriber) serve() {
 			return
 		}
 		at := time.Now()
-		var m pushed
-		if json.Unmarshal(plain(buf[:n]), &m) != nil {
+		var m udpPush
+		if json.Unmarshal(decompress(buf[:n]), &m) != nil {
 			continue
 		}
 		ack := fmt.Appendf(nil, `{"type":"push-ack","lastRefTime":"%d","data":""}`, m.LastRefTime)
@@ -64,14 +64,14 @@ func (s *subscriber) serve() {
 			return
 		}
 		select {
-		case s.told <- telling{at, m.Data}:
+		case s.pushes <- receivedPush{at, m.Data}:
 		default:
 		}
 	}
 }
 
 // decompress returns the content of a push, which may be gzipped. It returns nil on error.
-func plain(b []byte) []byte {
+func decompress(b []byte) []byte {
 	if !bytes.HasPrefix(b, []byte{0x1f, 0x8b}) {
 		return b
 	}
@@ -102,7 +102,7 @@ func (s *subscriber) await(ctx context.Context, limit time.Duration, done func(d
 	defer timer.Stop()
 	for {
 		select {
-		case m := <-s.told:
+		case m := <-s.pushes:
 			if done(m.data) {
 				return m.at, true
 			}
@@ -115,7 +115,7 @@ func (s *subscriber) await(ctx context.Context, limit time.Duration, done func(d
 }
 
 // instanceForm returns the parameters of a registration.
-func instance(service, ip string) url.Values {
+func instanceForm(service, ip string) url.Values {
 	return url.Values{"serviceName": {service}, "ip": {ip}, "port": {"80"}, "ephemeral": {"true"}}
 }
 
@@ -127,7 +127,7 @@ func (b *bench) udp(ctx context.Context) error {
 	}
 	defer t.stop()
 	n, service := b.size(1000), "bench-fan"
-	if err := once(ctx, t.host, post(t.host, "/v1/ns/instance", instance(service, "10.9.9.1"))); err != nil {
+	if err := callOnce(ctx, t.host, post(t.host, "/v1/ns/instance", instanceForm(service, "10.9.9.1"))); err != nil {
 		return err
 	}
 	subscribers := make([]*subscriber, n)
@@ -137,31 +137,31 @@ func (b *bench) udp(ctx context.Context) error {
 		}
 		defer subscribers[i].close()
 	}
-	f := fan{n: n}
+	f := fanOutStats{n: n}
 	for round := range b.rounds {
-		if err := spread(ctx, t.host, n, func(i int) []byte { return subscribers[i].subscribe(t.host, service, i) }); err != nil {
+		if err := sendAll(ctx, t.host, n, func(i int) []byte { return subscribers[i].subscribe(t.host, service, i) }); err != nil {
 			return err
 		}
 		if !pause(ctx, 1500*time.Millisecond) {
 			return ctx.Err()
 		}
-		times, err := b.tellAll(ctx, t, subscribers, service, fmt.Sprintf("10.9.8.%d", round+1))
+		times, err := b.notifyAll(ctx, t, subscribers, service, fmt.Sprintf("10.9.8.%d", round+1))
 		if err != nil {
 			return err
 		}
 		f.add(times)
 	}
-	b.notified("a new instance", thousands(n)+" UDP subscribers", &f, 100)
+	b.reportFanOut("a new instance", thousands(n)+" UDP subscribers", &f, 100)
 	return nil
 }
 
 // notifyAll registers an instance, and returns the milliseconds until each subscriber receives it.
-func (b *bench) tellAll(ctx context.Context, t *target, subscribers []*subscriber, service, ip string) ([]float64, error) {
+func (b *bench) notifyAll(ctx context.Context, t *target, subscribers []*subscriber, service, ip string) ([]float64, error) {
 	var mu sync.Mutex // guards times
 	var times []float64
 	var wg sync.WaitGroup
-	began := time.Now()
-	if err := once(ctx, t.host, post(t.host, "/v1/ns/instance", instance(service, ip))); err != nil {
+	start := time.Now()
+	if err := callOnce(ctx, t.host, post(t.host, "/v1/ns/instance", instanceForm(service, ip))); err != nil {
 		return nil, err
 	}
 	for _, s := range subscribers {
@@ -172,7 +172,7 @@ func (b *bench) tellAll(ctx context.Context, t *target, subscribers []*subscribe
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			times = append(times, milliseconds(at.Sub(began)))
+			times = append(times, milliseconds(at.Sub(start)))
 		})
 	}
 	wg.Wait()
@@ -180,11 +180,11 @@ func (b *bench) tellAll(ctx context.Context, t *target, subscribers []*subscribe
 }
 
 // pushTimeout is the delay after which a push counts as lost.
-const noticeLimit = 5 * time.Second
+const pushTimeout = 5 * time.Second
 
 // singleSubscriber measures the UDP push latency that one 1.x application sees when an instance is
 // registered, changed and deregistered.
-func (b *bench) notice(ctx context.Context) error {
+func (b *bench) singleSubscriber(ctx context.Context) error {
 	t, err := b.open(ctx)
 	if err != nil {
 		return err
@@ -196,44 +196,44 @@ func (b *bench) notice(ctx context.Context) error {
 	}
 	defer s.close()
 	const service, ip = "bench-notice", "10.9.7.1"
-	changed := instance(service, ip)
+	changed := instanceForm(service, ip)
 	changed.Set("metadata", `{"v":"2"}`)
 	writes := []struct {
 		name    string
 		request []byte
 		seen    func(data string) bool
 	}{
-		{"a new instance", post(t.host, "/v1/ns/instance", instance(service, ip)), func(d string) bool { return strings.Contains(d, ip) }},
+		{"a new instance", post(t.host, "/v1/ns/instance", instanceForm(service, ip)), func(d string) bool { return strings.Contains(d, ip) }},
 		{"a changed instance", post(t.host, "/v1/ns/instance", changed), func(d string) bool { return strings.Contains(d, `"v":"2"`) }},
-		{"a deregistered instance", query(t.host, "DELETE", "/v1/ns/instance", instance(service, ip)), func(d string) bool { return !strings.Contains(d, ip) }},
+		{"a deregistered instance", query(t.host, "DELETE", "/v1/ns/instance", instanceForm(service, ip)), func(d string) bool { return !strings.Contains(d, ip) }},
 	}
-	if err := once(ctx, t.host, post(t.host, "/v1/ns/instance", instance(service, "10.9.9.1"))); err != nil {
+	if err := callOnce(ctx, t.host, post(t.host, "/v1/ns/instance", instanceForm(service, "10.9.9.1"))); err != nil {
 		return err
 	}
-	fans := make([]fan, len(writes))
+	fans := make([]fanOutStats, len(writes))
 	for range 10 {
 		for i, w := range writes {
-			if err := once(ctx, t.host, s.subscribe(t.host, service, 0)); err != nil {
+			if err := callOnce(ctx, t.host, s.subscribe(t.host, service, 0)); err != nil {
 				return err
 			}
 			if !pause(ctx, 200*time.Millisecond) { // keep the changes from being coalesced
 				return ctx.Err()
 			}
-			began := time.Now()
-			if err := once(ctx, t.host, w.request); err != nil {
+			start := time.Now()
+			if err := callOnce(ctx, t.host, w.request); err != nil {
 				return err
 			}
-			at, ok := s.await(ctx, min(b.wait, noticeLimit), w.seen)
+			at, ok := s.await(ctx, min(b.wait, pushTimeout), w.seen)
 			fans[i].n = 1
 			if ok {
-				fans[i].add([]float64{milliseconds(at.Sub(began))})
+				fans[i].add([]float64{milliseconds(at.Sub(start))})
 			} else {
 				fans[i].add(nil)
 			}
 		}
 	}
 	for i := range fans {
-		b.notified(writes[i].name, "one UDP subscriber", &fans[i], 100)
+		b.reportFanOut(writes[i].name, "one UDP subscriber", &fans[i], 100)
 	}
 	return nil
 }

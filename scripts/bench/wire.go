@@ -17,48 +17,48 @@ import (
 )
 
 // userAgent identifies the benchmark's HTTP clients as the Java SDK.
-const agent = "Nacos-Java-Client:v1.4.6"
+const userAgent = "Nacos-Java-Client:v1.4.6"
 
 // formType is the content type of a form.
 const formType = "application/x-www-form-urlencoded"
 
 // httpConn is a minimal keep-alive HTTP client connection. It does as little work as possible,
 // because the client and server share the machine.
-type wire struct {
+type httpConn struct {
 	conn   net.Conn
 	in     *bufio.Reader
 	reused *bytes.Buffer // if not nil, holds each body until the next response
 }
 
-func dial(ctx context.Context, host string) (*wire, error) {
+func dial(ctx context.Context, host string) (*httpConn, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", host)
 	if err != nil {
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	return &wire{conn: conn, in: bufio.NewReaderSize(conn, 1<<10)}, nil
+	return &httpConn{conn: conn, in: bufio.NewReaderSize(conn, 1<<10)}, nil
 }
 
-func (w *wire) close() { _ = w.conn.Close() }
+func (w *httpConn) close() { _ = w.conn.Close() }
 
 // call sends a request and reads its response.
-func (w *wire) call(request []byte, limit time.Duration) (status int, body []byte, err error) {
+func (w *httpConn) call(request []byte, limit time.Duration) (status int, body []byte, err error) {
 	if err := w.send(request); err != nil {
 		return 0, nil, err
 	}
 	return w.receive(limit)
 }
 
-func (w *wire) send(request []byte) error {
+func (w *httpConn) send(request []byte) error {
 	if _, err := w.conn.Write(request); err != nil {
 		return fmt.Errorf("send: %w", err)
 	}
 	return nil
 }
 
-var errAnswer = errors.New("not an HTTP answer")
+var errBadResponse = errors.New("not an HTTP answer")
 
 // receive reads one response.
-func (w *wire) receive(limit time.Duration) (status int, body []byte, err error) {
+func (w *httpConn) receive(limit time.Duration) (status int, body []byte, err error) {
 	if err := w.conn.SetReadDeadline(time.Now().Add(limit)); err != nil {
 		return 0, nil, fmt.Errorf("receive: %w", err)
 	}
@@ -68,10 +68,10 @@ func (w *wire) receive(limit time.Duration) (status int, body []byte, err error)
 	}
 	fields := bytes.Fields(line)
 	if len(fields) < 2 {
-		return 0, nil, errAnswer
+		return 0, nil, errBadResponse
 	}
 	if status, err = strconv.Atoi(string(fields[1])); err != nil {
-		return 0, nil, errAnswer
+		return 0, nil, errBadResponse
 	}
 	length, chunked, err := w.headers()
 	if err != nil {
@@ -83,7 +83,7 @@ func (w *wire) receive(limit time.Duration) (status int, body []byte, err error)
 	return status, body, nil
 }
 
-func (w *wire) body(length int, chunked bool) (body []byte, err error) {
+func (w *httpConn) body(length int, chunked bool) (body []byte, err error) {
 	into := w.reused
 	if into == nil {
 		into = new(bytes.Buffer)
@@ -101,7 +101,7 @@ func (w *wire) body(length int, chunked bool) (body []byte, err error) {
 	return into.Bytes(), err
 }
 
-func (w *wire) headers() (length int, chunked bool, err error) {
+func (w *httpConn) headers() (length int, chunked bool, err error) {
 	for {
 		line, err := w.in.ReadSlice('\n')
 		if err != nil {
@@ -115,7 +115,7 @@ func (w *wire) headers() (length int, chunked bool, err error) {
 		switch {
 		case bytes.EqualFold(name, []byte("Content-Length")):
 			if length, err = strconv.Atoi(string(bytes.TrimSpace(value))); err != nil {
-				return 0, false, errAnswer
+				return 0, false, errBadResponse
 			}
 		case bytes.EqualFold(name, []byte("Transfer-Encoding")):
 			chunked = true
@@ -127,7 +127,7 @@ func (w *wire) headers() (length int, chunked bool, err error) {
 func post(host, path string, form url.Values, headers ...string) []byte {
 	body := form.Encode()
 	var b strings.Builder
-	fmt.Fprintf(&b, "POST /nacos%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nClient-Version: %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n", path, host, agent, agent, formType, len(body))
+	fmt.Fprintf(&b, "POST /nacos%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nClient-Version: %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n", path, host, userAgent, userAgent, formType, len(body))
 	for _, h := range headers {
 		b.WriteString(h + "\r\n")
 	}
@@ -137,30 +137,30 @@ func post(host, path string, form url.Values, headers ...string) []byte {
 
 // query returns the bytes of a request without a body.
 func query(host, method, path string, q url.Values) []byte {
-	return fmt.Appendf(nil, "%s /nacos%s?%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nClient-Version: %s\r\nContent-Length: 0\r\n\r\n", method, path, q.Encode(), host, agent, agent)
+	return fmt.Appendf(nil, "%s /nacos%s?%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\nClient-Version: %s\r\nContent-Length: 0\r\n\r\n", method, path, q.Encode(), host, userAgent, userAgent)
 }
 
 // callOnce sends one request on a new connection. A status other than 200 is an error.
-func once(ctx context.Context, host string, request []byte) error {
+func callOnce(ctx context.Context, host string, request []byte) error {
 	w, err := dial(ctx, host)
 	if err != nil {
 		return err
 	}
 	defer w.close()
-	return w.succeeds(request)
+	return w.callOK(request)
 }
 
 // callOK sends a request. A status other than 200 is an error.
-func (w *wire) succeeds(request []byte) error {
-	_, err := w.ask(request)
+func (w *httpConn) callOK(request []byte) error {
+	_, err := w.fetch(request)
 	return err
 }
 
 // fetch is like callOK, but also returns the response body.
-func (w *wire) ask(request []byte) ([]byte, error) {
+func (w *httpConn) fetch(request []byte) ([]byte, error) {
 	status, body, err := w.call(request, 30*time.Second)
 	if err == nil && status != http.StatusOK {
-		return nil, fmt.Errorf("%w: answered %d %.200s", errRefused, status, body)
+		return nil, fmt.Errorf("%w: answered %d %.200s", errRejected, status, body)
 	}
 	return body, err
 }
