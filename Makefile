@@ -4,40 +4,41 @@
 SHELL       := /bin/bash
 .SHELLFLAGS := -eo pipefail -c
 
-FUZZTIME  ?= 30s
-COUNT     ?= 10
-SCHEDULES ?= 3000
-FAULTS    ?= 200
-STORAGE   ?=
-SOAK      ?= 1h
-FILES     ?= 1
-PAGES     ?= test/console-ui/*.test.mjs
-BENCH     ?= .
-PRODUCTS  ?= all
-BIN       := $(CURDIR)/.bin
-LINT_AT   := v2.15.0
-LINT      := $(BIN)/golangci-lint-$(LINT_AT)
-STAT_AT   := v0.0.0-20260908200009-22c9c6c9d4da
-STAT      := $(BIN)/benchstat
-VULN_AT   := v1.8.0
-VULN      := $(BIN)/govulncheck-$(VULN_AT)
-API_AT    := v0.0.0-20261121134650-e1094eeca1b5
-API       := $(BIN)/apidiff-$(API_AT)
-ALONE     := $(CURDIR)/scripts/alone
-MYSQL_AT  := 9.6.0
-MYSQLD    ?= $(BIN)/mysql-$(MYSQL_AT)/bin/mysqld
-RELEASES  := $(shell sed -n 's/^const releases = "\(.*\)"/\1/p' test/server/releases.go)
+FUZZTIME      ?= 30s
+COUNT         ?= 10
+SCHEDULES     ?= 3000
+FAULTS        ?= 200
+STORAGE       ?=
+SOAK          ?= 1h
+FILES         ?= 1
+PAGES         ?= test/console-ui/*.test.mjs
+BENCH         ?= .
+PRODUCTS      ?= all
+BIN           := $(CURDIR)/.bin
+LINT_VERSION  := v2.15.0
+LINT          := $(BIN)/golangci-lint-$(LINT_VERSION)
+STAT_VERSION  := v0.0.0-20260908200009-22c9c6c9d4da
+STAT          := $(BIN)/benchstat
+VULN_VERSION  := v1.8.0
+VULN          := $(BIN)/govulncheck-$(VULN_VERSION)
+API_VERSION   := v0.0.0-20261121134650-e1094eeca1b5
+API           := $(BIN)/apidiff-$(API_VERSION)
+ALONE         := $(CURDIR)/scripts/alone
+MYSQL_VERSION := 9.6.0
+MYSQLD        ?= $(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld
+RELEASES      := $(shell sed -n 's/^const releases = "\(.*\)"/\1/p' test/server/releases.go)
 
 export GOFLAGS     := $(shell . scripts/goenv 2>/dev/null; echo "$$GOFLAGS")
 export CGO_ENABLED := 0
 export PATH        := $(PATH):$(BIN)
 
-# Compilers and linters spend much of their time on collecting garbage. Servers do not get this.
-ROOMY := GOGC=400 GOMEMLIMIT=2GiB
-# Most tests wait, so more packages run at a time than two processors would suggest.
-AT_ONCE ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
-# $(call tests,ARGUMENTS) runs Go's tests, and says at the end what they left out.
-tests = $(ROOMY) $(ALONE) go test -json -vet=off -timeout 40m $(1) | $(BIN)/summary
+# Relax the garbage collector for compilers and linters, which spend much of their time in it.
+# Servers under test do not use these settings.
+GC_ENV := GOGC=400 GOMEMLIMIT=2GiB
+# Most tests spend their time waiting, so at least five packages run in parallel.
+TEST_JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
+# $(call tests,ARGUMENTS) runs go test without network access, and then lists the skipped tests.
+tests = $(GC_ENV) $(ALONE) go test -json -vet=off -timeout 40m $(1) | $(BIN)/summary
 
 .PHONY: help modules run build check format api test test-long coredns race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
 
@@ -50,11 +51,11 @@ run: build ## build and run a server with its data in ./data; pass flags in ARGS
 build: ## build the static binary ./bin/pharos
 	@scripts/build
 
-# Tests run where no packet can leave this machine. What they are built of comes
-# first, also that of the releases that they upgrade from.
+# Tests run without network access, so this target first downloads their Go modules, including
+# those of the releases that the upgrade tests build.
 modules:
 	@go list -deps -test ./... >/dev/null
-	@$(ROOMY) go build -o $(BIN)/summary ./test/summary
+	@$(GC_ENV) go build -o $(BIN)/summary ./test/summary
 	@for commit in $(or $(OLD),$(RELEASES)); do \
 		for f in mod sum; do git show $$commit:go.$$f >$(BIN)/older.$$f 2>/dev/null || continue 2; done; \
 		go mod download -modfile=$(BIN)/older.mod || echo "warning: failed to download the Go modules of commit $$commit"; \
@@ -68,21 +69,21 @@ format:
 		[ -z "$$files" ] || { printf 'these files are not formatted; run "make fix":\n%s\n' "$$files"; exit 1; }
 
 api: $(API) ## check that the Go API is compatible with the last release
-	$(ROOMY) scripts/apidiff $(API) $(lastword $(RELEASES))
+	$(GC_ENV) scripts/apidiff $(API) $(lastword $(RELEASES))
 
 test: build modules ## run the Go tests; requires only Go, and lists the tests skipped for missing tools
 	@echo "Compiling and running the tests. Each package is reported when it finishes."
-	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(AT_ONCE) ./test/... ./...) # the long ones first
+	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(TEST_JOBS) ./test/... ./...) # start the slowest packages first
 
-# The unit tests and the servers that the black-box tests start write their counters to one directory.
-# A server that a test kills writes none.
+# Unit tests and the servers started by black-box tests write coverage counters to one directory.
+# A server that is killed by a test writes no counters.
 .PHONY: cover
 cover: COVER := $(BIN)/cover
-cover: COVERED := -coverpkg=./cmd/...,./consistency/...,./controller/...,./middleware/...,./persistence/...,./service/...,./ui/...
+cover: COVER_FLAGS := -coverpkg=./cmd/...,./consistency/...,./controller/...,./middleware/...,./persistence/...,./service/...,./ui/...
 cover: modules ## run the Go tests and report statement coverage per package; the profile is .bin/cover/profile.txt
 	@rm -rf $(COVER) && mkdir -p $(COVER)/data
-	$(ROOMY) go build $(COVERED) -o $(COVER)/pharos ./cmd/pharos
-	@PHAROS_TEST_BINARY=$(COVER)/pharos $(call tests,-p $(AT_ONCE) $(COVERED) -exec 'env GOCOVERDIR=$(COVER)/data' ./test/... ./... \
+	$(GC_ENV) go build $(COVER_FLAGS) -o $(COVER)/pharos ./cmd/pharos
+	@PHAROS_TEST_BINARY=$(COVER)/pharos $(call tests,-p $(TEST_JOBS) $(COVER_FLAGS) -exec 'env GOCOVERDIR=$(COVER)/data' ./test/... ./... \
 		-args -test.gocoverdir=$(COVER)/data) || status=1; \
 		go tool covdata textfmt -i $(COVER)/data -o $(COVER)/profile.txt; scripts/coverage $(COVER)/profile.txt; exit $${status:-0}
 
@@ -91,7 +92,7 @@ test-long: coredns ## run the extended tests: more storage types, seeds, themes 
 	$(MAKE) test
 	$(MAKE) test-mysql
 	PHAROS_TESTS= $(MAKE) race
-	$(MAKE) fuzz FUZZTIME=1000x # a time that runs out can end a worker in the middle of an input, which counts as a failure
+	$(MAKE) fuzz FUZZTIME=1000x # a count, because a time limit can stop a worker mid-input, which is reported as a failure
 	scripts/bench/run -seconds 1 -rounds 1 -n 1000 start notice ops auth push databases cluster
 	scripts/bench/run -seconds 1 -rounds 1 -n 1000 dns
 	scripts/bench/run -rounds 1 -n 200 -hold 1s grpc polls
@@ -123,17 +124,17 @@ packages-trial: modules ## build all packages, then install, upgrade and remove 
 	@for os in darwin windows; do GOOS=$$os go list -deps ./cmd/pharos >/dev/null; done
 	PHAROS_PACKAGES=full $(ALONE) go test ./test/packages -count=1 -v -timeout 90m
 
-# The insides of ciphers, of Raft's encoding and of SQLite are not instrumented: they would take most
-# of the time, and only their instrumented callers can share them. Each package gets one processor,
-# because the timers of a synctest bubble share one context of the detector, which breaks down if two
-# threads fire them at once (golang/go#78156). It finds races by the order of accesses, not by their time.
-race: PLAIN = golang.org/x/crypto/blowfish $(addprefix crypto/internal/fips140/,edwards25519 mlkem nistec) github.com/hashicorp/go-msgpack github.com/ncruces/go-sqlite3-wasm
+# Ciphers, Raft's encoding and SQLite are not instrumented: they would dominate the run time, and
+# their data can be shared only through instrumented callers. Each package runs with -cpu 1 because
+# the timers of a synctest bubble share one race detector context, which fails if two threads fire
+# them concurrently (golang/go#78156). The detector relies on happens-before order, not on timing.
+race: UNINSTRUMENTED = golang.org/x/crypto/blowfish $(addprefix crypto/internal/fips140/,edwards25519 mlkem nistec) github.com/hashicorp/go-msgpack github.com/ncruces/go-sqlite3-wasm
 race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service ./ui)
-race: modules ## the tests of the product's packages, or of PACKAGES, under the race detector
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(PLAIN:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
+race: modules ## run the tests of the server's packages, or of PACKAGES, with the race detector
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
 
 lint: $(LINT) ## run the linters, including the checks of go vet and go fix
-	$(ROOMY) $(LINT) run ./...
+	$(GC_ENV) $(LINT) run ./...
 	go mod tidy -diff
 
 vuln: $(VULN) ## scan for known vulnerabilities; set VULNDB=file:///dir to use a local copy of the database
@@ -152,10 +153,11 @@ fix: $(LINT) ui/node_modules/.stamp ## fix formatting and lint errors, and regen
 	go test ./test/doctor -run TestRulesFollowTheConditions -update
 	go test ./service/alarm ./service/doctor -run TestReference -update
 
-# Only our own packages guide the fuzzer: with -fuzz, SQLite alone would take many minutes to compile.
+# Only this module's packages are instrumented for fuzzing. With -fuzz, SQLite alone would take many
+# minutes to compile.
 fuzz: modules ## run each fuzz target for FUZZTIME
 	@for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do \
-		$(ROOMY) go test -vet=off -ldflags '-s -w' -c -gcflags='./...=-d=libfuzzer -dwarf=false' -o $(BIN)/fuzz.test $$dir || exit 1; \
+		$(GC_ENV) go test -vet=off -ldflags '-s -w' -c -gcflags='./...=-d=libfuzzer -dwarf=false' -o $(BIN)/fuzz.test $$dir || exit 1; \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' $$dir/*_test.go); do \
 			echo "== $$dir $$target"; \
 			(cd $$dir && $(ALONE) $(BIN)/fuzz.test -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir $(BIN)/fuzz/$$dir) || exit 1; \
@@ -243,30 +245,30 @@ ui/node_modules/.stamp: ui/package-lock.json
 	touch $@
 
 $(BIN)/coredns: $(wildcard test/dns/coredns/*)
-	$(ROOMY) go build -C test/dns/coredns -ldflags '-s -w' -o $@ .
+	$(GC_ENV) go build -C test/dns/coredns -ldflags '-s -w' -o $@ .
 
-$(BIN)/mysql-$(MYSQL_AT)/bin/mysqld:
-	micromamba create -q -y -p $(BIN)/mysql-$(MYSQL_AT) -c conda-forge mysql-server=$(MYSQL_AT)
+$(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld:
+	micromamba create -q -y -p $(BIN)/mysql-$(MYSQL_VERSION) -c conda-forge mysql-server=$(MYSQL_VERSION)
 
 $(BIN)/dex: $(wildcard test/sso/dex/*)
-	$(ROOMY) go build -C test/sso/dex -ldflags '-s -w' -o $@ .
+	$(GC_ENV) go build -C test/sso/dex -ldflags '-s -w' -o $@ .
 
 $(API):
-	GOBIN=$(BIN) $(ROOMY) go install -ldflags '-s -w' golang.org/x/exp/cmd/apidiff@$(API_AT)
+	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' golang.org/x/exp/cmd/apidiff@$(API_VERSION)
 	mv $(BIN)/apidiff $@
 
 $(LINT):
-	GOBIN=$(BIN) $(ROOMY) go install -ldflags '-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_AT)
+	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
 	mv $(BIN)/golangci-lint $@
 
 $(VULN):
-	GOBIN=$(BIN) go install golang.org/x/vuln/cmd/govulncheck@$(VULN_AT)
+	GOBIN=$(BIN) go install golang.org/x/vuln/cmd/govulncheck@$(VULN_VERSION)
 	mv $(BIN)/govulncheck $@
 
 $(STAT):
-	GOBIN=$(BIN) go install golang.org/x/perf/cmd/benchstat@$(STAT_AT)
+	GOBIN=$(BIN) go install golang.org/x/perf/cmd/benchstat@$(STAT_VERSION)
 
-# Moves from all recorded databases, and replication between clusters of three.
+# Tests migration from every recorded database, and replication between three-node clusters.
 .PHONY: migration
 migration: modules
 	PHAROS_TESTS=long $(ALONE) go test -count=1 ./test/migration
