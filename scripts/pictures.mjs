@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The pictures of the manual: the console of a small shop, whose clients are real SDKs.
-// `make pictures` renews docs/images; scripts/pictures.mjs DIRECTORY writes them elsewhere.
+// Takes the screenshots for the manual. They show the console of a small online shop whose clients are real SDKs.
+// `make pictures` regenerates docs/images; `scripts/pictures.mjs DIRECTORY` writes to another directory.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { crc32, deflateSync, inflateSync } from 'node:zlib';
@@ -25,7 +25,7 @@ const configs = {
   'gateway.yaml': 'rate-limit: 2000\n',
 };
 
-/** Each application: how many instances it has, and which services it calls. */
+/** Maps each application to its instance count, followed by the services that it calls. */
 const applications = { gateway: [2, 'orders', 'cart', 'mail'], orders: [4, 'stock', 'payments'], cart: [2, 'stock'], payments: [2], stock: [2], mail: [1] };
 
 /** The rest of the fleet, with instance counts. These services register over HTTP, and appear only on Overview. */
@@ -61,9 +61,9 @@ async function furnish(admin) {
   }
 }
 
-/** The last instance of orders is a new version, and mail asks for a config by a wrong name. */
+/** Starts the clients. The last orders instance runs a new version, and mail requests a config by a wrong name. */
 function startApplications() {
-  process.setMaxListeners(30); // each client ends with this process
+  process.setMaxListeners(30); // each client adds an exit listener
   return Promise.all(Object.entries(applications).flatMap(([name, [count, ...calls]], net) => Array.from({ length: count }, async (_, i) => {
     const who = { name, login: `apps:${password}`, namespace: 'prod', address: `10.20.${net + 1}.${i + 11}`, version: name === 'orders' && i === count - 1 ? '2.0' : '1.9' };
     const steps = [`register ${name}:8080`, `listen ${name}.${name === 'mail' ? 'yml' : 'yaml'}`, ...calls.map((one) => `subscribe ${one}`)];
@@ -71,7 +71,7 @@ function startApplications() {
   })));
 }
 
-/** A day's work, which leaves a rollout running and an approval waiting. */
+/** Simulates a day of operator activity, which leaves a running rollout and a pending change request. */
 async function work(admin) {
   const [dev, lead] = [await as('shop-dev'), await as('shop-lead')];
   await eventually('mail is measured', async () => (await admin.get(`${governance}/sla/list`, prod)).includes('"mail"'));
@@ -106,7 +106,7 @@ async function open(language) {
   return page;
 }
 
-/** What a filter of PNG predicts for a byte from those to the left, above, and above to the left. */
+/** Returns the value that a PNG filter predicts for a byte from its left, upper and upper-left neighbors. */
 function predict(filter, left, up, corner) {
   if (filter < 4) return [0, left, up, (left + up) >> 1][filter];
   const far = (one) => Math.abs(left + up - corner - one);
@@ -114,7 +114,7 @@ function predict(filter, left, up, corner) {
 }
 
 function unfilter(rows, width, step) {
-  const length = 1 + width * step; // each row begins with its filter
+  const length = 1 + width * step; // each row starts with its filter type
   for (let row = 0; row < rows.length; row += length) {
     for (let at = row + 1; at < row + length; at++) {
       const before = (i) => (at - row > step ? (rows[i - step] ?? 0) : 0);
@@ -125,13 +125,13 @@ function unfilter(rows, width, step) {
   return rows;
 }
 
-/** The same pixels in fewer bytes: Chromium's filters suit photographs, and text packs better without any. */
+/** Recompresses a PNG losslessly. Chromium's filters suit photographs, but text compresses better unfiltered. */
 function squeeze(png) {
   const chunks = [];
   for (let at = 8; at < png.length; at += chunks.at(-1).length) chunks.push(png.subarray(at, at + 12 + png.readUInt32BE(at))); // length, type, data, checksum
   const isImage = (chunk) => chunk.toString('latin1', 4, 8) === 'IDAT';
   const rows = inflateSync(Buffer.concat(chunks.filter(isImage).map((chunk) => chunk.subarray(8, -4))));
-  const packed = deflateSync(unfilter(rows, png.readUInt32BE(16), png[25] === 6 ? 4 : 3), { level: 9 }); // colour type 6 has alpha
+  const packed = deflateSync(unfilter(rows, png.readUInt32BE(16), png[25] === 6 ? 4 : 3), { level: 9 }); // color type 6 has an alpha channel
   const image = Buffer.concat([Buffer.alloc(4), Buffer.from('IDAT'), packed, Buffer.alloc(4)]);
   image.writeUInt32BE(packed.length);
   image.writeUInt32BE(crc32(image.subarray(4, -4)), image.length - 4);
@@ -168,7 +168,7 @@ async function takeAll(admin) {
   await growFleet(admin);
   await take(page, 'overview', '/overview');
   const chinese = await open('zh');
-  await visit(chinese, `${server.local}#${orders}`); // the console stays in the namespace that it showed last
+  await visit(chinese, `${server.local}#${orders}`); // the console remembers the last namespace
   await take(chinese, 'overview.zh', '/overview');
 }
 

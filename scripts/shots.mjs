@@ -79,7 +79,7 @@ const pages = {
   ...more,
 };
 
-// The same pages while the server does not answer yet, and when it refuses.
+// These pages are also captured while the response is pending, and after the request fails.
 const waiting = ['overview', 'configs', 'config-content', 'config-history', 'releases', 'listeners', 'services', 'service-instances', 'nodes', 'namespaces', 'users', 'audit', 'server'];
 const asked = /v3\/(auth\/|console\/(cs|ns|core)\/|console\/ext\/(?!me|capabilities|events|changes|session))/;
 const refused = { status: 503, contentType: 'application/json', body: '{"code":30000,"message":"server error","data":"away","error":{"key":"unavailable","params":{}}}' };
@@ -89,8 +89,8 @@ const ways = ['en', 'zh'].flatMap((language) => ['light', 'dark'].flatMap((theme
 const password = 'A-long-pass-42';
 const rows = Number(process.env.SHOTS_ROWS ?? 10_000); // configs in the namespace "many"
 
-// A server that people and programs use: an administrator, a reader, clients
-// that beat, wait and subscribe, a gray release, a service that is half down.
+// Populates the server with an administrator, a read-only user, clients that send heartbeats, listen and subscribe, a
+// config rollout, and a partly unhealthy service.
 async function inhabit(base) {
   await api(base).post('v1/auth/users/admin', { password });
   const token = JSON.parse(await api(base).post('v1/auth/users/login', { username: 'nacos', password })).accessToken;
@@ -108,7 +108,7 @@ async function inhabit(base) {
   await to.post('v1/console/namespaces', { customNamespaceId: 'bare', namespaceName: 'Bare' });
   await to.put('v1/ns/cluster', { serviceName: 'payment-service', clusterName: 'DEFAULT', checkPort: 80, useInstancePort4Check: true, healthChecker: '{"type":"NONE"}', metadata: '' });
   await to.put('v1/ns/health/instance', { serviceName: 'payment-service', clusterName: 'DEFAULT', ip: '10.0.1.1', port: 9000, healthy: false });
-  for (let i = 0; i < 3; i++) { // one that comes and goes
+  for (let i = 0; i < 3; i++) { // a flapping instance
     await to.register('order-service', '10.0.0.9', 8080);
     await to.delete('v1/ns/instance', { serviceName: 'order-service', ip: '10.0.0.9', port: 8080 });
   }
@@ -138,16 +138,16 @@ async function inhabit(base) {
   ]);
   const follow = () => ['gateway', 'payment', 'warehouse'].forEach((app, i) => void subscribe(base, token, { serviceName: 'order-service', app, agent: 'Nacos-Java-Client:v1.4.6', port: 40_000 + i }).catch(() => undefined));
   follow();
-  const again = setInterval(follow, 4000); // nothing acknowledges these pushes, so they are forgotten soon
+  const again = setInterval(follow, 4000); // the subscription expires quickly because its pushes are not acknowledged
   return { to, stop: () => (stop(), chained.forEach((one) => one()), clearInterval(again), end.abort()) };
 }
 
 async function shoot(page, name, { language, theme, width }, state = '') {
-  // Behind the log-in of a session that ended the page waits.
+  // A page behind the login dialog of an expired session never finishes loading.
   await (state === 'waits' ? Promise.resolve() : state === 'loading' ? page.waitForFunction(() => document.querySelector('main .skeleton') && document.getAnimations().every((one) => one.playState === 'finished' || one.effect?.getTiming().iterations === Infinity), undefined, { timeout: 15_000 }) : settled(page)).catch(() => page.wrong.push('still loading'));
   await page.mouse.move(0, 0);
   await page.waitForTimeout(250);
-  // All of a page, but that of a dialog stands behind it; very long ones end somewhere.
+  // Capture the full page height up to a limit, or only the viewport if a dialog or menu is open.
   const tall = await page.evaluate(() => (document.querySelector('[role=dialog], [role=alertdialog], [role=menu]') ? 0 : document.documentElement.scrollHeight));
   const most = width < 600 ? 1690 : 1500;
   await page.screenshot({ path: path.join(directory, `${name}.${language}.${theme}.${width}.png`), ...(tall > page.viewportSize().height && { fullPage: true, clip: { x: 0, y: 0, width, height: Math.min(tall, most) } }) });
@@ -229,7 +229,7 @@ async function picture(way, to) {
   }
 }
 
-// Three nodes, as they are and with one lost: what only a cluster shows.
+// Captures the cluster pages with three nodes, first healthy and then with one node down.
 async function together() {
   const nodes = await startCluster();
   const take = async (state) => {
@@ -247,7 +247,7 @@ async function together() {
     await seed(nodes[0].local);
     await take('whole');
     await nodes[2].kill();
-    await new Promise((done) => setTimeout(done, 12_000)); // until the others have noticed
+    await new Promise((done) => setTimeout(done, 12_000)); // wait for the other nodes to detect the failure
     await take('lost');
   } finally {
     await Promise.all(nodes.map((node) => node.stop()));

@@ -1,12 +1,12 @@
-// What the pages look like when all is not well or not usual: names as long as they may be,
-// lists of thousands, nodes that keep silent, rights that are missing, a session that ended.
+// Defines edge cases and error states for screenshots: very long names, lists with thousands of rows, unresponsive
+// nodes, missing permissions and an expired session.
 const long = { ns: 'retail-europe-central-1-production-blue-0123456789', group: 'TEAM_PAYMENTS_AND_SETTLEMENTS_EUROPE_CENTRAL_PRODUCTION_GROUP', dataId: 'com.example.commerce.payments.settlement.reconciliation-batch-service.production.eu-central-1.application-overrides.properties' };
 const service = 'com.example.commerce.payments.settlement.reconciliation-batch-service.production';
 const at = `/ns/${long.ns}`;
 const config = `${at}/configs/${long.group}/${long.dataId}`;
 const longUser = 'maximiliane.von-oberammergau@subsidiary.example.de';
 
-/** A namespace in which everything is called as long as it may be. */
+/** Creates a namespace in which all names are very long. */
 export async function lengthy(to) {
   await to.post('v1/console/namespaces', { customNamespaceId: long.ns, namespaceName: '欧洲中部零售生产环境（蓝色集群） Retail Europe Central Production, the blue one of the two', namespaceDesc: 'Everything that the shops of the central region read at their start, and what they look for while they are open; changed by the team on call only' });
   const tenant = { tenant: long.ns, group: long.group, type: 'properties', appName: 'settlement-reconciliation-batch-service', config_tags: 'payments,settlement,eu-central-1,a-tag-that-is-longer-than-the-others', desc: '结算与对账批处理服务在欧洲中部生产环境中的覆盖配置，仅由值班团队修改，任何变更都必须先在预发环境中验证' };
@@ -20,7 +20,7 @@ export async function lengthy(to) {
   await to.post('v1/auth/permissions', { role: 'settlement-reconciliation-operators-europe-central', resource: `${long.ns}:${long.group}:config/${long.dataId}`, action: 'rw' });
 }
 
-/** Services without anybody, and one that has many: in the namespace "many". */
+/** Fills the namespace "many" with empty services and one service that has many instances. */
 export async function crowd(to, rows) {
   const each = async (count, act) => {
     const work = Array.from({ length: count }, (_, i) => i);
@@ -34,7 +34,7 @@ export async function crowd(to, rows) {
   await each(rows, (i) => to.post('v1/ns/service', { namespaceId, serviceName: `service-${String(i).padStart(5, '0')}`, groupName: 'DEFAULT_GROUP', protectThreshold: 0 }));
 }
 
-/** Pages of both, beside those of the usual names. */
+/** Additional pages that show the data from lengthy and crowd. */
 export const more = {
   'long-configs': `${at}/configs`,
   'long-config': config,
@@ -55,7 +55,7 @@ export const more = {
 
 const silent = [{ address: '10.0.0.1:8848', ok: true }, { address: '10.0.0.2:8848', ok: true }, { address: '10.0.0.3:8848', ok: false, error: 'timeout' }];
 
-// The server's own answer, but that a node of three kept silent.
+// Modifies the server's responses to report that one of three nodes did not respond.
 const partly = (page) =>
   page.route(/v3\/console\/ext\/(overview|listeners|config\/convergence|convergence|clients|client|service\/activity|services\/activity|subscribers)/, async (route) => {
     const answer = await route.fetch();
@@ -70,7 +70,7 @@ const zipped = async (page, to) => {
   await page.locator('main tbody tr').first().waitFor();
 };
 
-/** What is done to a page, at an address, before its picture is taken; who looks is the administrator or who is named. */
+/** Each state has a route and the actions to run before the screenshot. The default user is the administrator. */
 export const states = {
   'partial-overview': { at: '/overview', first: partly },
   'partial-listeners': { at: '/ns/public/listeners', first: partly },

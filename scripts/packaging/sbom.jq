@@ -1,4 +1,4 @@
-# Makes a CycloneDX SBOM of the output of "go version -m -json" and the console's notices.
+# Builds a CycloneDX SBOM from the output of "go version -m -json" and the console's license notices.
 def library($kind; $name; $version):
   "pkg:\($kind)/\($name | sub("@"; "%40"))@\($version | @uri)" as $purl
   | {type: "library", "bom-ref": $purl, name: $name, version: $version, purl: $purl};

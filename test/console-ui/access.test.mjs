@@ -1,4 +1,4 @@
-// Who may do what: users, roles, permissions, passwords, namespaces and the audit log.
+// Tests users, roles, permissions, passwords, namespaces and the audit log.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
@@ -21,11 +21,11 @@ async function enter(path, more = {}) {
   const page = await on.open({ allow, ...more });
   await page.goto(at(path));
   await logIn(page);
-  await page.getByRole('navigation').first().waitFor(); // it is there once somebody is logged in
+  await page.getByRole('navigation').first().waitFor(); // the navigation appears after login
   return page;
 }
 
-test('a user, a role, a permission; what they allow is explained; and all of it is taken back', { skip }, async () => {
+test('a user, a role and a permission are created, explained and deleted', { skip }, async () => {
   const page = await enter('/access/users');
   const dialog = page.getByRole('dialog');
   await page.getByRole('button', { name: 'New user' }).click();
@@ -73,7 +73,7 @@ test('a user, a role, a permission; what they allow is explained; and all of it 
   await page.goto(at('/access/permissions'));
   await page.getByRole('row', { name: /writers/ }).getByRole('button').click();
   await page.getByRole('dialog', { name: 'Revoke prod:*:* from writers?' }).getByRole('button', { name: 'Remove' }).click();
-  await page.getByRole('dialog').waitFor({ state: 'detached' }); // while it is open the rows behind it count as hidden
+  await page.getByRole('dialog').waitFor({ state: 'detached' }); // an open dialog hides the rows from role queries
   await page.getByRole('row', { name: /writers/ }).waitFor({ state: 'detached' });
   await assert.rejects(api(on.server.local, hers).publish('hers.txt', 'again', { tenant: 'prod' }), /403/);
   await page.goto(at('/access/users'));
@@ -85,7 +85,7 @@ test('a user, a role, a permission; what they allow is explained; and all of it 
   await done(page);
 });
 
-test('who changes the password ends the other sessions', { skip: skip || slow }, async () => {
+test("changing a password ends the user's other sessions", { skip: skip || slow }, async () => {
   await on.to.post('v1/auth/users', { username: 'eve', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'eve' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'public:*:*', action: 'r' });
@@ -115,7 +115,7 @@ test('who changes the password ends the other sessions', { skip: skip || slow },
   await Promise.all([page.context().close(), other.context().close()]);
 });
 
-test('who is logged in is listed, and a session that is ended is over: one, and all of a user', { skip }, async () => {
+test('active sessions are listed, and can be ended individually or per user', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'sam', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'sam' });
   const [page, other] = await Promise.all([0, 1].map(async () => {
@@ -131,7 +131,7 @@ test('who is logged in is listed, and a session that is ended is over: one, and 
   const rows = list.getByRole('row', { name: /sam/ });
   await rows.nth(1).waitFor();
   assert.equal(await list.getByText('current', { exact: true }).count(), 1);
-  assert.equal(await rows.count(), 2); // of no other user
+  assert.equal(await rows.count(), 2); // excludes other users' sessions
   await rows.first().getByText(/Chrome \d+ · Linux/).waitFor();
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);
@@ -169,7 +169,7 @@ test('who is logged in is listed, and a session that is ended is over: one, and 
   await done(admin);
 });
 
-test('what somebody sets and the views they save are there in their next browser, and in nobody else\'s', { skip: skip || slow }, async () => {
+test('preferences and saved views follow a user to another browser, and are not shared with other users', { skip: skip || slow }, async () => {
   await on.to.post('v1/auth/users', { username: 'kim', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'kim' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'prod:*:*', action: 'r' });
@@ -195,7 +195,7 @@ test('what somebody sets and the views they save are there in their next browser
   await dialog.getByLabel('View name').fill('Kim’s orders 😀');
   await dialog.getByRole('button', { name: 'Save' }).click();
   await first.getByText('View Kim’s orders 😀 saved.').waitFor();
-  await first.getByRole('button', { name: 'Kim’s orders 😀' }).waitFor(); // it is the one that is shown
+  await first.getByRole('button', { name: 'Kim’s orders 😀' }).waitFor(); // the saved view is active
 
   const second = await on.open({ allow });
   await second.goto(at('/ns/prod/configs'));
@@ -226,7 +226,7 @@ test('what somebody sets and the views they save are there in their next browser
   await done(first);
 });
 
-test('who has rights in one namespace begins there; who may write alone sees that, and errors stay on their page', { skip }, async () => {
+test('a user with access to one namespace starts there, write-only access is explained, and errors stay on their page', { skip }, async () => {
   for (const [username, resource, action] of [['chen', 'prod:PAYMENTS:config/*', 'rw'], ['pen', 'prod:*:*', 'w']]) {
     await on.to.post('v1/auth/users', { username, password });
     await on.to.post('v1/auth/roles', { role: `role-${username}`, username });
@@ -237,9 +237,9 @@ test('who has rights in one namespace begins there; who may write alone sees tha
   const page = await on.open({ allow: [...allow, /^40\d /] });
   await page.goto(at('/overview'));
   await logIn(page, 'chen');
-  await page.getByRole('link', { name: /^Configs 1/ }).waitFor(); // not those of others
+  await page.getByRole('link', { name: /^Configs 1/ }).waitFor(); // excludes configs that the user cannot access
   await page.getByRole('navigation').getByRole('link', { name: 'Configs' }).click();
-  await page.getByRole('heading', { level: 1, name: 'Configs' }).waitFor(); // the overview names the config, too
+  await page.getByRole('heading', { level: 1, name: 'Configs' }).waitFor(); // Overview also shows the config name
   await page.getByRole('link', { name: 'theirs.yaml' }).waitFor();
   assert.equal(await page.getByRole('link', { name: 'others.yaml' }).count(), 0);
   await page.goto(at('/ns/public/configs'));
@@ -265,7 +265,7 @@ test('who has rights in one namespace begins there; who may write alone sees tha
   await done(page);
 });
 
-test('a namespace is made under a free id, renamed, and deleted by typing its id', { skip }, async () => {
+test('a namespace is created with an unused ID, renamed, and deleted by typing its ID', { skip }, async () => {
   const page = await enter('/namespaces');
   const dialog = page.getByRole('dialog');
   await page.getByRole('button', { name: 'New namespace' }).click();
@@ -303,7 +303,7 @@ test('a namespace is made under a free id, renamed, and deleted by typing its id
   await done(page);
 });
 
-test('the audit log has what was done, who was refused, and a file of it', { skip }, async () => {
+test('the audit log lists actions and denied requests, and can be exported', { skip }, async () => {
   await fetch(`${on.server.local}v3/console/ext/session`, { method: 'POST', headers: { 'X-Console': '1' }, body: new URLSearchParams({ username: 'mallory', password: 'guessed' }) });
   await on.to.publish('audited.txt', 'one', { tenant: 'prod' });
   const page = await enter('/audit');
@@ -321,7 +321,7 @@ test('the audit log has what was done, who was refused, and a file of it', { ski
   await done(page);
 });
 
-test('a user without rights sees that, page by page, and is shown no way to write', { skip }, async () => {
+test('a user without permissions sees a notice on each page and no write controls', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'guest', password });
   await on.to.post('v1/auth/roles', { role: 'guests', username: 'guest' });
   await on.to.post('v1/auth/permissions', { role: 'guests', resource: 'prod:*:*', action: 'r' });

@@ -1,4 +1,4 @@
-// A backup is made, a namespace is restored from it, and the time machine reads the history.
+// Tests creating a backup, restoring a namespace from it, and point-in-time restore.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ async function enter(path, options) {
   return page;
 }
 
-test('a backup is made, downloaded and restored from', { skip }, async () => {
+test('a backup is created, downloaded and restored', { skip }, async () => {
   await publish('app.yaml', 'port: 80\npassword: hunter2');
   const page = await enter('/backups');
   const dialog = page.getByRole('dialog');
@@ -51,7 +51,7 @@ test('a backup is made, downloaded and restored from', { skip }, async () => {
   await done(page);
 });
 
-test('both pages are in Chinese, accessible, and fit a phone', { skip: skip || slow }, async () => {
+test('the backup and restore pages are translated into Chinese, accessible, and fit a phone', { skip: skip || slow }, async () => {
   const page = await enter('/timemachine', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   const check = async () => {
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));

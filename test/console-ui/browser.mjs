@@ -1,4 +1,4 @@
-// Debian's Chromium, and pages that remember everything that goes wrong in them.
+// Launches Debian's Chromium, and opens pages that record their errors.
 import { createRequire } from 'node:module';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -10,21 +10,24 @@ const require = createRequire(path.join(root, 'ui/package.json'));
 const { chromium } = require('playwright-core');
 const axe = require.resolve('axe-core/axe.min.js');
 
-// Debian's chromium-headless-shell has no windows: a page opens in half of the processor time.
+// Prefer Debian's chromium-headless-shell, which needs half the CPU time to open a page.
 export const program = process.env.CHROMIUM ?? ['/usr/bin/chromium-headless-shell'].find(existsSync) ?? '/usr/bin/chromium';
 
-/** Why there is no browser test here; a release asks for one with REQUIRE_BROWSER=1. */
+/** Returns a skip reason if Chromium is not installed. With REQUIRE_BROWSER=1 or in CI, it throws instead. */
 export const missing = () => !existsSync(program) && lacking(`${program} (apt-get install chromium-headless-shell, or set CHROMIUM)`);
 
 export const launch = () => chromium.launch({ executablePath: program, timeout: patience, args: ['--no-sandbox', '--disable-dev-shm-usage'] });
 
-// How many times slower than it is the processor seems to the pages: SLOWED=8 finds what only a busy machine shows.
+// The CPU throttling factor for pages. Set SLOWED=8 to reproduce failures that occur only on a busy machine.
 const slowed = Number(process.env.SLOWED ?? 1);
 
-/** The pages that were opened, for who looks at what a failed test leaves behind. */
+/** The opened pages, which watch.mjs prints when a test fails. */
 export const opened = [];
 
-/** A page whose errors are kept in page.wrong; expected ones are let through by allow. Motion is off: the processor would draw each frame. */
+/**
+ * Opens a page that collects its errors in page.wrong, except those that match a pattern in allow. Animations are
+ * disabled to save CPU time.
+ */
 export async function openPage(browser, options = {}) {
   const { settings = {}, allow = [], context: given, ...rest } = options;
   const context = given ?? (await browser.newContext({ locale: 'en-GB', viewport: { width: 1280, height: 860 }, reducedMotion: 'reduce', ...rest }));
@@ -43,21 +46,21 @@ export async function openPage(browser, options = {}) {
   return page;
 }
 
-/** What axe-core finds wrong on the page as it stands: by all its rules, or these. The script comes in past the page's own policy. */
+/** Returns the axe-core violations on the current page, for the given rule tags or by default for all of them. */
 export async function accessibility(page, rules = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice']) {
-  if (!(await page.evaluate(() => 'axe' in globalThis))) { // as by hand in the developer tools: no policy of the page forbids it
+  if (!(await page.evaluate(() => 'axe' in globalThis))) { // inject through DevTools, which the page's CSP does not restrict
     const session = await page.context().newCDPSession(page);
     await session.send('Runtime.evaluate', { expression: readFileSync(axe, 'utf8') });
     await session.detach();
   }
-  // Only the violations leave the page: the rules that passed are far more to carry over.
+  // Return only the violations, because the full result is expensive to serialize.
   const violations = await page.evaluate(async (runOnly) => (await globalThis.axe.run(document, { runOnly, resultTypes: ['violations'], preload: false })).violations, rules);
   return violations.map(({ id, impact, nodes }) => `${impact} ${id}: ${nodes.slice(0, 3).map((node) => `${node.target.join(' ')} — ${node.failureSummary?.split('\n').slice(1, 2).join('').trim()}`).join(' | ')}`);
 }
 
 /**
- * All of axe-core's rules in the theme that is shown, and what differs in the others: the contrast of their colours.
- * Pages share their colours, so the other themes are looked at in a long run, and on the pages that ask for it always.
+ * Runs all axe-core rules in the current theme, and the color contrast rule in the other themes. Pages share their
+ * colors, so the other themes are checked only in a long run, or if always is true.
  */
 export async function accessibilityInThemes(page, always = false) {
   const found = await accessibility(page);
@@ -65,7 +68,7 @@ export async function accessibilityInThemes(page, always = false) {
   const shown = await page.evaluate(() => document.documentElement.dataset.theme);
   const paint = (theme) => page.evaluate((name) => {
     document.documentElement.dataset.theme = name;
-    // Colours go over into each other, and what has inherited one begins when that has ended.
+    // Finish the color transitions in a loop, because an inherited color starts its transition after the parent's ends.
     const going = () => document.getAnimations().filter((one) => one.playState === 'running' && one.effect?.getTiming().iterations !== Infinity);
     for (let all = going(); all.length; all = going()) for (const one of all) one.finish();
   }, theme);
@@ -77,11 +80,11 @@ export async function accessibilityInThemes(page, always = false) {
   return found;
 }
 
-/** Resolves once nothing loads and nothing moves, but for a cursor that blinks. */
+/** Waits until loading and animations have finished. Infinite animations, such as a blinking cursor, are ignored. */
 export const settled = (page) =>
   page.waitForFunction(() => !document.querySelector('.skeleton, [aria-busy=true]') && document.getAnimations().every((one) => one.playState === 'finished' || one.effect?.getTiming().iterations === Infinity));
 
-/** Goes to another page of the console, and comes back when that is shown, with all that it loads. */
+/** Navigates to a console page, and waits until it has rendered and loaded its data. */
 export async function visit(page, address) {
   await page.goto(address);
   await page.waitForFunction(() => document.querySelector('main[data-at]')?.dataset.at === location.hash.slice(1));

@@ -1,4 +1,4 @@
-// Service cards, the catalogue, and dependencies over time.
+// Tests the service catalog, its entries, and the dependency history.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
@@ -24,7 +24,7 @@ async function fill(server) {
 const on = stage({ fill, local: true });
 const { skip, at } = on;
 
-test('a card is edited beside another writer, and its deprecation marks the callers', { skip }, async () => {
+test('a catalog entry is edited concurrently with another user, and deprecating it flags the callers', { skip }, async () => {
   const page = await on.open({ allow: [/^40[09] PUT/] });
   await page.goto(at('/ns/public/services/DEFAULT_GROUP/orders?tab=card'));
   await page.getByText('orders-owner').waitFor();
@@ -45,7 +45,7 @@ test('a card is edited beside another writer, and its deprecation marks the call
   await save();
   await dialog.waitFor({ state: 'detached' });
   await page.getByText('orders is deprecated. Sunset date: 2030-06-30. Used in the last 7 days by billing, web.').waitFor();
-  await page.getByText(markup, { exact: true }).waitFor(); // the list of changes may have it too
+  await page.getByText(markup, { exact: true }).waitFor(); // the change history may contain the same text
   assert.equal(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href'), 'https://wiki.example/orders');
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);
@@ -73,7 +73,7 @@ test('a card is edited beside another writer, and its deprecation marks the call
   await done(page);
 });
 
-test('past queries are drawn, and findings listed: in Chinese, dark, on a phone', { skip: skip || slow }, async () => {
+test('past lookups are graphed and findings are listed, in Chinese and the dark theme on a phone', { skip: skip || slow }, async () => {
   const page = await on.open({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.goto(at('/ns/public/topology?q=bill'));
   await page.locator('[data-edge]').nth(2).waitFor({ state: 'attached' });

@@ -1,4 +1,4 @@
-// After an incident, one page says what has changed and takes it back.
+// Tests the change history page, where an operator finds and undoes the changes behind an incident.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
@@ -47,7 +47,7 @@ const press = (within, name) => within.getByRole('button', { name, exact: true }
 const content = (dataId) => on.to.get('v1/cs/configs', config(dataId));
 const waiting = async () => JSON.parse(await on.to.get('v3/admin/cs/draft/list', { all: true, pageNo: 1, pageSize: 9 })).data.pageItems;
 
-test('an incident is seen and undone on one page, its configs through approval', { skip }, async () => {
+test('the changes behind an incident are found and undone on one page, with approval for configs', { skip }, async () => {
   const page = await enter('nacos', `/changes?from=${Date.now()}`);
   const dialog = page.getByRole('dialog');
   await li.post('v1/cs/configs', { ...config('app.yaml'), type: 'yaml', content: 'port: 0\npassword: hunter2\n' });
@@ -92,11 +92,11 @@ test('an incident is seen and undone on one page, its configs through approval',
   await visit(page, at('/changes?ns=prod'));
   await list.getByText('approved by li').waitFor();
   await inspect(page);
-  assert.equal(await list.getByText(/created the config old.yaml/).count(), 1); // the second time is part of the approved change
+  assert.equal(await list.getByText(/created the config old.yaml/).count(), 1); // the second creation is part of the approved change request
   await done(page);
 });
 
-test('a member undoes a change with the later one, in Chinese on a phone', { skip: skip || slow }, async () => {
+test('a team member undoes a change together with a later change, in Chinese on a phone', { skip: skip || slow }, async () => {
   for (const weight of [5, 7]) await li.put('v1/ns/instance', { ...instance('127.0.0.3'), weight });
   const page = await enter('li', '/changes', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 }, allow: [conflict] });
   const dialog = page.getByRole('dialog');
@@ -111,7 +111,7 @@ test('a member undoes a change with the later one, in Chinese on a phone', { ski
   await done(page);
 });
 
-test('intentions go back with their rules, as one change request', { skip }, async () => {
+test('intentions and their rules are undone in one change request', { skip }, async () => {
   await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
   await li.put('v3/admin/governance/intention', { ...order, mode: 'enforce', default: 'deny', allow: 'app:web', dubbo: 'order' });
   await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
@@ -128,7 +128,7 @@ test('intentions go back with their rules, as one change request', { skip }, asy
   await done(page);
 });
 
-test('the time machine submits chosen rows, and a config undoes its last change', { skip }, async () => {
+test('point-in-time restore submits the selected rows, and a config page undoes the last change', { skip }, async () => {
   await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
   await on.to.post('v3/console/ext/backups', {});
   for (const dataId of ['app.yaml', 'old.yaml']) await li.post('v1/cs/configs', { ...config(dataId), content: 'port: 1\n' });

@@ -1,5 +1,4 @@
-// The charts of the server: a closer look by pointer and by keys, kept in the address,
-// and what happened meanwhile marked in them.
+// Tests the server charts: zooming by mouse and keyboard, the zoom range in the URL, and event markers.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
@@ -14,14 +13,14 @@ const windowIn = (url) => {
   return [Number(search.get('from')), Number(search.get('to'))];
 };
 
-/** Where the marks are in each chart: shares of its width. */
+/** Returns the marker positions in each chart, as fractions of the chart width. */
 const marked = (page, kind) =>
   page.evaluate(
     (wanted) => [...document.querySelectorAll('.u-over')].map((over) => [...over.querySelectorAll(`[data-mark=${wanted}]`)].map((mark) => [Number(mark.dataset.at), parseFloat(mark.style.left) / over.clientWidth])),
     kind,
   );
 
-test('dragging over a chart zooms all of them; that is in the address, outlives a reload, and is undone', { skip }, async () => {
+test('dragging over one chart zooms all charts; the zoom is stored in the URL, survives a reload, and can be reset', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/cluster/charts'));
   const charts = page.locator('.u-over');
@@ -52,7 +51,7 @@ test('dragging over a chart zooms all of them; that is in the address, outlives 
   await done(page);
 });
 
-test('keys zoom as well: in, along, out; another range shows the whole again', { skip }, async () => {
+test('the keyboard zooms in, pans and zooms out; selecting another time range resets the zoom', { skip }, async () => {
   const page = await on.open({ settings: { language: 'zh' } });
   await page.goto(at('/cluster/charts'));
   await page.locator('.u-over').first().waitFor();
@@ -78,7 +77,7 @@ test('keys zoom as well: in, along, out; another range shows the whole again', {
   await done(page);
 });
 
-test('a release is marked in every chart where it happened, and is in the list of marks', { skip }, async () => {
+test('a config publish is marked at its time in every chart, and appears in the marker list', { skip }, async () => {
   const before = Date.now();
   await on.to.publish('marked.yaml', 'a: 1', { type: 'yaml' });
   const after = Date.now();

@@ -1,5 +1,4 @@
-// What a cluster looks like from one of its nodes while others are away, and clients
-// that are sent from one to another: with programs that are really connected.
+// Tests the console while other nodes are down, and moving clients between nodes. The clients are real SDKs.
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
 import { accessibilityInThemes, launch, missing, openPage, settled } from './browser.mjs';
@@ -15,7 +14,7 @@ let browser;
 
 before(async () => {
   if (skip) return;
-  // Each at an address of its own: clients tell servers apart by that.
+  // Each node has its own IP address, because clients identify servers by IP address.
   nodes = await startCluster(3, (i) => `127.0.0.${i + 1}`);
   browser = await launch();
 });
@@ -30,7 +29,7 @@ const bring = async (i) => {
   nodes[i] = await nodes[i].restart();
   away.delete(i);
 };
-beforeEach(() => Promise.all([...away].map(bring))); // those that a failed test has left
+beforeEach(() => Promise.all([...away].map(bring))); // restart the nodes that a failed test left down
 
 const name = (node) => `${node.host}:${node.port}`;
 
@@ -39,9 +38,9 @@ const post = async (node, path, form) => {
   assert.equal(answer.status, 200, await answer.text());
 };
 
-test('programs that listen on several nodes: while one is away its clients are missing, and that is said', { skip: skip || slow }, async () => {
+test('while a node is down, the listener list omits its clients and warns that it is incomplete', { skip: skip || slow }, async () => {
   await post(nodes[0], 'v1/cs/configs', { dataId: 'spread.yaml', group: 'DEFAULT_GROUP', content: 'a: 1', type: 'yaml' });
-  // Each knows one node, so that it is known where it is.
+  // Each client is configured with a single node, so the test knows where it is connected.
   const programs = await Promise.all(nodes.map((node, i) => startClient(name(node), `on-${i}`, 'listen spread.yaml')));
   try {
     await Promise.all(programs.map((one) => one.until((told) => told.content === 'a: 1')));
@@ -72,7 +71,7 @@ test('programs that listen on several nodes: while one is away its clients are m
     await silent.waitFor({ state: 'detached' });
     await page.getByRole('link', { name: /^Nodes 3\/3/ }).waitFor();
     await page.goto(`${nodes[0].local}#/ns/public/configs/DEFAULT_GROUP/spread.yaml?tab=listeners`);
-    await page.getByText('3 of 3 clients up to date').waitFor(); // the program of that node has found it again
+    await page.getByText('3 of 3 clients up to date').waitFor(); // that node's client has reconnected
     assert.deepEqual(page.wrong, []);
     await page.context().close();
   } finally {
@@ -80,7 +79,7 @@ test('programs that listen on several nodes: while one is away its clients are m
   }
 });
 
-test('a connected client is sent to another node, and has there what it had', { skip }, async () => {
+test('a connected client is moved to another node and keeps its state', { skip }, async () => {
   const traveller = await startClient(nodes.map(name).join(), 'traveller', 'register travels:7001', 'subscribe travels');
   try {
     await traveller.until((told) => told.hosts?.some((host) => host.port === 7001));
@@ -115,7 +114,7 @@ test('a connected client is sent to another node, and has there what it had', { 
 const leaderless = 'The cluster has no leader. Writes that require a quorum are rejected, but reads still work.';
 const whoLeads = '**/v3/console/ext/leader';
 
-test('without a leader every page says so, nothing that needs one can be pressed, and reading goes on', { skip }, async () => {
+test('without a leader, every page shows a warning, actions that need a leader are disabled, and reads still work', { skip }, async () => {
   await post(nodes[0], 'v1/cs/configs', { dataId: 'read.yaml', group: 'DEFAULT_GROUP', content: 'a: 1', type: 'yaml' });
   const page = await openPage(browser, { allow: [/.*/] });
   await page.goto(`${nodes[0].local}#/namespaces`);
@@ -124,7 +123,7 @@ test('without a leader every page says so, nothing that needs one can be pressed
   await kill(1);
   await kill(2);
   const strip = page.getByRole('alert').getByText(leaderless);
-  await strip.waitFor(); // of itself: nothing was pressed
+  await strip.waitFor(); // appears without user action
   await create.and(page.locator('[aria-disabled=true]')).waitFor();
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);
@@ -147,7 +146,7 @@ test('without a leader every page says so, nothing that needs one can be pressed
   await page.context().close();
 });
 
-test('the leader is killed: another one leads; where most nodes are away nothing is written, and no text is lost', { skip: skip || slow }, async () => {
+test('a new leader is elected after the leader is killed; without a quorum, writes fail and the editor keeps its text', { skip: skip || slow }, async () => {
   await post(nodes[0], 'v1/cs/configs', { dataId: 'kept.yaml', group: 'DEFAULT_GROUP', content: 'a: 1', type: 'yaml' });
   const page = await openPage(browser, { allow: [/.*/] });
   const editor = await openPage(browser, { allow: [/.*/] });
@@ -158,7 +157,7 @@ test('the leader is killed: another one leads; where most nodes are away nothing
   const [second, last] = [1, 2].map((i) => (first + i) % 3);
   await page.goto(`${nodes[last].local}#/cluster/nodes`);
   await page.getByText('3 of 3 voters are up').waitFor();
-  // A page that has not heard of the loss yet requests the preview, which fails.
+  // A page that has not yet detected the quorum loss requests the preview, which fails.
   await editor.route(whoLeads, (route) => route.fulfill({ json: { code: 0, message: 'success', data: { needed: true, all: true, leader, term: 1, since: 0 } } }));
   await editor.goto(`${nodes[last].local}#/ns/public/configs/DEFAULT_GROUP/kept.yaml/edit`);
   await write(editor, 'a: 2\n');
@@ -169,7 +168,7 @@ test('the leader is killed: another one leads; where most nodes are away nothing
   await editor.keyboard.press('ControlOrMeta+s');
   const publish = editor.getByRole('dialog').getByRole('button', { name: /^Publish/ });
   await editor.getByText('The server is temporarily unavailable').first().waitFor();
-  // A page that knows does not even try.
+  // A page that has detected it does not send the request.
   await editor.unroute(whoLeads);
   await editor.getByText(leaderless).waitFor();
   await publish.and(editor.locator('[aria-disabled=true]')).waitFor();

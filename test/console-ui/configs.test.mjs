@@ -1,4 +1,4 @@
-// Configurations in a real browser: find, edit, two writers, history, import.
+// Tests searching, editing, concurrent edits, history and import of configs.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
@@ -11,7 +11,7 @@ const on = stage();
 const { skip, at } = on;
 const order = '/ns/public/configs/DEFAULT_GROUP/order.yaml';
 
-test('names of every kind open and survive a reload', { skip }, async () => {
+test('configs with unusual names open and survive a reload', { skip }, async () => {
   const page = await on.open();
   for (const name of ['a:b', 'x_y-z.1', 'a.b-c:d_e']) {
     await on.to.publish(name, 'content of it');
@@ -24,7 +24,7 @@ test('names of every kind open and survive a reload', { skip }, async () => {
   await done(page);
 });
 
-test('filter, sort and page stand in the address; back brings them back', { skip }, async () => {
+test('the filter, sort order and page are stored in the URL, and the back button restores them', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/public/configs'));
   await page.getByLabel('Find by name, group, application, tag').fill('order');
@@ -38,7 +38,7 @@ test('filter, sort and page stand in the address; back brings them back', { skip
   await done(page);
 });
 
-test('configs are found by every field; each filter stands in the address, survives a reload and can be taken off', { skip }, async () => {
+test('configs can be filtered by every field; each filter is stored in the URL, survives a reload and can be cleared', { skip }, async () => {
   const tenant = 'dev';
   await on.to.publish('sought.yaml', 'deep: down-here\n', { tenant, group: 'SOUGHT_GROUP', type: 'yaml', appName: 'seeker-app', config_tags: 'sought-tag', desc: 'what is sought' });
   await on.to.publish('other.txt', 'nothing', { tenant, type: 'text', appName: 'other-app', config_tags: 'other-tag', desc: 'something else' });
@@ -67,7 +67,7 @@ test('configs are found by every field; each filter stands in the address, survi
   await done(page);
 });
 
-test('all rows are sorted, not those of the page', { skip }, async () => {
+test('sorting applies to all rows, not only to the current page', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'sorted', namespaceName: 'Sorted' });
   for (let i = 0; i < 25; i++) await on.to.publish(`s-${String(i).padStart(2, '0')}`, 'x'.repeat(i === 24 ? 5000 : 10 + i), { tenant: 'sorted', type: 'text' });
   const page = await on.open();
@@ -80,7 +80,7 @@ test('all rows are sorted, not those of the page', { skip }, async () => {
   await done(page);
 });
 
-test('the timeline is narrowed by name and person, and leads to the version', { skip }, async () => {
+test('the change history is filtered by name and user, and links to the version', { skip }, async () => {
   await on.to.publish('story.txt', 'one', { type: 'text', src_user: 'li' });
   await on.to.publish('story.txt', 'two', { type: 'text' });
   const page = await on.open();
@@ -100,7 +100,7 @@ test('the timeline is narrowed by name and person, and leads to the version', { 
   await done(page);
 });
 
-test('a repeated key is marked on its line, and a review comes before publishing', { skip }, async () => {
+test('a duplicate key is marked on its line, and a review step precedes publishing', { skip }, async () => {
   const page = await on.open();
   await page.goto(at(`${order}/edit`));
   await write(page, 'server:\n  port: 1\n  port: 2\n');
@@ -120,7 +120,7 @@ test('a repeated key is marked on its line, and a review comes before publishing
 });
 
 for (const live of [true, false]) {
-  test(`somebody was faster, ${live ? 'as the page hears' : 'as the server says'}: separate changes are joined, the same place is chosen`, { skip }, async () => {
+  test(`after a concurrent edit ${live ? 'reported by a live update' : 'reported by the server'}, separate changes are merged and the user resolves conflicts`, { skip }, async () => {
     await on.to.publish('merge.yaml', 'a: 1\nb: 1\nc: 1\nd: 1\n', { type: 'yaml' });
     const page = await on.open({ settings: { live }, allow: live ? [] : [/^409 POST .*publish\/dry-run$/] });
     await page.goto(at('/ns/public/configs/DEFAULT_GROUP/merge.yaml/edit'));
@@ -141,7 +141,7 @@ for (const live of [true, false]) {
   });
 }
 
-test('an unpublished text survives the window', { skip }, async () => {
+test('unpublished text survives closing the window', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/payment.json/edit'));
   await write(page, '{"currency": "CNY"}');
@@ -153,7 +153,7 @@ test('an unpublished text survives the window', { skip }, async () => {
   await done(page, again);
 });
 
-test('create, restore an old version, delete, bring back', { skip }, async () => {
+test('a config is created, reverted to an old version, deleted and restored', { skip }, async () => {
   const page = await on.open({ allow: [/^404 GET .*ext\/config$/] });
   await page.goto(at('/ns/staging/configs/new'));
   await page.getByLabel('Data ID').fill('life.json');
@@ -169,7 +169,7 @@ test('create, restore an old version, delete, bring back', { skip }, async () =>
   await page.getByText(/Restored the version from/).waitFor();
   assert.equal(await on.to.get('v1/cs/configs', { dataId: 'life.json', group: 'DEFAULT_GROUP', tenant: 'staging' }), '{"n": 1}');
   await page.getByRole('tab', { name: 'Content' }).click();
-  await page.locator('.cm-content', { hasText: '{"n": 1}' }).waitFor(); // what is deleted is what is shown
+  await page.locator('.cm-content', { hasText: '{"n": 1}' }).waitFor(); // confirm the displayed version before deleting it
   await page.getByRole('button', { name: 'More actions' }).click();
   await page.getByRole('menuitem', { name: 'Delete' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
@@ -182,7 +182,7 @@ test('create, restore an old version, delete, bring back', { skip }, async () =>
   await done(page);
 });
 
-test('a gray release reaches its address only, then everybody in one step', { skip }, async () => {
+test('a rollout reaches only the selected address, and is promoted in one step', { skip }, async () => {
   await on.to.publish('gray.txt', 'for all', { type: 'text' });
   const page = await on.open();
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/gray.txt?tab=gray'));
@@ -201,7 +201,7 @@ test('a gray release reaches its address only, then everybody in one step', { sk
   await done(page);
 });
 
-test('a publish during a gray release says whom it misses, and the release cannot undo it', { skip }, async () => {
+test('a publish during a rollout reports the clients that it misses, and promoting the rollout cannot overwrite it', { skip }, async () => {
   const config = { dataId: 'overtaken.txt', groupName: 'DEFAULT_GROUP' };
   const path = '/ns/public/configs/DEFAULT_GROUP/overtaken.txt';
   for (const tenant of ['', 'dev']) await on.to.publish(config.dataId, 'a=1', { type: 'text', tenant });
@@ -236,7 +236,7 @@ test('a publish during a gray release says whom it misses, and the release canno
   await done(page);
 });
 
-test('the overview names a namespace that was never created, and leads to its creation', { skip }, async () => {
+test('Overview reports a namespace that was never created, and links to its creation form', { skip }, async () => {
   await on.to.publish('stray.txt', 'x', { tenant: 'stray' });
   const page = await on.open();
   await page.goto(at('/overview'));
@@ -248,7 +248,7 @@ test('the overview names a namespace that was never created, and leads to its cr
   await done(page);
 });
 
-test('export and import: the plan says what will happen', { skip }, async () => {
+test('configs are exported, and the import preview shows the planned changes', { skip }, async () => {
   const zip = Buffer.from(await (await fetch(`${on.server.local}v1/cs/configs?exportV2=true&tenant=&group=GATEWAY&dataId=&appName=&ids=`)).arrayBuffer());
   await on.to.publish('routes.xml', '<routes/>', { group: 'GATEWAY', type: 'xml' });
   const page = await on.open();
@@ -265,7 +265,7 @@ test('export and import: the plan says what will happen', { skip }, async () => 
   await done(page);
 });
 
-test('text is data: markup in names and fields does nothing', { skip }, async () => {
+test('markup in config names and fields is rendered as text', { skip }, async () => {
   await on.to.publish('evil.txt', '<script>document.title="owned"</script>', { desc: '"><img src=x onerror=alert(1)>', config_tags: '<b>tag</b>', appName: 'javascript:alert(1)' });
   const page = await on.open();
   page.on('dialog', () => page.wrong.push('a dialog opened'));
@@ -276,7 +276,7 @@ test('text is data: markup in names and fields does nothing', { skip }, async ()
   await done(page);
 });
 
-test('speed: of thousands of configs the table is there at once and draws few rows', { skip }, async () => {
+test('speed: a table of thousands of configs appears quickly and renders few rows', { skip }, async () => {
   const count = timed || long ? 12_000 : 1100;
   const written = count.toLocaleString('en');
   const zips = api(on.server.local);
@@ -292,7 +292,7 @@ test('speed: of thousands of configs the table is there at once and draws few ro
     await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor();
     const began = Date.now();
     await page.goto(at(path));
-    await page.locator('tbody').getByRole('link', { name }).waitFor(); // the overview has such links, too
+    await page.locator('tbody').getByRole('link', { name }).waitFor(); // Overview has similar links
     return Date.now() - began;
   };
   const rounds = [];

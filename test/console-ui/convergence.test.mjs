@@ -1,5 +1,4 @@
-// Who has which version, with clients that really listen: programs with the SDK of
-// the 2.x generation, of which one can be stopped for a while.
+// Tests which config version each client has, using real 2.x SDK clients, one of which is paused.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
@@ -11,17 +10,17 @@ const on = stage({ skip: slow });
 const { skip, at } = on;
 const start = programs(on);
 
-/** A row of the table of clients, by the application. */
+/** Returns an application's row in the Clients table. */
 const rowOf = (page, app) => page.getByRole('table', { name: 'Clients', exact: true }).getByRole('row', { name: new RegExp(app) });
 
-test('three programs listen: a release reaches those that run, the one that is stopped is behind, and catches up', { skip }, async () => {
+test('a publish reaches the running listeners, and a paused listener is outdated until it resumes', { skip }, async () => {
   await on.to.publish('rollout.yaml', 'a: 1\n', { type: 'yaml' });
   const [first, second, frozen] = await Promise.all(['first', 'second', 'frozen'].map((name) => start(name, 'listen rollout.yaml')));
   await Promise.all([first, second, frozen].map((one) => one.until((told) => told.content === 'a: 1\n')));
   const page = await on.open();
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/rollout.yaml?tab=listeners'));
   await page.getByText('3 of 3 clients up to date').waitFor();
-  // Processes of one address are told apart: each has a row of its own.
+  // Processes that share an IP address each get their own row.
   const addresses = await page.getByRole('table', { name: 'Clients', exact: true }).getByText(/^127\.0\.0\.1:\d+/).allTextContents();
   assert.equal(new Set(addresses.map((one) => /^127\.0\.0\.1:\d+/.exec(one)[0])).size, 3, addresses.join());
   for (const name of ['first', 'second', 'frozen']) await rowOf(page, name).getByText('gRPC').waitFor();
@@ -46,7 +45,7 @@ test('three programs listen: a release reaches those that run, the one that is s
   await rowOf(page, 'first').waitFor({ state: 'detached' });
   await page.getByRole('button', { name: 'Push again to 1 client', exact: true }).click();
   await page.getByText(/1 client notified again/).waitFor();
-  await page.getByText('2 of 3 clients up to date').waitFor(); // it hears nothing
+  await page.getByText('2 of 3 clients up to date').waitFor(); // the paused client cannot receive the push
 
   frozen.signal('SIGCONT');
   await frozen.until((told) => told.content === 'a: 2\n');

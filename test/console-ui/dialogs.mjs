@@ -1,5 +1,5 @@
-// Every dialog, menu and overlay, and how it is opened. What is pressed is found
-// by its picture, which is the same in every language.
+// Lists every dialog, menu and overlay, and how to open it. Buttons are located by their icons, which are the same in
+// every language.
 const icon = (page, name, within = 'main') => page.locator(`${within} button:has(.lucide-${name})`).first().click();
 const item = (page, name) => page.locator(`[role=menuitem]:has(.lucide-${name})`).click();
 const dialog = (page) => page.locator('[role=dialog], [role=alertdialog]').first().waitFor();
@@ -33,7 +33,10 @@ async function everyRow(page) {
   await page.locator('main thead [role=checkbox]').click();
 }
 
-/** Leaves a dialog and its page. Only those with unsaved text need a reload, after which the console and axe-core are compiled again. */
+/**
+ * Closes a dialog and leaves its page. Only dialogs with unsaved text reload the page, because a reload recompiles the
+ * console and axe-core.
+ */
 export async function leave(page, { close }) {
   if (close) return close(page);
   await page.keyboard.press('Escape');
@@ -131,7 +134,7 @@ export const dialogs = {
   'namespace-delete': {
     at: '/namespaces',
     open: async (page) => {
-      await icon(page, 'ellipsis', 'main tbody tr:nth-child(2)'); // the first one is public, which stays
+      await icon(page, 'ellipsis', 'main tbody tr:nth-child(2)'); // the first row is public, which cannot be deleted
       await page.locator('[role=menuitem]').last().click();
       await dialog(page);
     },

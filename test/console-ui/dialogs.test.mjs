@@ -1,5 +1,5 @@
-// Every dialog and overlay: nothing that axe-core finds, no error, and the focus
-// goes back to where it came from.
+// Checks every dialog and overlay for errors and axe-core violations, and tests that closing a dialog restores the
+// focus.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { accessibilityInThemes, launch, missing, openPage, settled, visit } from './browser.mjs';
@@ -31,10 +31,10 @@ after(async () => {
   await server?.stop();
 });
 
-// A form, differences and a list over the page: these are looked at in every theme in any run.
+// A form, a diff and an overlay list. These dialogs are checked in every theme, even in a short run.
 const colourful = ['instance-edit', 'edit-review', 'palette'];
 
-test('every dialog: no error, nothing that axe-core finds', { skip: skip || slow }, async () => {
+test('every dialog opens without errors or axe-core violations', { skip: skip || slow }, async () => {
   const page = await openPage(browser, { allow: [/^404 GET .*ext\/config$/] });
   const found = [];
   for (const [name, { at, before: prepare, open }] of Object.entries(dialogs)) {
@@ -42,7 +42,7 @@ test('every dialog: no error, nothing that axe-core finds', { skip: skip || slow
     await visit(page, `${server.outside}#${at}`);
     await open(page, to);
     await settled(page);
-    // A menu is not part of a landmark: it stands beside the page while it is open.
+    // An open menu is rendered outside the page's landmarks, so ignore the region rule for it.
     found.push(...(await accessibilityInThemes(page, colourful.includes(name))).filter((one) => !/ region: div\[data-radix-popper/.test(one)).map((one) => `${name}: ${one}`));
     await leave(page, dialogs[name]);
     found.push(...page.wrong.splice(0).map((one) => `${name}: ${one}`));
@@ -51,7 +51,7 @@ test('every dialog: no error, nothing that axe-core finds', { skip: skip || slow
   await page.context().close();
 });
 
-test('a dialog closes with Escape and gives the focus back', { skip }, async () => {
+test('Escape closes a dialog and restores the focus', { skip }, async () => {
   const page = await openPage(browser, { reducedMotion: 'no-preference' });
   await page.goto(`${server.outside}#/namespaces`);
   const create = page.getByRole('button', { name: 'New namespace' });
@@ -59,7 +59,7 @@ test('a dialog closes with Escape and gives the focus back', { skip }, async () 
   await page.keyboard.press('Enter');
   const inside = () => document.activeElement.closest('[role=dialog]') !== null;
   await page.waitForFunction(inside);
-  for (let i = 0; i < 8; i++) { // once around
+  for (let i = 0; i < 8; i++) { // one full focus cycle
     await page.keyboard.press('Tab');
     assert.ok(await page.evaluate(inside), 'the focus left the dialog');
   }

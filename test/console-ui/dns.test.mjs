@@ -1,4 +1,4 @@
-// DNS: what is set in the console is what a resolver gets, and nobody overwrites another's change.
+// Tests that resolvers receive the DNS records set in the console, and that concurrent edits are not lost.
 import assert from 'node:assert/strict';
 import { Resolver } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
@@ -19,7 +19,7 @@ const on = stage({
   fill: async (server) => {
     await api(server.local).post('v1/auth/users/admin', { password });
     const to = api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken);
-    await to.post(`${dns}/zone/import`, { zone: 'files.test', content: 'db A 127.0.0.1 ; pharos: check=tcp:1\nold A 192.0.2.1\n' }); // nothing listens there
+    await to.post(`${dns}/zone/import`, { zone: 'files.test', content: 'db A 127.0.0.1 ; pharos: check=tcp:1\nold A 192.0.2.1\n' }); // nothing listens on port 1
     return to;
   },
 });
@@ -53,7 +53,7 @@ async function accessible(page) {
   assert.deepEqual(await accessibilityInThemes(page), []);
 }
 
-test('records made in the page resolve; a conflict loses neither change; the lookup follows views', { skip }, async () => {
+test('records created in the console resolve, a conflict loses neither change, and the lookup tool applies views', { skip }, async () => {
   const [page, dialog] = await enter('/dns');
   await page.getByRole('navigation').getByRole('link', { name: 'DNS' }).waitFor();
   await page.getByText(`This node serves DNS at 127.0.0.1, port ${port}.`).waitFor();
@@ -98,7 +98,7 @@ test('records made in the page resolve; a conflict loses neither change; the loo
   await done(page);
 });
 
-test('a name that is typed in full gets its zone once, and is shown in full', { skip }, async () => {
+test('a fully qualified name does not get the zone appended again, and is displayed in full', { skip }, async () => {
   await on.to.post(`${dns}/zone`, { zone: 'corp.test' });
   const [page, dialog] = await enter('/dns/corp.test');
   await page.getByRole('button', { name: 'New record' }).first().click();
@@ -111,7 +111,7 @@ test('a name that is typed in full gets its zone once, and is shown in full', { 
   await done(page);
 });
 
-test('a failing check names its cause; a zone is exported, merged, replaced, set and deleted', { skip: skip || slow }, async () => {
+test('a failing health check shows its cause; a zone is exported, merged, replaced, configured and deleted', { skip: skip || slow }, async () => {
   const [page, dialog] = await enter('/dns/files.test?failing=1');
   await page.getByRole('row', { name: /Check tcp:1 is failing.*connection refused/ }).waitFor();
   await page.getByText('1–1 of 1').waitFor();
@@ -163,7 +163,7 @@ test('a failing check names its cause; a zone is exported, merged, replaced, set
   await done(page);
 });
 
-test('a reader of a service sees its names, which all resolve, and no zones', { skip }, async () => {
+test('a user who can read a service sees its DNS names, which all resolve, but no zones', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'reader', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'reader' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'public:*:*', action: 'r' });

@@ -1,4 +1,4 @@
-// The doctor: a fault is shown with its cure until it is cured, in both languages.
+// Tests that the doctor shows a finding and its fix until the problem is resolved, in both languages.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -22,7 +22,7 @@ async function enter(options) {
   return page;
 }
 
-test('a finding goes when it is cured, and the bundle is a download', { skip }, async () => {
+test('a finding disappears after the fix, and the support bundle can be downloaded', { skip }, async () => {
   const page = await enter();
   await page.getByText('The switch pushEnabled is turned off.').waitFor();
   await page.getByText('Turn it on under Cluster').waitFor();
@@ -35,7 +35,7 @@ test('a finding goes when it is cured, and the bundle is a download', { skip }, 
   await done(page);
 });
 
-test('findings are in Chinese, and fit a phone', { skip: skip || slow }, async () => {
+test('findings are translated into Chinese and fit a phone', { skip: skip || slow }, async () => {
   const page = await enter({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.getByText('开关 pushEnabled 已关闭。').waitFor();
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));

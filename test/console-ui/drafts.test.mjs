@@ -1,4 +1,4 @@
-// A change waits for a second person.
+// Tests change requests, which require approval by a second user.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
@@ -30,7 +30,7 @@ async function inspect(page) {
   assert.ok(await page.evaluate(() => [document.documentElement, document.querySelector('main')].every((one) => one.scrollWidth <= one.clientWidth)));
 }
 
-test('the editor submits a draft, and another user approves it in Chinese on a phone', { skip }, async () => {
+test('the editor submits a change request, and another user approves it in Chinese on a phone', { skip }, async () => {
   const page = await on.open({ allow });
   const dialog = page.getByRole('dialog');
   await page.goto(at('/ns/public/drafts'));

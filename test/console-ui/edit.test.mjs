@@ -1,5 +1,4 @@
-// Writing a config: what the check of the text says, the layout,
-// how it feels to type in a long text, and what is left when the browser is closed.
+// Tests the config editor: validation, formatting, typing latency in large configs, and recovery of unsaved text.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openPage, settled, visit } from './browser.mjs';
@@ -13,10 +12,10 @@ const { skip, at } = on;
 const edit = (dataId) => at(`/ns/public/configs/DEFAULT_GROUP/${dataId}/edit`);
 const sections = (count) => Array.from({ length: count }, (_, i) => `section-${i}:\n  name: n${i}\n  port: ${i}\n`).join('');
 
-// The number of the line that the cursor is in, as the page says it.
+// Returns the element that shows the cursor's line and column.
 const line = (page) => page.getByText(/^Line \d+, column \d+/);
 
-test('a tab and a bad escape are marked where they stand, in the words of either language', { skip }, async () => {
+test('a tab and an invalid escape are marked at their positions, with messages in both languages', { skip }, async () => {
   await on.to.publish('tabs.yaml', 'a: 1\n', { type: 'yaml' });
   await on.to.publish('escapes.properties', 'a=1\n', { type: 'properties' });
   const page = await on.open();
@@ -30,7 +29,7 @@ test('a tab and a bad escape are marked where they stand, in the words of either
   await write(page, 'list:\n  - b: 2\n');
   await problems.waitFor({ state: 'detached' });
   await page.goto(edit('escapes.properties'));
-  await page.getByRole('button', { name: 'Leave', exact: true }).click(); // what was written stays
+  await page.getByRole('button', { name: 'Leave', exact: true }).click(); // the unsaved text is retained
   await page.locator('.cm-content').getByText('a=1').waitFor();
   await write(page, 'a=1\nb=x\\u12g4\n');
   await problems.getByRole('button', { name: /^Error 2:4 \\u must be followed by four hexadecimal digits/ }).waitFor();
@@ -44,7 +43,7 @@ test('a tab and a bad escape are marked where they stand, in the words of either
   await done(chinese);
 });
 
-test('a text is reformatted by one button; what cannot be read is left as it is', { skip }, async () => {
+test('the format button reformats valid content and leaves invalid content unchanged', { skip }, async () => {
   await on.to.publish('layout.json', '{"b":[1,2],"a":{"c":true}}', { type: 'json' });
   const page = await on.open();
   await page.goto(edit('layout.json'));
@@ -68,7 +67,7 @@ test('a text is reformatted by one button; what cannot be read is left as it is'
 
 const keys = timed ? 60 : 10;
 
-/** How long it takes from each of some keys to the frame that shows it, the middle one of all, in milliseconds. */
+/** Returns the median time from a keystroke to the frame that shows it, in milliseconds. */
 async function typing(page) {
   await page.locator('.cm-content').click({ position: { x: 60, y: 8 } });
   await page.evaluate(() => {
@@ -77,7 +76,7 @@ async function typing(page) {
       const from = performance.now();
       requestAnimationFrame(() => {
         const { port1, port2 } = new MessageChannel();
-        port1.onmessage = () => globalThis.took.push(performance.now() - from); // what was drawn is on its way by then
+        port1.onmessage = () => globalThis.took.push(performance.now() - from); // runs after the frame is rendered
         port2.postMessage(0);
       });
     }, true);
@@ -87,7 +86,7 @@ async function typing(page) {
   return median(await page.evaluate(() => globalThis.took));
 }
 
-test('speed: of a text of 1 MB few lines are drawn, and no key is lost', { skip }, async (t) => {
+test('speed: a 1 MB config renders few lines, and no keystroke is lost', { skip }, async (t) => {
   const size = 1024 * 1024;
   await on.to.publish('large.yaml', `# begin\n${sections(30_000)}`.slice(0, size), { type: 'yaml' });
   await on.to.publish('small.yaml', '# begin\na: 1\n', { type: 'yaml' });
@@ -109,14 +108,14 @@ test('speed: of a text of 1 MB few lines are drawn, and no key is lost', { skip 
   await done(page);
 });
 
-test('what was written is offered when the browser was closed, and only there', { skip }, async () => {
+test('unsaved text is offered for recovery after a browser restart, and only in that browser', { skip }, async () => {
   await on.to.publish('closed.yaml', 'a: 1\n', { type: 'yaml' });
   const page = await on.open();
   await page.goto(edit('closed.yaml'));
   await page.locator('.cm-content').getByText('a: 1').waitFor();
   await write(page, 'a: not yet published\n');
   await page.waitForFunction(() => Object.keys(localStorage).some((key) => key.includes('draft') && localStorage[key].includes('not yet published')));
-  const profile = await page.context().storageState(); // what a browser has on its disk
+  const profile = await page.context().storageState(); // the browser's persistent storage
   await done(page);
   const context = await on.browser.newContext({ locale: 'en-GB', storageState: profile });
   const again = await openPage(on.browser, { context });

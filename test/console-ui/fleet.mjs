@@ -1,4 +1,4 @@
-// A fleet as an operator meets it: gRPC clients that log in, approval in prod, and a gray release that runs.
+// Sets up a realistic fleet: authenticated gRPC clients, required approval in prod, and a running config rollout.
 import { Resolver } from 'node:dns/promises';
 import { after } from 'node:test';
 import { startClient } from './sdk.mjs';
@@ -14,10 +14,10 @@ const configs = { 'db.yaml': `host: db\npassword: ${leaked}\n`, 'shop.yaml': 'po
 
 export const as = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 
-/** Resolves once the latest content that a client was told of a config fits. */
+/** Waits until the config content that the client last received matches pattern. */
 export const holds = (client, dataId, pattern) => eventually(`a client has ${pattern} in ${dataId}`, () => pattern.test(client.last((told) => told.dataId === dataId)?.content));
 
-/** Resolves once the latest instances that a client was told of a service have these weights, the smallest first. */
+/** Waits until the enabled instances that the client last received have these weights, in ascending order. */
 export function sees(client, service, weights) {
   const now = () => String(client.last((told) => told.service === service)?.hosts.filter((one) => one.enabled).map((one) => one.weight).sort((a, b) => a - b));
   return eventually(() => `${service} has the weights ${weights}, not ${now()}`, () => now() === String(weights));
@@ -40,13 +40,16 @@ async function furnish(server) {
 }
 
 /**
- * A stage with the users li and bob, and these clients in prod: ten of shop, which all serve stock, and of which two serve
- * version 1 of orders, one its version 2, two billing and one legacy; web and batch, which call them; and cart. The gray release is that of db.yaml, for batch.
+ * Returns a stage with the users li and bob, and these clients in prod:
+ * - Ten shop clients, which all provide stock. Two also provide orders version 1, one orders version 2, two billing,
+ *   and one legacy.
+ * - web and batch, which call those services. batch is the canary in the rollout of db.yaml.
+ * - cart, which listens to cart.yaml.
  */
 export async function fleet() {
   const port = await dnsPort();
   const started = [];
-  process.setMaxListeners(30); // each client ends with this process
+  process.setMaxListeners(30); // each client adds an exit listener
   after(() => Promise.all(started.map((one) => one.stop())));
   const on = stage({
     settings: { 'pharos.auth.admin.password': password, 'nacos.core.auth.enabled': 'true', 'pharos.dns.port': port },
@@ -54,7 +57,7 @@ export async function fleet() {
       const to = await furnish(server);
       [on.li, on.bob] = [await as(server, 'li'), await as(server, 'bob')];
       const serves = ['orders', 'orders', 'orders', 'billing', 'billing', 'legacy'];
-      // A share is a hash of the address: one of these ten is among the first 10 % of shop.yaml.
+      // Rollouts select clients by address hash. One of these ten addresses is in the first 10% for shop.yaml.
       const shop = (i) => on.start({ name: 'shop', address: `127.0.4.${i + 1}`, version: i === 2 ? '2' : '1' }, 'listen shop.yaml', 'register stock:80', ...(serves[i] ? [`register ${serves[i]}:81`] : []));
       [on.web, on.batch, on.cart, ...on.shops] = await Promise.all([
         on.start({ name: 'web', address: '127.0.2.1' }, 'listen db.yaml', 'listen limits.yaml', 'subscribe orders', 'subscribe billing', 'subscribe legacy'),
@@ -73,13 +76,13 @@ export async function fleet() {
   on.resolver = new Resolver();
   on.resolver.setServers([`127.0.0.1:${port}`]);
 
-  /** bob approves the change that waits. */
+  /** Approves the pending change request as bob. */
   on.approve = async () => {
     const waiting = await eventually('a change waits', async () => JSON.parse(await on.to.get('v3/console/ext/pending')).data.approvals[0]);
     await on.bob.post('v3/admin/cs/draft/approve', { draftId: waiting.draftId });
   };
 
-  /** li changes a config of prod, with bob's approval. */
+  /** Changes a config in prod as li, and approves the change as bob. */
   on.change = async (dataId, content) => {
     await on.li.post('v3/admin/cs/config/propose', { ...prod, dataId, content });
     await on.approve();

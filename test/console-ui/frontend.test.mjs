@@ -1,5 +1,5 @@
-// Another front-end in the place of ours: a small one that works as the consoles of old
-// do, with scripts in the page, a token in its storage, and the API of Nacos.
+// Tests serving a custom front end instead of the console. Like the old Nacos consoles, it uses inline scripts, a token
+// in browser storage, and the Nacos API.
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
@@ -58,7 +58,7 @@ const on = stage({
   },
 });
 
-test('another front-end is served at both ports, logs in, lists and publishes as it is', { skip: on.skip }, async () => {
+test('an unmodified custom front end is served on both ports, and can log in, list and publish', { skip: on.skip }, async () => {
   for (const base of [on.server.outside, `http://127.0.0.1:${on.server.consolePort}/`]) {
     const one = await on.open({ allow: [/404 GET .*favicon/] });
     await one.goto(base);

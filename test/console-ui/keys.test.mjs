@@ -1,5 +1,4 @@
-// The keyboard: every key that the help names does what it says there, and the
-// single ones do nothing once they are switched off.
+// Tests that every keyboard shortcut in the help works as described, and that single-key shortcuts can be disabled.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from './browser.mjs';
@@ -13,12 +12,12 @@ const h1 = (page, name) => page.getByRole('heading', { level: 1, name, exact: tr
 const press = async (page, keys) => {
   for (const key of keys.split(' ')) await page.keyboard.press(key);
 };
-/** The name of the config in the row that has the focus. */
+/** Returns the name of the config in the focused row. */
 const focused = (page) => page.evaluate(() => document.activeElement?.closest('tr')?.querySelector('a')?.textContent ?? '');
 const isFocused = (page, name) => page.waitForFunction((wanted) => document.activeElement?.matches('tbody tr') && document.activeElement.querySelector('a')?.textContent === wanted, name);
 const names = (page) => page.locator('main tbody tr a').allTextContents();
 
-// What is pressed, by its name in the help: where, and how one sees that it worked.
+// Maps each shortcut's name in the help to a function that presses it and checks the result.
 const keys = {
   'Ctrl K': async (page) => {
     await visit(page, at('/overview'));
@@ -47,7 +46,7 @@ const keys = {
     await visit(page, at('/ns/public/configs?q=payment'));
     await press(page, 'j Enter');
     await h1(page, 'payment.json');
-    await visit(page, at('/ns/public/clients?q=10.0.1.1')); // rows that have a link, and nothing else to open
+    await visit(page, at('/ns/public/clients?q=10.0.1.1')); // these rows have a link but no other open action
     await press(page, 'j Enter');
     await page.waitForURL(/clients\/10\.0\.1\.1/);
   },
@@ -100,7 +99,7 @@ const keys = {
     await isFocused(page, second);
     await press(page, 'k');
     await isFocused(page, first);
-    await press(page, 'k'); // there is none above
+    await press(page, 'k'); // already on the first row
     assert.equal(await focused(page), first);
   },
   x: async (page) => {
@@ -150,7 +149,7 @@ const keys = {
     await press(page, '.');
     const menu = page.getByRole('menu');
     await menu.waitFor();
-    await press(page, 'e h'); // finds an entry by its beginning, and leaves the page as it is
+    await press(page, 'e h'); // triggers the menu's type-ahead, not page shortcuts
     await press(page, 'Escape');
     await menu.waitFor({ state: 'detached' });
     assert.match(page.url(), /order\.yaml$/);
@@ -212,7 +211,7 @@ const helped = async (page) => {
   return found;
 };
 
-test('the help names all keys, and each does what it says', { skip: skip || slow }, async () => {
+test('the help lists all shortcuts, and each works as described', { skip: skip || slow }, async () => {
   const page = await on.open();
   await visit(page, at('/overview'));
   assert.deepEqual((await helped(page)).sort(), Object.keys(keys).sort());
@@ -222,13 +221,13 @@ test('the help names all keys, and each does what it says', { skip: skip || slow
   await done(page);
 });
 
-test('keys of one character can be switched off; the others go on', { skip }, async () => {
+test('single-key shortcuts can be disabled, and the other shortcuts still work', { skip }, async () => {
   const page = await on.open({ settings: { shortcuts: false } });
   await visit(page, at(order));
   assert.deepEqual((await helped(page)).sort(), ['Ctrl K', 'Ctrl S', 'Enter', 'Esc', '↑ ↓', '→ ←'].sort());
   const before = page.url();
   for (const key of ['g', 'c', '?', '/', 'n', 'e', 'h', 'l', 'c', '.', 'p', 'b', 'j', 'x']) await page.keyboard.press(key);
-  await keys['Ctrl K'](page); // comes after whatever they might have done
+  await keys['Ctrl K'](page); // also waits for any effect of the earlier keys
   assert.equal(await page.evaluate(() => JSON.parse(localStorage.getItem('nc.settings')).live ?? true), true);
   await visit(page, before);
   await page.getByRole('tab', { name: 'Content', selected: true }).waitFor();
@@ -240,7 +239,7 @@ test('keys of one character can be switched off; the others go on', { skip }, as
   await done(page);
 });
 
-test('with the keyboard alone the palette runs an act and goes to a page', { skip }, async () => {
+test('the command palette runs an action and opens a page using only the keyboard', { skip }, async () => {
   const page = await on.open();
   await visit(page, at('/overview'));
   await press(page, 'Control+k');

@@ -1,12 +1,11 @@
-// Clients that live: signs of life, listeners and subscribers, as long as a
-// picture or a test needs them. All of it through the public API.
+// Simulates heartbeats, config listeners and subscribers for tests and screenshots, using only the public API.
 import { createHash } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { gunzipSync } from 'node:zlib';
 
 const md5 = (text) => createHash('md5').update(text).digest('hex');
 
-/** Keeps instances alive until it is stopped. */
+/** Sends heartbeats for the instances until the returned function is called. */
 export function keepAlive(base, token, instances) {
   const beat = () =>
     Promise.all(
@@ -20,7 +19,7 @@ export function keepAlive(base, token, instances) {
   return () => clearInterval(timer);
 }
 
-/** A long poll: a client that has this content and waits for another one. */
+/** Long-polls a config as a client that has the given content, until signal is aborted. */
 export function listen(base, token, { dataId, group = 'DEFAULT_GROUP', content, app, agent }, signal) {
   const headers = { 'Long-Pulling-Timeout': '30000', 'Client-AppName': app, 'User-Agent': agent, 'Client-Version': agent, accessToken: token };
   const again = () =>
@@ -31,11 +30,11 @@ export function listen(base, token, { dataId, group = 'DEFAULT_GROUP', content, 
   void again();
 }
 
-/** Subscribes like a 1.x client does; nothing has to listen on the port. */
+/** Subscribes like a 1.x client. The UDP port does not need a listener. */
 export const subscribe = (base, token, { serviceName, app, agent, port }) =>
   fetch(`${base}v1/ns/instance/list?${new URLSearchParams({ serviceName, app, udpPort: port, clientIP: '127.0.0.1' })}`, { headers: { 'User-Agent': agent, accessToken: token } });
 
-/** A 1.x subscriber: it acknowledges pushes and polls as clients do. */
+/** Starts a 1.x subscriber that acknowledges pushes and polls periodically. Returns a function that stops it. */
 export async function follow(base, token, services, { app, ip = '127.0.0.1', namespaceId = 'public' }) {
   const socket = createSocket('udp4');
   socket.on('message', (pushed, from) => {

@@ -1,10 +1,10 @@
-// Lists of configs: what is selected across pages, what is done to all of it, and looking at a row without opening it.
+// Tests config lists: selection across pages, bulk actions, and expandable rows.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, visit } from './browser.mjs';
 import { done, stage } from './stage.mjs';
 
-const many = 60; // configs of the namespace bulk: three pages of twenty
+const many = 60; // configs in the namespace bulk: three pages of 20
 const on = stage({
   fill: async (server) => {
     const { seed } = await import('./seed.mjs');
@@ -21,7 +21,7 @@ const { skip, at } = on;
 const toolbar = (page) => page.getByRole('toolbar');
 const plan = (page, name) => page.getByRole('dialog', { name });
 
-/** The names in a zip file that the page saves by what act does. */
+/** Runs act, and returns the file names in the ZIP file that the page downloads. */
 async function saved(page, act) {
   const download = page.waitForEvent('download');
   await act();
@@ -30,7 +30,7 @@ async function saved(page, act) {
   return [...new Set(Buffer.concat(chunks).toString('latin1').match(/(?:EVEN|ODD)\/item-\d\d\.yaml/g))].length;
 }
 
-test('all that match are selected over the pages, saved, and changed through one plan that is taken back', { skip }, async () => {
+test('all matching configs are selected across pages, exported, changed in one bulk action, and reverted', { skip }, async () => {
   const page = await on.open();
   await visit(page, at('/ns/bulk/configs?group=EVEN&size=20'));
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
@@ -40,14 +40,14 @@ test('all that match are selected over the pages, saved, and changed through one
   assert.equal(await saved(page, () => toolbar(page).getByRole('button', { name: 'Export' }).click()), 40);
   await toolbar(page).getByRole('button', { name: 'Set metadata' }).click();
   const form = plan(page, 'Set metadata for 40 configs');
-  assert.equal(await form.getByRole('button', { name: 'Preview' }).getAttribute('aria-disabled'), 'true'); // nothing is said yet
+  assert.equal(await form.getByRole('button', { name: 'Preview' }).getAttribute('aria-disabled'), 'true'); // no change has been entered yet
   await form.getByLabel('Type').selectOption('properties');
   await form.getByLabel('Tags', { exact: true }).selectOption('Add tags');
   await form.getByLabel('Tags (comma-separated)').fill('three');
   await form.getByRole('checkbox', { name: 'Replace application' }).click();
   await form.getByRole('button', { name: 'Preview' }).click();
   await form.getByRole('row', { name: /item-01\.yaml.*Type: yaml → properties; Application: shop → –; Tags: \+three/ }).waitFor();
-  assert.equal(await form.getByRole('row').count(), 41); // with the heading
+  assert.equal(await form.getByRole('row').count(), 41); // includes the header row
   assert.deepEqual(await accessibilityInThemes(page), []);
   await form.getByRole('button', { name: 'Apply', exact: true }).click();
   await form.getByText('40 applied.').waitFor();
@@ -65,7 +65,7 @@ test('all that match are selected over the pages, saved, and changed through one
   await done(page);
 });
 
-test('who comes back to a list finds it as it was: page, place and what is selected', { skip }, async () => {
+test('returning to a list restores its page, scroll position and selection', { skip }, async () => {
   const page = await on.open({ viewport: { width: 1280, height: 600 } });
   await visit(page, at('/ns/bulk/configs?size=20'));
   await page.getByRole('checkbox', { name: 'Select item-03.yaml' }).click();
@@ -85,20 +85,20 @@ test('who comes back to a list finds it as it was: page, place and what is selec
   await page.waitForFunction((y) => Math.abs(scrollY - y) < 2, was);
   await page.getByRole('button', { name: 'Previous page' }).click();
   await page.getByRole('checkbox', { name: 'Select item-03.yaml', checked: true }).waitFor();
-  await page.getByLabel('Find by name, group, application, tag').fill('item-0'); // in another list nothing is selected
+  await page.getByLabel('Find by name, group, application, tag').fill('item-0'); // changing the filter clears the selection
   await page.getByRole('link', { name: 'item-39.yaml' }).waitFor({ state: 'detached' });
   await page.getByText('of 10', { exact: false }).waitFor();
   await toolbar(page).waitFor({ state: 'detached' });
   await done(page);
 });
 
-test('the first lines of a config are shown below its row, by mouse and by keys, with its secrets hidden', { skip }, async () => {
+test('expanding a row by mouse or keyboard shows the first lines of the config, with secrets masked', { skip }, async () => {
   await on.to.publish('vault.yaml', 'user: app\npassword: correct-horse\n', { tenant: 'bulk', type: 'yaml', group: 'VAULT' });
   const page = await on.open();
   let asked = 0;
   page.on('request', (request) => { if (/\/ext\/config\?/.test(request.url())) asked++; });
   await visit(page, at('/ns/bulk/configs?size=20'));
-  assert.equal(asked, 0); // only what is shown is fetched
+  assert.equal(asked, 0); // content is fetched only for expanded rows
   const opener = page.getByRole('button', { name: 'Expand item-02.yaml' });
   await opener.click();
   const shown = page.getByLabel('Content of item-02.yaml');
@@ -113,7 +113,7 @@ test('the first lines of a config are shown below its row, by mouse and by keys,
   await row.focus();
   await page.keyboard.press('ArrowRight');
   await page.getByLabel('Content of item-04.yaml').getByText('line-0: 4').waitFor();
-  await page.keyboard.press('ArrowDown'); // past what was opened up, to the next config
+  await page.keyboard.press('ArrowDown'); // skips the expanded content and moves to the next config
   await page.waitForFunction(() => document.activeElement?.matches('tr') && /item-05\.yaml/.test(document.activeElement.textContent));
   await page.keyboard.press('ArrowUp');
   await page.keyboard.press('ArrowLeft');
@@ -126,7 +126,7 @@ test('the first lines of a config are shown below its row, by mouse and by keys,
   await done(page);
 });
 
-test('a row in a long list is opened up, too, and those below it stay in their places', { skip }, async () => {
+test('a row in a long list expands, and the rows below it are positioned correctly', { skip }, async () => {
   for (let i = 0; i < 120; i++) await on.to.publish(`long-${String(i).padStart(3, '0')}`, `n: ${i}`, { tenant: 'dev', type: 'yaml' });
   const page = await on.open();
   await visit(page, at('/ns/dev/configs?q=long-&size=500'));
@@ -140,7 +140,7 @@ test('a row in a long list is opened up, too, and those below it stay in their p
   await done(page);
 });
 
-test('the counts of a filter add up to the list, and picking one shows that many', { skip }, async () => {
+test('facet counts add up to the list total, and selecting a facet shows that many rows', { skip }, async () => {
   const page = await on.open();
   await visit(page, at('/ns/bulk/configs?size=20'));
   await page.getByRole('button', { name: 'Filter' }).click();
@@ -160,7 +160,7 @@ test('the counts of a filter add up to the list, and picking one shows that many
   await done(page);
 });
 
-test('what was deleted does not come back over one that is there: both are compared first', { skip }, async () => {
+test('restoring a deleted config over an existing config shows a diff first', { skip }, async () => {
   const name = { dataId: 'twice.txt', group: 'DEFAULT_GROUP', tenant: 'staging' };
   await on.to.publish(name.dataId, 'the first text', { tenant: name.tenant, type: 'text' });
   await on.to.delete('v1/cs/configs', name);
@@ -175,7 +175,7 @@ test('what was deleted does not come back over one that is there: both are compa
   await dialog.getByText('another text').first().waitFor();
   assert.equal(await on.to.get('v1/cs/configs', name), 'another text');
   assert.deepEqual(await accessibilityInThemes(page), []);
-  await on.to.publish(name.dataId, 'a third text', { tenant: name.tenant, type: 'text' }); // while both are compared
+  await on.to.publish(name.dataId, 'a third text', { tenant: name.tenant, type: 'text' }); // a concurrent write while the diff is open
   await dialog.getByRole('button', { name: 'Replace existing config' }).click();
   await dialog.getByText('a third text').first().waitFor();
   assert.equal(await on.to.get('v1/cs/configs', name), 'a third text');
@@ -185,7 +185,7 @@ test('what was deleted does not come back over one that is there: both are compa
   await done(page);
 });
 
-test('a plan that was looked at for too long says so, is made again, and then done', { skip }, async () => {
+test('an expired preview is reported, regenerated and then applied', { skip }, async () => {
   const { to } = on;
   for (const name of ['old-1', 'old-2']) await to.publish(name, 'text', { tenant: 'staging', type: 'text' });
   const page = await on.open();
@@ -207,12 +207,12 @@ test('a plan that was looked at for too long says so, is made again, and then do
   await done(page);
 });
 
-test('what is copied on plain HTTP is in the clipboard', { skip }, async () => {
+test('copying to the clipboard works over plain HTTP', { skip }, async () => {
   const page = await on.open();
   await visit(page, at('/ns/bulk/configs/EVEN/item-01.yaml'));
   assert.equal(await page.evaluate(() => navigator.clipboard === undefined), true, 'the browser takes the address for safe');
   await page.getByRole('button', { name: 'Copy content' }).click();
-  await visit(page, at('/ns/public/samples')); // who leaves the page takes it along
+  await visit(page, at('/ns/public/samples')); // the clipboard keeps its content after navigation
   const pasted = async () => {
     await page.evaluate(() => document.body.appendChild(document.createElement('textarea')).focus());
     await page.keyboard.press('ControlOrMeta+v');

@@ -1,5 +1,4 @@
-// What reaches the pages from programs, and what reaches programs from the
-// pages: real SDK clients, and a network that lets no stream through.
+// Tests live updates between the console and real SDK clients, including on a network that blocks the event stream.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { long, slow } from './need.mjs';
@@ -10,7 +9,7 @@ import { done, stage, write } from './stage.mjs';
 const on = stage();
 const { skip, at } = on;
 
-test('a program with the SDK is a listener, a subscriber and an instance, and hears of what is done here', { skip }, async () => {
+test('an SDK client appears as a listener, a subscriber and an instance, and receives changes made in the console', { skip }, async () => {
   await on.to.publish('sdk.yaml', 'a: 1\n', { type: 'yaml' });
   const program = await startProgram(`127.0.0.1:${on.server.port}`, { service: 'sdk-service', dataId: 'sdk.yaml', port: 9311 });
   try {
@@ -44,7 +43,7 @@ test('a program with the SDK is a listener, a subscriber and an instance, and he
   }
 });
 
-test('where no stream comes through, the page asks by itself', { skip }, async () => {
+test('the page falls back to polling when the event stream is blocked', { skip }, async () => {
   const proxy = await prefixProxy(on.server.port, '/no/streams', (path) => path.endsWith('/ext/events'));
   const page = await on.open();
   await page.goto(`${proxy.url}#/ns/public/configs`);
@@ -55,7 +54,7 @@ test('where no stream comes through, the page asks by itself', { skip }, async (
   proxy.stop();
 });
 
-test('more tabs than a browser has connections hear of everything over one stream', { skip: skip || slow }, async () => {
+test("tabs beyond the browser's connection limit receive all updates over one shared stream", { skip: skip || slow }, async () => {
   let streams = 0;
   const proxy = await prefixProxy(on.server.port, '/one/stream', (path) => {
     if (path.endsWith('/ext/events')) streams++;
@@ -76,7 +75,7 @@ test('more tabs than a browser has connections hear of everything over one strea
   proxy.stop();
 });
 
-test('a switch is set by its name in the server, and is so there', { skip }, async () => {
+test('a switch is set by its server-side name, and the server stores the value', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/cluster/switches'));
   for (const [word, value] of [['Off', false], ['On', true]]) {
@@ -89,7 +88,7 @@ test('a switch is set by its name in the server, and is so there', { skip }, asy
   await done(page);
 });
 
-test('two namespaces are compared, and what is missing is copied', { skip }, async () => {
+test('two namespaces are compared, and missing configs are copied', { skip }, async () => {
   await on.to.publish('order.yaml', 'server:\n  port: 1\n', { tenant: 'staging', type: 'yaml' });
   await on.to.publish('only-here.json', '{}', { tenant: 'staging', type: 'json' });
   const page = await on.open();
@@ -116,7 +115,7 @@ test('two namespaces are compared, and what is missing is copied', { skip }, asy
   await done(page);
 });
 
-test('secrets are dots until they are asked for; what is copied is whole', { skip }, async () => {
+test('secrets are masked until revealed, and copying returns the unmasked content', { skip }, async () => {
   await on.to.publish('database.yaml', 'db:\n  user: app\n  password: correct-horse\n', { type: 'yaml' });
   const page = await on.open();
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/database.yaml'));

@@ -1,15 +1,15 @@
-// The one place where a test is left out. Each reason is a value for the option skip of a test.
+// Defines all reasons for skipping a test. Pass a reason as the test's skip option.
 
-/** Whether what only repeats is run, too: `make test-long` asks for it. */
+/** Whether to also run the slow and repetitive tests. `make test-long` enables this. */
 export const long = process.env.PHAROS_TESTS === 'long';
 
-/** For a test that another target of make runs. */
+/** Returns the skip reason for a test that another make target runs. */
 export const target = (name) => `left out: make ${name} runs it`;
 
-/** For a test that takes too long for CI. */
+/** The skip reason for a test that is too slow for CI, or false in a long run. */
 export const slow = !long && target('test-long');
 
-/** For a test that cannot do its job here. In CI that is a failure. */
+/** Returns the skip reason for a test whose prerequisite is missing. In CI, it throws instead. */
 export function lacking(what) {
   if (process.env.CI || process.env.REQUIRE_BROWSER) throw new Error(`CI must run this test, and it needs ${what}`);
   return `left out: it needs ${what}`;

@@ -1,4 +1,4 @@
-// Three nodes in a real browser: what operators see of a cluster, and of a loss.
+// Tests the console on a three-node cluster, including node failures.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -37,20 +37,20 @@ function change(node, statement, values) {
   assert.equal(status, 0, stderr);
 }
 
-test('what is written on one node is on the pages of another', { skip }, async () => {
+test('a write on one node appears in the console of another node', { skip }, async () => {
   const page = await openPage(browser);
   await page.goto(`${nodes[0].local}#/ns/public/configs`);
   await post(nodes[1], 'v1/cs/configs', { dataId: 'shared.yaml', group: 'DEFAULT_GROUP', content: 'a: 1', type: 'yaml' });
   await page.getByRole('link', { name: 'shared.yaml' }).waitFor();
   await page.goto(`${nodes[0].local}#/ns/public/services/DEFAULT_GROUP/spread?tab=instances`);
-  const metadata = 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000'; // else they expire while a later test compares the nodes
+  const metadata = 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000'; // otherwise they expire while a later test compares the nodes
   for (let i = 1; i <= 6; i++) await post(nodes[i % 3], 'v1/ns/instance', { serviceName: 'spread', ip: `10.9.0.${i}`, port: 80, metadata });
   await page.reload();
   for (let i = 1; i <= 6; i++) await page.getByText(`10.9.0.${i}:80`, { exact: true }).waitFor();
   await page.context().close();
 });
 
-test('who waits for a config on any node is in its listeners', { skip }, async () => {
+test("a config's listener list includes the clients of all nodes", { skip }, async () => {
   const stop = new AbortController();
   const listening = nodes.map((node) =>
     fetch(`${node.local}v1/cs/configs/listener`, {
@@ -69,7 +69,7 @@ test('who waits for a config on any node is in its listeners', { skip }, async (
   await Promise.all(listening);
 });
 
-test('who sees whom, and what all hold: of a frozen node both are said to be unknown', { skip: skip || slow }, async () => {
+test('connectivity and data consistency are shown as unknown for a frozen node', { skip: skip || slow }, async () => {
   const page = await openPage(browser, { allow: [/.*/] });
   await page.goto(`${nodes[0].local}#/cluster/nodes`);
   const sights = page.getByRole('region', { name: 'Node connectivity' });
@@ -109,7 +109,7 @@ test('who sees whom, and what all hold: of a frozen node both are said to be unk
   await page.context().close();
 });
 
-test('what differs is listed with a link and with what each node has', { skip: skip || slow || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && lacking('python3 with sqlite3')) }, async () => {
+test('inconsistent data is listed with a link and the value on each node', { skip: skip || slow || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && lacking('python3 with sqlite3')) }, async () => {
   const to = api(nodes[0].local);
   const [self, , torn] = nodes.map((node) => `127.0.0.1:${node.port}`);
   await to.publish('torn.yaml', 'a: right', { type: 'yaml' });
@@ -120,8 +120,8 @@ test('what differs is listed with a link and with what each node has', { skip: s
   const page = await openPage(browser);
   await page.goto(`${nodes[0].local}#/cluster/nodes`);
   const compare = page.getByRole('button', { name: 'Compare now' });
-  await holds('a: wrong'); // behind the back of the node
-  await page.getByText('torn.yaml+DEFAULT_GROUP differs between that node and this node').first().waitFor(); // what changed this second is not compared
+  await holds('a: wrong'); // bypasses the node
+  await page.getByText('torn.yaml+DEFAULT_GROUP differs between that node and this node').first().waitFor(); // changes from the current second are not compared
   await compare.click();
   await page.getByText('1 config or service differs between nodes.').waitFor();
   const row = page.getByRole('row').filter({ has: page.getByRole('link', { name: 'torn.yaml', exact: true }) });
@@ -138,7 +138,7 @@ test('what differs is listed with a link and with what each node has', { skip: s
   await page.context().close();
 });
 
-test('the nodes, their leader, and what is left when one is killed', { skip }, async () => {
+test('the node list shows the leader, and the cluster state after a node is killed', { skip }, async () => {
   const page = await openPage(browser, { allow: [/.*/] });
   await page.goto(`${nodes[0].local}#/cluster/nodes`);
   await page.getByText('3 of 3 voters are up').waitFor();

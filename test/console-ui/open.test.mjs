@@ -1,4 +1,4 @@
-// What a console without a login is refused, and where that leads.
+// Tests the requests that the console is denied when authentication is off, and the guidance that it shows.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
@@ -9,7 +9,7 @@ const fill = () => undefined;
 describe('with authorization off', () => {
   const on = stage({ settings: { 'nacos.core.auth.enabled': 'false', 'pharos.auth.admin.password': password }, fill });
   for (const [path, buttons] of [['/backups', ['Back up now', 'Download']], ['/cluster/doctor', ['Support bundle']]]) {
-    test(`the download of ${path} asks for a login, and then goes on`, { skip: on.skip }, async () => {
+    test(`downloading ${path} prompts for a login and then continues`, { skip: on.skip }, async () => {
       const page = await on.open({ allow: [/^40[13] GET .*(backups\/file|bundle)$/] });
       await page.goto(on.at(path));
       for (const name of buttons) await page.getByRole('button', { name, exact: true }).click();
@@ -26,7 +26,7 @@ describe('with authorization off', () => {
 
 describe('without an administrator', () => {
   const on = stage({ fill });
-  test('a refusal of another machine does not blame roles', { skip: on.skip }, async () => {
+  test('the error for a request denied to a remote machine does not mention roles', { skip: on.skip }, async () => {
     const page = await on.open({ allow: [/^403 GET .*bundle$/] });
     await page.goto(on.at('/cluster/doctor'));
     await page.getByRole('button', { name: 'Support bundle' }).click();

@@ -1,4 +1,4 @@
-// The ten entries, the overview of a day with an outage and an approval, and the search.
+// Tests the ten navigation entries, the search, and Overview during an outage and a pending approval.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled, visit } from './browser.mjs';
@@ -41,7 +41,7 @@ const sidebar = (page) => page.getByRole('navigation', { name: 'Main navigation'
 const incidents = (page) => page.getByRole('list', { name: 'Incidents' }).getByRole('listitem');
 const views = (page) => page.getByRole('navigation', { name: 'Section' });
 
-test('ten entries, marked on all their pages; a sound fleet is green; old addresses lead on', { skip }, async () => {
+test('the ten navigation entries are highlighted on their pages, a healthy fleet is green, and old URLs redirect', { skip }, async () => {
   const page = await enter('nacos');
   assert.deepEqual(await sidebar(page).getByRole('link').allTextContents(), ['Overview', 'Services', 'Configs', 'Traffic', 'Clients', 'DNS', 'Changes', 'Alarms', 'Cluster', 'Access']);
   assert.ok(await sidebar(page).evaluate((nav) => nav.scrollHeight <= nav.clientHeight));
@@ -68,7 +68,7 @@ test('ten entries, marked on all their pages; a sound fleet is green; old addres
   await done(page);
 });
 
-test('the search knows synonyms, slips and what was deleted, and hides secrets', { skip }, async () => {
+test('the search handles synonyms, typos and deleted configs, and hides secrets', { skip }, async () => {
   const page = await enter('nacos');
   await visit(page, at('/ns/prod/configs'));
   await page.keyboard.press('Control+k');
@@ -82,7 +82,7 @@ test('the search knows synonyms, slips and what was deleted, and hides secrets',
   await done(page);
 });
 
-test('an outage and an approval reach the badges and the overview of those whom they concern', { skip: skip || slow }, async () => {
+test('an outage and a pending approval appear in the badges and on Overview for the affected users', { skip: skip || slow }, async () => {
   const [page, member, other] = [await enter('nacos'), await enter('bob'), await enter('eve')];
   await visit(page, at('/settings'));
   await on.to.register('fraud', '127.0.0.11', 80, { ...lasting, healthy: false });

@@ -1,5 +1,4 @@
-// Pages that show how things are, and how a browser shows them: the overview, samples,
-// settings, and what stands where there is nothing, nothing yet, or an error.
+// Tests Overview, code samples and preferences, and the empty, loading and error states of pages.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
@@ -34,11 +33,11 @@ test('an empty server shows how to connect an application, and confirms the firs
   await page.getByRole('radio', { name: '1 h', checked: true }).waitFor();
   await page.getByRole('button', { name: 'Show Requests as a table' }).click();
   await page.getByRole('button', { name: 'Show Requests as a chart' }).waitFor();
-  await page.locator('main table th[scope=row]').nth(1).waitFor(); // a sample each five seconds, from the first on
+  await page.locator('main table th[scope=row]').nth(1).waitFor(); // the server takes a sample every five seconds
   await done(page);
 });
 
-test('every sample names this server; those of curl run as they are copied', { skip }, async () => {
+test("every code sample contains this server's address, and the curl samples run as copied", { skip }, async () => {
   const page = await on.open({ permissions: [] });
   const codes = async (path, name) => {
     await page.goto(at(path));
@@ -66,7 +65,7 @@ test('every sample names this server; those of curl run as they are copied', { s
   await done(page);
 });
 
-test('language, theme, rows and keys are set, work at once and survive a reload', { skip }, async () => {
+test('the language, theme, row and shortcut preferences apply immediately and survive a reload', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/settings'));
   await page.getByRole('main').getByLabel('Theme').selectOption('High contrast');
@@ -85,14 +84,14 @@ test('language, theme, rows and keys are set, work at once and survive a reload'
   await done(page);
 });
 
-test('where nobody is logged in a view of configs stays in the browser', { skip }, async () => {
+test('without a login, a saved config view is stored in the browser', { skip }, async () => {
   await on.to.publish('viewed.yaml', 'a: 1', { type: 'yaml' });
   const page = await on.open();
   await page.goto(at('/ns/public/configs'));
   await page.getByRole('link', { name: 'viewed.yaml' }).waitFor();
   await page.getByRole('button', { name: 'Views', exact: true }).click();
   await page.getByText('No saved views yet').waitFor();
-  assert.equal(await page.getByRole('menuitem', { name: 'Save this filter' }).getAttribute('aria-disabled'), 'true'); // there is none
+  assert.equal(await page.getByRole('menuitem', { name: 'Save this filter' }).getAttribute('aria-disabled'), 'true'); // no filter is set
   await page.keyboard.press('Escape');
   await page.goto(at('/ns/public/configs?q=viewed'));
   await page.getByRole('link', { name: 'viewed.yaml' }).waitFor();
@@ -115,19 +114,19 @@ test('where nobody is logged in a view of configs stays in the browser', { skip 
 const asked = /v3\/admin\/dns\/|v3\/console\/(ext\/(configs|config|services|instances|fleet|topology|timeline|recycle|listeners|cluster|switches|audit|settings|overview|metrics|samples)|core\/namespace\/list)(\?|$)/;
 const listed = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/seen.yaml', '/ns/public/clients?view=listeners', '/cluster/charts', '/ns/public/recycle', '/ns/public/services', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/dns', '/cluster/nodes', '/cluster/switches', '/namespaces', '/audit', '/server'];
 
-test('while a page waits it says so; what cannot be loaded says why and can be tried again', { skip: skip || slow }, async () => {
+test('a page shows a loading state, and a failed load shows the error and a retry button', { skip: skip || slow }, async () => {
   await on.to.publish('seen.yaml', 'a: 1', { type: 'yaml' });
   const page = await on.open({ allow: [/^503 /] });
   await page.goto(at('/settings'));
   await page.getByRole('heading', { level: 1 }).waitFor();
   const found = [];
-  // Not page.route: that switches the cache off, and each load would fetch and compile the console again.
+  // Avoid page.route, which disables the cache, so that each load would fetch and compile the console again.
   const devtools = await page.context().newCDPSession(page);
   const refusal = { responseCode: 503, responseHeaders: [{ name: 'Content-Type', value: 'application/json' }], body: btoa('{"code":30000,"message":"server error","data":"away","error":{"key":"unavailable","params":{}}}') };
   let held;
   devtools.on('Fetch.requestPaused', ({ requestId, request }) => {
     const sent = held && asked.test(request.url) ? held.then(() => devtools.send('Fetch.fulfillRequest', { requestId, ...refusal })) : devtools.send('Fetch.continueRequest', { requestId });
-    sent.catch(() => undefined); // the page has cancelled the request
+    sent.catch(() => undefined); // the page has canceled the request
   });
   await devtools.send('Fetch.enable', { patterns: [{ urlPattern: '*/v3/*' }] });
   for (const path of listed) {
@@ -140,9 +139,9 @@ test('while a page waits it says so; what cannot be loaded says why and can be t
     const retry = page.getByRole('button', { name: 'Try again' }).first();
     await retry.waitFor().catch(() => { throw new Error(`${path}: nothing says that it could not be loaded`); });
     await settled(page);
-    if (path === '/overview' || path === '/ns/public/configs') found.push(...(await accessibilityInThemes(page)).map((one) => `${path}: ${one}`)); // the same shape everywhere
+    if (path === '/overview' || path === '/ns/public/configs') found.push(...(await accessibilityInThemes(page)).map((one) => `${path}: ${one}`)); // all pages share this layout
     held = undefined;
-    // It may have asked again by itself just before, and says once more that this failed: then it is pressed once more.
+    // An automatic retry may have just failed and displayed the error again. In that case, click the button again.
     await page.waitForFunction(() => {
       const again = [...document.querySelectorAll('main button')].find((one) => one.textContent === 'Try again');
       again?.click();
@@ -153,7 +152,7 @@ test('while a page waits it says so; what cannot be loaded says why and can be t
   await done(page);
 });
 
-test('where nothing is there yet, every list says so and breaks nothing', { skip }, async () => {
+test('every empty list shows an empty state without errors', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'bare', namespaceName: 'Bare' });
   const page = await on.open();
   for (const [path, words] of [['configs', 'No configs in this namespace yet'], ['recycle', 'The recycle bin is empty'], ['services', 'No services in this namespace yet'], ['instances', 'No instances'], ['clients', 'No clients'], ['topology', 'No services in this namespace yet']]) {

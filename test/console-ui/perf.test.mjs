@@ -1,5 +1,5 @@
-// How fast and how frugal the pages are. `make timed` judges each duration against what
-// this machine needs for the same kind of thing in the same minute; the median of a few tries counts.
+// Tests the console's speed and memory use. `make timed` scales each time limit by a calibration workload measured at
+// the same time, and uses the median of several attempts.
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { after, test } from 'node:test';
@@ -12,18 +12,18 @@ import { eventually, median, timed } from './wait.mjs';
 const on = stage();
 const { skip, at } = on;
 const untimed = skip || (!timed && target('timed'));
-const moving = { reducedMotion: 'no-preference' }; // as most people have it
-const ends = []; // of programs that go on
+const moving = { reducedMotion: 'no-preference' }; // the default for most users
+const ends = []; // functions that stop background clients
 after(() => ends.forEach((end) => end()));
 
-/** Each attempt gives the share of its limit that it took. */
+/** Checks the median of several attempts. Each attempt returns its duration as a fraction of its limit. */
 async function judge(tries, attempt) {
   const shares = [];
   while (shares.length < tries) shares.push(await attempt());
   if (timed) assert.ok(median(shares) <= 1, `shares of the limit: ${shares.map((one) => one.toFixed(2))}`);
 }
 
-/** Milliseconds that the page needs for a fixed piece of work. */
+/** Returns the milliseconds that the page needs for a fixed calibration workload. */
 const work = (page) => page.evaluate(() => {
   const from = performance.now();
   const words = Array.from({ length: 60_000 }, (_, i) => `word ${(i * 7919) % 60_000}`).sort();
@@ -34,12 +34,12 @@ const work = (page) => page.evaluate(() => {
   return performance.now() - from;
 });
 
-test('speed: on a processor a quarter as fast the table of configs is there within 2.5 s', { skip: untimed }, async () => {
+test('speed: the config table appears within 2.5 s with 4x CPU throttling', { skip: untimed }, async () => {
   const page = await on.open(moving);
   await page.goto('about:blank');
   const devtools = await page.context().newCDPSession(page);
   await devtools.send('Emulation.setCPUThrottlingRate', { rate: 4 });
-  const usual = 400; // milliseconds that the work takes on a machine of these days, four times slowed down
+  const usual = 400; // calibration time in ms on a typical machine with 4x CPU throttling
   await judge(5, async () => {
     await page.goto('about:blank');
     const needs = await work(page);
@@ -51,13 +51,14 @@ test('speed: on a processor a quarter as fast the table of configs is there with
   await done(page);
 });
 
-test('speed: the palette is there within 100 ms of the key', { skip: untimed }, async () => {
+test('speed: the command palette opens within 100 ms of the shortcut', { skip: untimed }, async () => {
   const page = await on.open(moving);
   await visit(page, at('/overview'));
-  const usual = 100; // milliseconds that the work takes on a machine of these days
+  const usual = 100; // calibration time in ms on a typical machine
   await judge(9, async () => {
     const needs = await work(page);
-    // From the key to the first frame with the palette, as the page sees it. It looks out before the key is pressed.
+    // Measure in the page, from the keystroke to the first frame with the palette. Start observing before the
+    // keystroke.
     await page.evaluate(() => {
       globalThis.shown = new Promise((told) => {
         addEventListener('keydown', ({ timeStamp }) => {
@@ -75,11 +76,11 @@ test('speed: the palette is there within 100 ms of the key', { skip: untimed }, 
   await done(page);
 });
 
-test('speed: live updates keep to one stream, and half an hour of them leaves nothing behind', { skip }, async (context) => {
-  // The stream comes through here, and with it what the server would say in half an hour.
+test('speed: live updates use a single stream, and half an hour of updates leaks no memory', { skip }, async (context) => {
+  // This proxy carries the event stream, and injects half an hour's worth of events.
   const streams = new Set();
   let answers = 0;
-  let repeat = () => undefined; // what was said last is lost if the stream has just ended
+  let repeat = () => undefined; // resends the last event, which is lost if the stream has just closed
   const proxy = http.createServer((question, answer) => {
     const asked = http.request({ host: '127.0.0.1', port: on.server.port, method: question.method, path: question.url, headers: question.headers }, (said) => {
       answer.writeHead(said.statusCode, said.headers);
@@ -115,7 +116,7 @@ test('speed: live updates keep to one stream, and half an hour of them leaves no
     await settled(page);
   };
   const [warming, measured] = timed || long ? [5, 30] : [0, 1];
-  await minutes(warming); // what is loaded and compiled with the first ones stays
+  await minutes(warming); // warm up: code loaded and compiled for the first events stays on the heap
   const before = await heap();
   await minutes(measured);
   const grown = ((await heap()) - before) / 1024 / 1024;
@@ -127,8 +128,8 @@ test('speed: live updates keep to one stream, and half an hour of them leaves no
   proxy.close();
 });
 
-// topology.test.mjs shows the same of three hundred.
-test('speed: of two thousand services as many are drawn as one can look at, and they follow the hand', { skip: skip || (!timed && !long && target('test-long')) }, async () => {
+// topology.test.mjs tests the same behavior with 300 services.
+test('speed: a topology of 2,000 services renders a readable subset, and dragging is smooth', { skip: skip || (!timed && !long && target('test-long')) }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'town', namespaceName: 'Town' });
   const waiting = Array.from({ length: 2000 }, (_, i) => `town-${i}`);
   await Promise.all(Array.from({ length: 16 }, async () => {
@@ -137,7 +138,7 @@ test('speed: of two thousand services as many are drawn as one can look at, and 
   ends.push(await follow(on.server.local, '', Array.from({ length: 200 }, (_, i) => `town-${i}`), { namespaceId: 'town', app: 'all' }));
   const page = await on.open(moving);
   await page.goto('about:blank');
-  // Times between frames while the mouse is moved with its button down.
+  // Returns the frame intervals during a mouse drag.
   const frames = async (x, y) => {
     await page.evaluate(() => {
       globalThis.drawn = [];

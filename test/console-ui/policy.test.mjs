@@ -1,5 +1,4 @@
-// What a namespace asks for before it is written to: its id where it is protected, and a
-// note; and the colour that it is marked with.
+// Tests namespace policies: confirmation by ID in a protected namespace, required change notes, and the marker color.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
@@ -25,7 +24,7 @@ const rule = async (namespaceId, fields) => assert.deepEqual(await ext('PUT', 'n
 const config = (dataId, tenant) => fetch(`${on.server.local}v1/cs/configs?${new URLSearchParams({ dataId, group: 'DEFAULT_GROUP', tenant })}`).then(async (answer) => (answer.ok ? answer.text() : answer.status));
 const disabled = (button) => button.getAttribute('aria-disabled');
 
-test('a policy is set with the keyboard alone, marks the namespace on every page, and is taken off', { skip }, async () => {
+test('a policy is set using only the keyboard, marks the namespace on every page, and is removed', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/namespaces'));
   const row = page.getByRole('row', { name: /\bprod\b/ });
@@ -37,7 +36,7 @@ test('a policy is set with the keyboard alone, marks the namespace on every page
   await dialog.getByRole('checkbox', { name: 'Protected' }).focus();
   await page.keyboard.press('Space');
   await page.keyboard.press('Tab');
-  await page.keyboard.press('Space'); // a note
+  await page.keyboard.press('Space'); // require a change note
   await dialog.getByLabel('Environment color').selectOption('Red');
   await dialog.getByLabel('Label').fill('PROD');
   assert.deepEqual(await accessibilityInThemes(page), []);
@@ -61,7 +60,7 @@ test('a policy is set with the keyboard alone, marks the namespace on every page
   await done(page);
 });
 
-test('in a protected namespace its id is typed before anything is published, restored or deleted', { skip }, async () => {
+test('a protected namespace requires typing its ID before a publish, restore or delete', { skip }, async () => {
   await on.to.publish('guarded.yaml', 'a: 1\n', { type: 'yaml', tenant: 'live' });
   await rule('live', { protected: 'true', noteRequired: 'true', color: 'red' });
   const page = await on.open();
@@ -113,22 +112,22 @@ test('in a protected namespace its id is typed before anything is published, res
   await done(page);
 });
 
-test('the server asks as well: who sends the request by hand has to name the namespace', { skip }, async () => {
+test('the server also enforces the policy: a handcrafted console request must confirm the namespace', { skip }, async () => {
   await rule('live', { protected: 'true', noteRequired: 'true' });
   const fields = { namespaceId: 'live', groupName: 'DEFAULT_GROUP', dataId: 'by-hand.txt', content: 'x', expect: 'any' };
   assert.deepEqual(await ext('POST', 'config/publish', fields), [400, 'unconfirmed']);
   assert.deepEqual(await ext('POST', 'config/publish', { ...fields, confirm: 'live' }), [400, 'note_required']);
   assert.equal(await config('by-hand.txt', 'live'), 404);
   assert.deepEqual(await ext('POST', 'config/publish', { ...fields, confirm: 'live', note: 'by hand' }), [200, undefined]);
-  await on.to.publish('by-hand.txt', 'y', { tenant: 'live' }); // programs are not asked
+  await on.to.publish('by-hand.txt', 'y', { tenant: 'live' }); // applications do not need to confirm
   assert.equal(await config('by-hand.txt', 'live'), 'y');
 });
 
-test('a policy that came meanwhile is asked for, in Chinese as well', { skip: skip || slow }, async () => {
+test('a policy added after the page loaded still prompts for confirmation, in Chinese', { skip: skip || slow }, async () => {
   await rule('prod', {});
   await on.to.publish('late.txt', 'one', { tenant: 'prod' });
   const page = await on.open({ settings: { language: 'zh' }, allow: [/^400 POST .*config\/publish$/] });
-  let refused = false; // until then the page knows of no policy
+  let refused = false; // hides the policy from the page until the first publish
   await page.route('**/namespace/policies', (route) => (refused ? route.continue() : route.fulfill({ json: { code: 0, message: 'success', data: [] } })));
   page.on('request', (request) => { refused ||= request.url().endsWith('config/publish'); });
   await page.goto(at('/ns/prod/configs/DEFAULT_GROUP/late.txt/edit'));

@@ -1,5 +1,5 @@
-// What programs do is on the pages at once, and what operators do reaches them: real
-// clients of the 2.x generation, on a server that has nothing else.
+// Tests that client activity appears immediately in the console, and that operator changes reach the clients. It uses
+// real 2.x SDK clients and an otherwise empty server.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { settled } from './browser.mjs';
@@ -11,7 +11,7 @@ const on = stage({ fill: async (server) => api(server.local) });
 const { skip, at } = on;
 const start = programs(on);
 
-test('an instance that falls ill and a program that is killed are in tiles, problems and charts without a reload', { skip }, async () => {
+test('an unhealthy instance and a killed client appear in tiles, problems and charts without a reload', { skip }, async () => {
   const patient = await start('patient', 'register patient:7102');
   const victim = await start('victim', 'register victim:7101');
   const page = await on.open();
@@ -26,10 +26,10 @@ test('an instance that falls ill and a program that is killed are in tiles, prob
   const problem = page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: /^Critical\s*patient/ });
   await problem.getByRole('link', { name: 'patient' }).waitFor();
   await page.getByRole('status').filter({ hasText: 'Critical' }).waitFor();
-  victim.signal('SIGKILL'); // its connection ends, and with it what it registered
+  victim.signal('SIGKILL'); // closing the connection deregisters its instances
   await tile(/^Instances 1\s*1 unhealthy/).waitFor();
 
-  // The chart says the same in its legend, and as a table.
+  // The chart shows the same values in its legend and its table view.
   await page.goto(at('/cluster/charts'));
   const chart = page.locator('section', { has: page.getByRole('heading', { name: 'Instances', exact: true }) });
   await chart.locator('span', { hasText: /^total1$/ }).first().waitFor();
@@ -48,7 +48,7 @@ test('an instance that falls ill and a program that is killed are in tiles, prob
   await done(page);
 });
 
-test('a weight and a switch reach a program that subscribes; it is among the subscribers and in the topology', { skip }, async () => {
+test('weight and online status changes reach a subscriber, which appears in the subscriber list and the topology', { skip }, async () => {
   const provider = await start('provider', 'register weighed:7103');
   const watcher = await start('watcher', 'subscribe weighed');
   await watcher.until((told) => told.hosts?.some((host) => host.port === 7103));
@@ -75,7 +75,7 @@ test('a weight and a switch reach a program that subscribes; it is among the sub
   await done(page);
 });
 
-test('below its protection threshold a service says so; removing a live instance warns that it comes back', { skip }, async () => {
+test('a service below its protection threshold shows a notice, and removing a live instance warns that it will re-register', { skip }, async () => {
   const one = await start('one', 'register guarded:7104');
   await on.to.put('v1/ns/service', { serviceName: 'guarded', groupName: 'DEFAULT_GROUP', protectThreshold: 0.8 });
   const page = await on.open();
@@ -93,7 +93,7 @@ test('below its protection threshold a service says so; removing a live instance
   await done(page);
 });
 
-test('instances of several services are found by their host, or by metadata beyond the page, and taken off at once', { skip }, async () => {
+test('instances of several services are found by host or by metadata across pages, and taken offline together', { skip }, async () => {
   for (const name of ['host-a', 'host-b']) await on.to.register(name, '10.8.0.3', 80, { ephemeral: false });
   await on.to.register('host-a', '10.8.0.4', 80, { ephemeral: false });
   for (let i = 1; i <= 60; i++) await on.to.register('host-c', `10.8.1.${i}`, 80, { ephemeral: false, metadata: JSON.stringify({ zone: i === 60 ? 'far' : 'near' }) });
@@ -106,7 +106,7 @@ test('instances of several services are found by their host, or by metadata beyo
   for (const name of ['host-a', 'host-b']) await dialog.getByRole('row', { name: new RegExp(`10\\.8\\.0\\.3:80.*${name}.*Stops receiving traffic`) }).waitFor();
   await dialog.getByRole('button', { name: 'Take offline' }).click();
   await page.getByText('2 instances updated.').waitFor();
-  await dialog.getByRole('button', { name: 'Close' }).last().click(); // the first one is the cross
+  await dialog.getByRole('button', { name: 'Close' }).last().click(); // the first Close button is the X icon
   await dialog.waitFor({ state: 'detached' });
   const enabled = async (serviceName) => JSON.parse(await on.to.get('v1/ns/instance/list', { serviceName })).hosts.map((one) => one.enabled && one.ip).filter(Boolean);
   assert.deepEqual([await enabled('host-a'), await enabled('host-b')], [['10.8.0.4'], []]);

@@ -1,5 +1,5 @@
-// A pseudo-language, longer than any real one: what is still
-// English on a page was written past the catalogue, and what is cut off has no room.
+// Renders the console in a pseudo-locale whose strings are longer than in any real language. Remaining English text is
+// missing from the message catalog, and truncated text has too little space.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { settled, visit } from './browser.mjs';
@@ -17,7 +17,7 @@ const on = stage({
     const to = await seed(server.local);
     await seedZone(to);
     keepAlive(server.local, '', alive);
-    // The instances that nobody keeps alive end; the pages are to be the same however soon they are visited.
+    // Wait for the instances without heartbeats to expire, so that page content does not depend on timing.
     await eventually('an alarm', async () => (await to.get('v3/console/ext/overview')).includes('has no serving instance'));
     return to;
   },
@@ -26,7 +26,7 @@ const { skip, at } = on;
 const order = '/ns/public/configs/DEFAULT_GROUP/order.yaml';
 const paths = ['/overview', '/ns/public/configs', order, `${order}?tab=history`, `${order}?tab=listeners`, `${order}?tab=gray`, `${order}?tab=code`, `${order}/edit`, '/ns/public/configs/new', '/ns/public/import', '/changes', '/keys', '/ns/public/drafts', '/ns/public/traffic', '/ns/public/callers', '/ns/public/clients?view=listeners', '/ns/public/services?view=sla', '/ns/public/services?view=owners', '/cluster/charts', '/teams', '/ns/public/recycle', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=instances', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=callers', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=traffic', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=changes', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/dns', '/dns/corp.example', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/audit', '/server', '/settings', '/nowhere'];
 
-// What no language translates: names of products, formats and protocols, units, and what is data here.
+// Text that is never translated: product, format and protocol names, units, and test data.
 const data = [
   'Pharos', 'Nacos', 'Apache-2.0', 'MD5', 'SDK', 'CSV', 'DOT', 'JSON', 'HTTP', 'TCP', 'PING', 'MYSQL', 'MB', 'ms', 'public', 'Default Namespace', 'English', '(development version)',
   'curl', 'Java', 'Spring Cloud Alibaba', 'Go', 'Python', 'Node.js', 'C#', 'Sentinel', 'Dubbo',
@@ -38,16 +38,17 @@ const data = [
   'a-key-with-a-long-name=and a value that is long as well, longer than a cell', 'version', 'zone', 'protocol', 'protocol=http', 'weight', 'weight=x', 'corp.example',
   'dev', 'staging', 'prod', 'platform', 'datasource.password', '2001:db8:0:0:0:ff00:42:8329', '2001:db8::ff00:42:8329',
 ];
-// What the server names in one word, like the switches, is data, too. Dates are written by the browser, in English here.
+// One-word names from the server, such as switch names, also count as data. The browser formats dates in English.
 const dates = '(Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day|(Jan|Febr)(uary)?|Feb|Mar(ch)?|Apr(il)?|May|June?|July?|Aug(ust)?|Sept?(ember)?|(Octo|Novem|Decem)ber|Oct|Nov|Dec';
 
-/** What is English on the page as it stands, and what is cut off or runs out of its place. */
+/** Returns the untranslated, truncated and overflowing text on the current page. */
 function look(page) {
   return page.evaluate(([known, day]) => {
     const found = [];
     const escaped = known.toSorted((a, b) => b.length - a.length).map((one) => one.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
     const ours = new RegExp(`(?<![A-Za-z])(${[...escaped, day, '[a-z]+[A-Z][A-Za-z]+', '[0-9a-f]{12}'].join('|')})(?![A-Za-z])`, 'g');
-    // The editor has words of its own where it has no others; the server words alarms itself, and explains its settings in English.
+    // Exempt text: the editor has built-in strings, and the server supplies alarm texts and English setting
+    // descriptions.
     const elsewhere = '.cm-editor, kbd, time, .font-mono, [data-server-text], #main[data-at="/server"] :is(section, td)';
     const raw = (text) => /[A-Za-z]{2}/.test(text.replace(ours, ''));
     const say = (what, element, text) => found.push(`${what}: ${element.tagName.toLowerCase()} “${text.trim().slice(0, 120)}”`);
@@ -62,7 +63,7 @@ function look(page) {
       }
       for (const name of ['aria-label', 'title', 'placeholder', 'alt', 'aria-description']) if (raw(node.getAttribute(name) ?? '')) say(`English ${name}`, node, node.getAttribute(name));
       const { overflowX, textOverflow } = getComputedStyle(node);
-      if (!node.textContent || node.clientWidth < 2 || node.scrollWidth <= node.clientWidth + 1 || node.closest('svg')) continue; // there, and for the eye
+      if (!node.textContent || node.clientWidth < 2 || node.scrollWidth <= node.clientWidth + 1 || node.closest('svg')) continue; // skip elements that are empty, invisible or not overflowing
       if (overflowX === 'hidden' && textOverflow !== 'ellipsis') say('cut off', node, node.textContent);
       if (overflowX === 'visible' && node.matches('th, td, button, label, dt, dd, h1, h2, li, p')) say('runs out', node, node.textContent);
     }
@@ -70,7 +71,7 @@ function look(page) {
   }, [data, dates]);
 }
 
-test('in a longer language no page has words of its own, and nothing is cut off', { skip }, async () => {
+test('no page has untranslated or truncated text in the pseudo-locale', { skip }, async () => {
   const page = await on.open();
   await page.addInitScript(() => location.protocol.startsWith('http') && localStorage.setItem('nc.pseudo', 'true'));
   const found = [];
@@ -82,10 +83,10 @@ test('in a longer language no page has words of its own, and nothing is cut off'
   await done(page);
 });
 
-// Those with the most words.
+// The dialogs with the most text.
 const wordy = ['config-filter', 'gray-start', 'edit-review', 'service-edit', 'instance-edit', 'cluster-edit', 'namespace-delete', 'permission-grant', 'switch-edit', 'record-new', 'help'];
 
-test('nor has a dialog', { skip }, async () => {
+test('no dialog has untranslated or truncated text in the pseudo-locale', { skip }, async () => {
   const page = await on.open();
   await page.addInitScript(() => location.protocol.startsWith('http') && localStorage.setItem('nc.pseudo', 'true'));
   const found = [];

@@ -1,4 +1,4 @@
-// The SLA pages, alarms, receivers and silences.
+// Tests the SLA pages, alarms, receivers and silences.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
@@ -26,7 +26,7 @@ async function fill(server) {
 const on = stage({ fill, local: true });
 const { skip, at } = on;
 
-test('what is down comes first, and gets an objective: in Chinese, dark, on a phone', { skip }, async () => {
+test('a service that is down is listed first and is given an objective, in Chinese and the dark theme on a phone', { skip }, async () => {
   const page = await on.open({ allow: [/^400 PUT/], settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.goto(at('/ns/public/services?view=sla'));
   await page.getByRole('row', { name: /orders.*不可用/ }).waitFor();
@@ -59,13 +59,13 @@ test('a receiver is added, edited and tested, an alarm is silenced, and the chan
   const page = await on.open();
   const dialog = page.getByRole('dialog');
   const click = (name) => page.getByRole('button', { name, exact: true }).click();
-  await page.goto(`${on.server.local}#/alarms`); // without an administrator, receivers are closed to other machines
+  await page.goto(`${on.server.local}#/alarms`); // until an administrator exists, receivers are accessible only over loopback
   await click('Add receiver');
   await dialog.getByLabel('Name', { exact: true }).fill('on-call');
   await dialog.getByLabel('Type').selectOption('DingTalk');
   await dialog.getByLabel('URL').fill(`http://127.0.0.1:${bot.address().port}/send?access_token=abc`);
   await dialog.getByLabel('Signing secret').fill('SEC1');
-  await dialog.getByRole('checkbox', { name: 'Service down' }).click(); // so that only the test is sent
+  await dialog.getByRole('checkbox', { name: 'Service down' }).click(); // so that only the test message is sent
   await click('Save');
   await click('Edit');
   await dialog.getByLabel('Teams').fill('Checkout');

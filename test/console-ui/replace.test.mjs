@@ -1,4 +1,4 @@
-// A leaked password is found and replaced on one page, and single keys go from one namespace to another.
+// Tests finding and replacing a leaked password, and copying individual keys between namespaces.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
@@ -46,7 +46,7 @@ async function inspect(page) {
   assert.doesNotMatch(await page.locator('body').innerText(), /hunter2|n3w/);
 }
 
-test('a key is found by its address, in Chinese on a phone', { skip: skip || slow }, async () => {
+test('a key is found through the page URL, in Chinese on a phone', { skip: skip || slow }, async () => {
   const page = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.goto(at('/keys?q=db.password'));
   await page.getByLabel('用户名').fill('nacos');
@@ -62,7 +62,7 @@ test('a key is found by its address, in Chinese on a phone', { skip: skip || slo
   await done(page);
 });
 
-test('a leaked password: who has read it, and replacing it everywhere', { skip }, async () => {
+test('the readers of a leaked password are listed, and the password is replaced everywhere', { skip }, async () => {
   await read('prod', 'orders.yaml');
   const page = await on.open({ allow });
   const addresses = [];
@@ -121,7 +121,7 @@ test('one of two whole-word occurrences is replaced, and the editor keeps CRLF',
   await done(page);
 });
 
-test('chosen keys are copied through an approval, and the rest of the target stays', { skip }, async () => {
+test('selected keys are copied through a change request, and the other keys in the target are unchanged', { skip }, async () => {
   const page = await on.open({ allow });
   await page.goto(at('/compare?left=dev&right=prod'));
   await logIn(page);
@@ -139,7 +139,7 @@ test('chosen keys are copied through an approval, and the rest of the target sta
   await done(page);
 });
 
-test('the list of all namespaces has a selection, and hands its search to this page', { skip }, async () => {
+test('the config list for all namespaces supports selection, and passes its search to find and replace', { skip }, async () => {
   const page = await on.open({ allow });
   await page.goto(at('/ns/public/configs?in=all&content=pool%3A'));
   await logIn(page);

@@ -1,4 +1,4 @@
-// A config goes to some clients first, then to more, then to all.
+// Tests config rollouts: starting a canary, increasing its percentage, and promoting it.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { Agent, request } from 'node:http';
@@ -10,7 +10,7 @@ import { done, logIn, password, stage, write } from './stage.mjs';
 
 const [old, fresh] = ['pool: 20\npassword: hunter2\nhost: db\n', 'pool: 50\npassword: hunter2\nhost: db\n'];
 
-// A client of the HTTP generation, with a connection of its own.
+// Starts a 1.x HTTP client with its own connection.
 async function follow(server, accessToken, ip) {
   const headers = { 'X-Forwarded-For': ip, accessToken, 'Long-Pulling-Timeout': '120000', 'Client-AppName': 'orders' };
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
@@ -44,7 +44,7 @@ async function inspect(page) {
   assert.ok(!(await page.locator('body').innerText()).includes('hunter2'));
 }
 
-test('the review starts a rollout to a share, which is widened, proposed where that is required, and given to all', { skip }, async () => {
+test('a percentage rollout is started from the review, increased, submitted for approval where required, and promoted', { skip }, async () => {
   const page = await on.open({ allow: [/^401 GET .*ext\/me$/], viewport: { width: 1280, height: 800 } });
   const dialog = page.getByRole('dialog');
   const reached = async () => Number(/\d+/.exec(await dialog.getByText(/^Affects \d+ of 30 clients/).innerText()));

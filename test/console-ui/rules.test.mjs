@@ -1,4 +1,4 @@
-// Rules: the forms publish what clients read, and lose nothing that others wrote.
+// Tests that the rule forms publish the format that clients read, and preserve changes by other writers.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -46,7 +46,7 @@ async function fill(within, fields) {
   for (const [name, value] of Object.entries(fields)) await within.getByRole('textbox', { name, exact: true }).fill(value);
 }
 
-test('from the page of a service to limiting who calls it, in a protected namespace', { skip }, async () => {
+test('a user goes from a service page to limiting its callers, in a protected namespace', { skip }, async () => {
   const [page, dialog] = await enter('/ns/live/services/DEFAULT_GROUP/orders');
   await page.getByRole('tab', { name: 'Traffic' }).click();
   const preset = page.getByRole('button', { name: 'Reject calls to orders in Sentinel' });
@@ -81,7 +81,7 @@ test('a service shows presets only for the frameworks that it uses', { skip }, a
   await done(page);
 });
 
-test('a new rule is checked, published, and does not overwrite the change of another', { skip }, async () => {
+test('a new rule is validated and published, and does not overwrite a concurrent change', { skip }, async () => {
   const [page, dialog] = await enter('/ns/public/rules', { allow: [/^409 /] });
   await press(page, 'New rule');
   await dialog.getByLabel('Kind').selectOption('sentinel-degrade');
@@ -116,7 +116,7 @@ test('a new rule is checked, published, and does not overwrite the change of ano
 
 const leaves = (value, path = '') => (value && typeof value === 'object' ? Object.entries(value).flatMap(([key, one]) => leaves(one, `${path}/${key}`)) : [`${path}=${JSON.stringify(value)}`]);
 
-// These have every type of field between them. ALL_RULES=1 takes all kinds.
+// Together, these rules cover every field type. Set ALL_RULES=1 to test all rule kinds.
 const varied = ['shop-flow-rules', 'com.example.Orders::.configurators', 'shop.script-router', 'shop.MESHAPPRULE', 'edge.yaml'];
 
 test('a form changes one field and keeps the others, in Chinese on a phone', { skip: skip || slow }, async () => {
@@ -137,7 +137,7 @@ test('a form changes one field and keeps the others, in Chinese on a phone', { s
   await done(page);
 });
 
-test('a rule has the permissions and the masking of its config', { skip }, async () => {
+test('a rule uses the permissions and secret masking of its config', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'team', password });
   await on.to.post('v1/auth/roles', { role: 'team', username: 'team' });
   await on.to.post('v1/auth/permissions', { role: 'team', resource: 'public:TEAM:*', action: 'r' });
@@ -154,10 +154,11 @@ test('a rule has the permissions and the masking of its config', { skip }, async
 });
 
 const built = `${root}/.bin/integrations/java/rules`;
-// test/integrations shows that Sentinel obeys the API, and the tests above that the editor calls it.
+// test/integrations checks that Sentinel applies rules from the API, and the tests above that the editor calls that
+// API.
 const unbuilt = timed || long ? !existsSync(`${built}/sentinel/built`) && lacking('the application of make integrations-prepare PRODUCTS=rules-sentinel') : target('test-long');
 
-test('speed: a Sentinel application obeys the editor', { skip: skip || unbuilt }, async (t) => {
+test('speed: a Sentinel application applies the rules from the editor', { skip: skip || unbuilt }, async (t) => {
   const work = mkdtempSync(`${tmpdir()}/sentinel-`);
   const env = { ...process.env, OUT: built, WORK: work, NAME: 'real', PORT: '0', RESOURCE: 'pay', NACOS_ADDR: new URL(on.server.local).host, NACOS_USERNAME: 'nacos', NACOS_PASSWORD: password };
   const java = spawn('./run', ['sentinel', 'SentinelRules'], { cwd: `${root}/test/integrations/java/rules`, env, stdio: ['pipe', 'pipe', 'ignore'] });

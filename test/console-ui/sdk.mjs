@@ -1,5 +1,4 @@
-// Real SDK clients in a process of their own: the nacos package of Node, as an
-// application uses it. It is installed once, beside the built binary.
+// Runs real Node.js and Go SDK clients in child processes. The SDKs are installed once, in .bin.
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import os from 'node:os';
@@ -11,7 +10,7 @@ import { eventually, patience } from './wait.mjs';
 
 const home = path.join(root, '.bin', 'console-sdk');
 
-/** Downloads and builds the programs, for tests that have no network. */
+/** Downloads and builds the clients in advance, because the tests run without network access. */
 export function prepare() {
   install();
   compile();
@@ -39,28 +38,31 @@ const logger = { info() {}, debug() {}, log() {}, warn: console.error, error: co
 })().catch((error) => { console.error(error); process.exit(1); });
 `;
 
-/** What a program prints, line by line, and when it ends. */
+/** Returns a handle that collects a child process's JSON output lines, and can signal or stop the process. */
 function follow(child) {
   const told = [];
   readline.createInterface({ input: child.stdout }).on('line', (line) => told.push(JSON.parse(line)));
-  process.once('exit', () => child.kill('SIGKILL')); // also where it was stopped
+  process.once('exit', () => child.kill('SIGKILL')); // SIGKILL also ends a paused process
   const history = () => `the program was told ${JSON.stringify(told)}`;
   return {
-    /** Resolves once the program has received a matching notification. */
+    /** Waits until the client has received a matching notification. */
     until: (fits) =>
       eventually(history, () => {
         const found = told.find(fits);
         if (!found && child.stdout.readableEnded) throw new Error(`${history()}, and has ended`);
         return found;
       }),
-    /** The latest matching notification, if there is one. */
+    /** Returns the latest matching notification, or undefined. */
     last: (fits) => told.findLast(fits),
     signal: (name) => child.kill(name),
     stop: () => new Promise((done) => (child.exitCode === null && !child.signalCode ? child.once('exit', done) && child.kill('SIGKILL') : done())),
   };
 }
 
-/** A program that registers an instance, watches its service and those that it uses, and listens to a config. */
+/**
+ * Starts a Node.js client that registers an instance, subscribes to its own service and those in uses, and listens to a
+ * config.
+ */
 export async function startProgram(address, { service, dataId, port, uses = [] }) {
   install();
   return follow(spawn(process.execPath, ['-e', program, address, service, dataId, String(port), ...uses], { cwd: home, stdio: ['ignore', 'pipe', 'inherit'] }));
@@ -69,16 +71,16 @@ export async function startProgram(address, { service, dataId, port, uses = [] }
 const second = path.join(root, '.bin', 'console-sdk-go');
 let compiled = false;
 
-// With the flags of test/sdk, so that the SDK is compiled once.
+// Uses the same build flags as test/sdk, so that both share the Go build cache.
 function compile() {
   if (!compiled) execFileSync('go', ['build', '-trimpath', '-buildvcs=false', '-ldflags=-s -w', '-o', second, '.'], { cwd: path.join(root, 'test/sdk/go2'), env: { ...process.env, CGO_ENABLED: '0' }, stdio: 'inherit' });
   compiled = true;
 }
 
 /**
- * A program with the SDK of Go of the 2.x generation, which speaks gRPC. It takes its steps one after the other:
+ * Starts a gRPC client that uses the Go SDK 2.x, and runs these steps in order:
  * register SERVICE:PORT, subscribe SERVICE, listen DATA_ID, sick SERVICE:PORT, deregister SERVICE:PORT.
- * who is its name, or that with a login (USER:PASSWORD), a namespace, an address and the version of its instances.
+ * who is the application name, or an object with name, login (USER:PASSWORD), namespace, address and version.
  */
 export async function startClient(addresses, who, ...steps) {
   const { name = who, login, namespace, address, version } = who;
@@ -91,12 +93,12 @@ export async function startClient(addresses, who, ...steps) {
   await Promise.all(steps.map(done));
   return {
     ...one,
-    /** Has it take one more step, and waits until that is done. Each step can be taken once. */
+    /** Runs another step and waits for it to finish. Each step can run only once. */
     take: (step) => (child.stdin.write(`${step}\n`), done(step)),
   };
 }
 
-/** startClient for the tests of a stage; what it starts ends with them. */
+/** Returns a startClient function bound to the stage's server. Its clients are stopped after the tests. */
 export function programs(on) {
   const started = [];
   after(() => Promise.all(started.map((one) => one.stop())));

@@ -1,5 +1,4 @@
-// Secrets that the server hides, with whom a gray copy reaches and whom a change has
-// not reached: what is seen before it is done.
+// Tests secret masking, the preview of a rollout's canary clients, and pushing again to outdated clients.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
@@ -31,7 +30,7 @@ async function enter(path, name, more = []) {
   const page = await on.open({ allow: [/^401 GET .*ext\/me$/, ...more] });
   await page.goto(at(path));
   await logIn(page, name);
-  await page.getByRole('navigation').first().waitFor(); // it is there once somebody is logged in
+  await page.getByRole('navigation').first().waitFor(); // the navigation appears after login
   return page;
 }
 
@@ -44,7 +43,7 @@ const ext = (method, path, token, fields) =>
 
 const named = (dataId) => ({ namespaceId: 'public', groupName: 'DEFAULT_GROUP', dataId });
 
-/** A client at an address that waits for a config; resolves with the notification. */
+/** Long-polls a config from the given IP address, and resolves with the change notification. */
 function poll(dataId, content, ip, signal) {
   const md5 = createHash('md5').update(content).digest('hex');
   return fetch(`${on.server.local}v1/cs/configs/listener`, {
@@ -55,7 +54,7 @@ function poll(dataId, content, ip, signal) {
   }).then((answer) => answer.text());
 }
 
-test('a secret is hidden until it is asked for, which is written down; a text without it is not taken', { skip }, async () => {
+test('a secret is masked until revealed, revealing it is audited, and content without the secret is rejected', { skip }, async () => {
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/vault.yaml', 'nacos');
   await page.getByText('1 secret is hidden.').waitFor();
   await page.locator('.cm-content').getByText(mask).waitFor();
@@ -83,7 +82,7 @@ test('a secret is hidden until it is asked for, which is written down; a text wi
   await done(page);
 });
 
-test('a user who may see secrets reveals them to edit the text', { skip }, async () => {
+test('a user with permission to see secrets reveals them to edit the config', { skip }, async () => {
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/vault.yaml/edit', 'nacos');
   await page.getByRole('button', { name: 'Reveal to edit' }).click();
   await page.locator('.cm-content').getByText('correct-horse').waitFor();
@@ -96,7 +95,7 @@ test('a user who may see secrets reveals them to edit the text', { skip }, async
   await done(page);
 });
 
-test('a user who may not see secrets learns what that needs, and replaces them', { skip }, async () => {
+test('a user who cannot see secrets is shown the required permission, and can replace them', { skip }, async () => {
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/vault.yaml', 'reader');
   await page.locator('.cm-content').getByText(mask).waitFor();
   const button = page.getByRole('button', { name: 'Reveal', exact: true });
@@ -116,7 +115,7 @@ test('a user who may not see secrets learns what that needs, and replaces them',
   await done(page);
 });
 
-test('before a gray copy is published the clients are listed that it reaches, and it reaches them', { skip }, async () => {
+test('the rollout preview lists the canary clients, and the rollout reaches them', { skip }, async () => {
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/spread.yaml?tab=listeners', 'nacos');
   const stop = new AbortController();
   const polls = Object.fromEntries(['10.9.0.1', '10.9.0.2'].map((ip) => [ip, poll('spread.yaml', 'a: 1\n', ip, stop.signal).catch(() => 'stopped')]));
@@ -145,13 +144,13 @@ test('before a gray copy is published the clients are listed that it reaches, an
   }
 });
 
-test('clients that are behind are notified again', { skip }, async () => {
+test('outdated clients are notified again', { skip }, async () => {
   await on.to.publish('behind.yaml', 'a: 1\n', { type: 'yaml' });
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/behind.yaml?tab=listeners', 'nacos');
   const told = poll('behind.yaml', 'a: 1\n', '10.9.0.7');
   await page.getByText('1 of 1 client up to date').waitFor();
   await on.to.publish('behind.yaml', 'a: 2\n', { type: 'yaml' });
-  await told; // and it does not come back
+  await told; // the client does not poll again
   await page.getByRole('row', { name: /10\.9\.0\.7.*Outdated/ }).getByRole('button', { name: /Push again to 127/ }).waitFor();
   await page.getByRole('button', { name: 'Push again to 1 client', exact: true }).click();
   await page.getByText('0 of 1 client notified again. The others will be notified when they next poll.').waitFor();

@@ -1,4 +1,4 @@
-// What somebody writes as a name, a note or a description is text on every page.
+// Tests that user-supplied names, notes and descriptions are rendered as plain text on every page.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { visit } from './browser.mjs';
@@ -15,7 +15,7 @@ const on = stage({
   },
 });
 const { skip, at } = on;
-const ends = []; // of programs that go on
+const ends = []; // functions that stop background clients
 after(() => ends.forEach((end) => end()));
 
 async function as(server, username) {
@@ -31,7 +31,7 @@ async function enter(path, name = 'nacos') {
   return page;
 }
 
-test('text is data: markup in names of users and roles, notes, tags, programs and the audit log does nothing', { skip }, async () => {
+test('markup in user names, roles, notes, tags, application names and the audit log is rendered as text', { skip }, async () => {
   const evil = '"><img src=x onerror="globalThis.owned=1"><script>globalThis.owned=1</script>';
   const link = 'javascript:globalThis.owned=1';
   const name = '<img/src=x/onerror=owned=1>';
@@ -66,7 +66,7 @@ test('text is data: markup in names of users and roles, notes, tags, programs an
   await done(page);
 });
 
-/** Rows of a file as RFC 4180 has them. */
+/** Parses CSV text into rows, as specified in RFC 4180. */
 function parse(text) {
   const rows = [[]];
   for (const [, quoted, bare, end] of text.matchAll(/(?:"((?:[^"]|"")*)"|([^",\r\n]*))(,|\r?\n|$)/gy)) {
@@ -77,7 +77,7 @@ function parse(text) {
   return rows.filter((row) => row.length > 1);
 }
 
-test('a log-in that failed is in the audit log, and in its file, which a spreadsheet reads and runs nothing of', { skip }, async () => {
+test('a failed login appears in the audit log and its CSV export, which is safe from formula injection', { skip }, async () => {
   const name = '=1+1, "quoted"\nmallory';
   await fetch(`${on.server.local}v3/console/ext/session`, { method: 'POST', headers: { 'X-Console': '1' }, body: new URLSearchParams({ username: name, password: 'guessed' }) });
   const page = await enter('/audit?q=ext/session');

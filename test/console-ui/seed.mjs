@@ -1,9 +1,9 @@
-// Something to look at, put in through the public API as programs do.
+// Creates sample data through the public API.
 import http from 'node:http';
 
 const form = (fields) => new URLSearchParams(Object.entries(fields).map(([key, value]) => [key, String(value)]));
 
-// node:http needs a fraction of the processor time of fetch, and some tests make thousands of calls.
+// node:http uses much less CPU time than fetch, and some tests make thousands of requests.
 const exchange = (url, options, body) =>
   new Promise((done, fail) => {
     http.request(url, options, (answer) => {
@@ -68,5 +68,5 @@ db A 127.0.0.1 ; pharos: check=tcp:1
 api TXT "alias" ; pharos: service=order-service
 `;
 
-/** The DNS zone corp.example, with a view, an alias and a check that fails. */
+/** Creates the DNS zone corp.example, with a view, an alias and a failing health check. */
 export const seedZone = (to) => to.post('v3/admin/dns/zone/import', { zone: 'corp.example', content: zone });

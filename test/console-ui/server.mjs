@@ -1,4 +1,4 @@
-// A real server for the browser tests: the binary, a directory of its own, free ports.
+// Runs the Pharos binary for the browser tests, with a temporary data directory and free ports.
 import { execFileSync, spawn } from 'node:child_process';
 import dgram from 'node:dgram';
 import { randomBytes } from 'node:crypto';
@@ -14,10 +14,10 @@ export const root = path.dirname(path.dirname(path.dirname(fileURLToPath(import.
 
 let built;
 
-/** The servers that run. */
+/** The running servers. */
 export const running = new Set();
 
-/** The binary of these sources, or the one that PHAROS_TEST_BINARY or PHAROS_BIN names. */
+/** Returns the path in PHAROS_BIN or PHAROS_TEST_BINARY, or builds the binary from source. */
 export function binary() {
   built ??= process.env.PHAROS_BIN || process.env.PHAROS_TEST_BINARY;
   if (!built) {
@@ -27,7 +27,7 @@ export function binary() {
   return built;
 }
 
-/** An address of this machine that is not 127.0.0.1: there a browser has no secure context. */
+/** Returns a non-loopback address of this machine, if it has one. Browsers do not treat it as a secure context. */
 export function outsideAddress() {
   const found = Object.values(os.networkInterfaces()).flat().find((one) => one.family === 'IPv4' && !one.address.startsWith('127.'));
   return found?.address ?? '127.0.0.1';
@@ -40,7 +40,10 @@ const isFree = (port) =>
     probe.listen(port, () => probe.close(() => done(true)));
   });
 
-/** Claims a port until this process ends: a UDP socket on it tells other test files that run now, also while a server of ours is down. */
+/**
+ * Reserves a port until this process exits by binding a UDP socket to it. Concurrent test files then avoid the port,
+ * even while its server is stopped.
+ */
 const claim = (port) =>
   new Promise((done) => {
     const socket = dgram.createSocket('udp4').unref();
@@ -48,7 +51,10 @@ const claim = (port) =>
     socket.bind({ port, address: '127.0.0.1', exclusive: true }, () => done(socket));
   });
 
-/** Ports that are free with those that follow from them, for gRPC and for the other nodes. Below the range from which outgoing connections take theirs, they are still free when a server starts again. */
+/**
+ * Returns free ports whose derived gRPC and peer ports are also free. The ports are below the ephemeral range, so they
+ * are still free when a server restarts.
+ */
 export async function freePorts(count) {
   const offsets = [-1000, 0, 1000, 1001];
   const found = [];
@@ -62,7 +68,7 @@ export async function freePorts(count) {
   return found;
 }
 
-/** A port for DNS. It needs UDP, which a claim occupies, so it lies below a claimed one. */
+/** Returns a port for DNS. DNS needs UDP, which a reservation occupies, so the port is offset from a reserved port. */
 export async function dnsPort() {
   const port = (await freePorts(1))[0] - 10_000;
   return (await isFree(port)) ? port : dnsPort();
@@ -74,10 +80,10 @@ const ready = (url, child, log) =>
     return fetch(url).then((answer) => answer.ok, () => false);
   });
 
-/** Where servers may check and push: this machine alone. */
+/** Restricts the servers' health checks and pushes to this machine. */
 const outbound = ['loopback', ...Object.values(os.networkInterfaces()).flat().filter((one) => !one.internal && !one.address.startsWith('fe80')).map((one) => one.address)].join();
 
-/** Starts a server with the console that is built in, or that of PHAROS_CONSOLE_DIR; settings are keys of its configuration. */
+/** Starts a server with the given settings. It serves the embedded console, or the files in PHAROS_CONSOLE_DIR. */
 export async function startServer(settings = {}, known = {}) {
   const directory = known.directory ?? mkdtempSync(path.join(os.tmpdir(), 'pharos-console-'));
   const [port, consolePort] = known.ports ?? (await freePorts(2));
@@ -89,7 +95,8 @@ export async function startServer(settings = {}, known = {}) {
   const one = { port, log };
   running.add(one);
   child.once('exit', () => running.delete(one));
-  // Where a test fails it may not be stopped: then it neither holds the tests up nor survives them.
+  // A failed test may not stop its server, so the server must neither block the test process from exiting nor outlive
+  // it.
   for (const part of [child, child.stdout, child.stderr]) part.unref();
   process.once('exit', () => child.kill('SIGKILL'));
   child.stdout.on('data', (part) => log.push(String(part)));
@@ -127,7 +134,7 @@ export async function startServer(settings = {}, known = {}) {
   };
 }
 
-/** Starts nodes that are one server, all at one address or each at its own. Each needs its port less 1000 for the others. */
+/** Starts a cluster. hostOf returns each node's IP address. Each node uses its port minus 1000 for peer traffic. */
 export async function startCluster(size = 3, hostOf = () => '127.0.0.1') {
   const ports = await freePorts(size);
   const settings = {
@@ -138,7 +145,10 @@ export async function startCluster(size = 3, hostOf = () => '127.0.0.1') {
   return Promise.all(ports.map((port, i) => startServer(settings, { host: hostOf(i), ports: [port, 0], args: ['--mode', 'cluster', '--bind', hostOf(i)] })));
 }
 
-/** A proxy that serves the console below another prefix, and takes that off. What it holds back gets no answer but that of holds. */
+/**
+ * Starts a proxy that serves the console under another path prefix. If holds returns true for a request, the proxy does
+ * not forward it, and only holds can respond.
+ */
 export async function prefixProxy(port, prefix = '/ops/tools/x', holds = () => false) {
   const proxy = http.createServer((question, answer) => {
     if (!question.url.startsWith(`${prefix}/`)) {
@@ -156,6 +166,6 @@ export async function prefixProxy(port, prefix = '/ops/tools/x', holds = () => f
     question.pipe(asked);
   });
   await new Promise((done) => proxy.listen(0, '127.0.0.1', done));
-  proxy.unref(); // a failed test does not stop it
+  proxy.unref(); // a failed test may not stop the proxy
   return { url: `http://127.0.0.1:${proxy.address().port}${prefix}/`, stop: () => (proxy.closeAllConnections(), proxy.close()) };
 }

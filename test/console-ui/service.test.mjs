@@ -1,4 +1,4 @@
-// The one page of a service, the one list of services, and the limits on callers.
+// Tests the service page, the service list, and intentions.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
@@ -41,7 +41,7 @@ async function inspect(page) {
   assert.deepEqual(await accessibility(page), []);
 }
 
-test('the summary has the owner, the configs and who is denied; old tabs lead to their place', { skip }, async () => {
+test('the summary shows the owner, the configs and denied callers, and old tab URLs redirect', { skip }, async () => {
   const page = await enter(orders);
   await page.getByRole('list', { name: 'Callers' }).getByRole('listitem').filter({ hasText: 'batch' }).getByText('Would be denied').waitFor();
   await page.getByRole('link', { name: 'orders.yaml' }).waitFor();
@@ -62,7 +62,7 @@ test('the summary has the owner, the configs and who is denied; old tabs lead to
   await done(page);
 });
 
-test('the list has a service that is down and one that has only a card, and each has the one page', { skip }, async () => {
+test('the list includes a service that is down and one with only a catalog entry, and both open the service page', { skip }, async () => {
   const page = await enter('/ns/public/services');
   await page.getByRole('row', { name: /fraud.*Down.*0\/1/ }).waitFor();
   await page.getByRole('row', { name: /orders.*Up.*ann.*100/ }).waitFor();
@@ -76,7 +76,7 @@ test('the list has a service that is down and one that has only a card, and each
   await done(page);
 });
 
-test('limits that change rules are submitted for approval, and the others are saved', { skip }, async () => {
+test('intentions that change rules are submitted for approval, and other intentions are saved directly', { skip }, async () => {
   await on.to.put(`${governance}/intention`, { serviceName: 'orders', mode: 'enforce' });
   await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
   const page = await enter('/ns/public/callers');

@@ -1,4 +1,4 @@
-// Services in a real browser: what programs register appears, what operators set reaches them.
+// Tests that registered instances appear in the console, and that operator changes reach the clients.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from './browser.mjs';
@@ -8,10 +8,10 @@ import { done, stage } from './stage.mjs';
 const on = stage();
 const { skip, at } = on;
 const instances = async (serviceName) => JSON.parse(await on.to.get('v1/ns/instance/list', { serviceName })).hosts;
-// Without beats an instance would go after 30 s, in the middle of a slow test.
+// Without heartbeats, an instance would expire after 30 s, in the middle of a slow test.
 const lasting = { metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' };
 
-test('an instance that registers appears without a reload, one that goes disappears', { skip }, async () => {
+test('instances appear and disappear without a reload as they register and deregister', { skip }, async () => {
   await on.to.register('order-service', '10.0.0.1', 8080, lasting);
   const page = await on.open();
   await page.goto(at('/ns/public/services/DEFAULT_GROUP/order-service?tab=instances'));
@@ -23,7 +23,7 @@ test('an instance that registers appears without a reload, one that goes disappe
   await done(page);
 });
 
-test('weight, traffic and metadata of an instance, and who said them', { skip }, async () => {
+test("an instance's weight, online status and metadata are edited, and show who set them", { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/public/services/DEFAULT_GROUP/payment-service?tab=instances'));
   const row = page.getByRole('row', { name: /10\.0\.1\.1:9000/ });
@@ -39,8 +39,8 @@ test('weight, traffic and metadata of an instance, and who said them', { skip },
   const [seen] = await instances('payment-service');
   assert.equal(seen.weight, 7.5);
   assert.equal(seen.metadata.zone, 'b');
-  assert.match(await row.getByText(/^(TCP|HTTP|not checked|no )/).first().textContent(), /./); // why it is not healthy
-  const last = page.getByRole('dialog', { name: 'Take offline: 1 instance' }); // the only one: that is asked first
+  assert.match(await row.getByText(/^(TCP|HTTP|not checked|no )/).first().textContent(), /./); // the reason why it is unhealthy
+  const last = page.getByRole('dialog', { name: 'Take offline: 1 instance' }); // taking the last instance offline requires confirmation
   const warning = last.getByText('payment-service: no healthy instances will be left to receive traffic');
   await row.getByRole('button', { name: 'Edit 10.0.1.1:9000' }).click();
   await dialog.getByRole('switch', { name: 'Traffic' }).click();
@@ -58,7 +58,7 @@ test('weight, traffic and metadata of an instance, and who said them', { skip },
   await done(page);
 });
 
-test('why an instance is unhealthy is said in the language of the reader, in its list and where it became so', { skip }, async () => {
+test("the reason for an unhealthy instance is shown in the user's language, in the instance list and in its events", { skip }, async () => {
   const metadata = JSON.stringify({ 'preserved.heart.beat.interval': '500', 'preserved.heart.beat.timeout': '1000', 'preserved.ip.delete.timeout': '600000' });
   await on.to.register('silent', '10.6.1.1', 80, { metadata });
   const page = await on.open({ settings: { language: 'zh' } });
@@ -70,7 +70,7 @@ test('why an instance is unhealthy is said in the language of the reader, in its
   await done(page);
 });
 
-test('what is out of traffic in another namespace is on the overview, and one click away', { skip }, async () => {
+test('offline instances in another namespace appear on Overview, one click away', { skip }, async () => {
   await on.to.register('auth', '10.6.0.1', 80, { namespaceId: 'prod' });
   const stop = keepAlive(on.server.local, '', [{ serviceName: 'auth', ip: '10.6.0.1', port: 80, namespaceId: 'prod' }]);
   try {
@@ -78,7 +78,7 @@ test('what is out of traffic in another namespace is on the overview, and one cl
     const page = await on.open();
     await page.goto(at('/overview'));
     await page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: /^Critical\s*auth\s*Service down/ }).waitFor();
-    await page.getByRole('link', { name: /^Services \d+/ }).click(); // of all namespaces, as its number
+    await page.getByRole('link', { name: /^Services \d+/ }).click(); // the link and its count cover all namespaces
     await page.getByRole('combobox', { name: 'State' }).selectOption('offline');
     const row = page.getByRole('row', { name: /auth/ });
     await row.getByText('no traffic').waitFor();
@@ -90,7 +90,7 @@ test('what is out of traffic in another namespace is on the overview, and one cl
   }
 });
 
-test('many instances at once, each with its effect said before', { skip }, async () => {
+test('a bulk change previews its effect on each instance', { skip }, async () => {
   for (let i = 1; i <= 3; i++) await on.to.register('bulk', `10.4.0.${i}`, 80, { ephemeral: false });
   const page = await on.open();
   await page.goto(at('/ns/public/instances?q=10.4.0.'));
@@ -111,7 +111,7 @@ test('many instances at once, each with its effect said before', { skip }, async
   await done(page);
 });
 
-test('everything on a host goes offline, across services; what changed meanwhile is planned again', { skip }, async () => {
+test('all instances on a host are taken offline across services, and a concurrent change refreshes the preview', { skip }, async () => {
   const persistent = { ephemeral: false };
   for (const [service, ip] of [['host-a', '10.4.1.1'], ['host-b', '10.4.1.1'], ['host-b', '10.4.1.11']]) await on.to.register(service, ip, 80, persistent);
   const online = async () => [...(await instances('host-a')), ...(await instances('host-b'))].filter((one) => one.enabled).map((one) => one.ip);
@@ -122,7 +122,7 @@ test('everything on a host goes offline, across services; what changed meanwhile
   await page.getByRole('toolbar').getByRole('button', { name: 'Take 10.4.1.1 offline' }).click();
   const dialog = page.getByRole('dialog', { name: 'Take all instances on 10.4.1.1 offline' });
   await dialog.getByRole('row', { name: /host-b/ }).getByText('Stops receiving traffic').waitFor();
-  assert.equal(await dialog.getByRole('row').count(), 3); // with the heading
+  assert.equal(await dialog.getByRole('row').count(), 3); // includes the header row
   await on.to.put('v1/ns/instance', { serviceName: 'host-b', ip: '10.4.1.1', port: 80, weight: 3, ...persistent });
   await dialog.getByRole('button', { name: 'Take offline' }).click();
   await dialog.getByText('1 applied, 1 not applied.').waitFor();
@@ -136,7 +136,7 @@ test('everything on a host goes offline, across services; what changed meanwhile
   await done(page);
 });
 
-test('empty services are deleted together, and made again', { skip }, async () => {
+test('empty services are deleted in bulk and recreated', { skip }, async () => {
   const kept = async () => JSON.parse(await on.to.get('v1/ns/service/list', { pageNo: 1, pageSize: 500, namespaceId: 'dev' })).doms.filter((name) => name.startsWith('hollow'));
   for (const name of ['hollow-1', 'hollow-2', 'hollow-filled']) await on.to.post('v1/ns/service', { serviceName: name, namespaceId: 'dev', protectThreshold: 0.3 });
   await on.to.register('hollow-filled', '10.4.2.1', 80, { namespaceId: 'dev', ephemeral: false });
@@ -156,7 +156,7 @@ test('empty services are deleted together, and made again', { skip }, async () =
   await done(page);
 });
 
-test('activity shows flapping, live, and who changed what', { skip }, async () => {
+test('instance events show flapping and the author of each change, with live updates', { skip }, async () => {
   const page = await on.open();
   const instance = { serviceName: 'restless', ip: '10.6.0.1', port: 80 };
   await on.to.register(instance.serviceName, instance.ip, instance.port, lasting);
@@ -173,12 +173,12 @@ test('activity shows flapping, live, and who changed what', { skip }, async () =
   await page.getByText('1 instance is flapping').first().waitFor();
   await page.getByText('changed state 5 times in 10 min').waitFor();
   await rows.filter({ hasText: 'changed by an operator: offline, weight 3' }).waitFor();
-  assert.equal(await rows.count(), 7); // with the heading
+  assert.equal(await rows.count(), 7); // includes the header row
   assert.match(page.url(), /tab=changes/);
   await done(page);
 });
 
-test('text is data: markup in services, metadata and namespaces does nothing', { skip }, async () => {
+test('markup in services, metadata and namespaces is rendered as text', { skip }, async () => {
   const evil = '"><img src=x onerror="globalThis.owned=1"><script>globalThis.owned=1</script>';
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'evil', namespaceName: 'Evil', namespaceDesc: evil.slice(0, 200) });
   await on.to.register('evil', '10.3.0.1', 80, { namespaceId: 'evil', ephemeral: false, metadata: JSON.stringify({ [evil]: evil, link: 'javascript:globalThis.owned=1' }) });
@@ -197,7 +197,7 @@ test('text is data: markup in services, metadata and namespaces does nothing', {
   await done(page);
 });
 
-test('create a service, describe its check, delete it', { skip }, async () => {
+test('a service is created, given a health check, and deleted', { skip }, async () => {
   const page = await on.open({ allow: [/^404 GET .*ns\/service$/] });
   await page.goto(at('/ns/dev/services'));
   await page.getByRole('button', { name: 'New service' }).first().click();

@@ -1,5 +1,5 @@
-// The frame: where it is served, who gets in, what the keyboard does, and that
-// every page is free of errors, in every theme, for every reader.
+// Tests the console shell: its URLs, login and keyboard navigation. Also checks every page for errors and
+// accessibility.
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { after, before, test } from 'node:test';
@@ -29,10 +29,10 @@ const login = async (page, name = 'nacos', secret = password) => {
   await page.getByLabel('Password', { exact: true }).fill(secret);
   await page.getByRole('button', { name: 'Log in' }).click();
 };
-// Before the log-in the question who is logged in is answered with 401.
+// Before login, the request for the current user returns 401.
 const allow = [/^401 GET .*ext\/me$/];
 
-test('the first administrator needs the code from outside, and is logged in at once', { skip }, async () => {
+test('creating the first administrator from another machine requires the setup code, and logs the user in', { skip }, async () => {
   const page = await openPage(browser, { allow });
   await page.goto(server.outside);
   await page.getByRole('heading', { name: 'Create the first administrator' }).waitFor();
@@ -48,7 +48,7 @@ test('the first administrator needs the code from outside, and is logged in at o
   await page.context().close();
 });
 
-test('wrong passwords: the same words for a stranger; log-out ends the session', { skip }, async () => {
+test('a failed login shows the same error for known and unknown users, and logout ends the session', { skip }, async () => {
   const page = await openPage(browser, { allow: [...allow, /^401 POST .*ext\/session$/, /^429 /] });
   await page.goto(server.outside);
   const said = [];
@@ -74,11 +74,11 @@ test('wrong passwords: the same words for a stranger; log-out ends the session',
   await page.context().close();
 });
 
-test('a session that ended comes back over the page; what was typed stays and goes out', { skip }, async () => {
+test('an expired session opens a login dialog over the page, and the edited text is kept and published', { skip }, async () => {
   const page = await openPage(browser, { allow: [...allow, /^401 /] });
   await page.goto(server.outside);
   await login(page);
-  await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor(); // the log-in has one, too
+  await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor(); // the login page also has a level 1 heading
   await page.goto(`${server.outside}#/ns/public/configs/DEFAULT_GROUP/order.yaml/edit`);
   await page.locator('.cm-content').click();
   await page.keyboard.press('ControlOrMeta+End');
@@ -86,7 +86,7 @@ test('a session that ended comes back over the page; what was typed stays and go
   await page.getByRole('button', { name: 'Review and publish' }).click();
   await page.getByRole('dialog').getByRole('button', { name: /^Publish/ }).focus();
   await page.context().clearCookies();
-  await page.keyboard.press('Enter'); // before the page notices by itself
+  await page.keyboard.press('Enter'); // before the page detects the expired session
   const modal = page.getByRole('dialog', { name: 'Your session has ended' });
   await modal.waitFor();
   await modal.getByLabel('Password', { exact: true }).fill(password);
@@ -97,7 +97,7 @@ test('a session that ended comes back over the page; what was typed stays and go
   await page.context().close();
 });
 
-test('a reader sees no way to write, and the server refuses it too', { skip }, async () => {
+test('a read-only user has no usable write controls, and the server also denies writes', { skip }, async () => {
   const to = api(server.local, server.token);
   await to.post('v1/auth/users', { username: 'reader', password });
   await to.post('v1/auth/roles', { role: 'readers', username: 'reader' });
@@ -112,7 +112,7 @@ test('a reader sees no way to write, and the server refuses it too', { skip }, a
     assert.equal(await item.getAttribute('aria-disabled'), 'true');
     await item.getByText('Requires write permission on prod:DEFAULT_GROUP:config/read.yaml').waitFor();
   }
-  await page.keyboard.press('End'); // it is reached by keys, too, so that the reason is read, and does nothing
+  await page.keyboard.press('End'); // the disabled item is focusable so that screen readers announce the reason
   await page.keyboard.press('Enter');
   await page.getByRole('menuitem', { name: 'Delete' }).waitFor();
   assert.equal(await page.getByRole('dialog').count(), 0);
@@ -122,23 +122,23 @@ test('a reader sees no way to write, and the server refuses it too', { skip }, a
   for (const name of ['Delete', 'Set metadata']) assert.equal(await page.getByRole('toolbar').getByRole('button', { name }).getAttribute('aria-disabled'), 'true');
   await page.getByRole('link', { name: 'read.yaml' }).click();
   assert.equal(await page.getByRole('button', { name: 'Edit' }).getAttribute('aria-disabled'), 'true');
-  assert.match(await page.getByRole('link', { name: 'Access' }).getAttribute('href'), /#\/namespaces$/); // not to teams or users
+  assert.match(await page.getByRole('link', { name: 'Access' }).getAttribute('href'), /#\/namespaces$/); // does not link to teams or users
   await page.context().close();
 });
 
 const everything = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/order.yaml', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=history', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=listeners', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=gray', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=code', '/ns/public/configs/DEFAULT_GROUP/order.yaml/edit', '/ns/public/configs/new', '/ns/public/import', '/changes', '/keys', '/ns/public/drafts', '/ns/public/traffic', '/ns/public/callers', '/ns/public/clients?view=listeners', '/ns/public/services?view=sla', '/ns/public/services?view=owners', '/alarms?tab=thresholds', '/cluster/charts', '/teams', '/ns/public/recycle', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=instances', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=callers', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=traffic', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=changes', '/ns/public/instances', '/ns/public/clients', '/ns/public/samples', '/dns', '/dns/corp.example', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/access/sessions', '/audit', '/server', '/settings'];
 
-/** Whether the page runs out of a phone of 320 pixels. */
+/** Reports whether the page overflows a 320 px phone screen. */
 async function overPhone(page) {
   const size = page.viewportSize();
   await page.setViewportSize({ width: 320, height: 640 });
-  const fits = await page.waitForFunction(() => innerWidth === 320 && document.documentElement.scrollWidth <= 320).catch(() => false); // charts follow a little later
+  const fits = await page.waitForFunction(() => innerWidth === 320 && document.documentElement.scrollWidth <= 320).catch(() => false); // charts resize after a short delay
   const wide = await page.evaluate(() => document.documentElement.scrollWidth);
   await page.setViewportSize(size);
   return fits ? [] : [`it is ${wide} px wide on a phone`];
 }
 
-/** What answers a click, but has no control that a keyboard reaches in it, around it, or as its label's. */
+/** Returns clickable elements that have no focusable control as a descendant, an ancestor or a label target. */
 const mouseOnly = (page) =>
   page.evaluate(() => {
     const control = ':is(a[href], button, input, select, textarea, summary, [tabindex], [contenteditable])';
@@ -147,12 +147,12 @@ const mouseOnly = (page) =>
     return all.filter((one) => !one.closest(control) && !one.querySelector(control) && !one.control).map((one) => `only a mouse reaches ${one.outerHTML.slice(0, 120)}`);
   });
 
-// Between them these have charts, tables, badges, code, differences and forms.
+// Together, these pages cover charts, tables, badges, code, diffs and forms.
 const colourful = ['/overview', '/cluster/charts', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=history', '/ns/public/configs/DEFAULT_GROUP/order.yaml/edit', '/ns/public/instances', '/settings'];
 const thoroughly = async (page, path) => [...(await accessibilityInThemes(page, colourful.includes(path))), ...(await overPhone(page)), ...(await mouseOnly(page))];
 
 for (const [language, theme, look, repeats] of [['en', 'light', thoroughly, false], ['zh', 'dark', (page) => accessibility(page, ['wcag2a']), true]]) {
-  test(`every page in ${language}: no error, nothing that axe-core finds${language === 'en' ? ', nothing cut off on a phone' : ''}`, { skip: skip || (repeats && !long && target('test-long')) }, async () => {
+  test(`every page in ${language} has no errors or axe-core violations${language === 'en' ? ', and fits a phone' : ''}`, { skip: skip || (repeats && !long && target('test-long')) }, async () => {
     const page = await openPage(browser, { allow, settings: { language, theme } });
     await page.goto(server.outside);
     await page.locator('input[autocomplete=username]').fill('nacos');
@@ -170,7 +170,7 @@ for (const [language, theme, look, repeats] of [['en', 'light', thoroughly, fals
   });
 }
 
-test('by keyboard: skip link, palette, going to a page, rows', { skip }, async () => {
+test('the skip link, command palette, page navigation and table rows work by keyboard', { skip }, async () => {
   const page = await openPage(browser, { allow });
   await page.goto(server.outside);
   await login(page);
@@ -193,12 +193,12 @@ test('by keyboard: skip link, palette, going to a page, rows', { skip }, async (
   await page.context().close();
 });
 
-test('a page that is drawn anew between g and its letter still goes there', { skip }, async () => {
+test('a g shortcut still navigates if the page renders again between the two keys', { skip }, async () => {
   const page = await openPage(browser, { allow });
   await page.goto(server.outside);
   await login(page);
   await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor();
-  // An event has the time when it was made, however long the drawing takes.
+  // An event's timestamp is its creation time, so create both events first to be independent of rendering time.
   const keys = await page.evaluateHandle(() => ['g', 'c'].map((key) => new KeyboardEvent('keydown', { key })));
   await keys.evaluate(([g]) => dispatchEvent(g));
   await page.goto(`${server.outside}#/ns/prod/services`);
@@ -241,7 +241,7 @@ test('bookmarks of the Nacos console and of earlier releases open the right page
   await page.context().close();
 });
 
-test('below another prefix, at the console port, and in further tabs', { skip }, async () => {
+test('the console works under another path prefix, on the console port, and in additional tabs', { skip }, async () => {
   const proxy = await prefixProxy(server.port);
   for (const base of [proxy.url, `http://127.0.0.1:${server.consolePort}/`]) {
     const page = await openPage(browser, { allow });
@@ -251,7 +251,7 @@ test('below another prefix, at the console port, and in further tabs', { skip },
     await page.locator('.cm-content').waitFor();
     await page.getByText('Live', { exact: true }).waitFor();
     const tabs = [];
-    for (let i = 0; i < (long ? 7 : 1); i++) { // live.test.mjs has more tabs than a browser has connections
+    for (let i = 0; i < (long ? 7 : 1); i++) { // live.test.mjs tests more tabs than the browser's connection limit
       const tab = await openPage(browser, { context: page.context() });
       await tab.goto(`${base}#/overview`);
       await tab.getByText('Live', { exact: true }).waitFor();
@@ -263,7 +263,7 @@ test('below another prefix, at the console port, and in further tabs', { skip },
   proxy.stop();
 });
 
-test('the server comes back: the page goes on without a reload', { skip }, async () => {
+test('the page recovers without a reload after the server restarts', { skip }, async () => {
   const other = await startServer();
   const page = await openPage(browser, { allow: [/request failed/, /^50\d/, /ERR_/] });
   await page.goto(`${other.local}#/ns/public/configs`);
@@ -277,9 +277,9 @@ test('the server comes back: the page goes on without a reload', { skip }, async
   await back.stop();
 });
 
-test('a server of another build says so, and the page goes on until it is reloaded', { skip }, async () => {
+test('a server with a different build triggers a notice, and the page keeps working until it is reloaded', { skip }, async () => {
   const page = await openPage(browser, { allow });
-  // As if the page were older: it gets another build than the stream.
+  // Simulate an outdated page: the capabilities response reports a different build than the event stream.
   const about = /ext\/capabilities$/;
   await page.route(about, async (route) => {
     const answer = await route.fetch();
@@ -290,7 +290,7 @@ test('a server of another build says so, and the page goes on until it is reload
   await login(page);
   await page.getByText('A new version of the console is available.').waitFor();
   await page.goto(`${server.outside}#/ns/public/configs`);
-  await page.locator('tbody').getByRole('link', { name: 'order.yaml', exact: true }).and(page.locator(':not([href*="tab=history"])')).waitFor(); // not the links of the overview, which may still be shown
+  await page.locator('tbody').getByRole('link', { name: 'order.yaml', exact: true }).and(page.locator(':not([href*="tab=history"])')).waitFor(); // excludes the links on Overview, which may still be displayed
   await page.getByText('A new version of the console is available.').waitFor();
   await page.unroute(about);
   const again = page.waitForResponse(about);
@@ -302,7 +302,7 @@ test('a server of another build says so, and the page goes on until it is reload
   await page.context().close();
 });
 
-test('nothing secret is in an address or in the log; a page of somebody else can neither show this one nor write', { skip }, async () => {
+test('no secret appears in a URL or the log, and a cross-origin page can neither frame the console nor write', { skip }, async () => {
   const page = await openPage(browser, { allow });
   const asked = [];
   page.context().on('request', (request) => asked.push(request.url()));
@@ -321,7 +321,7 @@ test('nothing secret is in an address or in the log; a page of somebody else can
   assert.equal(await page.evaluate(() => document.cookie), '');
   assert.ok(!(await page.evaluate(() => JSON.stringify({ ...localStorage, ...sessionStorage }))).includes(session));
 
-  // A page at another port of the same host: the browser sends the cookie from there, too.
+  // Another port of the same host is the same site, so the browser sends the cookie.
   const stranger = http.createServer((_, answer) => answer.writeHead(200, { 'Content-Type': 'text/html' }).end('<!doctype html><title>stranger</title><iframe></iframe>'));
   await new Promise((done) => stranger.listen(0, done));
   stranger.unref();
@@ -347,7 +347,7 @@ test('nothing secret is in an address or in the log; a page of somebody else can
   stranger.close();
 });
 
-test('a user who guesses too often sees how long to wait, and can go on then', { skip }, async () => {
+test('after too many failed logins, a user sees the wait time and can log in afterward', { skip }, async () => {
   const page = await openPage(browser, { allow: [...allow, /^429 /] });
   await page.clock.install();
   await page.goto(server.outside);
@@ -366,7 +366,7 @@ test('a user who guesses too often sees how long to wait, and can go on then', {
   await page.context().close();
 });
 
-test('the palette finds contents in other namespaces, and nothing that one may not read', { skip }, async () => {
+test('the command palette finds content in other namespaces, but only content that the user can read', { skip }, async () => {
   const to = api(server.local, server.token);
   await to.publish('hidden.yaml', 'needle-in-a-haystack: 1', { tenant: 'staging', type: 'yaml' });
   await to.publish('shown.yaml', 'needle-in-a-haystack: 2', { tenant: 'prod', type: 'yaml' });

@@ -1,4 +1,4 @@
-// The rollout of a new version of a service.
+// Tests the rollout of a new service version.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled, visit } from './browser.mjs';
@@ -36,7 +36,7 @@ async function inspect(page) {
   assert.ok(await page.evaluate(() => [document.documentElement, document.querySelector('main')].every((one) => one.scrollWidth <= one.clientWidth)));
 }
 
-test('a rise is held, widened and ended from the list, in Chinese on a phone', { skip }, async () => {
+test('a timed ramp is paused, increased and ended from the list, in Chinese on a phone', { skip }, async () => {
   const page = await on.open({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await on.to.put('v3/admin/governance/split', { ...orders, instances: 'version=2', share: 5 });
   await visit(page, at('/ns/public/traffic'));

@@ -1,4 +1,4 @@
-// What every file of tests begins with: a server with something in it, and a browser.
+// Provides the common test fixture: a server with sample data, and a browser.
 import { after, before } from 'node:test';
 import { launch, missing, openPage } from './browser.mjs';
 import { seed } from './seed.mjs';
@@ -9,9 +9,9 @@ import './watch.mjs';
 export const password = 'A-long-pass-42';
 
 /**
- * Starts both before the tests of the file that calls it, and stops them behind. fill puts
- * something in; what it gives back is on.to. Where there is no browser, on.skip says why.
- * With local, pages are opened over loopback: until there is an administrator, some changes are refused from elsewhere.
+ * Starts a server and a browser before the calling file's tests, and stops them afterward. fill populates the server,
+ * and its result becomes on.to. If no browser is installed, on.skip holds the reason.
+ * With local, pages are opened over loopback, because some remote changes are denied until an administrator exists.
  * A file whose tests are all skipped passes the reason as skip, so that nothing is started.
  */
 export function stage({ settings, skip = false, local = false, fill = (server) => seed(server.local) } = {}) {
@@ -33,21 +33,21 @@ export function stage({ settings, skip = false, local = false, fill = (server) =
   return on;
 }
 
-/** Replaces the text of the editor. */
+/** Replaces the text in the editor. */
 export async function write(page, text) {
   await page.locator('.cm-content[contenteditable=true]').click();
   await page.keyboard.press('ControlOrMeta+a');
   await page.keyboard.insertText(text);
 }
 
-/** Logs in where the log-in is shown. */
+/** Fills in and submits the displayed login form. */
 export async function logIn(page, name = 'nacos', secret = password) {
   await page.getByLabel('Username').fill(name);
   await page.getByLabel('Password', { exact: true }).fill(secret);
   await page.getByRole('button', { name: 'Log in' }).click();
 }
 
-/** Ends a test: nothing went wrong on the page that was not expected. */
+/** Throws if any page recorded an unexpected error. Otherwise, closes the first page's browser context. */
 export async function done(...pages) {
   const wrong = pages.flatMap((page) => page.wrong);
   if (wrong.length) throw new Error(wrong.join('\n'));

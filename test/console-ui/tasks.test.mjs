@@ -1,4 +1,5 @@
-// Thirteen tasks of an operator. Each starts at Overview, goes on by clicks and keys alone, and ends at the server or a client.
+// Tests 13 operator tasks. Each starts on Overview, uses only clicks and keys, and is verified on the server or a
+// client.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -17,7 +18,7 @@ const follow = (within, name) => within.getByRole('link', { name }).click();
 const sidebar = (page) => page.getByRole('navigation', { name: 'Main navigation' });
 const read = (tenant, dataId) => on.to.get('v1/cs/configs', { tenant, dataId, group: prod.groupName });
 
-/** Overview and its dialog. page.paths are the pages that were shown after it. */
+/** Opens Overview, and returns the page and a dialog locator. page.paths records the pages visited afterward. */
 async function begin(username = 'nacos') {
   const page = await on.open({ viewport: { width: 1280, height: 800 } });
   await page.request.post(`${on.server.outside}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username, password }, failOnStatusCode: true });
@@ -54,7 +55,7 @@ async function finish(dialog, name) {
   await dialog.waitFor({ state: 'detached' });
 }
 
-test('on the sound fleet nothing on Overview is amber, and all ten entries are in view', { skip }, async () => {
+test('with a healthy fleet, Overview shows no warning colors, and all ten navigation entries are visible', { skip }, async () => {
   await Promise.all([holds(on.web, 'db.yaml', /host: db\n/), holds(on.batch, 'db.yaml', /db2/), holds(on.cart, 'cart.yaml', /10/), ...on.shops.map((one) => holds(one, 'shop.yaml', /20/))]);
   const [page] = await begin();
   await page.getByRole('status').filter({ hasText: 'Healthy' }).waitFor();
@@ -64,7 +65,7 @@ test('on the sound fleet nothing on Overview is amber, and all ten entries are i
   const alarming = await page.evaluate(() => {
     const warm = (colour) => {
       const [red, , blue] = colour.match(/^rgba?\((.*)\)$/)?.[1].split(',').map(Number) ?? [];
-      return red - blue > 20; // amber and red, also as a pale background
+      return red - blue > 20; // matches amber and red, including pale backgrounds
     };
     return [...document.querySelectorAll('body *')].filter((one) => ['color', 'backgroundColor'].some((part) => warm(getComputedStyle(one)[part]))).map((one) => one.outerHTML);
   });
@@ -76,12 +77,12 @@ test('on the sound fleet nothing on Overview is amber, and all ten entries are i
   await done(page);
 });
 
-// The alarm waits for a minute, so this task is begun first and ended last.
+// The alarm takes a minute to fire, so this task starts first and is verified last.
 const messages = [];
 const bot = createServer((request, response) => void text(request).then((message) => (messages.push(message), response.end('{"errcode":0}'))));
 after(() => bot.close());
 
-test('9: DingTalk is to hear when a service is down to half', { skip }, async () => {
+test('9: set up a DingTalk notification for a service that loses half of its instances', { skip }, async () => {
   await once(bot.listen(0, '127.0.0.1'), 'listening');
   const [page, dialog] = await begin();
   await find(page, 'dingtalk', /^Receivers/);
@@ -96,7 +97,7 @@ test('9: DingTalk is to hear when a service is down to half', { skip }, async ()
   await done(page);
 });
 
-test('1: what has changed is seen and undone on one page', { skip }, async () => {
+test('1: find and undo recent changes on one page', { skip }, async () => {
   await on.change('limits.yaml', 'rate: 0\n');
   await on.li.put('v1/ns/instance', { ...prod, serviceName: 'billing', ip: '127.0.4.4', port: 81, weight: 2.5, enabled: false });
   await Promise.all([holds(on.web, 'limits.yaml', /rate: 0/), sees(on.web, 'billing', [2.5])]);
@@ -113,7 +114,7 @@ test('1: what has changed is seen and undone on one page', { skip }, async () =>
   await doneOn(page, '/changes');
 });
 
-test('2: a leaked password is found with its readers and replaced on one page, in the gray release too', { skip }, async () => {
+test('2: find a leaked password and its readers, and replace it on one page, including in a rollout', { skip }, async () => {
   const [page, dialog] = await begin();
   await find(page, 'Find and replace');
   await page.getByLabel('Value contains').fill(leaked);
@@ -128,7 +129,7 @@ test('2: a leaked password is found with its readers and replaced on one page, i
   await doneOn(page, '/keys');
 });
 
-test('3: a new version gets 10 %, all and nothing, on one page', { skip }, async () => {
+test('3: send 10%, 100% and then no traffic to a new service version, on one page', { skip }, async () => {
   const [page, dialog] = await begin();
   await find(page, 'orders');
   await page.getByRole('tab', { name: 'Traffic' }).click();
@@ -147,7 +148,7 @@ test('3: a new version gets 10 %, all and nothing, on one page', { skip }, async
   await doneOn(page, '/ns/prod/services/DEFAULT_GROUP/orders');
 });
 
-test('4: a new value goes to 10 % first and then to all, on one page', { skip }, async () => {
+test('4: roll out a config value to 10% of clients and promote it, on one page', { skip }, async () => {
   const having = () => on.shops.filter((one) => one.last((told) => told.dataId === 'shop.yaml').content === 'pool: 50\n').length;
   const [page, dialog] = await begin();
   await find(page, 'shop.yaml');
@@ -171,7 +172,7 @@ test('4: a new value goes to 10 % first and then to all, on one page', { skip },
   await doneOn(page, '/ns/prod/configs/DEFAULT_GROUP/shop.yaml');
 });
 
-test('5: a service is retired, and its last caller is named', { skip }, async () => {
+test('5: retire a service and identify its last caller', { skip }, async () => {
   const [page, dialog] = await begin();
   await find(page, 'legacy');
   await page.getByRole('list', { name: 'Callers' }).getByText(/^web/).first().waitFor();
@@ -183,7 +184,7 @@ test('5: a service is retired, and its last caller is named', { skip }, async ()
   await done(page);
 });
 
-test('6: why a client lacks the new value is said on one page', { skip }, async () => {
+test('6: find out on one page why a client lacks the new value', { skip }, async () => {
   await on.start({ name: 'typo', address: '127.0.2.4' }, 'listen cart.yml');
   await on.start({ name: 'lost', address: '127.0.2.5', namespace: 'production', login: `nacos:${password}` }, 'listen cart.yaml');
   on.cart.signal('SIGSTOP');
@@ -206,7 +207,7 @@ test('6: why a client lacks the new value is said on one page', { skip }, async 
   await doneOn(page, '/ns/public/clients');
 });
 
-test('7: a deleted config is brought back by its name alone', { skip }, async () => {
+test('7: restore a deleted config, knowing only its name', { skip }, async () => {
   const [page, dialog] = await begin();
   await find(page, 'coupons', /deleted, can be restored/);
   await press(page, 'Open');
@@ -216,7 +217,7 @@ test('7: a deleted config is brought back by its name alone', { skip }, async ()
   await done(page);
 });
 
-test('8: only one application may call a service', { skip }, async () => {
+test('8: allow only one application to call a service', { skip }, async () => {
   const [page, dialog] = await begin();
   await find(page, 'restrict callers of orders', /^Restrict callers of orders/);
   await press(page, 'Restrict callers of orders');
@@ -230,7 +231,7 @@ test('8: only one application may call a service', { skip }, async () => {
   await done(page);
 });
 
-test('10: a namespace gets approval, and the second person finds on Overview what waits', { skip }, async () => {
+test('10: require approval in a namespace, and find the pending change request on Overview as the approver', { skip }, async () => {
   const [page, dialog] = await begin();
   await open(page, 'Access', 'Namespaces');
   await press(page, 'Actions for staging');
@@ -256,7 +257,7 @@ test('10: a namespace gets approval, and the second person finds on Overview wha
   await done(page);
 });
 
-test('11: a DNS name splits 3 to 1', { skip }, async () => {
+test('11: split the traffic of a DNS name 3 to 1', { skip }, async () => {
   const [page, dialog] = await begin();
   await open(page, 'DNS');
   await press(page, 'New zone');
@@ -273,7 +274,7 @@ test('11: a DNS name splits 3 to 1', { skip }, async () => {
   await done(page);
 });
 
-test('12: a backup is made, and a namespace is restored from it through approval', { skip }, async () => {
+test('12: create a backup, and restore a namespace from it with approval', { skip }, async () => {
   const [page, dialog] = await begin();
   await open(page, 'Cluster', 'Backups');
   await press(page, 'Back up now');
@@ -290,7 +291,7 @@ test('12: a backup is made, and a namespace is restored from it through approval
   await done(page);
 });
 
-test('13: a team of two gets its rights in one dialog', { skip }, async () => {
+test('13: grant permissions to a team of two in one dialog', { skip }, async () => {
   const [page, dialog] = await begin();
   const add = async (label, name) => {
     await dialog.getByLabel(label).fill(name);
@@ -317,7 +318,7 @@ test('13: a team of two gets its rights in one dialog', { skip }, async () => {
   await done(page);
 });
 
-test('9: DingTalk has heard that five of ten serve, and Overview leads with it', { skip }, async () => {
+test('9: DingTalk is notified that five of ten instances are serving, and Overview shows the incident', { skip }, async () => {
   assert.match(await eventually('a message about stock', () => messages.find((one) => one.includes('stock'))), /5 of .*10/);
   const [page] = await begin();
   await page.getByRole('list', { name: 'Incidents' }).getByRole('link', { name: 'Open stock' }).waitFor();

@@ -1,4 +1,4 @@
-// A team in one dialog, the one policy of a namespace, and the message that a change waits.
+// Tests team creation, namespace policies, and notifications of pending change requests.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -30,7 +30,7 @@ async function inspect(page) {
   assert.ok(await page.evaluate(() => [...document.querySelectorAll('html, main, [role=dialog] > div')].every((one) => one.scrollWidth <= one.clientWidth)));
 }
 
-test('a team of two gets its rights in one dialog, and its receiver hears of a change that waits', { skip }, async (t) => {
+test('a team of two is granted permissions in one dialog, and its receiver is notified of a pending change request', { skip }, async (t) => {
   const hook = createServer((request, response) => void json(request).then((message) => response.end(() => hook.emit('told', message))));
   await once(hook.listen(0, '127.0.0.1'), 'listening');
   t.after(() => hook.close());
@@ -89,7 +89,7 @@ test('a team of two gets its rights in one dialog, and its receiver hears of a c
   await done(page);
 });
 
-test('a permission that has no words is kept, in Chinese on a phone', { skip: skip || slow }, async () => {
+test('editing a team preserves a permission that the form cannot represent, in Chinese on a phone', { skip: skip || slow }, async () => {
   await on.to.post('v1/auth/roles', { role: 'ops', username: 'bob' });
   for (const resource of ['prod:G:config/*', 'public:*:*']) await on.to.post('v1/auth/permissions', { role: 'ops', resource, action: 'r' });
   const page = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
@@ -100,7 +100,7 @@ test('a permission that has no words is kept, in Chinese on a phone', { skip: sk
   await inspect(page);
   await page.getByRole('button', { name: '保存' }).click();
   await page.getByRole('dialog').waitFor({ state: 'detached' });
-  await page.getByRole('listitem').filter({ hasText: 'bob 可以在 public 中读写配置、查看服务。' }).getByText('prod:G:config/*').click(); // ends the tooltip of the button that got the focus back
+  await page.getByRole('listitem').filter({ hasText: 'bob 可以在 public 中读写配置、查看服务。' }).getByText('prod:G:config/*').click(); // dismisses the tooltip of the button that regained the focus
   await page.getByRole('tooltip').waitFor({ state: 'detached' });
   await inspect(page);
   await done(page);

@@ -1,4 +1,4 @@
-// Named tokens, and what the owner of a namespace does in the console.
+// Tests named tokens, and the actions available to a namespace owner.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, settled } from './browser.mjs';
@@ -57,7 +57,7 @@ test('a token is shown once, works as a password, and is revoked', { skip }, asy
   await assert.rejects(ci.publish('a.yaml', 'a: 2', { tenant: 'shop' }), /403/);
 });
 
-test('an owner makes a team, sets the policy, silences alarms and opens the time machine', { skip }, async () => {
+test('a namespace owner creates a team, sets the policy, silences alarms and opens point-in-time restore', { skip }, async () => {
   const { page, dialog } = await enter('/teams');
   const save = async () => {
     await submit(page, 'Save');

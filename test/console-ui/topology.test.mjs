@@ -1,4 +1,4 @@
-// Who uses which service, drawn: with subscribers as they really subscribe.
+// Tests the service topology graph with live subscribers.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled } from './browser.mjs';
@@ -13,7 +13,7 @@ after(() => Promise.all(ends.map((end) => end())));
 
 const id = (name) => `service:DEFAULT_GROUP@@${name}`;
 
-// A chain in the namespace dev: web, frontend, checkout, ledger; each at an address of its own.
+// A call chain in the namespace dev: web, frontend, checkout, ledger. Each has its own IP address.
 let chained;
 function chain() {
   chained ??= (async () => {
@@ -33,10 +33,10 @@ const drawn = async (page) => ({
   edges: (await page.locator('[data-edge]').evaluateAll((all) => all.map((one) => one.dataset.edge))).sort(),
 });
 
-test('a program that subscribes is drawn, without a reload', { skip }, async () => {
+test('a new subscriber appears in the graph without a reload', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/public/topology'));
-  await page.locator(`[data-node="${id('payment-service')}"]`).waitFor(); // it is persistent: it stays, however long this takes
+  await page.locator(`[data-node="${id('payment-service')}"]`).waitFor(); // its instance is persistent, so it cannot expire during a slow test
   assert.equal(await page.locator(`[data-edge$=" ${id('payment-service')}"]`).count(), 0);
   const program = await startProgram(`127.0.0.1:${on.server.port}`, { service: 'gateway', dataId: 'gateway.yaml', port: 5001, uses: ['payment-service'] });
   ends.push(program.stop);
@@ -46,7 +46,7 @@ test('a program that subscribes is drawn, without a reload', { skip }, async () 
   await done(page);
 });
 
-test('the focus and how far one looks are in the address', { skip }, async () => {
+test('the focused service and the depth are stored in the URL', { skip }, async () => {
   await chain();
   const page = await on.open();
   await page.goto(at('/ns/dev/topology'));
@@ -67,7 +67,7 @@ test('the focus and how far one looks are in the address', { skip }, async () =>
   await done(page);
 });
 
-test('the list says what the drawing shows', { skip }, async () => {
+test('the list view matches the graph', { skip }, async () => {
   await chain();
   const page = await on.open();
   await page.goto(at('/ns/dev/topology'));
@@ -98,7 +98,7 @@ test('the list says what the drawing shows', { skip }, async () => {
   await done(page);
 });
 
-test('of very many services no more is drawn than one can look at; it moves with the hand', { skip }, async () => {
+test('a large topology renders a readable subset of services, and can be dragged', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'crowd', namespaceName: 'Crowd' });
   const names = Array.from({ length: 300 }, (_, i) => `crowd-${i}`);
   const waiting = [...names];

@@ -1,4 +1,4 @@
-// Work that takes its time shows how far it is: import, clone, deletion, bulk changes.
+// Tests progress reporting for long operations: import, clone, deletion and bulk changes.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
@@ -24,18 +24,18 @@ const on = stage({
 });
 const { skip, at } = on;
 
-/** The lines of the server's answer to an upload that is slow enough for it to say how far it is. */
+/** Uploads a file slowly enough for the server to report progress, and returns the response lines. */
 async function sendSlowly(question, file) {
   const asked = http.request(`${on.server.local}${question.url.replace('/held/', '')}`, { method: 'POST', headers: { ...question.headers, expect: '100-continue' } });
   await once(asked, 'continue');
-  await pause(200); // it says nothing in the first 100 ms
+  await pause(200); // the server reports no progress in the first 100 ms
   const [answer] = await once(asked.end(file), 'response');
   return (await text(answer)).trim().split('\n');
 }
 
-test('an import says how much was sent, then how many configs are in', { skip }, async () => {
+test('an import shows the upload progress, then the number of imported configs', { skip }, async () => {
   const zip = Buffer.from(await (await fetch(`${on.server.local}v1/cs/configs?exportV2=true&tenant=full&group=&dataId=&appName=&ids=`)).arrayBuffer());
-  // The page gets each line when it has shown the one before: a busy browser would read all at once.
+  // Send each line only after the page has shown the previous one, because a busy browser would read them all together.
   let held;
   let holding = false;
   const proxy = await prefixProxy(on.server.port, '/held', (_, question, answer) => holding && /^multipart/.test(question.headers['content-type']) && (held = { question, answer }));
@@ -65,7 +65,7 @@ test('an import says how much was sent, then how many configs are in', { skip },
 
 const planned = /\/ext\/bulk\/[0-9a-f]{32}(\?.*)?$/;
 
-/** A plan that was confirmed is held back, and is said to be half done, until it is let go. */
+/** Holds a confirmed operation and reports it as half done, until the returned function is called. */
 async function holdHalfway(page) {
   let letGo;
   const held = new Promise((go) => { letGo = go; });
@@ -81,11 +81,11 @@ async function holdHalfway(page) {
   });
   return async () => {
     letGo();
-    await page.unrouteAll({ behavior: 'wait' }); // no look of the page is under way when it is closed
+    await page.unrouteAll({ behavior: 'wait' }); // so that no poll is in flight when the page closes
   };
 }
 
-/** Confirms a plan and sees that it says how far it is. */
+/** Confirms an operation, and checks that the dialog shows its progress. */
 async function confirmed(page, dialog, name, of) {
   const letGo = await holdHalfway(page);
   await dialog.getByRole('button', { name, exact: true }).click();
@@ -93,7 +93,7 @@ async function confirmed(page, dialog, name, of) {
   await letGo();
 }
 
-test('a clone is planned: what is made, and what is there is left', { skip }, async () => {
+test('a clone previews the configs to create, and skips existing configs', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/full/configs?size=100'));
   await page.getByRole('link', { name: 'c-0000.yaml' }).waitFor();
@@ -118,7 +118,7 @@ test('a clone is planned: what is made, and what is there is left', { skip }, as
   await done(page);
 });
 
-test('a deletion of many asks for their number, says how far it is, and is taken back', { skip }, async () => {
+test('a bulk deletion requires typing the count, shows its progress, and can be undone', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/full/configs?size=50'));
   await page.getByRole('link', { name: 'c-0000.yaml' }).waitFor();
@@ -126,10 +126,10 @@ test('a deletion of many asks for their number, says how far it is, and is taken
   await page.getByRole('toolbar').getByRole('button', { name: 'Delete' }).click();
   const dialog = page.getByRole('dialog', { name: 'Delete 50 configs?' });
   await dialog.getByRole('row', { name: /c-0000\.yaml.*Delete/ }).waitFor();
-  assert.equal(await dialog.getByRole('row').count(), 51); // with the heading
+  assert.equal(await dialog.getByRole('row').count(), 51); // includes the header row
   assert.equal(await dialog.getByRole('button', { name: 'Delete', exact: true }).getAttribute('aria-disabled'), 'true');
   await dialog.getByLabel('Type 50 to confirm').fill('50');
-  await on.to.publish('c-0007.yaml', 'n: changed\n', { tenant: 'full', type: 'yaml' }); // after it was planned
+  await on.to.publish('c-0007.yaml', 'n: changed\n', { tenant: 'full', type: 'yaml' }); // a concurrent write after the preview
   await confirmed(page, dialog, 'Delete', 50);
   await page.getByText('49 configs deleted.').waitFor();
   await dialog.getByText('49 applied, 1 not applied.').waitFor();
@@ -146,7 +146,7 @@ test('a deletion of many asks for their number, says how far it is, and is taken
   await done(page);
 });
 
-test('a bulk change of many instances says how far it is', { skip }, async () => {
+test('a bulk change of many instances shows its progress', { skip }, async () => {
   for (let i = 0; i < 250; i++) await on.to.register('crowd', `10.6.${i >> 8}.${i & 255}`, 80, { ephemeral: false });
   const page = await on.open();
   await page.goto(at('/ns/public/instances?q=crowd&size=500'));
@@ -162,7 +162,7 @@ test('a bulk change of many instances says how far it is', { skip }, async () =>
   await done(page);
 });
 
-test('what is selected is exported, and nothing else', { skip }, async () => {
+test('an export contains only the selected configs', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/public/configs'));
   await page.getByRole('checkbox', { name: 'Select payment.json' }).click();
@@ -178,7 +178,7 @@ test('what is selected is exported, and nothing else', { skip }, async () => {
   await done(page);
 });
 
-test('a gray release by tag reaches who asks with it', { skip }, async () => {
+test('a rollout by tag reaches the clients that send the tag', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/payment.json?tab=gray'));
   await page.getByRole('button', { name: 'Start a rollout' }).click();

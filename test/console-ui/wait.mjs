@@ -1,16 +1,19 @@
-// How the tests wait: for an event, never for a duration. Only `make timed` judges how soon it comes.
+// Provides helpers that wait for a condition instead of a fixed duration. Only `make timed` enforces time limits.
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Milliseconds after which the wait for what never comes ends. It judges no speed. */
+/** The timeout in milliseconds that ends a hung wait. It is not a performance limit. */
 export const patience = 120_000;
 
-/** Whether durations and memory are judged: `make timed` asks for it, on an idle machine. */
+/** Whether to enforce time and memory limits. `make timed` enables this, and requires an idle machine. */
 export const timed = Boolean(process.env.TIMED);
 
-/** The middle one of some measurements. */
+/** Returns the median of the measurements. */
 export const median = (all) => all.toSorted((a, b) => a - b)[Math.floor(all.length / 2)];
 
-/** Calls find until it gives something true, and gives that. what says what was missing; it may be a function. */
+/**
+ * Polls find until it returns a truthy value, and returns that value. what describes the condition for the timeout
+ * error, and can be a string or a function.
+ */
 export async function eventually(what, find) {
   const end = performance.now() + patience;
   for (let next = 2; ; next = Math.min(2 * next, 100)) {

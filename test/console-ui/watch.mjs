@@ -1,11 +1,11 @@
-// What a failed test leaves behind is said in the log, and its pages do not stay open.
+// Closes the pages after each test. If the test failed, first prints the page contents and the server logs.
 import { afterEach } from 'node:test';
 import { opened } from './browser.mjs';
 import { running } from './server.mjs';
 
-const logged = 30; // lines of each server
+const logged = 30; // log lines to print per server
 
-/** What somebody would see who looks at the page now. */
+/** Returns the page's URL, recorded errors and visible text. */
 async function picture(page) {
   const text = await page.evaluate(() => [...document.querySelectorAll('main, [role=dialog], [role=alertdialog], [data-toasts]')].map((one) => one.innerText).join('\n~~\n'));
   return [`the page at ${page.url()}`, ...page.wrong.map((one) => `  ! ${one}`), text.replace(/^/gm, '  | ').slice(0, 4000)].join('\n');

@@ -1,4 +1,4 @@
-// "I do not get the new value": each reason is answered on the page of the clients.
+// Tests that the Clients page explains each reason why a client did not receive a new value.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { after, test } from 'node:test';
@@ -14,7 +14,7 @@ const start = programs(on);
 const polls = new AbortController();
 after(() => polls.abort());
 
-/** A 1.x client with an address of its own, which has this content. */
+/** Long-polls as a 1.x client that has its own IP address and the given content. */
 function poll(app, ip, tenant, dataId, content) {
   const md5 = content ? createHash('md5').update(content).digest('hex') : '';
   fetch(`${on.server.local}v1/cs/configs/listener`, {
@@ -30,7 +30,7 @@ const clean = async (page) => {
   assert.deepEqual(await accessibilityInThemes(page), []);
 };
 
-/** Asks why of a row, and gives the dialog. */
+/** Presses a row's Why button, and returns the dialog. */
 async function ask(page, row, answer) {
   await page.getByRole('row', { name: row }).getByRole('button', { name: /^Why/ }).press('Enter');
   const dialog = page.getByRole('dialog', { name: 'Why?' });
@@ -38,7 +38,7 @@ async function ask(page, row, answer) {
   return dialog;
 }
 
-test('a wrong namespace, a wrong name, a stuck client, one in a gray release and one that only reads', { skip: skip || slow }, async () => {
+test('the dialog explains a wrong namespace, a wrong name, a stuck client, a canary client and a client that does not listen', { skip: skip || slow }, async () => {
   await on.to.publish('cart.yaml', 'a: 1');
   const stuck = await start('stuck', 'listen cart.yaml', 'register cart:7001');
   await stuck.until((told) => told.content === 'a: 1');
@@ -83,7 +83,7 @@ test('a wrong namespace, a wrong name, a stuck client, one in a gray release and
   await done(page);
 });
 
-test('an instance that is off is switched on from its answer, and a denied caller is led to the limit', { skip }, async () => {
+test('an offline instance is brought online from the dialog, and a denied caller links to the intention', { skip }, async () => {
   const metadata = JSON.stringify({ 'preserved.heart.beat.timeout': '3600000', 'preserved.ip.delete.timeout': '3600000' });
   await on.to.register('stock', '10.9.1.10', 80, { metadata, enabled: false });
   await on.to.register('stock', '10.9.1.9', 80, { metadata });

@@ -1,4 +1,4 @@
-"""nacos-cli, which its makers publish on npm."""
+"""Drives nacos-cli, using the official npm package."""
 
 import json
 import os
@@ -12,7 +12,7 @@ HOST, PORT = h.ADDR.split(":")
 
 
 def cli(*args, stdin=""):
-    # Without --host it would ask a public server.
+    # Without --host, nacos-cli would contact a public server.
     command = ["node", PACKAGE / "bin/cli.js", *args, "--host", HOST, "--port", PORT, "-u", h.USER, "-p", h.PASSWORD]
     return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, text=True, cwd=h.WORK)
 
@@ -30,7 +30,7 @@ def get():
 
 
 def listing():
-    start = published("listed")[:24]  # the table cuts long names
+    start = published("listed")[:24]  # the table truncates long names
     h.becomes(lambda: start in cli("config-list", "--data-id", h.NAME + "*", "--group", h.GROUP).stdout, True)
 
 

@@ -1,4 +1,4 @@
-// The naming and config clients of the package nacos.
+// Drives the naming and config clients of the nacos npm package.
 'use strict';
 
 const { NacosNamingClient, NacosConfigClient } = require('nacos');

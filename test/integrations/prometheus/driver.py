@@ -1,4 +1,4 @@
-"""Prometheus finds targets by http_sd, and scrapes the server itself."""
+"""Checks that Prometheus discovers targets through http_sd, and scrapes the server's own metrics."""
 
 import json
 import subprocess
@@ -21,7 +21,7 @@ def job(name):
             "refresh_interval": "2s",
             "basic_auth": {"username": h.USER, "password": h.PASSWORD},
         }],
-        # Other products' instances are not to be scraped.
+        # Do not scrape the instances of other products.
         "relabel_configs": [{"source_labels": ["scraped_by"], "regex": h.NAME, "action": "keep"}],
     }
 

@@ -1,4 +1,4 @@
-"""A driver's side of the line protocol in ../README.md."""
+"""Implements the driver side of the harness's line protocol."""
 
 import os
 import sys
@@ -10,13 +10,13 @@ from importlib.metadata import version
 ADDR, USER, PASSWORD = (os.environ["NACOS_" + key] for key in ("ADDR", "USERNAME", "PASSWORD"))
 NAME, PORT, WORK = os.environ["NAME"], int(os.environ["PORT"]), os.environ["WORK"]
 GROUP, PEER = "DEFAULT_GROUP", NAME + "-peer"
-LIMIT = 100  # s; it judges no speed, and ends before the harness gives up, to say what was seen
+LIMIT = 100  # seconds; shorter than the harness timeout, so that the driver can report the last value
 
 _last = {}
 
 
 def say(*words):
-    # One write, so that the lines of threads do not mix.
+    # Use a single write, so that lines from different threads do not interleave.
     os.write(1, ("@ " + " ".join(map(str, words)) + "\n").encode())
 
 
@@ -25,7 +25,7 @@ def versions(package, *others):
 
 
 def announce():
-    """For a product that registers as NAME, discovers PEER and follows the config NAME."""
+    """Reports that the product registers as NAME, discovers PEER and listens to the config NAME."""
     say("registered", GROUP, NAME)
     say("watching", GROUP, PEER)
     say("listening", GROUP, NAME)
@@ -46,7 +46,7 @@ def config(content):
 
 
 def every(seconds, action):
-    """Repeats an action in a thread. Errors are only logged: the server may be down."""
+    """Repeats an action in a thread. Errors are only logged, because the server may be down."""
 
     def loop():
         while True:
@@ -64,7 +64,7 @@ def equal(got, want):
 
 
 def becomes(read, want):
-    """Waits for a value: a read may reach another node than the write before it."""
+    """Polls for a value, because a read may reach a different node than the preceding write."""
     deadline = time.monotonic() + LIMIT
     while (got := read()) != want and time.monotonic() < deadline:
         time.sleep(0.3)
@@ -78,7 +78,7 @@ def unique():
 def serve(checks=None):
     """Reports that the driver is ready, and runs the checks on request until the input ends."""
     say("ready")
-    # Not sys.stdin: a process that an SDK forks would hang on its lock.
+    # Avoid sys.stdin, because a process forked by an SDK would deadlock on its lock.
     for _ in open(0, closefd=False):
         for name, check in (checks or {}).items():
             try:

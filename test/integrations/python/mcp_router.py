@@ -1,4 +1,4 @@
-"""nacos-mcp-router, started by an MCP host over stdio. It reads the NACOS_* variables itself."""
+"""Drives nacos-mcp-router over stdio, as an MCP host does. The router reads the NACOS_* variables itself."""
 
 import itertools
 import json

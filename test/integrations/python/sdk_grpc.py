@@ -1,4 +1,4 @@
-"""The asynchronous client of nacos-sdk-python 2.x and 3.x."""
+"""Drives the asynchronous client of nacos-sdk-python 2.x and 3.x."""
 
 import asyncio
 import threading

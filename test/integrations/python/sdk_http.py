@@ -1,4 +1,4 @@
-"""The synchronous client of nacos-sdk-python."""
+"""Drives the synchronous client of nacos-sdk-python."""
 
 import nacos
 

@@ -1,4 +1,4 @@
-"""What the drivers of Flask and FastAPI share: the two extensions have the same settings."""
+"""Shared code for the Flask and FastAPI drivers, whose extensions have the same settings."""
 
 import json
 import os
@@ -17,11 +17,11 @@ SETTINGS = {
     "NACOS_SERVICE_PORT": h.PORT,
 }
 
-os.chdir(h.WORK)  # the SDK keeps its snapshots in the working directory
+os.chdir(h.WORK)  # the SDK stores its snapshots in the working directory
 
 
 def drive(run):
-    """Runs the application, and reports what its page shows."""
+    """Runs the application, and reports the content of its page."""
     opener = build_opener(ProxyHandler({}))
 
     def visit():

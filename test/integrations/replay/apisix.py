@@ -1,4 +1,4 @@
-"""The requests of apache/apisix, apisix/discovery/nacos. It polls every 30 s, this every 2 s."""
+"""Replays the requests of apache/apisix, apisix/discovery/nacos, polling every 2 s instead of every 30 s."""
 
 import random
 
@@ -9,7 +9,7 @@ HEADERS = {"Accept": "application/json"}
 
 
 def hosts(service):
-    """Logs in anew and asks one server; the next one if that is unreachable."""
+    """Logs in again and queries one server, failing over to the next server if it is unreachable."""
     servers = h.ADDR.split(",")
     for addr in random.sample(servers, len(servers)):
         try:

@@ -1,4 +1,4 @@
-"""SearchConfig of nacos-sdk-go 2.x, paged as Higress does."""
+"""Replays SearchConfig from nacos-sdk-go 2.x, with the paging that Higress uses."""
 
 import itertools
 
@@ -8,7 +8,7 @@ PAGE = 50
 
 
 def search(call, **query):
-    """Returns the contents of all matching configs by data id."""
+    """Returns the content of all matching configs, keyed by data ID."""
     found = {}
     for number in itertools.count(1):
         page = call("GET", "/v1/cs/configs", search="blur", pageNo=number, pageSize=PAGE, **query).json()

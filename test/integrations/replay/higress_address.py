@@ -1,4 +1,4 @@
-"""The request of alibaba/higress, registry/nacos/address."""
+"""Replays the request of alibaba/higress, registry/nacos/address."""
 
 import harness as h
 from wire import send

@@ -1,4 +1,4 @@
-"""The HTTP requests of alibaba/higress, registry/nacos/mcpserver."""
+"""Replays the HTTP requests of alibaba/higress, registry/nacos/mcpserver."""
 
 import harness as h
 from go_search import PAGE, search

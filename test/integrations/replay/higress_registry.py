@@ -1,4 +1,4 @@
-"""The requests of alibaba/higress, registry/nacos/watcher.go, which uses nacos-sdk-go 1.0.8."""
+"""Replays the requests of alibaba/higress, registry/nacos/watcher.go, which uses nacos-sdk-go 1.0.8."""
 
 import gzip
 import itertools
@@ -16,7 +16,7 @@ udp.bind(("127.0.0.1", h.PORT))
 
 def ports(service):
     typed(service, cacheMillis=int, lastRefTime=int, checksum=str, clusters=str)
-    h.equal(service["name"], f"{h.GROUP}@@{h.PEER}")  # the key of the SDK's cache
+    h.equal(service["name"], f"{h.GROUP}@@{h.PEER}")  # the SDK's cache key
     return [typed(i, port=int, ip=str, weight=(int, float), metadata=dict, healthy=bool)["port"] for i in service["hosts"]]
 
 
@@ -26,7 +26,7 @@ def subscribe(service):
 
 
 def receive():
-    packet, sender = udp.recvfrom(4024)  # the SDK's buffer
+    packet, sender = udp.recvfrom(4024)  # the SDK's buffer size
     push = json.loads(gzip.decompress(packet) if packet.startswith(b"\x1f\x8b") else packet)
     assert push["type"] in ("dom", "service"), push
     udp.sendto(json.dumps({"type": "push-ack", "lastRefTime": str(push["lastRefTime"]), "data": ""}).encode(), sender)
@@ -58,7 +58,7 @@ def services():
 
 
 def pages():
-    """Exactly one full page: Higress stops only at a shorter one."""
+    """Checks a list of exactly one full page, because Higress stops paging only at a shorter page."""
     names = [f"service-{n:02}" for n in range(PAGE)]
     for name in names:
         register(h.NAME, name)

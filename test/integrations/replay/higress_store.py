@@ -1,4 +1,4 @@
-"""The HTTP requests of higress-group/higress-standalone: compose/scripts/init.sh and its API server."""
+"""Replays the HTTP requests of higress-group/higress-standalone: compose/scripts/init.sh and its API server."""
 
 from hashlib import md5
 
@@ -30,7 +30,7 @@ def store():
         return send("POST", "/v1/cs/configs", {"accessToken": call.token}, form, headers) == (200, "true")
 
     h.equal([write("v: 1"), write("v: 2", over="v: 1"), write("v: 3", over="v: 1")], [True, True, False])
-    for group in ("higress-system", ""):  # it lists one Kubernetes namespace, and watches all
+    for group in ("higress-system", ""):  # the API server lists one Kubernetes namespace, and watches all namespaces
         h.becomes(lambda: search(call, tenant=namespace, dataId="ingresses.*", group=group), {"ingresses.shop": "v: 2"})
 
 

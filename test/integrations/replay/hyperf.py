@@ -1,7 +1,7 @@
-"""The requests of hyperf/hyperf: src/nacos, src/service-governance-nacos and src/config-nacos.
+"""Replays the requests of hyperf/hyperf: src/nacos, src/service-governance-nacos and src/config-nacos.
 
-The argument is its setting "version". With 2 and 3 Hyperf changes the paths, but expects the bare
-answers of v1 for everything except the list of instances.
+The argument is Hyperf's "version" setting. With versions 2 and 3, Hyperf uses different paths, but still expects
+unwrapped v1 responses for everything except the instance list.
 """
 
 import json
@@ -38,7 +38,9 @@ class Provider:
         return naming(method, "/instance" + path, self.service, **self.address, **query)
 
     def registered(self):
-        """Hyperf tells absence from failure by status and text, and does not start on a failure."""
+        """Hyperf distinguishes a missing service from a failure by status and body, and does not start after a
+        failure.
+        """
         answer = naming("GET", "/service", self.service)
         if answer.status == 404 or answer.status in (400, 500) and answer.text.find("not found") > 0:
             return False
@@ -80,7 +82,7 @@ def forgotten():
 
 
 grant = send("POST", LOGIN, {"username": h.USER}, {"password": h.PASSWORD}, HEADERS).json()
-assert grant["tokenTtl"] > 60  # or it would log in for every request
+assert grant["tokenTtl"] > 60  # otherwise Hyperf would log in for every request
 call = Session(grant["accessToken"], HEADERS)
 h.say("version", "source of 2026-08-17 (eee2d614e)")
 h.say("watching", GROUP, h.PEER)

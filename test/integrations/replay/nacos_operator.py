@@ -1,4 +1,4 @@
-"""The request of nacos-group/nacos-k8s, operator/pkg/service/nacos, sent to each pod without credentials."""
+"""Replays the request that nacos-group/nacos-k8s, operator/pkg/service/nacos, sends to each pod without credentials."""
 
 import harness as h
 from wire import send, typed
@@ -7,7 +7,7 @@ PODS = h.ADDR.split(",")
 
 
 def views():
-    """Returns the members as each running pod lists them."""
+    """Returns the member list that each running pod reports."""
     found = {}
     for pod in PODS:
         try:

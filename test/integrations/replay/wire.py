@@ -1,4 +1,4 @@
-"""Plain HTTP for the replays: a connection for each request, no retries."""
+"""A minimal HTTP client for the replays. It opens a connection for each request, and does not retry."""
 
 import json
 from contextlib import closing
@@ -36,7 +36,7 @@ def send(method, path, query=None, form=None, headers=None, addr=h.ADDR):
 
 
 class Session:
-    """Sends the token of a login in the query of each request."""
+    """Sends a login token in the query string of each request."""
 
     def __init__(self, token, headers=None):
         self.token, self.headers = token, headers
@@ -50,7 +50,7 @@ def login(path="/v1/auth/users/login", headers=None):
 
 
 def typed(value, **types):
-    """Fails where Go's encoding/json would: on a member of another type. Missing ones pass."""
+    """Fails if a field has the wrong type, as Go's encoding/json does. Missing fields are allowed."""
     for name, kind in types.items():
         assert value.get(name) is None or isinstance(value[name], kind), f"{name} is {value[name]!r}"
     return value

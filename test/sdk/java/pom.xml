@@ -7,8 +7,8 @@
   <artifactId>sdkcheck</artifactId>
   <version>1</version>
   <packaging>jar</packaging>
-  <!-- Maven has no lock file: every version that takes part is pinned here,
-       those of the SDK's own dependencies by what its POM of this version says. -->
+  <!-- Maven has no lock file, so all versions are pinned here. The versions of the SDK's dependencies match the
+       SDK's own POM. -->
   <properties>
     <maven.compiler.release>11</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>

@@ -2,7 +2,7 @@
 
 const assert = require('assert');
 const { setTimeout: pause } = require('timers/promises');
-const urllib = require('urllib'); // the SDK's own
+const urllib = require('urllib'); // the SDK's HTTP library
 const config = require('./config');
 const naming = require('./naming');
 const { request, account } = require('./report');
@@ -23,16 +23,16 @@ async function run(report) {
   await report.check('login again while running', async () => (await longer)());
 }
 
-// later keeps a failure until somebody asks for it.
+// later returns a promise of a function that returns the result or throws the error, which avoids an unhandled
+// rejection.
 const later = promise => promise.then(v => () => v, err => () => { throw err; });
 
 const httpclient = { request: (url, options) => urllib.request(url, { ...options, timeout: PATIENCE }) };
 
-// expect does with one account what an application does, and says which of it
-// must work. The SDK repeats a refused config request until its time is up, and
-// would soon be held back for guessing: so it gets time for one request, and that
-// one all the time that it needs.
-// Its naming client tells its logger alone why the server refused.
+// expect runs typical application calls with one account, and checks that reads and writes are allowed or denied as
+// given. The SDK retries a denied config request until its timeout, which would trigger login throttling. It therefore
+// gets a timeout that allows only one request, and an HTTP client that lets that request finish.
+// The naming client reports the reason for a denial only to its logger.
 async function expect(who, read, write) {
   const c = await config.client('', { requestTimeout: 1, httpclient, ...who });
   const warnings = [];
@@ -53,12 +53,12 @@ async function allowed(what, want, action) {
   if (failed) assert.match(failed.message, /Status: 403/, `${what} is refused otherwise than with 403`);
 }
 
-// tokenEnds uses one token until it is refused. (The SDK itself has no tokens:
-// it sends name and password with each call.)
+// tokenEnds uses one token until it expires and is rejected. The SDK itself does not use tokens, but sends the username
+// and password with each request.
 async function tokenEnds(who) {
   const asked = performance.now();
   const login = await request('POST', '/v1/auth/users/login', who);
-  const answered = performance.now(); // the life began between these two
+  const answered = performance.now(); // the token was issued between these two times
   assert.strictEqual(login.status, 200, login.body);
   const { accessToken, tokenTtl } = JSON.parse(login.body);
   assert(tokenTtl === LIFE || tokenTtl === LIFE - 1, `tokenTtl is ${tokenTtl}, set are ${LIFE}`);
@@ -75,7 +75,7 @@ async function tokenEnds(who) {
   }
 }
 
-// keepWriting publishes for longer than a token lives.
+// keepWriting publishes for longer than the token lifetime.
 async function keepWriting(who) {
   const c = await config.client('', who);
   const began = performance.now();

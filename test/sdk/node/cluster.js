@@ -1,5 +1,4 @@
-// An application that knows three nodes and goes on while one after the other
-// is lost.
+// Checks that a client of a three-node cluster keeps working while each node fails in turn.
 'use strict';
 
 const assert = require('assert');
@@ -12,15 +11,14 @@ const { eventually, within } = require('./wait');
 const SERVICE = 'sdk-cluster';
 const VISITED = 'sdk-visited';
 const DATA_ID = 'sdk-watched.yaml';
-const LOSS = 8000; // ms of calls while a node is lost: more than it takes to be noticed
+const LOSS = 8000; // ms to call while a node is down; exceeds the failure detection time
 const BACK = 3000;
-const SLOW = 3000; // the shortest time-out of an SDK
-const BEHIND = within(1000); // a read from another node than the one written to may be this old
+const SLOW = 3000; // the shortest SDK timeout
+const BEHIND = within(1000); // maximum staleness of a read from another node
 const FIRST = within(10000);
 const TOLD = within(15000);
 
-// unhurried makes a call again that ran into a time-out, as it may on a busy
-// machine. One that fails sooner was refused.
+// unhurried retries a call that timed out, which can happen on a busy machine. A call that fails sooner was rejected.
 const unhurried = call => eventually(within(0), call, (_, took) => took >= SLOW);
 
 async function run(report) {
@@ -29,7 +27,7 @@ async function run(report) {
   let empty = 0;
   let told = '';
   const content = () => `v: ${version}`;
-  // The SDK answers from what it was told; select asks for healthy ones.
+  // The SDK returns its cached list, and selectInstances filters it to healthy instances.
   const listed = async () => {
     const hosts = await n.selectInstances(SERVICE, 'DEFAULT_GROUP', '', true, true);
     assert.strictEqual(hosts.length, 2, `listed are ${JSON.stringify(hosts)}`);
@@ -70,7 +68,7 @@ async function run(report) {
     await n.registerInstance(SERVICE, naming.instance(9002));
     n.subscribe(SERVICE, hosts => { if (!hosts.length) empty++; });
     await eventually(FIRST, listed);
-    empty = 0; // what was told before the first list
+    empty = 0; // ignore empty lists from before the first complete list
   })) return;
   if (!await report.check('publish', async () => {
     c = await config.client();

@@ -9,15 +9,14 @@ const { Told, within } = require('./wait');
 const GROUP = 'SDK_GROUP';
 const WATCHED = 'sdk-watched.yaml';
 const CONFIGS = '/v1/cs/configs';
-const TOLD = within(1000); // ms
-const AFTER_OUTAGE = within(15000); // the SDK waits some seconds after a failed poll
+const TOLD = within(1000); // maximum ms from a write's response to the listener call
+const AFTER_OUTAGE = within(15000); // the SDK waits several seconds after a failed poll
 const UNICODE = '名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 "<>" \\ \t end';
 
-let clients = 0; // each keeps its snapshots apart
+let clients = 0; // gives each client its own snapshot directory
 
-// client is what NacosConfigClient wraps. The wrapper itself shares one client,
-// the first, among all on the machine (by a leader on port 7777), whatever their
-// namespace and account are.
+// client returns the DataClient that NacosConfigClient wraps. The wrapper is avoided because it shares the first client
+// across the machine (through a leader on port 7777), regardless of namespace and account.
 async function client(namespace = '', options = {}) {
   const c = new DataClient({ serverAddr: server, namespace, cacheDir: work('config-' + clients++), requestTimeout: within(5000), ...options });
   c.on('error', err => console.error(String(err)));
@@ -25,8 +24,7 @@ async function client(namespace = '', options = {}) {
   return c;
 }
 
-// publish writes, checks that the content is readable at once, and gives the
-// time of the write's answer.
+// publish publishes content, checks that it is immediately readable, and returns the time of the write's response.
 async function publish(c, dataId, content) {
   assert.strictEqual(await c.publishSingle(dataId, GROUP, content), true);
   const answered = performance.now();
@@ -83,7 +81,7 @@ async function run(report) {
   });
 }
 
-// large is 100 KB of UTF-8 that no shortcut gets right.
+// large returns 100 KB of UTF-8 text that exposes encoding errors.
 function large() {
   let s = '';
   for (let i = 0; s.length < 100 << 10; i++) s += `key.${String(i).padStart(5, '0')} = värde ${i * 7919} & 100% 数\n`;
@@ -92,7 +90,7 @@ function large() {
 
 const md5 = s => crypto.createHash('md5').update(s).digest('hex');
 
-// cas is said by plain HTTP: the SDK has no words for it.
+// cas checks compare-and-set over plain HTTP, because the SDK does not support it.
 async function cas(c) {
   const dataId = 'sdk-cas';
   await publish(c, dataId, 'one');
@@ -116,7 +114,7 @@ async function otherNamespace(c) {
   await reads(c, dataId, 'public');
 }
 
-// beta publishes for one address and looks from it and from another.
+// beta publishes a beta release for one address, and reads the config from that address and from another.
 async function beta(c, told) {
   const [ formal, gray ] = [ 'beta: formal', 'beta: gray' ];
   const send = async (content, betaIps) => {
@@ -129,7 +127,7 @@ async function beta(c, told) {
   };
   await publish(c, WATCHED, formal);
   await told.await(TOLD, s => s === formal);
-  await send('beta: of another', '10.9.9.9'); // not for this client
+  await send('beta: of another', '10.9.9.9'); // targets another client
   await reads(c, WATCHED, formal);
   await from('10.9.9.9', 'beta: of another');
   const answered = await send(gray, '127.0.0.1,10.9.9.8');

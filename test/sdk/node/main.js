@@ -1,5 +1,4 @@
-// Uses a server through the nacos package as an application would; ../README.md
-// tells what it prints.
+// Tests a server through the nacos npm package, as an application would use it. report.js defines the output format.
 'use strict';
 
 const { Report } = require('./report');

@@ -15,15 +15,15 @@ const LIVE_PORT = 9301;
 const DEAD_PORT = 9302;
 const ROUNDS = 5;
 
-const PUSH_LIMIT = 100; // ms from the write's answer to the listener
-const WAIT = within(10000); // for anything that is to come at once
+const PUSH_LIMIT = 100; // ms from the write's response to the listener call
+const WAIT = within(10000); // timeout for events that should arrive immediately
 const BEAT = 60000;
 
-// A silent instance is unhealthy after 15 s and gone after 30 s, counted from its
-// last beat, which lies between the start of its process and the kill.
+// An instance becomes unhealthy 15 s after its last heartbeat, and is removed after 30 s. The last heartbeat is sent
+// between the start of the process and the kill.
 const UNHEALTHY = 15000;
 const GONE = 30000;
-const SWEEP = 6000; // the server looks every 5 s at the most
+const SWEEP = 6000; // the server checks for expiry at least every 5 s
 
 const METADATA = { zone: '北京-1', json: '{"a":[1,"&=+%"]}', empty: '' };
 
@@ -38,9 +38,9 @@ async function client(namespace = 'public', who = {}, warn = console.error) {
 
 const instance = (port, metadata = {}, weight = 2.5) => ({ ip: ADDRESS, port, weight, clusterName: 'DEFAULT', metadata });
 
-// provide registers an instance and beats for it until it is killed.
+// provide registers an instance, and sends heartbeats until the process is killed.
 async function provide(service, port) {
-  process.on('disconnect', () => process.exit(0)); // with the parent
+  process.on('disconnect', () => process.exit(0)); // exit with the parent process
   const c = await client();
   await c.registerInstance(service, instance(port));
 }
@@ -53,7 +53,7 @@ function subscribe(c, service) {
 
 const at = (hosts, port) => hosts.find(h => h.port === port);
 
-// listed is what the server lists, asked without the SDK and its cache.
+// listed returns the instances from the server, bypassing the SDK and its cache.
 async function listed(service, namespaceId = '') {
   const a = await request('GET', '/v1/ns/instance/list', { serviceName: service, namespaceId });
   assert.strictEqual(a.status, 200, a.body);
@@ -78,7 +78,7 @@ async function run(report) {
   await report.check('told: many at once', () => toldOfMany(c, sub));
   const lost = await watchLost(c);
   await report.check('list services', async () => {
-    const list = await c._serverProxy.getServiceList(1, 100, 'DEFAULT_GROUP'); // the SDK has it, though not on its client
+    const list = await c._serverProxy.getServiceList(1, 100, 'DEFAULT_GROUP'); // the SDK does not expose this method on its client
     assert.deepStrictEqual([ list.count, [ ...list.data ].sort() ], [ 2, [ LOST, SERVICE ]]);
   });
   await report.check('namespace', async () => {
@@ -91,7 +91,7 @@ async function run(report) {
   await lostChecks(report, c, lost);
   await report.check('healthy for 60 s', async () => (await minder)());
   await report.check('deregister', async () => {
-    // The SDK ignores an empty list, so another instance stays.
+    // The SDK ignores an empty list, so keep another instance registered.
     await c.registerInstance(SERVICE, instance(9002));
     await c.deregisterInstance(SERVICE, instance(PORT));
     await sub.await(WAIT, hosts => !at(hosts, PORT) && at(hosts, 9002));
@@ -100,7 +100,7 @@ async function run(report) {
   });
 }
 
-// mind looks every second whether the instance is listed as healthy.
+// mind checks every second that the instance is listed as healthy.
 async function mind() {
   const began = performance.now();
   let looks = 0;
@@ -113,7 +113,7 @@ async function mind() {
   return `${looks} looks in ${Math.round((performance.now() - began) / 1000)} s`;
 }
 
-// toldOfWrites measures how long after a write's answer the listener knows.
+// toldOfWrites measures the delay from a write's response to the listener call.
 async function toldOfWrites(report, c, sub) {
   const times = { 'told: new': [], 'told: changed': [], 'told: deregistered': [] };
   let failed;
@@ -125,7 +125,7 @@ async function toldOfWrites(report, c, sub) {
   try {
     for (let port = 9010; port < 9010 + ROUNDS; port++) {
       await measure('told: new', () => c.registerInstance(SERVICE, instance(port, { v: '1' })), hosts => at(hosts, port));
-      // The SDK has no update: an application registers again.
+      // The SDK has no update method, so an application registers again.
       await measure('told: changed', () => c.registerInstance(SERVICE, instance(port, { v: '2' }, 7)), hosts => {
         const h = at(hosts, port);
         return h && h.metadata.v === '2' && h.weight === 7;
@@ -138,7 +138,7 @@ async function toldOfWrites(report, c, sub) {
   for (const [ name, all ] of Object.entries(times)) await report.check(name, () => judge(all, failed));
 }
 
-// judge reports the median of the rounds, which make timed compares with the limit.
+// judge reports the median of the rounds. Only "make timed" compares it with the limit.
 function judge(times, failed) {
   if (times.length < ROUNDS) throw failed;
   const sorted = [ ...times ].sort((a, b) => a - b);
@@ -148,7 +148,7 @@ function judge(times, failed) {
   return text;
 }
 
-// toldOfMany makes the push datagram long enough to be compressed.
+// toldOfMany registers enough instances for the push datagram to be compressed.
 async function toldOfMany(c, sub) {
   const ports = Array.from({ length: 12 }, (_, i) => 9100 + i);
   for (const port of ports) await c.registerInstance(SERVICE, instance(port, METADATA));
@@ -159,7 +159,7 @@ async function toldOfMany(c, sub) {
   return `${ports.length} instances, ${Math.max(0, told - answered).toFixed(1)} ms`;
 }
 
-// watchLost follows an instance whose process is killed, beside one that lives.
+// watchLost tracks the expiry of an instance whose process is killed, while another instance stays alive.
 async function watchLost(c) {
   const lost = { began: performance.now() };
   const provider = fork(require.resolve('./main.js'), [ 'provider', LOST, String(DEAD_PORT) ], { stdio: [ 'ignore', 'ignore', 'inherit', 'ipc' ] });

@@ -12,8 +12,7 @@ class Report {
     this._lines = null;
   }
 
-  // check runs work, which answers what there is to tell beyond "ok" and throws
-  // when it fails.
+  // check runs work, which returns optional details for the report, and throws on failure.
   async check(name, work) {
     let result = 'ok';
     let detail = '';
@@ -29,7 +28,7 @@ class Report {
     return result === 'ok';
   }
 
-  // ask has the runner do something to the server, and waits until it is done.
+  // ask requests an action on the server from the test runner, and waits for it to complete.
   async ask(what) {
     if (!this._lines) {
       this._lines = readline.createInterface({ input: process.stdin })[Symbol.asyncIterator]();
@@ -43,7 +42,7 @@ class Report {
 const server = process.env.NACOS_SERVER;
 const work = name => path.join(process.env.SDK_WORK, `${name}-${process.pid}`);
 
-// request asks without the SDK, for what the SDK cannot say.
+// request sends a plain HTTP request, for operations that the SDK does not support.
 async function request(method, route, params = {}, headers = {}) {
   const form = new URLSearchParams(params);
   const body = method === 'POST' || method === 'PUT';

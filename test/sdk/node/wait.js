@@ -1,16 +1,15 @@
-// How the checks wait: for an event. Only make timed judges how soon it comes.
+// Helpers that wait for a condition instead of a fixed duration. Only "make timed" enforces time limits.
 'use strict';
 
 const { setTimeout: pause } = require('timers/promises');
 
-const PATIENCE = 120000; // ms; it ends the wait for what never comes, and judges no speed
+const PATIENCE = 120000; // ms; ends a hung wait, and is not a performance limit
 const TIMED = Boolean(process.env.TIMED);
 
-// within is how long to wait for what an idle machine does within the limit.
+// within returns limit under "make timed", and PATIENCE otherwise.
 const within = limit => (TIMED ? limit : PATIENCE);
 
-// eventually calls until nothing is thrown. After the limit, or if the error is
-// not worth another try, it throws on.
+// eventually retries a call until it succeeds. It rethrows the error after the limit, or if again returns false.
 async function eventually(limit, call, again = () => true) {
   for (const end = performance.now() + limit; ; await pause(100)) {
     const began = performance.now();
@@ -22,7 +21,7 @@ async function eventually(limit, call, again = () => true) {
   }
 }
 
-// Told collects what a listener is told, with the time.
+// Told collects a listener's notifications with their timestamps.
 class Told {
   constructor() {
     this._events = [];
@@ -35,7 +34,7 @@ class Told {
     if (this._wake) this._wake();
   }
 
-  // await waits for a value that fits, told from now on, and gives when that was.
+  // await waits for the next matching notification, and returns its timestamp.
   async await(limitMs, fits) {
     const end = performance.now() + limitMs;
     for (;;) {

@@ -1,8 +1,7 @@
-"""The checks with authorization enforced.
+"""Checks the SDK against a server that enforces authorization.
 
-This SDK never logs in: it sends name and password with each request that has
-a query (reads and beats), and nothing with those that have a form (writes).
-Nacos refuses the latter too, so what is checked is that they are refused.
+This SDK never logs in. It sends the username and password with requests that have a query (reads and heartbeats),
+but no credentials with form requests (writes). Nacos denies those writes, so these checks expect a denial.
 """
 
 import json
@@ -35,7 +34,7 @@ def run(report):
 
 
 class Later:
-    """Runs work beside the other checks."""
+    """Runs work concurrently with the other checks."""
 
     def __init__(self, work):
         self._value, self._failed = None, None
@@ -56,7 +55,7 @@ class Later:
 
 
 def expect(who, read, write):
-    """Does with one account what an application does, and says which of it must work."""
+    """Runs typical application calls with one account, and checks that they are allowed or denied as expected."""
     c = client(**who)
     name = "sdk-by-" + who.get("username", "")
     allowed("config read", read, lambda: reads(c, "sdk-secret", "open sesame"))
@@ -83,10 +82,10 @@ def allowed(what, want, action):
 
 
 def token_ends(who):
-    """Uses one token until it is refused."""
+    """Uses one token until it expires and is rejected."""
     asked = time.monotonic()
     status, body = request("POST", "/v1/auth/users/login", who)
-    answered = time.monotonic()  # the life began between these two
+    answered = time.monotonic()  # the token was issued between these two times
     must(status == 200, f"login: {status} {body}")
     login = json.loads(body)
     must(LIFE - 1 <= login["tokenTtl"] <= LIFE, f"tokenTtl is {login['tokenTtl']}, set are {LIFE}")
@@ -103,7 +102,7 @@ def token_ends(who):
 
 
 def keep_using(who):
-    """Reads for longer than a token lives."""
+    """Reads for longer than the token lifetime."""
     c = client(**who)
     began, n, last = time.monotonic(), 0, False
     while not last:

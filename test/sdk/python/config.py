@@ -1,4 +1,4 @@
-"""The checks of the configuration centre."""
+"""Checks config management."""
 
 import hashlib
 import time
@@ -9,13 +9,13 @@ from wait import Told, within
 GROUP = "SDK_GROUP"
 WATCHED = "sdk-watched.yaml"
 CONFIGS = "/v1/cs/configs"
-TOLD = within(1)  # s
+TOLD = within(1)  # maximum seconds from a write's response to the listener call
 AFTER_OUTAGE = within(15)  # the SDK waits a second after a failed poll
 UNICODE = '名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 "<>" \\ \t end'
 
 
 def publish(c, data_id, content):
-    """Writes, checks that the content is readable at once, and gives the time of the write's answer."""
+    """Publishes content, checks that it is immediately readable, and returns the time of the write's response."""
     must(c.publish_config(data_id, GROUP, content), "the SDK says that the publish failed")
     answered = time.monotonic()
     reads(c, data_id, content)
@@ -82,7 +82,7 @@ def run(report):
 
 
 def large():
-    """100 KB of UTF-8 that no shortcut gets right."""
+    """Returns 100 KB of UTF-8 text that exposes encoding errors."""
     lines, size, i = [], 0, 0
     while size < 100 << 10:
         lines.append(f"key.{i:05d} = värde {i * 7919} & 100% 数\n")
@@ -96,7 +96,7 @@ def md5(s):
 
 
 def cas(c):
-    """Said by plain HTTP: the SDK has no words for it."""
+    """Checks compare-and-set over plain HTTP, because the SDK does not support it."""
     data_id = "sdk-cas"
     publish(c, data_id, "one")
     params = {"dataId": data_id, "group": GROUP, "content": "two"}
@@ -120,7 +120,7 @@ def other_namespace(c):
 
 
 def beta(c, told):
-    """Publishes for one address and looks from it and from another."""
+    """Publishes a beta release for one address, and reads the config from that address and from another."""
     formal, gray = "beta: formal", "beta: gray"
     params = {"dataId": WATCHED, "group": GROUP}
 
@@ -135,7 +135,7 @@ def beta(c, told):
 
     publish(c, WATCHED, formal)
     told.wait(TOLD, lambda s: s == formal)
-    send("beta: of another", "10.9.9.9")  # not for this client
+    send("beta: of another", "10.9.9.9")  # targets another client
     reads(c, WATCHED, formal)
     reads_from("10.9.9.9", "beta: of another")
     answered = send(gray, "127.0.0.1,10.9.9.8")

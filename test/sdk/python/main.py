@@ -1,4 +1,4 @@
-"""Uses a server through nacos-sdk-python as an application would; ../README.md tells what it prints."""
+"""Tests a server through nacos-sdk-python, as an application would use it. report.py defines the output format."""
 
 import logging
 import multiprocessing

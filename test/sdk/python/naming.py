@@ -1,4 +1,4 @@
-"""The checks of service discovery. The SDK has neither push nor beats of its own: it polls, and the application beats."""
+"""Checks service discovery. This SDK polls instead of receiving pushes, and the application must send heartbeats."""
 
 import os
 import signal
@@ -17,21 +17,21 @@ SERVICE, LOST = "sdk-naming", "sdk-lost"
 ADDRESS = "127.0.0.1"
 PORT, LIVE_PORT, DEAD_PORT = 9001, 9301, 9302
 ROUNDS = 3
-POLL = 0.5  # s, the interval that the application asks the SDK for
+POLL = 0.5  # the SDK's polling interval in seconds
 TOLD_LIMIT = POLL + 0.5
 WAIT = within(10)
 BEAT_INTERVAL, BEAT_TIME = 5, 60
 
-# A silent instance is unhealthy after 15 s and gone after 30 s, counted from its
-# last beat, which lies between the start of its process and the kill.
+# An instance becomes unhealthy 15 s after its last heartbeat, and is removed after 30 s. The last heartbeat is sent
+# between the start of the process and the kill.
 UNHEALTHY, GONE = 15, 30
-SWEEP = 6  # the server looks every 5 s at the most
+SWEEP = 6  # the server checks for expiry at least every 5 s
 
 METADATA = {"zone": "北京-1", "json": '{"a":[1,"&=+%"]}', "empty": ""}
 
 
 class Beats:
-    """Beats for instances, as an application with this SDK has to."""
+    """Sends heartbeats for instances, which this SDK leaves to the application."""
 
     def __init__(self, c):
         self._client = c
@@ -75,16 +75,16 @@ def deregister(c, service, port):
 
 
 def provide(service, port):
-    """Registers an instance and beats for it until it is killed."""
+    """Registers an instance, and sends heartbeats until the process is killed."""
     c = client()
     register(c, service, port)
     Beats(c).add(service, port)
     print("registered", flush=True)
-    sys.stdin.read()  # ends with the parent
+    sys.stdin.read()  # returns when the parent process exits
 
 
 def subscribe(c, service):
-    """Collects (event, instance) pairs, event being ADDED, MODIFIED or DELETED."""
+    """Collects (event, instance) pairs, where event is ADDED, MODIFIED or DELETED."""
     told = Told()
     listener = SubscribeListener(fn=lambda event, local: told.add((event, local.instance)), listener_name=service)
     c.subscribe(listener, POLL, service)
@@ -103,7 +103,7 @@ def run(report):
 
     def subscribed():
         nonlocal told
-        # The SDK keeps the first list to itself and tells of what differs from it.
+        # The SDK does not report the initial list, only later changes to it.
         told = subscribe(c, SERVICE)
         register(c, SERVICE, 9002)
         told.wait(WAIT, lambda e: e[0] == "ADDED" and e[1]["port"] == 9002)
@@ -136,7 +136,7 @@ def listed(c):
 
 
 def list_services():
-    """Said by plain HTTP: the SDK has no words for it."""
+    """Checks the service list over plain HTTP, because the SDK does not support it."""
     status, body = request("GET", "/v1/ns/service/list", {"pageNo": 1, "pageSize": 100})
     must(status == 200 and '"count":2' in body and f'"{SERVICE}"' in body and f'"{LOST}"' in body, f"{status} {body}")
     return "by plain HTTP"
@@ -157,7 +157,7 @@ def other_namespace():
 
 
 class Minder:
-    """Looks every second whether the instance is listed as healthy."""
+    """Checks every second that the instance is listed as healthy."""
 
     def __init__(self):
         self._began = time.monotonic()
@@ -186,7 +186,7 @@ class Minder:
 
 
 def told_of_writes(report, c, told):
-    """Measures how long after a write's answer the listener knows."""
+    """Measures the delay from a write's response to the listener call."""
     times = {"told: new": [], "told: changed": [], "told: deregistered": []}
     failed = None
 
@@ -238,7 +238,7 @@ def told_of_many(c, told):
 
 
 class Lost:
-    """Follows an instance whose process is killed, beside one that lives."""
+    """Tracks the expiry of an instance whose process is killed, while another instance stays alive."""
 
     def __init__(self, c, beats):
         self.failed, self.told, self._beats = None, None, beats

@@ -1,4 +1,4 @@
-"""How a program reports, and what it needs beside the SDK."""
+"""Provides result reporting, and helpers for operations that the SDK does not support."""
 
 import json
 import os
@@ -21,7 +21,7 @@ class Report:
         self.failed = False
 
     def check(self, name, work):
-        """Runs work, which answers what there is to tell beyond "ok" and raises when it fails."""
+        """Runs work, which returns optional details for the report, and raises on failure."""
         result, detail = "ok", ""
         try:
             detail = work()
@@ -35,7 +35,7 @@ class Report:
 
     @staticmethod
     def ask(what):
-        """Has the runner do something to the server, and waits until it is done."""
+        """Requests an action on the server from the test runner, and waits for it to complete."""
         print("@ask", what, sep="\t", flush=True)
         answer = sys.stdin.readline().strip()
         must(answer == "done", f"the runner answered {answer!r}")
@@ -47,7 +47,7 @@ def must(holds, message):
 
 
 def request(method, path, params=None, headers=None):
-    """Asks without the SDK, for what the SDK cannot say. Gives status and body."""
+    """Sends a plain HTTP request, bypassing the SDK. Returns the status and body."""
     form = urllib.parse.urlencode(params or {})
     body = method in ("POST", "PUT")
     req = urllib.request.Request(
@@ -64,7 +64,7 @@ def request(method, path, params=None, headers=None):
 
 
 def client(namespace="", username=None, password=None):
-    """A client of the SDK with folders of its own."""
+    """Returns an SDK client with its own directories."""
     import nacos
 
     work = os.path.join(os.environ["SDK_WORK"], f"{os.getpid()}-{time.monotonic_ns()}")
@@ -74,7 +74,7 @@ def client(namespace="", username=None, password=None):
 
 
 def hosts(service, namespace=""):
-    """What the server lists, asked without the SDK."""
+    """Returns the instances from the server, bypassing the SDK."""
     status, body = request("GET", "/v1/ns/instance/list", {"serviceName": service, "namespaceId": namespace})
     must(status == 200, f"list: {status} {body}")
     return json.loads(body)["hosts"]

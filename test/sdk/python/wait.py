@@ -1,20 +1,20 @@
-"""How the checks wait: for an event. Only make timed judges how soon it comes."""
+"""Helpers that wait for a condition instead of a fixed duration. Only `make timed` enforces time limits."""
 
 import os
 import queue
 import time
 
-PATIENCE = 120  # s; it ends the wait for what never comes, and judges no speed
+PATIENCE = 120  # seconds; ends a hung wait, and is not a performance limit
 TIMED = bool(os.environ.get("TIMED"))
 
 
 def within(limit):
-    """How long to wait for what an idle machine does within the limit."""
+    """Returns limit under `make timed`, and PATIENCE otherwise."""
     return limit if TIMED else PATIENCE
 
 
 class Told:
-    """Collects what a listener is told, with the time."""
+    """Collects a listener's notifications with their timestamps."""
 
     def __init__(self):
         self._events = queue.Queue()
@@ -23,7 +23,7 @@ class Told:
         self._events.put((time.monotonic(), value))
 
     def wait(self, limit, fits):
-        """Waits for a value that fits, told from now on, and gives when that was."""
+        """Waits for the next matching notification, and returns its timestamp."""
         end = time.monotonic() + limit
         last = "nothing"
         while True:

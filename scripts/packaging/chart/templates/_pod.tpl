@@ -1,4 +1,4 @@
-{{/* What the pods of the servers and that of a maintenance job have in common. */}}
+{{/* Pod settings shared by the server pods and the maintenance Job. */}}
 {{- define "pharos.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
@@ -13,7 +13,7 @@ securityContext: {{ toJson .Values.podSecurityContext }}
 {{- define "pharos.env" -}}
 {{- $name := include "pharos.name" . }}
 {{- $domain := printf "%s-nodes.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain }}
-{{- /* Members are listed by name: addresses change, and a new node must know how many make a majority. */}}
+{{- /* Members are listed by DNS name because pod IPs change, and a new node needs the member count for the quorum. */}}
 {{- $members := list }}
 {{- range until (int .Values.replicas) }}
 {{- $members = append $members (printf "%s-%d.%s:8848" $name . $domain) }}

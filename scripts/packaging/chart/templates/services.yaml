@@ -1,4 +1,4 @@
-{{- /* SDKs add 1000 to the HTTP port, so Kubernetes must not pick the two. An upgrade keeps the one of HTTP. */}}
+{{- /* SDKs use the HTTP port plus 1000, so Kubernetes must not pick the node ports. Upgrades keep the HTTP port. */}}
 {{- $port := .Values.service.nodePort | int }}
 {{- if eq .Values.service.type "ClusterIP" }}
 {{- $port = 0 }}

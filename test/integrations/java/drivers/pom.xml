@@ -5,7 +5,7 @@
   <artifactId>drivers</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
-  <!-- A module per class path: the products need different versions of the same libraries. -->
+  <!-- Each product has its own module, because the products need different versions of the same libraries. -->
   <modules>
     <module>poms/client1.xml</module>
     <module>poms/client2.xml</module>

@@ -32,7 +32,7 @@
       <artifactId>spring-cloud-starter-alibaba-nacos-config</artifactId>
       <version>2025.1.0.0</version>
     </dependency>
-    <!-- The 2023 line reads rules with Jackson 2, which silently turns null into 0. -->
+    <!-- The 2023.x releases read rules with Jackson 2, which silently converts null to 0. -->
     <dependency>
       <groupId>com.alibaba.cloud</groupId>
       <artifactId>spring-cloud-alibaba-sentinel-datasource</artifactId>

@@ -32,7 +32,7 @@ fn main() -> Result {
     Ok(())
 }
 
-/// The crate does not export its version.
+/// Returns the crate's version from Cargo.lock, because the crate does not export it.
 fn version() -> Option<&'static str> {
     let (_, entry) = include_str!("../Cargo.lock").split_once("name = \"nacos-sdk\"")?;
     entry.split('"').nth(1)
@@ -68,7 +68,7 @@ impl App {
             .build()
             .await?;
 
-        // Listeners never get a config's first value, so read that before listening.
+        // Listeners do not receive a config's initial value, so read it before listening.
         println!("@ listening {GROUP} {name}");
         let first = async || Ok(Some(configs.get_config(name.clone(), GROUP.into()).await?));
         Printer.notify(eventually("the config", first).await?);

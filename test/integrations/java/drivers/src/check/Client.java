@@ -10,7 +10,7 @@ import com.alibaba.nacos.api.naming.NamingService;
 import com.alibaba.nacos.api.naming.listener.NamingEvent;
 import com.alibaba.nacos.api.naming.pojo.Instance;
 
-/** nacos-client, by the calls that all of its versions have. */
+/** Drives nacos-client, using only the methods that all its versions support. */
 public final class Client {
   final NamingService naming = NacosFactory.createNamingService(settings());
   final ConfigService configs = NacosFactory.createConfigService(settings());

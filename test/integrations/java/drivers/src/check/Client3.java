@@ -14,7 +14,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
-/** nacos-client with what 3.x has added. The watches are set once, so the checks after a fault show that they resumed. */
+/**
+ * Drives the features added in nacos-client 3.x. The watches are set only once, so the checks after a fault verify that
+ * they resumed.
+ */
 public final class Client3 {
   private static final String PATTERN = NAME + "-fuzzy-*";
 
@@ -32,7 +35,7 @@ public final class Client3 {
   }
 
   private Client3() throws Exception {
-    // These two exist before the watches, and so arrive by the initial sync.
+    // This config and service are created before the watches, so they arrive with the initial sync.
     expect("publishConfig", true, client.configs.publishConfig(config, GROUP, "1"));
     addService();
     client.configs.fuzzyWatchWithGroupKeys(PATTERN, GROUP, configWatcher).get(LIMIT_SECONDS, TimeUnit.SECONDS);

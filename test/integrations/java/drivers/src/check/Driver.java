@@ -19,7 +19,7 @@ import java.util.function.ToIntFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** The environment and the line protocol of the harness, and assertions for checks. */
+/** Provides the harness's environment variables and line protocol, and assertions for the checks. */
 final class Driver {
   static final String ADDR = System.getenv("NACOS_ADDR");
   static final String USERNAME = System.getenv("NACOS_USERNAME");
@@ -29,7 +29,7 @@ final class Driver {
   static final String PEER = NAME + "-peer";
   static final String GROUP = "DEFAULT_GROUP";
   static final String HOST = "127.0.0.1";
-  static final int LIMIT_SECONDS = 100; // judges no speed; it ends before the harness gives up, to say what was seen
+  static final int LIMIT_SECONDS = 100; // shorter than the harness timeout, so that the driver can report the last value
 
   private static final Map<String, Step> CHECKS = new LinkedHashMap<>();
   private static int round;
@@ -38,7 +38,7 @@ final class Driver {
     void run() throws Exception;
   }
 
-  /** Starts a product and runs its checks on request. It ends the JVM, which the product's threads would keep alive. */
+  /** Starts a product and runs its checks on request. Exits the JVM, which the product's threads would keep alive. */
   static void drive(Step start) {
     try {
       start.run();
@@ -79,7 +79,7 @@ final class Driver {
     System.out.print("@ " + String.join(" ", words) + "\n");
   }
 
-  /** Says the version of a product and that of the client below it. */
+  /** Reports the versions of a product and of the nacos-client that it uses. */
   static void sayVersions(String artifact) {
     say("version", version(artifact) + ", nacos-client", version("nacos-client"));
   }
@@ -94,7 +94,7 @@ final class Driver {
     return instances.stream().mapToInt(port).sorted().mapToObj(String::valueOf).collect(Collectors.joining(","));
   }
 
-  /** Says each change of a product's view, for products that have no callback. */
+  /** Polls a product's state and reports each change. It is used for products that have no change callback. */
   static void poll(String word, Callable<String> view) {
     AtomicReference<String> last = new AtomicReference<>();
     Executors.newSingleThreadScheduledExecutor().scheduleWithFixedDelay(() -> {
@@ -136,7 +136,7 @@ final class Driver {
     }
   }
 
-  /** Waits for a value. Exceptions count only at the time limit. */
+  /** Polls until get returns the expected value. Exceptions are ignored until the timeout. */
   static void until(String what, Object want, Callable<?> get) throws Exception {
     Instant limit = Instant.now().plusSeconds(LIMIT_SECONDS);
     while (true) {
@@ -152,7 +152,7 @@ final class Driver {
     }
   }
 
-  /** Expects a call to throw an exception whose message has the given text. */
+  /** Asserts that a call throws an exception whose message contains the given text. */
   static void refused(String what, String text, Step call) throws Exception {
     try {
       call.run();

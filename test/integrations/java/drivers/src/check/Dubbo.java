@@ -20,7 +20,10 @@ import org.apache.dubbo.rpc.RpcContext;
 import org.apache.dubbo.rpc.model.ApplicationModel;
 import org.apache.dubbo.rpc.model.FrameworkModel;
 
-/** Dubbo providers and a consumer, each in a framework model of its own, so that they meet only through the server. */
+/**
+ * Drives Dubbo providers and a consumer. Each has its own framework model, so they can discover each other only through
+ * the server.
+ */
 public final class Dubbo {
   private static final String PROVIDER = NAME + "-provider";
 
@@ -63,10 +66,10 @@ public final class Dubbo {
         + (nodes.length > 1 ? "&backup=" + nodes[1] : "");
     ApplicationConfig application = new ApplicationConfig(name);
     application.setQosEnable(false);
-    // With these two, a consumer finds a provider only by the mapping and the metadata on the server.
+    // With these two settings, a consumer can find a provider only through the mapping and metadata on the server.
     application.setRegisterMode("instance");
     application.setMetadataType("remote");
-    // Dubbo also uses the registry as its config centre and for its metadata report.
+    // Dubbo also uses the registry as its config center and for its metadata report.
     return DubboBootstrap.newInstance(new FrameworkModel()).application(application).registry(new RegistryConfig(address));
   }
 
@@ -77,7 +80,7 @@ public final class Dubbo {
     return application(name).protocol(new ProtocolConfig("dubbo", port)).service(service).start();
   }
 
-  /** Follows the peers of the harness by interface-level discovery, as they have no metadata to report. */
+  /** Watches the harness's peer instances with interface-level discovery, because they report no metadata. */
   private static void watchPeers(ApplicationModel consumer) {
     Registry registry = RegistryManager.getInstance(consumer).getRegistries().stream()
         .filter(r -> !r.isServiceDiscovery()).findFirst().orElseThrow();
@@ -87,7 +90,7 @@ public final class Dubbo {
         {"protocol":"dubbo","path":"check.Peer","interface":"check.Peer","category":"providers"}""");
   }
 
-  /** Returns the ports that answered 40 calls with a tag, which may be null. */
+  /** Makes 40 calls with a tag, which may be null, and returns the ports that responded. */
   private Set<Integer> answering(String tag) {
     return Stream.generate(() -> {
       RpcContext.getClientAttachment().setAttachment("dubbo.tag", tag);
@@ -114,7 +117,10 @@ public final class Dubbo {
     until("who answers with the rule disabled", Set.of(PORT, PORT + 1), () -> answering(null));
   }
 
-  /** Another application adds itself to the interface's mapping by compare-and-set, and the consumer follows. */
+  /**
+   * Checks that the consumer discovers a new application, which adds itself to the interface mapping by
+   * compare-and-set.
+   */
   private void newApplication() throws Exception {
     int port = nextPort++; // the framework model keeps the port of a destroyed application
     DubboBootstrap added = provider(fresh("added"), port);

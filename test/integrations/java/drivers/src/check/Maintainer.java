@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 
-/** nacos-maintainer-client: its core and AI methods. Those of configs and naming have classes of their own. */
+/** Drives the core and AI methods of nacos-maintainer-client. Separate classes cover the config and naming methods. */
 public final class Maintainer {
   static final String PUBLIC = "public";
 
@@ -65,7 +65,7 @@ public final class Maintainer {
     expect("getClusterLoaderMetrics", nodes, core.getClusterLoaderMetrics().getMemberCount());
   }
 
-  /** The arguments are harmless to the other products on the same servers. The SDK throws if a call is refused. */
+  /** Uses arguments that do not affect other products on the same servers. The SDK throws if a call is rejected. */
   private void operations() throws Exception {
     core.getIdGenerators();
     core.updateLogLevel("core-cluster", "INFO");

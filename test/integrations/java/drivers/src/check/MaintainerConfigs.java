@@ -13,7 +13,7 @@ import com.alibaba.nacos.maintainer.client.config.ConfigMaintainerService;
 import java.util.Arrays;
 import java.util.List;
 
-/** The config methods of the maintainer SDK. */
+/** Checks the config methods of the maintainer SDK. */
 final class MaintainerConfigs {
   private final ConfigMaintainerService admin;
 

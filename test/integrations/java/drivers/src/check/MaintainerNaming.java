@@ -19,8 +19,8 @@ import java.util.Properties;
 import java.util.concurrent.Callable;
 
 /**
- * The naming methods of the maintainer SDK, but for listSelectorTypes, getHealthCheckers and getClientList:
- * those expect an answer without the envelope that Nacos sends.
+ * Checks the naming methods of the maintainer SDK. It omits listSelectorTypes, getHealthCheckers and getClientList,
+ * which expect a response without the envelope that Nacos sends.
  */
 final class MaintainerNaming {
   private final NamingMaintainerService admin;
@@ -56,7 +56,7 @@ final class MaintainerNaming {
 
   void instances() throws Exception {
     Service service = create(fresh("instances"));
-    // Health can be set only where the server does not probe.
+    // Health can be set manually only if the cluster has no health check.
     var cluster = new ClusterInfo();
     cluster.setClusterName("DEFAULT");
     cluster.setHealthChecker(new AbstractHealthChecker.None());
@@ -90,7 +90,7 @@ final class MaintainerNaming {
         () -> admin.listServices(PUBLIC, GROUP, service.getName(), false, 1, 10).getPageItems().get(0).getIpCount());
   }
 
-  /** A node reports its own connections, so the client and the maintainer use the same one. */
+  /** A node reports only its own connections, so the client and the maintainer connect to the same node. */
   void clients() throws Exception {
     Properties one = settings();
     one.setProperty("serverAddr", livingNode());

@@ -14,7 +14,7 @@ import org.apache.seata.config.ConfigurationFactory;
 import org.apache.seata.discovery.registry.RegistryFactory;
 import org.apache.seata.discovery.registry.RegistryService;
 
-/** Seata's registry and configuration, set up by registry.conf and called as its coordinator and its clients do. */
+/** Drives Seata's registry and configuration modules as its coordinator and clients do, using registry.conf. */
 public final class Seata {
   public static void main(String[] args) {
     drive(() -> {
@@ -24,7 +24,7 @@ public final class Seata {
       var registry = RegistryFactory.getInstance();
       registry.register(new InetSocketAddress(HOST, PORT));
       say("registered", GROUP, "seata-server");
-      // Its first lookup reads and then subscribes, and misses a change in between.
+      // Seata's first lookup reads before it subscribes, so it would miss a change between the two steps.
       until("peers at the start", List.of(), () -> lookup("peers"));
       say("watching", GROUP, "seata-server");
       poll("instances", () -> ports(lookup("peers"), InetSocketAddress::getPort));

@@ -8,7 +8,10 @@ import com.alibaba.csp.sentinel.slots.block.flow.FlowRule;
 import com.alibaba.csp.sentinel.slots.block.flow.FlowRuleManager;
 import com.alibaba.fastjson.JSON;
 
-/** Sentinel with flow rules from its Nacos data source. The harness's number is the limit of calls per second. */
+/**
+ * Drives Sentinel with flow rules from its Nacos data source. The number that the harness publishes is the limit in
+ * calls per second.
+ */
 public final class Sentinel {
   public static void main(String[] args) {
     drive(() -> {

@@ -16,7 +16,7 @@ import org.apache.skywalking.oap.server.library.module.ModuleManager;
 import org.apache.skywalking.oap.server.library.module.ModuleProviderHolder;
 import org.apache.skywalking.oap.server.telemetry.none.NoneTelemetryProvider;
 
-/** The cluster and configuration plugins of SkyWalking's OAP server, without the rest of that server. */
+/** Drives the cluster and configuration plugins of SkyWalking's OAP server, without the rest of that server. */
 public final class SkyWalking {
   public static void main(String[] args) {
     drive(() -> {
@@ -32,7 +32,7 @@ public final class SkyWalking {
     var modules = new ModuleManager(NAME) {
       @Override
       public ModuleProviderHolder find(String name) {
-        return () -> telemetry; // the only module that the coordinator asks for
+        return () -> telemetry; // the only module that the coordinator requests
       }
     };
     var config = new ClusterModuleNacosConfig();
@@ -43,7 +43,7 @@ public final class SkyWalking {
     coordinator.registerRemote(new RemoteInstance(new Address(HOST, PORT, true)));
     say("registered", GROUP, NAME);
     say("watching", GROUP, NAME);
-    // The peers are in the same service, so a healthy instance of it does not prove the registration.
+    // The peers belong to the same service, so a healthy instance alone does not prove that the registration succeeded.
     check("own membership", () -> until("itself", String.valueOf(PORT), () -> members(coordinator.queryRemoteNodes(), true)));
   }
 

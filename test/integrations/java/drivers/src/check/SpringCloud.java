@@ -25,7 +25,7 @@ import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestTemplate;
 
-/** Two instances of a Spring Cloud Alibaba application. The first calls both through the load balancer. */
+/** Runs two instances of a Spring Cloud Alibaba application. The first calls both through the load balancer. */
 @SpringBootConfiguration(proxyBeanMethods = false)
 @EnableAutoConfiguration
 public class SpringCloud {
@@ -38,7 +38,7 @@ public class SpringCloud {
     say("listening", GROUP, NAME + ".properties", "check.number=%d");
     say("watching", GROUP, PEER);
     var first = SpringApplication.run(SpringCloud.class, "--server.port=" + PORT);
-    // The second only answers calls, and need not follow the config.
+    // The second instance only serves calls, so it does not need config refresh.
     SpringApplication.run(SpringCloud.class, "--server.port=" + (PORT + 1), "--spring.cloud.nacos.config.refresh-enabled=false");
     say("registered", GROUP, NAME);
     var discovery = first.getBean(DiscoveryClient.class);
@@ -78,7 +78,7 @@ public class SpringCloud {
     });
   }
 
-  /** Returns an address of the first or the second application. Version 2 registers disabled. */
+  /** Returns an instance that points to the first or second application. Version 2 is registered as disabled. */
   private static Instance provider(int host, int version) {
     Instance instance = new Instance();
     instance.setIp("127.0.0." + host);
@@ -88,7 +88,7 @@ public class SpringCloud {
     return instance;
   }
 
-  /** Gives version 2 a tenth of the calls, and returns the status. */
+  /** Routes 10% of the calls to version 2, and returns the HTTP status. */
   private static int split(String service) throws Exception {
     String base = "http://" + livingNode() + "/nacos";
     var http = new RestTemplate();
@@ -99,14 +99,14 @@ public class SpringCloud {
 
   private static void getsATenth(String service, int instances, DiscoveryClient discovery, RestTemplate consumer) throws Exception {
     until("instances of " + service, instances, () -> discovery.getInstances(service).size());
-    boolean first = service.endsWith("-1"); // later rounds only show that it still holds
+    boolean first = service.endsWith("-1"); // later rounds only confirm that the rollout still applies
     int calls = first ? 5000 : 500, margin = first ? 100 : 32; // 4.7 standard deviations
     long got = Stream.generate(() -> consumer.getForObject("http://" + service + "/port", Integer.class)).limit(calls).filter(port -> port == PORT + 1).count();
     System.err.println(service + ": version 2 got " + got + " of " + calls + " calls");
     expect(got + " of " + calls + " calls are about a tenth", true, Math.abs(got - calls / 10) <= margin);
   }
 
-  /** Returns the ports that answered 100 calls. */
+  /** Makes 100 calls, and returns the port that served each call. */
   private static List<Integer> calls(RestTemplate consumer) {
     return Stream.generate(() -> consumer.getForObject("http://" + NAME + "/port", Integer.class)).limit(100).toList();
   }

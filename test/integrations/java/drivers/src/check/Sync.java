@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** The calls of nacos-sync on its version of the client. It copies the peers into another group of the same server. */
+/** Makes the calls of nacos-sync, with its client version. It copies the peers to another group on the same server. */
 public final class Sync {
   private static final String COPIES = "SYNCED";
   private static final Map<String, String> MARKS = Map.of("syncSource", "NACOS", "sourceClusterId", "a", "destClusterId", "b");
@@ -64,7 +64,7 @@ public final class Sync {
     }
   }
 
-  /** The client has no method for the catalog, so nacos-sync reaches for its private proxy. */
+  /** The client has no method for the catalog, so nacos-sync accesses the client's private proxy by reflection. */
   private Set<String> catalog() throws Exception {
     var field = source.getClass().getDeclaredField("serverProxy");
     field.setAccessible(true);

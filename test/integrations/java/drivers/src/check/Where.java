@@ -1,6 +1,8 @@
 package check;
 
-/** The Dubbo service. It is not nested, as Dubbo ignores changes of the mapping of a name with a dollar sign. */
+/**
+ * The Dubbo service interface. It is not nested, because Dubbo ignores mapping changes for names with a dollar sign.
+ */
 public interface Where {
   int port();
 }

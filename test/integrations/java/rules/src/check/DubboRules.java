@@ -17,7 +17,7 @@ import org.apache.dubbo.rpc.RpcContext;
 import org.apache.dubbo.rpc.RpcException;
 import org.apache.dubbo.rpc.model.FrameworkModel;
 
-/** A Dubbo consumer obeys the rules of the editors. Its two providers answer "prod" and "gray". */
+/** Checks that a Dubbo consumer applies the rules from the rule editors. Its two providers return "prod" and "gray". */
 public final class DubboRules {
   private static final String PROVIDER = NAME + "-provider";
   private static final Rules TAGS = new Rules("dubbo", PROVIDER + ".tag-router");
@@ -78,7 +78,7 @@ public final class DubboRules {
     provider.protocol(new ProtocolConfig("dubbo", port)).service(service).start();
   }
 
-  /** Returns the distinct answers to some calls with a tag, which may be null. */
+  /** Makes several calls with a tag, which may be null, and returns the distinct responses. */
   private String answers(String tag) {
     return Stream.generate(() -> {
       RpcContext.getClientAttachment().setAttachment("dubbo.tag", tag);

@@ -10,7 +10,7 @@ import java.net.URI;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 
-/** Spring Cloud Gateway takes the routes of the editor. */
+/** Checks that Spring Cloud Gateway applies the routes from the rule editor. */
 @EnableAutoConfiguration
 public class GatewayRules {
   private static final Rules ROUTES = new Rules(GROUP, NAME + ".yaml");

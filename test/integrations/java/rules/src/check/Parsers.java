@@ -61,12 +61,12 @@ import org.yaml.snakeyaml.LoaderOptions;
 import org.yaml.snakeyaml.Yaml;
 import org.yaml.snakeyaml.constructor.SafeConstructor;
 
-/** Reads the texts in texts.json with the parsers of real clients, and writes what they read to results.json. */
+/** Parses the rules in texts.json with the real client parsers, and writes the parsed values to results.json. */
 public final class Parsers {
   /** Converts the fields of the clients' objects to JSON. */
   private static final ObjectMapper FIELDS =
       new ObjectMapper().setVisibility(PropertyAccessor.ALL, Visibility.NONE).setVisibility(PropertyAccessor.FIELD, Visibility.ANY);
-  /** Has the settings of Spring Cloud Alibaba's SentinelAutoConfiguration. */
+  /** Uses the same settings as Spring Cloud Alibaba's SentinelAutoConfiguration. */
   private static final ObjectMapper JACKSON = new ObjectMapper().configure(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, false);
   private static final LocalValidatorFactoryBean VALIDATOR = new LocalValidatorFactoryBean();
   private static final URL CONSUMER = URL.valueOf("consumer://127.0.0.1/com.example.Orders");
@@ -85,13 +85,13 @@ public final class Parsers {
     System.exit(0);
   }
 
-  /** Returns one value for each parser that reads this kind of text. */
+  /** Returns one value for each parser that supports this kind of rule. */
   private static List<?> read(String kind, String text) throws Exception {
     return switch (kind) {
       case "sentinel-flow" -> sentinel(text, FlowRule.class, FlowRuleUtil::isValidRule);
       case "sentinel-degrade" -> sentinel(text, DegradeRule.class, DegradeRuleManager::isValidRule);
       case "sentinel-authority" -> sentinel(text, AuthorityRule.class, AuthorityRuleManager::isValidRule);
-      case "sentinel-system" -> sentinel(text, SystemRule.class, rule -> true); // Sentinel has no check for these
+      case "sentinel-system" -> sentinel(text, SystemRule.class, rule -> true); // Sentinel does not validate system rules
       case "sentinel-param" -> sentinel(text, ParamFlowRule.class, ParamFlowRuleUtil::isValidRule);
       case "sentinel-gateway" -> sentinel(text, GatewayFlowRule.class, GatewayRuleManager::isValidRule);
       case "dubbo-tag" -> List.of(valid(TagRuleParser.parse(text)));
@@ -121,7 +121,7 @@ public final class Parsers {
     return rule;
   }
 
-  /** Also creates the routers, which parse the expressions and decide the weights. */
+  /** Parses a condition rule and creates its routers, which parse the expressions and compute the weights. */
   private static JsonNode condition(String text) throws Exception {
     AbstractRouterRule rule = valid(ConditionRuleParser.parse(text));
     JsonNode value = FIELDS.valueToTree(rule);
@@ -146,7 +146,7 @@ public final class Parsers {
     return parseObject.invoke(null, text);
   }
 
-  /** Follows MeshAppRuleListener and MeshRuleRouter, which need a running consumer. */
+  /** Mirrors the logic of MeshAppRuleListener and MeshRuleRouter, which require a running consumer. */
   @SuppressWarnings("unchecked")
   private static List<Object> mesh(String text) throws Exception {
     List<Object> rules = new ArrayList<>();

@@ -8,9 +8,9 @@ import java.net.URI;
 import java.net.URLEncoder;
 import java.util.concurrent.Callable;
 
-/** A config that is changed through the API of the rule editors. JSON is written with ' for ". */
+/** A config that is changed through the rule editor API. JSON arguments use single quotes instead of double quotes. */
 record Rules(String group, String dataId) {
-  // Beside other tests the time says nothing about the server: only "make timed" judges it.
+  // Timing is unreliable while other tests run, so only "make timed" enforces the 2-second limit.
   private static final long LIMIT_MILLIS = System.getenv("TIMED") == null ? LIMIT_SECONDS * 1000 : 2000;
 
   void publish(String json) throws Exception {
@@ -29,7 +29,9 @@ record Rules(String group, String dataId) {
     send(method, "rule?expect=any&groupName=%s&dataId=%s&content=%s%s".formatted(group, dataId, URLEncoder.encode(json.replace('\'', '"'), UTF_8), more));
   }
 
-  /** Changes the intentions of a service that nobody discovers, so that only the rules can reject a call. */
+  /**
+   * Changes the intentions of a service that no client looks up, so that only the generated rules can reject a call.
+   */
   static void intend(String fields) throws Exception {
     send("PUT", "intention?serviceName=" + NAME + "-intended&" + fields);
   }
@@ -44,7 +46,7 @@ record Rules(String group, String dataId) {
     request.getInputStream().close();
   }
 
-  /** Expects the calls that begin within the limit after a publish to show its effect. */
+  /** Asserts that a published rule takes effect for calls that start within the time limit. */
   static void obeys(String what, Object want, Callable<?> calls) throws Exception {
     long start = System.nanoTime();
     Object got = null;

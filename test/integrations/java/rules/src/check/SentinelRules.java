@@ -18,7 +18,7 @@ import com.alibaba.csp.sentinel.slots.block.flow.FlowRuleManager;
 import com.alibaba.fastjson.JSON;
 import java.util.List;
 
-/** Sentinel obeys the rules of the editors. */
+/** Checks that Sentinel applies the rules from the rule editors. */
 public final class SentinelRules {
   private static final String PASSED = "passed";
   private static final Rules FLOW = new Rules("SENTINEL_GROUP", NAME + "-flow-rules");
@@ -44,7 +44,7 @@ public final class SentinelRules {
     return new NacosDataSource<>(settings(), rules.group(), rules.dataId(), text -> JSON.parseArray(text, type)).getProperty();
   }
 
-  /** Makes 20 calls that end in an error, and returns why Sentinel blocked one. */
+  /** Makes 20 failing calls, and returns the reason if Sentinel blocks any of them. */
   private static String calls(String resource, String caller) {
     ContextUtil.enter("check", caller);
     try {
@@ -61,7 +61,10 @@ public final class SentinelRules {
     }
   }
 
-  /** Publishes a rule for one resource without a time limit, as the client may be reconnecting, then for another with one. */
+  /**
+   * Publishes a rule for two resources in turn. Only the second has a time limit, because the client may still be
+   * reconnecting during the first.
+   */
   private static String block(Rules rules, String preset, String json, String blocked) throws Exception {
     String resource = fresh(blocked);
     rules.preset(preset, json.formatted(resource + "-first"));

@@ -9,7 +9,10 @@ import org.apache.dubbo.config.ServiceConfig;
 import org.apache.dubbo.config.bootstrap.DubboBootstrap;
 import org.apache.dubbo.rpc.cluster.ClusterInvoker;
 
-/** A provider (REGISTRY PORT), or a consumer (REGISTRY) that calls every 50 ms and prints the ports in its list. */
+/**
+ * Runs a provider (arguments: REGISTRY PORT) or a consumer (argument: REGISTRY). The consumer calls the service every
+ * 50 ms, and prints the ports of its known providers.
+ */
 public final class Main {
   public static void main(String[] args) throws InterruptedException {
     boolean provider = args.length > 1;

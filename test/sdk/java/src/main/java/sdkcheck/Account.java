@@ -1,6 +1,6 @@
 package sdkcheck;
 
-/** Who a client logs in as. */
+/** The credentials with which a client logs in. */
 final class Account {
     final String user;
     final String password;

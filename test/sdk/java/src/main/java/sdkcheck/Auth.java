@@ -16,13 +16,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 
-/** The checks with authorization enforced. */
+/** Checks the SDK against a server that enforces authorization. */
 final class Auth {
     private final Report report;
     private final boolean silent;
     private final int life = Integer.parseInt(System.getenv("AUTH_TOKEN_SECONDS"));
 
-    /** Silent SDKs keep it to themselves why a publish failed. */
+    /** Set silent for an SDK that does not report why a publish failed. */
     Auth(Report report, boolean silent) {
         this.report = report;
         this.silent = silent;
@@ -51,7 +51,9 @@ final class Auth {
         }, r -> new Thread(r).start());
     }
 
-    /** Does with one account what an application does, and says which of it must work. */
+    /**
+     * Runs typical application calls with one account, and checks that reads and writes are allowed or denied as given.
+     */
     private String expect(Account who, boolean read, boolean write) throws Exception {
         ConfigService config = Config.client("", who);
         NamingService naming = NamingFactory.createNamingService(Naming.properties("", who));
@@ -76,7 +78,7 @@ final class Auth {
         return null;
     }
 
-    /** A publish that failed for a reason that the SDK does not tell. */
+    /** Indicates a failed publish for which the SDK reports no reason. */
     private static final class Unsaid extends Exception {
         private static final long serialVersionUID = 1;
     }
@@ -84,7 +86,7 @@ final class Auth {
     private static void allowed(String what, boolean want, Callable<?> action) {
         Exception failed = null;
         try {
-            // A token can end before a busy machine has used it, and the SDK then logs in again.
+            // On a busy machine, a token can expire before it is used. Retry while the SDK logs in again.
             Wait.eventually(want ? Wait.within(0) : 0, action::call);
         } catch (Exception e) {
             failed = e;
@@ -94,12 +96,12 @@ final class Auth {
                 what + " is refused otherwise than with 403: " + failed);
     }
 
-    /** Uses one token until it is refused. */
+    /** Uses one token until it expires and is rejected. */
     private String tokenEnds(Account who) throws Exception {
         long asked = System.nanoTime();
         HttpResponse<String> r = Http.request("POST", "/v1/auth/users/login",
                 Map.of("username", who.user, "password", who.password), Map.of());
-        long answered = System.nanoTime(); // the life began between these two
+        long answered = System.nanoTime(); // the token was issued between these two times
         must(r.statusCode() == 200, "login: " + r.statusCode() + " " + r.body());
         JsonNode login = new ObjectMapper().readTree(r.body());
         long ttl = login.get("tokenTtl").asLong();
@@ -119,8 +121,8 @@ final class Auth {
     }
 
     /**
-     * Publishes for longer than a token lives: the SDK must have logged in again by itself. On a busy machine it may be
-     * late, and is refused until then.
+     * Publishes for longer than the token lifetime, to check that the SDK logs in again automatically. On a busy
+     * machine, the login may be late, and requests are denied until then.
      */
     private String keepWriting(Account who) throws Exception {
         ConfigService config = Config.client("", who);

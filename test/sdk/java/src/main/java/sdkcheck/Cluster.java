@@ -13,23 +13,23 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** An application that knows three nodes and goes on while one after the other is lost. */
+/** Checks that a client of a three-node cluster keeps working while each node fails in turn. */
 final class Cluster {
     private static final String SERVICE = "sdk-cluster";
     private static final String VISITED = "sdk-visited";
     private static final String DATA_ID = "sdk-watched.yaml";
-    private static final long LOSS_MS = 8_000; // of calls while a node is lost: more than it takes to be noticed
+    private static final long LOSS_MS = 8_000; // how long to call while a node is down; exceeds the failure detection time
     private static final long BACK_MS = 3_000;
-    private static final long SLOW_MS = 3_000; // the shortest time-out of an SDK
-    private static final long BEHIND_MS = Wait.within(1_000); // a read from another node than the one written to may be this old
+    private static final long SLOW_MS = 3_000; // the shortest SDK timeout
+    private static final long BEHIND_MS = Wait.within(1_000); // maximum staleness of a read from another node
     private static final long FIRST_MS = Wait.within(10_000);
     private static final long TOLD_MS = Wait.within(15_000);
 
     private final Report report;
-    private final AtomicInteger empty = new AtomicInteger(); // lists without an instance that were told
-    private final long patienceMs; // for a call to be made again, where the SDK is connected to one node and may need another one
+    private final AtomicInteger empty = new AtomicInteger(); // number of empty instance lists received
+    private final long patienceMs; // how long to retry a call while the SDK fails over to another node
     private NamingService naming;
-    private NamingService other; // has the other instance: a connection has one of each service
+    private NamingService other; // registers the second instance, as a connection has one instance per service
     private ConfigService config;
     private volatile String told = "";
     private int version;
@@ -51,7 +51,7 @@ final class Cluster {
                 }
             });
             Wait.eventually(FIRST_MS, this::listed);
-            empty.set(0); // what was told before the first list
+            empty.set(0); // ignore empty lists from before the first complete list
             return null;
         });
         ready = ready && report.check("publish", () -> {
@@ -93,7 +93,9 @@ final class Cluster {
         });
     }
 
-    /** Has something done to a node and works on for a time. No call may fail for longer than patience. */
+    /**
+     * Requests an action on a node, and keeps making calls for limitMs. No call may fail for longer than patienceMs.
+     */
     private String during(String what, long limitMs) throws Exception {
         report.ask(what);
         long began = System.nanoTime();
@@ -121,14 +123,14 @@ final class Cluster {
         return "v: " + version;
     }
 
-    /** Writes the next version, which any node has a moment later. */
+    /** Publishes the next version, which must be readable from any node shortly afterward. */
     private void publish() throws Exception {
         version++;
         must(config.publishConfig(DATA_ID, Config.GROUP, content()), "the SDK says that the publish failed");
         Wait.eventually(BEHIND_MS, () -> Config.reads(config, DATA_ID, content()));
     }
 
-    /** Asks a server for the service, which must have both its instances. */
+    /** Queries a server for the service, and checks that both instances are listed. */
     private void listed() throws Exception {
         List<?> hosts = naming.selectInstances(SERVICE, true, false);
         if (hosts.isEmpty() && version > 0) {
@@ -142,7 +144,7 @@ final class Cluster {
         naming.deregisterInstance(VISITED, Naming.ADDRESS, 9003);
     }
 
-    /** Makes a call again that ran into a time-out, as it may on a busy machine. One that fails sooner was refused. */
+    /** Retries a call that timed out, which can happen on a busy machine. A call that fails sooner was rejected. */
     private void unhurried(Wait.Call call) throws Exception {
         Exception[] refused = new Exception[1];
         Wait.eventually(Wait.within(patienceMs), () -> {

@@ -18,17 +18,17 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
 
-/** The checks of the configuration centre. */
+/** Checks config management. */
 final class Config {
     static final String GROUP = "SDK_GROUP";
     private static final String WATCHED = "sdk-watched.yaml";
     private static final String CONFIGS = "/v1/cs/configs";
-    private static final long AFTER_OUTAGE_MS = Wait.within(15_000); // the SDK waits some seconds after a failed poll
+    private static final long AFTER_OUTAGE_MS = Wait.within(15_000); // the SDK waits several seconds after a failed poll
     private static final String UNICODE =
             "名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: \uD83D\uDDFC\uD83D\uDEA2\r\nsigns: a+b=c&d%20 \"<>\" \\ \t end";
 
     private final Report report;
-    private final long toldMs; // from a write's answer to the listener
+    private final long toldMs; // maximum delay from a write's response to the listener call
     private final long reconnectMs; // how long writes may fail after an outage
     private ConfigService client;
 
@@ -56,7 +56,7 @@ final class Config {
         }
     }
 
-    /** Collects what a listener is told. */
+    /** Collects the notifications that a listener receives. */
     private static final class Listening implements Listener {
         private final LinkedBlockingQueue<Told> events = new LinkedBlockingQueue<>();
 
@@ -70,13 +70,13 @@ final class Config {
             events.add(new Told(content));
         }
 
-        /** Waits until this content is told, and gives the milliseconds since the write's answer. */
+        /** Waits for a notification with this content, and returns the milliseconds since the write's response. */
         double await(String content, long answered, long limitMs) throws InterruptedException {
             return Math.max(0, ms(Wait.receive(limitMs, events, t -> Objects.equals(t.content, content)).at - answered));
         }
     }
 
-    /** Writes, checks that the content is readable at once, and gives the time of the write's answer. */
+    /** Publishes content, checks that it is immediately readable, and returns the time of the write's response. */
     static long publish(ConfigService c, String dataId, String content) throws NacosException {
         must(c.publishConfig(dataId, GROUP, content), "the SDK says that the publish failed");
         long answered = System.nanoTime();
@@ -134,7 +134,9 @@ final class Config {
         });
     }
 
-    /** Waits until the SDK has found the server again. One that polls writes over connections of their own, and never fails. */
+    /**
+     * Waits until the SDK has reconnected. A long-polling SDK writes over separate connections, so it needs no wait.
+     */
     private void reconnected() throws Exception {
         if (reconnectMs > 0) {
             Wait.eventually(reconnectMs, () -> must(client.publishConfig("sdk-reconnected", GROUP, "x"), "no publish succeeds"));
@@ -145,7 +147,7 @@ final class Config {
         return String.format("%.0f ms", l.await(content, publish(client, WATCHED, content), limitMs));
     }
 
-    /** 100 KB of UTF-8 that no shortcut gets right. */
+    /** Returns 100 KB of UTF-8 text that exposes encoding errors. */
     private static String large() {
         StringBuilder b = new StringBuilder();
         for (int i = 0; b.length() < 100 << 10; i++) {
@@ -159,7 +161,7 @@ final class Config {
         return String.format("%032x", new BigInteger(1, sum));
     }
 
-    /** Said by plain HTTP: the SDK has no words for it. */
+    /** Checks compare-and-set over plain HTTP, because the SDK does not support it. */
     private String cas() throws Exception {
         String id = "sdk-cas";
         publish(client, id, "one");
@@ -184,12 +186,12 @@ final class Config {
         return null;
     }
 
-    /** Publishes for one address and looks from it and from another. */
+    /** Publishes a beta release for one address, and reads the config from that address and from another. */
     private String beta(Listening l) throws Exception {
         String formal = "beta: formal";
         String gray = "beta: gray";
         l.await(formal, publish(client, WATCHED, formal), toldMs);
-        sendBeta("beta: of another", "10.9.9.9"); // not for this client
+        sendBeta("beta: of another", "10.9.9.9"); // targets another client
         reads(client, WATCHED, formal);
         readsFrom("10.9.9.9", "beta: of another");
         double told = l.await(gray, sendBeta(gray, Naming.ADDRESS + ",10.9.9.8"), toldMs);

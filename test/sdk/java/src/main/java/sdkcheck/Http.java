@@ -11,7 +11,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Asks without the SDK, for what the SDK cannot say. */
+/** Sends plain HTTP requests for operations that the SDK does not support. */
 final class Http {
     private static final HttpClient CLIENT = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
             .connectTimeout(Duration.ofMillis(Wait.PATIENCE_MS)).build();

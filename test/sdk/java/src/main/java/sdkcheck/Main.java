@@ -5,7 +5,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
-/** Uses a server through nacos-client 1.4 as an application would; ../README.md tells what it prints. */
+/** Tests a server through nacos-client 1.4, as an application would use it. Report defines the output format. */
 public final class Main {
     private static final long TOLD_MS = Wait.within(1_000);
 
@@ -13,7 +13,7 @@ public final class Main {
     }
 
     public static void main(String[] args) throws Exception {
-        // The SDK keeps its logs and snapshots under the home directory.
+        // The SDK stores its logs and snapshots under the home directory.
         System.setProperty("user.home", Path.of(System.getenv("SDK_WORK"), args[0] + ProcessHandle.current().pid()).toString());
         System.setOut(new PrintStream(System.out, true, StandardCharsets.UTF_8));
         Report report = new Report();

@@ -24,25 +24,25 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** The checks of service discovery. */
+/** Checks service discovery. */
 final class Naming {
     static final String ADDRESS = "127.0.0.1";
 
     private static final String SERVICE = "sdk-naming";
     private static final String LOST = "sdk-lost";
     private static final int ROUNDS = 5;
-    private static final double PUSH_LIMIT_MS = 100; // from the write's answer to the listener
-    private static final long WAIT_MS = Wait.within(10_000); // for anything that is to come at once
+    private static final double PUSH_LIMIT_MS = 100; // from the write's response to the listener call
+    private static final long WAIT_MS = Wait.within(10_000); // timeout for events that should arrive immediately
     private static final long BEAT_MS = 60_000;
     private static final int PORT = 9001;
     private static final int LIVE_PORT = 9301;
     private static final int DEAD_PORT = 9302;
 
-    // A silent instance is unhealthy after 15 s and gone after 30 s, counted from its last beat, which lies between
-    // the start of its process and the kill.
+    // An instance becomes unhealthy 15 s after its last heartbeat, and is removed after 30 s. The last heartbeat is
+    // sent between the start of the process and the kill.
     private static final long UNHEALTHY_MS = 15_000;
     private static final long GONE_MS = 30_000;
-    private static final long SWEEP_MS = 6_000; // the server looks every 5 s at the most
+    private static final long SWEEP_MS = 6_000; // the server checks for expiry at least every 5 s
 
     private static final Map<String, String> METADATA = Map.of("zone", "北京-1", "json", "{\"a\":[1,\"&=+%\"]}", "empty", "");
 
@@ -75,13 +75,13 @@ final class Naming {
         return i;
     }
 
-    /** Registers an instance whose beats last as long as the process. */
+    /** Registers an instance that sends heartbeats until the process exits. */
     static void provide(String service, int port) throws NacosException {
         NamingFactory.createNamingService(properties("", null)).registerInstance(service, instance(port, Map.of()));
         System.out.println("registered");
     }
 
-    /** One list that a subscription was told. */
+    /** An instance list that a subscription received. */
     private static final class Seen {
         final long at = System.nanoTime();
         final List<Instance> hosts;
@@ -100,7 +100,7 @@ final class Naming {
         }
     }
 
-    /** What a listener was told. */
+    /** Collects the instance lists that a listener receives. */
     private static final class Subscription {
         final LinkedBlockingQueue<Seen> events = new LinkedBlockingQueue<>();
 
@@ -150,7 +150,7 @@ final class Naming {
         });
     }
 
-    /** What the server lists, past the SDK's cache. */
+    /** Returns the instances from the server, bypassing the SDK's cache. */
     private static List<Instance> direct(NamingService c, String service) throws NacosException {
         return c.getAllInstances(service, new ArrayList<>(), false);
     }
@@ -165,7 +165,7 @@ final class Naming {
         return null;
     }
 
-    /** Looks every second whether the instance is listed as healthy. */
+    /** Checks every second that the instance is listed as healthy. */
     private String mind() {
         long began = System.nanoTime();
         int looks = 0;
@@ -182,7 +182,7 @@ final class Naming {
         return looks + " looks in " + (System.nanoTime() - began) / 1_000_000_000L + " s";
     }
 
-    /** Measures how long after a write's answer the listener knows. */
+    /** Measures the delay from a write's response to the listener call. */
     private void toldOfWrites(Subscription sub) {
         List<Double> fresh = new ArrayList<>();
         List<Double> changed = new ArrayList<>();
@@ -210,13 +210,13 @@ final class Naming {
         report.check("told: deregistered", () -> judge(gone, failed[0]));
     }
 
-    /** Milliseconds from now, when a write has been answered, to the listener's call. */
+    /** Returns the milliseconds until the listener receives a matching list. Call it right after a write returns. */
     private static double told(Subscription sub, Predicate<Seen> fits) throws InterruptedException {
         long answered = System.nanoTime();
         return Math.max(0, ms(sub.await(WAIT_MS, fits).at - answered));
     }
 
-    /** Reports the median of the rounds, which make timed compares with the limit. */
+    /** Reports the median of the rounds. Only "make timed" compares it with the limit. */
     private static String judge(List<Double> times, Exception failed) throws Exception {
         if (times.size() < ROUNDS) {
             throw failed;
@@ -229,7 +229,7 @@ final class Naming {
         return text;
     }
 
-    /** Makes the push datagram long enough to be compressed. */
+    /** Registers enough instances for the push datagram to be compressed. */
     private String toldOfMany(Subscription sub) throws Exception {
         int n = 12;
         for (int i = 0; i < n; i++) {
@@ -253,7 +253,7 @@ final class Naming {
         return null;
     }
 
-    /** Follows an instance whose process is killed, beside one that lives. */
+    /** Tracks the expiry of an instance whose process is killed, while another instance stays alive. */
     private final class Lost {
         private final long began = System.nanoTime();
         private Subscription sub;

@@ -11,7 +11,7 @@ final class Report {
     private final BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     private boolean failed;
 
-    /** Runs a check, which answers what there is to tell beyond "ok" (or null) and throws when it fails. */
+    /** Runs a check, which returns details for the report (or null), and throws on failure. */
     boolean check(String name, Callable<String> check) {
         String result = "ok";
         String detail;
@@ -28,7 +28,7 @@ final class Report {
         return result.equals("ok");
     }
 
-    /** Has the runner do something to the server, and waits until it is done. */
+    /** Requests an action on the server from the test runner, and waits for it to complete. */
     void ask(String what) throws IOException {
         System.out.println("@ask\t" + what);
         String answer = in.readLine();

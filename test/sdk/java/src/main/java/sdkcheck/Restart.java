@@ -10,16 +10,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** A consumer that asks for its provider every 50 ms, while all servers are killed and started again and again. */
+/** Checks a consumer that looks up its provider every 50 ms while all servers are repeatedly killed and restarted. */
 final class Restart {
     private static final String SERVICE = "sdk-restart";
     private static final int LIVE = 9401;
     private static final int DEAD = 9402;
     private static final long EVERY_MS = 50;
-    private static final long GONE_MS = Wait.within(25_000); // its time-out is 15 s, and the SDK has to be told
+    private static final long GONE_MS = Wait.within(25_000); // the 15 s instance timeout, plus time to notify the SDK
 
     private final Report report;
-    private final String main; // the class to start a provider with
+    private final String main; // the main class of a provider process
     private final AtomicInteger calls = new AtomicInteger();
     private final AtomicInteger without = new AtomicInteger();
     private volatile String first = "";
@@ -57,7 +57,7 @@ final class Restart {
                 }
                 report.ask("start all");
                 if (i < rounds) {
-                    Thread.sleep(3_000 + 2_500 * (i % 3)); // before, while and after SDKs are back
+                    Thread.sleep(3_000 + 2_500 * (i % 3)); // the next kill comes before, during or after the SDKs reconnect
                 }
             }
             return rounds + " kills";
@@ -70,7 +70,7 @@ final class Restart {
     }
 
     private List<Instance> listed() throws Exception {
-        return consumer.selectInstances(SERVICE, true); // as consumers do: subscribed, and out of what the SDK was told
+        return consumer.selectInstances(SERVICE, true); // subscribes and reads the SDK's cache, as real consumers do
     }
 
     private void call() {

@@ -4,9 +4,9 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** How the checks wait: for an event. Only make timed judges how soon it comes. */
+/** Helpers that wait for a condition instead of a fixed duration. Only "make timed" enforces time limits. */
 final class Wait {
-    /** Ends the wait for what never comes. It judges no speed. */
+    /** The timeout that ends a hung wait. It is not a performance limit. */
     static final long PATIENCE_MS = 120_000;
     static final boolean TIMED = !System.getenv().getOrDefault("TIMED", "").isEmpty();
 
@@ -17,12 +17,15 @@ final class Wait {
         void run() throws Exception;
     }
 
-    /** How long to wait for what an idle machine does within the limit. */
+    /** Returns limitMs under "make timed", and PATIENCE_MS otherwise. */
     static long within(long limitMs) {
         return TIMED ? limitMs : PATIENCE_MS;
     }
 
-    /** Calls until nothing is thrown, and gives the milliseconds that it took. After the limit it throws on. */
+    /**
+     * Retries a call until it succeeds, and returns the elapsed milliseconds. After the limit, it rethrows the
+     * exception.
+     */
     static long eventually(long limitMs, Call call) throws Exception {
         for (long began = System.nanoTime();; Thread.sleep(100)) {
             try {
@@ -36,7 +39,7 @@ final class Wait {
         }
     }
 
-    /** Takes the next value that fits. */
+    /** Returns the next matching value from the queue. */
     static <T> T receive(long limitMs, BlockingQueue<T> queue, Predicate<T> fits) throws InterruptedException {
         long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(limitMs);
         for (T last = null;;) {

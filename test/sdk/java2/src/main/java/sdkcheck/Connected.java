@@ -16,27 +16,27 @@ import java.util.Map;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Predicate;
 
-/** The checks of service discovery by clients whose instances live as long as their connection. */
+/** Checks service discovery with gRPC clients, whose instances exist as long as their connection. */
 final class Connected {
     private static final String SERVICE = "sdk-naming";
     private static final String LOST = "sdk-lost";
     private static final int ROUNDS = 5;
-    private static final double PUSH_LIMIT_MS = 400; // from the write's answer to the listener; a push of Nacos takes 500
-    private static final long WAIT_MS = Wait.within(15_000); // for anything that is to come at once
-    private static final long OUTAGE_MS = Wait.within(30_000); // for the SDK to come back after a restart
+    private static final double PUSH_LIMIT_MS = 400; // from the write's response to the listener call; Nacos takes 500 ms
+    private static final long WAIT_MS = Wait.within(15_000); // timeout for events that should arrive immediately
+    private static final long OUTAGE_MS = Wait.within(30_000); // timeout for the SDK to reconnect after a restart
     private static final int PORT = 9001;
     private static final int DEAD_PORT = 9302;
     private static final Map<String, String> METADATA = Map.of("zone", "北京-1", "json", "{\"a\":[1,\"&=+%\"]}", "empty", "");
 
     private final Report report;
-    private NamingService client; // has one instance of the service, and listens
-    private NamingService other; // has the other instances: there is one for each service and connection
+    private NamingService client; // registers one instance of the service, and subscribes
+    private NamingService other; // registers the other instances, as a connection has one instance per service
 
     Connected(Report report) {
         this.report = report;
     }
 
-    /** What a listener was told. */
+    /** An instance list that a listener received. */
     private static final class Told {
         final long at = System.nanoTime();
         final List<Instance> hosts;
@@ -66,7 +66,9 @@ final class Connected {
             return Wait.receive(limitMs, events, fits);
         }
 
-        /** Milliseconds from now, when a write has been answered, to the listener's call. */
+        /**
+         * Returns the milliseconds until the listener receives a matching list. Call it right after a write returns.
+         */
         double told(Predicate<Told> fits) throws InterruptedException {
             long answered = System.nanoTime();
             return Math.max(0, ms(await(WAIT_MS, fits).at - answered));
@@ -120,7 +122,7 @@ final class Connected {
         });
     }
 
-    /** What the server lists, past the SDK's cache. */
+    /** Returns the instances from the server, bypassing the SDK's cache. */
     private static List<Instance> direct(NamingService c, String service) throws Exception {
         return c.getAllInstances(service, new ArrayList<>(), false);
     }
@@ -135,7 +137,7 @@ final class Connected {
         return null;
     }
 
-    /** Measures how long after a write's answer the listener knows. */
+    /** Measures the delay from a write's response to the listener call. */
     private void toldOfWrites(Subscription sub) {
         List<Double> fresh = new ArrayList<>();
         List<Double> changed = new ArrayList<>();
@@ -162,7 +164,7 @@ final class Connected {
         report.check("told: deregistered", () -> judge(gone, failed[0]));
     }
 
-    /** Reports the median of the rounds, which make timed compares with the limit. */
+    /** Reports the median of the rounds. Only "make timed" compares it with the limit. */
     private static String judge(List<Double> times, Exception failed) throws Exception {
         if (times.size() < ROUNDS) {
             throw failed;
@@ -189,7 +191,7 @@ final class Connected {
         return String.format("%d instances, %.1f ms", n, told);
     }
 
-    /** The instance of a process that is killed goes with its connection, at once. */
+    /** Checks that the instance of a killed process is removed as soon as its connection closes. */
     private String killed() throws Exception {
         Process provider = new ProcessBuilder(ProcessHandle.current().info().command().orElse("java"), "-Xmx128m", "-cp",
                 System.getProperty("java.class.path"), Second.class.getName(), "provider", LOST, Integer.toString(DEAD_PORT))

@@ -4,10 +4,10 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
-/** Uses a server through nacos-client 2.5, which speaks gRPC, as an application would; ../README.md tells what it prints. */
+/** Tests a server through nacos-client 2.5, which uses gRPC. Report defines the output format. */
 public final class Second {
-    private static final long TOLD_MS = Wait.within(3_000); // the SDK asks twice after a notification: what has changed, and for the content
-    private static final long RECONNECT_MS = Wait.within(20_000); // what the SDK may need to notice that the server is back
+    private static final long TOLD_MS = Wait.within(3_000); // after a notification, the SDK requests the changed keys and then the content
+    private static final long RECONNECT_MS = Wait.within(20_000); // time for the SDK to detect that the server is back
 
     private Second() {
     }
@@ -15,7 +15,7 @@ public final class Second {
     public static void main(String[] args) throws Exception {
         System.setProperty("user.home", Path.of(System.getenv("SDK_WORK"), args[0] + ProcessHandle.current().pid()).toString());
         System.setProperty("JM.LOG.PATH", Path.of(System.getenv("SDK_WORK"), "log").toString());
-        System.setProperty("com.alibaba.nacos.client.local.ip", Naming.ADDRESS); // by which copies for addresses are chosen
+        System.setProperty("com.alibaba.nacos.client.local.ip", Naming.ADDRESS); // the address that beta releases are matched against
         for (String name : new String[] {"timeout", "server.check.timeout", "health.timeout", "channel.capability.negotiation.timeout"}) {
             System.setProperty("nacos.remote.client.grpc." + name, Long.toString(Wait.within(5_000)));
         }
@@ -24,7 +24,7 @@ public final class Second {
         switch (args[0]) {
             case "provider":
                 Naming.provide(args[1], Integer.parseInt(args[2]));
-                while (System.in.read() >= 0) { // until the parent ends
+                while (System.in.read() >= 0) { // until the parent process exits
                     continue;
                 }
                 break;
