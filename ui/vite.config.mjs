@@ -1,9 +1,8 @@
 import react from '@vitejs/plugin-react';
 import tailwind from '@tailwindcss/vite';
 
-// What runs first stands alone; the pieces that change seldom stand apart, so
-// that a new build costs git little; and what nearly every page needs is one
-// file, for each file is one more request.
+// The chunk groups. The boot code is separate. Rarely changing libraries are separate, so that a rebuild adds little
+// to the Git history. Code that almost every page needs is one file, to save requests.
 const groups = [
   ['boot', /\/src\/(early|app\/pages|i18n\/fetch|lib\/persist)\.ts$/],
   ['vendor-editor', /node_modules\/.*(@codemirror|@lezer|style-mod|crelt|w3c-keyname|@marijn)/],
@@ -14,8 +13,7 @@ const groups = [
   ['app', /\/src\/(api|app|i18n\/(index|errors)|lib\/(?!lint\/|merge3|hunks|endings)|ui\/(?!code\/(?!lazy)|chart)).*\.tsx?$/],
 ].map(([name, test], i) => ({ name, test, priority: 100 - i }));
 
-// The page names all that the program consists of, not only the little file
-// that asks for the rest.
+// Makes index.html preload the whole application, not just the small boot file that requests the rest.
 const preload = {
   name: 'preload-program',
   transformIndexHtml: {
@@ -36,7 +34,7 @@ const preload = {
   },
 };
 
-// Names without hashes: the server puts the hash of the whole bundle into the path.
+// File names have no hashes, because the server puts the hash of the whole bundle into the path.
 const names = {
   entryFileNames: 'assets/[name].js',
   chunkFileNames: 'assets/[name].js',

@@ -1,6 +1,5 @@
-// Adds to package-lock.json the optional packages for other platforms that a
-// registry did not offer when the lock was made; without them "npm ci" refuses
-// the lock as out of step with package.json.
+// Adds the optional packages for other platforms that the registry did not offer when package-lock.json was generated.
+// Without them, "npm ci" rejects the lock file as out of sync with package.json.
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const file = 'package-lock.json';

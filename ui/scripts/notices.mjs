@@ -1,4 +1,4 @@
-// Writes dist/third-party.txt: whose software is in the build, and its licence.
+// Writes dist/third-party.txt, which lists the bundled third-party packages and their licenses.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 

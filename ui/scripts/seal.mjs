@@ -1,5 +1,5 @@
-// Writes dist/BUILD.json: the hash of the sources that made the build, and of
-// what was built. With --check it only compares, and needs no installed package.
+// Writes dist/BUILD.json, which records the hashes of the sources and of the build output. With --check, the script
+// only verifies the hashes and needs no installed packages.
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const inputs = ['src', 'scripts', 'index.html', 'package.json', 'package-lock.json', 'tsconfig.json', 'vite.config.mjs'];
-const initialLimit = 250 * 1024; // bytes of gzipped JavaScript before the first page shows
+const initialLimit = 250 * 1024; // bytes of gzipped JavaScript loaded before the first page renders
 const limit = 900 * 1024; // bytes of all gzipped JavaScript
 
 const files = (entry) => {
@@ -30,7 +30,7 @@ const state = { source: hash(inputs.flatMap(files)), output: hash(built()) };
 
 const zipped = (name) => gzipSync(readFileSync(path.join(root, name)), { level: 9 }).length;
 
-// What index.html loads, with all that those modules import statically.
+// Returns the gzipped sizes of the scripts that index.html loads, including their static imports.
 const initial = () => {
   const seen = new Set();
   const visit = (name) => {

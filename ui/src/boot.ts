@@ -1,5 +1,4 @@
-// The first thing that runs, and small: it sends for all that the first view
-// needs at once, so that nothing of it waits for another.
+// The entry point. It is small and requests everything that the first view needs in parallel.
 import { pageOf } from './app/pages';
 import { askEarly } from './early';
 import { fetchTexts } from './i18n/fetch';
@@ -10,4 +9,4 @@ void import('./main');
 void fetchTexts();
 void pageOf(location.hash)
   ?.load()
-  .catch(() => undefined); // the router tells what went wrong
+  .catch(() => undefined); // the router reports the error

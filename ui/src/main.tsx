@@ -5,8 +5,8 @@ import { Root } from './app/root';
 import { startLanguage } from './i18n';
 import { applyTheme } from './lib/settings';
 
-// After an upgrade of the server an old page may ask for code that is no longer
-// there. It reloads, once: a second failure has another cause.
+// After a server upgrade, an old page may request code that no longer exists. Reload only once, because a second
+// failure has another cause.
 const again = 'nc.reloaded';
 addEventListener('vite:preloadError', (event) => {
   const last = Number(sessionStorage.getItem(again));

@@ -1,4 +1,4 @@
-// What no compiler says of the sources.
+// Source checks that the compiler does not perform.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ const root = path.dirname(fileURLToPath(import.meta.url));
 const read = (name) => readFileSync(path.join(root, name), 'utf8');
 const names = readdirSync(root, { recursive: true }).filter((name) => /\.tsx?$/.test(name) && !/\.(d|test)\.ts$/.test(name));
 
-// The files of ours that a file imports, now or when they are needed, for values or for types alone.
+// Returns the project files that a file imports, including dynamic and type-only imports.
 function imports(name) {
   const found = [...read(name).matchAll(/^(?:import|export)\b[^'"]*'(\.[^']+)'|\bimport\('(\.[^']+)'\)/gm)];
   return found

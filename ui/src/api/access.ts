@@ -46,7 +46,7 @@ export interface GroupClaim {
   source: ClaimSource;
   values: string[];
   admin?: boolean;
-  /** Why the current values are unknown. The values are then the last known ones. */
+  /** The reason why the current values are unavailable. If set, the values are the last known ones. */
   unknown?: string;
   read: number;
 }

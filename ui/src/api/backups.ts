@@ -24,7 +24,7 @@ export const deleteBackup = (backup: string) => del(`${root}/backups`, { backup 
 export const verifyBackup = (backup: string) => get(`${root}/backups/verify`, { backup });
 export const backupAddress = (backup: string) => address(`${root}/backups/file`, { backup });
 
-/** A namespace in a backup or at a time, or one name in it. */
+/** Selects a namespace, or one item in it, as of a backup or a point in time. */
 export type Past = { namespaceId: string; backup?: string; at?: number; groupName?: string; name?: string };
 
 export type Entry = {

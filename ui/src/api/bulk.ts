@@ -18,7 +18,7 @@ export interface Target {
   ephemeral?: boolean;
 }
 
-/** What a plan says of a thing, before or after. */
+/** The state of a bulk plan item before or after the plan is applied. */
 export interface Seen {
   md5?: string;
   size?: number;
@@ -30,7 +30,7 @@ export interface Seen {
   tags?: string[];
 }
 
-/** How many things one plan may be about. */
+/** The maximum number of items in a bulk plan. */
 export const maxPlanned = 1000;
 
 export interface Item {
@@ -63,7 +63,7 @@ export interface Plan {
 export interface Ask {
   action: string;
   namespaceId: string;
-  /** What is chosen; or all that a list finds with `more`. */
+  /** The selected items. If omitted, the plan covers all items that match the filter in `more`. */
   selection?: readonly object[];
   more?: Params;
 }

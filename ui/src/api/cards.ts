@@ -8,7 +8,7 @@ export type Lifecycle = (typeof lifecycles)[number];
 export interface Stage {
   lifecycle: Lifecycle;
   sunset?: string;
-  /** group@@service */
+  /** The replacement service, as group@@service. */
   successor?: string;
 }
 
@@ -20,7 +20,7 @@ export interface CardVersion extends Stage {
   links?: { title?: string; url: string }[];
   tags?: string[];
   criticality?: (typeof criticalities)[number];
-  /** 0: nobody has saved it. */
+  /** 0 if the catalog entry has never been saved. */
   revision: number;
   modified?: number;
   author?: string;
@@ -84,5 +84,5 @@ export const getFindings = (asked: Params) =>
 export async function exported(what: 'card' | 'dependency', query: Params): Promise<string> {
   const answer = await send({ method: 'GET', path: `${root}/${what}/export`, query });
   if (typeof answer !== 'string') return JSON.stringify(answer, null, 2);
-  return query.format === 'csv' ? `\ufeff${answer}` : answer; // fetch drops the byte order mark
+  return query.format === 'csv' ? `\ufeff${answer}` : answer; // fetch strips the byte order mark
 }

@@ -7,14 +7,14 @@ export interface Subject {
   namespaceId?: string;
   groupName?: string;
   name?: string;
-  /** A gray release, a cluster, or an instance as cluster/ip:port. */
+  /** A rollout name, a cluster name, or an instance as cluster/ip:port. */
   part?: string;
 }
 
-/** A subject before or after. Each kind has its own fields. */
+/** The state of a subject before or after a change. The fields depend on the subject's kind. */
 export type State = Record<string, unknown>;
 
-/** The change of one config in a change set, by its digests. */
+/** The change to one config in a change set. before and after are content digests. */
 export interface Made {
   groupName: string;
   dataId: string;
@@ -34,7 +34,7 @@ export interface ChangeEvent {
   call?: string;
   params?: Record<string, string>;
   note?: string;
-  /** The same for the events of one call or job. */
+  /** The operation ID, shared by all events of one request or job. */
   act?: string;
   before?: State;
   after?: State;
@@ -51,7 +51,7 @@ export interface Timeline {
   items: ChangeEvent[];
   next: string;
   nodes: Answering[] | null;
-  /** Why the changes of configs are missing. */
+  /** The reason why config changes are missing from the page. */
   lacking?: string;
 }
 
@@ -62,10 +62,10 @@ export type Asked = Partial<
 
 const root = 'v3/console/ext/timeline';
 
-/** How many events the server takes back in one call. */
+/** The maximum number of events in one undo request. */
 export const maxUndo = 200;
 
-/** The topic of the live feed has this name too. */
+/** The query key of the change history. It is also the name of the live update topic. */
 export const changesKey = ['changes'] as const;
 
 export const listChanges = (asked: Asked, signal?: AbortSignal) => get<Timeline>(root, asked, signal);

@@ -16,7 +16,7 @@ export interface ClusterNode {
   error: string;
   load: { cpu: number; load: number; memory: number; connections: number; goroutines: number; uptime: number } | null;
   raft: { role: string; term: number; commit: number; applied: number; last: number; snapshot: number } | null;
-  /** What it makes of the others; null where it could not be asked, or is alone. */
+  /** This node's view of its peers. It is null if the node is unreachable or has no peers. */
   sees: { address: string; state: string; lastSeen: number }[] | null;
   distro: { clients: number; owned: number; errors: number; mismatches: number; repaired: number; peers: PeerSync[] | null } | null;
 }
@@ -30,20 +30,20 @@ export interface Cluster {
   answered: { of: number; ok: number };
 }
 
-/** Who leads, as one node sees it, without asking the others. */
+/** The leader status according to one node, which does not query its peers for it. */
 export interface Leadership {
   needed: boolean;
-  /** Every write needs a leader, not those of persistent instances alone. */
+  /** True if every write needs a leader, not only writes of persistent instances. */
   all: boolean;
   leader: string;
   term: number;
   since: number;
-  /** The address of this node, and of the others. */
+  /** The address of this node. others lists the addresses of its peers. */
   self?: string;
   others?: string[];
 }
 
-/** What is not the same on all nodes. */
+/** The result of a consistency check: the services and configs that differ between nodes. */
 export interface Compared {
   at: number;
   items: { kind: 'service' | 'config'; namespaceId?: string; groupName?: string; name: string; states: { address: string; digest: string }[] }[];
@@ -54,7 +54,7 @@ export interface Compared {
 export const clusterKey = ['cluster'] as const;
 export const leaderKey = ['leader'] as const;
 
-/** Has all nodes compared, which takes some seconds where they differ. */
+/** Runs a consistency check across all nodes. It takes a few seconds if they differ. */
 export const compareNodes = () => get<Compared>('v3/console/ext/cluster/compared');
 
 export const getLeader = () => get<Leadership>('v3/console/ext/leader');

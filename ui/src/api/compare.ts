@@ -3,7 +3,7 @@ import type { Page } from './types';
 
 export type PairState = 'different' | 'left' | 'right' | 'same';
 
-/** A configuration on one side of a comparison. */
+/** A config on one side of a namespace comparison. */
 export interface Side {
   id: string;
   md5: string;
@@ -13,23 +13,23 @@ export interface Side {
   user: string;
   listeners: number;
   may: string;
-  /** Its gray releases, joined by commas. */
+  /** The comma-separated names of the config's rollouts. */
   grayNames?: string;
 }
 
-/** One name in two namespaces. */
+/** The configs with the same group and data ID in two namespaces. */
 export interface Pair {
   groupName: string;
   dataId: string;
   left: Side | null;
   right: Side | null;
-  /** Whether the two texts were compared by their keys; otherwise they just differ. */
+  /** True if the contents were compared key by key. Otherwise, it is only known that they differ. */
   semantic?: boolean;
   keysAdded?: string[];
   keysRemoved?: string[];
   keysChanged?: string[];
   counts?: { added: number; removed: number; changed: number };
-  /** Secrets were hidden, so that nothing is said of them. */
+  /** True if secrets were masked and therefore not compared. */
   masked?: boolean;
 }
 
@@ -57,7 +57,7 @@ interface CompareQuery {
 
 export type ComparePage = Page<StatedPair> & { counts: Record<PairState, number> };
 
-/** What is only in one of two namespaces, and what differs, a page of it. */
+/** Fetches a page of the configs that differ between two namespaces or exist in only one. */
 export async function compareNamespaces(q: CompareQuery, signal?: AbortSignal): Promise<ComparePage> {
   const found = await get<Comparison>('v3/console/ext/compare', { ...q }, signal);
   const stated = (state: PairState, pairs: Pair[]) => pairs.map((pair) => ({ ...pair, state }));

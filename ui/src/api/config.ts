@@ -5,7 +5,7 @@ import type { Write } from './preview';
 import type { Cursor } from './session';
 import { everywhere, paging, type Answering, type ConfigDetail, type ImportResult, type Page } from './types';
 
-/** What names one configuration. */
+/** Identifies a config. */
 export interface ConfigName {
   ns: string;
   group: string;
@@ -58,7 +58,7 @@ interface ConfigQuery {
   state?: string | undefined;
   dataId?: string | undefined;
   desc?: string | undefined;
-  /** How long ago the last change may be. */
+  /** The maximum age of the last change, as a key of agoes. */
   changed?: string | undefined;
   sort?: string | undefined;
   order?: string | undefined;
@@ -66,10 +66,10 @@ interface ConfigQuery {
   pageSize: number;
 }
 
-/** The times after which somebody looks for a change, in milliseconds. */
+/** The periods of the "recently changed" filter, in milliseconds. */
 export const agoes: Record<string, number> = { '1h': 3_600_000, '1d': 86_400_000, '7d': 604_800_000, '30d': 2_592_000_000 };
 
-/** What an address asks of the list. */
+/** Converts URL search parameters to a config list query. */
 export function configList(ns: string, search: Record<string, string | undefined>): ConfigQuery {
   return {
     namespaceId: search.in === 'all' ? '' : ns,
@@ -90,7 +90,7 @@ export function configList(ns: string, search: Record<string, string | undefined
   };
 }
 
-/** What finds all that the list finds, on whichever page they are. */
+/** Returns the filter of a list query without pagination and sorting, to select the matches on all pages. */
 export function matching({ namespaceId: _, pageNo: _page, pageSize: _size, sort: _sort, order: _order, changed, ...filter }: ConfigQuery) {
   const ago = agoes[changed ?? ''];
   return { ...filter, changedAfter: ago && Date.now() - ago };
@@ -105,9 +105,9 @@ export interface Gray {
   md5: string;
   modified: number;
   content: string;
-  /** The main version when the release began; empty if that is not known. */
+  /** The MD5 of the stable version when the rollout started, or empty if unknown. */
   baseMd5: string;
-  /** A promotion would undo a later publish. */
+  /** True if promoting the rollout would revert a later publish. */
   outdated: boolean;
 }
 
@@ -120,19 +120,19 @@ export interface ConfigFull extends ConfigDetail {
   gray: Gray[];
   listeners: number;
   behind: number;
-  /** Where the server has hidden secrets in the content. */
+  /** The locations of the secrets that the server masked in the content. */
   masks?: Hidden[];
-  /** Whether the reader may have them shown. */
+  /** Whether the user may reveal the secrets. */
   reveal?: boolean;
 }
 
-/** A place where a secret is hidden. */
+/** The location of a masked secret. */
 export interface Hidden {
   line: number;
   path: string;
 }
 
-/** What the server puts in the place of a secret. It takes no content with this in it. */
+/** The server's placeholder for a masked secret. The server rejects content that contains it. */
 export const maskToken = '___MASKED___';
 
 export interface Version {
@@ -146,12 +146,12 @@ export interface Version {
   address: string;
   at: number;
   type: string;
-  /** What the change was for, where somebody said so. */
+  /** The author's change note, if any. */
   note: string;
-  /** Who has approved it, if it has passed a review. */
+  /** The approver, if the version came from a change request. */
   approver?: string;
   current: boolean;
-  /** The rollout ended because its content became the main version. */
+  /** True if the rollout ended because its content became the stable version. */
   promoted?: boolean;
   namespaceId?: string;
   groupName?: string;
@@ -161,15 +161,15 @@ export interface Version {
 interface VersionFull extends Version {
   content: string | null;
   previous: string | null;
-  /** For the start or the end of a rollout, the main version at that time. */
+  /** For the start or end of a rollout, the stable version at that time. */
   stable?: string;
 }
 
-/** What the clients of a version received before and after it. Outside a rollout, they receive the main version. */
+/** Returns the content that clients received before and after a version. Outside a rollout, they receive the stable version. */
 export const receivedContent = ({ previous, content, stable = '' }: VersionFull) => ({ before: previous ?? stable, after: content || stable });
 
 export interface Current {
-  /** Set if this is the state of a gray copy. */
+  /** The rollout name, if this is the state of a rollout. */
   grayName?: string;
   exists: boolean;
   md5: string;
@@ -180,7 +180,7 @@ export interface Current {
   version: string;
 }
 
-/** The current state of a config, if a write failed because it expected another one. */
+/** Returns the config's current state from a compare-and-set conflict, or undefined for any other error. */
 export const currentIn = (error: unknown) => (error instanceof ApiError && error.conflict ? (error.data as { current?: Current } | null)?.current : undefined);
 
 export const configKeys = {
@@ -200,7 +200,7 @@ export function queryConfigs({ changed, ...q }: ConfigQuery, signal?: AbortSigna
   return get<ConfigPage>(`${root}/configs`, { ...everywhere(q), changedAfter: ago && Date.now() - ago, facets: true }, signal);
 }
 
-/** The configuration, with its secrets only for somebody who may see them and has asked to. */
+/** Fetches a config. Secrets are included only if masked is false and the user may reveal them. */
 export const getFull = (c: ConfigName, masked = true) => get<ConfigFull>(`${root}/config`, { ...named(c), masked });
 
 interface Wanted {
@@ -209,11 +209,11 @@ interface Wanted {
   md5?: string | undefined;
 }
 
-/** Shows secrets of a configuration; the audit log says who has asked. */
+/** Reveals secrets of a config. The server records the request in the audit log. */
 export const reveal = (c: ConfigName, wanted: Wanted) =>
   post<{ md5: string; values: (Hidden & { value: string })[] }>(`${root}/config/reveal`, { ...named(c), ...wanted });
 
-/** The configuration with all of its secrets, which is asked for as such. */
+/** Returns the config with all secrets unmasked, after making an audited reveal request for them. */
 export async function revealWhole(c: ConfigName, known: ConfigFull): Promise<ConfigFull> {
   if (known.masks?.length) await reveal(c, { md5: known.md5 ?? undefined });
   for (const gray of known.gray ?? []) {
@@ -230,7 +230,7 @@ interface Publication {
   appName?: string | undefined;
   tags?: string | undefined;
   betaIps?: string | undefined;
-  /** The main version that a gray copy was written from. */
+  /** The MD5 of the stable version that the rollout's content is based on. */
   baseMd5?: string | undefined;
   tag?: string | undefined;
 }
@@ -272,12 +272,12 @@ export interface Listener {
   namespaceId: string;
   groupName: string;
   dataId: string;
-  /** The config is missing, but the client gets another one of its family. */
+  /** True if the config is missing but the client receives another config of the same family. */
   optional?: boolean;
   near?: Near[];
 }
 
-/** A config that a client may mean. */
+/** A config with a similar name, which the client may have intended. */
 export interface Near {
   namespaceId: string;
   groupName: string;
@@ -301,7 +301,7 @@ interface Matches {
   nodes: Answering[];
 }
 
-/** Which of those who listen now a rule names. */
+/** Returns the current listeners that a rollout rule matches. */
 export const previewGray = (c: ConfigName, kind: 'beta' | 'tag', value: string) =>
   post<Matches>(`${root}/config/gray/preview`, { ...named(c), ...(kind === 'beta' ? { kind: 'ip', betaIps: value } : { kind: 'tag', tag: value }) });
 
@@ -311,7 +311,7 @@ interface Repushed {
   nodes: Answering[];
 }
 
-/** Notifies clients again. */
+/** Sends the change notification again to the given clients. */
 export const repush = (c: ConfigName, addresses: string[]) => post<Repushed>(`${root}/config/repush`, { ...named(c), connections: addresses.join(',') });
 
 export const getConvergence = (c: ConfigName) => get<Convergence>(`${root}/config/convergence`, named(c));

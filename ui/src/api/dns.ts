@@ -2,7 +2,7 @@ import { del, get, post, postFile, put, send, type Params } from './http';
 
 const root = 'v3/admin/dns';
 
-/** Whether and where the node that serves the console answers DNS. */
+/** The DNS server status and listen address of the node that serves the console. */
 export interface DnsState {
   enabled: boolean;
   bindAddress: string;
@@ -22,7 +22,7 @@ export interface DnsRecord {
   networks?: string[];
   check?: string;
   failing: boolean;
-  /** Why the check fails, or is not made. */
+  /** The reason why the health check fails or is skipped. */
   cause?: string;
 }
 
@@ -40,7 +40,7 @@ export interface Zone extends ZoneSummary {
   records: DnsRecord[];
 }
 
-/** The zone of a write. The server refuses it if the zone no longer has this serial. */
+/** The target zone of a write. The server rejects the write if the zone's serial has changed. */
 export interface ZoneRef {
   zone: string;
   serial: number;
@@ -59,7 +59,7 @@ export interface Answer {
   rcode: string;
   records: AnswerLine[];
   additional: AnswerLine[];
-  /** The name that only an upstream server could answer. */
+  /** The name that only an upstream DNS server could resolve. */
   foreign?: string;
   cause?: string;
 }

@@ -23,7 +23,7 @@ export interface Draft {
   problem?: string;
 }
 
-/** A change of a closed request, merged onto the current content. Content that does not exist is null. */
+/** One change of a closed change request, merged onto the current content. Content that does not exist is null. */
 export interface RebasedChange extends Target {
   type: string;
   current: string | null;
@@ -38,9 +38,9 @@ export interface DraftView extends Draft {
   preview?: Preview;
   canResubmit?: boolean;
   stale?: string[];
-  /** What it changes besides configs. */
+  /** The non-config resources that the change request also modifies. */
   also?: string[];
-  /** Why the caller cannot review it. */
+  /** The reason why the user cannot approve or reject the change request. */
   refusal?: 'review_own' | 'review_permission' | 'review_approver';
 }
 
@@ -56,18 +56,18 @@ const root = 'v3/admin/cs/draft';
 
 export const draftKeys = { all: ['drafts'] as const, policies: ['drafts', 'policies'] as const };
 
-/** Whether a write was submitted instead of made. */
+/** Reports whether a write created a change request instead of being applied. */
 export const isProposal = (answer: unknown): answer is Draft =>
   typeof answer === 'object' && answer !== null && 'draftId' in answer && (answer as Draft).state === 'open';
 
-/** Without a namespace, those of all. */
+/** Lists change requests. An empty namespaceId selects all namespaces. */
 export const listDrafts = (namespaceId: string, closed: boolean) =>
   get<Page<Draft>>(`${root}/list`, everywhere({ namespaceId, closed, pageNo: 1, pageSize: 500 }));
 export const getDraft = (draftId: string) => get<DraftView>(root, { draftId, masked: true });
 export const decide = (draftId: string, verdict: Verdict, note: string) => post<Draft>(`${root}/${verdict}`, { draftId, note });
 export const rebaseDraft = (draftId: string, masked: boolean) => get<{ changes: RebasedChange[] }>(`${root}/rebase`, { draftId, masked });
 
-/** The name of a target in the contents of resubmitDraft. */
+/** Returns a target's key in the contents argument of resubmitDraft. */
 export const targetKey = ({ groupName, dataId, grayName }: Target) => `${groupName}/${dataId}${grayName ? ` ${grayName}` : ''}`;
 
 export const resubmitDraft = (draftId: string, contents: Record<string, string | undefined>, said: Said) =>

@@ -5,7 +5,7 @@ interface Envelope {
   error?: { key?: string; params?: Record<string, unknown> };
 }
 
-/** The server could not be asked at all. */
+/** A network error: the request received no response. */
 export class Unreachable extends Error {
   constructor(
     readonly method: string,
@@ -15,7 +15,7 @@ export class Unreachable extends Error {
   }
 }
 
-/** A refusal by the server, with all that a person may report. */
+/** An error response from the server, with the details that a user needs to report it. */
 export class ApiError extends Error {
   constructor(
     readonly method: string,
@@ -30,7 +30,7 @@ export class ApiError extends Error {
     super(message);
   }
 
-  /** The error that an answer stands for, if it is one: some refusals come with status 200. */
+  /** Returns the error that a response represents, if any. Some errors arrive with status 200. */
   static from(method: string, path: string, status: number, answer: unknown): ApiError | undefined {
     const body: Envelope = typeof answer === 'object' && answer !== null ? answer : {};
     const refused = status >= 400 || (typeof body.code === 'number' && body.code !== 0 && body.code !== 200);
@@ -39,7 +39,7 @@ export class ApiError extends Error {
     return new ApiError(method, path, status, body.code ?? status, plain(said), body.error?.key ?? '', body.error?.params ?? {}, body.data);
   }
 
-  /** Nobody is logged in any more. */
+  /** Whether the session has expired or is missing. */
   get expired(): boolean {
     return (
       this.key === 'login' ||
@@ -52,7 +52,7 @@ export class ApiError extends Error {
     return this.status === 403 && !this.expired;
   }
 
-  /** It is refused from other machines until there is an administrator; roles have no part in it. */
+  /** Whether the request was denied because remote access is disabled until an administrator exists. Roles do not affect this. */
   get needsAdmin(): boolean {
     return this.status === 403 && this.message.includes('until an administrator exists');
   }
@@ -61,13 +61,13 @@ export class ApiError extends Error {
     return this.status === 404 || this.code === 20004;
   }
 
-  /** Somebody else was faster. */
+  /** Whether the write conflicted with a concurrent change. */
   get conflict(): boolean {
     return this.status === 409 || this.code === 20005 || /cas publish fail/i.test(this.message);
   }
 }
 
-// A refusal may be a whole HTML page from a proxy; only its first words help.
+// Strips the tags from an error body and truncates it, because a proxy may respond with a whole HTML page.
 function plain(text: string): string {
   return text
     .replace(/<[^>]*>/g, ' ')

@@ -18,12 +18,12 @@ export interface Denial {
   namespaceId?: string;
 }
 
-/** An application at an address. */
+/** A client: one application at one IP address. */
 export interface Client {
   name?: string;
   app: string;
   ip: string;
-  /** One that it registers. */
+  /** One of the services that the client registers. */
   serviceName: string;
   agent: string;
   nodes: string[];
@@ -36,7 +36,7 @@ export interface Client {
   reads: number;
 }
 
-/** An instance that a client registers, or without an address a service that it subscribes to. */
+/** An instance that a client registers or, if ip is absent, a service that it subscribes to. */
 export interface Use {
   namespaceId: string;
   groupName: string;
@@ -46,7 +46,7 @@ export interface Use {
   state: UseState;
 }
 
-/** A config of a client, which may only read it. */
+/** A config that a client uses. The state 'reads' means that the client reads it without listening. */
 export type ClientConfig = Omit<Listener, 'state'> & { state: Listener['state'] | 'reads' };
 
 export interface Connection {
@@ -83,7 +83,7 @@ export const fleetQuery = (namespaceId: string, q: string, pageNo: number, pageS
   queryFn: () => get<Page<Client> & { truncated: boolean; nodes: Answering[] }>(`${ext}/fleet`, { namespaceId, q, pageNo, pageSize }),
 });
 
-/** A client by its address and application, or by its id. */
+/** The query for one client, selected by address and application or by client ID. */
 export const clientQuery = (client: string, app: string) => ({
   queryKey: ['client', client, app],
   queryFn: () => get<ClientFull>(`${ext}/fleet/client`, { client, app }),

@@ -3,7 +3,7 @@ import { ApiError, Unreachable } from './errors';
 
 export type Params = Record<string, string | number | boolean | undefined | null>;
 
-/** Called when the server no longer knows who asks; resolves once somebody logged in again. */
+/** Called when the session has expired. It resolves when the user has logged in again. */
 let renew: (() => Promise<void>) | undefined;
 
 export function onExpired(handler: () => Promise<void>): void {
@@ -18,7 +18,7 @@ function encode(params: Params): URLSearchParams {
   return out;
 }
 
-/** The address of an endpoint, relative to the page, so that any prefix works. */
+/** Returns the URL of an endpoint. The URL is relative to the page, so that any path prefix works. */
 export function address(path: string, params: Params = {}): string {
   const query = encode(params).toString();
   return query ? `${path}?${query}` : path;
@@ -32,9 +32,9 @@ interface Call {
   body?: BodyInit;
   headers?: Record<string, string>;
   signal?: AbortSignal;
-  /** A refusal of this call is no sign of an ended session. */
+  /** If set, an authentication error does not prompt for a new login. */
   anonymous?: boolean;
-  /** It goes on when the page is left. */
+  /** If set, the request continues after the page is closed. */
   keepalive?: boolean;
   /** Receives the server's warning about a successful call. */
   onWarning?: (text: string) => void;
@@ -77,7 +77,7 @@ async function once(call: Call): Promise<unknown> {
   return answer;
 }
 
-// After a new login an expired call is repeated once.
+// Calls run. If the session has expired, waits for a new login and retries once.
 async function renewing<T>(run: () => Promise<T>): Promise<T> {
   try {
     return await run();
@@ -88,7 +88,7 @@ async function renewing<T>(run: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Sends a call and gives back the whole answer. After a new login an expired call is repeated once. */
+/** Sends a request and returns the whole response body. If the session has expired, it retries once after a new login. */
 export const send = (call: Call): Promise<unknown> => (call.anonymous ? once(call) : renewing(() => once(call)));
 
 async function data<T>(call: Call): Promise<T> {
@@ -101,14 +101,14 @@ export const get = <T>(path: string, query?: Params, signal?: AbortSignal) =>
 
 export const post = <T>(path: string, form: Params, more: Partial<Call> = {}) => data<T>({ method: 'POST', path, form, ...more });
 
-/** How far a long call is: bytes that went out, then things that the server has done. */
+/** The progress of a long request: first the bytes uploaded, then the items that the server has processed. */
 export interface Step {
   kind: 'upload' | 'work';
   done: number;
   of: number;
 }
 
-// The answer is the last line; those before it say how far the server is.
+// The last line of the body is the result. Earlier lines report progress.
 const lines = (text: string) => text.trimEnd().split('\n');
 
 function stepOf(line: string): Step | undefined {
@@ -146,7 +146,7 @@ function upload(path: string, body: FormData, query: Params, tell: (step: Step) 
   });
 }
 
-/** Sends a file and tells how far it is. */
+/** Uploads a file and reports progress to the callback. */
 export const postFile = <T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> =>
   renewing(() => upload(path, body, query, tell)) as Promise<T>;
 
@@ -159,7 +159,7 @@ async function fetchFile(path: string): Promise<File> {
   return new File([content], name ?? '', { type: content.type });
 }
 
-/** Fetches a whole file. Unlike a link it learns of a refusal, and asks for a login if that helps. */
+/** Downloads a file. Unlike a plain link, it detects errors and prompts for a login when needed. */
 export const getFile = (path: string): Promise<File> => renewing(() => fetchFile(path));
 
 export const put = <T>(path: string, form: Params) => data<T>({ method: 'PUT', path, form });

@@ -4,7 +4,7 @@ import type { Write } from './preview';
 
 const root = 'v3/console/ext/keys';
 
-/** What is searched for. The value may be a secret: it goes in a body, and never into an address. */
+/** A search query. The value may be a secret, so it is sent in the request body and never in a URL. */
 export interface Sought {
   key: string;
   secretValue: string;
@@ -12,7 +12,7 @@ export interface Sought {
   match?: 'word' | 'substring' | undefined;
 }
 
-/** A version of a config, or of one of its gray releases. */
+/** Identifies the stable version of a config or one of its rollouts. */
 export interface Copy {
   namespaceId: string;
   groupName: string;
@@ -59,7 +59,7 @@ export interface Applied {
   skipped: string[];
 }
 
-/** A config in two namespaces; namespaceId is the one that is written to. */
+/** A config in two namespaces. namespaceId is the destination. */
 export interface Transfer {
   sourceNamespaceId: string;
   namespaceId: string;

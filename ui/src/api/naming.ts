@@ -3,7 +3,7 @@ import { del, get, post, put } from './http';
 import type { Board, Summary } from './reliability';
 import { everywhere, type Answering, type HealthChecker, type Page, type ServiceDetail, type Subscriber } from './types';
 
-/** What names one service. */
+/** Identifies a service. */
 export interface ServiceName {
   ns: string;
   group: string;
@@ -77,11 +77,11 @@ export interface ServiceRow {
   instances: number;
   healthy: number;
   disabled: number;
-  /** Healthy and in traffic. */
+  /** The number of instances that are healthy and receive traffic. */
   serving: number;
-  /** How many serve as a rule; 0 if none ever has. */
+  /** The typical number of serving instances, or 0 if the service has never had any. */
   usual: number;
-  /** The registered instances, or the usual number while the service is down or has low capacity. */
+  /** The number of registered instances, or the typical number while the service is down or has low capacity. */
   expected: number;
   state: 'up' | 'shrunk' | 'flapping' | 'down' | 'unknown' | 'gone';
   level: 'bad' | 'warn' | 'ok' | 'idle';
@@ -90,9 +90,9 @@ export interface ServiceRow {
   protected: boolean;
   described: boolean;
   may: string;
-  /** Otherwise it is down and dropped, or has only a card. */
+  /** False if the service went down and was removed, or has only a catalog entry. */
   registered: boolean;
-  /** With details. */
+  /** Present only if the request sets details. */
   card?: Omit<CardVersion, 'revision' | 'modified' | 'author' | 'removed'> & { usesDeprecated?: string[]; stillCalled?: boolean };
   sla?: Summary;
 }
@@ -135,7 +135,7 @@ export interface InstanceRow {
   healthy: boolean;
   enabled: boolean;
   weight: number;
-  /** What callers get, if a rollout decides that. */
+  /** The weight that callers receive, if a rollout overrides it. */
   effectiveWeight?: number;
   ephemeral: boolean;
   metadata: Record<string, string> | null;
@@ -144,7 +144,7 @@ export interface InstanceRow {
   operator: { weight: boolean; enabled: boolean; metadata: string[] | null };
   client: { weight: number; enabled: boolean; metadata: Record<string, string> | null } | null;
   may: string;
-  /** Why it is unhealthy, or is not checked. */
+  /** The reason why the instance is unhealthy or not checked. */
   cause: string;
   since: number;
 }
@@ -164,7 +164,7 @@ interface InstanceQuery {
   pageSize: number;
 }
 
-/** Something that befell an instance of a service. */
+/** An instance event, such as a registration or a health change. */
 export interface Happening {
   at: number;
   kind: 'registered' | 'deregistered' | 'disconnected' | 'expired' | 'unhealthy' | 'healthy' | 'altered' | 'operated';
@@ -179,7 +179,7 @@ export interface Happening {
 interface ServiceActivity {
   items: Happening[];
   total: number;
-  /** Nothing after it is missing. */
+  /** The time since which the event list is complete. */
   since: number;
   flapping: { ip: string; port: number; clusterName: string; changes: number; first: number; last: number }[];
   window: number;
@@ -214,7 +214,7 @@ interface Moved {
   to: string;
 }
 
-/** Asks a client to connect to another node; without one the server chooses. */
+/** Tells a client to reconnect to another node. If to is empty, the server chooses the node. */
 export const moveClient = (clientId: string, to: string) => post<Moved>(`${ext}/client/move`, { clientId, ...(to && { to }) });
 
 export const getActivity = (s: ServiceName, signal?: AbortSignal) => get<ServiceActivity>(`${ext}/services/activity`, named(s), signal);

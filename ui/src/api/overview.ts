@@ -20,7 +20,7 @@ export interface Problem {
   id: string;
   severity: 'info' | 'warn' | 'bad';
   kind: string;
-  /** When it began; 0 where that is not known. */
+  /** The start time, or 0 if unknown. */
   since: number;
   params: Record<string, string>;
   target?: { kind: string; namespaceId: string; groupName: string; name: string } | null;
@@ -87,7 +87,7 @@ export interface Pending {
   errors: number;
   warnings: number;
   waiting: number;
-  /** Those that have waited longest. */
+  /** The change requests that have waited longest. */
   approvals: Draft[];
 }
 
@@ -99,7 +99,7 @@ export interface Metrics {
   units: Record<string, string>;
 }
 
-/** What happened while the series went as they did. */
+/** The publishes and leader changes to annotate on the metric charts. */
 export interface Marks {
   releases: Change[];
   leaders: { at: number; leader: string; term: number }[];

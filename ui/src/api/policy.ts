@@ -6,7 +6,7 @@ export const colors = ['red', 'orange', 'yellow', 'green', 'teal', 'blue', 'purp
 
 export type Color = (typeof colors)[number];
 
-/** What the console asks for before it writes to a namespace, and how it marks it. */
+/** A namespace policy: the input that the console requires before a write, and the namespace's color and label. */
 export interface Policy {
   namespaceId: string;
   protected: boolean;
@@ -15,11 +15,11 @@ export interface Policy {
   label: string;
 }
 
-/** What somebody says before a write: the id of a protected namespace, and what the change is for. */
+/** The user's input for a write: the ID of a protected namespace as confirmation, and a change note. */
 export interface Said {
   confirm?: string | undefined;
   note?: string | undefined;
-  /** Submits the write as a draft. */
+  /** Submits the write as a change request. */
   propose?: true | undefined;
 }
 

@@ -2,13 +2,13 @@ import { get, send } from './http';
 
 const path = 'v3/console/ext/prefs';
 
-/** What the caller has set for themselves, by key. */
+/** Fetches the user's preferences, by key. */
 export const getPrefs = () => get<Record<string, unknown>>(path);
 
-// What goes out also when the page is left may not be long: browsers bound it by 64 KB for all of a page.
+// The size limit for keepalive requests. Browsers allow only 64 KB for all such requests of a page.
 const brief = 8192; // characters
 
-/** Keeps a value under a key; undefined removes it. */
+/** Stores a preference. A value of undefined deletes it. */
 export const putPref = (key: string, value: unknown) => {
   const text = value === undefined ? '' : JSON.stringify(value);
   return send({ method: 'PUT', path, form: { key, value: text }, anonymous: true, keepalive: text.length < brief });

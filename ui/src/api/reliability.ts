@@ -23,10 +23,10 @@ export interface Summary extends Tally, CardRef {
   health: { level: HealthLevel; serving: number; expected: number };
   subscribers: number;
   objective: Objective;
-  /** Percent; null if nothing was observed. */
+  /** In percent, or null if nothing was observed. */
   availability: number | null;
   budgetSeconds: number;
-  /** Percent; negative if it is overspent. */
+  /** The remaining error budget in percent. It is negative if the budget is exceeded. */
   budgetLeft: number;
   burnRate: number;
   daily: (Tally & { date: string })[];
@@ -75,7 +75,7 @@ export interface Receiver {
   name: string;
   type: 'webhook' | 'dingtalk' | 'wecom' | 'feishu' | 'slack' | 'mail';
   language: string;
-  /** Scheme and host: the rest of the URL is a secret. */
+  /** The scheme and host only, because the rest of the URL is a secret. */
   origin: string;
   hasSecret: boolean;
   user?: string;

@@ -6,7 +6,7 @@ import type { Answering } from './types';
 const root = 'v3/console/ext/config';
 const named = (c: ConfigName) => ({ namespaceId: c.ns, groupName: c.group, dataId: c.dataId });
 
-/** A running gray copy of a config. The one named beta has addresses and terms, and can be widened. */
+/** A running config rollout. The rollout named beta targets addresses and terms, and its target can be changed. */
 export interface Rollout {
   namespaceId: string;
   groupName: string;
@@ -18,13 +18,13 @@ export interface Rollout {
   md5: string;
   modified: number;
   may: string;
-  /** The listeners of the config, those of them that are served this copy, and those that hold it. */
+  /** The number of listeners. Of these, chosen counts those that the rollout targets, and have those that hold its content. */
   total: number;
   chosen: number;
   have: number;
 }
 
-/** A listener with the copy that it is served and the one that it holds; empty is the main version. */
+/** A listener, with the rollout that it is served (gets) and the one that it holds (has). Empty means the stable version. */
 export interface Holding extends Omit<Listener, 'near'> {
   gets: string;
   has: string;
@@ -43,13 +43,13 @@ export const rolloutQuery = (c: ConfigName) => ({
   queryFn: () => get<Rollouts & { clients: Holding[] }>(`${root}/rollout`, named(c)),
 });
 
-// Below the overview's key, which the change of any config renews.
+// The key is under 'overview', so that any config change invalidates it.
 export const rolloutsQuery = (ns: string) => ({
   queryKey: ['overview', 'config rollouts', ns],
   queryFn: () => get<Rollouts>(`${root}/rollouts`, { namespaceId: ns }),
 });
 
-/** The queries that an act on a rollout outdates. */
+/** Returns the query keys that a rollout action invalidates. */
 export const staleAfter = (c: ConfigName) => [configKeys.one(c), ['configs', c.ns], ['releases', c.ns], ['overview']];
 
 export const widen = (rollout: Rollout, betaIps: string): Write => ({

@@ -4,7 +4,7 @@ import type { Page } from './types';
 
 const root = 'v3/admin/governance/rule';
 
-/** The description of a value; see Field in service/rules. */
+/** The schema of a rule value. See Field in service/rules. */
 export interface Schema {
   name: string;
   label: string;
@@ -75,7 +75,7 @@ export type Change = RuleRef & { content: string; preset?: string; expect?: stri
 /** The digest of a rule that has no config yet. */
 export const absent = 'absent';
 
-// Below the key of the configs, so that their changes refresh the rules.
+// The keys are under 'configs', so that config changes also invalidate the rules.
 export const ruleKeys = {
   all: (ns: string) => ['configs', ns],
   list: (ns: string, query: Params) => ['configs', ns, 'rules', query],

@@ -23,13 +23,16 @@ export interface Me {
   expires: number;
   roles: string[];
   global: Record<Area, Right>;
-  /** What they may do on all of a namespace; part: on some of it, reads: and see that. */
+  /**
+   * The user's permissions on each whole namespace. part is set if the user has permissions on only some of its
+   * resources, and reads if those include read access.
+   */
   namespaces: Record<string, { config: Right; naming: Right; part: boolean; reads: boolean; owner?: boolean }>;
-  /** How far the events were when this was said. */
+  /** The position of the event stream at the time of this response. */
   events: EventsAt;
 }
 
-/** A place in the events of a server: of which run, and after which event. */
+/** A position in a server's event stream. epoch identifies the server run, and seq the last event. */
 export interface EventsAt {
   epoch: string;
   seq: number;
@@ -139,9 +142,9 @@ export interface Found {
   detail: string;
   snippet: string;
   line: number;
-  /** The gray release that has the line. */
+  /** The rollout that contains the matching line. */
   grayName?: string;
-  /** Its name matches but for a slip. */
+  /** True if the name matches except for a typo. */
   near?: boolean;
 }
 

@@ -27,5 +27,5 @@ export const listSessions = (q: string, page: number, size: number) => get<Sessi
 
 export const endSession = (row: SessionRow) => del<{ ended: number }>(path, { username: row.username, id: row.id });
 
-/** Ends all sessions of a user but the one that asks. */
+/** Revokes all sessions of a user except the current one. */
 export const endSessions = (username: string) => del<{ ended: number }>(path, { username, others: true });

@@ -44,7 +44,7 @@ export interface Traffic extends CardRef {
 
 const root = 'v3/admin/governance/split';
 
-/** They begin as those that the live feed renews. */
+/** These keys share their prefixes with the keys that live updates invalidate. */
 export const splitKeys = {
   of: (ref: CardRef) => ['service', ref.namespaceId, ref.groupName, ref.serviceName, 'split'] as const,
   list: (ns: string) => ['services', ns, 'splits'] as const,

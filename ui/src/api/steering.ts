@@ -24,12 +24,12 @@ export const callerKinds = ['app', 'user', 'address'] as const;
 
 export type Mode = 'observe' | 'enforce';
 
-/** Without intentions a service has only the revision 0. */
+/** A service's intentions. If it has none, only revision is set, to 0. */
 export interface Intentions {
   revision: number;
   mode?: Mode;
   default?: 'allow' | 'deny';
-  /** kind:name */
+  /** Callers in the form kind:name. */
   allow?: string[];
   deny?: string[];
   sentinelApp?: string;
@@ -45,7 +45,7 @@ export type Limit = Intentions & { groupName: string; serviceName: string; mode:
 /** A service, an application or an address that calls a service. */
 export interface CallerRow extends Pick<Edge, 'via' | 'inferred' | 'queries' | 'lastSeen'> {
   from: Party;
-  /** How many of its clients subscribe or are denied; clients has some of them. */
+  /** The number of the caller's clients that subscribe or are denied. clients lists only a sample. */
   known: number;
   denied: number;
   clients: {

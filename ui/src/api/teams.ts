@@ -3,12 +3,12 @@ import { del, get, put, type Params } from './http';
 
 export type Level = '' | 'r' | 'rw';
 
-/** What a team may do with all configs and all services of a namespace. */
+/** A team's permissions on all configs and all services of a namespace. */
 export interface Rights {
   namespaceId: string;
   config: Level;
   naming: Level;
-  /** Its members own the namespace. */
+  /** True if the team's members own the namespace. */
   owner?: boolean;
 }
 
@@ -18,14 +18,14 @@ export interface Team {
   admin: boolean;
   members: string[];
   rights: Rights[];
-  /** The permissions that rights cannot express. */
+  /** The permissions that do not fit the per-namespace form of rights. */
   other: { resource: string; action: string }[];
   receivers: string[];
-  /** The caller may change its members, and delete it. */
+  /** Whether the user may change the team's members and delete the team. */
   mayStaff: boolean;
 }
 
-/** What it does not name stays as it is. */
+/** A partial update of a team. Anything that it does not list is unchanged. */
 export interface TeamChange {
   join: string[];
   leave: string[];
@@ -36,7 +36,7 @@ export interface TeamChange {
   untell: string[];
 }
 
-/** Whether a name is that of a user or a group of a directory or a provider, which have no password here. */
+/** Reports whether a name belongs to an LDAP or OIDC user or group, which has no local password. */
 export const isOutside = (name: string) => /^(LDAP|OIDC|GROUP)_/.test(name);
 
 const root = 'v3/console/ext';

@@ -6,7 +6,7 @@ export interface Permission {
   action: string;
 }
 
-/** The credential of a program. */
+/** A named token: a revocable credential for an application or a script. */
 export interface Token {
   name: string;
   username: string;
@@ -17,7 +17,7 @@ export interface Token {
   lastUsed: number;
   /** The original expiry, if the server's lifetime limit shortens the token. */
   requestedExpiry?: number;
-  /** Why permissions in the scope can never match. */
+  /** Warnings about permissions in the scope that can never match. */
   warnings?: string[];
 }
 

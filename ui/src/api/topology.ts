@@ -27,11 +27,11 @@ export interface TopologyEdge {
   inferred: boolean;
   queries?: number;
   lastSeen?: number;
-  /** The mode of the intentions that deny some of its callers. */
+  /** The mode of the service's intentions, if they deny some of the callers. */
   denied?: 'observe' | 'enforce';
 }
 
-/** Who uses what. */
+/** The dependency graph of services and their callers. */
 export interface Topology {
   nodes: TopologyNode[];
   edges: TopologyEdge[];

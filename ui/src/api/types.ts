@@ -70,9 +70,9 @@ export interface Subscriber {
 
 export interface UserRow {
   username: string;
-  /** Of a user of the directory or the provider, at their last login. */
+  /** The groups of an external user at the last login. */
   groups?: string[];
-  /** Such a user is an administrator, which no role shows. */
+  /** True if the external user is an administrator, which the user's roles do not show. */
   admin?: boolean;
 }
 
@@ -85,7 +85,7 @@ export interface PermissionRow {
   role: string;
   resource: string;
   action: string;
-  /** Why the permission can never match. */
+  /** The reason why the permission can never match. */
   warning?: string;
 }
 
@@ -98,17 +98,17 @@ export interface ImportResult {
   unrecognizedData?: { itemName: string }[];
 }
 
-/** What a node said, or that it said nothing. */
+/** Whether a node responded to a cluster-wide query. */
 export interface Answering {
   address: string;
   ok: boolean;
   error?: string;
 }
 
-/** A question about no namespace in particular is one about all of them. */
+/** Adds all=true to a query without a namespace, so that it covers all namespaces. */
 export const everywhere = <Q extends { namespaceId: string }>(q: Q) => ({ ...q, ...(q.namespaceId ? {} : { all: true }) });
 
-/** The page and the page size of an address. */
+/** Reads the page number and page size from the URL search parameters. */
 export function paging(search: Record<string, string | undefined>, size: number): { pageNo: number; pageSize: number } {
   return { pageNo: Math.max(1, Number(search.page) || 1), pageSize: Math.min(500, Math.max(1, Number(search.size) || size)) };
 }

@@ -2,7 +2,7 @@ import { configKeys, configList, queryConfigs } from '../api/config';
 import { client } from './client';
 import type { Search } from './query';
 
-/** Asks for what a page will show while its code is still on the way. */
+/** Prefetches a page's data while its code is still loading. */
 export function ahead(path: string, params: Record<string, string>, search: Search): void {
   if (path !== '/ns/$ns/configs') return;
   const q = configList(params.ns ?? 'public', search);

@@ -1,7 +1,7 @@
 import { QueryClient } from '@tanstack/react-query';
 import { ApiError } from '../api/errors';
 
-/** The cache of what the server said. A refusal is not asked for again; silence once. */
+/** The query cache. It retries a network error once, and never retries an error response. */
 export const client = new QueryClient({
   defaultOptions: {
     queries: {

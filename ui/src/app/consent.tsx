@@ -6,30 +6,33 @@ import { Checkbox } from '../ui/choice';
 import { Field, Input } from '../ui/field';
 import { usePolicy, useReviewPolicy } from './policy';
 
-const longest = 500; // letters of a note, as the server takes them
+const longest = 500; // the server's limit for a change note, in characters
 
 interface Consent {
-  /** What is sent to the server. */
+  /** The parameters to send with the write. */
   said: Said;
-  /** Why it cannot be done yet. */
+  /** The reason why the write cannot be confirmed yet, or false. */
   why: string | false;
   fields: ReactNode;
-  /** The text of the button if the write becomes a draft. */
+  /** The button label if the write will be submitted as a change request. */
   submit?: string | undefined;
 }
 
 export interface ConsentOptions {
-  /** A note is asked for where the namespace wants one. */
+  /** Prompts for a change note if the namespace requires one. */
   notes?: boolean;
-  /** A note may be given where none is wanted, too. */
+  /** Also offers an optional note if the namespace requires none. */
   offer?: boolean;
-  /** The write can be submitted as a draft. */
+  /** Whether the write can be submitted as a change request. */
   drafts?: boolean;
   /** The write's preview says that it requires approval. Use it instead of drafts. */
   approval?: boolean;
 }
 
-/** What the policy of a namespace asks for before it is written to: its id, and what the change is for. */
+/**
+ * Provides the form fields that a namespace's policy requires before a write: the namespace ID as confirmation, and a
+ * change note.
+ */
 export function useConsent(ns: string | undefined, { notes = true, offer = false, drafts = false, approval = false }: ConsentOptions = {}): Consent {
   const t = useT();
   const policy = usePolicy(ns ?? '');

@@ -3,7 +3,10 @@ import { follow, saveFile } from '../lib/save';
 import { useAct } from './mutate';
 import { useMe } from './server';
 
-/** Downloads a file with credentials in it. These need a login even where the console needs none, and a link could not ask for it. */
+/**
+ * Downloads a file that contains credentials. Such files require a login even if the console does not, and a plain
+ * link could not prompt for it.
+ */
 export function useDownload() {
   const { loginRequired } = useMe();
   return useAct({

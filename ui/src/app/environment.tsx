@@ -16,7 +16,7 @@ const tints = {
   gray: 'bg-(--env-gray)',
 } as const;
 
-/** What a namespace is marked with: its colour with a word, and a lock where it is protected. */
+/** A namespace's badge: its color and label, and a lock if it is protected. */
 export function EnvironmentBadge({ policy, name, className }: { policy: Policy; name: string; className?: string }) {
   const t = useT();
   if (!policy.color && !policy.label && !policy.protected) return null;
@@ -32,14 +32,14 @@ export function EnvironmentBadge({ policy, name, className }: { policy: Policy; 
   );
 }
 
-/** The badge of the namespace that the page is in. */
+/** The badge of the current namespace. */
 export function Environment() {
   const ns = useNamespace();
   const name = useNamespaceName(ns);
   return <EnvironmentBadge policy={usePolicy(ns)} name={name} className="shrink-0 max-sm:max-w-16" />;
 }
 
-/** A line under the header in the colour of the namespace. */
+/** A line under the header in the current namespace's color. */
 export function EnvironmentBand() {
   const { color } = usePolicy(useNamespace());
   return color ? <div aria-hidden data-band={color} className={cx('absolute inset-x-0 top-full h-[3px]', tints[color])} /> : null;

@@ -4,13 +4,13 @@ import { Checkbox } from '../ui/choice';
 import { useNamespaces } from './namespace';
 import { useAddress, type Search } from './query';
 
-/** Whether a list is of all namespaces, as its address says. */
+/** Reports whether the URL selects all namespaces. */
 export const isEverywhere = (search: Search) => search.in === 'all';
 
-/** The namespace that a list is about: '' for all of them, as the server has it. */
+/** Returns the namespace parameter for a list. The server treats '' as all namespaces. */
 export const within = (ns: string, search: Search) => (isEverywhere(search) ? '' : ns);
 
-/** Widens a list to all namespaces, and back. */
+/** Toggles a list between the current namespace and all namespaces. */
 export function Everywhere() {
   const t = useT();
   const [search, change] = useAddress();
@@ -20,7 +20,7 @@ export function Everywhere() {
   return <Checkbox checked={on} onChange={(next) => change({ in: next ? 'all' : undefined, page: undefined })} label={t.nav.everywhere} className="h-8" />;
 }
 
-/** For an empty list: one may be in the wrong namespace, as an administrator begins in public. */
+/** Offers to search all namespaces when a list is empty. Administrators start in public, which may be the wrong namespace. */
 export function LookEverywhere() {
   const t = useT();
   const [search, change] = useAddress();

@@ -1,9 +1,9 @@
-// How the palette finds a page: by words in any order, in either language, and with a slip.
+// Page search for the command palette. It matches words in any order, in either language, and tolerates a typo.
 import type { Dictionary } from '../i18n/dictionary';
 import { secretsIn } from '../lib/secrets';
 import type { PlaceId } from './nav';
 
-/** What people call a place, or want to do there. Both languages hold whichever is shown. */
+/** Alternative names and tasks for each page. Both languages match, regardless of the display language. */
 export const synonyms: Record<PlaceId, string> = {
   overview: 'overview home dashboard status problems incident running canary gray grey rollout 概览 首页 问题 故障 灰度',
   services: 'services service discovery naming registry providers retire 服务 注册 发现',
@@ -74,7 +74,7 @@ export const actionKeywords: Record<string, string> = {
   settings: 'setting center 设置中心',
 };
 
-// Whether a text begins with a word but for one letter that is wrong, missing or too many, or two that are swapped.
+// Reports whether text starts with word, allowing one substituted, missing or extra letter, or one transposition.
 function beginsNearly(text: string, word: string): boolean {
   let same = 0;
   while (same < word.length && text[same] === word[same]) same++;
@@ -83,12 +83,12 @@ function beginsNearly(text: string, word: string): boolean {
   return [left.slice(1), swapped].some((one) => rest.startsWith(one)) || [left, left.slice(1)].some((one) => rest.startsWith(one, 1));
 }
 
-/** The distances of a word from a place: the least that it takes to find it. */
+/** The match distance for each kind of match. Lower is better. */
 export const distances = { title: 0, synonym: 1, partOfTitle: 2, part: 3, slip: 4 };
 
 function distanceOf(word: string, title: string[], others: string[]): number {
   const whole = (one: string) => [word, `${word}s`, `${word}es`].includes(one) || `${one}s` === word;
-  // Chinese has no spaces: a word may be a part of another, or several in one.
+  // Chinese has no spaces, so a query word can be part of a word or contain several words.
   const han = /\p{Script=Han}/u.test(word);
   const part = (one: string) => (han ? one.includes(word) || word.includes(one) : one.startsWith(word));
   if (title.some(whole)) return distances.title;
@@ -104,7 +104,10 @@ const wordsOf = (text: string) =>
     .split(/[\s/:：()?？]+/)
     .filter(Boolean);
 
-/** How far what was typed is from a title and its synonyms: as far as the worst of its words, and Infinity if one is not there. */
+/**
+ * Returns the distance of a query from a title and its synonyms. It is the distance of the worst word, or Infinity if
+ * any word has no match.
+ */
 export function distance(typed: string, title: string, others = ''): number {
   return Math.max(0, ...wordsOf(typed).map((word) => distanceOf(word, wordsOf(title), wordsOf(others))));
 }
@@ -140,7 +143,7 @@ export function hintFor(t: Dictionary, typed: string, id: PlaceId): { text: stri
 
 const dots = (text: string) => secretsIn(text).reduceRight((shown, { from, to }) => `${shown.slice(0, from)}••••••${shown.slice(to)}`, text);
 
-/** A line of a config without the values of secrets, also where it has several keys, as JSON and URLs do. */
+/** Masks the secret values in a config line, including lines with several keys, as in JSON and URLs. */
 export const withoutSecrets = (line: string) =>
   dots(line)
     .split(/(?<=[{,;?&])/)

@@ -29,7 +29,7 @@ export function Logo() {
   );
 }
 
-// Green, amber and grey, and each with a word: how fresh the page is.
+// Shows the state of live updates as a colored dot with a label.
 function LiveDot() {
   const t = useT();
   const state = useStore(link);

@@ -1,6 +1,5 @@
-// The stream of live updates. It runs inside a shared worker, one for all tabs
-// (a browser opens six connections to a host, and each tab would take one), or
-// in the page itself where there are no shared workers.
+// The live update stream. It runs in a shared worker, because browsers allow only six connections per host and each
+// tab would otherwise use one. Without shared workers, it runs in the page.
 export type Link = 'connecting' | 'live' | 'polling' | 'ended';
 
 export type Message =
@@ -14,9 +13,9 @@ export interface Hub {
   stop(): void;
 }
 
-const silence = 5000; // milliseconds without a hello before polling takes over
-const pause = 3000; // milliseconds between failed polls, and before a refused stream is asked for again
-const refusals = 3; // of the stream, before polling takes over
+const silence = 5000; // milliseconds to wait for "hello" before falling back to polling
+const pause = 3000; // milliseconds before retrying a failed poll or a rejected stream
+const refusals = 3; // stream rejections before falling back to polling
 
 export function createHub(root: string, emit: (message: Message) => void): Hub {
   let source: EventSource | undefined;
@@ -51,7 +50,7 @@ export function createHub(root: string, emit: (message: Message) => void): Hub {
 
   const bye = (text: string) => {
     const { reason } = JSON.parse(text) as { reason: string };
-    if (reason !== 'login') return; // after a shutdown the browser connects again by itself
+    if (reason !== 'login') return; // after a shutdown, the browser reconnects automatically
     stop();
     emit({ kind: 'link', link: 'ended' });
   };
@@ -80,8 +79,8 @@ export function createHub(root: string, emit: (message: Message) => void): Hub {
     }
   };
 
-  // A browser connects again by itself when a stream breaks off, but not when it is
-  // answered with an error: by a server that is still starting, or the proxy before it.
+  // The browser reconnects automatically when a stream breaks, but not after an error response, such as one from a
+  // starting server or its proxy.
   const lost = () => {
     emit({ kind: 'link', link: 'connecting' });
     if (source?.readyState !== EventSource.CLOSED) return;

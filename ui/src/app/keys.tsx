@@ -16,13 +16,13 @@ export const openHelp = () => shown.set('help');
 
 const typing = (target: EventTarget | null) => target instanceof HTMLElement && (target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName));
 
-// What is on top: a dialog, or else the page. What lies beneath hears no key.
+// Returns the topmost dialog, if any. Content beneath it receives no shortcuts.
 const onTop = () => [...document.querySelectorAll('[role=dialog], [role=alertdialog]')].at(-1);
 
-// Where letters are for the thing that has the focus: to find an entry by its beginning.
+// Reports whether the target is in a menu or list box, where letter keys are used for type-ahead.
 const choosing = (target: EventTarget | null) => target instanceof Element && Boolean(target.closest('[role=menu], [role=listbox]'));
 
-/** Presses what names a key as its own: a button, a link, a tab, or what opens a menu. */
+/** Activates the visible button, link, tab or menu trigger whose data-key equals key. */
 function press(key: string): void {
   const found = [...(onTop() ?? document).querySelectorAll<HTMLElement>('[data-key]')].find((one) => one.dataset.key === key && one.checkVisibility());
   if (!found) return;
@@ -32,7 +32,7 @@ function press(key: string): void {
   else found.click();
 }
 
-// From no row one comes to the first.
+// Moves the focus to the next or previous row, or to the first row if no row has the focus.
 function step(down: boolean): void {
   const row = document.activeElement?.closest('main tbody tr');
   const next = row ? neighbour(row, down) : document.querySelector<HTMLElement>('main tbody tr[tabindex]');
@@ -58,11 +58,11 @@ function single(event: KeyboardEvent): void {
   }
 }
 
-/** The keys that work on every page; single characters can be switched off. */
+/** The global keyboard shortcuts. Single-character shortcuts can be disabled in the settings. */
 export function Keys({ entries }: { entries: Entry[] }) {
   const state = useStore(shown);
   const navigate = useNavigate();
-  const afterG = useRef(-Infinity); // it outlives the listener, which is replaced whenever the entries are
+  const afterG = useRef(-Infinity); // a ref, because the listener is replaced whenever entries changes
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
@@ -72,7 +72,7 @@ export function Keys({ entries }: { entries: Entry[] }) {
       }
       const combined = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState('AltGraph');
       if (combined || event.defaultPrevented || typing(event.target) || choosing(event.target) || shown.get() || !settings.get().shortcuts) return;
-      // When they were pressed counts, not when a busy page came to hear of it.
+      // Use the time of the key press, because a busy page may handle the event late.
       const went = !onTop() && event.timeStamp - afterG.current < 1000 && entries.flatMap(placesOf).find((item) => item.letter === event.key);
       afterG.current = event.key === 'g' ? event.timeStamp : -Infinity;
       if (went) void navigate({ to: went.to, search: went.search ?? {} });

@@ -1,4 +1,4 @@
-// Where bookmarks lead: those of Nacos's own console, and those of pages that we had.
+// Redirects for bookmarks of the Nacos console and of earlier Pharos releases.
 type Query = Record<string, string | undefined>;
 type Target = (q: Query, at: { ns: string; group: string; id: string }) => string;
 
@@ -30,7 +30,7 @@ const targets: Record<string, Target> = {
   register: () => '/overview',
 };
 
-// A page that has become a view of another one takes its filters along.
+// Redirects a page that is now a view of another page, preserving its filters.
 function moved(path: string, search: URLSearchParams): string | undefined {
   const [, ns = '', page, rest] = /^ns\/([^/]+)\/([^/]+)(\/[^/]+\/[^/]+)?$/.exec(path) ?? [];
   const to = (where: string, more: Record<string, string> = {}) => {
@@ -57,7 +57,7 @@ function moved(path: string, search: URLSearchParams): string | undefined {
   }
 }
 
-/** The address of today for an old one, or undefined. An empty namespace in Nacos's console is the public one. */
+/** Returns the current URL for a legacy one, or undefined. In the Nacos console, an empty namespace means public. */
 export function fromLegacy(hash: string): string | undefined {
   const [path = '', search = ''] = hash.replace(/^#?\/?/, '').split('?');
   const target = Object.hasOwn(targets, path) ? targets[path] : undefined;

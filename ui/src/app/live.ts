@@ -5,14 +5,14 @@ import { createStore } from '../lib/store';
 import { createHub, type Link, type Message } from './hub';
 import { server } from './server';
 
-/** How the page hears of changes. */
+/** The state of the live update connection. */
 export const link = createStore<Link | 'paused'>('connecting');
 export const outdated = createStore(false);
 export const lastTick = createStore<{ t: number; values: Record<string, number> } | undefined>(undefined);
 
 const root = () => new URL('v3/console/ext', document.baseURI.split('#')[0]).href;
 
-// Which queries a topic is about.
+// Returns the query keys that a topic invalidates.
 function keysOf(topic: string): string[][] {
   const [area = '', ...rest] = topic.split('/').map(decodeURIComponent);
   const ns = rest[0] ?? '';
@@ -45,8 +45,8 @@ function keysOf(topic: string): string[][] {
   }
 }
 
-// How far the events were before anything that the page shows was asked for, and
-// what it has heard since. A stream that begins further on has left something out.
+// The last known event position: initially from before the page loaded any data, then advanced by each event. If a
+// stream starts at a later position, events were missed.
 let heard: EventsAt | undefined;
 
 function greeted({ uiBuild, epoch, seq }: Extract<Message, { kind: 'hello' }>, client: QueryClient): void {
@@ -97,12 +97,12 @@ function inPage(receive: (message: Message) => void): Send {
 
 let send: Send | undefined;
 
-/** Hears of nothing more: the session is about to end. */
+/** Stops live updates, before the session ends. */
 export function goSilent(): void {
   send?.('leave');
 }
 
-/** Begins to listen to what comes after a place in the events, or listens again as somebody else after a log-in. */
+/** Starts live updates from an event position. After a new login, it restarts them as the new user. */
 export function goLive(client: QueryClient, since: EventsAt): void {
   heard = { ...since };
   if (send) {

@@ -15,7 +15,7 @@ import { usePasswordProblem } from './password';
 import { useServer } from './server';
 import { hasProvider, leaveToLogIn, logInBeside, ofProvider, onLoginBeside, outcome } from './sso';
 
-/** The card on an otherwise empty page. */
+/** The card layout of the login and setup pages. */
 function Entrance({ title, text, children }: { title: string; text?: string; children: ReactNode }) {
   const t = useT();
   const has = useServer();
@@ -56,7 +56,7 @@ function useCountdown(): [number, (seconds: number) => void] {
   return [left, setLeft];
 }
 
-/** The way to the identity provider, above the form for local users. Over a page it opens another tab. */
+/** The single sign-on button, shown above the local login form. In the re-login dialog, it opens a new tab. */
 function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) => void }) {
   const t = useT();
   const keys = t.errorKeys as Record<string, string>;
@@ -79,7 +79,7 @@ function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) =>
   );
 }
 
-/** Name and password; used on the page of its own, without a name, and over a page whose session ended. */
+/** The username and password form. It is used on the login page, without a name, and in a dialog when a session has expired. */
 export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: Me) => void }) {
   const t = useT();
   const sso = hasProvider();
@@ -180,7 +180,7 @@ function invent(length = 20): string {
   return text;
 }
 
-/** Makes the first administrator. */
+/** The form that creates the first administrator. */
 export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
   const t = useT();
   const has = useServer();

@@ -8,27 +8,27 @@ import { texts } from '../i18n';
 import { complain, say } from '../ui/toast';
 import { client } from './client';
 
-// Refusals of who has not said what the policy of the namespace asks for.
+// The error keys for a missing confirmation or note that the namespace policy requires.
 const asked = ['unconfirmed', 'note_required'];
 
 export interface Act<T, R> {
   run: (input: T) => Promise<R>;
-  /** What to say when it is done. */
+  /** The success message. */
   done?: string | ((result: R, input: T) => string);
-  /** The queries whose answers are no longer true. */
+  /** The query keys to invalidate. */
   stale?: readonly (readonly unknown[])[];
   then?: (result: R, input: T) => void;
-  /** In the place of then, if the write has become a draft. The draft's page opens next. */
+  /** Called instead of then if the write became a change request, whose page opens next. */
   proposed?: () => void;
-  /** The page says itself that a change waits, so it stays open. */
+  /** Stays on the current page instead of opening the change request, because the page shows the pending change itself. */
   stays?: boolean;
-  /** Deals with an error itself; true if nothing more need be said. */
+  /** Handles an error. It returns true to suppress the default error message. */
   fail?: (error: unknown) => boolean;
 }
 
-/** A write: says how it went and renews what it touched. */
+/** Returns a mutation that reports its outcome and invalidates the affected queries. */
 export function useAct<T = void, R = unknown>({ run, done, stale = [], then, proposed, stays, fail }: Act<T, R>) {
-  const router = useRouter({ warn: false }); // the login has none
+  const router = useRouter({ warn: false }); // the login page has no router
   return useMutation<R, unknown, T>({
     mutationFn: run,
     onSuccess: async (result, input) => {
@@ -45,7 +45,7 @@ export function useAct<T = void, R = unknown>({ run, done, stale = [], then, pro
       await Promise.all(stale.map((queryKey) => client.invalidateQueries({ queryKey })));
     },
     onError: (error) => {
-      if (error instanceof ApiError && asked.includes(error.key)) void client.invalidateQueries({ queryKey: policiesKey }); // it came meanwhile
+      if (error instanceof ApiError && asked.includes(error.key)) void client.invalidateQueries({ queryKey: policiesKey }); // the policy has changed since it was loaded
       if (error instanceof ApiError && error.key === 'review_required') void client.invalidateQueries({ queryKey: draftKeys.policies });
       if (!fail?.(error)) complain(error);
     },

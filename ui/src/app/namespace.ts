@@ -7,7 +7,7 @@ import { createStore, useStore } from '../lib/store';
 
 const last = createStore(recall('ns', 'public'));
 
-/** The namespace of the address, or on pages of the whole server the one that was last in it. */
+/** Returns the namespace in the URL or, on server-wide pages, the most recently used namespace. */
 export function useNamespace(): string {
   const { ns } = useParams({ strict: false }) as { ns?: string };
   const remembered = useStore(last);
@@ -24,14 +24,14 @@ export function chooseNamespace(ns: string): void {
   remember('ns.recent', recent.slice(0, 5));
 }
 
-/** Somebody who sees nothing in the namespace that was open last begins in the first one where they do. */
+/** Switches to the first visible namespace if the user cannot see the most recently used one. */
 export function beginWhere(seen: string[]): void {
   if (seen.length && !seen.includes(last.get())) chooseNamespace([...seen].sort()[0]!);
 }
 
 export const useNamespaces = () => useQuery({ queryKey: namespacesKey, queryFn: listNamespaces, staleTime: 60_000 });
 
-/** What people call the namespace. */
+/** Returns the display name of a namespace. */
 export function useNamespaceName(id: string): string {
   const { data } = useNamespaces();
   return data?.find((one) => one.namespace === id)?.namespaceShowName || id;

@@ -7,31 +7,31 @@ import { may, mayGlobal, ownsSome, seenIn } from './server';
 
 export type PlaceId = keyof Dictionary['nav']['places'];
 
-/** How many things need somebody, with the words for that. */
+/** A badge with the number of items that need attention, and its description. */
 export interface Count {
   n: number;
   level: 'bad' | 'warn' | 'info';
   text: string;
 }
 
-/** Where one can go. */
+/** A navigation destination. */
 export interface Place {
   id: PlaceId;
   to: string;
   search?: Search;
   text: string;
-  /** The letter after "g" that leads there. */
+  /** The key that navigates here when pressed after "g". */
   letter?: string;
   count?: Count | undefined;
 }
 
-/** An entry of the sidebar. It leads to the first of its views. */
+/** A sidebar entry. It links to its first view. */
 export interface Entry {
   text: string;
   icon: LucideIcon;
-  /** The row above its pages. */
+  /** The views in the row above the entry's pages. */
   views: Place[];
-  /** Tabs, filters and further pages of it: the palette and the letters lead there, too. */
+  /** Additional tabs, filters and pages, which the command palette and shortcuts can also reach. */
   more: Place[];
 }
 
@@ -43,14 +43,14 @@ function counts(t: Dictionary, pending: Pending | undefined): Record<'firing' | 
   };
 }
 
-/** Where one may go: what the server lacks or the caller may not see is left out. */
+/** Returns the sidebar entries, omitting features that the server lacks and pages that the user cannot access. */
 export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string, pending?: Pending): Entry[] {
   const at = `/ns/${encodeURIComponent(ns)}`;
   const config = has.modules.config && may(me, ns, 'config', 'r');
   const naming = has.modules.naming && may(me, ns, 'naming', 'r');
   const reads = (area: Parameters<typeof mayGlobal>[1]) => mayGlobal(me, area, 'r');
   const { firing, waiting } = counts(t, pending);
-  // The badge counts those of all namespaces, and must not lead to fewer.
+  // The badge counts change requests in all namespaces, so its link must show all of them.
   const waits: Search = !config || pending?.approvals.some((one) => one.namespaceId !== ns) ? { in: 'all' } : {};
   const place = (shown: boolean, id: PlaceId, to: string, rest: Partial<Place> = {}): Place[] => (shown ? [{ id, to, text: t.nav.places[id], ...rest }] : []);
   const entry = (text: string, icon: LucideIcon, views: Place[][], more: Place[][] = []): Entry => ({ text, icon, views: views.flat(), more: more.flat() });
@@ -131,10 +131,13 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
 
 export const placesOf = (entry: Entry) => [...entry.views, ...entry.more];
 
-// A page is the same in every namespace.
+// Removes the namespace ID from a path, so that a page matches in every namespace.
 const pageOf = (path: string) => path.replace(/^\/ns\/[^/]+/, '/ns');
 
-/** The entry that a path belongs to, and the view if the path is of the view itself, not of a page below it. The parameter tab selects among views with the same path. */
+/**
+ * Returns the entry that a path belongs to. The view is set only if the path is the view's own, not that of a subpage.
+ * tab selects among views with the same path.
+ */
 export function locate(entries: Entry[], path: string, tab?: string | null): { entry: Entry | undefined; view: Place | undefined } {
   const page = pageOf(path);
   const entry = entries.find((one) => placesOf(one).some(({ to }) => `${page}/`.startsWith(`${pageOf(to)}/`)));

@@ -1,4 +1,4 @@
-/** A page: its place in the address, and its code, which is fetched when it is first opened. */
+/** A page's route and the loader for its code, which is fetched on first use. */
 export interface Page {
   path: string;
   load: () => Promise<Record<string, unknown>>;
@@ -7,7 +7,7 @@ export interface Page {
 
 const page = <P extends string>(path: P, load: Page['load'], name: string) => ({ path, load, name });
 
-/** Every page. This file imports none of them, and nothing else. */
+/** All pages. This file must have no static imports. */
 export const pages = [
   page('/overview', () => import('../pages/overview/overview'), 'OverviewPage'),
   page('/alarms', () => import('../pages/alarms/alarms'), 'AlarmsPage'),
@@ -51,7 +51,7 @@ export const pages = [
 
 export type Path = (typeof pages)[number]['path'];
 
-/** The page of an address's hash; the first one where there is none. */
+/** Returns the page for a URL hash, or the first page if the hash has no path. */
 export function pageOf(hash: string): Page | undefined {
   const parts = hash.replace(/^#/, '').split('?')[0]!.split('/');
   if (parts.length < 2 || (parts.length === 2 && !parts[1])) return pages[0];

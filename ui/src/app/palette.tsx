@@ -77,7 +77,7 @@ function place(found: Found): [to: string, search?: Search] {
   }
 }
 
-// The server cuts a long line around what was found, and may cut off the key that tells a secret.
+// The server truncates a long line around the match, which may remove the key that identifies a secret.
 const maxSnippet = 100;
 const maxQuery = 100; // bytes
 
@@ -86,10 +86,10 @@ function snippetOf({ snippet, line }: Found, named: (line: number) => string): s
   return snippet.length > maxSnippet ? named(line) : withoutSecrets(snippet);
 }
 
-// "restrict callers of orders", "limit who calls orders", "谁能调用 orders"
+// Matches queries such as "restrict callers of orders", "limit who calls orders" and "谁能调用 orders".
 const whoCalls = /(?:\bwho (?:may |can )?calls? |\bcallers of |谁.{0,2}调用)\s*([^\s?？]+)/i;
 
-/** One field that finds pages, things in all namespaces, and contents. */
+/** The command palette. It searches pages, resources in all namespaces, and config content. */
 export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClose: () => void }) {
   const t = useT();
   const has = useServer();
@@ -115,7 +115,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
     });
     return { items: (enabled && data?.items) || [], isFetching };
   };
-  // The slow searches are asked apart, so that the names do not wait for them.
+  // The slow searches use separate requests, so that they do not delay the name matches.
   const names = useFound(called ?? asked, '', asked !== '');
   const others = useFound(asked, 'deleted,client', asked.length > 2 && has.modules.config);
   const contents = useFound(asked, 'content', asked.length > 2 && Boolean(has.features.contentSearch));
@@ -173,9 +173,10 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   const named = [...names.items, ...others.items];
   const exact = named.filter((found) => !found.near);
   const found = exact.length ? things(t.palette.things, exact) : things(t.palette.near, named);
-  // Who types a whole word of a page means the page; a part of one is more often a part of a name.
+  // A whole word of a page title most likely means the page. A partial word more often belongs to a resource name.
   const meansPage = (pages[0]?.far ?? Infinity) <= distances.synonym || !exact.length;
-  // This search does not see secrets, so its silence must not pass for "it is nowhere".
+  // This search skips secrets, so an empty result does not prove that the value is unused. Offer the value search
+  // instead.
   const findValue = () => {
     handed.set(wanted);
     go('/keys')();

@@ -5,7 +5,7 @@ import { FormDialog } from '../ui/dialog';
 import { Field, Password } from '../ui/field';
 import { useAct } from './mutate';
 
-const least = 8; // characters, a floor against accidents; the server decides
+const least = 8; // minimum length, to catch mistakes; the server enforces the actual policy
 
 export function usePasswordProblem(): (password: string) => string {
   const t = useT();

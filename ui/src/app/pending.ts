@@ -3,5 +3,8 @@ import { getPending, overviewKeys } from '../api/overview';
 import { settings } from '../lib/settings';
 import { useStore } from '../lib/store';
 
-/** What fires and what waits. The live feed keeps it fresh, but does not tell of a silence that runs out. */
+/**
+ * Returns the firing alarms and pending change requests. It also polls, because no live update reports that a silence
+ * has expired.
+ */
 export const usePending = () => useQuery({ queryKey: overviewKeys.pending, queryFn: getPending, refetchInterval: useStore(settings).live && 60_000 }).data;

@@ -2,10 +2,10 @@ import { useQuery } from '@tanstack/react-query';
 import { draftKeys, listReviewPolicies, type ReviewPolicy } from '../api/drafts';
 import { listPolicies, policiesKey, type Policy } from '../api/policy';
 
-/** The policies of the namespaces that have one. */
+/** Queries all namespace policies. */
 const usePolicies = () => useQuery({ queryKey: policiesKey, queryFn: listPolicies, staleTime: 60_000 });
 
-/** The policy of a namespace: nothing is asked for where there is none. */
+/** Returns a namespace's policy, or a default without requirements if it has none. */
 export function usePolicy(ns: string): Policy {
   const { data } = usePolicies();
   return (
@@ -13,7 +13,7 @@ export function usePolicy(ns: string): Policy {
   );
 }
 
-/** Whether a namespace requires reviews: null if not, undefined while that is unknown. */
+/** Returns a namespace's approval policy. It is null if no approval is required, and undefined while unknown. */
 export function useReviewPolicy(ns: string | undefined): ReviewPolicy | null | undefined {
   const { data } = useQuery({ queryKey: draftKeys.policies, queryFn: listReviewPolicies, staleTime: 60_000, enabled: ns !== undefined });
   return ns === undefined ? null : data && (data.find((one) => one.namespaceId === (ns || 'public')) ?? null);

@@ -4,17 +4,17 @@ import { adopt, settings, shared } from '../lib/settings';
 import { createStore, useStore } from '../lib/store';
 import { caller } from './server';
 
-// What follows a user from browser to browser. It is kept at the server under their
-// name, and in this browser where nobody is logged in.
+// The user's preferences. They are stored on the server, so that they apply in every browser, or locally if no user is
+// logged in.
 const kept = createStore<Record<string, unknown>>({});
 
 let user: string | undefined;
-let told = ''; // the settings that the server has, or is about to have
+let told = ''; // the settings that were last sent to or loaded from the server
 
-const owed = 'prefs.owed'; // whose settings of this browser the server has not got yet
+const owed = 'prefs.owed'; // storage key: the user whose local settings are not yet on the server
 
-// One write of a key after the other, and of those that wait the last: so that the
-// last one counts at the server, too.
+// Writes of a key are serialized, and only the latest queued value is sent, so that the last write also wins on the
+// server.
 const waiting = new Map<string, unknown>();
 const writing = new Map<string, Promise<void>>();
 
@@ -26,7 +26,7 @@ async function write(key: string): Promise<void> {
       await putPref(key, value);
     }
   } finally {
-    // at once, so that nothing is added to one that has ended
+    // Delete synchronously, so that no value is queued for a writer that has finished.
     writing.delete(key);
     waiting.delete(key);
   }
@@ -48,7 +48,7 @@ function tell(name: string): void {
   remember(owed, name);
   put('settings', mine()).then(
     () => recall(owed, '') === name && remember(owed, ''),
-    () => undefined, // they go out when the page is next loaded
+    () => undefined, // retried at the next page load
   );
 }
 
@@ -61,15 +61,15 @@ async function open(name: string): Promise<void> {
   const before = told;
   const found = await getPrefs().catch(() => undefined);
   if (!found || user !== name) return;
-  kept.set({ ...found, ...kept.get() }); // what was kept meanwhile is newer
-  if (told !== before) return; // changed meanwhile
+  kept.set({ ...found, ...kept.get() }); // values stored during the request are newer
+  if (told !== before) return; // the settings changed during the request
   if (recall(owed, '') === name) return tell(name);
   adopt(found.settings, (next) => {
     told = JSON.stringify(shared(next));
   });
 }
 
-/** Follows who is logged in. */
+/** Loads the preferences whenever the logged-in user changes. */
 export function followUser(): void {
   caller.subscribe(() => {
     const name = caller.get()?.username;
@@ -80,10 +80,10 @@ export function followUser(): void {
   });
 }
 
-/** A value that follows the user. */
+/** Returns one of the user's preferences. */
 export const usePref = (key: string): unknown => useStore(kept)[key];
 
-/** Changes a value that is kept, as it is by now, whichever browser changed it last. */
+/** Updates a preference based on its latest value, which another browser may have written. */
 export async function keep(key: string, change: (now: unknown) => unknown): Promise<void> {
   const name = user;
   const all = name ? await getPrefs() : kept.get();

@@ -13,7 +13,7 @@ export interface Previews {
   data: Preview[] | undefined;
   error: unknown;
   loading: boolean;
-  /** Why the writes cannot be confirmed. It is false only if data describes the current input. */
+  /** The reason why the writes cannot be confirmed. It is false only if data describes the current input. */
   why: string | false;
   refetch: () => void;
 }

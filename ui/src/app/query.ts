@@ -4,7 +4,7 @@ import { paging } from '../api/types';
 
 export type Search = Record<string, string | undefined>;
 
-/** The part of the address behind the question mark: filters, sort and page live there. */
+/** Returns the URL search parameters, which hold filters, sort order and page, and a function that updates them. */
 export function useAddress(): [Search, (part: Search, keep?: boolean) => void] {
   const search = useSearch({ strict: false }) as Search;
   const navigate = useNavigate();
@@ -18,13 +18,13 @@ function clean(search: Search): Search {
   return Object.fromEntries(Object.entries(search).filter(([, value]) => value));
 }
 
-/** The parts of the path that name things. */
+/** Returns the namespace, group and name from the URL path. */
 export function usePath(): { ns: string; group: string; name: string } {
   const { ns = 'public', group = '', name = '' } = useParams({ strict: false }) as Record<string, string>;
   return { ns, group, name };
 }
 
-/** A text that follows typing at once and the address a little later, unless that is of another page by then. */
+/** Returns text that updates on every keystroke and is committed after a delay, unless the user has navigated to another page. */
 export function useTyped(value: string, commit: (value: string) => void, wait = 250): [string, (value: string) => void] {
   const [text, setText] = useState(value);
   const router = useRouter();
@@ -52,7 +52,7 @@ export function useTyped(value: string, commit: (value: string) => void, wait = 
   return [text, setText];
 }
 
-/** Page and page size of the address. */
+/** Returns the page number and page size from the URL. */
 export function usePaging(size = 50): { page: number; size: number; go: (page: number, size: number) => void } {
   const [search, change] = useAddress();
   const asked = paging(search, size);
@@ -64,9 +64,9 @@ export function usePaging(size = 50): { page: number; size: number; go: (page: n
 }
 
 const kept = new Map<string, unknown>();
-const maxKept = 200; // places of the history; who goes back further finds things as they were first
+const maxKept = 200; // history entries whose state is retained; older ones revert to the initial state
 
-/** A state that is there again for who comes back to this place of the history. */
+/** Like useState, but the value is restored when the user returns to this browser history entry. */
 export function useKept<T>(name: string, first: T): [T, (value: T) => void] {
   const place = useLocation({ select: (at) => (at.state as { __TSR_key?: string }).__TSR_key ?? '' });
   const at = `${place} ${name}`;

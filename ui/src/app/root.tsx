@@ -43,8 +43,8 @@ function enter(me: Me): void {
   goLive(client, me.events);
 }
 
-// The session ended under a page: the log-in comes over it, what was typed
-// stays, and the refused calls go out again.
+// Shows a login dialog over the page when the session expires. User input is preserved, and the failed requests are
+// retried.
 function Renewal() {
   const t = useT();
   const me = useStore(caller);
@@ -55,7 +55,8 @@ function Renewal() {
   }, []);
   if (!done.length) return null;
   const finish = (user: Me) => {
-    // With authorization off only the routes of credentials read the session: for all others the caller is still nobody.
+    // With authorization off, only the credential endpoints use the session. For all others, the user remains
+    // unauthenticated.
     const next = user.loginRequired ? user : (me ?? user);
     const other = next.username !== me?.username;
     caller.set(next);
@@ -64,7 +65,7 @@ function Renewal() {
     done.forEach((resolve) => resolve());
     if (other) client.clear();
   };
-  // Where the console needs no login no session has ended, and there may be nobody to log in as yet.
+  // If the console requires no login, no session has expired, and no user may exist yet.
   const open = me?.loginRequired === false;
   const first = open && has?.auth.setupNeeded;
   const made = (next: Me) => {

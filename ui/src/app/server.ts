@@ -1,11 +1,11 @@
 import type { Area, Capabilities, Me } from '../api/session';
 import { createStore, useStore } from '../lib/store';
 
-/** What the server said about itself when the page was loaded, and who is logged in. */
+/** The server's capabilities as of page load. caller holds the logged-in user. */
 export const server = createStore<Capabilities | undefined>(undefined);
 export const caller = createStore<Me | undefined>(undefined);
 
-/** The caller logs out: nothing is shown any more, so that nothing asks without a session. */
+/** True during logout. The console then renders nothing, so that no request is sent without a session. */
 export const leaving = createStore(false);
 
 export const useServer = () => useStore(server)!;
@@ -14,27 +14,30 @@ export const serverVersion = () => server.get()?.version ?? '';
 
 export type Kind = 'config' | 'naming';
 
-/** Whether the caller may do this somewhere in the namespace. With rights on parts of it only the server knows: let them try. */
+/**
+ * Reports whether the user may perform the action somewhere in the namespace. With partial permissions, it lets the
+ * user try, because only the server can decide.
+ */
 export function may(me: Me, ns: string, kind: Kind, action: 'r' | 'w'): boolean {
   if (me.admin) return true;
   const rights = me.namespaces[ns];
   return Boolean(rights && (rights[kind].includes(action) || (rights.part && (action === 'w' || rights.reads))));
 }
 
-/** Whether the caller sees all of that kind in the namespace: then an empty list means that there is nothing. */
+/** Reports whether the user can read all resources of a kind in the namespace, so that an empty list means that none exist. */
 export const seesAll = (me: Me, ns: string, kind: Kind) => me.admin || Boolean(me.namespaces[ns]?.[kind].includes('r'));
 
-/** The namespaces in which the caller sees something. */
+/** Returns the namespaces in which the user can read at least one resource. */
 export const seenIn = (me: Me) => Object.keys(me.namespaces).filter((ns) => may(me, ns, 'config', 'r') || may(me, ns, 'naming', 'r'));
 
 export function mayGlobal(me: Me, area: Area, action: 'r' | 'w'): boolean {
   return me.admin || me.global[area].includes(action);
 }
 
-/** Whether the caller manages a namespace. What has none is for administrators. */
+/** Reports whether the user manages a namespace. Resources without a namespace require an administrator. */
 export const owns = (me: Me, ns: string | undefined) => me.admin || Boolean(ns && me.namespaces[ns]?.owner);
 
-/** The namespaces that the caller owns without being an administrator. */
+/** Returns the namespaces on which the user has the owner permission. */
 export const owned = (me: Me) => Object.keys(me.namespaces).filter((ns) => me.namespaces[ns]?.owner);
 
 export const ownsSome = (me: Me) => me.admin || owned(me).length > 0;

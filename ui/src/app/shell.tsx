@@ -18,7 +18,7 @@ import { Strips } from './strips';
 function Drawer({ onClose, children }: { onClose: () => void; children: ReactNode }) {
   const t = useT();
   useEffect(() => {
-    // Before a dialog above it hears the key, which closes that alone.
+    // Listen in the capture phase, before an open dialog handles the key, so that Escape closes only the dialog.
     const close = (event: KeyboardEvent) => event.key === 'Escape' && !document.querySelector('[role=dialog], [role=menu]') && onClose();
     addEventListener('keydown', close, true);
     return () => removeEventListener('keydown', close, true);
@@ -34,7 +34,7 @@ function Drawer({ onClose, children }: { onClose: () => void; children: ReactNod
   );
 }
 
-/** The frame around every page. */
+/** The layout around every page. */
 export function Shell() {
   const t = useT();
   const me = useMe();
@@ -89,7 +89,7 @@ export function Shell() {
         )}
         <div className="flex min-w-0 flex-1 flex-col">
           {entry && view && entry.views.length > 1 && <Views views={entry.views} current={view} />}
-          {/* data-at is the address of what is shown, which comes a little after that of the window. */}
+          {/* data-at is the URL of the rendered page, which lags slightly behind the window's URL. */}
           <main id="main" tabIndex={-1} aria-busy={busy || undefined} data-at={at} className="min-w-0 flex-1 px-4 py-4 outline-none sm:px-6 sm:py-5">
             <Strips onOverview={view?.id === 'overview'} />
             <Outlet />

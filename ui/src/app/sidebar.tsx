@@ -28,7 +28,7 @@ function Counter({ count, className }: { count: Count | undefined; className?: s
 const row = 'relative flex h-9 w-full items-center gap-2.5 rounded-md px-2.5 text-sm';
 const look = (current: boolean) => (current ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:bg-hover hover:text-fg');
 
-/** The entries, and the help below them. */
+/** The sidebar entries, followed by the help links. */
 export function Entries({ entries, current, narrow, onGo }: { entries: Entry[]; current: Entry | undefined; narrow: boolean; onGo?: () => void }) {
   const t = useT();
   const navigate = useNavigate();
@@ -75,7 +75,7 @@ export function Entries({ entries, current, narrow, onGo }: { entries: Entry[]; 
   );
 }
 
-/** The views of an entry, above the one that is shown. */
+/** The row of an entry's views, shown above the current page. */
 export function Views({ views, current }: { views: Place[]; current: Place }) {
   const t = useT();
   const row = useRef<HTMLElement>(null);

@@ -9,8 +9,8 @@ import { absolute } from '../lib/time';
 import { Strip } from '../ui/states';
 import { link } from './live';
 
-const pause = 1500; // milliseconds between two questions whether it is there again
-const patience = 2500; // milliseconds for an answer
+const pause = 1500; // milliseconds between probes of an unreachable server
+const patience = 2500; // probe timeout in milliseconds
 
 const answers = () =>
   fetch(address('v3/console/health/liveness', {}), { signal: AbortSignal.timeout(patience), cache: 'no-store' }).then(
@@ -18,7 +18,8 @@ const answers = () =>
     () => false,
   );
 
-// Since when the server of this page does not answer; 0 while it does. It is asked once the events break off.
+// Returns the time since which the server has been unreachable, or 0. Probing starts when the event stream
+// disconnects.
 function useSilence(): number {
   const lost = useStore(link) === 'connecting';
   const [since, setSince] = useState(0);
@@ -45,7 +46,10 @@ function useSilence(): number {
   return since;
 }
 
-/** This page as another node shows it: at its own port, or, where this one came by that of consoles, at the same. */
+/**
+ * Returns this page's URL on another node. It uses that node's port, unless this page was loaded from the dedicated
+ * console port.
+ */
 function at(node: string, self: string): string {
   const there = new URL(location.href);
   const to = new URL(`http://${node}`);
@@ -54,7 +58,7 @@ function at(node: string, self: string): string {
   return there.href;
 }
 
-/** Says that the node that the browser is on does not answer, and which others there are. */
+/** Reports that the node serving the console is unreachable, and lists the other nodes. */
 export function Silence() {
   const t = useT();
   const since = useSilence();

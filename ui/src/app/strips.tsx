@@ -12,7 +12,7 @@ import { Silence } from './silence';
 
 const key = 'nc.noauth';
 
-/** What the whole console should know before it reads on. */
+/** The global notice banners above every page. */
 export function Strips({ onOverview }: { onOverview: boolean }) {
   const t = useT();
   const me = useMe();
@@ -20,7 +20,7 @@ export function Strips({ onOverview }: { onOverview: boolean }) {
   const old = useStore(outdated);
   const refused = useLeader();
   const [hidden, setHidden] = useState(() => sessionStorage.getItem(key) === '1');
-  const open = !me.loginRequired && !hidden && !onOverview; // which has it among its problems
+  const open = !me.loginRequired && !hidden && !onOverview; // the overview already lists this problem
   return (
     <div className="mb-4 flex flex-col gap-2 empty:hidden">
       <Silence />

@@ -10,7 +10,7 @@ import { cx } from '../ui/cx';
 import { SearchInput } from '../ui/field';
 import { chooseNamespace, useNamespace, useNamespaceName, useNamespaces } from './namespace';
 
-const shown = 200; // namespaces in the list at once; more are found by typing
+const shown = 200; // maximum number of listed namespaces; typing finds the rest
 
 function arrange(all: Namespace[], starred: string[], typed: string): Namespace[] {
   const recent = recall<string[]>('ns.recent', []);
@@ -22,7 +22,7 @@ function arrange(all: Namespace[], starred: string[], typed: string): Namespace[
     .slice(0, shown);
 }
 
-// Arrow keys walk through the list; the field keeps what is typed.
+// Moves the focus through the list with the arrow keys, preserving the text in the search field.
 function walk(event: KeyboardEvent<HTMLElement>) {
   if (event.key !== 'ArrowDown' && event.key !== 'ArrowUp') return;
   const stops = [...event.currentTarget.querySelectorAll<HTMLElement>('input, [data-option]')];
@@ -31,7 +31,7 @@ function walk(event: KeyboardEvent<HTMLElement>) {
   event.preventDefault();
 }
 
-/** The switch between namespaces: a page of one namespace becomes that page of another. */
+/** The namespace switcher. It opens the same page in the selected namespace. */
 export function NamespaceSwitch() {
   const t = useT();
   const current = useNamespace();

@@ -8,8 +8,8 @@ type Widen<T> = T extends string
       ? readonly Widen<E>[]
       : { [K in keyof T]: Widen<T[K]> };
 
-/** Every text of the console. English is the measure: a translation with a text missing does not compile. */
+/** All console strings. English defines the type, so a translation with a missing string does not compile. */
 export type Dictionary = Widen<typeof en>;
 
-/** What the check of a text can find. */
+/** The codes of the problems that content validation can report. */
 export type LintCode = keyof Dictionary['lint'];

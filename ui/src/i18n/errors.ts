@@ -4,7 +4,7 @@ import { texts } from './index';
 // The generic start of a denial. The missing permission follows it in English, and is also in the error's params.
 const refusal = 'authorization failed!';
 
-/** What went wrong, in the reader's language where the server's code is known. */
+/** Returns an error message, localized if the server's error code is known. */
 export function errorText(error: unknown): string {
   const t = texts();
   if (error instanceof Unreachable) return t.errors.unreachable;

@@ -5,7 +5,7 @@ import { fetchTexts } from './fetch';
 
 const current = createStore<Dictionary | undefined>(undefined);
 
-/** Loads the chosen language, and again whenever another one is chosen. */
+/** Loads the selected language, and reloads whenever the selection changes. */
 export async function startLanguage(): Promise<void> {
   let shown: Language | undefined;
   const follow = async () => {
@@ -20,7 +20,7 @@ export async function startLanguage(): Promise<void> {
   settings.subscribe(() => void follow());
 }
 
-/** The texts, outside of components. */
+/** Returns the current strings, for use outside components. */
 export function texts(): Dictionary {
   return current.get()!;
 }

@@ -1,8 +1,7 @@
 import type { Dictionary } from './dictionary';
 
-// A language that nobody speaks: every letter has an accent, and every text is
-// about 40 % longer. What it does not reach was written past the catalogue, and
-// what it breaks has no room for a longer language. For tests only.
+// Pseudo-localization, for tests only. Every letter is accented and every string is about 40% longer, which exposes
+// hard-coded strings and layouts that have no room for longer translations.
 const plain = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const accented = 'àƀćđéƒĝĥíĵķĺḿńóþǫŕśţúṽŵẋýžÀɃĆĐÉƑĜĤÍĴĶĹḾŃÓÞǪŔŚŢÚṼŴẊÝŽ';
 
@@ -20,5 +19,5 @@ function translate(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value as object).map(([key, one]) => [key, translate(one)]));
 }
 
-/** The texts of a language as they would look in one that is longer. */
+/** Returns the pseudo-localized version of a dictionary. */
 export const pseudo = (texts: Dictionary) => translate(texts) as Dictionary;

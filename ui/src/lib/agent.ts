@@ -15,7 +15,7 @@ const systems: [RegExp, string][] = [
   [/\bLinux\b/, 'Linux'],
 ];
 
-/** A browser in two words, of what it calls itself; that itself where it is none that is known. */
+/** Shortens a user agent to its browser and operating system. An unrecognized user agent is returned as is. */
 export function agentName(agent: string): string {
   const browser = browsers.map(([pattern, name]) => [pattern.exec(agent)?.[1], name] as const).find(([version]) => version);
   const system = systems.find(([pattern]) => pattern.test(agent))?.[1];

@@ -2,12 +2,12 @@ export const kinds = ['share', 'count', 'label', 'zone', 'address'] as const;
 
 export type Kind = (typeof kinds)[number];
 
-/** Who gets a rollout, as it is typed. A client that any kind names gets it; a kind that is missing is off. */
+/** A rollout's target, as entered in the form. A client is targeted if any kind matches it. An absent kind is disabled. */
 export type Audience = Partial<Record<Kind, string>>;
 
 export const firstAudience: Audience = { share: '10' };
 
-/** Turns a kind on or off. The server accepts a count only by itself. */
+/** Enables or disables a target kind. The server does not accept a count together with other kinds. */
 export function toggled(audience: Audience, kind: Kind, on: boolean): Audience {
   if (on && kind === 'count') return { count: '1' };
   const kept = Object.fromEntries(Object.entries(audience).filter(([key]) => key !== kind && key !== 'count'));
@@ -16,7 +16,7 @@ export function toggled(audience: Audience, kind: Kind, on: boolean): Audience {
 
 export const itemsOf = (text = '') => text.split(/[\s,，]+/).filter(Boolean);
 
-/** Reads the addresses and terms of a rollout. Networks stand among the addresses. */
+/** Parses the addresses and terms of a rollout. Networks are treated as addresses. */
 export function audienceOf(list: string[]): Audience {
   const audience: Audience = {};
   for (const item of list.map((one) => one.trim()).filter(Boolean)) {
@@ -27,13 +27,13 @@ export function audienceOf(list: string[]): Audience {
   return audience;
 }
 
-/** The list that the server takes. */
+/** Formats a target as the list that the server accepts. */
 export const listOf = (audience: Audience) =>
   kinds
     .flatMap((kind) => itemsOf(audience[kind]).map((item) => (kind !== 'address' ? `${kind}:${item}` : item.includes('/') ? `net:${item}` : item)))
     .join(',');
 
-/** The first kind that is on and lacks a value that the server would take. */
+/** Returns the first enabled kind whose value the server would reject. */
 export function faultOf(audience: Audience): Kind | undefined {
   const sound: Record<Kind, (text: string) => boolean> = {
     share: (text) => /^\d+(\.\d\d?)?$/.test(text) && Number(text) > 0 && Number(text) <= 100,
@@ -47,6 +47,6 @@ export function faultOf(audience: Audience): Kind | undefined {
 
 export const steps = [1, 5, 10, 25, 50, 100];
 
-/** The audience with the next larger share, if it has one. */
+/** Returns the target with its percentage increased to the next step, if it has a percentage. */
 export const wider = (audience: Audience): Audience =>
   audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;

@@ -1,11 +1,11 @@
-/** Copies the text; on plain HTTP there is no navigator.clipboard, so an unseen field is copied from. */
+/** Copies text to the clipboard. On plain HTTP, navigator.clipboard is unavailable, so it copies from a hidden field. */
 export async function copyText(text: string): Promise<boolean> {
   if (navigator.clipboard) {
     try {
       await navigator.clipboard.writeText(text);
       return true;
     } catch {
-      // Forbidden or without focus: the old way may still work.
+      // Permission was denied or the page has no focus. The fallback may still work.
     }
   }
   const field = document.createElement('textarea');

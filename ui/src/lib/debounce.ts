@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'react';
 
-/** Follows a value once it has stopped changing. The first non-empty value is returned immediately. */
+/** Returns a value once it has stopped changing. The first non-empty value is returned immediately. */
 export function useDebounced(value: string): string {
   const [settled, settle] = useState(value);
   useEffect(() => {

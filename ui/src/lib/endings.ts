@@ -17,7 +17,7 @@ export function restoreEndings(original: string, edited: string): string {
   if (count(common) === endings.length) return edited.replaceAll('\n', common);
   const lines = edited.split('\n');
   const hunks = lineDiff(original.split(ending), lines);
-  let shift = 0; // from a line of the edited text to the same line of the original
+  let shift = 0; // offset from a line of the edited text to the same line of the original
   return lines
     .map((line, i) => {
       for (; hunks[0] && hunks[0].toB <= i; hunks.shift()) shift = hunks[0].toA - hunks[0].toB;

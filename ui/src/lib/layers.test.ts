@@ -5,7 +5,7 @@ const size = { width: 100, height: 40, across: 60, down: 10 };
 const arcs = (...pairs: string[]): Arc[] => pairs.map((pair) => ({ from: pair.split('>')[0]!, to: pair.split('>')[1]! }));
 const idsOf = (all: Arc[]) => [...new Set(all.flatMap(({ from, to }) => [from, to]))];
 
-// No two nodes overlap, and lines begin and end at their nodes.
+// Checks that no two nodes overlap and that each edge starts and ends at its nodes.
 function sound(all: Arc[], ids = idsOf(all)) {
   const layout = layOut(ids, all, size);
   const boxes = [...layout.at];

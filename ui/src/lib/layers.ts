@@ -1,16 +1,16 @@
-/** A drawing of who leads to whom, in columns from left to right. */
+/** A layered layout of a directed graph, in columns from left to right. */
 export interface Layout {
   width: number;
   height: number;
   at: Map<string, { x: number; y: number }>;
-  /** For each edge the points that its line goes through, from its beginning to its end. */
+  /** The points of each edge's line, from source to target. */
   lines: { x: number; y: number }[][];
 }
 
 interface Sizes {
   width: number;
   height: number;
-  /** Between columns, and between the nodes of one. */
+  /** The gap between columns. down is the gap between the nodes of a column. */
   across: number;
   down: number;
 }
@@ -20,7 +20,7 @@ export interface Arc {
   to: string;
 }
 
-// A place in a column: a node, or where a line passes that goes on to a later one.
+// A slot in a column: a node, or a dummy node for an edge that passes through to a later column.
 interface Place {
   id: string;
   layer: number;
@@ -32,14 +32,14 @@ interface Place {
 
 const sweeps = 12;
 
-// Which arcs have to be turned round so that none leads back to where it came from.
+// Reports, for each arc, whether it must be reversed to make the graph acyclic.
 function turned(ids: readonly string[], arcs: readonly Arc[]): boolean[] {
   const out = new Map<string, number[]>(ids.map((id) => [id, []]));
   arcs.forEach((arc, i) => out.get(arc.from)!.push(i));
   const back = arcs.map(() => false);
   const state = new Map<string, 'open' | 'done'>();
   const entered = new Set(arcs.map((arc) => arc.to));
-  // Those that nothing leads to come first: then it is the natural arcs that stay.
+  // Start from nodes without incoming arcs, so that most arcs keep their natural direction.
   for (const start of [...ids.filter((id) => !entered.has(id)), ...ids]) {
     if (state.has(start)) continue;
     const path: { id: string; next: number }[] = [{ id: start, next: 0 }];
@@ -62,7 +62,7 @@ function turned(ids: readonly string[], arcs: readonly Arc[]): boolean[] {
   return back;
 }
 
-// The column of each node: one behind the last of those that lead to it.
+// Assigns each node to the column after its rightmost predecessor.
 function layered(ids: readonly string[], arcs: readonly Arc[]): Map<string, number> {
   const layer = new Map<string, number>(ids.map((id) => [id, 0]));
   const waits = new Map<string, number>(ids.map((id) => [id, 0]));
@@ -79,7 +79,7 @@ function layered(ids: readonly string[], arcs: readonly Arc[]): Map<string, numb
       if (!waits.get(to)) ready.push(to);
     }
   }
-  // What only leads on stands right before what it leads to, not far to the left.
+  // Move each source node to the column just before its nearest successor.
   for (const id of ids) {
     const on = out.get(id)!;
     if (on.length && !layer.get(id)) layer.set(id, Math.min(...on.map((to) => layer.get(to)!)) - 1);
@@ -89,7 +89,7 @@ function layered(ids: readonly string[], arcs: readonly Arc[]): Map<string, numb
 
 const mean = (places: readonly Place[], of: (place: Place) => number) => places.reduce((sum, place) => sum + of(place), 0) / places.length;
 
-// Puts each column in the order in which its neighbours stand, there and back.
+// Reduces crossings by sorting each column by the positions of its neighbors, in alternating sweeps.
 function ordered(columns: Place[][]): void {
   for (let sweep = 0; sweep < sweeps; sweep++) {
     const forth = sweep % 2 === 0;
@@ -107,7 +107,7 @@ function ordered(columns: Place[][]): void {
   }
 }
 
-// Moves the places of a column towards where they want to be; their order and the space between them stay.
+// Moves the slots of a column toward their desired positions, preserving their order and spacing.
 function settle(column: Place[], wish: (place: Place) => number, step: (above: Place, below: Place) => number): void {
   const wanted = column.map(wish);
   const down = [...wanted];
@@ -116,10 +116,10 @@ function settle(column: Place[], wish: (place: Place) => number, step: (above: P
   for (let i = column.length - 2; i >= 0; i--) up[i] = Math.min(up[i]!, up[i + 1]! - step(column[i]!, column[i + 1]!));
   column.forEach((place, i) => {
     place.y = (down[i]! + up[i]!) / 2;
-  }); // both keep the space, so their middle does
+  }); // both passes preserve the spacing, so their average does too
 }
 
-/** Lays nodes and arcs out in columns. Ends of arcs have to be among the nodes, and no arc leads from a node to itself. */
+/** Lays out a graph in columns. Every arc must connect two different nodes from ids. */
 export function layOut(ids: readonly string[], arcs: readonly Arc[], size: Sizes): Layout {
   const back = turned(ids, arcs);
   const forward = arcs.map(({ from, to }, i) => (back[i] ? { from: to, to: from } : { from, to }));
@@ -190,7 +190,7 @@ export function layOut(ids: readonly string[], arcs: readonly Arc[], size: Sizes
   };
 }
 
-/** Moves what stands alone out of the way: rows of it below the drawing, as wide as that is, or as columns says. */
+/** Places isolated nodes in rows below the graph. The rows are as wide as the graph, or at least `columns` nodes wide. */
 export function below(layout: Layout, ids: readonly string[], size: Sizes, columns: number): Layout {
   if (!ids.length) return layout;
   const wide = Math.max(columns, Math.floor((layout.width + size.across) / (size.width + size.down)), 1);
@@ -206,7 +206,7 @@ export function below(layout: Layout, ids: readonly string[], size: Sizes, colum
   };
 }
 
-/** A smooth line through points, as SVG says it. */
+/** Returns the SVG path of a smooth curve through the points. */
 export function curve(points: readonly { x: number; y: number }[]): string {
   return points
     .map(({ x, y }, i) => {

@@ -1,5 +1,5 @@
-// MD5, because the server names contents by it and a browser has no MD5 at all,
-// nor crypto.subtle on plain HTTP. Nothing here is about security.
+// The server identifies content by MD5, which browsers do not provide. crypto.subtle is also unavailable on plain
+// HTTP. This implementation is not used for security.
 const shifts = [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21];
 const table = Array.from({ length: 64 }, (_, i) => Math.floor(Math.abs(Math.sin(i + 1)) * 2 ** 32) | 0);
 
@@ -40,7 +40,7 @@ function block(state: number[], words: Uint32Array, at: number): void {
   state[3] = (state[3]! + d) | 0;
 }
 
-/** The MD5 of the text's UTF-8, as 32 hexadecimal digits. */
+/** Returns the MD5 of the UTF-8 encoding of text, as 32 hexadecimal digits. */
 export function md5(text: string): string {
   const words = pad(new TextEncoder().encode(text));
   const state = [0x67452301, 0xefcdab89 | 0, 0x98badcfe | 0, 0x10325476];

@@ -1,6 +1,6 @@
 import { lineDiff, type Hunk } from './hunks';
 
-/** A piece of a three-way merge: agreed lines, or two versions of the same place. */
+/** A section of a three-way merge: unchanged lines, a change from one side, or a conflict. */
 export type Piece =
   | { kind: 'same'; lines: string[] }
   | { kind: 'theirs' | 'mine'; lines: string[]; base: string[] }
@@ -16,7 +16,7 @@ interface Region {
   hunks: Side[];
 }
 
-// Hunks that touch the same lines of the base belong together.
+// Groups hunks that touch the same lines of the base.
 function regions(theirs: Hunk[], mine: Hunk[]): Region[] {
   const all: Side[] = [...theirs.map((h) => ({ ...h, side: 'theirs' as const })), ...mine.map((h) => ({ ...h, side: 'mine' as const }))];
   all.sort((x, y) => x.fromA - y.fromA || x.toA - y.toA);
@@ -35,7 +35,7 @@ function regions(theirs: Hunk[], mine: Hunk[]): Region[] {
   return found;
 }
 
-// The lines that one side has in place of base[from, to).
+// Returns the lines with which one side replaces base[from, to).
 function linesOf(region: Region, side: Side['side'], base: string[], other: string[]): string[] {
   const hunks = region.hunks.filter((hunk) => hunk.side === side);
   const lines: string[] = [];
@@ -49,7 +49,7 @@ function linesOf(region: Region, side: Side['side'], base: string[], other: stri
 
 const equal = (a: string[], b: string[]) => a.length === b.length && a.every((line, i) => line === b[i]);
 
-/** Merges two changes of one text; only places that both changed differently are conflicts. */
+/** Performs a three-way merge. Only lines that both sides changed differently are conflicts. */
 export function merge3(baseText: string, theirText: string, myText: string): Piece[] {
   const [base, theirs, mine] = [baseText.split('\n'), theirText.split('\n'), myText.split('\n')];
   const pieces: Piece[] = [];
@@ -71,7 +71,7 @@ export function merge3(baseText: string, theirText: string, myText: string): Pie
 
 export type Choice = 'theirs' | 'mine' | 'both';
 
-/** The merged text, given one choice for each conflict in order; undefined while one is missing. */
+/** Returns the merged text, given one choice per conflict in order, or undefined if a choice is missing. */
 export function settle(pieces: Piece[], choices: (Choice | undefined)[]): string | undefined {
   const lines: string[] = [];
   let conflict = 0;

@@ -1,5 +1,5 @@
-// What this browser remembers. The prefix keeps apart from other consoles that
-// may be served from the same origin. A browser may forbid storage altogether.
+// Browser storage. The key prefix avoids collisions with other applications on the same origin. A browser may block
+// storage entirely.
 const prefix = 'nc.';
 
 export function recall<T>(key: string, otherwise: T): T {
@@ -15,6 +15,6 @@ export function remember(key: string, value: unknown): void {
   try {
     localStorage.setItem(prefix + key, JSON.stringify(value));
   } catch {
-    // Nothing is lost but the habit.
+    // Storage is unavailable. Only a convenience is lost.
   }
 }

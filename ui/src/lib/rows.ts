@@ -1,4 +1,4 @@
-/** The row before or behind another one of a table; what is opened up below a row is none. */
+/** Returns the previous or next table row, skipping expanded detail rows. */
 export function neighbour(row: Element, down: boolean): HTMLElement | null {
   const step = (one: Element) => (down ? one.nextElementSibling : one.previousElementSibling);
   let next = step(row);

@@ -44,10 +44,10 @@ const choices = {
   density: ['comfortable', 'compact'],
 } satisfies Partial<Record<keyof Settings, string[]>>;
 
-// Whether this browser may tell what changes is its own affair: live stays here.
+// The settings that are synchronized across browsers. The live update setting is deliberately per browser.
 const following = ['theme', 'language', 'density', 'shortcuts', 'utc', 'wrap', 'secrets', 'editorSize'] as const;
 
-/** The settings that follow a user from browser to browser. */
+/** Returns the settings that are synchronized across the user's browsers. */
 export function shared(all: Settings): Partial<Settings> {
   return Object.fromEntries(following.map((name) => [name, all[name]]));
 }
@@ -57,7 +57,7 @@ function fits(name: (typeof following)[number], value: unknown): boolean {
   return name === 'editorSize' ? typeof value === 'number' && value >= 10 && value <= 24 : typeof value === 'boolean';
 }
 
-/** Takes over settings that were kept elsewhere; what is none is left out. Tells what they will be before anybody sees them. */
+/** Applies stored settings, ignoring invalid values. The callback receives the new settings before any subscriber does. */
 export function adopt(kept: unknown, tell: (next: Settings) => void): void {
   if (typeof kept !== 'object' || !kept) return;
   const found = following.flatMap((name) => {
@@ -78,7 +78,7 @@ function effective(theme: Theme): Exclude<Theme, 'system'> {
   return darkQuery.matches ? 'dark' : 'light';
 }
 
-/** Keeps the document's attributes in step with the settings. */
+/** Keeps the document's theme and density attributes in sync with the settings. */
 export function applyTheme(): void {
   const paint = () => {
     const { theme, density } = settings.get();

@@ -1,6 +1,6 @@
 import { useSyncExternalStore } from 'react';
 
-/** A value that components watch. */
+/** An observable value that components can subscribe to. */
 export interface Store<T> {
   get(): T;
   set(next: T): void;

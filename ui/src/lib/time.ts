@@ -12,7 +12,7 @@ const units: [Intl.RelativeTimeFormatUnit, number][] = [
 
 const tag = () => (settings.get().language === 'zh' ? 'zh-CN' : 'en-GB');
 
-/** Milliseconds of a time that the server gave as a number or as text; 0 if there is none. */
+/** Converts a server timestamp, given as a number or a string, to Unix milliseconds. It returns 0 if there is none. */
 export function millis(time: number | string | null | undefined): number {
   if (!time) return 0;
   const value = typeof time === 'number' ? time : /^\d+$/.test(time) ? Number(time) : Date.parse(time);
@@ -24,7 +24,7 @@ export function absolute(time: number): string {
   return new Intl.DateTimeFormat(tag(), { dateStyle: 'medium', timeStyle: 'medium', ...(utc ? { timeZone: 'UTC' } : {}) }).format(time) + (utc ? ' UTC' : '');
 }
 
-/** The time of day alone. */
+/** Formats the time of day, without the date. */
 export function clock(time: number, seconds = true): string {
   const { utc } = settings.get();
   return new Intl.DateTimeFormat('en-GB', {
@@ -55,7 +55,7 @@ export function bytes(value: number): string {
   return `${number(value / 1024 ** step, 1)} ${['B', 'KB', 'MB', 'GB', 'TB'][step]}`;
 }
 
-/** A length of time in its two largest units. */
+/** Formats a duration in its two largest units. */
 export function duration(seconds: number): string {
   const { d, h, min, s } = texts().common.units;
   const parts = [

@@ -1,4 +1,4 @@
-/** A filter of a list under a name. */
+/** A saved view: a named list filter. */
 export interface View {
   name: string;
   search: Record<string, string>;
@@ -7,7 +7,7 @@ export interface View {
 export const maxViews = 50;
 export const maxViewName = 60;
 
-/** The views in a value that was kept; what is none is left out. */
+/** Parses saved views from a stored value, skipping invalid entries. */
 export function viewsOf(value: unknown): View[] {
   if (!Array.isArray(value)) return [];
   return value.slice(0, maxViews).flatMap((one: unknown): View[] => {
@@ -22,11 +22,11 @@ export function viewsOf(value: unknown): View[] {
   });
 }
 
-/** Puts a view in its place by name; one of the same name goes. */
+/** Adds a view, replacing any view of the same name, and sorts the views by name. */
 export function withView(views: View[], view: View): View[] {
   return [...views.filter((one) => one.name !== view.name), view].sort((a, b) => a.name.localeCompare(b.name));
 }
 
-/** Whether a view is what an address says now, as far as these names go. */
+/** Reports whether a view matches the URL search parameters in all of the given names. */
 export const isView = (view: View, search: Record<string, string | undefined>, names: readonly string[]): boolean =>
   names.every((name) => (view.search[name] ?? '') === (search[name] ?? ''));

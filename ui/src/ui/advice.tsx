@@ -1,9 +1,9 @@
-/** A sentence that the server has worded in the reader's language, so that no catalogue of the console has it. */
+/** Marks text that the server has localized, and that is therefore not in the console's string catalogs. */
 export function ServerText({ text }: { text: string | undefined }) {
   return <span data-server-text>{text}</span>;
 }
 
-/** An advice of the server, which puts commands between backticks. */
+/** Renders advice from the server, with backtick-quoted commands as code. */
 export function Advice({ text }: { text: string | undefined }) {
   return (
     <span data-server-text>

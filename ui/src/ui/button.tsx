@@ -19,9 +19,9 @@ interface Props extends ButtonHTMLAttributes<HTMLButtonElement> {
   look?: Look;
   icon?: LucideIcon;
   busy?: boolean;
-  /** Why the button cannot be used; it stays focusable so that the reason can be read. */
+  /** The reason why the button is disabled. The button stays focusable, so that the reason can be read. */
   why?: string | false | undefined;
-  /** It writes what the nodes have to agree on: without a leader it cannot be used. */
+  /** The button performs a replicated write, so it is disabled while the cluster has no leader. */
   writes?: boolean;
   ref?: Ref<HTMLButtonElement>;
 }
@@ -57,7 +57,7 @@ interface IconProps extends Omit<Props, 'children' | 'look'> {
   icon: LucideIcon;
 }
 
-/** A button with a picture only; its name shows on hover and focus. */
+/** An icon-only button. Its label appears on hover and focus. */
 export function IconButton({ label, icon: Icon, className, ...rest }: IconProps) {
   return (
     <Tip text={label}>

@@ -19,13 +19,13 @@ interface Props {
   t: number[];
   lines: Line[];
   unit: string;
-  /** How much time is shown, in seconds, up to the last moment. */
+  /** The displayed time range in seconds, ending at the latest sample. */
   span: number;
-  /** Shown in place of the last moments: unix milliseconds. */
+  /** A time window to display instead of span, in Unix milliseconds. */
   window?: { from: number; to: number } | undefined;
-  /** Moments to be marked. Who does not see the lines needs them elsewhere too. */
+  /** Times to annotate. For accessibility, the page must also present them as text. */
   marks?: Mark[];
-  /** Two moments that somebody has pointed at, or none to see the whole again. */
+  /** Called with the ends of a selected range, or without arguments to reset the zoom. */
   onZoom?: (ends?: [number, number]) => void;
 }
 
@@ -35,9 +35,9 @@ export interface Mark {
 }
 
 const height = 140;
-const dashes = [[], [6, 3], [2, 3], [8, 3, 2, 3]]; // the second sign beside the colour
+const dashes = [[], [6, 3], [2, 3], [8, 3, 2, 3]]; // distinguishes series without relying on color
 
-// Where lines of memory lie, so that their names are round: 16 MB, not 15.3.
+// Axis increments for memory, so that labels are round numbers such as 16 MB, not 15.3 MB.
 const powers = Array.from({ length: 50 }, (_, i) => 2 ** i);
 
 function say(unit: string, value: number | null | undefined): string {
@@ -49,8 +49,8 @@ function say(unit: string, value: number | null | undefined): string {
 
 const token = (name: string) => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 
-// The span up to the last moment; of nothing yet, up to now. What uPlot offers is not
-// taken: of a single moment it makes a day.
+// Returns the time range that ends at the latest sample, or now if there is none. uPlot's default would expand a
+// single sample to a whole day.
 function shown(times: number[], span: number): [number, number] {
   const end = (times.at(-1) ?? Date.now()) / 1000;
   return [Math.min((times[0] ?? end * 1000) / 1000, end - span), end];
@@ -102,7 +102,7 @@ function options(width: number, latest: Latest, layer: HTMLElement): uPlot.Optio
   };
 }
 
-// Marks are elements above the lines, so that what hovers and what looks for them finds them.
+// Annotations are DOM elements above the canvas, so that they can be hovered and queried.
 function placeMarks(plot: uPlot, layer: HTMLElement, marks: Mark[]): void {
   const width = plot.over.clientWidth;
   const drawn = marks.map(({ at, kind }) => ({ at, kind, x: plot.valToPos(at / 1000, 'x') })).filter(({ x }) => x >= 0 && x <= width);
@@ -118,7 +118,7 @@ function placeMarks(plot: uPlot, layer: HTMLElement, marks: Mark[]): void {
   );
 }
 
-// A selection is that of the chart in which it was begun: the others only show it too.
+// Only the chart in which a selection started handles it. The other charts just mirror it.
 function onSelect(drawn: uPlot, latest: Latest): void {
   let own = false;
   drawn.over.addEventListener('mousedown', () => (own = true));
@@ -204,7 +204,7 @@ function Numbers({ title, t: times, lines, unit }: Props) {
   );
 }
 
-/** Lines over time, with the same numbers as a table for who does not see the lines. */
+/** A time series chart. For accessibility, it can also show the data as a table. */
 export function Chart(props: Props) {
   const t = useT();
   const [table, setTable] = useState(false);

@@ -7,7 +7,7 @@ interface Chip {
   value: string;
 }
 
-/** The filters that are set, each to be taken off with one press. */
+/** The active filters, each removable with one click. */
 export function Chips({ chips, onRemove, onClear }: { chips: Chip[]; onRemove: (key: string) => void; onClear: () => void }) {
   const t = useT();
   if (!chips.length) return null;

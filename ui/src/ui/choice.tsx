@@ -7,7 +7,7 @@ interface BoxProps {
   checked: boolean | 'indeterminate';
   onChange: (checked: boolean) => void;
   label: ReactNode;
-  /** The label is only spoken, not shown. */
+  /** Hides the label visually, but not from screen readers. */
   quiet?: boolean;
   disabled?: boolean;
   className?: string;

@@ -9,21 +9,21 @@ interface Props {
   open: boolean;
   onClose: () => void;
   title: string;
-  /** What it will touch. */
+  /** A description of what the action affects. */
   children: ReactNode;
   submit: string;
   busy?: boolean;
-  /** Must be typed before the button works. */
+  /** Text that the user must type to enable the button. */
   type?: string | undefined;
   why?: string | false | undefined;
-  /** What it does concerns this browser, or one node alone. */
+  /** The action affects only this browser or one node, so it needs no leader. */
   local?: boolean;
-  /** What has to be said first. */
+  /** Additional input that is required before confirming. */
   extra?: ReactNode;
   onConfirm: () => void;
 }
 
-/** Asks before something is lost. The focus starts on "cancel". */
+/** Confirms a destructive action. The Cancel button has the initial focus. */
 export function Confirm({ open, onClose, title, children, submit, busy, type, why, local, extra, onConfirm }: Props) {
   return open ? <Body {...{ onClose, title, children, submit, type, why, extra, onConfirm }} busy={busy ?? false} local={local ?? false} /> : null;
 }

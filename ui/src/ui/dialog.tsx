@@ -14,15 +14,14 @@ interface Props {
   description?: ReactNode;
   size?: 'small' | 'medium' | 'large' | 'full';
   footer?: ReactNode;
-  /** Escape and a press beside the dialog do not close it: there is something to lose. */
+  /** Prevents Escape and outside clicks from closing the dialog, to protect unsaved input. */
   sticky?: boolean;
   children?: ReactNode;
 }
 
 const sizes = { small: 'max-w-md', medium: 'max-w-xl', large: 'max-w-4xl', full: 'max-w-[1400px] h-full' };
 
-// The backdrop is our own element: Radix's would add an inline style sheet,
-// which the content security policy refuses.
+// A custom backdrop. The Radix overlay would add an inline style sheet, which the content security policy blocks.
 function Backdrop() {
   useEffect(() => {
     document.body.classList.add('no-scroll');
@@ -31,8 +30,8 @@ function Backdrop() {
   return <div aria-hidden className="fixed inset-0 z-40 animate-[appear_120ms] bg-(--backdrop)" />;
 }
 
-// What had the focus when a dialog opened: it gets it back. An entry of a menu is
-// gone by then, so that stands for the button that opened the menu.
+// Remembers the focused element when a dialog opens, to restore the focus later. A menu item is gone by then, so the
+// menu's trigger is used instead.
 function useOpener(open: boolean) {
   const opener = useRef<HTMLElement | null>(null);
   const was = useRef(false);
@@ -76,7 +75,7 @@ export function Dialog({ open, onClose, title, description, size = 'small', foot
                 <R.Title className="text-lg font-semibold wrap-anywhere">{title}</R.Title>
                 {description && <R.Description className="mt-0.5 text-sm text-fg-2 wrap-anywhere">{description}</R.Description>}
               </div>
-              {/* Without a tooltip: that would take the first Escape for itself. */}
+              {/* No tooltip, because it would consume the first Escape. */}
               <button
                 type="button"
                 aria-label={t.common.close}
@@ -100,12 +99,12 @@ interface FormProps extends Omit<Props, 'footer'> {
   busy?: boolean;
   why?: string | false | undefined;
   danger?: boolean;
-  /** What it does concerns this browser, or one node alone. */
+  /** The action affects only this browser or one node, so it needs no leader. */
   local?: boolean;
   onSubmit: () => void;
 }
 
-/** A dialog around a form: Enter submits, and the first button cancels. */
+/** A dialog with a form. Enter submits it, and the first button cancels. */
 export function FormDialog({ submit, busy, why, danger, local, onSubmit, children, ...rest }: FormProps) {
   const t = useT();
   const leaderless = useStore(refused) === 'all' && !local;

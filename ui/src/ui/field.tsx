@@ -7,7 +7,7 @@ import { cx } from './cx';
 const box =
   'rounded-md border border-line-strong bg-surface px-2.5 text-sm text-fg hover:border-fg-3 disabled:border-line disabled:bg-sunken disabled:text-fg-3 aria-invalid:border-bad';
 
-// Fills its place unless it is given a width of its own.
+// Makes a control full width, unless className sets a width.
 const wide = (className?: string) => !/(^|\s)(max-)?w-/.test(className ?? '') && 'w-full';
 
 interface FieldProps {
@@ -18,7 +18,7 @@ interface FieldProps {
   children: (props: { id: string; 'aria-describedby': string | undefined; 'aria-invalid': true | undefined }) => ReactNode;
 }
 
-/** A labelled control with its hint and its error. */
+/** A labeled control with a hint and an error message. */
 export function Field({ label, hint, error, className, children }: FieldProps) {
   const id = useId();
   const note = error || hint ? `${id}-note` : undefined;

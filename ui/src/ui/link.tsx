@@ -5,7 +5,7 @@ import { Name } from './name';
 
 export const linkLook = 'text-accent-text hover:underline';
 
-/** The link to the thing that a row is about. */
+/** A link to a config's page, typically from a table row. */
 export function ConfigLink({
   ns,
   group,
@@ -46,7 +46,7 @@ export function ServiceLink({ ns, group, service, tab, className }: { ns: string
   );
 }
 
-/** A link that looks like a button. */
+/** Returns the classes that style a link as a button. */
 export const buttonLink = (look: 'primary' | 'plain' = 'plain') =>
   cx(
     'inline-flex h-8 shrink-0 items-center justify-center gap-1.5 rounded-md border px-3 text-sm font-medium whitespace-nowrap transition-colors',

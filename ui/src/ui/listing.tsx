@@ -16,11 +16,11 @@ interface Props<T> {
   query: UseQueryResult<Page<T>, unknown>;
   columns: Column<T>[];
   rowKey: (row: T) => string;
-  /** A filter is set: then "nothing" means that nothing matches. */
+  /** True if a filter is active, so that an empty list means that nothing matches. */
   filtered?: boolean;
   onClear?: () => void;
   empty: ReactNode;
-  /** The right without which nothing of the namespace is listed. */
+  /** The kind of resource that the user must be able to read for the list to show anything. */
   needs?: Kind;
   size?: number;
   sort?: Sort | undefined;
@@ -32,7 +32,7 @@ interface Props<T> {
   detail?: (row: T) => ReactNode;
 }
 
-/** A page of rows with all that can happen to it: loading, failed, empty, nothing matching. */
+/** A paginated table with loading, error, empty and no-match states. */
 export function Listing<T>({ query, filtered, onClear, empty, needs, size = 50, ...table }: Props<T>) {
   const t = useT();
   const paging = usePaging(size);

@@ -23,7 +23,7 @@ interface ItemProps {
   icon?: LucideIcon;
   danger?: boolean;
   disabled?: boolean;
-  /** Why it cannot be done; it can still be reached, so that the reason is read. */
+  /** The reason why the item is disabled. The item stays focusable, so that the reason can be read. */
   why?: string | false | undefined;
   onSelect: () => void;
   children: ReactNode;

@@ -14,11 +14,11 @@ interface EditorProps {
   pairs: Pair[];
   onChange: (pairs: Pair[]) => void;
   label: string;
-  /** Who said the value of a key, below its line. */
+  /** Renders the source of a value below its row. */
   source?: ((pair: Pair) => ReactNode) | undefined;
 }
 
-/** Names and values, one pair a line. */
+/** Edits key-value pairs, one per row. */
 export function MetadataEditor({ pairs, onChange, label, source }: EditorProps) {
   const t = useT();
   const edit = (index: number, part: Partial<Pair>) => onChange(pairs.map((pair, i) => (i === index ? { ...pair, ...part } : pair)));
@@ -50,7 +50,7 @@ export function MetadataEditor({ pairs, onChange, label, source }: EditorProps) 
   );
 }
 
-/** A few pairs in a cell, the rest counted; those that an operator set are marked. */
+/** Shows the first few metadata pairs and counts the rest. Operator overrides are highlighted. */
 export function MetadataChips({ map, marked, limit = 3 }: { map: Record<string, string> | null | undefined; marked?: string[] | null; limit?: number }) {
   const t = useT();
   const pairs = Object.entries(map ?? {});

@@ -4,7 +4,7 @@ import { cx } from './cx';
 
 interface HeadProps {
   title: ReactNode;
-  /** The name for the browser's tab, when the title is not plain text. */
+  /** The document title, for pages whose title is not plain text. */
   name?: string;
   crumbs?: ReactNode;
   badges?: ReactNode;
@@ -62,19 +62,19 @@ interface TabsProps {
   value: string;
   onChange: (value: string) => void;
   label: string;
-  tabs: { key: string /** The key that opens it. */; letter?: string; title: ReactNode; content: () => ReactNode }[];
+  tabs: { key: string /** The shortcut key that opens the tab. */; letter?: string; title: ReactNode; content: () => ReactNode }[];
 }
 
 export function Tabs({ value, onChange, label, tabs }: TabsProps) {
   const list = useRef<HTMLDivElement>(null);
   useEffect(() => {
-    // where there is no room for all, the one that is shown is seen
+    // If the tabs overflow, keep the active tab in view.
     const row = list.current!;
     const show = () => {
       const at = row.querySelector<HTMLElement>('[data-state=active]');
       if (at) row.scrollLeft = Math.min(Math.max(row.scrollLeft, at.offsetLeft + at.offsetWidth - row.clientWidth), at.offsetLeft);
     };
-    const watch = new ResizeObserver(show); // a count in a title comes later, and makes it wider
+    const watch = new ResizeObserver(show); // a count that loads later can widen a title
     for (const one of row.children) watch.observe(one);
     show();
     return () => watch.disconnect();
@@ -102,7 +102,7 @@ export function Tabs({ value, onChange, label, tabs }: TabsProps) {
   );
 }
 
-/** Names and values, one under the other on a phone. */
+/** A list of names and values, stacked on narrow screens. */
 export function Facts({ items }: { items: (readonly [string, ReactNode] | false | undefined | '' | null)[] }) {
   return (
     <dl className="grid grid-cols-[minmax(6rem,max-content)_minmax(0,1fr)] gap-x-5 gap-y-1.5 text-sm">

@@ -11,7 +11,7 @@ interface Props {
   onChange: (page: number, size: number) => void;
 }
 
-/** Which part of a long list is shown. */
+/** The pagination controls of a list. */
 export function Pager({ page, size, total, sizes = [20, 50, 100, 500], onChange }: Props) {
   const t = useT();
   const pages = Math.max(1, Math.ceil(total / size));

@@ -2,13 +2,13 @@ import { useT } from '../i18n';
 import type { Step } from '../api/http';
 import { bytes, number } from '../lib/time';
 
-/** How far something is that takes its time; nothing while it does not run. */
+/** A progress bar. It renders nothing while the total is 0. */
 export function Progress({ done, of }: { done: number; of: number }) {
   const t = useT();
   return of ? <Bar done={done} of={of} text={t.states.progress(number(done), number(of))} /> : null;
 }
 
-/** How far a file is: how much of it went out, then how much of it the server has done. */
+/** Shows the progress of a file: first the upload, then the server's processing. */
 export function FileProgress({ step }: { step: Step | undefined }) {
   const t = useT();
   if (!step?.of) return null;

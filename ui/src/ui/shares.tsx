@@ -5,7 +5,7 @@ export interface Part {
   name: string;
   /** In percent. */
   share: number;
-  /** Such as how many instances or clients it has. */
+  /** Additional text, such as the number of instances or clients. */
   note?: string;
   /** This is the version that is being rolled out. */
   canary?: boolean;
@@ -33,12 +33,12 @@ export function Bar({ parts }: { parts: Part[] }) {
   );
 }
 
-/** The color that a part has in its bar. */
+/** A swatch with the color of one part of the bar. */
 export const Swatch = ({ parts, index }: { parts: Part[]; index: number }) => (
   <span aria-hidden className="mr-1.5 inline-block size-2 rounded-full" style={colorOf(parts, index)} />
 );
 
-/** Who has which version: one bar, and its parts in words. */
+/** Shows the distribution of versions as a stacked bar with a legend. */
 export function Shares({ label, parts }: { label: string; parts: Part[] }) {
   return (
     <div role="group" aria-label={label} className="min-w-0">

@@ -20,7 +20,7 @@ interface Props {
   tone?: 'quiet' | 'bad';
 }
 
-/** What stands where rows would be when there are none. */
+/** The empty state of a list. */
 export function Blank({ icon: Icon = Inbox, title, text, children, tone = 'quiet' }: Props) {
   return (
     <div className="late flex flex-col items-center gap-2 px-6 py-14 text-center">
@@ -43,7 +43,7 @@ export function NoMatch({ onClear }: { onClear: () => void }) {
   );
 }
 
-/** What stands where nothing may be seen, with the way to where something may. */
+/** The state for a user without read permission, with links to accessible namespaces. */
 export function Denied({ kind }: { kind?: Kind }) {
   const t = useT();
   const me = useMe();
@@ -68,7 +68,7 @@ export function Denied({ kind }: { kind?: Kind }) {
   );
 }
 
-/** What stands where there is nothing among what may be seen. */
+/** The empty state for a user who can see only part of the namespace. */
 export function PartSeen() {
   const t = useT();
   return <Blank icon={Inbox} title={t.states.noneSeen} text={t.states.noneSeenText} />;
@@ -84,7 +84,7 @@ function diagnostics(error: unknown): string {
   return JSON.stringify({ at, message: String(error) }, null, 2);
 }
 
-/** A region that could not be loaded; the rest of the page goes on. */
+/** The error state of a region that failed to load. The rest of the page is unaffected. */
 export function Failure({ error, onRetry }: { error: unknown; onRetry?: () => void }) {
   const t = useT();
   const forbidden = error instanceof ApiError && error.forbidden;
@@ -104,7 +104,7 @@ export function Failure({ error, onRetry }: { error: unknown; onRetry?: () => vo
   );
 }
 
-/** Lines in the shape of what will come. */
+/** A loading placeholder made of lines. */
 export function Skeleton({ rows = 6, className }: { rows?: number; className?: string }) {
   const t = useT();
   return (
@@ -116,7 +116,7 @@ export function Skeleton({ rows = 6, className }: { rows?: number; className?: s
   );
 }
 
-/** Rows of a table that is to come, as high as its own. */
+/** A loading placeholder for a table, with the same row height. */
 export function RowSkeleton({ rows = 8 }: { rows?: number }) {
   const t = useT();
   return (
@@ -134,7 +134,7 @@ export function RowSkeleton({ rows = 8 }: { rows?: number }) {
   );
 }
 
-/** Tiles and cards that are to come. */
+/** A loading placeholder for tiles and cards. */
 export function CardSkeleton() {
   const t = useT();
   return (
@@ -159,7 +159,7 @@ export function CardSkeleton() {
   );
 }
 
-/** A strip across a region: something to know before reading on. */
+/** A notice banner across a region. */
 export function Strip({
   tone = 'warn',
   icon: Icon = CircleAlert,
@@ -189,7 +189,7 @@ interface Query<T> {
   refetch: () => unknown;
 }
 
-/** Shows what a query brings, or why it does not; with a title where that is the whole page. */
+/** Renders a query's data, loading state or error. Pass title if the query loads the whole page. */
 export function Loaded<T>({
   query,
   rows,
@@ -199,7 +199,7 @@ export function Loaded<T>({
   children,
 }: {
   query: Query<T>;
-  rows?: number /** What stands for what is to come. */;
+  rows?: number /** The loading placeholder. */;
   shape?: ReactNode;
   title?: string;
   crumbs?: ReactNode;

@@ -5,7 +5,7 @@ import { cx } from './cx';
 
 export type Level = 'ok' | 'warn' | 'bad' | 'unknown' | 'gray' | 'info';
 
-// A state is a shape and a word; the colour only helps.
+// Each status level has its own shape and a label. Color only reinforces them.
 const shapes: Record<Level, [LucideIcon, string, string]> = {
   ok: [Circle, 'text-ok', 'bg-ok-soft text-ok'],
   warn: [Triangle, 'text-warn-fill', 'bg-warn-soft text-warn'],
@@ -39,7 +39,7 @@ export function Badge({ level = 'unknown', children, title }: { level?: Level; c
   );
 }
 
-/** A part of a whole, as a bar with the numbers beside it. */
+/** Shows a ratio as a bar with the numbers beside it. */
 export function Share({ part, whole, level }: { part: number; whole: number; level?: Level }) {
   const ratio = whole ? part / whole : 0;
   const tint = level ?? (ratio >= 1 ? 'ok' : ratio > 0.5 ? 'warn' : 'bad');

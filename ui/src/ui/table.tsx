@@ -12,17 +12,17 @@ export interface Column<T> {
   key: string;
   title: string;
   cell: (row: T) => ReactNode;
-  /** A CSS width; one column without it takes what is left. */
+  /** A CSS width. One column can omit it to fill the remaining space. */
   width?: string;
   align?: 'end';
   sortable?: boolean;
-  /** The width on a phone, where it differs. */
+  /** The width on narrow screens, if it differs. */
   narrow?: string;
-  /** Not shown on narrow windows. */
+  /** Hides the column in narrow windows. */
   wide?: boolean;
-  /** Only on windows that are wide even for a desk. */
+  /** Shows the column only in very wide windows. */
   wider?: boolean;
-  /** The heading is only spoken. */
+  /** Hides the heading visually, but not from screen readers. */
   quiet?: boolean;
 }
 
@@ -41,15 +41,15 @@ interface Props<T> {
   selected?: ReadonlySet<string>;
   onSelect?: (keys: Set<string>) => void;
   onOpen?: (row: T) => void;
-  /** The data is being fetched again. */
+  /** True while the data is being refetched. */
   stale?: boolean;
-  /** What a check box of this row is called. */
+  /** Returns the accessible name of a row's checkbox. */
   nameOf?: (row: T) => string;
-  /** What is shown below a row that is opened up. */
+  /** Renders the details below an expanded row. */
   detail?: (row: T) => ReactNode;
 }
 
-// The windows from which on columns are shown that are wide, and wider: those of md and 2xl.
+// The breakpoints for wide and wider columns. They match Tailwind's md and 2xl.
 const windows = { wide: matchMedia('(width >= 48rem)'), wider: matchMedia('(width >= 96rem)') };
 
 const follow = (tell: () => void) => {
@@ -59,7 +59,7 @@ const follow = (tell: () => void) => {
   };
 };
 
-/** How many of the columns are shown in a window as wide as this one. */
+/** Returns the number of columns that are visible at the current window width. */
 function useShown<T>(columns: Column<T>[]): number {
   const wide = useSyncExternalStore(follow, () => windows.wide.matches);
   const wider = useSyncExternalStore(follow, () => windows.wider.matches);
@@ -68,7 +68,7 @@ function useShown<T>(columns: Column<T>[]): number {
 
 const hidden = <T,>(column: Column<T>) => (column.wider ? 'max-2xl:hidden' : column.wide && 'max-md:hidden');
 
-// As far from the border as all that stands above and below a table.
+// Aligns the outer cell padding with the content above and below the table.
 const edges = 'first:pl-4 last:pr-4 max-md:px-1.5 max-md:first:pl-3 max-md:last:pr-3';
 
 const sized = <T,>({ width, narrow = width }: Column<T>) => ({ '--desk': width, '--phone': narrow }) as CSSProperties;
@@ -84,8 +84,8 @@ function minWidth<T>(columns: Column<T>[], controls: string): CSSProperties {
   return { '--min': `calc((${fixed}) * ${100 / Math.max(100 - percent, 40)})` } as CSSProperties;
 }
 
-const virtualFrom = 100; // rows; fewer are simply drawn
-const detailHeight = 320; // pixels of what is opened up below a row
+const virtualFrom = 100; // tables with more rows are virtualized
+const detailHeight = 320; // height of an expanded row's details, in pixels
 
 function Head<T>({ column, sort, onSort }: { column: Column<T>; sort?: Sort | undefined; onSort?: ((sort: Sort) => void) | undefined }) {
   const active = sort?.by === column.key;
@@ -118,7 +118,8 @@ function Head<T>({ column, sort, onSort }: { column: Column<T>; sort?: Sort | un
   );
 }
 
-// Up and down move between rows, Enter opens what a row is about, x selects it, right and left unfold and fold it.
+// Handles row shortcuts. Up and Down move between rows, Enter opens a row, x selects it, and Right and Left expand and
+// collapse it.
 function keys<T>(event: KeyboardEvent<HTMLTableRowElement>, row: T, open?: (row: T) => void, toggle?: () => void, unfold?: (on: boolean) => void) {
   const line = event.currentTarget;
   if (event.target !== line || event.ctrlKey || event.metaKey || event.altKey) return;

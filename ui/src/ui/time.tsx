@@ -2,7 +2,7 @@ import { useEffect, useState } from 'react';
 import { absolute, millis, relative } from '../lib/time';
 import { Tip } from './button';
 
-/** A moment, as the time since; the exact one on hover and focus. */
+/** Shows a relative time, with the exact time on hover and focus. */
 export function Time({ at }: { at: number | string | null | undefined }) {
   const time = millis(at);
   const [, tick] = useState(0);

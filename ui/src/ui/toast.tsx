@@ -11,12 +11,12 @@ interface Toast {
   kind: 'ok' | 'bad';
   text: string;
   action?: { label: string; run: () => void };
-  /** The page that it came up on. */
+  /** The page on which the toast appeared. */
   on: string;
 }
 
 const toasts = createStore<Toast[]>([]);
-const shownFor = 6000; // milliseconds; errors stay until they are closed
+const shownFor = 6000; // milliseconds; errors stay until they are dismissed
 let last = 0;
 
 const page = () => location.hash.split('?')[0]!;
@@ -25,7 +25,7 @@ function add(toast: Omit<Toast, 'id' | 'on'>): void {
   toasts.set([...toasts.get(), { ...toast, id: ++last, on: page() }].slice(-4));
 }
 
-/** What went wrong on a page goes with it: on another one it would be taken for something new. */
+/** Dismisses the error toasts of other pages, which would otherwise look like new errors. */
 export function forgetErrors(): void {
   const now = page();
   if (toasts.get().some((toast) => toast.kind === 'bad' && toast.on !== now))
@@ -74,7 +74,7 @@ function Note({ toast }: { toast: Toast }) {
   );
 }
 
-// Over a dialog they stand where its buttons are not: those are below, on the right.
+// Renders the toasts. Over a dialog, they avoid the bottom right, where its buttons are.
 export function Toasts() {
   const list = useStore(toasts);
   return (

@@ -4,12 +4,12 @@ interface Scope {
   onconnect: ((event: MessageEvent) => void) | null;
 }
 
-// One hub for all tabs; a tab that is gone is noticed by its missing sign of life.
+// All tabs share one hub. A closed tab is detected by its missing heartbeat.
 const tabs = new Map<MessagePort, number>();
-const gone = 30_000; // milliseconds without a sign of life
+const gone = 30_000; // heartbeat timeout in milliseconds
 let hub: Hub | undefined;
 let link: Link = 'connecting';
-let hello: Extract<Message, { kind: 'hello' }> | undefined; // with the number of the last event: what a new tab receives
+let hello: Extract<Message, { kind: 'hello' }> | undefined; // replayed to new tabs, with the latest sequence number
 
 function emit(message: Message): void {
   if (message.kind === 'link') link = message.link;

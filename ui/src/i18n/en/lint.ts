@@ -1,6 +1,6 @@
 type Params = Record<string, string>;
 
-/** What the check of a text says, by what it has found. */
+/** The content validation messages, by problem code. */
 export const lint = {
   lint: {
     json_comma: (_: Params) => 'Expected a comma or a closing bracket',

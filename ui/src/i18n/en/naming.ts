@@ -48,7 +48,7 @@ export const naming = {
   },
   instances: {
     text: 'The instances of all services in this namespace.',
-    cause: (said: string) => said, // by the server, in English
+    cause: (said: string) => said, // the server's message is already in English
     causeSince: (cause: string, since: string) => `${cause}, since ${since}`,
     oneNamespace: 'Select instances from a single namespace',
     address: 'Address',

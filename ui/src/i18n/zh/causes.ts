@@ -26,6 +26,6 @@ export const causes: Record<string, string> = {
   'exit status %d': '退出码 %d',
 };
 
-/** The same in Chinese, but for what is not known here. */
+/** Translates the known fragments of a reason to Chinese. */
 export const inChinese = (cause: string) =>
   Object.entries(causes).reduce((said, [there, here]) => said.replace(new RegExp(there.replace('%d', '(\\d+)')), here.replace('%d', '$1')), cause);

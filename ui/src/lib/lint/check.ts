@@ -2,7 +2,7 @@ import type { Found, Problem } from './found';
 import { checkMarkup } from './markup';
 import { checkProperties } from './properties';
 
-// Each kind of text is checked by what is loaded when it is first needed.
+// The validator for each content type, loaded on first use.
 const checkers: Record<string, (text: string) => Found[] | Promise<Found[]>> = {
   json: async (text) => (await import('./json')).checkJSON(text),
   yaml: async (text) => (await import('./yaml')).checkYAML(text),
@@ -11,7 +11,7 @@ const checkers: Record<string, (text: string) => Found[] | Promise<Found[]>> = {
   properties: checkProperties,
 };
 
-/** Everything wrong with a text of this type; nothing is found in types that have no rules. */
+/** Returns all problems in content of the given type. Types without a validator have no problems. */
 export async function check(type: string, text: string): Promise<Problem[]> {
   const checker = Object.hasOwn(checkers, type) ? checkers[type] : undefined;
   if (!checker || !text.trim()) return [];
@@ -38,7 +38,7 @@ const endings: Record<string, string> = {
   conf: 'text',
 };
 
-/** The type that the ending of a name suggests. */
+/** Returns the content type that a name's extension suggests. */
 export function typeOf(name: string): string | undefined {
   return endings[name.split('.').pop()?.toLowerCase() ?? ''];
 }

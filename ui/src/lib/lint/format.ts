@@ -1,4 +1,4 @@
-/** The reformatted text, or undefined where that cannot be done. */
+/** Returns the formatted text, or undefined if it cannot be formatted. */
 export async function format(type: string, text: string): Promise<string | undefined> {
   if (type === 'json') {
     try {

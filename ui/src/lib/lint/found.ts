@@ -1,13 +1,13 @@
 import type { LintCode } from '../../i18n/dictionary';
 
-/** Something wrong in a text, from one character to another. */
+/** A validation problem and its character range. */
 export interface Problem {
   from: number;
   to: number;
   line: number;
   column: number;
   severity: 'error' | 'warning';
-  /** What it is, as the catalogue of words has it. */
+  /** The key of the message in the string catalog. */
   code: LintCode;
   params?: Record<string, string>;
 }

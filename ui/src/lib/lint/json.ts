@@ -2,7 +2,7 @@ import { parseDocument } from 'yaml';
 import type { LintCode } from '../../i18n/dictionary';
 import type { Found } from './found';
 
-// A mark, a string, a number or a word, and what may stand before it.
+// Matches optional whitespace followed by punctuation, a string, a number or a literal.
 const token =
   /[ \t\r\n]*(?:([{}[\],:])|("(?:[^"\\\p{Cc}]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*")|(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.+-])|(?:true|false|null)(?!\w)))/uy;
 
@@ -11,7 +11,7 @@ interface Stop {
   code: LintCode;
 }
 
-// What cannot be read as any token: a string or a number that is not well formed, or anything else.
+// Diagnoses input that matches no token, such as a malformed string or number.
 function unreadable(text: string, at: number): Stop {
   const rest = text.slice(at);
   if (rest.startsWith('"')) {
@@ -34,7 +34,7 @@ const missing: Record<Wanted, LintCode> = {
   end: 'json_rest',
 };
 
-/** Where a text stops being JSON. Browsers say it in different words, and some not where. */
+/** Locates the first JSON syntax error. Browsers word their errors differently, and some omit the position. */
 function stop(text: string): Stop {
   const open: string[] = [];
   let wanted: Wanted = 'value';
@@ -70,7 +70,7 @@ function stop(text: string): Stop {
   }
 }
 
-// JSON is YAML in its flow style, so the parser of YAML finds repeated keys.
+// JSON is valid flow-style YAML, so the YAML parser can find duplicate keys.
 function duplicates(text: string): Found[] {
   const document = parseDocument(text, { uniqueKeys: true, prettyErrors: false, schema: 'json' });
   return document.errors

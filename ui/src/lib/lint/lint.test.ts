@@ -4,7 +4,7 @@ import { zh } from '../../i18n/zh';
 import { check } from './check';
 import { format } from './format';
 
-// Where something is found, as line:column severity; a place counts once.
+// Returns the distinct problems as "line:column severity".
 const found = async (type: string, text: string) => [
   ...new Set((await check(type, text)).map(({ line, column, severity }) => `${line}:${column} ${severity}`)),
 ];
@@ -35,9 +35,9 @@ test.each([
   ['toml', 'a = 1\na = 2\n', ['2:1 error']],
   ['properties', 'a=1\nb=\\u4e2d\n', []],
   ['properties', 'a=1\nb=x\\u12g4\n', ['2:4 error']],
-  ['properties', 'a=\\\\u12\n', []], // a backslash, and the letter u
+  ['properties', 'a=\\\\u12\n', []], // an escaped backslash followed by the letter u
   ['properties', 'a=1\n b : 2\n# a=3\na 4\n', ['4:1 warning']],
-  ['properties', 'a=1\\\n  a=2\n', []], // one line
+  ['properties', 'a=1\\\n  a=2\n', []], // one logical line
   ['xml', '<a b="1"><c/></a>', []],
   ['xml', '<a>\n<b>\n</a>', ['3:1 error', '1:1 error']],
   ['xml', '<a>1 < 2 & 3</a>', ['1:6 error', '1:10 error']],

@@ -7,11 +7,11 @@ interface Open {
   to: number;
 }
 
-// Comments, character data, instructions and declarations hold no tags.
+// Tags inside comments, CDATA sections, processing instructions and declarations are ignored.
 const token =
   /<!--[\s\S]*?-->|<!\[CDATA\[[\s\S]*?\]\]>|<\?[\s\S]*?\?>|<![^>[]*(?:\[[^\]]*\])?[^>]*>|<\/?([^\s<>/!?][^\s<>/]*)((?:\s+[^\s=<>/]+\s*=\s*(?:"[^"<]*"|'[^'<]*'))*)\s*(\/?)>|<|&(?!(?:[a-zA-Z_][\w.-]*|#\d+|#x[\da-fA-F]+);)/g;
 
-/** Whether an XML text is well formed: tags that close, one root, no stray < or &. */
+/** Checks that XML is well formed: balanced tags, one root element, and no stray < or &. */
 export function checkMarkup(text: string): Found[] {
   const found: Found[] = [];
   const open: Open[] = [];

@@ -6,7 +6,7 @@ interface Entry {
   to: number;
 }
 
-// One line of a file, with the lines that a backslash at its end joins to it.
+// Yields the logical lines of a file, joining lines that end with a backslash.
 function* logicalLines(text: string): Generator<{ line: string; from: number }> {
   const lines = text.split('\n');
   let at = 0;
@@ -30,7 +30,7 @@ function keyOf(line: string, from: number): Entry | undefined {
   return { key: match[2]!, from: start, to: start + match[2]!.length };
 }
 
-/** Keys that are there twice, and \u escapes that no reader understands. */
+/** Finds duplicate keys and malformed \u escapes. */
 export function checkProperties(text: string): Found[] {
   const found: Found[] = [];
   const seen = new Set<string>();

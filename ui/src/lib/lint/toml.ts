@@ -2,7 +2,7 @@ import { parse, TomlError } from 'smol-toml';
 import type { LintCode } from '../../i18n/dictionary';
 import type { Found } from './found';
 
-// What the parser says, and what it is.
+// Maps the parser's error messages to problem codes.
 const codes: readonly (readonly [RegExp, LintCode])[] = [
   [/redefine/, 'toml_twice'],
   [/end-of-line/, 'toml_line'],

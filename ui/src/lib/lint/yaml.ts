@@ -4,9 +4,9 @@ import type { Found } from './found';
 
 const tabs = /^ *\t+/gm;
 
-const quoted = 30; // characters of the place that are shown
+const quoted = 30; // maximum number of characters quoted in a message
 
-// One code of the parser stands for several things that may be missing.
+// The parser uses one error code for several kinds of missing characters, so the message selects the problem code.
 function codeOf({ code, message }: YAMLError, text: string): LintCode {
   if (code === 'UNEXPECTED_TOKEN' && !text) return 'yaml_missing_char';
   if (code !== 'MISSING_CHAR') return `yaml_${code.toLowerCase()}` as `yaml_${Lowercase<Exclude<YAMLError['code'], 'MISSING_CHAR'>>}`;
@@ -15,7 +15,7 @@ function codeOf({ code, message }: YAMLError, text: string): LintCode {
   return /map values/.test(message) ? 'yaml_missing_colon' : 'yaml_missing_char';
 }
 
-// The parser names the first character of a key that stands twice.
+// For a duplicate key, the parser reports only the first character. This pattern matches the whole key.
 const key = /^(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'|[^\n]+?(?=\s*:(?:\s|$)))/;
 
 function said(text: string, error: YAMLError, severity: Found['severity']): Found {
@@ -26,7 +26,7 @@ function said(text: string, error: YAMLError, severity: Found['severity']): Foun
   return { from, to, severity, code: codeOf(error, shown), params: { text: shown } };
 }
 
-const maxRepaired = 256 * 1024; // characters of a text that is parsed again to locate an error
+const maxRepaired = 256 * 1024; // maximum length of content that is reparsed to locate an error
 const maxRepairs = 3;
 
 // The parser often notices a missing space only at a later line, and then reports many errors. This
@@ -61,7 +61,7 @@ function misplacedTabs(text: string): Found[] {
   return found;
 }
 
-/** Syntax, duplicate keys and tabs in YAML. */
+/** Finds syntax errors, duplicate keys and misplaced tabs in YAML. */
 export function checkYAML(text: string): Found[] {
   const found: Found[] = [];
   const lineCounter = new LineCounter();
@@ -83,7 +83,7 @@ export function checkYAML(text: string): Found[] {
   return found;
 }
 
-/** The same document in one style, or undefined where it has errors. */
+/** Returns the formatted YAML, or undefined if it has errors. */
 export function formatYAML(text: string): string | undefined {
   const documents = parseAllDocuments(text);
   if (!Array.isArray(documents) || documents.some((document) => document.errors.length)) return undefined;

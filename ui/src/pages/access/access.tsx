@@ -10,7 +10,7 @@ import { SessionsTab } from './sessions';
 import { TokensTab } from './tokens';
 import { UsersTab } from './users';
 
-/** The tables under the teams, who is logged in, and the tokens of programs. */
+/** The tabs for the users, roles and permissions behind teams, and for sessions and tokens. */
 export function AccessPage() {
   const t = useT();
   const me = useMe();

@@ -24,12 +24,12 @@ const BreakablePath = ({ path }: { path: string }) => path.split(/(?<=.\/)/).fla
 
 const levels: Record<string, Level> = { done: 'ok', failed: 'warn', denied: 'bad' };
 
-// What a record is about, by the parameters that name things.
+// Returns the subject of an audit record, derived from its request parameters.
 function named(row: AuditRow): string {
   const params = (row.params ?? {}) as Record<string, unknown>;
   const first = (...keys: string[]) => keys.map((key) => params[key]).find((value): value is string => typeof value === 'string' && value !== '') ?? '';
   const thing = first('dataId', 'serviceName');
-  // The same name may be in several namespaces; the public one is often left out.
+  // Names are unique only within a namespace, and requests often omit the public namespace.
   return thing
     ? `${first('namespaceId', 'tenant', 'namespace') || 'public'} › ${thing}`
     : first('username', 'role', 'namespaceId', 'customNamespaceId', 'name');
@@ -67,7 +67,7 @@ function Entry({ row, onClose }: { row: AuditRow; onClose: () => void }) {
   );
 }
 
-// A link cannot carry the header that says who asks, so the file is fetched.
+// A link cannot send the console's request header, so the file is fetched instead.
 async function saveCSV(search: Record<string, string | undefined>) {
   const answer = await fetch(
     address('v3/console/ext/audit', { user: search.user ?? '', outcome: search.outcome ?? '', contains: search.q ?? '', format: 'csv' }),
@@ -77,7 +77,7 @@ async function saveCSV(search: Record<string, string | undefined>) {
   saveFile('audit.csv', await answer.text(), 'text/csv;charset=utf-8');
 }
 
-/** The raw calls, and every attempt that was refused. */
+/** The audit log: the raw requests, including denied ones. */
 export function AuditPage() {
   const t = useT();
   const [search, change] = useAddress();

@@ -51,7 +51,7 @@ function Answer({ said }: { said: Explanation }) {
   );
 }
 
-/** Why somebody may do something, or why not. */
+/** Explains why a user is allowed or denied an action. */
 function Check({ user }: { user: string }) {
   const t = useT();
   const { data: namespaces = [] } = useNamespaces();
@@ -119,7 +119,7 @@ function Check({ user }: { user: string }) {
   );
 }
 
-/** What a user may do, team by team. row has what the directory or the provider says of them. */
+/** Shows a user's permissions by team. For an external user, row holds the data from LDAP or the identity provider. */
 export function UserRights({ user, row, onClose }: { user: string; row: UserRow | undefined; onClose: () => void }) {
   const words = useT().teams;
   const query = useQuery(teamsQuery);

@@ -17,7 +17,7 @@ import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { Partial } from '../config/listenerstab';
 
-/** What is about to be ended: one session, or all of a user but this one. */
+/** The sessions to revoke: a single session, or all sessions of a user except the current one. */
 type Ending = { one: SessionRow } | { all: string };
 
 function EndDialog({ ending, onClose }: { ending: Ending; onClose: () => void }) {
@@ -39,7 +39,7 @@ function EndDialog({ ending, onClose }: { ending: Ending; onClose: () => void })
   );
 }
 
-/** Who is logged in at the console. */
+/** Lists the console sessions. */
 export function SessionsTab() {
   const t = useT();
   const me = useMe();

@@ -20,7 +20,7 @@ const day = 86_400; // seconds, as are all lifetimes in this file
 const usualLifetimes = [7, 30, 90, 365, 1095].map((days) => days * day);
 const builtInLimit = 3650 * day;
 
-// What each choice for services stands for, behind the namespace.
+// The permission for each service access option, without the namespace and group.
 const onServices: Record<string, string> = { lookUp: 'discovery/*=r', register: 'discovery/*=rw', manage: 'naming/*=rw' };
 
 const isPermission = (line: string) => /.=(r|w|rw)$/.test(line);
@@ -85,7 +85,7 @@ function Secret({ token: { name, secret, warnings }, ns, services, onClose }: Se
   );
 }
 
-/** Makes a token, and shows its secret once. */
+/** Creates a token and shows its secret once. */
 export function TokenForm({ onClose }: { onClose: () => void }) {
   const t = useT();
   const words = t.tokens;

@@ -56,7 +56,7 @@ function Expiry({ token, now }: { token: Token; now: number }) {
   );
 }
 
-/** The caller's named tokens, and for an administrator those of all users. */
+/** Lists the user's named tokens or, for an administrator, all tokens. */
 export function TokensTab() {
   const t = useT();
   const words = t.tokens;

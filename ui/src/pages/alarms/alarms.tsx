@@ -109,7 +109,7 @@ function Alarms({ ended }: { ended: boolean }) {
   );
 }
 
-/** What is wrong in all namespaces, and who is told. */
+/** Lists the alarms of all namespaces and their receivers. */
 export function AlarmsPage() {
   const t = useT();
   const me = useMe();

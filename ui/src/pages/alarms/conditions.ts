@@ -3,7 +3,7 @@ import { listConditions, type Condition } from '../../api/reliability';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 
-/** The titles of the conditions that the server judges, the most urgent first. */
+/** Returns the titles of the alarm conditions, most urgent first. */
 export function useConditions(): Record<Condition, string> {
   const { language } = useStore(settings);
   const { data = [] } = useQuery({ queryKey: ['conditions', language], queryFn: () => listConditions(language), staleTime: Infinity });

@@ -1,7 +1,7 @@
 import { useState, type ChangeEvent, type InputHTMLAttributes } from 'react';
 import { Field, Input, Select } from '../../ui/field';
 
-/** The texts of a form, with the fields that edit them. */
+/** Holds the string values of a form and binds input fields to them. */
 export function useDraft<K extends string>(first: Record<K, string>) {
   const [edits, setEdits] = useState({});
   const draft: Record<K, string> = { ...first, ...edits };

@@ -14,7 +14,7 @@ import { Table } from '../../ui/table';
 
 export const levels = { error: 'bad', warning: 'warn', note: 'info' } as const;
 
-/** When each condition holds, and how long it takes to fire. */
+/** Shows the threshold of each alarm condition and the delay before it fires. */
 export function Thresholds() {
   const t = useT();
   const ns = useNamespace();

@@ -24,7 +24,7 @@ const ofServer: Record<string, string> = {
   connections_high: '/cluster/charts',
 };
 
-/** The page where a condition of something is mended. */
+/** Returns the page on which to fix an alarm condition for a subject. */
 export function wayTo(
   condition: string,
   { kind, namespaceId, groupName = '', name }: { kind: string; namespaceId?: string; groupName?: string; name: string },

@@ -16,7 +16,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { complain } from '../../ui/toast';
 import { PreviewDialog } from '../preview/preview';
 
-/** One item then and now. */
+/** Compares an item's past and current versions. */
 export function Versions({ past, entry, onClose, onRestore }: { past: Past; entry: Entry; onClose: () => void; onRestore: () => void }) {
   const t = useT();
   const words = t.timeMachine;
@@ -71,7 +71,7 @@ export function Versions({ past, entry, onClose, onRestore }: { past: Past; entr
 
 const isOutdated = (error: unknown) => error instanceof ApiError && /^restore_\w+_changed$/.test(String(error.params.reason));
 
-/** Says what a restore would do. The server refuses it if that is no longer true. */
+/** Previews and confirms a restore. The server rejects the restore if the preview is outdated. */
 export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[] | undefined; onClose: () => void }) {
   const t = useT();
   const words = t.timeMachine;

@@ -21,11 +21,11 @@ import { Restore, Versions } from './dialogs';
 
 const levels = { same: 'unknown', changed: 'warn', deleted: 'bad', added: 'ok', unknown: 'unknown' } as const;
 
-// The kinds of the timeline that each source covers.
+// The change history kinds that each restore source covers.
 const inHistory = 'config,change set,draft';
 const inBackup = `${inHistory},description,service,cluster,card,intentions,objective`;
 
-// Whether the namespace has changed in ways that the comparison does not show; undefined while that is unknown.
+// Reports whether the namespace has changes that the comparison does not show. The result is undefined while unknown.
 function useBeyond({ namespaceId, backup }: Past, from: number | undefined) {
   const asked = { namespaceId, from, without: `namespace,${backup ? inBackup : inHistory}`, limit: 100 };
   const { data } = useQuery({ queryKey: [...changesKey, 'beyond', asked], queryFn: () => listChanges(asked), enabled: from !== undefined });
@@ -126,7 +126,10 @@ function Entries({ past, since, entries }: { past: Past; since: number | undefin
   );
 }
 
-/** A namespace as it was. It may have been deleted since, so it is chosen from the backup, or typed. */
+/**
+ * The point-in-time restore page. The namespace may have been deleted since, so the user selects it from the backup or
+ * types its ID.
+ */
 export function TimeMachinePage() {
   const words = useT().timeMachine;
   const known = useId();

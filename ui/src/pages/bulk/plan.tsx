@@ -17,31 +17,31 @@ import { complain } from '../../ui/toast';
 import { effectOf, isLast, nameOf, placeOf, remarkOf } from './words';
 
 const levels: Record<Item['outcome'], Level> = { waiting: 'unknown', done: 'ok', skipped: 'unknown', conflict: 'warn', denied: 'bad', failed: 'bad' };
-const askEvery = 250; // milliseconds between looks at a plan that is being applied
+const askEvery = 250; // polling interval in milliseconds while a plan is being applied
 
 interface Props {
   title: string;
-  /** What is planned; nothing while something is still to be said. */
+  /** The plan request, or undefined while the input is incomplete. */
   ask: Ask | undefined;
-  /** Why there is nothing to plan yet. */
+  /** The reason why no plan can be created yet. */
   why?: string | false;
   submit: string;
   danger?: boolean;
-  /** Above how many items their number has to be typed. */
+  /** Above this item count, the user must type the count to confirm. */
   typeAbove?: number;
-  /** The queries whose answers are no longer true. */
+  /** The query keys to invalidate. */
   stale: readonly (readonly unknown[])[];
   done: (count: number) => string;
-  /** Builds the selection for what was not done, to plan it again. */
+  /** Builds a selection from the unapplied items, to plan them again. */
   again?: (items: Item[]) => readonly object[];
-  /** With nothing left to say the dialog closes by itself. */
+  /** Closes the dialog automatically if there is nothing to report. */
   leave?: boolean;
   onClose: () => void;
   onDone: () => void;
   children?: ReactNode;
 }
 
-// Looks at a plan that is being applied, until it is not.
+// Polls a plan while it is being applied.
 function useWatched(plan: Plan | undefined, busy: boolean, tell: (plan: Plan) => void) {
   const id = plan?.planId;
   // biome-ignore lint/correctness/useExhaustiveDependencies: a new callback must not restart the polling.
@@ -61,11 +61,11 @@ function useWatched(plan: Plan | undefined, busy: boolean, tell: (plan: Plan) =>
   }, [busy, id]);
 }
 
-// Whether a plan has grown too old to be applied, and what says so where the server was first to.
+// Returns whether the plan has expired, and a function that marks it as expired when the server reports that first.
 function useExpiry(plan: Plan | undefined): [boolean, (id: string) => void] {
   const [gone, setGone] = useState('');
   const waits = plan?.state === 'planned' ? plan : undefined;
-  const [id, life] = [waits?.planId, waits && waits.expires - waits.made]; // by the server's clock, which may be another one
+  const [id, life] = [waits?.planId, waits && waits.expires - waits.made]; // a duration, because the server's clock may differ
   useEffect(() => {
     if (!id) return undefined;
     const timer = setTimeout(() => setGone(id), life);
@@ -122,11 +122,11 @@ function Items({ plan, label }: { plan: Plan; label: string }) {
 }
 
 const still = (item: Item) => item.outcome === 'conflict' || item.outcome === 'failed';
-// What the policy of its namespace is about: changes of configs, and removals.
+// Reports whether the namespace policy applies to an item. It covers config changes and all deletions.
 const asks = ({ target, effect }: Item) => effect !== 'none' && (target.kind === 'config' || effect === 'delete');
 const toDo = (plan: Plan) => plan.items.filter((item) => item.effect !== 'none' && item.allowed).length;
 
-/** Shows what the server would do, does it when it is confirmed, says how each went, and takes it back. */
+/** Previews a bulk plan, applies it after confirmation, shows each item's outcome, and offers an undo. */
 export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, done, again, leave, onClose, onDone, children }: Props) {
   const t = useT();
   const [asked, setAsked] = useState<Ask>();
@@ -141,7 +141,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
     refetchOnWindowFocus: false,
     refetchOnReconnect: false,
   });
-  const [later, setLater] = useState<Plan>(); // the plan once it is applied, or another one that takes it back
+  const [later, setLater] = useState<Plan>(); // the applied plan, or the plan that undoes it
   const [typed, setTyped] = useState('');
   const plan = later ?? query.data;
   const undoing = Boolean(plan?.undoes);
@@ -163,7 +163,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
         return true;
       }
       complain(error);
-      void (plan && readPlan(plan.planId).then(setLater, () => undefined)); // it may go on, or be gone
+      void (plan && readPlan(plan.planId).then(setLater, () => undefined)); // the plan may still be running, or may have expired
       return true;
     },
   });

@@ -1,20 +1,20 @@
 import type { Item, Seen } from '../../api/bulk';
 import type { Dictionary } from '../../i18n/dictionary';
 
-/** Whether its service has no instance in traffic after it, or no healthy one. */
+/** Reports whether the item leaves its service without a serving or healthy instance. */
 export const isLast = (item: Item) => item.warnings.some((warning) => warning.key === 'last');
 
-/** What the item is called. */
+/** Returns the item's display name. */
 export function nameOf({ target }: Item): string {
   return target.dataId ?? (target.ip === undefined ? target.serviceName! : `${target.ip}:${target.port}`);
 }
 
-/** What the item belongs to. */
+/** Returns the item's parent: the service of an instance, or otherwise the group. */
 export function placeOf({ target }: Item): string {
   return target.kind === 'instance' ? target.serviceName! : target.groupName;
 }
 
-// What is said of a configuration otherwise.
+// Describes the changes to a config's metadata.
 function labelled(t: Dictionary, before: Seen, after: Seen): string {
   const change = (label: string, from = '', to = '') => (from === to ? '' : `${label}: ${from || '–'} → ${to || '–'}`);
   const [had = [], has = []] = [before.tags, after.tags];
@@ -31,7 +31,7 @@ function labelled(t: Dictionary, before: Seen, after: Seen): string {
     .join('; ');
 }
 
-/** What will happen to the item, in words. */
+/** Describes the item's planned effect. */
 export function effectOf(t: Dictionary, item: Item): string {
   const { effect, before, after, target, allowed } = item;
   if (!allowed) return t.transfer.effects.refused;
@@ -45,7 +45,7 @@ export function effectOf(t: Dictionary, item: Item): string {
   return lines.join(', ') || t.instances.asClient;
 }
 
-/** What is to be known of the item before it is done, or how it went. */
+/** Returns the item's warnings before the plan is applied, and its outcome afterward. */
 export function remarkOf(t: Dictionary, item: Item): string {
   if (item.outcome !== 'waiting') return [t.bulk.outcomes[item.outcome], item.outcome === 'failed' ? item.error : ''].filter(Boolean).join(': ');
   return item.warnings

@@ -139,7 +139,7 @@ function Front({ card }: { card: ServiceCard }) {
   );
 }
 
-/** Who owns the page's service, and what it is. */
+/** Shows the owner and description of the current service. */
 export function OwnerCard() {
   return <Loaded query={useCard()}>{(card) => <Front card={card} />}</Loaded>;
 }

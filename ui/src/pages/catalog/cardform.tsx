@@ -13,7 +13,7 @@ import { isEnding } from './parts';
 
 export type FieldName = keyof Dictionary['cards']['fields'];
 
-/** The fields of a card as the server takes them. */
+/** Converts a catalog entry to the string fields that the server accepts. */
 export const textsOf = (card: Partial<CardVersion>): Record<FieldName, string> => ({
   description: card.description ?? '',
   owner: card.owner ?? '',
@@ -30,7 +30,7 @@ export const textsOf = (card: Partial<CardVersion>): Record<FieldName, string> =
 const isConflict = (error: unknown) => error instanceof ApiError && error.conflict;
 const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });
 
-/** Edits a card. Without one it plans a service, and asks for its name. */
+/** Edits a catalog entry. Without card, it creates an entry for a planned service and prompts for its name. */
 export function CardForm({ at, card, onClose }: { at: CardRef; card?: CardVersion; onClose: () => void }) {
   const t = useT();
   const { fields } = t.cards;
@@ -46,7 +46,7 @@ export function CardForm({ at, card, onClose }: { at: CardRef; card?: CardVersio
       if (card && isConflict(error)) setBase(await getCard(ref));
       throw error;
     }
-    await client.invalidateQueries({ queryKey: cardKeys.all }); // before the dialog closes: the next one needs the new revision
+    await client.invalidateQueries({ queryKey: cardKeys.all }); // before the dialog closes, because the next edit needs the new revision
   };
   const act = useAct({ run, done: t.common.saved, stale: [['topology'], ['services']], then: onClose, fail: () => true });
   const bind = (name: FieldName) => ({

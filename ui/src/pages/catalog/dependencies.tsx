@@ -16,15 +16,15 @@ import { Partial } from '../config/listenerstab';
 import { LifecycleBadge, PartyName, Successor, useCardRef, usePolling } from './parts';
 
 const periods = [1, 7, 30, 90];
-const step = 50; // rows that are shown at first
+const step = 50; // number of rows shown initially
 
-/** How far back the address looks. */
+/** Returns the look-back period from the URL, in days. */
 export function useDays(): number {
   const days = Number(useAddress()[0].days);
   return periods.includes(days) ? days : 7;
 }
 
-/** Chooses the days; now adds the choice of the present subscribers. */
+/** Selects the look-back period. now adds an option for only the current subscribers. */
 export function Period({ now }: { now?: boolean }) {
   const t = useT();
   const [search, change] = useAddress();
@@ -119,7 +119,7 @@ export function useDependencies() {
   return useQuery({ queryKey: cardKeys.of('dependencies', asked), queryFn: () => getDependencies(asked), refetchInterval: usePolling() });
 }
 
-/** Leads to the page's service in the topology, if it has an edge there. */
+/** Links to the current service in the topology, if it has any edges. */
 export function InTopology() {
   const t = useT();
   const { ns, group, name } = usePath();
@@ -135,7 +135,7 @@ export function InTopology() {
   );
 }
 
-/** What the page's service uses, and who depends on it. */
+/** Shows the dependencies and dependents of the current service. */
 export function Uses() {
   const t = useT();
   return (
@@ -154,7 +154,7 @@ export function Uses() {
   );
 }
 
-/** What in the dependencies of a namespace needs attention. */
+/** Lists the dependency problems of a namespace. */
 export function Findings() {
   const t = useT();
   const asked = { namespaceId: usePath().ns, days: useDays() };

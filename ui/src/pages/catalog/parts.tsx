@@ -15,10 +15,10 @@ import { Badge } from '../../ui/status';
 
 export const isEnding = (lifecycle?: string) => lifecycle === 'deprecated' || lifecycle === 'retired';
 
-/** No event announces another user's change of a card, or a query of a client. */
+/** Returns the polling interval. No live update reports catalog entry changes or client lookups. */
 export const usePolling = () => useStore(settings).live && 30_000;
 
-/** The service that the address names. */
+/** Returns the service that the URL identifies. */
 export function useCardRef(): CardRef {
   const { ns, group, name } = usePath();
   return { namespaceId: ns, groupName: group, serviceName: name };
@@ -61,7 +61,7 @@ export function PartyName({ party, note }: { party: Party; note?: string | false
   );
 }
 
-/** What the life cycle of the page's service means, and that of the services it uses. */
+/** Shows lifecycle notices for the current service and its dependencies. */
 export function LifecycleStrips() {
   const t = useT();
   const card = useCard().data;

@@ -34,7 +34,7 @@ function Moment({ name, label }: { name: 'from' | 'to'; label: string }) {
   return <Input aria-label={label} type="datetime-local" step={1} value={text} onChange={(event) => setText(event.target.value)} className="w-auto" />;
 }
 
-/** What has changed, what went wrong at that time, and the way back. */
+/** The change history page, with concurrent alarms and undo. */
 export function ChangesPage() {
   const t = useT();
   const words = t.changes;

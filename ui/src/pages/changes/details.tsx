@@ -13,7 +13,7 @@ import { Loaded } from '../../ui/states';
 import { differences, isConfig, isSet, type Row } from './rows';
 import { sentence, valueText } from './sentence';
 
-const unfolded = 3; // events at first: a diff has two editors
+const unfolded = 3; // events expanded initially; each diff creates two editors
 const maxFields = 50;
 
 function ConfigDiff({ event: { subject, nid = '' } }: { event: ChangeEvent }) {
@@ -67,7 +67,7 @@ const pages: Record<string, string> = {
   silence: '/alarms',
 };
 
-// The page of what an event is about.
+// Returns a link to the page of an event's subject.
 function linkTo(event: ChangeEvent, text: string): ReactNode {
   const { kind, namespaceId: ns = '', groupName: group = '', name = '', part } = event.subject;
   const className = `${linkLook} inline-flex min-h-6 items-center self-start`;
@@ -108,7 +108,7 @@ function linkTo(event: ChangeEvent, text: string): ReactNode {
   );
 }
 
-/** Before and after of all that an act has changed, and how it came about. */
+/** Shows the before and after states of everything that an operation changed, and its origin. */
 export function Details({ row }: { row: Row }) {
   const t = useT();
   const words = t.changes;

@@ -21,7 +21,7 @@ import { summary } from './sentence';
 import { SilentNodes } from './silent';
 import { UndoDialog } from './undo';
 
-/** The timeline, page by page. With a span, that of its last milliseconds. */
+/** Loads the change history page by page. If span is set, it covers only the last span milliseconds. */
 export function useChanges(asked: Asked, span?: number) {
   const query = useInfiniteQuery({
     queryKey: [...changesKey, 'list', asked, span],
@@ -103,12 +103,12 @@ interface RowsProps {
   changes: ReturnType<typeof useChanges>;
   everywhere: boolean;
   compact?: boolean | undefined;
-  /** No more rows are shown, and no older ones are offered. */
+  /** The maximum number of rows. If it is set, older rows cannot be loaded. */
   limit?: number | undefined;
   empty?: ReactNode;
 }
 
-/** The rows of useChanges, with their choice and their undo. */
+/** Renders the rows from useChanges, with selection and undo. */
 export function ChangeRows({ changes: { query, rows: all }, everywhere, compact = false, limit, empty }: RowsProps) {
   const t = useT();
   const words = t.changes;
@@ -116,7 +116,7 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
   const [ticked, setTicked] = useState<ReadonlySet<string>>(new Set());
   const [undoing, setUndoing] = useState<Row[]>();
   const rows = all.slice(0, limit);
-  // Outside of namespaces only the server knows who may.
+  // For subjects outside a namespace, only the server can decide whether the user may undo a change.
   const writable = (event: ChangeEvent) => {
     const { namespaceId, kind } = event.subject;
     if (isOfNamespace(event)) return kind === 'protection' ? owns(me, namespaceId) : mayGlobal(me, 'namespaces', 'w');
@@ -198,7 +198,7 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
   );
 }
 
-/** Changes in sentences, the newest first, each with its Undo. Without a namespace, those of all. */
+/** Lists changes as sentences, newest first, each with an Undo button. Without a namespace, it covers all namespaces. */
 export function ChangeList({ of, limit, compact }: { of: { ns?: string; group?: string; name?: string; kinds?: string }; limit?: number; compact?: boolean }) {
   const words = useT().changes;
   const changes = useChanges({ namespaceId: of.ns || undefined, groupName: of.group, name: of.name, kinds: of.kinds, without: 'login', limit: 100 });

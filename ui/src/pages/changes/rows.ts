@@ -1,23 +1,23 @@
 import type { ChangeEvent, Made, State } from '../../api/changes';
 
-/** What one act has changed. */
+/** The changes of one operation. */
 export interface Row {
-  /** The event that stands for all. */
+  /** The event that represents the row. */
   head: ChangeEvent;
   events: ChangeEvent[];
-  /** Changes of configs that one of the events has made, and that its undo takes back. */
+  /** The config changes that one of the events caused. Undoing that event reverts them. */
   configs: ChangeEvent[];
 }
 
 export const isSet = (event: ChangeEvent) => event.subject.kind === 'change set';
 export const isConfig = (event: ChangeEvent) => event.subject.kind === 'config' && event.action !== 'call';
 
-/** Whether it has changed a namespace itself, not something in it. */
+/** Reports whether an event changed a namespace itself, rather than a resource in it. */
 export const isOfNamespace = ({ subject }: ChangeEvent) => subject.kind === 'namespace' || subject.kind === 'protection';
 
 export const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 
-/** The applications for which intentions keep rules, which are configs. */
+/** Returns the applications for which an intentions event maintains rule configs. */
 export function ruledApps({ subject, before, after }: ChangeEvent): string[] {
   if (subject.kind !== 'intentions') return [];
   return [before, after].flatMap((state) =>
@@ -30,8 +30,9 @@ const isRuleOf = (event: ChangeEvent, dataId = '') => /authority|condition-route
 const names = (made: Made, { subject }: ChangeEvent) =>
   made.groupName === subject.groupName && made.dataId === subject.name && (made.grayName ?? '') === (subject.part ?? '');
 
-// The history of configs knows no acts, so a change is given to the event that was recorded right after it.
-const apart = { set: 60_000, rule: 2000, rounding: 1000 }; // milliseconds; MySQL keeps whole seconds
+// The config history has no operation IDs, so a config change is attributed to the event recorded right after it.
+// These are the maximum gaps.
+const apart = { set: 60_000, rule: 2000, rounding: 1000 }; // milliseconds; MySQL stores whole seconds
 
 function wrote(event: ChangeEvent, config: ChangeEvent, taken: ChangeEvent[]): boolean {
   const later = event.at - config.at;
@@ -45,7 +46,7 @@ function wrote(event: ChangeEvent, config: ChangeEvent, taken: ChangeEvent[]): b
   return unnamed < (event.count ?? 0) - named.length && event.user === config.user;
 }
 
-// A promotion publishes the main version and then removes the rollout, so the history has two rows for it.
+// A promotion publishes the stable version and then removes the rollout, so the history has two rows for it.
 function promotionOf(event: ChangeEvent, newer: ChangeEvent | undefined): ChangeEvent | undefined {
   if (!newer?.promoted || !isConfig(event) || event.subject.part || event.user !== newer.user || newer.at - event.at > apart.rule) return undefined;
   return subjectKey({ ...newer, subject: { ...newer.subject, part: '' } }) === subjectKey(event) ? newer : undefined;
@@ -53,7 +54,7 @@ function promotionOf(event: ChangeEvent, newer: ChangeEvent | undefined): Change
 
 const rank = (event: ChangeEvent) => (isSet(event) ? 0 : event.subject.kind === 'plans' ? 1 : 2);
 
-/** Events, the newest first, as one row for each act. */
+/** Groups events, newest first, into one row per operation. */
 export function rowsOf(events: ChangeEvent[]): Row[] {
   const acts = new Map<string, Row>();
   const owners = events.filter((event) => isSet(event) || ruledApps(event).length);
@@ -73,25 +74,25 @@ export function rowsOf(events: ChangeEvent[]): Row[] {
   return [...acts.values()];
 }
 
-/** The events that take a row back. Intentions take their rules with them. */
+/** Returns the events to undo for a row. Undoing intentions also reverts their rules. */
 export const undoable = ({ events }: Row) =>
   events.filter((event) => event.undoable && !(isSet(event) && event.configs?.every((made) => events.some((one) => isRuleOf(one, made.dataId)))));
 
 const subjectKey = ({ subject }: ChangeEvent) => [subject.kind, subject.namespaceId, subject.groupName, subject.name, subject.part].join('\n');
 
-/** The subject of an event as the server names it in an error. */
+/** Returns an event's subject in the form that the server uses in errors. */
 export const subjectName = ({ subject: { kind, namespaceId, groupName, name, part } }: ChangeEvent) =>
   `${kind} ${[namespaceId, groupName, name, part].filter(Boolean).join('/')}`;
 
-/** The records that a change of a zone has taken away, or added. */
+/** Returns the DNS records in one side of a zone change, which are the removed or the added records. */
 export const recordsOf = (state: State | undefined) =>
   ((state?.records ?? []) as Record<'name' | 'type' | 'value', string>[]).map(({ name, type, value }) => `${name} ${type} ${value}`);
 
-// An event of a zone has only the parts that differ.
+// A zone event contains only the records and settings that changed.
 const partsOf = ({ before, after }: ChangeEvent) => [...recordsOf(before), ...recordsOf(after), ...(before?.settings || after?.settings ? ['settings'] : [])];
 
 function follows(later: ChangeEvent, event: ChangeEvent): boolean {
-  if (later.action === 'call' || isSet(later)) return false; // its configs are listed one by one
+  if (later.action === 'call' || isSet(later)) return false; // a change set's configs are listed individually
   if (isSet(event))
     return (
       isConfig(later) &&
@@ -105,7 +106,7 @@ function follows(later: ChangeEvent, event: ChangeEvent): boolean {
   return later.at > event.at || (later.at === event.at && later.id > event.id);
 }
 
-/** What has changed the subjects of rows since, and is not in them. */
+/** Returns the later events, outside rows, that changed the same subjects. */
 export function laterThan(rows: Row[], since: ChangeEvent[]): ChangeEvent[] {
   const chosen = rows.flatMap(undoable);
   const known = new Set(rows.flatMap((row) => [...row.events, ...row.configs]).map((event) => event.id));
@@ -127,7 +128,7 @@ export interface Difference {
   now: string | undefined;
 }
 
-/** The fields that an event has changed, whatever its kind. */
+/** Returns the fields that an event of any kind changed. */
 export function differences({ before, after }: ChangeEvent): Difference[] {
   const [was, now] = [new Map(flat(before, '')), new Map(flat(after, ''))];
   return [...new Set([...was.keys(), ...now.keys()])]

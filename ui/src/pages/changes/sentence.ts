@@ -7,13 +7,13 @@ type Words = Dictionary['changes'];
 type Teller = (event: ChangeEvent, words: Words, name: string) => string | false | undefined;
 
 const isRule = /-(flow|degrade|system|authority|param-flow)-rules$|\.(condition-router|tag-router|configurators)$/;
-const shown = 3; // names in a sentence
+const shown = 3; // maximum number of names in a sentence
 const listed = (all: string[], words: Words, count = all.length) => all.slice(0, shown).join(words.comma) + (count > shown ? words.andMore(count - shown) : '');
 const without = (all: string[], others: string[]) => all.filter((one) => !others.includes(one));
 const addressOf = ({ subject }: ChangeEvent) => subject.part?.slice(subject.part.lastIndexOf('/') + 1) ?? '';
 const shortened = (text: string) => (text.length > 40 ? `${text.slice(0, 40)}…` : text);
 
-/** The value of a field, for people. */
+/** Formats a field value for display. */
 export const valueText = (text: string | undefined, words: Words) => (text === 'true' || text === 'false' ? words.truth[text] : (text ?? words.unset));
 
 function instance(event: ChangeEvent, words: Words, name: string, address = addressOf(event)): string | false {
@@ -29,7 +29,7 @@ function instance(event: ChangeEvent, words: Words, name: string, address = addr
 
 function intentions({ before, after }: ChangeEvent, words: Words, name: string): string | false {
   if (!after) return words.did.unlimit(name);
-  if (!after.mode) return false; // too large to be kept
+  if (!after.mode) return false; // the state was too large to store
   const callers = (all: string[]) =>
     listed(
       all.map((one) => one.replace(/^(app|address):/, '')),
@@ -85,7 +85,7 @@ function plan({ before, after }: ChangeEvent, words: Words, name: string): strin
 function split({ before, after, job }: ChangeEvent, words: Words, name: string): string | false {
   const [was, now] = [before, after] as (Partial<Split> | undefined)[];
   if (!now) return words.split.end(name);
-  if (!now.instances || now.share === undefined) return false; // it only enables instances
+  if (!now.instances || now.share === undefined) return false; // the change only enables instances
   const { instances, share, rise, stopped } = now;
   if (stopped && stopped.act !== was?.stopped?.act) return words.split[stopped.act](instances, name, stopped.from);
   if (rise && job !== 'split') return words.split.rise(instances, name, rise.target);
@@ -94,7 +94,7 @@ function split({ before, after, job }: ChangeEvent, words: Words, name: string):
   return was.share !== share && words.split.move(instances, name, was.share ?? 0, share);
 }
 
-// A change set that is one step of a rollout, such as an approved change request.
+// Describes a change set that is one step of a rollout, such as an approved change request.
 function rolloutStep(configs: Made[], words: Words): string | undefined {
   const [rollout, ...others] = configs.toSorted((a, b) => Number(!a.grayName) - Number(!b.grayName));
   if (!rollout?.grayName || others.length > 1) return undefined;
@@ -138,7 +138,7 @@ const tellers: Record<string, Teller> = {
   zone,
 };
 
-// A kind without words of its own: the thing, and what differs in it.
+// Describes an event whose kind has no specific wording by its subject and changed fields.
 function generic(event: ChangeEvent, words: Words): string {
   const { kind, namespaceId, name, part } = event.subject;
   const of = kind === 'silence' ? String((event.after ?? event.before)?.name ?? words.everything) : name || namespaceId || '';
@@ -183,10 +183,10 @@ const whoOf = (event: ChangeEvent, words: Words) =>
   event.user ||
   (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
 
-/** An event as a sentence. */
+/** Describes an event in one sentence. */
 export const sentence = (event: ChangeEvent, words: Words) => words.sentence(whoOf(event, words), deed(event, words));
 
-/** An act as a sentence. */
+/** Describes an operation in one sentence. */
 export function summary({ head, events }: Row, words: Words): string {
   const alike = (event: ChangeEvent) =>
     event.subject.kind === 'instance' && event.subject.name === head.subject.name && instance(event, words, '', '') === instance(head, words, '', '');

@@ -2,7 +2,7 @@ import type { Answering } from '../../api/types';
 import { useT } from '../../i18n';
 import { Strip } from '../../ui/states';
 
-/** Names the nodes whose part of a list may be missing. */
+/** Lists the unreachable nodes, whose entries may be missing from a list. */
 export function SilentNodes({ pages }: { pages: { nodes?: Answering[] | null }[] }) {
   const words = useT().changes;
   const silent = [

@@ -30,7 +30,7 @@ interface Consented {
   why: string | false;
 }
 
-/** One call to the server. */
+/** One undo request. */
 interface Step {
   events: ChangeEvent[];
   said: Said;
@@ -45,10 +45,11 @@ interface Outcome extends Step {
 const ofConfigs = (event: ChangeEvent) => isConfig(event) || isSet(event);
 const writesConfigs = (event: ChangeEvent) => ofConfigs(event) || ruledApps(event).length > 0;
 
-// The policy of a namespace is about what is in it.
+// A namespace policy applies to the resources in the namespace, not to the namespace itself.
 const placeOf = (event: ChangeEvent) => (isOfNamespace(event) ? '' : (event.subject.namespaceId ?? ''));
 
-// The server takes the configs of one namespace at a time, and proposes those, or one change of intentions, by themselves.
+// Splits an undo into requests. A request can cover the configs of only one namespace. A change request holds either
+// those configs or a single change of intentions.
 function stepsIn(events: ChangeEvent[], said: Said): Step[] {
   if (!said.propose) return [{ events, said }];
   return [
@@ -64,7 +65,7 @@ async function take(step: Step, changedSince: (subject: string) => string): Prom
   const undo = (said: Said) => perform<{ skipped: string[] | null }>(undoChanges(step.events), said);
   try {
     const answer = await undo(step.said).catch((error: unknown) => {
-      // Not every change of intentions touches their rules.
+      // A change of intentions that touches no rules needs no change request.
       if (refused(error, 'review_empty') && !step.events.some(ofConfigs)) return undo({ ...step.said, propose: undefined });
       throw error;
     });
@@ -138,7 +139,7 @@ function Report({ outcomes, onClose }: { outcomes: Outcome[]; onClose: () => voi
   ));
 }
 
-// What has happened to the same subjects since, whatever the list behind the dialog is narrowed to.
+// Loads the later changes to the same subjects, regardless of the filters on the list behind the dialog.
 function useLater(rows: Row[]) {
   const chosen = rows.flatMap(undoable);
   const common = (of: (event: ChangeEvent) => string | undefined) =>
@@ -188,12 +189,12 @@ function Conflict({ error: { params }, config }: { error: ApiError; config: Chan
   );
 }
 
-/** Says what an undo will do, does it, and says what has come of each part. */
+/** Previews an undo, performs it, and shows the outcome of each part. */
 export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: () => void; onDone?: () => void }) {
   const t = useT();
   const words = t.changes.undo;
   const later = useLater(rows);
-  const [along, setAlong] = useState<string[]>([]); // a change that comes while the dialog is open needs a new tick
+  const [along, setAlong] = useState<string[]>([]); // a change that arrives while the dialog is open must be confirmed separately
   const [consents, setConsents] = useState<Record<string, Consented>>({});
   const [outcomes, setOutcomes] = useState<Outcome[]>();
   const included = later.filter((event) => along.includes(event.id));

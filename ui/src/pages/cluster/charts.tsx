@@ -31,7 +31,7 @@ const group = [
 const spans: Record<Range, number> = { '15m': 900, '1h': 3600, '6h': 21_600, '24h': 86_400 }; // seconds
 const rangeOf = (span: number) => (Object.keys(spans) as Range[]).find((range) => spans[range] === span) ?? '24h';
 
-const shown = ['15m', '1h']; // ranges in the fine step: those move with each tick
+const shown = ['15m', '1h']; // ranges with the finest resolution, which advance on each tick
 
 function useTicks(range: Range) {
   useEffect(() => {
@@ -43,7 +43,7 @@ function useTicks(range: Range) {
   }, [range]);
 }
 
-// What of the series lies in a window.
+// Returns the samples within a time window.
 function part(data: Metrics, zoom: Window | undefined): Pick<Metrics, 't' | 'series'> {
   if (!zoom) return data;
   const from = data.t.findIndex((at) => at >= zoom.from);
@@ -57,7 +57,7 @@ function marksOf(data: Marks | undefined): Mark[] {
   return [...data.releases.map(({ at }) => ({ at, kind: 'release' })), ...data.leaders.map(({ at }) => ({ at, kind: 'leader' }))];
 }
 
-/** Moves and sizes the window without a pointer; says what it is. */
+/** Shows the time window, with buttons that pan and zoom it without a pointer. */
 function Zoom({ zoom, span, onZoom }: { zoom: Window | undefined; span: number; onZoom: (window: Window | undefined) => void }) {
   const t = useT();
   const { zoom: texts } = t.overview;
@@ -91,10 +91,10 @@ function Zoom({ zoom, span, onZoom }: { zoom: Window | undefined; span: number; 
   );
 }
 
-/** The server's last minutes as lines, or a window of what it still knows. */
+/** Charts the server's recent metrics, or a zoomed window of the retained metrics. */
 function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefined; onZoom: (window: Window | undefined) => void }) {
   const t = useT();
-  // Of a window the finest values there are, whatever range was looked at before.
+  // For a zoomed window, request the finest available resolution, regardless of the selected range.
   const asked = zoom ? rangeOf(covering(zoom, Object.values(spans), Date.now())) : range;
   useTicks(asked);
   const query = useQuery({
@@ -149,7 +149,7 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
   );
 }
 
-/** How the node that serves the console has fared. */
+/** The metric charts of the node that serves the console. */
 export function ChartsPage() {
   const t = useT();
   const [search, change] = useAddress();

@@ -74,7 +74,7 @@ function Found({ data }: { data: Compared }) {
   );
 }
 
-/** Compares what the nodes hold when somebody asks for it, and names what differs. */
+/** Runs a consistency check on demand and lists the differences between nodes. */
 export function CompareNow() {
   const t = useT();
   const act = useMutation({ mutationFn: compareNodes });

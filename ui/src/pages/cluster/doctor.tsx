@@ -44,7 +44,7 @@ function FindingCard({ finding }: { finding: Finding }) {
   );
 }
 
-/** What is wrong with the cluster, and what to do about it. */
+/** Shows the doctor's findings and suggested fixes. */
 export function DoctorPage() {
   const t = useT();
   const me = useMe();
@@ -72,7 +72,7 @@ export function DoctorPage() {
       />
       <Loaded query={query}>
         {(data) =>
-          query.isError ? ( // an earlier "no findings" must not stand for a server that has stopped answering
+          query.isError ? ( // do not show a stale "no findings" for a server that has stopped responding
             <Failure error={query.error} onRetry={again} />
           ) : (
             <div className="flex flex-col gap-3">

@@ -1,4 +1,4 @@
 import type { Level } from '../../ui/status';
 
-/** How the state of a node is shown. */
+/** The status level for each node state. */
 export const levels: Record<string, Level> = { UP: 'ok', READY: 'ok', STARTING: 'info', SUSPICIOUS: 'warn', DOWN: 'bad', ISOLATION: 'bad' };

@@ -6,7 +6,7 @@ import { Card } from '../../ui/page';
 import { Badge } from '../../ui/status';
 import { KindBadge } from '../config/history';
 
-/** What the marks in the charts stand for, with links. */
+/** Lists the chart annotations, with links. */
 export function MarkList({ marks }: { marks: Marks }) {
   const t = useT();
   const texts = t.overview.marks;

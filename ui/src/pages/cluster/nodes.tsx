@@ -101,7 +101,7 @@ function Sentence({ data }: { data: Cluster }) {
   );
 }
 
-/** The nodes, who leads, and whether all of them have the same data. */
+/** Shows the nodes, the leader, and whether the nodes' data is consistent. */
 export function NodesPage() {
   const t = useT();
   const query = useQuery({ queryKey: clusterKey, queryFn: getCluster, refetchInterval: 5000 });

@@ -4,7 +4,7 @@ import { Card } from '../../ui/page';
 import { State } from '../../ui/status';
 import { levels } from './levels';
 
-/** What each node makes of each other one: a torn network shows as rows that differ. */
+/** Shows each node's view of every other node. A network partition appears as rows that differ. */
 export function Sights({ nodes }: { nodes: ClusterNode[] }) {
   const t = useT();
   if (nodes.length < 2) return null;

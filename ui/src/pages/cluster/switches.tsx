@@ -17,8 +17,7 @@ interface Scalar {
   value: string;
 }
 
-// What each switch is set by, which is not always what it is listed as. What is
-// not here cannot be set, or nothing depends on it.
+// Maps the listed name of each switch to the name that sets it. Other switches are read-only or have no effect.
 const setters: Record<string, string> = {
   defaultPushCacheMillis: 'pushCacheMillis',
   clientBeatInterval: 'clientBeatInterval',
@@ -69,7 +68,7 @@ function Change({ one, onClose }: { one: Scalar; onClose: () => void }) {
   );
 }
 
-/** What can be changed in the naming module while it runs. */
+/** The runtime switches of the naming module. */
 export function SwitchesPage() {
   const t = useT();
   const me = useMe();

@@ -1,6 +1,6 @@
 import type { Metrics } from '../../api/overview';
 
-/** What is known with one moment more at the right end, and without those that are older than the span, in seconds. */
+/** Appends a sample to the metrics and drops samples older than span seconds. */
 export function append(old: Metrics | undefined, t: number, values: Record<string, number>, span: number): Metrics | undefined {
   if (!old || t <= (old.t.at(-1) ?? 0)) return old;
   const from = old.t.findIndex((at) => at > t - span * 1000);

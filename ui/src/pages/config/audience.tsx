@@ -15,7 +15,7 @@ import { Partial } from './listenerstab';
 
 export const byAddress = new Intl.Collator('en', { numeric: true }).compare;
 
-/** Who gets a rollout, in words. */
+/** Describes a rollout's target. */
 export function audienceText(t: Dictionary, { addresses, tag, rule }: Pick<Rollout, 'addresses' | 'tag' | 'rule'>): string {
   if (tag) return t.rollouts.to.tag(tag);
   if (!addresses) return t.rollouts.to.label((JSON.parse(rule) as { expr: string }).expr);
@@ -26,7 +26,7 @@ export function audienceText(t: Dictionary, { addresses, tag, rule }: Pick<Rollo
     .join(t.rollouts.or);
 }
 
-/** Why an audience cannot be sent yet. */
+/** Returns the reason why a target is invalid or incomplete, or false. */
 function audienceProblem(t: Dictionary, audience: Audience): string | false {
   const fault = faultOf(audience);
   return fault ? t.rollouts.faults[fault] : !listOf(audience) && t.gray.ruleMissing;
@@ -39,7 +39,7 @@ interface FieldProps {
   onChange: (value: string) => void;
 }
 
-// The listeners of now, so that addresses need not be typed.
+// The address field. It offers the current listeners, so that addresses need not be typed.
 function Addresses({ at, value, error, onChange }: FieldProps) {
   const t = useT();
   const { data } = useQuery(rolloutQuery(at));
@@ -178,7 +178,7 @@ export function useTarget(at: ConfigName, initial: Audience | undefined, enabled
   const { error } = useMatches(at, 'beta', list);
   return {
     list,
-    /** Why the target cannot be sent. */
+    /** The reason why the target cannot be submitted. */
     problem: incomplete || (error !== '' && t.rollouts.invalid),
     fields: (
       <>

@@ -233,7 +233,7 @@ function Body({ config }: { config: ConfigFull }) {
   );
 }
 
-/** Everything about one configuration. */
+/** The detail page of a config. */
 export function ConfigPage() {
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };

@@ -29,7 +29,8 @@ import { useMayReveal } from './secrets';
 
 const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId || 'public', group: config.groupName, dataId: config.dataId });
 
-// The dialog writes on the config as it was when it opened. With from, it changes the content of a rollout that runs.
+// Starts a rollout or, with from, changes the content of a running one. The write is based on the config as of when
+// the dialog opened.
 function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; from: Gray | undefined; onClose: () => void }) {
   const t = useT();
   const [config] = useState(opened);
@@ -221,12 +222,12 @@ function Waiting({ at }: { at: ConfigName }) {
   ));
 }
 
-/** The copies of a config that only some clients get, and who has which. */
+/** Shows a config's rollouts and the version that each client has. */
 export function GrayTab({ config }: { config: ConfigFull }) {
   const t = useT();
   const [writing, setWriting] = useState<{ from?: Gray }>();
   const running = config.gray.length > 0;
-  // No event says that a listener has fetched the content.
+  // Poll, because no event reports that a listener has fetched the content.
   const query = useQuery({ ...rolloutQuery(nameOf(config)), enabled: running, refetchInterval: 3000 });
   const start = (
     <Button writes look={running ? 'plain' : 'primary'} icon={Contrast} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => setWriting({})}>
@@ -261,7 +262,7 @@ export function GrayTab({ config }: { config: ConfigFull }) {
   );
 }
 
-/** Says that not all clients get the main version. It stands on every tab, so that the tabs do not jump. */
+/** Notes that some clients do not receive the stable version. It appears on every tab, so that the layout does not shift. */
 export function RolloutStrip({ config }: { config: ConfigFull }) {
   const t = useT();
   const [search] = useAddress();

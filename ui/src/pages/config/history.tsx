@@ -64,7 +64,7 @@ function Entry({ version, on, onChoose }: { version: Version; on: boolean; onCho
   );
 }
 
-// A version as the timeline has it.
+// Converts a config version to a change history row.
 function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, grayName, previousMd5, promoted = false, user, address }: Version): Row {
   const action = kind === 'remove' || kind === 'gray_remove' ? 'delete' : previousMd5 ? 'update' : 'create';
   const head = {
@@ -81,7 +81,7 @@ function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, 
   return { head, events: [head], configs: [] };
 }
 
-// What a version is compared with: what it replaced, or what is current now.
+// Compares a version with its predecessor or with the current content.
 function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: string; onRestore: () => void; onUndo: (() => void) | undefined }) {
   const t = useT();
   const { ns, group, name } = usePath();
@@ -146,7 +146,7 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
   const t = useT();
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
-  // What is current is asked for again: the page may be older than the last release.
+  // Refetch the current content, because the page may predate the latest publish.
   const now = useQuery({ queryKey: configKeys.full(at), queryFn: () => getFull(at), refetchOnMount: 'always' });
   const config = now.data ?? known;
   const query = useQuery({ queryKey: configKeys.version(at, nid), queryFn: () => getVersion(at, nid), staleTime: Infinity });
@@ -172,7 +172,7 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
   );
 }
 
-/** Every version that there was, and what changed with it. */
+/** Lists all versions of a config and the changes in each. */
 export function HistoryTab({ config }: { config: ConfigFull }) {
   const t = useT();
   const { ns, group, name } = usePath();

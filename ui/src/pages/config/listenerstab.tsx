@@ -20,7 +20,7 @@ import { ClientLink, ConfigCell, levels, pathOf } from '../why/parts';
 import { Readers, useUsers } from '../why/usedby';
 import { ListenerState } from '../why/why';
 
-/** Over many configs there is a column more, and less room for the others. */
+/** Returns the listener table's columns. over adds a config column, for lists that span several configs. */
 export function listenerColumns(t: Dictionary, over = false): Column<Listener>[] {
   const config: Column<Listener> = { key: 'config', title: t.listeners.config, wide: true, width: '40%', cell: (row) => <ConfigCell row={row} /> };
   return [
@@ -59,7 +59,7 @@ export function listenerColumns(t: Dictionary, over = false): Column<Listener>[]
   ];
 }
 
-// The version that a listener has, as a way to what it lacks.
+// Shows a listener's version. For an outdated listener, it links to the changes that the listener is missing.
 function Held({ row }: { row: Listener }) {
   const t = useT();
   const nid = /^h(\d+)$/.exec(row.version)?.[1];
@@ -81,7 +81,7 @@ function Held({ row }: { row: Listener }) {
   );
 }
 
-/** Clients that seem to want this config, and ask for another. */
+/** Lists clients that probably want this config but request a different name. */
 function Misses({ rows }: { rows: Listener[] }) {
   const t = useT();
   const columns = listenerColumns(t, true).filter((column) => column.key !== 'since');
@@ -93,7 +93,7 @@ function Misses({ rows }: { rows: Listener[] }) {
   );
 }
 
-/** Which nodes kept silent, if any. */
+/** Warns about nodes that did not respond, if there are any. */
 export function Partial({ nodes }: { nodes: Answering[] | null | undefined }) {
   const t = useT();
   const silent = nodes?.filter((node) => !node.ok) ?? [];
@@ -128,7 +128,7 @@ function Bar({ counts }: { counts: Convergence['counts'] }) {
   );
 }
 
-/** Who listens to this configuration, and which version each one has. */
+/** Lists a config's listeners and the version that each one has. */
 export function ListenersTab({ config }: { config: ConfigFull }) {
   const t = useT();
   const { ns, group, name } = usePath();

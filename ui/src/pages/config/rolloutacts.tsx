@@ -20,7 +20,10 @@ interface Props {
   onClose: () => void;
 }
 
-/** How many of the listeners hold the new content. If it is its config's only rollout, the others have the main version. */
+/**
+ * Shows how many listeners have the rollout's content. alone means that this is the only rollout, so the rest have the
+ * stable version.
+ */
 export function RolloutShares({ rollout: { have, total, chosen }, alone }: { rollout: Rollout; alone: boolean }) {
   const t = useT();
   if (!total) return <p className="text-sm text-fg-2">{t.rollouts.noListeners}</p>;
@@ -56,7 +59,7 @@ export function Outdated({ gray }: { gray: Gray }) {
   return gray.outdated && <Strip>{gray.baseMd5 ? t.errorKeys.gray_outdated : t.gray.baseUnknown}</Strip>;
 }
 
-// Somebody was faster: the dialog ends, and the page shows how it is now.
+// Returns an error handler for concurrent changes. It closes the dialog, and the page shows the current state.
 function overtaken({ rollout, onClose }: Props) {
   return (error: unknown) => {
     if (error instanceof ApiError && (error.conflict || error.missing || error.key === 'gray_outdated')) {
@@ -137,10 +140,10 @@ function RollBackDialog(props: Props) {
   return <PreviewDialog write={write} danger onClose={props.onClose} title={t.gray.stopTitle(at.dataId)} description={t.gray.stopText} submit={t.gray.stop} />;
 }
 
-/** Adjust, Promote and Roll back, wherever a rollout is shown. */
+/** The Adjust, Promote and Roll back buttons of a rollout. */
 export function RolloutActs({ rollout }: { rollout: Rollout }) {
   const t = useT();
-  // A dialog keeps the rollout as it was when it opened: that is what its write expects.
+  // A dialog captures the rollout when it opens, and its write is conditional on that state.
   const [open, setOpen] = useState<{ Shown: typeof WidenDialog; seen: Rollout }>();
   const show = (Shown: typeof WidenDialog) => () => setOpen({ Shown, seen: rollout });
   const why = !rollout.may.includes('w') && t.configs.mayNot;

@@ -12,13 +12,13 @@ import { RolloutActs, RolloutShares } from './rolloutacts';
 
 const configId = (one: Rollout) => `${one.namespaceId} ${one.groupName} ${one.dataId}`;
 
-/** The rollouts of configs that run, as items of a list. An empty namespace is all. */
+/** Renders the running config rollouts as list items. An empty ns selects all namespaces. */
 export function ConfigRollouts({ ns }: { ns: string }) {
   const t = useT();
   const me = useMe();
   const { live } = useStore(settings);
   const enabled = useServer().modules.config && (!ns || may(me, ns, 'config', 'r'));
-  // No event says that a listener has fetched the content.
+  // Poll, because no event reports that a listener has fetched the content.
   const { data } = useQuery({ ...rolloutsQuery(ns), enabled, refetchInterval: (query) => (live && query.state.data?.rollouts.length ? 5000 : false) });
   if (!data?.rollouts.length) return null;
   return (

@@ -10,7 +10,7 @@ import { Strip } from '../../ui/states';
 
 const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId, group: config.groupName, dataId: config.dataId });
 
-/** Why somebody may not have secrets shown; nothing if they may. */
+/** Returns a function that gives the reason why the user cannot reveal a config's secrets, or false. */
 export function useMayReveal() {
   const t = useT();
   return (config: ConfigFull) => !config.reveal && t.secrets.mayNot(`${config.namespaceId}:${config.groupName}:reveal/${config.dataId}`);
@@ -45,7 +45,7 @@ function Secret({ config, line, path }: { config: ConfigFull; line: number; path
   );
 }
 
-/** Says that the server has hidden secrets, and has single ones shown. */
+/** Notes that the server has masked secrets, and lets the user reveal them individually. */
 export function SecretsStrip({ config }: { config: ConfigFull }) {
   const t = useT();
   const mayNot = useMayReveal();

@@ -36,7 +36,10 @@ interface Props {
 type Row = Pick<ConfigRow, 'id' | 'groupName' | 'dataId'>;
 const noRows: Row[] = [];
 
-/** Copies configurations into another namespace, or under other names: first where to, then what that does to each. */
+/**
+ * Clones configs to another namespace or to new names. The user chooses the destination and then reviews the effect on
+ * each config.
+ */
 export function CloneDialog({ ns, chosen, onClose }: Props) {
   const rows = 'rows' in chosen ? chosen.rows : noRows;
   const count = 'rows' in chosen ? rows.length : chosen.all;

@@ -6,15 +6,15 @@ import type { Chosen } from './selection';
 interface Props {
   ns: string;
   chosen: { rows: Pick<ConfigRow, 'groupName' | 'dataId' | 'md5'>[] } | Extract<Chosen, { all: number }>;
-  /** Nothing is left to look at when it is done. */
+  /** Closes the dialog automatically after the deletion. */
   leave?: boolean;
   onClose: () => void;
   onDone: () => void;
 }
 
-const typeAbove = 8; // configurations; more than these have to be counted by who deletes them
+const typeAbove = 8; // above this number of configs, the user must type the count to confirm
 
-/** Shows whom the removal of configurations touches, removes them, and brings them back. */
+/** Shows which clients a config deletion affects, deletes the configs, and offers an undo. */
 export function DeleteConfigs({ ns, chosen, leave, onClose, onDone }: Props) {
   const t = useT();
   const what = 'rows' in chosen ? { selection: chosen.rows.map(({ groupName, dataId, md5 }) => ({ groupName, dataId, md5 })) } : { more: chosen.filter };

@@ -54,7 +54,7 @@ function Typed({ label, value, commit }: { label: string; value: string; commit:
   return <Field label={label}>{(props) => <Input {...props} value={text} onChange={(event) => setText(event.target.value)} />}</Field>;
 }
 
-/** All that a list of configs can be narrowed by; it stands in the address. */
+/** The filters of the config list, which are stored in the URL. */
 export function ConfigFilter({ facets }: { facets: Facets }) {
   const t = useT();
   const has = useServer();

@@ -183,7 +183,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   );
 }
 
-/** Brings in a zip: first what it would do, then does it. */
+/** Imports a ZIP archive after a preview. */
 export function ImportPage() {
   const t = useT();
   const { ns } = usePath();

@@ -14,10 +14,10 @@ interface Props {
   onDone: () => void;
 }
 
-const maxText = 128; // letters of an application and of a description
+const maxText = 128; // maximum length of an application name or a description
 const tagActs = ['', 'addTags', 'removeTags', 'setTags'] as const;
 
-// A text that replaces others once it is asked to.
+// A text field that replaces the existing values only if its checkbox is selected.
 function Replaced({ label, value, onChange }: { label: string; value: string | undefined; onChange: (value: string | undefined) => void }) {
   const t = useT();
   return (
@@ -30,7 +30,7 @@ function Replaced({ label, value, onChange }: { label: string; value: string | u
   );
 }
 
-/** Changes what is said of many configurations beside their content: first what, then what that does to each. */
+/** Edits the metadata of several configs. The user enters the changes and then reviews the effect on each config. */
 export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
   const t = useT();
   const count = countOf(chosen);

@@ -10,7 +10,7 @@ import { Loaded } from '../../ui/states';
 
 const shownLines = 20;
 
-/** The beginning of a configuration, with its secrets hidden as on its own page. */
+/** Shows the start of a config, with secrets masked as on its detail page. */
 export function Preview({ ns, row }: { ns: string; row: ConfigRow }) {
   const t = useT();
   const at = { ns, group: row.groupName, dataId: row.dataId };

@@ -77,7 +77,7 @@ function BringBack({ ns, version, onClose }: { ns: string; version: Version; onC
   );
 }
 
-/** Removed configurations, until their history is cleaned away. */
+/** The recycle bin. Deleted configs appear until their history is purged. */
 export function RecyclePage() {
   const t = useT();
   const { ns } = usePath();

@@ -8,20 +8,20 @@ import { useT } from '../../i18n';
 import { follow } from '../../lib/save';
 import { Button } from '../../ui/button';
 
-/** What an act is about: these configurations, or all that the list finds. */
+/** The target of a bulk action: the given configs, or all configs that match the list's filter. */
 export type Chosen = { rows: ConfigRow[] } | { all: number; filter: ReturnType<typeof matching> };
 
 export const countOf = (chosen: Chosen) => ('rows' in chosen ? chosen.rows.length : chosen.all);
 
 interface Kept {
-  /** The list in which it was selected: in another one nothing is. */
+  /** Identifies the list that the selection belongs to. Any other list starts with an empty selection. */
   of: string;
   rows: ReadonlyMap<string, ConfigRow>;
-  /** All that the list finds, on whichever page. */
+  /** True if all matches on all pages are selected. */
   all: boolean;
 }
 
-/** What is selected, on all pages of the list; who comes back to it finds it selected. */
+/** Tracks the selection across the pages of the list, and restores it when the user navigates back. */
 export function useSelection(ns: string, search: Search, page: ConfigPage | undefined) {
   const [kept, keep] = useKept<Kept>('configs', { of: '', rows: new Map(), all: false });
   const { pageNo: _page, pageSize: _size, sort: _sort, order: _order, ...list } = configList(ns, search);
@@ -35,7 +35,7 @@ export function useSelection(ns: string, search: Search, page: ConfigPage | unde
     total,
     rows: [...rows.values()].map((row) => here.get(row.id) ?? row),
     onPage: [...rows.keys()].filter((id) => here.has(id)).length,
-    /** Every row of the page, and there are more on others. */
+    /** True if every row on this page is selected and other pages have more. */
     whole: !isEverywhere(search) && here.size > 0 && here.size < total && [...here.keys()].every((id) => rows.has(id)),
     selected: all ? new Set(here.keys()) : new Set(rows.keys()),
     select: (ids: ReadonlySet<string>) =>
@@ -55,13 +55,13 @@ interface Props {
   onDelete: (chosen: Chosen) => void;
 }
 
-/** What can be done to what is selected. */
+/** The bulk actions for the selected configs. */
 export function SelectionBar({ ns, search, filtered, selection, onClone, onLabel, onDelete }: Props) {
   const t = useT();
   const me = useMe();
   const { all, total, rows, onPage, whole } = selection;
   if (!all && !rows.length) return null;
-  // Made when it is asked for: it has the time in it.
+  // Computed on demand, because the filter depends on the current time.
   const chosen = (): Chosen => (all ? { all: total, filter: matching(configList(ns, search)) } : { rows });
   const save = () =>
     follow(
@@ -71,7 +71,7 @@ export function SelectionBar({ ns, search, filtered, selection, onClone, onLabel
           : { namespaceId: rows[0]?.namespaceId || ns, ids: rows.map((row) => row.id).join(',') },
       ),
     );
-  const mixed = new Set(rows.map((row) => row.namespaceId)).size > 1 && t.byKey.oneNamespace; // a plan, and an archive, is of one
+  const mixed = new Set(rows.map((row) => row.namespaceId)).size > 1 && t.byKey.oneNamespace; // a plan or an archive covers only one namespace
   const many = mixed || ((all ? total : rows.length) > maxPlanned && t.bulk.most(maxPlanned));
   const writes = all ? may(me, ns, 'config', 'w') : rows.every((row) => row.may.includes('w'));
   const why = (!writes && t.configs.mayNot) || many;

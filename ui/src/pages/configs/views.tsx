@@ -14,7 +14,7 @@ import { Menu, MenuItem, MenuLabel, MenuLine } from '../../ui/menu';
 const key = 'views.configs';
 
 interface Props {
-  /** The names of what a view keeps. */
+  /** The names of the search parameters that a view saves. */
   names: readonly string[];
   filtered: boolean;
 }
@@ -71,7 +71,7 @@ function ManageDialog({ views, onClose }: { views: View[]; onClose: () => void }
   );
 }
 
-/** Filters of the list that can be picked again, here and in other browsers. */
+/** The saved views of the list, which are synchronized across the user's browsers. */
 export function Views({ names, filtered }: Props) {
   const t = useT();
   const [search, change] = useAddress();

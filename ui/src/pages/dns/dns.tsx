@@ -56,7 +56,7 @@ function Zones({ zones }: { zones: ZoneSummary[] }) {
   );
 }
 
-/** Whether this node answers DNS, what it answers, and the zones. */
+/** Shows this node's DNS status, a lookup form and the zones. */
 export function DnsPage() {
   const t = useT();
   const { admin } = useMe();

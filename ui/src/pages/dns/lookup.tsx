@@ -54,7 +54,7 @@ function Result({ answer: { rcode, records, additional, foreign, cause } }: { an
   );
 }
 
-/** What a client would get for a question. The question is part of the address. */
+/** Shows the DNS response that a client would receive. The query is stored in the URL. */
 export function Lookup({ suffix }: { suffix: string }) {
   const t = useT();
   const [{ name = '', type = 'A', client = '' }, change] = useAddress();

@@ -26,7 +26,7 @@ function Lines({ title, lines, note, stable }: { title: string; lines: string[];
   );
 }
 
-/** The names under which the service of the address resolves. */
+/** Lists the DNS names that resolve to the current service. */
 export function NamesTab() {
   const t = useT();
   const { ns, group, name } = usePath();

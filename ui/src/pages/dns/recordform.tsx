@@ -23,7 +23,7 @@ type Draft = ReturnType<typeof draftOf>;
 const isAddress = (type: RecordType) => type === 'A' || type === 'AAAA';
 
 const fieldsOf = ({ name, type, parts, ttl, weight, networks, check }: Draft) => ({
-  name: type === 'NS' ? '@' : name.trim(), // there are no delegations
+  name: type === 'NS' ? '@' : name.trim(), // delegations are not supported
   type,
   value: joinValue(type, parts),
   ttl: ttl.trim(),
@@ -53,7 +53,7 @@ function CheckFields({ check, onChange }: { check: Draft['check']; onChange: (ch
   );
 }
 
-/** Adds a record, or edits one. record is as it was when the dialog opened, zone as it is now. */
+/** Adds or edits a record. record is the state when the dialog opened, and zone is the current state. */
 export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: DnsRecord | undefined; onClose: () => void }) {
   const t = useT();
   const [draft, setDraft] = useState(draftOf(record));
@@ -66,7 +66,7 @@ export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: Dns
   const blank = partsOf[type].find((_, i) => !parts[i]?.trim())?.key ?? (fields.check && !check.port.trim() ? 'port' : undefined);
   const missing = fields.name ? blank && t.dns.parts[blank] : t.common.name;
   const current = record && zone.records.find((one) => one.id === record.id);
-  const labels: Record<string, string> = { ttl: t.dns.ttl, weight: t.dns.weight, check: t.dns.check }; // the other fields make the id
+  const labels: Record<string, string> = { ttl: t.dns.ttl, weight: t.dns.weight, check: t.dns.check }; // the other fields determine the record's ID
   const theirs = Object.entries(current ? edited(before, fieldsOf(draftOf(current))) : {}).map(([key, value]) => `${labels[key]} ${value || '–'}`);
   const choose = (next: RecordType) => set({ type: next, parts: next === record?.type ? draftOf(record).parts : initialParts(next) });
   return (

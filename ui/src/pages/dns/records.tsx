@@ -33,7 +33,7 @@ function Alias({ value }: { value: string }) {
   );
 }
 
-// The full name, with the part that is the record's own in bold.
+// Shows a record's fully qualified name, with the part before the zone in bold.
 function Name({ name, zone }: { name: string; zone: string }) {
   const full = fullName(name, zone);
   const own = full === zone ? full : full.slice(0, -zone.length - 1);
@@ -45,7 +45,8 @@ function Name({ name, zone }: { name: string; zone: string }) {
   );
 }
 
-// The value with all that decides who gets it: a phone has no room for more columns.
+// Shows a record's value together with its weight, networks and health check, because a phone has no room for more
+// columns.
 function Value({ record: { type, value, weight, networks, check, failing, cause } }: { record: DnsRecord }) {
   const t = useT();
   return (

@@ -10,7 +10,10 @@ export const switchOn = 'pharos.dns.port=5353';
 
 export const useDnsState = () => useQuery({ queryKey: dnsKeys.state, queryFn: getDnsState }).data;
 
-/** Milliseconds between two reads, unless live updates are paused: no event announces changes of zones and checks. */
+/**
+ * Returns the polling interval in milliseconds, or false if live updates are paused. No event reports changes to zones
+ * or health checks.
+ */
 export const usePolling = () => useStore(settings).live && 5000;
 
 export function Copyable({ text }: { text: string }) {
@@ -23,7 +26,7 @@ export function Copyable({ text }: { text: string }) {
   );
 }
 
-/** The setting that switches DNS on, while it is off. */
+/** While DNS is disabled, shows the setting that enables it. */
 export function OffStrip() {
   const t = useT();
   if (useDnsState()?.enabled !== false) return null;

@@ -7,7 +7,7 @@ interface Props extends Omit<InputHTMLAttributes<HTMLInputElement>, 'onChange'> 
   onChange: (value: string) => void;
 }
 
-/** A labelled line for names, addresses and numbers. */
+/** A labeled single-line input for names, addresses and numbers. */
 export function TextField({ label, hint, onChange, className, ...rest }: Props) {
   return (
     <Field label={label} hint={hint && <span className="wrap-anywhere">{hint}</span>} className={className}>

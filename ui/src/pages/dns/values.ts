@@ -6,14 +6,14 @@ interface Part {
   key: keyof Dictionary['dns']['parts'];
   example?: string;
   initial?: string;
-  /** It needs a third of a line. */
+  /** The field needs only a third of a line. */
   short?: boolean;
 }
 
 const host: Part = { key: 'host', example: 'host.example.com' };
 const short = (key: Part['key'], initial = ''): Part => ({ key, initial, short: true });
 
-/** The fields of each type, in the order of a zone file. */
+/** The fields of each record type, in zone file order. */
 export const partsOf: Record<RecordType, Part[]> = {
   A: [{ key: 'ipv4', example: '192.0.2.7' }],
   AAAA: [{ key: 'ipv6', example: '2001:db8::7' }],
@@ -31,7 +31,7 @@ export const recordTypes = Object.keys(partsOf) as RecordType[];
 
 export const initialParts = (type: RecordType) => partsOf[type].map((part) => part.initial ?? '');
 
-/** The fields of a value in the server's spelling. */
+/** Splits a record value in the server's format into its fields. */
 export function splitValue(type: RecordType, value: string): string[] {
   if (type === 'SERVICE') return /^(.*?)##(.*?)@@(.*)$/.exec(value)?.slice(1) ?? ['public', 'DEFAULT_GROUP', value];
   const words = value.split(' ');
@@ -56,21 +56,21 @@ export function joinCheck({ kind, port, path }: ReturnType<typeof splitCheck>): 
   return kind && `${kind}:${port.trim()}${kind === 'http' ? path.trim().replace(/^(?=[^/])/, '/') : ''}`;
 }
 
-/** Networks as the server takes them, however they were separated. */
+/** Normalizes a list of networks to the comma-separated form that the server accepts. */
 export const networkList = (typed: string) =>
   typed
     .split(/[\s,;，；、]+/)
     .filter(Boolean)
     .join(',');
 
-/** A record's name with its zone; a name with a final dot has it already. */
+/** Returns a record's fully qualified name. A name with a trailing dot is already qualified. */
 export function fullName(name: string, zone: string): string {
   if (name === '@') return zone;
   if (name.endsWith('.')) return name.slice(0, -1);
-  return `.${name.toLowerCase()}`.endsWith(`.${zone}`) ? name : `${name}.${zone}`; // as the server reads it
+  return `.${name.toLowerCase()}`.endsWith(`.${zone}`) ? name : `${name}.${zone}`; // matches the server's interpretation
 }
 
-/** Whether a record has every word of a filter. */
+/** Reports whether a record contains every word of a filter. */
 export function matches(record: DnsRecord, zone: string, filter: string): boolean {
   const text = [record.name, fullName(record.name, zone), record.value, record.networks, record.check].join(' ').toLowerCase();
   return filter
@@ -79,13 +79,13 @@ export function matches(record: DnsRecord, zone: string, filter: string): boolea
     .every((word) => text.includes(word));
 }
 
-/** The fields that were edited. Only they are sent, so that what others set in the rest stays. */
+/** Returns the edited fields. Only these are sent, which preserves concurrent changes to the others. */
 export const edited = (before: Record<string, string>, now: Record<string, string>) =>
   Object.fromEntries(Object.entries(now).filter(([key, value]) => value !== before[key]));
 
 export const isLoopback = (address: string) => address.startsWith('127.') || address === '::1';
 
-/** The command that asks this node for a name. A node that listens on all addresses is asked at that of the page. */
+/** Returns a dig command that queries this node. If the node listens on all addresses, the command uses the page's host. */
 export function digCommand({ bindAddress, port }: Pick<DnsState, 'bindAddress' | 'port'>, pageHost: string, name: string): string {
   const server = ['', '0.0.0.0', '::'].includes(bindAddress) ? pageHost.replace(/[[\]]/g, '') : bindAddress;
   const word = /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;

@@ -7,15 +7,15 @@ import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Strip } from '../../ui/states';
 
-/** The zone has another serial than the write named. */
+/** Reports whether a write failed because the zone's serial has changed. */
 export const isOutdated = (error: unknown) => error instanceof ApiError && error.conflict && error.key !== 'exists';
 
-/** The zone as it is now, which the page then shows too. */
+/** Fetches the current zone and updates the cache, so that the page also shows it. */
 export const readZone = (name: string) => client.fetchQuery({ queryKey: dnsKeys.zone(name), queryFn: () => getZone(name), staleTime: 0 });
 
 /**
- * A dialog's write, with the serial that the zone had when the dialog opened. A conflict
- * reads the zone again, so that the user can repeat the write once they know of it.
+ * A dialog's write, conditional on the zone's serial when the dialog opened. After a conflict, the zone is reloaded so
+ * that the user can review it and retry.
  */
 export function useZoneWrite(zone: ZoneSummary, write: (ref: ZoneRef) => Promise<unknown>, done: string, then: () => void, stale = dnsKeys.all) {
   const [serial, setSerial] = useState(zone.serial);
@@ -26,17 +26,17 @@ export function useZoneWrite(zone: ZoneSummary, write: (ref: ZoneRef) => Promise
       if (isOutdated(error)) setSerial((await readZone(zone.name)).serial);
       throw error;
     }
-    await client.invalidateQueries({ queryKey: stale }); // before the dialog closes: the next one needs the new serial
+    await client.invalidateQueries({ queryKey: stale }); // before the dialog closes, because the next write needs the new serial
   };
   return useAct({ run, done, then, fail: () => true });
 }
 
 const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });
 
-/** The message is cut to one short line, and a zone file has a line for each fault. */
+/** Returns the full error text. message is truncated to one short line, but a zone file error has one line per problem. */
 const inFull = ({ data, message }: ApiError) => (typeof data === 'string' && data ? data : message);
 
-/** Why a call failed, in the server's words: they name the line and the cause. outdated is what to add after a conflict. */
+/** Shows the server's error message, which gives the line and the cause. outdated is appended after a conflict. */
 export function Refusal({ error, outdated }: { error: unknown; outdated?: string }) {
   const t = useT();
   if (!error) return null;

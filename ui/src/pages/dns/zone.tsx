@@ -30,7 +30,7 @@ function Crumbs() {
   );
 }
 
-// error is that of the last read: the zone may have been deleted since it was shown.
+// error comes from the latest fetch, because the zone may have been deleted since it was first shown.
 function Body({ zone, error }: { zone: Zone; error: Error | null }) {
   const t = useT();
   const [open, setOpen] = useState<Open>();
@@ -92,14 +92,14 @@ function Body({ zone, error }: { zone: Zone; error: Error | null }) {
   );
 }
 
-/** One zone with its records. */
+/** The detail page of a zone, with its records. */
 export function ZonePage() {
   const name = usePath().name.toLowerCase().replace(/\.$/, '');
   const polling = usePolling();
   const query = useQuery({
     queryKey: dnsKeys.zone(name),
     queryFn: () => getZone(name),
-    refetchInterval: ({ state: { data } }) => data !== undefined && polling && polling * Math.max(1, data.recordCount / 1000), // each read brings all records
+    refetchInterval: ({ state: { data } }) => data !== undefined && polling && polling * Math.max(1, data.recordCount / 1000), // large zones poll less often, because each fetch returns all records
   });
   return (
     <Loaded query={query} title={name} crumbs={<Crumbs />}>

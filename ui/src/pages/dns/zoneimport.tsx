@@ -14,7 +14,7 @@ import { readZone, Refusal } from './write';
 
 interface Source {
   text: string;
-  /** Sent as it is, in place of the text: the server finds its encoding. */
+  /** If set, the file is sent unmodified instead of the text, and the server detects its encoding. */
   file: File | undefined;
   replace: boolean;
   skipUnsupported: boolean;
@@ -23,7 +23,7 @@ interface Source {
 const send = (ref: ZoneRef, { text, file, replace, skipUnsupported }: Source, dryRun: boolean) =>
   importZone(ref, file ?? new Blob([text]), { replace, dryRun, skipUnsupported });
 
-/** What the server says of single lines, in its own words. */
+/** Shows the server's untranslated messages about individual lines. */
 function Remarks({ title, lines }: { title: string; lines: string[] | undefined }) {
   if (!lines?.length) return null;
   return (
@@ -51,7 +51,7 @@ function Counts({ counts }: { counts: Imported }) {
   );
 }
 
-/** Imports a zone file after a preview, which holds for one source and one serial of the zone. */
+/** Imports a zone file after a preview. The preview is valid only for the same input and zone serial. */
 export function ZoneImport({ zone, onClose }: { zone: string; onClose: () => void }) {
   const t = useT();
   const picker = useRef<HTMLInputElement>(null);
@@ -119,7 +119,7 @@ export function ZoneImport({ zone, onClose }: { zone: string; onClose: () => voi
           hidden
           onChange={({ target }) => {
             set({ file: target.files?.[0] });
-            target.value = ''; // the same file can be chosen again once it is corrected
+            target.value = ''; // lets the user select the same file again after correcting it
           }}
         />
       </div>

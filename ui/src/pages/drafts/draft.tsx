@@ -129,7 +129,7 @@ function Review({ draft }: { draft: DraftView }) {
   );
 }
 
-/** What a draft changes, and the decision on it. */
+/** Shows the changes of a change request and lets the user approve or reject it. */
 export function DraftPage() {
   const t = useT();
   const { name } = usePath();

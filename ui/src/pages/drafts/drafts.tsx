@@ -18,7 +18,7 @@ import { Time } from '../../ui/time';
 import { PolicyForm } from '../namespaces/policy';
 import { DraftState, nameOf, useTitle } from './parts';
 
-/** The drafts of a namespace, and whether it requires them. */
+/** Lists the change requests of a namespace and shows whether it requires approval. */
 export function DraftsPage() {
   const t = useT();
   const me = useMe();

@@ -16,7 +16,7 @@ const levels = {
 
 export const nameOf = ({ groupName, dataId, grayName }: Target, t: Dictionary) => `${groupName}/${dataId}${grayName ? ` (${t.gray.named(grayName)})` : ''}`;
 
-/** What a change request is called: what its author said, or else its configs. */
+/** Returns a function that titles a change request with its author's note, or else with its configs. */
 export function useTitle() {
   const words = useT().drafts;
   return ({ note, configs }: Draft) =>

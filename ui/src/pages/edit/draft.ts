@@ -1,6 +1,6 @@
 import { recall, remember } from '../../lib/persist';
 
-/** What somebody was writing, kept in this browser until it is published or dropped. */
+/** Unpublished edits, stored in this browser until they are published or discarded. */
 export interface Draft {
   content: string;
   type: string;
@@ -11,7 +11,7 @@ export interface Draft {
   at: number;
 }
 
-const limit = 1_000_000; // characters; the browser's store holds five million in all
+const limit = 1_000_000; // characters; browser storage holds about five million in total
 
 const keyOf = (ns: string, group: string, dataId: string) => `draft.${ns}/${group}/${dataId}`;
 
@@ -25,6 +25,6 @@ export function dropDraft(ns: string, group: string, dataId: string): void {
   try {
     localStorage.removeItem(`nc.${keyOf(ns, group, dataId)}`);
   } catch {
-    // Where nothing can be stored, nothing was.
+    // If storage is unavailable, there is nothing to remove.
   }
 }

@@ -26,15 +26,14 @@ function baseOf(config: ConfigFull): Base {
   };
 }
 
-// Writing begins from what the server has now, not from what the page remembers.
-// That stays the base; what is published meanwhile is announced, and merged only when
-// the writer says so.
+// Editing starts from freshly fetched content, not from the cache, and that content remains the base. A concurrent
+// publish is announced, and is merged only when the user chooses to.
 export function EditConfigPage() {
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
   const of = `${ns}/${group}/${name}`;
   const [whole, setWhole] = useState('');
-  const clear = whole === of; // its secrets were asked for
+  const clear = whole === of; // the user has revealed the secrets
   const query = useQuery({ queryKey: [...configKeys.full(at), clear], queryFn: () => getFull(at, !clear), refetchOnMount: 'always' });
   const asked = query.isFetchedAfterMount ? query : { ...query, data: undefined };
   const first = useRef<{ of: string; clear: boolean; config: ConfigFull }>(undefined);

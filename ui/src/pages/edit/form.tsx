@@ -49,13 +49,13 @@ interface Props {
   base: Base;
   latest: Base;
   fresh?: boolean;
-  /** What the server has hidden of the text, and how it is shown. */
+  /** The number of masked secrets and the control that reveals them. */
   secrets?: { count: number; why: string | false; busy: boolean; onReveal: () => void } | undefined;
-  /** Its secrets were asked for. */
+  /** True if the user has revealed the secrets. */
   revealed?: boolean;
 }
 
-/** Writes a configuration: nothing goes out before a review of what changes. */
+/** The config editor form. The user always reviews the changes before they are published. */
 export function EditForm({ name, base: first, latest, fresh = false, secrets, revealed = false }: Props) {
   const t = useT();
   const has = useServer();

@@ -75,7 +75,7 @@ function ConflictBox({
   );
 }
 
-/** Somebody published meanwhile: what both changed apart is joined, the rest is chosen. */
+/** Merges a concurrent publish. Independent changes merge automatically, and the user resolves the conflicts. */
 export function Merge({ base, theirs, mine, type, masks, onClose, onMerged }: Props) {
   const t = useT();
   const pieces = useMemo(() => merge3(base.content, theirs.content, mine), [base.content, theirs.content, mine]);

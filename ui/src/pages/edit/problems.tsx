@@ -4,7 +4,7 @@ import type { Problem } from '../../lib/lint/found';
 
 const listed = 50;
 
-/** What the check of the text found; a press leads to the place. */
+/** Lists the validation problems. Clicking one moves to its position. */
 export function Problems({ problems, onGo }: { problems: Problem[]; onGo: (problem: Problem) => void }) {
   const t = useT();
   if (!problems.length) return null;

@@ -6,7 +6,7 @@ import { Strip } from '../../ui/states';
 import type { Draft } from './draft';
 import type { Base, Written } from './types';
 
-/** Offers the text that was being written when the page went away. */
+/** Offers to restore the unpublished edits from an earlier visit. */
 export function ResumeStrip({ draft, base, onTake, onDrop }: { draft: Draft; base: Base; onTake: (written: Written) => void; onDrop: () => void }) {
   const t = useT();
   const { content, type, desc, app, tags } = draft;

@@ -20,11 +20,11 @@ interface Props {
   latest: Base;
   written: Written;
   problems: Problem[];
-  /** Secrets are hidden in the editor. */
+  /** True if secrets are masked in the editor. */
   masks: boolean;
   onClose: () => void;
   onMerged: (content: string, on: Base) => void;
-  /** With the tab of the config that shows how it spreads. */
+  /** Receives the config page's tab that shows the progress of the publish. */
   onDone: (tab: string) => void;
   onProposed: () => void;
 }
@@ -61,13 +61,13 @@ function Scope({ some, onChange }: { some: boolean; onChange: (some: boolean) =>
   );
 }
 
-/** The last look before publishing: what changes, for whom, and whether somebody was faster. */
+/** The review dialog before a publish. It shows the changes, the affected clients and any concurrent publish. */
 export function Review({ name, base, latest, written, problems, masks, onClose, onMerged, onDone, onProposed }: Props) {
   const t = useT();
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
   const [sure, setSure] = useState(false);
   const [some, setSome] = useState(false);
-  const [beta] = useState(latest.gray.find((gray) => gray.kind === 'beta')); // as it was seen
+  const [beta] = useState(latest.gray.find((gray) => gray.kind === 'beta')); // captured when the dialog opens
   const target = useTarget(name, beta?.addresses && audienceOf(beta.addresses), some);
   const unfit = some && (target.problem || (base.content === written.content && t.gray.sameContent));
   const errors = problems.filter((problem) => problem.severity === 'error').length;

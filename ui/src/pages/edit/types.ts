@@ -1,6 +1,6 @@
 import type { Gray } from '../../api/config';
 
-/** What the editing began from. */
+/** The state of the config when editing began. */
 export interface Base {
   exists: boolean;
   md5: string;
@@ -10,7 +10,7 @@ export interface Base {
   app: string;
   tags: string;
   listeners: number;
-  /** The rollouts that run. */
+  /** The running rollouts. */
   gray: Gray[];
 }
 

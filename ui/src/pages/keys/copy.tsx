@@ -109,7 +109,10 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
   );
 }
 
-/** The keys in which a config differs between two namespaces, to copy some of them. Where none can be, it shows its children. */
+/**
+ * Lists the keys in which a config differs between two namespaces, for selective copying. If no key can be copied, it
+ * renders its children.
+ */
 export function KeyChoice({ children, ...props }: Props & { children: ReactNode }) {
   const t = useT();
   const query = useQuery({ queryKey: ['compare', 'keys', props.transfer], queryFn: () => compareKeys(props.transfer), gcTime: 0 });

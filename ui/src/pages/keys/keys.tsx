@@ -19,7 +19,7 @@ import { Outcomes, ReviewDialog, type Outcome } from './review';
 function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDone: (outcomes: Outcome[]) => void }) {
   const t = useT();
   const { items } = found;
-  // A value is meant wherever it stands; the keys that a word matches may have nothing in common.
+  // A value search preselects all hits. A key search does not, because the matching keys may be unrelated.
   const [chosen, setChosen] = useState(() => new Set(sought.secretValue ? openHits(items) : []));
   const [value, setValue] = useState('');
   const [replacement, setReplacement] = useState<Replacement>();
@@ -81,7 +81,7 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
   );
 }
 
-/** Finds a value or a key in all namespaces, says who uses it, and replaces it. */
+/** Searches all namespaces for a value or a key, shows which clients use it, and replaces it. */
 export function KeysPage() {
   const t = useT();
   const [search, change] = useAddress();
@@ -95,7 +95,7 @@ export function KeysPage() {
     setAsked({ ...next, round: asked.round + 1 });
     setTyped(next);
   };
-  // The palette also hands a value over while this page is open.
+  // The command palette can also pass a value while this page is open.
   const given = useStore(handed);
   // biome-ignore lint/correctness/useExhaustiveDependencies: only a new value from the palette starts a search.
   useEffect(() => {
@@ -170,7 +170,7 @@ export function KeysPage() {
                 found={found}
                 onDone={(all) => {
                   setOutcomes(all);
-                  ask(sought); // what is left
+                  ask(sought); // search again for the remaining hits
                 }}
               />
             )}

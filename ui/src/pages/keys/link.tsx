@@ -3,7 +3,7 @@ import { useT } from '../../i18n';
 import { createStore } from '../../lib/store';
 import { linkLook } from '../../ui/link';
 
-/** The value that the page is to search when it opens. It may be a secret, so it does not go by the address. */
+/** The value that the page searches for when it opens. It may be a secret, so it is not passed in the URL. */
 export const handed = createStore('');
 
 export function FindLink({ value }: { value: string }) {

@@ -91,7 +91,7 @@ function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean
   });
 }
 
-/** What was found, by namespace and config, each with who uses it. */
+/** Lists the matches by namespace and config, with the clients that use each config. */
 export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
   const t = useT();
   return grouped(items, (match) => match.namespaceId).map(([ns, matches]) => {

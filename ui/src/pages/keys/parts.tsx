@@ -5,7 +5,7 @@ import { useNamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Badge } from '../../ui/status';
 
-/** The items of each key, in the order in which they come. */
+/** Groups items by key, preserving their order. */
 export function grouped<T>(items: readonly T[], keyOf: (item: T) => string): [string, T[]][] {
   const groups = new Map<string, T[]>();
   for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]);
@@ -35,7 +35,7 @@ function Masked({ text }: { text: string }) {
   ));
 }
 
-/** A piece of a config, with dots where the server has hidden a secret. With parts, the match is highlighted. */
+/** A config excerpt, with dots for masked secrets. If parts is set, the match is highlighted. */
 export function Snippet({ text, parts }: { text: string; parts?: [before: string, match: string, after: string] | undefined }) {
   return (
     <code className="min-w-0 font-mono text-xs wrap-anywhere whitespace-pre-wrap">

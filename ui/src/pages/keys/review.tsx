@@ -19,7 +19,7 @@ import { State } from '../../ui/status';
 import { PreviewPane } from '../preview/preview';
 import { configOf, NamespaceName } from './parts';
 
-/** What came of the change set of one namespace. */
+/** The outcome of one namespace's change set. */
 export type Outcome = { ns: string } & ({ applied: Applied } | { draft: Draft } | { error: unknown });
 
 function Problem({ change }: { change: Change }) {
@@ -37,7 +37,10 @@ function Problem({ change }: { change: Change }) {
   );
 }
 
-/** Shows a replacement, and makes it: all namespaces are checked once more, then each gets its change set or a request for approval. */
+/**
+ * Previews and applies a replacement. All namespaces are checked again first, and then each gets a change set or a
+ * change request.
+ */
 export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Replacement; onClose: () => void; onDone: (outcomes: Outcome[]) => void }) {
   const t = useT();
   const query = useQuery({
@@ -171,7 +174,7 @@ function Said({ outcome }: { outcome: Outcome }) {
 export function Outcomes({ outcomes }: { outcomes: Outcome[] }) {
   const t = useT();
   const card = useRef<HTMLDivElement>(null);
-  useEffect(() => card.current?.focus(), [outcomes]); // the button that led here is gone, and may have been far below
+  useEffect(() => card.current?.focus(), [outcomes]); // the focused button is gone, and may have been far down the page
   return (
     <div ref={card} role="status" tabIndex={-1} className="scroll-mt-20 rounded-xl">
       <Card flush title={t.byKey.result}>

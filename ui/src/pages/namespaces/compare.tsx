@@ -53,10 +53,10 @@ function Choose({ label, value, onChange }: { label: string; value: string; onCh
   );
 }
 
-const shownKeys = 8; // of a kind; the rest is counted
+const shownKeys = 8; // keys listed per kind; the rest are only counted
 
-// Which keys differ, in one line for each kind: of the left text seen from the right one,
-// as the text of the left is what a copy brings to the right.
+// Lists the differing keys, one line per kind of difference. It describes the effect of copying the left config over
+// the right one.
 function Keys({ pair }: { pair: Pair }) {
   const t = useT();
   if (!pair.semantic || !pair.counts) return null;
@@ -85,7 +85,7 @@ interface DifferenceProps {
   right: string;
   pair: StatedPair;
   onClose: () => void;
-  /** Copies the whole config. Without it the difference is only looked at. */
+  /** Copies the whole config. If omitted, the comparison is read-only. */
   onCopy?: () => void;
 }
 
@@ -149,7 +149,7 @@ interface CopyProps {
   onDone: () => void;
 }
 
-const typeAbove = 8; // configurations that are replaced; more than these have to be counted by who replaces them
+const typeAbove = 8; // above this number of overwritten configs, the user must type the count to confirm
 
 function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
   const t = useT();
@@ -265,7 +265,7 @@ function Result({ left, right, page, stale }: { left: string; right: string; pag
   const names = [useNamespaceName(left), useNamespaceName(right)] as const;
   const [opened, setOpened] = useState<StatedPair>();
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const [copying, setCopying] = useState<StatedPair[]>(); // as they were chosen: what is copied leaves the list
+  const [copying, setCopying] = useState<StatedPair[]>(); // a snapshot, because copied configs leave the list
   const shown = states.find((state) => state === search.state);
   const rows = page.pageItems;
   const chosen = rows.filter((pair) => selected.has(keyOf(pair)));
@@ -350,7 +350,7 @@ function Result({ left, right, page, stale }: { left: string; right: string; pag
   );
 }
 
-/** Two namespaces side by side: what only one has, what differs, and bringing it over. */
+/** Compares two namespaces side by side and copies missing or differing configs. */
 export function ComparePage() {
   const t = useT();
   const here = useNamespace();

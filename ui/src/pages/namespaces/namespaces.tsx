@@ -105,7 +105,7 @@ function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
   );
 }
 
-/** The spaces that keep environments or teams apart. */
+/** Lists and manages the namespaces. */
 export function NamespacesPage() {
   const t = useT();
   const me = useMe();

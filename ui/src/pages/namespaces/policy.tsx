@@ -21,7 +21,7 @@ import { Refusal } from '../dns/write';
 import { Part } from '../teams/parts';
 import { listed, Sentences } from '../teams/sentences';
 
-/** What a namespace asks for before a change, in a row of the table. */
+/** Shows a namespace's policy as badges in a table row. */
 export function PolicyBadges({ one }: { one: Namespace }) {
   const t = useT();
   const policy = usePolicy(one.namespace);
@@ -36,7 +36,7 @@ export function PolicyBadges({ one }: { one: Namespace }) {
   );
 }
 
-/** The teams' rights in one namespace. */
+/** Shows each team's permissions in one namespace. */
 function Holders({ ns, teams }: { ns: string; teams: Team[] }) {
   const words = useT().teams;
   const here = teams.map((team) => ({ ...team, other: [], rights: team.rights.filter((one) => one.namespaceId === ns) })).filter((team) => team.rights.length);
@@ -56,7 +56,7 @@ function Holders({ ns, teams }: { ns: string; teams: Team[] }) {
   );
 }
 
-/** Who hears of a change that waits in a namespace. */
+/** Shows who is notified of a pending change request in a namespace. */
 function Told({ ns, teams }: { ns: string; teams: Team[] }) {
   const words = useT().teams;
   const { data } = useQuery(receiversQuery);
@@ -68,16 +68,16 @@ function Told({ ns, teams }: { ns: string; teams: Team[] }) {
   return told && <p className="text-fg-2 wrap-anywhere">{told.length ? words.approvalsTo(listed(told)) : words.approvalsUntold}</p>;
 }
 
-/** The one policy of a namespace: protection and approval, with who has rights in it. */
+/** Edits a namespace's protection and approval policies together, and shows who has permissions in it. */
 export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void }) {
   const t = useT();
   const name = useNamespaceName(ns);
   const { admin } = useMe();
   const teams = useQuery(teamsQuery).data;
-  const users = useQuery({ ...userNamesQuery, enabled: admin && Boolean(teams?.length) }).data; // closed until there is an administrator
+  const users = useQuery({ ...userNamesQuery, enabled: admin && Boolean(teams?.length) }).data; // the endpoint is denied until an administrator exists
   const known = useQuery({ queryKey: policiesKey, queryFn: listPolicies }).data;
   const review = useReviewPolicy(ns);
-  // Only edits are state: the two halves come when they come, and one that is not edited is not written.
+  // State holds only the edits. The two policies load independently, and an unedited policy is not written.
   const [edits, setEdits] = useState<Partial<Policy>>();
   const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string; exempt?: string }>();
   const policy = { ...usePolicy(ns), ...edits };

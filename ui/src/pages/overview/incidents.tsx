@@ -18,7 +18,7 @@ import { wayTo, type Way } from '../alarms/way';
 
 const SilenceForm = lazy(async () => ({ default: (await import('../alarms/silences')).SilenceForm }));
 
-// Warnings and notes beyond these limits are collapsed. Critical ones never are.
+// Warnings and notes beyond these limits are collapsed. Critical incidents are always shown.
 const maxRows = 8;
 const maxProblems = 3;
 

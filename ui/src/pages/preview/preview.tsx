@@ -74,7 +74,7 @@ export function PreviewPane({
   preview: { data, error, loading, refetch },
   idle,
 }: {
-  preview: Previews /** Why there is nothing to preview yet. */;
+  preview: Previews /** The reason why there is nothing to preview yet. */;
   idle?: string | false;
 }) {
   const t = useT();

@@ -11,13 +11,13 @@ import { active, initial, membersOf, numberOf, textOf, withMember, wordFor } fro
 interface Props {
   schema: Schema;
   value: unknown;
-  /** As in problems; '' is the whole rule. */
+  /** The value's path, in the format used by problems. '' is the whole rule. */
   path: string;
   problems: Problem[];
-  /** Of an item in its list, from 1. */
+  /** The 1-based position of an item in its list. */
   position?: number;
   actions?: ReactNode;
-  /** Undefined removes the value. */
+  /** A value of undefined removes the field. */
   onChange: (value: unknown) => void;
 }
 
@@ -45,7 +45,7 @@ function Scalar(props: Props) {
   const { schema, value, actions, onChange } = props;
   const t = useT();
   const words = useWords(props);
-  const [typed, setTyped] = useState(''); // "0." on the way to 0.5
+  const [typed, setTyped] = useState(''); // preserves partial input, such as "0." while typing 0.5
   const options =
     schema.type === 'flag'
       ? [
@@ -94,8 +94,8 @@ function Scalar(props: Props) {
 
 function Pairs(props: Props) {
   const { label, error } = useWords(props);
-  const [typed, setTyped] = useState<{ of: unknown; pairs: Pair[] }>(); // with rows that have no key yet
-  // A row carries its value along, so that one whose text is untouched keeps its type.
+  const [typed, setTyped] = useState<{ of: unknown; pairs: Pair[] }>(); // includes rows that have no key yet
+  // Each row retains its original value, so that an unedited value keeps its type.
   const pairs =
     typed && typed.of === props.value ? typed.pairs : Object.entries(membersOf(props.value)).map(([key, was]) => ({ key, value: textOf(was), was }));
   const change = (rows: (Pair & { was?: unknown })[]) => {
@@ -111,7 +111,7 @@ function Pairs(props: Props) {
   );
 }
 
-// A value that was no text is shown as JSON, and read as JSON while it is that.
+// A non-string value is shown as JSON, and its edited text is parsed as JSON while that is valid.
 function edited(was: unknown, text: string): unknown {
   if (was === undefined || typeof was === 'string') return text;
   try {
@@ -187,7 +187,8 @@ function Fields(props: Props) {
   const fields = active(schema, value);
   const advanced = fields.filter((field) => field.advanced);
   const [open, setOpen] = useState(false);
-  // What is set in an item narrows or alters it, and must not be overlooked.
+  // Expand the advanced fields if one has a problem or, within an item, a non-default value, so that the user does not
+  // overlook it.
   const needed = advanced.some(
     (field) => hasProblem(problems, `${path}/${field.name}`) || (path && textOf(value[field.name] ?? field.default) !== textOf(field.default)),
   );
@@ -249,7 +250,7 @@ function Group(props: Props) {
   );
 }
 
-/** The form for a value of any kind of rule. It changes only what the user touches. */
+/** The form for any kind of rule value. It changes only the fields that the user edits. */
 export function RuleForm(props: Props) {
   const { schema, value, path } = props;
   if (schema.short && typeof value === 'string') return <Scalar {...props} schema={schema.short} />;

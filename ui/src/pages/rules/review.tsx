@@ -21,7 +21,7 @@ function Review({ kind, change, draft, onClose, onPublished }: Props) {
   const t = useT();
   const consent = useConsent(change.namespaceId, { offer: true, drafts: true });
   const publish = useAct({
-    // Refreshes before the dialog closes: the next edit needs the new digest.
+    // Refresh before the dialog closes, because the next edit needs the new digest.
     run: () => publishRule(change, draft.md5, consent.said).finally(() => client.invalidateQueries({ queryKey: ruleKeys.all(change.namespaceId) })),
     done: t.rules.published(change.dataId),
     stale: [['config', change.namespaceId]],
@@ -62,7 +62,7 @@ function Review({ kind, change, draft, onClose, onPublished }: Props) {
   );
 }
 
-/** The way of a change to its clients: the server validates it, and the user confirms the text. */
+/** Manages publishing a rule change: the server validates it, and the user confirms the resulting content. */
 export function useReview(kind: RuleKind, onPublished: () => void) {
   const [problems, setProblems] = useState<Problem[]>();
   const [passed, setPassed] = useState<{ change: Change; draft: Draft }>();

@@ -67,7 +67,7 @@ function startOf(kind: RuleKind, rule: Rule): unknown {
 
 function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule }) {
   const t = useT();
-  // Until the first edit the form follows the server.
+  // Until the first edit, the form shows the server's latest value.
   const [edit, setEdit] = useState<{ md5: string; value: unknown }>();
   const [deleting, setDeleting] = useState('');
   const discard = () => {

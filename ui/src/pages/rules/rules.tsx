@@ -104,14 +104,17 @@ function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: stri
   );
 }
 
-/** The rules of the page's service. Presets appear only for the frameworks that it uses, until the user asks for all. */
+/**
+ * Lists the rules of the current service. Presets appear only for the frameworks that it uses, until the user expands
+ * the list.
+ */
 export function ServiceRules() {
   const t = useT();
   const ref = useCardRef();
   const ns = ref.namespaceId;
   const writes = may(useMe(), ns, 'config', 'w');
   const [expanded, setExpanded] = useState(useAddress()[0].tab === 'rules');
-  const service = ref.serviceName.replace(/^(providers|consumers):/, ''); // as Dubbo registers an interface
+  const service = ref.serviceName.replace(/^(providers|consumers):/, ''); // Dubbo registers interfaces with these prefixes
   const named = { q: service, pageNo: 1, pageSize: 100 };
   const rules = useQuery({ queryKey: ruleKeys.list(ns, named), queryFn: () => listRules(ns, named) });
   const sample = { ...ref, pageNo: 1, pageSize: 20 };

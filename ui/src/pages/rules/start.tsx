@@ -11,7 +11,7 @@ import { RuleForm } from './form';
 import { useReview } from './review';
 import { dataIdOf, initial, wordFor } from './values';
 
-// Asks what a rule is for, and proposes the config that its client reads.
+// Prompts for a rule's target and suggests the config that its client reads.
 function usePlace(kind: RuleKind, target: Target, service: string) {
   const t = useT();
   const { ns } = usePath();
@@ -81,7 +81,7 @@ export function NewRule({ kinds, service, onClose }: { kinds: RuleKind[]; servic
   );
 }
 
-/** Asks for the inputs of a preset, and publishes what it makes of them. */
+/** Prompts for a preset's inputs and publishes the resulting rule. */
 export function PresetDialog({
   preset,
   kind,

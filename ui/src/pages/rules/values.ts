@@ -5,10 +5,10 @@ export type Members = Record<string, unknown>;
 export const membersOf = (value: unknown): Members => (value && typeof value === 'object' && !Array.isArray(value) ? (value as Members) : {});
 export const textOf = (value: unknown) => (value && typeof value === 'object' ? JSON.stringify(value) : String(value ?? ''));
 
-/** The text for a key that the server chose. A newer server may have more than the console. */
+/** Returns the label for a key from the server, or the key itself, because a newer server may send unknown keys. */
 export const wordFor = (words: Record<string, string>, key: string) => words[key] ?? key;
 
-/** The fields that the client reads of this object. */
+/** Returns the fields of this object that the client reads. */
 export function active(schema: Schema, value: Members): Schema[] {
   const effective = new Map<string, string>();
   return (schema.fields ?? []).filter((field) => {
@@ -18,7 +18,7 @@ export function active(schema: Schema, value: Members): Schema[] {
   });
 }
 
-/** What a new value starts as. */
+/** Returns the initial value for a schema. */
 export function initial(schema: Schema): unknown {
   if (schema.short) return '';
   if (schema.item) return [initial(schema.item)];
@@ -30,7 +30,10 @@ export function initial(schema: Schema): unknown {
   );
 }
 
-/** Sets one member, and drops those that lose their meaning by it. All others stay, known or not. */
+/**
+ * Sets one member and removes the members that become inactive as a result. All other members are preserved, including
+ * unknown ones.
+ */
 export function withMember(schema: Schema, value: Members, name: string, member: unknown): Members {
   const next = { ...value, [name]: member };
   const [before, after] = [active(schema, value), active(schema, next)];
@@ -39,11 +42,14 @@ export function withMember(schema: Schema, value: Members, name: string, member:
   return next;
 }
 
-/** A typed number. What is none, or would be rounded, stays text for the server to judge. */
+/**
+ * Parses a number from user input. Text that is not a number, or would lose precision, is returned unchanged for the
+ * server to validate.
+ */
 export const numberOf = (text: string) =>
   /^-?(\d+\.?\d*|\.\d+)$/.test(text.trim()) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER ? Number(text) : text;
 
-/** The data id under which the client looks. That of a Dubbo service always has two colons. */
+/** Returns the data ID that the client reads. The data ID of a Dubbo service always has two colons. */
 export function dataIdOf(kind: RuleKind, target: string, isInterface: boolean): string {
   const name = target.trim();
   if (!name || kind.suffixes.some((suffix) => name.endsWith(suffix))) return name;

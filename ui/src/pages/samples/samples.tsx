@@ -47,7 +47,7 @@ function Shown({ list }: { list: Sample[] }) {
   );
 }
 
-/** Code that uses this very config or service, ready to be copied. */
+/** Shows copyable code samples for a specific config or service. */
 export function Samples({ query: asked }: { query: Query }) {
   const query = useQuery({ queryKey: ['samples', asked], queryFn: () => getSamples({ ...asked }), staleTime: 60_000 });
   return <Loaded query={query}>{(list) => <Shown list={list} />}</Loaded>;

@@ -23,7 +23,7 @@ const levels: Record<Happening['kind'], Level> = {
   operated: 'info',
 };
 
-// What an operator has made of it, in words.
+// Describes the overrides that an operator set.
 function set(t: Dictionary, { set: did }: Happening): string {
   if (!did) return '';
   return [
@@ -39,7 +39,7 @@ type Row = Happening & { i: number; cause: string };
 
 const instanceOf = ({ clusterName, ip, port }: Pick<Happening, 'clusterName' | 'ip' | 'port'>) => `${clusterName}/${ip}:${port}`;
 
-// Why an instance is unhealthy now stands where it last became so.
+// Attaches each unhealthy instance's current cause to the event in which it last became unhealthy.
 function explained(items: Happening[], total: number, sick: InstanceRow[] = []): Row[] {
   const causes = new Map(sick.map((row) => [instanceOf(row), row.cause]));
   return items.map((row, i) => {
@@ -81,7 +81,7 @@ function columns(t: Dictionary): Column<Row>[] {
   ];
 }
 
-/** What befell the instances of a service: who came, went, fell silent, or was changed by whom. */
+/** Lists a service's instance events: registrations, removals, health changes and operator changes. */
 export function ActivityTab() {
   const t = useT();
   const { ns, group, name } = usePath();

@@ -89,7 +89,7 @@ function Clients() {
   );
 }
 
-/** Who uses the namespace, the worst off first. */
+/** Lists the clients of the namespace, with the most severe problems first. */
 export function ClientsPage() {
   const t = useT();
   const [search, change] = useAddress();
@@ -145,7 +145,7 @@ function Uses({ title, rows, ip }: { title: string; rows: Use[]; ip: string }) {
   );
 }
 
-/** The nodes that a client is on; a connection of the registry can go to another one. */
+/** Lists the nodes that a client is connected to. A naming connection can be moved to another node. */
 function Nodes({ client }: { client: ClientFull }) {
   const t = useT();
   const me = useMe();
@@ -223,7 +223,7 @@ function Body({ client }: { client: ClientFull }) {
   );
 }
 
-/** All that one client does. Its name is its address, or an id that the registry has for it. */
+/** The detail page of a client. The name in the URL is the client's address or its ID in the registry. */
 export function ClientPage() {
   const t = useT();
   const { name } = usePath();

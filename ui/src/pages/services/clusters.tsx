@@ -70,7 +70,7 @@ function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () =
     then: onClose,
   });
   const types = kinds.includes(checker.type) ? kinds : [...kinds, checker.type];
-  const ping = checker.type === 'PING'; // it knows no ports
+  const ping = checker.type === 'PING'; // ping checks have no port
   const why = !ping && !own && !(Number(port) > 0 && Number(port) < 65_536) && t.checks.badPort;
   return (
     <FormDialog
@@ -117,7 +117,7 @@ const described = (t: Dictionary, c: ClusterInfo) =>
           .filter(Boolean)
           .join(' · ');
 
-/** The clusters of a service and how each is checked. */
+/** Lists the clusters of a service and their health checks. */
 export function ClustersTab({ service, why }: { service: ServiceDetail; why: string | false }) {
   const t = useT();
   const [editing, setEditing] = useState<ClusterInfo>();

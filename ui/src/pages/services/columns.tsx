@@ -13,7 +13,7 @@ import { isOffline, levelOf, Protected, StateOf } from './health';
 export const views = ['state', 'owners', 'sla'] as const;
 export type View = (typeof views)[number];
 
-/** At this rate an hour takes 2 % of the budget of 30 days. */
+/** At this burn rate, one hour consumes 2% of a 30-day error budget. */
 const fastBurn = 14.4;
 
 const none = <span className="text-fg-3">–</span>;
@@ -35,7 +35,7 @@ function marks(t: Dictionary, { card, instances }: ServiceRow) {
   );
 }
 
-/** The columns of the list of services in one of its views. */
+/** Returns the columns of the service list for a view. */
 export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete: (row: ServiceRow) => void): Column<ServiceRow>[] {
   const { fields } = t.cards;
   const name: Column<ServiceRow> = {

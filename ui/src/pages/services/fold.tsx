@@ -2,7 +2,7 @@ import { ChevronRight } from 'lucide-react';
 import { useEffect, useRef, useState, type ReactNode } from 'react';
 import { useAddress } from '../../app/query';
 
-/** A part of a tab that is rarely needed. It is open and in view when the address names it as the tab. */
+/** A collapsible section of a tab. It opens and scrolls into view when the URL's tab parameter names it. */
 export function Fold({ name, title, children }: { name: string; title: string; children: ReactNode }) {
   const [search, change] = useAddress();
   const asked = search.tab === name;
@@ -12,7 +12,7 @@ export function Fold({ name, title, children }: { name: string; title: string; c
     if (!asked) return undefined;
     setOpen(true);
     section.current!.querySelector('button')!.focus({ preventScroll: true });
-    // What stands above and inside it loads later, so it is kept in view until the user takes over.
+    // Content above and inside the section loads later, so keep it in view until the user interacts with the page.
     const watch = new ResizeObserver(() => section.current?.scrollIntoView({ block: 'start' }));
     const over = new AbortController();
     watch.observe(section.current!.parentElement!);
@@ -49,5 +49,5 @@ const parts: Record<string, string[]> = {
   changes: ['activity', 'history'],
 };
 
-/** The tab that has what an address names: a tab, one of its parts, or a tab of an earlier release. */
+/** Returns the tab for a name in the URL, which can be a tab, a section of a tab, or a tab of an earlier release. */
 export const tabOf = (name = '') => Object.keys(parts).find((tab) => tab === name || parts[tab]!.includes(name)) ?? 'summary';

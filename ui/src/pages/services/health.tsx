@@ -6,13 +6,13 @@ import { Tip } from '../../ui/button';
 import { Strip } from '../../ui/states';
 import { Badge, State, type Level } from '../../ui/status';
 
-/** It has healthy instances, and none of them gets traffic. */
+/** Reports whether a service has healthy instances but none of them receives traffic. */
 export const isOffline = (row: Pick<ServiceRow, 'healthy' | 'serving'>) => row.healthy > 0 && row.serving === 0;
 
 /** The server's severity of a service, as a status color. */
 export const levelOf = ({ level }: Pick<ServiceRow, 'level'>): Level => (level === 'idle' ? 'unknown' : level);
 
-/** The word for a service's state, on every page. The recorded state lags by a second, so the level takes precedence. */
+/** Returns the label for a service's state. The recorded state lags by a second, so the level takes precedence. */
 export function stateWord(t: Dictionary, level: ServiceRow['level'], state?: string): string {
   if (level === 'warn') return state === 'shrunk' || state === 'flapping' ? t.sla.states[state] : t.sla.counts.degraded;
   return { bad: t.sla.states.down, ok: t.sla.states.up, idle: t.services.empty }[level];
@@ -34,7 +34,7 @@ export function StateOf({ row }: { row: ServiceRow }) {
 
 const useWords = (row: ServiceRow) => useT().services.protectedText(row.healthy, row.instances, `${number(row.protectThreshold * 100)}%`);
 
-/** Says of a service that its callers get the sick instances, too. */
+/** Indicates that a service's protection threshold is active, so callers also receive unhealthy instances. */
 export function Protected({ row }: { row: ServiceRow }) {
   const t = useT();
   const words = useWords(row);
@@ -48,7 +48,7 @@ export function Protected({ row }: { row: ServiceRow }) {
   );
 }
 
-/** The same in full, on the page of the service. */
+/** The protection threshold notice in full, for the service's page. */
 export function ProtectedStrip({ row }: { row: ServiceRow }) {
   const words = useWords(row);
   return row.protected ? (

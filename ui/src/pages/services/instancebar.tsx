@@ -11,7 +11,7 @@ import { isLast } from '../bulk/words';
 
 type InstanceAct = 'enable' | 'disable' | 'weight' | 'reset' | 'deregister';
 
-/** What is to be done: something to these instances, or everything on a host offline. */
+/** A bulk action on the given instances, or a request to disable all instances on a host. */
 export type InstanceAsk = { act: InstanceAct; rows: InstanceRow[] } | { host: string };
 
 interface AskProps {
@@ -30,13 +30,13 @@ const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Pa
   ephemeral,
 });
 
-/** Whether a service is without an instance in traffic, or a healthy one, once this one is switched off. */
+/** Reports whether disabling this instance leaves its service without a serving or healthy instance. */
 export async function takesLast(row: InstanceRow): Promise<boolean> {
   const plan = await makePlan({ action: 'instance.disable', namespaceId: row.namespaceId, selection: [chosen(row)] });
   return plan.items.some(isLast);
 }
 
-/** Shows what an act does to each instance, and does it. */
+/** Previews the effect of an action on each instance, and applies it. */
 export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {
   const t = useT();
   const [value, setValue] = useState('1');
@@ -94,7 +94,7 @@ export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {
   );
 }
 
-/** What can be done to the selected instances; each first shows its effect. */
+/** The bulk actions for the selected instances. Each action shows a preview first. */
 export function InstanceBar({ rows, onAsk }: { rows: InstanceRow[]; onAsk: (ask: InstanceAsk) => void }) {
   const t = useT();
   const several = rows.some((row) => row.namespaceId !== rows[0]!.namespaceId);

@@ -24,7 +24,7 @@ function Source({ set, client }: { set: boolean; client: ReactNode }) {
   );
 }
 
-// Who said a value: the client's is shown beside an operator's, what is typed now is nobody's yet.
+// Shows the source of a metadata value. An override also shows the client's value, and an unsaved edit has no source.
 function MetadataSource({ row, pair }: { row: InstanceRow; pair: Pair }) {
   const t = useT();
   const client = row.client?.metadata?.[pair.key];
@@ -37,7 +37,7 @@ function MetadataSource({ row, pair }: { row: InstanceRow; pair: Pair }) {
   );
 }
 
-/** Weight, traffic and metadata of one instance, and who said each of them. */
+/** Edits the weight, enabled state and metadata of an instance, and shows the source of each value. */
 export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () => void }) {
   const t = useT();
   const [weight, setWeight] = useState(String(row.weight));

@@ -4,7 +4,7 @@ import { useT } from '../../i18n';
 import { Card, PageHead } from '../../ui/page';
 import { InstanceTable } from './instancetable';
 
-/** Every instance of the namespace, whatever its service. */
+/** Lists the instances of all services in the namespace. */
 export function InstancesPage() {
   const t = useT();
   const { ns } = usePath();

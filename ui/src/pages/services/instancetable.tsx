@@ -52,7 +52,7 @@ function OnOff({ row, onAsk }: { row: InstanceRow; onAsk: (ask: InstanceAsk) => 
   );
 }
 
-// Whether it is healthy, and why not.
+// Shows an instance's health and, if it is unhealthy, the cause.
 function Health({ row }: { row: InstanceRow }) {
   const t = useT();
   const state = (
@@ -185,12 +185,12 @@ function columns(
 
 interface Props {
   ns: string;
-  /** One service; without it all of the namespace. */
+  /** The service to list. If omitted, the table covers the whole namespace. */
   of?: { group: string; service: string };
   clusters?: string[];
 }
 
-/** Instances of one service or of all, with what an operator can do to them. */
+/** Lists the instances of one service or of all services, with operator actions. */
 export function InstanceTable({ ns, of, clusters = [] }: Props) {
   const t = useT();
   const [search, change] = useAddress();

@@ -10,7 +10,7 @@ import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
 import { Field, Select } from '../../ui/field';
 
-/** Asks to where a client is to go, and says what that means for it. */
+/** Prompts for the node to move a client to, and explains the consequences. */
 export function MoveDialog({ id, client, others, onClose }: { id: string; client: Client; others: string[]; onClose: () => void }) {
   const t = useT();
   const { ns } = usePath();
@@ -20,7 +20,7 @@ export function MoveDialog({ id, client, others, onClose }: { id: string; client
     run: () => moveClient(id, to),
     done: (moved) => t.clients.moved(moved.to),
     stale: [['clients', ns]],
-    // What is shown may be about to end: an address with an id is of no use once the client has another.
+    // Leave the page, because the client gets a new ID when it reconnects, which invalidates this URL.
     then: () => void navigate({ to: '/ns/$ns/clients', params: { ns } }),
   });
   return (

@@ -176,7 +176,7 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
   );
 }
 
-/** Everything about one service. Any name has this page: a service may be planned, down or gone. */
+/** The detail page of a service. It exists for any name, because a service may be planned, down or deleted. */
 export function ServicePage() {
   const { ns, group, name } = usePath();
   const at = { ns, group, service: name };
@@ -185,7 +185,7 @@ export function ServicePage() {
   const row = rows.data?.pageItems.find((one) => one.groupName === group);
   const registered = Boolean(row?.registered);
   const detail = useQuery({ queryKey: namingKeys.service(at), queryFn: () => getService(at), enabled: registered });
-  // The list leaves out what a user may not see, while the card says so.
+  // The list silently omits services that the user cannot see, while the catalog entry request reports the denial.
   const card = useCard();
   const awaited = !card.data ? card : !rows.data ? rows : registered && detail.isPending ? detail : undefined;
   if (awaited)

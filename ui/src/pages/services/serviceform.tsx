@@ -14,7 +14,7 @@ interface Props {
   onDone?: (name: ServiceName) => void;
 }
 
-/** Makes a service, or says something of one that is there. */
+/** Creates a service or edits an existing one. */
 export function ServiceForm({ ns, service, onClose, onDone }: Props) {
   const t = useT();
   const [name, setName] = useState(service?.serviceName ?? '');

@@ -115,7 +115,7 @@ function StateFilter() {
   return <Choice name="state" label={t.common.state} any={t.listeners.allStates} options={Object.fromEntries(offered.map((one) => [one, names[one]!]))} />;
 }
 
-/** The one list of services. Its views choose the columns. */
+/** The service list. The selected view determines the columns. */
 export function ServicesPage() {
   const t = useT();
   const me = useMe();

@@ -33,7 +33,7 @@ import { useCallers, Verdict } from '../steering/callerlist';
 import { Versions } from '../traffic/versions';
 import { Fold } from './fold';
 
-const few = 6; // rows of a list that has its full form on another tab
+const few = 6; // rows shown of a list whose full version is on another tab
 
 function To({ tab, children }: { tab: string; children: ReactNode }) {
   return (
@@ -162,7 +162,7 @@ function Settings({ service }: { service: ServiceDetail | undefined }) {
   );
 }
 
-/** What an operator wants to know first of the page's service. */
+/** The summary tab of the current service. */
 export function SummaryTab({ service, why }: { service: ServiceDetail | undefined; why: string | false }) {
   const t = useT();
   const { ns, group, name } = usePath();

@@ -1,5 +1,4 @@
-// What the server says of its settings in English, in Chinese. A test of
-// cmd/settings fails where a key has no text here.
+// Chinese translations of the server's setting descriptions. A test in cmd/settings fails if a key is missing here.
 
 /** The headings of groups of settings. */
 export const titles: Record<string, string> = {
@@ -26,7 +25,7 @@ export const titles: Record<string, string> = {
   Doctor: '诊断',
 };
 
-/** What the server derived from the settings. */
+/** Labels for the values that the server derives from its settings. */
 export const derived: Record<string, string> = {
   mode: '运行模式',
   'properties file': '配置文件',
@@ -37,7 +36,7 @@ export const derived: Record<string, string> = {
   '(none)': '（无）',
 };
 
-/** Each setting by its key; of numbered ones that with 0. */
+/** The description of each setting, by key. Numbered settings use the key with index 0. */
 export const docs: Record<string, string> = {
   'server.port': 'HTTP 端口；gRPC 端口为其加 1000，节点间端口为其减 1000',
   'pharos.server.bind': '监听的 IP 地址；为空则监听所有地址',

@@ -18,7 +18,7 @@ interface Words {
 
 const asSaid: Words = { title: (text) => text, doc: (_, text) => text, derived: (text) => text };
 
-// The server explains its settings in English. In other languages the console does.
+// The server describes its settings in English. The console provides the translations.
 async function wordsOf(language: Language): Promise<Words> {
   if (language !== 'zh') return asSaid;
   const zh = await import('./docs.zh');
@@ -29,7 +29,7 @@ async function wordsOf(language: Language): Promise<Words> {
   };
 }
 
-// The server says "flag --port": the kind is translated, the name is not.
+// Shows a setting's source, such as "flag --port". Only the kind is translated, not the name.
 function Source({ text }: { text: string }) {
   const t = useT();
   const [kind = '', ...name] = text.split(' ');
@@ -42,7 +42,7 @@ function Source({ text }: { text: string }) {
   );
 }
 
-/** Every key of the server, its value, and where that came from. */
+/** Lists every server setting with its value and source. */
 export function ServerSettingsPage() {
   const t = useT();
   const [search, change] = useAddress();

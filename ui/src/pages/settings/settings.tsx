@@ -48,7 +48,7 @@ function Toggle({ label, text, checked, onChange }: { label: string; text: React
   );
 }
 
-/** How this browser shows the console, and what it talks to. */
+/** The console's display settings and information about the server. */
 export function SettingsPage() {
   const t = useT();
   const me = useMe();

@@ -15,7 +15,7 @@ const tiles = [
 ] as const;
 const tints = { bad: 'bg-bad-soft', warn: 'bg-warn-soft', ok: undefined };
 
-/** How the services of a namespace keep their objectives. */
+/** Summarizes how well the services of a namespace meet their objectives. */
 export function Counts({ board }: { board: Board | undefined }) {
   const t = useT();
   return (

@@ -10,10 +10,10 @@ import { linkLook } from '../../ui/link';
 import { Name } from '../../ui/name';
 import { State } from '../../ui/status';
 
-/** Downtime and alarms change with time alone, so no event announces them. */
+/** Returns the polling interval. Downtime and alarms change as time passes, without any event. */
 export const useRefresh = () => useStore(settings).live && 5000;
 
-/** Rounds down: a service that had an outage never shows 100 %. */
+/** Formats a percentage, rounding down so that a service with an outage never shows 100%. */
 export const percent = (value: number | null, digits = 3) =>
   value === null ? '–' : `${number(Math.floor(value * 10 ** digits + 1e-6) / 10 ** digits, digits)}%`;
 
@@ -23,7 +23,7 @@ export function StateName({ state }: { state: ServiceState }) {
   return <State level={levels[state]}>{useT().sla.states[state]}</State>;
 }
 
-/** Leads to the summary of a service, which has its alarms and its SLA. */
+/** Links to a service's summary, which shows its alarms and SLA. */
 export function ReportLink({ ns, group, name, children = <Name>{name}</Name> }: { ns: string; group: string; name: string; children?: ReactNode }) {
   return (
     <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={`${linkLook} font-medium wrap-anywhere`}>
@@ -64,7 +64,7 @@ export function Budget({ left }: { left: number }) {
   );
 }
 
-/** The height tells the days apart too, not the colour alone. */
+/** Bars differ in height as well as color, so that color is not the only cue. */
 export const dayLooks = { fine: 'h-1/2 bg-ok opacity-70', within: 'h-3/4 bg-warn', missed: 'h-full bg-bad', unobserved: 'h-1/4 bg-line' };
 
 /** One bar for each day. */

@@ -182,7 +182,7 @@ function useReport() {
   return useQuery({ queryKey: [...slaKey, 'report', ref], queryFn: () => getReport(ref), refetchInterval: useRefresh() });
 }
 
-/** Whether the page's service keeps its objective. more leads to the report. */
+/** Shows whether the current service meets its objective. more links to the full report. */
 export function SlaBrief({ why, more }: { why: string | false; more: ReactNode }) {
   const t = useT();
   const query = useReport();
@@ -225,7 +225,7 @@ export function SlaBrief({ why, more }: { why: string | false; more: ReactNode }
   );
 }
 
-/** How well the page's service does. */
+/** The availability report of the current service. */
 export function SlaReport() {
   const t = useT();
   return (

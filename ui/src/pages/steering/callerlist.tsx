@@ -20,7 +20,7 @@ import { PartyName, useCardRef, usePolling } from '../catalog/parts';
 import { Fold } from '../services/fold';
 import { useIntentions, WhoMayCall } from './intentions';
 
-/** The callers of the page's service, the denied ones first. No event announces a lookup. */
+/** Loads the callers of the current service, denied callers first. It polls, because no event reports a lookup. */
 export function useCallers(more: Params) {
   const asked = { ...useCardRef(), days: useDays(), ...more };
   return useQuery({
@@ -32,7 +32,7 @@ export function useCallers(more: Params) {
   });
 }
 
-/** What the intentions do to a caller. Of one that polls, only its denials are known. */
+/** Shows whether the intentions allow or deny a caller. For a caller that polls, only its denials are known. */
 export function Verdict({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
   const t = useT();
   const changed = useIntentions().data?.modified ?? 0;
@@ -94,7 +94,7 @@ function Clients({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
   );
 }
 
-// A caller is named after the service at its address, while limits name its application.
+// A caller is named after the service at its address, but limits refer to its application name, so both are shown.
 function Name({ row }: { row: CallerRow }) {
   const t = useT();
   const apps = [...new Set(row.clients.map((one) => one.app))].filter((app) => app && app !== row.from.name && app !== 'unknown').slice(0, 3);
@@ -184,7 +184,7 @@ function Subscribers() {
   );
 }
 
-/** Who calls the page's service, who may, and what it calls. */
+/** Shows the current service's callers, intentions and dependencies. */
 export function CallersTab({ why }: { why: string | false }) {
   const t = useT();
   return (

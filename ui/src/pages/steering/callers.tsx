@@ -165,7 +165,7 @@ function LimitingRules({ ns }: { ns: string }) {
   );
 }
 
-/** All limits on the callers of a namespace's services. */
+/** Lists all caller limits for the services of a namespace. */
 export function CallersPage() {
   const t = useT();
   const { ns } = usePath();

@@ -100,7 +100,7 @@ function Summary({ of }: { of: Intentions }) {
   );
 }
 
-/** Who may call the page's service. why says why the user may not change that. */
+/** Shows who may call the current service. why is the reason that the user cannot edit it, or false. */
 export function WhoMayCall({ why }: { why: string | false }) {
   const words = useT().intentions;
   const ref = useCardRef();

@@ -12,7 +12,7 @@ import { Refusal } from './write';
 interface Options {
   ns: string;
   notes: boolean;
-  /** Whether it is expected to change rules of Sentinel or Dubbo. */
+  /** Whether the write is expected to change Sentinel or Dubbo rules. */
   changesRules: boolean;
   write: (said: Said) => Promise<unknown>;
   onClose: () => void;
@@ -20,7 +20,10 @@ interface Options {
 
 const keyOf = (error: unknown) => (error instanceof ApiError ? error.key : '');
 
-/** A write of intentions. Only one that changes rules needs approval; where the server knows better, the dialog follows it. */
+/**
+ * A write of intentions. It needs approval only if it changes rules. If the server disagrees with that prediction, the
+ * dialog follows the server.
+ */
 export function useLimitWrite({ ns, notes, changesRules, write, onClose }: Options) {
   const words = useT().callers;
   const [known, setKnown] = useState<boolean>();

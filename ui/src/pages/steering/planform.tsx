@@ -39,7 +39,7 @@ export function Targets({ plan }: { plan: Plan }) {
   );
 }
 
-/** The clusters and entries of metadata that tell instances apart. */
+/** Returns the cluster names and metadata entries that distinguish the instances. */
 function labelsOf(rows: InstanceRow[]): string[] {
   const counts = new Map<string, number>();
   for (const row of rows) {
@@ -52,7 +52,7 @@ function labelsOf(rows: InstanceRow[]): string[] {
     .sort();
 }
 
-/** Chooses instances of a service by a label or an address. */
+/** Selects instances of a service by label or address. */
 export function InstanceChoice({ of, label, value, onChange }: { of: CardRef; label: string; value: string; onChange: (value: string) => void }) {
   const t = useT();
   const page = { ...of, pageNo: 1, pageSize: 500 };

@@ -44,7 +44,7 @@ function UndoForm({ of, plan, onClose }: { of: CardRef; plan: Plan; onClose: () 
   );
 }
 
-/** A plan that runs, in one line. */
+/** Shows a running rollout plan on one line. */
 export function PlanLine({ of, plan, why }: { of: CardRef; plan: Plan; why: string | false }) {
   const t = useT();
   const [undoing, setUndoing] = useState(false);
@@ -111,7 +111,7 @@ function PlanCard({ plan, why }: { plan: Plan; why: string | false }) {
   );
 }
 
-/** The traffic plans of the page's service. why says why the user may not change them. */
+/** The rollout plans of the current service. why is the reason that the user cannot change them, or false. */
 export function PlansTab({ why }: { why: string | false }) {
   const t = useT();
   const ref = useCardRef();

@@ -5,7 +5,7 @@ import { useAct } from '../../app/mutate';
 import { errorText } from '../../i18n/errors';
 import { Strip } from '../../ui/states';
 
-/** A dialog's write. The page is read again before the dialog closes: the next one needs the new revision. */
+/** A dialog's write. The data is reloaded before the dialog closes, because the next write needs the new revision. */
 export const useWrite = (write: () => Promise<unknown>, then: () => void) =>
   useAct({ run: () => write().finally(() => client.invalidateQueries({ queryKey: steeringKeys.all })), then, fail: () => true });
 

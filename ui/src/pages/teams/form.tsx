@@ -25,7 +25,7 @@ const blank: Team = { name: '', admin: false, members: [], rights: [], other: []
 
 const without = (all: string[], some: string[]) => all.filter((one) => !some.includes(one));
 
-/** Only what differs is sent, so that what others have changed meanwhile stays. */
+/** Returns only the differences, so that concurrent changes by other users are preserved. */
 function difference(was: Team, now: Team): Omit<TeamChange, 'passwords' | 'newNamespaces'> {
   const of = (team: Team, id: string): Rights => team.rights.find((one) => one.namespaceId === id) ?? { namespaceId: id, config: '', naming: '' };
   const ids = [...new Set([...was.rights, ...now.rights].map((one) => one.namespaceId))];
@@ -80,7 +80,7 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
   );
 }
 
-/** Members, rights and receivers of a team, with what will hold in sentences. */
+/** Edits a team's members, permissions and receivers, and describes the result in sentences. */
 export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) {
   const t = useT();
   const words = t.teams;
@@ -120,7 +120,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
     stale: [accessKeys.all, namespacesKey, alarmsKey],
     then: onClose,
     fail: () => {
-      // a part may be saved: the next attempt starts from there
+      // The save may have partly succeeded, so base the next attempt on the current state.
       void teams.refetch().then(({ data }) => setWas(data?.find((one) => one.name === name) ?? was));
       return true;
     },

@@ -3,7 +3,7 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input } from '../../ui/field';
 
-/** A part of a long dialog. */
+/** A titled section of a long dialog. */
 export function Part({ title, hint, children }: { title: string; hint?: string; children: ReactNode }) {
   return (
     <fieldset className="flex min-w-0 flex-col gap-2 text-sm">
@@ -18,14 +18,14 @@ interface AdderProps {
   label: string;
   hint: string;
   error?: string | false;
-  /** What there is to choose from: values with their titles. */
+  /** The suggestions, as pairs of value and title. */
   known: [string, string][];
   text: string;
   onText: (text: string) => void;
   onAdd: (text: string) => void;
 }
 
-/** Takes a name that is known or new. Enter adds it, and does not submit the form. */
+/** An input for an existing or new name. Enter adds the name without submitting the form. */
 export function Adder({ label, hint, error, known, text, onText, onAdd }: AdderProps) {
   const t = useT();
   const list = useId();

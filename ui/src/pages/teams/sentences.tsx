@@ -2,7 +2,7 @@ import type { Level, Rights, Team } from '../../api/teams';
 import { useNamespaces } from '../../app/namespace';
 import { texts, useT } from '../../i18n';
 
-/** Names as the language lists them; of very many only the first. */
+/** Formats names as a localized list, truncating long lists. */
 export function listed(names: string[], most = 12): string {
   const shown = names.length > most ? [...names.slice(0, most - 1), texts().teams.more(names.length - most + 1)] : names;
   return document.documentElement.lang === 'en' ? new Intl.ListFormat('en-GB').format(shown) : shown.join('、');
@@ -17,7 +17,10 @@ function deeds({ config, naming, owner }: Rights): string {
 
 const weight = (one: Rights) => (one.owner ? 5 : one.config.length + one.naming.length);
 
-/** What the members of a team may do, the widest rights first. otherTitle leads the permissions that have no words. */
+/**
+ * Describes a team's permissions in sentences, broadest first. otherTitle introduces the permissions that have no
+ * description.
+ */
 export function Sentences({ team, otherTitle }: { team: Pick<Team, 'admin' | 'members' | 'rights' | 'other'>; otherTitle?: string }) {
   const t = useT();
   const words = t.teams;

@@ -48,7 +48,7 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
   );
 }
 
-/** Who may do what, in sentences. */
+/** Lists the teams and describes their permissions. */
 export function TeamsPage() {
   const t = useT();
   const words = t.teams;

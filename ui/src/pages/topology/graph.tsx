@@ -12,15 +12,15 @@ import { facts, levelOf, nameOf } from './words';
 
 const size = { width: 184, height: 44, across: 96, down: 14 };
 const margin = 24;
-const legible = 0.8; // the scale below which the letters are too small
-const textWidth = size.width - 42; // a node without its status shape and padding
+const legible = 0.8; // the minimum scale at which labels are readable
+const textWidth = size.width - 42; // a node's width without its status shape and padding
 const maxLetters = 40; // bounds the search for a text that fits
 
 const tints = { ok: 'fill-ok', warn: 'fill-warn', bad: 'fill-bad', unknown: 'fill-fg-3', info: 'fill-info', gray: 'fill-canary' };
 
 const ends = { plain: 'fill-line-strong', on: 'fill-accent', down: 'fill-bad' };
 
-// The same shapes as everywhere: a state is a shape, the colour only helps.
+// Draws the console's standard status shape. The shape conveys the state, and color only reinforces it.
 function Shape({ node }: { node: TopologyNode }) {
   const level = levelOf(node);
   const tint = tints[level];
@@ -135,7 +135,7 @@ interface View {
   k: number;
 }
 
-// Panning and zooming move one element, past React: a drawing of many nodes follows the hand.
+// Pans and zooms by updating one element directly, bypassing React, so that large graphs stay responsive.
 function useView(layout: Layout, focus: string | undefined) {
   const svg = useRef<SVGSVGElement>(null);
   const group = useRef<SVGGElement>(null);
@@ -160,14 +160,14 @@ function useView(layout: Layout, focus: string | undefined) {
   useEffect(() => {
     const element = svg.current!;
     const turn = (event: WheelEvent) => {
-      event.preventDefault(); // the page stays where it is
+      event.preventDefault(); // do not scroll the page
       const box = element.getBoundingClientRect();
       wheel.current(Math.exp(-event.deltaY * 0.0015), event.clientX - box.left, event.clientY - box.top);
     };
     element.addEventListener('wheel', turn, { passive: false });
     return () => element.removeEventListener('wheel', turn);
   }, []);
-  // On a phone all of it would be too small to read: it begins where it can be read.
+  // On a phone, the whole graph would be too small to read, so start at a readable scale.
   const begin = () => {
     fit();
     const { clientWidth: room, clientHeight: tall } = svg.current!;
@@ -203,7 +203,7 @@ function useView(layout: Layout, focus: string | undefined) {
   };
 }
 
-/** Who uses what, as a drawing: a consumer stands to the left. What it shows is in the list beside it, too. */
+/** Draws the dependency graph, with callers on the left. NodeList presents the same information as a list. */
 export function Graph({
   data,
   focus,

@@ -10,7 +10,7 @@ import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { facts, levelOf, nameOf } from './words';
 
-const shown = 12; // ends of one node; the others are counted
+const shown = 12; // neighbors listed per node; the rest are only counted
 
 function Ends({ t, label, edges, end, names }: { t: Dictionary; label: string; edges: TopologyEdge[]; end: 'from' | 'to'; names: Map<string, string> }) {
   if (!edges.length) return <span className="text-fg-3">–</span>;
@@ -28,7 +28,7 @@ function Ends({ t, label, edges, end, names }: { t: Dictionary; label: string; e
   );
 }
 
-/** The same as the drawing, as a list. */
+/** Presents the dependency graph as a list. */
 export function NodeList({ ns, data, fits, onFocus }: { ns: string; data: Topology; fits: (node: TopologyNode) => boolean; onFocus: (id: string) => void }) {
   const t = useT();
   const names = new Map(data.nodes.map((node) => [node.id, nameOf(t, node)]));

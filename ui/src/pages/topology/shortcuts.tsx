@@ -7,7 +7,7 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 
 const offered = 6;
-export const crowded = 40; // nodes from which the names in the whole drawing are too small to read
+export const crowded = 40; // above this node count, labels are unreadable in the full graph
 
 function busiest(data: Topology) {
   const callers = new Map<string, number>();
@@ -18,7 +18,7 @@ function busiest(data: Topology) {
     .slice(0, offered);
 }
 
-/** Ways into a large graph: the services that match the search, drawn or not, or else the most used ones. */
+/** Entry points into a large graph: the services that match the search, drawn or not, or else the most used services. */
 export function Shortcuts({ data, onFocus }: { data: Topology; onFocus: (id: string) => void }) {
   const t = useT();
   const [{ q = '', focus, groupBy }] = useAddress();

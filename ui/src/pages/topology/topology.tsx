@@ -23,7 +23,7 @@ import { facts, levelOf, nameOf } from './words';
 
 const refetch = 10_000; // no event announces that a client has unsubscribed
 
-// The drawing for other programs, as Graphviz takes it.
+// Exports the graph in Graphviz DOT format.
 function dot(t: Dictionary, data: Topology): string {
   const quote = (text: string) => JSON.stringify(text);
   return [
@@ -102,7 +102,7 @@ function Body({ data }: { data: Topology }) {
   );
 }
 
-/** Who uses which service: the namespace as a whole, or what is around one of its services. */
+/** Shows the dependency graph of the whole namespace or around one service. */
 export function TopologyPage() {
   const t = useT();
   const { ns } = usePath();

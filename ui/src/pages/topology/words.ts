@@ -3,7 +3,7 @@ import type { Dictionary } from '../../i18n/dictionary';
 import type { Level } from '../../ui/status';
 import { stateWord } from '../services/health';
 
-/** How well a node is. */
+/** Returns the status level of a graph node. */
 export function levelOf(node: TopologyNode): Level {
   if (node.kind !== 'service') return 'info';
   return node.health === 'empty' ? 'unknown' : node.health;
@@ -12,7 +12,7 @@ export function levelOf(node: TopologyNode): Level {
 export const nameOf = (t: Dictionary, node: TopologyNode): string =>
   node.kind === 'rest' ? (t.topology.rest[node.name as 'service'] ?? node.name) : node.name;
 
-/** What there is to say of a node, in a few words. */
+/** Returns a short description of a graph node. */
 export function facts(t: Dictionary, node: TopologyNode): string {
   if (node.kind === 'service') {
     const state = (node.health === 'bad' || node.health === 'warn') && stateWord(t, node.health, node.state);

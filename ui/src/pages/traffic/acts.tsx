@@ -26,8 +26,9 @@ function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act
   const t = useT();
   const ref = refOf(traffic);
   const [force, setForce] = useState(false);
-  const [accepted, setAccepted] = useState(false); // that the rolled-back version gets traffic
-  // Stopping is always right. The other acts are refused if the guard or a colleague was faster.
+  const [accepted, setAccepted] = useState(false); // the user accepts that the rolled-back version receives traffic
+  // Stopping is always allowed. The server rejects the other actions if the guard or another user has changed the
+  // rollout.
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision);
   const request = act === 'all' ? saveSplit({ ...ref, revision, share: 100 }) : act === 'end' ? endSplit({ ...ref, revision, force }) : stopSplit(act, ref);
   // With safe=true, the dry run would fail instead of showing who gets the traffic.
@@ -55,7 +56,7 @@ function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act
   );
 }
 
-/** What can be done with a split in its state. */
+/** The actions that are available for a service rollout in its current state. */
 export function SplitActs({ traffic, why }: { traffic: Traffic; why: string | false }) {
   const t = useT();
   const [act, setAct] = useState<Act>();

@@ -12,7 +12,7 @@ const usual = [1, 10, 25, 50, 75];
 const strategies = ['canary', 'ramp', 'swap'] as const;
 const minutes = [0, 5, 15, 60];
 
-/** The highest version, if there are several and it has no split yet. */
+/** Returns the highest version, if there are several versions and it has no rollout yet. */
 function newest({ versions, split }: Traffic): string {
   const name =
     versions
@@ -27,7 +27,7 @@ function newest({ versions, split }: Traffic): string {
 function useCanaryForm(traffic: Traffic, instances: string, widen: boolean, onClose: () => void) {
   const t = useT();
   const ref = refOf(traffic);
-  const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each step of a rise is a revision
+  const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each automatic increase creates a new revision
   const [share, setShare] = useState(String(widen ? (usual.find((one) => one >= 10 && one > traffic.split!.share) ?? 100) : 10));
   const [seconds, setSeconds] = useState('0');
   const [guard, setGuard] = useState<string>(widen ? (traffic.split?.guard ?? 'none') : 'back');

@@ -14,7 +14,7 @@ import { Warnings } from '../preview/effect';
 
 export const refOf = ({ namespaceId, groupName, serviceName }: CardRef): CardRef => ({ namespaceId, groupName, serviceName });
 
-/** The shares of the service of the address. */
+/** Loads the traffic distribution of the current service. */
 export function useTraffic() {
   const ref = useCardRef();
   return useQuery({ queryKey: splitKeys.of(ref), queryFn: () => getTraffic(ref), refetchInterval: usePolling() });
@@ -34,7 +34,7 @@ export function useSplitWrite(ref: CardRef, write: Write | undefined, then: () =
   });
 }
 
-/** The sides of a split, or the versions. The chosen side comes last, as a new version does. */
+/** Shows the traffic percentages of a rollout's two sides, or of each version. The canary comes last, like a new version. */
 export function TrafficShares({ traffic, sides = traffic.state !== 'none' }: { traffic: Traffic; sides?: boolean }) {
   const t = useT();
   const part = (side: Side, name: string) => ({
@@ -60,7 +60,7 @@ export function SplitState({ traffic: { state, split } }: { traffic: Traffic }) 
   return <State level={split.stopped?.reason ? 'warn' : levels[state]}>{t.splits.states[state](split.share, split.rise?.target ?? 0)}</State>;
 }
 
-/** Why the guard has acted, and why the shares are not those that were asked for. */
+/** Explains why the guard was triggered and why the actual percentages differ from the requested ones. */
 export function SplitNotes({ traffic: { state, split, chosen, others, warnings } }: { traffic: Traffic }) {
   const t = useT();
   if (state === 'none' || !split) return null;
@@ -76,7 +76,7 @@ export function SplitNotes({ traffic: { state, split, chosen, others, warnings }
   );
 }
 
-/** The callers that are known to ignore weights, or may. */
+/** Lists the callers that ignore weights or might ignore them. */
 export function Ignoring({ traffic }: { traffic: Traffic }) {
   const t = useT();
   return (['ignored', 'optional'] as const).map((kind) => {

@@ -9,7 +9,7 @@ import { PlanLine } from '../steering/plans';
 import { SplitActs } from './acts';
 import { SplitNotes, SplitState, TrafficShares } from './parts';
 
-/** A split that has come to rest at 0 or 100 %, unless its guard has put it there. */
+/** Reports whether a rollout has finished at 0% or 100%. A rollback by its guard does not count as finished. */
 export const rests = ({ state, split, plans }: Traffic) => plans.length === 0 && (state === 'all' || (state === 'back' && !split?.stopped?.reason));
 
 export function useSplits(ns: string) {
@@ -44,7 +44,7 @@ export function Rollout({ traffic, ns }: { traffic: Traffic; ns: string }) {
 
 export const keyOf = (traffic: Traffic) => [traffic.namespaceId, traffic.groupName, traffic.serviceName].join('\n');
 
-/** The splits and plans that run, as items of a list. An empty namespace is all. */
+/** Renders the running service rollouts and plans as list items. An empty ns selects all namespaces. */
 export function ServiceRollouts({ ns }: { ns: string }) {
   return (
     useSplits(ns)

@@ -80,7 +80,7 @@ const Section = ({ title, children }: { title: string; children: ReactNode }) =>
   </section>
 );
 
-/** The split, plans and rules of the service of the address. why says why nothing may be changed. */
+/** The rollout, plans and rules of the current service. why is the reason that the user cannot change them, or false. */
 export function TrafficTab({ why }: { why: string | false }) {
   const t = useT();
   const { ns } = usePath();

@@ -51,7 +51,7 @@ function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; 
   );
 }
 
-/** The versions of the service of the address with their shares, and what runs on it. */
+/** Shows the current service's versions with their traffic percentages, and its running rollouts. */
 export function Versions({ why, plans = true }: { why: string | false; plans?: boolean }) {
   const t = useT();
   const query = useTraffic();

@@ -21,15 +21,16 @@ import { addressOf, pathOf } from './parts';
 
 const marks = { yes: [Check, 'text-ok'], no: [X, 'text-bad'], note: [Info, 'text-fg-3'] } as const;
 
-// All that shows the state of a client.
+// The keys of all queries that show a client's state.
 const stale = [['why'], ['client'], ['clients'], ['listeners'], ['config'], ['instances'], ['services']];
 
 const has = (said: Explanation | undefined, ...reasons: string[]) => Boolean(said?.steps?.some((step) => reasons.includes(step.reason)));
 
-/** What the server has checked, step by step. */
+/** Lists the steps of the server's diagnosis. */
 function Steps({ query }: { query: UseQueryResult<Explanation> }) {
   const t = useT();
-  // The console has no user to name, and shows near configs with their links.
+  // Omit the login step, because the console specifies no user, and the similar configs, which are shown separately
+  // with links.
   const shown = (said: Explanation) => (said.steps ?? []).filter((step) => step.reason !== 'login' && !(step.reason === 'elsewhere' && has(said, 'missing')));
   return (
     <Loaded query={query} rows={2}>
@@ -92,7 +93,7 @@ function NearConfigs({ row }: { row: ClientConfig }) {
   );
 }
 
-/** Why a client has the version of a config that it has, and what mends it. */
+/** Explains why a client has its current version of a config, and how to fix it. */
 export function ConfigAnswer({ row }: { row: ClientConfig }) {
   const t = useT();
   const me = useMe();
@@ -138,7 +139,7 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
   );
 }
 
-/** Puts an instance back into traffic. */
+/** Returns an instance to service, so that it receives traffic again. */
 function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: boolean }) {
   const t = useT();
   const asked = {
@@ -167,7 +168,10 @@ function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: bool
   );
 }
 
-/** Why callers get an instance or not; without an address, which instances the caller gets. */
+/**
+ * Explains why callers do or do not receive an instance. Without an instance address, it explains which instances the
+ * caller receives.
+ */
 export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller?: string }) {
   const t = useT();
   const { language } = useStore(settings);

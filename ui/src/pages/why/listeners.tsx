@@ -11,7 +11,7 @@ import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { listenerColumns, Partial } from '../config/listenerstab';
 
-/** Which client lacks which config; on request, or in a search, all that listen. */
+/** Lists the clients that lack a config. On request, or during a search, it lists all listeners. */
 export function Listeners() {
   const t = useT();
   const { ns } = usePath();

@@ -19,7 +19,7 @@ export const levels: Record<ClientState | 'current', Level> = {
   reads: 'unknown',
 };
 
-/** The name of an application, without what SDKs send when they have none. */
+/** Returns the application name, or '' for the placeholders that SDKs send when they have none. */
 export const appOf = (row: { app: string }) => (row.app === 'unknown' || row.app === '-' ? '' : row.app);
 
 export const addressOf = ({ ip = '', port }: { ip?: string; port?: number }) => (ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`);
@@ -33,7 +33,10 @@ type Named = { ip: string; app: string; name?: string };
 /** The name that the server gives a client. */
 export const clientName = (client: Named) => client.name || appOf(client);
 
-/** A client by its name, above its address and an application name that differs; without a name, by its address. */
+/**
+ * Links to a client by name, above its address and any differing application name. A client without a name is shown by
+ * address.
+ */
 export function ClientLink({ client }: { client: Named }) {
   const name = clientName(client);
   const { ns } = usePath();
@@ -60,7 +63,7 @@ export function ClientLink({ client }: { client: Named }) {
 
 export const pathOf = (c: Omit<Near, 'differs'>) => `${c.namespaceId} › ${c.groupName} › ${c.dataId}`;
 
-/** The config of a listener. One that does not exist has no page, but the likeliest near name has. */
+/** Shows a listener's config. A missing config has no page, so the most similar existing config is linked instead. */
 export function ConfigCell({ row }: { row: ClientConfig }) {
   const t = useT();
   const near = row.optional ? undefined : row.near?.[0];

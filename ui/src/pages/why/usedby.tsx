@@ -12,7 +12,7 @@ import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { ClientLink } from './parts';
 
-/** Who uses the config of the page, and who seems to want it. */
+/** Loads the clients that use the current config, and those that probably intend to. */
 export function useUsers() {
   const { ns, group, name } = usePath();
   return useQuery({ ...usersQuery({ ns, group, dataId: name }), refetchInterval: 10_000 });
@@ -20,7 +20,7 @@ export function useUsers() {
 
 const few = 5;
 
-/** The first users of a config, beside its content. */
+/** Lists the first few clients of a config beside its content. */
 export function UsedBy() {
   const t = useT();
   const { ns, group, name } = usePath();
@@ -62,7 +62,7 @@ export function UsedBy() {
   );
 }
 
-/** Those who have read a config and do not listen to it. */
+/** Lists the clients that have read a config but do not listen to it. */
 export function Readers({ users, truncated }: { users: User[]; truncated: boolean }) {
   const t = useT();
   const [{ page, size }, setPaging] = useState({ page: 1, size: 20 });

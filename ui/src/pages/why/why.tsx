@@ -43,7 +43,7 @@ function Why({ about, healthy, children }: { about: string; healthy: boolean; ch
   );
 }
 
-/** A state with the question beside it. */
+/** Shows a state with its diagnosis button. */
 const Asked = ({ row, children }: { row: Parameters<typeof StateOf>[0]['row']; children: ReactNode }) => (
   <span className="flex flex-wrap items-center gap-x-2.5">
     <StateOf row={row} />
@@ -74,7 +74,7 @@ export function WhyInstance({ row, healthy }: { row: Omit<Use, 'state'>; healthy
   );
 }
 
-/** The state of an instance or a subscription of the client at an address. */
+/** Shows the state of an instance or subscription of the client at ip. */
 export function UseState({ row, ip }: { row: Use; ip: string }) {
   return (
     <Asked row={row}>
@@ -109,7 +109,8 @@ function Answers({ client }: { client: ClientFull }) {
   const worst = all.filter(({ row }) => row.state === client.state && row.state !== 'ok');
   const others = all.filter(({ row }) => ![client.state, 'ok', 'current', 'reads'].includes(row.state));
   const wrong = [...worst, ...others];
-  // Who asks about a sound client has most likely changed a config, and misses its effect.
+  // A user who diagnoses a healthy client has probably changed a config and sees no effect, so show its current
+  // configs.
   const shown = (wrong.length || client.denial ? wrong : all.filter(({ row }) => row.state === 'current')).slice(0, maxAnswers);
   return (
     <>

@@ -23,11 +23,11 @@ interface Props {
   beforeTitle: string;
   afterTitle: string;
   className?: string;
-  /** Secrets are hidden as in the text itself, until somebody wants to see them. */
+  /** Masks secrets, as the editor does, until the user chooses to show them. */
   masks?: boolean;
 }
 
-const around = { margin: 3, minSize: 6 }; // lines kept around a change, and the least that is folded
+const around = { margin: 3, minSize: 6 }; // context lines around a change, and the minimum number of lines to collapse
 
 function build(host: HTMLElement, props: Props, split: boolean, extensions: Extension[], labels: [string, string]): { shown: EditorView; end: () => void } {
   const { before, after } = props;
@@ -52,7 +52,7 @@ function build(host: HTMLElement, props: Props, split: boolean, extensions: Exte
   return { shown: view, end: () => view.destroy() };
 }
 
-/** Two texts and what differs, side by side or one under the other. */
+/** Shows a side-by-side or unified diff of two texts. */
 export default function Diff(props: Props) {
   const { before, after, type, beforeTitle, afterTitle, className, masks } = props;
   const t = useT();

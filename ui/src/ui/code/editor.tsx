@@ -33,9 +33,9 @@ interface Props {
   onProblems?: (problems: Problem[]) => void;
   onCursor?: (line: number, column: number) => void;
   onSubmit?: () => void;
-  /** What the text is compared with, in the gutter. */
+  /** The original text, for the change markers in the gutter. */
   original?: string | undefined;
-  /** What stands in the place of secrets says this; without it they are shown. */
+  /** The label of the placeholder that hides secrets. If omitted, secrets are shown. */
   hidden?: string | undefined;
   ref?: Ref<EditorHandle>;
 }
@@ -60,9 +60,8 @@ function linting(type: string, words: Dictionary['lint'], report: (problems: Pro
   ];
 }
 
-// What is typed over a selection is put in by the editor: the browser would wrap
-// it in an element with the look of the old text as an inline style, which the
-// page's policy refuses.
+// Lets the editor insert text that is typed over a selection. The browser would wrap the text in an element with an
+// inline style, which the content security policy blocks.
 const plainReplacing = EditorView.domEventHandlers({
   beforeinput(event, view) {
     if (event.inputType !== 'insertText' || event.data === null || view.composing || view.state.readOnly || view.state.selection.main.empty) return false;
@@ -78,7 +77,7 @@ function position(state: EditorState): [number, number] {
   return [line.number, head - line.from + 1];
 }
 
-/** The editor of configurations: Escape and then Tab leaves it by keyboard. */
+/** The config editor. Pressing Escape and then Tab moves the focus out of it. */
 export default function Editor({ value, type, label, readOnly, onChange, onProblems, onCursor, onSubmit, original, hidden, ref }: Props) {
   const t = useT();
   const host = useRef<HTMLDivElement>(null);
@@ -93,7 +92,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
     compare: new Compartment(),
     secrets: new Compartment(),
   });
-  const told = useRef<string[]>([]); // texts that went to onChange and have not come back as the value
+  const told = useRef<string[]>([]); // texts passed to onChange that have not yet returned as the value prop
   const given = useRef(value);
   const source = useRef(value); // the last value that did not come from the editor; edits keep its line endings
   const { wrap, editorSize } = useStore(settings);
@@ -170,8 +169,8 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
     return () => editor.destroy();
   }, [readOnly]);
 
-  // A value that the editor itself reported may be older than what was typed since: only
-  // one that comes from elsewhere replaces the text.
+  // A value that the editor itself reported may be older than the latest typing, so only an external value replaces
+  // the text.
   useEffect(() => {
     const editor = view.current!;
     const back = told.current.lastIndexOf(value);

@@ -21,7 +21,7 @@ const makers: Record<string, () => Extension> = {
 
 export const languageOf = (type: string): Extension => makers[type]?.() ?? [];
 
-/** The colours of the code, from the variables of the theme. */
+/** Syntax highlighting, with colors from the theme's CSS variables. */
 export const highlighting = syntaxHighlighting(
   HighlightStyle.define([
     { tag: [tags.propertyName, tags.definition(tags.propertyName), tags.attributeName, tags.tagName], color: 'var(--code-key)' },

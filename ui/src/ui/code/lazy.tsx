@@ -1,7 +1,7 @@
 import { lazy, Suspense, type ComponentProps } from 'react';
 import { Skeleton } from '../states';
 
-// The code editor is half of the console's weight: pages without code do without.
+// The code editor is half of the console's bundle size, so it is loaded only on pages that need it.
 const LazyEditor = lazy(() => import('./editor'));
 const LazyDiff = lazy(() => import('./diff'));
 const LazyLineCounts = lazy(() => import('./linecounts'));

@@ -1,14 +1,13 @@
 import type { Extension } from '@codemirror/state';
 import { EditorView } from '@codemirror/view';
 
-// The editor's style sheet is one that no file holds: the page's policy lets it
-// through because it names the page's nonce.
+// The editor generates its style sheet at run time. The content security policy allows it only with the page's nonce.
 const nonce = document.querySelector<HTMLMetaElement>('meta[property=csp-nonce]')?.nonce ?? '';
 
-/** The look of every piece of code: the console's own colours in all themes. */
+/** The editor theme. It uses the console's colors in every console theme. */
 export const look = (size: number): Extension => [EditorView.cspNonce.of(nonce), theme(size)];
 
-/** While somebody writes, only the gutter tells what they changed. */
+/** During editing, only the gutter marks the changes. */
 export const quietChanges = EditorView.theme({
   '.cm-deletedChunk': { display: 'none' },
   '.cm-changedLine, .cm-insertedLine': { backgroundColor: 'transparent !important' },

@@ -22,5 +22,5 @@ const chinese = {
   unfold: '展开',
 };
 
-/** The editor's own words in the language of the console. */
+/** Localizes the editor's built-in strings. */
 export const phrases = () => (settings.get().language === 'zh' ? EditorState.phrases.of(chinese) : []);

@@ -22,7 +22,7 @@ class Hidden extends WidgetType {
 
 function hide(view: EditorView, widget: Hidden): DecorationSet {
   const builder = new RangeSetBuilder<Decoration>();
-  // Nobody can type blind: in an editor, the line with the cursor is shown.
+  // In an editable view, the line with the cursor is unmasked, so that the user can see the input.
   const typed = !view.state.readOnly && view.hasFocus ? view.state.doc.lineAt(view.state.selection.main.head) : undefined;
   for (const { from, to } of view.visibleRanges) {
     const start = view.state.doc.lineAt(from).from;
@@ -34,7 +34,7 @@ function hide(view: EditorView, widget: Hidden): DecorationSet {
   return builder.finish();
 }
 
-/** Draws dots where the values of secrets stand. The text itself is whole. */
+/** Displays dots over secret values. The document text is unchanged. */
 export function hideSecrets(text: string): Extension {
   const widget = new Hidden(text);
   return ViewPlugin.fromClass(
