@@ -79,16 +79,16 @@ func (g testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []string
 			t.Errorf("%s: there is no such type", name)
 			continue
 		}
-		over := naming
+		client := naming
 		if module == middleware.Config {
-			over = config
+			client = config
 		}
 		cells := []string{"gRPC " + name}
 		for _, c := range callers {
-			answer := over.call(name, rules[name].body, g.tokens[c])
-			passed := !strings.Contains(answer, `"errorCode":403`)
-			if passed != wantAllowed(rules[name].access, c) || passed && !strings.Contains(answer, `"resultCode":200`) && !strings.Contains(answer, `"errorCode":300`) {
-				t.Errorf("%s by %s: %s", name, c, answer)
+			resp := client.call(name, rules[name].body, g.tokens[c])
+			passed := !strings.Contains(resp, `"errorCode":403`)
+			if passed != wantAllowed(rules[name].access, c) || passed && !strings.Contains(resp, `"resultCode":200`) && !strings.Contains(resp, `"errorCode":300`) {
+				t.Errorf("%s by %s: %s", name, c, resp)
 			}
 			cells = append(cells, map[bool]string{true: "yes", false: "-"}[passed])
 		}
@@ -183,9 +183,9 @@ func (c rpcClient) call(kind, body, token string) string {
 	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), wait.Limit)
 	defer cancel()
-	var answer rpc.Payload
-	if err := c.cc.Invoke(ctx, "/Request/request", &p, &answer); err != nil {
+	var resp rpc.Payload
+	if err := c.cc.Invoke(ctx, "/Request/request", &p, &resp); err != nil {
 		c.t.Fatalf("%s: %v", kind, err)
 	}
-	return string(answer.Body)
+	return string(resp.Body)
 }

@@ -109,8 +109,8 @@ func TestCredentialsWithoutAuthorization(t *testing.T) {
 	})
 	g.login(t, "admin", auth.AdminName)
 	for _, path := range []string{"/v3/console/ext/backups/file", "/v3/admin/core/bundle"} {
-		if stranger, admin := g.callAs("", http.MethodGet, path, nil), g.callAs("admin", http.MethodGet, path, nil); !isDenied(stranger.Code) || admin.Code != http.StatusOK {
-			t.Errorf("%s: %d for a stranger, %d for the administrator", path, stranger.Code, admin.Code)
+		if anonymous, admin := g.callAs("", http.MethodGet, path, nil), g.callAs("admin", http.MethodGet, path, nil); !isDenied(anonymous.Code) || admin.Code != http.StatusOK {
+			t.Errorf("%s: %d for a stranger, %d for the administrator", path, anonymous.Code, admin.Code)
 		}
 	}
 }

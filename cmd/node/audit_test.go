@@ -40,7 +40,7 @@ func (g testNode) lastAuditRecord(t *testing.T, path string) audit.Record {
 func TestAuditRecordsEnvelopeErrors(t *testing.T) {
 	t.Parallel()
 	g := newEnforcingNode(t)
-	for _, c := range []struct{ caller, method, path, body, outcome, said string }{
+	for _, c := range []struct{ caller, method, path, body, outcome, wantError string }{
 		{"no role", "PUT", "/v1/auth/users/password", "oldPassword=wrong&newPassword=another", audit.Denied, "Old password is invalid"},
 		{"no role", "PUT", "/v1/auth/users/password", "oldPassword=" + url.QueryEscape(testPassword) + "&newPassword=another", audit.Done, ""},
 		{"admin", "POST", "/v1/auth/users", "username=nacos&password=x", audit.Failed, "User `nacos` is default admin user."},
@@ -55,7 +55,7 @@ func TestAuditRecordsEnvelopeErrors(t *testing.T) {
 		w := g.send(t, c.caller, c.method, c.path, kind, []byte(c.body))
 		path, _, _ := strings.Cut(c.path, "?")
 		r := g.lastAuditRecord(t, path)
-		if r.Method != c.method || r.Outcome != c.outcome || !strings.HasPrefix(r.Error, c.said) || c.said == "" && r.Error != "" {
+		if r.Method != c.method || r.Outcome != c.outcome || !strings.HasPrefix(r.Error, c.wantError) || c.wantError == "" && r.Error != "" {
 			t.Errorf("%s %s was answered %d %s and written down as %s %q", c.method, c.path, w.Code, w.Body, r.Outcome, r.Error)
 		}
 	}

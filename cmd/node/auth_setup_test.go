@@ -82,24 +82,24 @@ func TestBeforeTheFirstAdministrator(t *testing.T) {
 	t.Parallel()
 	g := newNode(t, nil)
 	base := g.env.settings.Server.ContextPath
-	refused := func(method, path string, want bool) {
+	checkDenied := func(method, path string, want bool) {
 		t.Helper()
 		if w := g.call(method, base+path, nil); (w.Code == http.StatusForbidden) != want {
 			t.Errorf("%s %s: %d %s, want refused %v", method, path, w.Code, w.Body, want)
 		}
 	}
-	refused("POST", "/v1/auth/users?username=u&password=p", true)
-	refused("POST", "/v1/auth/roles?role=r&username=u", true)
-	refused("POST", "/v1/auth/permissions?role=r&resource=*&action=rw", true)
-	refused("PUT", "/v1/auth/users?username=u&newPassword=p", true)
-	refused("POST", "/v1/console/namespaces?customNamespaceId=n&namespaceName=n", false)
-	refused("GET", "/v1/cs/history?search=accurate&dataId=d&group=g&pageNo=1&pageSize=1", false)
+	checkDenied("POST", "/v1/auth/users?username=u&password=p", true)
+	checkDenied("POST", "/v1/auth/roles?role=r&username=u", true)
+	checkDenied("POST", "/v1/auth/permissions?role=r&resource=*&action=rw", true)
+	checkDenied("PUT", "/v1/auth/users?username=u&newPassword=p", true)
+	checkDenied("POST", "/v1/console/namespaces?customNamespaceId=n&namespaceName=n", false)
+	checkDenied("GET", "/v1/cs/history?search=accurate&dataId=d&group=g&pageNo=1&pageSize=1", false)
 	if _, err := g.auth.service.CreateAdmin(t.Context(), testPassword); err != nil {
 		t.Fatal(err)
 	}
-	refused("POST", "/v1/console/namespaces?customNamespaceId=m&namespaceName=m", true)
-	refused("GET", "/v1/cs/history?search=accurate&dataId=d&group=g&pageNo=1&pageSize=1", true)
-	refused("POST", "/v1/cs/configs?dataId=d&group=g&content=x", false) // client APIs are in observe mode
+	checkDenied("POST", "/v1/console/namespaces?customNamespaceId=m&namespaceName=m", true)
+	checkDenied("GET", "/v1/cs/history?search=accurate&dataId=d&group=g&pageNo=1&pageSize=1", true)
+	checkDenied("POST", "/v1/cs/configs?dataId=d&group=g&content=x", false) // client APIs are in observe mode
 }
 
 // TestAuthModes checks, for each combination of settings, which APIs admit an unauthenticated
@@ -134,13 +134,13 @@ func TestAuthModes(t *testing.T) {
 			t.Parallel()
 			g := newNode(t, func(s *settings.Settings) { c.set(&s.Auth) })
 			base := g.env.settings.Server.ContextPath
-			look := func() seen {
+			probe := func() seen {
 				return seen{
 					client:     g.call(http.MethodGet, base+"/v1/ns/instance/list?serviceName=s", nil).Code != http.StatusForbidden,
 					management: g.call(http.MethodGet, base+"/v1/core/cluster/nodes", nil).Code != http.StatusForbidden,
 				}
 			}
-			if got := look(); got != c.before {
+			if got := probe(); got != c.before {
 				t.Errorf("before the first administrator a stranger passes %+v, want %+v", got, c.before)
 			}
 			if got := *g.serverState()["auth_admin_request"]; got != c.request {
@@ -149,7 +149,7 @@ func TestAuthModes(t *testing.T) {
 			if _, err := g.auth.service.CreateAdmin(t.Context(), testPassword); err != nil {
 				t.Fatal(err)
 			}
-			if got := look(); got != c.after {
+			if got := probe(); got != c.after {
 				t.Errorf("then a stranger passes %+v, want %+v", got, c.after)
 			}
 			st := g.serverState()

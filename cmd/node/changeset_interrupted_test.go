@@ -126,16 +126,16 @@ func TestInterruptedChangeRequestReportsMissingKey(t *testing.T) {
 		f = openShopNode(t, set)
 		f.run(f.config.journal.Run, f.config.changeRequests.Run, f.alarms.service.Run)
 		time.Sleep(3 * time.Minute)
-		why := "encrypted with the key " + seal.KeyOf(oldKey).ID + ", which this node lacks; add that key to pharos.config.encryption.old-keys"
+		reason := "encrypted with the key " + seal.KeyOf(oldKey).ID + ", which this node lacks; add that key to pharos.config.encryption.old-keys"
 		for _, line := range []string{"GET /v3/admin/governance/alarm/list", "GET /v3/admin/core/doctor"} {
-			if _, body := f.sendAs("ann", request{line: line}); !strings.Contains(body, "change_set_stuck") || !strings.Contains(body, why) {
+			if _, body := f.sendAs("ann", request{line: line}); !strings.Contains(body, "change_set_stuck") || !strings.Contains(body, reason) {
 				t.Errorf("%s does not name the key: %s", line, body)
 			}
 		}
 		var later review.Draft
 		f.mustSucceed("ann", formRequest("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", `[{"groupName":"G","dataId":"c","expect":"any","content":"new"}]`).proposed(), &later)
-		f.wantError("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + later.ID}, why)
-		f.wantError("ann", request{line: "PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&allow=app:web"}, why)
+		f.wantError("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + later.ID}, reason)
+		f.wantError("ann", request{line: "PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&allow=app:web"}, reason)
 		f.stop()
 
 		set.Config.EncryptionOldKeys = []string{base64.StdEncoding.EncodeToString(oldKey)}

@@ -130,7 +130,7 @@ func (f *shopNode) submit(p *preparedChange) request {
 // interceptWrites routes every config publish and delete through fn, which calls write to perform
 // the operation.
 func (f *shopNode) interceptWrites(fn func(k config.Key, write func() error) error) {
-	watched := f.store.recordWrite
+	next := f.store.recordWrite
 	f.store.recordWrite = func(ctx context.Context, op persistence.Op, write config.Writer) (r persistence.Result, err error) {
 		var k config.Key
 		switch o := op.(type) {
@@ -139,10 +139,10 @@ func (f *shopNode) interceptWrites(fn func(k config.Key, write func() error) err
 		case persistence.RemoveConfig:
 			k = o.ConfigKey
 		default:
-			return watched(ctx, op, write)
+			return next(ctx, op, write)
 		}
 		err = fn(k, func() (err error) {
-			r, err = watched(ctx, op, write)
+			r, err = next(ctx, op, write)
 			return err
 		})
 		return r, err
@@ -176,8 +176,8 @@ func TestEveryChangeMethodRequiresApproval(t *testing.T) {
 		f := newShopNode(t)
 		p := f.prepare(changeMethod)
 		approval := f.submit(p)
-		if _, answer := f.sendAs("ann", p.request); !strings.Contains(answer, "require approval") {
-			t.Errorf("without a draft: %s", answer)
+		if _, resp := f.sendAs("ann", p.request); !strings.Contains(resp, "require approval") {
+			t.Errorf("without a draft: %s", resp)
 		}
 		st.Equal(t, "changed before the approval", p.changed(f), [2]bool{})
 		st.Equal(t, "intentions before the approval", f.hasIntentions(), false)
@@ -208,8 +208,8 @@ func TestEveryChangeMethodReportsFailedStep(t *testing.T) {
 			if reviewed {
 				user, r = "bob", f.submit(p)
 			}
-			if _, answer := f.sendAs(user, r); !strings.Contains(answer, "is too long") {
-				t.Errorf("reviewed %t: the answer does not tell of it: %s", reviewed, answer)
+			if _, resp := f.sendAs(user, r); !strings.Contains(resp, "is too long") {
+				t.Errorf("reviewed %t: the answer does not tell of it: %s", reviewed, resp)
 			}
 			st.Equal(t, "changed", p.changed(f), [2]bool{changeMethod != "rule", false})
 			st.Equal(t, "intentions without their rules", f.hasIntentions(), false)
@@ -282,9 +282,9 @@ func TestIntentionsWaitForAnInterruptedSave(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
 	p := f.prepare("intentions")
-	var mended atomic.Bool
+	var resumed atomic.Bool
 	f.interceptWrites(func(k config.Key, write func() error) error {
-		if k == p.Keys[1] && !mended.Load() {
+		if k == p.Keys[1] && !resumed.Load() {
 			return persistence.ErrUnavailable
 		}
 		return write()
@@ -292,7 +292,7 @@ func TestIntentionsWaitForAnInterruptedSave(t *testing.T) {
 	f.wantError("ann", p.request, "the server will complete them")
 	withoutRules := request{line: strings.TrimSuffix(p.line, "&dubbo=a,b")}
 	f.wantError("ann", withoutRules, "other changes are being applied")
-	mended.Store(true)
+	resumed.Store(true)
 	f.run(f.config.journal.Run)
 	wait.Equal(t, "sets in the journal", 0, f.pendingChangeSets)
 	st.Equal(t, "rules and intentions", []any{p.changed(f), f.hasIntentions()}, []any{[2]bool{true, true}, true})

@@ -51,7 +51,7 @@ func TestOnlyEmptyNamespaceCanBeDeleted(t *testing.T) {
 	c := newHTTPNode(t)
 	const one = "?namespaceId=attic"
 	paths := []string{"/v1/console/namespaces", "/v2/console/namespace", "/v3/console/core/namespace"}
-	refused := func(what string) {
+	checkRejected := func(what string) {
 		for _, path := range paths {
 			if status, _, body := c.call(http.MethodDelete, path+one, ""); status < 400 || !strings.Contains(body, "delete them first") {
 				t.Errorf("%s of a namespace with %s: %d %s", path, what, status, body)
@@ -59,16 +59,16 @@ func TestOnlyEmptyNamespaceCanBeDeleted(t *testing.T) {
 		}
 	}
 	done := func(method, path, body string) {
-		if status, _, answer := c.call(method, path, body); status != http.StatusOK {
-			t.Fatalf("%s %s: %d %s", method, path, status, answer)
+		if status, _, resp := c.call(method, path, body); status != http.StatusOK {
+			t.Fatalf("%s %s: %d %s", method, path, status, resp)
 		}
 	}
 	done(http.MethodPost, paths[0], "customNamespaceId=attic&namespaceName=attic&namespaceDesc=x")
 	done(http.MethodPost, "/v1/cs/configs", "dataId=a&group=G&content=a&tenant=attic")
-	refused("a config")
+	checkRejected("a config")
 	done(http.MethodDelete, "/v1/cs/configs?dataId=a&group=G&tenant=attic", "")
 	done(http.MethodPost, "/v1/ns/instance", "serviceName=s&ip=127.0.0.1&port=80&namespaceId=attic")
-	refused("a service")
+	checkRejected("a service")
 	done(http.MethodDelete, "/v1/ns/instance?serviceName=s&ip=127.0.0.1&port=80&namespaceId=attic", "")
 	done(http.MethodDelete, paths[0]+one, "")
 }
@@ -92,8 +92,8 @@ func TestListenersAreNotifiedOnlyOfReadableConfigs(t *testing.T) {
 	}
 	listen := dialRPC(t, g.serveRPC(t), "config")
 	const ask = `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","tenant":"","md5":"old"},{"dataId":"a","group":"G","tenant":"elsewhere","md5":"old"}]}`
-	if answer := listen.call("ConfigBatchListenRequest", ask, token); !strings.Contains(answer, `"tenant":"elsewhere"`) || strings.Contains(answer, `"tenant":""`) {
-		t.Errorf("over gRPC: %s", answer)
+	if resp := listen.call("ConfigBatchListenRequest", ask, token); !strings.Contains(resp, `"tenant":"elsewhere"`) || strings.Contains(resp, `"tenant":""`) {
+		t.Errorf("over gRPC: %s", resp)
 	}
 }
 

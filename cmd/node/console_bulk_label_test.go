@@ -20,8 +20,8 @@ func TestBulkLabelConfigs(t *testing.T) {
 	g.publish(t, "public", "c.txt", "c", "type", "text")
 	g.publish(t, "public", "full", "f", "type", "text", "tags", "1,2,3,4,5")
 	before := []configDetail{g.getConfig(t, "public", "a.yaml"), g.getConfig(t, "public", "b.txt")}
-	ask := form("action", "config.label", "setAppName", " store ", "setDesc", "", "addTags", "new, z", "removeTags", "x,none", "selection", configSelection("a.yaml", "b.txt", "c.txt", "full", "gone"))
-	p := g.mustBulk(t, "", "/plan", ask)
+	params := form("action", "config.label", "setAppName", " store ", "setDesc", "", "addTags", "new, z", "removeTags", "x,none", "selection", configSelection("a.yaml", "b.txt", "c.txt", "full", "gone"))
+	p := g.mustBulk(t, "", "/plan", params)
 	want := []string{"a.yaml update waiting", "b.txt update waiting", "c.txt update waiting", "full none tags_full waiting", "gone none missing waiting"}
 	if d := cmp.Diff(want, p.summary()); d != "" {
 		t.Fatal(d)
@@ -42,7 +42,7 @@ func TestBulkLabelConfigs(t *testing.T) {
 	if c := g.getConfig(t, "public", "c.txt"); c.Desc != "of somebody else" || c.AppName != "" {
 		t.Errorf("%+v", c)
 	}
-	again := g.mustBulk(t, "", "/plan", ask)
+	again := g.mustBulk(t, "", "/plan", params)
 	if again.Items[0].summary() != "a.yaml none same waiting" {
 		t.Errorf("%+v", again.Items[0])
 	}
@@ -118,8 +118,8 @@ func TestBulkLabelObeysNamespacePolicy(t *testing.T) {
 	g.publish(t, "public", "a", "a: 1")
 	g.setPolicy(t, "public", "protected", "true", "noteRequired", "true")
 	p := g.mustBulk(t, "", "/plan", form("action", "config.label", "setDesc", "new", "selection", configSelection("a")))
-	for key, said := range map[string][]string{"unconfirmed": {"note", "because"}, "note_required": {"confirm", "public"}} {
-		if _, status, got := g.callBulk(t, "", http.MethodPost, "/"+p.PlanID+"/apply", form(said...)); status != http.StatusBadRequest || got != key {
+	for key, params := range map[string][]string{"unconfirmed": {"note", "because"}, "note_required": {"confirm", "public"}} {
+		if _, status, got := g.callBulk(t, "", http.MethodPost, "/"+p.PlanID+"/apply", form(params...)); status != http.StatusBadRequest || got != key {
 			t.Errorf("%s: %d %s", key, status, got)
 		}
 	}

@@ -202,7 +202,7 @@ func TestBulkCloneConfigs(t *testing.T) {
 	t.Parallel()
 	g := newNode(t, nil)
 	g.seedTwoNamespaces(t, map[string]string{"new.yaml": "n: 1", "same.yaml": "s: 1", "old.yaml": "o: 2"}, map[string]string{"same.yaml": "s: 1", "old.yaml": "o: 1"})
-	was := g.getConfig(t, "dev", "old.yaml")
+	original := g.getConfig(t, "dev", "old.yaml")
 	chosen := configSelection("new.yaml", "same.yaml", "old.yaml")
 	for _, c := range []struct {
 		policy string
@@ -227,7 +227,7 @@ func TestBulkCloneConfigs(t *testing.T) {
 			t.Error(d)
 		}
 		g.mustBulk(t, "", "/"+u.PlanID+"/apply", nil)
-		if g.getConfig(t, "dev", "old.yaml") != was || g.getConfig(t, "dev", "new.yaml").Content != "" {
+		if g.getConfig(t, "dev", "old.yaml") != original || g.getConfig(t, "dev", "new.yaml").Content != "" {
 			t.Error("it is not what it was")
 		}
 	}

@@ -46,7 +46,7 @@ func TestInstanceEvents(t *testing.T) {
 	do(http.MethodPost, "/nacos/v1/ns/instance", "serviceName", "order", "ip", "192.0.2.2", "port", "80")
 	do(http.MethodPut, "/nacos/v1/ns/instance", "serviceName", "order", "ip", "192.0.2.2", "port", "80", "weight", "5", "enabled", "false")
 
-	ask := func(caller string, pairs ...string) (seen activityResponse, status int) {
+	query := func(caller string, pairs ...string) (seen activityResponse, status int) {
 		t.Helper()
 		w := g.call(http.MethodGet, consoleAPI+"/services/activity?"+form(append([]string{"serviceName", "order"}, pairs...)...).Encode(), as(caller))
 		if w.Code == http.StatusOK {
@@ -56,7 +56,7 @@ func TestInstanceEvents(t *testing.T) {
 		}
 		return seen, w.Code
 	}
-	seen, _ := ask("admin")
+	seen, _ := query("admin")
 	if seen.Total != 8 || len(seen.Items) != 8 || seen.Since == 0 {
 		t.Fatalf("%+v", seen)
 	}
@@ -70,17 +70,17 @@ func TestInstanceEvents(t *testing.T) {
 	if len(seen.Flapping) != 1 || seen.Flapping[0].IP != "192.0.2.1" || seen.Flapping[0].Changes != 6 {
 		t.Errorf("flapping: %+v", seen.Flapping)
 	}
-	if two, _ := ask("admin", "limit", "2"); two.Total != 8 || len(two.Items) != 2 || len(two.Flapping) != 1 {
+	if two, _ := query("admin", "limit", "2"); two.Total != 8 || len(two.Items) != 2 || len(two.Flapping) != 1 {
 		t.Errorf("%+v", two)
 	}
-	if none, _ := ask("admin", "from", "99999999999999"); none.Total != 0 || none.Items == nil || len(none.Flapping) != 1 {
+	if none, _ := query("admin", "from", "99999999999999"); none.Total != 0 || none.Items == nil || len(none.Flapping) != 1 {
 		t.Errorf("%+v", none)
 	}
-	if other, _ := ask("admin", "namespaceId", "elsewhere"); other.Total != 0 {
+	if other, _ := query("admin", "namespaceId", "elsewhere"); other.Total != 0 {
 		t.Errorf("%+v", other)
 	}
 	for caller, want := range map[string]int{"read only": http.StatusOK, "no role": http.StatusForbidden, "wrong namespace": http.StatusForbidden, "write only": http.StatusForbidden} {
-		if _, status := ask(caller); status != want {
+		if _, status := query(caller); status != want {
 			t.Errorf("%s: %d", caller, status)
 		}
 	}

@@ -168,7 +168,7 @@ func TestConfigConvergence(t *testing.T) {
 	began := time.Now().UnixMilli()
 	c := newHTTPNode(t)
 	g := testNode{Node: c.Node}
-	ask := func() (v convergenceResponse) {
+	query := func() (v convergenceResponse) {
 		t.Helper()
 		if status, key := g.callConsole(t, http.MethodGet, "/config/convergence", form("dataId", "d", "groupName", "G"), &v); status != 200 {
 			t.Fatal(status, key)
@@ -177,7 +177,7 @@ func TestConfigConvergence(t *testing.T) {
 	}
 	counts := func(current, behind int) convergenceResponse {
 		t.Helper()
-		v := ask()
+		v := query()
 		if v.Counts["current"] != current || v.Counts["behind"] != behind || v.Counts["total"] != current+behind {
 			t.Fatalf("%d are current and %d behind, not %+v", current, behind, v)
 		}
@@ -192,7 +192,7 @@ func TestConfigConvergence(t *testing.T) {
 	if v := counts(2, 0); v.Clients[0].Version == "" || v.Clients[0].Version != v.Target.Version {
 		t.Errorf("%+v", v)
 	}
-	first := ask().Target.Version
+	first := query().Target.Version
 	c.publish("d", "two")
 	quick.wantResponse("d%02G%01\n")
 	v := counts(0, 2)
@@ -214,9 +214,9 @@ func TestConfigConvergence(t *testing.T) {
 	counts(2, 0)
 
 	quick.poll("HTTP/1.1", "600000", record("one")) // queued behind the parked poll
-	stranger := c.dial()
-	stranger.poll("HTTP/1.1", "600000", record("something else"))
-	stranger.wantResponse("d%02G%01\n")
+	unknownClient := c.dial()
+	unknownClient.poll("HTTP/1.1", "600000", record("something else"))
+	unknownClient.wantResponse("d%02G%01\n")
 	if v := counts(2, 1); v.Clients[0].MD5 != md5Hex("something else") || v.Clients[0].Version != "" {
 		t.Errorf("%+v", v)
 	}

@@ -34,18 +34,18 @@ func TestPeerQueriesAreFilteredByUser(t *testing.T) {
 	g.config.service.Cache().WatchAny(&w, config.Key{Group: "G", DataID: "hidden"}, &noopListener{config.Viewer{IP: "192.0.2.77"}})
 	for _, kind := range []string{`"clients"`, `"client","id":"192.0.2.77:1#true"`, `"lists"`} {
 		for caller, sees := range map[string]bool{`"user":"wrong namespace",`: false, `"user":"no role",`: false, `"user":"",`: false, `"user":"read only",`: true, `"user":"nacos",`: true, "": true} {
-			answer, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + caller + `"rows":10,"kind":` + kind + `}`))
+			resp, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + caller + `"rows":10,"kind":` + kind + `}`))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := strings.Contains(string(answer), "192.0.2.77"); got != sees {
-				t.Errorf("%s by %q receives %s", kind, caller, answer)
+			if got := strings.Contains(string(resp), "192.0.2.77"); got != sees {
+				t.Errorf("%s by %q receives %s", kind, caller, resp)
 			}
 		}
 	}
 	for _, bad := range []string{`{"kind":"what"}`, `{`, ``} {
-		if answer, err := g.cluster.allNodes.AnswerUnion([]byte(bad)); err == nil {
-			t.Errorf("%q is answered %s", bad, answer)
+		if resp, err := g.cluster.allNodes.AnswerUnion([]byte(bad)); err == nil {
+			t.Errorf("%q is answered %s", bad, resp)
 		}
 	}
 }

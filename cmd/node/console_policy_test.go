@@ -71,7 +71,7 @@ func TestProtectedNamespace(t *testing.T) {
 	gone := g.mustBulk(t, "", "/plan", form("action", "config.delete", "selection", configSelection("b.yaml")))
 	copied := g.mustBulk(t, "", "/plan", form("action", "config.clone", "namespaceId", "dev", "targetNamespaceId", "public", "policy", "OVERWRITE", "selection", configSelection("a.yaml")))
 	g.setPolicy(t, "public", "protected", "true")
-	refused := func(name, method, path string, p url.Values) {
+	checkRejected := func(name, method, path string, p url.Values) {
 		t.Helper()
 		for _, confirm := range []string{"", "dev", "PUBLIC"} {
 			p.Set("confirm", confirm)
@@ -83,7 +83,7 @@ func TestProtectedNamespace(t *testing.T) {
 	}
 	works := func(name, method, path string, p url.Values) {
 		t.Helper()
-		refused(name, method, path, p)
+		checkRejected(name, method, path, p)
 		if status, key := g.callConsole(t, method, path, p, nil); status != http.StatusOK {
 			t.Errorf("%s: %d %s", name, status, key)
 		}
@@ -96,8 +96,8 @@ func TestProtectedNamespace(t *testing.T) {
 	works("delete", http.MethodDelete, "/config", configForm("expect", "any"))
 	works("restore", http.MethodPost, "/config/restore", configForm("expect", "absent", "nid", g.latestVersionID(t)))
 	works("plan to delete", http.MethodPost, "/bulk/"+gone.PlanID+"/apply", form())
-	refused("plan to copy", http.MethodPost, "/bulk/"+copied.PlanID+"/apply", form())
-	refused("import", http.MethodPost, "/config/import", form("namespaceId", "public", "policy", "SKIP"))
+	checkRejected("plan to copy", http.MethodPost, "/bulk/"+copied.PlanID+"/apply", form())
+	checkRejected("import", http.MethodPost, "/config/import", form("namespaceId", "public", "policy", "SKIP"))
 	if got := g.getConfig(t, "public", "b.yaml").Content; got != "" {
 		t.Errorf("%q is left", got)
 	}

@@ -73,11 +73,11 @@ func TestSessionsAreListed(t *testing.T) {
 		t.Errorf("the second page: %+v", got)
 	}
 	// A peer can query the sessions of one user or of all users.
-	for ask, n := range map[string]int{`"user":"no role",`: 2, `"user":"",`: 0, "": 3} {
-		answer, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + ask + `"kind":"sessions"}`))
+	for filter, n := range map[string]int{`"user":"no role",`: 2, `"user":"",`: 0, "": 3} {
+		resp, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + filter + `"kind":"sessions"}`))
 		var lines []struct{ Username string }
-		if err != nil || json.Unmarshal(answer, &lines) != nil || len(lines) != n {
-			t.Errorf("%s %s %v", ask, answer, err)
+		if err != nil || json.Unmarshal(resp, &lines) != nil || len(lines) != n {
+			t.Errorf("%s %s %v", filter, resp, err)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestSessionsAreListed(t *testing.T) {
 func TestRevokeSessions(t *testing.T) {
 	t.Parallel()
 	g := newEnforcingNode(t)
-	admin, mine, other, third, theirs := g.openSession(t, "nacos"), g.openSession(t, "no+role"), g.openSession(t, "no+role"), g.openSession(t, "no+role"), g.openSession(t, "read+only")
+	admin, ownSession, other, third, foreignSession := g.openSession(t, "nacos"), g.openSession(t, "no+role"), g.openSession(t, "no+role"), g.openSession(t, "no+role"), g.openSession(t, "read+only")
 	id := func(c *http.Cookie) string { return "id=" + url.QueryEscape(g.sessionID(t, c)) }
 	live := func(c *http.Cookie) bool {
 		return g.call(http.MethodGet, consoleAPI+"/me", asConsole(withCookie(c))).Code == http.StatusOK
@@ -100,16 +100,16 @@ func TestRevokeSessions(t *testing.T) {
 		over        []*http.Cookie
 		outcome     string
 	}{
-		{"nothing is said", "", mine, 400, "invalid", nil, audit.Failed},
-		{"both", id(other) + "&others=true", mine, 400, "invalid", nil, audit.Failed},
-		{"one that is not there", "id=none", mine, 404, "not_found", nil, audit.Failed},
-		{"another's, as one's own", id(theirs), mine, 404, "not_found", nil, audit.Failed},
-		{"another's", id(theirs) + "&username=read+only", mine, 403, "forbidden", nil, audit.Denied},
-		{"all of another", "others=true&username=read+only", mine, 403, "forbidden", nil, audit.Denied},
-		{"one's own", id(other), mine, 200, "", []*http.Cookie{other}, audit.Done},
-		{"all others", "others=true", mine, 200, "", []*http.Cookie{third}, audit.Done},
-		{"another's, by who looks after users", id(theirs) + "&username=read+only", admin, 200, "", []*http.Cookie{theirs}, audit.Done},
-		{"all of another, by who looks after users", "others=true&username=no+role", admin, 200, "", []*http.Cookie{mine}, audit.Done},
+		{"nothing is said", "", ownSession, 400, "invalid", nil, audit.Failed},
+		{"both", id(other) + "&others=true", ownSession, 400, "invalid", nil, audit.Failed},
+		{"one that is not there", "id=none", ownSession, 404, "not_found", nil, audit.Failed},
+		{"another's, as one's own", id(foreignSession), ownSession, 404, "not_found", nil, audit.Failed},
+		{"another's", id(foreignSession) + "&username=read+only", ownSession, 403, "forbidden", nil, audit.Denied},
+		{"all of another", "others=true&username=read+only", ownSession, 403, "forbidden", nil, audit.Denied},
+		{"one's own", id(other), ownSession, 200, "", []*http.Cookie{other}, audit.Done},
+		{"all others", "others=true", ownSession, 200, "", []*http.Cookie{third}, audit.Done},
+		{"another's, by who looks after users", id(foreignSession) + "&username=read+only", admin, 200, "", []*http.Cookie{foreignSession}, audit.Done},
+		{"all of another, by who looks after users", "others=true&username=no+role", admin, 200, "", []*http.Cookie{ownSession}, audit.Done},
 	} {
 		count := func() int {
 			found, err := g.auth.audit.Find(audit.Query{Outcome: x.outcome, Contains: "ext/sessions", Limit: 100})
@@ -134,11 +134,11 @@ func TestRevokeSessions(t *testing.T) {
 				t.Errorf("%s: it goes on", x.name)
 			}
 		}
-		if x.over == nil && (!live(mine) || !live(theirs)) {
+		if x.over == nil && (!live(ownSession) || !live(foreignSession)) {
 			t.Errorf("%s: something was ended", x.name)
 		}
 	}
-	if !live(admin) || live(mine) || live(theirs) {
+	if !live(admin) || live(ownSession) || live(foreignSession) {
 		t.Error("at the end only the administrator is logged in")
 	}
 	if again := g.openSession(t, "no+role"); !live(again) {

@@ -166,8 +166,8 @@ func TestRecordsAreDeletedWithServiceOrNamespace(t *testing.T) {
 	checkRecords(t, f.Node, stays)
 
 	for _, table := range f.store.records.Tables() {
-		if why := table.Kind().Keeps; why != "" {
-			f.wantError("ann", request{line: remove}, why)
+		if reason := table.Kind().Keeps; reason != "" {
+			f.wantError("ann", request{line: remove}, reason)
 			checkRecords(t, f.Node, stays)
 		}
 	}
