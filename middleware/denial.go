@@ -44,7 +44,7 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 	if page, ok := errors.AsType[*PageError](err); ok {
 		page.Denial = q.guard.o.Auth.DescribeDenial(q.User, r, action, requested)
 	}
-	if q.guard.shouldRecordDenial(q.access, err) {
+	if q.guard.shouldRecordDenial(q.access, err) && !q.isInteractive() {
 		q.guard.denials.Record(q.newAttempt(r, action), q.User)
 	}
 	return err
@@ -82,6 +82,11 @@ func (g *Guard) shouldRecordDenial(a *Access, err error) bool {
 	return denied && g.denials != nil && a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
 }
 
+// isInteractive reports whether q comes from the console or a browser instead of an application.
+func (q *Request) isInteractive() bool {
+	return q.Header(consoleHeader) == "1" || strings.HasPrefix(q.Header("User-Agent"), "Mozilla/")
+}
+
 // mayHaveDenied reports whether a denial may be recorded for the socket address remote. It neither
 // locks nor allocates, so every allowed request can call it.
 func (g *Guard) mayHaveDenied(remote string) bool {
@@ -98,7 +103,7 @@ func (c *Call) newAttempt() *fleet.Attempt {
 
 // recordRouteDenial records the first resource of a denied request that the caller cannot access.
 func (g *Guard) recordRouteDenial(q *Request, err error) {
-	if !g.shouldRecordDenial(q.access, err) {
+	if !g.shouldRecordDenial(q.access, err) || q.isInteractive() {
 		return
 	}
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource

@@ -133,7 +133,11 @@ func (w wording) view(a *Alarm) View {
 	if params["node"] != "" && !strings.Contains(text, "{name}") {
 		text += w.of(" (node {name})", "（节点 {name}）")
 	}
-	return View{Alarm: *a, Title: c.Title.In(language), Severity: c.Severity, Summary: Fill(text, params), Advice: Fill(c.Cure.In(language), params)}
+	title := c.Title
+	if a.Condition == NodeLagging && a.Detail == lagUnreachable {
+		title = conditionOf(NodeDown).Title
+	}
+	return View{Alarm: *a, Title: title.In(language), Severity: c.Severity, Summary: Fill(text, params), Advice: Fill(c.Cure.In(language), params)}
 }
 
 func (w wording) lag(how string) string {

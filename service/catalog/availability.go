@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"slices"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
@@ -16,7 +15,7 @@ import (
 // knows nothing.
 type Availability struct {
 	SLA   *sla.Service
-	Usage *usage.Service
+	Usage *usage.Service // not used
 	Cards *card.Service
 }
 
@@ -52,25 +51,18 @@ func (a Availability) troubled() map[naming.Key]sla.Status {
 	return a.SLA.Troubled()
 }
 
-// Missed returns the services that are down and have callers, but that the registry has dropped as
-// empty. Instances of SDKs vanish instead of turning unhealthy, so that is the usual outage.
-func (a Availability) Missed(ctx context.Context, n *naming.Service, who auth.Viewer, f *ServiceFilter) []*naming.View {
-	return viewsOf(n, a.missed(ctx, n, who, f, a.troubled()))
+// Missed returns the services that are down and that the registry has removed as empty. That is the
+// usual outage, because the instances of SDKs disappear instead of becoming unhealthy.
+func (a Availability) Missed(_ context.Context, n *naming.Service, who auth.Viewer, f *ServiceFilter) []*naming.View {
+	return viewsOf(n, removedServices(n, who, f, a.troubled()))
 }
 
-func (a Availability) missed(ctx context.Context, n *naming.Service, who auth.Viewer, f *ServiceFilter, troubled map[naming.Key]sla.Status) (missed []*naming.Brief) {
-	reports := map[string]*usage.Report{}
+func removedServices(n *naming.Service, who auth.Viewer, f *ServiceFilter, troubled map[naming.Key]sla.Status) (removed []*naming.Brief) {
 	for k, st := range troubled {
-		v := n.Brief(k)
-		if st.State != sla.Down || v.Exists || !f.names(k) || !who.Sees(k.Resource()) || f.State != "down" && !f.fits(v) {
-			continue
-		}
-		if reports[k.Namespace] == nil {
-			reports[k.Namespace] = a.Usage.Report(ctx, k.Namespace, usage.DefaultDays, auth.Viewer{})
-		}
-		if n.Followed(k) || slices.ContainsFunc(reports[k.Namespace].Edges, func(e usage.Edge) bool { return e.To.Kind == usage.KindService && e.To.Key() == k }) {
-			missed = append(missed, v)
+		b := n.Brief(k)
+		if st.State == sla.Down && !b.Exists && f.names(k) && who.Sees(k.Resource()) && (f.State == sla.Down || f.fits(b)) {
+			removed = append(removed, b)
 		}
 	}
-	return missed
+	return removed
 }

@@ -75,9 +75,9 @@ func (l *serviceList) registered() []*naming.Brief {
 }
 
 // dropped returns the others: those that their callers miss, and those that have only a card.
-func (l *serviceList) dropped(ctx context.Context) (out []*naming.Brief) {
+func (l *serviceList) dropped() (out []*naming.Brief) {
 	var keys []naming.Key
-	for _, b := range l.missed(ctx, l.n, l.who, &l.filter, l.troubles) {
+	for _, b := range removedServices(l.n, l.who, &l.filter, l.troubles) {
 		keys = append(keys, b.Key())
 	}
 	if l.q.State != "empty" { // that is the list of what can be deleted
@@ -127,9 +127,9 @@ func (l *serviceList) summary(sums *naming.Sums, dropped []*naming.Brief) Summar
 
 // Services returns the services of a query that the user may see, in no order: the registered
 // ones, those that their callers miss, and those that have only a card.
-func (a Availability) Services(ctx context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery) []*naming.View {
+func (a Availability) Services(_ context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery) []*naming.View {
 	l := a.list(n, who, q)
-	return viewsOf(n, append(l.registered(), l.dropped(ctx)...))
+	return viewsOf(n, append(l.registered(), l.dropped()...))
 }
 
 // ServicePage returns some rows of Services in an order of Compare, and the figures of all.
@@ -147,7 +147,7 @@ func (a Availability) ServicePage(ctx context.Context, n *naming.Service, who au
 			sums.Add(b)
 		}
 	}
-	dropped := l.dropped(ctx)
+	dropped := l.dropped()
 	some = append(some, dropped...)
 	compare := a.compare(r.By, q.Also)
 	if r.By == "subscribers" && a.SLA != nil {

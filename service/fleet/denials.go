@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/maphash"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -161,6 +162,36 @@ type Denial struct {
 	NamespaceID   string `json:"namespaceId,omitempty"`
 
 	since int64 // when the request was first denied on this node, in unix ms
+}
+
+// minDenialWindow is how long a denial that does not repeat is reported as a problem.
+const minDenialWindow = time.Minute
+
+// isOngoing reports whether d is still a problem. After its last occurrence, a denial remains one
+// for as long as it had been repeating, and at least for minDenialWindow.
+func (d *Denial) isOngoing() bool {
+	return time.Since(time.UnixMilli(d.At)) < max(minDenialWindow, time.Duration(d.At-d.since)*time.Millisecond)
+}
+
+// separateDenials prevents a denial from being attributed to the persistent instances at its address,
+// which send no requests. It removes the instances, or the denial if the viewer cannot see it.
+func separateDenials(parts []*Client) []*Client {
+	denied, active := map[string]bool{}, map[string]bool{}
+	for _, p := range parts {
+		if !p.Hidden && !p.Persistent {
+			active[p.IP] = true
+		}
+		if p.Denial != nil {
+			denied[p.IP] = true
+		}
+	}
+	parts = slices.DeleteFunc(parts, func(p *Client) bool {
+		return p.Persistent && denied[p.IP] && active[p.IP] || p.Hidden && !active[p.IP]
+	})
+	for _, p := range parts {
+		p.Persistent = false
+	}
+	return parts
 }
 
 // noteDenial keeps the latest denial, and prefers one whose resource the viewer can see.

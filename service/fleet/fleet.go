@@ -96,10 +96,11 @@ type Client struct {
 	Listens    int      `json:"listens"`
 	Reads      int      `json:"reads"` // configs that it has read without listening
 
-	Denial *Denial `json:"denial,omitempty"`
-	Hidden bool    `json:"hidden,omitempty"` // between nodes: it has only denials that the viewer cannot see
-	Within bool    `json:"within,omitempty"` // between nodes: it uses the namespace that was asked for
-	Detail *Detail `json:"detail,omitempty"`
+	Denial     *Denial `json:"denial,omitempty"`
+	Hidden     bool    `json:"hidden,omitempty"`     // between nodes: it has only denials that the viewer cannot see
+	Within     bool    `json:"within,omitempty"`     // between nodes: it uses the namespace that was asked for
+	Persistent bool    `json:"persistent,omitempty"` // between nodes: this part has only persistent instances
+	Detail     *Detail `json:"detail,omitempty"`
 }
 
 // Detail has all that one client does.
@@ -156,14 +157,17 @@ func compare(a, b *Client) int {
 }
 
 // identity tells clients apart.
-type identity struct{ ip, app string }
+type identity struct {
+	ip, app    string
+	persistent bool // the part holds only persistent instances
+}
 
 // identify takes the values of clients that have no name for none.
 func identify(ip, app string) identity {
 	if app == "unknown" || app == "-" {
 		app = ""
 	}
-	return identity{ip, app}
+	return identity{ip: ip, app: app}
 }
 
 // merge makes one client of its parts. SDKs name their application in some requests only, so a part
@@ -171,11 +175,11 @@ func identify(ip, app string) identity {
 func merge(parts []*Client) []*Client {
 	all, apps := map[identity]*Client{}, map[string][]*Client{}
 	for _, p := range parts {
-		if known := all[identity{p.IP, p.App}]; known != nil {
+		if known := all[identity{ip: p.IP, app: p.App}]; known != nil {
 			known.absorb(p)
 			continue
 		}
-		if all[identity{p.IP, p.App}] = p; p.App != "" {
+		if all[identity{ip: p.IP, app: p.App}] = p; p.App != "" {
 			apps[p.IP] = append(apps[p.IP], p)
 		}
 	}
@@ -221,7 +225,7 @@ func (s *Service) gather(ctx context.Context, q question, n int, who auth.Viewer
 	if parts = append(parts, elsewhere...); roll.Text.Blank() { // else the further ones do not fit
 		f.More = more
 	}
-	f.Clients = slices.DeleteFunc(merge(parts), func(c *Client) bool { return c.Hidden })
+	f.Clients = slices.DeleteFunc(merge(separateDenials(parts)), func(c *Client) bool { return c.Hidden })
 	return f
 }
 
@@ -248,6 +252,10 @@ func (s *Service) First(ctx context.Context, namespace, text string, n int, who 
 func (s *Service) setNames(who auth.Viewer, clients ...*Client) {
 	name := s.o.Usage.Namer(who)
 	for _, c := range clients {
+		if c.Denial != nil && c.Registers == 0 { // a service at the same address may be unrelated
+			c.Name = c.App
+			continue
+		}
 		c.Name = cmp.Or(name(c.IP, c.App), c.Service)
 	}
 }

@@ -81,7 +81,7 @@ func (c *census) seesConfig(k config.Key) bool { return c.who.Sees(config.Resour
 func (c *census) part(id identity) *Client {
 	p := c.parts[id]
 	if p == nil {
-		p = &Client{IP: id.ip, App: id.app, State: stateReads, Nodes: []string{c.Peers.Self()}}
+		p = &Client{IP: id.ip, App: id.app, Persistent: id.persistent, State: stateReads, Nodes: []string{c.Peers.Self()}}
 		if c.only != "" {
 			p.Detail = &Detail{[]Connection{}, []Use{}, []Use{}, []listeners.Row{}}
 		}
@@ -112,7 +112,9 @@ func (c *census) addRegistry(id string) {
 	for i := range subscribed {
 		app, agent = cmp.Or(app, identify("", subscribed[i].App).app), cmp.Or(agent, subscribed[i].Agent)
 	}
-	p := c.part(identify(info.IP, app))
+	who := identify(info.IP, app)
+	who.persistent = !info.Ephemeral
+	p := c.part(who)
 	p.Agent, p.Seen = cmp.Or(agent, p.Agent), max(p.Seen, info.Updated)
 	if p.Detail != nil {
 		p.Detail.Connections = append(p.Detail.Connections, Connection{id, c.Peers.Self(), info.Connected})

@@ -61,7 +61,7 @@ func (s *Service) deniedClients(namespace string, who auth.Viewer) (all []Denied
 	c := s.newCensus(&question{Namespace: namespace}, who)
 	c.addDenials(nil)
 	for _, p := range c.parts {
-		if p.Within {
+		if p.Within && p.Denial.isOngoing() {
 			all = append(all, DeniedClient{p.IP, p.App, p.Denial.since})
 		}
 	}

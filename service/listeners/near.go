@@ -183,40 +183,52 @@ func (s *Service) MissesHere(k config.Key, who auth.Viewer) (out []Row) {
 	return out
 }
 
-// member is a name, or its beginning, as one client asks for it.
-type member struct{ ip, app, namespace, stem string }
+// clientConfig is a config that one client listens to.
+type clientConfig struct{ ip, app, namespace, group, dataID string }
 
-// family returns the beginnings of a name up to each hyphen, and last its whole stem.
-func (l *Line) family() (all []member) {
-	stem := stemOf(l.DataID)
-	for i := range len(stem) + 1 {
-		if i == len(stem) || stem[i] == '-' {
-			all = append(all, member{l.IP, l.App, l.Namespace, stem[:i]})
-		}
-	}
-	return all
+func (l *Line) withDataID(dataID string) clientConfig {
+	return clientConfig{l.IP, l.App, l.Namespace, l.Group, dataID}
 }
 
-// markOptional marks the missing configs that their clients do without. Spring Cloud asks for cart,
-// cart.yaml and cart-prod.yaml, of which one is enough.
+// shorterVariants returns the names that Spring Cloud may request together with the config of l. For
+// cart-prod.yaml they are cart, cart.yaml and cart-prod.
+func (l *Line) shorterVariants() (all []clientConfig) {
+	extension := path.Ext(l.DataID)
+	if extension == "" {
+		return nil
+	}
+	base := strings.TrimSuffix(l.DataID, extension)
+	for i := range len(base) {
+		if base[i] == '-' {
+			all = append(all, l.withDataID(base[:i]), l.withDataID(base[:i]+extension))
+		}
+	}
+	return append(all, l.withDataID(base))
+}
+
+// mayUseSpringCloud reports whether the client is a Java client, or does not identify its SDK.
+func (l *Line) mayUseSpringCloud() bool {
+	return l.Agent == "" || strings.Contains(strings.ToLower(l.Agent), "java")
+}
+
+// markOptional marks the missing configs that their clients do not need. Spring Cloud requests cart,
+// cart.yaml and cart-prod.yaml, and one of them is enough.
 func markOptional(lines []Line) {
 	if !slices.ContainsFunc(lines, func(l Line) bool { return l.State == Missing }) {
 		return
 	}
-	whole, part := map[member]bool{}, map[member]bool{} // of the configs that clients get
+	served, variants := map[clientConfig]bool{}, map[clientConfig]bool{}
 	for i := range lines {
 		if l := &lines[i]; l.State != Missing {
-			all := l.family()
-			whole[all[len(all)-1]] = true
-			for _, m := range all {
-				part[m] = true
+			served[l.withDataID(l.DataID)] = true
+			for _, v := range l.shorterVariants() {
+				variants[v] = true
 			}
 		}
 	}
 	for i := range lines {
-		if l := &lines[i]; l.State == Missing {
-			all := l.family()
-			l.Optional = part[all[len(all)-1]] || slices.ContainsFunc(all, func(m member) bool { return whole[m] })
+		if l := &lines[i]; l.State == Missing && l.mayUseSpringCloud() {
+			l.Optional = variants[l.withDataID(l.DataID)] || slices.ContainsFunc(l.shorterVariants(), func(v clientConfig) bool { return served[v] })
 		}
 	}
 }

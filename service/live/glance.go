@@ -133,8 +133,8 @@ func (o *Glance) addNodes(all []nodes.State) {
 
 // addNaming adds services and instances.
 func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *everywhere) {
-	n := s.o.Naming.Sum(in)
-	services := map[string]int{"total": n.Services, "empty": n.Empty, "unhealthy": n.Ailing, "offline": n.Offline, "protected": n.Protected}
+	n, removed := s.o.Naming.Sum(in), len(s.removedServices(in))
+	services := map[string]int{"total": n.Services + removed, "empty": n.Empty + removed, "unhealthy": n.Ailing, "offline": n.Offline, "protected": n.Protected}
 	instances := map[string]int{"total": n.Instances, "healthy": n.Healthy, "disabled": n.Disabled}
 	o.Tiles["services"], o.Tiles["instances"], o.Tiles["subscribers"], o.Tiles["clients"] = services, instances, e.Subscribers, e.Clients
 	p := e.Pushes

@@ -36,18 +36,10 @@ func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
 	if s.o.Naming == nil {
 		return HealthMap{Services: []ServiceHealth{}}
 	}
-	in, unlisted := naming.Scope{Namespace: ns, Who: who}, map[naming.Key]bool{}
-	for _, f := range s.serviceFindings(in) {
-		unlisted[serviceKey(&f.Subject)] = true
-	}
-	briefs := s.o.Naming.Briefs(in)
-	all := make([]ServiceHealth, 0, len(briefs))
-	for _, b := range briefs {
-		all = append(all, s.healthOf(b))
-		delete(unlisted, b.Key())
-	}
-	for k := range unlisted {
-		all = append(all, s.healthOf(s.o.Naming.Brief(k)))
+	briefs := s.listServices(naming.Scope{Namespace: ns, Who: who})
+	all := make([]ServiceHealth, len(briefs))
+	for i, b := range briefs {
+		all[i] = s.healthOf(b)
 	}
 	slices.SortFunc(all, func(a, b ServiceHealth) int {
 		if a.Level != b.Level {
@@ -56,6 +48,28 @@ func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Group, b.Group))
 	})
 	return HealthMap{all[:min(len(all), maxHealthMap)], len(all)}
+}
+
+// listServices returns the registered services of a scope, followed by its removedServices.
+func (s *Monitor) listServices(in naming.Scope) []*naming.Brief {
+	return append(s.o.Naming.Briefs(in), s.removedServices(in)...)
+}
+
+// removedServices returns the services of a scope that are down and that the registry has removed
+// as empty. The service list includes the same services.
+func (s *Monitor) removedServices(in naming.Scope) (removed []*naming.Brief) {
+	if s.o.SLA == nil {
+		return nil
+	}
+	for k, status := range s.o.SLA.Troubled() {
+		if status.State != sla.Down || in.Namespace != "" && k.Namespace != in.Namespace || !in.Who.Sees(k.Resource()) {
+			continue
+		}
+		if b := s.o.Naming.Brief(k); !b.Exists {
+			removed = append(removed, b)
+		}
+	}
+	return removed
 }
 
 // healthOf returns the health of a service. The level is the same as in the service list.

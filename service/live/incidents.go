@@ -133,7 +133,7 @@ func incidentOf(id string, group []Problem, counted map[service.Subject]callers)
 	x := Incident{ID: id, Severity: group[0].Severity, Target: group[0].Target, Problems: group, rank: problemRank(&group[0])}
 	for i := range group {
 		p := &group[i]
-		if p.Since != 0 && (x.Since == 0 || p.Since < x.Since) {
+		if p.Kind == group[0].Kind && p.Since != 0 && (x.Since == 0 || p.Since < x.Since) {
 			x.Since = p.Since
 		}
 		if p.Kind == alarm.NoReserve {

@@ -29,12 +29,12 @@ func (s *Monitor) searchNaming(f *finding, limit int) {
 		in.Namespace = service.NamespaceID(*f.Namespace)
 	}
 	n := namingSearch{finding: f, best: max(limit, 0) + 1} // one more tells that there are more
-	for _, b := range s.o.Naming.Briefs(in) {
+	for _, b := range s.listServices(in) {
 		k := b.Key()
 		if services {
 			n.service(k)
 		}
-		if instances {
+		if instances && b.Exists {
 			n.instances(k, b)
 		}
 		if len(f.hits)/2 > n.best {

@@ -20,7 +20,7 @@ interface FigureProps {
   search?: Search;
   value: string;
   notes: Note[];
-  children: ReactNode;
+  children?: ReactNode;
 }
 
 function Figure({ label, to, search, value, notes, children }: FigureProps) {
@@ -103,9 +103,7 @@ export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Over
             [configs.gray, texts.gray(configs.gray)],
             [configs.total, texts.inUse(listeners?.configs ?? 0)],
           ]}
-        >
-          {trend('listeners')}
-        </Figure>
+        />
       )}
       {seesCluster && (tiles.clients != null || listeners) && (
         <Figure
