@@ -1,6 +1,7 @@
 package governance
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -129,7 +131,7 @@ func (a *handlers) topology(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	isolated := a.isolatedServices(g, filter.Namespace, who)
+	isolated := a.isolatedServices(q.Context(), g, filter.Namespace, who)
 	if focus == "" && g.Len()+len(isolated) > maxGraphNodes && groupBy != byGroup {
 		view.Alone = len(isolated)
 	} else {
@@ -230,8 +232,12 @@ func parseNodeID(id string) live.GraphNode {
 }
 
 // isolatedServices returns the visible services in ns that do not appear in g.
-func (a *handlers) isolatedServices(g *live.Graph, ns string, who auth.Viewer) (isolated []live.GraphNode) {
-	for _, k := range a.Naming.Names(ns) {
+func (a *handlers) isolatedServices(ctx context.Context, g *live.Graph, ns string, who auth.Viewer) (isolated []live.GraphNode) {
+	keys := slices.Clone(a.Naming.Names(ns))
+	for _, v := range a.Availability.Missed(ctx, a.Naming, who, &catalog.ServiceFilter{Namespace: ns}) {
+		keys = append(keys, v.Key)
+	}
+	for _, k := range keys {
 		if n := serviceNode(k); !g.Has(n) && who.Sees(k.Resource()) {
 			isolated = append(isolated, n)
 		}

@@ -99,7 +99,7 @@ type Client struct {
 	Denial     *Denial `json:"denial,omitempty"`
 	Hidden     bool    `json:"hidden,omitempty"`     // between nodes: it has only denials that the viewer cannot see
 	Within     bool    `json:"within,omitempty"`     // between nodes: it uses the namespace that was asked for
-	Persistent bool    `json:"persistent,omitempty"` // between nodes: this part has only persistent instances
+	Persistent bool    `json:"persistent,omitempty"` // peer RPC only: this part has only persistent instances
 	Detail     *Detail `json:"detail,omitempty"`
 }
 
@@ -159,7 +159,7 @@ func compare(a, b *Client) int {
 // identity tells clients apart.
 type identity struct {
 	ip, app    string
-	persistent bool // the part holds only persistent instances
+	persistent bool // separates persistent instances from a denial at the same address
 }
 
 // identify takes the values of clients that have no name for none.

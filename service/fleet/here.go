@@ -81,12 +81,22 @@ func (c *census) seesConfig(k config.Key) bool { return c.who.Sees(config.Resour
 func (c *census) part(id identity) *Client {
 	p := c.parts[id]
 	if p == nil {
-		p = &Client{IP: id.ip, App: id.app, Persistent: id.persistent, State: stateReads, Nodes: []string{c.Peers.Self()}}
+		p = &Client{IP: id.ip, App: id.app, State: stateReads, Nodes: []string{c.Peers.Self()}}
 		if c.only != "" {
 			p.Detail = &Detail{[]Connection{}, []Use{}, []Use{}, []listeners.Row{}}
 		}
 		c.parts[id] = p
 	}
+	return p
+}
+
+// namingPart returns the part for a naming client, and maintains its Persistent flag. Persistent
+// instances never share a part with a denial.
+func (c *census) namingPart(id identity, persistent bool) *Client {
+	id.persistent = persistent && c.parts[id] != nil && c.parts[id].Denial != nil
+	isNew := c.parts[id] == nil
+	p := c.part(id)
+	p.Persistent = persistent && (isNew || p.Persistent)
 	return p
 }
 
@@ -112,9 +122,7 @@ func (c *census) addRegistry(id string) {
 	for i := range subscribed {
 		app, agent = cmp.Or(app, identify("", subscribed[i].App).app), cmp.Or(agent, subscribed[i].Agent)
 	}
-	who := identify(info.IP, app)
-	who.persistent = !info.Ephemeral
-	p := c.part(who)
+	p := c.namingPart(identify(info.IP, app), !info.Ephemeral)
 	p.Agent, p.Seen = cmp.Or(agent, p.Agent), max(p.Seen, info.Updated)
 	if p.Detail != nil {
 		p.Detail.Connections = append(p.Detail.Connections, Connection{id, c.Peers.Self(), info.Connected})
