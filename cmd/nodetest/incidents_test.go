@@ -24,7 +24,7 @@ func TestRemovedServiceAndUnreachableNodeLookTheSameOnAllPages(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		l.Nodes[2].Crash()
 		time.Sleep(4 * time.Minute) // the registry removes the service, which has no callers
-		has(l, m, 0, "/v1/ns/service/list?pageNo=1&pageSize=9", false, "fraud")
+		waitForText(l, m, 0, "/v1/ns/service/list?pageNo=1&pageSize=9", false, "fraud")
 		for _, x := range []struct{ path, want string }{
 			{"/services?namespaceId=public", `"services":1,`},
 			{"/services?namespaceId=public", `"down":1,`},
@@ -36,10 +36,10 @@ func TestRemovedServiceAndUnreachableNodeLookTheSameOnAllPages(t *testing.T) {
 			{"/overview", `"condition":"node_lagging"`},
 			{"/overview", `"title":"Node unreachable"`},
 		} {
-			has(l, m, 0, consolePath+x.path, true, x.want)
+			waitForText(l, m, 0, consolePath+x.path, true, x.want)
 		}
-		has(l, m, 0, consolePath+"/overview", false, "Node lagging")
-		has(l, m, 0, "/v3/admin/governance/alarm/list", true, `"title":"Node unreachable"`)
+		waitForText(l, m, 0, consolePath+"/overview", false, "Node lagging")
+		waitForText(l, m, 0, "/v3/admin/governance/alarm/list", true, `"title":"Node unreachable"`)
 	})
 }
 
