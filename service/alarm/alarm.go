@@ -1,10 +1,10 @@
-// Package alarm is the one judge of what is wrong. It watches the conditions of its table and
-// notifies receivers; the console's overview, the doctor and the metrics show what it has found.
+// Package alarm detects problems and notifies receivers. It defines every alarm condition; the
+// console's overview, the doctor and the metrics all report its results.
 //
-// One node of a cluster acts: it opens and ends alarms and sends the messages. It is chosen without
-// Raft, so that the loss of the leader can be reported, and the others copy its ledger, so that
-// a successor repeats nothing. Delivery is at least once: each side of a partition has an acting
-// node.
+// One node of a cluster is active: it fires and resolves alarms and sends notifications. The active
+// node is elected without Raft, so that it can report the loss of the leader. The other nodes
+// replicate its alarm state, so that a successor does not repeat notifications. Delivery is at
+// least once, because each side of a partition has an active node.
 package alarm
 
 import (
@@ -18,14 +18,14 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The states of an alarm.
+// Alarm states.
 const (
 	Firing   = "firing"
 	Resolved = "resolved"
-	Dropped  = "dropped" // it ended without a recovery, as its service is out of use; nobody is told
+	Dropped  = "dropped" // ended without recovery or notification, e.g. for a service no longer in use
 )
 
-// The kinds of subjects.
+// Subject kinds.
 const (
 	ofService = "service"
 	ofConfig  = "config"
@@ -33,7 +33,7 @@ const (
 	ofDraft   = "draft"
 )
 
-// Cause is a condition of one subject.
+// Cause identifies a problem by its condition and its subject.
 type Cause struct {
 	Condition string          `json:"condition"`
 	Subject   service.Subject `json:"subject"`
@@ -56,24 +56,24 @@ func (c *Cause) resource() auth.Resource {
 	}
 }
 
-// Facts are the details of a condition.
+// Facts holds the condition-specific details of a finding.
 type Facts struct {
-	Count   int64  `json:"count,omitempty"` // serving instances, or clients that are behind
+	Count   int64  `json:"count,omitempty"` // number of serving instances or outdated clients
 	Usual   int64  `json:"usual,omitempty"`
-	Detail  string `json:"detail,omitempty"`  // how a node lags, or the name of a certificate
-	Expires int64  `json:"expires,omitempty"` // unix ms
-	Params  string `json:"params,omitempty"`  // further parameters of its text, encoded as a query
+	Detail  string `json:"detail,omitempty"`  // the kind of node lag, or a certificate name
+	Expires int64  `json:"expires,omitempty"` // Unix ms
+	Params  string `json:"params,omitempty"`  // other template parameters, encoded as a URL query
 }
 
-// Finding is a condition that holds.
+// Finding is a condition that currently holds for a subject.
 type Finding struct {
 	Cause
 	Facts
 
-	Since int64 `json:"since"` // unix ms, as all times
+	Since int64 `json:"since"` // Unix ms, like all timestamps in this package
 }
 
-// Found returns a finding, with pairs of the name and the value of a parameter of its text.
+// Found returns a finding. The pairs are alternating names and values of template parameters.
 func Found(condition string, subject service.Subject, pairs ...string) Finding {
 	params := url.Values{}
 	for pair := range slices.Chunk(pairs, 2) {
@@ -82,7 +82,7 @@ func Found(condition string, subject service.Subject, pairs ...string) Finding {
 	return Finding{Cause: Cause{condition, subject}, Facts: Facts{Params: params.Encode()}}
 }
 
-// Alarm is a finding that has lasted.
+// Alarm is a finding that has lasted long enough to fire.
 type Alarm struct {
 	ID    string `json:"id"`
 	State string `json:"state"`
@@ -91,11 +91,11 @@ type Alarm struct {
 	Owner    string `json:"owner,omitempty"`
 	Team     string `json:"team,omitempty"`
 	Fired    int64  `json:"fired"`
-	Notified int64  `json:"notified,omitempty"` // when the first receiver took it
+	Notified int64  `json:"notified,omitempty"` // time of the first successful notification
 	Ended    int64  `json:"ended,omitempty"`
 }
 
-// View is an alarm in words.
+// View is an alarm with its localized title, summary and advice.
 type View struct {
 	Alarm
 
@@ -103,7 +103,7 @@ type View struct {
 	Severity string `json:"severity"`
 	Summary  string `json:"summary"`
 	Advice   string `json:"advice"`
-	Link     string `json:"link,omitempty"` // in a message: the page on which to act
+	Link     string `json:"link,omitempty"` // console URL; set only in notifications
 	Silenced bool   `json:"silenced,omitempty"`
 }
 

@@ -269,7 +269,7 @@ func TestLogAndCertificate(t *testing.T) {
 		l.expect(t, 3*time.Minute, "firing node_lagging node")
 		l.expect(t, 3*time.Minute, "firing certificate_expiring node")
 		behind.Store(0)
-		cert.Store(&x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 1)}) // short-lived, and fresh
+		cert.Store(&x509.Certificate{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 1)}) // short-lived, but newly issued
 		l.expect(t, time.Minute, "resolved node_lagging node, resolved certificate_expiring node")
 	})
 }

@@ -33,7 +33,7 @@ const (
 type progress struct {
 	Start    json.RawMessage `json:"start"` // identifies the subscription; see Receiver.ChangesStart
 	Position json.RawMessage `json:"position"`
-	Sent     int64           `json:"sent,omitempty"` // the last successful delivery, in unix ms
+	Sent     int64           `json:"sent,omitempty"` // time of the last successful delivery, in Unix ms
 }
 
 // subscriber is the leader's state for one receiver.
@@ -44,7 +44,7 @@ type subscriber struct {
 	unsaved      bool
 	saveAt       time.Time
 	readAt       time.Time // the earliest time of the next read
-	version      string    // of the history, when it was last read completely
+	version      string    // history version at the last complete read
 	pendingSince time.Time // when the history first differed from version
 }
 
@@ -116,7 +116,8 @@ func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string
 	}
 }
 
-// serve does what is due for one receiver. Quiet reports that the history has not grown since the last poll.
+// serveReceiver sends a receiver's pending changes if they are due, and saves its position. The
+// quiet flag reports that the history has not grown since the last poll.
 func (s *Service) serve(ctx context.Context, r *Receiver, sub *subscriber, version string, quiet bool) {
 	defer sub.busy.Store(false)
 	err := s.loadProgress(ctx, r, sub)

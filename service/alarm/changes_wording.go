@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxChanges       = 1000 // in the body of a webhook
+	maxChanges       = 1000 // limit on changes in a webhook body
 	namesInSummary   = 3
 	subjectsInChange = 20
 )
@@ -22,11 +22,11 @@ const (
 // for the percentage of a service rollout.
 type Change struct {
 	ID        string          `json:"id"` // the same in every delivery of this change
-	At        int64           `json:"at"` // unix ms
+	At        int64           `json:"at"` // Unix ms
 	Kind      string          `json:"kind"`
 	Action    string          `json:"action"`
 	Namespace string          `json:"namespaceId,omitempty"`
-	Count     int             `json:"count"` // of subjects, including those that Subjects omits
+	Count     int             `json:"count"` // number of subjects, including those omitted from Subjects
 	Subjects  []ChangeSubject `json:"subjects"`
 	Percent   *float64        `json:"percent,omitempty"`
 	User      string          `json:"user,omitempty"`
@@ -37,14 +37,14 @@ type Change struct {
 	Link      string          `json:"link,omitempty"` // a ChangeSource returns only the console route, such as /changes
 }
 
-// ChangeSubject is something that a Change has changed.
+// ChangeSubject is a resource affected by a Change.
 type ChangeSubject struct {
 	service.Subject
 
 	Part string `json:"part,omitempty"` // the name of a config's rollout, an instance, a cluster or a role's member
 }
 
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var changeActions = map[string]Words{
 	"create":          {"created {what}", "创建了{what}"},
 	"update":          {"updated {what}", "修改了{what}"},
@@ -75,7 +75,7 @@ var changeActions = map[string]Words{
 
 // subjectNouns has the singular, the plural and the Chinese noun for each kind of subject.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var subjectNouns = map[string][3]string{
 	"config":             {"config", "configs", "配置"},
 	"description":        {"config", "configs", "配置"},
@@ -164,7 +164,7 @@ func (w wording) changeMessage(changes []Change, node, console string, limit int
 		}
 		return strings.TrimSuffix(console, "/") + "/#" + route
 	}
-	const reserve = 80 // for the number of changes that do not fit
+	const reserve = 80 // bytes for the line that counts omitted changes
 	footer, history := w.of("Sent by ", "发送节点：")+node, link("/changes")
 	var text strings.Builder
 	listed, shown := slices.Clone(changes[:min(len(changes), maxChanges)]), 0

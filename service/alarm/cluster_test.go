@@ -23,17 +23,18 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// round is the time between two evaluations.
+// round is the evaluation interval.
 const round = 5 * time.Second
 
-// member is a node of a cluster, with its alarms.
+// member is a cluster node with its alarm service.
 type member struct {
 	*lab
 
 	address string
 }
 
-// cluster returns three nodes at the moment of a round. Their receiver "ops" fills the inbox.
+// startCluster starts three nodes and returns at the instant of an evaluation. The inbox collects
+// the notifications to the receiver "ops".
 func cluster(t *testing.T) (*inbox, []member) {
 	t.Helper()
 	c, log, ops := st.New(t, 3), slog.New(slog.DiscardHandler), new(lab)
@@ -74,7 +75,8 @@ func cluster(t *testing.T) (*inbox, []member) {
 	return &ops.inbox, all
 }
 
-// everywhere changes a service on all nodes, as their replication would, and passes a round.
+// setOnAllNodes changes a service on every node, as replication would, and advances time by one
+// round.
 func everywhere(all []member, h health, name string) {
 	for _, m := range all {
 		m.set(name, 0, 1, h)
@@ -109,9 +111,9 @@ func TestOneNodeSendsAndItsSuccessorRepeatsNothing(t *testing.T) {
 	})
 }
 
-// Users read and change all that they can, on every node and at the very moments at which the
-// nodes evaluate, deliver and copy alarms. Nothing orders them but the locks of the service, so
-// the race detector reports a missing one.
+// Users read and write on every node at the same instants at which the nodes evaluate, deliver and
+// replicate alarms. Only the service's locks order these accesses, so the race detector reports a
+// missing lock.
 func TestUseDuringRounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const outages, length = 4, 18 * round
@@ -131,11 +133,13 @@ func TestUseDuringRounds(t *testing.T) {
 		}
 		for i, m := range all {
 			s, name := m.alarms, fmt.Sprint("passing", i)
-			// Each reader has a goroutine of its own, or the lock of one call would order the next.
+			// Each reader has its own goroutine; otherwise the lock in one call would order the
+			// next call.
 			repeat(round, func(context.Context) error { s.List(false, "en", anyone); return nil })
 			repeat(round, func(context.Context) error { s.Receivers(); return nil })
 			repeat(round, func(context.Context) error { s.Silences(); return nil })
-			// Writers leave out rounds, in which the database orders nobody either.
+			// Writers skip rounds, so that the database does not order the accesses in those rounds
+			// either.
 			repeat(5*round, func(ctx context.Context) error {
 				x, err := s.AddSilence(ctx, alarm.Silence{Name: name}, time.Hour)
 				if err != nil {
@@ -165,7 +169,7 @@ func TestUseDuringRounds(t *testing.T) {
 			want = append(want, "firing service_down "+name, "resolved service_down "+name)
 		}
 		users.Wait()
-		told := slices.DeleteFunc(ops.take(), func(m message) bool { return len(m.Alarms) == 0 }) // those are the tests
+		told := slices.DeleteFunc(ops.take(), func(m message) bool { return len(m.Alarms) == 0 }) // ignore test notifications
 		st.Equal(t, "messages", st.Join(told, func(m message) string { return st.Join(m.Alarms, brief) }), strings.Join(want, ", "))
 		for _, m := range all {
 			s := m.alarms

@@ -2,10 +2,10 @@ package alarm
 
 import "time"
 
-// restart is longer than the restart of a node takes.
+// restartGracePeriod is long enough for a node to restart without firing an alarm.
 const restart = 2 * time.Minute
 
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var table = [...]Condition{
 	{
 		ID: NoLeader, Severity: Bad, For: time.Minute, Outage: true, checks: "no_quorum",

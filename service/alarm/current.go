@@ -16,7 +16,7 @@ func serviceSubject(k naming.Key) service.Subject {
 	return service.Subject{Kind: ofService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 }
 
-// availability finds the services that are down, have too few instances or are flapping.
+// availabilityFindings reports the services that are down, have too few instances or are flapping.
 func (s *Service) availability() (all []Finding) {
 	for k, st := range s.o.SLA.Troubled() {
 		subject := serviceSubject(k)
@@ -124,5 +124,5 @@ func AccessConditions(users *auth.Service, enforced bool) (all []string) {
 	return all
 }
 
-// Describe returns a finding with its texts in a language.
+// Describe returns the finding with its title, summary and advice in the given language.
 func (f *Finding) Describe(language string) View { return wording(language).view(&Alarm{Finding: *f}) }

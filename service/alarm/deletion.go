@@ -12,7 +12,7 @@ import (
 // The registry cleans up an empty service after a few minutes, but its alarm keeps firing: the
 // outage is not over. An operator ends the alarm by deleting the service.
 
-// deletionTTL is how long a deletion is remembered. It outlasts a change of the acting node.
+// deletionTTL is how long a deletion is remembered. It outlasts a failover of the active node.
 const deletionTTL = 5 * time.Minute
 
 // Monitors reports whether a service is measured or reported as down, even if the registry has

@@ -12,20 +12,22 @@ import (
 )
 
 const (
-	// groupWait holds a new alarm back until the next round, which may find more of the incident.
+	// groupWaitDelay delays a new alarm until the next evaluation, which may find related alarms.
 	groupWait = every / 2
-	// groupInterval is the least time between two attempts for a receiver. Chats allow 20 messages
-	// a minute.
+	// groupInterval is the minimum time between two delivery attempts to a receiver. Chat bots
+	// allow 20 messages a minute.
 	groupInterval = 30 * time.Second
 	repeatEvery   = 4 * time.Hour
-	// flood is the number of alarms from which on their message waits for the rest of them.
+	// minFloodSize is the number of similar alarms at which a notification waits for the imminent
+	// ones.
 	flood = 20
 )
 
-// turn is what a message says of an alarm: that its condition fires, or is resolved.
+// transition is a condition and the state, Firing or Resolved, that a notification reports for it.
 type turn struct{ condition, state string }
 
-// coming counts the alarms that were to fire or to be resolved within groupInterval of a time.
+// upcomingTransitions counts the alarms that are expected to fire or resolve within groupInterval
+// of at.
 func (s *Service) coming(at time.Time) map[turn]int {
 	all := map[turn]int{}
 	for c, since := range s.pending {
@@ -39,8 +41,9 @@ func (s *Service) coming(at time.Time) map[turn]int {
 	return all
 }
 
-// ripe reports whether an alarm is a reason to send. One of a flood waits for those that are
-// coming, but not for longer than a second message would have.
+// isReadyToSend reports whether e should trigger a notification now. During a flood it waits for
+// the upcoming alarms, but at most for groupInterval, after which a second notification would be
+// allowed anyway.
 func (e *entry) ripe(due, coming map[turn]int) bool {
 	t, waited := turn{e.Condition, e.State}, age(e.Fired)
 	if e.State != Firing {
@@ -58,7 +61,7 @@ type Delivery struct {
 	Test  bool   `json:"test,omitempty"`
 }
 
-// deliver sends each receiver one message with all that is due.
+// deliver sends each receiver one notification that contains all of its due alarms.
 func (s *Service) deliver(ctx context.Context, minority bool, coming map[turn]int) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -71,12 +74,13 @@ func (s *Service) deliver(ctx context.Context, minority bool, coming map[turn]in
 		wg.Go(func() {
 			d, arrived := s.send(ctx, r, wording(r.Language).message(due, s.o.Peers.Self(), s.o.Console, minority, r.MaxText()), false)
 			s.record(r.Name, due, d.At, arrived)
-			s.announce(ctx) // without waiting for a slower receiver
+			s.announce(ctx) // do not wait for slower receivers
 		})
 	}
 }
 
-// send makes one attempt. A mail that only some recipients got has an error, but has arrived.
+// send makes one delivery attempt. An email that reached only some recipients counts as arrived,
+// although d has an error.
 func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test bool) (d Delivery, arrived bool) {
 	err := s.o.Send(ctx, &r.Target, m)
 	d = Delivery{At: time.Now().UnixMilli(), Test: test}
@@ -117,7 +121,7 @@ func (s *Service) record(receiver string, sent []*entry, at int64, arrived bool)
 			continue
 		}
 		s.ledger.edit(was, func(e *entry) {
-			if !arrived { // so that it hears of an alarm that ends before it is back
+			if !arrived { // so that the receiver is told even if the alarm resolves before it recovers
 				e.Told[receiver] = 0
 				return
 			}

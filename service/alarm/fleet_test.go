@@ -17,14 +17,14 @@ import (
 const (
 	replicas = 10
 
-	day, slot = 86_400, 3 * 3600 // seconds; a service has at most one incident in a slot
+	day, slot = 86_400, 3 * 3600 // seconds; a service has at most one incident per slot
 )
 
-// truth is what the generator has done to a service.
+// groundTruth records the failures that the generator injected into a service.
 type truth struct {
-	Down      [7]int // by day
+	Down      [7]int // downtime per day
 	Outages   int
-	Instances map[string][2]int // downtime, drops
+	Instances map[string][2]int // downtime and drop count per address
 	Alarms    []string
 }
 
@@ -33,7 +33,7 @@ type event struct {
 	do func()
 }
 
-// fleet generates events, and knows what they amount to.
+// failureGenerator generates random failures and records their expected results.
 type fleet struct {
 	*rand.Rand
 	*lab
@@ -42,7 +42,7 @@ type fleet struct {
 	truth  map[string]*truth
 }
 
-// fail makes some instances unhealthy or takes them away, for some seconds.
+// fail schedules a range of instances to be unhealthy or deregistered for length seconds.
 func (f *fleet) fail(name string, from, to, at, length int) {
 	how := []health{unhealthy, away}[f.IntN(2)]
 	f.events = append(f.events, event{at, func() { f.set(name, from, to, how) }}, event{at + length, func() { f.set(name, from, to, healthy) }})
@@ -56,20 +56,21 @@ func (f *fleet) fail(name string, from, to, at, length int) {
 	}
 }
 
-// incident adds an incident, and returns the condition that has to fire, if any.
+// addIncident schedules a random incident, and returns the condition that must fire, or "" if none
+// must.
 func (f *fleet) incident(name string, at int) string {
 	switch f.IntN(7) {
 	case 0:
 		f.fail(name, 0, replicas, at, 20+f.IntN(900))
 		return alarm.ServiceDown
-	case 1: // too short for an alarm, but an outage
+	case 1: // an outage that is too short for an alarm
 		f.fail(name, 0, replicas, at, 1+f.IntN(9))
 	case 2:
 		f.fail(name, 0, 5+f.IntN(5), at, 70+f.IntN(900))
 		return alarm.ServiceShrunk
-	case 3: // too short
+	case 3: // too short for an alarm
 		f.fail(name, 0, 6+f.IntN(4), at, 1+f.IntN(59))
-	case 4: // too few
+	case 4: // too few instances for an alarm
 		f.fail(name, 0, 1+f.IntN(4), at, 1+f.IntN(900))
 	case 5: // a rolling restart
 		for n := range replicas {
@@ -87,7 +88,8 @@ func (f *fleet) incident(name string, at int) string {
 	return ""
 }
 
-// restart takes the server away for 100 seconds. It comes back empty, and clients take up to 50 more.
+// restart schedules 100 seconds of server downtime. The server restarts with an empty registry, and
+// clients take up to 50 more seconds to register again.
 func (f *fleet) restart(at int) {
 	f.events = append(f.events, event{at, func() {
 		f.stop()
@@ -103,8 +105,9 @@ func (f *fleet) restart(at int) {
 	}
 }
 
-// No outage or alarm is missing or made up. The long form is a week of 5,000 instances; the usual
-// one is shorter and denser, so that it overflows the history too.
+// Every injected outage and alarm is reported, and no others. The long mode simulates 5,000
+// instances for a week. The default mode is shorter and denser, so that it also overflows the alarm
+// history.
 func TestFleet(t *testing.T) {
 	services, days, oneSlotIn := need.Size(120, 500), need.Size(2, 7), need.Size(1, 8)
 	synctest.Test(t, func(t *testing.T) {
@@ -152,7 +155,8 @@ func TestFleet(t *testing.T) {
 				}
 			}
 			st.Equal(t, name, got, want)
-			// Not observed: the first second, and each restart until the sample a minute after it.
+			// The first second is not observed, nor is each restart until the sample one minute
+			// after it.
 			st.Equal(t, "observed, instances, listed outages", fmt.Sprint(r.Observed, len(r.Instances), len(r.Recent)), fmt.Sprint(end-1-restarts*159, replicas, want.Outages))
 			if outages, alarms = outages+want.Outages, alarms+len(want.Alarms)/2; t.Failed() {
 				return

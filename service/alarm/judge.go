@@ -11,13 +11,14 @@ import (
 )
 
 const (
-	// resolveAfter is how long a condition has to be over.
+	// resolveDelay is how long a condition must be absent before its alarm is resolved.
 	resolveAfter = 30 * time.Second
-	// unknownFor is how long an alarm fires for a service of which this node has no record.
+	// unknownServiceTTL is how long an alarm keeps firing for a service that has no SLA record on
+	// this node.
 	unknownFor = 24 * time.Hour
 )
 
-// judge opens and ends alarms.
+// evaluate fires, updates and ends alarms according to the findings in w.
 func (s *Service) judge(w *world) {
 	incomplete := s.o.Incomplete != nil && s.o.Incomplete()
 	s.mu.Lock()
@@ -51,8 +52,8 @@ func (s *Service) judge(w *world) {
 	}
 }
 
-// firing returns the alarms that fire. Of two with one cause, from the sides of a partition, the
-// earlier one stays.
+// firingByCause returns the firing alarms. If both sides of a partition fired an alarm for the same
+// cause, it merges the later alarm into the earlier one. The caller must hold s.mu.
 func (s *Service) firing() map[Cause]*entry {
 	all := map[Cause]*entry{}
 	for _, e := range slices.Collect(maps.Values(s.ledger.active)) {
@@ -77,7 +78,7 @@ func (s *Service) firing() map[Cause]*entry {
 
 func drop(e *entry) { e.State, e.Ended, e.Told = Dropped, time.Now().UnixMilli(), nil }
 
-// revise updates or ends an alarm that fires.
+// updateFiring updates or ends a firing alarm. The caller must hold s.mu.
 func (s *Service) revise(e *entry, w *world) {
 	since := cmp.Or(s.absent[e.Cause], time.Now().UnixMilli())
 	delete(s.absent, e.Cause)
@@ -100,7 +101,9 @@ func (s *Service) revise(e *entry, w *world) {
 	}
 }
 
-// outcome returns the state of an alarm that has no finding, which is not always good news.
+// stateWithoutFinding returns the next state of a firing alarm that has no current finding. A
+// missing finding does not always mean recovery: the node may be unresponsive, or the service's
+// state unknown.
 func (s *Service) outcome(e *entry, w *world) string {
 	if e.Subject.Kind == ofNode && e.Condition != NodeLagging && slices.Contains(w.silent, e.Subject.Name) {
 		return Firing

@@ -28,7 +28,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// Fake time wakes goroutines a million times, which is much cheaper on one thread.
+// Fake time wakes goroutines about a million times, which is much cheaper on one thread.
 func TestMain(m *testing.M) {
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400)
@@ -40,7 +40,7 @@ type message struct {
 	Alarms      []alarm.View
 }
 
-// inbox has the messages that receivers have got.
+// inbox collects the notifications sent to receivers.
 type inbox struct {
 	mu  sync.Mutex // guards the following field
 	all []message
@@ -63,7 +63,7 @@ func brief(v alarm.View) string {
 	return strings.TrimSpace(v.State + " " + v.Condition + " " + v.Subject.Name)
 }
 
-// expect passes time, in which exactly these messages have to come.
+// expect advances time by within, and requires exactly the given notifications to arrive.
 func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []message {
 	t.Helper()
 	faketime.Pass(within)
@@ -78,7 +78,7 @@ func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []mes
 	return all
 }
 
-// lab has the services of a standalone node, and the receiver "ops".
+// fixture holds the services of a standalone node that has the receiver "ops".
 type lab struct {
 	inbox
 
@@ -96,7 +96,8 @@ type lab struct {
 	retired, unreachable atomic.Bool
 }
 
-// newLab returns half a second off the ticks. Call it in fake time.
+// newFixture starts a node and returns half a second out of phase with its tickers. Call it in fake
+// time.
 func newLab(t *testing.T) *lab {
 	t.Helper()
 	registry, err := naming.New(naming.Options{})
@@ -109,7 +110,7 @@ func newLab(t *testing.T) *lab {
 }
 
 func (l *lab) receiver(r alarm.Receiver, kind string) {
-	r.Target = notify.Target{Type: kind, URL: "http://localhost"} // never dialled: see send
+	r.Target = notify.Target{Type: kind, URL: "http://localhost"} // never dialed; see send
 	st.Must(l.t, l.alarms.SaveReceiver(l.t.Context(), r))
 }
 
@@ -148,7 +149,7 @@ func (l *lab) start() {
 	var loops sync.WaitGroup
 	for _, loop := range []func(context.Context) error{l.sla.Run, l.alarms.Run} {
 		loops.Go(func() { _ = loop(ctx) })
-		faketime.Pass(time.Second / 4) // so that their ticks have an order
+		faketime.Pass(time.Second / 4) // offset the tickers so that their order is deterministic
 	}
 	l.stop = func() {
 		cancel()
@@ -158,7 +159,7 @@ func (l *lab) start() {
 	}
 }
 
-// freeze closes the database, whose timers would run for days.
+// closeDatabase closes the database, so that its timers do not run through days of fake time.
 func (l *lab) freeze() { st.Must(l.t, l.db.Close()) }
 
 func key(name string) naming.Key { return st.Service("public", name) }
@@ -173,7 +174,7 @@ const (
 	away
 )
 
-// set changes the instances of a service from one number to before another.
+// setInstances sets the health of a service's instances in the range [from, to).
 func (l *lab) set(name string, from, to int, h health) {
 	for n := from; n < to; n++ {
 		id := name + "_" + ip(n)
@@ -188,7 +189,8 @@ func (l *lab) set(name string, from, to int, h health) {
 	}
 }
 
-// each changes the first instance of some services, and waits for the sample.
+// setFirstInstance sets the health of each service's first instance, and waits for the next SLA
+// sample.
 func (l *lab) each(h health, names ...string) {
 	for _, name := range names {
 		l.set(name, 0, 1, h)

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	maxFiring = 5000 // of one condition
+	maxFiring = 5000 // per condition
 	maxEnded  = 500
-	maxUntold = 2 * maxFiring // ended alarms that wait for a receiver
-	// retryFor is how long the end of an alarm waits for a receiver.
+	maxUntold = 2 * maxFiring // ended alarms awaiting delivery
+	// retryWindow is how long the notification for an ended alarm is retried.
 	retryFor = 24 * time.Hour
 )
 
-// entry is an alarm with who knows of it. It is replaced, never changed.
+// entry is an alarm with its notification state. Entries are immutable; ledger.edit replaces them.
 type entry struct {
 	Alarm
 
-	Version int64 `json:"version"` // a hybrid clock: the last writer wins
-	// Told has when each receiver last heard that it fires; 0 if all attempts have failed. A
-	// receiver is removed when it has heard of the end.
+	Version int64 `json:"version"` // hybrid logical clock; the last writer wins
+	// Told maps each receiver to the time of its last firing notification, or to 0 if all attempts
+	// failed. A receiver is removed once it has been notified that the alarm ended.
 	Told map[string]int64 `json:"told,omitempty"`
 }
 
@@ -37,8 +37,8 @@ func (e *entry) done() bool {
 	return e.State != Firing && (len(e.Told) == 0 || age(e.Ended) > retryFor)
 }
 
-// digest has the sum of the checksums in each bucket, so that nodes exchange only buckets that
-// differ.
+// digest holds the sum of the entry checksums in each bucket, so that nodes exchange only the
+// buckets that differ.
 type digest [16]int64
 
 func (e *entry) bucket() int { return int(e.ID[0]) % len(digest{}) }
@@ -46,13 +46,14 @@ func (e *entry) bucket() int { return int(e.ID[0]) % len(digest{}) }
 // checksum covers the ID too, because two nodes can give different alarms the same version.
 func (e *entry) checksum() int64 { return e.Version + int64(crc32.ChecksumIEEE([]byte(e.ID))) }
 
-// ledger is a state-based CRDT of alarms by their random ids.
+// ledger is the replicated alarm state: a state-based CRDT of entries keyed by random ID.
+// Service.mu guards it.
 type ledger struct {
 	all     map[string]*entry
-	active  map[string]*entry // those that are not done
+	active  map[string]*entry // entries that are firing or awaiting delivery
 	digest  digest
-	changed []*entry          // by this node, and not announced yet
-	unsaved map[string]*entry // nil: removed
+	changed []*entry          // local edits that have not been broadcast
+	unsaved map[string]*entry // changes since the last save; nil marks a removal
 	turned  func()            // may be nil; see OnChange
 }
 
@@ -83,7 +84,7 @@ func (l *ledger) remove(e *entry) {
 	l.unsaved[e.ID] = nil
 }
 
-// edit stores a changed copy of the last version of e.
+// edit applies change to a copy of the latest version of e, and stores the copy.
 func (l *ledger) edit(e *entry, change func(*entry)) {
 	e = cmp.Or(l.all[e.ID], e)
 	next := &entry{e.Alarm, max(e.Version+1, time.Now().UnixMilli()), map[string]int64{}}
@@ -105,7 +106,8 @@ func (l *ledger) differing(other digest) (out []*entry) {
 	return out
 }
 
-// trim drops the oldest alarms that have ended, the same ones on each node.
+// trim removes the oldest ended alarms. The order is deterministic, so every node removes the same
+// alarms.
 func (l *ledger) trim() {
 	maps.DeleteFunc(l.active, func(_ string, e *entry) bool { return e.done() })
 	if len(l.all)-len(l.active) > maxEnded {
@@ -116,7 +118,7 @@ func (l *ledger) trim() {
 	}
 }
 
-// keepLast removes all but the n that ended last of the alarms that match.
+// keepLast removes all matching alarms except the n that ended most recently.
 func (l *ledger) keepLast(n int, match func(*entry) bool) {
 	all := slices.DeleteFunc(slices.Collect(maps.Values(l.all)), func(e *entry) bool { return !match(e) })
 	slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Ended, a.Ended), strings.Compare(a.ID, b.ID)) })
@@ -125,8 +127,8 @@ func (l *ledger) keepLast(n int, match func(*entry) bool) {
 	}
 }
 
-// OnChange sets what is called, on every node, when an alarm fires, ends or has new figures. It runs
-// under the lock of the service, so it must be cheap and must not call back.
+// OnChange sets a callback that runs on every node when an alarm fires, ends or has new facts. The
+// callback runs with the service's lock held, so it must be fast and must not call the service.
 func (s *Service) OnChange(changed func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

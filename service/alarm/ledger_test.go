@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A receiver that is away for a day must not make the ledger grow with each alarm that ends.
+// A receiver that is unreachable for a day must not make the ledger grow with every ended alarm.
 func TestLedgerIsBounded(t *testing.T) {
 	l := ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}}
 	const each = 3 * maxFiring
@@ -23,7 +23,7 @@ func TestLedgerIsBounded(t *testing.T) {
 	}
 }
 
-// The two sides of a partition can open an alarm in the same millisecond.
+// Both sides of a partition can fire an alarm in the same millisecond.
 func TestLedgersExchangeAlarmsOfEqualVersion(t *testing.T) {
 	with := func(id string) *ledger {
 		l := &ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}}

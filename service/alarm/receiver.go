@@ -18,7 +18,8 @@ const (
 	maxText      = 512
 )
 
-// Receiver is a target with the alarms and changes that it wants. An empty filter matches all.
+// Receiver is a notification target with filters for alarms and changes. An empty Conditions,
+// Namespaces or Teams filter matches everything.
 type Receiver struct {
 	Name string `json:"name"`
 	notify.Target
@@ -26,7 +27,7 @@ type Receiver struct {
 	Language   string   `json:"language"`
 	Conditions []string `json:"conditions,omitempty"`
 	Namespaces []string `json:"namespaces,omitempty"`
-	Teams      []string `json:"teams,omitempty"` // of service cards, or roles
+	Teams      []string `json:"teams,omitempty"` // teams named in catalog entries, or roles
 
 	// UpdateReceiver sets the following fields from its SubscriptionUpdate.
 	NoAlarms     bool            `json:"noAlarms,omitempty"`
@@ -36,7 +37,7 @@ type Receiver struct {
 
 func (s *Service) wants(r *Receiver, a *Alarm) bool {
 	in := func(filter []string, value string) bool { return len(filter) == 0 || slices.Contains(filter, value) }
-	if a.Condition == ReceiverFailing && a.Subject.Name == r.Name { // the message would end the alarm that it tells of
+	if a.Condition == ReceiverFailing && a.Subject.Name == r.Name { // a successful delivery would resolve the alarm that it reports
 		return false
 	}
 	return !r.NoAlarms && in(r.Conditions, a.Condition) && in(r.Namespaces, a.Subject.Namespace) &&
@@ -62,7 +63,7 @@ func checkConditions(all ...string) error {
 	return checkTexts("conditions", all...)
 }
 
-// CheckLanguage refuses a language that alarms have no words in.
+// CheckLanguage returns an error if alarms are not translated into language.
 func CheckLanguage(language string) error {
 	if language != "en" && language != "zh" {
 		return service.Errorf(service.BadParam, "language must be en or zh")
@@ -79,8 +80,9 @@ func (r *Receiver) checkFilters() error {
 	)
 }
 
-// SaveReceiver creates or replaces a receiver. Without a URL it keeps the stored one, and the
-// stored secret unless it has one. A stored secret never goes to a new URL. The subscription is kept.
+// SaveReceiver creates or replaces a receiver, and preserves its change subscription. If r has no
+// URL, the stored URL is retained, as is the stored secret unless r has one. A stored secret is
+// never sent to a new URL.
 func (s *Service) SaveReceiver(ctx context.Context, r Receiver) error {
 	return s.UpdateReceiver(ctx, r, SubscriptionUpdate{})
 }
@@ -104,7 +106,7 @@ func (s *Service) UpdateReceiver(ctx context.Context, r Receiver, u Subscription
 	})
 }
 
-// RemoveReceiver removes a receiver.
+// RemoveReceiver deletes a receiver.
 func (s *Service) RemoveReceiver(ctx context.Context, name string) error {
 	return s.receivers.Remove(ctx, name)
 }
@@ -118,7 +120,7 @@ type ReceiverView struct {
 	Last      Delivery `json:"lastDelivery,omitzero"`
 }
 
-// Receivers returns the receivers by name.
+// Receivers returns all receivers, sorted by name.
 func (s *Service) Receivers() []ReceiverView {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -134,7 +136,7 @@ func (s *Service) Receivers() []ReceiverView {
 	return all
 }
 
-// Test sends a test message from this node.
+// Test sends a test notification to a receiver from this node.
 func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	r := s.receivers.Get(name)
 	if r == nil {

@@ -25,61 +25,63 @@ import (
 
 const (
 	every = 5 * time.Second
-	// vacancy is after how many rounds without an acting node another one takes over.
+	// failoverRounds is the number of evaluation rounds without an active node after which another
+	// node takes over.
 	vacancy = 3
 
-	topic = "alarms" // of the console's live feed
+	topic = "alarms" // topic of the console's change events
 
 	askStatus  = "alarms"
 	tellLedger = "alarms.changed"
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
 	SLA          *sla.Service
 	Lags         *config.Lags
-	Certificates func() []*x509.Certificate // those that this node uses
-	Self         func() nodes.State         // Raft and Distro of this node
-	Members      func() []nodes.State       // as this node sees them; nil: alone
-	Removed      func() bool                // whether this node has left its cluster; nil: alone
-	// Incomplete reports whether instances may be missing from this node; nil: they never are.
+	Certificates func() []*x509.Certificate // returns the certificates that this node uses
+	Self         func() nodes.State         // returns this node's Raft and Distro state
+	Members      func() []nodes.State       // returns this node's view of the members; nil if standalone
+	Removed      func() bool                // reports whether this node has left its cluster; nil if standalone
+	// Incomplete reports whether this node may be missing instances. If it is nil, the node never
+	// is.
 	Incomplete func() bool
 	Owner      func(naming.Key) (owner, team string)
-	Writes     func(role string, r auth.Resource) bool // nil: only cards name teams
-	Console    string                                  // its URL, for links; "": no links
+	Writes     func(role string, r auth.Resource) bool // if nil, only catalog entries assign teams
+	Console    string                                  // console URL for links; "" disables links
 	Send       func(context.Context, *notify.Target, notify.Message) error
 	Store      doctable.Store
 	Peers      *peers.Nodes
-	File       string // keeps the ledger over restarts
+	File       string // persists the alarm state across restarts
 	Log        *slog.Logger
 }
 
-// Service has the alarms, their receivers and the silences.
+// Service manages alarms, receivers and silences.
 type Service struct {
 	o         Options
 	receivers *doctable.Table[Receiver]
 	silences  *doctable.Table[Silence]
-	positions *doctable.Table[progress] // of the receivers that subscribe to changes
+	positions *doctable.Table[progress] // change history positions of subscribed receivers
 	changes   ChangeSource
 	sources   []func() []Finding
-	deleted   sync.Map // when an operator last deleted each service, in unix ms
+	deleted   sync.Map // when an operator last deleted each service, in Unix ms
 
-	// Of Run alone.
-	vacant  int             // rounds
-	commit  uint64          // the highest one of the last round
-	pending map[Cause]int64 // since when findings hold
-	absent  map[Cause]int64 // since when those of firing alarms do not
+	// Only the Run goroutine uses the following fields.
+	vacant  int             // consecutive rounds without an active node
+	commit  uint64          // highest Raft commit index in the previous round
+	pending map[Cause]int64 // when each finding was first seen
+	absent  map[Cause]int64 // when the finding of each firing alarm disappeared
 
-	mu         sync.Mutex // guards the following fields; taken before the locks of other services
+	mu         sync.Mutex // guards the following fields; acquire it before other services' locks
 	ledger     ledger
 	acting     bool
-	deliveries map[string]Delivery // by receiver
+	deliveries map[string]Delivery // latest attempt by receiver name
 	// changeDeliveries are separate so that change notifications do not delay alarms.
 	changeDeliveries map[string]Delivery
 }
 
-// New loads receivers, silences and alarms. It registers answers for the other nodes, so call it
-// before the node serves.
+// New loads the receivers, silences and alarms. It registers peer RPC handlers, so call it before
+// the node starts serving.
 func New(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{
 		o: o, pending: map[Cause]int64{}, absent: map[Cause]int64{}, deliveries: map[string]Delivery{}, changeDeliveries: map[string]Delivery{},
@@ -92,7 +94,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 		s.learn(&status{Entries: changed})
 		return true
 	})
-	// A receiver has no history, so that its secrets go with it.
+	// Receivers have no history, so that deleting a receiver also deletes its secrets.
 	s.receivers, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver", Plural: "receivers", Total: maxReceivers, Secret: true, Topic: topic}, doctable.Hooks[Receiver]{})
 	if err != nil {
 		return nil, err
@@ -107,12 +109,12 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	return s, err
 }
 
-// Reload reads receivers and silences again.
+// Reload reloads the receivers, their positions and the silences from storage.
 func (s *Service) Reload(ctx context.Context) error {
 	return errors.Join(s.receivers.Reload(ctx), s.positions.Reload(ctx), s.silences.Reload(ctx))
 }
 
-// Run evaluates and notifies until ctx ends.
+// Run evaluates alarms and sends notifications until ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	file := notes.New(s.o.File)
 	defer func() { _ = file.Close() }()
@@ -131,7 +133,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// question asks a node for its status.
+// statusRequest requests a node's status. The response includes the entries in the buckets that
+// differ from Digest, and the node's findings if Findings is set.
 type question struct {
 	Digest   digest
 	Findings bool
@@ -140,8 +143,8 @@ type question struct {
 type status struct {
 	Ready, Acting bool
 	Node          nodes.State         `json:",omitzero"`
-	Findings      []Finding           `json:",omitempty"` // that only this node can make
-	Watched       []Finding           `json:",omitempty"` // the same, of conditions that 66254ba does not know
+	Findings      []Finding           `json:",omitempty"` // findings that only this node can detect
+	Watched       []Finding           `json:",omitempty"` // like Findings, for conditions unknown to build 66254ba
 	Entries       []*entry            `json:",omitempty"`
 	Deliveries    map[string]Delivery `json:",omitempty"`
 
@@ -194,7 +197,8 @@ func (s *Service) round(ctx context.Context) {
 	s.mu.Lock()
 	s.acting = acting
 	s.mu.Unlock()
-	// A node that takes over waits for a round, in which it would see a rival.
+	// A node that has just become active waits one round, in which it would detect another active
+	// node.
 	if !acting || !q.Findings || ctx.Err() != nil {
 		clear(s.pending)
 		clear(s.absent)
@@ -206,8 +210,8 @@ func (s *Service) round(ctx context.Context) {
 	s.announce(ctx)
 }
 
-// elect reports whether this node acts. One that does goes on, so that a node that returns
-// causes no handover; among equals the lowest address wins.
+// shouldBeActive reports whether this node should be the active node. An active node stays active,
+// so a returning node causes no failover. The lowest address breaks ties.
 func (s *Service) elect(all map[string]*status) bool {
 	self := s.o.Peers.Self()
 	me, taken, lowest := all[self], false, true
@@ -223,8 +227,8 @@ func (s *Service) elect(all map[string]*status) bool {
 	return me.Ready && lowest && (me.Acting || s.vacant >= vacancy || s.o.Members == nil)
 }
 
-// announce tells the others at once what they would learn in their next round: this node may be
-// gone by then.
+// broadcastChanges sends local edits to the other nodes immediately, because this node may fail
+// before they poll it.
 func (s *Service) announce(ctx context.Context) {
 	s.mu.Lock()
 	changed := s.ledger.changed
@@ -235,8 +239,8 @@ func (s *Service) announce(ctx context.Context) {
 	}
 }
 
-// List returns the alarms that a user may see: those that fire, the most urgent first, or those
-// that have ended, the last first.
+// List returns the alarms that who may see. If ended is false, it returns the firing alarms, most
+// urgent first. Otherwise it returns the ended alarms, most recent first.
 func (s *Service) List(ended bool, language string, who auth.Viewer) []View {
 	s.mu.Lock()
 	all := slices.Collect(maps.Values(s.ledger.all))
@@ -259,7 +263,8 @@ func byUrgency(a, b *entry) int {
 	)
 }
 
-// Counts returns how many alarms fire, by condition and by the node that they are about, if any.
+// Counts returns the number of firing alarms by condition and then by node. The node is "" for
+// alarms that are not about a node.
 func (s *Service) Counts() map[string]map[string]int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,13 +14,13 @@ import (
 
 const longestSilence = 90 * 24 * time.Hour
 
-// Silence keeps the alarms that it matches from being sent. Blank fields match all.
+// Silence suppresses notifications for matching alarms. An empty field matches everything.
 type Silence struct {
 	ID        string `json:"id"`
 	Condition string `json:"condition,omitempty"`
 	Namespace string `json:"namespaceId,omitempty"`
 	Group     string `json:"groupName,omitempty"`
-	Name      string `json:"name,omitempty"` // * stands for any text
+	Name      string `json:"name,omitempty"` // may contain the wildcard *
 	Until     int64  `json:"until"`
 	Comment   string `json:"comment,omitempty"`
 	Author    string `json:"author,omitempty"`
@@ -34,7 +34,8 @@ func (x *Silence) matches(c *Cause) bool {
 		(is(x.Name, c.Subject.Name) || strings.Contains(x.Name, "*") && service.SearchFor(x.Name).Match(c.Subject.Name))
 }
 
-// Allows returns why a user may not see, start or end the silence. Owners may for their namespace.
+// Allows returns nil if who may view, create or end the silence. That requires ownership of its
+// namespace, or an administrator if it covers all namespaces.
 func (x *Silence) Allows(who auth.Viewer) error {
 	if x.Namespace == "" && !who.Admin() {
 		return service.Errorf(service.Forbidden, "only an administrator can silence alarms in all namespaces; specify a namespace that you own")
@@ -42,7 +43,7 @@ func (x *Silence) Allows(who auth.Viewer) error {
 	return who.MustOwn(x.Namespace)
 }
 
-// Silences returns those in force, the one that ends next first.
+// Silences returns the active silences, sorted by expiry.
 func (s *Service) Silences() []*Silence {
 	all := slices.DeleteFunc(s.silences.All(), (*Silence).over)
 	slices.SortStableFunc(all, func(a, b *Silence) int { return cmp.Compare(a.Until, b.Until) })
@@ -55,7 +56,7 @@ func (s *Service) Silencer() func(*Cause) bool {
 	return func(c *Cause) bool { return slices.ContainsFunc(all, func(x *Silence) bool { return x.matches(c) }) }
 }
 
-// AddSilence starts a silence and returns it with its id and end.
+// AddSilence creates a silence and returns it with its ID and expiry set.
 func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duration) (*Silence, error) {
 	err := checkTexts("each of namespaceId, groupName, name and comment", x.Namespace, x.Group, x.Name, x.Comment)
 	switch {
@@ -69,7 +70,7 @@ func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duratio
 	if err != nil {
 		return nil, err
 	}
-	for _, old := range s.silences.All() { // makes room
+	for _, old := range s.silences.All() { // expired silences count toward the limit
 		if old.over() {
 			if err := s.RemoveSilence(ctx, old.ID); err != nil && !service.Is(err, service.NotFound) {
 				return nil, err
@@ -80,12 +81,12 @@ func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duratio
 	return &x, s.silences.Update(ctx, x.ID, func(*Silence) (*Silence, error) { return &x, nil })
 }
 
-// RemoveSilence ends a silence.
+// RemoveSilence deletes a silence without checking permissions.
 func (s *Service) RemoveSilence(ctx context.Context, id string) error {
 	return s.silences.Remove(ctx, id)
 }
 
-// EndSilence is RemoveSilence for a user, to whom those of others do not exist.
+// EndSilence is like RemoveSilence, but reports a silence that who may not manage as not found.
 func (s *Service) EndSilence(ctx context.Context, who auth.Viewer, id string) error {
 	return s.silences.Update(ctx, id, func(x *Silence) (none *Silence, _ error) {
 		if x == nil || x.Allows(who) != nil {

@@ -11,20 +11,22 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// maxQueue is how many changes of instances may wait to be sent to a node.
+// maxQueue is the number of instance changes queued for a node above which the node counts as
+// lagging.
 const maxQueue = 1000
 
-// How a node lags.
+// Values of Facts.Detail for NodeLagging.
 const (
 	lagUnreachable = "unreachable"
 	lagLog         = "log"
 	lagInstances   = "instances"
 )
 
-// findings are by their cause. A Since of 0 stands for when the finding was first made.
+// findings maps causes to findings. If Since is 0, the time at which the finding was first seen is
+// used.
 type findings map[Cause]Finding
 
-// add sums up the findings of one cause.
+// add stores f. If its cause is already present, add sums the counts and retains the earlier start.
 func (all findings) add(f Finding) {
 	if old, ok := all[f.Cause]; ok {
 		f.Count, f.Since = f.Count+old.Count, min(f.Since, old.Since)
@@ -50,7 +52,7 @@ func (s *Service) lateConfigs() []Finding {
 	return slices.Collect(maps.Values(all))
 }
 
-// expiring finds the certificate that ends first, if that is soon.
+// certificateFindings reports the certificate that expires first, if it expires soon.
 func (s *Service) expiring() []Finding {
 	var first *x509.Certificate
 	for _, c := range s.o.Certificates() {
@@ -68,8 +70,8 @@ func (s *Service) expiring() []Finding {
 	return []Finding{nodeFinding(CertificateExpiring, s.o.Peers.Self(), Facts{Detail: name, Expires: first.NotAfter.UnixMilli()})}
 }
 
-// Watch adds a source of findings. Every node asks it every few seconds, so it must be cheap; of
-// equal causes one counts. Call Watch before Run.
+// Watch adds a source of findings. It is polled every few seconds, so it must be cheap. Findings
+// with the same cause are merged across nodes. Call Watch before Run.
 func (s *Service) Watch(source func() []Finding) { s.sources = append(s.sources, source) }
 
 func (s *Service) watched() (all []Finding) {
@@ -84,12 +86,12 @@ func (s *Service) watched() (all []Finding) {
 	return all
 }
 
-// world is what one round has found.
+// observation holds the results of one evaluation round.
 type world struct {
 	findings
 
 	members, down int
-	silent        []string // members that have not answered
+	silent        []string // members that did not respond
 }
 
 func (w *world) minority() bool { return w.down > 0 && 2*w.down >= w.members }
@@ -141,7 +143,7 @@ func (s *Service) surveyNodes(w *world, all map[string]*status) {
 		st := all[m.Address]
 		if st == nil {
 			w.silent = append(w.silent, m.Address)
-			if isDown(&m) { // else it may be of a release without alarms
+			if isDown(&m) { // otherwise it may run a release without alarms
 				w.down++
 				w.lags(m.Address, lagUnreachable)
 			}
@@ -152,7 +154,7 @@ func (s *Service) surveyNodes(w *world, all map[string]*status) {
 		}
 		if r := st.Node.Raft; r != nil {
 			led, commit = led || knowsLeader(&st.Node), max(commit, r.Commit)
-			if r.Failure != "" || r.Applied < s.commit { // behind by a round, at any rate of writes
+			if r.Failure != "" || r.Applied < s.commit { // a full round behind, regardless of the write rate
 				w.lags(m.Address, lagLog)
 			}
 		}

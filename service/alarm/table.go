@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The conditions.
+// IDs of the conditions that can fire.
 const (
 	NoLeader            = "no_leader"
 	DatabaseDown        = "database_down"
@@ -41,17 +41,17 @@ const (
 	belowThreshold    = "below_threshold"
 )
 
-// The severities.
+// Severities.
 const (
-	Bad  = "error"   // something does not work
+	Bad  = "error"   // something has failed
 	Warn = "warning" // something is at risk
-	Note = "note"    // it may be intended
+	Note = "note"    // the situation may be intended
 )
 
-// Words are a text in English and in Chinese.
+// Words is a string in English and Chinese.
 type Words struct{ English, Chinese string }
 
-// In returns the text in a language: zh, or else English.
+// In returns the Chinese string if language is "zh", and the English string otherwise.
 func (w Words) In(language string) string {
 	if language == "zh" {
 		return w.Chinese
@@ -59,17 +59,17 @@ func (w Words) In(language string) string {
 	return w.English
 }
 
-// Condition is something that can be wrong. Names in braces stand for the parameters of a finding;
-// {name} is its subject.
+// Condition defines a type of alarm. Text and Cure, the suggested fix, are templates in which names
+// in braces are replaced by a finding's parameters. The parameter {name} is the subject.
 type Condition struct {
 	ID                string
 	Severity          string
-	For               time.Duration // that it has to last before it fires
+	For               time.Duration // how long it must hold before it fires
 	Title, Text, Cure Words
 
 	Meaning, Threshold string // Markdown for docs/reference; Threshold is "" if there is none
 
-	Silent bool   // it never fires
+	Silent bool   // reported while it holds, but never fires
 	Outage bool   // requests fail or are about to, so it ranks above others of its severity
 	CaseOf string // for a silent condition, the alarm that fires if it lasts; "" if there is none
 
@@ -82,7 +82,7 @@ func Table() []Condition {
 	return table[:n:n]
 }
 
-// Conditions returns the ids of Table.
+// Conditions returns the IDs of the conditions in Table.
 func Conditions() []string {
 	alarms := Table()
 	all := make([]string, len(alarms))
@@ -92,11 +92,11 @@ func Conditions() []string {
 	return all
 }
 
-// Lookup returns a condition, which may be silent.
+// Lookup returns the condition with the given ID, which may be silent.
 func Lookup(id string) Condition { return *conditionOf(id) }
 
-// ForCheck returns the condition that a check of the doctor reports or explains. It is zero if there
-// is none.
+// ForCheck returns the condition that a doctor check reports or explains, or the zero Condition if
+// there is none.
 func ForCheck(check string) Condition {
 	for i := range table {
 		if row := &table[i]; row.ID == check && !row.Silent || slices.Contains(strings.Fields(row.checks), check) {
@@ -106,7 +106,8 @@ func ForCheck(check string) Condition {
 	return Condition{}
 }
 
-// conditionOf also has an answer for a condition of a later release.
+// conditionOf returns the condition with the given ID. For an unknown ID, such as one from a newer
+// release, it returns a placeholder.
 func conditionOf(id string) *Condition {
 	for i := range table {
 		if table[i].ID == id {
@@ -116,8 +117,9 @@ func conditionOf(id string) *Condition {
 	return &Condition{ID: id, Severity: Warn, Title: Words{id, id}, Text: Words{id, id}}
 }
 
-// ExpiresSoon reports whether a certificate should have been renewed: 21 days before its end, which
-// is less than the 30 at which that is usual, or in the last quarter of a shorter life.
+// ExpiresSoon reports whether a certificate is overdue for renewal: it has less than 21 days and
+// less than a quarter of its lifetime left. Certificates are usually renewed 30 days before they
+// expire.
 func ExpiresSoon(c *x509.Certificate) bool {
 	return time.Until(c.NotAfter) < min(21*24*time.Hour, c.NotAfter.Sub(c.NotBefore)/4)
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// concerns reports whether an alarm is one of a team: the card of its service names the team, or no
-// card names any and the role of that name may write its subject.
+// belongsToTeam reports whether an alarm belongs to a team. It does if the service's catalog entry
+// names the team or, when no team is named, if the role with that name may write the alarm's
+// subject.
 func (s *Service) concerns(team string, a *Alarm) bool {
 	if a.Team != "" || a.Subject.Namespace == "" || s.o.Writes == nil {
 		return a.Team == team
@@ -16,7 +17,8 @@ func (s *Service) concerns(team string, a *Alarm) bool {
 	return s.o.Writes(team, a.resource())
 }
 
-// CheckNewReceiver returns why a receiver cannot be added. One that exists just so is no obstacle.
+// CheckNewReceiver returns an error if r cannot be added. An existing receiver with the same name,
+// URL and teams and no other filters is not a conflict.
 func (s *Service) CheckNewReceiver(r *Receiver) error {
 	if err := r.checkFilters(); err != nil {
 		return err
@@ -30,9 +32,12 @@ func (s *Service) CheckNewReceiver(r *Receiver) error {
 	return r.Check()
 }
 
-// PlanTeam checks that a receiver can get the alarms of a team, or cease to, and returns the write.
-// An empty filter matches all. So a receiver without teams is refused, as it would lose the other
-// alarms, and one that loses its last team is removed, as it would get them.
+// PlanTeam validates subscribing a receiver to a team's alarms, or unsubscribing it, and returns a
+// function that applies the change.
+//
+// An empty team filter matches all alarms. PlanTeam therefore rejects subscribing a receiver
+// without teams, which would lose its other alarms, and deletes a receiver that loses its last
+// team, which would otherwise get all alarms.
 func (s *Service) PlanTeam(ctx context.Context, receiver, team string, tell bool) (func() error, error) {
 	r := s.receivers.Get(receiver)
 	if _, err := withTeam(r, receiver, team, tell); err != nil {
@@ -50,7 +55,7 @@ func (s *Service) PlanTeam(ctx context.Context, receiver, team string, tell bool
 	}, nil
 }
 
-// withTeam returns nil for a receiver that is left without a team.
+// withTeam returns a copy of old with team added or removed. It returns nil if no team remains.
 func withTeam(old *Receiver, name, team string, tell bool) (next *Receiver, _ error) {
 	switch {
 	case old == nil && tell:

@@ -12,12 +12,13 @@ import (
 	"github.com/pharos-registry/pharos/service/notify"
 )
 
-// wording is a language: zh, or else English.
+// localizer formats alarm text in a language: Chinese for "zh", and English otherwise.
 type wording string
 
 func (w wording) of(english, chinese string) string { return Words{english, chinese}.In(string(w)) }
 
-// oneLine keeps a name that a client chose from passing for a line of the message.
+// oneLine truncates text and replaces nonprintable characters, so that a name chosen by a client
+// cannot forge a line in a notification.
 func oneLine(text string) string {
 	const most = 200
 	if len(text) > most {
@@ -42,10 +43,10 @@ func (c *Cause) name() string {
 	return oneLine(s.Name)
 }
 
-// Parameters returns those of the texts of a finding, in a language.
+// Parameters returns the finding's template parameters in the given language.
 func (f *Finding) Parameters(language string) map[string]string {
 	all := map[string]string{"name": f.name()}
-	switch f.Condition { // whose facts have fields of their own
+	switch f.Condition { // these conditions derive parameters from the subject or Facts
 	case ServiceDown:
 		all["serviceArgs"] = serviceArgs(f.Subject)
 	case ServiceShrunk, ConfigBehind:
@@ -58,7 +59,7 @@ func (f *Finding) Parameters(language string) map[string]string {
 	if f.Subject.Kind == ofNode {
 		all["node"] = all["name"]
 	}
-	more, _ := url.ParseQuery(f.Params) // what cannot be read is left out
+	more, _ := url.ParseQuery(f.Params) // malformed parameters are skipped
 	for name := range more {
 		all[name] = oneLine(more.Get(name))
 	}
@@ -86,7 +87,8 @@ func (w wording) guardReason(reason string) string {
 	return fmt.Sprintf(w.of("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(w)))
 }
 
-// threshold is empty for the finding of an earlier release, which has neither percentage.
+// threshold describes the ServiceShrunk threshold. It returns "" for a finding from an earlier
+// release, which has neither percentage.
 func (w wording) threshold(atMost, below string) string {
 	switch {
 	case atMost == "50":
@@ -100,7 +102,8 @@ func (w wording) threshold(atMost, below string) string {
 	}
 }
 
-// link returns the page of an alarm whose advice sends people to the console.
+// link returns the console URL for an alarm whose advice refers to the console, and "" for other
+// alarms.
 func (c *Cause) link(console string) string {
 	s := c.Subject
 	in := strings.TrimSuffix(console, "/") + "/#/ns/" + url.PathEscape(s.Namespace)
@@ -118,7 +121,7 @@ func (c *Cause) link(console string) string {
 	}
 }
 
-// Fill returns a text of a Condition with its parameters.
+// Fill replaces each {name} in a Condition template with its value from params.
 func Fill(text string, params map[string]string) string {
 	var pairs []string
 	for name, value := range params {
@@ -167,7 +170,7 @@ func (w wording) line(v *View) string {
 	return line + "\n"
 }
 
-// title counts the approvals that wait apart from what is wrong.
+// title returns a notification's title. It counts pending approvals separately from problems.
 func (w wording) title(all []View) string {
 	var firing, resolved, waiting int
 	for i := range all {
@@ -199,9 +202,10 @@ func (w wording) groupAdvice(v *View) string {
 	return Fill(conditionOf(v.Condition).Cure.In(string(w)), map[string]string{"serviceArgs": anyService})
 }
 
-// message groups sorted alarms by condition, with one line of advice for each, in limit bytes.
+// message builds a notification of at most limit bytes from sorted alarms. Consecutive alarms with
+// the same advice share one line of advice.
 func (w wording) message(due []*entry, node, console string, minority bool, limit int) notify.Message {
-	const reserve = 50 // for the number of those that do not fit
+	const reserve = 50 // bytes for the line that counts omitted alarms
 	foot := w.of("Sent by ", "发送节点：") + node
 	if minority {
 		foot += w.of(", which cannot reach a quorum, so its instance data may be incomplete", "（该节点无法连接多数派，实例数据可能不完整）")

@@ -11,15 +11,15 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Availability tells the lists of services what the record of availability knows. The zero value
-// knows nothing.
+// Availability adds SLA status and catalog entries to service lists. With the zero value, every
+// service has the state sla.Unknown.
 type Availability struct {
 	SLA   *sla.Service
 	Usage *usage.Service // not used
 	Cards *card.Service
 }
 
-// Of returns the one state of a service, with the instances that serve at this moment.
+// Of returns a service's SLA status, updated with the current number of serving instances.
 func (a Availability) Of(v *naming.View) sla.Status {
 	st := a.status(v.Key)
 	st.Serving = sla.Serving(v)
@@ -43,7 +43,7 @@ func (a Availability) status(k naming.Key) sla.Status {
 	return a.SLA.Status(k)
 }
 
-// troubled returns the services that are meant to run and do not run well.
+// troubled returns the services that are expected to run but are down, shrunk or flapping.
 func (a Availability) troubled() map[naming.Key]sla.Status {
 	if a.SLA == nil {
 		return nil

@@ -16,15 +16,15 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Limits of a comparison: the configs of a namespace, the bytes that are parsed for one
-// answer, and the keys that are listed of one kind for a config.
+// Comparison limits: configs per namespace, bytes parsed per response, and keys listed per config
+// in each of the added, removed and changed lists.
 const (
 	maxCompared      = 100_000
 	maxComparedBytes = 8 << 20
 	maxKeysListed    = 50
 )
 
-// The states of a name in two namespaces, seen from the left one.
+// States of a config name in a comparison of two namespaces.
 const (
 	OnlyLeft  = "left"
 	OnlyRight = "right"
@@ -32,20 +32,20 @@ const (
 	Same      = "same"
 )
 
-// compareOrder is the order of the states. It has all of them.
+// compareOrder maps every valid state to its sort key.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var compareOrder = map[string]int{Different: 0, OnlyLeft: 1, OnlyRight: 2, Same: 3}
 
-// Comparing is what is compared, and what of the result is returned.
+// Comparing selects the namespaces to compare and the rows to return.
 type Comparing struct {
-	Left, Right        string // namespaces, "" is the public one
+	Left, Right        string // namespaces; "" is the public namespace
 	Any, Group, DataID service.Search
 	States             []string
-	From, To           int // rows
+	From, To           int // row range; To is exclusive
 }
 
-// Check returns an error for an unknown state, or two equal namespaces.
+// Check returns an error if a state is unknown or the two namespaces are the same.
 func (c *Comparing) Check() error {
 	for _, s := range c.States {
 		if _, ok := compareOrder[s]; !ok {
@@ -68,10 +68,10 @@ type Side struct {
 	User      string `json:"user"`
 	Listeners int    `json:"listeners"`
 	May       string `json:"may"`
-	Gray      string `json:"grayNames,omitempty"` // of its gray copies, joined by commas
+	Gray      string `json:"grayNames,omitempty"` // comma-separated names of its canary versions
 }
 
-// Pair is a name in two namespaces.
+// Pair is a config name and its config in each of two namespaces.
 type Pair struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
@@ -83,18 +83,18 @@ type Pair struct {
 	found [2]*config.Found
 }
 
-// KeyChanges are the keys by which two texts differ: those of the right one, seen from the
-// left one.
+// KeyChanges lists the keys that were added, removed or changed from the left config to the right
+// config.
 type KeyChanges struct {
-	Semantic bool      `json:"semantic"` // false: the texts cannot be read as keys
+	Semantic bool      `json:"semantic"` // false if the configs were not compared by key
 	Added    []string  `json:"keysAdded"`
 	Removed  []string  `json:"keysRemoved"`
 	Changed  []string  `json:"keysChanged"`
-	Counts   KeyCounts `json:"counts"` // of all keys, also of those that are not listed
-	Masked   bool      `json:"masked"` // secrets were hidden, and are not compared
+	Counts   KeyCounts `json:"counts"` // includes keys omitted from the lists
+	Masked   bool      `json:"masked"` // secrets were masked and not compared
 }
 
-// KeyCounts are the numbers of keys.
+// KeyCounts counts added, removed and changed keys.
 type KeyCounts struct {
 	Added   int `json:"added"`
 	Removed int `json:"removed"`
@@ -103,9 +103,9 @@ type KeyCounts struct {
 
 // Comparison is the result of a comparison.
 type Comparison struct {
-	Pairs  []*Pair // the rows that were asked for
+	Pairs  []*Pair // the requested rows
 	Counts map[string]int
-	Total  int // rows in the states that were asked for
+	Total  int // number of rows in the requested states
 	Nodes  []peers.Answer
 }
 
@@ -128,7 +128,7 @@ func (c Configs) Compare(ctx context.Context, who auth.Viewer, secrets mask.View
 	return out, nil
 }
 
-// pairs returns the configs of two namespaces by their names, in no order.
+// pairConfigs matches the configs of two namespaces by group and data ID. The result is unsorted.
 func (c Configs) pairs(who auth.Viewer, what *Comparing) ([]*Pair, error) {
 	type name struct{ group, dataID string }
 	all := map[name]*Pair{}
@@ -168,8 +168,8 @@ func stateOf(left, right *config.Found) string {
 	}
 }
 
-// graysOf returns the digests of a config's gray copies by their names. Their rules are not
-// compared, as addresses belong to one environment.
+// canaryDigests returns the MD5 of each canary version of a config, keyed by name. Rollout rules
+// are not compared, because addresses are specific to one environment.
 func graysOf(x *config.Found) map[string]string {
 	if !x.Gray() {
 		return nil
@@ -181,7 +181,7 @@ func graysOf(x *config.Found) map[string]string {
 	return digests
 }
 
-// describe completes the rows of a comparison.
+// fillPairs sets the config details, listener counts and key changes of each row.
 func (c Configs) describe(ctx context.Context, who auth.Viewer, secrets mask.Viewer, tenant string, out *Comparison) {
 	keys := []config.Key{}
 	for _, r := range out.Pairs {
@@ -190,7 +190,7 @@ func (c Configs) describe(ctx context.Context, who auth.Viewer, secrets mask.Vie
 		}
 	}
 	n := c.Listeners.CountsHere()
-	if len(keys) > 0 { // without keys it would count all
+	if len(keys) > 0 { // with no keys, AddOthers would count the whole namespace
 		out.Nodes = c.Listeners.AddOthers(ctx, n, tenant, keys)
 	}
 	side := func(x *config.Found) *Side {
@@ -209,9 +209,9 @@ func (c Configs) describe(ctx context.Context, who auth.Viewer, secrets mask.Vie
 	}
 }
 
-// keyChanges returns the keys by which two configs differ. If the user may not see the
-// secrets of one of them, they are hidden in both: otherwise a guess on the other side would
-// reveal them.
+// keyChanges compares two configs by key, and subtracts their size from budget. If the user may not
+// see the secrets of one config, they are masked in both. Otherwise the user could test guesses on
+// the other side.
 func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, right *config.Found, room *int) *KeyChanges {
 	out := &KeyChanges{Added: []string{}, Removed: []string{}, Changed: []string{}}
 	l, r := left.Item.Formal, right.Item.Formal
@@ -240,7 +240,7 @@ func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, righ
 	return out
 }
 
-// texts reads two configs. It reports false if one cannot be read now.
+// readContents returns the content of two configs. It reports false if either cannot be read.
 func (c Configs) texts(ctx context.Context, left, right *config.Found) (before, after string, ok bool) {
 	l, err := c.Config.Text(ctx, *left.Key, "")
 	if err != nil || l == nil {

@@ -1,5 +1,5 @@
-// Package catalog finds configs, instances and services by what is known of them, for the
-// tables of the console and for operations on many of them.
+// Package catalog filters, sorts and pages configs, instances and services for the console's tables
+// and for bulk operations.
 package catalog
 
 import (
@@ -15,33 +15,33 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-// The states by which configs are filtered.
+// Values of ConfigFilter.State.
 const (
-	ConfigGray     = "gray"     // it has gray copies
-	ConfigListened = "listened" // clients listen to it
-	ConfigBehind   = "behind"   // some of them are behind
+	ConfigGray     = "gray"     // has a canary version
+	ConfigListened = "listened" // has listeners
+	ConfigBehind   = "behind"   // has outdated listeners
 )
 
-// ConfigFilter selects configs. Blank fields select all.
+// ConfigFilter selects configs. An empty field matches all configs.
 type ConfigFilter struct {
-	Any, DataID, Group, App, Desc, User service.Search // Any is one of the others, or the tags
+	Any, DataID, Group, App, Desc, User service.Search // Any matches the data ID, group, app, description or tags
 	Types, Tags                         []string
 	Content                             []byte
-	After                               int64 // unix ms of the last change
+	After                               int64 // earliest modification time in Unix ms
 	State                               string
 }
 
-// Counted reports whether the filter needs the counts of all nodes.
+// Counted reports whether the filter needs listener counts from all nodes.
 func (f *ConfigFilter) Counted() bool { return f.State == ConfigListened || f.State == ConfigBehind }
 
-// blank reports whether the filter selects all.
+// isEmpty reports whether the filter matches all configs.
 func (f *ConfigFilter) blank() bool {
 	return f.Any.Blank() && f.DataID.Blank() && f.Group.Blank() && f.App.Blank() && f.Desc.Blank() && f.User.Blank() &&
 		len(f.Types)+len(f.Tags)+len(f.Content) == 0 && f.After <= 0 && f.State == ""
 }
 
-// fits reports whether a config is selected, apart from its content. The comparisons that
-// cost most come last.
+// matches reports whether a config passes the filter, ignoring Content. The most expensive
+// comparisons come last.
 func (f *ConfigFilter) fits(x config.Found, n listeners.Counts) bool {
 	k, v, about := x.Key, x.Item.Formal, x.About()
 	switch {
@@ -54,7 +54,7 @@ func (f *ConfigFilter) fits(x config.Found, n listeners.Counts) bool {
 	return true
 }
 
-// hasAll reports whether a list with commas has all wanted items.
+// hasAll reports whether a comma-separated list contains every item in want.
 func hasAll(list string, want []string) bool {
 	if len(want) == 0 {
 		return true
@@ -63,14 +63,14 @@ func hasAll(list string, want []string) bool {
 	return !slices.ContainsFunc(want, func(t string) bool { return !slices.Contains(has, t) })
 }
 
-// Configs finds configs.
+// Configs searches and compares configs.
 type Configs struct {
 	Config    *config.Service
 	Listeners *listeners.Service
 }
 
-// Find returns the configs of a namespace, nil is all, that the filter selects and the user
-// may see, in no order.
+// Find returns the unsorted configs of a namespace that match the filter and that who may see. A
+// nil tenant means all namespaces.
 func (c Configs) Find(ctx context.Context, who auth.Viewer, secrets mask.Viewer, f *ConfigFilter, n listeners.Counts, tenant *string) ([]config.Found, error) {
 	found := c.Config.Cache().Seen(who, tenant, func(x config.Found) bool { return f.fits(x, n) })
 	if len(f.Content) == 0 {
@@ -86,7 +86,7 @@ func (c Configs) Find(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 	return with, err
 }
 
-// FindIn is Find in one namespace, with the counts that the filter needs.
+// FindIn is like Find for one namespace, but fetches the listener counts if the filter needs them.
 func (c Configs) FindIn(ctx context.Context, who auth.Viewer, secrets mask.Viewer, f *ConfigFilter, tenant string) ([]config.Found, error) {
 	var n listeners.Counts
 	if f.Counted() {
@@ -96,8 +96,8 @@ func (c Configs) FindIn(ctx context.Context, who auth.Viewer, secrets mask.Viewe
 	return c.Find(ctx, who, secrets, f, n, &tenant)
 }
 
-// CompareConfigs returns the order of configs by a column, then by name; by name only for
-// an unknown one.
+// CompareConfigs returns a function that orders configs by a column and then by name. For an
+// unknown column it orders by name only.
 func CompareConfigs(by string, n listeners.Counts) func(a, b config.Found) int {
 	names := func(a, b config.Found) int {
 		return cmp.Or(cmp.Compare(a.Key.DataID, b.Key.DataID), cmp.Compare(a.Key.Group, b.Key.Group), cmp.Compare(a.Key.Tenant, b.Key.Tenant))
@@ -128,16 +128,16 @@ func CompareConfigs(by string, n listeners.Counts) func(a, b config.Found) int {
 	}
 }
 
-// Facet is a value of a column, and how many configs have it.
+// Facet is a column value and the number of configs that have it.
 type Facet struct {
 	Value string `json:"value"`
 	Count int    `json:"count"`
 }
 
-// maxFacets limits the values of one column.
+// maxFacets limits the facets of each column.
 const maxFacets = 50
 
-// Facets returns the most frequent values of some columns.
+// Facets returns the most frequent groups, types, applications and tags among found.
 func Facets(found []config.Found) map[string][]Facet {
 	groups, types, apps, tags := map[string]int{}, map[string]int{}, map[string]int{}, map[string]int{}
 	for _, x := range found {

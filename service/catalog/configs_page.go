@@ -11,22 +11,22 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// ConfigQuery asks for a page of configs.
+// ConfigQuery selects a page of configs.
 type ConfigQuery struct {
 	Filter   ConfigFilter
-	Tenant   *string // nil is all namespaces
-	By       string  // as in CompareConfigs
+	Tenant   *string // nil means all namespaces
+	By       string  // sort column; see CompareConfigs
 	Down     bool
-	From, To int // the first row, and that behind the last
+	From, To int // row range; To is exclusive
 	Facets   bool
 }
 
-// ConfigPage answers a ConfigQuery.
+// ConfigPage is the result of a ConfigQuery.
 type ConfigPage struct {
 	Rows      []config.Found
 	Total     int
-	Facets    map[string][]Facet // nil unless they were asked for
-	Listeners listeners.Counts   // of the rows, on the nodes that have answered
+	Facets    map[string][]Facet // nil unless requested
+	Listeners listeners.Counts   // counts for Rows from the nodes that responded
 	Nodes     []peers.Answer
 }
 
@@ -38,7 +38,7 @@ func (c Configs) Page(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 	}
 	counted := q.By == "listeners" || q.Filter.Counted()
 	if counted {
-		var asked []config.Key // none: all of the namespace
+		var asked []config.Key // empty means the whole namespace
 		if q.Tenant == nil {
 			asked = keysOf(c.Config.Configs(nil))
 		}
@@ -62,7 +62,8 @@ func (c Configs) Page(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 	return p, nil
 }
 
-// read takes the page from the order and the counts that are kept, and looks at no config behind it.
+// fillFromIndex builds the page from the cache's sorted index and facet counts, without visiting
+// configs after the page.
 func (p *ConfigPage) read(cache *config.Cache, q *ConfigQuery) {
 	all, total := cache.ByName(q.Tenant, q.Down)
 	p.Total = total
@@ -89,7 +90,7 @@ func (p *ConfigPage) read(cache *config.Cache, q *ConfigQuery) {
 	p.Facets = map[string][]Facet{"groupName": of(config.ColumnGroup), "type": of(config.ColumnType), "appName": of(config.ColumnApp), "tags": of(config.ColumnTag)}
 }
 
-// choose takes the page from the configs that were found.
+// fillFromMatches builds the page by sorting the configs that matched the filter.
 func (p *ConfigPage) choose(found []config.Found, q *ConfigQuery) {
 	if q.Facets {
 		p.Facets = Facets(found)

@@ -19,7 +19,7 @@ import (
 
 func one[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// change does something to a config.
+// applyRandomChange applies a random operation to a config.
 func change(t *testing.T, r *rand.Rand, db *persistence.DB, k config.Key) {
 	t.Helper()
 	by, tags := persistence.Writer{Time: time.Now()}, one(r, nil, new(""), new("x"), new("x,y"), new("z,,y"))
@@ -36,8 +36,8 @@ func change(t *testing.T, r *rand.Rand, db *persistence.DB, k config.Key) {
 	}
 }
 
-// TestKeptPagesAreThoseComputed compares pages, totals and facets after random changes with what
-// a look at each config gives, for users who see all, a part or nothing.
+// After random changes, the pages, totals and facets from the index must equal those from a full
+// scan, for users who can see all, some or none of the configs.
 func TestKeptPagesAreThoseComputed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

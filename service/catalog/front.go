@@ -2,13 +2,13 @@ package catalog
 
 import "github.com/pharos-registry/pharos/service"
 
-// front keeps the first n of the rows that it is given, so that a scan needs no memory for the rest.
+// topN retains the first n rows in sort order, so that a scan does not hold all rows in memory.
 type front[T any] struct {
 	n       int
 	compare func(a, b T) int
 
 	rows []T
-	cut  bool // rows has been cut, and begins with n sorted ones
+	cut  bool // rows has been truncated, so its first n elements are sorted
 }
 
 func (f *front[T]) add(row T) {
@@ -20,5 +20,5 @@ func (f *front[T]) add(row T) {
 	}
 }
 
-// from returns the first n rows from a place on, sorted.
+// rowsFrom returns the sorted rows from index start up to n.
 func (f *front[T]) from(place int) []T { return service.Window(f.rows, place, f.n, f.compare) }

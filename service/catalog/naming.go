@@ -11,17 +11,17 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// InstanceFilter selects instances. Blank fields select all.
+// InstanceFilter selects instances. An empty field matches all instances.
 type InstanceFilter struct {
-	All       bool // of all namespaces
+	All       bool // search all namespaces
 	Namespace string
 	Service   string
 	Group     string
 	Cluster   string
 	Health    string // "healthy" or "unhealthy"
 	Enabled   string // "true" or "false"
-	Metadata  string // a name, or name=value
-	Host      string // the whole address without the port
+	Metadata  string // key or key=value
+	Host      string // exact address, without the port
 	Any, IP   service.Search
 }
 
@@ -43,12 +43,12 @@ func (f *InstanceFilter) fits(p naming.Placed) bool {
 	return f.IP.Match(address) && (f.Any.Match(address) || f.Any.Match(p.Key.Service))
 }
 
-// blank reports whether f selects all instances of its namespaces.
+// isEmpty reports whether f matches every instance in its namespaces.
 func (f *InstanceFilter) blank() bool {
 	return f.Service+f.Group+f.Cluster+f.Health+f.Enabled+f.Metadata+f.Host == "" && f.Any.Blank() && f.IP.Blank()
 }
 
-// each calls fn with the instances of some services that f selects.
+// forEachMatch calls fn for each instance of services that matches f.
 func (f *InstanceFilter) each(services []*naming.Brief, fn func(naming.Placed)) {
 	var placed []naming.Placed
 	for _, b := range services {
@@ -64,7 +64,7 @@ func (f *InstanceFilter) each(services []*naming.Brief, fn func(naming.Placed)) 
 	}
 }
 
-// scopeOf returns one namespace or all, as far as a user may see them.
+// scopeOf returns the viewer's scope for one namespace, or for all namespaces if all is set.
 func scopeOf(all bool, namespace string, who auth.Viewer) naming.Scope {
 	if all {
 		return naming.Scope{Who: who}
@@ -72,14 +72,14 @@ func scopeOf(all bool, namespace string, who auth.Viewer) naming.Scope {
 	return naming.Scope{Namespace: service.NamespaceID(namespace), Who: who}
 }
 
-// Rows says which rows of a list are wanted: those from one place up to another, in the order of a column.
+// Rows selects the rows from From up to but excluding To, in a list sorted by the column By.
 type Rows struct {
 	From, To   int
 	By         string
 	Descending bool
 }
 
-// inOrder returns the comparison of r, of which compare is the ascending one.
+// withDirection returns compare, reversed if r is descending.
 func inOrder[T any](r Rows, compare func(a, b T) int) func(a, b T) int {
 	if r.Descending {
 		return func(a, b T) int { return compare(b, a) }
@@ -87,7 +87,8 @@ func inOrder[T any](r Rows, compare func(a, b T) int) func(a, b T) int {
 	return compare
 }
 
-// tagged reports whether metadata has an entry: a name, or name=value.
+// hasMetadata reports whether m has the entry want, which is a key or key=value. An empty want
+// always matches.
 func tagged(m *naming.Metadata, want string) bool {
 	if want == "" {
 		return true
@@ -97,17 +98,16 @@ func tagged(m *naming.Metadata, want string) bool {
 	return ok && (!exact || v == strings.TrimSpace(value))
 }
 
-// Instances returns the instances that the filter selects and the user may see, in no
-// order.
+// Instances returns the unsorted instances that match the filter and that who may see.
 func Instances(n *naming.Service, who auth.Viewer, f *InstanceFilter) (found []naming.Placed) {
 	f.each(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(p naming.Placed) { found = append(found, p) })
 	return found
 }
 
-// InstancePage returns some rows of Instances, and how many there are.
+// InstancePage returns one sorted page of Instances, and the total number of matches.
 func InstancePage(n *naming.Service, who auth.Viewer, f *InstanceFilter, r Rows) (page []naming.Placed, total int) {
 	in, first := scopeOf(f.All, f.Namespace, who), front[naming.Placed]{n: r.To, compare: inOrder(r, CompareInstances(r.By))}
-	if f.blank() && r.By == "ip" && !r.Descending { // only a few services have to be visited
+	if f.blank() && r.By == "ip" && !r.Descending { // the address index avoids visiting most services
 		f.each(n.FirstByAddress(in, r.To), first.add)
 		return first.from(r.From), n.Sum(in).Placed
 	}
@@ -118,8 +118,8 @@ func InstancePage(n *naming.Service, who auth.Viewer, f *InstanceFilter, r Rows)
 	return first.from(r.From), total
 }
 
-// CompareInstances returns the order of instances by a column, then by address; by address
-// only for an unknown one.
+// CompareInstances returns a function that orders instances by a column and then by address. For an
+// unknown column it orders by address only.
 func CompareInstances(by string) func(a, b naming.Placed) int {
 	place := func(a, b naming.Placed) int {
 		if c := service.CompareAddresses(a.Shown.IP, b.Shown.IP); c != 0 {
@@ -153,7 +153,7 @@ func CompareInstances(by string) func(a, b naming.Placed) int {
 	}
 }
 
-// then returns an order by a first comparison, and by a second one, which is made only if it is needed.
+// thenBy returns a comparison that uses first, and calls second only to break ties.
 func then[T any](first, second func(a, b T) int) func(a, b T) int {
 	return func(a, b T) int {
 		if c := first(a, b); c != 0 {
@@ -163,7 +163,7 @@ func then[T any](first, second func(a, b T) int) func(a, b T) int {
 	}
 }
 
-// The kinds of services.
+// Service kinds.
 const (
 	Ephemeral  = "ephemeral"
 	Persistent = "persistent"
@@ -179,19 +179,19 @@ func kindOf(ephemeral bool) string {
 	return Persistent
 }
 
-// ServiceFilter selects services. Blank fields select all.
+// ServiceFilter selects services. An empty field matches all services.
 type ServiceFilter struct {
-	All        bool // of all namespaces
+	All        bool // search all namespaces
 	Namespace  string
 	Any, Group service.Search
 	Kind       string
-	Metadata   string // a name, or name=value
+	Metadata   string // key or key=value
 	State      string // see CheckServiceState
 }
 
-// serviceStates are the states by which services are filtered.
+// serviceStates maps each valid ServiceFilter.State to its predicate.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var serviceStates = map[string]func(*naming.Brief) bool{
 	"":          func(*naming.Brief) bool { return true },
 	"healthy":   func(v *naming.Brief) bool { return v.Len() > 0 && v.Healthy() == v.Len() },
@@ -204,10 +204,11 @@ var serviceStates = map[string]func(*naming.Brief) bool{
 	sla.Up: never, sla.Shrunk: never, sla.Flapping: never, sla.Gone: never, sla.Unknown: never, degraded: never,
 }
 
-// never is for the states that only Availability knows.
+// matchNone is the predicate of the states that depend on SLA data, which Availability.hasState
+// evaluates instead.
 func never(*naming.Brief) bool { return false }
 
-// CheckServiceState returns an error for an unknown state of services.
+// CheckServiceState returns an error if state is not a valid ServiceFilter.State.
 func CheckServiceState(state string) error {
 	if serviceStates[state] == nil {
 		return service.Errorf(service.BadParam, "state must be up, shrunk, flapping, degraded, down, gone, unknown, healthy, unhealthy, offline, empty or protected")
@@ -215,7 +216,7 @@ func CheckServiceState(state string) error {
 	return nil
 }
 
-// Services returns the services that the filter selects and the user may see, in no order.
+// Services returns the unsorted services that match the filter and that who may see.
 func Services(n *naming.Service, who auth.Viewer, f *ServiceFilter) []*naming.View {
 	return viewsOf(n, slices.DeleteFunc(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(b *naming.Brief) bool { return !f.names(b.Key()) || !f.fits(b) }))
 }
@@ -235,13 +236,13 @@ func (f *ServiceFilter) fits(v *naming.Brief) bool {
 	return (f.Kind == "" || f.Kind == kindOf(v.Ephemeral)) && tagged(v.Metadata(), f.Metadata) && serviceStates[f.State](v)
 }
 
-// CompareServices returns the order of services by a column, then by name; by name only for
-// an unknown one.
+// CompareServices returns a function that orders services by a column and then by name. For an
+// unknown column it orders by name only.
 func CompareServices(n *naming.Service, by string) func(x, y *naming.View) int {
 	return Availability{}.Compare(n, by, nil, nil)
 }
 
-// compareBriefs is CompareServices.
+// compareBriefs is like CompareServices for service summaries.
 func compareBriefs(by string) func(x, y *naming.Brief) int {
 	names := func(x, y *naming.Brief) int {
 		a, b := x.Key(), y.Key()

@@ -16,21 +16,21 @@ import (
 // degraded selects the services that have the level sla.LevelWarn.
 const degraded = "degraded"
 
-// ServiceQuery selects the rows of the one list of services.
+// ServiceQuery selects the rows of the service list.
 type ServiceQuery struct {
 	ServiceFilter
 
-	Name  string       // the whole name
-	Cards *card.Filter // nil leaves out the services that have only a card
-	Also  []naming.Key // are listed even if the registry has dropped them
+	Name  string       // exact service name
+	Cards *card.Filter // if nil, services that have only a catalog entry are omitted
+	Also  []naming.Key // listed even if the registry has removed them
 }
 
-// blank reports whether q selects all services of its namespaces.
+// isEmpty reports whether q matches every service in its namespaces.
 func (q *ServiceQuery) blank() bool {
 	return q.Name+q.Kind+q.Metadata+q.State == "" && q.Any.Blank() && q.Group.Blank() && (q.Cards == nil || q.Cards.Blank())
 }
 
-// Summary has the figures of a list of services.
+// Summary holds the totals of a service list.
 type Summary struct {
 	Services  int `json:"services"`
 	Instances int `json:"instances"`
@@ -41,14 +41,14 @@ type Summary struct {
 	Degraded  int `json:"degraded"`
 }
 
-// serviceList is the list of one query and one user.
+// serviceList evaluates one ServiceQuery for one user.
 type serviceList struct {
 	Availability
 
 	n        *naming.Service
 	who      auth.Viewer
 	q        *ServiceQuery
-	filter   ServiceFilter // that of q without the state
+	filter   ServiceFilter // q's filter without State
 	troubles map[naming.Key]sla.Status
 }
 
@@ -64,23 +64,25 @@ func (l *serviceList) named(k naming.Key) bool {
 	return (l.q.Name == "" || k.Service == l.q.Name) && l.filter.names(k) && l.who.Sees(k.Resource())
 }
 
-// has reports whether a service belongs to the list, if it is registered or has another reason to.
+// matches reports whether a service passes the query's filters. It does not check that the service
+// is registered.
 func (l *serviceList) has(b *naming.Brief) bool {
 	return l.named(b.Key()) && l.filter.fits(b) && l.is(b, l.q.State) && (l.q.Cards == nil || l.Cards == nil || l.Cards.Matches(b.Key(), l.q.Cards))
 }
 
-// registered returns the services of the list that the registry has.
+// registered returns the matching services that are in the registry.
 func (l *serviceList) registered() []*naming.Brief {
 	return slices.DeleteFunc(l.n.Briefs(l.scope()), func(b *naming.Brief) bool { return !l.has(b) })
 }
 
-// dropped returns the others: those that their callers miss, and those that have only a card.
+// unregistered returns the matching services that are not in the registry: those that are down and
+// were removed as empty, those in q.Also, and those that have only a catalog entry.
 func (l *serviceList) dropped() (out []*naming.Brief) {
 	var keys []naming.Key
 	for _, b := range removedServices(l.n, l.who, &l.filter, l.troubles) {
 		keys = append(keys, b.Key())
 	}
-	if l.q.State != "empty" { // that is the list of what can be deleted
+	if l.q.State != "empty" { // the "empty" filter lists services that can be deleted
 		if keys = append(keys, l.q.Also...); l.q.Cards != nil && l.Cards != nil {
 			keys = append(keys, l.Cards.Keys(l.named)...)
 		}
@@ -94,7 +96,8 @@ func (l *serviceList) dropped() (out []*naming.Brief) {
 	return out
 }
 
-// summary returns the figures of the list from the sums of its registered services.
+// summary computes the list's totals from the sums of its registered services and from its
+// unregistered services.
 func (l *serviceList) summary(sums *naming.Sums, dropped []*naming.Brief) Summary {
 	s := Summary{
 		Services: sums.Services + len(dropped), Instances: sums.Instances, Unhealthy: sums.Instances - sums.Healthy, Empty: sums.Empty, Protected: sums.Protected, Down: sums.Down,
@@ -125,21 +128,23 @@ func (l *serviceList) summary(sums *naming.Sums, dropped []*naming.Brief) Summar
 	return s
 }
 
-// Services returns the services of a query that the user may see, in no order: the registered
-// ones, those that their callers miss, and those that have only a card.
+// Services returns the unsorted services that match q and that who may see. Besides registered
+// services, it includes those that are down and were removed as empty, and those that have only a
+// catalog entry.
 func (a Availability) Services(_ context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery) []*naming.View {
 	l := a.list(n, who, q)
 	return viewsOf(n, append(l.registered(), l.dropped()...))
 }
 
-// ServicePage returns some rows of Services in an order of Compare, and the figures of all.
+// ServicePage returns one sorted page of Services, and the totals of all matches. See Compare for
+// the sort columns.
 func (a Availability) ServicePage(ctx context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery, r Rows) ([]*naming.View, Summary) {
 	l := a.list(n, who, q)
 	var (
 		some []*naming.Brief
 		sums naming.Sums
 	)
-	if q.blank() && r.By == "serviceName" && !r.Descending { // only the first services have to be visited
+	if q.blank() && r.By == "serviceName" && !r.Descending { // the name index avoids visiting most services
 		some, sums = n.FirstByName(l.scope(), r.To), n.Sum(l.scope())
 	} else {
 		some = l.registered()
@@ -166,7 +171,7 @@ func (a Availability) bySubscribers(ctx context.Context, services []*naming.Brie
 	return then(comparing(func(b *naming.Brief) int { return counts[b.Key()] }), compareBriefs("serviceName"))
 }
 
-// is reports whether a service has a state of the registry, or of its availability.
+// hasState reports whether a service is in the given registry state or SLA state.
 func (a Availability) is(b *naming.Brief, state string) bool {
 	if serviceStates[state](b) {
 		return true
@@ -175,8 +180,8 @@ func (a Availability) is(b *naming.Brief, state string) bool {
 	return st.State == state || state == degraded && st.HealthOf(b).Level == sla.LevelWarn
 }
 
-// Compare returns an order of views: by "owner", by "sla" with the worst first, or as
-// CompareServices does. ranked has the order of a Board, if there is one.
+// Compare is like CompareServices, but also supports the columns "owner" and "sla", which puts the
+// worst service first. If ranked is not empty, it gives the order of an sla.Board.
 func (a Availability) Compare(n *naming.Service, by string, _ []*naming.View, ranked []naming.Key) func(x, y *naming.View) int {
 	compare, brief := a.compare(by, ranked), once(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
 	return func(x, y *naming.View) int { return compare(brief(x), brief(y)) }
@@ -188,7 +193,7 @@ func (a Availability) compare(by string, ranked []naming.Key) func(x, y *naming.
 	case by == "owner" && a.Cards != nil:
 		return then(comparing(once(func(b *naming.Brief) string {
 			c := a.Cards.Get(b.Key())
-			return cmp.Or(strings.ToLower(c.Owner+c.Team), "\xff") // those of nobody come last
+			return cmp.Or(strings.ToLower(c.Owner+c.Team), "\xff") // services without an owner sort last
 		})), rest)
 	case by == "sla":
 		places := make(map[naming.Key]int, len(ranked))
@@ -204,7 +209,8 @@ func (a Availability) compare(by string, ranked []naming.Key) func(x, y *naming.
 	}
 }
 
-// once computes the value of each row once, as it is costly and may change during a sort.
+// memoize caches the value of each row, which is expensive to compute and could change during a
+// sort.
 func once[R comparable, V any](of func(R) V) func(R) V {
 	values := map[R]V{}
 	return func(row R) V {

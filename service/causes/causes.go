@@ -1,5 +1,5 @@
-// Package causes reports why instances are unhealthy, or are not checked. Only the node that
-// checks an instance, or receives its heartbeats, knows it.
+// Package causes reports why an instance is unhealthy or is not being checked. Only the instance's
+// owner, the node that checks it or receives its heartbeats, has this information.
 package causes
 
 import (
@@ -11,47 +11,47 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// question is the name of the call between nodes.
+// rpcCauses is the peer RPC that returns the causes known to a node.
 const question = "causes"
 
-// Service knows the causes of all nodes.
+// Service collects causes from the nodes that own the instances.
 type Service struct {
 	naming *naming.Service
-	checks *health.Scheduler // nil: persistent instances are not checked here
+	checks *health.Scheduler // nil if this node does not check persistent instances
 	peers  *peers.Nodes
 	owner  func(tag string) string
 }
 
-// New returns the service of a node. owner returns the node that owns a client's address;
-// checks may be nil. It registers an answer for the other nodes, so call it before the node
-// serves.
+// New returns a node's Service. The owner function returns the node that owns an instance address,
+// and checks may be nil. New registers a peer RPC handler, so call it before the node starts
+// serving.
 func New(n *naming.Service, checks *health.Scheduler, p *peers.Nodes, owner func(tag string) string) *Service {
 	s := &Service{n, checks, p, owner}
 	peers.Handle(p, question, func(q asked) []Cause { return s.here(q.Instances) })
 	return s
 }
 
-// Instance is an instance whose cause is wanted.
+// Instance identifies an instance to look up.
 type Instance struct {
 	Key     naming.Key `json:"key"`
 	At      naming.At  `json:"at"`
 	Healthy bool       `json:"-"`
 }
 
-// unknown is the cause if the node that knows it does not answer.
+// ownerUnreachable is the cause reported for an unhealthy instance whose owner does not respond.
 const unknown = "unknown: the node that checks this instance is unreachable"
 
 type asked struct {
 	Instances []Instance `json:"instances"`
 }
 
-// Cause is why an instance is unhealthy, or is not checked.
+// Cause describes why an instance is unhealthy or is not being checked.
 type Cause struct {
-	Text  string `json:"cause"` // "" if it is not known
-	Since int64  `json:"since"` // unix ms, 0 if it is not known
+	Text  string `json:"cause"` // "" if unknown
+	Since int64  `json:"since"` // Unix ms; 0 if unknown
 }
 
-// Of returns the causes for instances, in their order.
+// Of returns one cause for each instance, in the same order.
 func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
 	out := s.here(all)
 	if !s.elsewhere(all) {
@@ -72,7 +72,7 @@ func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
 	return out
 }
 
-// elsewhere reports whether another node owns one of the instances.
+// hasRemoteOwner reports whether another node owns any of the instances.
 func (s *Service) elsewhere(all []Instance) bool {
 	for i := range all {
 		if !s.owns(&all[i]) {
@@ -86,7 +86,8 @@ func (s *Service) owns(x *Instance) bool {
 	return s.owner(naming.Address(x.At.IP, x.At.Port)) == s.peers.Self()
 }
 
-// here returns the causes that this node knows, in the order of all.
+// localCauses returns one cause for each instance. The cause is empty unless this node owns the
+// instance.
 func (s *Service) here(all []Instance) []Cause {
 	out, now := make([]Cause, len(all)), time.Now()
 	for i := range all {

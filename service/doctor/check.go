@@ -6,7 +6,8 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 )
 
-// Check is a kind of finding. Names in braces stand for the parameters of a finding.
+// Check defines a kind of finding. Text and Cure, the suggested fix, are templates in which names
+// in braces are replaced by a finding's parameters.
 type Check struct {
 	ID       string
 	Severity string
@@ -16,8 +17,8 @@ type Check struct {
 	detects string // Markdown for docs/reference/doctor.md
 }
 
-// Checks returns all kinds of findings, causes before their effects. The conditions of package
-// alarm are among them.
+// Checks returns all checks, including the conditions of package alarm. Causes precede their
+// effects.
 func Checks() []Check {
 	all := slices.Clone(checks[:])
 	for i := range all {
@@ -33,7 +34,7 @@ func Checks() []Check {
 	return all
 }
 
-// conditionOf returns the alarm that a finding is, or of which it names a cause; "" if none.
+// conditionOf returns the alarm condition that a check reports or explains, or "" if there is none.
 func conditionOf(check string) string {
 	if c := alarm.ForCheck(check); !c.Silent {
 		return c.ID

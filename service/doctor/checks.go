@@ -4,9 +4,9 @@ package doctor
 // A row with only an ID takes the rest from its silent condition in package alarm.
 // ui/src/pages/cluster/doctor.zh.ts translates the checks that a server reports.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var checks = [...]Check{
-	// From where the command runs.
+	// On the machine that runs the command.
 	{
 		"server_name", Bad, "The host name {host} cannot be resolved from this machine.",
 		"Correct --server, or add the host name to DNS or /etc/hosts.",
@@ -58,7 +58,7 @@ var checks = [...]Check{
 		"The clocks of the command's machine and the server differ by more than 30 seconds.",
 	},
 
-	// Before a start.
+	// Before startup.
 	{
 		"settings_invalid", Bad, "The server cannot start with these settings: {error}.",
 		"Correct the setting. `pharos settings` shows the value and source of each setting.",
@@ -329,7 +329,7 @@ var checks = [...]Check{
 		"A service was looked up in the last 7 days, although its catalog entry marks it as deprecated or retired.",
 	},
 
-	// What production needs. A server for development is sound without it, so these are notes.
+	// Production readiness. A development server does not need these, so they are notes.
 	{
 		"single_node", Note, "Pharos runs on a single node, so clients cannot reach it while that node is down.",
 		"For high availability, run three nodes. Start each node with --mode cluster and the member list.",

@@ -12,10 +12,11 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// maxOld limits the old clients that one node reports.
+// maxLegacyClients limits the Nacos 1.x clients that one node reports.
 const maxOld = 10_000
 
-// oldClients returns the SDKs that subscribe here by UDP, or listen by long polls.
+// legacyClients returns this node's Nacos 1.x clients, which subscribe over UDP or listen with long
+// polling.
 func (s *Service) oldClients(who auth.Viewer) []string {
 	old := map[string]bool{}
 	add := func(ip, agent string) {
@@ -36,7 +37,8 @@ func (s *Service) oldClients(who auth.Viewer) []string {
 	return slices.Collect(maps.Keys(old))
 }
 
-// eachPoller leaves out our own agent and command line, which have no SDK to upgrade.
+// forEachPoller calls fn for each long-polling listener. It skips the Pharos agent and command
+// line, which have no SDK to upgrade.
 func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string)) {
 	for k := range cache.Watching() {
 		if !who.Sees(config.Resource(k)) {
@@ -50,7 +52,8 @@ func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string))
 	}
 }
 
-// governing returns the accounts of applications that may govern services, to those who may list users.
+// overprivilegedAccounts returns the application accounts that may also administer services. It
+// returns nil unless who may list users.
 func (s *Service) governing(who auth.Viewer) []string {
 	if !s.listsUsers(who) {
 		return nil
@@ -72,10 +75,12 @@ func (s *Service) listsUsers(who auth.Viewer) bool {
 	return s.o.Auth != nil && who.Sees(auth.Resource{Fixed: "console/users"})
 }
 
-// tokenNotice is how long before its end a token is reported, and how lately it must have been used.
+// tokenExpiryWindow is how long before its expiry a token is reported. The token must also have
+// been used within this window.
 const tokenNotice = 14 * 24 * time.Hour
 
-// credentials adds the programs that hold an administrator's password, and the tokens that programs are about to lose.
+// checkCredentials reports applications that use an administrator's password, tokens in use that
+// expire soon, and permissions that never match.
 func (s *Service) credentials(found *Findings, exams []exam, who auth.Viewer) {
 	if !s.listsUsers(who) {
 		return
@@ -89,7 +94,7 @@ func (s *Service) credentials(found *Findings, exams []exam, who auth.Viewer) {
 	}
 	now, notice := s.o.Now().UnixMilli(), tokenNotice.Milliseconds()
 	for _, t := range s.o.Auth.NamedTokens(nil) {
-		if now < t.Expires && t.Expires-now < notice && now-t.Used < notice && max(t.Expires, t.RequestedExpiry)-t.Created > notice { // a short one is meant to end
+		if now < t.Expires && t.Expires-now < notice && now-t.Used < notice && max(t.Expires, t.RequestedExpiry)-t.Created > notice { // short-lived tokens are expected to expire
 			ending = append(ending, t.Name+" ("+t.Maker+")")
 		}
 	}
@@ -99,7 +104,7 @@ func (s *Service) credentials(found *Findings, exams []exam, who auth.Viewer) {
 	s.ineffectivePermissions(found)
 }
 
-// ineffectivePermissions reports the permissions of roles and unexpired tokens that can never match.
+// checkPermissions reports the permissions of roles and unexpired tokens that can never match.
 func (s *Service) ineffectivePermissions(found *Findings) {
 	var names []string
 	for _, g := range s.o.Auth.Permissions("", false) {
@@ -137,7 +142,7 @@ func (s *Service) deprecatedServices(ctx context.Context, found *Findings, who a
 	}
 }
 
-// switches adds those that are set during an incident, and then forgotten.
+// checkSwitches reports switches that operators change during an incident and may forget to reset.
 func (all *Findings) switches(n *naming.Service) {
 	sw := n.Switches()
 	for name, on := range map[string]bool{"pushEnabled": sw.Push, "healthCheckEnabled": sw.Check, "distroEnabled": sw.Distro} {

@@ -12,10 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 )
 
-// maxSkew is how far the clocks of two nodes may differ.
+// maxSkew is the maximum tolerated clock difference between nodes.
 const maxSkew = time.Second
 
-// judgeCluster compares what the nodes have found. The first exam is that of this node.
+// checkCluster compares the reports of all nodes. The first report is this node's.
 func (s *Service) judgeCluster(found *Findings, exams []exam) {
 	alive := map[string]bool{}
 	for i := range exams {
@@ -44,13 +44,13 @@ func (s *Service) judgeCluster(found *Findings, exams []exam) {
 			voters = append(voters, shifted(x.Addr, portOffset))
 		}
 	}
-	if len(voters) == 0 { // the cluster has never formed
+	if len(voters) == 0 { // the cluster has not formed yet
 		voters = members
 	}
 	found.quorum(exams, voters, alive)
 }
 
-// Addresses adds what is wrong with a list of members.
+// Addresses reports member addresses that mix loopback and remote hosts, or whose ports overlap.
 func (all *Findings) Addresses(members []string) {
 	loopback := func(member string) bool {
 		host, _ := split(member)
@@ -69,7 +69,8 @@ func (all *Findings) Addresses(members []string) {
 	}
 }
 
-// links adds one finding for each fault of a node, with all nodes that see it.
+// checkLinks adds one finding for each connection fault of a node, listing the nodes that observe
+// it.
 func (all *Findings) links(exams []exam, alive map[string]bool) {
 	from := map[link][]string{}
 	for i := range exams {
@@ -91,7 +92,8 @@ func (all *Findings) links(exams []exam, alive map[string]bool) {
 	}
 }
 
-// clocks compares with the median, so that the odd node is blamed even if it is this one.
+// checkClocks compares each clock with the median, so that the outlier is reported even if it is
+// this node.
 func (all *Findings) clocks(own *exam) {
 	read := slices.DeleteFunc(append([]link{{To: own.Node, Answers: true}}, own.Links...), func(l link) bool { return !l.Answers })
 	slices.SortStableFunc(read, func(a, b link) int { return cmp.Compare(a.Ahead, b.Ahead) })
@@ -125,7 +127,8 @@ func (all *Findings) differences(exams []exam) {
 	}
 }
 
-// groups says which nodes agree, without the values: some are digests of secrets.
+// describeGroups lists the groups of nodes that share a value. It omits the values, because some
+// are digests of secrets.
 func groups(byValue map[string][]string) string {
 	var texts []string
 	for nodes := range maps.Values(byValue) {
@@ -138,7 +141,7 @@ func groups(byValue map[string][]string) string {
 func (all *Findings) quorum(exams []exam, voters []string, alive map[string]bool) {
 	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return !alive[v] }))
 	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
-	confirmed := slices.ContainsFunc(exams, func(e exam) bool { return e.Current }) // a leader has just reached a quorum
+	confirmed := slices.ContainsFunc(exams, func(e exam) bool { return e.Current }) // a leader has just been confirmed by a quorum
 	switch condition := alarm.QuorumCondition(confirmed, up, len(voters)); {
 	case condition == alarm.NoLeader:
 		all.Add("no_quorum", "", counts...)

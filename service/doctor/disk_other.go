@@ -2,5 +2,5 @@
 
 package doctor
 
-// FreeBytes reports that the room in a file system is not known here.
+// FreeBytes reports that free disk space is unknown on this platform.
 func FreeBytes(string) (free uint64, known bool) { return 0, false }

@@ -1,5 +1,5 @@
-// Package doctor finds what is wrong with a server or a cluster, and says what to do about it.
-// It writes nothing to the replicated log, so it works without a quorum.
+// Package doctor diagnoses a server or a cluster and suggests fixes. It does not write to the Raft
+// log, so it works without a quorum.
 package doctor
 
 import (
@@ -19,48 +19,48 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The calls between nodes.
+// Peer RPC names.
 const (
 	callClock = "doctor.clock"
 	callExam  = "doctor.exam"
 )
 
 const (
-	probeTime = 3 * time.Second // for one call or connection
-	examTime  = 4 * probeTime   // for all probes of another node
+	probeTime = 3 * time.Second // for one RPC or connection attempt
+	examTime  = 4 * probeTime   // for another node's complete report
 )
 
-// Dial opens a TCP connection, as net.Dialer.DialContext.
+// Dial opens a TCP connection, like net.Dialer.DialContext.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Options are what the service needs.
+// Options configures a Service.
 type Options struct {
-	Self    string // the address of this node
+	Self    string // this node's address
 	Version string
-	Skip    []string          // checks that are not reported
-	Shared  map[string]string // settings that all nodes must agree on, by key; they are compared, never reported
-	Unsaved bool              // this node has no schedule of backups
+	Skip    []string          // IDs of the checks to omit from reports
+	Shared  map[string]string // settings that must match on all nodes; values are never reported
+	Unsaved bool              // this node has no backup schedule
 	Now     func() time.Time
-	Local   func(context.Context) Findings // examines the machine and the process
+	Local   func(context.Context) Findings // checks the local machine and process
 
 	Auth   *auth.Service
-	Naming *naming.Service // nil: switched off
-	Config *config.Service // nil: switched off
-	Cards  *card.Service   // nil: none
-	Alarms *alarm.Service  // nil: none
+	Naming *naming.Service // nil if the naming module is disabled
+	Config *config.Service // nil if the config module is disabled
+	Cards  *card.Service   // optional
+	Alarms *alarm.Service  // optional
 
-	// Of a member of a cluster; nil on a standalone server.
+	// The following fields are nil on a standalone server.
 	Members *cluster.Membership
 	Peer    *peer.Node
 	Log     *raftlog.Node
-	Dial    Dial // to the ports of other members
+	Dial    Dial // connects to other members' ports
 }
 
-// Service examines the cluster.
+// Service runs the doctor's checks on all nodes.
 type Service struct{ o Options }
 
-// New returns the service of a node. It registers answers for the other nodes, so call it
-// before the node serves.
+// New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
+// serving.
 func New(o Options) *Service {
 	s := &Service{o}
 	if o.Peer != nil {
@@ -70,29 +70,30 @@ func New(o Options) *Service {
 	return s
 }
 
-// Report is the result of an examination.
+// Report is the result of a doctor run.
 type Report struct {
-	At       int64    `json:"at"`       // unix ms
-	Examined []string `json:"examined"` // the nodes that reported on themselves
-	Skipped  []string `json:"skipped"`  // checks
+	At       int64    `json:"at"`       // Unix ms
+	Examined []string `json:"examined"` // nodes that returned their own report
+	Skipped  []string `json:"skipped"`  // IDs of the skipped checks
 	Findings Findings `json:"findings"`
 }
 
-// exam is what one node finds of itself, and of its links to the others.
+// nodeReport holds one node's results for itself and for its links to the other nodes.
 type exam struct {
 	Node     string            `json:"node"`
 	Version  string            `json:"version"`
 	Shared   map[string]string `json:"shared"`
-	Current  bool              `json:"current"` // a majority has just confirmed that it has all writes
+	Current  bool              `json:"current"` // a quorum has just confirmed that the node has all writes
 	Links    []link            `json:"links"`
-	Old      []string          `json:"old"`     // clients
-	Wide     []string          `json:"wide"`    // accounts of applications
-	Holders  []string          `json:"holders"` // programs with an administrator's password
+	Old      []string          `json:"old"`     // Nacos 1.x clients
+	Wide     []string          `json:"wide"`    // application accounts that may administer services
+	Holders  []string          `json:"holders"` // applications that use an administrator's password
 	Unsaved  bool              `json:"unsaved"`
 	Findings Findings          `json:"findings"`
 }
 
-// Examine examines all nodes. It names only services and clients that a user may see.
+// Examine runs the checks on all nodes. The report names only services and clients that who may
+// see.
 func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 	var others []cluster.Answer[exam]
 	var wg sync.WaitGroup
@@ -138,7 +139,8 @@ func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 	return r
 }
 
-// judgeProduction adds what docs/production.md asks for. The first exam is that of this node.
+// checkProduction reports unmet recommendations of docs/production.md. The first report is this
+// node's.
 func (s *Service) judgeProduction(found *Findings, exams []exam) {
 	if len(exams[0].Links) == 0 {
 		found.Add("single_node", "")

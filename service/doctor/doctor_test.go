@@ -19,7 +19,8 @@ func texts(all Findings) string {
 	return st.Join(all, func(f Finding) string { return f.Node + "|" + f.Text })
 }
 
-// doctors starts a cluster. A node for which tune returns false has no doctor, as in older versions.
+// startDoctors starts a cluster. If configure returns false for a node, that node has no doctor, as
+// in older releases.
 func doctors(t *testing.T, tune func(i int, o *Options) bool) (c *st.Cluster, all []*Service) {
 	t.Helper()
 	c = st.New(t, 3)

@@ -11,33 +11,34 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 )
 
-// The severities.
+// Severities.
 const (
 	Bad  = alarm.Bad
 	Warn = alarm.Warn
 	Note = alarm.Note
 )
 
-// Finding is a fault with its cure.
+// Finding is a detected problem. Cure is the suggested fix.
 type Finding struct {
 	Check    string            `json:"check"`
 	Severity string            `json:"severity"`
-	Node     string            `json:"node,omitempty"` // "" is the whole cluster
+	Node     string            `json:"node,omitempty"` // "" means the whole cluster
 	Text     string            `json:"text"`
 	Cure     string            `json:"cure"`
-	Params   map[string]string `json:"params"` // for translations
+	Params   map[string]string `json:"params"` // template parameters, for translation
 
-	Condition string `json:"condition,omitempty"` // of the alarm that it is, or that it explains
-	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that it repeats
+	Condition string `json:"condition,omitempty"` // the alarm condition that it reports or explains
+	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that it duplicates
 }
 
 // Findings is a list of findings.
 type Findings []Finding
 
-// maxParam limits a parameter, in characters: clients choose some of them.
+// maxParam limits the length of a parameter in characters, because clients control some values.
 const maxParam = 500
 
-// Add adds a finding of one of the Checks, with pairs of a parameter's name and value.
+// Add appends a finding for one of the Checks. The pairs are alternating names and values of
+// template parameters.
 func (all *Findings) Add(check, node string, pairs ...string) {
 	c := Checks()[position(check)]
 	f := Finding{Check: check, Severity: c.Severity, Node: node, Params: map[string]string{"node": node}, Condition: conditionOf(check)}
@@ -49,7 +50,7 @@ func (all *Findings) Add(check, node string, pairs ...string) {
 	*all = append(*all, f)
 }
 
-// Sorted returns the findings but those of the checks to skip, the most urgent first.
+// Sorted returns the distinct findings, most urgent first, without the checks listed in skip.
 func (all *Findings) Sorted(skip []string) Findings {
 	out := slices.DeleteFunc(append(Findings{}, *all...), func(f Finding) bool { return slices.Contains(skip, f.Check) })
 	order := map[string]int{}
@@ -63,9 +64,9 @@ func (all *Findings) Sorted(skip []string) Findings {
 	return slices.CompactFunc(out, func(a, b Finding) bool { return a.Node == b.Node && a.Text == b.Text })
 }
 
-// addAlarms adds the alarms that fire, but those that the doctor has just examined itself.
+// addAlarms adds the firing alarms, except those that the doctor's own checks already cover.
 func (all *Findings) addAlarms(firing []alarm.View) {
-	const most = 20 // of one condition; the console has all
+	const most = 20 // the console lists the rest
 	counts := map[string]int{}
 	for i := range firing {
 		a, node := &firing[i], ""
@@ -99,7 +100,8 @@ func (all *Findings) markAlarm(a *alarm.View, node string) {
 	}
 }
 
-// Watched returns the findings that are conditions of a node, for package alarm.
+// Watched converts the findings that are also alarm conditions into node findings for
+// alarm.Service.Watch.
 func (all *Findings) Watched() (found []alarm.Finding) {
 	for _, f := range *all {
 		if f.Condition != f.Check {
@@ -114,8 +116,8 @@ func (all *Findings) Watched() (found []alarm.Finding) {
 	return found
 }
 
-// Translate gives the findings that are conditions their texts in a language. The console has
-// those of the other checks.
+// Translate localizes the findings that are alarm conditions. The console translates the other
+// checks.
 func (all *Findings) Translate(language string) {
 	for i := range *all {
 		f := &(*all)[i]
@@ -125,14 +127,15 @@ func (all *Findings) Translate(language string) {
 	}
 }
 
-// Known reports whether there is a check with that id.
+// Known reports whether a check with the given ID exists.
 func Known(check string) bool { return position(check) >= 0 }
 
 func position(check string) int {
 	return slices.IndexFunc(Checks(), func(c Check) bool { return c.ID == check })
 }
 
-// some names the first few of a list, and counts the rest.
+// abbreviateList joins the first few distinct names in sorted order, followed by a count of the
+// rest.
 func some(names []string) string {
 	const most = 5
 	names = slices.Compact(slices.Sorted(slices.Values(names)))

@@ -14,18 +14,19 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
-// portOffset is how far the port of gRPC is above that of HTTP, and that of peers below.
+// portOffset is the distance from the HTTP port up to the gRPC port, and down to the peer port.
 const portOffset = 1000
 
-// link is another member as one node reaches it.
+// link is the result of probing another member from one node.
 type link struct {
 	To      string        `json:"to"`
 	Answers bool          `json:"answers"`
-	Fault   string        `json:"fault"` // a check, "" if there is none
-	Ahead   time.Duration `json:"ahead"` // its clock, at least
+	Fault   string        `json:"fault"` // ID of the failed check; "" if none
+	Ahead   time.Duration `json:"ahead"` // minimum offset of the member's clock; negative if it is behind
 }
 
-// probeAll probes all other members, also those that are known to be down: to find out why.
+// probeAll probes all other members. It includes members that are known to be down, to determine
+// why.
 func (s *Service) probeAll(ctx context.Context) []link {
 	v := s.o.Members.View()
 	others := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.Member) bool { return m.Addr == v.Self })
@@ -68,11 +69,12 @@ func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
 	return l
 }
 
-// outside returns how far t is after an interval, or negative, before it. A clock that is read
-// during a call is right if it is anywhere within the call, so a slow answer is never a skew.
+// offsetFromInterval returns how far t lies after the interval [from, to], a negative duration if
+// it lies before, or 0 if it lies within. A clock reading is correct anywhere within the RPC, so a
+// slow response never looks like clock skew.
 func outside(t, from, to time.Time) time.Duration { return min(t.Sub(from), 0) + max(t.Sub(to), 0) }
 
-// knock returns an error unless a TCP port accepts a connection. It sends nothing.
+// probePort returns an error unless a TCP port accepts a connection. It sends no data.
 func knock(ctx context.Context, dial Dial, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
@@ -85,7 +87,7 @@ func knock(ctx context.Context, dial Dial, address string) error {
 
 func is[E error](err error) bool { return errors.As(err, new(E)) }
 
-// split returns the parts of a valid address.
+// splitAddress returns the host and port of an address, which must be valid.
 func split(address string) (host string, port int) {
 	host, text, _ := net.SplitHostPort(address)
 	port, _ = strconv.Atoi(text)

@@ -19,24 +19,24 @@ import (
 
 const leastFiles = 4096
 
-// Machine is what a node needs of its machine.
+// Machine describes the local resources of a node that the doctor checks.
 type Machine struct {
 	Node         string
-	Dir          string // for its data
-	NetworkFS    string // the type of Dir's file system, "" if that is local
-	MinFree      uint64 // bytes in Dir
-	OpenFiles    int    // the limit, 0 if the system has none
+	Dir          string // data directory
+	NetworkFS    string // Dir's network file system type; "" if it is local
+	MinFree      uint64 // required free bytes in Dir
+	OpenFiles    int    // open file limit; 0 if the system has none
 	Certificates []Certificate
 }
 
-// Certificate is one that a node shows.
+// Certificate is a TLS certificate that a node presents.
 type Certificate struct {
-	Use           string // to whom: clients or peers
+	Use           string // presented to clients or to peers
 	File, KeyFile string
-	Served        *x509.Certificate // nil: the one in File
+	Served        *x509.Certificate // the certificate in use; if nil, File is checked instead
 }
 
-// Machine adds what is wrong with a machine.
+// Machine checks a node's data directory, open file limit and certificates.
 func (all *Findings) Machine(m *Machine) {
 	if err := tryWrite(m.Dir); err != nil {
 		all.Add("data_unwritable", m.Node, "dir", m.Dir, "error", err.Error())
@@ -53,7 +53,7 @@ func (all *Findings) Machine(m *Machine) {
 	}
 }
 
-// Disk adds a finding if a machine has little space left.
+// Disk adds a finding if the data directory is low on free space.
 func (all *Findings) Disk(m *Machine) {
 	if free, known := FreeBytes(m.Dir); known && free < m.MinFree {
 		all.Add("disk_low", m.Node, "dir", m.Dir, "free", megabytes(free))
@@ -67,7 +67,7 @@ func tryWrite(dir string) error {
 		err = errors.Join(err, f.Close(), os.Remove(f.Name()))
 	}
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
-		return e.Err // without the random name
+		return e.Err // omit the random file name
 	}
 	return err
 }
@@ -93,9 +93,9 @@ func (all *Findings) certificate(node string, c Certificate) {
 	}
 }
 
-// Load adds a finding if this process is close to its limit of memory or of connections.
+// Load adds findings if this process is close to its connection limit or its memory limit.
 func (all *Findings) Load(node string, open, most int) {
-	if open > most-most*3/10 { // one port gets as little as eight tenths
+	if open > most-most*3/10 { // a single port may be limited to 80% of the total
 		all.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(most))
 	}
 	limit := min(cgroupLimit(os.DirFS("/")), uint64(max(debug.SetMemoryLimit(-1), 0)))
@@ -106,7 +106,7 @@ func (all *Findings) Load(node string, open, most int) {
 
 // cgroupLimit returns the lowest memory limit of this process's cgroup and its ancestors.
 func cgroupLimit(root fs.FS) uint64 {
-	files := []string{"memory/memory.limit_in_bytes", "memory.max"} // inside a container, v1 and v2
+	files := []string{"memory/memory.limit_in_bytes", "memory.max"} // cgroup v1 and v2, as seen inside a container
 	own, _ := fs.ReadFile(root, "proc/self/cgroup")                 // Linux only
 	_, dir, _ := strings.Cut(string(own), "0::")
 	for dir = strings.TrimSpace(dir); len(dir) > 1; dir = path.Dir(dir) {
@@ -114,7 +114,7 @@ func cgroupLimit(root fs.FS) uint64 {
 	}
 	limit := uint64(math.MaxUint64)
 	for _, name := range files {
-		text, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", name)) // a missing file is no limit
+		text, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", name)) // a missing file means no limit
 		if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
 			limit = min(limit, n)
 		}

@@ -17,11 +17,12 @@ import (
 const (
 	reachTime     = 10 * time.Second
 	maxClientSkew = 30 * time.Second
-	notReady      = "server is not ready: " // precedes the reason in the answer to a probe
+	notReady      = "server is not ready: " // precedes the reason in a readiness response
 )
 
-// FromOutside examines the way from this machine to a server, and adds the report that ask
-// gets from it. If the server is down or refuses, it reports what a client can see of that.
+// FromOutside checks the connection from this machine to a server, and adds the server's own
+// report, which fetch retrieves. If the server is down or rejects the request, FromOutside reports
+// what a client can observe.
 func FromOutside(ctx context.Context, c *http.Client, server *url.URL, ask func(context.Context) (Report, error)) Report {
 	r := Report{At: time.Now().UnixMilli(), Examined: []string{}, Skipped: []string{}}
 	var found Findings
@@ -39,7 +40,8 @@ func FromOutside(ctx context.Context, c *http.Client, server *url.URL, ask func(
 	return r
 }
 
-// reach sends the probe of readiness, which needs no login.
+// probeReadiness requests the readiness endpoint, which needs no authentication. It returns the
+// reason if the server is not ready, and whether a Pharos server responded.
 func (all *Findings) reach(ctx context.Context, c *http.Client, server *url.URL) (unready string, reached bool) {
 	sent := time.Now()
 	a, err := get(ctx, c, server.JoinPath("v1/console/health/readiness").String())
@@ -47,7 +49,7 @@ func (all *Findings) reach(ctx context.Context, c *http.Client, server *url.URL)
 	switch {
 	case err != nil:
 		all.unreachable(ctx, server, err)
-	case a.status == http.StatusBadRequest && strings.Contains(a.body, "HTTPS"): // Go and nginx say so
+	case a.status == http.StatusBadRequest && strings.Contains(a.body, "HTTPS"): // Go and nginx respond like this to plain HTTP on a TLS port
 		all.Add("wrong_scheme", server.Host, "scheme", "plain HTTP", "other", "https")
 	case a.status == http.StatusTooManyRequests:
 		all.Add("connections_refused", server.Host)
@@ -59,7 +61,8 @@ func (all *Findings) reach(ctx context.Context, c *http.Client, server *url.URL)
 		if d := outside(a.date, sent, time.Now()).Abs(); !a.date.IsZero() && d > maxClientSkew {
 			all.Add("client_clock", server.Host, "offset", d.Round(time.Second).String())
 		}
-		// An address without a port is an ingress for people, which SDKs do not use.
+		// An address without a port is assumed to be an ingress for browsers, which SDKs do not
+		// use.
 		if server.Port() != "" && knock(ctx, new(net.Dialer).DialContext, shifted(server.Host, portOffset)) != nil {
 			all.Add("grpc_unreachable", server.Host, "port", portAt(server.Host, portOffset))
 		}
@@ -92,8 +95,8 @@ func (all *Findings) unreachable(ctx context.Context, server *url.URL, err error
 	}
 }
 
-// turnsAway reports whether a server is at its limit of connections. It says so without TLS and
-// before any request, which an HTTP client may take for another protocol.
+// isAtConnectionLimit reports whether a server is rejecting new connections. Such a server sends a
+// plaintext 429 response before any request, which an HTTP client may mistake for another protocol.
 func turnsAway(ctx context.Context, server *url.URL) bool {
 	const refusal = "HTTP/1.1 429"
 	c, err := (&net.Dialer{Timeout: probeTime}).DialContext(ctx, "tcp", net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), server.Scheme)))
@@ -109,7 +112,7 @@ func turnsAway(ctx context.Context, server *url.URL) bool {
 type answer struct {
 	status int
 	body   string
-	date   time.Time // zero if there is none
+	date   time.Time // zero if the Date header is missing
 }
 
 func get(ctx context.Context, c *http.Client, address string) (answer, error) {
@@ -123,7 +126,7 @@ func get(ctx context.Context, c *http.Client, address string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxParam)) // a refusal may end with a reset
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxParam)) // a rejection may end with a connection reset
 	date, _ := http.ParseTime(resp.Header.Get("Date"))
 	return answer{resp.StatusCode, string(body), date}, resp.Body.Close()
 }

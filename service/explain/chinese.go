@@ -1,8 +1,9 @@
 package explain
 
-// chinese has the texts by their English formats. One that is missing stays English.
+// chinese maps English format strings to their translations. A string without an entry is not
+// translated.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var chinese = map[string]string{
 	"permission":        "权限",
 	"name":              "名称",

@@ -12,20 +12,21 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// ConfigQuestion asks which version of a config a client gets.
+// ConfigQuestion is a query for the version of a config that a client gets.
 type ConfigQuestion struct {
 	Client
 
 	Key    config.Key
-	MD5    string        // of the version that it should get; "" is any
-	Tag    string        // that it asks for
-	Labels config.Labels // "" is those with which it listens
+	MD5    string        // the expected version; "" accepts any
+	Tag    string        // the tag that the client requests
+	Labels config.Labels // "" means the labels of the client's listener
 
-	Connection string // ip:port of one of several listeners at the address; "" is all
-	Language   string // "zh", or else English
+	Connection string // ip:port that selects one listener at the address; "" means all
+	Language   string // "zh" for Chinese, otherwise English
 }
 
-// Config answers the question. It names other configs only if who may see them, and shows no content.
+// Config explains which version of a config a client gets. The result names other configs only if
+// who may see them, and never includes content.
 func (s *Service) Config(ctx context.Context, q ConfigQuestion, who auth.Viewer) (Explanation, error) {
 	e := account{language: q.Language}
 	if !s.permitted(&e, q.User, config.Resource(q.Key)) {
@@ -67,7 +68,7 @@ func (e *account) nameOf(c *config.Copy) string {
 	return e.say("canary version %s", c.Gray)
 }
 
-// copies adds a step for each copy of a config, and returns their digests.
+// addVersionSteps adds a step for each version of a config, and returns the MD5s of the versions.
 func (e *account) copies(it *config.Item, v config.Viewer, tag string, got *config.Text) (digests []string) {
 	first := it.View(v)
 	for _, c := range it.Candidates(v) {
@@ -106,7 +107,7 @@ func (e *account) attributes(v config.Viewer) string {
 	return strings.Join(append(has, strings.Fields(string(v.Labels))...), ", ")
 }
 
-// askListeners asks another node for the listeners of one address.
+// rpcListeners is the peer RPC that returns a config's listeners at one IP address.
 const askListeners = "explain.listeners"
 
 type listenersQuestion struct {
@@ -118,7 +119,7 @@ type listenersQuestion struct {
 
 type listener struct {
 	Node    string        `json:"node"`
-	Address string        `json:"address"` // of its connection
+	Address string        `json:"address"` // connection address
 	Viewer  config.Viewer `json:"viewer"`
 	MD5     string        `json:"md5"`
 	Behind  bool          `json:"behind"`
@@ -142,7 +143,8 @@ func (s *Service) listenersHere(q listenersQuestion) (out []listener) {
 	return out
 }
 
-// listening adds a step for each listener at the client's address, and returns the first one.
+// addListenerSteps adds a step for each listener at the client's address, and returns the
+// attributes of the first listener.
 func (s *Service) listening(ctx context.Context, e *account, q *ConfigQuestion, it *config.Item) config.Viewer {
 	if q.IP == "" {
 		return config.Viewer{}

@@ -1,5 +1,5 @@
-// Package explain says why a client does or does not get an instance, or a version of a config.
-// The verdict comes from the functions that answer clients; this package only puts it into words.
+// Package explain describes why a client does or does not get an instance or a config version. The
+// verdict comes from the same functions that serve clients; this package only describes it.
 package explain
 
 import (
@@ -15,23 +15,23 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Options are what the service needs.
+// Options configures a Service.
 type Options struct {
 	Naming   *naming.Service
 	Causes   *causes.Service
 	Config   *config.Service
 	Auth     *auth.Service
-	Enforced bool // clients have to log in
+	Enforced bool // clients must authenticate
 	Peers    *peers.Nodes
 
 	Intentions *intention.Gate
 }
 
-// Service explains.
+// Service builds explanations.
 type Service struct{ o Options }
 
-// New returns the service of a node. It registers an answer for the other nodes, so call it
-// before the node serves.
+// New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
+// serving.
 func New(o Options) *Service {
 	s := &Service{o}
 	peers.Handle(o.Peers, askListeners, s.listenersHere)
@@ -39,10 +39,10 @@ func New(o Options) *Service {
 	return s
 }
 
-// Client is whom a question is about. Blank fields are not known.
+// Client identifies the client that a query is about. An empty field is unknown.
 type Client struct {
 	IP   string
-	User string // that it logs in as
+	User string // the user that the client logs in as
 }
 
 // Explanation is a verdict with the steps that lead to it.
@@ -52,36 +52,36 @@ type Explanation struct {
 	Steps   []Step `json:"steps"`
 }
 
-// Step is one rule, or one fact that matters.
+// Step is one evaluated rule or relevant fact.
 type Step struct {
-	Outcome string `json:"outcome"` // yes, no or note
-	Reason  string `json:"reason"`  // for programs
+	Outcome string `json:"outcome"` // "yes", "no" or "note"
+	Reason  string `json:"reason"`  // machine-readable code
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
 }
 
-// The outcomes.
+// Values of Step.Outcome.
 const (
 	yes  = "yes"
 	no   = "no"
 	note = "note"
 )
 
-// Limits of what an explanation lists.
+// Limits on the items that an explanation lists.
 const (
 	maxInstances = 200
 	maxClients   = 20
 	maxNamesakes = 5
 )
 
-// account is an Explanation that is being written.
+// builder accumulates an Explanation in one language.
 type account struct {
 	Explanation
 
 	language string
 }
 
-// say formats a text in the language of the account.
+// sprintf is like fmt.Sprintf, but first translates format into the builder's language.
 func (e *account) say(format string, args ...any) string {
 	if e.language == "zh" {
 		format = cmp.Or(chinese[format], format)
@@ -93,7 +93,8 @@ func (e *account) add(outcome, reason, subject, format string, args ...any) {
 	e.Steps = append(e.Steps, Step{outcome, reason, subject, e.say(format, args...)})
 }
 
-// permitted reports whether the client may read r.
+// checkPermission reports whether the client may read r. If authentication is enforced, it adds a
+// step with the result.
 func (s *Service) permitted(e *account, user string, r auth.Resource) bool {
 	if !s.o.Enforced {
 		return true
@@ -112,7 +113,8 @@ func (s *Service) permitted(e *account, user string, r auth.Resource) bool {
 	return d.Allowed
 }
 
-// namesakes points to the most common mistake: a wrong namespace, group or case.
+// suggestNames adds a step that lists similar names, because a wrong namespace, group or letter
+// case is the most common mistake.
 func (e *account) namesakes(names []string) {
 	if len(names) > 0 {
 		e.add(note, "elsewhere", e.say("name"), "check the client's namespace, group and spelling; similar names: %s", strings.Join(names[:min(len(names), maxNamesakes)], ", "))

@@ -18,14 +18,14 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// lab is two nodes, of which the first one is asked.
+// fixture is a two-node cluster whose first node handles the queries.
 type lab struct {
 	*st.Cluster
 
 	t       *testing.T
 	explain *explain.Service
 	gate    *intention.Gate
-	who     auth.Viewer // who asks
+	who     auth.Viewer // the viewer for all queries
 }
 
 func newLab(t *testing.T, enforced bool) *lab {
@@ -68,7 +68,7 @@ func reasons(e explain.Explanation) string {
 
 func at(ip string) explain.Client { return explain.Client{IP: ip} }
 
-// Each verdict is compared with what such a client is answered.
+// Each verdict is compared with the response that the client actually gets.
 func TestInstances(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -177,7 +177,7 @@ func TestPermissions(t *testing.T) {
 			st.Equal(t, what, reasons(l.config(explain.ConfigQuestion{Client: client, Key: st.Config(config.Namespace(namespace), "x")})), want)
 			st.Equal(t, what, reasons(l.instances(explain.InstanceQuestion{Client: client, Key: st.Service(namespace, "x")})), strings.Replace(want, "missing", "not_registered", 1))
 		}
-		developer := l.User("r", "dev:*:*") // is user1
+		developer := l.User("r", "dev:*:*") // creates user1
 		check("no permission", "public", "user1", "forbidden")
 		check("who sees all is told of namesakes", "dev", "", "login, missing, elsewhere")
 		l.who = developer

@@ -12,18 +12,19 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// InstanceQuestion asks which instances of a service a client gets.
+// InstanceQuestion is a query for the instances of a service that a client gets.
 type InstanceQuestion struct {
 	Client
 
 	Key         naming.Key
-	Instance    string // ip:port; "" is all
-	Clusters    string // "" is those of the client's subscription, or all
+	Instance    string // ip:port; "" means all
+	Clusters    string // "" means the clusters of the client's subscription, or all
 	HealthyOnly bool
-	Language    string // "zh", or else English
+	Language    string // "zh" for Chinese, otherwise English
 }
 
-// Instances answers the question. It names other services only if who may see them.
+// Instances explains which instances of a service a client gets. The result names other services
+// only if who may see them.
 func (s *Service) Instances(ctx context.Context, q InstanceQuestion, who auth.Viewer) (Explanation, error) {
 	e := account{language: q.Language}
 	if !s.permitted(&e, q.User, q.Key.Resource()) {
@@ -69,8 +70,8 @@ func (q *InstanceQuestion) concerns(in *naming.Instance) bool {
 	return q.Instance == "" || q.Instance == naming.Address(in.IP, in.Port)
 }
 
-// delivery says how changes reach the client, and completes q from its first subscription. It
-// returns the client as intentions know it.
+// addDeliverySteps describes how changes reach the client, and defaults q.Clusters to the clusters
+// of its first subscription. It returns the caller identity that intentions evaluate.
 func (s *Service) delivery(ctx context.Context, e *account, q *InstanceQuestion) naming.Caller {
 	by := naming.Caller{Address: q.IP, User: q.User}
 	if refusal := s.o.Naming.Gate(false); refusal != "" {
@@ -91,7 +92,7 @@ func (s *Service) delivery(ctx context.Context, e *account, q *InstanceQuestion)
 	for _, x := range subs[:min(len(subs), maxClients)] {
 		e.add(note, "subscribed", q.IP, "is subscribed using %s; clusters: %s", x.Agent, cmp.Or(x.Clusters, e.say("all")))
 	}
-	e.Steps = slices.Compact(e.Steps) // several processes of one host
+	e.Steps = slices.Compact(e.Steps) // several processes on one host produce identical steps
 	by.App = subs[0].App
 	if s.o.Intentions.Covers(q.Key) {
 		by = s.caller(ctx, callerQuestion{q.Key, subs[0].ClientID}, by)
@@ -99,7 +100,7 @@ func (s *Service) delivery(ctx context.Context, e *account, q *InstanceQuestion)
 	return by
 }
 
-// askCaller asks another node as whom a client has subscribed.
+// rpcCaller is the peer RPC that returns the caller identity of a subscription.
 const askCaller = "explain.caller"
 
 type callerQuestion struct {
@@ -116,8 +117,8 @@ func (s *Service) callerHere(q callerQuestion) (by naming.Caller) {
 	return by
 }
 
-// caller completes what was asked by what intentions have judged: the address of the client's socket,
-// and the user that it has logged in as.
+// resolveCaller combines the identity in the query with the identity that intentions evaluated for
+// the subscription, which has the client's socket address and authenticated user.
 func (s *Service) caller(ctx context.Context, q callerQuestion, asked naming.Caller) naming.Caller {
 	by := s.callerHere(q)
 	if by == (naming.Caller{}) {
@@ -126,14 +127,15 @@ func (s *Service) caller(ctx context.Context, q callerQuestion, asked naming.Cal
 	return naming.Caller{Address: cmp.Or(by.Address, asked.Address), User: cmp.Or(asked.User, by.User), App: cmp.Or(by.App, asked.App)}
 }
 
-// judge adds a step for each instance that q concerns, and counts them.
+// addInstanceSteps adds a step for each instance that q selects. It returns how many of them the
+// client gets, and their total.
 func (s *Service) judge(ctx context.Context, e *account, q *InstanceQuestion, v *naming.View) (listed, all int) {
 	why, protected := v.Omissions(q.Clusters, q.HealthyOnly, q.IP, s.o.Naming.Labels())
 	if sel := v.Selector(); len(sel.Names) > 0 && !slices.Contains(why, naming.NotSelected) {
 		e.add(note, "selector_idle", e.say("selector"), "excludes no instances, because the client's labels (%s) match either all instances or none", s.labels(sel, q.IP))
 	}
 	var sick []causes.Instance
-	var steps []int // of the sick ones
+	var steps []int // index in e.Steps of each unhealthy instance
 	for i, in := range v.Instances {
 		if !q.concerns(in) {
 			continue
@@ -183,7 +185,7 @@ func (s *Service) describe(e *account, q *InstanceQuestion, v *naming.View, in *
 	}
 }
 
-// labels returns those of an address that a selector compares.
+// selectorLabels formats the labels of ip that a selector compares.
 func (s *Service) labels(sel naming.Selector, ip string) string {
 	var has map[string]string
 	if of := s.o.Naming.Labels(); of != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Limits of the denials that a node remembers. A denial beyond a limit is not recorded.
+// Limits on the denials that a node stores. A denial beyond a limit is not recorded.
 const (
 	denialTTL        = 10 * time.Minute
 	maxDenials       = 10_000
@@ -78,15 +78,15 @@ func (d *Denials) bucket(host string) *atomic.Int32 {
 	return &d.byHost[maphash.String(d.seed, host)%hostBuckets]
 }
 
-// Any reports whether any denial is recorded. It takes no lock, and d may be nil.
+// Any reports whether any denial is recorded. It does not lock, and d may be nil.
 func (d *Denials) Any() bool { return d != nil && d.total.Load() > 0 }
 
-// MayHave reports whether a denial may be recorded for host. It takes no lock.
+// MayHave reports whether a denial may be recorded for host. It does not lock.
 func (d *Denials) MayHave(host string) bool { return d.bucket(host).Load() > 0 }
 
 // Record remembers that an attempt was denied. user is empty if authentication failed.
 func (d *Denials) Record(a *Attempt, user string) {
-	// The strings of a request share memory with its body.
+	// Clone the strings, because they share memory with the request body.
 	now := time.Now()
 	e := deniedAttempt{a.mapText(func(s string) string { return strings.Clone(clip(s)) }), strings.Clone(user), now, now}
 	k, count := e.key(), d.bucket(e.Host)
@@ -155,13 +155,13 @@ type Denial struct {
 	User     string `json:"user"`     // empty if authentication failed
 	Resource string `json:"resource"` // as written in a permission
 	Action   string `json:"action"`
-	At       int64  `json:"at"` // unix ms
+	At       int64  `json:"at"` // Unix ms
 
 	// These fields are set if the client sent a namespace's display name instead of its ID.
 	NamespaceName string `json:"namespaceName,omitempty"`
 	NamespaceID   string `json:"namespaceId,omitempty"`
 
-	since int64 // when the request was first denied on this node, in unix ms
+	since int64 // when this node first denied the request, in Unix ms
 }
 
 // minDenialWindow is how long a denial that does not repeat is reported as a problem.
@@ -194,7 +194,7 @@ func separateDenials(parts []*Client) []*Client {
 	return parts
 }
 
-// noteDenial keeps the latest denial, and prefers one whose resource the viewer can see.
+// mergeDenial retains the latest denial, but prefers one whose resource the viewer can see.
 func (c *Client) noteDenial(d *Denial) {
 	switch old := c.Denial; {
 	case d == nil:
@@ -263,7 +263,8 @@ func (c *census) addDenials(namespaceIDs map[string]string) {
 	}
 }
 
-// sender identifies the client of an attempt. It reports false if the client's connection has closed.
+// identifySender identifies the client that made an attempt. It reports false if the client's
+// connection has closed.
 func (c *census) sender(a *Attempt) (id identity, agent string, ok bool) {
 	if a.Connection == "" {
 		if _, err := netip.ParseAddr(a.IP); err != nil {

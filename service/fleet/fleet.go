@@ -1,5 +1,6 @@
-// Package fleet knows clients as operators do: an application at an address, with all that it
-// registers, subscribes to, listens to and reads, over whichever connections and nodes.
+// Package fleet provides the console's client list. A client is an application at an IP address,
+// together with its instances, subscriptions, config listeners and config reads on all connections
+// and nodes.
 package fleet
 
 import (
@@ -20,16 +21,16 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// The questions that nodes ask each other.
+// Peer RPC names.
 const (
 	askClients = "fleet"
 	askUsers   = "fleet.users"
 )
 
-// Options are what the service needs.
+// Options configures a Service.
 type Options struct {
-	Naming     *naming.Service    // nil: switched off
-	Listeners  *listeners.Service // nil: switched off
+	Naming     *naming.Service    // nil if the naming module is disabled
+	Listeners  *listeners.Service // nil if the config module is disabled
 	Usage      *usage.Service
 	Intentions *intention.Gate
 	Peers      *peers.Nodes
@@ -37,23 +38,23 @@ type Options struct {
 	Denials    *Denials           // nil if client authorization is not enforced
 	Namespaces *namespace.Service // may be nil
 
-	Connections func() []nodes.Client // of gRPC, to this node
+	Connections func() []nodes.Client // returns this node's gRPC connections
 }
 
-// Service knows the clients of all nodes.
+// Service lists the clients of all nodes.
 type Service struct {
 	o       Options
 	missing *missingCache
 }
 
-// New returns the service of a node. It registers answers for the other nodes, so call it
-// before the node serves.
+// New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
+// serving.
 func New(o Options) *Service {
 	s := &Service{o, new(missingCache)}
 	peers.Handle(o.Peers, askClients, func(q question) peers.Rows[*Client] {
 		text := service.SearchFor(q.Text)
 		all, more := s.here(&q, naming.Roll{Scope: naming.Scope{Who: o.Auth.Viewer(q.User)}, First: peers.MaxRows, Text: text})
-		unfit := func(c *Client) int { // what does not fit is cut off first
+		unfit := func(c *Client) int { // clients that do not match the search are truncated first
 			if c.fits(text) {
 				return 0
 			}
@@ -66,56 +67,57 @@ func New(o Options) *Service {
 	return s
 }
 
-// The states of a client and of what it does, besides those of a listener.
+// States of a client and of its instances, subscriptions and configs. The listener states also
+// apply.
 const (
 	stateDenied    = "denied"    // its requests lack a permission, or an intention denies one of its subscriptions
-	stateEmpty     = "empty"     // such a service has no serving instance
-	stateUnhealthy = "unhealthy" // of an instance that it registers
-	stateOff       = "off"       // such an instance is switched off, or has no weight
+	stateEmpty     = "empty"     // a subscribed service has no serving instance
+	stateUnhealthy = "unhealthy" // a registered instance is unhealthy
+	stateOff       = "off"       // a registered instance is disabled or has weight 0
 	stateOK        = "ok"
-	stateReads     = "reads" // it only reads configs, and hears of no change
+	stateReads     = "reads" // it reads configs without listening for changes
 )
 
-// rank orders states, the worst first.
+// stateRank returns the sort key of a state. Worse states have lower keys.
 func rank(state string) int {
 	return slices.Index([]string{stateDenied, listeners.Behind, listeners.Missing, stateUnhealthy, stateEmpty, stateOff, listeners.Gray, stateOK, stateReads}, state)
 }
 
-// Client is an application at an address.
+// Client is an application at an IP address.
 type Client struct {
 	Name       string   `json:"name,omitempty"` // see usage.Service.Namer
-	App        string   `json:"app"`            // "" if it does not say
+	App        string   `json:"app"`            // "" if the client reports none
 	IP         string   `json:"ip"`
-	Service    string   `json:"serviceName"` // one that it registers
+	Service    string   `json:"serviceName"` // one of the services that it registers
 	Agent      string   `json:"agent"`
 	Nodes      []string `json:"nodes"`
-	Seen       int64    `json:"lastSeen"` // unix ms
-	State      string   `json:"state"`    // the worst one
+	Seen       int64    `json:"lastSeen"` // Unix ms
+	State      string   `json:"state"`    // the worst of its states
 	Registers  int      `json:"registers"`
 	Subscribes int      `json:"subscribes"`
 	Listens    int      `json:"listens"`
-	Reads      int      `json:"reads"` // configs that it has read without listening
+	Reads      int      `json:"reads"` // configs read without listening
 
 	Denial     *Denial `json:"denial,omitempty"`
-	Hidden     bool    `json:"hidden,omitempty"`     // between nodes: it has only denials that the viewer cannot see
-	Within     bool    `json:"within,omitempty"`     // between nodes: it uses the namespace that was asked for
+	Hidden     bool    `json:"hidden,omitempty"`     // peer RPC only: it has only denials that the viewer cannot see
+	Within     bool    `json:"within,omitempty"`     // peer RPC only: it uses the requested namespace
 	Persistent bool    `json:"persistent,omitempty"` // peer RPC only: this part has only persistent instances
 	Detail     *Detail `json:"detail,omitempty"`
 }
 
-// Detail has all that one client does.
+// Detail lists a client's connections, instances, subscriptions and configs.
 type Detail struct {
 	Connections   []Connection    `json:"connections"`
 	Instances     []Use           `json:"instances"`
 	Subscriptions []Use           `json:"subscriptions"`
-	Configs       []listeners.Row `json:"configs"` // those that it only reads have the state "reads"
+	Configs       []listeners.Row `json:"configs"` // configs read without listening have the state "reads"
 }
 
-// Connection is a client of the registry.
+// Connection is a naming client, identified by its ID in the registry.
 type Connection struct {
 	ID      string `json:"clientId"`
 	Node    string `json:"node"`
-	Movable bool   `json:"movable"` // it is one of gRPC
+	Movable bool   `json:"movable"` // true for a gRPC connection
 }
 
 // Use is an instance that a client registers, or a service that it subscribes to.
@@ -138,7 +140,7 @@ func (c *Client) fits(text service.Search) bool {
 	return text.Match(c.IP) || text.Match(c.App) || text.Match(c.Service)
 }
 
-// absorb adds what is known of the same client elsewhere.
+// mergeFrom adds x, another partial record of the same client, to c.
 func (c *Client) absorb(x *Client) {
 	c.worsen(x.State)
 	c.noteDenial(x.Denial)
@@ -156,13 +158,14 @@ func compare(a, b *Client) int {
 	return cmp.Or(rank(a.State)-rank(b.State), cmp.Compare(cmp.Or(a.App, a.Service), cmp.Or(b.App, b.Service)), service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.App, b.App))
 }
 
-// identity tells clients apart.
+// identity is the map key of a client.
 type identity struct {
 	ip, app    string
 	persistent bool // separates persistent instances from a denial at the same address
 }
 
-// identify takes the values of clients that have no name for none.
+// identify returns a client's identity. It treats the placeholders that SDKs send for a missing
+// application name as empty.
 func identify(ip, app string) identity {
 	if app == "unknown" || app == "-" {
 		app = ""
@@ -170,8 +173,9 @@ func identify(ip, app string) identity {
 	return identity{ip: ip, app: app}
 }
 
-// merge makes one client of its parts. SDKs name their application in some requests only, so a part
-// without a name belongs to the application at its address, if there is just one.
+// mergeParts combines partial records into sorted clients. SDKs send their application name only in
+// some requests, so an unnamed part is assigned to the application at its address if there is
+// exactly one.
 func merge(parts []*Client) []*Client {
 	all, apps := map[identity]*Client{}, map[string][]*Client{}
 	for _, p := range parts {
@@ -192,25 +196,26 @@ func merge(parts []*Client) []*Client {
 	return slices.SortedFunc(maps.Values(all), compare)
 }
 
-// question asks a node for its parts of the clients.
+// clientsRequest requests a node's partial client records.
 type question struct {
 	User      *string `json:"user,omitempty"`      // the viewer; nil sees everything
-	Namespace string  `json:"namespace,omitempty"` // "" is all
+	Namespace string  `json:"namespace,omitempty"` // "" means all
 	Text      string  `json:"text,omitempty"`
-	Only      string  `json:"only,omitempty"` // an address, or the id of a client of the registry: asks for details
+	Only      string  `json:"only,omitempty"` // an IP address or a registry client ID; requests details
 
-	NamespaceIDs map[string]string `json:"namespaceIds,omitempty"` // by display name
+	NamespaceIDs map[string]string `json:"namespaceIds,omitempty"` // keyed by display name
 }
 
-// Found are clients, the worst first.
+// Found is the result of a client query. Clients in the worst state come first.
 type Found struct {
 	Clients   []*Client
-	More      int  // how many further ones were left out, see First
-	Truncated bool // a node has more than it may return
+	More      int  // number of omitted clients; see First
+	Truncated bool // a node exceeded its response limit
 	Nodes     []peers.Answer
 }
 
-// gather asks all nodes. Of this node's plain addresses, see naming.Roll, it takes the first n.
+// collectClients queries all nodes and merges the results. It loads only the first n of this node's
+// plain addresses, as defined by naming.Roll.
 func (s *Service) gather(ctx context.Context, q question, n int, who auth.Viewer) (f Found) {
 	q.User, q.NamespaceIDs = who.User, s.namespaceIDs(ctx, who)
 	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: who}, First: n, Text: service.SearchFor(q.Text)}
@@ -222,22 +227,22 @@ func (s *Service) gather(ctx context.Context, q question, n int, who auth.Viewer
 		roll.Also = append(roll.Also, c.IP)
 	}
 	parts, more := s.here(&q, roll)
-	if parts = append(parts, elsewhere...); roll.Text.Blank() { // else the further ones do not fit
+	if parts = append(parts, elsewhere...); roll.Text.Blank() { // with a search, the omitted clients do not match
 		f.More = more
 	}
 	f.Clients = slices.DeleteFunc(merge(separateDenials(parts)), func(c *Client) bool { return c.Hidden })
 	return f
 }
 
-// List returns the clients that use a namespace, or any if that is "", and whose address,
-// application or service has a text. Each has all that the user may see of it, in any namespace:
-// a wrong one is a common fault.
+// List returns the clients that use a namespace and whose address, application or service matches
+// text. An empty namespace means all. Each client includes its visible activity in every namespace,
+// because using the wrong namespace is a common mistake.
 func (s *Service) List(ctx context.Context, namespace, text string, who auth.Viewer) Found {
 	return s.First(ctx, namespace, text, math.MaxInt, who)
 }
 
-// First is List for a caller that needs the first n clients, and the number of all. Behind
-// those, some may be left out.
+// First is like List, but guarantees only the first n clients. Later clients may be omitted and
+// counted in Found.More.
 func (s *Service) First(ctx context.Context, namespace, text string, n int, who auth.Viewer) Found {
 	f, search := s.gather(ctx, question{Namespace: namespace, Text: text}, n, who), service.SearchFor(text)
 	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.fits(search) })
@@ -248,7 +253,8 @@ func (s *Service) First(ctx context.Context, namespace, text string, n int, who 
 	return f
 }
 
-// setNames names clients. One that has no other name is named after a service that it registers.
+// setNames sets the display names of clients. A client with no other name is named after a service
+// that it registers.
 func (s *Service) setNames(who auth.Viewer, clients ...*Client) {
 	name := s.o.Usage.Namer(who)
 	for _, c := range clients {
@@ -260,11 +266,12 @@ func (s *Service) setNames(who auth.Viewer, clients ...*Client) {
 	}
 }
 
-// One returns a client with its details. It is named by its address and application, or by its id
-// in the registry. Without an application it is the nameless one at the address, else the first.
+// One returns a client with its details. The name is an IP address or a registry client ID. If app
+// is empty, One prefers the unnamed client at the address, and otherwise returns the first client
+// there.
 func (s *Service) One(ctx context.Context, name, app string, who auth.Viewer) (*Client, []peers.Answer, error) {
 	f := s.gather(ctx, question{Only: name}, 0, who)
-	if len(f.Clients) > 0 && f.Clients[0].IP != name { // an id, whose address not every node knows
+	if len(f.Clients) > 0 && f.Clients[0].IP != name { // name is a client ID, which not every node can resolve
 		f = s.gather(ctx, question{Only: f.Clients[0].IP}, 0, who)
 	}
 	app = identify("", app).app
@@ -283,7 +290,8 @@ func (s *Service) One(ctx context.Context, name, app string, who auth.Viewer) (*
 	return c, f.Nodes, nil
 }
 
-// tidy leaves one row for each thing, in its worst state, and puts the worst rows first.
+// normalizeDetail deduplicates a client's detail rows, retaining the worst state of each, sorts
+// them worst first, and recomputes the counts.
 func (s *Service) tidy(c *Client, who auth.Viewer) {
 	d := c.Detail
 	useState := func(u Use) string { return u.State }
@@ -317,7 +325,7 @@ func eachOnce[T any](all []T, state func(T) string, name func(a, b T) int) []T {
 	return all
 }
 
-// stateOf returns what a listener means for its client.
+// listenerState returns the client state that a listener implies.
 func stateOf(l *listeners.Line) string {
 	if l.State == listeners.Current || l.Optional {
 		return stateOK

@@ -21,7 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// start returns two nodes with clients in several states, and the service of the first.
+// startCluster starts two nodes with clients in several states, and returns the first node's
+// Service.
 func start(t *testing.T) (*st.Cluster, *fleet.Service) {
 	t.Helper()
 	c, log := st.New(t, 2), slog.New(slog.DiscardHandler)
@@ -38,7 +39,7 @@ func start(t *testing.T) (*st.Cluster, *fleet.Service) {
 	c.Start()
 	a, b, cart := c.Nodes[0], c.Nodes[1], st.Config("prod", "cart.yaml")
 	a.Publish(cart, "1")
-	a.Listen(cart, "10.1.0.1") // the same client uses the other node for its services
+	a.Listen(cart, "10.1.0.1") // the same client subscribes on the other node
 	a.Publish(cart, "2")
 	b.Naming.Connect("c1", "10.1.0.1")
 	st.Must(t, b.Naming.Follow("c1", naming.Subscriber{Key: st.Service("prod", "stock"), IP: "10.1.0.1", App: "cart"}))
@@ -131,7 +132,7 @@ func addressesOf(all []*fleet.Client) map[string]bool {
 	return out
 }
 
-// addressesUsing finds those by a walk over the registries.
+// addressesUsing computes the expected addresses by scanning every registry.
 func addressesUsing(c *st.Cluster, namespace string, who auth.Viewer) map[string]bool {
 	out := map[string]bool{}
 	for _, n := range c.Nodes {

@@ -15,19 +15,20 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// readers is for how long a read makes a client: nothing else says that it is still there.
+// readerTTL is how long a client is listed after a config read. A client that only reads gives no
+// other sign of life.
 const readers = 24 * time.Hour
 
-// census collects the parts of clients that one node knows.
+// collector builds the partial client records of one node.
 type census struct {
 	Options
 
 	who       auth.Viewer
-	namespace string // "" is all
-	only      string // an address; "" is all, without details
+	namespace string // "" means all
+	only      string // IP address to collect details for; "" collects all clients without details
 
 	parts    map[identity]*Client
-	conns    map[string]*nodes.Client // by id, and by the address of the socket
+	conns    map[string]*nodes.Client // keyed by both ID and socket address
 	services map[naming.Key]*offer
 }
 
@@ -43,7 +44,8 @@ func (s *Service) newCensus(q *question, who auth.Viewer) *census {
 	return c
 }
 
-// here returns the parts that this node knows, and how many plain addresses it has left out.
+// localClients returns this node's partial client records, and the number of plain addresses (see
+// naming.Roll) that it omitted.
 func (s *Service) here(q *question, roll naming.Roll) (parts []*Client, more int) {
 	c := s.newCensus(q, roll.Who)
 	if c.Naming != nil {
@@ -100,14 +102,15 @@ func (c *census) namingPart(id identity, persistent bool) *Client {
 	return p
 }
 
-// note records that a client does something in a namespace.
+// recordActivity records that p uses a namespace and has the given state there.
 func (c *census) note(p *Client, namespace, state string) {
 	p.worsen(state)
 	p.Hidden = false
 	p.Within = p.Within || c.namespace == "" || namespace == c.namespace
 }
 
-// addRegistry adds a client of the registry. One that has just gone has nothing to add.
+// addNamingClient adds a naming client's subscriptions and instances. It ignores a client that has
+// just disconnected.
 func (c *census) addRegistry(id string) {
 	info, err := c.Naming.Client(id)
 	if err != nil {
@@ -135,14 +138,14 @@ func (c *census) addRegistry(id string) {
 			p.Detail.Subscriptions = append(p.Detail.Subscriptions, u)
 		}
 	}
-	if c.Naming.AnswersFor(id) { // else its owner reports them
+	if c.Naming.AnswersFor(id) { // otherwise the client's owner reports its instances
 		c.addInstances(p, id)
 	}
 }
 
 func (c *census) addInstances(p *Client, id string) {
 	var namespace string
-	var whole bool // of namespace, which spares most instances the question
+	var whole bool // the viewer sees all of namespace, so per-service checks are skipped
 	c.Naming.EachPublished(id, func(k *naming.Key, in *naming.Instance, sound bool) {
 		if k.Namespace != namespace {
 			namespace = k.Namespace
@@ -164,11 +167,11 @@ func (c *census) addInstances(p *Client, id string) {
 	})
 }
 
-// offer is what matters of a service for its clients.
+// serviceState holds the facts about a service that determine the states of its clients.
 type offer struct {
 	empty  bool
-	faults map[naming.At]string // the states of the instances that get no calls
-	denied map[string]bool      // by the id of a subscriber
+	faults map[naming.At]string // states of the instances that receive no traffic
+	denied map[string]bool      // keyed by subscriber ID
 }
 
 func (o *offer) stateFor(subscriber string) string {
@@ -203,7 +206,7 @@ func (c *census) offer(k naming.Key) *offer {
 	return o
 }
 
-// addConfigs adds the clients that listen, and those that have read a config.
+// addConfigs adds config listeners and clients that have recently read a config.
 func (c *census) addConfigs() {
 	type pair struct {
 		client identity
@@ -245,7 +248,8 @@ func (c *census) addLine(id identity, l *listeners.Line) *Client {
 	return p
 }
 
-// heard returns the last sign of life of a listener. A poll that waits is one.
+// lastSeen returns the time of a listener's last activity in Unix ms. A pending long poll counts as
+// current activity.
 func (c *census) heard(l *listeners.Line, now time.Time) int64 {
 	switch conn := c.conns[l.Address]; {
 	case conn != nil:

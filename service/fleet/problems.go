@@ -22,20 +22,20 @@ const (
 type Problems struct {
 	Denied   []DeniedClient  `json:"denied,omitempty"`
 	Outdated []ConfigProblem `json:"outdated,omitempty"`
-	Missing  []ConfigProblem `json:"missing,omitempty"` // without optional configs
+	Missing  []ConfigProblem `json:"missing,omitempty"` // excludes optional configs
 }
 
 // DeniedClient is a client whose requests lack a permission.
 type DeniedClient struct {
 	IP    string `json:"ip"`
 	App   string `json:"app,omitempty"`
-	Since int64  `json:"since"` // unix ms
+	Since int64  `json:"since"` // Unix ms
 }
 
 // ConfigProblem is a config and the listeners that do not have it.
 type ConfigProblem struct {
 	Key     config.Key `json:"key"`
-	Since   int64      `json:"since,omitempty"` // unix ms, of the earliest listener
+	Since   int64      `json:"since,omitempty"` // earliest time among the listeners, in Unix ms
 	Clients []string   `json:"clients"`         // IDs that are equal on all nodes
 }
 

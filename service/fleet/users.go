@@ -14,23 +14,23 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// maxUsers bounds each list of an answer.
+// maxUsers limits each list in a Users response.
 const maxUsers = 1000
 
-// User is a client that listens to a config, or has read it.
+// User is a client that listens to a config or has read it.
 type User struct {
 	Name    string `json:"name,omitempty"` // see usage.Service.Namer
 	App     string `json:"app"`
 	IP      string `json:"ip"`
 	Listens bool   `json:"listens"`
-	Read    int64  `json:"lastRead"` // unix ms; 0 if no read is recorded
+	Read    int64  `json:"lastRead"` // Unix ms; 0 if no read is recorded
 	Reads   int64  `json:"reads"`
 }
 
-// Users are those who use a config, and those who seem to want it.
+// Users lists the clients that use a config, and the clients that probably intend to use it.
 type Users struct {
-	Items     []User          `json:"items"`  // who only reads comes first: nothing else shows them
-	Misses    []listeners.Row `json:"misses"` // they listen to a near name that does not exist
+	Items     []User          `json:"items"`  // clients that only read come first, because no other list shows them
+	Misses    []listeners.Row `json:"misses"` // listeners of a similar name that does not exist
 	Truncated bool            `json:"truncated"`
 	Nodes     []peers.Answer  `json:"nodes"`
 }
@@ -40,7 +40,8 @@ type usersQuestion struct {
 	Key  config.Key `json:"key"`
 }
 
-// UsersOf returns the users of a config on all nodes. The caller checks that who may read it.
+// UsersOf returns the clients of a config on all nodes. The caller must check that the viewer may
+// read the config.
 func (s *Service) UsersOf(ctx context.Context, k config.Key, who auth.Viewer) Users {
 	u := s.usersHere(k, who)
 	u.Nodes = peers.Ask(ctx, s.o.Peers, askUsers, usersQuestion{who.User, k}, func(more Users) {
@@ -74,7 +75,7 @@ func (s *Service) usersHere(k config.Key, who auth.Viewer) (u Users) {
 	return u
 }
 
-// settle leaves one row for each client, in order, and at most so many.
+// normalize merges the rows of each client, sorts both lists, and truncates them to limit rows.
 func (u *Users) settle(most int) {
 	at, items := map[identity]int{}, []User{}
 	for _, x := range u.Items {
@@ -86,7 +87,7 @@ func (u *Users) settle(most int) {
 		y := &items[i]
 		y.Listens, y.Read, y.Reads = y.Listens || x.Listens, max(y.Read, x.Read), y.Reads+x.Reads
 	}
-	// Who also listens to the right name lacks nothing.
+	// A client that also listens to the correct name is not missing the config.
 	misses := slices.DeleteFunc(append([]listeners.Row{}, u.Misses...), func(r listeners.Row) bool {
 		i, ok := at[identify(r.IP, r.App)]
 		return ok && items[i].Listens

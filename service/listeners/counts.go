@@ -7,12 +7,11 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Counts has, for each config, how many clients listen to it, and how many of them are
-// behind.
+// Counts holds the number of listeners, and of outdated listeners, for each config.
 type Counts struct{ All, Behind map[config.Key]int }
 
-// CountsHere counts the clients of this node: those that wait, and those that were
-// notified of a change and are fetching it.
+// CountsHere counts this node's listeners, including clients that were notified of a change and
+// have not yet resumed listening.
 func (s *Service) CountsHere() Counts {
 	cache, lags := s.configs.Cache(), s.configs.Lags()
 	n := Counts{cache.Watching(), map[config.Key]int{}}
@@ -23,7 +22,7 @@ func (s *Service) CountsHere() Counts {
 	return n
 }
 
-// CountsOf is CountsHere for some configs. It does not look at the others.
+// CountsOf is like CountsHere, but counts only the given configs.
 func (s *Service) CountsOf(keys []config.Key) Counts {
 	cache, lags := s.configs.Cache(), s.configs.Lags()
 	n, lagging := Counts{map[config.Key]int{}, map[config.Key]int{}}, lags.Count()
@@ -38,22 +37,22 @@ func (s *Service) CountsOf(keys []config.Key) Counts {
 	return n
 }
 
-// countsQuestion asks another node for its counts: of these configs, or, if there are
-// none, of all in the namespace of Config.
+// countsRequest requests a node's listener counts for Keys. If Keys is empty, it requests the
+// counts of all configs in Config's namespace.
 type countsQuestion struct {
 	Config config.Key   `json:"config"`
 	Keys   []config.Key `json:"keys,omitempty"`
 }
 
-// listenedTo has the counts of one config.
+// configCounts holds the listener counts of one config.
 type listenedTo struct {
 	Key    config.Key `json:"key"`
 	All    int        `json:"all"`
 	Behind int        `json:"behind"`
 }
 
-// AddOthers adds the counts of the other nodes to n: of these configs, or, if there are
-// none, of all in a namespace. It returns which nodes have answered.
+// AddOthers adds the other nodes' listener counts for keys to n. If keys is empty, it adds the
+// counts of all configs in the namespace. It returns which nodes responded.
 func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys []config.Key) []peers.Answer {
 	return peers.Ask(ctx, s.peers, askCounts, countsQuestion{config.Key{Tenant: tenant}, keys}, func(more []listenedTo) {
 		for _, x := range more {
@@ -63,7 +62,7 @@ func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys [
 	})
 }
 
-// countsFor answers a countsQuestion.
+// countsFor handles a countsRequest.
 func (s *Service) countsFor(tenant string, keys []config.Key) []listenedTo {
 	n, out := s.CountsOf(keys), []listenedTo{}
 	if len(keys) == 0 {

@@ -14,19 +14,20 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// The states of a client that listens to a config.
+// Listener states.
 const (
-	Current = "current" // it has the present content
-	Gray    = "gray"    // it has that of a gray copy
-	Behind  = "behind"  // it was notified of a change and has not fetched it yet
-	Missing = "missing" // there is no such config
+	Current = "current" // the client has the current content
+	Gray    = "gray"    // the client is served a canary version
+	Behind  = "behind"  // the client was notified of a change but has not fetched it
+	Missing = "missing" // the config does not exist
 )
 
-// Trouble selects, as the state of a Filter, the lines that are Troubled. With a namespace it also
-// selects clients that ask another namespace in vain for a config of this one.
+// Trouble is a Filter state that selects the lines for which Troubled is true. With a namespace, it
+// also selects clients that request one of its configs from the wrong namespace.
 const Trouble = "trouble"
 
-// stateWith returns the state of a client that is not behind, by the copy that it gets.
+// stateForVersion returns the state of an up-to-date client that is served c. A nil c means that
+// the config does not exist.
 func stateWith(c *config.Copy) string {
 	switch {
 	case c == nil:
@@ -38,24 +39,24 @@ func stateWith(c *config.Copy) string {
 	}
 }
 
-// The questions that nodes ask each other.
+// Peer RPC names.
 const (
-	askListeners = "listeners" // of one config
-	askLists     = "lists"     // of all configs
+	askListeners = "listeners" // listeners of one config
+	askLists     = "lists"     // listeners of all configs
 	askCounts    = "counts"
-	askWatched   = "watched" // by one address
+	askWatched   = "watched" // configs that one address listens to
 	askRepush    = "repush"
 )
 
-// Service knows the clients that listen to configs.
+// Service reports the clients that listen to configs.
 type Service struct {
 	configs *config.Service
 	peers   *peers.Nodes
 	namer   *func(auth.Viewer) func(ip, app string) string // may be nil; a pointer, because Service must stay comparable
 }
 
-// New returns the service of a node. It registers answers for the other nodes, so call it
-// before the node serves.
+// New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
+// serving.
 func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
 	s := &Service{configs: c, peers: p}
 	peers.Handle(p, askListeners, func(q configQuestion) []Line { return s.Here(q.Config) })
@@ -83,7 +84,7 @@ func (s *Service) SetNames(lines []Line, who auth.Viewer) {
 	}
 }
 
-// Line is a client that listens to a config.
+// Line is a listener: one client listening to one config.
 type Line struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
@@ -96,29 +97,30 @@ type Line struct {
 	Transport string `json:"transport"`
 	Node      string `json:"node"`
 	MD5       string `json:"md5"`
-	Version   string `json:"version"` // the name of the release with that digest; set by the caller
+	Version   string `json:"version"` // name of the version with that MD5; set by the caller
 	State     string `json:"state"`
-	Since     int64  `json:"since"` // unix ms
+	Since     int64  `json:"since"` // Unix ms
 
-	Name   string        `json:"name,omitempty"`   // of the client; see SetNames
-	Labels config.Labels `json:"labels,omitempty"` // of its connection
-	// Optional says of a missing config that the client gets another one of its family. Only lists
-	// of all configs have it.
+	Name   string        `json:"name,omitempty"`   // client name; see SetNames
+	Labels config.Labels `json:"labels,omitempty"` // connection labels
+	// Optional marks a missing config as unneeded, because the client gets another Spring Cloud
+	// variant of its name. It is set only in lists that cover all configs.
 	Optional bool `json:"optional,omitempty"`
 }
 
-// Key returns the config of a line.
+// Key returns the key of the line's config.
 func (l *Line) Key() config.Key {
 	return config.Key{Tenant: config.Namespace(l.Namespace), Group: l.Group, DataID: l.DataID}
 }
 
-// Troubled reports whether the client lacks something that it needs.
+// Troubled reports whether the client is outdated, or listens to a missing config that is not
+// optional.
 func (l *Line) Troubled() bool { return l.State == Behind || l.State == Missing && !l.Optional }
 
 // Polls reports whether the client uses HTTP long polling.
 func (l *Line) Polls() bool { return l.Transport == transportPoll }
 
-// transportPoll is the transport of HTTP clients, which poll.
+// transportPoll is the transport of HTTP long-polling clients.
 const transportPoll = "poll"
 
 func (s *Service) line(k config.Key, c *config.Client) Line {
@@ -128,16 +130,15 @@ func (s *Service) line(k config.Key, c *config.Client) Line {
 	}
 }
 
-// Here returns the clients of this node that listen to a config, those that are behind
-// first.
+// Here returns this node's listeners of a config, outdated ones first.
 func (s *Service) Here(k config.Key) []Line {
 	cache := s.configs.Cache()
 	it := cache.Get(k)
-	// The waiting ones are read first: a client that returns at this moment is then missed
-	// once, and never counted twice.
+	// Read the waiting clients before the outdated ones. A client that resumes listening in between
+	// is then missed once instead of counted twice.
 	waiting := cache.WatchersOf(k)
 	var out []Line
-	listed := map[string]bool{} // by the address of the connection
+	listed := map[string]bool{} // keyed by connection address
 	for _, l := range s.configs.Lags().Of(k) {
 		listed[l.Client.Address] = true
 		out = append(out, s.outdatedLine(&l))
@@ -150,7 +151,7 @@ func (s *Service) Here(k config.Key) []Line {
 		if listed[c.Address] && c.Address != "" {
 			continue
 		}
-		if c.Transport != "" { // a connection may spell the public namespace in two ways
+		if c.Transport != "" { // a connection may listen under both names of the public namespace
 			listed[c.Address] = true
 		}
 		line, v := s.line(k, c), it.View(w.Viewer)
@@ -177,13 +178,12 @@ func (s *Service) OutdatedHere() (out []Line) {
 	return out
 }
 
-// configQuestion asks another node for the listeners of a config.
+// listenersRequest requests a node's listeners of a config.
 type configQuestion struct {
 	Config config.Key `json:"config"`
 }
 
-// Of returns the clients of all nodes that listen to a config, those that are behind
-// first, and which nodes have answered.
+// Of returns a config's listeners on all nodes, outdated ones first, and which nodes responded.
 func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes []peers.Answer) {
 	lines = s.Here(k)
 	nodes = peers.Ask(ctx, s.peers, askListeners, configQuestion{k}, func(more []Line) { lines = append(lines, more...) })
@@ -199,23 +199,23 @@ func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes []p
 	return lines, nodes
 }
 
-// Filter selects listeners. Blank fields select all.
+// Filter selects listeners. An empty field matches all listeners.
 type Filter struct {
-	Namespace *string `json:"namespace,omitempty"` // "" is the public one; nil is all
+	Namespace *string `json:"namespace,omitempty"` // "" is the public namespace; nil means all
 	IP        string  `json:"ip,omitempty"`
 	State     string  `json:"state,omitempty"`
 	Text      string  `json:"text,omitempty"`
 }
 
-// listsQuestion asks another node for its first rows of the list of all listeners.
+// listRequest requests a node's first Rows listeners that match a filter.
 type listsQuestion struct {
 	User      *string `json:"user,omitempty"` // the viewer; nil sees everything
 	Listeners Filter  `json:"listeners"`
 	Rows      int     `json:"rows"`
 }
 
-// List returns the first rows of the listeners of all nodes, as many of each node, and
-// which nodes have answered. Compare is their order.
+// List returns up to rows matching listeners from each node, and which nodes responded. Each node
+// selects its first rows in the order of Compare.
 func (s *Service) List(ctx context.Context, f Filter, who auth.Viewer, rows int) (peers.Rows[Line], []peers.Answer) {
 	all := s.listHere(&f, who, rows)
 	nodes := peers.Ask(ctx, s.peers, askLists, listsQuestion{who.User, f, rows}, all.Add)
@@ -237,11 +237,11 @@ func (s *Service) listHere(f *Filter, who auth.Viewer, rows int) (out peers.Rows
 	return out
 }
 
-// AllHere returns the clients of this node that listen to the configs that match, in no order.
+// AllHere returns this node's unsorted listeners of the configs for which match is true.
 func (s *Service) AllHere(match func(config.Key) bool) (out []Line) {
 	keys := s.configs.Cache().Watching()
 	for k := range s.configs.Lags().Count() {
-		keys[k]++ // possibly without a client that waits
+		keys[k]++ // an outdated config may have no waiting client
 	}
 	for k := range keys {
 		if match(k) {
@@ -258,11 +258,10 @@ func Compare(x, y Line) int {
 		cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Node, y.Node))
 }
 
-// defaultGroup is the group of a config without one, for the calls of Nacos's consoles.
+// defaultGroup replaces an empty group in requests from Nacos consoles.
 const defaultGroup = "DEFAULT_GROUP"
 
-// WatchersHere returns the addresses that listen to a config on this node, with the
-// digest that each has.
+// WatchersHere returns the MD5 held by each IP address that listens to a config on this node.
 func (s *Service) WatchersHere(k config.Key) map[string]string {
 	if strings.TrimSpace(k.Group) == "" {
 		k.Group = defaultGroup
@@ -274,7 +273,7 @@ func (s *Service) WatchersHere(k config.Key) map[string]string {
 	return m
 }
 
-// Watchers is WatchersHere for all nodes that answer.
+// Watchers is like WatchersHere for all nodes that respond.
 func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string {
 	if strings.TrimSpace(k.Group) == "" {
 		k.Group = defaultGroup
@@ -282,7 +281,7 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 	m := s.WatchersHere(k)
 	peers.Ask(ctx, s.peers, askListeners, configQuestion{k}, func(more []Line) {
 		for i := range more {
-			if l := &more[i]; l.State != Behind { // a client that is fetching does not listen now
+			if l := &more[i]; l.State != Behind { // a client that is fetching is not currently listening
 				m[l.IP] = l.MD5
 			}
 		}
@@ -290,12 +289,12 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 	return m
 }
 
-// watchedQuestion asks another node for the configs that an address listens to there.
+// watchedRequest requests the configs that an IP address listens to on a node.
 type watchedQuestion struct {
 	IP string `json:"ip"`
 }
 
-// Watched is a config that an address listens to, with the digest that it has.
+// Watched is a config that an IP address listens to, with the MD5 that the client holds.
 type Watched struct {
 	Key config.Key `json:"key"`
 	MD5 string     `json:"md5"`
@@ -310,7 +309,7 @@ func (s *Service) WatchedHere(ip string) []Watched {
 	return out
 }
 
-// WatchedBy is WatchedHere for all nodes that answer.
+// WatchedBy is like WatchedHere for all nodes that respond.
 func (s *Service) WatchedBy(ctx context.Context, ip string) []Watched {
 	all := s.WatchedHere(ip)
 	peers.Ask(ctx, s.peers, askWatched, watchedQuestion{ip}, func(more []Watched) { all = append(all, more...) })
@@ -326,8 +325,8 @@ type Listened struct {
 	State     string `json:"state"`
 }
 
-// Listened returns the configs that an address listens to on this node, each once, as far as
-// a user may see them.
+// Listened returns the distinct configs that an IP address listens to on this node and that who may
+// see.
 func (s *Service) Listened(who auth.Viewer, ip string) []Listened {
 	out, listed := []Listened{}, map[config.Key]bool{}
 	add := func(k config.Key, md5, state string) {
@@ -336,7 +335,7 @@ func (s *Service) Listened(who auth.Viewer, ip string) []Listened {
 			out = append(out, Listened{service.NamespaceID(k.Tenant), k.Group, k.DataID, md5, state})
 		}
 	}
-	for _, l := range s.configs.Lags().All() { // first: a connection goes on waiting while it is behind
+	for _, l := range s.configs.Lags().All() { // first, because an outdated connection is also still waiting
 		if l.Client.IP == ip {
 			add(l.Key, l.MD5, Behind)
 		}

@@ -12,7 +12,8 @@ import (
 
 var app, db = servicetest.Config("dev", "app"), servicetest.Config("prod", "db")
 
-// listen makes three clients listen to app, one in each state, and the last of them to db.
+// addListeners adds a current, an outdated and a canary listener of app. The canary listener also
+// listens to db.
 func listen(t *testing.T, c *servicetest.Cluster) {
 	t.Helper()
 	c.Start()

@@ -11,29 +11,29 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Near is a config that a client may mean when it asks for one that does not exist.
+// Near is an existing config whose name is similar to that of a missing config.
 type Near struct {
 	Namespace string   `json:"namespaceId"`
 	Group     string   `json:"groupName"`
 	DataID    string   `json:"dataId"`
-	Differs   []string `json:"differs"` // namespace, group, and one of case, ending and spelling
+	Differs   []string `json:"differs"` // any of namespace and group, and at most one of case, ending and spelling
 }
 
-// Row is a line with the near names of its config, if that is missing.
+// Row is a listener, with similarly named configs if its config is missing.
 type Row struct {
 	Line
 
 	Near []Near `json:"near,omitempty"`
 }
 
-// Limits of the search for near names.
+// Limits on the search for similar names.
 const (
-	maxNear   = 5   // of one name
-	maxSought = 100 // names of one answer
-	minSlip   = 4   // bytes of a name in which one wrong letter is taken for a slip
+	maxNear   = 5   // suggestions per missing config
+	maxSought = 100 // missing configs looked up per response
+	minSlip   = 4   // minimum name length in bytes for typo matching
 )
 
-// name is a key with what is compared of it.
+// configName is a config key with its precomputed stem.
 type name struct {
 	config.Key
 
@@ -42,7 +42,7 @@ type name struct {
 
 func nameOf(k config.Key) name { return name{k, stemOf(k.DataID)} }
 
-// stemOf returns a name in lower case, without the ending of a format.
+// stemOf returns a data ID in lowercase, without a known file extension.
 func stemOf(dataID string) string {
 	lower := strings.ToLower(strings.TrimSpace(dataID))
 	switch ending := path.Ext(lower); ending {
@@ -53,8 +53,8 @@ func stemOf(dataID string) string {
 	}
 }
 
-// slip reports whether two texts differ by one wrong, missing or extra letter, or by two that are
-// swapped.
+// differsByTypo reports whether a and b differ by one wrong, missing or extra byte, or by one
+// transposition.
 func slip(a, b string) bool {
 	if len(a) < len(b) {
 		a, b = b, a
@@ -73,7 +73,7 @@ func slip(a, b string) bool {
 	}
 }
 
-// common returns how many bytes two texts begin with alike.
+// commonPrefixLen returns the length of the common prefix of a and b in bytes.
 func common(a, b string) (n int) {
 	for n < len(a) && n < len(b) && a[n] == b[n] {
 		n++
@@ -81,7 +81,8 @@ func common(a, b string) (n int) {
 	return n
 }
 
-// differences returns in what two names differ, nil if they are equal or not near.
+// differences lists the ways in which two names differ. It returns nil if they are equal or not
+// similar.
 func differences(a, b *name) (out []string) {
 	spelled := ""
 	switch {
@@ -104,7 +105,7 @@ func differences(a, b *name) (out []string) {
 	if spelled == "" {
 		return out
 	}
-	if len(out) == 2 && spelled != "case" { // nothing is right
+	if len(out) == 2 && spelled != "case" { // the namespace, group and name all differ
 		return nil
 	}
 	return append(out, spelled)
@@ -114,8 +115,8 @@ func nearOf(k config.Key, differs []string) Near {
 	return Near{service.NamespaceID(k.Tenant), k.Group, k.DataID, differs}
 }
 
-// NearNames returns a function that finds the configs that a name may stand for, the likeliest
-// first, as far as a user may see them. It reads the names once, and is for one answer.
+// NearNames returns a function that suggests similarly named configs that who may see, most likely
+// first. The function reads all config names once, so use it for only one response.
 func NearNames(cache *config.Cache, who auth.Viewer) func(config.Key) []Near {
 	var all []name
 	found := map[config.Key][]Near{}
@@ -139,7 +140,7 @@ func nearAmong(all []name, asked name, who auth.Viewer) (near []Near) {
 			near = append(near, nearOf(all[i].Key, differs))
 		}
 	}
-	// Who says "production" means "prod" rather than "dev".
+	// A client that requests "production" more likely means "prod" than "dev".
 	likeness := func(n Near) int { return common(n.Namespace, service.NamespaceID(asked.Tenant)) }
 	slices.SortFunc(near, func(a, b Near) int {
 		return cmp.Or(len(a.Differs)-len(b.Differs), likeness(b)-likeness(a), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.DataID, b.DataID))
@@ -147,7 +148,8 @@ func nearAmong(all []name, asked name, who auth.Viewer) (near []Near) {
 	return near[:min(len(near), maxNear)]
 }
 
-// WithNear names the clients of lines, and adds the near names to those whose config is missing.
+// WithNear sets the client names of lines, and adds similarly named configs to the lines whose
+// config is missing.
 func (s *Service) WithNear(lines []Line, who auth.Viewer) []Row {
 	s.SetNames(lines, who)
 	near, rows := NearNames(s.configs.Cache(), who), make([]Row, len(lines))
@@ -159,14 +161,14 @@ func (s *Service) WithNear(lines []Line, who auth.Viewer) []Row {
 	return rows
 }
 
-// Wants reports whether a client asks in vain for a config that another namespace has, and a user
-// may see there.
+// Wants reports whether l's config is missing, but a config with the same group and data ID exists
+// in tenant and is visible to who.
 func (s *Service) Wants(l *Line, tenant string, who auth.Viewer) bool {
 	k := config.Key{Tenant: tenant, Group: l.Group, DataID: l.DataID}
 	return l.State == Missing && s.configs.Cache().Get(k) != nil && who.Sees(config.Resource(k))
 }
 
-// MissesHere returns the clients of this node that listen to a missing config whose name is near k.
+// MissesHere returns this node's listeners of missing configs whose names are similar to k.
 func (s *Service) MissesHere(k config.Key, who auth.Viewer) (out []Row) {
 	wanted := nameOf(k)
 	for other := range s.configs.Cache().Watching() {

@@ -9,35 +9,35 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// The results of notifying a connection again.
+// Results of pushing a config to a connection again.
 const (
-	repushTold   = "told"   // the notification was sent, or its poll is being answered
-	repushLater  = "later"  // its poll is answered only when its time is over
-	repushAbsent = "absent" // it does not listen now; it will get the content when it does
+	repushTold   = "told"   // the notification was sent, or the long poll is being completed
+	repushLater  = "later"  // the long poll completes only at its timeout
+	repushAbsent = "absent" // the client is not listening; it gets the content when it resumes
 )
 
-// Repushed is the result for one connection.
+// Repushed is the result of Repush for one connection.
 type Repushed struct {
 	Address string `json:"address"`
 	Node    string `json:"node"`
 	Result  string `json:"result"`
 }
 
-// repushQuestion asks another node to notify its connections.
+// repushRequest requests that a node notify the listed connections.
 type repushQuestion struct {
 	Config config.Key `json:"config"`
-	Tell   []string   `json:"tell"` // addresses of connections
+	Tell   []string   `json:"tell"` // connection addresses
 }
 
-// Repushes has the results for all connections of one call.
+// Repushes is the result of Repush for all connections.
 type Repushes struct {
 	Results []Repushed     `json:"results"`
 	Told    int            `json:"told"`
 	Nodes   []peers.Answer `json:"nodes"`
 }
 
-// Repush notifies connections of a config again, on whichever node they listen: as if it
-// had changed, but only for them.
+// Repush sends a change notification for a config to the given connections only, on whichever nodes
+// they listen.
 func (s *Service) Repush(ctx context.Context, k config.Key, wanted []string) Repushes {
 	out := Repushes{Results: s.repushHere(k, wanted)}
 	out.Nodes = peers.Ask(ctx, s.peers, askRepush, repushQuestion{k, wanted}, func(more []Repushed) { out.Results = append(out.Results, more...) })
@@ -55,8 +55,8 @@ func (s *Service) Repush(ctx context.Context, k config.Key, wanted []string) Rep
 	return out
 }
 
-// repushHere notifies the connections of this node. One with several polls is notified of
-// each, and listed once.
+// repushLocal notifies this node's connections. A connection with several long polls is notified on
+// each, but listed once.
 func (s *Service) repushHere(k config.Key, wanted []string) []Repushed {
 	out := []Repushed{}
 	for _, l := range s.configs.Cache().FollowersOf(k) {

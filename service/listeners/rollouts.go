@@ -11,23 +11,23 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// askRollouts is the question for the Reach of some configs' gray copies.
+// rpcRollouts is the peer RPC that returns a node's listener counts for config rollouts.
 const askRollouts = "rollouts"
 
-// Reach counts the listeners of a config for one of its gray copies.
+// Reach counts a config's listeners for one of its canary versions.
 type Reach struct {
 	Total  int `json:"total"`
-	Chosen int `json:"chosen"` // that are served the copy
-	Have   int `json:"have"`   // that hold it now
+	Chosen int `json:"chosen"` // listeners that are served the canary version
+	Have   int `json:"have"`   // listeners that currently hold it
 }
 
-// Rollout is a running gray copy.
+// Rollout is an active canary version of a config.
 type Rollout struct {
 	Namespace string   `json:"namespaceId"`
 	Group     string   `json:"groupName"`
 	DataID    string   `json:"dataId"`
 	Name      string   `json:"name"`
-	Addresses []string `json:"addresses,omitempty"` // and terms, of the beta copy
+	Addresses []string `json:"addresses,omitempty"` // addresses and other target terms of a beta release
 	Tag       string   `json:"tag,omitempty"`
 	Rule      string   `json:"rule"`
 	MD5       string   `json:"md5"`
@@ -36,7 +36,7 @@ type Rollout struct {
 	Reach
 }
 
-// Viewer returns what decides which copy the client is served.
+// Viewer returns the client attributes that determine which version the client is served.
 func (l *Line) Viewer() config.Viewer { return config.Viewer{IP: l.IP, Tag: l.Tag, Labels: l.Labels} }
 
 // ResolveTarget replaces the rollout target count:N by the addresses of N listeners of a config, on
@@ -52,7 +52,8 @@ func (s *Service) ResolveTarget(ctx context.Context, k config.Key, target string
 	})
 }
 
-// Holding is a listener with the gray copy that it is served and the one that it holds; "" is none.
+// Holding is a listener with the canary version that it is served (Gets) and the one that it holds
+// (Has). An empty name means no canary version.
 type Holding struct {
 	Line
 
@@ -78,7 +79,7 @@ func holdings(it *config.Item, lines []Line) []Holding {
 	return out
 }
 
-// rolloutsOf returns the gray copies of a config, with their reach among these listeners.
+// rolloutsOf returns a config's rollouts, with their listener counts among all.
 func rolloutsOf(k config.Key, it *config.Item, all []Holding) []Rollout {
 	out := []Rollout{}
 	for _, g := range it.Grays() {
@@ -99,8 +100,8 @@ func rolloutsOf(k config.Key, it *config.Item, all []Holding) []Rollout {
 	return out
 }
 
-// Rollout returns the gray copies of a config and its listeners on all nodes: first those that are
-// changing sides, then those of a gray copy.
+// Rollout returns a config's rollouts and its listeners on all nodes. Listeners that are switching
+// versions come first, followed by listeners that hold a canary version.
 func (s *Service) Rollout(ctx context.Context, k config.Key, who auth.Viewer) ([]Rollout, []Holding, []peers.Answer) {
 	lines, nodes := s.Of(ctx, k)
 	it := s.configs.Cache().Get(k)
@@ -123,8 +124,8 @@ func (s *Service) rolloutsHere(keys []config.Key) []Rollout {
 	return out
 }
 
-// Rollouts returns the gray copies of the first configs that a user may see, in a namespace or, if
-// that is nil, in all. It also returns how many such configs there are.
+// Rollouts returns the rollouts of up to limit configs that who may see, and the total number of
+// such configs. A nil tenant means all namespaces.
 func (s *Service) Rollouts(ctx context.Context, tenant *string, who auth.Viewer, limit int) (all []Rollout, configs int, nodes []peers.Answer) {
 	keys := slices.DeleteFunc(s.configs.Cache().Grayed(), func(k config.Key) bool {
 		return tenant != nil && k.Tenant != *tenant || !who.Sees(config.Resource(k))

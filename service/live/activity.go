@@ -10,36 +10,36 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// askActivity is the name of the question between nodes.
+// rpcActivity is the peer RPC that returns a node's activity.
 const askActivity = "activity"
 
-// userQuestion asks another node for what a user may see; nil sees everything.
+// activityRequest requests a node's activity as User may see it. A nil User sees everything.
 type userQuestion struct {
 	User *string `json:"user,omitempty"`
 
-	Namespace string `json:"namespace,omitempty"` // of the client problems; "" is all
+	Namespace string `json:"namespace,omitempty"` // filters client problems; "" means all
 }
 
-// activity has what each node counts for itself.
+// activity holds the counters that each node maintains separately.
 type activity struct {
 	Subscribers int         `json:"subscribers"`
-	Clients     int         `json:"clients"` // that the node owns
+	Clients     int         `json:"clients"` // clients that the node owns
 	Pushes      push.Counts `json:"pushes"`
-	Failing     int64       `json:"failing"` // pushes that have failed lately
+	Failing     int64       `json:"failing"` // recently failed pushes
 	Listeners   int         `json:"listeners"`
 	Behind      int         `json:"behind"`
-	Listened    []uint64    `json:"listened"` // digests of the keys with listeners, at most maxListened
+	Listened    []uint64    `json:"listened"` // hashes of configs with listeners, at most maxListenedConfigs
 
-	// Release 0.3.0 does not return these.
+	// Release 0.3.0 does not return the following fields.
 	Problems fleet.Problems `json:"problems,omitzero"`
 	Trends   Trends         `json:"trends,omitzero"`
 }
 
-// maxListened limits the keys with listeners that a node returns. With more of them the
-// number of configs with listeners is too low.
+// maxListenedConfigs limits the config hashes that a node returns. Beyond the limit, the overview
+// undercounts the configs that have listeners.
 const maxListened = 20_000
 
-// activityHere returns the counts of this node.
+// localActivity returns this node's counters.
 func (s *Monitor) activityHere(namespace string, who auth.Viewer) (n activity) {
 	n.Trends = s.trendsHere()
 	if s.o.Fleet != nil {
@@ -61,17 +61,17 @@ func (s *Monitor) activityHere(namespace string, who auth.Viewer) (n activity) {
 	return n
 }
 
-// digestOf returns a digest that is equal on all nodes for equal parts.
+// hashStrings returns a hash of parts that is the same on all nodes.
 func digestOf(parts ...string) uint64 {
 	h := fnv.New64a()
 	for _, s := range parts {
-		_, _ = h.Write([]byte(s)) // it never fails
+		_, _ = h.Write([]byte(s)) // hash writes never fail
 		_, _ = h.Write([]byte{0})
 	}
 	return h.Sum64()
 }
 
-// everywhere is the activity of all nodes together.
+// clusterActivity is the combined activity of all nodes.
 type everywhere struct {
 	activity
 
@@ -79,7 +79,7 @@ type everywhere struct {
 	nodes    []peers.Answer
 }
 
-// activityOfAll asks all nodes for their activity.
+// collectActivity queries all nodes and combines their activity.
 func (s *Monitor) activityOfAll(ctx context.Context, namespace string, who auth.Viewer) *everywhere {
 	e := &everywhere{listened: map[uint64]bool{}}
 	add := func(n activity) { e.add(&n) }

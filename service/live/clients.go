@@ -15,15 +15,16 @@ import (
 // maxExamples limits the clients or configs that a summary names.
 const maxExamples = 3
 
-// clientFindings returns the findings for the client problems of all nodes, and adds the affected
-// clients to counted. Denied clients and missing configs produce at most one finding each.
+// clientFindings converts the client problems of all nodes to findings, and records the affected
+// clients in counted. Denied clients and missing configs produce at most one finding each.
 func clientFindings(p *fleet.Problems, counted map[service.Subject]callers) (all []alarm.Finding) {
 	add := func(f alarm.Finding, since int64, c callers) {
 		f.Since, f.Count = since, int64(c.count)
 		all, counted[f.Subject] = append(all, f), c
 	}
 	for subject, x := range mergeByConfig(p.Outdated) {
-		// The alarm ignores a client whose connection has closed, as that of a frozen process soon does.
+		// The alarm ignores disconnected clients, so it would miss a frozen process, whose
+		// connection soon closes.
 		if time.Since(time.UnixMilli(x.Since)) >= alarm.Lookup(alarm.ConfigBehind).For {
 			ids := distinct(x.Clients)
 			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, callers{len(ids), digestOf(ids...)})
@@ -45,7 +46,7 @@ func clientFindings(p *fleet.Problems, counted map[service.Subject]callers) (all
 	return all
 }
 
-// mergeByConfig combines the reports of several nodes.
+// mergeByConfig combines the problems that several nodes report for the same config.
 func mergeByConfig(all []fleet.ConfigProblem) map[service.Subject]fleet.ConfigProblem {
 	merged := map[service.Subject]fleet.ConfigProblem{}
 	for _, x := range all {

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// Topic is something that the console shows: its kind and, for kinds of which there are
-// several, its names.
+// Topic identifies data that the console displays. The namespace, group and name are set only for
+// kinds that need them.
 type Topic struct {
-	Kind      string // see below
+	Kind      string // one of the topic kind constants
 	Namespace string
 	Group     string
 	Name      string
 }
 
-// The kinds of topics. Configs and Services are the lists of a namespace, Config
-// and Service one of them.
+// Topic kinds. Configs and Services refer to a namespace's lists; Config and Service refer to a
+// single item.
 const (
 	Everything = "*"
 	Overview   = "overview"
@@ -36,59 +36,58 @@ const (
 	topicAlarms = "alarms"
 )
 
-// Event has the topics that have changed.
+// Event lists the topics that have changed, or carries a metrics sample.
 type Event struct {
 	Seq    uint64
 	Topics []Topic
-	Tick   map[string]float64 // figures instead of topics
+	Tick   map[string]float64 // metrics sample; set instead of Topics
 	At     time.Time
 }
 
-// Limits of events.
 const (
-	// gather is how long changes are collected for one event.
+	// batchInterval is how long changes are collected into one event.
 	gather = time.Second
-	// most is how many topics an event names; more are Everything.
+	// maxTopics limits the topics in an event. Beyond the limit, the event reports Everything.
 	most = 200
-	// kept is how many events are kept for Since.
+	// maxHistory is the number of events retained for Since.
 	kept = 256
-	// queued is how many events wait for a slow reader. If there are more, the reader
-	// gets Everything.
+	// readerBufferSize is the number of events queued for a slow reader. After an overflow, the
+	// reader receives Everything.
 	queued = 16
-	// idle is for how long changes are collected after the last request for them.
+	// idleTimeout is how long events are still retained after the last reader or request.
 	idle = 2 * time.Minute
 )
 
-// Events collects changes and sends them to readers. Changed is cheap and never blocks.
+// Events batches change notifications and sends them to readers. Changed is cheap and never blocks.
 type Events struct {
 	epoch string
 
 	mu      sync.Mutex // guards the following fields
 	seq     uint64
 	pending map[Topic]struct{}
-	over    bool // pending was full: everything counts as changed
+	over    bool // pending overflowed, so everything counts as changed
 	last    []Event
 	readers map[*Reader]struct{}
-	asked   time.Time     // when events were last requested
-	wake    chan struct{} // closed when there is a new event
+	asked   time.Time     // time of the last request for events
+	wake    chan struct{} // closed when a new event is published
 }
 
-// Reader receives events.
+// Reader is a subscription to Events.
 type Reader struct {
 	events *Events
 	c      chan Event
 	missed bool // guarded by events.mu
 }
 
-// NewEvents returns an Events without readers. Run has to be called.
+// NewEvents returns an Events with no readers. The caller must start Run.
 func NewEvents() *Events {
 	return &Events{epoch: rand.Text(), pending: map[Topic]struct{}{}, readers: map[*Reader]struct{}{}, wake: make(chan struct{})}
 }
 
-// Epoch identifies this run of the server, in which the numbers of events are valid.
+// Epoch identifies this server process. Sequence numbers are comparable only within one epoch.
 func (e *Events) Epoch() string { return e.epoch }
 
-// Changed reports that topics have changed.
+// Changed adds topics to the next event.
 func (e *Events) Changed(topics ...Topic) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -105,7 +104,7 @@ func (e *Events) Changed(topics ...Topic) {
 	}
 }
 
-// Tick sends the present figures to all readers.
+// Tick sends a metrics sample to all readers.
 func (e *Events) Tick(at time.Time, values map[string]float64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -114,7 +113,7 @@ func (e *Events) Tick(at time.Time, values map[string]float64) {
 	}
 }
 
-// Run sends the collected changes, until ctx ends.
+// Run publishes batches of changes until ctx is canceled.
 func (e *Events) Run(ctx context.Context) error {
 	tick := time.NewTicker(gather)
 	defer tick.Stop()
@@ -134,7 +133,7 @@ func (e *Events) flush(at time.Time) {
 	if len(e.pending) == 0 && !e.over {
 		return
 	}
-	if len(e.readers) == 0 && at.Sub(e.asked) > idle { // a later reader starts with Everything anyway
+	if len(e.readers) == 0 && at.Sub(e.asked) > idle { // a later reader reloads everything anyway
 		clear(e.pending)
 		e.over, e.last = false, nil
 		e.seq++
@@ -162,8 +161,8 @@ func (e *Events) flush(at time.Time) {
 	e.wake = make(chan struct{})
 }
 
-// give queues an event. If there is no room, the next event that fits includes it.
-// events.mu is held.
+// enqueue queues ev without blocking. If a change event is dropped because the buffer is full, the
+// next change event reports Everything. The caller must hold events.mu.
 func (r *Reader) give(ev Event) {
 	if r.missed && ev.Tick == nil {
 		ev.Topics = []Topic{{Kind: Everything}}
@@ -176,8 +175,8 @@ func (r *Reader) give(ev Event) {
 	}
 }
 
-// Follow returns a reader of all events from now on, and the number of the last one; nil
-// if there are limit readers already.
+// Follow subscribes to future events, and returns the reader and the latest sequence number. The
+// reader is nil if limit readers already exist.
 func (e *Events) Follow(limit int) (*Reader, uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -190,18 +189,18 @@ func (e *Events) Follow(limit int) (*Reader, uint64) {
 	return r, e.seq
 }
 
-// Last returns the number of the last event. Data that is read after this call is out of
-// date once there is a higher number.
+// Last returns the latest sequence number. Data read after this call may be stale once a higher
+// number is published.
 func (e *Events) Last() uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.seq
 }
 
-// C returns the channel of the events.
+// C returns the channel on which events are delivered.
 func (r *Reader) C() <-chan Event { return r.c }
 
-// Close ends the reader.
+// Close unsubscribes the reader.
 func (r *Reader) Close() {
 	r.events.mu.Lock()
 	defer r.events.mu.Unlock()
@@ -209,9 +208,9 @@ func (r *Reader) Close() {
 	r.events.asked = time.Now()
 }
 
-// Since returns the events after the number seq, and the number of the last one. known is
-// false if some of them are no longer kept: then everything may have changed. wake is
-// closed when there are more.
+// Since returns the events after seq, and the latest sequence number. If some of those events are
+// no longer retained, known is false and the caller must assume that everything changed. The wake
+// channel is closed when the next event is published.
 func (e *Events) Since(seq uint64) (all []Event, last uint64, known bool, wake <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -19,9 +19,9 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Glance is the state of everything at one moment.
+// Glance is the console's overview: a snapshot of the cluster's health.
 type Glance struct {
-	At       int64          `json:"at"` // unix ms
+	At       int64          `json:"at"` // Unix ms
 	Verdict  Verdict        `json:"verdict"`
 	Tiles    map[string]any `json:"tiles"`
 	Problems []Problem      `json:"problems"`
@@ -33,31 +33,31 @@ type Glance struct {
 	Trends           Trends     `json:"trends"`
 }
 
-// Verdict is the worst level of all problems, with one reason for each kind of them.
+// Verdict is the overall health level, with one reason for each kind of problem.
 type Verdict struct {
 	Level   string   `json:"level"`
 	Reasons []Reason `json:"reasons"`
 }
 
-// Reason is a kind of problems.
+// Reason summarizes the problems of one kind.
 type Reason struct {
 	Key    string            `json:"key"`
 	Params map[string]string `json:"params"`
 }
 
-// Problem is something that needs attention.
+// Problem is a current finding or a firing alarm, as the overview shows it.
 type Problem struct {
 	ID       string            `json:"id"`
 	Severity string            `json:"severity"`
 	Kind     string            `json:"kind"`
-	Since    int64             `json:"since"` // unix ms, 0 if it is unknown
+	Since    int64             `json:"since"` // Unix ms; 0 if unknown
 	Params   map[string]string `json:"params"`
 	Target   *service.Subject  `json:"target"`
 
-	subject service.Subject // also set if there is no Target
+	subject service.Subject // set even if Target is nil
 }
 
-// Change is a release of a config.
+// Change is an entry in the config history.
 type Change struct {
 	At        int64  `json:"at"`
 	Kind      string `json:"kind"`
@@ -69,25 +69,25 @@ type Change struct {
 	NID       string `json:"nid"`
 }
 
-// The levels, and limits of what is shown.
+// Health levels and display limits.
 const (
 	levelOK   = "ok"
-	levelInfo = "info" // of a problem that leaves the verdict as it is
+	levelInfo = "info" // a problem that does not affect the verdict
 	levelWarn = "warn"
 	levelBad  = "bad"
-	levelIdle = "idle" // of a service without instances
+	levelIdle = "idle" // a service with no instances
 
 	maxProblems = 20
 	maxChanges  = 20
 )
 
-// Glance returns the state of everything that a user may see, in one namespace or, if ns is
-// "", in all.
+// Glance returns the overview that who may see, for the namespace ns. An empty ns means all
+// namespaces.
 func (s *Monitor) Glance(ctx context.Context, who auth.Viewer, ns string) (Glance, error) {
 	return s.GlanceIn(ctx, who, ns, "en")
 }
 
-// GlanceIn is Glance with the texts of problems in a language.
+// GlanceIn is like Glance, but describes problems in the given language.
 func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language string) (Glance, error) {
 	o := Glance{At: time.Now().UnixMilli(), Tiles: map[string]any{"nodes": nil, "services": nil, "instances": nil, "configs": nil, "listeners": nil}}
 	all, err := s.o.Namespaces.KnownNames(ctx, who.Knows)
@@ -101,7 +101,7 @@ func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language st
 	current := slices.Concat(alarm.NodeFindings(states), s.accessFindings(), s.strayFindings(who, all), s.serviceFindings(in))
 	firing := s.firingAlarms(in, language)
 	var counted map[service.Subject]callers
-	var wg sync.WaitGroup // so that an unresponsive node delays both requests only once
+	var wg sync.WaitGroup // run both queries concurrently to wait only once for an unresponsive node
 	wg.Go(func() { counted = s.countSubscribers(ctx, current, firing) })
 	e := s.activityOfAll(ctx, ns, who)
 	wg.Wait()
@@ -120,7 +120,7 @@ func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language st
 	return o, nil
 }
 
-// addNodes adds the number of nodes.
+// addNodes adds the node count tile.
 func (o *Glance) addNodes(all []nodes.State) {
 	up := 0
 	for i := range all {
@@ -131,7 +131,7 @@ func (o *Glance) addNodes(all []nodes.State) {
 	o.Tiles["nodes"] = map[string]int{"up": up, "total": len(all)}
 }
 
-// addNaming adds services and instances.
+// addNaming adds the service, instance, client and push tiles.
 func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *everywhere) {
 	n, removed := s.o.Naming.Sum(in), len(s.removedServices(in))
 	services := map[string]int{"total": n.Services + removed, "empty": n.Empty + removed, "unhealthy": n.Ailing, "offline": n.Offline, "protected": n.Protected}
@@ -144,7 +144,7 @@ func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *everywhere) {
 	}
 }
 
-// addConfigs adds configs, their listeners, and the last releases.
+// addConfigs adds the config and listener tiles, and the most recent config changes.
 func (s *Monitor) addConfigs(ctx context.Context, who auth.Viewer, o *Glance, ns string, e *everywhere) error {
 	filter := config.HistoryFilter{}
 	if ns != "" {
@@ -158,9 +158,9 @@ func (s *Monitor) addConfigs(ctx context.Context, who auth.Viewer, o *Glance, ns
 	return err
 }
 
-// changes returns the last releases that a user may see, and whether there may be more.
+// recentChanges returns the latest config changes that who may see, and whether more may exist.
 func (s *Monitor) changes(ctx context.Context, who auth.Viewer, f config.HistoryFilter, limit int) (out []Change, more bool, err error) {
-	look := 5 * limit // rows, some of which the user may not see
+	look := 5 * limit // the user may lack permission for some rows
 	rows, err := s.o.Config.Timeline(ctx, f, look)
 	out = []Change{}
 	for i := range rows {
@@ -176,7 +176,8 @@ func (s *Monitor) changes(ctx context.Context, who auth.Viewer, f config.History
 	return out, len(rows) == look, err
 }
 
-// judge sorts the problems, and sums them up in the verdict.
+// computeVerdict sorts the problems, derives the verdict from them, and truncates the list to
+// maxProblems.
 func (o *Glance) judge() {
 	slices.SortStableFunc(o.Problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(levelRank(a.Severity), levelRank(b.Severity)), cmp.Compare(a.ID, b.ID))
@@ -193,7 +194,7 @@ func (o *Glance) judge() {
 	for i := range o.Problems {
 		kind := o.Problems[i].Kind
 		if n := counts[kind]; n > 0 {
-			params := maps.Clone(o.Problems[i].Params) // those of the first one of the kind
+			params := maps.Clone(o.Problems[i].Params) // from the first problem of this kind
 			params["n"] = strconv.Itoa(n)
 			o.Verdict.Reasons = append(o.Verdict.Reasons, Reason{kind, params})
 			counts[kind] = 0

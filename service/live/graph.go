@@ -6,23 +6,23 @@ import (
 	"slices"
 )
 
-// The kinds of nodes in a graph of dependencies.
+// Node kinds in a dependency graph.
 const (
 	ServiceNode     = "service"
 	ApplicationNode = "application"
 	ClientNode      = "client"
-	GroupNode       = "group" // services of one group
-	RestNode        = "rest"  // all that there is no room for
+	GroupNode       = "group" // all services of one group
+	RestNode        = "rest"  // nodes merged because of the size limit
 )
 
-// GraphNode is something that uses services, or is used.
+// GraphNode is a service or a caller in a dependency graph.
 type GraphNode struct {
 	Kind  string
-	Group string // of a service
-	Name  string // of a rest: the kind of the nodes that it replaces
+	Group string // set only for a ServiceNode
+	Name  string // for a RestNode, the kind of the merged nodes
 }
 
-// ID returns the name of a node for URLs.
+// ID returns the identifier of the node that URLs use.
 func (n GraphNode) ID() string {
 	if n.Kind == ServiceNode {
 		return n.Kind + ":" + n.Group + "@@" + n.Name
@@ -30,20 +30,20 @@ func (n GraphNode) ID() string {
 	return n.Kind + ":" + n.Name
 }
 
-// GraphEdge is the dependency of one node on another, with its number of subscribers.
+// GraphEdge is a dependency of one node on another.
 type GraphEdge struct {
 	From, To    GraphNode
 	Subscribers int
-	Inferred    bool // derived from addresses, not declared by clients
+	Inferred    bool // derived from addresses instead of declared by clients
 	Queries     int64
-	LastSeen    int64 // unix ms; 0 in a graph of the present
+	LastSeen    int64 // Unix ms; 0 in a graph of current subscribers
 }
 
-// Graph is a graph of dependencies.
+// Graph is a directed graph of service dependencies.
 type Graph struct {
-	out, in map[GraphNode]map[GraphNode]*GraphEdge // by both ends
-	members map[GraphNode]int                      // how many things a node represents
-	self    map[GraphNode]int                      // subscribers of a node among its own
+	out, in map[GraphNode]map[GraphNode]*GraphEdge // edges indexed by source and by target
+	members map[GraphNode]int                      // number of original nodes that each node represents
+	self    map[GraphNode]int                      // number of self-subscriptions of each node
 }
 
 // NewGraph returns an empty graph.
@@ -54,24 +54,24 @@ func NewGraph() *Graph {
 	}
 }
 
-// Put adds a node, if it is not there.
+// Put adds n if the graph does not contain it.
 func (g *Graph) Put(n GraphNode) {
 	if g.members[n] == 0 {
 		g.members[n] = 1
 	}
 }
 
-// Add adds n subscribers of the node to that belong to the node from.
+// Add records n subscriptions of the node from to the node to.
 func (g *Graph) Add(from, to GraphNode, n int, inferred bool) {
 	g.Merge(GraphEdge{From: from, To: to, Subscribers: n, Inferred: inferred})
 }
 
-// Merge adds an edge, or its numbers to the edge between the same nodes.
+// Merge adds an edge. If the edge exists, Merge adds to its counts.
 func (g *Graph) Merge(more GraphEdge) {
 	from, to, n := more.From, more.To, more.Subscribers
 	g.Put(from)
 	g.Put(to)
-	if from == to { // most services subscribe to themselves, which is no dependency
+	if from == to { // most services subscribe to themselves, which is not a dependency
 		g.self[to] += n
 		return
 	}
@@ -97,16 +97,16 @@ func set(m map[GraphNode]map[GraphNode]*GraphEdge, a, b GraphNode, e *GraphEdge)
 // Len returns the number of nodes.
 func (g *Graph) Len() int { return len(g.members) }
 
-// Has reports whether the graph has n.
+// Has reports whether the graph contains n.
 func (g *Graph) Has(n GraphNode) bool { return g.members[n] > 0 }
 
-// Members returns how many things n represents.
+// Members returns the number of original nodes that n represents.
 func (g *Graph) Members(n GraphNode) int { return g.members[n] }
 
-// Self returns how many subscribers of n are its own.
+// Self returns the number of subscriptions of n to itself.
 func (g *Graph) Self(n GraphNode) int { return g.self[n] }
 
-// Subscribers returns the number of subscribers of n that are not its own.
+// Subscribers returns the number of subscribers of n, excluding self-subscriptions.
 func (g *Graph) Subscribers(n GraphNode) (sum int) {
 	for _, e := range g.in[n] {
 		sum += e.Subscribers
@@ -114,12 +114,12 @@ func (g *Graph) Subscribers(n GraphNode) (sum int) {
 	return sum
 }
 
-// Nodes returns all nodes, in the order of their ids.
+// Nodes returns all nodes, sorted by ID.
 func (g *Graph) Nodes() []GraphNode {
 	return slices.SortedFunc(maps.Keys(g.members), func(a, b GraphNode) int { return cmp.Compare(a.ID(), b.ID()) })
 }
 
-// Edges returns the edges, those of the most subscribers first.
+// Edges returns all edges, sorted by descending subscriber count.
 func (g *Graph) Edges() []GraphEdge {
 	var all []GraphEdge
 	for _, to := range g.out {
@@ -133,7 +133,8 @@ func (g *Graph) Edges() []GraphEdge {
 	return all
 }
 
-// reach returns the nodes that m leads to from n within depth steps; 0 is any number.
+// reachable returns n and the nodes within depth edges of it in the adjacency map m. A depth of 0
+// means no limit.
 func reach(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int) map[GraphNode]bool {
 	seen, edge := map[GraphNode]bool{n: true}, []GraphNode{n}
 	for step := 0; len(edge) > 0 && (depth == 0 || step < depth); step++ {
@@ -151,23 +152,23 @@ func reach(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int) map
 	return seen
 }
 
-// Dependents returns the nodes that use n, directly or indirectly: those that are
-// affected when it fails.
+// Dependents returns the nodes that depend on n directly or indirectly, and are therefore affected
+// if n fails.
 func (g *Graph) Dependents(n GraphNode) []GraphNode {
 	all := reach(g.in, n, 0)
 	delete(all, n)
 	return slices.Collect(maps.Keys(all))
 }
 
-// Around returns the part of g that leads to n, or from it, within depth steps.
+// Around returns the subgraph of n and its callers and dependencies within depth edges.
 func (g *Graph) Around(n GraphNode, depth int) *Graph {
 	kept := reach(g.in, n, depth)
 	maps.Copy(kept, reach(g.out, n, depth))
 	return g.mapped(func(x GraphNode) (GraphNode, bool) { return x, kept[x] })
 }
 
-// Bounded returns g with at most limit nodes: it merges those with the fewest neighbours
-// into one node per kind. keep is never merged.
+// Bounded returns a graph with at most limit nodes. It merges the nodes with the fewest neighbors
+// into one RestNode per kind, but never merges keep.
 func (g *Graph) Bounded(limit int, keep GraphNode) *Graph {
 	if g.Len() <= limit {
 		return g
@@ -196,7 +197,7 @@ func (g *Graph) Bounded(limit int, keep GraphNode) *Graph {
 	})
 }
 
-// Grouped returns g with one node for each group of services.
+// Grouped returns a graph in which the services of each group are merged into one node.
 func (g *Graph) Grouped() *Graph {
 	return g.mapped(func(n GraphNode) (GraphNode, bool) {
 		if n.Kind == ServiceNode {
@@ -206,8 +207,8 @@ func (g *Graph) Grouped() *Graph {
 	})
 }
 
-// mapped returns g with each node replaced by the result of to; false removes a node with
-// its edges.
+// mapNodes returns a copy of g in which each node is replaced by the result of to. If to returns
+// false, the node and its edges are omitted.
 func (g *Graph) mapped(to func(GraphNode) (GraphNode, bool)) *Graph {
 	out := NewGraph()
 	for n, members := range g.members {

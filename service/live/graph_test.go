@@ -19,7 +19,7 @@ func app(name string) live.GraphNode {
 	return live.GraphNode{Kind: live.ApplicationNode, Name: name}
 }
 
-// drawn is a graph in words.
+// describeGraph returns the nodes and edges of g as strings.
 func drawn(g *live.Graph) (nodes, edges []string) {
 	for _, n := range g.Nodes() {
 		word := n.ID()
@@ -41,7 +41,8 @@ func drawn(g *live.Graph) (nodes, edges []string) {
 	return nodes, edges
 }
 
-// shop is a graph of three services in a row, two in a circle, and applications.
+// sampleGraph returns a graph with an application, a chain of three services, a cycle of two
+// services, and an isolated service.
 func shop() *live.Graph {
 	g := live.NewGraph()
 	g.Add(app("web"), svc("order"), 2, false)

@@ -12,10 +12,10 @@ import (
 
 const maxHealthMap = 20_000
 
-// HealthMap is the health of many services, the worst first.
+// HealthMap lists the health of services, worst first.
 type HealthMap struct {
 	Services []ServiceHealth `json:"services"`
-	Total    int             `json:"total"` // including those beyond the limit
+	Total    int             `json:"total"` // includes services omitted from the list
 }
 
 // ServiceHealth is a service in a HealthMap.
@@ -30,8 +30,9 @@ type ServiceHealth struct {
 	Total     int    `json:"total"` // see sla.Health.Expected
 }
 
-// HealthMap returns the services that a user may see, in one namespace or, if ns is "", in all. It
-// includes services that are down and that the registry has removed as empty.
+// HealthMap returns the health of the services that who may see in the namespace ns, or in all
+// namespaces if ns is empty. It includes services that are down and that the registry has removed
+// as empty.
 func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
 	if s.o.Naming == nil {
 		return HealthMap{Services: []ServiceHealth{}}

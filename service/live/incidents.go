@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	maxMinorIncidents = 100  // that are not critical
-	maxSubjects       = 5000 // whose callers are counted
+	maxMinorIncidents = 100  // limit on incidents that are not critical
+	maxSubjects       = 5000 // limit on services whose subscribers are counted
 )
 
 // Incident is a group of related problems.
@@ -22,20 +22,21 @@ type Incident struct {
 	ID       string           `json:"id"`
 	Severity string           `json:"severity"`
 	Target   *service.Subject `json:"target"`
-	Since    int64            `json:"since"`    // unix ms, 0 if it is unknown
-	Affected int              `json:"affected"` // clients on all nodes
-	Problems []Problem        `json:"problems"` // the worst first
+	Since    int64            `json:"since"`    // start of the worst problem in Unix ms; 0 if unknown
+	Affected int              `json:"affected"` // affected clients on all nodes
+	Problems []Problem        `json:"problems"` // worst first
 
-	rank int // the lowest comes first
+	rank int // sort key, ascending
 }
 
-// callers are the clients that the problems of a subject affect.
+// affectedClients describes the clients that a subject's problems affect.
 type callers struct {
 	count  int
 	digest uint64 // equal for configs with the same outdated listeners, and 0 for other subjects
 }
 
-// countSubscribers returns the subscribers on all nodes of the services that have findings or alarms.
+// countSubscribers returns the cluster-wide subscriber counts of the services that have findings or
+// alarms.
 func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding, firing []alarm.View) map[service.Subject]callers {
 	counted, subjects := map[service.Subject]callers{}, map[naming.Key]service.Subject{}
 	if s.o.SLA == nil {
@@ -59,7 +60,7 @@ func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding,
 	return counted
 }
 
-// The ranks within one severity.
+// Ranks of incidents within one severity, most urgent first.
 const (
 	rankCluster = iota // the cluster has no fault tolerance, which puts every client at risk
 	rankOutage
@@ -75,7 +76,8 @@ func problemRank(p *Problem) int {
 	return ranksPerLevel*levelRank(p.Severity) + rankOther
 }
 
-// incidentsOf groups problems and orders the groups by their impact on callers.
+// groupIncidents groups problems into incidents, and sorts the incidents by their impact on
+// callers.
 func incidentsOf(problems []Problem, counted map[service.Subject]callers) (all []Incident, omitted int) {
 	groups, idOf := map[string][]Problem{}, incidentIDs(problems, counted)
 	for i := range problems {
@@ -124,7 +126,7 @@ func incidentIDs(problems []Problem, counted map[service.Subject]callers) func(*
 func concernsCluster(p *Problem) bool { return p.Kind == alarm.NoLeader || p.Kind == alarm.NoReserve }
 
 func incidentOf(id string, group []Problem, counted map[service.Subject]callers) Incident {
-	if slices.ContainsFunc(group, func(p Problem) bool { return p.Kind == alarm.ServiceShrunk }) { // it counts the same instances
+	if slices.ContainsFunc(group, func(p Problem) bool { return p.Kind == alarm.ServiceShrunk }) { // both problems count the same instances
 		group = slices.DeleteFunc(group, func(p Problem) bool { return p.Kind == alarm.UnhealthyInstances })
 	}
 	slices.SortFunc(group, func(a, b Problem) int {

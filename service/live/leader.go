@@ -8,16 +8,17 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Leadership is the leader of the log, as this node sees it.
+// Leadership is this node's view of the Raft leader.
 type Leadership struct {
-	Address string // of its HTTP; "" if there is none
+	Address string // the leader's HTTP address; "" if there is no leader
 	Term    uint64
-	All     bool            // the log has all stored data, not only persistent instances
+	All     bool            // Raft replicates all stored data, not only persistent instances
 	Changed <-chan struct{} // closed when the leader may have changed
 }
 
-// observeLeader records the leader, and publishes a change. The channel is closed when it
-// should be called again, and nil without a log.
+// observeLeader records the current leader, and publishes an event if it changed. The returned
+// channel is closed when observeLeader should be called again. It is nil if the server does not use
+// Raft.
 func (s *Monitor) observeLeader(now time.Time) <-chan struct{} {
 	if s.o.Leader == nil {
 		return nil
@@ -29,20 +30,21 @@ func (s *Monitor) observeLeader(now time.Time) <-chan struct{} {
 	return l.Changed
 }
 
-// Leader tells whether the cluster can write.
+// Leader describes the Raft leader, from which the console learns whether the cluster accepts
+// writes.
 type Leader struct {
-	Needed bool   `json:"needed"` // false: this server is alone
-	All    bool   `json:"all"`    // all writes need a leader, not only those of persistent instances
-	Leader string `json:"leader"` // "" if there is none
+	Needed bool   `json:"needed"` // false on a standalone server
+	All    bool   `json:"all"`    // all writes need a leader, not only persistent instance writes
+	Leader string `json:"leader"` // "" if there is no leader
 	Term   uint64 `json:"term"`
-	Since  int64  `json:"since"` // unix ms, 0 if it is unknown
+	Since  int64  `json:"since"` // Unix ms; 0 if unknown
 
-	Self   string   `json:"self,omitempty"`   // address of this node
-	Others []string `json:"others,omitempty"` // and of the others, for a page that this one does not answer any more
+	Self   string   `json:"self,omitempty"`   // this node's address
+	Others []string `json:"others,omitempty"` // other nodes, for the console to offer if this node fails
 }
 
-// Leader returns the present leader. It asks no other node, as every page needs it, also
-// when no other node answers.
+// Leader returns the current leader. It queries no other node, because every console page needs the
+// result, even when the other nodes are unreachable.
 func (s *Monitor) Leader() Leader {
 	if s.o.Leader == nil {
 		return Leader{}
@@ -55,25 +57,24 @@ func (s *Monitor) Leader() Leader {
 	return v
 }
 
-// Marks are the events that explain a chart.
+// Marks are the events that annotate a chart.
 type Marks struct {
 	Releases []Change     `json:"releases"` // newest first
 	Leaders  []LeaderMark `json:"leaders"`  // newest first
-	More     bool         `json:"more"`     // older releases are left out
+	More     bool         `json:"more"`     // older config changes were omitted
 }
 
-// LeaderMark is a change of leader.
+// LeaderMark is a leader change.
 type LeaderMark struct {
 	At     int64  `json:"at"`
-	Leader string `json:"leader"` // "" if there was none
+	Leader string `json:"leader"` // "" if there was no leader
 	Term   uint64 `json:"term"`
 }
 
-// maxMarks limits the releases that are marked in a chart: more would hide it.
+// maxMarks limits the config changes marked on a chart, to keep the chart readable.
 const maxMarks = 100
 
-// Marks returns the releases that a user may see, and the changes of leader, between two
-// moments.
+// Marks returns the leader changes, and the config changes that who may see, between from and to.
 func (s *Monitor) Marks(ctx context.Context, who auth.Viewer, from, to time.Time) (Marks, error) {
 	v := Marks{Releases: []Change{}, Leaders: []LeaderMark{}}
 	for _, x := range s.leaders.Between(from, to) {

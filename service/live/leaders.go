@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// leadsKept limits the changes of leader that are remembered. Even with an election every
-// minute that covers some hours, and older ones are of little use.
+// maxLeaderChanges limits the leader history. It covers several hours even with an election every
+// minute.
 const leadsKept = 200
 
-// Lead is the leader of the log from a moment on.
+// Lead is a leader change: Leader has been the Raft leader since At.
 type Lead struct {
 	At     time.Time
-	Leader string // address of its HTTP; "" if there was none
+	Leader string // HTTP address; "" if there was no leader
 	Term   uint64
 }
 
-// Leaders remembers the leaders of the log that this node has seen.
+// Leaders is the history of Raft leaders that this node has observed.
 type Leaders struct {
 	mu   sync.Mutex // guards the following field
 	list []Lead
 }
 
-// Observe records the present leader. It reports whether that has changed; the lack of a
-// leader before the first one does not count.
+// Observe records the current leader and reports whether it changed. Having no leader before the
+// first election is not a change.
 func (l *Leaders) Observe(now Lead) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,7 +34,7 @@ func (l *Leaders) Observe(now Lead) bool {
 	return true
 }
 
-// Last returns the present leader, and since when it leads. It is blank if there was never one.
+// Last returns the latest leader change, or the zero Lead if there has never been a leader.
 func (l *Leaders) Last() Lead {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,7 +44,7 @@ func (l *Leaders) Last() Lead {
 	return l.list[len(l.list)-1]
 }
 
-// Between returns the changes between two moments, the oldest first.
+// Between returns the leader changes between from and to inclusive, oldest first.
 func (l *Leaders) Between(from, to time.Time) []Lead {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,7 +21,7 @@ func TestSeries(t *testing.T) {
 	const hours = 26
 	for i := range int(hours * time.Hour / live.Fine) {
 		values := map[string]float64{"a": float64(i)}
-		if i >= 1000 { // a series that begins later
+		if i >= 1000 { // this series starts later
 			values["b"] = 1
 		}
 		s.Add(at.Add(time.Duration(i)*live.Fine), values)
@@ -40,7 +40,7 @@ func TestSeries(t *testing.T) {
 	if len(day.T) != 24*60 || len(day.Values["b"]) != len(day.T) || day.Step != 60_000 {
 		t.Errorf("a day has %d times", len(day.T))
 	}
-	if v := day.Values["a"]; *v[100]-*v[99] != 12 { // the means of twelve samples each
+	if v := day.Values["a"]; *v[100]-*v[99] != 12 { // each mean covers twelve samples
 		t.Errorf("means %v and %v", *v[99], *v[100])
 	}
 }
@@ -66,7 +66,7 @@ func topics(ev live.Event) []string {
 	return out
 }
 
-// TestEvents follows changes: collected for a second, each topic once.
+// Changes are batched for one second, and each topic appears once in an event.
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -102,7 +102,7 @@ func TestEvents(t *testing.T) {
 			t.Errorf("of a thousand topics %d are sent", len(got))
 		}
 
-		for range 40 { // a reader that does not read
+		for range 40 { // the reader falls behind
 			e.Changed(live.Topic{Kind: live.Nodes})
 			faketime.Pass(2 * time.Second)
 		}
@@ -123,7 +123,7 @@ func TestEvents(t *testing.T) {
 	})
 }
 
-// TestEventsUnheard keeps no events without readers, and reports that to the next reader.
+// Events are discarded while there are no readers, and the next reader learns of the gap.
 func TestEventsUnheard(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -19,30 +19,30 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// Options are what a Monitor needs.
+// Options configures a Monitor.
 type Options struct {
 	Nodes      *nodes.Service
 	Peers      *peers.Nodes
-	Config     *config.Service // nil: switched off
-	Naming     *naming.Service // nil: switched off
+	Config     *config.Service // nil if the config module is disabled
+	Naming     *naming.Service // nil if the naming module is disabled
 	Auth       *auth.Service
 	Namespaces *namespace.Service
-	Alarms     *alarm.Service     // nil: none
-	SLA        *sla.Service       // nil: the state of every service is unknown
-	Drafts     *review.Service    // nil: none
-	Listeners  *listeners.Service // nil: clients are not searched
-	Fleet      *fleet.Service     // nil: problems of clients are not reported
+	Alarms     *alarm.Service     // optional
+	SLA        *sla.Service       // if nil, the state of every service is unknown
+	Drafts     *review.Service    // optional
+	Listeners  *listeners.Service // if nil, clients are not searched
+	Fleet      *fleet.Service     // if nil, client problems are not reported
 	Pushes     *push.Stats
-	Masker     *mask.Masker      // nil: secrets are not hidden
-	Leader     func() Leadership // nil: there is no log
-	Enforced   bool              // SDKs have to log in
+	Masker     *mask.Masker      // nil if secret masking is disabled
+	Leader     func() Leadership // nil if the server does not use Raft
+	Enforced   bool              // clients must authenticate
 
-	// Requests returns the number of answers since the start, how many were failures, and
-	// how many nanoseconds all of them took.
+	// Requests returns the number of responses since startup, the number of failures among them,
+	// and their total duration in nanoseconds.
 	Requests func() (requests, failed, nano uint64)
 }
 
-// Monitor has the state of everything, for people who look at it.
+// Monitor provides the console's overview, search, charts and change events.
 type Monitor struct {
 	Events *Events
 
@@ -51,8 +51,8 @@ type Monitor struct {
 	leaders Leaders
 }
 
-// New returns the monitor of a node. It registers an answer for the other nodes, so call it
-// before the node serves.
+// New returns a node's Monitor. It registers a peer RPC handler, so call it before the node starts
+// serving.
 func New(o Options) *Monitor {
 	s := &Monitor{Events: NewEvents(), o: o, series: NewSeries()}
 	peers.Handle(o.Peers, askActivity, func(q userQuestion) activity { return s.activityHere(q.Namespace, o.Auth.Viewer(q.User)) })
@@ -62,7 +62,7 @@ func New(o Options) *Monitor {
 	return s
 }
 
-// Run takes the figures of this node and publishes changes, until ctx ends.
+// Run samples this node's metrics and publishes change events until ctx is canceled.
 func (s *Monitor) Run(ctx context.Context) error {
 	done := make(chan error, 1)
 	go func() { done <- s.Events.Run(ctx) }()
@@ -83,14 +83,14 @@ func (s *Monitor) Run(ctx context.Context) error {
 	}
 }
 
-// meter turns counters into rates.
+// counterSnapshot holds the counters of the previous sample, from which rates are computed.
 type meter struct {
 	at                     time.Time
 	requests, failed, nano uint64
 	pushes                 push.Counts
 }
 
-// sample returns the present figures of this node. Only one goroutine may call it.
+// sample returns this node's current metrics and updates m. It must not be called concurrently.
 func (s *Monitor) sample(m *meter, now time.Time) map[string]float64 {
 	load := s.o.Nodes.This().Load
 	v := map[string]float64{
@@ -123,7 +123,7 @@ func (s *Monitor) sample(m *meter, now time.Time) map[string]float64 {
 	return v
 }
 
-// units returns the units of the series. The others are numbers of things.
+// seriesUnits returns the unit of each series. Series that are not listed have no unit.
 func units() map[string]string {
 	return map[string]string{
 		"http.rate": "1/s", "http.errors": "1/s", "http.millis": "ms", "push.rate": "1/s", "push.failures": "1/s", "push.millis": "ms",
@@ -131,14 +131,15 @@ func units() map[string]string {
 	}
 }
 
-// Figures are the series of one node.
+// Figures holds one node's metric time series.
 type Figures struct {
 	Node string `json:"node"`
 	Window
 	Units map[string]string `json:"units"`
 }
 
-// Figures returns the named series of this node, or all, for the last span of time.
+// Figures returns this node's time series for the most recent span. If names is empty, it returns
+// all series.
 func (s *Monitor) Figures(span time.Duration, names []string) Figures {
 	return Figures{s.o.Peers.Self(), s.series.Since(span, names), units()}
 }

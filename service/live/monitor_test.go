@@ -97,7 +97,7 @@ func TestSearch(t *testing.T) {
 		m, n, dev := startMonitors(c), c.Nodes[0], c.User("r", "dev:*:*")
 		servicetest.Must(t, c.Namespaces.Create(t.Context(), "prod", "Shopping", nil))
 		n.Publish(servicetest.Config("dev", "a-shop"), "password: hunter\n  \nHost: db1")
-		n.Publish(servicetest.Config("prod", "long"), strings.Repeat("Ⱥ", 300)+"end") // in lower case it has more bytes
+		n.Publish(servicetest.Config("prod", "long"), strings.Repeat("Ⱥ", 300)+"end") // its lowercase form has more bytes
 		n.Register(servicetest.Service("prod", "shop"), "10.1.0.7")
 		servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: servicetest.Config("dev", "a-shop"), Content: "password: hunter\npool: 9", Tag: "blue"}))
 		content := []string{"content"}

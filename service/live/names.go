@@ -12,30 +12,33 @@ import (
 	"github.com/pharos-registry/pharos/service/listeners"
 )
 
-// Limits of the search of names.
+// Name search limits.
 const (
-	// A word has to have slipFrom letters to be found with a slip at the beginning of a part of a
-	// name, and slipAnywhere further on. Shorter ones would be near to everything.
+	// A search word may contain a typo if it has at least minTypoLength bytes and matches at the
+	// start of a word in the name, or at least minInfixTypoLength bytes and matches anywhere.
+	// Shorter words would match almost every name.
 	slipFrom     = 4
 	slipAnywhere = 6
-	maxRemovals  = 500 // the last ones, among which deleted configs are searched
+	maxRemovals  = 500 // number of recent deletions that are searched
 )
 
-// The ranks of a hit, the best first. In another namespace than the preferred one it has elsewhere more.
+// Hit ranks, best first. A hit outside the preferred namespace has otherNamespacePenalty added to
+// its rank.
 const (
 	atStart = iota
 	within
 	elsewhere
 )
 
-// fit is how well the names of something match.
+// matchQuality describes how well an item's names match the query.
 type fit struct {
 	rank int
-	near bool // only with a slip
+	near bool // matches only with a typo
 }
 
-// match reports whether each word is in one of the names or, beside other words, in the namespace.
-// While nothing has been found as it was typed, the first name may also have it with a slip.
+// match reports whether every search word occurs in one of the names or is a prefix of the
+// namespace. At least one word must match a name. Until an exact hit is found, the first name may
+// also match with a typo.
 func (f *finding) match(ns string, names ...string) (m fit, ok bool) {
 	m.rank = within
 	for _, word := range f.words {
@@ -54,7 +57,8 @@ func (f *finding) match(ns string, names ...string) (m fit, ok bool) {
 	return m, ok
 }
 
-// indexIn returns the first position that a word has in any of the names, or -1.
+// indexIn returns the lowest index of word in any of the names, ignoring their case, or -1 if none
+// contains it.
 func indexIn(names []string, word string) int {
 	first := -1
 	for _, n := range names {
@@ -65,8 +69,9 @@ func indexIn(names []string, word string) int {
 	return first
 }
 
-// hasNearly reports whether a name has a word but for one letter that is wrong, missing or too
-// many, or two that are swapped. A number that is nearly right is another number.
+// containsWithTypo reports whether name contains word with at most one wrong, missing or extra
+// letter, or one transposition. A word without letters never matches, because a similar number is a
+// different number.
 func hasNearly(name, word string) bool {
 	if len(word) < slipFrom || !strings.ContainsFunc(word, func(r rune) bool { return 'a' <= r && r <= 'z' }) {
 		return false
@@ -90,7 +95,7 @@ func beginsNearly(name, word string) bool {
 	return swapped || strings.HasPrefix(name[1:], word[1:]) || strings.HasPrefix(name[1:], word) || strings.HasPrefix(name, word[1:])
 }
 
-// keep adds a hit that the user may see.
+// addHit records a hit. The caller must have checked that the user may see it.
 func (f *finding) keep(h Hit, m fit) {
 	if h.rank, h.Near = m.rank, m.near; f.Prefer != "" && h.Namespace != f.Prefer {
 		h.rank += elsewhere
@@ -104,14 +109,15 @@ func (f *finding) keep(h Hit, m fit) {
 	}
 }
 
-// addNamed adds a hit that the user may see if its names match.
+// addIfMatches records a hit if its names match the query. The caller must have checked that the
+// user may see it.
 func (f *finding) addNamed(h Hit, names ...string) {
 	if m, ok := f.match(h.Namespace, names...); ok {
 		f.keep(h, m)
 	}
 }
 
-// searchDeleted searches the configs that were removed last, and do not exist now.
+// searchDeleted searches recently deleted configs that have not been recreated.
 func (s *Monitor) searchDeleted(ctx context.Context, f *finding) error {
 	if s.o.Config == nil || !f.wants(hitDeleted) {
 		return nil
@@ -128,7 +134,7 @@ func (s *Monitor) searchDeleted(ctx context.Context, f *finding) error {
 	return err
 }
 
-// searchClients searches the addresses and applications of those who listen to configs, on all nodes.
+// searchClients searches the addresses and application names of config listeners on all nodes.
 func (s *Monitor) searchClients(ctx context.Context, f *finding) {
 	if s.o.Config == nil || s.o.Listeners == nil || !f.wants(hitClient) || len(f.words) == 0 {
 		return

@@ -10,19 +10,19 @@ import (
 	"github.com/pharos-registry/pharos/service/review"
 )
 
-// maxApprovals is how many of the drafts that wait are named.
+// maxApprovals limits the open change requests that Pending lists.
 const maxApprovals = 20
 
-// Pending is what needs a person.
+// Pending summarizes the alarms and change requests that need an operator's attention.
 type Pending struct {
-	Errors    int             `json:"errors"` // alarms that fire and are not silenced, as Warnings
+	Errors    int             `json:"errors"` // like Warnings, counts firing alarms that are not silenced
 	Warnings  int             `json:"warnings"`
-	Waiting   int             `json:"waiting"`   // open drafts
-	Approvals []*review.Draft `json:"approvals"` // those of them that have waited longest
+	Waiting   int             `json:"waiting"`   // number of open change requests
+	Approvals []*review.Draft `json:"approvals"` // the oldest open change requests
 }
 
-// Pending returns what fires and what waits, as far as a user may see it. Every open console asks
-// for it, so it reads only this node's memory.
+// Pending returns the firing alarms and open change requests that who may see. Every open console
+// requests it, so it reads only this node's memory.
 func (s *Monitor) Pending(who auth.Viewer) Pending {
 	p := Pending{Approvals: []*review.Draft{}}
 	if s.o.Alarms != nil {

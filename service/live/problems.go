@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The kinds of subjects.
+// Subject kinds.
 const (
 	subjectService = "service"
 	subjectConfig  = "config"
@@ -21,12 +21,12 @@ const (
 // clusterID identifies the problem and the incident of the cluster as a whole.
 const clusterID = "raft"
 
-// levelRank orders levels, the worst first.
+// levelRank returns the sort key of a level. Worse levels have lower keys.
 func levelRank(level string) int {
 	return slices.Index([]string{levelBad, levelWarn, levelInfo, levelOK, levelIdle}, level)
 }
 
-// levelOf returns the level for the severity of a condition.
+// levelOf converts an alarm severity to a level.
 func levelOf(severity string) string {
 	switch severity {
 	case alarm.Bad:
@@ -38,7 +38,7 @@ func levelOf(severity string) string {
 	}
 }
 
-// accessFindings reports a server that requires no login.
+// accessFindings reports a server that has no administrator or does not require authentication.
 func (s *Monitor) accessFindings() []alarm.Finding {
 	if all := alarm.AccessConditions(s.o.Auth, s.o.Enforced); len(all) > 0 {
 		return []alarm.Finding{alarm.Found(all[0], service.Subject{})}
@@ -46,7 +46,7 @@ func (s *Monitor) accessFindings() []alarm.Finding {
 	return nil
 }
 
-// serviceFindings returns the conditions that hold now for the services of a scope.
+// serviceFindings returns the current findings for the services in a scope.
 func (s *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
 	if s.o.Naming == nil {
 		return nil
@@ -112,13 +112,13 @@ func (s *Monitor) problems(language string, current []alarm.Finding, firing []al
 	return all
 }
 
-// problemOf returns a problem without its texts.
+// problemOf converts v to a Problem without the title, summary and advice.
 func problemOf(v *alarm.View) Problem {
 	p := Problem{ID: problemID(v), Severity: levelOf(v.Severity), Kind: v.Condition, Params: map[string]string{}, subject: v.Subject}
 	if subject := v.Subject; subject.Name != "" {
 		p.Target = &subject
 	}
-	params, _ := url.ParseQuery(v.Params) // malformed parameters are left out
+	params, _ := url.ParseQuery(v.Params) // malformed parameters are skipped
 	for name := range params {
 		p.Params[name] = params.Get(name)
 	}
@@ -148,7 +148,7 @@ func problemID(c *alarm.View) string {
 		return "unknown-namespace/" + url.PathEscape(c.Subject.Name)
 	}
 	if alarm.Lookup(c.Condition).Silent || c.Condition == alarm.ConfigBehind {
-		return subjectID(&c.Subject) // a subject has at most one of these
+		return subjectID(&c.Subject) // a subject has at most one such problem
 	}
 	return subjectID(&c.Subject) + "/" + c.Condition
 }

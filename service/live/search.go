@@ -22,20 +22,20 @@ type Hit struct {
 	Detail    string `json:"detail"`
 	Snippet   string `json:"snippet"`
 	Line      int    `json:"line"`
-	Gray      string `json:"grayName,omitempty"` // the gray copy that has the line
-	Near      bool   `json:"near,omitempty"`     // its name matches but for a slip
+	Gray      string `json:"grayName,omitempty"` // name of the canary version that contains the line
+	Near      bool   `json:"near,omitempty"`     // the name matches only with a typo
 
 	rank int
 }
 
-// Limits of a search: the results of which the best ones are kept, and the characters of a
-// snippet.
+// maxHits is the number of best hits that a search retains. maxSnippet is the maximum length of a
+// snippet in characters.
 const (
 	maxFound   = 2000
 	maxSnippet = 200
 )
 
-// The kinds of hits.
+// Hit kinds.
 const (
 	hitConfig    = "config"
 	hitContent   = "content"
@@ -47,44 +47,44 @@ const (
 	hitClient    = "client"
 )
 
-// Query is what is searched for, and where.
+// Query describes a search.
 type Query struct {
-	Text      string   // in lower case
-	Kinds     []string // none: all but contents, deleted configs and clients, which are slow
-	Namespace *string  // "" is the public one; nil: all
-	Prefer    string   // the id of a namespace whose hits come first
+	Text      string   // must be lowercase
+	Kinds     []string // empty means all but the slow kinds: content, deleted and client
+	Namespace *string  // "" is the public namespace; nil means all
+	Prefer    string   // ID of the namespace whose hits come first
 }
 
 func (q *Query) wants(kind string) bool {
 	return slices.Contains(q.Kinds, kind) || len(q.Kinds) == 0 && kind != hitContent && kind != hitDeleted && kind != hitClient
 }
 
-// finding collects the results for one user.
+// hitCollector collects the results of one user's search.
 type finding struct {
 	Query
 
 	who   auth.Viewer
-	words []string // of Text
+	words []string // Text split into words
 	hits  []Hit
-	near  []Hit // with a slip; they count only if there are no others
+	near  []Hit // hits with a typo; used only if there are no exact hits
 
-	masker *mask.Masker // for snippets where masking is off; made when it is first needed
+	masker *mask.Masker // masks snippets if masking is disabled; created lazily
 }
 
-// add adds a hit if one of its names has the whole text.
+// addIfContains records a hit if one of its names contains the whole query text.
 func (f *finding) add(h Hit, names ...string) {
 	if at := indexIn(names, f.Text); at >= 0 {
 		f.keep(h, fit{rank: min(at, within)})
 	}
 }
 
-// compareHits orders hits, the best first.
+// compareHits orders hits, best first.
 func compareHits(a, b Hit) int {
 	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace),
 		cmp.Compare(a.Group, b.Group), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Detail, b.Detail), cmp.Compare(a.Gray, b.Gray))
 }
 
-// Search returns the best results that a user may see, and whether there are more.
+// Search returns up to limit of the best hits that who may see, and whether more exist.
 func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit int) (hits []Hit, more bool, err error) {
 	f := &finding{Query: q, who: who, words: strings.Fields(q.Text)}
 	if err := s.searchNames(ctx, f); err != nil {
@@ -111,7 +111,7 @@ func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit in
 	return hits, more, nil
 }
 
-// searchNames searches namespaces and users.
+// searchNamespacesAndUsers searches namespace names and IDs, and user names.
 func (s *Monitor) searchNames(ctx context.Context, f *finding) error {
 	if f.wants(hitNamespace) {
 		all, err := s.o.Namespaces.KnownNames(ctx, f.who.Knows)
@@ -131,7 +131,7 @@ func (s *Monitor) searchNames(ctx context.Context, f *finding) error {
 	return nil
 }
 
-// searchConfigs searches the names of configs, and their contents if that is wanted.
+// searchConfigs searches config names and, if the query requests it, config content.
 func (s *Monitor) searchConfigs(ctx context.Context, f *finding) error {
 	if !f.wants(hitConfig) && !f.wants(hitContent) {
 		return nil
@@ -146,8 +146,8 @@ func (s *Monitor) searchConfigs(ctx context.Context, f *finding) error {
 	return s.o.Config.SearchCopies(ctx, seen, func(x config.Found, gray string, content []byte) { s.searchContent(f, x, gray, content) })
 }
 
-// searchConfigName searches the names of a config. It reports whether its content is to be
-// searched, too.
+// searchConfigName matches a config's names against the query. It reports whether the config's
+// content should also be searched.
 func (f *finding) searchConfigName(x config.Found) bool {
 	k, about := x.Key, x.About()
 	m, named := fit{}, f.wants(hitConfig)
@@ -169,7 +169,7 @@ func configHit(x config.Found) Hit {
 
 func (s *Monitor) searchContent(f *finding, x config.Found, gray string, content []byte) {
 	line, text, ok := lineWith(content, f.Text)
-	if ok && s.o.Masker != nil { // no user sees secrets here
+	if ok && s.o.Masker != nil { // search hides secrets from all users
 		line, text, ok = lineWith([]byte(s.o.Masker.Hide(string(content)).Shown), f.Text)
 	}
 	snippet := text
@@ -186,11 +186,11 @@ func (s *Monitor) searchContent(f *finding, x config.Found, gray string, content
 	}
 }
 
-// discreet returns the snippet of a line, which ends where a secret begins. Where masking is off
-// a secret may be searched for, but is not put on the screen by a search for its key.
+// redactSnippet returns the snippet for a line, cut off where a secret begins. When masking is
+// disabled, users can search for a secret, but a search for its key must not display it.
 func (f *finding) discreet(content string, line int, snippet string) string {
 	if f.masker == nil {
-		f.masker, _ = mask.New(mask.DefaultKeys()) // they are valid
+		f.masker, _ = mask.New(mask.DefaultKeys()) // the default keys are valid
 	}
 	from, text := 0, ""
 	for l := range strings.Lines(content) {
@@ -208,7 +208,7 @@ func (f *finding) discreet(content string, line int, snippet string) string {
 	return snippet
 }
 
-// describe returns the type, application and description of a config in one line.
+// configDetail returns a config's type, application and description as one line.
 func describe(x config.Found) string {
 	var parts []string
 	for _, p := range []string{x.Item.Formal.Type, x.About().AppName, x.About().Desc} {
@@ -219,8 +219,8 @@ func describe(x config.Found) string {
 	return strings.Join(parts, " · ")
 }
 
-// lineWith returns the first line that has a text, which is in lower case, and its number
-// from 1.
+// findLine returns the first line that contains text, which must be lowercase, and its 1-based
+// number. A long line is shortened to maxSnippet characters around the match.
 func lineWith(content []byte, text string) (n int, line string, ok bool) {
 	if !bytes.Contains(bytes.ToLower(content), []byte(text)) {
 		return 0, "", false
@@ -230,7 +230,7 @@ func lineWith(content []byte, text string) (n int, line string, ok bool) {
 		if bytes.Contains(bytes.ToLower(l), []byte(text)) {
 			line = strings.ToValidUTF8(strings.TrimSpace(string(l)), "\uFFFD")
 			if r := []rune(line); len(r) > maxSnippet {
-				lower := strings.ToLower(line) // as many characters, but not always as many bytes
+				lower := strings.ToLower(line) // preserves the rune count, but not always the byte count
 				at := max(0, len([]rune(lower[:max(0, strings.Index(lower, text))]))-maxSnippet/2)
 				line = string(r[at:min(len(r), at+maxSnippet)])
 			}

@@ -8,15 +8,15 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// namingSearch searches services and instances. It passes over those that cannot be among the best
-// any more, so a text that all of them have costs no more than a rare one.
+// namingSearch searches services and instances. It skips those that can no longer be among the best
+// hits, so a common search term costs no more than a rare one.
 type namingSearch struct {
 	*finding
 
-	best int  // how many hits are needed
-	last *Hit // the worst of these; nil while there are few hits
+	best int  // number of hits to retain
+	last *Hit // worst retained hit; nil until the hits are first truncated
 
-	group, lowered string // the last group, which is nearly always the next one too
+	group, lowered string // caches the lowercase form of the previous group, which rarely changes
 }
 
 func (s *Monitor) searchNaming(f *finding, limit int) {
@@ -28,7 +28,7 @@ func (s *Monitor) searchNaming(f *finding, limit int) {
 	if f.Namespace != nil {
 		in.Namespace = service.NamespaceID(*f.Namespace)
 	}
-	n := namingSearch{finding: f, best: max(limit, 0) + 1} // one more tells that there are more
+	n := namingSearch{finding: f, best: max(limit, 0) + 1} // one extra hit shows that more exist
 	for _, b := range s.listServices(in) {
 		k := b.Key()
 		if services {
@@ -44,7 +44,8 @@ func (s *Monitor) searchNaming(f *finding, limit int) {
 	}
 }
 
-// beaten reports whether a hit of a rank in a service is worse than all that are needed.
+// isOutranked reports whether a hit with the given rank in service k would be worse than all
+// retained hits.
 func (n *namingSearch) beaten(k naming.Key, rank int) bool {
 	if n.last == nil {
 		return false

@@ -1,5 +1,5 @@
-// Package live has what the console shows of a running server: its figures of the last
-// day, and what has changed a moment ago.
+// Package live provides the console's view of a running server: the overview, search, the
+// dependency graph, metrics of the last day, and change events.
 package live
 
 import (
@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Steps and lengths of the series: fine ones for the last hour, coarse ones for the last
-// day. Forty series take about 0.7 MB.
+// Sampling intervals and series lengths. Fine samples cover the last hour, and coarse samples cover
+// the last day. Forty series use about 0.7 MB.
 const (
 	Fine    = 5 * time.Second
 	Coarse  = time.Minute
@@ -17,26 +17,26 @@ const (
 	longest = int(24 * time.Hour / Coarse)
 )
 
-// Series has the figures of this node in the last day.
+// Series stores this node's metric time series for the last day.
 type Series struct {
 	mu     sync.Mutex // guards the following fields
 	fine   ring
 	coarse ring
-	sum    map[string]float64 // of the samples of the current minute
+	sum    map[string]float64 // sums of the current minute's samples
 	n      map[string]int
 	minute int64
 }
 
-// ring has the last values of all series, at equal intervals.
+// seriesBuffer holds the most recent values of all series at one resolution.
 type ring struct {
 	step   time.Duration
 	length int
-	t      []int64 // unix ms
+	t      []int64 // sample times in Unix ms
 	values map[string][]float64
 	known  map[string][]bool
 }
 
-// NewSeries returns empty series.
+// NewSeries returns an empty Series.
 func NewSeries() *Series {
 	return &Series{
 		fine: newRing(Fine, finest), coarse: newRing(Coarse, longest), sum: map[string]float64{}, n: map[string]int{},
@@ -47,11 +47,11 @@ func newRing(step time.Duration, length int) ring {
 	return ring{step: step, length: length, values: map[string][]float64{}, known: map[string][]bool{}}
 }
 
-// add appends values.
+// add appends a sample, and discards the oldest one if the buffer is full.
 func (r *ring) add(at time.Time, values map[string]float64) {
 	r.t = shift(append(r.t, at.UnixMilli()), r.length)
 	for name := range values {
-		if r.values[name] == nil { // the series is new
+		if r.values[name] == nil { // a new series has no earlier values
 			r.values[name], r.known[name] = make([]float64, len(r.t)-1, len(r.t)), make([]bool, len(r.t)-1, len(r.t))
 		}
 	}
@@ -62,7 +62,7 @@ func (r *ring) add(at time.Time, values map[string]float64) {
 	}
 }
 
-// shift reduces s to its last n elements.
+// keepLast truncates s in place to its last n elements.
 func shift[T any](s []T, n int) []T {
 	if len(s) > n {
 		return slices.Delete(s, 0, len(s)-n)
@@ -70,7 +70,7 @@ func shift[T any](s []T, n int) []T {
 	return s
 }
 
-// Add appends a sample of the present values. Call it at intervals of Fine.
+// Add records a sample. Call it once every Fine interval.
 func (s *Series) Add(at time.Time, values map[string]float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,7 +85,8 @@ func (s *Series) Add(at time.Time, values map[string]float64) {
 	}
 }
 
-// turn ends a minute with the means of its samples. s.mu is held.
+// flushMinute appends the means of the finished minute to the coarse series. The caller must hold
+// s.mu.
 func (s *Series) turn(at time.Time) {
 	if len(s.n) > 0 {
 		means := make(map[string]float64, len(s.n))
@@ -98,16 +99,16 @@ func (s *Series) turn(at time.Time) {
 	clear(s.n)
 }
 
-// Window is a part of the series: for each time the value of each series, nil if it is
-// unknown.
+// Window is a time range of a Series. Each series has one value for each time in T, which is nil if
+// the sample is missing.
 type Window struct {
 	Step   int64                 `json:"step"` // milliseconds
-	T      []int64               `json:"t"`    // unix ms
+	T      []int64               `json:"t"`    // Unix ms
 	Values map[string][]*float64 `json:"series"`
 }
 
-// Since returns the named series, or all, for the last span of time: fine ones for up to
-// an hour.
+// Since returns the named series for the most recent span, or all series if names is empty. Spans
+// of up to an hour have the fine resolution.
 func (s *Series) Since(span time.Duration, names []string) Window {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,11 +10,12 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// holding is what a namespace has.
+// namespaceUsage counts the configs and services in a namespace.
 type holding struct{ configs, services int }
 
-// strayFindings reports each namespace that has data but was never created. Clients may write
-// there, as in Nacos. No page can select it, so it is reported whichever namespace is shown.
+// unknownNamespaceFindings reports each namespace that contains data but was never created. As in
+// Nacos, clients may write to such a namespace. The console cannot select it, so it is reported
+// regardless of the selected namespace.
 func (s *Monitor) strayFindings(who auth.Viewer, created []namespace.Namespace) (all []alarm.Finding) {
 	for id, h := range s.strays(who, created) {
 		all = append(all, alarm.Found(alarm.UnknownNamespace, service.Subject{Kind: "namespace", Namespace: id, Name: id},
@@ -23,7 +24,8 @@ func (s *Monitor) strayFindings(who auth.Viewer, created []namespace.Namespace) 
 	return all
 }
 
-// strays counts what the user may see outside the namespaces that were created.
+// unknownNamespaces counts the configs and services that who may see in each namespace that was
+// never created.
 func (s *Monitor) strays(who auth.Viewer, created []namespace.Namespace) map[string]holding {
 	known, out := map[string]bool{}, map[string]holding{}
 	for _, n := range created {

@@ -11,7 +11,7 @@ const (
 	trendPoints = int(time.Hour / trendStep)
 )
 
-// Trends are key figures of the last hour, oldest first. A value is nil where there is no sample.
+// Trends holds key metrics of the last hour, oldest first. A value is nil if the sample is missing.
 type Trends struct {
 	Step             int        `json:"step"` // seconds
 	Services         []*float64 `json:"services,omitempty"`
@@ -21,7 +21,7 @@ type Trends struct {
 	Requests         []*float64 `json:"requests,omitempty"` // per second
 }
 
-// trendsHere returns this node's share of the series that are summed over all nodes.
+// localTrends returns this node's contribution to the series that are summed over all nodes.
 func (s *Monitor) trendsHere() Trends {
 	t := Trends{Requests: s.series.trend("http.rate", true)}
 	if s.o.Naming != nil {
@@ -44,7 +44,7 @@ func (s *Monitor) trends(in naming.Scope, e *everywhere) Trends {
 	return t
 }
 
-// add adds the share of a node.
+// add adds one node's contribution to t.
 func (t *Trends) add(node *Trends) {
 	t.Clients, t.Listeners, t.Requests = addTrend(t.Clients, node.Clients), addTrend(t.Listeners, node.Listeners), addTrend(t.Requests, node.Requests)
 }
@@ -63,8 +63,9 @@ func addTrend(sum, values []*float64) []*float64 {
 	return sum
 }
 
-// trend returns one value of a series for each trendStep of the last hour: the mean of its samples,
-// or else the last one. Steps count back from now, so nodes agree even if their clocks do not.
+// trend returns one value of a series for each trendStep of the last hour: the mean of its samples
+// if mean is set, and otherwise the last sample. Steps count back from now, so nodes agree even if
+// their clocks differ.
 func (s *Series) trend(name string, mean bool) []*float64 {
 	out, samples, now := make([]*float64, trendPoints), make([]float64, trendPoints), time.Now()
 	s.mu.Lock()

@@ -5,12 +5,13 @@ import (
 	"math"
 )
 
-// coder writes or reads a record field by field, so that one description serves both. Beside JSON
-// that takes a third of the space, and a start does not spend seconds on a large registry.
+// coder encodes or decodes a record field by field, so that one function per type serves both
+// directions. Compared with JSON, the format needs a third of the space and avoids seconds of
+// startup time for a large registry.
 type coder struct {
 	b       []byte
 	reading bool
-	bad     bool // what was read is cut short
+	bad     bool // the input is truncated or invalid
 }
 
 // codecVersion is the first byte of a record. Earlier releases stored JSON, which begins with {.
@@ -35,7 +36,8 @@ func (c *coder) numbers(all ...*uint32) {
 	}
 }
 
-// length codes a count of things that take at least a byte each.
+// length encodes or decodes an element count. Each element needs at least one byte, so a count
+// above the remaining input is invalid.
 func (c *coder) length(n int) int {
 	if number(c, &n); c.reading && (n < 0 || n > len(c.b)) {
 		c.b, c.bad = nil, true
@@ -127,7 +129,7 @@ func (t *trouble) code(c *coder) {
 	c.numbers(&t.DownSince, &t.FlapUntil)
 	t.Recent.code(c)
 	list(c, &t.Peaks, func(p *peak, c *coder) { c.numbers(&p.Serving, &p.Until) })
-	list(c, &t.Outages, func(o *Outage, c *coder) { // none that is stored is ongoing
+	list(c, &t.Outages, func(o *Outage, c *coder) { // stored outages are never ongoing
 		number(c, &o.Start)
 		number(c, &o.End)
 		number(c, &o.Down)

@@ -32,9 +32,9 @@ func fleet(tb testing.TB) (*Service, []naming.Registration) {
 	}, all
 }
 
-// BenchmarkCost alternates between a registry that is measured and one that is not, and reports
-// the median difference. Each batch stands for a second, so it includes one sample. There is no
-// HTTP or gRPC around the calls, which would make the difference look smaller.
+// BenchmarkCost alternates between batches with and without measurement, and reports the median
+// overhead. Each batch represents one second, so it includes one sample. The calls bypass HTTP and
+// gRPC, which would make the overhead look smaller.
 func BenchmarkCost(b *testing.B) {
 	const perSecond = 50_000
 	s, all := fleet(b)
@@ -75,7 +75,7 @@ func BenchmarkCost(b *testing.B) {
 	}
 }
 
-// BenchmarkSample is the work of one second in which all services have changed.
+// BenchmarkSample measures one sample in which every service has changed.
 func BenchmarkSample(b *testing.B) {
 	s, _ := fleet(b)
 	for b.Loop() {
@@ -83,7 +83,8 @@ func BenchmarkSample(b *testing.B) {
 	}
 }
 
-// The live heap after a collection does not depend on the load. No other test may run beside this one.
+// The live heap after garbage collection does not depend on machine load. This test must not run in
+// parallel with others.
 func TestMemory(t *testing.T) {
 	heap := func() int {
 		var m runtime.MemStats
@@ -109,7 +110,8 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// A service that fails and changes its addresses all the time stays bounded, and exact.
+// The record of a service that constantly fails and changes its addresses stays bounded and
+// accurate.
 func TestBounds(t *testing.T) {
 	c := &clock{Now: 20_000 * day}
 	r := &record{Booked: c.Now}

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	saveEvery = minute // what a crash loses counts as not observed
+	saveEvery = minute // time lost in a crash counts as unobserved
 	clockNote = "clock"
 )
 
@@ -71,7 +71,8 @@ func (s *Service) load() {
 	s.clock, s.settled, s.resync = was, was.Now+settleTime, true
 }
 
-// save needs no lock, as it is called by the only writer.
+// save writes the changed records. It needs no lock, because only the Run goroutine calls it and
+// modifies the records.
 func (s *Service) save(file *notes.File) {
 	if s.saved = s.clock.Now; len(s.records) == 0 { // an idle server writes nothing
 		return
@@ -82,15 +83,15 @@ func (s *Service) save(file *notes.File) {
 	s.unsaved = map[naming.Key]*record{}
 }
 
-// notes returns the clock and the records. One that has not changed stays valid, as time is
-// booked lazily.
+// fileEntries returns the encoded clock and the changed records, or all records if all is set. An
+// unchanged record stays valid, because elapsed time is accrued lazily.
 func (s *Service) notes(all bool) iter.Seq2[string, []byte] {
 	records := s.unsaved
 	if all {
 		records = s.records
 	}
 	return func(yield func(string, []byte) bool) {
-		b, _ := json.Marshal(s.clock) // it has only numbers
+		b, _ := json.Marshal(s.clock) // cannot fail; the clock contains only numbers
 		more := yield(clockNote, b)
 		for k, r := range records {
 			b = (&note{k, *r}).append(b[:0])

@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// filled returns a note in which every field has a value of its own, so that none can be forgotten.
+// populatedEntry returns a fileEntry in which every field has a distinct value, so that the test
+// detects a field that the codec omits.
 func filled() note {
 	var n note
 	next := int64(0)
@@ -78,7 +79,8 @@ func FuzzNote(f *testing.F) {
 	})
 }
 
-// However many instances come and go, a node remembers only the last ones, and its file stays small.
+// Regardless of instance churn, a node retains only the most recently departed instances, and its
+// file stays small.
 func TestDepartedAreBounded(t *testing.T) {
 	s, _ := fleet(t)
 	s.watched, s.o.Exempt = map[naming.Key]*record{}, func(naming.Key) bool { return false }

@@ -11,8 +11,8 @@ import (
 
 const askRecords = "sla"
 
-// question asks a node for the records of some services, or else for just the downtime in a
-// namespace, which is all that ranks its services.
+// recordsRequest requests a node's records for Keys. If Keys is empty, it requests only the
+// downtime of the services in Namespace, which is enough to rank them.
 type question struct {
 	Namespace string
 	Keys      []naming.Key
@@ -21,12 +21,12 @@ type question struct {
 	SubscribersOnly bool `json:",omitempty"` // older nodes ignore it
 }
 
-// excerpt is a copy of a record, or of those of several nodes.
+// snapshot is a copy of a service's record on one node, or the merged copies from several nodes.
 type excerpt struct {
 	Key         naming.Key
 	Status      Status
 	Days        calendar
-	LastHour    Seconds    // downtime
+	LastHour    Seconds    // downtime in the last hour
 	Subscribers int        `json:",omitempty"`
 	Pollers     []string   `json:",omitempty"` // IDs of the subscribers that use HTTP
 	Outages     []Outage   `json:",omitempty"`
@@ -90,7 +90,8 @@ func (s *Service) excerpt(k naming.Key, r *record, detail bool) excerpt {
 	return x
 }
 
-// gather asks all nodes. The status is that of this one, if it knows it.
+// collectSnapshots queries all nodes and merges their snapshots. This node's status takes
+// precedence unless it is Unknown.
 func (s *Service) gather(ctx context.Context, q question) (map[naming.Key]excerpt, []peers.Answer) {
 	all := map[naming.Key]excerpt{}
 	take := func(more []excerpt) {
@@ -110,7 +111,8 @@ func (s *Service) gather(ctx context.Context, q question) (map[naming.Key]excerp
 	return all, peers.Ask(ctx, s.o.Peers, askRecords, q, take)
 }
 
-// union joins the outages that overlap, as several nodes saw them, and returns the last first.
+// mergeOutages merges the overlapping outages that different nodes observed, and returns them
+// newest first.
 func union(all []Outage) []Outage {
 	slices.SortFunc(all, func(a, b Outage) int { return cmp.Compare(a.Start, b.Start) })
 	out := []Outage{}

@@ -2,7 +2,7 @@ package sla
 
 import "github.com/pharos-registry/pharos/service/naming"
 
-// The levels of a Health.
+// Values of Health.Level.
 const (
 	LevelBad  = "bad"  // no instance serves
 	LevelWarn = "warn" // a registered instance does not serve, or the service is Shrunk or Flapping

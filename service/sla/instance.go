@@ -9,25 +9,26 @@ import (
 )
 
 const (
-	// returnWithin is up to how long the absence of an address counts as its downtime. After
-	// that the address is a new instance.
+	// returnWindow is the longest absence of an address that counts as downtime. An address that
+	// returns later is a new instance.
 	returnWithin = hour
-	// Something flaps from its flapDrops-th drop within flapWindow, for another flapWindow.
+	// An instance or a service that drops flapDrops times within flapWindow is flapping for the
+	// next flapWindow.
 	flapDrops  = 4
 	flapWindow = 10 * minute
 )
 
-// instance is an address of a service. It takes 32 bytes until its first drop.
+// instance is the record of one address of a service. It uses 32 bytes until its first failure.
 type instance struct {
-	IP    string // shared with the registry
+	IP    string // shares memory with the registry
 	Port  uint16
 	First Seconds
 	Past  *past `json:",omitempty"`
 }
 
 type past struct {
-	Since  Seconds // from when it is unhealthy or away; 0: it is healthy
-	Left   Seconds // 0: it is registered
+	Since  Seconds // when it became unhealthy or left; 0 if it is healthy
+	Left   Seconds // when it left; 0 if it is registered
 	Recent drops
 	Days   []badDay
 }
@@ -37,7 +38,8 @@ type badDay struct {
 	Down        Seconds
 }
 
-// drops are the times of the last drops, the oldest first.
+// dropTimes holds the times of the most recent drops, oldest first. A drop is a healthy instance
+// becoming unhealthy or leaving, or a service going down.
 type drops [flapDrops - 1]Seconds
 
 func (d *drops) add(now Seconds) (flaps bool) {
@@ -67,8 +69,8 @@ func (in *instance) left() Seconds {
 	return in.Past.Left
 }
 
-// UnhealthySince returns when the longest-failing registered instance of a service became unhealthy,
-// in unix ms. It returns 0 if there is none.
+// UnhealthySince returns when the longest-failing registered instance of a service became
+// unhealthy, in Unix ms. It returns 0 if there is none.
 func (s *Service) UnhealthySince(k naming.Key) int64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -83,13 +85,13 @@ func (s *Service) UnhealthySince(k naming.Key) int64 {
 	return millis(since)
 }
 
-// heal books the downtime of an instance that is healthy again.
+// markHealthy records the downtime of an instance that has recovered.
 func (in *instance) heal(c *clock) {
 	c.eachDay(in.Past.Since, func(date uint32, n Seconds) { in.Past.at(date).Down += n })
 	in.Past.Since = 0
 }
 
-// Instance is the availability of an address.
+// Instance is the availability report for one address.
 type Instance struct {
 	IP           string   `json:"ip"`
 	Port         uint16   `json:"port"`
@@ -123,7 +125,7 @@ func (in *instance) report(c *clock, firstDay uint32) Instance {
 // maxReported limits the instances in a report.
 const maxReported = 200
 
-// worst returns the instances with the most downtime, each address once.
+// worstInstances returns up to maxReported distinct addresses, sorted by descending downtime.
 func worst(all []Instance) []Instance {
 	slices.SortFunc(all, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(b.Down, a.Down), strings.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port), cmp.Compare(b.Observed, a.Observed))

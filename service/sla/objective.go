@@ -9,15 +9,16 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Objective is what a service should reach.
+// Objective is the service level objective of a service.
 type Objective struct {
-	Target   float64 `json:"target"`             // availability, in percent
-	Days     int     `json:"days"`               // the rolling window, which ends with today
-	MinShare float64 `json:"minShare"`           // percent of its usual instances below which it is Shrunk
-	Saved    bool    `json:"saved"`              // false: the default
-	Revision int64   `json:"revision,omitempty"` // of its record
+	Target   float64 `json:"target"`             // availability in percent
+	Days     int     `json:"days"`               // length of the rolling window, including today
+	MinShare float64 `json:"minShare"`           // the service is Shrunk below this percentage of its usual instances
+	Saved    bool    `json:"saved"`              // false for the default objective
+	Revision int64   `json:"revision,omitempty"` // revision of the stored record
 
-	// AtMinShare makes it Shrunk at exactly MinShare too. Objectives of earlier releases lack it.
+	// AtMinShare also marks the service as Shrunk at exactly MinShare. It is false in objectives
+	// saved by earlier releases.
 	AtMinShare bool `json:"atMinShare,omitempty"`
 }
 
@@ -28,15 +29,17 @@ func orDefault(o *Objective) Objective {
 	return *o
 }
 
-// shrunk reports whether too few of the usual instances serve. Exactly half is also what is left
-// after a deployment that ran both versions side by side, so at the share itself it takes a loss.
+// isShrunk reports whether too few of the usual instances are serving. A deployment that runs two
+// versions side by side also leaves exactly half, so exactly MinShare counts only if an instance
+// was lost.
 func (r *record) shrunk(o Objective, now Seconds) bool {
 	have, least := float64(r.Serving)*100, o.MinShare*float64(r.usual(now))
 	return have < least || have == least && o.AtMinShare && r.lost(now)
 }
 
-// lost reports whether an instance is unhealthy, or has lately left without being replaced. It was
-// replaced if all that are left came lately, and clearly after it.
+// hasLostInstance reports whether an instance is unhealthy, or left recently without being
+// replaced. It counts as replaced if all remaining instances registered recently, and at least
+// minAgeGap seconds later than it did.
 func (r *record) lost(now Seconds) bool {
 	const clearly, lately = 60, 2 * peakWindow
 	oldest := now
@@ -56,7 +59,7 @@ func openObjectives(ctx context.Context, store doctable.Store) (*doctable.Table[
 	}, doctable.Hooks[Objective]{Check: (*Objective).check})
 }
 
-// Objective returns the objective of a service.
+// Objective returns a service's objective, or the default if none is saved.
 func (s *Service) Objective(k naming.Key) Objective {
 	r := s.objectives.Read(k.Record())
 	o := orDefault(r.Value)
@@ -64,8 +67,9 @@ func (s *Service) Objective(k naming.Key) Objective {
 	return o
 }
 
-// SetObjective changes the objective of a service, which need not exist. edit may run again. If it
-// changes the Revision, that is the one which the caller has read, and the change is refused.
+// SetObjective applies edit to the objective of a service, which need not exist. The edit function
+// may be called more than once. It can set Revision to the revision that the caller read; a
+// mismatch is rejected as a conflict.
 func (s *Service) SetObjective(ctx context.Context, k naming.Key, edit func(*Objective) error) error {
 	_, err := s.objectives.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[Objective]) (*Objective, error) {
 		o := orDefault(old.Value)
@@ -82,7 +86,7 @@ func (s *Service) SetObjective(ctx context.Context, k naming.Key, edit func(*Obj
 	return err
 }
 
-// ResetObjective gives a service the default objective again.
+// ResetObjective restores a service's default objective.
 func (s *Service) ResetObjective(ctx context.Context, k naming.Key) error {
 	return s.objectives.Delete(ctx, doctable.Ref{Key: k.Record()})
 }

@@ -8,28 +8,30 @@ import (
 
 const (
 	maxOutages  = 50
-	minDeparted = 20 // instances that are remembered after they left; more for a larger service
+	minDeparted = 20 // departed instances retained per service; larger services retain more
 	peakWindow  = hour
 )
 
-// record is what a node knows of a service, from the first time that it had a serving instance.
+// record is this node's availability history for a service. It starts when the service first has a
+// serving instance.
 type record struct {
 	Days      calendar
 	Instances []instance // sorted by address
 	Trouble   *trouble   `json:",omitempty"`
-	Booked    Seconds    // Days are complete up to here
-	Present   uint32     // addresses
-	Wanted    uint32     // of these, those that are enabled and have a weight
-	Serving   uint32     // of these, the healthy ones
-	Ended     bool       // it is out of use, and not measured until it serves again
+	Booked    Seconds    // Days is complete up to this time
+	Present   uint32     // number of registered addresses
+	Wanted    uint32     // registered addresses that are enabled and have a weight
+	Serving   uint32     // Wanted addresses that are healthy
+	Ended     bool       // no longer in use; not measured until it serves again
 }
 
-// trouble is the part of a record that a service without drops does not need.
+// serviceFailures is the part of a record that is allocated only after the first failure or
+// capacity loss.
 type trouble struct {
-	DownSince Seconds // 0: it is not down
+	DownSince Seconds // 0 if the service is not down
 	FlapUntil Seconds
 	Recent    drops
-	Peaks     []peak // a monotonic queue for the maximum of Serving in peakWindow
+	Peaks     []peak // monotonic queue for the maximum of Serving within peakWindow
 	Outages   []Outage
 }
 
@@ -38,18 +40,19 @@ type peak struct {
 	Until   Seconds
 }
 
-// Outage is a time without a serving instance.
+// Outage is a period in which a service had no serving instance.
 type Outage struct {
-	Start   int64   `json:"start"` // unix ms
+	Start   int64   `json:"start"` // Unix ms
 	End     int64   `json:"end"`
-	Down    Seconds `json:"downSeconds"` // the part of it that was observed
+	Down    Seconds `json:"downSeconds"` // the observed part of the outage
 	Ongoing bool    `json:"ongoing,omitempty"`
 }
 
 func wanted(in *naming.Instance) bool { return in.Enabled && in.Weight > 0 }
 func serves(in *naming.Instance) bool { return in.Healthy && wanted(in) }
 
-// Serving counts the instances of a service that get traffic: healthy, enabled, and with a weight.
+// Serving counts the instances of a service that receive traffic: those that are healthy, enabled
+// and have a positive weight.
 func Serving(v *naming.View) (n uint32) {
 	for _, in := range v.Instances {
 		if serves(in) {
@@ -68,7 +71,8 @@ func (r *record) troubled() *trouble {
 
 func (r *record) down() bool { return r.Trouble != nil && r.Trouble.DownSince != 0 }
 
-// book brings Days up to the present, and returns the tally for what happens now.
+// accrue adds the time elapsed since Booked to Days, and returns today's tally. It returns a
+// throwaway tally if the record has ended or the current second is unobserved.
 func (r *record) book(c *clock) *Tally {
 	if r.Ended {
 		r.Booked = c.Now
@@ -87,12 +91,13 @@ func (r *record) book(c *clock) *Tally {
 	return r.Days.at(c.Now / day)
 }
 
-// update takes the present instances. It returns its scratch buffer for the next call.
+// update applies the service's current instances, which must be sorted by address. It returns the
+// scratch buffer for reuse in the next call.
 func (r *record) update(c *clock, shown []*naming.Instance, scratch []instance) []instance {
 	today, before := r.book(c), r.Serving
 	scratch = r.join(c, shown, scratch[:0])
 	if len(scratch) > cap(r.Instances) {
-		r.Instances = nil // so that it gets no more room than it needs
+		r.Instances = nil // reallocate without excess capacity
 	}
 	r.Instances = append(r.Instances[:0], scratch...)
 	if r.Serving < before {
@@ -107,7 +112,7 @@ func (r *record) update(c *clock, shown []*naming.Instance, scratch []instance) 
 	case before > 0:
 		today.Outages++
 		r.Trouble.DownSince = c.Now
-		if r.Trouble.Recent.add(c.Now) { // a crash loop may have a new address each time
+		if r.Trouble.Recent.add(c.Now) { // a crash loop may use a new address each time
 			r.Trouble.FlapUntil = c.Now + flapWindow
 		}
 	}
@@ -115,7 +120,8 @@ func (r *record) update(c *clock, shown []*naming.Instance, scratch []instance) 
 	return scratch
 }
 
-// join merges the known and the present instances, which are both sorted, into next.
+// mergeInstances merges the recorded instances with the current ones, appends the result to next,
+// and recomputes the counts. Both lists are sorted by address.
 func (r *record) join(c *clock, shown []*naming.Instance, next []instance) []instance {
 	known := r.Instances
 	r.Present, r.Wanted, r.Serving = 0, 0, 0
@@ -140,7 +146,8 @@ func (r *record) join(c *clock, shown []*naming.Instance, next []instance) []ins
 	return next
 }
 
-// resume continues the record of the same address, unless that was away for too long.
+// resume continues the history of old, which has the same address, unless it left more than
+// returnWindow ago.
 func (in *instance) resume(c *clock, old *instance) {
 	if left := old.left(); left != 0 {
 		if c.Now-left > returnWithin {
@@ -151,7 +158,8 @@ func (in *instance) resume(c *clock, old *instance) {
 	in.First, in.Past = old.First, old.Past
 }
 
-// count counts the first address, which n clients have registered.
+// countAddress adds the first address in current to the record's counts. It returns the number of
+// registrations of that address, and whether any of them is healthy.
 func (r *record) count(shown []*naming.Instance) (n int, healthy bool) {
 	var isWanted, isServing bool
 	for ; n < len(shown) && shown[n].Port == shown[0].Port && shown[n].IP == shown[0].IP; n++ {
@@ -177,7 +185,7 @@ func (r *record) setHealth(c *clock, in *instance, healthy bool) {
 	case in.Past == nil:
 		in.Past = new(past)
 	}
-	if in.Past.Since = c.Now; in.First == c.Now { // it has never been healthy
+	if in.Past.Since = c.Now; in.First == c.Now { // never healthy, so this is not a drop
 		return
 	}
 	if in.Past.Recent.add(c.Now) {
@@ -204,7 +212,8 @@ func (r *record) endOutage(c *clock) {
 	r.Trouble.DownSince = 0
 }
 
-// usual returns how many instances should serve: those that are wanted, or the recent peak.
+// usualCount returns how many instances are expected to serve: the greater of Wanted and the recent
+// peak.
 func (r *record) usual(now Seconds) uint32 {
 	if r.Trouble != nil {
 		for _, p := range r.Trouble.Peaks {
@@ -216,10 +225,10 @@ func (r *record) usual(now Seconds) uint32 {
 	return r.Wanted
 }
 
-// departed counts the instances that have left.
+// departedCount returns the number of recorded instances that are no longer registered.
 func (r *record) departed() int { return len(r.Instances) - int(r.Present) }
 
-// departures appends when they left.
+// appendDepartureTimes appends the time at which each departed instance left.
 func (r *record) departures(times []Seconds) []Seconds {
 	for i := range r.Instances {
 		if left := r.Instances[i].left(); left != 0 {
@@ -229,7 +238,7 @@ func (r *record) departures(times []Seconds) []Seconds {
 	return times
 }
 
-// forgetDeparted bounds the instances that have left: those that left first go.
+// pruneDeparted limits the number of departed instances by removing those that left earliest.
 func (r *record) forgetDeparted(c *clock) {
 	if excess := r.departed() - int(max(minDeparted, r.usual(c.Now))); excess > 0 {
 		times := r.departures(nil)
@@ -238,7 +247,8 @@ func (r *record) forgetDeparted(c *clock) {
 	}
 }
 
-// forget drops at most so many of the instances that had left at a time, and returns how many.
+// removeDeparted removes up to limit instances that left at or before latest, and returns the
+// number removed.
 func (r *record) forget(latest Seconds, most int) (n int) {
 	rest := slices.DeleteFunc(r.Instances, func(in instance) bool {
 		if n == most || in.left() == 0 || in.left() > latest {
@@ -248,12 +258,12 @@ func (r *record) forget(latest Seconds, most int) (n int) {
 		return true
 	})
 	if n > 0 {
-		r.Instances = append([]instance(nil), rest...) // so that the room is given back
+		r.Instances = append([]instance(nil), rest...) // copy to release the unused capacity
 	}
 	return n
 }
 
-// trim drops what is older than MaxDays.
+// trim removes data older than MaxDays.
 func (r *record) trim(c *clock) {
 	r.book(c)
 	first := c.firstDay(MaxDays)

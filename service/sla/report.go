@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Summary is how a service has done in the window of its objective.
+// Summary is a service's availability over the window of its objective.
 type Summary struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
@@ -24,12 +24,12 @@ type Summary struct {
 
 	Health       Health    `json:"health"`
 	Objective    Objective `json:"objective"`
-	Availability *float64  `json:"availability"`  // percent; nil: nothing was observed
-	Budget       float64   `json:"budgetSeconds"` // the downtime that the objective allows
-	BudgetLeft   float64   `json:"budgetLeft"`    // percent; negative if it is overspent
-	BurnRate     float64   `json:"burnRate"`      // of the last hour; at 1 the budget lasts for just the window
+	Availability *float64  `json:"availability"`  // percent; nil if no time was observed
+	Budget       float64   `json:"budgetSeconds"` // error budget: the downtime that the objective allows
+	BudgetLeft   float64   `json:"budgetLeft"`    // percent; negative if overspent
+	BurnRate     float64   `json:"burnRate"`      // over the last hour; 1 spends the budget in exactly one window
 	Subscribers  int       `json:"subscribers"`
-	Days         []Day     `json:"daily"` // the oldest first
+	Days         []Day     `json:"daily"` // oldest first
 }
 
 // Day is the tally of a UTC day.
@@ -47,7 +47,7 @@ func availability(observed, down Seconds) *float64 {
 	return new(round(100 - 100*float64(down)/float64(observed)))
 }
 
-// summarize includes the tallies of the last days.
+// summarize builds a service's Summary, with daily tallies for the given number of recent days.
 func (s *Service) summarize(k naming.Key, x excerpt, days int) Summary {
 	o := s.Objective(k)
 	sum := Summary{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Status: x.Status, Objective: o, Subscribers: x.Subscribers}
@@ -72,7 +72,7 @@ func (s *Service) summarize(k naming.Key, x excerpt, days int) Summary {
 	return sum
 }
 
-// Report is all that is known of the availability of a service.
+// Report is the detailed availability report of a service.
 type Report struct {
 	Summary
 
@@ -81,7 +81,8 @@ type Report struct {
 	Answered  []peers.Answer `json:"answered"`
 }
 
-// Report returns the report of a service. Any name has one.
+// Report returns a service's report from all nodes. For a service without records, the state is
+// Unknown.
 func (s *Service) Report(ctx context.Context, k naming.Key) Report {
 	all, answered := s.gather(ctx, question{Keys: []naming.Key{k}, Instances: true})
 	x := all[k]
@@ -90,18 +91,19 @@ func (s *Service) Report(ctx context.Context, k naming.Key) Report {
 
 // Board ranks the services of a namespace.
 type Board struct {
-	Keys     []naming.Key   `json:"-"` // the worst first
+	Keys     []naming.Key   `json:"-"` // worst first
 	Counts   Counts         `json:"counts"`
 	Settling bool           `json:"settling"`
-	Lossy    bool           `json:"lossy"` // there are more services than a node records
+	Lossy    bool           `json:"lossy"` // some services were not recorded because of the service limit
 	Answered []peers.Answer `json:"answered"`
 }
 
-// Counts are numbers of services. Each counts once, for the first that applies.
+// Counts holds the number of services in each category. A service counts only in the first category
+// that applies.
 type Counts struct {
 	Down      int `json:"down"`
 	Degraded  int `json:"degraded"` // shrunk, flapping, or with an instance that does not serve
-	Burning   int `json:"burning"`  // with a burn rate above 1
+	Burning   int `json:"burning"`  // burn rate above 1
 	Overspent int `json:"overspent"`
 	Fine      int `json:"fine"`
 }
@@ -118,7 +120,7 @@ func (c *Counts) add(s *Summary) int {
 	return i
 }
 
-// Board returns the services of a namespace that match and that a user may see.
+// Board ranks the services of a namespace that match search and that who may see.
 func (s *Service) Board(ctx context.Context, ns string, search service.Search, who auth.Viewer) (b Board) {
 	all, answered := s.gather(ctx, question{Namespace: ns})
 	s.mu.RLock()
@@ -152,10 +154,10 @@ func (s *Service) Board(ctx context.Context, ns string, search service.Search, w
 	return b
 }
 
-// listedDays is how many days come with each of Summaries.
+// listedDays is the number of daily tallies in each result of Summaries.
 const listedDays = 30
 
-// Summaries returns the summaries of some services, such as a page of a Board.
+// Summaries returns one summary for each key, for example for a page of a Board.
 func (s *Service) Summaries(ctx context.Context, keys []naming.Key) []Summary {
 	all, _ := s.gather(ctx, question{Keys: keys})
 	out := make([]Summary, len(keys))

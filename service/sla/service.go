@@ -1,7 +1,7 @@
-// Package sla measures the availability of services and instances against objectives.
+// Package sla measures the availability of services and instances against service level objectives.
 //
-// Each node has all instances, so each keeps a record of its own and nothing is replicated but
-// the objectives. A report merges the records of all nodes.
+// Every node has all instances, so each node maintains its own records, and only the objectives are
+// replicated. A report merges the records of all nodes.
 package sla
 
 import (
@@ -19,57 +19,60 @@ import (
 )
 
 const (
-	// settleTime is how long clients get to come back after this node was away.
+	// reconnectGracePeriod is how long clients have to register again after this node was down,
+	// paused or partitioned.
 	settleTime = minute
-	// maxPause between two samples shows that the process was suspended and has missed beats.
+	// maxPause is the longest gap between samples. A longer gap means that the process was
+	// suspended and missed heartbeats.
 	maxPause Seconds = 15
-	// abandonAfter is when a service without instances and without an objective is out of use.
+	// abandonTimeout is how long a service with no instances and no saved objective stays down
+	// before it counts as no longer in use.
 	abandonAfter         = day
 	reviewEvery  Seconds = 5
 	maxServices          = 100_000
 	// replicationGrace is how long a deletion waits for the deregistrations that preceded it. The
 	// deletion arrives through Raft and can overtake them.
 	replicationGrace = 10 * time.Second
-	// maxDeparted is how many instances that have left a node remembers, in all its services.
+	// maxDeparted limits the departed instances that a node retains across all services.
 	maxDeparted = 100_000
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
 	Naming   *naming.Service
 	Timings  *Timings
 	Store    doctable.Store
 	Peers    *peers.Nodes
-	Exempt   func(naming.Key) bool // whether a service is not meant to run
-	Majority func() bool           // whether this node reaches most nodes
-	File     string                // keeps the record over restarts
+	Exempt   func(naming.Key) bool // reports whether a service is not expected to run
+	Majority func() bool           // reports whether this node reaches a quorum
+	File     string                // persists the records across restarts
 	Log      *slog.Logger
 }
 
-// Service keeps the record of a node. Requests of clients never take its lock, which comes
-// before those of the registry.
+// Service maintains one node's availability records. Client requests never acquire its lock, which
+// must be acquired before the registry's locks.
 type Service struct {
 	o          Options
 	objectives *doctable.Table[Objective]
-	deleted    sync.Map // services that an operator has deleted, and until when to wait for their instances to leave
+	deleted    sync.Map // services deleted by an operator, with the deadline for their instances to leave
 
-	// Of Run alone.
+	// Only the Run goroutine uses the following fields.
 	reviewed, saved Seconds
 	minority        bool
-	resync          bool // the records are from the file, and may be of services that have vanished
+	resync          bool // the records were loaded from the file and may include vanished services
 	unsaved         map[naming.Key]*record
-	departed        int // instances in the records that have left
+	departed        int // total departed instances in all records
 
 	mu      sync.RWMutex // guards the following fields, which only Run writes
 	clock   clock
-	settled Seconds // nothing is sampled before
+	settled Seconds // no samples are taken before this time
 	records map[naming.Key]*record
-	watched map[naming.Key]*record // those that lack instances or flap
-	full    bool                   // a service was left out
+	watched map[naming.Key]*record // services that are down, below their usual count or flapping
+	full    bool                   // a service was not recorded because of maxServices
 }
 
-// New loads the objectives. It registers an answer for the other nodes, so call it before the
-// node serves.
+// New loads the objectives. It registers a peer RPC handler, so call it before the node starts
+// serving.
 func New(ctx context.Context, o Options) (s *Service, err error) {
 	now := narrow(time.Now().Unix())
 	s = &Service{
@@ -86,10 +89,10 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	return s, err
 }
 
-// Reload reads the objectives again.
+// Reload reloads the objectives from storage.
 func (s *Service) Reload(ctx context.Context) error { return s.objectives.Reload(ctx) }
 
-// Run samples the services that have changed once a second, until ctx ends.
+// Run samples the changed services once a second until ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	s.load()
 	file := notes.New(s.o.File)
@@ -104,7 +107,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		case <-tick.C:
 		}
-		if ctx.Err() != nil { // connections that end with the server are no outage
+		if ctx.Err() != nil { // connections closed by shutdown are not an outage
 			return nil
 		}
 		s.sample(feed)
@@ -114,15 +117,16 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// advance moves the clock, and reports whether the registry can be believed.
+// advanceClock moves the clock to now, and reports whether the registry is reliable enough to
+// sample.
 func (s *Service) advance(now Seconds) bool {
 	minority := !s.o.Majority()
 	away := now-s.clock.Now > maxPause || s.minority && !minority || !s.o.Naming.Ready()
 	if s.minority = minority; away && len(s.records) > 0 {
 		s.settled = now + settleTime
 	}
-	// A node that is cut off loses the clients of the others. It goes on sampling for the
-	// alarms, as it may be the last one alive, but books nothing.
+	// A partitioned node loses the other nodes' clients. It keeps sampling for the alarms, because
+	// it may be the last node alive, but records the time as unobserved.
 	if now < s.settled || minority {
 		s.clock.skip(now)
 	}
@@ -134,7 +138,7 @@ func (s *Service) sample(feed *naming.Feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before, timings := s.clock.Now, s.o.Timings.take()
-	now := max(narrow(time.Now().Unix()), before) // the wall clock may step back
+	now := max(narrow(time.Now().Unix()), before) // the wall clock may move backward
 	if !s.advance(now) {
 		return
 	}
@@ -216,14 +220,14 @@ func (s *Service) noteDeletion(k naming.Key) {
 	s.deleted.Store(k, until)
 }
 
-// endDeleted ends the measuring of the services that an operator has deleted.
+// endDeleted stops measuring the services that an operator has deleted.
 func (s *Service) endDeleted() {
 	for key, until := range s.deleted.Range {
 		k := key.(naming.Key)
 		if r := s.records[k]; r != nil && r.down() {
 			r.end(&s.clock)
 			s.unsaved[k] = r
-			s.saved = 0 // save now, or a crash would bring the outage back
+			s.saved = 0 // save now, or a crash would restore the outage
 		} else if time.Now().Before(until.(time.Time)) {
 			continue
 		}
@@ -231,7 +235,8 @@ func (s *Service) endDeleted() {
 	}
 }
 
-// review ends the measuring of services that are out of use.
+// sweepWatched stops measuring services that are no longer in use, and removes recovered services
+// from s.watched.
 func (s *Service) review() {
 	now := s.clock.Now
 	s.reviewed = now
@@ -246,7 +251,8 @@ func (s *Service) review() {
 	}
 }
 
-// forgetDeparted keeps at most so many of the instances that have left: those that left last.
+// pruneDeparted retains at most keep departed instances across all services, preferring those that
+// left most recently.
 func (s *Service) forgetDeparted(keep int) {
 	times := make([]Seconds, 0, s.departed)
 	for _, r := range s.records {
@@ -274,23 +280,23 @@ func (s *Service) trim() {
 	s.full = s.full && len(s.records) >= maxServices
 }
 
-// The states of a service, the worst first.
+// Service states, worst first.
 const (
 	Down     = "down"   // no instance serves
-	Shrunk   = "shrunk" // too few do, by its objective
+	Shrunk   = "shrunk" // fewer instances serve than the objective requires
 	Flapping = "flapping"
 	Up       = "up"
-	Unknown  = "unknown" // it has never served, or this node is settling
-	Gone     = "gone"    // out of use
+	Unknown  = "unknown" // the service has never served, or this node is Settling
+	Gone     = "gone"    // no longer in use
 )
 
-// Status is the present state of a service.
+// Status is the current state of a service.
 type Status struct {
 	State     string `json:"state"`
 	Flaps     bool   `json:"flaps"`
 	Serving   uint32 `json:"serving"`
 	Usual     uint32 `json:"usual"`
-	DownSince int64  `json:"downSince,omitempty"` // unix ms
+	DownSince int64  `json:"downSince,omitempty"` // Unix ms
 }
 
 func (s *Service) status(k naming.Key) Status {
@@ -319,7 +325,7 @@ func (s *Service) Status(k naming.Key) Status {
 	return s.status(k)
 }
 
-// Troubled returns the services that are meant to run and are down, shrunk or flapping.
+// Troubled returns the services that are expected to run but are down, shrunk or flapping.
 func (s *Service) Troubled() map[naming.Key]Status {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -332,14 +338,16 @@ func (s *Service) Troubled() map[naming.Key]Status {
 	return all
 }
 
-// Settling reports whether this node waits for clients to come back after it was away.
+// Settling reports whether this node is in the grace period in which clients register again after
+// it was down, paused or partitioned.
 func (s *Service) Settling() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.clock.Now < s.settled
 }
 
-// Measures reports whether a service is still in use. That outlasts its entry in the registry.
+// Measures reports whether a service is still being measured. Measurement continues after the
+// registry removes an empty service.
 func (s *Service) Measures(k naming.Key) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -348,7 +356,7 @@ func (s *Service) Measures(k naming.Key) bool {
 	return r != nil && !r.Ended && !deleted
 }
 
-// Measured returns the services of a namespace that are still in use.
+// Measured returns the services of a namespace that are still being measured.
 func (s *Service) Measured(namespace string) (all []naming.Key) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

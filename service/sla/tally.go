@@ -8,11 +8,11 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// MaxDays is for how many days the record is kept.
+// MaxDays is the retention of availability records in days.
 const MaxDays = 90
 
-// Seconds is a length of time, or a moment in Unix time. It is narrow because each instance
-// has some.
+// Seconds is a duration or a Unix time, in seconds. It has only 32 bits, because every instance
+// stores such values.
 type Seconds = uint32
 
 const (
@@ -25,7 +25,7 @@ func narrow[T int | int64](n T) uint32 { return uint32(n) }
 
 func millis(at Seconds) int64 { return int64(at) * 1000 }
 
-// Timing sums up delays.
+// Timing holds the count, mean and maximum of latency samples.
 type Timing struct {
 	Count int64   `json:"count"`
 	Mean  float32 `json:"meanMillis"`
@@ -40,7 +40,7 @@ func (t *Timing) add(o Timing) {
 	}
 }
 
-// Tally is what happened to a service in some time.
+// Tally holds a service's availability counters for a period.
 type Tally struct {
 	Observed Seconds `json:"observedSeconds"`
 	Down     Seconds `json:"downSeconds"`
@@ -59,8 +59,9 @@ func (t *Tally) add(o Tally) {
 	t.Notify.add(o.Notify)
 }
 
-// merge adds another node's tally of the same day. All nodes see the same instances, unless
-// they are away, but each times only its own detections and pushes.
+// merge combines t with another node's tally for the same day. All available nodes observe the same
+// instances, so it uses the maximum of each counter. Each node times only its own detections and
+// pushes, so it adds the timings.
 func (t *Tally) merge(o Tally) {
 	t.Observed, t.Down = max(t.Observed, o.Observed), max(t.Down, o.Down)
 	t.Outages, t.Drops = max(t.Outages, o.Outages), max(t.Drops, o.Drops)
@@ -68,16 +69,18 @@ func (t *Tally) merge(o Tally) {
 	t.Notify.add(o.Notify)
 }
 
-// calendar has a tally for each UTC day. It is run-length encoded, so quiet days take no space.
+// calendar holds a tally for each UTC day. It is run-length encoded, so consecutive identical days
+// use no extra space.
 type calendar []run
 
 type run struct {
 	Tally
 
-	First, Last uint32 // days since 1970
+	First, Last uint32 // days since the Unix epoch, inclusive
 }
 
-// at returns the tally of a day, which must not be before the last one.
+// tallyFor returns the tally for date, adding it if needed. The date must not precede the last
+// recorded day.
 func (c *calendar) at(date uint32) *Tally {
 	all, n := *c, len(*c)
 	if n > 0 && all[n-1].Last >= date {
@@ -90,15 +93,15 @@ func (c *calendar) at(date uint32) *Tally {
 	return &(*c)[len(all)].Tally
 }
 
-// clock is the time of a node, and which parts of it the node has not observed.
+// clock holds a node's current time and the periods that the node did not observe.
 type clock struct {
 	Now  Seconds
-	Gaps [][2]Seconds // from, to; in order
+	Gaps [][2]Seconds // start and end of each unobserved period, in order
 }
 
 const maxGaps = 1000
 
-// skip moves on to a later time without observing.
+// skipTo advances the clock and records the elapsed time as unobserved.
 func (c *clock) skip(to Seconds) {
 	if c.blind() {
 		c.Gaps[len(c.Gaps)-1][1] = to
@@ -108,7 +111,7 @@ func (c *clock) skip(to Seconds) {
 	c.Now = to
 }
 
-// blind reports whether the last second was skipped.
+// inGap reports whether the most recent second was unobserved.
 func (c *clock) blind() bool { return len(c.Gaps) > 0 && c.Gaps[len(c.Gaps)-1][1] == c.Now }
 
 func (c *clock) observed(from, to Seconds) Seconds {
@@ -127,7 +130,7 @@ func (c *clock) observed(from, to Seconds) Seconds {
 	return n
 }
 
-// eachDay calls fn with the time that was observed on each day since a moment.
+// forEachDay calls fn with the observed time on each day between from and now.
 func (c *clock) eachDay(from Seconds, fn func(date uint32, observed Seconds)) {
 	for date := max(from/day, c.firstDay(MaxDays)); date <= c.Now/day; date++ {
 		if n := c.observed(max(from, date*day), min(c.Now, (date+1)*day)); n > 0 {
@@ -136,13 +139,13 @@ func (c *clock) eachDay(from Seconds, fn func(date uint32, observed Seconds)) {
 	}
 }
 
-// firstDay returns the first of some days that end with today.
+// firstDay returns the first day of a window of the given length that ends today.
 func (c *clock) firstDay(days int) uint32 { return c.Now/day + 1 - narrow(days) }
 
 func last[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
 
-// Timings collects delays from the parts that cause them. The zero value is ready, and its
-// methods may be called with any lock held.
+// Timings collects latency samples from health checks and pushes. The zero value is ready to use,
+// and its methods may be called with any lock held.
 type Timings struct {
 	mu    sync.Mutex // guards the following field
 	fresh map[naming.Key]*Tally
@@ -151,7 +154,7 @@ type Timings struct {
 // Detected records how long it took to mark a failed instance as unhealthy.
 func (t *Timings) Detected(k naming.Key, took time.Duration) { t.add(k, Tally{Detect: once(took)}) }
 
-// Notified records how long after a change a subscriber acknowledged it.
+// Notified records the time from a change until a subscriber acknowledged it.
 func (t *Timings) Notified(k naming.Key, took time.Duration) { t.add(k, Tally{Notify: once(took)}) }
 
 func once(took time.Duration) Timing {
