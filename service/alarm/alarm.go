@@ -27,10 +27,10 @@ const (
 
 // Subject kinds.
 const (
-	ofService = "service"
-	ofConfig  = "config"
-	ofNode    = "node"
-	ofDraft   = "draft"
+	subjectService       = "service"
+	subjectConfig        = "config"
+	subjectNode          = "node"
+	subjectChangeRequest = "draft"
 )
 
 // Cause identifies a problem by its condition and its subject.
@@ -39,17 +39,17 @@ type Cause struct {
 	Subject   service.Subject `json:"subject"`
 }
 
-func (c *Cause) key() naming.Key {
+func (c *Cause) serviceKey() naming.Key {
 	return naming.Key{Namespace: c.Subject.Namespace, Group: c.Subject.Group, Service: c.Subject.Name}
 }
 
 func (c *Cause) resource() auth.Resource {
 	switch s := c.Subject; s.Kind {
-	case ofService:
-		return c.key().Resource()
-	case ofConfig:
+	case subjectService:
+		return c.serviceKey().Resource()
+	case subjectConfig:
 		return config.Resource(config.Key{Tenant: config.Namespace(s.Namespace), Group: s.Group, DataID: s.Name})
-	case ofDraft:
+	case subjectChangeRequest:
 		return config.Resource(config.Key{Tenant: config.Namespace(s.Namespace)})
 	default:
 		return auth.Resource{Fixed: "/v1/core/cluster"}

@@ -24,31 +24,31 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-var anyone auth.Viewer
+var unrestricted auth.Viewer
 
-func (l *lab) objective(name string, o sla.Objective) error {
+func (l *fixture) setObjective(name string, o sla.Objective) error {
 	return l.sla.SetObjective(l.t.Context(), key(name), func(old *sla.Objective) error { *old = o; return nil })
 }
 
 func TestBudgetAndRanking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		for _, bad := range []sla.Objective{{Target: 100, Days: 1}, {Target: math.NaN(), Days: 1}, {Target: 99, Days: 91}, {Target: 99}, {Target: 99, Days: 1, MinShare: -1}} {
-			st.Refused(t, fmt.Sprint(bad), l.objective("a", bad), service.BadParam)
+			st.Refused(t, fmt.Sprint(bad), l.setObjective("a", bad), service.BadParam)
 		}
-		st.Must(t, l.objective("burning", sla.Objective{Target: 99, Days: 1}))
-		st.Must(t, l.objective("shrunk", sla.Objective{Target: 99, Days: 1, MinShare: 80}))
-		l.set("shrunk", 0, 4, healthy)
-		l.set("never-served", 0, 1, unhealthy)
-		l.each(healthy, "a", "burning", "down")
-		l.each(disabled, "burning", "shrunk")
+		st.Must(t, l.setObjective("burning", sla.Objective{Target: 99, Days: 1}))
+		st.Must(t, l.setObjective("shrunk", sla.Objective{Target: 99, Days: 1, MinShare: 80}))
+		l.setInstances("shrunk", 0, 4, healthy)
+		l.setInstances("never-served", 0, 1, unhealthy)
+		l.setFirstInstance(healthy, "a", "burning", "down")
+		l.setFirstInstance(disabled, "burning", "shrunk")
 		faketime.Pass(215 * time.Second)
-		l.each(healthy, "burning")
+		l.setFirstInstance(healthy, "burning")
 		faketime.Pass(782 * time.Second)
-		l.each(away, "down")
+		l.setFirstInstance(deregistered, "down")
 		r := l.report("burning")
 		st.Equal(t, "figures", fmt.Sprint(r.Observed, r.Down, *r.Availability, r.Budget, r.BudgetLeft, r.BurnRate), "1000 216 78.4 864 75 6")
-		b := l.sla.Board(t.Context(), "public", service.Search{}, anyone)
+		b := l.sla.Board(t.Context(), "public", service.Search{}, unrestricted)
 		st.Equal(t, "ranking", st.Join(b.Keys, func(k naming.Key) string { return k.Service }), "down, shrunk, burning, a")
 		st.Equal(t, "counts", b.Counts, sla.Counts{Down: 1, Degraded: 1, Burning: 1, Fine: 1})
 
@@ -63,17 +63,17 @@ func TestBudgetAndRanking(t *testing.T) {
 	})
 }
 
-func TestRestart(t *testing.T) {
+func TestAlarmsAndOutagesSurviveRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		l.each(healthy, "down", "recovers", "vanishes")
-		l.each(away, "down", "recovers")
+		l := newFixture(t)
+		l.setFirstInstance(healthy, "down", "recovers", "vanishes")
+		l.setFirstInstance(deregistered, "down", "recovers")
 		l.expect(t, 20*time.Second, "firing service_down down, firing service_down recovers")
 		l.stop()
 		faketime.Pass(time.Hour)
 		l.naming, _ = naming.New(naming.Options{})
 		l.start()
-		l.each(healthy, "recovers")
+		l.setFirstInstance(healthy, "recovers")
 		l.expect(t, time.Minute)
 		l.expect(t, time.Minute, "firing service_down vanishes", "resolved service_down recovers")
 		r := l.report("down")
@@ -81,63 +81,63 @@ func TestRestart(t *testing.T) {
 	})
 }
 
-func TestOutOfUse(t *testing.T) {
+func TestAlarmsOfUnusedServicesAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		st.Must(t, l.objective("promised", sla.Objective{Target: 99, Days: 1}))
-		l.freeze()
-		l.each(healthy, "abandoned", "promised", "retired")
-		l.each(away, "abandoned", "promised")
+		l := newFixture(t)
+		st.Must(t, l.setObjective("promised", sla.Objective{Target: 99, Days: 1}))
+		l.closeDatabase()
+		l.setFirstInstance(healthy, "abandoned", "promised", "retired")
+		l.setFirstInstance(deregistered, "abandoned", "promised")
 		const both = "firing service_down abandoned, firing service_down promised"
 		l.expect(t, 25*time.Hour, both, both, both, both, both, both, "firing service_down promised")
 		st.Equal(t, "downtime since midnight", l.report("promised").Down, 3602)
 		l.retired.Store(true)
-		l.each(away, "retired")
+		l.setFirstInstance(deregistered, "retired")
 		l.expect(t, time.Minute)
-		st.Equal(t, "ended", st.Join(l.alarms.List(true, "en", anyone), brief), "dropped service_down promised, dropped service_down abandoned")
+		st.Equal(t, "ended", st.Join(l.alarms.List(true, "en", unrestricted), describeAlarm), "dropped service_down promised, dropped service_down abandoned")
 		r := l.report("retired")
 		st.Equal(t, "retired", fmt.Sprintln(r.State, r.Outages, r.Down), "gone 0 0\n")
-		l.each(healthy, "abandoned")
+		l.setFirstInstance(healthy, "abandoned")
 		st.Equal(t, "back", l.report("abandoned").State, sla.Up)
 	})
 }
 
-func TestWorseIsNotResolved(t *testing.T) {
+func TestShrunkAlarmKeepsFiringWhileServiceIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		l.set("a", 0, 3, healthy)
-		l.set("a", 1, 3, unhealthy)
+		l := newFixture(t)
+		l.setInstances("a", 0, 3, healthy)
+		l.setInstances("a", 1, 3, unhealthy)
 		l.expect(t, 2*time.Minute, "firing service_shrunk a")
-		l.each(away, "a")
+		l.setFirstInstance(deregistered, "a")
 		l.expect(t, 2*time.Minute, "firing service_down a")
-		l.set("a", 0, 3, healthy)
+		l.setInstances("a", 0, 3, healthy)
 		l.expect(t, time.Minute, "resolved service_down a, resolved service_shrunk a")
 	})
 }
 
-func TestHalfOrLess(t *testing.T) {
+func TestShrunkAtExactlyHalfRequiresInstanceLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		st.Must(t, l.objective("stored", sla.Objective{Target: 99, Days: 1, MinShare: 50}))
+		l := newFixture(t)
+		st.Must(t, l.setObjective("stored", sla.Objective{Target: 99, Days: 1, MinShare: 50}))
 		for _, name := range []string{"half", "stored", "switched"} {
-			l.set(name, 0, 10, healthy)
+			l.setInstances(name, 0, 10, healthy)
 		}
-		l.set("deployed", 0, 5, healthy)
+		l.setInstances("deployed", 0, 5, healthy)
 		faketime.Pass(5 * time.Minute)
-		l.set("deployed", 5, 10, healthy)
+		l.setInstances("deployed", 5, 10, healthy)
 		faketime.Pass(time.Minute)
 		for _, name := range []string{"half", "stored", "deployed"} {
-			l.set(name, 0, 5, away)
+			l.setInstances(name, 0, 5, deregistered)
 		}
-		l.set("switched", 0, 5, disabled)
+		l.setInstances("switched", 0, 5, disabled)
 		l.expect(t, 2*time.Minute, "firing service_shrunk half")
-		st.Equal(t, "summary", l.alarms.List(false, "en", anyone)[0].Summary, "public/G/half is down to 5 of 10 instances (threshold: half or less)")
+		st.Equal(t, "summary", l.alarms.List(false, "en", unrestricted)[0].Summary, "public/G/half is down to 5 of 10 instances (threshold: half or less)")
 	})
 }
 
 func TestSilenceAndRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		for _, bad := range []alarm.Silence{{}, {Condition: "fire"}, {Name: strings.Repeat("a", 513)}} {
 			_, err := l.alarms.AddSilence(t.Context(), bad, time.Hour)
 			st.Refused(t, fmt.Sprint(bad), err, service.BadParam)
@@ -146,18 +146,18 @@ func TestSilenceAndRetry(t *testing.T) {
 			_, err := l.alarms.AddSilence(t.Context(), x, 5*time.Minute)
 			st.Must(t, err)
 		}
-		l.each(healthy, "orders", "pay-1", "pay-2")
-		l.each(away, "orders", "pay-1", "pay-2")
+		l.setFirstInstance(healthy, "orders", "pay-1", "pay-2")
+		l.setFirstInstance(deregistered, "orders", "pay-1", "pay-2")
 		l.expect(t, time.Minute, "firing service_down orders")
-		l.each(healthy, "pay-1")
+		l.setFirstInstance(healthy, "pay-1")
 		l.expect(t, 3*time.Minute)
 		l.expect(t, 2*time.Minute, "firing service_down pay-2")
 
 		l.unreachable.Store(true)
-		l.each(away, "pay-1")
+		l.setFirstInstance(deregistered, "pay-1")
 		l.expect(t, time.Minute)
-		l.each(healthy, "pay-1", "new")
-		l.each(away, "new")
+		l.setFirstInstance(healthy, "pay-1", "new")
+		l.setFirstInstance(deregistered, "new")
 		l.expect(t, time.Minute)
 		st.Equal(t, "last delivery", l.alarms.Receivers()[0].Last.Error, "unreachable")
 		l.unreachable.Store(false)
@@ -165,19 +165,19 @@ func TestSilenceAndRetry(t *testing.T) {
 	})
 }
 
-func TestMailThatSomeGotIsNotRepeated(t *testing.T) {
+func TestPartiallyDeliveredMailIsNotResent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		l.stop()
-		l.tune = func(o *alarm.Options) {
+		l.configure = func(o *alarm.Options) {
 			o.Send = func(ctx context.Context, to *notify.Target, m notify.Message) error {
 				return errors.Join(l.send(ctx, to, m), notify.ErrPartial)
 			}
 		}
 		l.start()
 		l.expect(t, 5*time.Minute)
-		l.each(healthy, "orders")
-		l.each(away, "orders")
+		l.setFirstInstance(healthy, "orders")
+		l.setFirstInstance(deregistered, "orders")
 		l.expect(t, 5*time.Minute, "firing service_down orders")
 		st.Equal(t, "last delivery", l.alarms.Receivers()[0].Last.Error, notify.ErrPartial.Error())
 	})
@@ -185,21 +185,21 @@ func TestMailThatSomeGotIsNotRepeated(t *testing.T) {
 
 func TestGroupingAndRouting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		l.receiver(alarm.Receiver{Name: "ops", Language: "zh"}, notify.WeCom)
-		l.receiver(alarm.Receiver{Name: "team", Language: "en", Teams: []string{"team-s7"}}, notify.Slack)
-		l.receiver(alarm.Receiver{Name: "dev", Language: "en", Namespaces: []string{"dev"}}, notify.Slack)
-		l.receiver(alarm.Receiver{Name: "nodes", Language: "en", Conditions: []string{alarm.NoLeader}}, notify.Slack)
+		l := newFixture(t)
+		l.saveReceiver(alarm.Receiver{Name: "ops", Language: "zh"}, notify.WeCom)
+		l.saveReceiver(alarm.Receiver{Name: "team", Language: "en", Teams: []string{"team-s7"}}, notify.Slack)
+		l.saveReceiver(alarm.Receiver{Name: "dev", Language: "en", Namespaces: []string{"dev"}}, notify.Slack)
+		l.saveReceiver(alarm.Receiver{Name: "nodes", Language: "en", Conditions: []string{alarm.NoLeader}}, notify.Slack)
 		var names []string
 		for i := range 100 {
 			names = append(names, fmt.Sprint("s", i))
 		}
-		l.each(healthy, names...)
-		l.each(away, names[:50]...)
+		l.setFirstInstance(healthy, names...)
+		l.setFirstInstance(deregistered, names[:50]...)
 		faketime.Pass(4 * time.Second)
-		l.each(away, names[50:]...)
+		l.setFirstInstance(deregistered, names[50:]...)
 		faketime.Pass(2 * time.Minute)
-		all, texts := l.take(), map[string]string{}
+		all, texts := l.drain(), map[string]string{}
 		for _, m := range all {
 			texts[m.Title] = m.Text
 		}
@@ -215,7 +215,7 @@ func TestGroupingAndRouting(t *testing.T) {
 
 func TestStoredSecretStaysWithItsURL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		for _, c := range []struct{ url, secret, want string }{
 			{"http://localhost:1/token", "s", "http://localhost:1 true"}, {"", "", "http://localhost:1 true"}, {"http://localhost:2", "", "http://localhost:2 false"},
 		} {
@@ -226,9 +226,9 @@ func TestStoredSecretStaysWithItsURL(t *testing.T) {
 	})
 }
 
-func TestConfigBehind(t *testing.T) {
+func TestOutdatedClientAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		n := st.New(t, 1).Nodes[0]
 		l.stop()
 		l.lags = n.Config.Lags()
@@ -247,14 +247,14 @@ func TestConfigBehind(t *testing.T) {
 	})
 }
 
-func TestLogAndCertificate(t *testing.T) {
+func TestRaftLagAndCertificateAlarms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		var behind atomic.Uint64
 		var cert atomic.Pointer[x509.Certificate]
 		cert.Store(&x509.Certificate{NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(0, 0, 21).Add(10 * time.Minute)})
 		l.stop()
-		l.tune = func(o *alarm.Options) {
+		l.configure = func(o *alarm.Options) {
 			o.Certificates = func() []*x509.Certificate { return []*x509.Certificate{cert.Load()} }
 			o.Members = func() []nodes.State { return []nodes.State{{Address: "node"}} }
 			o.Self = func() nodes.State { // 1,000 writes a second

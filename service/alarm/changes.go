@@ -17,7 +17,7 @@ import (
 // The leader sends change notifications. There is no queue: each receiver has a position in the change
 // history, which is stored as a record after a delivery succeeds. Delivery is therefore at least once.
 const (
-	changePoll = 2 * time.Second
+	changePollInterval = 2 * time.Second
 	// changeMaxWait limits how long a notification waits for the history to stop growing. The wait
 	// keeps a bulk change in one notification.
 	changeMaxWait = 30 * time.Second
@@ -52,7 +52,7 @@ type subscriber struct {
 // this node leads. Call it before the node serves.
 func (s *Service) NotifyChanges(source ChangeSource, leads func() bool, elected func() <-chan struct{}) func(context.Context) error {
 	s.changes = source
-	loop := service.LeaderLoop{Name: "send change notifications", Leads: leads, Elected: elected, Every: changePoll, Log: s.o.Log}
+	loop := service.LeaderLoop{Name: "send change notifications", Leads: leads, Elected: elected, Every: changePollInterval, Log: s.o.Log}
 	return func(ctx context.Context) error { return loop.Run(ctx, s.followChanges) }
 }
 
@@ -61,7 +61,7 @@ func (s *Service) NotifyChanges(source ChangeSource, leads func() bool, elected 
 func (s *Service) followChanges(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	tick := time.NewTicker(changePoll)
+	tick := time.NewTicker(changePollInterval)
 	defer tick.Stop()
 	subscribers, previous := map[string]*subscriber{}, ""
 	for {
@@ -84,14 +84,14 @@ func (s *Service) followChanges(ctx context.Context) error {
 			sub, version := subscribers[r.Name], currentVersion()
 			previous = version
 			if sub.busy.CompareAndSwap(false, true) {
-				wg.Go(func() { s.serve(ctx, r, sub, version, version == last) })
+				wg.Go(func() { s.serveReceiver(ctx, r, sub, version, version == last) })
 			}
 		}
 	}
 }
 
 func (s *Service) historyVersion(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, changePoll)
+	ctx, cancel := context.WithTimeout(ctx, changePollInterval)
 	defer cancel()
 	return s.changes.Version(ctx)
 }
@@ -109,7 +109,7 @@ func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string
 	}
 	for key := range s.positions.Records {
 		if unsubscribed(key.Name) {
-			ctx, cancel := context.WithTimeout(ctx, changePoll)
+			ctx, cancel := context.WithTimeout(ctx, changePollInterval)
 			_ = s.positions.Remove(ctx, key.Name) // the next poll tries again
 			cancel()
 		}
@@ -118,10 +118,10 @@ func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string
 
 // serveReceiver sends a receiver's pending changes if they are due, and saves its position. The
 // quiet flag reports that the history has not grown since the last poll.
-func (s *Service) serve(ctx context.Context, r *Receiver, sub *subscriber, version string, quiet bool) {
+func (s *Service) serveReceiver(ctx context.Context, r *Receiver, sub *subscriber, version string, quiet bool) {
 	defer sub.busy.Store(false)
 	err := s.loadProgress(ctx, r, sub)
-	if err == nil && sub.due(version, quiet) {
+	if err == nil && sub.isDue(version, quiet) {
 		err = s.sendChanges(ctx, r, sub, version)
 	}
 	if err = errors.Join(err, s.saveProgress(ctx, r.Name, sub)); err != nil && ctx.Err() == nil {
@@ -129,7 +129,7 @@ func (s *Service) serve(ctx context.Context, r *Receiver, sub *subscriber, versi
 	}
 }
 
-func (sub *subscriber) due(version string, quiet bool) bool {
+func (sub *subscriber) isDue(version string, quiet bool) bool {
 	if version == sub.version {
 		return false
 	}
@@ -181,7 +181,7 @@ func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *subscriber,
 
 // deliverChanges makes one attempt, and reports whether the notification arrived.
 func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Change) bool {
-	err := s.o.Send(ctx, &r.Target, wording(r.Language).changeMessage(changes, s.o.Peers.Self(), s.o.Console, r.MaxText()))
+	err := s.o.Send(ctx, &r.Target, localizer(r.Language).changeMessage(changes, s.o.Peers.Self(), s.o.Console, r.MaxText()))
 	if err != nil && ctx.Err() != nil { // the term has ended, which is not the receiver's failure
 		return false
 	}
@@ -190,7 +190,7 @@ func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Cha
 		d.Error = err.Error()
 		s.o.Log.Warn("failed to send change notification", "receiver", r.Name, "error", err)
 	}
-	s.learn(&status{ChangeDeliveries: map[string]Delivery{r.Name: d}})
+	s.mergeStatus(&nodeStatus{ChangeDeliveries: map[string]Delivery{r.Name: d}})
 	return err == nil || errors.Is(err, notify.ErrPartial)
 }
 
@@ -200,7 +200,7 @@ func (s *Service) saveProgress(ctx context.Context, name string, sub *subscriber
 	if !sub.unsaved || time.Now().Before(sub.saveAt) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changePoll)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changePollInterval)
 	defer cancel()
 	err := s.positions.Update(ctx, name, func(*progress) (*progress, error) { return new(sub.progress), nil })
 	if err == nil {

@@ -28,20 +28,20 @@ const round = 5 * time.Second
 
 // member is a cluster node with its alarm service.
 type member struct {
-	*lab
+	*fixture
 
 	address string
 }
 
 // startCluster starts three nodes and returns at the instant of an evaluation. The inbox collects
 // the notifications to the receiver "ops".
-func cluster(t *testing.T) (*inbox, []member) {
+func startCluster(t *testing.T) (*inbox, []member) {
 	t.Helper()
-	c, log, ops := st.New(t, 3), slog.New(slog.DiscardHandler), new(lab)
+	c, log, ops := st.New(t, 3), slog.New(slog.DiscardHandler), new(fixture)
 	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var all []member
 	for _, n := range c.Nodes {
-		m := member{&lab{t: t, dir: t.TempDir(), naming: n.Naming}, n.Address}
+		m := member{&fixture{t: t, dir: t.TempDir(), naming: n.Naming}, n.Address}
 		var err error
 		m.sla, err = sla.New(t.Context(), sla.Options{
 			Naming: n.Naming, Timings: new(sla.Timings), Store: store, Peers: n.Peers, File: filepath.Join(m.dir, "sla"), Log: log,
@@ -71,38 +71,38 @@ func cluster(t *testing.T) (*inbox, []member) {
 			}
 		}
 	}
-	all[0].receiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
+	all[0].saveReceiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
 	return &ops.inbox, all
 }
 
 // setOnAllNodes changes a service on every node, as replication would, and advances time by one
 // round.
-func everywhere(all []member, h health, name string) {
+func setOnAllNodes(all []member, h health, name string) {
 	for _, m := range all {
-		m.set(name, 0, 1, h)
+		m.setInstances(name, 0, 1, h)
 	}
 	faketime.Pass(round)
 }
 
 func TestOneNodeSendsAndItsSuccessorRepeatsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ops, all := cluster(t)
+		ops, all := startCluster(t)
 		sentBy := func(m []message) string {
 			_, node, _ := strings.Cut(m[0].Text, "Sent by ")
 			return node
 		}
-		everywhere(all, healthy, "a")
+		setOnAllNodes(all, healthy, "a")
 		ops.expect(t, 30*time.Second)
-		everywhere(all, away, "a")
+		setOnAllNodes(all, deregistered, "a")
 		st.Equal(t, "the sender", sentBy(ops.expect(t, time.Minute, "firing service_down a")), all[0].address)
 		for _, m := range all {
-			st.Equal(t, "alarms of "+m.address, m.alarms.List(false, "en", anyone), all[0].alarms.List(false, "en", anyone))
+			st.Equal(t, "alarms of "+m.address, m.alarms.List(false, "en", unrestricted), all[0].alarms.List(false, "en", unrestricted))
 			st.Equal(t, "receivers of "+m.address, m.alarms.Receivers(), all[0].alarms.Receivers())
 		}
 
 		all[0].stop()
 		ops.expect(t, time.Minute)
-		everywhere(all[1:], healthy, "a")
+		setOnAllNodes(all[1:], healthy, "a")
 		st.Equal(t, "the successor", sentBy(ops.expect(t, 3*time.Minute, "resolved service_down a", "firing node_lagging "+all[0].address)), all[1].address)
 
 		all[1].stop()
@@ -114,10 +114,10 @@ func TestOneNodeSendsAndItsSuccessorRepeatsNothing(t *testing.T) {
 // Users read and write on every node at the same instants at which the nodes evaluate, deliver and
 // replicate alarms. Only the service's locks order these accesses, so the race detector reports a
 // missing lock.
-func TestUseDuringRounds(t *testing.T) {
+func TestConcurrentAccessDuringEvaluation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const outages, length = 4, 18 * round
-		ops, all := cluster(t)
+		ops, all := startCluster(t)
 		ctx, end := t.Context(), time.Now().Add(2*outages*length)
 		var users sync.WaitGroup
 		defer users.Wait()
@@ -135,7 +135,7 @@ func TestUseDuringRounds(t *testing.T) {
 			s, name := m.alarms, fmt.Sprint("passing", i)
 			// Each reader has its own goroutine; otherwise the lock in one call would order the
 			// next call.
-			repeat(round, func(context.Context) error { s.List(false, "en", anyone); return nil })
+			repeat(round, func(context.Context) error { s.List(false, "en", unrestricted); return nil })
 			repeat(round, func(context.Context) error { s.Receivers(); return nil })
 			repeat(round, func(context.Context) error { s.Silences(); return nil })
 			// Writers skip rounds, so that the database does not order the accesses in those rounds
@@ -161,19 +161,19 @@ func TestUseDuringRounds(t *testing.T) {
 		var want []string
 		for i := range outages {
 			name := fmt.Sprint("s", i)
-			everywhere(all, healthy, name)
-			everywhere(all, away, name)
+			setOnAllNodes(all, healthy, name)
+			setOnAllNodes(all, deregistered, name)
 			faketime.Pass(length - 2*round)
-			everywhere(all, healthy, name)
+			setOnAllNodes(all, healthy, name)
 			faketime.Pass(length - round)
 			want = append(want, "firing service_down "+name, "resolved service_down "+name)
 		}
 		users.Wait()
-		told := slices.DeleteFunc(ops.take(), func(m message) bool { return len(m.Alarms) == 0 }) // ignore test notifications
-		st.Equal(t, "messages", st.Join(told, func(m message) string { return st.Join(m.Alarms, brief) }), strings.Join(want, ", "))
+		sent := slices.DeleteFunc(ops.drain(), func(m message) bool { return len(m.Alarms) == 0 }) // ignore test notifications
+		st.Equal(t, "messages", st.Join(sent, func(m message) string { return st.Join(m.Alarms, describeAlarm) }), strings.Join(want, ", "))
 		for _, m := range all {
 			s := m.alarms
-			st.Equal(t, "firing, ended, receivers, silences", []int{len(s.List(false, "en", anyone)), len(s.List(true, "en", anyone)), len(s.Receivers()), len(s.Silences())}, []int{0, outages, 1, 0})
+			st.Equal(t, "firing, ended, receivers, silences", []int{len(s.List(false, "en", unrestricted)), len(s.List(true, "en", unrestricted)), len(s.Receivers()), len(s.Silences())}, []int{0, outages, 1, 0})
 		}
 	})
 }

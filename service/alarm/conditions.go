@@ -3,10 +3,10 @@ package alarm
 import "time"
 
 // restartGracePeriod is long enough for a node to restart without firing an alarm.
-const restart = 2 * time.Minute
+const restartGracePeriod = 2 * time.Minute
 
 //nolint:gochecknoglobals // read-only table
-var table = [...]Condition{
+var conditionTable = [...]Condition{
 	{
 		ID: NoLeader, Severity: Bad, For: time.Minute, Outage: true, checks: "no_quorum",
 		Title: Words{"No leader", "没有 Leader"},
@@ -76,7 +76,7 @@ var table = [...]Condition{
 		Threshold: "By default, half of the usual count or less. Set the percentage with `minShare` in the service's objective; `atMinShare` also fires the alarm at exactly that percentage. Exactly that percentage counts only if instances failed or left, not if they were disabled or a deployment replaced them all.",
 	},
 	{
-		ID: NodeLagging, Severity: Warn, For: restart, checks: "member_name secret_mismatch peer_port_closed node_hangs node_down link_broken node_behind",
+		ID: NodeLagging, Severity: Warn, For: restartGracePeriod, checks: "member_name secret_mismatch peer_port_closed node_hangs node_down link_broken node_behind",
 		Title: Words{"Node lagging", "节点落后"},
 		Text:  Words{"Node {name} {lag}", "节点 {name} {lag}"},
 		Cure: Words{
@@ -98,7 +98,7 @@ var table = [...]Condition{
 		Threshold: "4 times within 10 minutes.",
 	},
 	{
-		ID: ConfigBehind, Severity: Warn, For: restart,
+		ID: ConfigBehind, Severity: Warn, For: restartGracePeriod,
 		Title: Words{"Outdated clients", "配置未生效"},
 		Text:  Words{"{count} of the clients listening to {name} did not fetch its latest version", "{name} 的新版本尚有 {count} 个客户端未获取"},
 		Cure: Words{

@@ -13,18 +13,18 @@ import (
 )
 
 func serviceSubject(k naming.Key) service.Subject {
-	return service.Subject{Kind: ofService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+	return service.Subject{Kind: subjectService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 }
 
 // availabilityFindings reports the services that are down, have too few instances or are flapping.
-func (s *Service) availability() (all []Finding) {
+func (s *Service) availabilityFindings() (all []Finding) {
 	for k, st := range s.o.SLA.Troubled() {
 		subject := serviceSubject(k)
 		switch st.State {
 		case sla.Down:
 			all = append(all, Finding{Cause: Cause{ServiceDown, subject}, Since: st.DownSince})
 		case sla.Shrunk:
-			facts := Facts{Count: int64(st.Serving), Usual: int64(st.Usual), Params: threshold(s.o.SLA.Objective(k))}
+			facts := Facts{Count: int64(st.Serving), Usual: int64(st.Usual), Params: thresholdParams(s.o.SLA.Objective(k))}
 			all = append(all, Finding{Cause: Cause{ServiceShrunk, subject}, Facts: facts})
 		}
 		if st.Flaps {
@@ -40,7 +40,7 @@ func (s *Service) ServiceFindings(in naming.Scope) []Finding {
 	if s.o.Incomplete != nil && s.o.Incomplete() {
 		return nil
 	}
-	return slices.DeleteFunc(s.availability(), func(f Finding) bool {
+	return slices.DeleteFunc(s.availabilityFindings(), func(f Finding) bool {
 		return in.Namespace != "" && f.Subject.Namespace != in.Namespace || !in.Who.Sees(f.resource())
 	})
 }
@@ -67,14 +67,14 @@ func InstanceFinding(b *naming.Brief) (f Finding, found bool) {
 // NodeFindings returns the nodes that are down, and whether the cluster has lost its leader or its
 // fault tolerance.
 func NodeFindings(all []nodes.State) (found []Finding) {
-	led, lost := false, int64(0)
+	hasLeader, lost := false, int64(0)
 	for i := range all {
 		n := &all[i]
-		if led = led || knowsLeader(n); n.State != ops.Up {
+		if hasLeader = hasLeader || knowsLeader(n); n.State != ops.Up {
 			lost = max(lost, n.Seen)
 		}
 		if isDown(n) {
-			f := Found(NodeDown, service.Subject{Kind: ofNode, Name: n.Address}, "address", n.Address, "state", n.State)
+			f := Found(NodeDown, service.Subject{Kind: subjectNode, Name: n.Address}, "address", n.Address, "state", n.State)
 			f.Since = n.Seen
 			found = append(found, f)
 		}
@@ -83,11 +83,11 @@ func NodeFindings(all []nodes.State) (found []Finding) {
 	if log == nil {
 		return found
 	}
-	switch QuorumCondition(led, log.Up, log.Voters) {
+	switch QuorumCondition(hasLeader, log.Up, log.Voters) {
 	case NoLeader:
 		found = append(found, nodeFinding(NoLeader, "", Facts{}))
 	case NoReserve:
-		f := Found(NoReserve, service.Subject{Kind: ofNode}, "up", strconv.Itoa(log.Up), "all", strconv.Itoa(log.Voters), "total", strconv.Itoa(len(all)))
+		f := Found(NoReserve, service.Subject{Kind: subjectNode}, "up", strconv.Itoa(log.Up), "all", strconv.Itoa(log.Voters), "total", strconv.Itoa(len(all)))
 		f.Since = lost
 		found = append(found, f)
 	}
@@ -125,4 +125,6 @@ func AccessConditions(users *auth.Service, enforced bool) (all []string) {
 }
 
 // Describe returns the finding with its title, summary and advice in the given language.
-func (f *Finding) Describe(language string) View { return wording(language).view(&Alarm{Finding: *f}) }
+func (f *Finding) Describe(language string) View {
+	return localizer(language).view(&Alarm{Finding: *f})
+}

@@ -22,7 +22,7 @@ func (s *Service) Monitors(k naming.Key) bool {
 		return true
 	}
 	// This node may have the alarm without the measurements, for example after it was replaced.
-	down := Cause{ServiceDown, service.Subject{Kind: ofService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}}
+	down := Cause{ServiceDown, service.Subject{Kind: subjectService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.ledger.active {
@@ -33,14 +33,14 @@ func (s *Service) Monitors(k naming.Key) bool {
 	return false
 }
 
-func (s *Service) noteDeletion(op persistence.Op, _ persistence.Result) {
+func (s *Service) recordDeletion(op persistence.Op, _ persistence.Result) {
 	if x, ok := op.(persistence.RemoveService); ok && x.ByHand {
 		s.deleted.Store(naming.Key{Namespace: x.Namespace, Group: x.Group, Service: x.Name}, time.Now().UnixMilli())
 	}
 }
 
 func (s *Service) deletedSinceFiring(e *entry) bool {
-	at, ok := s.deleted.Load(e.key())
+	at, ok := s.deleted.Load(e.serviceKey())
 	return ok && at.(int64) >= e.Fired
 }
 
@@ -52,8 +52,8 @@ func (s *Service) expireDeletions() {
 	}
 }
 
-// anyService stands for the arguments of a command in advice that covers several services.
-const anyService = "NAME -n NAMESPACE -g GROUP"
+// placeholderServiceArgs stands for the arguments of a command in advice that covers several services.
+const placeholderServiceArgs = "NAME -n NAMESPACE -g GROUP"
 
 var shellSafe = regexp.MustCompile(`^\w[\w.:@/-]{0,127}$`)
 
@@ -61,7 +61,7 @@ var shellSafe = regexp.MustCompile(`^\w[\w.:@/-]{0,127}$`)
 // and operators paste the command, so a name that a shell would interpret is left out.
 func serviceArgs(s service.Subject) string {
 	if !shellSafe.MatchString(s.Name) || !shellSafe.MatchString(s.Namespace) || !shellSafe.MatchString(s.Group) {
-		return anyService
+		return placeholderServiceArgs
 	}
 	args := s.Name + " -n " + s.Namespace // a profile may have another default namespace
 	if s.Group != naming.DefaultGroup {

@@ -16,7 +16,7 @@ import (
 )
 
 // deleteService applies a deletion, as if it had arrived from another node.
-func (l *lab) deleteService(name string) {
+func (l *fixture) deleteService(name string) {
 	k := key(name)
 	_, err := l.db.Apply(l.t.Context(), persistence.RemoveService{ServiceKey: persistence.ServiceKey{Namespace: k.Namespace, Group: k.Group, Name: k.Service}, ByHand: true})
 	st.Must(l.t, err)
@@ -24,35 +24,35 @@ func (l *lab) deleteService(name string) {
 
 func TestDeletionOvertakesDeregistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		l.each(healthy, "late", "still-running")
+		l := newFixture(t)
+		l.setFirstInstance(healthy, "late", "still-running")
 		l.deleteService("late")
 		l.deleteService("still-running")
 		faketime.Pass(2 * time.Second)
-		l.each(away, "late")
+		l.setFirstInstance(deregistered, "late")
 		l.expect(t, time.Minute)
-		l.each(away, "still-running")
+		l.setFirstInstance(deregistered, "still-running")
 		l.expect(t, time.Minute, "firing service_down still-running")
 	})
 }
 
 func TestRecreatedServiceAlarmsAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		l.each(healthy, "a")
-		l.each(away, "a")
+		l := newFixture(t)
+		l.setFirstInstance(healthy, "a")
+		l.setFirstInstance(deregistered, "a")
 		l.deleteService("a")
-		l.each(healthy, "a")
-		l.each(away, "a")
+		l.setFirstInstance(healthy, "a")
+		l.setFirstInstance(deregistered, "a")
 		l.expect(t, time.Minute, "firing service_down a")
 	})
 }
 
 func TestDeletionEndsAlarmWithoutMeasurements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		l.each(healthy, "a", "b")
-		l.each(away, "a", "b")
+		l := newFixture(t)
+		l.setFirstInstance(healthy, "a", "b")
+		l.setFirstInstance(deregistered, "a", "b")
 		l.expect(t, 20*time.Second, "firing service_down a, firing service_down b")
 		l.stop()
 		st.Must(t, os.Remove(filepath.Join(l.dir, "sla")))
@@ -61,7 +61,7 @@ func TestDeletionEndsAlarmWithoutMeasurements(t *testing.T) {
 		l.deleteService("a")
 		st.Equal(t, "monitored after the deletion", l.alarms.Monitors(key("a")), false)
 		l.expect(t, time.Minute)
-		st.Equal(t, "firing", st.Join(l.alarms.List(false, "en", anyone), brief), "firing service_down b")
+		st.Equal(t, "firing", st.Join(l.alarms.List(false, "en", unrestricted), describeAlarm), "firing service_down b")
 	})
 }
 

@@ -13,30 +13,30 @@ import (
 
 const (
 	// groupWaitDelay delays a new alarm until the next evaluation, which may find related alarms.
-	groupWait = every / 2
+	groupWaitDelay = evaluationInterval / 2
 	// groupInterval is the minimum time between two delivery attempts to a receiver. Chat bots
 	// allow 20 messages a minute.
-	groupInterval = 30 * time.Second
-	repeatEvery   = 4 * time.Hour
+	groupInterval  = 30 * time.Second
+	repeatInterval = 4 * time.Hour
 	// minFloodSize is the number of similar alarms at which a notification waits for the imminent
 	// ones.
-	flood = 20
+	minFloodSize = 20
 )
 
 // transition is a condition and the state, Firing or Resolved, that a notification reports for it.
-type turn struct{ condition, state string }
+type transition struct{ condition, state string }
 
 // upcomingTransitions counts the alarms that are expected to fire or resolve within groupInterval
 // of at.
-func (s *Service) coming(at time.Time) map[turn]int {
-	all := map[turn]int{}
-	for c, since := range s.pending {
-		if left := time.UnixMilli(since).Add(conditionOf(c.Condition).For).Sub(at); left > 0 && left < groupInterval {
-			all[turn{c.Condition, Firing}]++
+func (s *Service) upcomingTransitions(at time.Time) map[transition]int {
+	all := map[transition]int{}
+	for c, since := range s.pendingSince {
+		if remaining := time.UnixMilli(since).Add(conditionOf(c.Condition).For).Sub(at); remaining > 0 && remaining < groupInterval {
+			all[transition{c.Condition, Firing}]++
 		}
 	}
-	for c := range s.absent {
-		all[turn{c.Condition, Resolved}]++
+	for c := range s.absentSince {
+		all[transition{c.Condition, Resolved}]++
 	}
 	return all
 }
@@ -44,14 +44,14 @@ func (s *Service) coming(at time.Time) map[turn]int {
 // isReadyToSend reports whether e should trigger a notification now. During a flood it waits for
 // the upcoming alarms, but at most for groupInterval, after which a second notification would be
 // allowed anyway.
-func (e *entry) ripe(due, coming map[turn]int) bool {
-	t, waited := turn{e.Condition, e.State}, age(e.Fired)
+func (e *entry) isReadyToSend(due, upcoming map[transition]int) bool {
+	t, waited := transition{e.Condition, e.State}, age(e.Fired)
 	if e.State != Firing {
-		waited = age(e.Ended) - resolveAfter
-	} else if waited < groupWait {
+		waited = age(e.Ended) - resolveDelay
+	} else if waited < groupWaitDelay {
 		return false
 	}
-	return coming[t] == 0 || due[t]+coming[t] < flood || waited >= groupInterval
+	return upcoming[t] == 0 || due[t]+upcoming[t] < minFloodSize || waited >= groupInterval
 }
 
 // Delivery is an attempt to notify a receiver.
@@ -62,19 +62,19 @@ type Delivery struct {
 }
 
 // deliver sends each receiver one notification that contains all of its due alarms.
-func (s *Service) deliver(ctx context.Context, minority bool, coming map[turn]int) {
+func (s *Service) deliver(ctx context.Context, minority bool, upcoming map[transition]int) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	silenced := s.Silencer()
 	for _, r := range s.receivers.All() {
-		due := s.due(r, silenced, coming)
+		due := s.dueAlarms(r, silenced, upcoming)
 		if len(due) == 0 {
 			continue
 		}
 		wg.Go(func() {
-			d, arrived := s.send(ctx, r, wording(r.Language).message(due, s.o.Peers.Self(), s.o.Console, minority, r.MaxText()), false)
-			s.record(r.Name, due, d.At, arrived)
-			s.announce(ctx) // do not wait for slower receivers
+			d, arrived := s.send(ctx, r, localizer(r.Language).message(due, s.o.Peers.Self(), s.o.Console, minority, r.MaxText()), false)
+			s.recordDelivery(r.Name, due, d.At, arrived)
+			s.broadcastChanges(ctx) // do not wait for slower receivers
 		})
 	}
 }
@@ -88,45 +88,45 @@ func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test 
 		d.Error = err.Error()
 		s.o.Log.Warn("failed to send alarm notification", "receiver", r.Name, "error", err)
 	}
-	s.learn(&status{Deliveries: map[string]Delivery{r.Name: d}})
+	s.mergeStatus(&nodeStatus{Deliveries: map[string]Delivery{r.Name: d}})
 	return d, err == nil || errors.Is(err, notify.ErrPartial)
 }
 
-func (s *Service) due(r *Receiver, silenced func(*Cause) bool, coming map[turn]int) (all []*entry) {
+func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming map[transition]int) (all []*entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if d := s.deliveries[r.Name]; !d.Test && age(d.At) < groupInterval {
 		return nil
 	}
-	due := map[turn]int{}
+	due := map[transition]int{}
 	for _, e := range s.ledger.active {
-		told, knows := e.Told[r.Name]
-		if e.State == Resolved && knows || e.State == Firing && age(told) >= repeatEvery && s.wants(r, &e.Alarm) && !silenced(&e.Cause) {
+		notifiedAt, wasNotified := e.Told[r.Name]
+		if e.State == Resolved && wasNotified || e.State == Firing && age(notifiedAt) >= repeatInterval && s.matchesFilters(r, &e.Alarm) && !silenced(&e.Cause) {
 			all = append(all, e)
-			due[turn{e.Condition, e.State}]++
+			due[transition{e.Condition, e.State}]++
 		}
 	}
-	if !slices.ContainsFunc(all, func(e *entry) bool { return e.ripe(due, coming) }) {
+	if !slices.ContainsFunc(all, func(e *entry) bool { return e.isReadyToSend(due, upcoming) }) {
 		return nil
 	}
-	slices.SortFunc(all, byUrgency)
+	slices.SortFunc(all, compareUrgency)
 	return all
 }
 
-func (s *Service) record(receiver string, sent []*entry, at int64, arrived bool) {
+func (s *Service) recordDelivery(receiver string, sent []*entry, at int64, arrived bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, was := range sent {
-		if _, knows := was.Told[receiver]; knows && !arrived {
+	for _, sentEntry := range sent {
+		if _, wasNotified := sentEntry.Told[receiver]; wasNotified && !arrived {
 			continue
 		}
-		s.ledger.edit(was, func(e *entry) {
+		s.ledger.edit(sentEntry, func(e *entry) {
 			if !arrived { // so that the receiver is told even if the alarm resolves before it recovers
 				e.Told[receiver] = 0
 				return
 			}
 			e.Told[receiver], e.Notified = at, cmp.Or(e.Notified, at)
-			if was.State != Firing {
+			if sentEntry.State != Firing {
 				delete(e.Told, receiver)
 			}
 		})

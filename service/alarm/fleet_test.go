@@ -21,7 +21,7 @@ const (
 )
 
 // groundTruth records the failures that the generator injected into a service.
-type truth struct {
+type groundTruth struct {
 	Down      [7]int // downtime per day
 	Outages   int
 	Instances map[string][2]int // downtime and drop count per address
@@ -34,18 +34,18 @@ type event struct {
 }
 
 // failureGenerator generates random failures and records their expected results.
-type fleet struct {
+type failureGenerator struct {
 	*rand.Rand
-	*lab
+	*fixture
 
 	events []event
-	truth  map[string]*truth
+	truth  map[string]*groundTruth
 }
 
 // fail schedules a range of instances to be unhealthy or deregistered for length seconds.
-func (f *fleet) fail(name string, from, to, at, length int) {
-	how := []health{unhealthy, away}[f.IntN(2)]
-	f.events = append(f.events, event{at, func() { f.set(name, from, to, how) }}, event{at + length, func() { f.set(name, from, to, healthy) }})
+func (f *failureGenerator) fail(name string, from, to, at, length int) {
+	kind := []health{unhealthy, deregistered}[f.IntN(2)]
+	f.events = append(f.events, event{at, func() { f.setInstances(name, from, to, kind) }}, event{at + length, func() { f.setInstances(name, from, to, healthy) }})
 	t := f.truth[name]
 	for n := from; n < to; n++ {
 		t.Instances[ip(n)] = [2]int{t.Instances[ip(n)][0] + length, t.Instances[ip(n)][1] + 1}
@@ -58,7 +58,7 @@ func (f *fleet) fail(name string, from, to, at, length int) {
 
 // addIncident schedules a random incident, and returns the condition that must fire, or "" if none
 // must.
-func (f *fleet) incident(name string, at int) string {
+func (f *failureGenerator) addIncident(name string, at int) string {
 	switch f.IntN(7) {
 	case 0:
 		f.fail(name, 0, replicas, at, 20+f.IntN(900))
@@ -90,39 +90,39 @@ func (f *fleet) incident(name string, at int) string {
 
 // restart schedules 100 seconds of server downtime. The server restarts with an empty registry, and
 // clients take up to 50 more seconds to register again.
-func (f *fleet) restart(at int) {
+func (f *failureGenerator) restart(at int) {
 	f.events = append(f.events, event{at, func() {
 		f.stop()
 		for name := range f.truth {
-			f.set(name, 0, replicas, away)
+			f.setInstances(name, 0, replicas, deregistered)
 		}
 		faketime.Pass(99 * time.Second)
 		f.start()
-		f.freeze()
+		f.closeDatabase()
 	}})
 	for i := range len(f.truth) {
-		f.events = append(f.events, event{at + 101 + f.IntN(50), func() { f.set(fmt.Sprint("s", i), 0, replicas, healthy) }})
+		f.events = append(f.events, event{at + 101 + f.IntN(50), func() { f.setInstances(fmt.Sprint("s", i), 0, replicas, healthy) }})
 	}
 }
 
 // Every injected outage and alarm is reported, and no others. The long mode simulates 5,000
 // instances for a week. The default mode is shorter and denser, so that it also overflows the alarm
 // history.
-func TestFleet(t *testing.T) {
+func TestRandomFailuresAreReportedExactly(t *testing.T) {
 	services, days, oneSlotIn := need.Size(120, 500), need.Size(2, 7), need.Size(1, 8)
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		f, began := &fleet{Rand: rand.New(rand.NewPCG(17, 2)), lab: l, truth: map[string]*truth{}}, time.Now()
-		l.freeze()
+		l := newFixture(t)
+		f, start := &failureGenerator{Rand: rand.New(rand.NewPCG(17, 2)), fixture: l, truth: map[string]*groundTruth{}}, time.Now()
+		l.closeDatabase()
 		for i := range services {
-			name, want := fmt.Sprint("s", i), &truth{Instances: map[string][2]int{}}
+			name, want := fmt.Sprint("s", i), &groundTruth{Instances: map[string][2]int{}}
 			f.truth[name] = want
-			l.set(name, 0, replicas, healthy)
+			l.setInstances(name, 0, replicas, healthy)
 			for at := 0; at < days*day; at += slot {
 				if f.IntN(oneSlotIn) > 0 {
 					continue
 				}
-				if condition := f.incident(name, at+300+f.IntN(900)); condition != "" {
+				if condition := f.addIncident(name, at+300+f.IntN(900)); condition != "" {
 					want.Alarms = append(want.Alarms, "firing "+condition, "resolved "+condition)
 				}
 			}
@@ -133,19 +133,19 @@ func TestFleet(t *testing.T) {
 		}
 		slices.SortStableFunc(f.events, func(a, b event) int { return a.at - b.at })
 		for _, e := range append(f.events, event{end, func() {}}) {
-			faketime.Pass(time.Until(began.Add(time.Duration(e.at) * time.Second)))
+			faketime.Pass(time.Until(start.Add(time.Duration(e.at) * time.Second)))
 			e.do()
 		}
 
-		told, messages, outages, alarms := map[string][]string{}, l.take(), 0, 0
+		notified, messages, outages, alarms := map[string][]string{}, l.drain(), 0, 0
 		for _, m := range messages {
 			for _, a := range m.Alarms {
-				told[a.Subject.Name] = append(told[a.Subject.Name], a.State+" "+a.Condition)
+				notified[a.Subject.Name] = append(notified[a.Subject.Name], a.State+" "+a.Condition)
 			}
 		}
 		for name, want := range f.truth {
 			r := l.report(name)
-			got := &truth{Outages: int(r.Outages), Instances: map[string][2]int{}, Alarms: told[name]}
+			got := &groundTruth{Outages: int(r.Outages), Instances: map[string][2]int{}, Alarms: notified[name]}
 			for i, d := range r.Days[len(r.Days)-days:] {
 				got.Down[i] = int(d.Down)
 			}
@@ -162,7 +162,7 @@ func TestFleet(t *testing.T) {
 				return
 			}
 		}
-		st.Equal(t, "alarms in the history", len(l.alarms.List(true, "en", anyone)), 500)
+		st.Equal(t, "alarms in the history", len(l.alarms.List(true, "en", unrestricted)), 500)
 		t.Logf("%d events, %d outages, %d alarms in %d messages", len(f.events), outages, alarms, len(messages))
 	})
 }

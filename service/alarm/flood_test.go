@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-func TestFlood(t *testing.T) {
+func TestAlarmFloodIsBatched(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		services int
@@ -24,16 +24,16 @@ func TestFlood(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t)
-				for _, h := range []health{healthy, away, healthy} {
+				l := newFixture(t)
+				for _, h := range []health{healthy, deregistered, healthy} {
 					for i := range c.services {
-						l.set(fmt.Sprint("s", i), 0, 1, h)
+						l.setInstances(fmt.Sprint("s", i), 0, 1, h)
 						faketime.Pass(c.apart)
 					}
 					faketime.Pass(2 * time.Minute)
 				}
 				var got []string
-				for _, m := range l.take() {
+				for _, m := range l.drain() {
 					got = append(got, strings.TrimPrefix(m.Title, "[Pharos] "))
 				}
 				if c.want == nil {

@@ -52,14 +52,14 @@ func (b *inbox) add(m message) {
 	b.all = append(b.all, m)
 }
 
-func (b *inbox) take() (all []message) {
+func (b *inbox) drain() (all []message) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	all, b.all = b.all, nil
 	return all
 }
 
-func brief(v alarm.View) string {
+func describeAlarm(v alarm.View) string {
 	return strings.TrimSpace(v.State + " " + v.Condition + " " + v.Subject.Name)
 }
 
@@ -67,10 +67,10 @@ func brief(v alarm.View) string {
 func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []message {
 	t.Helper()
 	faketime.Pass(within)
-	all := b.take()
+	all := b.drain()
 	var got []string
 	for _, m := range all {
-		got = append(got, st.Join(m.Alarms, brief))
+		got = append(got, st.Join(m.Alarms, describeAlarm))
 	}
 	if st.Equal(t, "messages", got, want); t.Failed() {
 		t.FailNow()
@@ -79,42 +79,42 @@ func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []mes
 }
 
 // fixture holds the services of a standalone node that has the receiver "ops".
-type lab struct {
+type fixture struct {
 	inbox
 
-	t      *testing.T
-	dir    string
-	naming *naming.Service
-	lags   *config.Lags
-	db     *persistence.DB
-	sla    *sla.Service
-	alarms *alarm.Service
-	stop   func()
-	tune   func(*alarm.Options)
-	source func() []alarm.Finding
+	t         *testing.T
+	dir       string
+	naming    *naming.Service
+	lags      *config.Lags
+	db        *persistence.DB
+	sla       *sla.Service
+	alarms    *alarm.Service
+	stop      func()
+	configure func(*alarm.Options)
+	source    func() []alarm.Finding
 
 	retired, unreachable atomic.Bool
 }
 
 // newFixture starts a node and returns half a second out of phase with its tickers. Call it in fake
 // time.
-func newLab(t *testing.T) *lab {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	registry, err := naming.New(naming.Options{})
 	st.Must(t, err)
-	l := &lab{t: t, dir: t.TempDir(), naming: registry, lags: new(config.Lags), tune: func(*alarm.Options) {}}
+	l := &fixture{t: t, dir: t.TempDir(), naming: registry, lags: new(config.Lags), configure: func(*alarm.Options) {}}
 	l.start()
 	t.Cleanup(func() { l.stop() })
-	l.receiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
+	l.saveReceiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
 	return l
 }
 
-func (l *lab) receiver(r alarm.Receiver, kind string) {
+func (l *fixture) saveReceiver(r alarm.Receiver, kind string) {
 	r.Target = notify.Target{Type: kind, URL: "http://localhost"} // never dialed; see send
 	st.Must(l.t, l.alarms.SaveReceiver(l.t.Context(), r))
 }
 
-func (l *lab) send(_ context.Context, _ *notify.Target, m notify.Message) error {
+func (l *fixture) send(_ context.Context, _ *notify.Target, m notify.Message) error {
 	if l.unreachable.Load() {
 		return errors.New("unreachable")
 	}
@@ -123,7 +123,7 @@ func (l *lab) send(_ context.Context, _ *notify.Target, m notify.Message) error 
 	return nil
 }
 
-func (l *lab) start() {
+func (l *fixture) start() {
 	t, log, self := l.t, slog.New(slog.DiscardHandler), peers.Alone("node")
 	ctx, cancel := context.WithCancel(t.Context())
 	var err error
@@ -140,7 +140,7 @@ func (l *lab) start() {
 		Certificates: func() []*x509.Certificate { return nil }, Self: func() nodes.State { return nodes.State{} },
 		Owner: func(k naming.Key) (string, string) { return "ann", "team-" + k.Service },
 	}
-	l.tune(&o)
+	l.configure(&o)
 	l.alarms, err = alarm.New(ctx, o)
 	st.Must(t, err)
 	if l.source != nil {
@@ -160,7 +160,7 @@ func (l *lab) start() {
 }
 
 // closeDatabase closes the database, so that its timers do not run through days of fake time.
-func (l *lab) freeze() { st.Must(l.t, l.db.Close()) }
+func (l *fixture) closeDatabase() { st.Must(l.t, l.db.Close()) }
 
 func key(name string) naming.Key { return st.Service("public", name) }
 func ip(n int) string            { return fmt.Sprint("10.0.0.", n) }
@@ -171,14 +171,14 @@ const (
 	healthy health = iota
 	unhealthy
 	disabled
-	away
+	deregistered
 )
 
 // setInstances sets the health of a service's instances in the range [from, to).
-func (l *lab) set(name string, from, to int, h health) {
+func (l *fixture) setInstances(name string, from, to int, h health) {
 	for n := from; n < to; n++ {
 		id := name + "_" + ip(n)
-		if h == away {
+		if h == deregistered {
 			l.naming.Disconnect(id, false)
 			continue
 		}
@@ -191,11 +191,11 @@ func (l *lab) set(name string, from, to int, h health) {
 
 // setFirstInstance sets the health of each service's first instance, and waits for the next SLA
 // sample.
-func (l *lab) each(h health, names ...string) {
+func (l *fixture) setFirstInstance(h health, names ...string) {
 	for _, name := range names {
-		l.set(name, 0, 1, h)
+		l.setInstances(name, 0, 1, h)
 	}
 	faketime.Pass(time.Second)
 }
 
-func (l *lab) report(name string) sla.Report { return l.sla.Report(l.t.Context(), key(name)) }
+func (l *fixture) report(name string) sla.Report { return l.sla.Report(l.t.Context(), key(name)) }

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	maxFiring = 5000 // per condition
-	maxEnded  = 500
-	maxUntold = 2 * maxFiring // ended alarms awaiting delivery
+	maxFiring      = 5000 // per condition
+	maxEnded       = 500
+	maxUndelivered = 2 * maxFiring // ended alarms awaiting delivery
 	// retryWindow is how long the notification for an ended alarm is retried.
-	retryFor = 24 * time.Hour
+	retryWindow = 24 * time.Hour
 )
 
 // entry is an alarm with its notification state. Entries are immutable; ledger.edit replaces them.
@@ -33,8 +33,8 @@ type entry struct {
 	Told map[string]int64 `json:"told,omitempty"`
 }
 
-func (e *entry) done() bool {
-	return e.State != Firing && (len(e.Told) == 0 || age(e.Ended) > retryFor)
+func (e *entry) isDone() bool {
+	return e.State != Firing && (len(e.Told) == 0 || age(e.Ended) > retryWindow)
 }
 
 // digest holds the sum of the entry checksums in each bucket, so that nodes exchange only the
@@ -49,12 +49,12 @@ func (e *entry) checksum() int64 { return e.Version + int64(crc32.ChecksumIEEE([
 // ledger is the replicated alarm state: a state-based CRDT of entries keyed by random ID.
 // Service.mu guards it.
 type ledger struct {
-	all     map[string]*entry
-	active  map[string]*entry // entries that are firing or awaiting delivery
-	digest  digest
-	changed []*entry          // local edits that have not been broadcast
-	unsaved map[string]*entry // changes since the last save; nil marks a removal
-	turned  func()            // may be nil; see OnChange
+	all      map[string]*entry
+	active   map[string]*entry // entries that are firing or awaiting delivery
+	digest   digest
+	changed  []*entry          // local edits that have not been broadcast
+	unsaved  map[string]*entry // changes since the last save; nil marks a removal
+	onChange func()            // may be nil; see OnChange
 }
 
 func (l *ledger) merge(entries ...*entry) {
@@ -66,12 +66,12 @@ func (l *ledger) merge(entries ...*entry) {
 		if old != nil {
 			l.remove(old)
 		}
-		if l.turned != nil && (old == nil || old.State != e.State || old.Facts != e.Facts) {
-			l.turned()
+		if l.onChange != nil && (old == nil || old.State != e.State || old.Facts != e.Facts) {
+			l.onChange()
 		}
 		l.all[e.ID], l.unsaved[e.ID] = e, e
 		l.digest[e.bucket()] += e.checksum()
-		if !e.done() {
+		if !e.isDone() {
 			l.active[e.ID] = e
 		}
 	}
@@ -94,7 +94,7 @@ func (l *ledger) edit(e *entry, change func(*entry)) {
 	l.changed = append(l.changed, next)
 }
 
-func (l *ledger) differing(other digest) (out []*entry) {
+func (l *ledger) differingEntries(other digest) (out []*entry) {
 	if other == l.digest {
 		return nil
 	}
@@ -109,12 +109,12 @@ func (l *ledger) differing(other digest) (out []*entry) {
 // trim removes the oldest ended alarms. The order is deterministic, so every node removes the same
 // alarms.
 func (l *ledger) trim() {
-	maps.DeleteFunc(l.active, func(_ string, e *entry) bool { return e.done() })
+	maps.DeleteFunc(l.active, func(_ string, e *entry) bool { return e.isDone() })
 	if len(l.all)-len(l.active) > maxEnded {
 		l.keepLast(maxEnded, func(e *entry) bool { return l.active[e.ID] == nil })
 	}
-	if len(l.active) > maxUntold {
-		l.keepLast(maxUntold, func(e *entry) bool { return l.active[e.ID] != nil && e.State != Firing })
+	if len(l.active) > maxUndelivered {
+		l.keepLast(maxUndelivered, func(e *entry) bool { return l.active[e.ID] != nil && e.State != Firing })
 	}
 }
 
@@ -132,7 +132,7 @@ func (l *ledger) keepLast(n int, match func(*entry) bool) {
 func (s *Service) OnChange(changed func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ledger.turned = changed
+	s.ledger.onChange = changed
 }
 
 func (s *Service) load() {
@@ -155,12 +155,12 @@ func (s *Service) save(file *notes.File) {
 	if idle {
 		return
 	}
-	if err := file.SaveJSON(s.notes); err != nil {
+	if err := file.SaveJSON(s.fileEntries); err != nil {
 		s.o.Log.Warn("failed to save alarm state", "file", s.o.File, "error", err)
 	}
 }
 
-func (s *Service) notes(all bool) iter.Seq2[string, any] {
+func (s *Service) fileEntries(all bool) iter.Seq2[string, any] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	entries, out := s.ledger.unsaved, map[string]any{}

@@ -18,7 +18,7 @@ func TestLedgerIsBounded(t *testing.T) {
 	}
 	l.merge(&entry{Alarm: Alarm{ID: "fires", State: Firing}, Version: 1})
 	l.trim()
-	if want := 1 + maxEnded + maxUntold; len(l.all) != want || l.all["fires"] == nil || l.all["untold0"] == nil || l.all["told0"] == nil {
+	if want := 1 + maxEnded + maxUndelivered; len(l.all) != want || l.all["fires"] == nil || l.all["untold0"] == nil || l.all["told0"] == nil {
 		t.Errorf("%d alarms are kept, want %d: the one that fires, and those that ended last", len(l.all), want)
 	}
 }
@@ -30,7 +30,7 @@ func TestLedgersExchangeAlarmsOfEqualVersion(t *testing.T) {
 		l.merge(&entry{Alarm: Alarm{ID: id, State: Firing}, Version: 1000})
 		return l
 	}
-	if got := with("A1").differing(with("A2").digest); len(got) != 1 {
+	if got := with("A1").differingEntries(with("A2").digest); len(got) != 1 {
 		t.Errorf("%d alarms are sent to a node that has a different alarm, want 1", len(got))
 	}
 }

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	maxReceivers = 50
-	maxFilter    = 50
-	maxText      = 512
+	maxReceivers    = 50
+	maxFilterItems  = 50
+	maxStringLength = 512
 )
 
 // Receiver is a notification target with filters for alarms and changes. An empty Conditions,
@@ -35,23 +35,23 @@ type Receiver struct {
 	ChangesStart json.RawMessage `json:"changesStart,omitempty"` // the position in the change history at which it subscribed
 }
 
-func (s *Service) wants(r *Receiver, a *Alarm) bool {
+func (s *Service) matchesFilters(r *Receiver, a *Alarm) bool {
 	in := func(filter []string, value string) bool { return len(filter) == 0 || slices.Contains(filter, value) }
 	if a.Condition == ReceiverFailing && a.Subject.Name == r.Name { // a successful delivery would resolve the alarm that it reports
 		return false
 	}
 	return !r.NoAlarms && in(r.Conditions, a.Condition) && in(r.Namespaces, a.Subject.Namespace) &&
-		(len(r.Teams) == 0 || slices.ContainsFunc(r.Teams, func(team string) bool { return s.concerns(team, a) }))
+		(len(r.Teams) == 0 || slices.ContainsFunc(r.Teams, func(team string) bool { return s.belongsToTeam(team, a) }))
 }
 
-func checkTexts(what string, all ...string) error {
-	if len(all) > maxFilter {
-		return service.Errorf(service.BadParam, "%s is limited to %d items", what, maxFilter)
+func checkStrings(field string, all ...string) error {
+	if len(all) > maxFilterItems {
+		return service.Errorf(service.BadParam, "%s is limited to %d items", field, maxFilterItems)
 	}
 	if slices.ContainsFunc(all, func(s string) bool {
-		return len(s) > maxText || !utf8.ValidString(s) || strings.ContainsAny(s, "\x00\r\n")
+		return len(s) > maxStringLength || !utf8.ValidString(s) || strings.ContainsAny(s, "\x00\r\n")
 	}) {
-		return service.Errorf(service.BadParam, "%s must be a single line of valid UTF-8, at most %d bytes long", what, maxText)
+		return service.Errorf(service.BadParam, "%s must be a single line of valid UTF-8, at most %d bytes long", field, maxStringLength)
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func checkConditions(all ...string) error {
 	if slices.ContainsFunc(all, func(c string) bool { return !slices.Contains(Conditions(), c) }) {
 		return service.Errorf(service.BadParam, "unknown condition; valid conditions are %s", strings.Join(Conditions(), ", "))
 	}
-	return checkTexts("conditions", all...)
+	return checkStrings("conditions", all...)
 }
 
 // CheckLanguage returns an error if alarms are not translated into language.
@@ -76,7 +76,7 @@ func (r *Receiver) checkFilters() error {
 		return service.Errorf(service.BadParam, "receiver name is required")
 	}
 	return cmp.Or(
-		checkTexts("name", r.Name), CheckLanguage(r.Language), checkConditions(r.Conditions...), checkTexts("namespaces", r.Namespaces...), checkTexts("teams", r.Teams...),
+		checkStrings("name", r.Name), CheckLanguage(r.Language), checkConditions(r.Conditions...), checkStrings("namespaces", r.Namespaces...), checkStrings("teams", r.Teams...),
 	)
 }
 
@@ -92,7 +92,7 @@ func (s *Service) UpdateReceiver(ctx context.Context, r Receiver, u Subscription
 	if err := r.checkFilters(); err != nil {
 		return err
 	}
-	start, err := u.start(ctx, s.changes)
+	start, err := u.startPosition(ctx, s.changes)
 	if err != nil {
 		return err
 	}
@@ -142,9 +142,9 @@ func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	if r == nil {
 		return Delivery{}, service.Errorf(service.NotFound, "receiver not found")
 	}
-	w := wording(r.Language)
+	w := localizer(r.Language)
 	m := w.message(nil, s.o.Peers.Self(), "", false, r.MaxText())
-	m.Title = w.of("[Pharos] Test message", "[Pharos] 测试消息")
+	m.Title = w.choose("[Pharos] Test message", "[Pharos] 测试消息")
 	d, _ := s.send(ctx, r, m, true)
 	return d, nil
 }

@@ -34,7 +34,7 @@ metrics, the name of an alarm is its ` + "`condition`" + `. The Prometheus rules
 // Bare settings are formatted as code. The first alternative skips existing code.
 var literal = regexp.MustCompile("`[^`]*`|" + `\b(?:pharos|nacos|db)\.[\w.-]*\w`)
 
-func spell(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%g seconds", d.Seconds())
@@ -47,18 +47,18 @@ func spell(d time.Duration) string {
 
 func reference() string {
 	var index, details strings.Builder
-	fmt.Fprintf(&index, referenceIntro, spell(every), spell(resolveAfter), maxFiring)
+	fmt.Fprintf(&index, referenceIntro, formatDuration(evaluationInterval), formatDuration(resolveDelay), maxFiring)
 	for _, c := range Table() {
 		fires := "immediately"
 		if c.For > 0 {
-			fires = "after " + spell(c.For)
+			fires = "after " + formatDuration(c.For)
 		}
 		fmt.Fprintf(&index, "| [`%s`](#%[1]s) | %s | %s | %s |\n", c.ID, c.Title.English, c.Severity, fires)
 		fmt.Fprintf(&details, "\n## %s\n\n%s\n\n- **Severity:** %s, fires %s.\n", c.ID, c.Meaning, c.Severity, fires)
 		if c.Threshold != "" {
 			fmt.Fprintf(&details, "- **Threshold:** %s\n", c.Threshold)
 		}
-		fix := Fill(c.Cure.English, map[string]string{"serviceArgs": anyService, "node": "NODE"})
+		fix := Fill(c.Cure.English, map[string]string{"serviceArgs": placeholderServiceArgs, "node": "NODE"})
 		fmt.Fprintf(&details, "- **Fix:** %s\n", literal.ReplaceAllStringFunc(fix, func(s string) string { return "`" + strings.Trim(s, "`") + "`" }))
 	}
 	return index.String() + details.String()

@@ -24,15 +24,15 @@ import (
 )
 
 const (
-	every = 5 * time.Second
+	evaluationInterval = 5 * time.Second
 	// failoverRounds is the number of evaluation rounds without an active node after which another
 	// node takes over.
-	vacancy = 3
+	failoverRounds = 3
 
-	topic = "alarms" // topic of the console's change events
+	eventTopic = "alarms" // topic of the console's change events
 
-	askStatus  = "alarms"
-	tellLedger = "alarms.changed"
+	rpcStatus        = "alarms"
+	rpcLedgerChanged = "alarms.changed"
 )
 
 // Options configures a Service.
@@ -67,14 +67,14 @@ type Service struct {
 	deleted   sync.Map // when an operator last deleted each service, in Unix ms
 
 	// Only the Run goroutine uses the following fields.
-	vacant  int             // consecutive rounds without an active node
-	commit  uint64          // highest Raft commit index in the previous round
-	pending map[Cause]int64 // when each finding was first seen
-	absent  map[Cause]int64 // when the finding of each firing alarm disappeared
+	vacantRounds int             // consecutive rounds without an active node
+	lastCommit   uint64          // highest Raft commit index in the previous round
+	pendingSince map[Cause]int64 // when each finding was first seen
+	absentSince  map[Cause]int64 // when the finding of each firing alarm disappeared
 
 	mu         sync.Mutex // guards the following fields; acquire it before other services' locks
 	ledger     ledger
-	acting     bool
+	active     bool
 	deliveries map[string]Delivery // latest attempt by receiver name
 	// changeDeliveries are separate so that change notifications do not delay alarms.
 	changeDeliveries map[string]Delivery
@@ -84,18 +84,18 @@ type Service struct {
 // the node starts serving.
 func New(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{
-		o: o, pending: map[Cause]int64{}, absent: map[Cause]int64{}, deliveries: map[string]Delivery{}, changeDeliveries: map[string]Delivery{},
+		o: o, pendingSince: map[Cause]int64{}, absentSince: map[Cause]int64{}, deliveries: map[string]Delivery{}, changeDeliveries: map[string]Delivery{},
 		ledger: ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}},
 	}
 	s.load()
-	o.Store.DB.Observe(s.noteDeletion)
-	peers.Handle(o.Peers, askStatus, s.status)
-	peers.Handle(o.Peers, tellLedger, func(changed []*entry) bool {
-		s.learn(&status{Entries: changed})
+	o.Store.DB.Observe(s.recordDeletion)
+	peers.Handle(o.Peers, rpcStatus, s.localStatus)
+	peers.Handle(o.Peers, rpcLedgerChanged, func(changed []*entry) bool {
+		s.mergeStatus(&nodeStatus{Entries: changed})
 		return true
 	})
 	// Receivers have no history, so that deleting a receiver also deletes its secrets.
-	s.receivers, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver", Plural: "receivers", Total: maxReceivers, Secret: true, Topic: topic}, doctable.Hooks[Receiver]{})
+	s.receivers, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver", Plural: "receivers", Total: maxReceivers, Secret: true, Topic: eventTopic}, doctable.Hooks[Receiver]{})
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.silences, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "silence", Plural: "silences", Limit: 200, Total: 2000, History: 1, Topic: topic, Resource: "console/alarms"},
+	s.silences, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "silence", Plural: "silences", Limit: 200, Total: 2000, History: 1, Topic: eventTopic, Resource: "console/alarms"},
 		doctable.Hooks[Silence]{Namespace: func(x *Silence) string { return x.Namespace }})
 	return s, err
 }
@@ -118,7 +118,7 @@ func (s *Service) Reload(ctx context.Context) error {
 func (s *Service) Run(ctx context.Context) error {
 	file := notes.New(s.o.File)
 	defer func() { _ = file.Close() }()
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(evaluationInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -126,7 +126,7 @@ func (s *Service) Run(ctx context.Context) error {
 			s.save(file)
 			return nil
 		case <-tick.C:
-			s.round(ctx)
+			s.runRound(ctx)
 			s.expireDeletions()
 			s.save(file)
 		}
@@ -135,12 +135,12 @@ func (s *Service) Run(ctx context.Context) error {
 
 // statusRequest requests a node's status. The response includes the entries in the buckets that
 // differ from Digest, and the node's findings if Findings is set.
-type question struct {
+type statusRequest struct {
 	Digest   digest
 	Findings bool
 }
 
-type status struct {
+type nodeStatus struct {
 	Ready, Acting bool
 	Node          nodes.State         `json:",omitzero"`
 	Findings      []Finding           `json:",omitempty"` // findings that only this node can detect
@@ -151,20 +151,20 @@ type status struct {
 	ChangeDeliveries map[string]Delivery `json:",omitempty"`
 }
 
-func (s *Service) status(q question) *status {
-	st := &status{Ready: !s.o.SLA.Settling() && (s.o.Removed == nil || !s.o.Removed())}
+func (s *Service) localStatus(q statusRequest) *nodeStatus {
+	st := &nodeStatus{Ready: !s.o.SLA.Settling() && (s.o.Removed == nil || !s.o.Removed())}
 	if q.Findings {
-		st.Node, st.Findings = s.o.Self(), append(s.lateConfigs(), s.expiring()...)
-		st.Watched = s.watched()
+		st.Node, st.Findings = s.o.Self(), append(s.outdatedConfigFindings(), s.certificateFindings()...)
+		st.Watched = s.watchedFindings()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st.Acting, st.Entries, st.Deliveries = s.acting, s.ledger.differing(q.Digest), maps.Clone(s.deliveries)
+	st.Acting, st.Entries, st.Deliveries = s.active, s.ledger.differingEntries(q.Digest), maps.Clone(s.deliveries)
 	st.ChangeDeliveries = maps.Clone(s.changeDeliveries)
 	return st
 }
 
-func (s *Service) learn(st *status) {
+func (s *Service) mergeStatus(st *nodeStatus) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ledger.merge(st.Entries...)
@@ -182,60 +182,60 @@ func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 	maps.DeleteFunc(into, func(name string, _ Delivery) bool { return s.receivers.Get(name) == nil })
 }
 
-func (s *Service) round(ctx context.Context) {
+func (s *Service) runRound(ctx context.Context) {
 	s.mu.Lock()
-	q := question{s.ledger.digest, s.acting || s.o.Members == nil}
+	q := statusRequest{s.ledger.digest, s.active || s.o.Members == nil}
 	s.mu.Unlock()
-	all := map[string]*status{s.o.Peers.Self(): s.status(q)}
-	for _, a := range peers.Each[question, *status](ctx, s.o.Peers, askStatus, q) {
+	all := map[string]*nodeStatus{s.o.Peers.Self(): s.localStatus(q)}
+	for _, a := range peers.Each[statusRequest, *nodeStatus](ctx, s.o.Peers, rpcStatus, q) {
 		if a.Err == nil {
 			all[a.Address] = a.Value
-			s.learn(a.Value)
+			s.mergeStatus(a.Value)
 		}
 	}
-	acting := s.elect(all)
+	active := s.shouldBeActive(all)
 	s.mu.Lock()
-	s.acting = acting
+	s.active = active
 	s.mu.Unlock()
 	// A node that has just become active waits one round, in which it would detect another active
 	// node.
-	if !acting || !q.Findings || ctx.Err() != nil {
-		clear(s.pending)
-		clear(s.absent)
+	if !active || !q.Findings || ctx.Err() != nil {
+		clear(s.pendingSince)
+		clear(s.absentSince)
 		return
 	}
-	w, began := s.survey(all), time.Now()
-	s.judge(w)
-	s.deliver(ctx, w.minority(), s.coming(began))
-	s.announce(ctx)
+	w, start := s.observe(all), time.Now()
+	s.evaluate(w)
+	s.deliver(ctx, w.isMinority(), s.upcomingTransitions(start))
+	s.broadcastChanges(ctx)
 }
 
 // shouldBeActive reports whether this node should be the active node. An active node stays active,
 // so a returning node causes no failover. The lowest address breaks ties.
-func (s *Service) elect(all map[string]*status) bool {
+func (s *Service) shouldBeActive(all map[string]*nodeStatus) bool {
 	self := s.o.Peers.Self()
-	me, taken, lowest := all[self], false, true
+	me, hasActive, lowest := all[self], false, true
 	for address, st := range all {
-		taken = taken || st.Acting
+		hasActive = hasActive || st.Acting
 		if address < self && (st.Acting || st.Ready && !me.Acting) {
 			lowest = false
 		}
 	}
-	if s.vacant++; taken {
-		s.vacant = 0
+	if s.vacantRounds++; hasActive {
+		s.vacantRounds = 0
 	}
-	return me.Ready && lowest && (me.Acting || s.vacant >= vacancy || s.o.Members == nil)
+	return me.Ready && lowest && (me.Acting || s.vacantRounds >= failoverRounds || s.o.Members == nil)
 }
 
 // broadcastChanges sends local edits to the other nodes immediately, because this node may fail
 // before they poll it.
-func (s *Service) announce(ctx context.Context) {
+func (s *Service) broadcastChanges(ctx context.Context) {
 	s.mu.Lock()
 	changed := s.ledger.changed
 	s.ledger.changed = nil
 	s.mu.Unlock()
 	if len(changed) > 0 {
-		peers.Each[[]*entry, bool](context.WithoutCancel(ctx), s.o.Peers, tellLedger, changed)
+		peers.Each[[]*entry, bool](context.WithoutCancel(ctx), s.o.Peers, rpcLedgerChanged, changed)
 	}
 }
 
@@ -246,16 +246,16 @@ func (s *Service) List(ended bool, language string, who auth.Viewer) []View {
 	all := slices.Collect(maps.Values(s.ledger.all))
 	s.mu.Unlock()
 	all = slices.DeleteFunc(all, func(e *entry) bool { return (e.State == Firing) == ended || !who.Sees(e.resource()) })
-	slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Ended, a.Ended), byUrgency(a, b)) })
+	slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Ended, a.Ended), compareUrgency(a, b)) })
 	out, silenced := make([]View, len(all)), s.Silencer()
 	for i, e := range all {
-		out[i] = wording(language).view(&e.Alarm)
+		out[i] = localizer(language).view(&e.Alarm)
 		out[i].Silenced = !ended && silenced(&e.Cause)
 	}
 	return out
 }
 
-func byUrgency(a, b *entry) int {
+func compareUrgency(a, b *entry) int {
 	order := Conditions()
 	return cmp.Or(
 		strings.Compare(a.State, b.State), slices.Index(order, a.Condition)-slices.Index(order, b.Condition),
@@ -277,7 +277,7 @@ func (s *Service) Counts() map[string]map[string]int {
 			all[e.Condition] = map[string]int{}
 		}
 		node := ""
-		if e.Subject.Kind == ofNode {
+		if e.Subject.Kind == subjectNode {
 			node = e.Subject.Name
 		}
 		all[e.Condition][node]++

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-const longestSilence = 90 * 24 * time.Hour
+const maxSilenceDuration = 90 * 24 * time.Hour
 
 // Silence suppresses notifications for matching alarms. An empty field matches everything.
 type Silence struct {
@@ -26,7 +26,7 @@ type Silence struct {
 	Author    string `json:"author,omitempty"`
 }
 
-func (x *Silence) over() bool { return age(x.Until) >= 0 }
+func (x *Silence) isExpired() bool { return age(x.Until) >= 0 }
 
 func (x *Silence) matches(c *Cause) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
@@ -45,7 +45,7 @@ func (x *Silence) Allows(who auth.Viewer) error {
 
 // Silences returns the active silences, sorted by expiry.
 func (s *Service) Silences() []*Silence {
-	all := slices.DeleteFunc(s.silences.All(), (*Silence).over)
+	all := slices.DeleteFunc(s.silences.All(), (*Silence).isExpired)
 	slices.SortStableFunc(all, func(a, b *Silence) int { return cmp.Compare(a.Until, b.Until) })
 	return all
 }
@@ -58,10 +58,10 @@ func (s *Service) Silencer() func(*Cause) bool {
 
 // AddSilence creates a silence and returns it with its ID and expiry set.
 func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duration) (*Silence, error) {
-	err := checkTexts("each of namespaceId, groupName, name and comment", x.Namespace, x.Group, x.Name, x.Comment)
+	err := checkStrings("each of namespaceId, groupName, name and comment", x.Namespace, x.Group, x.Name, x.Comment)
 	switch {
-	case length < time.Minute || length > longestSilence:
-		err = service.Errorf(service.BadParam, "duration must be between 1m and %.0fh, such as 30m or 2h", longestSilence.Hours())
+	case length < time.Minute || length > maxSilenceDuration:
+		err = service.Errorf(service.BadParam, "duration must be between 1m and %.0fh, such as 30m or 2h", maxSilenceDuration.Hours())
 	case x.Condition+x.Namespace+x.Group+x.Name == "":
 		err = service.Errorf(service.BadParam, "a silence requires a condition, namespace, group or name; use the name * to silence all alarms")
 	case x.Condition != "":
@@ -71,7 +71,7 @@ func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duratio
 		return nil, err
 	}
 	for _, old := range s.silences.All() { // expired silences count toward the limit
-		if old.over() {
+		if old.isExpired() {
 			if err := s.RemoveSilence(ctx, old.ID); err != nil && !service.Is(err, service.NotFound) {
 				return nil, err
 			}

@@ -40,9 +40,9 @@ type SubscriptionUpdate struct {
 	By      auth.Viewer
 }
 
-// start validates the update. If it subscribes to changes, start returns the position at which a new
+// startPosition validates the update. If it subscribes to changes, start returns the position at which a new
 // subscription begins.
-func (u *SubscriptionUpdate) start(ctx context.Context, source ChangeSource) (position json.RawMessage, _ error) {
+func (u *SubscriptionUpdate) startPosition(ctx context.Context, source ChangeSource) (position json.RawMessage, _ error) {
 	if u.Changes == nil || len(*u.Changes) == 0 {
 		return position, nil
 	}

@@ -35,17 +35,17 @@ func (all findings) add(f Finding) {
 }
 
 func nodeFinding(condition, address string, facts Facts) Finding {
-	return Finding{Cause: Cause{condition, service.Subject{Kind: ofNode, Name: address}}, Facts: facts}
+	return Finding{Cause: Cause{condition, service.Subject{Kind: subjectNode, Name: address}}, Facts: facts}
 }
 
-func (s *Service) lateConfigs() []Finding {
+func (s *Service) outdatedConfigFindings() []Finding {
 	if !s.o.Lags.Any() {
 		return nil
 	}
 	all := findings{}
 	for _, l := range s.o.Lags.All() {
 		if l.Connected() {
-			subject := service.Subject{Kind: ofConfig, Namespace: service.NamespaceID(l.Key.Tenant), Group: l.Key.Group, Name: l.Key.DataID}
+			subject := service.Subject{Kind: subjectConfig, Namespace: service.NamespaceID(l.Key.Tenant), Group: l.Key.Group, Name: l.Key.DataID}
 			all.add(Finding{Cause{ConfigBehind, subject}, Facts{Count: 1}, l.Since.UnixMilli()})
 		}
 	}
@@ -53,7 +53,7 @@ func (s *Service) lateConfigs() []Finding {
 }
 
 // certificateFindings reports the certificate that expires first, if it expires soon.
-func (s *Service) expiring() []Finding {
+func (s *Service) certificateFindings() []Finding {
 	var first *x509.Certificate
 	for _, c := range s.o.Certificates() {
 		if ExpiresSoon(c) && (first == nil || c.NotAfter.Before(first.NotAfter)) {
@@ -74,7 +74,7 @@ func (s *Service) expiring() []Finding {
 // with the same cause are merged across nodes. Call Watch before Run.
 func (s *Service) Watch(source func() []Finding) { s.sources = append(s.sources, source) }
 
-func (s *Service) watched() (all []Finding) {
+func (s *Service) watchedFindings() (all []Finding) {
 	for _, source := range s.sources {
 		all = append(all, source()...)
 	}
@@ -87,79 +87,79 @@ func (s *Service) watched() (all []Finding) {
 }
 
 // observation holds the results of one evaluation round.
-type world struct {
+type observation struct {
 	findings
 
 	members, down int
-	silent        []string // members that did not respond
+	unresponsive  []string // members that did not respond
 }
 
-func (w *world) minority() bool { return w.down > 0 && 2*w.down >= w.members }
+func (w *observation) isMinority() bool { return w.down > 0 && 2*w.down >= w.members }
 
-func (s *Service) survey(all map[string]*status) *world {
-	w := &world{findings: findings{}}
-	for _, f := range s.availability() {
+func (s *Service) observe(all map[string]*nodeStatus) *observation {
+	w := &observation{findings: findings{}}
+	for _, f := range s.availabilityFindings() {
 		w.add(f)
 	}
 	for _, st := range all {
 		for _, f := range slices.Concat(st.Findings, st.Watched) {
 			w.add(f)
 		}
-		w.addQueues(st.Node.Distro)
+		w.checkQueues(st.Node.Distro)
 	}
 	if s.o.Members != nil {
-		s.surveyNodes(w, all)
+		s.observeNodes(w, all)
 	}
 	return w
 }
 
-func threshold(o sla.Objective) string {
-	how := "below"
+func thresholdParams(o sla.Objective) string {
+	kind := "below"
 	if o.AtMinShare {
-		how = "atMost"
+		kind = "atMost"
 	}
-	return how + "=" + strconv.FormatFloat(o.MinShare, 'f', -1, 64)
+	return kind + "=" + strconv.FormatFloat(o.MinShare, 'f', -1, 64)
 }
 
-func (w *world) lags(address, how string) {
-	w.add(nodeFinding(NodeLagging, address, Facts{Detail: how}))
+func (w *observation) addLag(address, kind string) {
+	w.add(nodeFinding(NodeLagging, address, Facts{Detail: kind}))
 }
 
-func (w *world) addQueues(d *nodes.Distro) {
+func (w *observation) checkQueues(d *nodes.Distro) {
 	if d == nil {
 		return
 	}
 	for _, p := range d.Peers {
 		if p.Queue > maxQueue {
-			w.lags(p.Address, lagInstances)
+			w.addLag(p.Address, lagInstances)
 		}
 	}
 }
 
-func (s *Service) surveyNodes(w *world, all map[string]*status) {
-	led, commit := false, uint64(0)
+func (s *Service) observeNodes(w *observation, all map[string]*nodeStatus) {
+	hasLeader, commit := false, uint64(0)
 	for _, m := range s.o.Members() {
 		w.members++
 		st := all[m.Address]
 		if st == nil {
-			w.silent = append(w.silent, m.Address)
+			w.unresponsive = append(w.unresponsive, m.Address)
 			if isDown(&m) { // otherwise it may run a release without alarms
 				w.down++
-				w.lags(m.Address, lagUnreachable)
+				w.addLag(m.Address, lagUnreachable)
 			}
 			continue
 		}
 		if d := st.Node.Distro; d != nil && !d.Ready {
-			w.lags(m.Address, lagInstances)
+			w.addLag(m.Address, lagInstances)
 		}
 		if r := st.Node.Raft; r != nil {
-			led, commit = led || knowsLeader(&st.Node), max(commit, r.Commit)
-			if r.Failure != "" || r.Applied < s.commit { // a full round behind, regardless of the write rate
-				w.lags(m.Address, lagLog)
+			hasLeader, commit = hasLeader || knowsLeader(&st.Node), max(commit, r.Commit)
+			if r.Failure != "" || r.Applied < s.lastCommit { // a full round behind, regardless of the write rate
+				w.addLag(m.Address, lagLog)
 			}
 		}
 	}
-	if s.commit = commit; !led {
+	if s.lastCommit = commit; !hasLeader {
 		w.add(nodeFinding(NoLeader, "", Facts{}))
 	}
 }

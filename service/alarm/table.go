@@ -78,8 +78,8 @@ type Condition struct {
 
 // Table returns the conditions that can fire, the most urgent first.
 func Table() []Condition {
-	n := slices.IndexFunc(table[:], func(c Condition) bool { return c.Silent })
-	return table[:n:n]
+	n := slices.IndexFunc(conditionTable[:], func(c Condition) bool { return c.Silent })
+	return conditionTable[:n:n]
 }
 
 // Conditions returns the IDs of the conditions in Table.
@@ -98,8 +98,8 @@ func Lookup(id string) Condition { return *conditionOf(id) }
 // ForCheck returns the condition that a doctor check reports or explains, or the zero Condition if
 // there is none.
 func ForCheck(check string) Condition {
-	for i := range table {
-		if row := &table[i]; row.ID == check && !row.Silent || slices.Contains(strings.Fields(row.checks), check) {
+	for i := range conditionTable {
+		if row := &conditionTable[i]; row.ID == check && !row.Silent || slices.Contains(strings.Fields(row.checks), check) {
 			return *row
 		}
 	}
@@ -109,9 +109,9 @@ func ForCheck(check string) Condition {
 // conditionOf returns the condition with the given ID. For an unknown ID, such as one from a newer
 // release, it returns a placeholder.
 func conditionOf(id string) *Condition {
-	for i := range table {
-		if table[i].ID == id {
-			return &table[i]
+	for i := range conditionTable {
+		if conditionTable[i].ID == id {
+			return &conditionTable[i]
 		}
 	}
 	return &Condition{ID: id, Severity: Warn, Title: Words{id, id}, Text: Words{id, id}}

@@ -10,7 +10,7 @@ import (
 // belongsToTeam reports whether an alarm belongs to a team. It does if the service's catalog entry
 // names the team or, when no team is named, if the role with that name may write the alarm's
 // subject.
-func (s *Service) concerns(team string, a *Alarm) bool {
+func (s *Service) belongsToTeam(team string, a *Alarm) bool {
 	if a.Team != "" || a.Subject.Namespace == "" || s.o.Writes == nil {
 		return a.Team == team
 	}
@@ -38,40 +38,40 @@ func (s *Service) CheckNewReceiver(r *Receiver) error {
 // An empty team filter matches all alarms. PlanTeam therefore rejects subscribing a receiver
 // without teams, which would lose its other alarms, and deletes a receiver that loses its last
 // team, which would otherwise get all alarms.
-func (s *Service) PlanTeam(ctx context.Context, receiver, team string, tell bool) (func() error, error) {
+func (s *Service) PlanTeam(ctx context.Context, receiver, team string, subscribe bool) (func() error, error) {
 	r := s.receivers.Get(receiver)
-	if _, err := withTeam(r, receiver, team, tell); err != nil {
+	if _, err := withTeam(r, receiver, team, subscribe); err != nil {
 		return nil, err
 	}
 	return func() error {
 		r := s.receivers.Get(receiver)
 		switch {
-		case tell == (r != nil && slices.Contains(r.Teams, team)):
+		case subscribe == (r != nil && slices.Contains(r.Teams, team)):
 			return nil
-		case !tell && !slices.ContainsFunc(r.Teams, func(other string) bool { return other != team }):
+		case !subscribe && !slices.ContainsFunc(r.Teams, func(other string) bool { return other != team }):
 			return s.RemoveReceiver(ctx, receiver)
 		}
-		return s.receivers.Update(ctx, receiver, func(old *Receiver) (*Receiver, error) { return withTeam(old, receiver, team, tell) })
+		return s.receivers.Update(ctx, receiver, func(old *Receiver) (*Receiver, error) { return withTeam(old, receiver, team, subscribe) })
 	}, nil
 }
 
 // withTeam returns a copy of old with team added or removed. It returns nil if no team remains.
-func withTeam(old *Receiver, name, team string, tell bool) (next *Receiver, _ error) {
+func withTeam(old *Receiver, name, team string, subscribe bool) (next *Receiver, _ error) {
 	switch {
-	case old == nil && tell:
+	case old == nil && subscribe:
 		return nil, service.Errorf(service.BadParam, "receiver %s not found; add it under Alarms › Receivers first", name)
-	case old == nil, !tell && len(old.Teams) == 0:
+	case old == nil, !subscribe && len(old.Teams) == 0:
 		return old, nil
 	case len(old.Teams) == 0:
 		return nil, service.Errorf(service.BadParam, "receiver %s has no team filter, so assigning it to a team would stop its other notifications; edit it under Alarms › Receivers", name)
 	}
 	teams := slices.DeleteFunc(slices.Clone(old.Teams), func(other string) bool { return other == team })
-	if tell {
+	if subscribe {
 		teams = append(teams, team)
 	}
 	if len(teams) > 0 {
 		next = new(*old)
 		next.Teams = teams
 	}
-	return next, checkTexts("teams", teams...)
+	return next, checkStrings("teams", teams...)
 }

@@ -13,9 +13,9 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func TestWaitingDraftIsToldOnce(t *testing.T) {
+func TestPendingChangeRequestIsNotifiedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		l.stop()
 		decided := time.Now().Add(time.Minute)
 		l.source = func() []alarm.Finding {
@@ -24,7 +24,7 @@ func TestWaitingDraftIsToldOnce(t *testing.T) {
 			}
 			return []alarm.Finding{alarm.Found(alarm.DraftWaiting, service.Subject{Kind: "draft", Namespace: "prod", Name: "d1"})}
 		}
-		l.tune = func(o *alarm.Options) {
+		l.configure = func(o *alarm.Options) {
 			o.Console = "https://pharos.test/nacos/"
 			o.Writes = func(role string, r auth.Resource) bool { return role == r.Namespace }
 			o.Send = func(_ context.Context, to *notify.Target, m notify.Message) error {
@@ -47,6 +47,6 @@ func TestWaitingDraftIsToldOnce(t *testing.T) {
 			st.Equal(t, "receiver and link", m.Title+" "+m.Alarms[0].Link, "http://127.0.0.1/told https://pharos.test/nacos/#/ns/prod/drafts/d1")
 		}
 		l.expect(t, 10*time.Minute)
-		st.Equal(t, "firing after the decision", len(l.alarms.List(false, "en", anyone)), 0)
+		st.Equal(t, "firing after the decision", len(l.alarms.List(false, "en", unrestricted)), 0)
 	})
 }

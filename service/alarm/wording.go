@@ -13,16 +13,18 @@ import (
 )
 
 // localizer formats alarm text in a language: Chinese for "zh", and English otherwise.
-type wording string
+type localizer string
 
-func (w wording) of(english, chinese string) string { return Words{english, chinese}.In(string(w)) }
+func (w localizer) choose(english, chinese string) string {
+	return Words{english, chinese}.In(string(w))
+}
 
 // oneLine truncates text and replaces nonprintable characters, so that a name chosen by a client
 // cannot forge a line in a notification.
 func oneLine(text string) string {
-	const most = 200
-	if len(text) > most {
-		text = strings.ToValidUTF8(text[:most], "") + "…"
+	const maxLength = 200
+	if len(text) > maxLength {
+		text = strings.ToValidUTF8(text[:maxLength], "") + "…"
 	}
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsGraphic(r) {
@@ -32,7 +34,7 @@ func oneLine(text string) string {
 	}, text)
 }
 
-func (c *Cause) name() string {
+func (c *Cause) displayName() string {
 	s := c.Subject
 	if s.Group != "" && s.Group != naming.DefaultGroup {
 		s.Name = s.Group + "/" + s.Name
@@ -45,18 +47,18 @@ func (c *Cause) name() string {
 
 // Parameters returns the finding's template parameters in the given language.
 func (f *Finding) Parameters(language string) map[string]string {
-	all := map[string]string{"name": f.name()}
+	all := map[string]string{"name": f.displayName()}
 	switch f.Condition { // these conditions derive parameters from the subject or Facts
 	case ServiceDown:
 		all["serviceArgs"] = serviceArgs(f.Subject)
 	case ServiceShrunk, ConfigBehind:
 		all["count"], all["usual"] = strconv.FormatInt(f.Count, 10), strconv.FormatInt(f.Usual, 10)
 	case NodeLagging:
-		all["lag"] = wording(language).lag(f.Detail)
+		all["lag"] = localizer(language).describeLag(f.Detail)
 	case CertificateExpiring:
-		all["file"], all["until"] = strconv.Quote(oneLine(f.Detail)), moment(f.Expires)
+		all["file"], all["until"] = strconv.Quote(oneLine(f.Detail)), formatTime(f.Expires)
 	}
-	if f.Subject.Kind == ofNode {
+	if f.Subject.Kind == subjectNode {
 		all["node"] = all["name"]
 	}
 	more, _ := url.ParseQuery(f.Params) // malformed parameters are skipped
@@ -64,39 +66,39 @@ func (f *Finding) Parameters(language string) map[string]string {
 		all[name] = oneLine(more.Get(name))
 	}
 	if f.Condition == ServiceShrunk {
-		all["threshold"] = wording(language).threshold(all["atMost"], all["below"])
+		all["threshold"] = localizer(language).threshold(all["atMost"], all["below"])
 	}
 	if f.Condition == RolloutStopped {
-		all["stop"], all["reason"] = wording(language).guardAction(all["stop"]), wording(language).guardReason(all["reason"])
+		all["stop"], all["reason"] = localizer(language).guardAction(all["stop"]), localizer(language).guardReason(all["reason"])
 	}
 	return all
 }
 
-func (w wording) guardAction(action string) string {
+func (w localizer) guardAction(action string) string {
 	if action == "hold" {
-		return w.of("paused", "暂停")
+		return w.choose("paused", "暂停")
 	}
-	return w.of("rolled back", "回滚")
+	return w.choose("rolled back", "回滚")
 }
 
 // guardReason describes the reason of a guard, which is "unhealthy" or the condition of an alarm.
-func (w wording) guardReason(reason string) string {
+func (w localizer) guardReason(reason string) string {
 	if reason == "unhealthy" {
-		return w.of("the new version's instances were unhealthy or gone", "新版本的实例不健康或已下线")
+		return w.choose("the new version's instances were unhealthy or gone", "新版本的实例不健康或已下线")
 	}
-	return fmt.Sprintf(w.of("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(w)))
+	return fmt.Sprintf(w.choose("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(w)))
 }
 
 // threshold describes the ServiceShrunk threshold. It returns "" for a finding from an earlier
 // release, which has neither percentage.
-func (w wording) threshold(atMost, below string) string {
+func (w localizer) threshold(atMost, below string) string {
 	switch {
 	case atMost == "50":
-		return w.of(" (threshold: half or less)", "（阈值：一半及以下）")
+		return w.choose(" (threshold: half or less)", "（阈值：一半及以下）")
 	case atMost != "":
-		return fmt.Sprintf(w.of(" (threshold: %s%% or less)", "（阈值：%s%% 及以下）"), atMost)
+		return fmt.Sprintf(w.choose(" (threshold: %s%% or less)", "（阈值：%s%% 及以下）"), atMost)
 	case below != "":
-		return fmt.Sprintf(w.of(" (threshold: less than %s%%)", "（阈值：低于 %s%%）"), below)
+		return fmt.Sprintf(w.choose(" (threshold: less than %s%%)", "（阈值：低于 %s%%）"), below)
 	default:
 		return ""
 	}
@@ -130,11 +132,11 @@ func Fill(text string, params map[string]string) string {
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-func (w wording) view(a *Alarm) View {
+func (w localizer) view(a *Alarm) View {
 	c, language := conditionOf(a.Condition), string(w)
 	text, params := c.Text.In(language), a.Parameters(language)
 	if params["node"] != "" && !strings.Contains(text, "{name}") {
-		text += w.of(" (node {name})", "（节点 {name}）")
+		text += w.choose(" (node {name})", "（节点 {name}）")
 	}
 	title := c.Title
 	if a.Condition == NodeLagging && a.Detail == lagUnreachable {
@@ -143,24 +145,24 @@ func (w wording) view(a *Alarm) View {
 	return View{Alarm: *a, Title: title.In(language), Severity: c.Severity, Summary: Fill(text, params), Advice: Fill(c.Cure.In(language), params)}
 }
 
-func (w wording) lag(how string) string {
-	switch how {
+func (w localizer) describeLag(kind string) string {
+	switch kind {
 	case lagUnreachable:
-		return w.of("is unreachable", "不可达")
+		return w.choose("is unreachable", "不可达")
 	case lagLog:
-		return w.of("is behind on the Raft log", "的 Raft 日志落后")
+		return w.choose("is behind on the Raft log", "的 Raft 日志落后")
 	default:
-		return w.of("is missing instances that are registered on other nodes", "尚未同步其他节点的实例")
+		return w.choose("is missing instances that are registered on other nodes", "尚未同步其他节点的实例")
 	}
 }
 
-func moment(at int64) string { return time.UnixMilli(at).UTC().Format("2006-01-02 15:04 UTC") }
+func formatTime(at int64) string { return time.UnixMilli(at).UTC().Format("2006-01-02 15:04 UTC") }
 
-func (w wording) line(v *View) string {
+func (w localizer) formatLine(v *View) string {
 	if v.State != Firing {
-		return fmt.Sprintf(w.of("Resolved after %s: %s\n", "已恢复（持续 %s）：%s\n"), time.Duration((v.Ended-v.Since)/1000)*time.Second, v.Summary)
+		return fmt.Sprintf(w.choose("Resolved after %s: %s\n", "已恢复（持续 %s）：%s\n"), time.Duration((v.Ended-v.Since)/1000)*time.Second, v.Summary)
 	}
-	line := v.Summary + w.of(", since ", "，始于 ") + moment(v.Since)
+	line := v.Summary + w.choose(", since ", "，始于 ") + formatTime(v.Since)
 	if who := strings.Trim(v.Owner+", "+v.Team, ", "); who != "" {
 		line += " (" + oneLine(who) + ")"
 	}
@@ -171,7 +173,7 @@ func (w wording) line(v *View) string {
 }
 
 // title returns a notification's title. It counts pending approvals separately from problems.
-func (w wording) title(all []View) string {
+func (w localizer) title(all []View) string {
 	var firing, resolved, waiting int
 	for i := range all {
 		switch {
@@ -185,44 +187,44 @@ func (w wording) title(all []View) string {
 	}
 	var parts []string
 	if firing+resolved > 0 {
-		parts = append(parts, fmt.Sprintf(w.of("%d firing, %d resolved", "%d 条告警，%d 条恢复"), firing, resolved))
+		parts = append(parts, fmt.Sprintf(w.choose("%d firing, %d resolved", "%d 条告警，%d 条恢复"), firing, resolved))
 	}
 	if waiting > 0 {
-		parts = append(parts, fmt.Sprintf(w.of("%d waiting for approval", "%d 个变更申请待审批"), waiting))
+		parts = append(parts, fmt.Sprintf(w.choose("%d waiting for approval", "%d 个变更申请待审批"), waiting))
 	}
-	return "[Pharos] " + strings.Join(parts, w.of(", ", "，"))
+	return "[Pharos] " + strings.Join(parts, w.choose(", ", "，"))
 }
 
 // groupAdvice is the advice for an alarm without the name of its service, so that a message does not
 // repeat it for each service.
-func (w wording) groupAdvice(v *View) string {
+func (w localizer) groupAdvice(v *View) string {
 	if v.Condition != ServiceDown {
 		return v.Advice
 	}
-	return Fill(conditionOf(v.Condition).Cure.In(string(w)), map[string]string{"serviceArgs": anyService})
+	return Fill(conditionOf(v.Condition).Cure.In(string(w)), map[string]string{"serviceArgs": placeholderServiceArgs})
 }
 
 // message builds a notification of at most limit bytes from sorted alarms. Consecutive alarms with
 // the same advice share one line of advice.
-func (w wording) message(due []*entry, node, console string, minority bool, limit int) notify.Message {
+func (w localizer) message(due []*entry, node, console string, minority bool, limit int) notify.Message {
 	const reserve = 50 // bytes for the line that counts omitted alarms
-	foot := w.of("Sent by ", "发送节点：") + node
+	footer := w.choose("Sent by ", "发送节点：") + node
 	if minority {
-		foot += w.of(", which cannot reach a quorum, so its instance data may be incomplete", "（该节点无法连接多数派，实例数据可能不完整）")
+		footer += w.choose(", which cannot reach a quorum, so its instance data may be incomplete", "（该节点无法连接多数派，实例数据可能不完整）")
 	}
 	var text strings.Builder
 	views, more, advice := make([]View, len(due)), 0, ""
 	for i, e := range due {
 		views[i] = w.view(&e.Alarm)
 		views[i].Link = e.link(console)
-		line, next := w.line(&views[i]), ""
+		line, next := w.formatLine(&views[i]), ""
 		if e.State == Firing {
 			next = "→ " + w.groupAdvice(&views[i]) + "\n"
 		}
 		if next != advice {
 			line = advice + line
 		}
-		if more > 0 || text.Len()+len(line)+len(next)+len(foot)+reserve > limit {
+		if more > 0 || text.Len()+len(line)+len(next)+len(footer)+reserve > limit {
 			more++
 			continue
 		}
@@ -231,7 +233,7 @@ func (w wording) message(due []*entry, node, console string, minority bool, limi
 	}
 	text.WriteString(advice)
 	if more > 0 {
-		fmt.Fprintf(&text, w.of("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), more)
+		fmt.Fprintf(&text, w.choose("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), more)
 	}
-	return notify.Message{Title: w.title(views), Text: text.String() + foot, Alarms: views}
+	return notify.Message{Title: w.title(views), Text: text.String() + footer, Alarms: views}
 }

@@ -60,7 +60,7 @@ func (a Availability) Missed(_ context.Context, n *naming.Service, who auth.View
 func removedServices(n *naming.Service, who auth.Viewer, f *ServiceFilter, troubled map[naming.Key]sla.Status) (removed []*naming.Brief) {
 	for k, st := range troubled {
 		b := n.Brief(k)
-		if st.State == sla.Down && !b.Exists && f.names(k) && who.Sees(k.Resource()) && (f.State == sla.Down || f.fits(b)) {
+		if st.State == sla.Down && !b.Exists && f.matchesKey(k) && who.Sees(k.Resource()) && (f.State == sla.Down || f.matchesAttributes(b)) {
 			removed = append(removed, b)
 		}
 	}

@@ -35,20 +35,20 @@ func TestFindConfigs(t *testing.T) {
 			servicetest.Must(t, n.Config.Publish(t.Context(), p))
 		}
 		c.Nodes[1].Listen(a, "10.1.0.1")
-		find := func(who auth.Viewer, f catalog.ConfigFilter, by string) []config.Found {
+		find := func(who auth.Viewer, f catalog.ConfigFilter, column string) []config.Found {
 			found, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.FindIn(t.Context(), who, c.Masker.Viewer(who.Allows, false), &f, "dev")
 			servicetest.Must(t, err)
-			slices.SortFunc(found, catalog.CompareConfigs(by, listeners.Counts{}))
+			slices.SortFunc(found, catalog.CompareConfigs(column, listeners.Counts{}))
 			return found
 		}
 		for name, x := range map[string]struct {
-			who      auth.Viewer
-			filter   catalog.ConfigFilter
-			by, want string
+			who          auth.Viewer
+			filter       catalog.ConfigFilter
+			column, want string
 		}{
 			"all":         {want: "a, b"},
-			"by size":     {by: "size", want: "b, a"},
-			"by type":     {by: "type", want: "b, a"},
+			"by size":     {column: "size", want: "b, a"},
+			"by type":     {column: "type", want: "b, a"},
 			"permissions": {who: c.User("r", "dev:G:config/b"), want: "b"},
 			"any field":   {filter: catalog.ConfigFilter{Any: service.SearchFor("bill")}, want: "b"},
 			"application": {filter: catalog.ConfigFilter{App: service.SearchFor("s*p")}, want: "a"},
@@ -61,7 +61,7 @@ func TestFindConfigs(t *testing.T) {
 			"content":     {filter: catalog.ConfigFilter{Content: []byte("hunter")}, want: "a, b"},
 			"a secret":    {who: c.User("r", "dev:*:*"), filter: catalog.ConfigFilter{Content: []byte("hunter")}, want: "b"},
 		} {
-			servicetest.Equal(t, name, servicetest.Join(find(x.who, x.filter, x.by), func(f config.Found) string { return f.Key.DataID }), x.want)
+			servicetest.Equal(t, name, servicetest.Join(find(x.who, x.filter, x.column), func(f config.Found) string { return f.Key.DataID }), x.want)
 		}
 		servicetest.Equal(t, "facets", catalog.Facets(find(all, catalog.ConfigFilter{}, ""))["tags"], []catalog.Facet{{Value: "y", Count: 2}, {Value: "x", Count: 1}})
 	})
@@ -101,7 +101,7 @@ func TestCompareNamespaces(t *testing.T) {
 	})
 }
 
-func TestServicesAndInstances(t *testing.T) {
+func TestServiceAndInstanceFilters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)
@@ -113,12 +113,12 @@ func TestServicesAndInstances(t *testing.T) {
 		servicetest.Must(t, n.Naming.CreateService(t.Context(), &naming.Spec{Key: servicetest.Service("dev", "new")}))
 		prod := c.User("r", "prod:*:*")
 		for _, x := range []struct {
-			filter   catalog.InstanceFilter
-			who      auth.Viewer
-			by, want string
+			filter       catalog.InstanceFilter
+			who          auth.Viewer
+			column, want string
 		}{
 			{filter: catalog.InstanceFilter{Namespace: "dev"}, want: "h1, h10, h2"},
-			{filter: catalog.InstanceFilter{All: true}, by: "weight", want: "h10, h2, h3, h1"},
+			{filter: catalog.InstanceFilter{All: true}, column: "weight", want: "h10, h2, h3, h1"},
 			{filter: catalog.InstanceFilter{All: true}, who: prod, want: "h3"},
 			{filter: catalog.InstanceFilter{All: true, Health: "unhealthy"}, want: "h10, h2"},
 			{filter: catalog.InstanceFilter{All: true, Enabled: "false"}, want: "h3"},
@@ -129,15 +129,15 @@ func TestServicesAndInstances(t *testing.T) {
 			{filter: catalog.InstanceFilter{All: true, Metadata: "zone=b"}},
 		} {
 			got := catalog.Instances(n.Naming, x.who, &x.filter)
-			slices.SortFunc(got, catalog.CompareInstances(x.by))
+			slices.SortFunc(got, catalog.CompareInstances(x.column))
 			servicetest.Equal(t, fmt.Sprintf("%+v", x.filter), servicetest.Join(got, func(p naming.Placed) string { return p.Shown.IP }), x.want)
 		}
 		for _, x := range []struct {
-			filter   catalog.ServiceFilter
-			who      auth.Viewer
-			by, want string
+			filter       catalog.ServiceFilter
+			who          auth.Viewer
+			column, want string
 		}{
-			{filter: catalog.ServiceFilter{Namespace: "dev"}, by: "instances", want: "new, mail, cart"},
+			{filter: catalog.ServiceFilter{Namespace: "dev"}, column: "instances", want: "new, mail, cart"},
 			{filter: catalog.ServiceFilter{All: true}, who: prod, want: "pay"},
 			{filter: catalog.ServiceFilter{All: true, Kind: catalog.Persistent}, want: "new"},
 			{filter: catalog.ServiceFilter{All: true, State: "unhealthy"}, want: "cart, mail"},
@@ -146,13 +146,13 @@ func TestServicesAndInstances(t *testing.T) {
 			{filter: catalog.ServiceFilter{All: true, State: "empty"}, want: "new"},
 		} {
 			got := catalog.Services(n.Naming, x.who, &x.filter)
-			slices.SortFunc(got, catalog.CompareServices(n.Naming, x.by))
+			slices.SortFunc(got, catalog.CompareServices(n.Naming, x.column))
 			servicetest.Equal(t, fmt.Sprintf("%+v", x.filter), servicetest.Join(got, func(v *naming.View) string { return v.Key.Service }), x.want)
 		}
 	})
 }
 
-func TestGrayReleasesAreSeen(t *testing.T) {
+func TestSearchAndCompareIncludeCanaryVersions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)

@@ -110,8 +110,8 @@ type Comparison struct {
 }
 
 // Compare compares two namespaces. A config that the user may not read counts as missing.
-func (c Configs) Compare(ctx context.Context, who auth.Viewer, secrets mask.Viewer, what *Comparing) (*Comparison, error) {
-	rows, err := c.pairs(who, what)
+func (c Configs) Compare(ctx context.Context, who auth.Viewer, secrets mask.Viewer, query *Comparing) (*Comparison, error) {
+	rows, err := c.pairConfigs(who, query)
 	if err != nil {
 		return nil, err
 	}
@@ -119,27 +119,27 @@ func (c Configs) Compare(ctx context.Context, who auth.Viewer, secrets mask.View
 	for _, r := range rows {
 		out.Counts[r.State]++
 	}
-	rows = slices.DeleteFunc(rows, func(r *Pair) bool { return !slices.Contains(what.States, r.State) })
+	rows = slices.DeleteFunc(rows, func(r *Pair) bool { return !slices.Contains(query.States, r.State) })
 	out.Total = len(rows)
-	out.Pairs = service.Window(rows, what.From, what.To, func(x, y *Pair) int {
+	out.Pairs = service.Window(rows, query.From, query.To, func(x, y *Pair) int {
 		return cmp.Or(cmp.Compare(compareOrder[x.State], compareOrder[y.State]), cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group))
 	})
-	c.describe(ctx, who, secrets, what.Right, out)
+	c.fillPairs(ctx, who, secrets, query.Right, out)
 	return out, nil
 }
 
 // pairConfigs matches the configs of two namespaces by group and data ID. The result is unsorted.
-func (c Configs) pairs(who auth.Viewer, what *Comparing) ([]*Pair, error) {
+func (c Configs) pairConfigs(who auth.Viewer, query *Comparing) ([]*Pair, error) {
 	type name struct{ group, dataID string }
 	all := map[name]*Pair{}
-	for side, tenant := range []string{what.Left, what.Right} {
+	for side, tenant := range []string{query.Left, query.Right} {
 		found := c.Config.Configs(&tenant)
 		if len(found) > maxCompared {
 			return nil, service.Errorf(service.TooLarge, "cannot compare a namespace that has more than %d configs", maxCompared)
 		}
 		for i := range found {
 			k := found[i].Key
-			if !what.DataID.Match(k.DataID) || !what.Group.Match(k.Group) || !what.Any.Match(k.DataID) && !what.Any.Match(k.Group) || !who.Sees(config.Resource(*k)) {
+			if !query.DataID.Match(k.DataID) || !query.Group.Match(k.Group) || !query.Any.Match(k.DataID) && !query.Any.Match(k.Group) || !who.Sees(config.Resource(*k)) {
 				continue
 			}
 			n := name{k.Group, k.DataID}
@@ -150,18 +150,18 @@ func (c Configs) pairs(who auth.Viewer, what *Comparing) ([]*Pair, error) {
 		}
 	}
 	for _, r := range all {
-		r.State = stateOf(r.found[0], r.found[1])
+		r.State = pairState(r.found[0], r.found[1])
 	}
 	return slices.Collect(maps.Values(all)), nil
 }
 
-func stateOf(left, right *config.Found) string {
+func pairState(left, right *config.Found) string {
 	switch {
 	case right == nil:
 		return OnlyLeft
 	case left == nil:
 		return OnlyRight
-	case left.Item.Formal.MD5 == right.Item.Formal.MD5 && maps.Equal(graysOf(left), graysOf(right)):
+	case left.Item.Formal.MD5 == right.Item.Formal.MD5 && maps.Equal(canaryDigests(left), canaryDigests(right)):
 		return Same
 	default:
 		return Different
@@ -170,7 +170,7 @@ func stateOf(left, right *config.Found) string {
 
 // canaryDigests returns the MD5 of each canary version of a config, keyed by name. Rollout rules
 // are not compared, because addresses are specific to one environment.
-func graysOf(x *config.Found) map[string]string {
+func canaryDigests(x *config.Found) map[string]string {
 	if !x.Gray() {
 		return nil
 	}
@@ -182,7 +182,7 @@ func graysOf(x *config.Found) map[string]string {
 }
 
 // fillPairs sets the config details, listener counts and key changes of each row.
-func (c Configs) describe(ctx context.Context, who auth.Viewer, secrets mask.Viewer, tenant string, out *Comparison) {
+func (c Configs) fillPairs(ctx context.Context, who auth.Viewer, secrets mask.Viewer, tenant string, out *Comparison) {
 	keys := []config.Key{}
 	for _, r := range out.Pairs {
 		if r.found[1] != nil {
@@ -197,14 +197,14 @@ func (c Configs) describe(ctx context.Context, who auth.Viewer, secrets mask.Vie
 		if x == nil {
 			return nil
 		}
-		v, about, gray := x.Item.Formal, x.About(), strings.Join(slices.Sorted(maps.Keys(graysOf(x))), ",")
+		v, about, gray := x.Item.Formal, x.About(), strings.Join(slices.Sorted(maps.Keys(canaryDigests(x))), ",")
 		return &Side{strconv.FormatInt(about.ID, 10), v.MD5, v.Type, v.Size, v.Modified, about.User, n.All[*x.Key], who.Rights(config.Resource(*x.Key)), gray}
 	}
-	room := maxComparedBytes
+	budget := maxComparedBytes
 	for _, r := range out.Pairs {
 		r.Left, r.Right = side(r.found[0]), side(r.found[1])
 		if r.State == Different {
-			r.KeyChanges = c.keyChanges(ctx, secrets, r.found[0], r.found[1], &room)
+			r.KeyChanges = c.keyChanges(ctx, secrets, r.found[0], r.found[1], &budget)
 		}
 	}
 }
@@ -212,17 +212,17 @@ func (c Configs) describe(ctx context.Context, who auth.Viewer, secrets mask.Vie
 // keyChanges compares two configs by key, and subtracts their size from budget. If the user may not
 // see the secrets of one config, they are masked in both. Otherwise the user could test guesses on
 // the other side.
-func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, right *config.Found, room *int) *KeyChanges {
+func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, right *config.Found, budget *int) *KeyChanges {
 	out := &KeyChanges{Added: []string{}, Removed: []string{}, Changed: []string{}}
 	l, r := left.Item.Formal, right.Item.Formal
 	format := keypaths.Format(l.Type, left.Key.DataID)
 	if format == "" || format != keypaths.Format(r.Type, right.Key.DataID) || l.EncryptedKey != "" || r.EncryptedKey != "" || ctx.Err() != nil {
 		return out
 	}
-	if *room -= l.Size + r.Size; *room < 0 || max(l.Size, r.Size) > keypaths.MaxText {
+	if *budget -= l.Size + r.Size; *budget < 0 || max(l.Size, r.Size) > keypaths.MaxText {
 		return out
 	}
-	before, after, ok := c.texts(ctx, left, right)
+	before, after, ok := c.readContents(ctx, left, right)
 	if !ok {
 		return out
 	}
@@ -241,7 +241,7 @@ func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, righ
 }
 
 // readContents returns the content of two configs. It reports false if either cannot be read.
-func (c Configs) texts(ctx context.Context, left, right *config.Found) (before, after string, ok bool) {
+func (c Configs) readContents(ctx context.Context, left, right *config.Found) (before, after string, ok bool) {
 	l, err := c.Config.Text(ctx, *left.Key, "")
 	if err != nil || l == nil {
 		return "", "", false

@@ -35,14 +35,14 @@ type ConfigFilter struct {
 func (f *ConfigFilter) Counted() bool { return f.State == ConfigListened || f.State == ConfigBehind }
 
 // isEmpty reports whether the filter matches all configs.
-func (f *ConfigFilter) blank() bool {
+func (f *ConfigFilter) isEmpty() bool {
 	return f.Any.Blank() && f.DataID.Blank() && f.Group.Blank() && f.App.Blank() && f.Desc.Blank() && f.User.Blank() &&
 		len(f.Types)+len(f.Tags)+len(f.Content) == 0 && f.After <= 0 && f.State == ""
 }
 
 // matches reports whether a config passes the filter, ignoring Content. The most expensive
 // comparisons come last.
-func (f *ConfigFilter) fits(x config.Found, n listeners.Counts) bool {
+func (f *ConfigFilter) matches(x config.Found, n listeners.Counts) bool {
 	k, v, about := x.Key, x.Item.Formal, x.About()
 	switch {
 	case !f.DataID.Match(k.DataID), !f.Group.Match(k.Group), !f.App.Match(about.AppName), !f.Desc.Match(about.Desc), !f.User.Match(about.User),
@@ -72,18 +72,18 @@ type Configs struct {
 // Find returns the unsorted configs of a namespace that match the filter and that who may see. A
 // nil tenant means all namespaces.
 func (c Configs) Find(ctx context.Context, who auth.Viewer, secrets mask.Viewer, f *ConfigFilter, n listeners.Counts, tenant *string) ([]config.Found, error) {
-	found := c.Config.Cache().Seen(who, tenant, func(x config.Found) bool { return f.fits(x, n) })
+	found := c.Config.Cache().Seen(who, tenant, func(x config.Found) bool { return f.matches(x, n) })
 	if len(f.Content) == 0 {
 		return found, nil
 	}
-	var with []config.Found
+	var matches []config.Found
 	listed := map[*config.Key]bool{}
 	err := c.Config.SearchCopies(ctx, found, func(x config.Found, _ string, content []byte) {
 		if !listed[x.Key] && secrets.Finds(*x.Key, content, f.Content) {
-			with, listed[x.Key] = append(with, x), true
+			matches, listed[x.Key] = append(matches, x), true
 		}
 	})
-	return with, err
+	return matches, err
 }
 
 // FindIn is like Find for one namespace, but fetches the listener counts if the filter needs them.
@@ -98,7 +98,7 @@ func (c Configs) FindIn(ctx context.Context, who auth.Viewer, secrets mask.Viewe
 
 // CompareConfigs returns a function that orders configs by a column and then by name. For an
 // unknown column it orders by name only.
-func CompareConfigs(by string, n listeners.Counts) func(a, b config.Found) int {
+func CompareConfigs(column string, n listeners.Counts) func(a, b config.Found) int {
 	names := func(a, b config.Found) int {
 		return cmp.Or(cmp.Compare(a.Key.DataID, b.Key.DataID), cmp.Compare(a.Key.Group, b.Key.Group), cmp.Compare(a.Key.Tenant, b.Key.Tenant))
 	}
@@ -108,7 +108,7 @@ func CompareConfigs(by string, n listeners.Counts) func(a, b config.Found) int {
 	byText := func(of func(config.Found) string) func(a, b config.Found) int {
 		return func(a, b config.Found) int { return cmp.Or(cmp.Compare(of(a), of(b)), names(a, b)) }
 	}
-	switch by {
+	switch column {
 	case "groupName":
 		return byText(func(x config.Found) string { return x.Key.Group })
 	case "type":

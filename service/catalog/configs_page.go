@@ -38,21 +38,21 @@ func (c Configs) Page(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 	}
 	counted := q.By == "listeners" || q.Filter.Counted()
 	if counted {
-		var asked []config.Key // empty means the whole namespace
+		var keys []config.Key // empty means the whole namespace
 		if q.Tenant == nil {
-			asked = keysOf(c.Config.Configs(nil))
+			keys = keysOf(c.Config.Configs(nil))
 		}
 		p.Listeners = c.Listeners.CountsHere()
-		p.Nodes = c.Listeners.AddOthers(ctx, p.Listeners, tenant, asked)
+		p.Nodes = c.Listeners.AddOthers(ctx, p.Listeners, tenant, keys)
 	}
-	if q.By == "dataId" && q.Filter.blank() && config.SeesAll(who, q.Tenant) {
-		p.read(c.Config.Cache(), q)
+	if q.By == "dataId" && q.Filter.isEmpty() && config.SeesAll(who, q.Tenant) {
+		p.fillFromIndex(c.Config.Cache(), q)
 	} else {
 		found, err := c.Find(ctx, who, secrets, &q.Filter, p.Listeners, q.Tenant)
 		if err != nil {
 			return p, err
 		}
-		p.choose(found, q)
+		p.fillFromMatches(found, q)
 	}
 	if !counted {
 		keys := keysOf(p.Rows)
@@ -64,7 +64,7 @@ func (c Configs) Page(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 
 // fillFromIndex builds the page from the cache's sorted index and facet counts, without visiting
 // configs after the page.
-func (p *ConfigPage) read(cache *config.Cache, q *ConfigQuery) {
+func (p *ConfigPage) fillFromIndex(cache *config.Cache, q *ConfigQuery) {
 	all, total := cache.ByName(q.Tenant, q.Down)
 	p.Total = total
 	at := 0
@@ -91,14 +91,14 @@ func (p *ConfigPage) read(cache *config.Cache, q *ConfigQuery) {
 }
 
 // fillFromMatches builds the page by sorting the configs that matched the filter.
-func (p *ConfigPage) choose(found []config.Found, q *ConfigQuery) {
+func (p *ConfigPage) fillFromMatches(found []config.Found, q *ConfigQuery) {
 	if q.Facets {
 		p.Facets = Facets(found)
 	}
-	up := CompareConfigs(q.By, p.Listeners)
-	compare := up
+	ascending := CompareConfigs(q.By, p.Listeners)
+	compare := ascending
 	if q.Down {
-		compare = func(a, b config.Found) int { return up(b, a) }
+		compare = func(a, b config.Found) int { return ascending(b, a) }
 	}
 	p.Rows, p.Total = service.Window(found, q.From, q.To, compare), len(found)
 }

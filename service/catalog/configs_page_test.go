@@ -17,20 +17,20 @@ import (
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func one[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
+func pickRandom[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
 // applyRandomChange applies a random operation to a config.
-func change(t *testing.T, r *rand.Rand, db *persistence.DB, k config.Key) {
+func applyRandomChange(t *testing.T, r *rand.Rand, db *persistence.DB, k config.Key) {
 	t.Helper()
-	by, tags := persistence.Writer{Time: time.Now()}, one(r, nil, new(""), new("x"), new("x,y"), new("z,,y"))
+	column, tags := persistence.Writer{Time: time.Now()}, pickRandom(r, nil, new(""), new("x"), new("x,y"), new("z,,y"))
 	publish := persistence.PublishConfig{
-		ConfigKey: k, Writer: by, Content: "1", MD5: config.Digest("1"), Tags: tags, Type: one(r, nil, new("yaml"), new("json")),
-		AppName: one(r, nil, new(""), new("cart"), new(fmt.Sprint("app-", r.IntN(1000)))),
+		ConfigKey: k, Writer: column, Content: "1", MD5: config.Digest("1"), Tags: tags, Type: pickRandom(r, nil, new("yaml"), new("json")),
+		AppName: pickRandom(r, nil, new(""), new("cart"), new(fmt.Sprint("app-", r.IntN(1000)))),
 	}
-	_, err := db.Apply(t.Context(), one[persistence.Op](r, publish, publish, publish, publish,
-		persistence.RemoveConfig{ConfigKey: k, Writer: by, Grays: true}, persistence.UpdateMetadata{ConfigKey: k, Tags: tags},
-		persistence.PublishGray{ConfigKey: k, Writer: by, Name: "tag_a", Rule: persistence.TagRule("a"), Content: "2", MD5: config.Digest("2")},
-		persistence.RemoveGray{ConfigKey: k, Writer: by, Name: "tag_a"}))
+	_, err := db.Apply(t.Context(), pickRandom[persistence.Op](r, publish, publish, publish, publish,
+		persistence.RemoveConfig{ConfigKey: k, Writer: column, Grays: true}, persistence.UpdateMetadata{ConfigKey: k, Tags: tags},
+		persistence.PublishGray{ConfigKey: k, Writer: column, Name: "tag_a", Rule: persistence.TagRule("a"), Content: "2", MD5: config.Digest("2")},
+		persistence.RemoveGray{ConfigKey: k, Writer: column, Name: "tag_a"}))
 	if !errors.Is(err, persistence.ErrNotFound) {
 		servicetest.Must(t, err)
 	}
@@ -38,7 +38,7 @@ func change(t *testing.T, r *rand.Rand, db *persistence.DB, k config.Key) {
 
 // After random changes, the pages, totals and facets from the index must equal those from a full
 // scan, for users who can see all, some or none of the configs.
-func TestKeptPagesAreThoseComputed(t *testing.T) {
+func TestIndexedConfigPagesMatchFullScan(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, r := servicetest.New(t, 1), rand.New(rand.NewPCG(2, 8))
@@ -53,9 +53,9 @@ func TestKeptPagesAreThoseComputed(t *testing.T) {
 			keys = append(keys, config.Key{Tenant: tenants[i%4], Group: []string{"A", "B"}[i/4%2], DataID: fmt.Sprint("c", i/8)})
 		}
 		for range 1000 {
-			change(t, r, c.DB, one(r, keys...))
-			who := one(r, users...)
-			q := catalog.ConfigQuery{Tenant: one(r, nil, new(one(r, tenants...)), new("other")), By: "dataId", Down: r.IntN(2) == 0, From: one(r, 0, r.IntN(100)), Facets: true}
+			applyRandomChange(t, r, c.DB, pickRandom(r, keys...))
+			who := pickRandom(r, users...)
+			q := catalog.ConfigQuery{Tenant: pickRandom(r, nil, new(pickRandom(r, tenants...)), new("other")), By: "dataId", Down: r.IntN(2) == 0, From: pickRandom(r, 0, r.IntN(100)), Facets: true}
 			q.To = q.From + 20
 			var want []config.Found
 			var counts config.Counts

@@ -3,22 +3,22 @@ package catalog
 import "github.com/pharos-registry/pharos/service"
 
 // topN retains the first n rows in sort order, so that a scan does not hold all rows in memory.
-type front[T any] struct {
+type topN[T any] struct {
 	n       int
 	compare func(a, b T) int
 
-	rows []T
-	cut  bool // rows has been truncated, so its first n elements are sorted
+	rows      []T
+	truncated bool // rows has been truncated, so its first n elements are sorted
 }
 
-func (f *front[T]) add(row T) {
-	if f.n <= 0 || f.cut && f.compare(row, f.rows[f.n-1]) > 0 {
+func (f *topN[T]) add(row T) {
+	if f.n <= 0 || f.truncated && f.compare(row, f.rows[f.n-1]) > 0 {
 		return
 	}
 	if f.rows = append(f.rows, row); len(f.rows)/2 > f.n {
-		f.rows, f.cut = service.Window(f.rows, 0, f.n, f.compare), true
+		f.rows, f.truncated = service.Window(f.rows, 0, f.n, f.compare), true
 	}
 }
 
 // rowsFrom returns the sorted rows from index start up to n.
-func (f *front[T]) from(place int) []T { return service.Window(f.rows, place, f.n, f.compare) }
+func (f *topN[T]) rowsFrom(start int) []T { return service.Window(f.rows, start, f.n, f.compare) }

@@ -25,14 +25,14 @@ type InstanceFilter struct {
 	Any, IP   service.Search
 }
 
-func (f *InstanceFilter) fits(p naming.Placed) bool {
+func (f *InstanceFilter) matches(p naming.Placed) bool {
 	in := p.Shown
 	switch {
 	case f.Cluster != "" && in.Cluster != f.Cluster,
 		f.Host != "" && in.IP != f.Host,
 		f.Health != "" && in.Healthy != (f.Health == "healthy"),
 		f.Enabled != "" && in.Enabled != (f.Enabled == "true"),
-		!tagged(in.Metadata, f.Metadata):
+		!hasMetadata(in.Metadata, f.Metadata):
 		return false
 	}
 	if f.IP.Blank() && f.Any.Blank() {
@@ -44,12 +44,12 @@ func (f *InstanceFilter) fits(p naming.Placed) bool {
 }
 
 // isEmpty reports whether f matches every instance in its namespaces.
-func (f *InstanceFilter) blank() bool {
+func (f *InstanceFilter) isEmpty() bool {
 	return f.Service+f.Group+f.Cluster+f.Health+f.Enabled+f.Metadata+f.Host == "" && f.Any.Blank() && f.IP.Blank()
 }
 
 // forEachMatch calls fn for each instance of services that matches f.
-func (f *InstanceFilter) each(services []*naming.Brief, fn func(naming.Placed)) {
+func (f *InstanceFilter) forEachMatch(services []*naming.Brief, fn func(naming.Placed)) {
 	var placed []naming.Placed
 	for _, b := range services {
 		if k := b.Key(); f.Service != "" && k.Service != f.Service || f.Group != "" && k.Group != f.Group {
@@ -57,7 +57,7 @@ func (f *InstanceFilter) each(services []*naming.Brief, fn func(naming.Placed)) 
 		}
 		placed = b.AppendPlaced(placed[:0])
 		for _, p := range placed {
-			if f.fits(p) {
+			if f.matches(p) {
 				fn(p)
 			}
 		}
@@ -80,7 +80,7 @@ type Rows struct {
 }
 
 // withDirection returns compare, reversed if r is descending.
-func inOrder[T any](r Rows, compare func(a, b T) int) func(a, b T) int {
+func withDirection[T any](r Rows, compare func(a, b T) int) func(a, b T) int {
 	if r.Descending {
 		return func(a, b T) int { return compare(b, a) }
 	}
@@ -89,7 +89,7 @@ func inOrder[T any](r Rows, compare func(a, b T) int) func(a, b T) int {
 
 // hasMetadata reports whether m has the entry want, which is a key or key=value. An empty want
 // always matches.
-func tagged(m *naming.Metadata, want string) bool {
+func hasMetadata(m *naming.Metadata, want string) bool {
 	if want == "" {
 		return true
 	}
@@ -100,27 +100,27 @@ func tagged(m *naming.Metadata, want string) bool {
 
 // Instances returns the unsorted instances that match the filter and that who may see.
 func Instances(n *naming.Service, who auth.Viewer, f *InstanceFilter) (found []naming.Placed) {
-	f.each(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(p naming.Placed) { found = append(found, p) })
+	f.forEachMatch(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(p naming.Placed) { found = append(found, p) })
 	return found
 }
 
 // InstancePage returns one sorted page of Instances, and the total number of matches.
 func InstancePage(n *naming.Service, who auth.Viewer, f *InstanceFilter, r Rows) (page []naming.Placed, total int) {
-	in, first := scopeOf(f.All, f.Namespace, who), front[naming.Placed]{n: r.To, compare: inOrder(r, CompareInstances(r.By))}
-	if f.blank() && r.By == "ip" && !r.Descending { // the address index avoids visiting most services
-		f.each(n.FirstByAddress(in, r.To), first.add)
-		return first.from(r.From), n.Sum(in).Placed
+	in, first := scopeOf(f.All, f.Namespace, who), topN[naming.Placed]{n: r.To, compare: withDirection(r, CompareInstances(r.By))}
+	if f.isEmpty() && r.By == "ip" && !r.Descending { // the address index avoids visiting most services
+		f.forEachMatch(n.FirstByAddress(in, r.To), first.add)
+		return first.rowsFrom(r.From), n.Sum(in).Placed
 	}
-	f.each(n.Briefs(in), func(p naming.Placed) {
+	f.forEachMatch(n.Briefs(in), func(p naming.Placed) {
 		total++
 		first.add(p)
 	})
-	return first.from(r.From), total
+	return first.rowsFrom(r.From), total
 }
 
 // CompareInstances returns a function that orders instances by a column and then by address. For an
 // unknown column it orders by address only.
-func CompareInstances(by string) func(a, b naming.Placed) int {
+func CompareInstances(column string) func(a, b naming.Placed) int {
 	place := func(a, b naming.Placed) int {
 		if c := service.CompareAddresses(a.Shown.IP, b.Shown.IP); c != 0 {
 			return c
@@ -134,8 +134,8 @@ func CompareInstances(by string) func(a, b naming.Placed) int {
 		}
 		return 0
 	}
-	first := func(c func(a, b naming.Placed) int) func(a, b naming.Placed) int { return then(c, place) }
-	switch by {
+	first := func(c func(a, b naming.Placed) int) func(a, b naming.Placed) int { return thenBy(c, place) }
+	switch column {
 	case "serviceName":
 		return first(func(a, b naming.Placed) int { return cmp.Compare(a.Key.Service, b.Key.Service) })
 	case "clusterName":
@@ -154,7 +154,7 @@ func CompareInstances(by string) func(a, b naming.Placed) int {
 }
 
 // thenBy returns a comparison that uses first, and calls second only to break ties.
-func then[T any](first, second func(a, b T) int) func(a, b T) int {
+func thenBy[T any](first, second func(a, b T) int) func(a, b T) int {
 	return func(a, b T) int {
 		if c := first(a, b); c != 0 {
 			return c
@@ -201,12 +201,12 @@ var serviceStates = map[string]func(*naming.Brief) bool{
 	"empty":     func(v *naming.Brief) bool { return v.Len() == 0 },
 	"protected": (*naming.Brief).Overridden,
 
-	sla.Up: never, sla.Shrunk: never, sla.Flapping: never, sla.Gone: never, sla.Unknown: never, degraded: never,
+	sla.Up: matchNone, sla.Shrunk: matchNone, sla.Flapping: matchNone, sla.Gone: matchNone, sla.Unknown: matchNone, stateDegraded: matchNone,
 }
 
 // matchNone is the predicate of the states that depend on SLA data, which Availability.hasState
 // evaluates instead.
-func never(*naming.Brief) bool { return false }
+func matchNone(*naming.Brief) bool { return false }
 
 // CheckServiceState returns an error if state is not a valid ServiceFilter.State.
 func CheckServiceState(state string) error {
@@ -218,7 +218,7 @@ func CheckServiceState(state string) error {
 
 // Services returns the unsorted services that match the filter and that who may see.
 func Services(n *naming.Service, who auth.Viewer, f *ServiceFilter) []*naming.View {
-	return viewsOf(n, slices.DeleteFunc(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(b *naming.Brief) bool { return !f.names(b.Key()) || !f.fits(b) }))
+	return viewsOf(n, slices.DeleteFunc(n.Briefs(scopeOf(f.All, f.Namespace, who)), func(b *naming.Brief) bool { return !f.matchesKey(b.Key()) || !f.matchesAttributes(b) }))
 }
 
 func viewsOf(n *naming.Service, services []*naming.Brief) (views []*naming.View) {
@@ -228,37 +228,37 @@ func viewsOf(n *naming.Service, services []*naming.Brief) (views []*naming.View)
 	return views
 }
 
-func (f *ServiceFilter) names(k naming.Key) bool {
+func (f *ServiceFilter) matchesKey(k naming.Key) bool {
 	return (f.All || k.Namespace == f.Namespace) && (f.Any.Match(k.Service) || f.Any.Match(k.Group)) && f.Group.Match(k.Group)
 }
 
-func (f *ServiceFilter) fits(v *naming.Brief) bool {
-	return (f.Kind == "" || f.Kind == kindOf(v.Ephemeral)) && tagged(v.Metadata(), f.Metadata) && serviceStates[f.State](v)
+func (f *ServiceFilter) matchesAttributes(v *naming.Brief) bool {
+	return (f.Kind == "" || f.Kind == kindOf(v.Ephemeral)) && hasMetadata(v.Metadata(), f.Metadata) && serviceStates[f.State](v)
 }
 
 // CompareServices returns a function that orders services by a column and then by name. For an
 // unknown column it orders by name only.
-func CompareServices(n *naming.Service, by string) func(x, y *naming.View) int {
-	return Availability{}.Compare(n, by, nil, nil)
+func CompareServices(n *naming.Service, column string) func(x, y *naming.View) int {
+	return Availability{}.Compare(n, column, nil, nil)
 }
 
 // compareBriefs is like CompareServices for service summaries.
-func compareBriefs(by string) func(x, y *naming.Brief) int {
+func compareBriefs(column string) func(x, y *naming.Brief) int {
 	names := func(x, y *naming.Brief) int {
 		a, b := x.Key(), y.Key()
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace))
 	}
-	switch by {
+	switch column {
 	case "groupName":
-		return then(comparing(func(b *naming.Brief) string { return b.Key().Group }), names)
+		return thenBy(comparing(func(b *naming.Brief) string { return b.Key().Group }), names)
 	case "instances":
-		return then(comparing((*naming.Brief).Len), names)
+		return thenBy(comparing((*naming.Brief).Len), names)
 	case "healthy":
-		return then(comparing((*naming.Brief).Healthy), names)
+		return thenBy(comparing((*naming.Brief).Healthy), names)
 	case "subscribers":
-		return then(comparing((*naming.Brief).Subscribers), names)
+		return thenBy(comparing((*naming.Brief).Subscribers), names)
 	case "kind":
-		return then(comparing(func(b *naming.Brief) string { return kindOf(b.Ephemeral) }), names)
+		return thenBy(comparing(func(b *naming.Brief) string { return kindOf(b.Ephemeral) }), names)
 	default:
 		return names
 	}

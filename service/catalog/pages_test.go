@@ -20,7 +20,7 @@ func pageOf[T any](all []T, r catalog.Rows, compare func(a, b T) int) []T {
 	return all[min(r.From, len(all)):min(r.To, len(all))]
 }
 
-func TestAPageIsAPartOfTheSortedList(t *testing.T) {
+func TestPagesMatchTheSortedList(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, r := st.New(t, 1), rand.New(rand.NewPCG(3, 28))

@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// degraded selects the services that have the level sla.LevelWarn.
-const degraded = "degraded"
+// stateDegraded selects the services that have the level sla.LevelWarn.
+const stateDegraded = "degraded"
 
 // ServiceQuery selects the rows of the service list.
 type ServiceQuery struct {
@@ -26,7 +26,7 @@ type ServiceQuery struct {
 }
 
 // isEmpty reports whether q matches every service in its namespaces.
-func (q *ServiceQuery) blank() bool {
+func (q *ServiceQuery) isEmpty() bool {
 	return q.Name+q.Kind+q.Metadata+q.State == "" && q.Any.Blank() && q.Group.Blank() && (q.Cards == nil || q.Cards.Blank())
 }
 
@@ -45,14 +45,14 @@ type Summary struct {
 type serviceList struct {
 	Availability
 
-	n        *naming.Service
-	who      auth.Viewer
-	q        *ServiceQuery
-	filter   ServiceFilter // q's filter without State
-	troubles map[naming.Key]sla.Status
+	registry       *naming.Service
+	who            auth.Viewer
+	q              *ServiceQuery
+	filter         ServiceFilter // q's filter without State
+	troubledStatus map[naming.Key]sla.Status
 }
 
-func (a Availability) list(n *naming.Service, who auth.Viewer, q *ServiceQuery) *serviceList {
+func (a Availability) newServiceList(n *naming.Service, who auth.Viewer, q *ServiceQuery) *serviceList {
 	l := &serviceList{a, n, who, q, q.ServiceFilter, a.troubled()}
 	l.filter.State = ""
 	return l
@@ -60,36 +60,36 @@ func (a Availability) list(n *naming.Service, who auth.Viewer, q *ServiceQuery) 
 
 func (l *serviceList) scope() naming.Scope { return scopeOf(l.q.All, l.q.Namespace, l.who) }
 
-func (l *serviceList) named(k naming.Key) bool {
-	return (l.q.Name == "" || k.Service == l.q.Name) && l.filter.names(k) && l.who.Sees(k.Resource())
+func (l *serviceList) matchesKey(k naming.Key) bool {
+	return (l.q.Name == "" || k.Service == l.q.Name) && l.filter.matchesKey(k) && l.who.Sees(k.Resource())
 }
 
 // matches reports whether a service passes the query's filters. It does not check that the service
 // is registered.
-func (l *serviceList) has(b *naming.Brief) bool {
-	return l.named(b.Key()) && l.filter.fits(b) && l.is(b, l.q.State) && (l.q.Cards == nil || l.Cards == nil || l.Cards.Matches(b.Key(), l.q.Cards))
+func (l *serviceList) matches(b *naming.Brief) bool {
+	return l.matchesKey(b.Key()) && l.filter.matchesAttributes(b) && l.hasState(b, l.q.State) && (l.q.Cards == nil || l.Cards == nil || l.Cards.Matches(b.Key(), l.q.Cards))
 }
 
 // registered returns the matching services that are in the registry.
 func (l *serviceList) registered() []*naming.Brief {
-	return slices.DeleteFunc(l.n.Briefs(l.scope()), func(b *naming.Brief) bool { return !l.has(b) })
+	return slices.DeleteFunc(l.registry.Briefs(l.scope()), func(b *naming.Brief) bool { return !l.matches(b) })
 }
 
 // unregistered returns the matching services that are not in the registry: those that are down and
 // were removed as empty, those in q.Also, and those that have only a catalog entry.
-func (l *serviceList) dropped() (out []*naming.Brief) {
+func (l *serviceList) unregistered() (out []*naming.Brief) {
 	var keys []naming.Key
-	for _, b := range removedServices(l.n, l.who, &l.filter, l.troubles) {
+	for _, b := range removedServices(l.registry, l.who, &l.filter, l.troubledStatus) {
 		keys = append(keys, b.Key())
 	}
 	if l.q.State != "empty" { // the "empty" filter lists services that can be deleted
 		if keys = append(keys, l.q.Also...); l.q.Cards != nil && l.Cards != nil {
-			keys = append(keys, l.Cards.Keys(l.named)...)
+			keys = append(keys, l.Cards.Keys(l.matchesKey)...)
 		}
 	}
 	seen := map[naming.Key]bool{}
 	for _, k := range keys {
-		if b := l.n.Brief(k); !b.Exists && !seen[k] && l.has(b) {
+		if b := l.registry.Brief(k); !b.Exists && !seen[k] && l.matches(b) {
 			out, seen[k] = append(out, b), true
 		}
 	}
@@ -98,9 +98,9 @@ func (l *serviceList) dropped() (out []*naming.Brief) {
 
 // summary computes the list's totals from the sums of its registered services and from its
 // unregistered services.
-func (l *serviceList) summary(sums *naming.Sums, dropped []*naming.Brief) Summary {
+func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) Summary {
 	s := Summary{
-		Services: sums.Services + len(dropped), Instances: sums.Instances, Unhealthy: sums.Instances - sums.Healthy, Empty: sums.Empty, Protected: sums.Protected, Down: sums.Down,
+		Services: sums.Services + len(unregistered), Instances: sums.Instances, Unhealthy: sums.Instances - sums.Healthy, Empty: sums.Empty, Protected: sums.Protected, Down: sums.Down,
 	}
 	count := func(state string) {
 		if state == sla.Down {
@@ -109,18 +109,18 @@ func (l *serviceList) summary(sums *naming.Sums, dropped []*naming.Brief) Summar
 			s.Degraded++
 		}
 	}
-	for k, st := range l.troubles {
-		if b := l.n.Brief(k); b.Exists && !b.Down() && l.has(b) {
+	for k, st := range l.troubledStatus {
+		if b := l.registry.Brief(k); b.Exists && !b.Down() && l.matches(b) {
 			count(st.State)
 		}
 	}
-	for _, b := range l.n.Faulty(l.scope()) {
-		if _, counted := l.troubles[b.Key()]; !counted && l.is(b, degraded) && l.has(b) {
+	for _, b := range l.registry.Faulty(l.scope()) {
+		if _, counted := l.troubledStatus[b.Key()]; !counted && l.hasState(b, stateDegraded) && l.matches(b) {
 			s.Degraded++
 		}
 	}
-	for _, b := range dropped {
-		if st, ok := l.troubles[b.Key()]; ok {
+	for _, b := range unregistered {
+		if st, ok := l.troubledStatus[b.Key()]; ok {
 			s.Empty++
 			count(st.State)
 		}
@@ -132,33 +132,33 @@ func (l *serviceList) summary(sums *naming.Sums, dropped []*naming.Brief) Summar
 // services, it includes those that are down and were removed as empty, and those that have only a
 // catalog entry.
 func (a Availability) Services(_ context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery) []*naming.View {
-	l := a.list(n, who, q)
-	return viewsOf(n, append(l.registered(), l.dropped()...))
+	l := a.newServiceList(n, who, q)
+	return viewsOf(n, append(l.registered(), l.unregistered()...))
 }
 
 // ServicePage returns one sorted page of Services, and the totals of all matches. See Compare for
 // the sort columns.
 func (a Availability) ServicePage(ctx context.Context, n *naming.Service, who auth.Viewer, q *ServiceQuery, r Rows) ([]*naming.View, Summary) {
-	l := a.list(n, who, q)
+	l := a.newServiceList(n, who, q)
 	var (
-		some []*naming.Brief
-		sums naming.Sums
+		candidates []*naming.Brief
+		sums       naming.Sums
 	)
-	if q.blank() && r.By == "serviceName" && !r.Descending { // the name index avoids visiting most services
-		some, sums = n.FirstByName(l.scope(), r.To), n.Sum(l.scope())
+	if q.isEmpty() && r.By == "serviceName" && !r.Descending { // the name index avoids visiting most services
+		candidates, sums = n.FirstByName(l.scope(), r.To), n.Sum(l.scope())
 	} else {
-		some = l.registered()
-		for _, b := range some {
+		candidates = l.registered()
+		for _, b := range candidates {
 			sums.Add(b)
 		}
 	}
-	dropped := l.dropped()
-	some = append(some, dropped...)
+	unregistered := l.unregistered()
+	candidates = append(candidates, unregistered...)
 	compare := a.compare(r.By, q.Also)
 	if r.By == "subscribers" && a.SLA != nil {
-		compare = a.bySubscribers(ctx, some)
+		compare = a.bySubscribers(ctx, candidates)
 	}
-	return viewsOf(n, service.Window(some, r.From, r.To, inOrder(r, compare))), l.summary(&sums, dropped)
+	return viewsOf(n, service.Window(candidates, r.From, r.To, withDirection(r, compare))), l.summary(&sums, unregistered)
 }
 
 // bySubscribers orders services by their subscribers on all nodes, then by name.
@@ -168,40 +168,40 @@ func (a Availability) bySubscribers(ctx context.Context, services []*naming.Brie
 		keys[i] = b.Key()
 	}
 	counts, _ := a.Subscribers(ctx, keys) // the page reports unreachable nodes
-	return then(comparing(func(b *naming.Brief) int { return counts[b.Key()] }), compareBriefs("serviceName"))
+	return thenBy(comparing(func(b *naming.Brief) int { return counts[b.Key()] }), compareBriefs("serviceName"))
 }
 
 // hasState reports whether a service is in the given registry state or SLA state.
-func (a Availability) is(b *naming.Brief, state string) bool {
+func (a Availability) hasState(b *naming.Brief, state string) bool {
 	if serviceStates[state](b) {
 		return true
 	}
 	st := a.status(b.Key())
-	return st.State == state || state == degraded && st.HealthOf(b).Level == sla.LevelWarn
+	return st.State == state || state == stateDegraded && st.HealthOf(b).Level == sla.LevelWarn
 }
 
 // Compare is like CompareServices, but also supports the columns "owner" and "sla", which puts the
 // worst service first. If ranked is not empty, it gives the order of an sla.Board.
-func (a Availability) Compare(n *naming.Service, by string, _ []*naming.View, ranked []naming.Key) func(x, y *naming.View) int {
-	compare, brief := a.compare(by, ranked), once(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
+func (a Availability) Compare(n *naming.Service, column string, _ []*naming.View, ranked []naming.Key) func(x, y *naming.View) int {
+	compare, brief := a.compare(column, ranked), memoize(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
 	return func(x, y *naming.View) int { return compare(brief(x), brief(y)) }
 }
 
-func (a Availability) compare(by string, ranked []naming.Key) func(x, y *naming.Brief) int {
-	rest := compareBriefs(by)
+func (a Availability) compare(column string, ranked []naming.Key) func(x, y *naming.Brief) int {
+	rest := compareBriefs(column)
 	switch {
-	case by == "owner" && a.Cards != nil:
-		return then(comparing(once(func(b *naming.Brief) string {
+	case column == "owner" && a.Cards != nil:
+		return thenBy(comparing(memoize(func(b *naming.Brief) string {
 			c := a.Cards.Get(b.Key())
 			return cmp.Or(strings.ToLower(c.Owner+c.Team), "\xff") // services without an owner sort last
 		})), rest)
-	case by == "sla":
+	case column == "sla":
 		places := make(map[naming.Key]int, len(ranked))
 		for i, k := range ranked {
 			places[k] = i - len(ranked)
 		}
 		states := []string{sla.Down, sla.Shrunk, sla.Flapping, sla.Up, sla.Unknown, sla.Gone}
-		return then(comparing(once(func(b *naming.Brief) int {
+		return thenBy(comparing(memoize(func(b *naming.Brief) int {
 			return cmp.Or(places[b.Key()], slices.Index(states, a.status(b.Key()).State))
 		})), rest)
 	default:
@@ -211,7 +211,7 @@ func (a Availability) compare(by string, ranked []naming.Key) func(x, y *naming.
 
 // memoize caches the value of each row, which is expensive to compute and could change during a
 // sort.
-func once[R comparable, V any](of func(R) V) func(R) V {
+func memoize[R comparable, V any](of func(R) V) func(R) V {
 	values := map[R]V{}
 	return func(row R) V {
 		v, ok := values[row]

@@ -12,7 +12,7 @@ import (
 )
 
 // rpcCauses is the peer RPC that returns the causes known to a node.
-const question = "causes"
+const rpcCauses = "causes"
 
 // Service collects causes from the nodes that own the instances.
 type Service struct {
@@ -27,7 +27,7 @@ type Service struct {
 // serving.
 func New(n *naming.Service, checks *health.Scheduler, p *peers.Nodes, owner func(tag string) string) *Service {
 	s := &Service{n, checks, p, owner}
-	peers.Handle(p, question, func(q asked) []Cause { return s.here(q.Instances) })
+	peers.Handle(p, rpcCauses, func(q causesRequest) []Cause { return s.localCauses(q.Instances) })
 	return s
 }
 
@@ -39,9 +39,9 @@ type Instance struct {
 }
 
 // ownerUnreachable is the cause reported for an unhealthy instance whose owner does not respond.
-const unknown = "unknown: the node that checks this instance is unreachable"
+const ownerUnreachable = "unknown: the node that checks this instance is unreachable"
 
-type asked struct {
+type causesRequest struct {
 	Instances []Instance `json:"instances"`
 }
 
@@ -53,12 +53,12 @@ type Cause struct {
 
 // Of returns one cause for each instance, in the same order.
 func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
-	out := s.here(all)
-	if !s.elsewhere(all) {
+	out := s.localCauses(all)
+	if !s.hasRemoteOwner(all) {
 		return out
 	}
-	peers.Ask(ctx, s.peers, question, asked{all}, func(theirs []Cause) {
-		for i, c := range theirs {
+	peers.Ask(ctx, s.peers, rpcCauses, causesRequest{all}, func(remote []Cause) {
+		for i, c := range remote {
 			if i < len(out) && c.Text != "" {
 				out[i] = c
 			}
@@ -66,14 +66,14 @@ func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
 	})
 	for i := range out {
 		if !all[i].Healthy && out[i].Text == "" {
-			out[i].Text = unknown
+			out[i].Text = ownerUnreachable
 		}
 	}
 	return out
 }
 
 // hasRemoteOwner reports whether another node owns any of the instances.
-func (s *Service) elsewhere(all []Instance) bool {
+func (s *Service) hasRemoteOwner(all []Instance) bool {
 	for i := range all {
 		if !s.owns(&all[i]) {
 			return true
@@ -88,7 +88,7 @@ func (s *Service) owns(x *Instance) bool {
 
 // localCauses returns one cause for each instance. The cause is empty unless this node owns the
 // instance.
-func (s *Service) here(all []Instance) []Cause {
+func (s *Service) localCauses(all []Instance) []Cause {
 	out, now := make([]Cause, len(all)), time.Now()
 	for i := range all {
 		x := &all[i]

@@ -20,23 +20,23 @@ func TestCausesComeFromTheOwner(t *testing.T) {
 		s := causes.New(c.Nodes[0].Naming, nil, c.Nodes[0].Peers, owner)
 		causes.New(c.Nodes[1].Naming, nil, c.Nodes[1].Peers, owner)
 		c.Start()
-		k, began := servicetest.Service("dev", "orders"), time.Now()
+		k, start := servicetest.Service("dev", "orders"), time.Now()
 		c.Nodes[0].Register(k, "10.1.0.0", servicetest.Unhealthy)
 		c.Nodes[0].Register(k, "10.1.0.1", servicetest.Unhealthy) // a stale replica, which must not count
 		c.Nodes[1].Register(k, "10.1.0.1")
-		of := func(healthy bool) []causes.Cause {
+		lookup := func(healthy bool) []causes.Cause {
 			return s.Of(t.Context(), []causes.Instance{
 				{Key: k, At: naming.At{IP: "10.1.0.0", Port: 80, Cluster: naming.DefaultCluster}},
 				{Key: k, At: naming.At{IP: "10.1.0.1", Port: 80, Cluster: naming.DefaultCluster}, Healthy: healthy},
 			})
 		}
-		servicetest.Equal(t, "at first", of(true), []causes.Cause{{Text: "reported as unhealthy by its client"}, {}})
+		servicetest.Equal(t, "at first", lookup(true), []causes.Cause{{Text: "reported as unhealthy by its client"}, {}})
 
 		faketime.Pass(22 * time.Second)
-		silent := causes.Cause{Text: "no heartbeat for 22 s", Since: began.Add(15 * time.Second).UnixMilli()}
-		servicetest.Equal(t, "without heartbeats", of(false), []causes.Cause{silent, silent})
+		silent := causes.Cause{Text: "no heartbeat for 22 s", Since: start.Add(15 * time.Second).UnixMilli()}
+		servicetest.Equal(t, "without heartbeats", lookup(false), []causes.Cause{silent, silent})
 
 		c.Nodes[1].Stop()
-		servicetest.Equal(t, "without the owner", of(false), []causes.Cause{silent, {Text: "unknown: the node that checks this instance is unreachable"}})
+		servicetest.Equal(t, "without the owner", lookup(false), []causes.Cause{silent, {Text: "unknown: the node that checks this instance is unreachable"}})
 	})
 }

@@ -14,7 +14,7 @@ type Check struct {
 	Text     string
 	Cure     string
 
-	detects string // Markdown for docs/reference/doctor.md
+	description string // Markdown for docs/reference/doctor.md
 }
 
 // Checks returns all checks, including the conditions of package alarm. Causes precede their
@@ -24,12 +24,12 @@ func Checks() []Check {
 	for i := range all {
 		if all[i].Text == "" {
 			c := alarm.ForCheck(all[i].ID)
-			all[i] = checkOf(all[i].ID, &c)
+			all[i] = newCheck(all[i].ID, &c)
 		}
 	}
 	at := slices.IndexFunc(all, func(c Check) bool { return c.ID == "not_ready" })
 	for i, c := range alarm.Table() {
-		all = slices.Insert(all, at+i, checkOf(c.ID, &c))
+		all = slices.Insert(all, at+i, newCheck(c.ID, &c))
 	}
 	return all
 }
@@ -42,6 +42,6 @@ func conditionOf(check string) string {
 	return ""
 }
 
-func checkOf(id string, c *alarm.Condition) Check {
+func newCheck(id string, c *alarm.Condition) Check {
 	return Check{id, c.Severity, c.Text.English + ".", c.Cure.English, c.Meaning}
 }

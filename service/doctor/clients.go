@@ -13,14 +13,14 @@ import (
 )
 
 // maxLegacyClients limits the Nacos 1.x clients that one node reports.
-const maxOld = 10_000
+const maxLegacyClients = 10_000
 
 // legacyClients returns this node's Nacos 1.x clients, which subscribe over UDP or listen with long
 // polling.
-func (s *Service) oldClients(who auth.Viewer) []string {
+func (s *Service) legacyClients(who auth.Viewer) []string {
 	old := map[string]bool{}
 	add := func(ip, agent string) {
-		if name := ip + " (" + agent + ")"; len(old) < maxOld && len(name) < maxParam {
+		if name := ip + " (" + agent + ")"; len(old) < maxLegacyClients && len(name) < maxParam {
 			old[name] = true
 		}
 	}
@@ -32,14 +32,14 @@ func (s *Service) oldClients(who auth.Viewer) []string {
 		}
 	}
 	if s.o.Config != nil {
-		eachPoller(s.o.Config.Cache(), who, add)
+		forEachPoller(s.o.Config.Cache(), who, add)
 	}
 	return slices.Collect(maps.Keys(old))
 }
 
 // forEachPoller calls fn for each long-polling listener. It skips the Pharos agent and command
 // line, which have no SDK to upgrade.
-func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string)) {
+func forEachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string)) {
 	for k := range cache.Watching() {
 		if !who.Sees(config.Resource(k)) {
 			continue
@@ -54,58 +54,58 @@ func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string))
 
 // overprivilegedAccounts returns the application accounts that may also administer services. It
 // returns nil unless who may list users.
-func (s *Service) governing(who auth.Viewer) []string {
-	if !s.listsUsers(who) {
+func (s *Service) overprivilegedAccounts(who auth.Viewer) []string {
+	if !s.canListUsers(who) {
 		return nil
 	}
 	return s.o.Auth.Governing()
 }
 
-func (all *Findings) wideAccounts(exams []exam) {
+func (all *Findings) checkOverprivilegedAccounts(reports []nodeReport) {
 	var users []string
-	for i := range exams {
-		users = append(users, exams[i].Wide...)
+	for i := range reports {
+		users = append(users, reports[i].Wide...)
 	}
 	if len(users) > 0 {
-		all.Add("applications_govern", "", "users", some(users))
+		all.Add("applications_govern", "", "users", abbreviateList(users))
 	}
 }
 
-func (s *Service) listsUsers(who auth.Viewer) bool {
+func (s *Service) canListUsers(who auth.Viewer) bool {
 	return s.o.Auth != nil && who.Sees(auth.Resource{Fixed: "console/users"})
 }
 
 // tokenExpiryWindow is how long before its expiry a token is reported. The token must also have
 // been used within this window.
-const tokenNotice = 14 * 24 * time.Hour
+const tokenExpiryWindow = 14 * 24 * time.Hour
 
 // checkCredentials reports applications that use an administrator's password, tokens in use that
 // expire soon, and permissions that never match.
-func (s *Service) credentials(found *Findings, exams []exam, who auth.Viewer) {
-	if !s.listsUsers(who) {
+func (s *Service) checkCredentials(found *Findings, reports []nodeReport, who auth.Viewer) {
+	if !s.canListUsers(who) {
 		return
 	}
-	var programs, ending []string
-	for i := range exams {
-		programs = append(programs, exams[i].Holders...)
+	var applications, expiring []string
+	for i := range reports {
+		applications = append(applications, reports[i].Holders...)
 	}
-	if len(programs) > 0 {
-		found.Add("admin_password_held", "", "programs", some(programs))
+	if len(applications) > 0 {
+		found.Add("admin_password_held", "", "programs", abbreviateList(applications))
 	}
-	now, notice := s.o.Now().UnixMilli(), tokenNotice.Milliseconds()
+	now, window := s.o.Now().UnixMilli(), tokenExpiryWindow.Milliseconds()
 	for _, t := range s.o.Auth.NamedTokens(nil) {
-		if now < t.Expires && t.Expires-now < notice && now-t.Used < notice && max(t.Expires, t.RequestedExpiry)-t.Created > notice { // short-lived tokens are expected to expire
-			ending = append(ending, t.Name+" ("+t.Maker+")")
+		if now < t.Expires && t.Expires-now < window && now-t.Used < window && max(t.Expires, t.RequestedExpiry)-t.Created > window { // short-lived tokens are expected to expire
+			expiring = append(expiring, t.Name+" ("+t.Maker+")")
 		}
 	}
-	if len(ending) > 0 {
-		found.Add("token_expires", "", "tokens", some(ending))
+	if len(expiring) > 0 {
+		found.Add("token_expires", "", "tokens", abbreviateList(expiring))
 	}
-	s.ineffectivePermissions(found)
+	s.checkPermissions(found)
 }
 
 // checkPermissions reports the permissions of roles and unexpired tokens that can never match.
-func (s *Service) ineffectivePermissions(found *Findings) {
+func (s *Service) checkPermissions(found *Findings) {
 	var names []string
 	for _, g := range s.o.Auth.Permissions("", false) {
 		if (auth.Permission{Resource: g.Resource, Action: g.Action}).Warning() != "" {
@@ -121,14 +121,14 @@ func (s *Service) ineffectivePermissions(found *Findings) {
 		}
 	}
 	if len(names) > 0 {
-		found.Add("permission_never_matches", "", "permissions", some(names))
+		found.Add("permission_never_matches", "", "permissions", abbreviateList(names))
 	}
 }
 
 // maxDeprecated limits the deprecated services that are reported.
 const maxDeprecated = 50
 
-func (s *Service) deprecatedServices(ctx context.Context, found *Findings, who auth.Viewer) {
+func (s *Service) checkDeprecatedServices(ctx context.Context, found *Findings, who auth.Viewer) {
 	if s.o.Cards == nil {
 		return
 	}
@@ -138,12 +138,12 @@ func (s *Service) deprecatedServices(ctx context.Context, found *Findings, who a
 		callers[name] = append(callers[name], c.From.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(callers))[:min(len(callers), maxDeprecated)] {
-		found.Add("deprecated_service", "", "service", name, "clients", some(callers[name]))
+		found.Add("deprecated_service", "", "service", name, "clients", abbreviateList(callers[name]))
 	}
 }
 
 // checkSwitches reports switches that operators change during an incident and may forget to reset.
-func (all *Findings) switches(n *naming.Service) {
+func (all *Findings) checkSwitches(n *naming.Service) {
 	sw := n.Switches()
 	for name, on := range map[string]bool{"pushEnabled": sw.Push, "healthCheckEnabled": sw.Check, "distroEnabled": sw.Distro} {
 		if !on {

@@ -16,44 +16,44 @@ import (
 const maxSkew = time.Second
 
 // checkCluster compares the reports of all nodes. The first report is this node's.
-func (s *Service) judgeCluster(found *Findings, exams []exam) {
+func (s *Service) checkCluster(found *Findings, reports []nodeReport) {
 	alive := map[string]bool{}
-	for i := range exams {
-		alive[exams[i].Node] = true
-		for _, l := range exams[i].Links {
+	for i := range reports {
+		alive[reports[i].Node] = true
+		for _, l := range reports[i].Links {
 			alive[l.To] = alive[l.To] || l.Answers
 		}
 	}
 	members := []string{s.o.Self}
-	for _, l := range exams[0].Links {
+	for _, l := range reports[0].Links {
 		members = append(members, l.To)
-		if l.Answers && !slices.ContainsFunc(exams, func(e exam) bool { return e.Node == l.To }) {
+		if l.Answers && !slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Node == l.To }) {
 			found.Add("node_silent", l.To)
 		}
 	}
 	found.Addresses(members)
-	found.links(exams, alive)
-	found.clocks(&exams[0])
-	found.differences(exams)
+	found.checkLinks(reports, alive)
+	found.checkClocks(&reports[0])
+	found.checkDifferences(reports)
 	if s.o.Log == nil {
 		return
 	}
 	var voters []string
 	for _, x := range s.o.Log.Stats().Servers {
 		if x.Voter {
-			voters = append(voters, shifted(x.Addr, portOffset))
+			voters = append(voters, offsetAddress(x.Addr, portOffset))
 		}
 	}
 	if len(voters) == 0 { // the cluster has not formed yet
 		voters = members
 	}
-	found.quorum(exams, voters, alive)
+	found.checkQuorum(reports, voters, alive)
 }
 
 // Addresses reports member addresses that mix loopback and remote hosts, or whose ports overlap.
 func (all *Findings) Addresses(members []string) {
 	loopback := func(member string) bool {
-		host, _ := split(member)
+		host, _ := splitAddress(member)
 		return host == "localhost" || net.ParseIP(host).IsLoopback()
 	}
 	remote := slices.IndexFunc(members, func(m string) bool { return !loopback(m) })
@@ -61,9 +61,9 @@ func (all *Findings) Addresses(members []string) {
 		if remote >= 0 && loopback(m) {
 			all.Add("address_loopback", m, "other", members[remote])
 		}
-		for _, other := range []string{shifted(m, portOffset), shifted(m, 2*portOffset)} {
+		for _, other := range []string{offsetAddress(m, portOffset), offsetAddress(m, 2*portOffset)} {
 			if slices.Contains(members, other) {
-				all.Add("ports_overlap", other, "other", m, "port", portAt(m, portOffset))
+				all.Add("ports_overlap", other, "other", m, "port", offsetPort(m, portOffset))
 			}
 		}
 	}
@@ -71,15 +71,15 @@ func (all *Findings) Addresses(members []string) {
 
 // checkLinks adds one finding for each connection fault of a node, listing the nodes that observe
 // it.
-func (all *Findings) links(exams []exam, alive map[string]bool) {
+func (all *Findings) checkLinks(reports []nodeReport, alive map[string]bool) {
 	from := map[link][]string{}
-	for i := range exams {
-		for _, l := range exams[i].Links {
+	for i := range reports {
+		for _, l := range reports[i].Links {
 			if alive[l.To] && (l.Fault == "node_down" || l.Fault == "node_hangs") {
 				l.Fault = "link_broken"
 			}
 			if k := (link{To: l.To, Fault: l.Fault}); Known(l.Fault) {
-				from[k] = append(from[k], exams[i].Node)
+				from[k] = append(from[k], reports[i].Node)
 			}
 		}
 	}
@@ -88,27 +88,27 @@ func (all *Findings) links(exams []exam, alive map[string]bool) {
 		if l.Fault == "grpc_port_closed" {
 			offset = portOffset
 		}
-		all.Add(l.Fault, l.To, "from", some(nodes), "port", portAt(l.To, offset))
+		all.Add(l.Fault, l.To, "from", abbreviateList(nodes), "port", offsetPort(l.To, offset))
 	}
 }
 
 // checkClocks compares each clock with the median, so that the outlier is reported even if it is
 // this node.
-func (all *Findings) clocks(own *exam) {
-	read := slices.DeleteFunc(append([]link{{To: own.Node, Answers: true}}, own.Links...), func(l link) bool { return !l.Answers })
-	slices.SortStableFunc(read, func(a, b link) int { return cmp.Compare(a.Ahead, b.Ahead) })
-	median := read[len(read)/2]
-	for _, l := range read {
+func (all *Findings) checkClocks(own *nodeReport) {
+	readings := slices.DeleteFunc(append([]link{{To: own.Node, Answers: true}}, own.Links...), func(l link) bool { return !l.Answers })
+	slices.SortStableFunc(readings, func(a, b link) int { return cmp.Compare(a.Ahead, b.Ahead) })
+	median := readings[len(readings)/2]
+	for _, l := range readings {
 		if d := (l.Ahead - median.Ahead).Abs(); d > maxSkew {
 			all.Add("clock_skew", l.To, "other", median.To, "offset", d.Round(maxSkew/10).String())
 		}
 	}
 }
 
-func (all *Findings) differences(exams []exam) {
+func (all *Findings) checkDifferences(reports []nodeReport) {
 	versions, settings := map[string][]string{}, map[string]map[string][]string{}
-	for i := range exams {
-		e := &exams[i]
+	for i := range reports {
+		e := &reports[i]
 		versions[e.Version] = append(versions[e.Version], e.Node+" ("+e.Version+")")
 		for key, value := range e.Shared {
 			if settings[key] == nil {
@@ -118,30 +118,30 @@ func (all *Findings) differences(exams []exam) {
 		}
 	}
 	if len(versions) > 1 {
-		all.Add("versions_differ", "", "groups", groups(versions))
+		all.Add("versions_differ", "", "groups", describeGroups(versions))
 	}
 	for key, nodes := range settings {
 		if len(nodes) > 1 {
-			all.Add("settings_differ", "", "key", key, "groups", groups(nodes))
+			all.Add("settings_differ", "", "key", key, "groups", describeGroups(nodes))
 		}
 	}
 }
 
 // describeGroups lists the groups of nodes that share a value. It omits the values, because some
 // are digests of secrets.
-func groups(byValue map[string][]string) string {
+func describeGroups(byValue map[string][]string) string {
 	var texts []string
 	for nodes := range maps.Values(byValue) {
-		texts = append(texts, some(nodes))
+		texts = append(texts, abbreviateList(nodes))
 	}
 	slices.Sort(texts)
 	return strings.Join(texts, " ≠ ")
 }
 
-func (all *Findings) quorum(exams []exam, voters []string, alive map[string]bool) {
+func (all *Findings) checkQuorum(reports []nodeReport, voters []string, alive map[string]bool) {
 	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return !alive[v] }))
 	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
-	confirmed := slices.ContainsFunc(exams, func(e exam) bool { return e.Current }) // a leader has just been confirmed by a quorum
+	confirmed := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Current }) // a leader has just been confirmed by a quorum
 	switch condition := alarm.QuorumCondition(confirmed, up, len(voters)); {
 	case condition == alarm.NoLeader:
 		all.Add("no_quorum", "", counts...)
@@ -151,9 +151,9 @@ func (all *Findings) quorum(exams []exam, voters []string, alive map[string]bool
 	case len(voters)%2 == 0:
 		all.Add("even_voters", "", counts...)
 	}
-	for i := range exams {
-		if !exams[i].Current {
-			all.Add("node_behind", exams[i].Node)
+	for i := range reports {
+		if !reports[i].Current {
+			all.Add("node_behind", reports[i].Node)
 		}
 	}
 }

@@ -21,13 +21,13 @@ import (
 
 // Peer RPC names.
 const (
-	callClock = "doctor.clock"
-	callExam  = "doctor.exam"
+	rpcClock  = "doctor.clock"
+	rpcReport = "doctor.exam"
 )
 
 const (
-	probeTime = 3 * time.Second // for one RPC or connection attempt
-	examTime  = 4 * probeTime   // for another node's complete report
+	probeTimeout  = 3 * time.Second  // for one RPC or connection attempt
+	reportTimeout = 4 * probeTimeout // for another node's complete report
 )
 
 // Dial opens a TCP connection, like net.Dialer.DialContext.
@@ -64,8 +64,10 @@ type Service struct{ o Options }
 func New(o Options) *Service {
 	s := &Service{o}
 	if o.Peer != nil {
-		peer.Handle(o.Peer, callClock, func(context.Context, struct{}) (time.Time, error) { return o.Now(), nil })
-		peer.Handle(o.Peer, callExam, func(ctx context.Context, user *string) (exam, error) { return s.exam(ctx, o.Auth.Viewer(user)), nil })
+		peer.Handle(o.Peer, rpcClock, func(context.Context, struct{}) (time.Time, error) { return o.Now(), nil })
+		peer.Handle(o.Peer, rpcReport, func(ctx context.Context, user *string) (nodeReport, error) {
+			return s.localReport(ctx, o.Auth.Viewer(user)), nil
+		})
 	}
 	return s
 }
@@ -79,7 +81,7 @@ type Report struct {
 }
 
 // nodeReport holds one node's results for itself and for its links to the other nodes.
-type exam struct {
+type nodeReport struct {
 	Node     string            `json:"node"`
 	Version  string            `json:"version"`
 	Shared   map[string]string `json:"shared"`
@@ -95,41 +97,41 @@ type exam struct {
 // Examine runs the checks on all nodes. The report names only services and clients that who may
 // see.
 func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
-	var others []cluster.Answer[exam]
+	var others []cluster.Answer[nodeReport]
 	var wg sync.WaitGroup
 	if s.o.Peer != nil {
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, examTime)
+			ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 			defer cancel()
-			others = cluster.Ask[*string, exam](ctx, s.o.Members, s.o.Peer, callExam, who.User)
+			others = cluster.Ask[*string, nodeReport](ctx, s.o.Members, s.o.Peer, rpcReport, who.User)
 		})
 	}
-	exams := []exam{s.exam(ctx, who)}
+	reports := []nodeReport{s.localReport(ctx, who)}
 	wg.Wait()
 	for i := range others {
 		if a := &others[i]; a.Err == nil {
 			a.Value.Node = a.Address
-			exams = append(exams, a.Value)
+			reports = append(reports, a.Value)
 		}
 	}
 	r := Report{At: s.o.Now().UnixMilli(), Skipped: append([]string{}, s.o.Skip...)}
 	var found Findings
 	var old []string
-	for i := range exams {
-		r.Examined, found, old = append(r.Examined, exams[i].Node), append(found, exams[i].Findings...), append(old, exams[i].Old...)
+	for i := range reports {
+		r.Examined, found, old = append(r.Examined, reports[i].Node), append(found, reports[i].Findings...), append(old, reports[i].Old...)
 	}
 	if len(old) > 0 {
-		found.Add("old_clients", "", "clients", some(old))
+		found.Add("old_clients", "", "clients", abbreviateList(old))
 	}
-	found.wideAccounts(exams)
-	s.credentials(&found, exams, who)
-	s.judgeProduction(&found, exams)
+	found.checkOverprivilegedAccounts(reports)
+	s.checkCredentials(&found, reports, who)
+	s.checkProduction(&found, reports)
 	if s.o.Peer != nil {
-		s.judgeCluster(&found, exams)
+		s.checkCluster(&found, reports)
 	}
 	if s.o.Naming != nil {
-		found.switches(s.o.Naming)
-		s.deprecatedServices(ctx, &found, who)
+		found.checkSwitches(s.o.Naming)
+		s.checkDeprecatedServices(ctx, &found, who)
 	}
 	if s.o.Alarms != nil {
 		found.addAlarms(s.o.Alarms.List(false, "en", who))
@@ -141,39 +143,39 @@ func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 
 // checkProduction reports unmet recommendations of docs/production.md. The first report is this
 // node's.
-func (s *Service) judgeProduction(found *Findings, exams []exam) {
-	if len(exams[0].Links) == 0 {
+func (s *Service) checkProduction(found *Findings, reports []nodeReport) {
+	if len(reports[0].Links) == 0 {
 		found.Add("single_node", "")
 	}
 	var unsaved []string
-	for i := range exams {
-		if exams[i].Unsaved {
-			unsaved = append(unsaved, exams[i].Node)
+	for i := range reports {
+		if reports[i].Unsaved {
+			unsaved = append(unsaved, reports[i].Node)
 		}
 	}
 	if len(unsaved) > 0 {
-		found.Add("no_backups", "", "nodes", some(unsaved))
+		found.Add("no_backups", "", "nodes", abbreviateList(unsaved))
 	}
 	if s.o.Alarms != nil && len(s.o.Alarms.Receivers()) == 0 {
 		found.Add("no_receiver", "")
 	}
 }
 
-func (s *Service) exam(ctx context.Context, who auth.Viewer) exam {
-	e := exam{Node: s.o.Self, Version: s.o.Version, Shared: s.o.Shared, Unsaved: s.o.Unsaved}
+func (s *Service) localReport(ctx context.Context, who auth.Viewer) nodeReport {
+	e := nodeReport{Node: s.o.Self, Version: s.o.Version, Shared: s.o.Shared, Unsaved: s.o.Unsaved}
 	var wg sync.WaitGroup
 	if s.o.Peer != nil {
 		wg.Go(func() { e.Links = s.probeAll(ctx) })
 	}
 	if s.o.Log != nil {
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, 2*probeTime)
+			ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 			defer cancel()
 			e.Current = s.o.Log.Read(ctx) == nil
 		})
 	}
-	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.oldClients(who), s.governing(who)
-	if s.listsUsers(who) {
+	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.legacyClients(who), s.overprivilegedAccounts(who)
+	if s.canListUsers(who) {
 		e.Holders = s.o.Auth.Holders()
 	}
 	wg.Wait()

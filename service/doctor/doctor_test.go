@@ -15,13 +15,13 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func texts(all Findings) string {
+func describeFindings(all Findings) string {
 	return st.Join(all, func(f Finding) string { return f.Node + "|" + f.Text })
 }
 
 // startDoctors starts a cluster. If configure returns false for a node, that node has no doctor, as
 // in older releases.
-func doctors(t *testing.T, tune func(i int, o *Options) bool) (c *st.Cluster, all []*Service) {
+func startDoctors(t *testing.T, configure func(i int, o *Options) bool) (c *st.Cluster, all []*Service) {
 	t.Helper()
 	c = st.New(t, 3)
 	for i, n := range c.Nodes {
@@ -30,7 +30,7 @@ func doctors(t *testing.T, tune func(i int, o *Options) bool) (c *st.Cluster, al
 			Auth: c.Auth, Naming: n.Naming, Members: n.Members, Peer: n.Peer,
 			Dial: func(context.Context, string, string) (net.Conn, error) { return nil, &egress.RefusalError{} },
 		}
-		if tune(i, &o) {
+		if configure(i, &o) {
 			all = append(all, New(o))
 		}
 	}
@@ -38,10 +38,10 @@ func doctors(t *testing.T, tune func(i int, o *Options) bool) (c *st.Cluster, al
 	return c, all
 }
 
-func TestClocks(t *testing.T) {
+func TestClockSkewIsAttributedToTheOutlier(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var ahead, delay atomic.Int64
-		_, all := doctors(t, func(i int, o *Options) bool {
+		_, all := startDoctors(t, func(i int, o *Options) bool {
 			if i == 1 {
 				o.Now = func() time.Time {
 					time.Sleep(time.Duration(delay.Load()))
@@ -59,20 +59,20 @@ func TestClocks(t *testing.T) {
 		}
 		ahead.Store(0)
 		delay.Store(int64(2500 * time.Millisecond))
-		st.Equal(t, "a slow node", texts(all[0].Examine(t.Context(), auth.Viewer{}).Findings), "")
+		st.Equal(t, "a slow node", describeFindings(all[0].Examine(t.Context(), auth.Viewer{}).Findings), "")
 	})
 }
 
-func TestDuringAnUpgrade(t *testing.T) {
+func TestMixedVersionCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, all := doctors(t, func(i int, o *Options) bool {
+		c, all := startDoctors(t, func(i int, o *Options) bool {
 			o.Version = []string{"3", "2", "1"}[i]
 			return i < 2
 		})
 		for ns, ip := range map[string]string{"dev": "10.1.0.1", "hidden": "10.1.0.2"} {
 			c.Nodes[1].Naming.Subscribe(naming.Subscriber{Key: st.Service(ns, "s"), IP: ip, Port: 5000, Agent: "Nacos-Java-Client:v1.4.1\x1b{node}"})
 		}
-		st.Equal(t, "findings", texts(all[0].Examine(t.Context(), c.User("r", "dev:*:*")).Findings),
+		st.Equal(t, "findings", describeFindings(all[0].Examine(t.Context(), c.User("r", "dev:*:*")).Findings),
 			"|The nodes run different versions: 10.0.0.0:8848 (3) ≠ 10.0.0.1:8848 (2)., 10.0.0.2:8848|This node is running, but did not return its own report., "+
 				"|These clients use the deprecated Nacos 1.x protocols: 10.1.0.1 (Nacos-Java-Client:v1.4.1 {node}).")
 	})

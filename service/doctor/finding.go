@@ -40,7 +40,7 @@ const maxParam = 500
 // Add appends a finding for one of the Checks. The pairs are alternating names and values of
 // template parameters.
 func (all *Findings) Add(check, node string, pairs ...string) {
-	c := Checks()[position(check)]
+	c := Checks()[checkIndex(check)]
 	f := Finding{Check: check, Severity: c.Severity, Node: node, Params: map[string]string{"node": node}, Condition: conditionOf(check)}
 	for pair := range slices.Chunk(pairs, 2) {
 		value := []rune(strings.Join(strings.FieldsFunc(pair[1], unicode.IsControl), " "))
@@ -66,7 +66,7 @@ func (all *Findings) Sorted(skip []string) Findings {
 
 // addAlarms adds the firing alarms, except those that the doctor's own checks already cover.
 func (all *Findings) addAlarms(firing []alarm.View) {
-	const most = 20 // the console lists the rest
+	const maxPerCondition = 20 // the console lists the rest
 	counts := map[string]int{}
 	for i := range firing {
 		a, node := &firing[i], ""
@@ -76,7 +76,7 @@ func (all *Findings) addAlarms(firing []alarm.View) {
 		all.markAlarm(a, node)
 		explained := slices.ContainsFunc(*all, func(f Finding) bool { return f.Condition == a.Condition && f.Node == node && f.Check != a.Condition })
 		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging
-		if counts[a.Condition]++; explained || local || counts[a.Condition] > most || !Known(a.Condition) {
+		if counts[a.Condition]++; explained || local || counts[a.Condition] > maxPerCondition || !Known(a.Condition) {
 			continue
 		}
 		var pairs []string
@@ -128,21 +128,21 @@ func (all *Findings) Translate(language string) {
 }
 
 // Known reports whether a check with the given ID exists.
-func Known(check string) bool { return position(check) >= 0 }
+func Known(check string) bool { return checkIndex(check) >= 0 }
 
-func position(check string) int {
+func checkIndex(check string) int {
 	return slices.IndexFunc(Checks(), func(c Check) bool { return c.ID == check })
 }
 
 // abbreviateList joins the first few distinct names in sorted order, followed by a count of the
 // rest.
-func some(names []string) string {
-	const most = 5
+func abbreviateList(names []string) string {
+	const maxNames = 5
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) > most {
-		names = append(names[:most], "+"+strconv.Itoa(len(names)-most))
+	if len(names) > maxNames {
+		names = append(names[:maxNames], "+"+strconv.Itoa(len(names)-maxNames))
 	}
 	return strings.Join(names, ", ")
 }
 
-func megabytes(n uint64) string { return strconv.FormatUint(n>>20, 10) + " MB" }
+func formatMegabytes(n uint64) string { return strconv.FormatUint(n>>20, 10) + " MB" }

@@ -40,28 +40,28 @@ func (s *Service) probeAll(ctx context.Context) []link {
 }
 
 func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
-	call, cancel := context.WithTimeout(ctx, probeTime)
+	call, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	sent := s.o.Now()
-	theirs, err := peer.Call[struct{}, time.Time](call, s.o.Peer, m.PeerAddr(), callClock, struct{}{})
+	remoteTime, err := peer.Call[struct{}, time.Time](call, s.o.Peer, m.PeerAddr(), rpcClock, struct{}{})
 	l := link{To: m.Addr, Answers: err == nil || errors.Is(err, peer.ErrNoHandler)}
 	if err == nil {
-		l.Ahead = outside(theirs, sent, s.o.Now())
+		l.Ahead = offsetFromInterval(remoteTime, sent, s.o.Now())
 	}
 	switch {
 	case l.Answers && s.o.Peer.Via(m.PeerAddr()) != "":
 		l.Fault = "link_broken"
 	case l.Answers:
-		if err := knock(ctx, s.o.Dial, shifted(m.Addr, portOffset)); err != nil && egress.Refused(err) == nil {
+		if err := probePort(ctx, s.o.Dial, offsetAddress(m.Addr, portOffset)); err != nil && egress.Refused(err) == nil {
 			l.Fault = "grpc_port_closed"
 		}
-	case is[*net.DNSError](err):
+	case hasErrorType[*net.DNSError](err):
 		l.Fault = "member_name"
 	case errors.Is(err, peer.ErrUnauthenticated):
 		l.Fault = "secret_mismatch"
-	case knock(ctx, s.o.Dial, m.Addr) != nil:
+	case probePort(ctx, s.o.Dial, m.Addr) != nil:
 		l.Fault = "node_down"
-	case knock(ctx, s.o.Dial, m.PeerAddr()) != nil:
+	case probePort(ctx, s.o.Dial, m.PeerAddr()) != nil:
 		l.Fault = "peer_port_closed"
 	default:
 		l.Fault = "node_hangs"
@@ -72,11 +72,13 @@ func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
 // offsetFromInterval returns how far t lies after the interval [from, to], a negative duration if
 // it lies before, or 0 if it lies within. A clock reading is correct anywhere within the RPC, so a
 // slow response never looks like clock skew.
-func outside(t, from, to time.Time) time.Duration { return min(t.Sub(from), 0) + max(t.Sub(to), 0) }
+func offsetFromInterval(t, from, to time.Time) time.Duration {
+	return min(t.Sub(from), 0) + max(t.Sub(to), 0)
+}
 
 // probePort returns an error unless a TCP port accepts a connection. It sends no data.
-func knock(ctx context.Context, dial Dial, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTime)
+func probePort(ctx context.Context, dial Dial, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	c, err := dial(ctx, "tcp", address)
 	if err != nil {
@@ -85,21 +87,21 @@ func knock(ctx context.Context, dial Dial, address string) error {
 	return c.Close()
 }
 
-func is[E error](err error) bool { return errors.As(err, new(E)) }
+func hasErrorType[E error](err error) bool { return errors.As(err, new(E)) }
 
 // splitAddress returns the host and port of an address, which must be valid.
-func split(address string) (host string, port int) {
+func splitAddress(address string) (host string, port int) {
 	host, text, _ := net.SplitHostPort(address)
 	port, _ = strconv.Atoi(text)
 	return host, port
 }
 
-func portAt(address string, offset int) string {
-	_, port := split(address)
+func offsetPort(address string, offset int) string {
+	_, port := splitAddress(address)
 	return strconv.Itoa(port + offset)
 }
 
-func shifted(address string, offset int) string {
-	host, _ := split(address)
-	return net.JoinHostPort(host, portAt(address, offset))
+func offsetAddress(address string, offset int) string {
+	host, _ := splitAddress(address)
+	return net.JoinHostPort(host, offsetPort(address, offset))
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
-const leastFiles = 4096
+const minOpenFiles = 4096
 
 // Machine describes the local resources of a node that the doctor checks.
 type Machine struct {
@@ -45,18 +45,18 @@ func (all *Findings) Machine(m *Machine) {
 	if m.NetworkFS != "" {
 		all.Add("network_disk", m.Node, "type", m.NetworkFS)
 	}
-	if m.OpenFiles > 0 && m.OpenFiles < leastFiles {
+	if m.OpenFiles > 0 && m.OpenFiles < minOpenFiles {
 		all.Add("open_files", m.Node, "limit", strconv.Itoa(m.OpenFiles))
 	}
 	for _, c := range m.Certificates {
-		all.certificate(m.Node, c)
+		all.checkCertificate(m.Node, c)
 	}
 }
 
 // Disk adds a finding if the data directory is low on free space.
 func (all *Findings) Disk(m *Machine) {
 	if free, known := FreeBytes(m.Dir); known && free < m.MinFree {
-		all.Add("disk_low", m.Node, "dir", m.Dir, "free", megabytes(free))
+		all.Add("disk_low", m.Node, "dir", m.Dir, "free", formatMegabytes(free))
 	}
 }
 
@@ -72,7 +72,7 @@ func tryWrite(dir string) error {
 	return err
 }
 
-func (all *Findings) certificate(node string, c Certificate) {
+func (all *Findings) checkCertificate(node string, c Certificate) {
 	pair, err := tls.LoadX509KeyPair(c.File, c.KeyFile)
 	if err != nil {
 		all.Add("certificate_files", node, "file", c.File, "error", err.Error())
@@ -94,13 +94,13 @@ func (all *Findings) certificate(node string, c Certificate) {
 }
 
 // Load adds findings if this process is close to its connection limit or its memory limit.
-func (all *Findings) Load(node string, open, most int) {
-	if open > most-most*3/10 { // a single port may be limited to 80% of the total
-		all.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(most))
+func (all *Findings) Load(node string, open, maxOpen int) {
+	if open > maxOpen-maxOpen*3/10 { // a single port may be limited to 80% of the total
+		all.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(maxOpen))
 	}
 	limit := min(cgroupLimit(os.DirFS("/")), uint64(max(debug.SetMemoryLimit(-1), 0)))
 	if used := ops.ProcessMemory(); used > limit/10*9 {
-		all.Add("memory_high", node, "used", megabytes(used), "limit", megabytes(limit))
+		all.Add("memory_high", node, "used", formatMegabytes(used), "limit", formatMegabytes(limit))
 	}
 }
 

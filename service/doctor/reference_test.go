@@ -68,7 +68,7 @@ func referenceRow(c *Check) string {
 	if slices.Contains(alarm.Conditions(), c.ID) {
 		id = "[" + id + "](alarms.md#" + c.ID + ")"
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s |\n", id, c.Severity, c.detects, fix)
+	return fmt.Sprintf("| %s | %s | %s | %s |\n", id, c.Severity, c.description, fix)
 }
 
 func reference() string {
@@ -95,7 +95,7 @@ func reference() string {
 func TestReference(t *testing.T) {
 	const path = "../../docs/reference/doctor.md"
 	for _, c := range Checks() {
-		if c.detects == "" || c.Cure == "" {
+		if c.description == "" || c.Cure == "" {
 			t.Errorf("check %s needs a description and a fix", c.ID)
 		}
 	}

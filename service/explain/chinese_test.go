@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-func TestEveryTextIsTranslated(t *testing.T) {
+func TestEveryMessageIsTranslated(t *testing.T) {
 	t.Parallel()
-	formats := regexp.MustCompile(`e\.say\("([^"]+)"|e\.add\(\w+, [^,]+, (?:[\w.]+|\S+\(.*?\)), "([^"]+)"`)
+	formats := regexp.MustCompile(`e\.sprintf\("([^"]+)"|e\.add\(\w+, [^,]+, (?:[\w.]+|\S+\(.*?\)), "([^"]+)"`)
 	for _, name := range []string{"explain.go", "config.go", "instances.go", "target.go"} {
 		source, err := os.ReadFile(name)
 		if err != nil {

@@ -28,89 +28,89 @@ type ConfigQuestion struct {
 // Config explains which version of a config a client gets. The result names other configs only if
 // who may see them, and never includes content.
 func (s *Service) Config(ctx context.Context, q ConfigQuestion, who auth.Viewer) (Explanation, error) {
-	e := account{language: q.Language}
-	if !s.permitted(&e, q.User, config.Resource(q.Key)) {
+	e := builder{language: q.Language}
+	if !s.checkPermission(&e, q.User, config.Resource(q.Key)) {
 		return e.Explanation, nil
 	}
 	it := s.o.Config.Cache().Get(q.Key)
-	known := s.listening(ctx, &e, &q, it)
+	known := s.addListenerSteps(ctx, &e, &q, it)
 	v := config.Viewer{IP: q.IP, Tag: cmp.Or(q.Tag, known.Tag), Labels: cmp.Or(q.Labels, known.Labels)}
 	got, err := s.o.Config.ReadAs(ctx, q.Key, v, q.Tag)
 	if err != nil {
 		return e.Explanation, err
 	}
-	digests := e.copies(it, v, q.Tag, got)
+	digests := e.addVersionSteps(it, v, q.Tag, got)
 	if q.MD5 != "" && !slices.Contains(digests, q.MD5) {
-		e.add(no, "not_current", e.say("version"), "%s is not currently published; look for it in the config history", q.MD5)
+		e.add(outcomeNo, "not_current", e.sprintf("version"), "%s is not currently published; look for it in the config history", q.MD5)
 	}
 	if it == nil {
 		var names []string
 		for _, n := range listeners.NearNames(s.o.Config.Cache(), who)(q.Key) {
 			names = append(names, n.Namespace+"/"+n.Group+"/"+n.DataID)
 		}
-		e.namesakes(names)
+		e.suggestNames(names)
 	}
 	switch {
 	case got == nil:
-		e.Summary = e.say("The client gets no config.")
+		e.Summary = e.sprintf("The client gets no config.")
 	case q.MD5 != "" && got.MD5 != q.MD5:
-		e.Summary = e.say("The client gets the %s (%s), not %s.", e.nameOf(got.Copy), got.MD5, q.MD5)
+		e.Summary = e.sprintf("The client gets the %s (%s), not %s.", e.versionName(got.Copy), got.MD5, q.MD5)
 	default:
-		e.Gets, e.Summary = true, e.say("The client gets the %s (%s).", e.nameOf(got.Copy), got.MD5)
+		e.Gets, e.Summary = true, e.sprintf("The client gets the %s (%s).", e.versionName(got.Copy), got.MD5)
 	}
 	return e.Explanation, nil
 }
 
-func (e *account) nameOf(c *config.Copy) string {
+func (e *builder) versionName(c *config.Copy) string {
 	if c.Gray == "" {
-		return e.say("main version")
+		return e.sprintf("main version")
 	}
-	return e.say("canary version %s", c.Gray)
+	return e.sprintf("canary version %s", c.Gray)
 }
 
 // addVersionSteps adds a step for each version of a config, and returns the MD5s of the versions.
-func (e *account) copies(it *config.Item, v config.Viewer, tag string, got *config.Text) (digests []string) {
+func (e *builder) addVersionSteps(it *config.Item, v config.Viewer, tag string, got *config.Text) (digests []string) {
 	first := it.View(v)
 	for _, c := range it.Candidates(v) {
 		digests = append(digests, c.MD5)
 		switch {
 		case !c.Matches:
-			e.add(no, "no_match", e.nameOf(c.Copy), "is a rollout to %s; the client has %s", e.target(c.Rule), e.attributes(v))
+			e.add(outcomeNo, "no_match", e.versionName(c.Copy), "is a rollout to %s; the client has %s", e.describeTarget(c.Rule), e.describeClient(v))
 		case c.Copy != first:
-			e.add(no, "outranked", e.nameOf(c.Copy), "matches the client, but the %s takes precedence", e.nameOf(first))
+			e.add(outcomeNo, "outranked", e.versionName(c.Copy), "matches the client, but the %s takes precedence", e.versionName(first))
 		default:
-			e.add(yes, "match", e.nameOf(c.Copy), "is a rollout to %s; the client has %s", e.target(c.Rule), e.attributes(v))
+			e.add(outcomeYes, "match", e.versionName(c.Copy), "is a rollout to %s; the client has %s", e.describeTarget(c.Rule), e.describeClient(v))
 		}
 	}
-	main := e.say("main version")
+	main := e.sprintf("main version")
 	switch {
 	case it == nil || it.Formal == nil:
-		e.add(no, "missing", main, "does not exist")
+		e.add(outcomeNo, "missing", main, "does not exist")
 		return digests
 	case first != it.Formal:
-		e.add(no, "outranked", main, "is not served because the %s takes precedence", e.nameOf(first))
+		e.add(outcomeNo, "outranked", main, "is not served because the %s takes precedence", e.versionName(first))
 	case got != nil:
-		e.add(yes, "main", main, "is served because no rollout matches the client")
+		e.add(outcomeYes, "main", main, "is served because no rollout matches the client")
 	case tag != "":
-		e.add(no, "tag_missing", main, "is not served because the client requests the tag %q", tag)
+		e.add(outcomeNo, "tag_missing", main, "is not served because the client requests the tag %q", tag)
 	default:
-		e.add(no, "blank", main, "contains only whitespace, so clients are told that the config does not exist")
+		e.add(outcomeNo, "blank", main, "contains only whitespace, so clients are told that the config does not exist")
 	}
 	return append(digests, it.Formal.MD5)
 }
 
-func (e *account) attributes(v config.Viewer) string {
-	has := []string{cmp.Or(v.IP, e.say("no address"))}
+func (e *builder) describeClient(v config.Viewer) string {
+	has := []string{cmp.Or(v.IP, e.sprintf("no address"))}
 	if v.Tag != "" {
-		has = append(has, e.say("the tag %s", v.Tag))
+		has = append(has, e.sprintf("the tag %s", v.Tag))
 	}
 	return strings.Join(append(has, strings.Fields(string(v.Labels))...), ", ")
 }
 
 // rpcListeners is the peer RPC that returns a config's listeners at one IP address.
-const askListeners = "explain.listeners"
+const rpcListeners = "explain.listeners"
 
-type listenersQuestion struct {
+type listenersRequest struct {
 	Key config.Key `json:"key"`
 	IP  string     `json:"ip"`
 
@@ -125,7 +125,7 @@ type listener struct {
 	Behind  bool          `json:"behind"`
 }
 
-func (s *Service) listenersHere(q listenersQuestion) (out []listener) {
+func (s *Service) localListeners(q listenersRequest) (out []listener) {
 	add := func(l listener) {
 		if l.Viewer.IP == q.IP && cmp.Or(q.Connection, l.Address) == l.Address && len(out) < maxClients && !slices.ContainsFunc(out, func(x listener) bool { return x.Address == l.Address }) {
 			out = append(out, l)
@@ -145,27 +145,27 @@ func (s *Service) listenersHere(q listenersQuestion) (out []listener) {
 
 // addListenerSteps adds a step for each listener at the client's address, and returns the
 // attributes of the first listener.
-func (s *Service) listening(ctx context.Context, e *account, q *ConfigQuestion, it *config.Item) config.Viewer {
+func (s *Service) addListenerSteps(ctx context.Context, e *builder, q *ConfigQuestion, it *config.Item) config.Viewer {
 	if q.IP == "" {
 		return config.Viewer{}
 	}
-	asked := listenersQuestion{q.Key, q.IP, q.Connection}
-	all := s.listenersHere(asked)
-	for _, node := range peers.Ask(ctx, s.o.Peers, askListeners, asked, func(more []listener) { all = append(all, more...) }) {
+	req := listenersRequest{q.Key, q.IP, q.Connection}
+	all := s.localListeners(req)
+	for _, node := range peers.Ask(ctx, s.o.Peers, rpcListeners, req, func(more []listener) { all = append(all, more...) }) {
 		if !node.OK {
-			e.add(note, "node_silent", node.Address, "did not respond, so its listeners are unknown")
+			e.add(outcomeNote, "node_silent", node.Address, "did not respond, so its listeners are unknown")
 		}
 	}
 	if len(all) == 0 {
-		e.add(note, "not_listening", q.IP, "is not listening, so it sees changes only when it reads the config again")
+		e.add(outcomeNote, "not_listening", q.IP, "is not listening, so it sees changes only when it reads the config again")
 		return config.Viewer{}
 	}
 	slices.SortFunc(all, func(a, b listener) int { return cmp.Compare(a.Address, b.Address) })
 	for _, l := range all {
 		if l.Behind {
-			e.add(note, "behind", l.Address, "was notified by the node %s, but has not fetched the change; it still has %s", l.Node, cmp.Or(l.MD5, e.say("nothing")))
+			e.add(outcomeNote, "behind", l.Address, "was notified by the node %s, but has not fetched the change; it still has %s", l.Node, cmp.Or(l.MD5, e.sprintf("nothing")))
 		} else {
-			e.add(note, "listening", l.Address, "is listening on the node %s and gets %s", l.Node, cmp.Or(it.MD5(l.Viewer), e.say("nothing")))
+			e.add(outcomeNote, "listening", l.Address, "is listening on the node %s and gets %s", l.Node, cmp.Or(it.MD5(l.Viewer), e.sprintf("nothing")))
 		}
 	}
 	return all[0].Viewer

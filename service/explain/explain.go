@@ -34,8 +34,8 @@ type Service struct{ o Options }
 // serving.
 func New(o Options) *Service {
 	s := &Service{o}
-	peers.Handle(o.Peers, askListeners, s.listenersHere)
-	peers.Handle(o.Peers, askCaller, s.callerHere)
+	peers.Handle(o.Peers, rpcListeners, s.localListeners)
+	peers.Handle(o.Peers, rpcCaller, s.localCaller)
 	return s
 }
 
@@ -62,61 +62,61 @@ type Step struct {
 
 // Values of Step.Outcome.
 const (
-	yes  = "yes"
-	no   = "no"
-	note = "note"
+	outcomeYes  = "yes"
+	outcomeNo   = "no"
+	outcomeNote = "note"
 )
 
 // Limits on the items that an explanation lists.
 const (
-	maxInstances = 200
-	maxClients   = 20
-	maxNamesakes = 5
+	maxInstances   = 200
+	maxClients     = 20
+	maxSuggestions = 5
 )
 
 // builder accumulates an Explanation in one language.
-type account struct {
+type builder struct {
 	Explanation
 
 	language string
 }
 
 // sprintf is like fmt.Sprintf, but first translates format into the builder's language.
-func (e *account) say(format string, args ...any) string {
+func (e *builder) sprintf(format string, args ...any) string {
 	if e.language == "zh" {
 		format = cmp.Or(chinese[format], format)
 	}
 	return fmt.Sprintf(format, args...)
 }
 
-func (e *account) add(outcome, reason, subject, format string, args ...any) {
-	e.Steps = append(e.Steps, Step{outcome, reason, subject, e.say(format, args...)})
+func (e *builder) add(outcome, reason, subject, format string, args ...any) {
+	e.Steps = append(e.Steps, Step{outcome, reason, subject, e.sprintf(format, args...)})
 }
 
 // checkPermission reports whether the client may read r. If authentication is enforced, it adds a
 // step with the result.
-func (s *Service) permitted(e *account, user string, r auth.Resource) bool {
+func (s *Service) checkPermission(e *builder, user string, r auth.Resource) bool {
 	if !s.o.Enforced {
 		return true
 	}
 	if user == "" {
-		e.add(note, "login", e.say("permission"), "not checked; specify the user that the client logs in as")
+		e.add(outcomeNote, "login", e.sprintf("permission"), "not checked; specify the user that the client logs in as")
 		return true
 	}
 	d := s.o.Auth.Explain(user, r, auth.Read)
 	if d.Allowed {
-		e.add(yes, "permitted", e.say("permission"), "%s has read permission through the role %s", user, d.Role)
+		e.add(outcomeYes, "permitted", e.sprintf("permission"), "%s has read permission through the role %s", user, d.Role)
 	} else {
-		e.add(no, "forbidden", e.say("permission"), "%s has no read permission: %s", user, d.Reason)
-		e.Summary = e.say("The client is denied access.")
+		e.add(outcomeNo, "forbidden", e.sprintf("permission"), "%s has no read permission: %s", user, d.Reason)
+		e.Summary = e.sprintf("The client is denied access.")
 	}
 	return d.Allowed
 }
 
 // suggestNames adds a step that lists similar names, because a wrong namespace, group or letter
 // case is the most common mistake.
-func (e *account) namesakes(names []string) {
+func (e *builder) suggestNames(names []string) {
 	if len(names) > 0 {
-		e.add(note, "elsewhere", e.say("name"), "check the client's namespace, group and spelling; similar names: %s", strings.Join(names[:min(len(names), maxNamesakes)], ", "))
+		e.add(outcomeNote, "elsewhere", e.sprintf("name"), "check the client's namespace, group and spelling; similar names: %s", strings.Join(names[:min(len(names), maxSuggestions)], ", "))
 	}
 }

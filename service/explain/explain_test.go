@@ -19,7 +19,7 @@ import (
 )
 
 // fixture is a two-node cluster whose first node handles the queries.
-type lab struct {
+type fixture struct {
 	*st.Cluster
 
 	t       *testing.T
@@ -28,9 +28,9 @@ type lab struct {
 	who     auth.Viewer // the viewer for all queries
 }
 
-func newLab(t *testing.T, enforced bool) *lab {
+func newFixture(t *testing.T, enforced bool) *fixture {
 	t.Helper()
-	l := &lab{Cluster: st.New(t, 2), t: t}
+	l := &fixture{Cluster: st.New(t, 2), t: t}
 	zoneA := map[string]string{"zone": "a"}
 	labels := map[string]map[string]string{"10.2.0.1": zoneA, "10.3.0.1": zoneA}
 	var err error
@@ -48,14 +48,14 @@ func newLab(t *testing.T, enforced bool) *lab {
 	return l
 }
 
-func (l *lab) instances(q explain.InstanceQuestion) explain.Explanation {
+func (l *fixture) instances(q explain.InstanceQuestion) explain.Explanation {
 	l.t.Helper()
 	e, err := l.explain.Instances(l.t.Context(), q, l.who)
 	st.Must(l.t, err)
 	return e
 }
 
-func (l *lab) config(q explain.ConfigQuestion) explain.Explanation {
+func (l *fixture) config(q explain.ConfigQuestion) explain.Explanation {
 	l.t.Helper()
 	e, err := l.explain.Config(l.t.Context(), q, l.who)
 	st.Must(l.t, err)
@@ -66,13 +66,13 @@ func reasons(e explain.Explanation) string {
 	return st.Join(e.Steps, func(s explain.Step) string { return s.Reason })
 }
 
-func at(ip string) explain.Client { return explain.Client{IP: ip} }
+func clientAt(ip string) explain.Client { return explain.Client{IP: ip} }
 
 // Each verdict is compared with the response that the client actually gets.
-func TestInstances(t *testing.T) {
+func TestInstanceVerdictMatchesTheInstanceList(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, k := newLab(t, false), st.Service("public", "s")
+		l, k := newFixture(t, false), st.Service("public", "s")
 		n := l.Nodes[0]
 		n.Register(k, "10.2.0.1")
 		n.Register(k, "10.2.0.2", st.Disabled)
@@ -101,27 +101,27 @@ func TestInstances(t *testing.T) {
 
 		n.Naming.Connect("c", "10.3.0.9")
 		st.Must(t, n.Naming.Follow("c", naming.Subscriber{Key: k, IP: "10.3.0.9", Clusters: "east"}))
-		st.Equal(t, "a subscriber", reasons(l.instances(explain.InstanceQuestion{Key: k, Client: at("10.3.0.9")})),
+		st.Equal(t, "a subscriber", reasons(l.instances(explain.InstanceQuestion{Key: k, Client: clientAt("10.3.0.9")})),
 			"subscribed, other_cluster, disabled, other_cluster, listed, other_cluster")
 
 		st.Must(t, n.Naming.UpdateService(t.Context(), &naming.Spec{Key: k, Threshold: 0.9, Selector: `{"type":"label","expression":"CONSUMER.label.zone=PROVIDER.label.zone"}`}))
-		check(explain.InstanceQuestion{Key: k, Client: at("10.3.0.1")}, "not_subscribed, listed, disabled, selector, selector, selector")
-		check(explain.InstanceQuestion{Key: k, Client: at("10.3.0.2")}, "not_subscribed, selector_idle, listed, disabled, protected, listed, no_weight")
+		check(explain.InstanceQuestion{Key: k, Client: clientAt("10.3.0.1")}, "not_subscribed, listed, disabled, selector, selector, selector")
+		check(explain.InstanceQuestion{Key: k, Client: clientAt("10.3.0.2")}, "not_subscribed, selector_idle, listed, disabled, protected, listed, no_weight")
 
 		ref := intention.Ref{Key: k, Permit: func(config.Key) error { return nil }}
 		_, err := intention.New(l.gate, n.Naming, nil, n.Peers).Save(t.Context(), ref, intention.Change{"mode": "enforce", "allow": "address:10.3.0.1"})
 		st.Must(t, err)
-		st.Equal(t, "a denied caller", reasons(l.instances(explain.InstanceQuestion{Key: k, Client: at("10.3.0.2")})), "not_subscribed, intentions")
+		st.Equal(t, "a denied caller", reasons(l.instances(explain.InstanceQuestion{Key: k, Client: clientAt("10.3.0.2")})), "not_subscribed, intentions")
 		st.Equal(t, "no caller is named", reasons(l.instances(explain.InstanceQuestion{Key: k, Instance: "10.2.0.2:80"})), "intentions_unchecked, selector_idle, disabled")
 		st.Equal(t, "in Chinese", l.instances(explain.InstanceQuestion{Key: k, Instance: "10.2.0.2:80", Language: "zh"}).Summary, "客户端得不到 10.2.0.2:80。")
-		st.Equal(t, "an allowed one", l.instances(explain.InstanceQuestion{Key: k, Client: at("10.3.0.1")}).Gets, true)
+		st.Equal(t, "an allowed one", l.instances(explain.InstanceQuestion{Key: k, Client: clientAt("10.3.0.1")}).Gets, true)
 	})
 }
 
 func TestManyInstancesAreCountedButNotListed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, k := newLab(t, false), st.Service("public", "s")
+		l, k := newFixture(t, false), st.Service("public", "s")
 		for i := range 203 {
 			l.Nodes[0].Register(k, fmt.Sprint("10.2.0.", i+1))
 		}
@@ -131,10 +131,10 @@ func TestManyInstancesAreCountedButNotListed(t *testing.T) {
 	})
 }
 
-func TestConfig(t *testing.T) {
+func TestConfigVersionIsExplained(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, k := newLab(t, false), st.Config("", "d")
+		l, k := newFixture(t, false), st.Config("", "d")
 		n, other := l.Nodes[0], l.Nodes[1]
 		for _, p := range []config.Publish{{Key: k, Content: "main"}, {Key: k, Content: "beta", BetaIPs: "10.3.0.1"}, {Key: k, Content: "blue", Tag: "blue"}} {
 			st.Must(t, n.Config.Publish(t.Context(), p))
@@ -146,7 +146,7 @@ func TestConfig(t *testing.T) {
 			{"10.3.0.2", "red", "", "no_match, no_match, tag_missing"},
 		} {
 			for _, content := range []string{"main", "beta", "blue"} {
-				e := l.config(explain.ConfigQuestion{Key: k, Client: at(c.ip), Tag: c.tag, MD5: fmt.Sprintf("%x", md5.Sum([]byte(content)))})
+				e := l.config(explain.ConfigQuestion{Key: k, Client: clientAt(c.ip), Tag: c.tag, MD5: fmt.Sprintf("%x", md5.Sum([]byte(content)))})
 				st.Equal(t, fmt.Sprint(c, content), []any{e.Gets, reasons(e)}, []any{c.gets == content, "not_listening, " + c.why})
 			}
 		}
@@ -154,7 +154,7 @@ func TestConfig(t *testing.T) {
 
 		listener := func(what, want string) {
 			t.Helper()
-			st.Equal(t, what, reasons(l.config(explain.ConfigQuestion{Key: k, Client: at("10.3.0.9")})), want+", no_match, no_match, main")
+			st.Equal(t, what, reasons(l.config(explain.ConfigQuestion{Key: k, Client: clientAt("10.3.0.9")})), want+", no_match, no_match, main")
 		}
 		other.Listen(k, "10.3.0.9")
 		listener("a listener of another node", "listening")
@@ -165,10 +165,10 @@ func TestConfig(t *testing.T) {
 	})
 }
 
-func TestPermissions(t *testing.T) {
+func TestExplanationsRespectPermissions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, true)
+		l := newFixture(t, true)
 		l.Nodes[0].Publish(st.Config("", "x"), "x")
 		l.Nodes[0].Register(st.Service("public", "x"), "10.2.0.1")
 		check := func(what, namespace, user, want string) {

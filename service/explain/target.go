@@ -6,27 +6,27 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// target describes the clients that the stored rule of a canary version selects.
-func (e *account) target(stored string) string {
+// describeTarget describes the clients that the stored rule of a canary version selects.
+func (e *builder) describeTarget(stored string) string {
 	rule, err := persistence.ParseGrayRule(stored)
 	switch {
 	case err != nil:
-		return e.say("clients that match %q", stored)
+		return e.sprintf("clients that match %q", stored)
 	case rule.Type == persistence.TagRule("").Type:
-		return e.say("clients with the tag %q", rule.Expr)
+		return e.sprintf("clients with the tag %q", rule.Expr)
 	case rule.Type != persistence.BetaRule("").Type:
-		return e.say("clients that match %q", rule.Expr)
+		return e.sprintf("clients that match %q", rule.Expr)
 	}
 	var groups, addresses []string
 	for item := range strings.SplitSeq(rule.Expr, ",") {
 		item = strings.TrimSpace(item)
 		switch kind, value, _ := strings.Cut(item, ":"); kind {
 		case "share":
-			groups = append(groups, e.say("%s%% of clients", value))
+			groups = append(groups, e.sprintf("%s%% of clients", value))
 		case "label":
-			groups = append(groups, e.say("clients with the label %s", value))
+			groups = append(groups, e.sprintf("clients with the label %s", value))
 		case "zone":
-			groups = append(groups, e.say("clients in zone %s", value))
+			groups = append(groups, e.sprintf("clients in zone %s", value))
 		case "net":
 			addresses = append(addresses, value)
 		default:
@@ -36,10 +36,10 @@ func (e *account) target(stored string) string {
 		}
 	}
 	if len(addresses) > 0 {
-		groups = append(groups, e.say("clients at %s", strings.Join(addresses, ", ")))
+		groups = append(groups, e.sprintf("clients at %s", strings.Join(addresses, ", ")))
 	}
 	if len(groups) == 0 {
-		return e.say("no clients")
+		return e.sprintf("no clients")
 	}
-	return strings.Join(groups, e.say(" and "))
+	return strings.Join(groups, e.sprintf(" and "))
 }

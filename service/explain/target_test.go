@@ -13,8 +13,8 @@ func TestRolloutTargetIsDescribedInWords(t *testing.T) {
 		{"tag", "share:50", "en", `clients with the tag "share:50"`},
 		{"tagv2", "a=b", "en", `clients that match "a=b"`},
 	} {
-		e := account{language: x.language}
-		if got := e.target(`{"type":"` + x.kind + `","version":"1.0.0","expr":"` + x.expr + `","priority":1}`); got != x.want {
+		e := builder{language: x.language}
+		if got := e.describeTarget(`{"type":"` + x.kind + `","version":"1.0.0","expr":"` + x.expr + `","priority":1}`); got != x.want {
 			t.Errorf("%s rule %q: got %q, want %q", x.kind, x.expr, got, x.want)
 		}
 	}

@@ -16,11 +16,11 @@ import (
 
 // Limits on the denials that a node stores. A denial beyond a limit is not recorded.
 const (
-	denialTTL        = 10 * time.Minute
-	maxDenials       = 10_000
-	maxDenialsOfHost = 256 // so that one host cannot use up maxDenials
-	maxDenialText    = 256 // bytes of each string that a client supplies
-	hostBuckets      = 4096
+	denialTTL             = 10 * time.Minute
+	maxDenials            = 10_000
+	maxDenialsPerHost     = 256 // so that one host cannot use up maxDenials
+	maxDenialStringLength = 256 // bytes of each string that a client supplies
+	hostBuckets           = 4096
 )
 
 // Attempt is a client's request for access to a resource. It contains no credentials.
@@ -35,12 +35,12 @@ type Attempt struct {
 // key identifies an attempt. It omits the namespace, so that a client that corrects its
 // namespace clears the denial.
 func (a *Attempt) key() Attempt {
-	k := a.mapText(clip)
+	k := a.mapStrings(truncate)
 	k.Resource.Namespace = ""
 	return k
 }
 
-func (a *Attempt) mapText(fn func(string) string) Attempt {
+func (a *Attempt) mapStrings(fn func(string) string) Attempt {
 	r := &a.Resource
 	return Attempt{
 		Host: fn(a.Host), Connection: fn(a.Connection), IP: fn(a.IP), App: fn(a.App), Action: a.Action,
@@ -48,7 +48,7 @@ func (a *Attempt) mapText(fn func(string) string) Attempt {
 	}
 }
 
-func clip(s string) string { return s[:min(len(s), maxDenialText)] }
+func truncate(s string) string { return s[:min(len(s), maxDenialStringLength)] }
 
 type deniedAttempt struct {
 	Attempt
@@ -64,9 +64,9 @@ type Denials struct {
 	total  atomic.Int32
 	byHost [hostBuckets]atomic.Int32 // number of entries by the hash of their host
 
-	mu      sync.Mutex // guards the following fields
-	entries map[Attempt]deniedAttempt
-	swept   time.Time
+	mu        sync.Mutex // guards the following fields
+	entries   map[Attempt]deniedAttempt
+	lastSweep time.Time
 }
 
 // NewDenials returns an empty Denials.
@@ -88,7 +88,7 @@ func (d *Denials) MayHave(host string) bool { return d.bucket(host).Load() > 0 }
 func (d *Denials) Record(a *Attempt, user string) {
 	// Clone the strings, because they share memory with the request body.
 	now := time.Now()
-	e := deniedAttempt{a.mapText(func(s string) string { return strings.Clone(clip(s)) }), strings.Clone(user), now, now}
+	e := deniedAttempt{a.mapStrings(func(s string) string { return strings.Clone(truncate(s)) }), strings.Clone(user), now, now}
 	k, count := e.key(), d.bucket(e.Host)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -96,7 +96,7 @@ func (d *Denials) Record(a *Attempt, user string) {
 	if old, known := d.entries[k]; known {
 		e.first = old.first
 	} else {
-		if len(d.entries) >= maxDenials || count.Load() >= maxDenialsOfHost {
+		if len(d.entries) >= maxDenials || count.Load() >= maxDenialsPerHost {
 			return
 		}
 		count.Add(1)
@@ -124,10 +124,10 @@ func (d *Denials) remove(k *Attempt) {
 
 // expire removes old entries, at most once a second.
 func (d *Denials) expire(now time.Time) {
-	if now.Sub(d.swept) < time.Second {
+	if now.Sub(d.lastSweep) < time.Second {
 		return
 	}
-	d.swept = now
+	d.lastSweep = now
 	for k := range d.entries {
 		if now.Sub(d.entries[k].at) >= denialTTL {
 			d.remove(&k)
@@ -195,7 +195,7 @@ func separateDenials(parts []*Client) []*Client {
 }
 
 // mergeDenial retains the latest denial, but prefers one whose resource the viewer can see.
-func (c *Client) noteDenial(d *Denial) {
+func (c *Client) mergeDenial(d *Denial) {
 	switch old := c.Denial; {
 	case d == nil:
 	case old == nil, old.Resource == "" && d.Resource != "":
@@ -228,12 +228,12 @@ func (s *Service) namespaceIDs(ctx context.Context, who auth.Viewer) map[string]
 }
 
 // addDenials adds the clients whose requests were denied, unless the permission has since been granted.
-func (c *census) addDenials(namespaceIDs map[string]string) {
+func (c *collector) addDenials(namespaceIDs map[string]string) {
 	all := c.Denials.recent()
 	for i := range all {
 		e := &all[i]
-		id, agent, ok := c.sender(&e.Attempt)
-		if !ok || !c.concerns(id.ip) || e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil {
+		id, agent, ok := c.identifySender(&e.Attempt)
+		if !ok || !c.includesIP(id.ip) || e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil {
 			continue
 		}
 		d, target := &Denial{Action: string(e.Action), At: e.at.UnixMilli(), since: e.first.UnixMilli()}, e.Resource
@@ -245,18 +245,18 @@ func (c *census) addDenials(namespaceIDs map[string]string) {
 			target.Namespace = intended
 		}
 		known := c.parts[id] != nil
-		p := c.part(id)
+		p := c.partFor(id)
 		if c.who.Sees(target) {
 			d.User, d.Resource = e.user, c.Auth.DescribeDenial(e.user, e.Resource, e.Action, true).Resource
 			if misnamed {
 				d.NamespaceName, d.NamespaceID = e.Resource.Namespace, intended
 			}
-			c.note(p, service.NamespaceID(target.Namespace), stateDenied)
+			c.recordActivity(p, service.NamespaceID(target.Namespace), stateDenied)
 		} else {
 			p.Hidden = p.Hidden || !known
-			p.worsen(stateDenied)
+			p.escalateState(stateDenied)
 		}
-		p.noteDenial(d)
+		p.mergeDenial(d)
 		if p.Seen = max(p.Seen, d.At); p.Agent == "" {
 			p.Agent = agent
 		}
@@ -265,7 +265,7 @@ func (c *census) addDenials(namespaceIDs map[string]string) {
 
 // identifySender identifies the client that made an attempt. It reports false if the client's
 // connection has closed.
-func (c *census) sender(a *Attempt) (id identity, agent string, ok bool) {
+func (c *collector) identifySender(a *Attempt) (id identity, agent string, ok bool) {
 	if a.Connection == "" {
 		if _, err := netip.ParseAddr(a.IP); err != nil {
 			return identify(a.Host, a.App), "", true

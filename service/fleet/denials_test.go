@@ -13,11 +13,11 @@ func TestDenialsAreBounded(t *testing.T) {
 	d := NewDenials()
 	record := func(host string, n int) {
 		for i := range n {
-			d.Record(&Attempt{Host: host, Resource: auth.Resource{Name: strconv.Itoa(i), Group: strings.Repeat("g", 2*maxDenialText)}}, "")
+			d.Record(&Attempt{Host: host, Resource: auth.Resource{Name: strconv.Itoa(i), Group: strings.Repeat("g", 2*maxDenialStringLength)}}, "")
 		}
 	}
-	record("10.0.0.1", 2*maxDenialsOfHost)
-	if all := d.recent(); len(all) != maxDenialsOfHost || len(all[0].Resource.Group) != maxDenialText {
+	record("10.0.0.1", 2*maxDenialsPerHost)
+	if all := d.recent(); len(all) != maxDenialsPerHost || len(all[0].Resource.Group) != maxDenialStringLength {
 		t.Errorf("one host has %d denials with a group of %d bytes", len(all), len(all[0].Resource.Group))
 	}
 	for host := range 200 {

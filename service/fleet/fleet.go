@@ -23,8 +23,8 @@ import (
 
 // Peer RPC names.
 const (
-	askClients = "fleet"
-	askUsers   = "fleet.users"
+	rpcClients = "fleet"
+	rpcUsers   = "fleet.users"
 )
 
 // Options configures a Service.
@@ -51,19 +51,19 @@ type Service struct {
 // serving.
 func New(o Options) *Service {
 	s := &Service{o, new(missingCache)}
-	peers.Handle(o.Peers, askClients, func(q question) peers.Rows[*Client] {
+	peers.Handle(o.Peers, rpcClients, func(q clientsRequest) peers.Rows[*Client] {
 		text := service.SearchFor(q.Text)
-		all, more := s.here(&q, naming.Roll{Scope: naming.Scope{Who: o.Auth.Viewer(q.User)}, First: peers.MaxRows, Text: text})
-		unfit := func(c *Client) int { // clients that do not match the search are truncated first
-			if c.fits(text) {
+		all, more := s.localClients(&q, naming.Roll{Scope: naming.Scope{Who: o.Auth.Viewer(q.User)}, First: peers.MaxRows, Text: text})
+		mismatchRank := func(c *Client) int { // clients that do not match the search are truncated first
+			if c.matches(text) {
 				return 0
 			}
 			return 1
 		}
-		first := service.Window(all, 0, peers.MaxRows, func(a, b *Client) int { return cmp.Or(unfit(a)-unfit(b), compare(a, b)) })
+		first := service.Window(all, 0, peers.MaxRows, func(a, b *Client) int { return cmp.Or(mismatchRank(a)-mismatchRank(b), compareClients(a, b)) })
 		return peers.Rows[*Client]{Total: len(all) + more, Rows: first}
 	})
-	peers.Handle(o.Peers, askUsers, func(q usersQuestion) Users { return s.usersHere(q.Key, o.Auth.Viewer(q.User)) })
+	peers.Handle(o.Peers, rpcUsers, func(q usersRequest) Users { return s.localUsers(q.Key, o.Auth.Viewer(q.User)) })
 	return s
 }
 
@@ -73,14 +73,14 @@ const (
 	stateDenied    = "denied"    // its requests lack a permission, or an intention denies one of its subscriptions
 	stateEmpty     = "empty"     // a subscribed service has no serving instance
 	stateUnhealthy = "unhealthy" // a registered instance is unhealthy
-	stateOff       = "off"       // a registered instance is disabled or has weight 0
+	stateDisabled  = "off"       // a registered instance is disabled or has weight 0
 	stateOK        = "ok"
 	stateReads     = "reads" // it reads configs without listening for changes
 )
 
 // stateRank returns the sort key of a state. Worse states have lower keys.
-func rank(state string) int {
-	return slices.Index([]string{stateDenied, listeners.Behind, listeners.Missing, stateUnhealthy, stateEmpty, stateOff, listeners.Gray, stateOK, stateReads}, state)
+func stateRank(state string) int {
+	return slices.Index([]string{stateDenied, listeners.Behind, listeners.Missing, stateUnhealthy, stateEmpty, stateDisabled, listeners.Gray, stateOK, stateReads}, state)
 }
 
 // Client is an application at an IP address.
@@ -130,20 +130,20 @@ type Use struct {
 	State     string `json:"state"`
 }
 
-func (c *Client) worsen(state string) {
-	if state != c.State && rank(state) < rank(c.State) {
+func (c *Client) escalateState(state string) {
+	if state != c.State && stateRank(state) < stateRank(c.State) {
 		c.State = state
 	}
 }
 
-func (c *Client) fits(text service.Search) bool {
+func (c *Client) matches(text service.Search) bool {
 	return text.Match(c.IP) || text.Match(c.App) || text.Match(c.Service)
 }
 
 // mergeFrom adds x, another partial record of the same client, to c.
-func (c *Client) absorb(x *Client) {
-	c.worsen(x.State)
-	c.noteDenial(x.Denial)
+func (c *Client) mergeFrom(x *Client) {
+	c.escalateState(x.State)
+	c.mergeDenial(x.Denial)
 	c.Hidden = c.Hidden && x.Hidden
 	c.Service, c.Agent, c.Seen, c.Within = cmp.Or(c.Service, x.Service), cmp.Or(c.Agent, x.Agent), max(c.Seen, x.Seen), c.Within || x.Within
 	c.Registers, c.Subscribes, c.Listens, c.Reads = c.Registers+x.Registers, c.Subscribes+x.Subscribes, c.Listens+x.Listens, max(c.Reads, x.Reads)
@@ -154,8 +154,8 @@ func (c *Client) absorb(x *Client) {
 	}
 }
 
-func compare(a, b *Client) int {
-	return cmp.Or(rank(a.State)-rank(b.State), cmp.Compare(cmp.Or(a.App, a.Service), cmp.Or(b.App, b.Service)), service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.App, b.App))
+func compareClients(a, b *Client) int {
+	return cmp.Or(stateRank(a.State)-stateRank(b.State), cmp.Compare(cmp.Or(a.App, a.Service), cmp.Or(b.App, b.Service)), service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.App, b.App))
 }
 
 // identity is the map key of a client.
@@ -176,11 +176,11 @@ func identify(ip, app string) identity {
 // mergeParts combines partial records into sorted clients. SDKs send their application name only in
 // some requests, so an unnamed part is assigned to the application at its address if there is
 // exactly one.
-func merge(parts []*Client) []*Client {
+func mergeParts(parts []*Client) []*Client {
 	all, apps := map[identity]*Client{}, map[string][]*Client{}
 	for _, p := range parts {
 		if known := all[identity{ip: p.IP, app: p.App}]; known != nil {
-			known.absorb(p)
+			known.mergeFrom(p)
 			continue
 		}
 		if all[identity{ip: p.IP, app: p.App}] = p; p.App != "" {
@@ -188,16 +188,16 @@ func merge(parts []*Client) []*Client {
 		}
 	}
 	for ip, named := range apps {
-		if nameless := all[identity{ip: ip}]; nameless != nil && len(named) == 1 {
-			named[0].absorb(nameless)
+		if unnamed := all[identity{ip: ip}]; unnamed != nil && len(named) == 1 {
+			named[0].mergeFrom(unnamed)
 			delete(all, identity{ip: ip})
 		}
 	}
-	return slices.SortedFunc(maps.Values(all), compare)
+	return slices.SortedFunc(maps.Values(all), compareClients)
 }
 
 // clientsRequest requests a node's partial client records.
-type question struct {
+type clientsRequest struct {
 	User      *string `json:"user,omitempty"`      // the viewer; nil sees everything
 	Namespace string  `json:"namespace,omitempty"` // "" means all
 	Text      string  `json:"text,omitempty"`
@@ -216,21 +216,21 @@ type Found struct {
 
 // collectClients queries all nodes and merges the results. It loads only the first n of this node's
 // plain addresses, as defined by naming.Roll.
-func (s *Service) gather(ctx context.Context, q question, n int, who auth.Viewer) (f Found) {
+func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, who auth.Viewer) (f Found) {
 	q.User, q.NamespaceIDs = who.User, s.namespaceIDs(ctx, who)
 	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: who}, First: n, Text: service.SearchFor(q.Text)}
-	var elsewhere []*Client
-	f.Nodes = peers.Ask(ctx, s.o.Peers, askClients, q, func(more peers.Rows[*Client]) {
-		elsewhere, f.Truncated = append(elsewhere, more.Rows...), f.Truncated || more.Total > len(more.Rows)
+	var remote []*Client
+	f.Nodes = peers.Ask(ctx, s.o.Peers, rpcClients, q, func(more peers.Rows[*Client]) {
+		remote, f.Truncated = append(remote, more.Rows...), f.Truncated || more.Total > len(more.Rows)
 	})
-	for _, c := range elsewhere {
+	for _, c := range remote {
 		roll.Also = append(roll.Also, c.IP)
 	}
-	parts, more := s.here(&q, roll)
-	if parts = append(parts, elsewhere...); roll.Text.Blank() { // with a search, the omitted clients do not match
+	parts, more := s.localClients(&q, roll)
+	if parts = append(parts, remote...); roll.Text.Blank() { // with a search, the omitted clients do not match
 		f.More = more
 	}
-	f.Clients = slices.DeleteFunc(merge(separateDenials(parts)), func(c *Client) bool { return c.Hidden })
+	f.Clients = slices.DeleteFunc(mergeParts(separateDenials(parts)), func(c *Client) bool { return c.Hidden })
 	return f
 }
 
@@ -244,8 +244,8 @@ func (s *Service) List(ctx context.Context, namespace, text string, who auth.Vie
 // First is like List, but guarantees only the first n clients. Later clients may be omitted and
 // counted in Found.More.
 func (s *Service) First(ctx context.Context, namespace, text string, n int, who auth.Viewer) Found {
-	f, search := s.gather(ctx, question{Namespace: namespace, Text: text}, n, who), service.SearchFor(text)
-	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.fits(search) })
+	f, search := s.collectClients(ctx, clientsRequest{Namespace: namespace, Text: text}, n, who), service.SearchFor(text)
+	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.matches(search) })
 	for _, c := range f.Clients {
 		c.Within = false
 	}
@@ -270,9 +270,9 @@ func (s *Service) setNames(who auth.Viewer, clients ...*Client) {
 // is empty, One prefers the unnamed client at the address, and otherwise returns the first client
 // there.
 func (s *Service) One(ctx context.Context, name, app string, who auth.Viewer) (*Client, []peers.Answer, error) {
-	f := s.gather(ctx, question{Only: name}, 0, who)
+	f := s.collectClients(ctx, clientsRequest{Only: name}, 0, who)
 	if len(f.Clients) > 0 && f.Clients[0].IP != name { // name is a client ID, which not every node can resolve
-		f = s.gather(ctx, question{Only: f.Clients[0].IP}, 0, who)
+		f = s.collectClients(ctx, clientsRequest{Only: f.Clients[0].IP}, 0, who)
 	}
 	app = identify("", app).app
 	at := slices.IndexFunc(f.Clients, func(c *Client) bool {
@@ -285,22 +285,22 @@ func (s *Service) One(ctx context.Context, name, app string, who auth.Viewer) (*
 		return nil, nil, service.Errorf(service.NotFound, "client not found; it may have stopped or changed its address, so look for it under Clients in the console")
 	}
 	c := f.Clients[max(at, 0)]
-	s.tidy(c, who)
+	s.normalizeDetail(c, who)
 	s.setNames(who, c)
 	return c, f.Nodes, nil
 }
 
 // normalizeDetail deduplicates a client's detail rows, retaining the worst state of each, sorts
 // them worst first, and recomputes the counts.
-func (s *Service) tidy(c *Client, who auth.Viewer) {
+func (s *Service) normalizeDetail(c *Client, who auth.Viewer) {
 	d := c.Detail
 	useState := func(u Use) string { return u.State }
 	useName := func(a, b Use) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace),
 			service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Port, b.Port))
 	}
-	d.Instances, d.Subscriptions = eachOnce(d.Instances, useState, useName), eachOnce(d.Subscriptions, useState, useName)
-	d.Configs = eachOnce(d.Configs, func(r listeners.Row) string { return stateOf(&r.Line) }, func(a, b listeners.Row) int {
+	d.Instances, d.Subscriptions = dedupeByWorstState(d.Instances, useState, useName), dedupeByWorstState(d.Subscriptions, useState, useName)
+	d.Configs = dedupeByWorstState(d.Configs, func(r listeners.Row) string { return listenerState(&r.Line) }, func(a, b listeners.Row) int {
 		return cmp.Or(cmp.Compare(a.DataID, b.DataID), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace))
 	})
 	c.Registers, c.Subscribes, c.Listens, c.Reads, c.Within = len(d.Instances), len(d.Subscriptions), 0, 0, false
@@ -317,8 +317,8 @@ func (s *Service) tidy(c *Client, who auth.Viewer) {
 	}
 }
 
-func eachOnce[T any](all []T, state func(T) string, name func(a, b T) int) []T {
-	worse := func(a, b T) int { return rank(state(a)) - rank(state(b)) }
+func dedupeByWorstState[T any](all []T, state func(T) string, name func(a, b T) int) []T {
+	worse := func(a, b T) int { return stateRank(state(a)) - stateRank(state(b)) }
 	slices.SortFunc(all, func(a, b T) int { return cmp.Or(name(a, b), worse(a, b)) })
 	all = slices.CompactFunc(all, func(a, b T) bool { return name(a, b) == 0 })
 	slices.SortStableFunc(all, worse)
@@ -326,7 +326,7 @@ func eachOnce[T any](all []T, state func(T) string, name func(a, b T) int) []T {
 }
 
 // listenerState returns the client state that a listener implies.
-func stateOf(l *listeners.Line) string {
+func listenerState(l *listeners.Line) string {
 	if l.State == listeners.Current || l.Optional {
 		return stateOK
 	}

@@ -23,7 +23,7 @@ import (
 
 // startCluster starts two nodes with clients in several states, and returns the first node's
 // Service.
-func start(t *testing.T) (*st.Cluster, *fleet.Service) {
+func startCluster(t *testing.T) (*st.Cluster, *fleet.Service) {
 	t.Helper()
 	c, log := st.New(t, 2), slog.New(slog.DiscardHandler)
 	gate, err := intention.NewGate(t.Context(), servicedoc.Store{DB: c.DB, Write: c.DB.Apply, Log: log}, func(naming.Key) {})
@@ -55,7 +55,7 @@ func start(t *testing.T) (*st.Cluster, *fleet.Service) {
 func TestOneRowForEachApplicationAndAddress(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, s := start(t)
+		c, s := startCluster(t)
 		list := func(namespace, text string, who auth.Viewer) string {
 			return st.Join(s.List(t.Context(), namespace, text, who).Clients, func(c *fleet.Client) string { return c.App + "@" + c.IP + " " + c.State })
 		}
@@ -63,23 +63,23 @@ func TestOneRowForEachApplicationAndAddress(t *testing.T) {
 		st.Equal(t, "by its name", list("", "CART", auth.Viewer{}), "cart@10.1.0.1 behind")
 		st.Equal(t, "another namespace", list("dev", "", auth.Viewer{}), "")
 		st.Equal(t, "a member", list("", "", c.User("r", "prod:*:*")), "cart@10.1.0.1 behind, @10.1.0.3 ok, report@10.1.0.4 reads")
-		stranger := c.User("r", "dev:*:*")
-		st.Equal(t, "a stranger", list("", "", stranger), "")
+		outsideUser := c.User("r", "dev:*:*")
+		st.Equal(t, "a stranger", list("", "", outsideUser), "")
 
 		for _, name := range []string{"10.1.0.1", "c1"} {
 			one, _, err := s.One(t.Context(), name, "", auth.Viewer{})
 			st.Must(t, err)
 			st.Equal(t, name, fmt.Sprint(one.App, one.Nodes, one.Listens, one.Detail.Subscriptions), "cart[10.0.0.0:8848 10.0.0.1:8848] 1 [{prod G stock  0 empty}]")
-			_, _, err = s.One(t.Context(), name, "", stranger)
+			_, _, err = s.One(t.Context(), name, "", outsideUser)
 			st.Refused(t, name, err, service.NotFound)
 		}
 	})
 }
 
-func TestUsersOfAConfig(t *testing.T) {
+func TestConfigUsersAndNearMisses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, s := start(t)
+		c, s := startCluster(t)
 		got := s.UsersOf(t.Context(), st.Config("prod", "cart.yaml"), auth.Viewer{})
 		st.Equal(t, "users", st.Join(got.Items, func(u fleet.User) string { return fmt.Sprint(u.App+"@"+u.IP+" ", u.Listens, u.Reads) }),
 			"report@10.1.0.4 false 2, @10.1.0.3 true 1, @10.1.0.1 true 0")
@@ -88,13 +88,13 @@ func TestUsersOfAConfig(t *testing.T) {
 	})
 }
 
-func TestTheFirstClientsAreThoseOfTheWholeList(t *testing.T) {
+func TestFirstMatchesPrefixOfFullList(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, s := start(t)
+		c, s := startCluster(t)
 		r, viewers := rand.New(rand.NewPCG(4, 28)), c.Viewers()
 		row := func(c *fleet.Client) string { return fmt.Sprint(*c) }
-		left := 0
+		omitted := 0
 		for round := range 8 {
 			st.Stir(t.Context(), c.Nodes[0].Naming, r, 150, true)
 			st.Stir(t.Context(), c.Nodes[1].Naming, r, 10, false)
@@ -108,14 +108,14 @@ func TestTheFirstClientsAreThoseOfTheWholeList(t *testing.T) {
 					first := s.First(t.Context(), namespace, "", n, who)
 					st.Equal(t, what+": total", len(first.Clients)+first.More, len(all))
 					st.Equal(t, what, st.Join(first.Clients[:min(n, len(first.Clients))], row), st.Join(all[:min(n, len(all))], row))
-					left += first.More
+					omitted += first.More
 				}
 				for _, text := range []string{"s1", "10.0"} {
 					st.Equal(t, what+text, st.Join(s.First(t.Context(), namespace, text, 1, who).Clients, row), st.Join(s.List(t.Context(), namespace, text, who).Clients, row))
 				}
 			}
 		}
-		if left == 0 {
+		if omitted == 0 {
 			t.Error("no client was ever left out")
 		}
 	})

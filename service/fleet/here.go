@@ -17,25 +17,25 @@ import (
 
 // readerTTL is how long a client is listed after a config read. A client that only reads gives no
 // other sign of life.
-const readers = 24 * time.Hour
+const readerTTL = 24 * time.Hour
 
 // collector builds the partial client records of one node.
-type census struct {
+type collector struct {
 	Options
 
 	who       auth.Viewer
 	namespace string // "" means all
-	only      string // IP address to collect details for; "" collects all clients without details
+	onlyIP    string // IP address to collect details for; "" collects all clients without details
 
 	parts    map[identity]*Client
 	conns    map[string]*nodes.Client // keyed by both ID and socket address
-	services map[naming.Key]*offer
+	services map[naming.Key]*serviceState
 }
 
-func (s *Service) newCensus(q *question, who auth.Viewer) *census {
-	c := &census{
-		Options: s.o, who: who, namespace: q.Namespace, only: q.Only,
-		parts: map[identity]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*offer{},
+func (s *Service) newCollector(q *clientsRequest, who auth.Viewer) *collector {
+	c := &collector{
+		Options: s.o, who: who, namespace: q.Namespace, onlyIP: q.Only,
+		parts: map[identity]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*serviceState{},
 	}
 	all := s.o.Connections()
 	for i := range all {
@@ -46,11 +46,11 @@ func (s *Service) newCensus(q *question, who auth.Viewer) *census {
 
 // localClients returns this node's partial client records, and the number of plain addresses (see
 // naming.Roll) that it omitted.
-func (s *Service) here(q *question, roll naming.Roll) (parts []*Client, more int) {
-	c := s.newCensus(q, roll.Who)
+func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Client, more int) {
+	c := s.newCollector(q, roll.Who)
 	if c.Naming != nil {
 		if info, err := c.Naming.Client(q.Only); err == nil {
-			c.only = info.IP
+			c.onlyIP = info.IP
 		}
 	}
 	if c.Listeners != nil {
@@ -60,8 +60,8 @@ func (s *Service) here(q *question, roll naming.Roll) (parts []*Client, more int
 	var ids []string
 	switch {
 	case c.Naming == nil:
-	case c.only != "":
-		ids = c.Naming.ClientsAt(c.only, c.who)
+	case c.onlyIP != "":
+		ids = c.Naming.ClientsAt(c.onlyIP, c.who)
 	default:
 		for id := range c.parts {
 			roll.Also = append(roll.Also, id.ip)
@@ -69,22 +69,22 @@ func (s *Service) here(q *question, roll naming.Roll) (parts []*Client, more int
 		ids, more = c.Naming.Roll(&roll)
 	}
 	for _, id := range ids {
-		c.addRegistry(id)
+		c.addNamingClient(id)
 	}
 	return slices.Collect(maps.Values(c.parts)), more
 }
 
-func (c *census) concerns(ip string) bool { return c.only == "" || ip == c.only }
+func (c *collector) includesIP(ip string) bool { return c.onlyIP == "" || ip == c.onlyIP }
 
-func (c *census) seesService(k naming.Key) bool { return c.who.Sees(k.Resource()) }
+func (c *collector) seesService(k naming.Key) bool { return c.who.Sees(k.Resource()) }
 
-func (c *census) seesConfig(k config.Key) bool { return c.who.Sees(config.Resource(k)) }
+func (c *collector) seesConfig(k config.Key) bool { return c.who.Sees(config.Resource(k)) }
 
-func (c *census) part(id identity) *Client {
+func (c *collector) partFor(id identity) *Client {
 	p := c.parts[id]
 	if p == nil {
 		p = &Client{IP: id.ip, App: id.app, State: stateReads, Nodes: []string{c.Peers.Self()}}
-		if c.only != "" {
+		if c.onlyIP != "" {
 			p.Detail = &Detail{[]Connection{}, []Use{}, []Use{}, []listeners.Row{}}
 		}
 		c.parts[id] = p
@@ -94,24 +94,24 @@ func (c *census) part(id identity) *Client {
 
 // namingPart returns the part for a naming client, and maintains its Persistent flag. Persistent
 // instances never share a part with a denial.
-func (c *census) namingPart(id identity, persistent bool) *Client {
+func (c *collector) namingPart(id identity, persistent bool) *Client {
 	id.persistent = persistent && c.parts[id] != nil && c.parts[id].Denial != nil
 	isNew := c.parts[id] == nil
-	p := c.part(id)
+	p := c.partFor(id)
 	p.Persistent = persistent && (isNew || p.Persistent)
 	return p
 }
 
 // recordActivity records that p uses a namespace and has the given state there.
-func (c *census) note(p *Client, namespace, state string) {
-	p.worsen(state)
+func (c *collector) recordActivity(p *Client, namespace, state string) {
+	p.escalateState(state)
 	p.Hidden = false
 	p.Within = p.Within || c.namespace == "" || namespace == c.namespace
 }
 
 // addNamingClient adds a naming client's subscriptions and instances. It ignores a client that has
 // just disconnected.
-func (c *census) addRegistry(id string) {
+func (c *collector) addNamingClient(id string) {
 	info, err := c.Naming.Client(id)
 	if err != nil {
 		return
@@ -132,8 +132,8 @@ func (c *census) addRegistry(id string) {
 	}
 	for i := range subscribed {
 		k := subscribed[i].Key
-		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.offer(k).stateFor(id)}
-		c.note(p, k.Namespace, u.State)
+		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.lookupService(k).stateFor(id)}
+		c.recordActivity(p, k.Namespace, u.State)
 		if p.Subscribes++; p.Detail != nil {
 			p.Detail.Subscriptions = append(p.Detail.Subscriptions, u)
 		}
@@ -143,22 +143,22 @@ func (c *census) addRegistry(id string) {
 	}
 }
 
-func (c *census) addInstances(p *Client, id string) {
+func (c *collector) addInstances(p *Client, id string) {
 	var namespace string
-	var whole bool // the viewer sees all of namespace, so per-service checks are skipped
-	c.Naming.EachPublished(id, func(k *naming.Key, in *naming.Instance, sound bool) {
+	var seesAll bool // the viewer sees all of namespace, so per-service checks are skipped
+	c.Naming.EachPublished(id, func(k *naming.Key, in *naming.Instance, allServing bool) {
 		if k.Namespace != namespace {
 			namespace = k.Namespace
-			_, whole = c.who.SeesIn(namespace, auth.Naming)
+			_, seesAll = c.who.SeesIn(namespace, auth.Naming)
 		}
-		if !whole && !c.seesService(*k) {
+		if !seesAll && !c.seesService(*k) {
 			return
 		}
 		state := stateOK
-		if !sound {
-			state = cmp.Or(c.offer(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], stateOK)
+		if !allServing {
+			state = cmp.Or(c.lookupService(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], stateOK)
 		}
-		if c.note(p, k.Namespace, state); p.Service == "" {
+		if c.recordActivity(p, k.Namespace, state); p.Service == "" {
 			p.Service = k.Service
 		}
 		if p.Registers++; p.Detail != nil {
@@ -168,13 +168,13 @@ func (c *census) addInstances(p *Client, id string) {
 }
 
 // serviceState holds the facts about a service that determine the states of its clients.
-type offer struct {
+type serviceState struct {
 	empty  bool
 	faults map[naming.At]string // states of the instances that receive no traffic
 	denied map[string]bool      // keyed by subscriber ID
 }
 
-func (o *offer) stateFor(subscriber string) string {
+func (o *serviceState) stateFor(subscriber string) string {
 	switch {
 	case o.denied[subscriber]:
 		return stateDenied
@@ -185,18 +185,18 @@ func (o *offer) stateFor(subscriber string) string {
 	}
 }
 
-func (c *census) offer(k naming.Key) *offer {
+func (c *collector) lookupService(k naming.Key) *serviceState {
 	if o := c.services[k]; o != nil {
 		return o
 	}
 	v := c.Naming.View(k)
-	o := &offer{v.Serving() == 0, map[naming.At]string{}, map[string]bool{}}
+	o := &serviceState{v.Serving() == 0, map[naming.At]string{}, map[string]bool{}}
 	for _, in := range v.Instances {
 		switch at := (naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}); {
 		case !in.Healthy:
 			o.faults[at] = stateUnhealthy
 		case !in.Enabled || in.Weight <= 0:
-			o.faults[at] = stateOff
+			o.faults[at] = stateDisabled
 		}
 	}
 	if c.Intentions.Covers(k) {
@@ -207,7 +207,7 @@ func (c *census) offer(k naming.Key) *offer {
 }
 
 // addConfigs adds config listeners and clients that have recently read a config.
-func (c *census) addConfigs() {
+func (c *collector) addConfigs() {
 	type pair struct {
 		client identity
 		config config.Key
@@ -216,19 +216,19 @@ func (c *census) addConfigs() {
 	lines := c.Listeners.AllHere(c.seesConfig)
 	for i := range lines {
 		l := &lines[i]
-		if !c.concerns(l.IP) {
+		if !c.includesIP(l.IP) {
 			continue
 		}
 		id := identify(l.IP, l.App)
 		p := c.addLine(id, l)
-		p.Seen = max(p.Seen, c.heard(l, now))
+		p.Seen = max(p.Seen, c.lastSeen(l, now))
 		p.Within = p.Within || l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.who)
 		if !listened[pair{id, l.Key()}] {
 			p.Listens++
 		}
 		listened[pair{id, l.Key()}] = true
 	}
-	reads, _ := c.Usage.ReadsHere(now.Add(-readers), func(r *usage.Read) bool { return c.concerns(r.IP) })
+	reads, _ := c.Usage.ReadsHere(now.Add(-readerTTL), func(r *usage.Read) bool { return c.includesIP(r.IP) })
 	for _, r := range reads {
 		if id := identify(r.IP, r.App); !listened[pair{id, r.Key}] && c.seesConfig(r.Key) {
 			p := c.addLine(id, &listeners.Line{
@@ -239,9 +239,9 @@ func (c *census) addConfigs() {
 	}
 }
 
-func (c *census) addLine(id identity, l *listeners.Line) *Client {
-	p := c.part(id)
-	c.note(p, l.Namespace, stateOf(l))
+func (c *collector) addLine(id identity, l *listeners.Line) *Client {
+	p := c.partFor(id)
+	c.recordActivity(p, l.Namespace, listenerState(l))
 	if p.Agent = cmp.Or(p.Agent, l.Agent); p.Detail != nil {
 		p.Detail.Configs = append(p.Detail.Configs, listeners.Row{Line: *l})
 	}
@@ -250,7 +250,7 @@ func (c *census) addLine(id identity, l *listeners.Line) *Client {
 
 // lastSeen returns the time of a listener's last activity in Unix ms. A pending long poll counts as
 // current activity.
-func (c *census) heard(l *listeners.Line, now time.Time) int64 {
+func (c *collector) lastSeen(l *listeners.Line, now time.Time) int64 {
 	switch conn := c.conns[l.Address]; {
 	case conn != nil:
 		return conn.Active.UnixMilli()

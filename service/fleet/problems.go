@@ -58,7 +58,7 @@ func (s *Service) deniedClients(namespace string, who auth.Viewer) (all []Denied
 	if !s.o.Denials.Any() {
 		return nil
 	}
-	c := s.newCensus(&question{Namespace: namespace}, who)
+	c := s.newCollector(&clientsRequest{Namespace: namespace}, who)
 	c.addDenials(nil)
 	for _, p := range c.parts {
 		if p.Within && p.Denial.isOngoing() {
@@ -108,7 +108,7 @@ func (c *missingCache) get(source *listeners.Service) []listeners.Line {
 	defer c.mu.Unlock()
 	if now := time.Now(); !now.Before(c.expires) {
 		all := source.AllHere(func(config.Key) bool { return true })
-		all = slices.DeleteFunc(all, func(l listeners.Line) bool { return stateOf(&l) != listeners.Missing })
+		all = slices.DeleteFunc(all, func(l listeners.Line) bool { return listenerState(&l) != listeners.Missing })
 		c.lines, c.expires = append([]listeners.Line(nil), all...), now.Add(missingTTL) // the copy releases the other lines
 	}
 	return c.lines

@@ -35,7 +35,7 @@ type Users struct {
 	Nodes     []peers.Answer  `json:"nodes"`
 }
 
-type usersQuestion struct {
+type usersRequest struct {
 	User *string    `json:"user,omitempty"`
 	Key  config.Key `json:"key"`
 }
@@ -43,11 +43,11 @@ type usersQuestion struct {
 // UsersOf returns the clients of a config on all nodes. The caller must check that the viewer may
 // read the config.
 func (s *Service) UsersOf(ctx context.Context, k config.Key, who auth.Viewer) Users {
-	u := s.usersHere(k, who)
-	u.Nodes = peers.Ask(ctx, s.o.Peers, askUsers, usersQuestion{who.User, k}, func(more Users) {
+	u := s.localUsers(k, who)
+	u.Nodes = peers.Ask(ctx, s.o.Peers, rpcUsers, usersRequest{who.User, k}, func(more Users) {
 		u.Items, u.Misses, u.Truncated = append(u.Items, more.Items...), append(u.Misses, more.Misses...), u.Truncated || more.Truncated
 	})
-	u.settle(maxUsers)
+	u.normalize(maxUsers)
 	name := s.o.Usage.Namer(who)
 	for i := range u.Items {
 		u.Items[i].Name = name(u.Items[i].IP, u.Items[i].App)
@@ -58,7 +58,7 @@ func (s *Service) UsersOf(ctx context.Context, k config.Key, who auth.Viewer) Us
 	return u
 }
 
-func (s *Service) usersHere(k config.Key, who auth.Viewer) (u Users) {
+func (s *Service) localUsers(k config.Key, who auth.Viewer) (u Users) {
 	if s.o.Listeners == nil {
 		return u
 	}
@@ -71,12 +71,12 @@ func (s *Service) usersHere(k config.Key, who auth.Viewer) (u Users) {
 		u.Items = append(u.Items, User{App: r.App, IP: r.IP, Read: r.Last, Reads: r.Count})
 	}
 	u.Misses, u.Truncated = s.o.Listeners.MissesHere(k, who), full
-	u.settle(peers.MaxRows)
+	u.normalize(peers.MaxRows)
 	return u
 }
 
 // normalize merges the rows of each client, sorts both lists, and truncates them to limit rows.
-func (u *Users) settle(most int) {
+func (u *Users) normalize(limit int) {
 	at, items := map[identity]int{}, []User{}
 	for _, x := range u.Items {
 		id := identify(x.IP, x.App)
@@ -94,7 +94,7 @@ func (u *Users) settle(most int) {
 	})
 	slices.SortFunc(items, compareUsers)
 	slices.SortFunc(misses, func(a, b listeners.Row) int { return listeners.Compare(a.Line, b.Line) })
-	u.Items, u.Misses, u.Truncated = items[:min(len(items), most)], misses[:min(len(misses), most)], u.Truncated || len(items) > most || len(misses) > most
+	u.Items, u.Misses, u.Truncated = items[:min(len(items), limit)], misses[:min(len(misses), limit)], u.Truncated || len(items) > limit || len(misses) > limit
 }
 
 func compareUsers(a, b User) int {

@@ -39,13 +39,13 @@ func (s *Service) CountsOf(keys []config.Key) Counts {
 
 // countsRequest requests a node's listener counts for Keys. If Keys is empty, it requests the
 // counts of all configs in Config's namespace.
-type countsQuestion struct {
+type countsRequest struct {
 	Config config.Key   `json:"config"`
 	Keys   []config.Key `json:"keys,omitempty"`
 }
 
 // configCounts holds the listener counts of one config.
-type listenedTo struct {
+type configCounts struct {
 	Key    config.Key `json:"key"`
 	All    int        `json:"all"`
 	Behind int        `json:"behind"`
@@ -54,7 +54,7 @@ type listenedTo struct {
 // AddOthers adds the other nodes' listener counts for keys to n. If keys is empty, it adds the
 // counts of all configs in the namespace. It returns which nodes responded.
 func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys []config.Key) []peers.Answer {
-	return peers.Ask(ctx, s.peers, askCounts, countsQuestion{config.Key{Tenant: tenant}, keys}, func(more []listenedTo) {
+	return peers.Ask(ctx, s.peers, rpcCounts, countsRequest{config.Key{Tenant: tenant}, keys}, func(more []configCounts) {
 		for _, x := range more {
 			n.All[x.Key] += x.All
 			n.Behind[x.Key] += x.Behind
@@ -63,8 +63,8 @@ func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys [
 }
 
 // countsFor handles a countsRequest.
-func (s *Service) countsFor(tenant string, keys []config.Key) []listenedTo {
-	n, out := s.CountsOf(keys), []listenedTo{}
+func (s *Service) countsFor(tenant string, keys []config.Key) []configCounts {
+	n, out := s.CountsOf(keys), []configCounts{}
 	if len(keys) == 0 {
 		n = s.CountsHere()
 		for k := range n.All {
@@ -75,7 +75,7 @@ func (s *Service) countsFor(tenant string, keys []config.Key) []listenedTo {
 	}
 	for _, k := range keys {
 		if n.All[k] > 0 {
-			out = append(out, listenedTo{k, n.All[k], n.Behind[k]})
+			out = append(out, configCounts{k, n.All[k], n.Behind[k]})
 		}
 	}
 	return out

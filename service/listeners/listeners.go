@@ -28,7 +28,7 @@ const Trouble = "trouble"
 
 // stateForVersion returns the state of an up-to-date client that is served c. A nil c means that
 // the config does not exist.
-func stateWith(c *config.Copy) string {
+func stateForVersion(c *config.Copy) string {
 	switch {
 	case c == nil:
 		return Missing
@@ -41,11 +41,11 @@ func stateWith(c *config.Copy) string {
 
 // Peer RPC names.
 const (
-	askListeners = "listeners" // listeners of one config
-	askLists     = "lists"     // listeners of all configs
-	askCounts    = "counts"
-	askWatched   = "watched" // configs that one address listens to
-	askRepush    = "repush"
+	rpcListeners = "listeners" // listeners of one config
+	rpcList      = "lists"     // listeners of all configs
+	rpcCounts    = "counts"
+	rpcWatched   = "watched" // configs that one address listens to
+	rpcRepush    = "repush"
 )
 
 // Service reports the clients that listen to configs.
@@ -59,14 +59,14 @@ type Service struct {
 // serving.
 func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
 	s := &Service{configs: c, peers: p}
-	peers.Handle(p, askListeners, func(q configQuestion) []Line { return s.Here(q.Config) })
-	peers.Handle(p, askLists, func(q listsQuestion) peers.Rows[Line] {
-		return s.listHere(&q.Listeners, users.Viewer(q.User), peers.Bounded(q.Rows))
+	peers.Handle(p, rpcListeners, func(q listenersRequest) []Line { return s.Here(q.Config) })
+	peers.Handle(p, rpcList, func(q listRequest) peers.Rows[Line] {
+		return s.listLocal(&q.Listeners, users.Viewer(q.User), peers.Bounded(q.Rows))
 	})
-	peers.Handle(p, askCounts, func(q countsQuestion) []listenedTo { return s.countsFor(q.Config.Tenant, q.Keys) })
-	peers.Handle(p, askWatched, func(q watchedQuestion) []Watched { return s.WatchedHere(q.IP) })
-	peers.Handle(p, askRepush, func(q repushQuestion) []Repushed { return s.repushHere(q.Config, q.Tell) })
-	peers.Handle(p, askRollouts, s.rolloutsHere)
+	peers.Handle(p, rpcCounts, func(q countsRequest) []configCounts { return s.countsFor(q.Config.Tenant, q.Keys) })
+	peers.Handle(p, rpcWatched, func(q watchedRequest) []Watched { return s.WatchedHere(q.IP) })
+	peers.Handle(p, rpcRepush, func(q repushRequest) []Repushed { return s.repushLocal(q.Config, q.Tell) })
+	peers.Handle(p, rpcRollouts, s.localRollouts)
 	return s
 }
 
@@ -123,7 +123,7 @@ func (l *Line) Polls() bool { return l.Transport == transportPoll }
 // transportPoll is the transport of HTTP long-polling clients.
 const transportPoll = "poll"
 
-func (s *Service) line(k config.Key, c *config.Client) Line {
+func (s *Service) newLine(k config.Key, c *config.Client) Line {
 	return Line{
 		Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, Address: c.Address, IP: c.IP, App: c.App, Agent: c.Agent, Tag: c.Tag,
 		Transport: cmp.Or(c.Transport, transportPoll), Node: s.peers.Self(), Labels: c.Labels,
@@ -154,8 +154,8 @@ func (s *Service) Here(k config.Key) []Line {
 		if c.Transport != "" { // a connection may listen under both names of the public namespace
 			listed[c.Address] = true
 		}
-		line, v := s.line(k, c), it.View(w.Viewer)
-		line.MD5, line.State = w.MD5, stateWith(v)
+		line, v := s.newLine(k, c), it.View(w.Viewer)
+		line.MD5, line.State = w.MD5, stateForVersion(v)
 		if v != nil {
 			line.Since = v.Modified
 		}
@@ -165,7 +165,7 @@ func (s *Service) Here(k config.Key) []Line {
 }
 
 func (s *Service) outdatedLine(l *config.Lag) Line {
-	line := s.line(l.Key, &l.Client)
+	line := s.newLine(l.Key, &l.Client)
 	line.MD5, line.State, line.Since = l.MD5, Behind, l.Since.UnixMilli()
 	return line
 }
@@ -179,14 +179,14 @@ func (s *Service) OutdatedHere() (out []Line) {
 }
 
 // listenersRequest requests a node's listeners of a config.
-type configQuestion struct {
+type listenersRequest struct {
 	Config config.Key `json:"config"`
 }
 
 // Of returns a config's listeners on all nodes, outdated ones first, and which nodes responded.
 func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes []peers.Answer) {
 	lines = s.Here(k)
-	nodes = peers.Ask(ctx, s.peers, askListeners, configQuestion{k}, func(more []Line) { lines = append(lines, more...) })
+	nodes = peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) { lines = append(lines, more...) })
 	slices.SortStableFunc(lines, func(x, y Line) int {
 		rank := func(l *Line) int {
 			if l.State == Behind {
@@ -208,7 +208,7 @@ type Filter struct {
 }
 
 // listRequest requests a node's first Rows listeners that match a filter.
-type listsQuestion struct {
+type listRequest struct {
 	User      *string `json:"user,omitempty"` // the viewer; nil sees everything
 	Listeners Filter  `json:"listeners"`
 	Rows      int     `json:"rows"`
@@ -217,20 +217,20 @@ type listsQuestion struct {
 // List returns up to rows matching listeners from each node, and which nodes responded. Each node
 // selects its first rows in the order of Compare.
 func (s *Service) List(ctx context.Context, f Filter, who auth.Viewer, rows int) (peers.Rows[Line], []peers.Answer) {
-	all := s.listHere(&f, who, rows)
-	nodes := peers.Ask(ctx, s.peers, askLists, listsQuestion{who.User, f, rows}, all.Add)
+	all := s.listLocal(&f, who, rows)
+	nodes := peers.Ask(ctx, s.peers, rpcList, listRequest{who.User, f, rows}, all.Add)
 	return all, nodes
 }
 
-func (s *Service) listHere(f *Filter, who auth.Viewer, rows int) (out peers.Rows[Line]) {
+func (s *Service) listLocal(f *Filter, who auth.Viewer, rows int) (out peers.Rows[Line]) {
 	ip, text := service.SearchFor(f.IP), service.SearchFor(f.Text)
 	within := func(k config.Key) bool { return f.Namespace == nil || k.Tenant == *f.Namespace }
 	out.Rows = slices.DeleteFunc(s.AllHere(func(k config.Key) bool { return (within(k) || f.State == Trouble) && who.Sees(config.Resource(k)) }), func(l Line) bool {
-		fits := f.State == "" || f.State == l.State
+		matches := f.State == "" || f.State == l.State
 		if f.State == Trouble {
-			fits = l.Troubled() && (within(l.Key()) || s.Wants(&l, *f.Namespace, who))
+			matches = l.Troubled() && (within(l.Key()) || s.Wants(&l, *f.Namespace, who))
 		}
-		return !fits || !ip.Match(l.IP) || !slices.ContainsFunc([]string{l.DataID, l.Group, l.App, l.Address, l.IP}, text.Match)
+		return !matches || !ip.Match(l.IP) || !slices.ContainsFunc([]string{l.DataID, l.Group, l.App, l.Address, l.IP}, text.Match)
 	})
 	out.Total = len(out.Rows)
 	out.Rows = service.Window(out.Rows, 0, rows, Compare)
@@ -279,7 +279,7 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 		k.Group = defaultGroup
 	}
 	m := s.WatchersHere(k)
-	peers.Ask(ctx, s.peers, askListeners, configQuestion{k}, func(more []Line) {
+	peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) {
 		for i := range more {
 			if l := &more[i]; l.State != Behind { // a client that is fetching is not currently listening
 				m[l.IP] = l.MD5
@@ -290,7 +290,7 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 }
 
 // watchedRequest requests the configs that an IP address listens to on a node.
-type watchedQuestion struct {
+type watchedRequest struct {
 	IP string `json:"ip"`
 }
 
@@ -312,7 +312,7 @@ func (s *Service) WatchedHere(ip string) []Watched {
 // WatchedBy is like WatchedHere for all nodes that respond.
 func (s *Service) WatchedBy(ctx context.Context, ip string) []Watched {
 	all := s.WatchedHere(ip)
-	peers.Ask(ctx, s.peers, askWatched, watchedQuestion{ip}, func(more []Watched) { all = append(all, more...) })
+	peers.Ask(ctx, s.peers, rpcWatched, watchedRequest{ip}, func(more []Watched) { all = append(all, more...) })
 	return all
 }
 
@@ -342,7 +342,7 @@ func (s *Service) Listened(who auth.Viewer, ip string) []Listened {
 	}
 	cache := s.configs.Cache()
 	for _, w := range cache.WatchedBy(ip) {
-		add(w.Key, w.MD5, stateWith(cache.Get(w.Key).View(w.Viewer)))
+		add(w.Key, w.MD5, stateForVersion(cache.Get(w.Key).View(w.Viewer)))
 	}
 	return out
 }

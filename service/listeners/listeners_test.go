@@ -14,7 +14,7 @@ var app, db = servicetest.Config("dev", "app"), servicetest.Config("prod", "db")
 
 // addListeners adds a current, an outdated and a canary listener of app. The canary listener also
 // listens to db.
-func listen(t *testing.T, c *servicetest.Cluster) {
+func addListeners(t *testing.T, c *servicetest.Cluster) {
 	t.Helper()
 	c.Start()
 	a, b := c.Nodes[0], c.Nodes[1]
@@ -32,7 +32,7 @@ func TestListenersOfAllNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 2)
-		listen(t, c)
+		addListeners(t, c)
 		n, ctx := c.Nodes[0], t.Context()
 		lines, _ := n.Listeners.Of(ctx, app)
 		servicetest.Equal(t, "lines", servicetest.Join(lines, func(l listeners.Line) string { return l.IP + " " + l.State + " " + l.Node }),
@@ -48,11 +48,11 @@ func TestListenersOfAllNodes(t *testing.T) {
 	})
 }
 
-func TestList(t *testing.T) {
+func TestListFilters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 2)
-		listen(t, c)
+		addListeners(t, c)
 		for name, x := range map[string]struct {
 			filter listeners.Filter
 			who    auth.Viewer
@@ -79,7 +79,7 @@ func TestRepush(t *testing.T) {
 		c := servicetest.New(t, 2)
 		c.Start()
 		a, b := c.Nodes[0], c.Nodes[1]
-		here, there, other := a.Listen(app, "10.1.0.1"), b.Listen(app, "10.1.0.2"), b.Listen(app, "10.1.0.3")
+		local, remote, other := a.Listen(app, "10.1.0.1"), b.Listen(app, "10.1.0.2"), b.Listen(app, "10.1.0.3")
 		got := a.Listeners.Repush(t.Context(), app, []string{"10.1.0.9:1000", "10.1.0.2:1000", "10.1.0.1:1000"})
 		servicetest.Equal(t, "results", got.Results, []listeners.Repushed{
 			{Address: "10.1.0.1:1000", Node: a.Address, Result: "told"},
@@ -87,6 +87,6 @@ func TestRepush(t *testing.T) {
 			{Address: "10.1.0.9:1000", Result: "absent"},
 		})
 		synctest.Wait()
-		servicetest.Equal(t, "notifications", []int{here.Notified, there.Notified, other.Notified, got.Told}, []int{1, 1, 0, 2})
+		servicetest.Equal(t, "notifications", []int{local.Notified, remote.Notified, other.Notified, got.Told}, []int{1, 1, 0, 2})
 	})
 }

@@ -28,26 +28,26 @@ type Row struct {
 
 // Limits on the search for similar names.
 const (
-	maxNear   = 5   // suggestions per missing config
-	maxSought = 100 // missing configs looked up per response
-	minSlip   = 4   // minimum name length in bytes for typo matching
+	maxSuggestions = 5   // suggestions per missing config
+	maxLookups     = 100 // missing configs looked up per response
+	minTypoLength  = 4   // minimum name length in bytes for typo matching
 )
 
 // configName is a config key with its precomputed stem.
-type name struct {
+type configName struct {
 	config.Key
 
 	stem string
 }
 
-func nameOf(k config.Key) name { return name{k, stemOf(k.DataID)} }
+func newConfigName(k config.Key) configName { return configName{k, stemOf(k.DataID)} }
 
 // stemOf returns a data ID in lowercase, without a known file extension.
 func stemOf(dataID string) string {
 	lower := strings.ToLower(strings.TrimSpace(dataID))
-	switch ending := path.Ext(lower); ending {
+	switch extension := path.Ext(lower); extension {
 	case ".yaml", ".yml", ".properties", ".json", ".xml", ".toml", ".txt", ".text", ".conf", ".ini", ".html":
-		return strings.TrimSuffix(lower, ending)
+		return strings.TrimSuffix(lower, extension)
 	default:
 		return lower
 	}
@@ -55,14 +55,14 @@ func stemOf(dataID string) string {
 
 // differsByTypo reports whether a and b differ by one wrong, missing or extra byte, or by one
 // transposition.
-func slip(a, b string) bool {
+func differsByTypo(a, b string) bool {
 	if len(a) < len(b) {
 		a, b = b, a
 	}
-	if len(a) < minSlip || len(a)-len(b) > 1 {
+	if len(a) < minTypoLength || len(a)-len(b) > 1 {
 		return false
 	}
-	i := common(a, b)
+	i := commonPrefixLen(a, b)
 	switch {
 	case len(a) > len(b):
 		return a[i+1:] == b[i:]
@@ -74,7 +74,7 @@ func slip(a, b string) bool {
 }
 
 // commonPrefixLen returns the length of the common prefix of a and b in bytes.
-func common(a, b string) (n int) {
+func commonPrefixLen(a, b string) (n int) {
 	for n < len(a) && n < len(b) && a[n] == b[n] {
 		n++
 	}
@@ -83,18 +83,18 @@ func common(a, b string) (n int) {
 
 // differences lists the ways in which two names differ. It returns nil if they are equal or not
 // similar.
-func differences(a, b *name) (out []string) {
-	spelled := ""
+func differences(a, b *configName) (out []string) {
+	nameDifference := ""
 	switch {
-	case a.stem != b.stem && !slip(a.stem, b.stem) && !slip(a.DataID, b.DataID):
+	case a.stem != b.stem && !differsByTypo(a.stem, b.stem) && !differsByTypo(a.DataID, b.DataID):
 		return nil
 	case a.DataID == b.DataID:
 	case strings.EqualFold(a.DataID, b.DataID):
-		spelled = "case"
+		nameDifference = "case"
 	case a.stem == b.stem:
-		spelled = "ending"
+		nameDifference = "ending"
 	default:
-		spelled = "spelling"
+		nameDifference = "spelling"
 	}
 	if a.Tenant != b.Tenant {
 		out = append(out, "namespace")
@@ -102,50 +102,50 @@ func differences(a, b *name) (out []string) {
 	if a.Group != b.Group {
 		out = append(out, "group")
 	}
-	if spelled == "" {
+	if nameDifference == "" {
 		return out
 	}
-	if len(out) == 2 && spelled != "case" { // the namespace, group and name all differ
+	if len(out) == 2 && nameDifference != "case" { // the namespace, group and name all differ
 		return nil
 	}
-	return append(out, spelled)
+	return append(out, nameDifference)
 }
 
-func nearOf(k config.Key, differs []string) Near {
+func newNear(k config.Key, differs []string) Near {
 	return Near{service.NamespaceID(k.Tenant), k.Group, k.DataID, differs}
 }
 
 // NearNames returns a function that suggests similarly named configs that who may see, most likely
 // first. The function reads all config names once, so use it for only one response.
 func NearNames(cache *config.Cache, who auth.Viewer) func(config.Key) []Near {
-	var all []name
+	var all []configName
 	found := map[config.Key][]Near{}
 	return func(k config.Key) []Near {
-		if near, ok := found[k]; ok || len(found) >= maxSought {
+		if near, ok := found[k]; ok || len(found) >= maxLookups {
 			return near
 		}
 		if len(found) == 0 {
 			for _, other := range cache.Keys(func(config.Key) bool { return true }) {
-				all = append(all, nameOf(other))
+				all = append(all, newConfigName(other))
 			}
 		}
-		found[k] = nearAmong(all, nameOf(k), who)
+		found[k] = findSimilar(all, newConfigName(k), who)
 		return found[k]
 	}
 }
 
-func nearAmong(all []name, asked name, who auth.Viewer) (near []Near) {
+func findSimilar(all []configName, requested configName, who auth.Viewer) (near []Near) {
 	for i := range all {
-		if differs := differences(&asked, &all[i]); differs != nil && who.Sees(config.Resource(all[i].Key)) {
-			near = append(near, nearOf(all[i].Key, differs))
+		if differs := differences(&requested, &all[i]); differs != nil && who.Sees(config.Resource(all[i].Key)) {
+			near = append(near, newNear(all[i].Key, differs))
 		}
 	}
 	// A client that requests "production" more likely means "prod" than "dev".
-	likeness := func(n Near) int { return common(n.Namespace, service.NamespaceID(asked.Tenant)) }
+	similarity := func(n Near) int { return commonPrefixLen(n.Namespace, service.NamespaceID(requested.Tenant)) }
 	slices.SortFunc(near, func(a, b Near) int {
-		return cmp.Or(len(a.Differs)-len(b.Differs), likeness(b)-likeness(a), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.DataID, b.DataID))
+		return cmp.Or(len(a.Differs)-len(b.Differs), similarity(b)-similarity(a), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.DataID, b.DataID))
 	})
-	return near[:min(len(near), maxNear)]
+	return near[:min(len(near), maxSuggestions)]
 }
 
 // WithNear sets the client names of lines, and adds similarly named configs to the lines whose
@@ -170,15 +170,15 @@ func (s *Service) Wants(l *Line, tenant string, who auth.Viewer) bool {
 
 // MissesHere returns this node's listeners of missing configs whose names are similar to k.
 func (s *Service) MissesHere(k config.Key, who auth.Viewer) (out []Row) {
-	wanted := nameOf(k)
+	wanted := newConfigName(k)
 	for other := range s.configs.Cache().Watching() {
-		differs := differences(new(nameOf(other)), &wanted)
+		differs := differences(new(newConfigName(other)), &wanted)
 		if differs == nil || !who.Sees(config.Resource(other)) {
 			continue
 		}
 		for _, l := range s.Here(other) {
 			if l.State == Missing {
-				out = append(out, Row{l, []Near{nearOf(k, differs)}})
+				out = append(out, Row{l, []Near{newNear(k, differs)}})
 			}
 		}
 	}

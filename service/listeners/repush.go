@@ -11,9 +11,9 @@ import (
 
 // Results of pushing a config to a connection again.
 const (
-	repushTold   = "told"   // the notification was sent, or the long poll is being completed
-	repushLater  = "later"  // the long poll completes only at its timeout
-	repushAbsent = "absent" // the client is not listening; it gets the content when it resumes
+	repushSent     = "told"   // the notification was sent, or the long poll is being completed
+	repushDeferred = "later"  // the long poll completes only at its timeout
+	repushAbsent   = "absent" // the client is not listening; it gets the content when it resumes
 )
 
 // Repushed is the result of Repush for one connection.
@@ -24,7 +24,7 @@ type Repushed struct {
 }
 
 // repushRequest requests that a node notify the listed connections.
-type repushQuestion struct {
+type repushRequest struct {
 	Config config.Key `json:"config"`
 	Tell   []string   `json:"tell"` // connection addresses
 }
@@ -39,10 +39,10 @@ type Repushes struct {
 // Repush sends a change notification for a config to the given connections only, on whichever nodes
 // they listen.
 func (s *Service) Repush(ctx context.Context, k config.Key, wanted []string) Repushes {
-	out := Repushes{Results: s.repushHere(k, wanted)}
-	out.Nodes = peers.Ask(ctx, s.peers, askRepush, repushQuestion{k, wanted}, func(more []Repushed) { out.Results = append(out.Results, more...) })
+	out := Repushes{Results: s.repushLocal(k, wanted)}
+	out.Nodes = peers.Ask(ctx, s.peers, rpcRepush, repushRequest{k, wanted}, func(more []Repushed) { out.Results = append(out.Results, more...) })
 	for _, r := range out.Results {
-		if r.Result == repushTold {
+		if r.Result == repushSent {
 			out.Told++
 		}
 	}
@@ -57,16 +57,16 @@ func (s *Service) Repush(ctx context.Context, k config.Key, wanted []string) Rep
 
 // repushLocal notifies this node's connections. A connection with several long polls is notified on
 // each, but listed once.
-func (s *Service) repushHere(k config.Key, wanted []string) []Repushed {
+func (s *Service) repushLocal(k config.Key, wanted []string) []Repushed {
 	out := []Repushed{}
 	for _, l := range s.configs.Cache().FollowersOf(k) {
 		c := l.Client()
 		if c.Address == "" || !slices.Contains(wanted, c.Address) {
 			continue
 		}
-		r := Repushed{Address: c.Address, Node: s.peers.Self(), Result: repushTold}
+		r := Repushed{Address: c.Address, Node: s.peers.Self(), Result: repushSent}
 		if _, ok := l.(config.Deferred); ok {
-			r.Result = repushLater
+			r.Result = repushDeferred
 		} else {
 			l.Changed(&k)
 		}

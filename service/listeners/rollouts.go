@@ -12,7 +12,7 @@ import (
 )
 
 // rpcRollouts is the peer RPC that returns a node's listener counts for config rollouts.
-const askRollouts = "rollouts"
+const rpcRollouts = "rollouts"
 
 // Reach counts a config's listeners for one of its canary versions.
 type Reach struct {
@@ -115,7 +115,7 @@ func (s *Service) Rollout(ctx context.Context, k config.Key, who auth.Viewer) ([
 	return running, all, nodes
 }
 
-func (s *Service) rolloutsHere(keys []config.Key) []Rollout {
+func (s *Service) localRollouts(keys []config.Key) []Rollout {
 	out := []Rollout{}
 	for _, k := range keys {
 		it := s.configs.Cache().Get(k)
@@ -131,7 +131,7 @@ func (s *Service) Rollouts(ctx context.Context, tenant *string, who auth.Viewer,
 		return tenant != nil && k.Tenant != *tenant || !who.Sees(config.Resource(k))
 	})
 	configs, keys = len(keys), keys[:min(len(keys), limit)]
-	if all = s.rolloutsHere(keys); len(all) == 0 {
+	if all = s.localRollouts(keys); len(all) == 0 {
 		return all, configs, []peers.Answer{}
 	}
 	id := func(r *Rollout) [4]string { return [4]string{r.Namespace, r.Group, r.DataID, r.Name} }
@@ -140,7 +140,7 @@ func (s *Service) Rollouts(ctx context.Context, tenant *string, who auth.Viewer,
 		r := &all[i]
 		known[id(r)], r.May = r, who.Rights(config.Resource(config.Key{Tenant: config.Namespace(r.Namespace), Group: r.Group, DataID: r.DataID}))
 	}
-	nodes = peers.Ask(ctx, s.peers, askRollouts, keys, func(more []Rollout) {
+	nodes = peers.Ask(ctx, s.peers, rpcRollouts, keys, func(more []Rollout) {
 		for i := range more {
 			if r := known[id(&more[i])]; r != nil {
 				r.Reach = Reach{r.Total + more[i].Total, r.Chosen + more[i].Chosen, r.Have + more[i].Have}

@@ -15,7 +15,7 @@ func TestRolloutsOfAllNodes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 2)
-		listen(t, c)
+		addListeners(t, c)
 		n, ctx := c.Nodes[0], t.Context()
 		servicetest.Must(t, n.Config.Publish(ctx, config.Publish{Key: db, Content: "2", BetaIPs: "share:100"}))
 		list := func(tenant *string, who auth.Viewer, limit int) string {

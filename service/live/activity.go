@@ -11,10 +11,10 @@ import (
 )
 
 // rpcActivity is the peer RPC that returns a node's activity.
-const askActivity = "activity"
+const rpcActivity = "activity"
 
 // activityRequest requests a node's activity as User may see it. A nil User sees everything.
-type userQuestion struct {
+type activityRequest struct {
 	User *string `json:"user,omitempty"`
 
 	Namespace string `json:"namespace,omitempty"` // filters client problems; "" means all
@@ -37,11 +37,11 @@ type activity struct {
 
 // maxListenedConfigs limits the config hashes that a node returns. Beyond the limit, the overview
 // undercounts the configs that have listeners.
-const maxListened = 20_000
+const maxListenedConfigs = 20_000
 
 // localActivity returns this node's counters.
-func (s *Monitor) activityHere(namespace string, who auth.Viewer) (n activity) {
-	n.Trends = s.trendsHere()
+func (s *Monitor) localActivity(namespace string, who auth.Viewer) (n activity) {
+	n.Trends = s.localTrends()
 	if s.o.Fleet != nil {
 		n.Problems = s.o.Fleet.LocalProblems(namespace, who)
 	}
@@ -54,15 +54,15 @@ func (s *Monitor) activityHere(namespace string, who auth.Viewer) (n activity) {
 		return n
 	}
 	n.Listeners = s.o.Config.Cache().Listeners()
-	for _, k := range s.o.Config.Cache().WatchedKeys(maxListened) {
-		n.Listened = append(n.Listened, digestOf(k.Tenant, k.Group, k.DataID))
+	for _, k := range s.o.Config.Cache().WatchedKeys(maxListenedConfigs) {
+		n.Listened = append(n.Listened, hashStrings(k.Tenant, k.Group, k.DataID))
 	}
 	n.Behind = len(s.o.Config.Lags().All())
 	return n
 }
 
 // hashStrings returns a hash of parts that is the same on all nodes.
-func digestOf(parts ...string) uint64 {
+func hashStrings(parts ...string) uint64 {
 	h := fnv.New64a()
 	for _, s := range parts {
 		_, _ = h.Write([]byte(s)) // hash writes never fail
@@ -72,7 +72,7 @@ func digestOf(parts ...string) uint64 {
 }
 
 // clusterActivity is the combined activity of all nodes.
-type everywhere struct {
+type clusterActivity struct {
 	activity
 
 	listened map[uint64]bool
@@ -80,15 +80,15 @@ type everywhere struct {
 }
 
 // collectActivity queries all nodes and combines their activity.
-func (s *Monitor) activityOfAll(ctx context.Context, namespace string, who auth.Viewer) *everywhere {
-	e := &everywhere{listened: map[uint64]bool{}}
+func (s *Monitor) collectActivity(ctx context.Context, namespace string, who auth.Viewer) *clusterActivity {
+	e := &clusterActivity{listened: map[uint64]bool{}}
 	add := func(n activity) { e.add(&n) }
-	add(s.activityHere(namespace, who))
-	e.nodes = peers.Ask(ctx, s.o.Peers, askActivity, userQuestion{who.User, namespace}, add)
+	add(s.localActivity(namespace, who))
+	e.nodes = peers.Ask(ctx, s.o.Peers, rpcActivity, activityRequest{who.User, namespace}, add)
 	return e
 }
 
-func (e *everywhere) add(n *activity) {
+func (e *clusterActivity) add(n *activity) {
 	e.Trends.add(&n.Trends)
 	e.Problems.Denied = append(e.Problems.Denied, n.Problems.Denied...)
 	e.Problems.Outdated = append(e.Problems.Outdated, n.Problems.Outdated...)

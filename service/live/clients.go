@@ -17,8 +17,8 @@ const maxExamples = 3
 
 // clientFindings converts the client problems of all nodes to findings, and records the affected
 // clients in counted. Denied clients and missing configs produce at most one finding each.
-func clientFindings(p *fleet.Problems, counted map[service.Subject]callers) (all []alarm.Finding) {
-	add := func(f alarm.Finding, since int64, c callers) {
+func clientFindings(p *fleet.Problems, counted map[service.Subject]affectedClients) (all []alarm.Finding) {
+	add := func(f alarm.Finding, since int64, c affectedClients) {
 		f.Since, f.Count = since, int64(c.count)
 		all, counted[f.Subject] = append(all, f), c
 	}
@@ -27,12 +27,12 @@ func clientFindings(p *fleet.Problems, counted map[service.Subject]callers) (all
 		// connection soon closes.
 		if time.Since(time.UnixMilli(x.Since)) >= alarm.Lookup(alarm.ConfigBehind).For {
 			ids := distinct(x.Clients)
-			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, callers{len(ids), digestOf(ids...)})
+			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, affectedClients{len(ids), hashStrings(ids...)})
 		}
 	}
 	if len(p.Denied) > 0 {
 		names, since := deniedNames(p.Denied)
-		add(alarm.Found(alarm.AccessDenied, service.Subject{Kind: alarm.AccessDenied}, "clients", examples(names)), since, callers{count: len(names)})
+		add(alarm.Found(alarm.AccessDenied, service.Subject{Kind: alarm.AccessDenied}, "clients", formatExamples(names)), since, affectedClients{count: len(names)})
 	}
 	if len(p.Missing) > 0 {
 		var names, ids []string
@@ -40,8 +40,8 @@ func clientFindings(p *fleet.Problems, counted map[service.Subject]callers) (all
 			x := &p.Missing[i]
 			names, ids = append(names, x.Key.DataID), append(ids, x.Clients...)
 		}
-		f := alarm.Found(alarm.ConfigMissing, service.Subject{Kind: alarm.ConfigMissing}, "configs", examples(distinct(names)))
-		add(f, 0, callers{count: len(distinct(ids))})
+		f := alarm.Found(alarm.ConfigMissing, service.Subject{Kind: alarm.ConfigMissing}, "configs", formatExamples(distinct(names)))
+		add(f, 0, affectedClients{count: len(distinct(ids))})
 	}
 	return all
 }
@@ -74,7 +74,7 @@ func deniedNames(all []fleet.DeniedClient) (names []string, since int64) {
 
 func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
 
-func examples(names []string) string {
+func formatExamples(names []string) string {
 	if len(names) > maxExamples {
 		return strings.Join(names[:maxExamples], ", ") + ", …"
 	}

@@ -46,30 +46,30 @@ type Event struct {
 
 const (
 	// batchInterval is how long changes are collected into one event.
-	gather = time.Second
+	batchInterval = time.Second
 	// maxTopics limits the topics in an event. Beyond the limit, the event reports Everything.
-	most = 200
+	maxTopics = 200
 	// maxHistory is the number of events retained for Since.
-	kept = 256
+	maxHistory = 256
 	// readerBufferSize is the number of events queued for a slow reader. After an overflow, the
 	// reader receives Everything.
-	queued = 16
+	readerBufferSize = 16
 	// idleTimeout is how long events are still retained after the last reader or request.
-	idle = 2 * time.Minute
+	idleTimeout = 2 * time.Minute
 )
 
 // Events batches change notifications and sends them to readers. Changed is cheap and never blocks.
 type Events struct {
 	epoch string
 
-	mu      sync.Mutex // guards the following fields
-	seq     uint64
-	pending map[Topic]struct{}
-	over    bool // pending overflowed, so everything counts as changed
-	last    []Event
-	readers map[*Reader]struct{}
-	asked   time.Time     // time of the last request for events
-	wake    chan struct{} // closed when a new event is published
+	mu          sync.Mutex // guards the following fields
+	seq         uint64
+	pending     map[Topic]struct{}
+	overflowed  bool // pending overflowed, so everything counts as changed
+	history     []Event
+	readers     map[*Reader]struct{}
+	lastRequest time.Time     // time of the last request for events
+	wake        chan struct{} // closed when a new event is published
 }
 
 // Reader is a subscription to Events.
@@ -92,11 +92,11 @@ func (e *Events) Changed(topics ...Topic) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, t := range topics {
-		if e.over {
+		if e.overflowed {
 			return
 		}
-		if len(e.pending) >= most {
-			e.over = true
+		if len(e.pending) >= maxTopics {
+			e.overflowed = true
 			clear(e.pending)
 			return
 		}
@@ -109,13 +109,13 @@ func (e *Events) Tick(at time.Time, values map[string]float64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for r := range e.readers {
-		r.give(Event{Tick: values, At: at})
+		r.enqueue(Event{Tick: values, At: at})
 	}
 }
 
 // Run publishes batches of changes until ctx is canceled.
 func (e *Events) Run(ctx context.Context) error {
-	tick := time.NewTicker(gather)
+	tick := time.NewTicker(batchInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -130,18 +130,18 @@ func (e *Events) Run(ctx context.Context) error {
 func (e *Events) flush(at time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.pending) == 0 && !e.over {
+	if len(e.pending) == 0 && !e.overflowed {
 		return
 	}
-	if len(e.readers) == 0 && at.Sub(e.asked) > idle { // a later reader reloads everything anyway
+	if len(e.readers) == 0 && at.Sub(e.lastRequest) > idleTimeout { // a later reader reloads everything anyway
 		clear(e.pending)
-		e.over, e.last = false, nil
+		e.overflowed, e.history = false, nil
 		e.seq++
 		return
 	}
 	e.seq++
 	ev := Event{Seq: e.seq, At: at}
-	if e.over {
+	if e.overflowed {
 		ev.Topics = []Topic{{Kind: Everything}}
 	} else {
 		for t := range e.pending {
@@ -149,13 +149,13 @@ func (e *Events) flush(at time.Time) {
 		}
 	}
 	clear(e.pending)
-	e.over = false
-	if len(e.last) == kept {
-		e.last = append(e.last[:0], e.last[1:]...)
+	e.overflowed = false
+	if len(e.history) == maxHistory {
+		e.history = append(e.history[:0], e.history[1:]...)
 	}
-	e.last = append(e.last, ev)
+	e.history = append(e.history, ev)
 	for r := range e.readers {
-		r.give(ev)
+		r.enqueue(ev)
 	}
 	close(e.wake)
 	e.wake = make(chan struct{})
@@ -163,7 +163,7 @@ func (e *Events) flush(at time.Time) {
 
 // enqueue queues ev without blocking. If a change event is dropped because the buffer is full, the
 // next change event reports Everything. The caller must hold events.mu.
-func (r *Reader) give(ev Event) {
+func (r *Reader) enqueue(ev Event) {
 	if r.missed && ev.Tick == nil {
 		ev.Topics = []Topic{{Kind: Everything}}
 	}
@@ -183,9 +183,9 @@ func (e *Events) Follow(limit int) (*Reader, uint64) {
 	if len(e.readers) >= limit {
 		return nil, 0
 	}
-	r := &Reader{events: e, c: make(chan Event, queued)}
+	r := &Reader{events: e, c: make(chan Event, readerBufferSize)}
 	e.readers[r] = struct{}{}
-	e.asked = time.Now()
+	e.lastRequest = time.Now()
 	return r, e.seq
 }
 
@@ -205,7 +205,7 @@ func (r *Reader) Close() {
 	r.events.mu.Lock()
 	defer r.events.mu.Unlock()
 	delete(r.events.readers, r)
-	r.events.asked = time.Now()
+	r.events.lastRequest = time.Now()
 }
 
 // Since returns the events after seq, and the latest sequence number. If some of those events are
@@ -214,14 +214,14 @@ func (r *Reader) Close() {
 func (e *Events) Since(seq uint64) (all []Event, last uint64, known bool, wake <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.asked = time.Now()
+	e.lastRequest = time.Now()
 	if seq == e.seq {
 		return nil, e.seq, true, e.wake
 	}
-	if seq > e.seq || len(e.last) == 0 || e.last[0].Seq > seq+1 {
+	if seq > e.seq || len(e.history) == 0 || e.history[0].Seq > seq+1 {
 		return nil, e.seq, false, e.wake
 	}
-	for _, ev := range e.last {
+	for _, ev := range e.history {
 		if ev.Seq > seq {
 			all = append(all, ev)
 		}

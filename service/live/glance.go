@@ -98,16 +98,16 @@ func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language st
 	states, _ := s.o.Nodes.All(ctx)
 	o.addNodes(states)
 	in := naming.Scope{Namespace: ns, Who: who}
-	current := slices.Concat(alarm.NodeFindings(states), s.accessFindings(), s.strayFindings(who, all), s.serviceFindings(in))
+	current := slices.Concat(alarm.NodeFindings(states), s.accessFindings(), s.unknownNamespaceFindings(who, all), s.serviceFindings(in))
 	firing := s.firingAlarms(in, language)
-	var counted map[service.Subject]callers
+	var counted map[service.Subject]affectedClients
 	var wg sync.WaitGroup // run both queries concurrently to wait only once for an unresponsive node
 	wg.Go(func() { counted = s.countSubscribers(ctx, current, firing) })
-	e := s.activityOfAll(ctx, ns, who)
+	e := s.collectActivity(ctx, ns, who)
 	wg.Wait()
-	o.Problems = s.problems(language, append(current, clientFindings(&e.Problems, counted)...), firing)
+	o.Problems = s.mergeProblems(language, append(current, clientFindings(&e.Problems, counted)...), firing)
 	o.Asked, o.Trends = e.nodes, s.trends(in, e)
-	o.Incidents, o.OmittedIncidents = incidentsOf(o.Problems, counted)
+	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, counted)
 	if s.o.Naming != nil {
 		s.addNaming(in, &o, e)
 	}
@@ -116,7 +116,7 @@ func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language st
 			return o, err
 		}
 	}
-	o.judge()
+	o.computeVerdict()
 	return o, nil
 }
 
@@ -132,7 +132,7 @@ func (o *Glance) addNodes(all []nodes.State) {
 }
 
 // addNaming adds the service, instance, client and push tiles.
-func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *everywhere) {
+func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *clusterActivity) {
 	n, removed := s.o.Naming.Sum(in), len(s.removedServices(in))
 	services := map[string]int{"total": n.Services + removed, "empty": n.Empty + removed, "unhealthy": n.Ailing, "offline": n.Offline, "protected": n.Protected}
 	instances := map[string]int{"total": n.Instances, "healthy": n.Healthy, "disabled": n.Disabled}
@@ -145,7 +145,7 @@ func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *everywhere) {
 }
 
 // addConfigs adds the config and listener tiles, and the most recent config changes.
-func (s *Monitor) addConfigs(ctx context.Context, who auth.Viewer, o *Glance, ns string, e *everywhere) error {
+func (s *Monitor) addConfigs(ctx context.Context, who auth.Viewer, o *Glance, ns string, e *clusterActivity) error {
 	filter := config.HistoryFilter{}
 	if ns != "" {
 		tenant := config.Namespace(ns)
@@ -154,14 +154,14 @@ func (s *Monitor) addConfigs(ctx context.Context, who auth.Viewer, o *Glance, ns
 	o.Tiles["configs"] = s.o.Config.Cache().CountsFor(who, filter.Tenant)
 	o.Tiles["listeners"] = map[string]int{"clients": e.Listeners, "configs": len(e.listened), "behind": e.Behind}
 	var err error
-	o.Changes, _, err = s.changes(ctx, who, filter, maxChanges)
+	o.Changes, _, err = s.recentChanges(ctx, who, filter, maxChanges)
 	return err
 }
 
 // recentChanges returns the latest config changes that who may see, and whether more may exist.
-func (s *Monitor) changes(ctx context.Context, who auth.Viewer, f config.HistoryFilter, limit int) (out []Change, more bool, err error) {
-	look := 5 * limit // the user may lack permission for some rows
-	rows, err := s.o.Config.Timeline(ctx, f, look)
+func (s *Monitor) recentChanges(ctx context.Context, who auth.Viewer, f config.HistoryFilter, limit int) (out []Change, more bool, err error) {
+	scanLimit := 5 * limit // the user may lack permission for some rows
+	rows, err := s.o.Config.Timeline(ctx, f, scanLimit)
 	out = []Change{}
 	for i := range rows {
 		if !who.Sees(config.Resource(rows[i].ConfigKey)) {
@@ -173,12 +173,12 @@ func (s *Monitor) changes(ctx context.Context, who auth.Viewer, f config.History
 		r := config.ReleaseOf(&rows[i])
 		out = append(out, Change{r.At, r.Kind, r.User, r.Address, r.Namespace, r.Group, r.DataID, r.NID})
 	}
-	return out, len(rows) == look, err
+	return out, len(rows) == scanLimit, err
 }
 
 // computeVerdict sorts the problems, derives the verdict from them, and truncates the list to
 // maxProblems.
-func (o *Glance) judge() {
+func (o *Glance) computeVerdict() {
 	slices.SortStableFunc(o.Problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(levelRank(a.Severity), levelRank(b.Severity)), cmp.Compare(a.ID, b.ID))
 	})

@@ -78,8 +78,8 @@ func (g *Graph) Merge(more GraphEdge) {
 	e := g.out[from][to]
 	if e == nil {
 		e = &GraphEdge{From: from, To: to, Inferred: true}
-		set(g.out, from, to, e)
-		set(g.in, to, from, e)
+		setEdge(g.out, from, to, e)
+		setEdge(g.in, to, from, e)
 	}
 	e.Subscribers += n
 	e.Inferred = e.Inferred && more.Inferred
@@ -87,7 +87,7 @@ func (g *Graph) Merge(more GraphEdge) {
 	e.LastSeen = max(e.LastSeen, more.LastSeen)
 }
 
-func set(m map[GraphNode]map[GraphNode]*GraphEdge, a, b GraphNode, e *GraphEdge) {
+func setEdge(m map[GraphNode]map[GraphNode]*GraphEdge, a, b GraphNode, e *GraphEdge) {
 	if m[a] == nil {
 		m[a] = map[GraphNode]*GraphEdge{}
 	}
@@ -135,11 +135,11 @@ func (g *Graph) Edges() []GraphEdge {
 
 // reachable returns n and the nodes within depth edges of it in the adjacency map m. A depth of 0
 // means no limit.
-func reach(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int) map[GraphNode]bool {
-	seen, edge := map[GraphNode]bool{n: true}, []GraphNode{n}
-	for step := 0; len(edge) > 0 && (depth == 0 || step < depth); step++ {
+func reachable(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int) map[GraphNode]bool {
+	seen, frontier := map[GraphNode]bool{n: true}, []GraphNode{n}
+	for step := 0; len(frontier) > 0 && (depth == 0 || step < depth); step++ {
 		var next []GraphNode
-		for _, x := range edge {
+		for _, x := range frontier {
 			for y := range m[x] {
 				if !seen[y] {
 					seen[y] = true
@@ -147,7 +147,7 @@ func reach(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int) map
 				}
 			}
 		}
-		edge = next
+		frontier = next
 	}
 	return seen
 }
@@ -155,16 +155,16 @@ func reach(m map[GraphNode]map[GraphNode]*GraphEdge, n GraphNode, depth int) map
 // Dependents returns the nodes that depend on n directly or indirectly, and are therefore affected
 // if n fails.
 func (g *Graph) Dependents(n GraphNode) []GraphNode {
-	all := reach(g.in, n, 0)
+	all := reachable(g.in, n, 0)
 	delete(all, n)
 	return slices.Collect(maps.Keys(all))
 }
 
 // Around returns the subgraph of n and its callers and dependencies within depth edges.
 func (g *Graph) Around(n GraphNode, depth int) *Graph {
-	kept := reach(g.in, n, depth)
-	maps.Copy(kept, reach(g.out, n, depth))
-	return g.mapped(func(x GraphNode) (GraphNode, bool) { return x, kept[x] })
+	kept := reachable(g.in, n, depth)
+	maps.Copy(kept, reachable(g.out, n, depth))
+	return g.mapNodes(func(x GraphNode) (GraphNode, bool) { return x, kept[x] })
 }
 
 // Bounded returns a graph with at most limit nodes. It merges the nodes with the fewest neighbors
@@ -189,7 +189,7 @@ func (g *Graph) Bounded(limit int, keep GraphNode) *Graph {
 	for _, n := range all[:max(limit-len(kinds), 1)] {
 		kept[n] = true
 	}
-	return g.mapped(func(n GraphNode) (GraphNode, bool) {
+	return g.mapNodes(func(n GraphNode) (GraphNode, bool) {
 		if kept[n] {
 			return n, true
 		}
@@ -199,7 +199,7 @@ func (g *Graph) Bounded(limit int, keep GraphNode) *Graph {
 
 // Grouped returns a graph in which the services of each group are merged into one node.
 func (g *Graph) Grouped() *Graph {
-	return g.mapped(func(n GraphNode) (GraphNode, bool) {
+	return g.mapNodes(func(n GraphNode) (GraphNode, bool) {
 		if n.Kind == ServiceNode {
 			n = GraphNode{Kind: GroupNode, Name: n.Group}
 		}
@@ -209,7 +209,7 @@ func (g *Graph) Grouped() *Graph {
 
 // mapNodes returns a copy of g in which each node is replaced by the result of to. If to returns
 // false, the node and its edges are omitted.
-func (g *Graph) mapped(to func(GraphNode) (GraphNode, bool)) *Graph {
+func (g *Graph) mapNodes(to func(GraphNode) (GraphNode, bool)) *Graph {
 	out := NewGraph()
 	for n, members := range g.members {
 		if m, ok := to(n); ok {

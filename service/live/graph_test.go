@@ -11,16 +11,16 @@ import (
 	"github.com/pharos-registry/pharos/service/live"
 )
 
-func svc(name string) live.GraphNode {
+func serviceNode(name string) live.GraphNode {
 	return live.GraphNode{Kind: live.ServiceNode, Group: "G", Name: name}
 }
 
-func app(name string) live.GraphNode {
+func appNode(name string) live.GraphNode {
 	return live.GraphNode{Kind: live.ApplicationNode, Name: name}
 }
 
 // describeGraph returns the nodes and edges of g as strings.
-func drawn(g *live.Graph) (nodes, edges []string) {
+func describeGraph(g *live.Graph) (nodes, edges []string) {
 	for _, n := range g.Nodes() {
 		word := n.ID()
 		if m := g.Members(n); m > 1 {
@@ -43,21 +43,21 @@ func drawn(g *live.Graph) (nodes, edges []string) {
 
 // sampleGraph returns a graph with an application, a chain of three services, a cycle of two
 // services, and an isolated service.
-func shop() *live.Graph {
+func sampleGraph() *live.Graph {
 	g := live.NewGraph()
-	g.Add(app("web"), svc("order"), 2, false)
-	g.Add(svc("order"), svc("stock"), 1, true)
-	g.Add(svc("order"), svc("stock"), 4, true)
-	g.Add(svc("stock"), svc("price"), 1, true)
-	g.Add(svc("stock"), svc("price"), 1, false) // declared by a client
-	g.Add(svc("a"), svc("b"), 1, false)
-	g.Add(svc("b"), svc("a"), 1, false)
-	g.Add(svc("price"), svc("price"), 3, false)
-	g.Put(svc("lone"))
+	g.Add(appNode("web"), serviceNode("order"), 2, false)
+	g.Add(serviceNode("order"), serviceNode("stock"), 1, true)
+	g.Add(serviceNode("order"), serviceNode("stock"), 4, true)
+	g.Add(serviceNode("stock"), serviceNode("price"), 1, true)
+	g.Add(serviceNode("stock"), serviceNode("price"), 1, false) // declared by a client
+	g.Add(serviceNode("a"), serviceNode("b"), 1, false)
+	g.Add(serviceNode("b"), serviceNode("a"), 1, false)
+	g.Add(serviceNode("price"), serviceNode("price"), 3, false)
+	g.Put(serviceNode("lone"))
 	return g
 }
 
-func TestGraph(t *testing.T) {
+func TestGraphTransformations(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		of           func(*live.Graph) *live.Graph
@@ -69,22 +69,22 @@ func TestGraph(t *testing.T) {
 			[]string{"order > stock 5?", "web > order 2", "stock > price 2", "a > b 1", "b > a 1"},
 		},
 		"around one": {
-			func(g *live.Graph) *live.Graph { return g.Around(svc("stock"), 1) },
+			func(g *live.Graph) *live.Graph { return g.Around(serviceNode("stock"), 1) },
 			[]string{"service:G@@order", "service:G@@price itself 3", "service:G@@stock"},
 			[]string{"order > stock 5?", "stock > price 2"},
 		},
 		"further around it": {
-			func(g *live.Graph) *live.Graph { return g.Around(svc("price"), 2) },
+			func(g *live.Graph) *live.Graph { return g.Around(serviceNode("price"), 2) },
 			[]string{"service:G@@order", "service:G@@price itself 3", "service:G@@stock"},
 			[]string{"order > stock 5?", "stock > price 2"},
 		},
 		"in a circle": {
-			func(g *live.Graph) *live.Graph { return g.Around(svc("a"), 5) },
+			func(g *live.Graph) *live.Graph { return g.Around(serviceNode("a"), 5) },
 			[]string{"service:G@@a", "service:G@@b"},
 			[]string{"a > b 1", "b > a 1"},
 		},
 		"no room": {
-			func(g *live.Graph) *live.Graph { return g.Bounded(4, svc("lone")) },
+			func(g *live.Graph) *live.Graph { return g.Bounded(4, serviceNode("lone")) },
 			[]string{"rest:application", "rest:service of 4 itself 10", "service:G@@a", "service:G@@lone"},
 			[]string{"application > service 2", "service > a 1", "a > service 1"},
 		},
@@ -94,17 +94,17 @@ func TestGraph(t *testing.T) {
 			[]string{"web > G 2"},
 		},
 	} {
-		nodes, edges := drawn(tt.of(shop()))
+		nodes, edges := describeGraph(tt.of(sampleGraph()))
 		if d := cmp.Diff(tt.nodes, nodes) + cmp.Diff(tt.edges, edges); d != "" {
 			t.Errorf("%s: -want +got\n%s", name, d)
 		}
 	}
-	g := shop()
+	g := sampleGraph()
 	var hit []string
-	for _, n := range g.Dependents(svc("price")) {
+	for _, n := range g.Dependents(serviceNode("price")) {
 		hit = append(hit, n.Name)
 	}
-	if slices.Sort(hit); strings.Join(hit, " ") != "order stock web" || g.Subscribers(svc("stock")) != 5 || g.Has(svc("none")) {
-		t.Errorf("%v, %d", hit, g.Subscribers(svc("stock")))
+	if slices.Sort(hit); strings.Join(hit, " ") != "order stock web" || g.Subscribers(serviceNode("stock")) != 5 || g.Has(serviceNode("none")) {
+		t.Errorf("%v, %d", hit, g.Subscribers(serviceNode("stock")))
 	}
 }

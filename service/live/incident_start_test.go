@@ -12,7 +12,7 @@ func TestIncidentStartsWithItsWorstProblem(t *testing.T) {
 		{Kind: alarm.RolloutStopped, Severity: levelWarn, Since: 1000},
 		{Kind: alarm.ServiceDown, Severity: levelBad, Since: 5000},
 	}
-	if got := incidentOf("pay", problems, nil).Since; got != 5000 {
+	if got := newIncident("pay", problems, nil).Since; got != 5000 {
 		t.Errorf("the incident starts at %d, want 5000", got)
 	}
 }

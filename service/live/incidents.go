@@ -30,15 +30,15 @@ type Incident struct {
 }
 
 // affectedClients describes the clients that a subject's problems affect.
-type callers struct {
+type affectedClients struct {
 	count  int
 	digest uint64 // equal for configs with the same outdated listeners, and 0 for other subjects
 }
 
 // countSubscribers returns the cluster-wide subscriber counts of the services that have findings or
 // alarms.
-func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding, firing []alarm.View) map[service.Subject]callers {
-	counted, subjects := map[service.Subject]callers{}, map[naming.Key]service.Subject{}
+func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding, firing []alarm.View) map[service.Subject]affectedClients {
+	counted, subjects := map[service.Subject]affectedClients{}, map[naming.Key]service.Subject{}
 	if s.o.SLA == nil {
 		return counted
 	}
@@ -55,7 +55,7 @@ func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding,
 	}
 	counts, _ := s.o.SLA.Subscribers(ctx, slices.Collect(maps.Keys(subjects))) // the overview reports unreachable nodes
 	for k, subject := range subjects {
-		counted[subject] = callers{count: counts[k]}
+		counted[subject] = affectedClients{count: counts[k]}
 	}
 	return counted
 }
@@ -78,7 +78,7 @@ func problemRank(p *Problem) int {
 
 // groupIncidents groups problems into incidents, and sorts the incidents by their impact on
 // callers.
-func incidentsOf(problems []Problem, counted map[service.Subject]callers) (all []Incident, omitted int) {
+func groupIncidents(problems []Problem, counted map[service.Subject]affectedClients) (all []Incident, omitted int) {
 	groups, idOf := map[string][]Problem{}, incidentIDs(problems, counted)
 	for i := range problems {
 		if p := &problems[i]; p.Kind != alarm.DraftWaiting {
@@ -88,7 +88,7 @@ func incidentsOf(problems []Problem, counted map[service.Subject]callers) (all [
 	}
 	all, critical := make([]Incident, 0, len(groups)), 0
 	for id, group := range groups {
-		x := incidentOf(id, group, counted)
+		x := newIncident(id, group, counted)
 		if all = append(all, x); x.Severity == levelBad {
 			critical++
 		}
@@ -101,17 +101,17 @@ func incidentsOf(problems []Problem, counted map[service.Subject]callers) (all [
 }
 
 // incidentIDs returns a function that assigns each problem to its incident.
-func incidentIDs(problems []Problem, counted map[service.Subject]callers) func(*Problem) string {
+func incidentIDs(problems []Problem, counted map[service.Subject]affectedClients) func(*Problem) string {
 	degraded, lost := false, map[service.Subject]bool{}
 	for i := range problems {
 		p := &problems[i]
-		if degraded = degraded || concernsCluster(p); p.Kind == alarm.NodeDown {
+		if degraded = degraded || isClusterProblem(p); p.Kind == alarm.NodeDown {
 			lost[*p.Target] = true
 		}
 	}
 	return func(p *Problem) string {
 		switch {
-		case concernsCluster(p), degraded && p.Target != nil && lost[*p.Target]:
+		case isClusterProblem(p), degraded && p.Target != nil && lost[*p.Target]:
 			return clusterID
 		case p.Target == nil:
 			return p.ID
@@ -123,9 +123,9 @@ func incidentIDs(problems []Problem, counted map[service.Subject]callers) func(*
 	}
 }
 
-func concernsCluster(p *Problem) bool { return p.Kind == alarm.NoLeader || p.Kind == alarm.NoReserve }
+func isClusterProblem(p *Problem) bool { return p.Kind == alarm.NoLeader || p.Kind == alarm.NoReserve }
 
-func incidentOf(id string, group []Problem, counted map[service.Subject]callers) Incident {
+func newIncident(id string, group []Problem, counted map[service.Subject]affectedClients) Incident {
 	if slices.ContainsFunc(group, func(p Problem) bool { return p.Kind == alarm.ServiceShrunk }) { // both problems count the same instances
 		group = slices.DeleteFunc(group, func(p Problem) bool { return p.Kind == alarm.UnhealthyInstances })
 	}

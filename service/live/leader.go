@@ -84,6 +84,6 @@ func (s *Monitor) Marks(ctx context.Context, who auth.Viewer, from, to time.Time
 		return v, nil
 	}
 	var err error
-	v.Releases, v.More, err = s.changes(ctx, who, config.HistoryFilter{From: from, To: to}, maxMarks)
+	v.Releases, v.More, err = s.recentChanges(ctx, who, config.HistoryFilter{From: from, To: to}, maxMarks)
 	return v, err
 }

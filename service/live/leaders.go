@@ -7,7 +7,7 @@ import (
 
 // maxLeaderChanges limits the leader history. It covers several hours even with an election every
 // minute.
-const leadsKept = 200
+const maxLeaderChanges = 200
 
 // Lead is a leader change: Leader has been the Raft leader since At.
 type Lead struct {
@@ -30,7 +30,7 @@ func (l *Leaders) Observe(now Lead) bool {
 	if n := len(l.list); n == 0 && now.Leader == "" || n > 0 && l.list[n-1].Leader == now.Leader {
 		return false
 	}
-	l.list = shift(append(l.list, now), leadsKept)
+	l.list = keepLast(append(l.list, now), maxLeaderChanges)
 	return true
 }
 

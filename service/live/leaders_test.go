@@ -9,22 +9,22 @@ import (
 	"github.com/pharos-registry/pharos/service/live"
 )
 
-func TestLeaders(t *testing.T) {
+func TestLeaderHistory(t *testing.T) {
 	t.Parallel()
-	began := time.Unix(1_800_000_000, 0)
-	at := func(s int) time.Time { return began.Add(time.Duration(s) * time.Second) }
+	start := time.Unix(1_800_000_000, 0)
+	at := func(s int) time.Time { return start.Add(time.Duration(s) * time.Second) }
 	var l live.Leaders
 	if l.Observe(live.Lead{At: at(0)}) || l.Last() != (live.Lead{}) {
 		t.Error("that no node leads yet is news")
 	}
 	seen := []live.Lead{{at(1), "a", 1}, {at(2), "a", 1}, {at(3), "", 2}, {at(4), "", 3}, {at(5), "b", 3}, {at(6), "a", 4}}
-	var told []string
+	var changes []string
 	for _, x := range seen {
 		if l.Observe(x) {
-			told = append(told, x.Leader)
+			changes = append(changes, x.Leader)
 		}
 	}
-	if diff := cmp.Diff([]string{"a", "", "b", "a"}, told); diff != "" {
+	if diff := cmp.Diff([]string{"a", "", "b", "a"}, changes); diff != "" {
 		t.Error(diff)
 	}
 	if l.Last() != seen[5] {

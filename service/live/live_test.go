@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-func TestSeries(t *testing.T) {
+func TestSeriesResolutionAndRetention(t *testing.T) {
 	t.Parallel()
 	s := live.NewSeries()
 	if w := s.Since(time.Hour, nil); w.T == nil || len(w.T) != 0 {
@@ -45,7 +45,7 @@ func TestSeries(t *testing.T) {
 	}
 }
 
-func TestSeriesGap(t *testing.T) {
+func TestSeriesReportsMissingSamples(t *testing.T) {
 	t.Parallel()
 	s := live.NewSeries()
 	at := time.Unix(1_800_000_000, 0)
@@ -57,7 +57,7 @@ func TestSeriesGap(t *testing.T) {
 	}
 }
 
-func topics(ev live.Event) []string {
+func topicKinds(ev live.Event) []string {
 	var out []string
 	for _, t := range ev.Topics {
 		out = append(out, t.Kind)
@@ -67,7 +67,7 @@ func topics(ev live.Event) []string {
 }
 
 // Changes are batched for one second, and each topic appears once in an event.
-func TestEvents(t *testing.T) {
+func TestEventsAreBatchedAndBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := live.NewEvents()
@@ -82,7 +82,7 @@ func TestEvents(t *testing.T) {
 			e.Changed(live.Topic{Kind: live.Nodes}, live.Topic{Kind: live.Access})
 		}
 		ev := <-r.C()
-		if got := topics(ev); !slices.Equal(got, []string{live.Access, live.Nodes}) || ev.Seq != seq+1 {
+		if got := topicKinds(ev); !slices.Equal(got, []string{live.Access, live.Nodes}) || ev.Seq != seq+1 {
 			t.Errorf("%+v", ev)
 		}
 		if all, last, known, _ := e.Since(seq); !known || len(all) != 1 || last != ev.Seq {
@@ -98,7 +98,7 @@ func TestEvents(t *testing.T) {
 		for i := range 1000 {
 			e.Changed(live.Topic{Kind: live.Config, Name: string(rune('a' + i%26)), Group: string(rune(i))})
 		}
-		if got := topics(<-r.C()); !slices.Equal(got, []string{live.Everything}) {
+		if got := topicKinds(<-r.C()); !slices.Equal(got, []string{live.Everything}) {
 			t.Errorf("of a thousand topics %d are sent", len(got))
 		}
 
@@ -112,7 +112,7 @@ func TestEvents(t *testing.T) {
 			n++
 		}
 		e.Changed(live.Topic{Kind: live.Nodes})
-		if got := topics(<-r.C()); n > 16 || !slices.Equal(got, []string{live.Everything}) {
+		if got := topicKinds(<-r.C()); n > 16 || !slices.Equal(got, []string{live.Everything}) {
 			t.Errorf("after %d events that were read late it receives %v", n, got)
 		}
 		r.Close()
@@ -124,7 +124,7 @@ func TestEvents(t *testing.T) {
 }
 
 // Events are discarded while there are no readers, and the next reader learns of the gap.
-func TestEventsUnheard(t *testing.T) {
+func TestEventsAreDiscardedWithoutReaders(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := live.NewEvents()

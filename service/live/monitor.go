@@ -55,7 +55,7 @@ type Monitor struct {
 // serving.
 func New(o Options) *Monitor {
 	s := &Monitor{Events: NewEvents(), o: o, series: NewSeries()}
-	peers.Handle(o.Peers, askActivity, func(q userQuestion) activity { return s.activityHere(q.Namespace, o.Auth.Viewer(q.User)) })
+	peers.Handle(o.Peers, rpcActivity, func(q activityRequest) activity { return s.localActivity(q.Namespace, o.Auth.Viewer(q.User)) })
 	if o.Alarms != nil {
 		o.Alarms.OnChange(func() { s.Events.Changed(Topic{Kind: topicAlarms}) })
 	}
@@ -68,7 +68,7 @@ func (s *Monitor) Run(ctx context.Context) error {
 	go func() { done <- s.Events.Run(ctx) }()
 	tick := time.NewTicker(Fine)
 	defer tick.Stop()
-	var m meter
+	var m counterSnapshot
 	for {
 		elected := s.observeLeader(time.Now())
 		select {
@@ -84,14 +84,14 @@ func (s *Monitor) Run(ctx context.Context) error {
 }
 
 // counterSnapshot holds the counters of the previous sample, from which rates are computed.
-type meter struct {
+type counterSnapshot struct {
 	at                     time.Time
 	requests, failed, nano uint64
 	pushes                 push.Counts
 }
 
 // sample returns this node's current metrics and updates m. It must not be called concurrently.
-func (s *Monitor) sample(m *meter, now time.Time) map[string]float64 {
+func (s *Monitor) sample(m *counterSnapshot, now time.Time) map[string]float64 {
 	load := s.o.Nodes.This().Load
 	v := map[string]float64{
 		"cpu": load.CPU, "load": load.Average, "memory": float64(load.Memory), "goroutines": float64(load.Goroutines), "connections": float64(load.Connections),
@@ -124,7 +124,7 @@ func (s *Monitor) sample(m *meter, now time.Time) map[string]float64 {
 }
 
 // seriesUnits returns the unit of each series. Series that are not listed have no unit.
-func units() map[string]string {
+func seriesUnits() map[string]string {
 	return map[string]string{
 		"http.rate": "1/s", "http.errors": "1/s", "http.millis": "ms", "push.rate": "1/s", "push.failures": "1/s", "push.millis": "ms",
 		"cpu": "share", "memory": "bytes",
@@ -141,7 +141,7 @@ type Figures struct {
 // Figures returns this node's time series for the most recent span. If names is empty, it returns
 // all series.
 func (s *Monitor) Figures(span time.Duration, names []string) Figures {
-	return Figures{s.o.Peers.Self(), s.series.Since(span, names), units()}
+	return Figures{s.o.Peers.Self(), s.series.Since(span, names), seriesUnits()}
 }
 
 // Node returns the address of this node.

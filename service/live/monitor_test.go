@@ -29,7 +29,7 @@ func startMonitors(c *servicetest.Cluster) (first *live.Monitor) {
 	return first
 }
 
-func TestGlance(t *testing.T) {
+func TestOverviewVerdict(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 2)
@@ -71,7 +71,7 @@ func TestUnknownNamespaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)
 		m, n := startMonitors(c), c.Nodes[0]
-		strays := func(who auth.Viewer) string {
+		unknown := func(who auth.Viewer) string {
 			g, err := m.Glance(t.Context(), who, "public")
 			servicetest.Must(t, err)
 			return servicetest.Join(slices.DeleteFunc(g.Problems, func(p live.Problem) bool { return p.Kind != "unknown_namespace" }), func(p live.Problem) string {
@@ -83,10 +83,10 @@ func TestUnknownNamespaces(t *testing.T) {
 		n.Register(servicetest.Service("public", "cart"), "h1")
 		n.Register(servicetest.Service("prdo", "cart"), "h1")
 		n.Register(servicetest.Service("dve", "cart"), "h1")
-		servicetest.Equal(t, "all", strays(auth.Viewer{}), "dve 0 1, prdo 1 1")
-		servicetest.Equal(t, "a user", strays(c.User("r", "dve:*:*")), "dve 0 1")
+		servicetest.Equal(t, "all", unknown(auth.Viewer{}), "dve 0 1, prdo 1 1")
+		servicetest.Equal(t, "a user", unknown(c.User("r", "dve:*:*")), "dve 0 1")
 		servicetest.Must(t, c.Namespaces.Create(t.Context(), "prdo", "prdo", nil))
-		servicetest.Equal(t, "once it is created", strays(auth.Viewer{}), "dve 0 1")
+		servicetest.Equal(t, "once it is created", unknown(auth.Viewer{}), "dve 0 1")
 	})
 }
 

@@ -17,39 +17,39 @@ const (
 	// A search word may contain a typo if it has at least minTypoLength bytes and matches at the
 	// start of a word in the name, or at least minInfixTypoLength bytes and matches anywhere.
 	// Shorter words would match almost every name.
-	slipFrom     = 4
-	slipAnywhere = 6
-	maxRemovals  = 500 // number of recent deletions that are searched
+	minTypoLength        = 4
+	minInfixTypoLength   = 6
+	maxDeletionsSearched = 500 // number of recent deletions that are searched
 )
 
 // Hit ranks, best first. A hit outside the preferred namespace has otherNamespacePenalty added to
 // its rank.
 const (
-	atStart = iota
-	within
-	elsewhere
+	rankPrefix = iota
+	rankSubstring
+	otherNamespacePenalty
 )
 
 // matchQuality describes how well an item's names match the query.
-type fit struct {
-	rank int
-	near bool // matches only with a typo
+type matchQuality struct {
+	rank    int
+	hasTypo bool // matches only with a typo
 }
 
 // match reports whether every search word occurs in one of the names or is a prefix of the
 // namespace. At least one word must match a name. Until an exact hit is found, the first name may
 // also match with a typo.
-func (f *finding) match(ns string, names ...string) (m fit, ok bool) {
-	m.rank = within
+func (f *hitCollector) match(ns string, names ...string) (m matchQuality, ok bool) {
+	m.rank = rankSubstring
 	for _, word := range f.words {
 		switch at := indexIn(names, word); {
 		case at == 0:
-			m.rank, ok = atStart, true
+			m.rank, ok = rankPrefix, true
 		case at > 0:
 			ok = true
 		case strings.HasPrefix(strings.ToLower(ns), word):
-		case len(f.hits) == 0 && hasNearly(strings.ToLower(names[0]), word):
-			m.near, ok = true, true
+		case len(f.hits) == 0 && containsWithTypo(strings.ToLower(names[0]), word):
+			m.hasTypo, ok = true, true
 		default:
 			return m, false
 		}
@@ -72,19 +72,19 @@ func indexIn(names []string, word string) int {
 // containsWithTypo reports whether name contains word with at most one wrong, missing or extra
 // letter, or one transposition. A word without letters never matches, because a similar number is a
 // different number.
-func hasNearly(name, word string) bool {
-	if len(word) < slipFrom || !strings.ContainsFunc(word, func(r rune) bool { return 'a' <= r && r <= 'z' }) {
+func containsWithTypo(name, word string) bool {
+	if len(word) < minTypoLength || !strings.ContainsFunc(word, func(r rune) bool { return 'a' <= r && r <= 'z' }) {
 		return false
 	}
 	for i := range len(name) {
-		if (i == 0 || len(word) >= slipAnywhere || !unicode.IsLetter(rune(name[i-1]))) && beginsNearly(name[i:], word) {
+		if (i == 0 || len(word) >= minInfixTypoLength || !unicode.IsLetter(rune(name[i-1]))) && hasPrefixWithTypo(name[i:], word) {
 			return true
 		}
 	}
 	return false
 }
 
-func beginsNearly(name, word string) bool {
+func hasPrefixWithTypo(name, word string) bool {
 	for name != "" && word != "" && name[0] == word[0] {
 		name, word = name[1:], word[1:]
 	}
@@ -96,38 +96,38 @@ func beginsNearly(name, word string) bool {
 }
 
 // addHit records a hit. The caller must have checked that the user may see it.
-func (f *finding) keep(h Hit, m fit) {
-	if h.rank, h.Near = m.rank, m.near; f.Prefer != "" && h.Namespace != f.Prefer {
-		h.rank += elsewhere
+func (f *hitCollector) addHit(h Hit, m matchQuality) {
+	if h.rank, h.Near = m.rank, m.hasTypo; f.Prefer != "" && h.Namespace != f.Prefer {
+		h.rank += otherNamespacePenalty
 	}
 	list := &f.hits
-	if m.near {
-		list = &f.near
+	if m.hasTypo {
+		list = &f.typoHits
 	}
-	if *list = append(*list, h); len(*list) == 2*maxFound {
-		*list = service.Window(*list, 0, maxFound, compareHits)
+	if *list = append(*list, h); len(*list) == 2*maxHits {
+		*list = service.Window(*list, 0, maxHits, compareHits)
 	}
 }
 
 // addIfMatches records a hit if its names match the query. The caller must have checked that the
 // user may see it.
-func (f *finding) addNamed(h Hit, names ...string) {
+func (f *hitCollector) addIfMatches(h Hit, names ...string) {
 	if m, ok := f.match(h.Namespace, names...); ok {
-		f.keep(h, m)
+		f.addHit(h, m)
 	}
 }
 
 // searchDeleted searches recently deleted configs that have not been recreated.
-func (s *Monitor) searchDeleted(ctx context.Context, f *finding) error {
-	if s.o.Config == nil || !f.wants(hitDeleted) {
+func (s *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
+	if s.o.Config == nil || !f.includesKind(hitDeleted) {
 		return nil
 	}
-	rows, err := s.o.Config.Timeline(ctx, config.HistoryFilter{Tenant: f.Namespace, Removals: true}, maxRemovals)
+	rows, err := s.o.Config.Timeline(ctx, config.HistoryFilter{Tenant: f.Namespace, Removals: true}, maxDeletionsSearched)
 	seen := map[config.Key]bool{}
 	for i := range rows {
 		k := rows[i].ConfigKey
 		if !seen[k] && s.o.Config.MD5(k, "") == "" && f.who.Sees(config.Resource(k)) {
-			f.addNamed(Hit{Kind: hitDeleted, Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, k.DataID, k.Group)
+			f.addIfMatches(Hit{Kind: hitDeleted, Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, k.DataID, k.Group)
 		}
 		seen[k] = true
 	}
@@ -135,18 +135,18 @@ func (s *Monitor) searchDeleted(ctx context.Context, f *finding) error {
 }
 
 // searchClients searches the addresses and application names of config listeners on all nodes.
-func (s *Monitor) searchClients(ctx context.Context, f *finding) {
-	if s.o.Config == nil || s.o.Listeners == nil || !f.wants(hitClient) || len(f.words) == 0 {
+func (s *Monitor) searchClients(ctx context.Context, f *hitCollector) {
+	if s.o.Config == nil || s.o.Listeners == nil || !f.includesKind(hitClient) || len(f.words) == 0 {
 		return
 	}
 	longest := slices.MaxFunc(f.words, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
-	lines, _ := s.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest}, f.who, maxFound)
+	lines, _ := s.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest}, f.who, maxHits)
 	seen := map[Hit]bool{}
 	for i := range lines.Rows {
 		l := &lines.Rows[i]
 		if h := (Hit{Kind: hitClient, Namespace: l.Namespace, Name: l.App, Detail: l.IP}); !seen[h] {
 			seen[h] = true
-			f.addNamed(h, l.App, l.IP)
+			f.addIfMatches(h, l.App, l.IP)
 		}
 	}
 }

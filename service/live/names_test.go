@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func TestSearchOfNames(t *testing.T) {
+func TestNameSearch(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 2)

@@ -40,10 +40,10 @@ func (s *Monitor) Pending(who auth.Viewer) Pending {
 	if s.o.Drafts == nil {
 		return p
 	}
-	asked := map[string]bool{}
+	visited := map[string]bool{}
 	for _, d := range s.o.Drafts.Waiting() {
-		if !asked[d.Namespace] && who.Knows(config.Namespace(d.Namespace)) {
-			asked[d.Namespace] = true
+		if !visited[d.Namespace] && who.Knows(config.Namespace(d.Namespace)) {
+			visited[d.Namespace] = true
 			p.Approvals = append(p.Approvals, s.o.Drafts.List(review.Actor{Viewer: who}, d.Namespace, false)...)
 		}
 	}

@@ -75,9 +75,9 @@ func (s *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 	})
 }
 
-// problems merges the current findings with the firing alarms. Findings and alarms with
+// mergeProblems merges the current findings with the firing alarms. Findings and alarms with
 // the same cause become one problem, which has the kind of the first finding and the alarm's texts.
-func (s *Monitor) problems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
+func (s *Monitor) mergeProblems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
 	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
 	for i := range current {
 		views[i] = current[i].Describe(language)

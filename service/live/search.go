@@ -31,7 +31,7 @@ type Hit struct {
 // maxHits is the number of best hits that a search retains. maxSnippet is the maximum length of a
 // snippet in characters.
 const (
-	maxFound   = 2000
+	maxHits    = 2000
 	maxSnippet = 200
 )
 
@@ -55,26 +55,26 @@ type Query struct {
 	Prefer    string   // ID of the namespace whose hits come first
 }
 
-func (q *Query) wants(kind string) bool {
+func (q *Query) includesKind(kind string) bool {
 	return slices.Contains(q.Kinds, kind) || len(q.Kinds) == 0 && kind != hitContent && kind != hitDeleted && kind != hitClient
 }
 
 // hitCollector collects the results of one user's search.
-type finding struct {
+type hitCollector struct {
 	Query
 
-	who   auth.Viewer
-	words []string // Text split into words
-	hits  []Hit
-	near  []Hit // hits with a typo; used only if there are no exact hits
+	who      auth.Viewer
+	words    []string // Text split into words
+	hits     []Hit
+	typoHits []Hit // hits with a typo; used only if there are no exact hits
 
 	masker *mask.Masker // masks snippets if masking is disabled; created lazily
 }
 
 // addIfContains records a hit if one of its names contains the whole query text.
-func (f *finding) add(h Hit, names ...string) {
+func (f *hitCollector) addIfContains(h Hit, names ...string) {
 	if at := indexIn(names, f.Text); at >= 0 {
-		f.keep(h, fit{rank: min(at, within)})
+		f.addHit(h, matchQuality{rank: min(at, rankSubstring)})
 	}
 }
 
@@ -86,8 +86,8 @@ func compareHits(a, b Hit) int {
 
 // Search returns up to limit of the best hits that who may see, and whether more exist.
 func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit int) (hits []Hit, more bool, err error) {
-	f := &finding{Query: q, who: who, words: strings.Fields(q.Text)}
-	if err := s.searchNames(ctx, f); err != nil {
+	f := &hitCollector{Query: q, who: who, words: strings.Fields(q.Text)}
+	if err := s.searchNamespacesAndUsers(ctx, f); err != nil {
 		return nil, false, err
 	}
 	if s.o.Naming != nil {
@@ -102,7 +102,7 @@ func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit in
 		return nil, false, err
 	}
 	if s.searchClients(ctx, f); len(f.hits) == 0 {
-		f.hits = f.near
+		f.hits = f.typoHits
 	}
 	more = len(f.hits) > limit
 	if hits = service.Window(f.hits, 0, limit, compareHits); hits == nil {
@@ -112,28 +112,28 @@ func (s *Monitor) Search(ctx context.Context, who auth.Viewer, q Query, limit in
 }
 
 // searchNamespacesAndUsers searches namespace names and IDs, and user names.
-func (s *Monitor) searchNames(ctx context.Context, f *finding) error {
-	if f.wants(hitNamespace) {
+func (s *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector) error {
+	if f.includesKind(hitNamespace) {
 		all, err := s.o.Namespaces.KnownNames(ctx, f.who.Knows)
 		if err != nil {
 			return err
 		}
 		for _, n := range all {
 			id := service.NamespaceID(n.ID)
-			f.addNamed(Hit{Kind: hitNamespace, Namespace: id, Name: n.Name, Detail: id}, n.Name, id)
+			f.addIfMatches(Hit{Kind: hitNamespace, Namespace: id, Name: n.Name, Detail: id}, n.Name, id)
 		}
 	}
-	if f.wants(hitUser) && f.who.Sees(auth.Resource{Fixed: "console/users"}) {
+	if f.includesKind(hitUser) && f.who.Sees(auth.Resource{Fixed: "console/users"}) {
 		for _, u := range s.o.Auth.UsersContaining("") {
-			f.addNamed(Hit{Kind: hitUser, Name: u}, u)
+			f.addIfMatches(Hit{Kind: hitUser, Name: u}, u)
 		}
 	}
 	return nil
 }
 
 // searchConfigs searches config names and, if the query requests it, config content.
-func (s *Monitor) searchConfigs(ctx context.Context, f *finding) error {
-	if !f.wants(hitConfig) && !f.wants(hitContent) {
+func (s *Monitor) searchConfigs(ctx context.Context, f *hitCollector) error {
+	if !f.includesKind(hitConfig) && !f.includesKind(hitContent) {
 		return nil
 	}
 	var seen []config.Found
@@ -148,33 +148,33 @@ func (s *Monitor) searchConfigs(ctx context.Context, f *finding) error {
 
 // searchConfigName matches a config's names against the query. It reports whether the config's
 // content should also be searched.
-func (f *finding) searchConfigName(x config.Found) bool {
+func (f *hitCollector) searchConfigName(x config.Found) bool {
 	k, about := x.Key, x.About()
-	m, named := fit{}, f.wants(hitConfig)
+	m, named := matchQuality{}, f.includesKind(hitConfig)
 	if named {
 		m, named = f.match(service.NamespaceID(k.Tenant), k.DataID, k.Group, about.AppName, about.Desc)
 	}
-	if !named && !f.wants(hitContent) || !f.who.Sees(config.Resource(*k)) {
+	if !named && !f.includesKind(hitContent) || !f.who.Sees(config.Resource(*k)) {
 		return false
 	}
 	if named {
-		f.keep(configHit(x), m)
+		f.addHit(configHit(x), m)
 	}
-	return f.wants(hitContent)
+	return f.includesKind(hitContent)
 }
 
 func configHit(x config.Found) Hit {
-	return Hit{Kind: hitConfig, Namespace: service.NamespaceID(x.Key.Tenant), Group: x.Key.Group, Name: x.Key.DataID, Detail: describe(x)}
+	return Hit{Kind: hitConfig, Namespace: service.NamespaceID(x.Key.Tenant), Group: x.Key.Group, Name: x.Key.DataID, Detail: configDetail(x)}
 }
 
-func (s *Monitor) searchContent(f *finding, x config.Found, gray string, content []byte) {
-	line, text, ok := lineWith(content, f.Text)
+func (s *Monitor) searchContent(f *hitCollector, x config.Found, gray string, content []byte) {
+	line, text, ok := findLine(content, f.Text)
 	if ok && s.o.Masker != nil { // search hides secrets from all users
-		line, text, ok = lineWith([]byte(s.o.Masker.Hide(string(content)).Shown), f.Text)
+		line, text, ok = findLine([]byte(s.o.Masker.Hide(string(content)).Shown), f.Text)
 	}
 	snippet := text
 	if ok && s.o.Masker == nil {
-		snippet = f.discreet(string(content), line, text)
+		snippet = f.redactSnippet(string(content), line, text)
 	}
 	if ok {
 		h := configHit(x)
@@ -182,13 +182,13 @@ func (s *Monitor) searchContent(f *finding, x config.Found, gray string, content
 		if gray != "" {
 			h.Detail = strings.TrimSuffix(gray+" · "+h.Detail, " · ")
 		}
-		f.add(h, text)
+		f.addIfContains(h, text)
 	}
 }
 
 // redactSnippet returns the snippet for a line, cut off where a secret begins. When masking is
 // disabled, users can search for a secret, but a search for its key must not display it.
-func (f *finding) discreet(content string, line int, snippet string) string {
+func (f *hitCollector) redactSnippet(content string, line int, snippet string) string {
 	if f.masker == nil {
 		f.masker, _ = mask.New(mask.DefaultKeys()) // the default keys are valid
 	}
@@ -209,7 +209,7 @@ func (f *finding) discreet(content string, line int, snippet string) string {
 }
 
 // configDetail returns a config's type, application and description as one line.
-func describe(x config.Found) string {
+func configDetail(x config.Found) string {
 	var parts []string
 	for _, p := range []string{x.Item.Formal.Type, x.About().AppName, x.About().Desc} {
 		if p != "" {
@@ -221,7 +221,7 @@ func describe(x config.Found) string {
 
 // findLine returns the first line that contains text, which must be lowercase, and its 1-based
 // number. A long line is shortened to maxSnippet characters around the match.
-func lineWith(content []byte, text string) (n int, line string, ok bool) {
+func findLine(content []byte, text string) (n int, line string, ok bool) {
 	if !bytes.Contains(bytes.ToLower(content), []byte(text)) {
 		return 0, "", false
 	}

@@ -11,16 +11,16 @@ import (
 // namingSearch searches services and instances. It skips those that can no longer be among the best
 // hits, so a common search term costs no more than a rare one.
 type namingSearch struct {
-	*finding
+	*hitCollector
 
-	best int  // number of hits to retain
-	last *Hit // worst retained hit; nil until the hits are first truncated
+	limit int  // number of hits to retain
+	worst *Hit // worst retained hit; nil until the hits are first truncated
 
-	group, lowered string // caches the lowercase form of the previous group, which rarely changes
+	group, lowerGroup string // caches the lowercase form of the previous group, which rarely changes
 }
 
-func (s *Monitor) searchNaming(f *finding, limit int) {
-	services, instances := f.wants(hitService), f.wants(hitInstance) && strings.ContainsAny(f.Text, "0123456789")
+func (s *Monitor) searchNaming(f *hitCollector, limit int) {
+	services, instances := f.includesKind(hitService), f.includesKind(hitInstance) && strings.ContainsAny(f.Text, "0123456789")
 	if !services && !instances {
 		return
 	}
@@ -28,57 +28,57 @@ func (s *Monitor) searchNaming(f *finding, limit int) {
 	if f.Namespace != nil {
 		in.Namespace = service.NamespaceID(*f.Namespace)
 	}
-	n := namingSearch{finding: f, best: max(limit, 0) + 1} // one extra hit shows that more exist
+	n := namingSearch{hitCollector: f, limit: max(limit, 0) + 1} // one extra hit shows that more exist
 	for _, b := range s.listServices(in) {
 		k := b.Key()
 		if services {
-			n.service(k)
+			n.matchService(k)
 		}
 		if instances && b.Exists {
-			n.instances(k, b)
+			n.matchInstances(k, b)
 		}
-		if len(f.hits)/2 > n.best {
-			f.hits = service.Window(f.hits, 0, n.best, compareHits)
-			n.last = new(f.hits[n.best-1])
+		if len(f.hits)/2 > n.limit {
+			f.hits = service.Window(f.hits, 0, n.limit, compareHits)
+			n.worst = new(f.hits[n.limit-1])
 		}
 	}
 }
 
 // isOutranked reports whether a hit with the given rank in service k would be worse than all
 // retained hits.
-func (n *namingSearch) beaten(k naming.Key, rank int) bool {
-	if n.last == nil {
+func (n *namingSearch) isOutranked(k naming.Key, rank int) bool {
+	if n.worst == nil {
 		return false
 	}
 	if n.Prefer != "" && k.Namespace != n.Prefer {
-		rank += elsewhere
+		rank += otherNamespacePenalty
 	}
-	return cmp.Or(rank-n.last.rank, len(k.Service)-len(n.last.Name), strings.Compare(k.Service, n.last.Name)) > 0
+	return cmp.Or(rank-n.worst.rank, len(k.Service)-len(n.worst.Name), strings.Compare(k.Service, n.worst.Name)) > 0
 }
 
-func (n *namingSearch) service(k naming.Key) {
-	if n.beaten(k, atStart) {
+func (n *namingSearch) matchService(k naming.Key) {
+	if n.isOutranked(k, rankPrefix) {
 		return
 	}
 	if k.Group != n.group {
-		n.group, n.lowered = k.Group, strings.ToLower(k.Group)
+		n.group, n.lowerGroup = k.Group, strings.ToLower(k.Group)
 	}
-	if m, ok := n.match(k.Namespace, k.Service, n.lowered); ok && !n.beaten(k, m.rank) {
-		n.keep(Hit{Kind: hitService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}, m)
+	if m, ok := n.match(k.Namespace, k.Service, n.lowerGroup); ok && !n.isOutranked(k, m.rank) {
+		n.addHit(Hit{Kind: hitService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}, m)
 	}
 }
 
-func (n *namingSearch) instances(k naming.Key, b *naming.Brief) {
-	if anywhere, first := b.MayHave(n.Text); !anywhere || n.beaten(k, atStart) || !first && n.beaten(k, within) {
+func (n *namingSearch) matchInstances(k naming.Key, b *naming.Brief) {
+	if anywhere, first := b.MayHave(n.Text); !anywhere || n.isOutranked(k, rankPrefix) || !first && n.isOutranked(k, rankSubstring) {
 		return
 	}
-	onlyAtStart := n.beaten(k, within)
+	onlyAtStart := n.isOutranked(k, rankSubstring)
 	b.EachInstance(func(in *naming.Instance) {
 		var buf [64]byte
 		address := in.AppendAddress(buf[:0])
 		if at := strings.Index(string(address), n.Text); at == 0 || at > 0 && !onlyAtStart {
 			detail := string(address)
-			n.add(Hit{Kind: hitInstance, Namespace: k.Namespace, Group: k.Group, Name: k.Service, Detail: detail}, detail)
+			n.addIfContains(Hit{Kind: hitInstance, Namespace: k.Namespace, Group: k.Group, Name: k.Service, Detail: detail}, detail)
 		}
 	})
 }

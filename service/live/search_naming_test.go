@@ -14,7 +14,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func TestSearchPassesOverNothingThatCounts(t *testing.T) {
+func TestSearchPruningKeepsTheBestHits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := st.New(t, 1)

@@ -11,59 +11,59 @@ import (
 // Sampling intervals and series lengths. Fine samples cover the last hour, and coarse samples cover
 // the last day. Forty series use about 0.7 MB.
 const (
-	Fine    = 5 * time.Second
-	Coarse  = time.Minute
-	finest  = int(time.Hour / Fine)
-	longest = int(24 * time.Hour / Coarse)
+	Fine         = 5 * time.Second
+	Coarse       = time.Minute
+	fineLength   = int(time.Hour / Fine)
+	coarseLength = int(24 * time.Hour / Coarse)
 )
 
 // Series stores this node's metric time series for the last day.
 type Series struct {
 	mu     sync.Mutex // guards the following fields
-	fine   ring
-	coarse ring
+	fine   seriesBuffer
+	coarse seriesBuffer
 	sum    map[string]float64 // sums of the current minute's samples
-	n      map[string]int
+	counts map[string]int
 	minute int64
 }
 
 // seriesBuffer holds the most recent values of all series at one resolution.
-type ring struct {
-	step   time.Duration
-	length int
-	t      []int64 // sample times in Unix ms
-	values map[string][]float64
-	known  map[string][]bool
+type seriesBuffer struct {
+	step    time.Duration
+	length  int
+	times   []int64 // sample times in Unix ms
+	values  map[string][]float64
+	present map[string][]bool
 }
 
 // NewSeries returns an empty Series.
 func NewSeries() *Series {
 	return &Series{
-		fine: newRing(Fine, finest), coarse: newRing(Coarse, longest), sum: map[string]float64{}, n: map[string]int{},
+		fine: newSeriesBuffer(Fine, fineLength), coarse: newSeriesBuffer(Coarse, coarseLength), sum: map[string]float64{}, counts: map[string]int{},
 	}
 }
 
-func newRing(step time.Duration, length int) ring {
-	return ring{step: step, length: length, values: map[string][]float64{}, known: map[string][]bool{}}
+func newSeriesBuffer(step time.Duration, length int) seriesBuffer {
+	return seriesBuffer{step: step, length: length, values: map[string][]float64{}, present: map[string][]bool{}}
 }
 
 // add appends a sample, and discards the oldest one if the buffer is full.
-func (r *ring) add(at time.Time, values map[string]float64) {
-	r.t = shift(append(r.t, at.UnixMilli()), r.length)
+func (r *seriesBuffer) add(at time.Time, values map[string]float64) {
+	r.times = keepLast(append(r.times, at.UnixMilli()), r.length)
 	for name := range values {
 		if r.values[name] == nil { // a new series has no earlier values
-			r.values[name], r.known[name] = make([]float64, len(r.t)-1, len(r.t)), make([]bool, len(r.t)-1, len(r.t))
+			r.values[name], r.present[name] = make([]float64, len(r.times)-1, len(r.times)), make([]bool, len(r.times)-1, len(r.times))
 		}
 	}
 	for name := range r.values {
 		v, ok := values[name]
-		r.values[name] = shift(append(r.values[name], v), r.length)
-		r.known[name] = shift(append(r.known[name], ok), r.length)
+		r.values[name] = keepLast(append(r.values[name], v), r.length)
+		r.present[name] = keepLast(append(r.present[name], ok), r.length)
 	}
 }
 
 // keepLast truncates s in place to its last n elements.
-func shift[T any](s []T, n int) []T {
+func keepLast[T any](s []T, n int) []T {
 	if len(s) > n {
 		return slices.Delete(s, 0, len(s)-n)
 	}
@@ -76,27 +76,27 @@ func (s *Series) Add(at time.Time, values map[string]float64) {
 	defer s.mu.Unlock()
 	s.fine.add(at, values)
 	if m := at.Unix() / int64(Coarse/time.Second); m != s.minute {
-		s.turn(time.Unix(s.minute*int64(Coarse/time.Second), 0))
+		s.flushMinute(time.Unix(s.minute*int64(Coarse/time.Second), 0))
 		s.minute = m
 	}
 	for name, v := range values {
 		s.sum[name] += v
-		s.n[name]++
+		s.counts[name]++
 	}
 }
 
 // flushMinute appends the means of the finished minute to the coarse series. The caller must hold
 // s.mu.
-func (s *Series) turn(at time.Time) {
-	if len(s.n) > 0 {
-		means := make(map[string]float64, len(s.n))
-		for name, n := range s.n {
+func (s *Series) flushMinute(at time.Time) {
+	if len(s.counts) > 0 {
+		means := make(map[string]float64, len(s.counts))
+		for name, n := range s.counts {
 			means[name] = s.sum[name] / float64(n)
 		}
 		s.coarse.add(at, means)
 	}
 	clear(s.sum)
-	clear(s.n)
+	clear(s.counts)
 }
 
 // Window is a time range of a Series. Each series has one value for each time in T, which is nil if
@@ -116,8 +116,8 @@ func (s *Series) Since(span time.Duration, names []string) Window {
 	if span > time.Hour {
 		r = &s.coarse
 	}
-	from := len(r.t) - min(len(r.t), int(span/r.step))
-	w := Window{Step: r.step.Milliseconds(), T: slices.Clone(r.t[from:]), Values: map[string][]*float64{}}
+	from := len(r.times) - min(len(r.times), int(span/r.step))
+	w := Window{Step: r.step.Milliseconds(), T: slices.Clone(r.times[from:]), Values: map[string][]*float64{}}
 	if w.T == nil {
 		w.T = []int64{}
 	}
@@ -127,7 +127,7 @@ func (s *Series) Since(span time.Duration, names []string) Window {
 		}
 		out := make([]*float64, 0, len(values)-from)
 		for i := from; i < len(values); i++ {
-			if r.known[name][i] {
+			if r.present[name][i] {
 				v := values[i]
 				out = append(out, &v)
 			} else {

@@ -11,13 +11,13 @@ import (
 )
 
 // namespaceUsage counts the configs and services in a namespace.
-type holding struct{ configs, services int }
+type namespaceUsage struct{ configs, services int }
 
 // unknownNamespaceFindings reports each namespace that contains data but was never created. As in
 // Nacos, clients may write to such a namespace. The console cannot select it, so it is reported
 // regardless of the selected namespace.
-func (s *Monitor) strayFindings(who auth.Viewer, created []namespace.Namespace) (all []alarm.Finding) {
-	for id, h := range s.strays(who, created) {
+func (s *Monitor) unknownNamespaceFindings(who auth.Viewer, created []namespace.Namespace) (all []alarm.Finding) {
+	for id, h := range s.unknownNamespaces(who, created) {
 		all = append(all, alarm.Found(alarm.UnknownNamespace, service.Subject{Kind: "namespace", Namespace: id, Name: id},
 			"namespaceId", id, "configs", strconv.Itoa(h.configs), "services", strconv.Itoa(h.services)))
 	}
@@ -26,8 +26,8 @@ func (s *Monitor) strayFindings(who auth.Viewer, created []namespace.Namespace) 
 
 // unknownNamespaces counts the configs and services that who may see in each namespace that was
 // never created.
-func (s *Monitor) strays(who auth.Viewer, created []namespace.Namespace) map[string]holding {
-	known, out := map[string]bool{}, map[string]holding{}
+func (s *Monitor) unknownNamespaces(who auth.Viewer, created []namespace.Namespace) map[string]namespaceUsage {
+	known, out := map[string]bool{}, map[string]namespaceUsage{}
 	for _, n := range created {
 		known[service.NamespaceID(n.ID)] = true
 	}
@@ -36,7 +36,7 @@ func (s *Monitor) strays(who auth.Viewer, created []namespace.Namespace) map[str
 		for _, tenant := range cache.Tenants() {
 			if id := service.NamespaceID(tenant); !known[id] {
 				if n := cache.CountsFor(who, &tenant).Total; n > 0 {
-					out[id] = holding{configs: n}
+					out[id] = namespaceUsage{configs: n}
 				}
 			}
 		}
@@ -47,7 +47,7 @@ func (s *Monitor) strays(who auth.Viewer, created []namespace.Namespace) map[str
 				continue
 			}
 			if n := s.o.Naming.Sum(naming.Scope{Namespace: id, Who: who}).Services; n > 0 {
-				out[id] = holding{out[id].configs, n}
+				out[id] = namespaceUsage{out[id].configs, n}
 			}
 		}
 	}

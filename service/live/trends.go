@@ -22,7 +22,7 @@ type Trends struct {
 }
 
 // localTrends returns this node's contribution to the series that are summed over all nodes.
-func (s *Monitor) trendsHere() Trends {
+func (s *Monitor) localTrends() Trends {
 	t := Trends{Requests: s.series.trend("http.rate", true)}
 	if s.o.Naming != nil {
 		t.Clients = s.series.trend("clients.owned", false)
@@ -35,7 +35,7 @@ func (s *Monitor) trendsHere() Trends {
 
 // trends returns the trends of the cluster. Every node has all services, but their history is not
 // recorded by namespace, so it is returned only for a scope that includes every service.
-func (s *Monitor) trends(in naming.Scope, e *everywhere) Trends {
+func (s *Monitor) trends(in naming.Scope, e *clusterActivity) Trends {
 	t := e.Trends
 	t.Step = int(trendStep / time.Second)
 	if n := s.o.Naming; n != nil && n.Sum(in).Services == n.Sum(naming.Scope{}).Services {
@@ -70,9 +70,9 @@ func (s *Series) trend(name string, mean bool) []*float64 {
 	out, samples, now := make([]*float64, trendPoints), make([]float64, trendPoints), time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known := s.fine.known[name]
+	known := s.fine.present[name]
 	for i, v := range s.fine.values[name] {
-		at := trendPoints - 1 - int(now.Sub(time.UnixMilli(s.fine.t[i]))/trendStep)
+		at := trendPoints - 1 - int(now.Sub(time.UnixMilli(s.fine.times[i]))/trendStep)
 		if !known[i] || at < 0 || at >= trendPoints {
 			continue
 		}

@@ -11,20 +11,20 @@ import (
 type coder struct {
 	b       []byte
 	reading bool
-	bad     bool // the input is truncated or invalid
+	invalid bool // the input is truncated or invalid
 }
 
 // codecVersion is the first byte of a record. Earlier releases stored JSON, which begins with {.
 const codecVersion = 1
 
-func number[T uint16 | uint32 | int64 | int](c *coder, x *T) {
+func codeNumber[T uint16 | uint32 | int64 | int](c *coder, x *T) {
 	if !c.reading {
 		c.b = binary.AppendVarint(c.b, int64(*x))
 		return
 	}
 	n, size := binary.Varint(c.b)
 	if size <= 0 {
-		c.b, c.bad = nil, true
+		c.b, c.invalid = nil, true
 		return
 	}
 	*x, c.b = T(n), c.b[size:]
@@ -32,26 +32,26 @@ func number[T uint16 | uint32 | int64 | int](c *coder, x *T) {
 
 func (c *coder) numbers(all ...*uint32) {
 	for _, x := range all {
-		number(c, x)
+		codeNumber(c, x)
 	}
 }
 
 // length encodes or decodes an element count. Each element needs at least one byte, so a count
 // above the remaining input is invalid.
 func (c *coder) length(n int) int {
-	if number(c, &n); c.reading && (n < 0 || n > len(c.b)) {
-		c.b, c.bad = nil, true
+	if codeNumber(c, &n); c.reading && (n < 0 || n > len(c.b)) {
+		c.b, c.invalid = nil, true
 		return 0
 	}
 	return n
 }
 
-func (c *coder) flag(is bool) bool {
+func (c *coder) flag(value bool) bool {
 	n := 0
-	if is {
+	if value {
 		n = 1
 	}
-	number(c, &n)
+	codeNumber(c, &n)
 	return n != 0
 }
 
@@ -63,7 +63,7 @@ func (c *coder) text(s *string) {
 	}
 }
 
-func list[S ~[]T, T any](c *coder, all *S, each func(*T, *coder)) {
+func codeList[S ~[]T, T any](c *coder, all *S, each func(*T, *coder)) {
 	if n := c.length(len(*all)); c.reading && n > 0 {
 		*all = make(S, n)
 	}
@@ -72,7 +72,7 @@ func list[S ~[]T, T any](c *coder, all *S, each func(*T, *coder)) {
 	}
 }
 
-func optional[T any](c *coder, x **T, code func(*T, *coder)) {
+func codeOptional[T any](c *coder, x **T, code func(*T, *coder)) {
 	if !c.flag(*x != nil) {
 		return
 	}
@@ -83,55 +83,55 @@ func optional[T any](c *coder, x **T, code func(*T, *coder)) {
 }
 
 func (r *record) code(c *coder) {
-	list(c, &r.Days, (*run).code)
-	list(c, &r.Instances, (*instance).code)
-	optional(c, &r.Trouble, (*trouble).code)
+	codeList(c, &r.Days, (*dayRange).code)
+	codeList(c, &r.Instances, (*instance).code)
+	codeOptional(c, &r.Trouble, (*serviceFailures).code)
 	c.numbers(&r.Booked, &r.Present, &r.Wanted, &r.Serving)
 	if ended := c.flag(r.Ended); c.reading {
 		r.Ended = ended
 	}
 }
 
-func (r *run) code(c *coder) {
+func (r *dayRange) code(c *coder) {
 	c.numbers(&r.First, &r.Last, &r.Observed, &r.Down, &r.Outages, &r.Drops)
 	r.Detect.code(c)
 	r.Notify.code(c)
 }
 
 func (t *Timing) code(c *coder) {
-	mean, most := math.Float32bits(t.Mean), math.Float32bits(t.Max)
-	number(c, &t.Count)
-	if c.numbers(&mean, &most); c.reading {
-		t.Mean, t.Max = math.Float32frombits(mean), math.Float32frombits(most)
+	mean, maxBits := math.Float32bits(t.Mean), math.Float32bits(t.Max)
+	codeNumber(c, &t.Count)
+	if c.numbers(&mean, &maxBits); c.reading {
+		t.Mean, t.Max = math.Float32frombits(mean), math.Float32frombits(maxBits)
 	}
 }
 
 func (in *instance) code(c *coder) {
 	c.text(&in.IP)
-	number(c, &in.Port)
-	number(c, &in.First)
-	optional(c, &in.Past, (*past).code)
+	codeNumber(c, &in.Port)
+	codeNumber(c, &in.First)
+	codeOptional(c, &in.Past, (*instanceFailures).code)
 }
 
-func (p *past) code(c *coder) {
+func (p *instanceFailures) code(c *coder) {
 	c.numbers(&p.Since, &p.Left)
 	p.Recent.code(c)
-	list(c, &p.Days, func(d *badDay, c *coder) { c.numbers(&d.Date, &d.Drops, &d.Down) })
+	codeList(c, &p.Days, func(d *failureDay, c *coder) { c.numbers(&d.Date, &d.Drops, &d.Down) })
 }
 
-func (d *drops) code(c *coder) {
+func (d *dropTimes) code(c *coder) {
 	for i := range d {
-		number(c, &d[i])
+		codeNumber(c, &d[i])
 	}
 }
 
-func (t *trouble) code(c *coder) {
+func (t *serviceFailures) code(c *coder) {
 	c.numbers(&t.DownSince, &t.FlapUntil)
 	t.Recent.code(c)
-	list(c, &t.Peaks, func(p *peak, c *coder) { c.numbers(&p.Serving, &p.Until) })
-	list(c, &t.Outages, func(o *Outage, c *coder) { // stored outages are never ongoing
-		number(c, &o.Start)
-		number(c, &o.End)
-		number(c, &o.Down)
+	codeList(c, &t.Peaks, func(p *peak, c *coder) { c.numbers(&p.Serving, &p.Until) })
+	codeList(c, &t.Outages, func(o *Outage, c *coder) { // stored outages are never ongoing
+		codeNumber(c, &o.Start)
+		codeNumber(c, &o.End)
+		codeNumber(c, &o.Down)
 	})
 }

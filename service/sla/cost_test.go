@@ -12,7 +12,7 @@ import (
 
 const services, replicas = 500, 10
 
-func fleet(tb testing.TB) (*Service, []naming.Registration) {
+func newLoadedService(tb testing.TB) (*Service, []naming.Registration) {
 	tb.Helper()
 	registry, err := naming.New(naming.Options{})
 	all := make([]naming.Registration, services*replicas)
@@ -27,7 +27,7 @@ func fleet(tb testing.TB) (*Service, []naming.Registration) {
 		tb.Fatal(err)
 	}
 	return &Service{
-		o: Options{Naming: registry, Timings: new(Timings), Majority: func() bool { return true }}, clock: clock{Now: narrow(time.Now().Unix())},
+		o: Options{Naming: registry, Timings: new(Timings), Majority: func() bool { return true }}, clock: clock{Now: toUint32(time.Now().Unix())},
 		records: map[naming.Key]*record{}, unsaved: map[naming.Key]*record{},
 	}, all
 }
@@ -37,7 +37,7 @@ func fleet(tb testing.TB) (*Service, []naming.Registration) {
 // gRPC, which would make the overhead look smaller.
 func BenchmarkCost(b *testing.B) {
 	const perSecond = 50_000
-	s, all := fleet(b)
+	s, all := newLoadedService(b)
 	registry := s.o.Naming
 	for name, call := range map[string]func(*naming.Registration) bool{
 		"register": func(r *naming.Registration) bool {
@@ -77,7 +77,7 @@ func BenchmarkCost(b *testing.B) {
 
 // BenchmarkSample measures one sample in which every service has changed.
 func BenchmarkSample(b *testing.B) {
-	s, _ := fleet(b)
+	s, _ := newLoadedService(b)
 	for b.Loop() {
 		s.sample(naming.OpenFeed(s.o.Naming.Registry))
 	}
@@ -85,7 +85,7 @@ func BenchmarkSample(b *testing.B) {
 
 // The live heap after garbage collection does not depend on machine load. This test must not run in
 // parallel with others.
-func TestMemory(t *testing.T) {
+func TestMemoryPerInstance(t *testing.T) {
 	heap := func() int {
 		var m runtime.MemStats
 		runtime.GC()
@@ -93,7 +93,7 @@ func TestMemory(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int(m.HeapAlloc)
 	}
-	s, _ := fleet(t)
+	s, _ := newLoadedService(t)
 	before := heap()
 	s.sample(naming.OpenFeed(s.o.Naming.Registry))
 	s.unsaved = nil
@@ -112,7 +112,7 @@ func TestMemory(t *testing.T) {
 
 // The record of a service that constantly fails and changes its addresses stays bounded and
 // accurate.
-func TestBounds(t *testing.T) {
+func TestRecordStaysBounded(t *testing.T) {
 	c := &clock{Now: 20_000 * day}
 	r := &record{Booked: c.Now}
 	const days = 3 * MaxDays
@@ -123,7 +123,7 @@ func TestBounds(t *testing.T) {
 		c.Now += i + 1
 		r.trim(c)
 	}
-	sick := last(r.Instances, 1)[0]
+	sick := lastN(r.Instances, 1)[0]
 	got := fmt.Sprint(len(r.Days), len(r.Instances), len(r.Trouble.Outages), len(r.Trouble.Peaks), len(sick.Past.Days), r.Days[MaxDays-2].Down)
 	if want := fmt.Sprint(MaxDays, minDeparted+1, maxOutages, 1, MaxDays, days); got != want {
 		t.Errorf("days, instances, outages, peaks, days of an instance, downtime of yesterday: %s, want %s", got, want)

@@ -11,47 +11,47 @@ import (
 )
 
 const (
-	saveEvery = minute // time lost in a crash counts as unobserved
-	clockNote = "clock"
+	saveInterval = minute // time lost in a crash counts as unobserved
+	clockKey     = "clock"
 )
 
-type note struct {
+type fileEntry struct {
 	Key    naming.Key
 	Record record
 }
 
-func (n *note) code(c *coder) {
+func (n *fileEntry) code(c *coder) {
 	c.text(&n.Key.Namespace)
 	c.text(&n.Key.Group)
 	c.text(&n.Key.Service)
 	n.Record.code(c)
 }
 
-func (n *note) append(b []byte) []byte {
+func (n *fileEntry) append(b []byte) []byte {
 	c := coder{b: append(b, codecVersion)}
 	n.code(&c)
 	return c.b
 }
 
-func parseNote(b []byte) (n note, ok bool) {
+func parseFileEntry(b []byte) (n fileEntry, ok bool) {
 	if len(b) == 0 || b[0] != codecVersion {
 		err := json.Unmarshal(b, &n)
 		return n, err == nil
 	}
 	c := coder{b: b[1:], reading: true}
 	n.code(&c)
-	return n, !c.bad
+	return n, !c.invalid
 }
 
 func (s *Service) load() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	file, err := notes.Read(s.o.File)
-	var was clock
+	var savedClock clock
 	if err == nil {
-		err = json.Unmarshal(file.All[clockNote], &was)
+		err = json.Unmarshal(file.All[clockKey], &savedClock)
 	}
-	if err == nil && was.Now > s.clock.Now+hour {
+	if err == nil && savedClock.Now > s.clock.Now+hour {
 		err = errors.New("the file's timestamp is in the future")
 	}
 	if err != nil {
@@ -60,24 +60,24 @@ func (s *Service) load() {
 		}
 		return
 	}
-	delete(file.All, clockNote)
+	delete(file.All, clockKey)
 	for _, b := range file.All {
-		if n, ok := parseNote(b); ok {
+		if n, ok := parseFileEntry(b); ok {
 			s.records[n.Key] = new(n.Record)
-			s.departed += n.Record.departed()
+			s.departed += n.Record.departedCount()
 		}
 	}
-	was.skip(max(was.Now, s.clock.Now))
-	s.clock, s.settled, s.resync = was, was.Now+settleTime, true
+	savedClock.skipTo(max(savedClock.Now, s.clock.Now))
+	s.clock, s.graceEnd, s.resync = savedClock, savedClock.Now+reconnectGracePeriod, true
 }
 
 // save writes the changed records. It needs no lock, because only the Run goroutine calls it and
 // modifies the records.
 func (s *Service) save(file *notes.File) {
-	if s.saved = s.clock.Now; len(s.records) == 0 { // an idle server writes nothing
+	if s.lastSave = s.clock.Now; len(s.records) == 0 { // an idle server writes nothing
 		return
 	}
-	if err := file.Save(s.notes); err != nil {
+	if err := file.Save(s.fileEntries); err != nil {
 		s.o.Log.Warn("failed to save availability history", "file", s.o.File, "error", err)
 	}
 	s.unsaved = map[naming.Key]*record{}
@@ -85,16 +85,16 @@ func (s *Service) save(file *notes.File) {
 
 // fileEntries returns the encoded clock and the changed records, or all records if all is set. An
 // unchanged record stays valid, because elapsed time is accrued lazily.
-func (s *Service) notes(all bool) iter.Seq2[string, []byte] {
+func (s *Service) fileEntries(all bool) iter.Seq2[string, []byte] {
 	records := s.unsaved
 	if all {
 		records = s.records
 	}
 	return func(yield func(string, []byte) bool) {
 		b, _ := json.Marshal(s.clock) // cannot fail; the clock contains only numbers
-		more := yield(clockNote, b)
+		more := yield(clockKey, b)
 		for k, r := range records {
-			b = (&note{k, *r}).append(b[:0])
+			b = (&fileEntry{k, *r}).append(b[:0])
 			more = more && yield(fileKey(k), b)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 // populatedEntry returns a fileEntry in which every field has a distinct value, so that the test
 // detects a field that the codec omits.
-func filled() note {
-	var n note
+func populatedEntry() fileEntry {
+	var n fileEntry
 	next := int64(0)
 	var fill func(v reflect.Value)
 	fill = func(v reflect.Value) {
@@ -48,31 +48,31 @@ func filled() note {
 	return n
 }
 
-func TestNotesAreReadAsWritten(t *testing.T) {
-	want := filled()
+func TestFileEntryRoundTrip(t *testing.T) {
+	want := populatedEntry()
 	former, err := json.Marshal(want)
 	if err != nil {
 		t.Fatal(err)
 	}
 	stored := want.append(nil)
 	for form, b := range map[string][]byte{"today's form": stored, "the JSON of 66254ba": former} {
-		if got, ok := parseNote(b); !ok || !reflect.DeepEqual(got, want) {
+		if got, ok := parseFileEntry(b); !ok || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s is read as %+v, %v", form, got, ok)
 		}
 	}
 	for n := range stored {
-		if _, ok := parseNote(stored[:n]); ok {
+		if _, ok := parseFileEntry(stored[:n]); ok {
 			t.Errorf("the first %d of %d bytes pass for a record", n, len(stored))
 		}
 	}
 }
 
 func FuzzNote(f *testing.F) {
-	f.Add(new(filled()).append(nil))
+	f.Add(new(populatedEntry()).append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if n, ok := parseNote(b); ok {
+		if n, ok := parseFileEntry(b); ok {
 			once := n.append(nil)
-			if again, ok := parseNote(once); !ok || len(again.append(nil)) != len(once) {
+			if again, ok := parseFileEntry(once); !ok || len(again.append(nil)) != len(once) {
 				t.Errorf("%q is not read as it was written", once)
 			}
 		}
@@ -81,36 +81,36 @@ func FuzzNote(f *testing.F) {
 
 // Regardless of instance churn, a node retains only the most recently departed instances, and its
 // file stays small.
-func TestDepartedAreBounded(t *testing.T) {
-	s, _ := fleet(t)
+func TestDepartedInstancesAreBounded(t *testing.T) {
+	s, _ := newLoadedService(t)
 	s.watched, s.o.Exempt = map[naming.Key]*record{}, func(naming.Key) bool { return false }
 	const many, each, deployments = 2000, 50, 3
 	key := func(i int) naming.Key {
 		return naming.Key{Namespace: "public", Group: "G", Service: fmt.Sprint("s", i)}
 	}
-	shown := make([]*naming.Instance, each)
+	current := make([]*naming.Instance, each)
 	feed := naming.OpenFeed(s.o.Naming.Registry)
 	feed.Close()
 	for round := range deployments {
 		for i := range many {
-			for j := range shown {
-				shown[j] = &naming.Instance{IP: fmt.Sprint("10.", round, ".", i, ".", 100+j), Weight: 1, Healthy: true, Enabled: true}
+			for j := range current {
+				current[j] = &naming.Instance{IP: fmt.Sprint("10.", round, ".", i, ".", 100+j), Weight: 1, Healthy: true, Enabled: true}
 			}
-			s.clock.Now += narrow(i % 2)
-			s.update(key(i), shown, nil)
+			s.clock.Now += toUint32(i % 2)
+			s.update(key(i), current, nil)
 		}
 	}
 	s.update(key(many-1), nil, nil)
-	s.update(key(many), shown, nil)
+	s.update(key(many), current, nil)
 	s.update(key(many), nil, nil)
-	s.reviewed = s.clock.Now
+	s.lastSweep = s.clock.Now
 	s.sample(feed)
 
 	departed := 0
 	for _, r := range s.records {
-		departed += r.departed()
+		departed += r.departedCount()
 	}
-	if departed != s.departed || departed > maxDeparted || departed < maxDeparted/2 || s.records[key(0)].departed() > 0 || s.records[key(many)].departed() != each {
+	if departed != s.departed || departed > maxDeparted || departed < maxDeparted/2 || s.records[key(0)].departedCount() > 0 || s.records[key(many)].departedCount() != each {
 		t.Errorf("%d instances that have left are remembered, and %d counted; want the last ones, at most %d", departed, s.departed, maxDeparted)
 	}
 	file := notes.New(t.TempDir() + "/sla.bin")

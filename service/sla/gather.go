@@ -9,11 +9,11 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-const askRecords = "sla"
+const rpcRecords = "sla"
 
 // recordsRequest requests a node's records for Keys. If Keys is empty, it requests only the
 // downtime of the services in Namespace, which is enough to rank them.
-type question struct {
+type recordsRequest struct {
 	Namespace string
 	Keys      []naming.Key
 	Instances bool
@@ -22,7 +22,7 @@ type question struct {
 }
 
 // snapshot is a copy of a service's record on one node, or the merged copies from several nodes.
-type excerpt struct {
+type snapshot struct {
 	Key         naming.Key
 	Status      Status
 	Days        calendar
@@ -33,14 +33,14 @@ type excerpt struct {
 	Instances   []Instance `json:",omitempty"`
 }
 
-func (s *Service) here(q question) (all []excerpt) {
+func (s *Service) localSnapshots(q recordsRequest) (all []snapshot) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for _, k := range q.Keys {
-		x, r := excerpt{Key: k, Status: Status{State: Unknown}}, s.records[k]
+		x, r := snapshot{Key: k, Status: Status{State: Unknown}}, s.records[k]
 		measured := r != nil && !q.SubscribersOnly
 		if measured {
-			x = s.excerpt(k, r, q.Instances)
+			x = s.takeSnapshot(k, r, q.Instances)
 		}
 		if s.countSubscribers(&x); measured || x.Subscribers > 0 {
 			all = append(all, x)
@@ -50,51 +50,51 @@ func (s *Service) here(q question) (all []excerpt) {
 		return all
 	}
 	for k, r := range s.records {
-		if k.Namespace == q.Namespace && r.Trouble != nil && (r.suspect(s.clock.Now) || len(r.Trouble.Outages) > 0) {
-			x := s.excerpt(k, r, false)
-			x.Days = slices.DeleteFunc(x.Days, func(d run) bool { return d.Down == 0 })
+		if k.Namespace == q.Namespace && r.Trouble != nil && (r.needsWatching(s.clock.Now) || len(r.Trouble.Outages) > 0) {
+			x := s.takeSnapshot(k, r, false)
+			x.Days = slices.DeleteFunc(x.Days, func(d dayRange) bool { return d.Down == 0 })
 			all = append(all, x)
 		}
 	}
 	return all
 }
 
-func (s *Service) excerpt(k naming.Key, r *record, detail bool) excerpt {
-	c, booked := &s.clock, *r
-	booked.Days = slices.Clone(r.Days)
-	booked.book(c)
-	x := excerpt{Key: k, Status: s.status(k), Days: booked.Days}
+func (s *Service) takeSnapshot(k naming.Key, r *record, detail bool) snapshot {
+	c, accrued := &s.clock, *r
+	accrued.Days = slices.Clone(r.Days)
+	accrued.accrue(c)
+	x := snapshot{Key: k, Status: s.status(k), Days: accrued.Days}
 	var outages []Outage
 	if r.Trouble != nil {
 		outages = slices.Clone(r.Trouble.Outages)
 	}
-	if r.down() {
-		o := r.outage(c)
+	if r.isDown() {
+		o := r.currentOutage(c)
 		o.Ongoing = x.Status.State == Down
 		outages = append(outages, o)
 	}
 	for _, o := range outages {
-		x.LastHour += c.observed(max(narrow(o.Start/1000), c.Now-hour), narrow(o.End/1000))
+		x.LastHour += c.observed(max(toUint32(o.Start/1000), c.Now-hour), toUint32(o.End/1000))
 	}
 	if !detail {
 		return x
 	}
-	x.Outages = slices.DeleteFunc(outages, func(o Outage) bool { return o.Down == 0 || o.End < millis(c.firstDay(MaxDays)*day) })
+	x.Outages = slices.DeleteFunc(outages, func(o Outage) bool { return o.Down == 0 || o.End < toMillis(c.firstDay(MaxDays)*day) })
 	first := c.firstDay(s.Objective(k).Days)
 	for i := range r.Instances {
 		if in := r.Instances[i].report(c, first); in.State != Gone || in.Observed > 0 {
 			x.Instances = append(x.Instances, in)
 		}
 	}
-	x.Instances = worst(x.Instances)
+	x.Instances = worstInstances(x.Instances)
 	return x
 }
 
 // collectSnapshots queries all nodes and merges their snapshots. This node's status takes
 // precedence unless it is Unknown.
-func (s *Service) gather(ctx context.Context, q question) (map[naming.Key]excerpt, []peers.Answer) {
-	all := map[naming.Key]excerpt{}
-	take := func(more []excerpt) {
+func (s *Service) collectSnapshots(ctx context.Context, q recordsRequest) (map[naming.Key]snapshot, []peers.Answer) {
+	all := map[naming.Key]snapshot{}
+	merge := func(more []snapshot) {
 		for _, x := range more {
 			if have, ok := all[x.Key]; ok {
 				if have.Status.State != Unknown {
@@ -107,13 +107,13 @@ func (s *Service) gather(ctx context.Context, q question) (map[naming.Key]excerp
 			all[x.Key] = x
 		}
 	}
-	take(s.here(q))
-	return all, peers.Ask(ctx, s.o.Peers, askRecords, q, take)
+	merge(s.localSnapshots(q))
+	return all, peers.Ask(ctx, s.o.Peers, rpcRecords, q, merge)
 }
 
 // mergeOutages merges the overlapping outages that different nodes observed, and returns them
 // newest first.
-func union(all []Outage) []Outage {
+func mergeOutages(all []Outage) []Outage {
 	slices.SortFunc(all, func(a, b Outage) int { return cmp.Compare(a.Start, b.Start) })
 	out := []Outage{}
 	for _, o := range all {
@@ -124,7 +124,7 @@ func union(all []Outage) []Outage {
 		p := &out[len(out)-1]
 		p.End, p.Down, p.Ongoing = max(p.End, o.End), max(p.Down, o.Down), p.Ongoing || o.Ongoing
 	}
-	out = last(out, maxOutages)
+	out = lastN(out, maxOutages)
 	slices.Reverse(out)
 	return out
 }

@@ -11,7 +11,7 @@ import (
 const (
 	// returnWindow is the longest absence of an address that counts as downtime. An address that
 	// returns later is a new instance.
-	returnWithin = hour
+	returnWindow = hour
 	// An instance or a service that drops flapDrops times within flapWindow is flapping for the
 	// next flapWindow.
 	flapDrops  = 4
@@ -23,35 +23,35 @@ type instance struct {
 	IP    string // shares memory with the registry
 	Port  uint16
 	First Seconds
-	Past  *past `json:",omitempty"`
+	Past  *instanceFailures `json:",omitempty"`
 }
 
-type past struct {
+type instanceFailures struct {
 	Since  Seconds // when it became unhealthy or left; 0 if it is healthy
 	Left   Seconds // when it left; 0 if it is registered
-	Recent drops
-	Days   []badDay
+	Recent dropTimes
+	Days   []failureDay
 }
 
-type badDay struct {
+type failureDay struct {
 	Date, Drops uint32
 	Down        Seconds
 }
 
 // dropTimes holds the times of the most recent drops, oldest first. A drop is a healthy instance
 // becoming unhealthy or leaving, or a service going down.
-type drops [flapDrops - 1]Seconds
+type dropTimes [flapDrops - 1]Seconds
 
-func (d *drops) add(now Seconds) (flaps bool) {
+func (d *dropTimes) add(now Seconds) (flaps bool) {
 	flaps = now-d[0] <= flapWindow
 	copy(d[:], d[1:])
 	d[len(d)-1] = now
 	return flaps
 }
 
-func (p *past) at(date uint32) *badDay {
+func (p *instanceFailures) dayFor(date uint32) *failureDay {
 	if n := len(p.Days); n == 0 || p.Days[n-1].Date < date {
-		p.Days = append(last(p.Days, MaxDays-1), badDay{Date: date})
+		p.Days = append(lastN(p.Days, MaxDays-1), failureDay{Date: date})
 	}
 	return &p.Days[len(p.Days)-1]
 }
@@ -60,9 +60,9 @@ func (in *instance) compare(ip string, port uint16) int {
 	return cmp.Or(strings.Compare(in.IP, ip), cmp.Compare(in.Port, port))
 }
 
-func (in *instance) healthy() bool { return in.Past == nil || in.Past.Since == 0 }
+func (in *instance) isHealthy() bool { return in.Past == nil || in.Past.Since == 0 }
 
-func (in *instance) left() Seconds {
+func (in *instance) leftAt() Seconds {
 	if in.Past == nil {
 		return 0
 	}
@@ -77,17 +77,17 @@ func (s *Service) UnhealthySince(k naming.Key) int64 {
 	var since Seconds
 	if r := s.records[k]; r != nil {
 		for i := range r.Instances {
-			if in := &r.Instances[i]; !in.healthy() && in.left() == 0 {
+			if in := &r.Instances[i]; !in.isHealthy() && in.leftAt() == 0 {
 				since = min(cmp.Or(since, in.Past.Since), in.Past.Since)
 			}
 		}
 	}
-	return millis(since)
+	return toMillis(since)
 }
 
 // markHealthy records the downtime of an instance that has recovered.
-func (in *instance) heal(c *clock) {
-	c.eachDay(in.Past.Since, func(date uint32, n Seconds) { in.Past.at(date).Down += n })
+func (in *instance) markHealthy(c *clock) {
+	c.forEachDay(in.Past.Since, func(date uint32, n Seconds) { in.Past.dayFor(date).Down += n })
 	in.Past.Since = 0
 }
 
@@ -103,12 +103,12 @@ type Instance struct {
 }
 
 func (in *instance) report(c *clock, firstDay uint32) Instance {
-	from, to := max(in.First, firstDay*day), cmp.Or(in.left(), c.Now)
+	from, to := max(in.First, firstDay*day), cmp.Or(in.leftAt(), c.Now)
 	out := Instance{IP: in.IP, Port: in.Port, State: Up, Observed: c.observed(from, to)}
-	if !in.healthy() {
+	if !in.isHealthy() {
 		out.State, out.Down = Down, c.observed(max(from, in.Past.Since), to)
 	}
-	if in.left() != 0 {
+	if in.leftAt() != 0 {
 		out.State = Gone
 	}
 	if in.Past != nil {
@@ -126,7 +126,7 @@ func (in *instance) report(c *clock, firstDay uint32) Instance {
 const maxReported = 200
 
 // worstInstances returns up to maxReported distinct addresses, sorted by descending downtime.
-func worst(all []Instance) []Instance {
+func worstInstances(all []Instance) []Instance {
 	slices.SortFunc(all, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(b.Down, a.Down), strings.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port), cmp.Compare(b.Observed, a.Observed))
 	})

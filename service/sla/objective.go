@@ -32,24 +32,24 @@ func orDefault(o *Objective) Objective {
 // isShrunk reports whether too few of the usual instances are serving. A deployment that runs two
 // versions side by side also leaves exactly half, so exactly MinShare counts only if an instance
 // was lost.
-func (r *record) shrunk(o Objective, now Seconds) bool {
-	have, least := float64(r.Serving)*100, o.MinShare*float64(r.usual(now))
-	return have < least || have == least && o.AtMinShare && r.lost(now)
+func (r *record) isShrunk(o Objective, now Seconds) bool {
+	have, threshold := float64(r.Serving)*100, o.MinShare*float64(r.usualCount(now))
+	return have < threshold || have == threshold && o.AtMinShare && r.hasLostInstance(now)
 }
 
 // hasLostInstance reports whether an instance is unhealthy, or left recently without being
 // replaced. It counts as replaced if all remaining instances registered recently, and at least
 // minAgeGap seconds later than it did.
-func (r *record) lost(now Seconds) bool {
-	const clearly, lately = 60, 2 * peakWindow
+func (r *record) hasLostInstance(now Seconds) bool {
+	const minAgeGap, recentWindow = 60, 2 * peakWindow
 	oldest := now
 	for i := range r.Instances {
-		if in := &r.Instances[i]; in.left() == 0 {
+		if in := &r.Instances[i]; in.leftAt() == 0 {
 			oldest = min(oldest, in.First)
 		}
 	}
 	return r.Serving < r.Wanted || slices.ContainsFunc(r.Instances, func(in instance) bool {
-		return in.left() != 0 && in.left()+peakWindow > now && (in.First+clearly > oldest || oldest+lately < now)
+		return in.leftAt() != 0 && in.leftAt()+peakWindow > now && (in.First+minAgeGap > oldest || oldest+recentWindow < now)
 	})
 }
 
@@ -92,7 +92,7 @@ func (s *Service) ResetObjective(ctx context.Context, k naming.Key) error {
 }
 
 func (o *Objective) check() error {
-	within := func(x, least, most float64) bool { return x >= least && x <= most } // false for NaN
+	within := func(x, low, high float64) bool { return x >= low && x <= high } // false for NaN
 	switch {
 	case !within(o.Target, 50, 99.999):
 		return service.Errorf(service.BadParam, "target must be a percentage from 50 to 99.999")

@@ -16,21 +16,21 @@ const (
 // serving instance.
 type record struct {
 	Days      calendar
-	Instances []instance // sorted by address
-	Trouble   *trouble   `json:",omitempty"`
-	Booked    Seconds    // Days is complete up to this time
-	Present   uint32     // number of registered addresses
-	Wanted    uint32     // registered addresses that are enabled and have a weight
-	Serving   uint32     // Wanted addresses that are healthy
-	Ended     bool       // no longer in use; not measured until it serves again
+	Instances []instance       // sorted by address
+	Trouble   *serviceFailures `json:",omitempty"`
+	Booked    Seconds          // Days is complete up to this time
+	Present   uint32           // number of registered addresses
+	Wanted    uint32           // registered addresses that are enabled and have a weight
+	Serving   uint32           // Wanted addresses that are healthy
+	Ended     bool             // no longer in use; not measured until it serves again
 }
 
 // serviceFailures is the part of a record that is allocated only after the first failure or
 // capacity loss.
-type trouble struct {
+type serviceFailures struct {
 	DownSince Seconds // 0 if the service is not down
 	FlapUntil Seconds
-	Recent    drops
+	Recent    dropTimes
 	Peaks     []peak // monotonic queue for the maximum of Serving within peakWindow
 	Outages   []Outage
 }
@@ -48,60 +48,60 @@ type Outage struct {
 	Ongoing bool    `json:"ongoing,omitempty"`
 }
 
-func wanted(in *naming.Instance) bool { return in.Enabled && in.Weight > 0 }
-func serves(in *naming.Instance) bool { return in.Healthy && wanted(in) }
+func isEnabledWithWeight(in *naming.Instance) bool { return in.Enabled && in.Weight > 0 }
+func receivesTraffic(in *naming.Instance) bool     { return in.Healthy && isEnabledWithWeight(in) }
 
 // Serving counts the instances of a service that receive traffic: those that are healthy, enabled
 // and have a positive weight.
 func Serving(v *naming.View) (n uint32) {
 	for _, in := range v.Instances {
-		if serves(in) {
+		if receivesTraffic(in) {
 			n++
 		}
 	}
 	return n
 }
 
-func (r *record) troubled() *trouble {
+func (r *record) ensureFailures() *serviceFailures {
 	if r.Trouble == nil {
-		r.Trouble = new(trouble)
+		r.Trouble = new(serviceFailures)
 	}
 	return r.Trouble
 }
 
-func (r *record) down() bool { return r.Trouble != nil && r.Trouble.DownSince != 0 }
+func (r *record) isDown() bool { return r.Trouble != nil && r.Trouble.DownSince != 0 }
 
 // accrue adds the time elapsed since Booked to Days, and returns today's tally. It returns a
 // throwaway tally if the record has ended or the current second is unobserved.
-func (r *record) book(c *clock) *Tally {
+func (r *record) accrue(c *clock) *Tally {
 	if r.Ended {
 		r.Booked = c.Now
 		return new(Tally)
 	}
-	c.eachDay(r.Booked, func(date uint32, n Seconds) {
-		t := r.Days.at(date)
+	c.forEachDay(r.Booked, func(date uint32, n Seconds) {
+		t := r.Days.tallyFor(date)
 		t.Observed += n
-		if r.down() {
+		if r.isDown() {
 			t.Down += n
 		}
 	})
-	if r.Booked = c.Now; c.blind() {
+	if r.Booked = c.Now; c.inGap() {
 		return new(Tally)
 	}
-	return r.Days.at(c.Now / day)
+	return r.Days.tallyFor(c.Now / day)
 }
 
 // update applies the service's current instances, which must be sorted by address. It returns the
 // scratch buffer for reuse in the next call.
-func (r *record) update(c *clock, shown []*naming.Instance, scratch []instance) []instance {
-	today, before := r.book(c), r.Serving
-	scratch = r.join(c, shown, scratch[:0])
+func (r *record) update(c *clock, current []*naming.Instance, scratch []instance) []instance {
+	today, before := r.accrue(c), r.Serving
+	scratch = r.mergeInstances(c, current, scratch[:0])
 	if len(scratch) > cap(r.Instances) {
 		r.Instances = nil // reallocate without excess capacity
 	}
 	r.Instances = append(r.Instances[:0], scratch...)
 	if r.Serving < before {
-		t := r.troubled()
+		t := r.ensureFailures()
 		t.Peaks = slices.DeleteFunc(t.Peaks, func(p peak) bool { return p.Serving <= before || p.Until <= c.Now })
 		t.Peaks = append(t.Peaks, peak{before, c.Now + peakWindow})
 	}
@@ -116,32 +116,32 @@ func (r *record) update(c *clock, shown []*naming.Instance, scratch []instance) 
 			r.Trouble.FlapUntil = c.Now + flapWindow
 		}
 	}
-	r.forgetDeparted(c)
+	r.pruneDeparted(c)
 	return scratch
 }
 
 // mergeInstances merges the recorded instances with the current ones, appends the result to next,
 // and recomputes the counts. Both lists are sorted by address.
-func (r *record) join(c *clock, shown []*naming.Instance, next []instance) []instance {
+func (r *record) mergeInstances(c *clock, current []*naming.Instance, next []instance) []instance {
 	known := r.Instances
 	r.Present, r.Wanted, r.Serving = 0, 0, 0
-	for len(known)+len(shown) > 0 {
-		if len(shown) == 0 || len(known) > 0 && known[0].compare(shown[0].IP, shown[0].Port) < 0 {
-			if in := &known[0]; in.left() == 0 {
+	for len(known)+len(current) > 0 {
+		if len(current) == 0 || len(known) > 0 && known[0].compare(current[0].IP, current[0].Port) < 0 {
+			if in := &known[0]; in.leftAt() == 0 {
 				r.setHealth(c, in, false)
 				in.Past.Left = c.Now
 			}
 			next, known = append(next, known[0]), known[1:]
 			continue
 		}
-		in := instance{IP: shown[0].IP, Port: shown[0].Port, First: c.Now}
+		in := instance{IP: current[0].IP, Port: current[0].Port, First: c.Now}
 		if len(known) > 0 && known[0].IP == in.IP && known[0].Port == in.Port {
 			in.resume(c, &known[0])
 			known = known[1:]
 		}
-		n, healthy := r.count(shown)
+		n, healthy := r.countAddress(current)
 		r.setHealth(c, &in, healthy)
-		next, shown = append(next, in), shown[n:]
+		next, current = append(next, in), current[n:]
 	}
 	return next
 }
@@ -149,8 +149,8 @@ func (r *record) join(c *clock, shown []*naming.Instance, next []instance) []ins
 // resume continues the history of old, which has the same address, unless it left more than
 // returnWindow ago.
 func (in *instance) resume(c *clock, old *instance) {
-	if left := old.left(); left != 0 {
-		if c.Now-left > returnWithin {
+	if left := old.leftAt(); left != 0 {
+		if c.Now-left > returnWindow {
 			return
 		}
 		old.Past.Left = 0
@@ -160,10 +160,10 @@ func (in *instance) resume(c *clock, old *instance) {
 
 // countAddress adds the first address in current to the record's counts. It returns the number of
 // registrations of that address, and whether any of them is healthy.
-func (r *record) count(shown []*naming.Instance) (n int, healthy bool) {
+func (r *record) countAddress(current []*naming.Instance) (n int, healthy bool) {
 	var isWanted, isServing bool
-	for ; n < len(shown) && shown[n].Port == shown[0].Port && shown[n].IP == shown[0].IP; n++ {
-		healthy, isWanted, isServing = healthy || shown[n].Healthy, isWanted || wanted(shown[n]), isServing || serves(shown[n])
+	for ; n < len(current) && current[n].Port == current[0].Port && current[n].IP == current[0].IP; n++ {
+		healthy, isWanted, isServing = healthy || current[n].Healthy, isWanted || isEnabledWithWeight(current[n]), isServing || receivesTraffic(current[n])
 	}
 	r.Present++
 	if isWanted {
@@ -177,44 +177,44 @@ func (r *record) count(shown []*naming.Instance) (n int, healthy bool) {
 
 func (r *record) setHealth(c *clock, in *instance, healthy bool) {
 	switch {
-	case healthy == in.healthy():
+	case healthy == in.isHealthy():
 		return
 	case healthy:
-		in.heal(c)
+		in.markHealthy(c)
 		return
 	case in.Past == nil:
-		in.Past = new(past)
+		in.Past = new(instanceFailures)
 	}
 	if in.Past.Since = c.Now; in.First == c.Now { // never healthy, so this is not a drop
 		return
 	}
 	if in.Past.Recent.add(c.Now) {
-		r.troubled().FlapUntil = c.Now + flapWindow
+		r.ensureFailures().FlapUntil = c.Now + flapWindow
 	}
-	if !c.blind() {
-		in.Past.at(c.Now/day).Drops++
-		r.book(c).Drops++
+	if !c.inGap() {
+		in.Past.dayFor(c.Now/day).Drops++
+		r.accrue(c).Drops++
 	}
 }
 
-func (r *record) outage(c *clock) Outage {
+func (r *record) currentOutage(c *clock) Outage {
 	since := r.Trouble.DownSince
-	return Outage{Start: millis(since), End: millis(c.Now), Down: c.observed(since, c.Now)}
+	return Outage{Start: toMillis(since), End: toMillis(c.Now), Down: c.observed(since, c.Now)}
 }
 
 func (r *record) endOutage(c *clock) {
-	if !r.down() {
+	if !r.isDown() {
 		return
 	}
-	if o := r.outage(c); o.Down > 0 {
-		r.Trouble.Outages = append(last(r.Trouble.Outages, maxOutages-1), o)
+	if o := r.currentOutage(c); o.Down > 0 {
+		r.Trouble.Outages = append(lastN(r.Trouble.Outages, maxOutages-1), o)
 	}
 	r.Trouble.DownSince = 0
 }
 
 // usualCount returns how many instances are expected to serve: the greater of Wanted and the recent
 // peak.
-func (r *record) usual(now Seconds) uint32 {
+func (r *record) usualCount(now Seconds) uint32 {
 	if r.Trouble != nil {
 		for _, p := range r.Trouble.Peaks {
 			if p.Until > now {
@@ -226,12 +226,12 @@ func (r *record) usual(now Seconds) uint32 {
 }
 
 // departedCount returns the number of recorded instances that are no longer registered.
-func (r *record) departed() int { return len(r.Instances) - int(r.Present) }
+func (r *record) departedCount() int { return len(r.Instances) - int(r.Present) }
 
 // appendDepartureTimes appends the time at which each departed instance left.
-func (r *record) departures(times []Seconds) []Seconds {
+func (r *record) appendDepartureTimes(times []Seconds) []Seconds {
 	for i := range r.Instances {
-		if left := r.Instances[i].left(); left != 0 {
+		if left := r.Instances[i].leftAt(); left != 0 {
 			times = append(times, left)
 		}
 	}
@@ -239,19 +239,19 @@ func (r *record) departures(times []Seconds) []Seconds {
 }
 
 // pruneDeparted limits the number of departed instances by removing those that left earliest.
-func (r *record) forgetDeparted(c *clock) {
-	if excess := r.departed() - int(max(minDeparted, r.usual(c.Now))); excess > 0 {
-		times := r.departures(nil)
+func (r *record) pruneDeparted(c *clock) {
+	if excess := r.departedCount() - int(max(minDeparted, r.usualCount(c.Now))); excess > 0 {
+		times := r.appendDepartureTimes(nil)
 		slices.Sort(times)
-		r.forget(times[excess-1], excess)
+		r.removeDeparted(times[excess-1], excess)
 	}
 }
 
 // removeDeparted removes up to limit instances that left at or before latest, and returns the
 // number removed.
-func (r *record) forget(latest Seconds, most int) (n int) {
+func (r *record) removeDeparted(latest Seconds, limit int) (n int) {
 	rest := slices.DeleteFunc(r.Instances, func(in instance) bool {
-		if n == most || in.left() == 0 || in.left() > latest {
+		if n == limit || in.leftAt() == 0 || in.leftAt() > latest {
 			return false
 		}
 		n++
@@ -265,9 +265,9 @@ func (r *record) forget(latest Seconds, most int) (n int) {
 
 // trim removes data older than MaxDays.
 func (r *record) trim(c *clock) {
-	r.book(c)
+	r.accrue(c)
 	first := c.firstDay(MaxDays)
-	r.Days = slices.DeleteFunc(r.Days, func(x run) bool { return x.Last < first })
-	r.Instances = slices.DeleteFunc(r.Instances, func(in instance) bool { return in.left() != 0 && in.left()/day < first })
-	r.forgetDeparted(c)
+	r.Days = slices.DeleteFunc(r.Days, func(x dayRange) bool { return x.Last < first })
+	r.Instances = slices.DeleteFunc(r.Instances, func(in instance) bool { return in.leftAt() != 0 && in.leftAt()/day < first })
+	r.pruneDeparted(c)
 }

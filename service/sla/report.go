@@ -48,12 +48,12 @@ func availability(observed, down Seconds) *float64 {
 }
 
 // summarize builds a service's Summary, with daily tallies for the given number of recent days.
-func (s *Service) summarize(k naming.Key, x excerpt, days int) Summary {
+func (s *Service) summarize(k naming.Key, x snapshot, days int) Summary {
 	o := s.Objective(k)
 	sum := Summary{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Status: x.Status, Objective: o, Subscribers: x.Subscribers}
 	sum.State = cmp.Or(sum.State, Unknown)
 	sum.Health = sum.HealthOf(s.o.Naming.Brief(k))
-	today := narrow(time.Now().Unix()) / day
+	today := toUint32(time.Now().Unix()) / day
 	var ago [MaxDays]Tally
 	for _, r := range x.Days {
 		for date := max(r.First, today+1-MaxDays); date <= min(r.Last, today); date++ {
@@ -64,7 +64,7 @@ func (s *Service) summarize(k naming.Key, x excerpt, days int) Summary {
 		sum.add(t)
 	}
 	for i, t := range slices.Backward(ago[:days]) {
-		sum.Days = append(sum.Days, Day{time.UnixMilli(millis(today*day)).UTC().AddDate(0, 0, -i).Format(time.DateOnly), t})
+		sum.Days = append(sum.Days, Day{time.UnixMilli(toMillis(today*day)).UTC().AddDate(0, 0, -i).Format(time.DateOnly), t})
 	}
 	allowed := 1 - o.Target/100
 	sum.Availability, sum.Budget = availability(sum.Observed, sum.Down), round(allowed*float64(o.Days)*float64(day))
@@ -84,9 +84,9 @@ type Report struct {
 // Report returns a service's report from all nodes. For a service without records, the state is
 // Unknown.
 func (s *Service) Report(ctx context.Context, k naming.Key) Report {
-	all, answered := s.gather(ctx, question{Keys: []naming.Key{k}, Instances: true})
+	all, answered := s.collectSnapshots(ctx, recordsRequest{Keys: []naming.Key{k}, Instances: true})
 	x := all[k]
-	return Report{s.summarize(k, x, MaxDays), union(x.Outages), worst(x.Instances), answered}
+	return Report{s.summarize(k, x, MaxDays), mergeOutages(x.Outages), worstInstances(x.Instances), answered}
 }
 
 // Board ranks the services of a namespace.
@@ -122,11 +122,11 @@ func (c *Counts) add(s *Summary) int {
 
 // Board ranks the services of a namespace that match search and that who may see.
 func (s *Service) Board(ctx context.Context, ns string, search service.Search, who auth.Viewer) (b Board) {
-	all, answered := s.gather(ctx, question{Namespace: ns})
+	all, answered := s.collectSnapshots(ctx, recordsRequest{Namespace: ns})
 	s.mu.RLock()
 	for k := range s.records {
 		if _, ok := all[k]; !ok && k.Namespace == ns {
-			all[k] = excerpt{Status: s.status(k)}
+			all[k] = snapshot{Status: s.status(k)}
 		}
 	}
 	b.Lossy = s.full
@@ -159,7 +159,7 @@ const listedDays = 30
 
 // Summaries returns one summary for each key, for example for a page of a Board.
 func (s *Service) Summaries(ctx context.Context, keys []naming.Key) []Summary {
-	all, _ := s.gather(ctx, question{Keys: keys})
+	all, _ := s.collectSnapshots(ctx, recordsRequest{Keys: keys})
 	out := make([]Summary, len(keys))
 	for i, k := range keys {
 		out[i] = s.summarize(k, all[k], listedDays)

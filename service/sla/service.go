@@ -21,15 +21,15 @@ import (
 const (
 	// reconnectGracePeriod is how long clients have to register again after this node was down,
 	// paused or partitioned.
-	settleTime = minute
+	reconnectGracePeriod = minute
 	// maxPause is the longest gap between samples. A longer gap means that the process was
 	// suspended and missed heartbeats.
 	maxPause Seconds = 15
 	// abandonTimeout is how long a service with no instances and no saved objective stays down
 	// before it counts as no longer in use.
-	abandonAfter         = day
-	reviewEvery  Seconds = 5
-	maxServices          = 100_000
+	abandonTimeout         = day
+	sweepInterval  Seconds = 5
+	maxServices            = 100_000
 	// replicationGrace is how long a deletion waits for the deregistrations that preceded it. The
 	// deletion arrives through Raft and can overtake them.
 	replicationGrace = 10 * time.Second
@@ -57,32 +57,32 @@ type Service struct {
 	deleted    sync.Map // services deleted by an operator, with the deadline for their instances to leave
 
 	// Only the Run goroutine uses the following fields.
-	reviewed, saved Seconds
-	minority        bool
-	resync          bool // the records were loaded from the file and may include vanished services
-	unsaved         map[naming.Key]*record
-	departed        int // total departed instances in all records
+	lastSweep, lastSave Seconds
+	minority            bool
+	resync              bool // the records were loaded from the file and may include vanished services
+	unsaved             map[naming.Key]*record
+	departed            int // total departed instances in all records
 
-	mu      sync.RWMutex // guards the following fields, which only Run writes
-	clock   clock
-	settled Seconds // no samples are taken before this time
-	records map[naming.Key]*record
-	watched map[naming.Key]*record // services that are down, below their usual count or flapping
-	full    bool                   // a service was not recorded because of maxServices
+	mu       sync.RWMutex // guards the following fields, which only Run writes
+	clock    clock
+	graceEnd Seconds // no samples are taken before this time
+	records  map[naming.Key]*record
+	watched  map[naming.Key]*record // services that are down, below their usual count or flapping
+	full     bool                   // a service was not recorded because of maxServices
 }
 
 // New loads the objectives. It registers a peer RPC handler, so call it before the node starts
 // serving.
 func New(ctx context.Context, o Options) (s *Service, err error) {
-	now := narrow(time.Now().Unix())
+	now := toUint32(time.Now().Unix())
 	s = &Service{
-		o: o, clock: clock{Now: now}, saved: now,
+		o: o, clock: clock{Now: now}, lastSave: now,
 		records: map[naming.Key]*record{}, watched: map[naming.Key]*record{}, unsaved: map[naming.Key]*record{},
 	}
-	peers.Handle(o.Peers, askRecords, s.here)
+	peers.Handle(o.Peers, rpcRecords, s.localSnapshots)
 	o.Store.DB.Observe(func(op persistence.Op, _ persistence.Result) {
 		if x, ok := op.(persistence.RemoveService); ok && x.ByHand {
-			s.noteDeletion(naming.Key{Namespace: x.Namespace, Group: x.Group, Service: x.Name})
+			s.recordDeletion(naming.Key{Namespace: x.Namespace, Group: x.Group, Service: x.Name})
 		}
 	})
 	s.objectives, err = openObjectives(ctx, o.Store)
@@ -111,7 +111,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		}
 		s.sample(feed)
-		if s.clock.Now-s.saved >= saveEvery {
+		if s.clock.Now-s.lastSave >= saveInterval {
 			s.save(file)
 		}
 	}
@@ -119,31 +119,31 @@ func (s *Service) Run(ctx context.Context) error {
 
 // advanceClock moves the clock to now, and reports whether the registry is reliable enough to
 // sample.
-func (s *Service) advance(now Seconds) bool {
+func (s *Service) advanceClock(now Seconds) bool {
 	minority := !s.o.Majority()
-	away := now-s.clock.Now > maxPause || s.minority && !minority || !s.o.Naming.Ready()
-	if s.minority = minority; away && len(s.records) > 0 {
-		s.settled = now + settleTime
+	wasUnavailable := now-s.clock.Now > maxPause || s.minority && !minority || !s.o.Naming.Ready()
+	if s.minority = minority; wasUnavailable && len(s.records) > 0 {
+		s.graceEnd = now + reconnectGracePeriod
 	}
 	// A partitioned node loses the other nodes' clients. It keeps sampling for the alarms, because
 	// it may be the last node alive, but records the time as unobserved.
-	if now < s.settled || minority {
-		s.clock.skip(now)
+	if now < s.graceEnd || minority {
+		s.clock.skipTo(now)
 	}
 	s.clock.Now = now
-	return now >= s.settled
+	return now >= s.graceEnd
 }
 
 func (s *Service) sample(feed *naming.Feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before, timings := s.clock.Now, s.o.Timings.take()
-	now := max(narrow(time.Now().Unix()), before) // the wall clock may move backward
-	if !s.advance(now) {
+	before, timings := s.clock.Now, s.o.Timings.drain()
+	now := max(toUint32(time.Now().Unix()), before) // the wall clock may move backward
+	if !s.advanceClock(now) {
 		return
 	}
 	var scratch []instance
-	feed.Drain(func(k naming.Key, shown []*naming.Instance) { scratch = s.update(k, shown, scratch) })
+	feed.Drain(func(k naming.Key, current []*naming.Instance) { scratch = s.update(k, current, scratch) })
 	if s.resync {
 		s.resync = false
 		for k, r := range s.records {
@@ -155,26 +155,26 @@ func (s *Service) sample(feed *naming.Feed) {
 	s.endDeleted()
 	for k, t := range timings {
 		if r := s.records[k]; r != nil {
-			r.book(&s.clock).add(*t)
+			r.accrue(&s.clock).add(*t)
 			s.unsaved[k] = r
 		}
 	}
-	if now-s.reviewed >= reviewEvery {
-		s.review()
+	if now-s.lastSweep >= sweepInterval {
+		s.sweepWatched()
 	}
 	if s.departed > maxDeparted {
-		s.forgetDeparted(maxDeparted * 3 / 4)
+		s.pruneDeparted(maxDeparted * 3 / 4)
 	}
 	if now/hour != before/hour {
 		s.trim()
 	}
 }
 
-func (s *Service) update(k naming.Key, shown []*naming.Instance, scratch []instance) []instance {
+func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []instance) []instance {
 	r := s.records[k]
 	switch {
 	case r != nil:
-	case !slices.ContainsFunc(shown, serves):
+	case !slices.ContainsFunc(current, receivesTraffic):
 		return scratch
 	case len(s.records) >= maxServices:
 		s.full = true
@@ -183,36 +183,36 @@ func (s *Service) update(k naming.Key, shown []*naming.Instance, scratch []insta
 		r = &record{Booked: s.clock.Now}
 		s.records[k] = r
 	}
-	down, departed := r.down(), r.departed()
-	scratch = r.update(&s.clock, shown, scratch)
-	s.departed += r.departed() - departed
-	if r.down() && !down && s.o.Exempt(k) {
-		if today := r.book(&s.clock); today.Outages > 0 {
+	down, departed := r.isDown(), r.departedCount()
+	scratch = r.update(&s.clock, current, scratch)
+	s.departed += r.departedCount() - departed
+	if r.isDown() && !down && s.o.Exempt(k) {
+		if today := r.accrue(&s.clock); today.Outages > 0 {
 			today.Outages--
 		}
 		r.end(&s.clock)
 	}
 	s.unsaved[k] = r
-	if r.suspect(s.clock.Now) {
+	if r.needsWatching(s.clock.Now) {
 		s.watched[k] = r
 	}
 	return scratch
 }
 
-func (r *record) flaps(now Seconds) bool { return r.Trouble != nil && r.Trouble.FlapUntil > now }
+func (r *record) isFlapping(now Seconds) bool { return r.Trouble != nil && r.Trouble.FlapUntil > now }
 
-func (r *record) suspect(now Seconds) bool {
-	return !r.Ended && (r.down() || r.flaps(now) || r.Serving < r.usual(now))
+func (r *record) needsWatching(now Seconds) bool {
+	return !r.Ended && (r.isDown() || r.isFlapping(now) || r.Serving < r.usualCount(now))
 }
 
 func (r *record) end(c *clock) {
-	r.book(c)
+	r.accrue(c)
 	r.endOutage(c)
 	r.Ended = true
 }
 
-// noteDeletion queues a deleted service for the next sample.
-func (s *Service) noteDeletion(k naming.Key) {
+// recordDeletion queues a deleted service for the next sample.
+func (s *Service) recordDeletion(k naming.Key) {
 	var until time.Time
 	if len(s.o.Naming.View(k).Instances) > 0 {
 		until = time.Now().Add(replicationGrace)
@@ -224,10 +224,10 @@ func (s *Service) noteDeletion(k naming.Key) {
 func (s *Service) endDeleted() {
 	for key, until := range s.deleted.Range {
 		k := key.(naming.Key)
-		if r := s.records[k]; r != nil && r.down() {
+		if r := s.records[k]; r != nil && r.isDown() {
 			r.end(&s.clock)
 			s.unsaved[k] = r
-			s.saved = 0 // save now, or a crash would restore the outage
+			s.lastSave = 0 // save now, or a crash would restore the outage
 		} else if time.Now().Before(until.(time.Time)) {
 			continue
 		}
@@ -237,15 +237,15 @@ func (s *Service) endDeleted() {
 
 // sweepWatched stops measuring services that are no longer in use, and removes recovered services
 // from s.watched.
-func (s *Service) review() {
+func (s *Service) sweepWatched() {
 	now := s.clock.Now
-	s.reviewed = now
+	s.lastSweep = now
 	for k, r := range s.watched {
-		if r.down() && (s.o.Exempt(k) || r.Present == 0 && now-r.Trouble.DownSince >= abandonAfter && !s.Objective(k).Saved) {
+		if r.isDown() && (s.o.Exempt(k) || r.Present == 0 && now-r.Trouble.DownSince >= abandonTimeout && !s.Objective(k).Saved) {
 			r.end(&s.clock)
 			s.unsaved[k] = r
 		}
-		if !r.suspect(now) {
+		if !r.needsWatching(now) {
 			delete(s.watched, k)
 		}
 	}
@@ -253,10 +253,10 @@ func (s *Service) review() {
 
 // pruneDeparted retains at most keep departed instances across all services, preferring those that
 // left most recently.
-func (s *Service) forgetDeparted(keep int) {
+func (s *Service) pruneDeparted(keep int) {
 	times := make([]Seconds, 0, s.departed)
 	for _, r := range s.records {
-		times = r.departures(times)
+		times = r.appendDepartureTimes(times)
 	}
 	if s.departed = len(times); len(times) <= keep {
 		return
@@ -264,7 +264,7 @@ func (s *Service) forgetDeparted(keep int) {
 	slices.Sort(times)
 	latest := times[len(times)-keep-1]
 	for _, r := range s.records {
-		s.departed -= r.forget(latest, r.departed())
+		s.departed -= r.removeDeparted(latest, r.departedCount())
 	}
 }
 
@@ -274,7 +274,7 @@ func (s *Service) trim() {
 		if r.trim(&s.clock); r.Ended && (len(r.Days) == 0 || s.full) {
 			delete(s.records, k)
 		} else {
-			s.departed += r.departed()
+			s.departed += r.departedCount()
 		}
 	}
 	s.full = s.full && len(s.records) >= maxServices
@@ -301,16 +301,16 @@ type Status struct {
 
 func (s *Service) status(k naming.Key) Status {
 	r, now := s.records[k], s.clock.Now
-	if r == nil || now < s.settled {
+	if r == nil || now < s.graceEnd {
 		return Status{State: Unknown}
 	}
-	st := Status{State: Up, Flaps: r.flaps(now), Serving: r.Serving, Usual: r.usual(now)}
+	st := Status{State: Up, Flaps: r.isFlapping(now), Serving: r.Serving, Usual: r.usualCount(now)}
 	switch {
 	case r.Ended:
 		return Status{State: Gone}
-	case r.down():
-		st.State, st.DownSince = Down, millis(r.Trouble.DownSince)
-	case st.Serving < st.Usual && r.shrunk(s.Objective(k), now):
+	case r.isDown():
+		st.State, st.DownSince = Down, toMillis(r.Trouble.DownSince)
+	case st.Serving < st.Usual && r.isShrunk(s.Objective(k), now):
 		st.State = Shrunk
 	case st.Flaps:
 		st.State = Flapping
@@ -343,7 +343,7 @@ func (s *Service) Troubled() map[naming.Key]Status {
 func (s *Service) Settling() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.clock.Now < s.settled
+	return s.clock.Now < s.graceEnd
 }
 
 // Measures reports whether a service is still being measured. Measurement continues after the

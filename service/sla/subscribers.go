@@ -16,7 +16,7 @@ func (s *Service) Subscribers(ctx context.Context, keys []naming.Key) (map[namin
 	if len(keys) == 0 {
 		return counts, nil
 	}
-	all, nodes := s.gather(ctx, question{Keys: keys, SubscribersOnly: true})
+	all, nodes := s.collectSnapshots(ctx, recordsRequest{Keys: keys, SubscribersOnly: true})
 	for k := range all {
 		counts[k] = all[k].Subscribers
 	}
@@ -24,7 +24,7 @@ func (s *Service) Subscribers(ctx context.Context, keys []naming.Key) (map[namin
 }
 
 // countSubscribers sets the subscribers of x on this node.
-func (s *Service) countSubscribers(x *excerpt) {
+func (s *Service) countSubscribers(x *snapshot) {
 	s.o.Naming.Followers(x.Key, func(f naming.Follower) {
 		x.Subscribers++
 		if strings.Contains(f.ClientID, "#") { // an HTTP client's ID is ip:port#true
@@ -35,7 +35,7 @@ func (s *Service) countSubscribers(x *excerpt) {
 
 // mergeSubscribers adds the subscribers of another node. An HTTP client subscribes on each node
 // that it polls, but counts once.
-func (x *excerpt) mergeSubscribers(other *excerpt) {
+func (x *snapshot) mergeSubscribers(other *snapshot) {
 	all := slices.Concat(x.Pollers, other.Pollers)
 	slices.Sort(all)
 	x.Pollers = slices.Compact(all)

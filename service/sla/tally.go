@@ -21,9 +21,9 @@ const (
 	day            = 24 * hour
 )
 
-func narrow[T int | int64](n T) uint32 { return uint32(n) }
+func toUint32[T int | int64](n T) uint32 { return uint32(n) }
 
-func millis(at Seconds) int64 { return int64(at) * 1000 }
+func toMillis(at Seconds) int64 { return int64(at) * 1000 }
 
 // Timing holds the count, mean and maximum of latency samples.
 type Timing struct {
@@ -71,9 +71,9 @@ func (t *Tally) merge(o Tally) {
 
 // calendar holds a tally for each UTC day. It is run-length encoded, so consecutive identical days
 // use no extra space.
-type calendar []run
+type calendar []dayRange
 
-type run struct {
+type dayRange struct {
 	Tally
 
 	First, Last uint32 // days since the Unix epoch, inclusive
@@ -81,7 +81,7 @@ type run struct {
 
 // tallyFor returns the tally for date, adding it if needed. The date must not precede the last
 // recorded day.
-func (c *calendar) at(date uint32) *Tally {
+func (c *calendar) tallyFor(date uint32) *Tally {
 	all, n := *c, len(*c)
 	if n > 0 && all[n-1].Last >= date {
 		return &all[n-1].Tally
@@ -89,7 +89,7 @@ func (c *calendar) at(date uint32) *Tally {
 	if n > 1 && all[n-2].Tally == all[n-1].Tally && all[n-2].Last+1 == all[n-1].First {
 		all[n-2].Last, all = all[n-1].Last, all[:n-1]
 	}
-	*c = append(all, run{First: date, Last: date})
+	*c = append(all, dayRange{First: date, Last: date})
 	return &(*c)[len(all)].Tally
 }
 
@@ -102,17 +102,17 @@ type clock struct {
 const maxGaps = 1000
 
 // skipTo advances the clock and records the elapsed time as unobserved.
-func (c *clock) skip(to Seconds) {
-	if c.blind() {
+func (c *clock) skipTo(to Seconds) {
+	if c.inGap() {
 		c.Gaps[len(c.Gaps)-1][1] = to
 	} else {
-		c.Gaps = append(last(c.Gaps, maxGaps-1), [2]Seconds{c.Now, to})
+		c.Gaps = append(lastN(c.Gaps, maxGaps-1), [2]Seconds{c.Now, to})
 	}
 	c.Now = to
 }
 
 // inGap reports whether the most recent second was unobserved.
-func (c *clock) blind() bool { return len(c.Gaps) > 0 && c.Gaps[len(c.Gaps)-1][1] == c.Now }
+func (c *clock) inGap() bool { return len(c.Gaps) > 0 && c.Gaps[len(c.Gaps)-1][1] == c.Now }
 
 func (c *clock) observed(from, to Seconds) Seconds {
 	if from >= to {
@@ -131,7 +131,7 @@ func (c *clock) observed(from, to Seconds) Seconds {
 }
 
 // forEachDay calls fn with the observed time on each day between from and now.
-func (c *clock) eachDay(from Seconds, fn func(date uint32, observed Seconds)) {
+func (c *clock) forEachDay(from Seconds, fn func(date uint32, observed Seconds)) {
 	for date := max(from/day, c.firstDay(MaxDays)); date <= c.Now/day; date++ {
 		if n := c.observed(max(from, date*day), min(c.Now, (date+1)*day)); n > 0 {
 			fn(date, n)
@@ -140,24 +140,28 @@ func (c *clock) eachDay(from Seconds, fn func(date uint32, observed Seconds)) {
 }
 
 // firstDay returns the first day of a window of the given length that ends today.
-func (c *clock) firstDay(days int) uint32 { return c.Now/day + 1 - narrow(days) }
+func (c *clock) firstDay(days int) uint32 { return c.Now/day + 1 - toUint32(days) }
 
-func last[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
+func lastN[T any](all []T, n int) []T { return all[max(0, len(all)-n):] }
 
 // Timings collects latency samples from health checks and pushes. The zero value is ready to use,
 // and its methods may be called with any lock held.
 type Timings struct {
-	mu    sync.Mutex // guards the following field
-	fresh map[naming.Key]*Tally
+	mu      sync.Mutex // guards the following field
+	pending map[naming.Key]*Tally
 }
 
 // Detected records how long it took to mark a failed instance as unhealthy.
-func (t *Timings) Detected(k naming.Key, took time.Duration) { t.add(k, Tally{Detect: once(took)}) }
+func (t *Timings) Detected(k naming.Key, took time.Duration) {
+	t.add(k, Tally{Detect: singleTiming(took)})
+}
 
 // Notified records the time from a change until a subscriber acknowledged it.
-func (t *Timings) Notified(k naming.Key, took time.Duration) { t.add(k, Tally{Notify: once(took)}) }
+func (t *Timings) Notified(k naming.Key, took time.Duration) {
+	t.add(k, Tally{Notify: singleTiming(took)})
+}
 
-func once(took time.Duration) Timing {
+func singleTiming(took time.Duration) Timing {
 	ms := float32(took.Seconds() * 1000)
 	return Timing{1, ms, ms}
 }
@@ -165,20 +169,20 @@ func once(took time.Duration) Timing {
 func (t *Timings) add(k naming.Key, more Tally) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	sum := t.fresh[k]
+	sum := t.pending[k]
 	if sum == nil {
-		if t.fresh == nil {
-			t.fresh = map[naming.Key]*Tally{}
+		if t.pending == nil {
+			t.pending = map[naming.Key]*Tally{}
 		}
 		sum = new(Tally)
-		t.fresh[k] = sum
+		t.pending[k] = sum
 	}
 	sum.add(more)
 }
 
-func (t *Timings) take() (all map[naming.Key]*Tally) {
+func (t *Timings) drain() (all map[naming.Key]*Tally) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all, t.fresh = t.fresh, nil
+	all, t.pending = t.pending, nil
 	return all
 }
