@@ -67,7 +67,7 @@ func TestAnOutageIsTheSameEverywhere(t *testing.T) {
 		const fraud, services = "/v1/ns/instance?serviceName=fraud&ip=127.0.0.7&port=80", "/v3/console/ext/services?namespaceId=public"
 		send(t, m, "POST "+fraud, "GET /v1/ns/instance/list?serviceName=fraud&app=web")
 		time.Sleep(10 * time.Second)
-		waitForText(l, other, 0, services, true, `"serving":1,"usual":1,"state":"up"`)
+		waitForText(l, other, 0, services, true, `"serving":1,"usual":1,"expected":1,"state":"up"`)
 		send(t, m, "DELETE "+fraud)
 		views := map[string]string{
 			"/v3/admin/governance/alarm/list":   `"condition":"service_down"`,
@@ -78,7 +78,7 @@ func TestAnOutageIsTheSameEverywhere(t *testing.T) {
 		}
 		time.Sleep(4 * time.Minute) // after which the registry has dropped the service
 		waitForText(l, other, 0, "/v1/ns/service/list?pageNo=1&pageSize=9", false, "fraud")
-		waitForText(l, other, 0, services, true, `"serving":0,"usual":1,"state":"down"`)
+		waitForText(l, other, 0, services, true, `"serving":0,"usual":1,"expected":1,"state":"down"`)
 		for path, text := range views {
 			waitForText(l, other, 0, path, true, text)
 		}
