@@ -24,25 +24,25 @@ type configPart struct {
 	listeners      *listeners.Service
 	journal        *config.Applier // the change set journal
 	approvalGate   *review.Gate    // enforces approval policies
-	tombstones     *namespace.Tombstones
 	changeRequests *review.Service
 	longPolls      *park.Lot // holds waiting long polls
 }
 
-func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, users *auth.Service, places config.Places) (p *configPart, err error) {
+type configDeps struct {
+	auth       *auth.Service
+	tombstones *namespace.Tombstones
+	places     config.Places
+}
+
+func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *configDeps) (p *configPart, err error) {
 	p = &configPart{env: e, store: store, cluster: c}
 	if p.approvalGate, err = review.NewGate(ctx, p.store.recordStore(), p.store.mainDB != p.store.embeddedDB); err != nil {
 		return nil, err
 	}
-	if p.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{
-		Store: p.store.recordStore(), Rows: p.store.mainDB, Auth: users,
-	}); err != nil {
+	if err = p.loadConfigs(ctx, deps); err != nil {
 		return nil, err
 	}
-	if err = p.loadConfigs(ctx, places); err != nil {
-		return nil, err
-	}
-	p.listeners = listeners.New(p.service, p.cluster.allNodes, users)
+	p.listeners = listeners.New(p.service, p.cluster.allNodes, deps.auth)
 	p.journal = config.NewApplier(p.service, config.Journal{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
 		Current: p.store.readBarrier(p.store.embeddedDB), Keys: p.store.keys,
@@ -55,7 +55,7 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, us
 		return nil, err
 	}
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run, p.changeRequests.Run)
-	p.watchSharedDatabase(users)
+	p.watchSharedDatabase(deps.auth)
 	p.longPolls, err = park.New(park.Options{
 		Log: p.env.log, Max: p.env.settings.Config.MaxParked, Idle: p.env.settings.Limits.IdleTimeout,
 		Closed: func(c net.Conn) { p.service.Lags().Closed(c.RemoteAddr().String()) },
@@ -66,12 +66,12 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, us
 	return p, err
 }
 
-func (p *configPart) loadConfigs(ctx context.Context, places config.Places) error {
+func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 	set := p.env.settings.Config
 	p.service = config.New(config.Options{
 		DB: p.store.mainDB, Write: p.store.writer(p.store.mainDB), Log: p.env.log, Leads: p.cluster.isLeader,
 		Elected: p.cluster.leaderChanged, Current: p.store.readBarrier(p.store.mainDB), Shared: p.store.mainDB != p.store.embeddedDB,
-		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: places,
+		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: p.checkDirectWrite, Places: deps.places,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota),
 			Tenant: int64(set.TenantQuota), Percent: int64(set.ExpansionPercent),
@@ -80,7 +80,7 @@ func (p *configPart) loadConfigs(ctx context.Context, places config.Places) erro
 		MaxSize: int64(set.MaxSize), MaxAggrCount: int64(set.MaxAggrCount), MaxAggrSize: int64(set.MaxAggrSize),
 		RetentionDays: set.RetentionDays, HistoryKeep: set.HistoryVersions,
 		SearchQueue: set.SearchQueue, SearchThreads: set.SearchThreads, SearchWait: set.SearchWait,
-		Identity: p.store.mainGenerationID, Pruning: p.store.recordRetention, HistoryStart: p.tombstones.HistoryStart,
+		Identity: p.store.mainGenerationID, Pruning: p.store.recordRetention, HistoryStart: deps.tombstones.HistoryStart,
 	})
 	if p.store.mainDB == p.store.embeddedDB && p.cluster.raft != nil {
 		p.env.reloadHooks = append(p.env.reloadHooks, p.service.Load)

@@ -24,8 +24,8 @@
 // The feature parts receive the dataStore and the cluster. From each other they receive only
 // individual services and functions. In construction order, they are:
 //
-//   - namingPart: the registry, pushes, health checks and Distro.
-//   - configPart: configs and change requests. It uses the auth service and instance labels.
+//   - namingPart: the registry, pushes, health checks and Distro; see namingDeps.
+//   - configPart: configs and change requests; see configDeps.
 //   - dnsPart: managed zones and the DNS server; see dnsDeps.
 //   - governancePart: the catalog, rollouts, intentions and availability; see governanceDeps.
 //   - alarmPart: alarms and their notifications; see alarmDeps.

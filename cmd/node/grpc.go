@@ -104,7 +104,6 @@ func (p *rpcPart) reauthorizeSubscribers(watches rpc.Fuzzy) {
 	if !p.deps.guard.EnforcesClients() {
 		return
 	}
-	p.deps.naming.AuthorizeSubscribers(func(user string, k naming.Key) bool { return p.deps.guard.MayFollow(user, k.Resource()) })
 	p.env.loops = append(p.env.loops, func(ctx context.Context) error {
 		return p.deps.auth.WatchPermissions(ctx, func() {
 			p.deps.naming.Reauthorize()

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/cmdb"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/servicedoc"
@@ -41,10 +42,15 @@ type namingPart struct {
 	forwarder *middleware.Distro // forwards writes to their owners
 }
 
-// newNaming builds service discovery. restarted reports whether the data directory was used before.
-func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, restarted bool) (p *namingPart, err error) {
+type namingDeps struct {
+	guard      *middleware.Guard
+	tombstones *namespace.Tombstones
+	restarted  bool // whether the data directory was used before
+}
+
+func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps namingDeps) (p *namingPart, err error) {
 	p = &namingPart{env: e, store: store, cluster: c, pauseDetector: conn.NewPulse()}
-	if err = p.openRegistry(restarted); err != nil { //nolint:contextcheck // naming.New has no context parameter
+	if err = p.openRegistry(deps); err != nil { //nolint:contextcheck // naming.New has no context parameter
 		return nil, err
 	}
 	p.openPush()
@@ -68,14 +74,14 @@ func (p *namingPart) serviceIfEnabled() *naming.Service {
 }
 
 // openRegistry builds the naming service and loads its persistent data.
-func (p *namingPart) openRegistry(restarted bool) (err error) {
+func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 	set := p.env.settings.Naming
 	if p.cluster.peer == nil {
 		p.env.loops = append(p.env.loops, p.pauseDetector.Run)
 	} else { // forwarded requests use it until the last one completes
 		p.env.clusterLoops = append(p.env.clusterLoops, p.pauseDetector.Run)
 	}
-	p.service, err = naming.New(naming.Options{
+	o := naming.Options{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Records: &p.store.records, Log: p.env.log,
 		Labels: p.openLabels(), Leads: p.cluster.isLeader, Current: p.readBarrier(), Detected: p.timings.Detected,
 		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Paused: p.pauseDetector.Skipped,
@@ -85,11 +91,15 @@ func (p *namingPart) openRegistry(restarted bool) (err error) {
 		Recheck: func(k naming.Key, ip string, port uint16) bool {
 			return p.healthChecks.Recheck(health.Key(k), ip, port)
 		},
-	})
-	if err != nil {
+		HistoryStart: func(id string) int64 { return deps.tombstones.HistoryStart(id).Time },
+	}
+	if deps.guard.EnforcesClients() {
+		o.MaySubscribe = func(user string, k naming.Key) bool { return deps.guard.MayFollow(user, k.Resource()) }
+	}
+	if p.service, err = naming.New(o); err != nil {
 		return err
 	}
-	p.openCheckpoint(restarted)
+	p.openCheckpoint(deps.restarted)
 	p.env.loops = append(p.env.loops, p.service.Run)
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/usage"
 )
@@ -50,7 +51,8 @@ type Node struct {
 	rpc        *rpcPart
 	operations operations
 
-	queries       *usage.Queries // records client lookups for all protocols
+	queries       *usage.Queries        // records client lookups for all protocols
+	tombstones    *namespace.Tombstones // records deleted namespaces
 	requests      *middleware.Metrics
 	masker        *mask.Masker                 // nil if secrets are not masked
 	connBudget    *conn.Budget                 // limits connections across all client ports
@@ -144,10 +146,19 @@ func (n *Node) buildSecurity(ctx context.Context) (err error) {
 // buildServices builds naming, config, DNS, governance and alarms.
 func (n *Node) buildServices(ctx context.Context) (err error) {
 	e, store, c := n.env, n.store, n.cluster
-	if n.naming, err = newNaming(ctx, e, store, c, n.storage.existed); err != nil {
+	if n.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{
+		Store: store.recordStore(), Rows: store.mainDB, Auth: n.auth.service,
+	}); err != nil {
 		return err
 	}
-	if n.config, err = newConfig(ctx, e, store, c, n.auth.service, n.naming.rolloutPlaces()); err != nil {
+	if n.naming, err = newNaming(ctx, e, store, c, namingDeps{
+		guard: n.auth.guard, tombstones: n.tombstones, restarted: n.storage.existed,
+	}); err != nil {
+		return err
+	}
+	if n.config, err = newConfig(ctx, e, store, c, &configDeps{
+		auth: n.auth.service, tombstones: n.tombstones, places: n.naming.rolloutPlaces(),
+	}); err != nil {
 		return err
 	}
 	if n.dns, err = newDNS(ctx, e, store, c, dnsDeps{

@@ -57,8 +57,8 @@ func (n *Node) buildOperations() error {
 	n.buildDiagnosis()
 	n.buildConsole()
 	guardDeletedNames(deletedNameDeps{
-		namespaces: n.operations.namespaces, tombstones: n.config.tombstones, history: n.operations.history,
-		naming: n.naming.service, auth: n.auth.service, approvalGate: n.config.approvalGate,
+		namespaces: n.operations.namespaces, tombstones: n.tombstones, history: n.operations.history,
+		auth: n.auth.service, approvalGate: n.config.approvalGate,
 	})
 	n.env.loops = append(n.env.loops, n.operations.monitor.Run)
 	publishLiveEvents(n.operations.monitor, n.store, n.cluster.members, n.config.service, n.naming.service)

@@ -46,7 +46,6 @@ type deletedNameDeps struct {
 	namespaces   *namespace.Service
 	tombstones   *namespace.Tombstones
 	history      *timeline.Service
-	naming       *naming.Service
 	auth         *auth.Service
 	approvalGate *review.Gate
 }
@@ -55,7 +54,6 @@ type deletedNameDeps struct {
 // deleted one with the same name.
 func guardDeletedNames(d deletedNameDeps) {
 	d.namespaces.TrackDeletions(d.tombstones, d.history.NamespaceDeleted)
-	d.naming.HideHappeningsBefore(func(id string) int64 { return d.tombstones.HistoryStart(id).Time })
 	d.auth.SetUserHooks(auth.UserHooks{
 		Deleting: func(ctx context.Context, name string) error {
 			return d.approvalGate.RetireApprover(ctx, name, time.Time{})

@@ -50,7 +50,7 @@ type journal struct {
 	rings          [numShards]journalRing
 	observers      []func(Key)
 	operatorEvents func(Key) []Happening        // see KeptBy
-	start          func(namespace string) int64 // see HideHappeningsBefore
+	start          func(namespace string) int64 // see Options.HistoryStart
 }
 
 type journalRing struct {
@@ -141,10 +141,6 @@ func (r *Registry) recordBatchChanges(k Key, before, after []*Instance, by strin
 		}
 	}
 }
-
-// HideHappeningsBefore makes Happenings omit the events of a namespace that precede the time that
-// start returns, in Unix ms. Call it before Run.
-func (r *Registry) HideHappeningsBefore(start func(namespace string) int64) { r.journal.start = start }
 
 // KeptBy sets the source of operator events for Happenings. The change history stores those events
 // for longer than the journal would. Call KeptBy before Run.

@@ -36,6 +36,12 @@ type Options struct {
 	Detected func(k Key, silent time.Duration)
 	// Paused reports whether the process was suspended recently. It may be nil.
 	Paused func() bool
+	// MaySubscribe is the permission check of subscriptions. It is applied when a subscription is
+	// made and by Reauthorize, never during a push. Nil allows all subscriptions.
+	MaySubscribe func(user string, k Key) bool
+	// HistoryStart returns the time, in Unix ms, before which Happenings omits the events of a
+	// namespace. It may be nil.
+	HistoryStart func(namespace string) int64
 
 	Expire             bool          // remove instances whose heartbeats stop
 	ClientExpired      time.Duration // idle limit of an HTTP client, and how long the clients of an unreachable node are kept
@@ -53,9 +59,8 @@ type Service struct {
 	o Options
 
 	switches       switchStore
-	subscribeHooks []func(Subscriber)            // called for each new subscription
-	allowed        func(user string, k Key) bool // see AuthorizeSubscribers; may be nil
-	monitored      func(Key) bool                // see AllowDeleteIf; may be nil
+	subscribeHooks []func(Subscriber) // called for each new subscription
+	monitored      func(Key) bool     // see AllowDeleteIf; may be nil
 	tombstones     tombstoneSet
 	locks          [numShards]sync.Mutex // see stripedLock
 	ids            snowflakeGenerator
@@ -95,6 +100,7 @@ func New(o Options) (*Service, error) {
 	}
 	s := &Service{Registry: newRegistry(), o: o, cleanupQueue: newWorkQueue[Key]()}
 	s.cleanMetaAfter = o.CleanMetaAfter.Milliseconds()
+	s.journal.start = o.HistoryStart
 	s.ids.worker = int64(o.Worker & MaxWorker)
 	s.switches.reset()
 	if o.DB == nil {

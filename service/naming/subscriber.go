@@ -52,11 +52,9 @@ func (s *Service) updateCaller(b *subscription, by Caller) {
 	}
 }
 
-// AuthorizeSubscribers sets the permission check of subscriptions. It is applied when a
-// subscription is made and by Reauthorize, never during a push. Call it before Run.
-func (s *Service) AuthorizeSubscribers(allowed func(user string, k Key) bool) { s.allowed = allowed }
-
-func (s *Service) isDenied(k Key, by Caller) bool { return s.allowed != nil && !s.allowed(by.User, k) }
+func (s *Service) isDenied(k Key, by Caller) bool {
+	return s.o.MaySubscribe != nil && !s.o.MaySubscribe(by.User, k)
+}
 
 // Reauthorize checks all subscriptions after permissions have changed. A denied UDP subscription is
 // removed; its client renews it by polling. A denied subscription of a connection is suspended
