@@ -73,7 +73,7 @@ func (p *escalationFuzzer) attempt(step int) string {
 // review has a random caller try to approve the change request for a config, and checks that the
 // author and any successful approver were authorized.
 func (p *escalationFuzzer) review(author, name string) {
-	for _, d := range p.config.changeRequests.List(review.Actor{}, "", false) {
+	for _, d := range p.governance.changeRequests.List(review.Actor{}, "", false) {
 		if d.Targets[0].DataID != name {
 			continue
 		}
@@ -133,7 +133,7 @@ func TestNoPrivilegeEscalation(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			f := newShopNode(t)
-			f.run(f.config.changeRequests.Run)
+			f.run(f.governance.changeRequests.Run)
 			f.addOwner("olga", "shop")
 			f.addMember("carl", "hall")
 			f.addMember("dora", "shop")

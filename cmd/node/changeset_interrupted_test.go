@@ -98,7 +98,7 @@ func TestChangeRequestWaitsForInterruptedIntentionSave(t *testing.T) {
 		f.mustSucceed("ann", request{line: strings.Replace(p.line, "dubbo=a,b", "dubbo=c", 1)}.proposed(), &d)
 		resume := f.failWrites(p.Keys[1])
 		f.wantError("ann", p.request, "the server will complete them")
-		f.run(f.config.changeRequests.Run)
+		f.run(f.governance.changeRequests.Run)
 		f.mustSucceed("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
 		resume()
 		f.run(f.config.journal.Run)
@@ -124,7 +124,7 @@ func TestInterruptedChangeRequestReportsMissingKey(t *testing.T) {
 
 		set.Config.EncryptionKey = base64.StdEncoding.EncodeToString(newKey)
 		f = openShopNode(t, set)
-		f.run(f.config.journal.Run, f.config.changeRequests.Run, f.alarms.service.Run)
+		f.run(f.config.journal.Run, f.governance.changeRequests.Run, f.alarms.service.Run)
 		time.Sleep(3 * time.Minute)
 		reason := "encrypted with the key " + seal.KeyOf(oldKey).ID + ", which this node lacks; add that key to pharos.config.encryption.old-keys"
 		for _, line := range []string{"GET /v3/admin/governance/alarm/list", "GET /v3/admin/core/doctor"} {
@@ -140,7 +140,7 @@ func TestInterruptedChangeRequestReportsMissingKey(t *testing.T) {
 
 		set.Config.EncryptionOldKeys = []string{base64.StdEncoding.EncodeToString(oldKey)}
 		f = openShopNode(t, set)
-		f.run(f.config.journal.Run, f.config.changeRequests.Run)
+		f.run(f.config.journal.Run, f.governance.changeRequests.Run)
 		time.Sleep(time.Minute)
 		st.Equal(t, "the interrupted draft", p.changed(f), [2]bool{true, true})
 		st.Equal(t, "the later draft", f.config.service.MD5(st.Config("shop", "c"), ""), config.Digest("new"))

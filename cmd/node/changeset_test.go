@@ -123,7 +123,7 @@ func (f *shopNode) submit(p *preparedChange) request {
 	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
 	var d review.Draft
 	f.mustSucceed("ann", p.proposed(), &d)
-	f.run(f.config.changeRequests.Run)
+	f.run(f.governance.changeRequests.Run)
 	return request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}
 }
 
@@ -265,11 +265,11 @@ func TestChangeSetCompletesAfterCrash(t *testing.T) {
 			st.Must(t, errors.Join(err, json.Unmarshal(text, &p)))
 			f := openShopNode(t, shopSettings(dir))
 			st.Equal(t, "changed before the kill", p.changed(f), [2]bool{true, changeMethod == "rule"})
-			f.run(f.config.journal.Run, f.config.changeRequests.Run)
+			f.run(f.config.journal.Run, f.governance.changeRequests.Run)
 			wait.Equal(t, "sets in the journal", 0, f.pendingChangeSets)
 			st.Equal(t, "changed", p.changed(f), [2]bool{true, true})
 			st.Equal(t, "intentions", f.hasIntentions(), changeMethod == "intentions")
-			for _, d := range f.config.changeRequests.List(review.Actor{}, "shop", true) {
+			for _, d := range f.governance.changeRequests.List(review.Actor{}, "shop", true) {
 				st.Equal(t, "the draft", d.State, review.Applied)
 			}
 		}

@@ -9,23 +9,20 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/review"
 )
 
-// configPart holds config management, including change sets and change requests.
+// configPart holds config management, including change sets and approval policies.
 type configPart struct {
 	env     *env
 	store   *dataStore
 	cluster *clusterPart
 
-	service        *config.Service
-	listeners      *listeners.Service
-	journal        *config.Applier // the change set journal
-	approvalGate   *review.Gate    // enforces approval policies
-	changeRequests *review.Service
-	longPolls      *park.Lot // holds waiting long polls
+	service      *config.Service
+	journal      *config.Applier // the change set journal
+	approvalGate *review.Gate    // enforces approval policies
+	longPolls    *park.Lot       // holds waiting long polls
 }
 
 type configDeps struct {
@@ -42,19 +39,12 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 	if err = p.loadConfigs(ctx, deps); err != nil {
 		return nil, err
 	}
-	p.listeners = listeners.New(p.service, p.cluster.allNodes, deps.auth)
 	p.journal = config.NewApplier(p.service, config.Journal{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
 		Current: p.store.readBarrier(p.store.embeddedDB), Keys: p.store.keys,
 		Peers: p.cluster.allNodes,
 	})
-	if p.changeRequests, err = review.New(ctx, review.Options{
-		Store: p.store.recordStore(), Gate: p.approvalGate, Configs: p.service, Listeners: p.listeners,
-		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged,
-	}); err != nil {
-		return nil, err
-	}
-	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run, p.changeRequests.Run)
+	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run)
 	p.watchSharedDatabase(deps.auth)
 	p.longPolls, err = park.New(park.Options{
 		Log: p.env.log, Max: p.env.settings.Config.MaxParked, Idle: p.env.settings.Limits.IdleTimeout,
@@ -95,11 +85,10 @@ func (p *configPart) checkDirectWrite(k persistence.ConfigKey) error {
 	return cmp.Or(p.cluster.checkPoliciesLoaded(), p.approvalGate.Admit(k))
 }
 
-// servicesIfEnabled returns the config and listener services, or nils if the function mode disables
-// configs.
-func (p *configPart) servicesIfEnabled() (*config.Service, *listeners.Service) {
+// serviceIfEnabled returns the config service, or nil if the function mode disables it.
+func (p *configPart) serviceIfEnabled() *config.Service {
 	if !p.env.settings.Server.HasConfig() {
-		return nil, nil
+		return nil
 	}
-	return p.service, p.listeners
+	return p.service
 }

@@ -228,7 +228,7 @@ func (f *shopNode) proposeChange(author string) request {
 func TestRecreatedUserIsNotApprover(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
-	f.run(f.config.changeRequests.Run)
+	f.run(f.governance.changeRequests.Run)
 	const policy = "PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=lead"
 	f.addMember("lead", "shop")
 	f.mustDo(policy, "DELETE /v3/auth/user?username=lead")
@@ -243,7 +243,7 @@ func TestRecreatedUserIsNotApprover(t *testing.T) {
 func TestTeamAsApprover(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
-	f.run(f.config.changeRequests.Run)
+	f.run(f.governance.changeRequests.Run)
 	for _, user := range []string{"lea", "leo", "dev"} {
 		f.addMember(user, "shop")
 	}

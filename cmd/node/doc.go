@@ -25,9 +25,10 @@
 // individual services and functions. In construction order, they are:
 //
 //   - namingPart: the registry, pushes, health checks and Distro; see namingDeps.
-//   - configPart: configs and change requests; see configDeps.
+//   - configPart: configs, change sets and approval policies; see configDeps.
 //   - dnsPart: managed zones and the DNS server; see dnsDeps.
-//   - governancePart: the catalog, rollouts, intentions and availability; see governanceDeps.
+//   - governancePart: the catalog, config listeners, change requests, rollouts, intentions and
+//     availability; see governanceDeps.
 //   - alarmPart: alarms and their notifications; see alarmDeps.
 //   - rpcPart: the gRPC server; see rpcDeps. It also receives the tlsPart.
 //

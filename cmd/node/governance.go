@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/intention"
@@ -25,33 +26,35 @@ const (
 	alarmsFile = "alarms.bin"
 )
 
-// governancePart holds the service catalog, usage tracking, rollouts, intentions, traffic rules
-// and availability objectives.
+// governancePart holds the service catalog, usage tracking, config listeners, change requests,
+// rollouts, intentions, traffic rules and availability objectives.
 type governancePart struct {
 	env     *env
 	store   *dataStore
 	cluster *clusterPart
 	deps    governanceDeps
 
-	usage      *usage.Service
-	catalog    *card.Service
-	rollouts   *rollout.Service
-	rules      *rules.Service
-	intentions *intention.Service
-	sla        *sla.Service
+	usage          *usage.Service
+	listeners      *listeners.Service
+	changeRequests *review.Service
+	catalog        *card.Service
+	rollouts       *rollout.Service
+	rules          *rules.Service
+	intentions     *intention.Service
+	sla            *sla.Service
 }
 
 type governanceDeps struct {
-	naming         *naming.Service
-	hub            *push.Hub
-	intentionGate  *intention.Gate
-	timings        *sla.Timings
-	namingBarrier  func(context.Context) error // nil on a standalone server
-	config         *config.Service
-	listeners      *listeners.Service
-	changeRequests *review.Service
-	queries        *usage.Queries
-	serviceAlarms  func() []rollout.Alarm
+	naming        *naming.Service
+	hub           *push.Hub
+	intentionGate *intention.Gate
+	timings       *sla.Timings
+	namingBarrier func(context.Context) error // nil on a standalone server
+	config        *config.Service
+	approvalGate  *review.Gate
+	auth          *auth.Service
+	queries       *usage.Queries
+	serviceAlarms func() []rollout.Alarm
 }
 
 func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *governanceDeps) (p *governancePart, err error) {
@@ -66,9 +69,12 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 		o.Config = p.deps.config
 	}
 	p.usage = usage.New(o)
-	p.deps.listeners.UseNamer(p.usage.Namer)
+	p.listeners = listeners.New(p.deps.config, p.cluster.allNodes, p.deps.auth)
+	p.listeners.UseNamer(p.usage.Namer)
 	p.deps.config.CheckContent(p.rules.CheckBlocking)
-	p.deps.changeRequests.WarnAboutContent(p.rules.Warnings)
+	if err = p.openChangeRequests(ctx); err != nil {
+		return nil, err
+	}
 	p.catalog, err = card.New(ctx, card.Options{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
 		Current: p.store.readBarrier(p.store.embeddedDB), Records: &p.store.records, Naming: p.deps.naming,
@@ -83,10 +89,18 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	if err = p.openSLA(ctx); err != nil {
 		return nil, err
 	}
-	if p.env.loops = append(p.env.loops, p.usage.Run, p.catalog.Run); p.env.settings.Server.HasNaming() {
+	if p.env.loops = append(p.env.loops, p.changeRequests.Run, p.usage.Run, p.catalog.Run); p.env.settings.Server.HasNaming() {
 		p.env.loops = append(p.env.loops, p.rollouts.Run, p.sla.Run)
 	}
 	return p, nil
+}
+
+func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
+	p.changeRequests, err = review.New(ctx, review.Options{
+		Store: p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners,
+		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, ContentWarnings: p.rules.Warnings,
+	})
+	return err
 }
 
 // openTrafficControl builds the intention service and the service rollouts.

@@ -73,7 +73,7 @@ func (n *Node) routes() [][]middleware.Route {
 	all := slices.Concat(n.accountRoutes(), n.namingRoutes(), n.configRoutes(), n.governanceRoutes(), n.operationsRoutes())
 	all = append(all, domains.Routes(n.dns.routeDeps))
 	return append(all, drafts.Routes(drafts.Deps{
-		Drafts: n.config.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
+		Drafts: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
 	}, all))
 }
 
@@ -118,7 +118,7 @@ func (n *Node) namingRoutes() [][]middleware.Route {
 
 func (n *Node) configRoutes() [][]middleware.Route {
 	d := configs.Deps{
-		Config: n.config.service, Listeners: n.config.listeners, Namespaces: n.operations.namespaces,
+		Config: n.config.service, Listeners: n.governance.listeners, Namespaces: n.operations.namespaces,
 		Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
 		Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}

@@ -169,7 +169,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	if n.governance, err = newGovernance(ctx, e, store, c, &governanceDeps{
 		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
 		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
-		config: n.config.service, listeners: n.config.listeners, changeRequests: n.config.changeRequests, queries: n.queries,
+		config: n.config.service, approvalGate: n.config.approvalGate, auth: n.auth.service, queries: n.queries,
 		// Rollouts and alarms depend on each other, so the alarms are resolved at call time.
 		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
 	}); err != nil {
@@ -177,7 +177,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	}
 	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
 		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
-		journal: n.config.journal, changeRequests: n.config.changeRequests,
+		journal: n.config.journal, changeRequests: n.governance.changeRequests,
 		catalog: n.governance.catalog, rollouts: n.governance.rollouts, sla: n.governance.sla,
 		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
 	})

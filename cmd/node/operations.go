@@ -45,7 +45,9 @@ type enabledServices struct {
 
 func (n *Node) buildOperations() error {
 	n.operations.enabled.naming = n.naming.serviceIfEnabled()
-	n.operations.enabled.config, n.operations.enabled.listeners = n.config.servicesIfEnabled()
+	if n.operations.enabled.config = n.config.serviceIfEnabled(); n.operations.enabled.config != nil {
+		n.operations.enabled.listeners = n.governance.listeners
+	}
 	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
 	n.operations.consistency = newConsistencyCheck(n.env, n.cluster, consistencyDeps{
 		config: n.config.service, naming: n.naming.service, syncer: n.naming.syncer,

@@ -25,7 +25,7 @@ func (n *Node) buildConsole() {
 		Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces,
 		Pushes: n.naming.pushStats, Masker: n.masker, Alarms: n.alarms.service,
 		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals,
-		Drafts: n.config.changeRequests, Listeners: n.config.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
+		Drafts: n.governance.changeRequests, Listeners: n.governance.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
 	}
 	if n.cluster.raft != nil {
 		o.Leader = n.cluster.leadership

@@ -93,7 +93,7 @@ func newChangeSchedule(t *testing.T, seed uint64) *changeSchedule {
 		s.writes.Add(1)
 		return watched(ctx, op, write)
 	}
-	s.shopNode.run(s.config.changeRequests.Run)
+	s.shopNode.run(s.governance.changeRequests.Run)
 	for _, name := range scheduleConfigs {
 		s.seedConfig("", name, s.randomContent(""))
 		s.seedConfig("shop", name, s.randomContent(""))

@@ -78,7 +78,7 @@ func TestPreviewOfPromotionIncludesClientOfAnotherRollout(t *testing.T) {
 func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
-	f.run(f.config.changeRequests.Run)
+	f.run(f.governance.changeRequests.Run)
 	f.seedConfig("shop", "a", "stable")
 	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
 	start := publishRequest("canary", "betaIps", "share:10")

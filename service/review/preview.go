@@ -55,12 +55,6 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	return p, nil
 }
 
-// WarnAboutContent sets the function that adds warnings about new content to previews. Call it
-// before the node serves requests.
-func (s *Service) WarnAboutContent(warnings func(k config.Key, content string) []service.Warning) {
-	s.contentWarnings = warnings
-}
-
 // previewOf describes the changes of a change request. An open request is compared with what clients
 // receive now. Any other request is compared with the content at its submission.
 func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes []Change) (*service.Preview, error) {
@@ -263,8 +257,8 @@ func (s *Service) describe(actor Actor, action, namespace string, all []*configC
 			}
 			// A warning can quote the content, so it is computed only if the content has no masked secrets.
 			after := stringOrEmpty(e.After)
-			if actor.maskEffect(c.key, &e, secrets); s.contentWarnings != nil && after != "" && after == *e.After {
-				e.Warnings = append(e.Warnings, s.contentWarnings(c.key, after)...)
+			if actor.maskEffect(c.key, &e, secrets); s.o.ContentWarnings != nil && after != "" && after == *e.After {
+				e.Warnings = append(e.Warnings, s.o.ContentWarnings(c.key, after)...)
 			}
 			p.Effects = append(p.Effects, e)
 		}

@@ -42,6 +42,8 @@ type Options struct {
 
 	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
 	Listeners *listeners.Service
+	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
+	ContentWarnings func(k config.Key, content string) []service.Warning
 }
 
 // Service manages change requests. Their metadata is held in memory, and their content is read from
@@ -51,8 +53,6 @@ type Service struct {
 	drafts   *doctable.Table[Draft]
 	contents contentStore
 	wake     service.Signal // wakes Run
-
-	contentWarnings func(config.Key, string) []service.Warning // may be nil
 }
 
 // New loads the change requests. The caller must also call Run, which applies the approved ones.
