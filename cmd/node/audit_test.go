@@ -110,3 +110,18 @@ func TestAuditRecordsBatchDigests(t *testing.T) {
 		t.Errorf("removal: before %q, after %q", r.Before, r.After)
 	}
 }
+
+func TestAuditOfV3BatchDelete(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	if w := g.send(t, "admin", http.MethodPost, "/v1/cs/configs", "application/x-www-form-urlencoded", []byte("group=G&content=x&dataId=a")); w.Code != http.StatusOK {
+		t.Fatal(w.Code, w.Body)
+	}
+	const path = "/v3/admin/cs/config/batch"
+	if w := g.send(t, "admin", http.MethodDelete, path+"?ids=1,99", "", nil); w.Code != http.StatusOK {
+		t.Fatal(w.Code, w.Body)
+	}
+	if r := g.audited(t, path); !strings.HasSuffix(r.Before, "a+G 9dd4e461268c8034f5c8564e155c67a6") || r.After != "" {
+		t.Errorf("before %q, after %q", r.Before, r.After)
+	}
+}

@@ -105,7 +105,12 @@ func (a *configAPI) removeByIDsV3(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Config.RemoveAll(q.Context(), ids, form.Author(q, "srcUser"), form.Permit(q, auth.Write))
+	t := a.Config.Touched()
+	if err := a.Config.RemoveAll(q.Context(), ids, form.Author(q, "srcUser"), t.Watch(form.Permit(q, auth.Write))); err != nil {
+		return nil, err
+	}
+	q.Before = t.Before()
+	return true, nil
 }
 
 func parseSearchV3(q *middleware.Request, f *form.Form) config.Search {
