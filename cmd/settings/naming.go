@@ -58,7 +58,7 @@ func (n *Naming) keys() []key {
 		{name: "nacos.naming.push.pushTaskRetryDelay", doc: "Delay before a failed push to a subscriber is retried, in milliseconds.", value: millis(&n.PushRetryDelay, time.Millisecond, time.Minute)},
 		{name: "nacos.naming.clean.empty-service.interval", doc: "Interval between scans for empty services to remove, in milliseconds.", value: millis(&n.CleanEmptyInterval, 100*time.Millisecond, day)},
 		{name: "nacos.naming.clean.empty-service.expired-time", doc: "How long a service can have no instances before it is removed, in milliseconds.", value: millis(&n.CleanEmptyAfter, 0, 365*day)},
-		{name: "nacos.naming.clean.expired-metadata.interval", doc: "Interval between scans for the leftover metadata of removed instances and services, in milliseconds.", value: millis(&n.CleanMetaInterval, 100*time.Millisecond, day)},
+		{name: "nacos.naming.clean.expired-metadata.interval", doc: "Interval between checks for expired metadata of removed instances and services that could not be deleted immediately, in milliseconds.", value: millis(&n.CleanMetaInterval, 100*time.Millisecond, day)},
 		{name: "nacos.naming.clean.expired-metadata.expired-time", doc: "How long metadata is retained after its instance or service is removed, in milliseconds.", value: millis(&n.CleanMetaAfter, 0, 365*day)},
 		{name: "nacos.naming.service.metadata.length", doc: "Maximum total length of an instance's metadata keys and values, in characters.", value: number(&n.MaxMetadataLength, 1, 1<<20)},
 		{name: "nacos.core.param.check.enabled", doc: "Validate the format and length of request parameters, such as service names and data IDs.", value: boolean(&n.ParamCheck)},

@@ -189,7 +189,7 @@ func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
 		s.wheel.scheduleCleanup(k, now+remaining)
 		return nil
 	case !s.o.Leads():
-		s.wheel.scheduleCleanup(k, now+cleanupRetryMillis)
+		s.wheel.scheduleCleanup(k, now+s.o.CleanMetaInterval.Milliseconds())
 		return nil
 	default:
 		return s.write(ctx, persistence.RemoveService{ServiceKey: rowKey(k)})

@@ -320,13 +320,9 @@ func (s *Service) cleanService(ctx context.Context, k Key, now time.Time) {
 	}
 	if err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove overrides of deleted service; will retry", "service", k.Grouped(), "error", err)
-		s.wheel.scheduleCleanup(k, now.UnixMilli()+cleanupRetryMillis)
+		s.wheel.scheduleCleanup(k, now.UnixMilli()+s.o.CleanMetaInterval.Milliseconds())
 	}
 }
-
-// cleanupRetryMillis is the delay before rechecking a cleanup that failed or that is the leader's
-// job.
-const cleanupRetryMillis = 5000
 
 func (s *Service) cleanOverlays(ctx context.Context, k Key, now int64) error {
 	lock := s.stripedLock(k)
@@ -353,7 +349,7 @@ func (s *Service) dueOverlays(k Key, now int64) (rows []persistence.Overlay) {
 		case due && (owned || leads):
 			rows = append(rows, o.row(key))
 		case due: // this node may be the leader by then
-			next = now + cleanupRetryMillis
+			next = now + s.o.CleanMetaInterval.Milliseconds()
 		case o.expiredAt != 0 && next == 0: // not expired yet; check again when it is
 			next = o.expiredAt + s.cleanMetaAfter
 		}

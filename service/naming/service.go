@@ -47,7 +47,7 @@ type Options struct {
 	ClientExpired      time.Duration // idle limit of an HTTP client, and how long the clients of an unreachable node are kept
 	CleanEmptyInterval time.Duration
 	CleanEmptyAfter    time.Duration
-	CleanMetaInterval  time.Duration
+	CleanMetaInterval  time.Duration // delay before rechecking a cleanup that failed or that is the leader's job
 	CleanMetaAfter     time.Duration
 
 	Worker int // snowflake worker ID, up to MaxWorker; should differ between nodes
