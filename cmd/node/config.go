@@ -47,7 +47,7 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.FollowPlaces, p.journal.Run)
 	p.watchSharedDatabase(deps.auth)
 	p.longPolls, err = park.New(park.Options{
-		Log: p.env.log, Max: p.env.settings.Config.MaxParked, Idle: p.env.settings.Limits.IdleTimeout,
+		Max: p.env.settings.Config.MaxParked, Idle: p.env.settings.Limits.IdleTimeout,
 		Closed: func(c net.Conn) { p.service.Lags().Closed(c.RemoteAddr().String()) },
 	})
 	if err == nil {

@@ -30,6 +30,7 @@ var (
 
 // Options configures a Lot.
 type Options struct {
+	// Log is unused, because a Lot logs nothing. It remains for compatibility.
 	Log *slog.Logger
 	// Max limits the number of parked connections. The default is 100,000.
 	Max int
