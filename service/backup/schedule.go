@@ -8,7 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/service"
 )
 
 const (
@@ -41,24 +44,45 @@ func (s *Service) Schedule() Schedule {
 // Run creates scheduled backups until ctx is canceled. The contents of the store determine whether
 // a backup is due, so restarts and elections neither skip nor repeat one.
 func (s *Service) Run(ctx context.Context) error {
+	var schedule sync.WaitGroup
+	defer schedule.Wait()
 	every := min(cmp.Or(s.o.Interval, pollInterval), pollInterval)
+	if s.o.Interval != 0 {
+		schedule.Go(func() { s.runSchedule(ctx, every) })
+	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	var next time.Time
-	for backoff := every; ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+			s.evictIdle(unpackedTTL) // every node unpacks backups, so this is not the leader's task
 		}
-		s.evictIdle(unpackedTTL)
-		switch {
-		case s.o.Interval == 0:
-		case !s.o.Schedules():
-			next = time.Time{}
-			s.recordAttempt(ctx, File{}, nil) // the node that now runs the schedule reports failures
-			s.setForeignCount(0)
-		case !time.Now().Before(next):
+	}
+}
+
+// runSchedule checks for a due backup periodically while Options.Schedules reports true. Backups use
+// ctx instead of the term's context, so that an election does not abort an upload.
+func (s *Service) runSchedule(ctx context.Context, every time.Duration) {
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	loop := service.LeaderLoop{Name: "scheduled backups", Leads: s.o.Schedules, Every: every, Log: s.o.Log}
+	_ = loop.Run(ctx, func(term context.Context) error { // returns only when the term ends
+		var next time.Time
+		for backoff := every; ; {
+			select {
+			case <-term.Done():
+				if ctx.Err() == nil { // the node that now runs the schedule reports failures
+					s.recordAttempt(ctx, File{}, nil)
+					s.setForeignCount(0)
+				}
+				return nil
+			case <-tick.C:
+			}
+			if term.Err() != nil || time.Now().Before(next) {
+				continue
+			}
 			last, err := s.backUpIfDue(ctx)
 			if s.recordAttempt(ctx, last, err); err != nil {
 				next, backoff = time.Now().Add(backoff), min(2*backoff, maxBackoff, s.o.Interval)
@@ -66,7 +90,7 @@ func (s *Service) Run(ctx context.Context) error {
 				next, backoff = last.Created.Truncate(s.o.Interval).Add(s.o.Interval), every
 			}
 		}
-	}
+	})
 }
 
 func (s *Service) recordAttempt(ctx context.Context, last File, err error) {

@@ -312,7 +312,8 @@ func (s *Service) refreshInstances(e *entry, rows []persistence.Overlay) (change
 }
 
 // cleanService deletes the expired overlays and settings of a service, and schedules a retry on
-// failure.
+// failure. It does not use service.LeaderLoop, because the timing wheel triggers it per service, and
+// followers also delete the overlays that they own.
 func (s *Service) cleanService(ctx context.Context, k Key, now time.Time) {
 	err := s.cleanOverlays(ctx, k, now.UnixMilli())
 	if err == nil {
