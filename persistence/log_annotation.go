@@ -71,7 +71,8 @@ type Hooks struct {
 }
 
 // ObserveAnnotated registers the function that returns the hooks for each annotated log entry.
-// Call it before the first write.
+// Call it before the first write. It is not an option of Open, because the change history that
+// provides fn depends on the DB.
 func (d *DB) ObserveAnnotated(fn func(op Op, annotation []byte) Hooks) { d.hooksFor = fn }
 
 type applyingKey struct{}

@@ -35,9 +35,12 @@
 // Node then builds the services that span several parts (operations*.go), and last the HTTP API
 // (http_*.go).
 //
-// Four dependencies are cyclic, so they are resolved at call time: the recovery copy writes through
-// Raft, the dataStore records writes in the change history, the registry requests health checks,
-// and rollouts read alarms.
+// # Cycles
+//
+// A few dependencies are cyclic. Three are functions that resolve their target at call time: the
+// recovery copy writes through Raft, the registry requests health checks, and rollouts read alarms.
+// The others are set after construction: the registry asks the alarm service which services it
+// monitors, and the change history attaches to the dataStore and to the services that it reads.
 //
 // # Startup
 //

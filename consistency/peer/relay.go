@@ -133,7 +133,8 @@ func (n *Node) openTunnel(ctx context.Context, addr, via string) (net.Conn, erro
 }
 
 // ServeRelay lets other nodes connect through this node to the peers for which allowed returns
-// true. Call it before Run.
+// true. Call it before Run. It is not an option of New, because the membership that provides
+// allowed depends on this Node.
 func (n *Node) ServeRelay(allowed func(addr string) bool) { n.mayRelay = allowed }
 
 // relay copies bytes between an accepted relay stream and its target until either side closes.

@@ -15,7 +15,8 @@ type UserHooks struct {
 	Creating func(ctx context.Context, name string) error
 }
 
-// SetUserHooks sets the hooks. Call it before the server accepts requests.
+// SetUserHooks sets the hooks. Call it before the server accepts requests. The hooks are not an
+// option of New, because they read the change history, which depends on this Service.
 func (s *Service) SetUserHooks(h UserHooks) { s.hooks = h }
 
 func runHook(ctx context.Context, hook func(context.Context, string) error, name string) error {

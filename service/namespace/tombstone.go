@@ -190,7 +190,8 @@ func (t *Tombstones) revoke(ctx context.Context, id string, old *tombstone, gran
 
 // TrackDeletions makes the service record deletions in t and isolate new namespaces from deleted
 // ones. lastDeleted returns the time of a namespace's last deletion in the change history, or the
-// zero time. TrackDeletions must be called before the first write.
+// zero time. TrackDeletions must be called before the first write. These are not arguments of New,
+// because the change history depends on this Service.
 func (s *Service) TrackDeletions(t *Tombstones, lastDeleted func(id string) time.Time) {
 	s.tombstones, s.lastDeleted = t, lastDeleted
 }

@@ -89,7 +89,8 @@ func notFoundError(v *View) error {
 }
 
 // AllowDeleteIf lets DeleteService delete a service that the registry has already cleaned up, as
-// long as monitored reports true for it. Call it before Run.
+// long as monitored reports true for it. Call it before Run. It is not an option of New, because
+// the alarm service that provides monitored depends on this Service.
 func (s *Service) AllowDeleteIf(monitored func(Key) bool) { s.monitored = monitored }
 
 // DeleteService removes a service that has no instances. Unless the caller is unauthenticated, it
