@@ -69,8 +69,7 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 		o.Config = p.deps.config
 	}
 	p.usage = usage.New(o)
-	p.listeners = listeners.New(p.deps.config, p.cluster.allNodes, p.deps.auth)
-	p.listeners.UseNamer(p.usage.Namer)
+	p.listeners = listeners.NewWithNamer(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
 	p.deps.config.CheckContent(p.rules.CheckBlocking)
 	if err = p.openChangeRequests(ctx); err != nil {
 		return nil, err

@@ -58,7 +58,16 @@ type Service struct {
 // New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
 // serving.
 func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
+	return NewWithNamer(c, p, users, nil)
+}
+
+// NewWithNamer is like New, but the Service gets client names from namer, which is usually
+// usage.Service.Namer. If namer is nil, clients have no names.
+func NewWithNamer(c *config.Service, p *peers.Nodes, users *auth.Service, namer func(auth.Viewer) func(ip, app string) string) *Service {
 	s := &Service{configs: c, peers: p}
+	if namer != nil {
+		s.namer = &namer
+	}
 	peers.Handle(p, rpcListeners, func(q listenersRequest) []Line { return s.Here(q.Config) })
 	peers.Handle(p, rpcList, func(q listRequest) peers.Rows[Line] {
 		return s.listLocal(&q.Listeners, users.Viewer(q.User), peers.Bounded(q.Rows))
@@ -69,9 +78,6 @@ func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
 	peers.Handle(p, rpcRollouts, s.localRollouts)
 	return s
 }
-
-// UseNamer sets the source of client names, usage.Service.Namer. Call it before the node serves.
-func (s *Service) UseNamer(namer func(auth.Viewer) func(ip, app string) string) { s.namer = &namer }
 
 // SetNames sets the name of each line's client.
 func (s *Service) SetNames(lines []Line, who auth.Viewer) {
