@@ -50,6 +50,7 @@ type alarmDeps struct {
 	catalog        *card.Service
 	rollouts       *rollout.Service
 	sla            *sla.Service
+	changes        alarm.ChangeSource
 	nodeState      func() nodes.State
 	certificates   func() []*x509.Certificate
 }
@@ -74,6 +75,7 @@ func (p *alarmPart) open(ctx context.Context) error {
 		},
 		Writes:  func(role string, r auth.Resource) bool { return p.deps.auth.RoleAllows(role, r, auth.Write) },
 		Console: p.consoleURL(), Incomplete: p.deps.naming.Incomplete,
+		Changes: p.deps.changes, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged,
 	}
 	if p.cluster.members != nil {
 		o.Members, o.Removed = p.cluster.memberStates, func() bool { return p.cluster.members.View().Removed }
@@ -94,7 +96,7 @@ func (p *alarmPart) open(ctx context.Context) error {
 	p.service.Watch(p.findPendingActions)
 	p.service.Watch(p.findRolloutProblems)
 	p.service.Watch(p.findStuckChangeSets)
-	p.env.loops = append(p.env.loops, p.service.Run)
+	p.env.loops = append(p.env.loops, p.service.Run, p.service.NotifyChanges)
 	return nil
 }
 

@@ -33,14 +33,16 @@
 //   - rpcPart: the gRPC server; see rpcDeps. It also receives the tlsPart.
 //
 // Node then builds the services that span several parts (operations*.go), and last the HTTP API
-// (http_*.go).
+// (http_*.go). The change history and the namespace service are built earlier, because the alarmPart
+// reads the history.
 //
 // # Cycles
 //
-// A few dependencies are cyclic. Three are functions that resolve their target at call time: the
-// recovery copy writes through Raft, the registry requests health checks, and rollouts read alarms.
-// The others are set after construction: the registry asks the alarm service which services it
-// monitors, and the change history attaches to the dataStore and to the services that it reads.
+// A few dependencies are cyclic. Some are functions that resolve their target at call time: the
+// recovery copy writes through Raft, the registry requests health checks, rollouts read alarms, and
+// the change history notifies open consoles. The others are set after construction: the registry
+// queries the alarm service before it deletes a service, and the change history attaches to the
+// dataStore and to the services that it reads.
 //
 // # Startup
 //

@@ -143,7 +143,7 @@ func (n *Node) buildSecurity(ctx context.Context) (err error) {
 	return err
 }
 
-// buildServices builds naming, config, DNS, governance and alarms.
+// buildServices builds naming, config, DNS, governance, the change history and alarms.
 func (n *Node) buildServices(ctx context.Context) (err error) {
 	e, store, c := n.env, n.store, n.cluster
 	if n.tombstones, err = namespace.OpenTombstones(ctx, namespace.TombstoneOptions{
@@ -175,11 +175,13 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	}); err != nil {
 		return err
 	}
+	n.buildTimeline()
 	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
 		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
 		journal: n.config.journal, changeRequests: n.governance.changeRequests,
 		catalog: n.governance.catalog, rollouts: n.governance.rollouts, sla: n.governance.sla,
 		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
+		changes: n.operations.history.Feed(store.mainDB),
 	})
 	return err
 }

@@ -48,7 +48,6 @@ func (n *Node) buildOperations() error {
 	if n.operations.enabled.config = n.config.serviceIfEnabled(); n.operations.enabled.config != nil {
 		n.operations.enabled.listeners = n.governance.listeners
 	}
-	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
 	n.operations.consistency = newConsistencyCheck(n.env, n.cluster, consistencyDeps{
 		config: n.config.service, naming: n.naming.service, syncer: n.naming.syncer,
 	})
@@ -58,10 +57,6 @@ func (n *Node) buildOperations() error {
 	}
 	n.buildDiagnosis()
 	n.buildConsole()
-	guardDeletedNames(deletedNameDeps{
-		namespaces: n.operations.namespaces, tombstones: n.tombstones, history: n.operations.history,
-		auth: n.auth.service, approvalGate: n.config.approvalGate,
-	})
 	n.env.loops = append(n.env.loops, n.operations.monitor.Run)
 	publishLiveEvents(n.operations.monitor, n.store, n.cluster.members, n.config.service, n.naming.service)
 	return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/timeline"
 )
 
-// buildConsole builds the console's bulk actions, live updates and change history.
+// buildConsole builds the console's bulk actions and live updates.
 func (n *Node) buildConsole() {
 	n.operations.bulkActions = bulk.NewActs(n.operations.enabled.config, n.operations.enabled.listeners, n.operations.enabled.naming, func(ip string, port uint16) bool {
 		return n.naming.ownerAddress(naming.Address(ip, port)) == n.cluster.ops.Address()
@@ -31,7 +31,6 @@ func (n *Node) buildConsole() {
 		o.Leader = n.cluster.leadership
 	}
 	n.operations.monitor = live.New(o)
-	n.buildTimeline()
 }
 
 // publishLiveEvents notifies open consoles of changes. members is nil on a standalone server.
@@ -110,7 +109,9 @@ func serviceTopics(namespace, group, name string) []live.Topic {
 // timelineFile stores the change history in the data directory.
 const timelineFile = "timeline.bin"
 
+// buildTimeline builds the change history and the namespace service, which depend on each other.
 func (n *Node) buildTimeline() {
+	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
 	n.operations.history = timeline.New(timeline.Options{
 		File:  filepath.Join(n.env.settings.Data.Dir, timelineFile),
 		Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
@@ -125,6 +126,9 @@ func (n *Node) buildTimeline() {
 		},
 	})
 	n.store.recordWrite = n.operations.history.Watch
-	n.env.loops = append(n.env.loops, n.alarms.service.NotifyChanges(n.operations.history.Feed(n.store.mainDB), n.cluster.isLeader, n.cluster.leaderChanged))
+	guardDeletedNames(deletedNameDeps{
+		namespaces: n.operations.namespaces, tombstones: n.tombstones, history: n.operations.history,
+		auth: n.auth.service, approvalGate: n.config.approvalGate,
+	})
 	n.env.loops, n.env.closers = append(n.env.loops, n.operations.history.Run), append(n.env.closers, n.operations.history.Close)
 }

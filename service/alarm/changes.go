@@ -48,12 +48,11 @@ type subscriber struct {
 	pendingSince time.Time // when the history first differed from version
 }
 
-// NotifyChanges sets the source of change notifications, and returns the loop that sends them while
-// this node leads. Call it before the node serves.
-func (s *Service) NotifyChanges(source ChangeSource, leads func() bool, elected func() <-chan struct{}) func(context.Context) error {
-	s.changes = source
-	loop := service.LeaderLoop{Name: "send change notifications", Leads: leads, Elected: elected, Every: changePollInterval, Log: s.o.Log}
-	return func(ctx context.Context) error { return loop.Run(ctx, s.followChanges) }
+// NotifyChanges sends change notifications while this node is the leader, until ctx is canceled.
+// It requires Options.Changes and Options.Leads.
+func (s *Service) NotifyChanges(ctx context.Context) error {
+	loop := service.LeaderLoop{Name: "send change notifications", Leads: s.o.Leads, Elected: s.o.Elected, Every: changePollInterval, Log: s.o.Log}
+	return loop.Run(ctx, s.followChanges)
 }
 
 // followChanges runs for one term of leadership. Each receiver is served by its own goroutine, so a
@@ -93,7 +92,7 @@ func (s *Service) followChanges(ctx context.Context) error {
 func (s *Service) historyVersion(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, changePollInterval)
 	defer cancel()
-	return s.changes.Version(ctx)
+	return s.o.Changes.Version(ctx)
 }
 
 // removeUnsubscribed discards the state of receivers that were deleted or no longer subscribe.
@@ -161,7 +160,7 @@ func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *subscriber,
 	reading, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
 	sub.readAt = time.Now().Add(groupInterval) // the retry delay, unless this attempt succeeds
-	batch, err := s.changes.Read(reading, r, sub.progress.Position)
+	batch, err := s.o.Changes.Read(reading, r, sub.progress.Position)
 	if err != nil {
 		return err
 	}

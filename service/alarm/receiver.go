@@ -92,7 +92,7 @@ func (s *Service) UpdateReceiver(ctx context.Context, r Receiver, u Subscription
 	if err := r.checkFilters(); err != nil {
 		return err
 	}
-	start, err := u.startPosition(ctx, s.changes)
+	start, err := u.startPosition(ctx, s.o.Changes)
 	if err != nil {
 		return err
 	}

@@ -54,6 +54,10 @@ type Options struct {
 	Peers      *peers.Nodes
 	File       string // persists the alarm state across restarts
 	Log        *slog.Logger
+
+	Changes ChangeSource           // if nil, receivers cannot subscribe to changes
+	Leads   func() bool            // reports whether this node sends change notifications
+	Elected func() <-chan struct{} // see service.LeaderLoop
 }
 
 // Service manages alarms, receivers and silences.
@@ -62,7 +66,6 @@ type Service struct {
 	receivers *doctable.Table[Receiver]
 	silences  *doctable.Table[Silence]
 	positions *doctable.Table[progress] // change history positions of subscribed receivers
-	changes   ChangeSource
 	sources   []func() []Finding
 	deleted   sync.Map // when an operator last deleted each service, in Unix ms
 
