@@ -49,7 +49,8 @@ type Actor struct {
 	By      config.Author // the author of config writes
 	Viewer  auth.Viewer
 	Secrets mask.Viewer
-	// May returns a service.Error if an action is denied, and counts the denial.
+	// May authorizes an action. It returns a service.Error if the action is denied, and counts the
+	// denial.
 	May func(auth.Resource, auth.Action) error
 }
 
@@ -72,8 +73,8 @@ type Acts struct {
 	Subscribers func(context.Context, []naming.Key) (map[naming.Key]int, []peers.Answer)
 }
 
-// NewActs returns an Acts with no plans. Pass nil for a service that is disabled. owns reports
-// whether this node is the owner of the client at an address.
+// NewActs returns an Acts with no plans. Pass nil for a service that is disabled. The isOwner
+// function reports whether this node is the owner of the client at an address.
 func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, owns func(ip string, port uint16) bool) *Acts {
 	return &Acts{config: c, listeners: l, naming: n, owns: owns, plans: New[Act]()}
 }
@@ -102,8 +103,8 @@ func errStale() error {
 // errNotAllowed returns the error for a denial during planning, which is not counted.
 func errNotAllowed() error { return service.Errorf(service.Forbidden, "authorization failed!") }
 
-// Plan creates and stores a plan for a user's actions. undoes is the ID of the plan that they
-// revert, or empty.
+// Plan creates and stores a bulk plan for a user's actions. If the actions revert another plan,
+// undoneID is its ID; otherwise it is empty.
 func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoes string, acts []Act) (View, error) {
 	p := planner{Acts: s, actor: actor, subscribers: s.countSubscribers(ctx, acts)}
 	if s.listeners != nil {
@@ -234,9 +235,10 @@ func configsOf(acts []Act) (keys []config.Key) {
 	return keys
 }
 
-// Concerned returns the namespaces whose protection policies apply to the actions. confirm lists
-// those in which a config changes, a service is deleted or an instance is deregistered. noted lists
-// those in which a config changes. Overriding an instance's values is not protected.
+// Concerned returns the namespaces whose protection policies apply to the actions. The needConfirm
+// list has those in which a config changes, a service is deleted or an instance is deregistered.
+// The needNote list has those in which a config changes. Overriding an instance's values is not
+// protected.
 func Concerned(acts []Act) (confirm, noted []string) {
 	for _, k := range configsOf(acts) {
 		confirm, noted = append(confirm, k.Tenant), append(noted, k.Tenant)

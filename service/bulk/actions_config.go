@@ -22,7 +22,7 @@ func configTargetOf(k config.Key) configTarget {
 	return configTarget{"config", service.NamespaceID(k.Tenant), k.Group, k.DataID}
 }
 
-// configState is the state of a config as a plan displays it.
+// configState is the summary of a config that Item.Before and Item.After show.
 type configState struct {
 	MD5  string `json:"md5"`
 	Type string `json:"type"`
@@ -106,7 +106,7 @@ func (r *deleteConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act,
 // restoreConfig republishes a config, including its metadata, as it was before it was deleted or
 // replaced. It reads the content from the config history.
 type restoreConfig struct {
-	previous config.Row // without its content
+	previous config.Row // the config row to restore, without its content
 	size     int
 	expect   string // the expected current digest; empty if the config must not exist
 }
@@ -173,8 +173,8 @@ func (b *restoreConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act
 	return s.replaceConfig(ctx, p, b.expect)
 }
 
-// replaceConfig publishes p if the config has the digest expect, and returns the inverse action. An
-// empty expect means that the config must not exist.
+// replaceConfig publishes p if the config's digest is expectedMD5, and returns the inverse action.
+// An empty expectedMD5 means that the config must not exist.
 func (s *Acts) replaceConfig(ctx context.Context, p config.Publish, expect string) (Act, error) {
 	previous, err := s.config.Detail(ctx, p.Key)
 	switch {

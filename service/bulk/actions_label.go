@@ -32,7 +32,7 @@ func (l labels) equal(m labels) bool {
 type Relabel struct {
 	Type, App, Desc *string
 	Tags            []string // replaces the current tags
-	Add, Remove     []string
+	Add, Remove     []string // tags to add and to remove
 }
 
 // Blank reports whether r changes nothing.
@@ -67,7 +67,7 @@ type relabelConfig struct {
 	change        Relabel
 	md5           string // the content's digest; empty matches any version, until planning sets it
 	before, after labels // set during planning
-	isUndo        bool   // after holds the earlier metadata, which is restored as is
+	isUndo        bool   // if set, the after field holds the earlier metadata, which is restored as is
 }
 
 // LabelConfig returns an action that changes the metadata of the config with the given digest. An

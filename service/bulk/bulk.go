@@ -14,8 +14,8 @@ import (
 
 // Limits on plans.
 const (
-	MaxItems        = 1000             // per plan
-	Lifetime        = 10 * time.Minute // counted from a plan's creation, and again from its completion
+	MaxItems        = 1000             // the maximum number of actions in one plan
+	Lifetime        = 10 * time.Minute // a plan's time to live, counted from its creation and again from its completion
 	maxPlansPerUser = 20               // the oldest plan is dropped first
 	maxPlans        = 200              // for all users combined
 )
@@ -75,7 +75,7 @@ type Item struct {
 	Before   any       `json:"before"` // nil if the target does not exist or the user may not read it
 	After    any       `json:"after"`
 	Warnings []Warning `json:"warnings"`
-	Allowed  bool      `json:"allowed"`
+	Allowed  bool      `json:"allowed"` // whether the user has permission for the action
 	Outcome  Outcome   `json:"outcome"`
 	Error    string    `json:"error,omitempty"`
 }
@@ -107,10 +107,10 @@ type View struct {
 	Action   string          `json:"action"`
 	Undoes   string          `json:"undoes,omitempty"` // the plan that this one undoes
 	State    State           `json:"state"`
-	Made     int64           `json:"made"`    // creation time, in Unix milliseconds
-	Expires  int64           `json:"expires"` // Unix milliseconds
-	Done     int             `json:"done"`
-	Of       int             `json:"of"`
+	Made     int64           `json:"made"`     // creation time, in Unix milliseconds
+	Expires  int64           `json:"expires"`  // expiry time, in Unix milliseconds
+	Done     int             `json:"done"`     // the number of items processed so far
+	Of       int             `json:"of"`       // the total number of items
 	Undoable int             `json:"undoable"` // the number of actions that can be undone
 	Effects  map[Effect]int  `json:"effects"`
 	Outcomes map[Outcome]int `json:"outcomes"`
@@ -151,8 +151,9 @@ func (p *Plan[T]) Pending() (out []T) {
 	return out
 }
 
-// Apply calls do for each action that has an effect, in order. A plan runs only once, so Apply does
-// nothing if the plan is running or has finished. It returns ErrExpired if the plan has expired.
+// Apply calls execute for each action that has an effect, in order. A plan runs only once, so Apply
+// does nothing if the plan is running or has finished. It returns ErrExpired if the plan has
+// expired.
 func (p *Plan[T]) Apply(do func(act T) Result[T]) error {
 	p.mu.Lock()
 	switch {

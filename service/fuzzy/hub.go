@@ -34,9 +34,9 @@ const maxTextBytes = 1024
 
 // Limits configures the limits of a Hub.
 type Limits struct {
-	Patterns int // distinct patterns on this node
-	Matches  int // names per client and pattern
-	Batch    int // names per message
+	Patterns int // the maximum number of distinct patterns on this node
+	Matches  int // the maximum number of names per client and pattern
+	Batch    int // the maximum number of names per message
 }
 
 // nameSet is a set of interned names, so all patterns and watches share one copy of each name.
@@ -66,7 +66,7 @@ type topic struct {
 
 	text    string
 	names   nameSet           // the existing names that match
-	watches map[string]*watch // by client ID
+	watches map[string]*watch // the watches on this pattern, by client ID
 }
 
 func newHub(s source, kind string, l Limits) *Hub {

@@ -29,7 +29,7 @@ func OfConfig(k config.Key) Name {
 	return Name{cmp.Or(k.Tenant, naming.DefaultNamespace), k.Group, k.DataID}
 }
 
-// configSource provides the configs that have a stable version.
+// configSource provides the configs that have a main version.
 type configSource struct{ cache *config.Cache }
 
 func (s configSource) exists(n Name) bool {

@@ -57,7 +57,7 @@ type watch struct {
 	hidden   func(naming.Key) bool
 	known    nameSet // the names that the client will have once in-flight messages arrive
 	reported nameSet // the names in a Request that awaits its response; nil if there is none
-	initial  bool    // that Request's Initial flag
+	initial  bool    // the Initial flag of the Request that awaits its response
 	dirty    nameSet // names changed since the last comparison; incomplete at maxDirty
 	withheld bool    // a name was withheld because of Limits.Matches
 	stale    bool    // permissions have changed, so all names must be compared
@@ -159,7 +159,7 @@ func (w *watch) buildResponse() (all []Message) {
 }
 
 // reconcile brings w.known up to date and returns the resulting changes. It compares only the dirty
-// names unless all is set.
+// names unless compareAll is set.
 func (w *watch) reconcile(all bool) (changes []Change) {
 	old, fresh, limit := w.dirty, w.dirty, w.hub.limits.Matches
 	if all {

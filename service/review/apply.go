@@ -16,7 +16,7 @@ import (
 
 const (
 	pollInterval = 2 * time.Second
-	draftTTL     = 30 * 24 * time.Hour // counted from the decision, or from the submission if there is none
+	draftTTL     = 30 * 24 * time.Hour // how long a change request is retained after its decision, or else its submission
 )
 
 // Run applies approved change requests and removes expired ones until ctx is canceled. Only the

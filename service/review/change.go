@@ -14,7 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Target identifies a config in a change request's namespace, or one of that config's rollouts.
+// Target identifies a config in a change request's namespace, or a canary version of that config.
+// Gray, the Nacos term for canary, names the rollout and is empty for the main version.
 type Target struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
@@ -64,9 +65,9 @@ type Change struct {
 	Before Version `json:"before,omitzero"`
 	After  Version `json:"after,omitzero"`
 
-	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // set only in a View; a masked value changes
+	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // whether a masked secret differs between Before and After; set only in a View
 
-	// Stable is the stable version at the time that a rollout change was submitted, for the preview of
+	// Stable is the main version at the time that a rollout change was submitted, for the preview of
 	// a closed change request. It is stored only if there is room, and a View never includes it.
 	Stable *Version `json:"stable,omitempty"`
 }
@@ -157,8 +158,8 @@ func publishedVersion(o *persistence.PublishConfig, before *Version) Version {
 	}}
 }
 
-// applyWrite returns the change to a copy after a planned write. earlier is the change that previous
-// writes have made to the same copy, or nil.
+// applyWrite returns the change to a main or canary version after a planned write. The earlier
+// argument is the change that previous writes have made to the same version, or nil.
 func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, earlier *Change) (c *Change, err error) {
 	if earlier != nil {
 		c = new(*earlier)
@@ -222,7 +223,7 @@ func tooLargeError() error {
 }
 
 // newDraft returns a change request for the recorded changes. A config sorts before its rollouts,
-// so that a promotion publishes the stable version before it removes the rollout.
+// so that a promotion publishes the main version before it removes the rollout.
 func (r *recorder) newDraft(actor Actor, note string) (*Draft, []Change) {
 	const idLength = 10
 	changes := slices.SortedFunc(maps.Values(r.changes), func(a, b Change) int { return cmp.Compare(a.String(), b.String()) })

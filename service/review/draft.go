@@ -46,8 +46,8 @@ type Draft struct {
 	Created   int64    `json:"created"` // Unix milliseconds, like Decided
 	Reviewer  string   `json:"reviewer,omitempty"`
 	Comment   string   `json:"comment,omitempty"`
-	Decided   int64    `json:"decided,omitempty"`
-	Problem   string   `json:"problem,omitempty"`
+	Decided   int64    `json:"decided,omitempty"` // when the request was approved, rejected or withdrawn
+	Problem   string   `json:"problem,omitempty"` // the error message if the request is Failed or Outdated
 }
 
 func (d *Draft) configKey(t Target) config.Key {

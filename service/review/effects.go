@@ -14,25 +14,25 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// configChange holds the planned changes to one config, and the state that they apply to. It translates
-// stored versions into what clients receive: for example, the start of a rollout stores a new copy,
-// but its clients see a change from the stable content.
-//
-// Copies are identified by their rollout name, which is empty for the stable version.
+// configChange holds the planned changes to one config, and the state that they apply to. It
+// translates stored versions into what clients receive: for example, the start of a rollout stores
+// a new canary version, but its clients see a change from the main version. Versions are identified
+// by their rollout name, which is empty for the main version.
 type configChange struct {
 	key     config.Key
-	changes []*Change          // the stable version first
-	before  map[string]Version // all copies before the change
+	changes []*Change          // the main version first
+	before  map[string]Version // the main and canary versions before the change, by rollout name
 	omitted bool               // the content was dropped to limit memory
 
 	// The following fields are not set for a change request that is no longer open.
 	itemBefore, itemAfter *config.Item
 	clients               *service.AffectedClients // Affected is not set
-	moves                 map[move]int             // number of listeners
-	addresses             map[string][]string      // listener addresses, by the copy that they receive afterward
+	moves                 map[move]int             // the number of listeners that make each move
+	addresses             map[string][]string      // listener addresses, by the rollout name of the version that they receive afterward
 }
 
-// move names the copy that a listener receives before a change, and the copy that it receives afterward.
+// move holds the rollout names of the versions that a listener receives before and after a change.
+// An empty name is the main version.
 type move struct{ from, to string }
 
 func (c *configChange) changeOf(name string) *Change {
@@ -49,20 +49,21 @@ func (c *configChange) after(name string) Version {
 	return c.before[name]
 }
 
-// onlyAborts reports whether the change only returns the clients of rollouts to the stable version.
+// onlyAborts reports whether the change only returns the clients of rollouts to the main version.
 func (c *configChange) onlyAborts() bool {
 	stable := c.before[""]
 	return stable.exists() && !slices.ContainsFunc(c.changes, func(x *Change) bool { return x.Gray == "" || x.After.exists() })
 }
 
-// promotes reports whether x removes a rollout whose content becomes the stable version.
+// promotes reports whether x removes a rollout whose content becomes the main version.
 func (c *configChange) promotes(x *Change, action string) bool {
 	stable := c.after("")
 	return x.Gray != "" && !x.After.exists() && x.Before.digest() == stable.digest() && (action == "promote" || c.changeOf("") != nil)
 }
 
-// effects returns one effect for each changed copy. If a change moves listeners between different
-// pairs of copies, such as a new target that both adds and removes clients, each pair gets an effect.
+// effects returns one effect for each changed version. If a change moves listeners between
+// different pairs of versions, such as a new target that both adds and removes clients, each pair
+// gets an effect.
 func (c *configChange) effects(action string) (all []service.Effect) {
 	for _, x := range c.changes {
 		name, part, main := c.classify(x, action)
@@ -89,7 +90,7 @@ func (c *configChange) effects(action string) (all []service.Effect) {
 }
 
 // classify returns the action of a change, its rollout, and the move that shows the change best. The
-// action is empty if the change to the stable version already describes x.
+// action is empty if the change to the main version already describes x.
 func (c *configChange) classify(x *Change, action string) (name, rollout string, main move) {
 	if x.Gray == "" {
 		if i := slices.IndexFunc(c.changes, func(g *Change) bool { return c.promotes(g, action) }); i >= 0 && x.After.exists() {
@@ -176,7 +177,7 @@ func attributeChanges(x *Change) (all []service.AttributeChange) {
 		return s
 	}
 	target := func(stored string) string {
-		rule, _ := persistence.ParseGrayRule(stored) // the stable version has none
+		rule, _ := persistence.ParseGrayRule(stored) // the main version has none
 		return rule.Expr
 	}
 	before, after := &x.Before.Attributes, &x.After.Attributes
@@ -200,8 +201,8 @@ func attributeChanges(x *Change) (all []service.AttributeChange) {
 	return all
 }
 
-// traffic returns the percentage of listeners that receive each copy, or nil for a config without
-// listeners or rollouts.
+// traffic returns the percentage of listeners that receive each version, or nil for a config
+// without listeners or rollouts.
 func (c *configChange) traffic() (all []service.TrafficChange) {
 	names := map[string]bool{"": true}
 	for _, g := range slices.Concat(c.itemBefore.Grays(), c.itemAfter.Grays()) {
@@ -250,7 +251,7 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 	return all
 }
 
-// exclusionWarnings names the rollouts whose clients will not receive a change to the stable version.
+// exclusionWarnings names the rollouts whose clients will not receive a change to the main version.
 func (c *configChange) exclusionWarnings(stable *Change) (all []service.Warning) {
 	const maxNamed = 5
 	for _, g := range c.itemAfter.Grays() {

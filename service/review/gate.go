@@ -19,8 +19,8 @@ import (
 const (
 	policyKind            = "reviewed namespace"
 	deletionBlockedReason = "require approval; remove the approval requirement before deleting the namespace"
-	maxEntries            = 50  // per list in a policy
-	maxEntryBytes         = 400 // bytes
+	maxEntries            = 50  // the maximum length of Policy.Approvers and of Policy.Exempt
+	maxEntryBytes         = 400 // the maximum size of one entry in those lists
 	exemptDubbo           = "dubbo"
 )
 
@@ -107,7 +107,7 @@ func (g *Gate) Lift(ctx context.Context, id string) error {
 	return g.policies.Remove(ctx, id)
 }
 
-// Admit returns an error if a write to the config requires approval.
+// Admit authorizes a direct write. It returns an error if a write to the config requires approval.
 func (g *Gate) Admit(k config.Key) error {
 	p := g.policy(k.Tenant)
 	if p == nil || p.exempts(k) {

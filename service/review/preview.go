@@ -28,9 +28,9 @@ const (
 	changedToken = mask.Token + "(new)"
 )
 
-// Preview runs write as a dry run and describes what it would do. As in a real request, write checks
-// the caller's permissions and input. Action names the operation, and namespace is the ID to report
-// if the write has no effect.
+// Preview calls the write function as a dry run and describes what it would do. As in a real
+// request, that function checks the caller's permissions and input. The action argument names the
+// operation, and namespace is the ID to report if the write has no effect.
 func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace string, write func(context.Context) error) (*service.Preview, error) {
 	if err := s.o.Configs.CatchUp(ctx); err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes 
 	return s.describe(actor, "approve", d.Namespace, all, nil), nil
 }
 
-// copyID identifies the stable version of a config, or one of its rollouts.
+// versionID identifies the main version of a config, or one of its canary versions.
 type copyID struct {
 	key     config.Key
 	rollout string
@@ -137,7 +137,7 @@ func (p *plannedWrites) byConfig() (all []*configChange) {
 	return all
 }
 
-// loadSubmitted adds the stable version that each rollout was compared with at its submission.
+// loadSubmitted adds the main version that each rollout was compared with at its submission.
 func (s *Service) loadSubmitted(ctx context.Context, all []*configChange) (err error) {
 	for _, c := range all {
 		switch first := c.changes[0]; {
@@ -237,7 +237,8 @@ func (c *configChange) setListenerCount(total int, incomplete bool) {
 	c.moves = map[move]int{{}: total}
 }
 
-// copyName returns the rollout that a copy belongs to, or "" for the stable version, even if that does not exist.
+// rolloutNameOf returns the rollout name of a canary version. It returns "" for the main version or
+// nil.
 func copyName(c *config.Copy) string {
 	if c == nil {
 		return ""

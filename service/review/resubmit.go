@@ -29,13 +29,14 @@ type RebasedChange struct {
 	Conflict   bool    `json:"conflict"`
 }
 
-// Resubmission asks for a new change request with the changes of a closed one.
+// Resubmission holds the parameters for creating a change request from a closed one.
 type Resubmission struct {
 	ID       string
 	Note     string            // defaults to the note of the closed request
 	Contents map[string]string // edited content, by Target.String
 
-	// Consent returns an error if the caller has not met the protection policy of a namespace.
+	// Consent checks the protection policy of a namespace. It returns an error if the request lacks
+	// a confirmation or note that the policy requires.
 	Consent func(tenant string) error
 }
 

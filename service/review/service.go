@@ -27,7 +27,7 @@ const (
 	maxBytes       = 8 << 20
 	maxNoteLength  = 500 // characters
 
-	outcomeTimeout      = 20 * time.Second // shorter than the clients' request timeout
+	outcomeTimeout      = 20 * time.Second // how long Decide waits for an approved request; shorter than the clients' request timeout
 	outcomePollInterval = 20 * time.Millisecond
 )
 
@@ -36,8 +36,8 @@ type Options struct {
 	Store   doctable.Store
 	Gate    *Gate
 	Configs *config.Service
-	Keys    *seal.Keyring // encrypts the content of change requests at rest; may be nil
-	Leads   func() bool
+	Keys    *seal.Keyring          // encrypts the content of change requests at rest; may be nil
+	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // see service.LeaderLoop
 
 	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
@@ -85,8 +85,8 @@ func (s *Service) Reload(ctx context.Context) error {
 	return errors.Join(s.drafts.Reload(ctx), s.o.Gate.policies.Reload(ctx))
 }
 
-// Propose runs write as a dry run, and saves its config changes as a change request. As in a real
-// request, write must check the author's permissions.
+// Propose calls the write function as a dry run, and saves its config changes as a change request.
+// As in a real request, that function must check the author's permissions.
 func (s *Service) Propose(ctx context.Context, actor Actor, note string, write func(context.Context) error) (*Draft, error) {
 	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
@@ -201,10 +201,10 @@ type View struct {
 	*Draft
 
 	Changes []Change `json:"changes"`
-	Also    []string `json:"also,omitempty"`    // descriptions of changes to anything other than configs
+	Also    []string `json:"also,omitempty"`    // descriptions of the request's changes to anything other than configs
 	Stale   []string `json:"stale,omitempty"`   // open requests only: the configs that have changed since the submission
-	Gray    []string `json:"gray,omitempty"`    // open requests only: active rollouts of its configs that it does not change
-	Refusal string   `json:"refusal,omitempty"` // the error key that an approval by this actor would fail with
+	Gray    []string `json:"gray,omitempty"`    // open requests only: the canary versions of its configs that it does not change
+	Refusal string   `json:"refusal,omitempty"` // the error key with which this actor's approval would be denied; empty if it is allowed
 
 	// Preview shows Changes as clients would see them.
 	Preview *service.Preview `json:"preview,omitempty"`

@@ -19,7 +19,7 @@ const (
 // use DNS.
 type Callers struct {
 	Groups      []Caller `json:"groups"`
-	SilentNodes int      `json:"silentNodes,omitempty"`
+	SilentNodes int      `json:"silentNodes,omitempty"` // the number of nodes that did not respond
 }
 
 // Caller summarizes the subscribers of one application. The load balancer runs in the caller and
@@ -30,7 +30,7 @@ type Caller struct {
 	Framework string   `json:"framework,omitempty"` // dubbo or spring-cloud
 	Weights   string   `json:"weights"`             // whether it honors weights: ignored, optional (depends on a setting) or unknown
 	Count     int      `json:"count"`
-	Addresses []string `json:"addresses"` // a sample
+	Addresses []string `json:"addresses"` // up to maxAddresses of the subscribers' addresses
 }
 
 func (c *Callers) add(more Caller) {

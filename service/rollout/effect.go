@@ -26,7 +26,7 @@ const (
 // trafficChange holds the state of a service now, and after a write has taken full effect. All
 // previews derive from it.
 type trafficChange struct {
-	old, next     *Split // nil if there is no record
+	old, next     *Split // the split records before and after the write; nil if there is no record
 	before, after *naming.View
 }
 
@@ -104,7 +104,7 @@ func (s *Service) effect(c trafficChange, action string, callers Callers) servic
 	}
 }
 
-// immediateEffect is effect for a write that removes instances without a grace period.
+// immediateEffect is like baseEffect, for a write that removes instances without a grace period.
 func (s *Service) immediateEffect(c trafficChange, action string, callers Callers) service.Effect {
 	e := s.effect(c, action, callers)
 	if c.removesInstance() {

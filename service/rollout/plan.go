@@ -43,13 +43,13 @@ const (
 	HeldLast      = "last"      // the next step would leave no serving instance
 )
 
-// Plan is a rollout plan: a Request together with its progress.
+// Plan is a rollout plan: a Request together with its progress. It is unrelated to a bulk plan.
 type Plan struct {
 	ID    int64  `json:"id"`
 	State string `json:"state"`
-	Held  string `json:"held,omitempty"`
-	Step  int    `json:"step"` // Steps+1 once drained instances are disabled
-	Steps int    `json:"steps"`
+	Held  string `json:"held,omitempty"` // why the plan is paused: HeldUnhealthy or HeldLast; empty if it is not
+	Step  int    `json:"step"`           // the number of completed steps; Steps+1 once drained instances are disabled
+	Steps int    `json:"steps"`          // the number of weight changes
 
 	Request
 
@@ -60,8 +60,8 @@ type Plan struct {
 	Started  int64    `json:"started"`           // Unix milliseconds
 	Due      int64    `json:"due,omitempty"`     // when the next step is due or the current wait ends, in Unix milliseconds
 	Shifted  int64    `json:"shifted,omitempty"` // the record revision that recorded the final weights
-	Keeps    string   `json:"keeps,omitempty"`   // selector terms that it adds to the split, so that its effect survives instance restarts
-	Found    *Split   `json:"found,omitempty"`   // the split before a swap, which an undo restores
+	Keeps    string   `json:"keeps,omitempty"`   // the selector terms that the plan adds to the split, so that its effect survives instance restarts
+	Found    *Split   `json:"found,omitempty"`   // the previous split, which undoing a swap restores
 
 	Baseline string            `json:"baseline,omitempty"` // the Baseline of the split that a swap creates
 	Warnings []service.Warning `json:"warnings,omitempty"`
@@ -105,12 +105,12 @@ type Target struct {
 	IP       string  `json:"ip"`
 	Port     uint16  `json:"port"`
 	Cluster  string  `json:"clusterName"`
-	Up       bool    `json:"up"`
-	Was      float64 `json:"was"`  // the weight before the plan and after its undo; 0 if the instance got no traffic
+	Up       bool    `json:"up"`   // true if the instance is ramped up, false if it is drained
+	Was      float64 `json:"was"`  // the original weight, which an undo restores; 0 if the instance got no traffic
 	From     float64 `json:"from"` // the steps interpolate the weight from From to To
 	To       float64 `json:"to"`
-	Before   Setting `json:"before"`
-	After    Setting `json:"after"`
+	Before   Setting `json:"before"`             // the override before the plan
+	After    Setting `json:"after"`              // the override once the plan is done
 	Released bool    `json:"released,omitempty"` // no longer controlled, because it was re-registered or changed outside the plan
 }
 
@@ -120,7 +120,8 @@ func addressOf(in *naming.Instance) naming.At {
 	return naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}
 }
 
-// settingAt returns the target's override after a step. Step 0 is the state before the plan.
+// overrideAfterStep returns the target's override after a step. Step 0 is the state before the
+// plan.
 func (t *Target) settingAt(step, steps int) Setting {
 	const precision = 1e4
 	weight := math.Round((t.From+(t.To-t.From)*float64(step)/float64(steps))*precision) / precision
@@ -159,8 +160,8 @@ func drainingInstances(plans []Plan) map[naming.At]bool {
 	return all
 }
 
-// holdReason returns the reason why the next step is unsafe, or "" if it is safe. plans lists all
-// plans of the service, including p.
+// holdReason returns the reason why the next step is unsafe, or "" if it is safe. The plans
+// argument lists all plans of the service, including p.
 func (p Plan) holdReason(v *naming.View, plans []Plan) string {
 	own, leaving, named := p.activeTargets(), drainingInstances(plans), matcher(p.Instances)
 	var healthy, unhealthy, serving bool

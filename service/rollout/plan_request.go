@@ -21,7 +21,7 @@ type Request struct {
 	Kind      string  `json:"kind"`
 	Instances string  `json:"instances"`        // selector: comma-separated ip:port, cluster=NAME or metadata KEY=VALUE terms
 	Weight    float64 `json:"weight,omitempty"` // the target weight; 0 uses each instance's own weight
-	Seconds   int     `json:"seconds"`          // the duration of the weight change
+	Seconds   int     `json:"seconds"`          // the duration of the weight change, in seconds
 	Timeout   int     `json:"timeout"`          // seconds to wait for subscribers to acknowledge; 0 means no limit
 	Grace     int     `json:"grace"`            // seconds between the end of that wait and disabling the instances
 	Force     bool    `json:"force,omitempty"`  // continue even if no healthy instance would remain
@@ -66,7 +66,7 @@ func matchesTerm(term string, in *naming.Instance) bool {
 }
 
 // selectInstances reports for each instance whether the request selects it. Every term must match
-// an instance, because in a swap a typo would drain instances that were meant to stay.
+// an instance, because in a swap a typo would drain instances that were meant to keep serving.
 func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
 	chosen := map[naming.At]bool{}
 	for _, term := range service.Items(r.Instances) {

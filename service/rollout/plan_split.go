@@ -14,7 +14,8 @@ import (
 // Overrides are removed with their instances. A ramp or a swap therefore also records its result in
 // the service's split, where it survives instance restarts.
 
-// prepareSplitUpdate records in a new plan how it will change the current split, which may be nil.
+// prepareSplitUpdate records in a new plan how the plan will change the service's split. The
+// current split may be nil.
 func (p *Plan) prepareSplitUpdate(found *Split) error {
 	x := cmp.Or(found, &Split{})
 	if p.Kind == Swap {

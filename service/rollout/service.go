@@ -27,7 +27,7 @@ type Options struct {
 	Naming  *naming.Service
 	Hub     *push.Hub
 	Peers   *peers.Nodes
-	Leads   func() bool
+	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // see service.LeaderLoop
 	Alarms  func() []Alarm         // returns the firing alarms, for rollout guards; may be nil
 }

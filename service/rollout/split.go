@@ -28,12 +28,12 @@ const (
 type Split struct {
 	Instances string  `json:"instances,omitempty"` // the canary's selector, as in Request; empty if the split only enables instances
 	Others    string  `json:"others,omitempty"`    // the stable side's selector; empty means all other instances
-	Out       string  `json:"out,omitempty"`       // instances rolled back earlier, which are excluded from the stable side
+	Out       string  `json:"out,omitempty"`       // selector of the instances rolled back earlier, which are excluded from the stable side
 	Share     float64 `json:"share"`               // the canary's current percentage
-	Rise      *Rise   `json:"rise,omitempty"`
-	Guard     string  `json:"guard,omitempty"` // the guard's action, hold or back; empty if there is no guard
+	Rise      *Rise   `json:"rise,omitempty"`      // the gradual increase in progress, or nil
+	Guard     string  `json:"guard,omitempty"`     // the guard's action: "hold" (pause) or "back" (roll back); empty if there is no guard
 	Stopped   *Stop   `json:"stopped,omitempty"`
-	Enables   string  `json:"enables,omitempty"` // instances that plans have enabled, and that stay enabled after a restart
+	Enables   string  `json:"enables,omitempty"` // selector of the instances that plans have enabled, so that they stay enabled when they re-register
 	Plan      int64   `json:"plan,omitempty"`    // the ID of the swap that created the split, or 0
 
 	// Baseline identifies the versions that the canary competed with, such as "version=1". When the
@@ -56,7 +56,7 @@ type Rise struct {
 
 // Stop records how a split was paused or rolled back.
 type Stop struct {
-	Act    string  `json:"act"`              // hold or back
+	Act    string  `json:"act"`              // the action taken: "hold" (pause) or "back" (roll back)
 	From   float64 `json:"from"`             // the canary's percentage before the stop
 	Reason string  `json:"reason,omitempty"` // set only by the guard: "unhealthy", or an alarm's condition
 }
@@ -114,12 +114,12 @@ func (x *Split) withStop(act, reason string) *Split {
 type SplitRequest struct {
 	Instances, Others, Guard *string
 	Share                    *float64
-	Seconds                  int  // the duration of the increase; 0 applies it immediately
+	Seconds                  int  // the duration of the increase, in seconds; 0 applies it immediately
 	Force                    bool // accept a selector that matches no instance yet
 }
 
-// applyTo returns the split that results from applying the request to old, which may be nil.
-// incomplete means that v may lack instances.
+// applyTo returns the split that results from applying the request to the old split, which may be
+// nil. If incomplete is true, v may lack instances.
 func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Split, error) {
 	old = cmp.Or(old, &Split{})
 	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Guard: *cmp.Or(r.Guard, &old.Guard), Enables: old.Enables, Baseline: old.Baseline}
@@ -150,8 +150,8 @@ func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Sp
 	return &next, next.validate()
 }
 
-// setSelectors sets the canary and stable selectors of x. later selects the releases that have
-// taken over since x finished.
+// setSelectors sets the canary and stable selectors of x. The laterSelector argument selects the
+// releases that have taken over since x finished.
 func (r *SplitRequest) setSelectors(x *Split, v *naming.View, later string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
 	if max(len(instances), len(others)) > maxSelector || len(termsOf(instances)) == 0 {
@@ -188,7 +188,7 @@ func (r *SplitRequest) setSelectors(x *Split, v *naming.View, later string) erro
 type SplitRef struct {
 	Key      naming.Key
 	Revision *int64 // the expected revision; a mismatch is rejected, and nil accepts any
-	By       string
+	By       string // the author's user name
 }
 
 func (r SplitRef) recordRef() doctable.Ref {

@@ -27,13 +27,13 @@ type Traffic struct {
 	Service   string `json:"serviceName"`
 
 	Split    *Split `json:"split"`
-	State    string `json:"state"` // none, rising, steady, held, all or back
+	State    string `json:"state"` // "none", "rising", "steady", "held" (paused), "all" (promoted) or "back" (rolled back)
 	Revision int64  `json:"revision"`
 	Modified int64  `json:"modified,omitempty"` // Unix milliseconds
 	Author   string `json:"author,omitempty"`
 
-	Chosen    Part     `json:"chosen"`
-	Others    Part     `json:"others"`   // all instances outside the canary, which is Chosen
+	Chosen    Part     `json:"chosen"`   // the canary instances
+	Others    Part     `json:"others"`   // all instances outside the canary
 	Versions  []Part   `json:"versions"` // grouped by the version label
 	Plans     []Plan   `json:"plans"`    // the running plans, without their targets
 	Instances []Member `json:"instances,omitempty"`
@@ -55,9 +55,9 @@ type Member struct {
 	IP        string  `json:"ip"`
 	Port      uint16  `json:"port"`
 	Cluster   string  `json:"clusterName"`
-	Chosen    bool    `json:"chosen"`
+	Chosen    bool    `json:"chosen"` // whether the instance belongs to the canary
 	Weight    float64 `json:"weight"`
-	Effective float64 `json:"effectiveWeight"`
+	Effective float64 `json:"effectiveWeight"` // the weight that callers receive once the split is applied
 	Share     float64 `json:"share"`
 }
 

@@ -13,17 +13,19 @@ import (
 )
 
 const (
-	// cacheSeconds is the default of spring.cloud.loadbalancer.cache.ttl. That cache sits behind the
-	// Nacos SDK, so it still holds an instance after the SDK has acknowledged the instance's removal.
+	// callerCacheSeconds is the default of spring.cloud.loadbalancer.cache.ttl. That cache sits
+	// behind the Nacos SDK, so it still holds an instance after the SDK has acknowledged the
+	// instance's removal.
 	cacheSeconds = 35
-	// cacheGrace is the grace period that covers the cache and then the requests in flight.
+	// cacheGraceSeconds is the grace period that covers the cache and then the requests in flight.
 	cacheGrace = cacheSeconds + 10
 
-	maxNames      = 10 // in one warning
+	maxNames      = 10 // the number of names that one warning lists
 	maxNameLength = 64
 )
 
-// nameList returns a sorted list of limited length for a message.
+// formatNames sorts names and joins them with commas for a message. It removes duplicates and shows
+// at most maxNames names of maxNameLength characters each.
 func nameList(names []string) string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	var shown []string
@@ -84,7 +86,7 @@ func (s *Service) isIncomplete(callers Callers) bool {
 	return callers.SilentNodes > 0 || len(callers.Groups) >= maxCallers || s.o.Naming.Incomplete()
 }
 
-// allowForCache extends the grace period of a draining plan, unless the user has set it, and
+// extendGraceForCache extends the grace period of a draining plan, unless the user has set it, and
 // records the warning from callerCacheWarning, which may be nil.
 func (p *Plan) allowForCache(cache *service.Warning) {
 	if cache == nil || !p.hasTarget(false) {
@@ -102,7 +104,8 @@ func (p *Plan) allowForCache(cache *service.Warning) {
 	p.Warnings = []service.Warning{w}
 }
 
-// warnings returns the warnings about the state v that x produces. x may be nil.
+// warnings returns the warnings about the instance list v that results from the split. The receiver
+// may be nil.
 func (x *Split) warnings(v *naming.View) []service.Warning {
 	if !x.hasCanary() {
 		return nil

@@ -76,7 +76,7 @@ func (t *broadcaster) syncPeers(ctx context.Context) map[string]*peerQueue {
 	return t.queues
 }
 
-// stopExcept stops the queues of all peers that are not in keep.
+// stopExcept stops the queue of every peer whose address is not in currentPeers.
 func (t *broadcaster) stopExcept(keep []string) {
 	for addr, l := range t.queues {
 		if !slices.Contains(keep, addr) {

@@ -97,8 +97,8 @@ func (f *Follower) compareAll(ctx context.Context) error {
 	return err
 }
 
-// scanModified uses modification times to find changes that have no history row: gray releases by
-// an older Nacos server, and rows that were edited by hand.
+// scanModified uses modification times to find changes that have no history row: canary versions
+// (Nacos: gray) that an older Nacos server published, and rows that were edited by hand.
 func (f *Follower) scanModified(ctx context.Context, since time.Time) error {
 	changed, err := f.o.DB.ConfigsSince(ctx, since, maxScanRows)
 	if err != nil {
@@ -131,7 +131,7 @@ type historyTail struct {
 	db         *persistence.DB
 	started    bool
 	from       int64          // no new row can appear at or below this ID
-	seen       map[int64]bool // IDs greater than from that have been read
+	seen       map[int64]bool // the IDs greater than lowWatermark that have been read
 	watermarks []watermark    // the highest ID at each recent poll, oldest first
 }
 
@@ -141,9 +141,9 @@ type watermark struct {
 	nid int64
 }
 
-// readNew returns the distinct configs that have new history rows. It sets all if every config must
-// be compared instead. That happens if there are too many rows, and on the first call, because a
-// write may have occurred since the cache was loaded.
+// readNew returns the distinct configs that have new history rows. It sets compareAll if every
+// config must be compared instead. That happens if there are too many rows, and on the first call,
+// because a write may have occurred since the cache was loaded.
 func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config.Key, all bool, err error) {
 	if !t.started {
 		if t.from, err = t.db.LastHistory(ctx); err != nil {
@@ -177,7 +177,7 @@ func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config
 	return keys, false, nil
 }
 
-// advance moves t.from past the rows that were seen at least commitWindow ago.
+// advance moves t.lowWatermark past the rows that were seen at least commitWindow ago.
 func (t *historyTail) advance(now time.Time) {
 	for len(t.watermarks) > 0 && now.Sub(t.watermarks[0].at) >= commitWindow {
 		t.from, t.watermarks = t.watermarks[0].nid, t.watermarks[1:]

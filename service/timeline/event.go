@@ -76,7 +76,7 @@ func (s *Subject) configKey() config.Key {
 // content, it refers to the config history.
 type Event struct {
 	ID      string  `json:"id"`
-	At      int64   `json:"at"` // Unix milliseconds
+	At      int64   `json:"at"` // the time of the change, in Unix milliseconds
 	Subject Subject `json:"subject"`
 	Action  string  `json:"action"`
 
@@ -87,7 +87,7 @@ type Event struct {
 	Params  map[string]string `json:"params,omitempty"`
 	Note    string            `json:"note,omitempty"`
 	Node    string            `json:"node,omitempty"`
-	Act     string            `json:"act,omitempty"` // shared by all events of one request or job
+	Act     string            `json:"act,omitempty"` // the operation ID, shared by all events of one request or job
 
 	Before json.RawMessage `json:"before,omitempty"` // nil if the subject did not exist
 	After  json.RawMessage `json:"after,omitempty"`
@@ -98,7 +98,7 @@ type Event struct {
 	Count    int           `json:"count,omitempty"`   // the number of writes; Configs may be truncated
 
 	Undoable  bool `json:"undoable"`
-	Promoted  bool `json:"promoted,omitempty"`  // the event removed a config rollout whose content had become the stable version
+	Promoted  bool `json:"promoted,omitempty"`  // the event removed a config rollout whose content had become the main version
 	TimedStep bool `json:"timedStep,omitempty"` // a scheduled step of a rollout or plan
 
 	// RoleNamespaces are the namespaces that a role had access to when its members changed.
@@ -109,7 +109,7 @@ type Event struct {
 	// events that its node has recorded, and is never returned to callers.
 	Seq string `json:"seq,omitempty"`
 
-	size int // bytes of JSON
+	size int // the length of the event's JSON encoding, in bytes
 }
 
 // position returns the run (one process lifetime of a node) that recorded this copy of the event,

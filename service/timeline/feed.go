@@ -55,7 +55,8 @@ type feed struct {
 	history *persistence.DB
 }
 
-// Feed returns the source of change notifications. History is the database that stores configs.
+// Feed returns the source of change notifications. The history argument is the database that stores
+// configs.
 func (s *Service) Feed(history *persistence.DB) alarm.ChangeSource { return &feed{s, history} }
 
 // End implements alarm.ChangeSource.
@@ -148,8 +149,9 @@ func (f *feed) readRows(ctx context.Context, p *feedPosition) ([]*Event, error) 
 	return events, nil
 }
 
-// readRanges reads up to about feedMaxRows rows, newest first. It also returns the ranges that had no
-// rows or were not read. Page returns the newest rows below an ID.
+// readRanges reads up to about feedMaxRows rows, newest first. It also returns the ranges that had
+// no rows or were not read. The readPage function returns the newest rows whose IDs are less than
+// its first argument.
 func readRanges(ranges []rowRange, page func(before int64, limit int) ([]config.HistoryRow, error)) (rows []config.HistoryRow, gaps []rowRange, _ error) {
 	for _, r := range ranges {
 		missed := cmp.Or(r.Missed, time.Now().UnixMilli())

@@ -25,16 +25,16 @@ type Query struct {
 	Group     string
 	Name      string // a config or service name; also matches its parts, such as instances
 	User      string
-	Cursor    string // Next from the previous page
-	Limit     int
+	Cursor    string // the value of Page.Next in the previous response; empty for the first page
+	Limit     int    // the maximum number of events on the page
 }
 
 // Page is one page of the change history, newest event first.
 type Page struct {
 	Items []*Event       `json:"items"`
-	Next  string         `json:"next"`              // empty on the last page
-	Nodes []peers.Answer `json:"nodes"`             // events from an unreachable node may be missing
-	Lacks string         `json:"lacking,omitempty"` // the reason why config changes are missing, if they are
+	Next  string         `json:"next"`              // the Query.Cursor for the following page; empty on the last page
+	Nodes []peers.Answer `json:"nodes"`             // the fetch status of each node; events from an unreachable node may be missing
+	Lacks string         `json:"lacking,omitempty"` // the error message if the config history could not be read
 }
 
 // configPrefix, followed by a config history row ID, forms the event ID of a config change.

@@ -28,7 +28,7 @@ import (
 
 // Options configures a Service.
 type Options struct {
-	File    string // persists the events across restarts
+	File    string // the path of the file that persists the events across restarts
 	Peers   *peers.Nodes
 	Audit   *audit.Log
 	Changed func(*Event) // called for each new event from any node; must not block
@@ -36,9 +36,9 @@ type Options struct {
 	Masker  *mask.Masker // masks secrets in undo conflicts; nil if masking is disabled
 
 	// The following fields are used to read the state of subjects, and to write it back in an undo.
-	DB         *persistence.DB // the embedded database
-	Write      config.Writer   // writes to the embedded database
-	Current    func(context.Context) error
+	DB         *persistence.DB             // the embedded database
+	Write      config.Writer               // writes to the embedded database
+	Current    func(context.Context) error // waits until this node has applied all committed writes
 	Records    *doctable.Registry
 	Config     *config.Service
 	Naming     *naming.Service

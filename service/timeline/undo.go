@@ -22,10 +22,10 @@ const MaxUndo = 200
 // Undoing is an undo request. It identifies the events to undo and the caller.
 type Undoing struct {
 	IDs    []string
-	By     config.Author
+	By     config.Author // the author of the reverting writes
 	Viewer auth.Viewer
-	// May returns an error if the caller lacks write permission on a resource, or if the
-	// namespace's protection policy denies the write.
+	// May authorizes a write. It returns an error if the caller lacks write permission on the
+	// resource, or if the namespace's protection policy denies the write.
 	May func(auth.Resource) error
 }
 
@@ -128,8 +128,8 @@ func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) er
 	return nil
 }
 
-// isUnchanged reports whether a subject is in the state that e left it in. If later is not nil, it
-// considers the state after later has been undone.
+// isUnchanged reports whether a subject is in the state that e left it in. If laterEvent is not
+// nil, it considers the state after laterEvent has been undone.
 func (s *Service) isUnchanged(ctx context.Context, e, later *Event) (bool, error) {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {

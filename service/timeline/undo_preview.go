@@ -63,7 +63,7 @@ func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.E
 		}
 		effect = traffic
 	}
-	if x.Kind == kindInstance || x.Kind == kindHealth { // these can change in memory, where the writer cannot stop them
+	if x.Kind == kindInstance || x.Kind == kindHealth { // these can change in memory, which a dry run cannot intercept
 		return effect, nil
 	}
 	// The write runs its own checks, up to the point where the shared writer rejects it.

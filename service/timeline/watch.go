@@ -59,8 +59,8 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 	return r, nil
 }
 
-// prepareWrite is like prepare, but also sets each event's action and drops oversized states. It
-// returns nil for an op that has no events.
+// prepareWrite is like prepareEvents, but also sets each event's action and drops oversized states.
+// It returns nil for an op that has no events.
 func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *origin) eventsFunc {
 	if from.Set != nil {
 		return fixedEvents(from.Set)
@@ -150,8 +150,8 @@ func fixedEvents(events ...*Event) eventsFunc {
 	return func(context.Context, persistence.Result) []*Event { return events }
 }
 
-// trackChanges reads subjects before a write. The returned function reads them again and returns an
-// event for each subject that changed.
+// trackChanges reads the state of the subjects before a write. The returned function reads it again
+// and returns an event for each subject that changed.
 func (s *Service) trackChanges(ctx context.Context, subjects ...Subject) eventsFunc {
 	events := make([]*Event, len(subjects))
 	for i, x := range subjects {
