@@ -66,7 +66,7 @@ type Acts struct {
 	config    *config.Service // nil if disabled, like the next two fields
 	listeners *listeners.Service
 	naming    *naming.Service
-	owns      func(ip string, port uint16) bool
+	isOwner   func(ip string, port uint16) bool
 	plans     *Plans[Act]
 
 	// Subscribers counts the subscribers of services on all nodes. If it is nil, plans count those of this node.
@@ -75,8 +75,8 @@ type Acts struct {
 
 // NewActs returns an Acts with no plans. Pass nil for a service that is disabled. The isOwner
 // function reports whether this node is the owner of the client at an address.
-func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, owns func(ip string, port uint16) bool) *Acts {
-	return &Acts{config: c, listeners: l, naming: n, owns: owns, plans: New[Act]()}
+func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, isOwner func(ip string, port uint16) bool) *Acts {
+	return &Acts{config: c, listeners: l, naming: n, isOwner: isOwner, plans: New[Act]()}
 }
 
 // planner holds the state that the actions of one plan share during planning.
@@ -87,7 +87,7 @@ type planner struct {
 	subscribers    map[naming.Key]int
 }
 
-func warning(key string, pairs ...string) Warning {
+func newWarning(key string, pairs ...string) Warning {
 	w := Warning{Key: key, Params: map[string]string{}}
 	for i := 0; i+1 < len(pairs); i += 2 {
 		w.Params[pairs[i]] = pairs[i+1]
@@ -105,7 +105,7 @@ func errNotAllowed() error { return service.Errorf(service.Forbidden, "authoriza
 
 // Plan creates and stores a bulk plan for a user's actions. If the actions revert another plan,
 // undoneID is its ID; otherwise it is empty.
-func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoes string, acts []Act) (View, error) {
+func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, acts []Act) (View, error) {
 	p := planner{Acts: s, actor: actor, subscribers: s.countSubscribers(ctx, acts)}
 	if s.listeners != nil {
 		p.listenerCounts = s.listeners.CountsHere()
@@ -127,7 +127,7 @@ func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoes string, ac
 	if s.naming != nil {
 		s.warnLastInstances(acts, items)
 	}
-	plan, err := s.plans.Add(strings.Clone(actor.User), strings.Clone(action), strings.Clone(undoes), items, acts)
+	plan, err := s.plans.Add(strings.Clone(actor.User), strings.Clone(action), strings.Clone(undoneID), items, acts)
 	if err != nil {
 		return View{}, service.Wrap(service.Unavailable, err, "too many bulk operations are in progress; try again later")
 	}
@@ -145,15 +145,15 @@ func (s *Acts) Get(user, id string) (*Plan[Act], error) {
 
 // Apply executes the actions of a plan, and calls record after each. It returns ErrExpired if the
 // plan has expired.
-func (s *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, how Outcome, msg string)) error {
+func (s *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, outcome Outcome, msg string)) error {
 	pending := p.Pending()
-	var done []actionResult
+	var results []actionResult
 	return p.Apply(func(act Act) Result[Act] {
-		if len(done) == 0 {
-			done = s.executeBatch(ctx, actor, pending)
+		if len(results) == 0 {
+			results = s.executeBatch(ctx, actor, pending)
 		}
-		x := done[0]
-		done, pending = done[1:], pending[1:]
+		x := results[0]
+		results, pending = results[1:], pending[1:]
 		r := Result[Act]{Outcome: outcomeOf(x.err)}
 		if x.err != nil {
 			r.Error = service.Text(x.err)
@@ -181,26 +181,26 @@ func (s *Acts) execute(ctx context.Context, actor *Actor, act Act) (x actionResu
 
 // executeBatch executes the first action. If that is a config action, it also executes as many of
 // the following config actions as fit in the same change set.
-func (s *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (done []actionResult) {
+func (s *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (results []actionResult) {
 	first := configsOf(acts[:1])
 	if len(first) == 0 {
 		return []actionResult{s.execute(ctx, actor, acts[0])}
 	}
-	set, writers := s.config.NewSet("bulk", first[0].Tenant, actor.By), []int{}
+	set, actionOfWrite := s.config.NewSet("bulk", first[0].Tenant, actor.By), []int{}
 	set.Anyway = true
 	for i, act := range acts {
 		if k := configsOf(acts[i : i+1]); len(k) == 0 || k[0].Tenant != set.Tenant || set.Full(0) {
 			break
 		}
-		for done = append(done, s.execute(set.Plan(ctx), actor, act)); len(writers) < len(set.Writes); {
-			writers = append(writers, i)
+		for results = append(results, s.execute(set.Plan(ctx), actor, act)); len(actionOfWrite) < len(set.Writes); {
+			actionOfWrite = append(actionOfWrite, i)
 		}
 	}
 	_, err := set.Apply(ctx)
 	for i, w := range set.Writes {
-		done[writers[i]].err = cmp.Or(err, w.Err)
+		results[actionOfWrite[i]].err = cmp.Or(err, w.Err)
 	}
-	return done
+	return results
 }
 
 // outcomeOf returns the outcome of an action that returned err.
@@ -239,19 +239,19 @@ func configsOf(acts []Act) (keys []config.Key) {
 // list has those in which a config changes, a service is deleted or an instance is deregistered.
 // The needNote list has those in which a config changes. Overriding an instance's values is not
 // protected.
-func Concerned(acts []Act) (confirm, noted []string) {
+func Concerned(acts []Act) (needConfirm, needNote []string) {
 	for _, k := range configsOf(acts) {
-		confirm, noted = append(confirm, k.Tenant), append(noted, k.Tenant)
+		needConfirm, needNote = append(needConfirm, k.Tenant), append(needNote, k.Tenant)
 	}
 	for _, act := range acts {
 		switch x := act.(type) {
 		case *deleteService:
-			confirm = append(confirm, config.Namespace(x.key.Namespace))
+			needConfirm = append(needConfirm, config.Namespace(x.key.Namespace))
 		case *updateInstance:
 			if x.change.Deregister {
-				confirm = append(confirm, config.Namespace(x.key.Namespace))
+				needConfirm = append(needConfirm, config.Namespace(x.key.Namespace))
 			}
 		}
 	}
-	return confirm, noted
+	return needConfirm, needNote
 }

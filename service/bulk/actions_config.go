@@ -42,15 +42,15 @@ func (p *planner) configState(k config.Key) any {
 // usageWarnings returns warnings if a config has listeners or rollouts.
 func (p *planner) usageWarnings(k config.Key) (out []Warning) {
 	if n := p.listenerCounts.All[k]; n > 0 {
-		out = append(out, warning("listened", "n", strconv.Itoa(n)))
+		out = append(out, newWarning("listened", "n", strconv.Itoa(n)))
 	}
 	if n := len(p.config.Cache().Get(k).Grays()); n > 0 {
-		out = append(out, warning("gray", "n", strconv.Itoa(n)))
+		out = append(out, newWarning("gray", "n", strconv.Itoa(n)))
 	}
 	return out
 }
 
-func configNames(k config.Key) map[string]string {
+func configAuditParams(k config.Key) map[string]string {
 	return map[string]string{"namespaceId": service.NamespaceID(k.Tenant), "groupName": k.Group, "dataId": k.DataID}
 }
 
@@ -64,40 +64,40 @@ type deleteConfig struct {
 // matches any version.
 func RemoveConfig(k config.Key, md5 string) Act { return &deleteConfig{k, md5} }
 
-func (r *deleteConfig) auditRecord() Record {
-	return Record{Resource: auth.Config, Names: configNames(r.key), Before: r.md5}
+func (d *deleteConfig) auditRecord() Record {
+	return Record{Resource: auth.Config, Names: configAuditParams(d.key), Before: d.md5}
 }
 
-func (r *deleteConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
-	return check(config.Resource(r.key), auth.Write)
+func (d *deleteConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(config.Resource(d.key), auth.Write)
 }
 
-func (r *deleteConfig) plan(p *planner) Item {
-	now := p.config.MD5(r.key, "")
-	it := Item{Target: configTargetOf(r.key), Effect: Delete, Before: p.configState(r.key)}
+func (d *deleteConfig) plan(p *planner) Item {
+	now := p.config.MD5(d.key, "")
+	it := Item{Target: configTargetOf(d.key), Effect: Delete, Before: p.configState(d.key)}
 	switch {
 	case now == "":
-		it.Effect, it.Warnings = None, []Warning{warning("missing")}
+		it.Effect, it.Warnings = None, []Warning{newWarning("missing")}
 		return it
-	case r.md5 == "":
-		r.md5 = now
-	case r.md5 != now:
-		it.Warnings = append(it.Warnings, warning("changed"))
-		r.md5 = now
+	case d.md5 == "":
+		d.md5 = now
+	case d.md5 != now:
+		it.Warnings = append(it.Warnings, newWarning("changed"))
+		d.md5 = now
 	}
-	it.Warnings = append(it.Warnings, p.usageWarnings(r.key)...)
+	it.Warnings = append(it.Warnings, p.usageWarnings(d.key)...)
 	return it
 }
 
-func (r *deleteConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
-	previous, err := s.config.Detail(ctx, r.key)
+func (d *deleteConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
+	previous, err := s.config.Detail(ctx, d.key)
 	switch {
 	case err != nil:
 		return nil, err
-	case previous == nil || previous.MD5 != r.md5:
+	case previous == nil || previous.MD5 != d.md5:
 		return nil, errStale()
 	}
-	if err := s.config.RemoveExactly(ctx, r.key, r.md5, actor.By); err != nil {
+	if err := s.config.RemoveExactly(ctx, d.key, d.md5, actor.By); err != nil {
 		return nil, err
 	}
 	return newRestoreConfig(previous, ""), nil
@@ -106,84 +106,84 @@ func (r *deleteConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act,
 // restoreConfig republishes a config, including its metadata, as it was before it was deleted or
 // replaced. It reads the content from the config history.
 type restoreConfig struct {
-	previous config.Row // the config row to restore, without its content
-	size     int
-	expect   string // the expected current digest; empty if the config must not exist
+	previous    config.Row // the config row to restore, without its content
+	size        int
+	expectedMD5 string // the expected current digest; empty if the config must not exist
 }
 
-func newRestoreConfig(previous *config.Row, expect string) *restoreConfig {
-	b := &restoreConfig{previous: *previous, size: len(previous.Content), expect: expect}
+func newRestoreConfig(previous *config.Row, expectedMD5 string) *restoreConfig {
+	b := &restoreConfig{previous: *previous, size: len(previous.Content), expectedMD5: expectedMD5}
 	b.previous.Content = ""
 	return b
 }
 
-func (b *restoreConfig) auditRecord() Record {
-	return Record{Resource: auth.Config, Names: configNames(b.previous.ConfigKey), Before: b.expect, After: b.previous.MD5}
+func (r *restoreConfig) auditRecord() Record {
+	return Record{Resource: auth.Config, Names: configAuditParams(r.previous.ConfigKey), Before: r.expectedMD5, After: r.previous.MD5}
 }
 
-func (b *restoreConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
-	return check(config.Resource(b.previous.ConfigKey), auth.Write)
+func (r *restoreConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(config.Resource(r.previous.ConfigKey), auth.Write)
 }
 
-func (b *restoreConfig) plan(p *planner) Item {
-	k := b.previous.ConfigKey
+func (r *restoreConfig) plan(p *planner) Item {
+	k := r.previous.ConfigKey
 	it := Item{Target: configTargetOf(k), Effect: Create, Before: p.configState(k), Warnings: p.usageWarnings(k)}
-	if b.expect != "" {
+	if r.expectedMD5 != "" {
 		it.Effect = Update
 	}
 	if p.actor.Viewer.Sees(config.Resource(k)) {
-		it.After = configState{b.previous.MD5, deref(b.previous.Type), b.size}
+		it.After = configState{r.previous.MD5, deref(r.previous.Type), r.size}
 	}
-	if p.config.MD5(k, "") != b.expect {
-		it.Warnings = append(it.Warnings, warning("changed")) // it will fail with a conflict, because later changes are never overwritten
+	if p.config.MD5(k, "") != r.expectedMD5 {
+		it.Warnings = append(it.Warnings, newWarning("changed")) // it will fail with a conflict, because later changes are never overwritten
 	}
 	return it
 }
 
 // loadContent reads the config's previous content and encrypted data key from the config history.
-func (b *restoreConfig) loadContent(ctx context.Context, s *Acts) (content, key string, err error) {
+func (r *restoreConfig) loadContent(ctx context.Context, s *Acts) (content, key string, err error) {
 	const maxVersions = 50 // the version is among the most recent ones
-	page, err := s.config.History(ctx, b.previous.ConfigKey, 1, maxVersions)
+	page, err := s.config.History(ctx, r.previous.ConfigKey, 1, maxVersions)
 	if err != nil {
 		return "", "", err
 	}
 	for i := range page.Items {
 		h := &page.Items[i]
-		if op := strings.TrimSpace(h.Op); h.MD5 != b.previous.MD5 || h.PublishType == "gray" || op != "D" && op != "U" {
+		if op := strings.TrimSpace(h.Op); h.MD5 != r.previous.MD5 || h.PublishType == "gray" || op != "D" && op != "U" {
 			continue
 		}
-		full, err := s.config.Version(ctx, b.previous.ConfigKey, h.NID)
+		full, err := s.config.Version(ctx, r.previous.ConfigKey, h.NID)
 		if err != nil {
 			return "", "", err
 		}
-		if full != nil && full.MD5 == b.previous.MD5 {
+		if full != nil && full.MD5 == r.previous.MD5 {
 			return full.Content, full.EncryptedDataKey, nil
 		}
 	}
 	return "", "", service.Errorf(service.NotFound, "the previous content is no longer in the config history")
 }
 
-func (b *restoreConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
-	content, key, err := b.loadContent(ctx, s)
+func (r *restoreConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
+	content, key, err := r.loadContent(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	p := config.Copied(&b.previous, b.previous.ConfigKey, actor.By)
+	p := config.Copied(&r.previous, r.previous.ConfigKey, actor.By)
 	p.Content, p.EncryptedKey = content, key
-	return s.replaceConfig(ctx, p, b.expect)
+	return s.replaceConfig(ctx, p, r.expectedMD5)
 }
 
 // replaceConfig publishes p if the config's digest is expectedMD5, and returns the inverse action.
 // An empty expectedMD5 means that the config must not exist.
-func (s *Acts) replaceConfig(ctx context.Context, p config.Publish, expect string) (Act, error) {
+func (s *Acts) replaceConfig(ctx context.Context, p config.Publish, expectedMD5 string) (Act, error) {
 	previous, err := s.config.Detail(ctx, p.Key)
 	switch {
 	case err != nil:
 		return nil, err
-	case expect == "" && previous != nil, expect != "" && (previous == nil || previous.MD5 != expect):
+	case expectedMD5 == "" && previous != nil, expectedMD5 != "" && (previous == nil || previous.MD5 != expectedMD5):
 		return nil, errStale()
 	}
-	p.Absent, p.CASMD5, p.Present = expect == "", expect, expect != ""
+	p.Absent, p.CASMD5, p.Present = expectedMD5 == "", expectedMD5, expectedMD5 != ""
 	if err := s.config.Publish(ctx, p); err != nil {
 		return nil, err
 	}
@@ -196,10 +196,10 @@ func (s *Acts) replaceConfig(ctx context.Context, p config.Publish, expect strin
 
 // copyConfig copies a config, including its metadata.
 type copyConfig struct {
-	from, to  config.Key
-	md5       string // the source's digest
-	expect    string // the destination's digest; empty if it does not exist
-	overwrite bool
+	from, to    config.Key
+	md5         string // the source's digest
+	expectedMD5 string // the destination's digest; empty if it does not exist
+	overwrite   bool
 }
 
 // CopyConfig returns an action that copies a config. It replaces an existing config only if
@@ -208,44 +208,44 @@ func CopyConfig(from, to config.Key, overwrite bool) Act {
 	return &copyConfig{from: from, to: to, overwrite: overwrite}
 }
 
-func (d *copyConfig) auditRecord() Record {
-	names := configNames(d.to)
-	names["from"] = config.GroupKey(d.from)
-	return Record{Resource: auth.Config, Names: names, Before: d.expect, After: d.md5}
+func (c *copyConfig) auditRecord() Record {
+	names := configAuditParams(c.to)
+	names["from"] = config.GroupKey(c.from)
+	return Record{Resource: auth.Config, Names: names, Before: c.expectedMD5, After: c.md5}
 }
 
-func (d *copyConfig) authorize(ctx context.Context, s *Acts, actor *Actor, check permissionFunc) error {
-	if err := actor.Secrets.MayCopy(ctx, s.config, d.from, check); err != nil {
+func (c *copyConfig) authorize(ctx context.Context, s *Acts, actor *Actor, check permissionFunc) error {
+	if err := actor.Secrets.MayCopy(ctx, s.config, c.from, check); err != nil {
 		return err
 	}
-	return check(config.Resource(d.to), auth.Write)
+	return check(config.Resource(c.to), auth.Write)
 }
 
-func (d *copyConfig) plan(p *planner) Item {
-	d.md5, d.expect = p.config.MD5(d.from, ""), p.config.MD5(d.to, "")
-	it := Item{Target: configTargetOf(d.to), Effect: Create, Before: p.configState(d.to), After: p.configState(d.from)}
+func (c *copyConfig) plan(p *planner) Item {
+	c.md5, c.expectedMD5 = p.config.MD5(c.from, ""), p.config.MD5(c.to, "")
+	it := Item{Target: configTargetOf(c.to), Effect: Create, Before: p.configState(c.to), After: p.configState(c.from)}
 	switch {
-	case d.md5 == "":
-		it.Effect, it.Warnings = None, []Warning{warning("missing")}
-	case d.md5 == d.expect:
-		it.Effect, it.Warnings = None, []Warning{warning("same")}
-	case d.expect != "" && !d.overwrite:
-		it.Effect, it.Warnings = None, []Warning{warning("exists")}
-	case d.expect != "":
-		it.Effect, it.Warnings = Update, p.usageWarnings(d.to)
+	case c.md5 == "":
+		it.Effect, it.Warnings = None, []Warning{newWarning("missing")}
+	case c.md5 == c.expectedMD5:
+		it.Effect, it.Warnings = None, []Warning{newWarning("same")}
+	case c.expectedMD5 != "" && !c.overwrite:
+		it.Effect, it.Warnings = None, []Warning{newWarning("exists")}
+	case c.expectedMD5 != "":
+		it.Effect, it.Warnings = Update, p.usageWarnings(c.to)
 	}
 	return it
 }
 
-func (d *copyConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
-	r, err := s.config.Detail(ctx, d.from)
+func (c *copyConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
+	r, err := s.config.Detail(ctx, c.from)
 	switch {
 	case err != nil:
 		return nil, err
-	case r == nil || r.MD5 != d.md5:
+	case r == nil || r.MD5 != c.md5:
 		return nil, errStale()
 	}
-	return s.replaceConfig(ctx, config.Copied(r, d.to, actor.By), d.expect)
+	return s.replaceConfig(ctx, config.Copied(r, c.to, actor.By), c.expectedMD5)
 }
 
 func deref(s *string) string {

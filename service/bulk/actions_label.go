@@ -10,21 +10,21 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// labels is the editable metadata of a config.
-type labels struct {
+// configMetadata is the editable metadata of a config.
+type configMetadata struct {
 	Type string   `json:"type"`
 	App  string   `json:"appName"`
 	Desc string   `json:"desc"`
 	Tags []string `json:"tags"`
 }
 
-func labelsOf(kind, app, desc, tags string) labels {
-	return labels{kind, app, desc, append([]string{}, service.Items(tags)...)}
+func newConfigMetadata(kind, app, desc, tags string) configMetadata {
+	return configMetadata{kind, app, desc, append([]string{}, service.Items(tags)...)}
 }
 
 // equal reports whether l and m are equal. It ignores the order of tags, which the database does
 // not preserve.
-func (l labels) equal(m labels) bool {
+func (l configMetadata) equal(m configMetadata) bool {
 	return l.Type == m.Type && l.App == m.App && l.Desc == m.Desc && slices.Equal(slices.Sorted(slices.Values(l.Tags)), slices.Sorted(slices.Values(m.Tags)))
 }
 
@@ -41,7 +41,7 @@ func (r *Relabel) Blank() bool {
 }
 
 // applyTo returns l with the change applied.
-func (r *Relabel) applyTo(l labels) labels {
+func (r *Relabel) applyTo(l configMetadata) configMetadata {
 	for p, v := range map[*string]*string{&l.Type: r.Type, &l.App: r.App, &l.Desc: r.Desc} {
 		if v != nil {
 			*p = *v
@@ -65,9 +65,9 @@ func (r *Relabel) applyTo(l labels) labels {
 type relabelConfig struct {
 	key           config.Key
 	change        Relabel
-	md5           string // the content's digest; empty matches any version, until planning sets it
-	before, after labels // set during planning
-	isUndo        bool   // if set, the after field holds the earlier metadata, which is restored as is
+	md5           string         // the content's digest; empty matches any version, until planning sets it
+	before, after configMetadata // set during planning
+	isUndo        bool           // if set, the after field holds the earlier metadata, which is restored as is
 }
 
 // LabelConfig returns an action that changes the metadata of the config with the given digest. An
@@ -76,59 +76,59 @@ func LabelConfig(k config.Key, change Relabel, md5 string) Act {
 	return &relabelConfig{key: k, change: change, md5: md5}
 }
 
-func (l *relabelConfig) auditRecord() Record {
-	return Record{Resource: auth.Config, Names: configNames(l.key), Before: l.md5, After: l.md5}
+func (r *relabelConfig) auditRecord() Record {
+	return Record{Resource: auth.Config, Names: configAuditParams(r.key), Before: r.md5, After: r.md5}
 }
 
-func (l *relabelConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
-	return check(config.Resource(l.key), auth.Write)
+func (r *relabelConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(config.Resource(r.key), auth.Write)
 }
 
-func (l *relabelConfig) plan(p *planner) Item {
-	it := Item{Target: configTargetOf(l.key), Effect: Update}
-	x := p.config.Cache().Get(l.key)
+func (r *relabelConfig) plan(p *planner) Item {
+	it := Item{Target: configTargetOf(r.key), Effect: Update}
+	x := p.config.Cache().Get(r.key)
 	if x == nil || x.Formal == nil || x.Formal.About == nil {
-		it.Effect, it.Warnings = None, []Warning{warning("missing")}
+		it.Effect, it.Warnings = None, []Warning{newWarning("missing")}
 		return it
 	}
-	seen := labelsOf(x.Formal.Type, x.Formal.About.AppName, x.Formal.About.Desc, x.Formal.About.Tags)
+	seen := newConfigMetadata(x.Formal.Type, x.Formal.About.AppName, x.Formal.About.Desc, x.Formal.About.Tags)
 	switch {
-	case !l.isUndo:
-		l.before, l.after = seen, l.change.applyTo(seen)
-	case !l.before.equal(seen) || l.md5 != x.Formal.MD5:
-		it.Warnings = append(it.Warnings, warning("changed")) // it will fail with a conflict
+	case !r.isUndo:
+		r.before, r.after = seen, r.change.applyTo(seen)
+	case !r.before.equal(seen) || r.md5 != x.Formal.MD5:
+		it.Warnings = append(it.Warnings, newWarning("changed")) // it will fail with a conflict
 	}
-	if !l.isUndo {
-		if l.md5 != "" && l.md5 != x.Formal.MD5 {
-			it.Warnings = append(it.Warnings, warning("changed"))
+	if !r.isUndo {
+		if r.md5 != "" && r.md5 != x.Formal.MD5 {
+			it.Warnings = append(it.Warnings, newWarning("changed"))
 		}
-		l.md5 = x.Formal.MD5
+		r.md5 = x.Formal.MD5
 	}
-	joined := strings.Join(l.after.Tags, ",")
+	joined := strings.Join(r.after.Tags, ",")
 	switch {
-	case seen.equal(l.after):
-		it.Effect, it.Warnings = None, []Warning{warning("same")}
+	case seen.equal(r.after):
+		it.Effect, it.Warnings = None, []Warning{newWarning("same")}
 	case (&config.Publish{Tags: &joined}).CheckAbout() != nil:
-		it.Effect, it.Warnings = None, []Warning{warning("tags_full")}
+		it.Effect, it.Warnings = None, []Warning{newWarning("tags_full")}
 	}
-	if p.actor.Viewer.Sees(config.Resource(l.key)) {
-		it.Before, it.After = seen, l.after
+	if p.actor.Viewer.Sees(config.Resource(r.key)) {
+		it.Before, it.After = seen, r.after
 	}
 	return it
 }
 
-func (l *relabelConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
-	r, err := s.config.Detail(ctx, l.key)
+func (r *relabelConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
+	row, err := s.config.Detail(ctx, r.key)
 	switch {
 	case err != nil:
 		return nil, err
-	case r == nil || r.MD5 != l.md5 || !l.before.equal(labelsOf(deref(r.Type), r.AppName, deref(r.Desc), deref(r.Tags))):
+	case row == nil || row.MD5 != r.md5 || !r.before.equal(newConfigMetadata(deref(row.Type), row.AppName, deref(row.Desc), deref(row.Tags))):
 		return nil, errStale()
 	}
-	tags := strings.Join(l.after.Tags, ",")
+	tags := strings.Join(r.after.Tags, ",")
 	err = s.config.Publish(ctx, config.Publish{
-		Key: l.key, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &l.after.App, Type: &l.after.Type, Desc: &l.after.Desc, Tags: &tags,
-		Use: r.Use, Effect: r.Effect, Schema: r.Schema, CASMD5: l.md5, Present: true, By: actor.By,
+		Key: r.key, Content: row.Content, EncryptedKey: row.EncryptedDataKey, AppName: &r.after.App, Type: &r.after.Type, Desc: &r.after.Desc, Tags: &tags,
+		Use: row.Use, Effect: row.Effect, Schema: row.Schema, CASMD5: r.md5, Present: true, By: actor.By,
 	})
-	return &relabelConfig{key: l.key, md5: l.md5, before: l.after, after: l.before, isUndo: true}, err
+	return &relabelConfig{key: r.key, md5: r.md5, before: r.after, after: r.before, isUndo: true}, err
 }

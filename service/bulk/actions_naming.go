@@ -41,7 +41,7 @@ func (s *Acts) Change(ctx context.Context, actor *Actor, k naming.Key, in Instan
 
 func (s *Acts) changeInstance(ctx context.Context, user string, k naming.Key, in Instance, c InstanceChange) error {
 	switch {
-	case c.Deregister && in.Ephemeral && !s.owns(in.IP, in.Port):
+	case c.Deregister && in.Ephemeral && !s.isOwner(in.IP, in.Port):
 		return service.Errorf(service.Unavailable, "this ephemeral instance is managed by another node; deregister it individually")
 	case c.Deregister:
 		return s.naming.Deregister(ctx, &naming.Registration{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Weight: 1, Ephemeral: in.Ephemeral, By: user})
@@ -87,59 +87,59 @@ func SetInstance(k naming.Key, in Instance, c InstanceChange) Act {
 	return &updateInstance{key: k, in: in, change: c}
 }
 
-func (s *updateInstance) auditRecord() Record {
-	names := serviceNames(s.key)
-	names["instance"] = naming.Address(s.in.IP, s.in.Port)
-	names["clusterName"] = s.in.Cluster
-	if w := s.change.Weight; w != nil {
+func (u *updateInstance) auditRecord() Record {
+	names := serviceAuditParams(u.key)
+	names["instance"] = naming.Address(u.in.IP, u.in.Port)
+	names["clusterName"] = u.in.Cluster
+	if w := u.change.Weight; w != nil {
 		names["weight"] = strconv.FormatFloat(*w, 'g', -1, 64)
 	}
 	return Record{Resource: auth.Naming, Names: names}
 }
 
-func serviceNames(k naming.Key) map[string]string {
+func serviceAuditParams(k naming.Key) map[string]string {
 	return map[string]string{"namespaceId": k.Namespace, "groupName": k.Group, "serviceName": k.Service}
 }
 
-func (s *updateInstance) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
-	return check(s.key.Resource(), auth.Write)
+func (u *updateInstance) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(u.key.Resource(), auth.Write)
 }
 
-func (s *updateInstance) plan(p *planner) Item {
-	it := Item{Target: instanceTarget{"instance", s.key.Namespace, s.in}, Effect: Update}
-	d, ok := p.naming.DetailOf(s.key, s.in.at())
+func (u *updateInstance) plan(p *planner) Item {
+	it := Item{Target: instanceTarget{"instance", u.key.Namespace, u.in}, Effect: Update}
+	d, ok := p.naming.DetailOf(u.key, u.in.at())
 	if !ok {
-		it.Effect, it.Warnings = None, []Warning{warning("missing")}
+		it.Effect, it.Warnings = None, []Warning{newWarning("missing")}
 		return it
 	}
-	s.before = instanceStateOf(d.Shown)
-	s.next = s.stateAfter(&d)
+	u.before = instanceStateOf(d.Shown)
+	u.next = u.stateAfter(&d)
 	switch {
-	case s.change.Deregister:
+	case u.change.Deregister:
 		it.Effect = Delete
-		it.Warnings = append(it.Warnings, warning("no_undo"))
+		it.Warnings = append(it.Warnings, newWarning("no_undo"))
 		if d.Shown.Ephemeral {
-			it.Warnings = append(it.Warnings, warning("comes_back"))
+			it.Warnings = append(it.Warnings, newWarning("comes_back"))
 		}
-	case !s.isUndo && (s.change.Reset && d.Set == nil || !s.change.Reset && s.next == s.before):
-		it.Effect, it.Warnings = None, []Warning{warning("same")}
+	case !u.isUndo && (u.change.Reset && d.Set == nil || !u.change.Reset && u.next == u.before):
+		it.Effect, it.Warnings = None, []Warning{newWarning("same")}
 	}
-	if p.actor.Viewer.Sees(s.key.Resource()) {
-		it.Before = s.before
-		if !s.change.Deregister {
-			it.After = s.next
+	if p.actor.Viewer.Sees(u.key.Resource()) {
+		it.Before = u.before
+		if !u.change.Deregister {
+			it.After = u.next
 		}
 	}
 	return it
 }
 
 // stateAfter returns the instance's state after the action.
-func (s *updateInstance) stateAfter(d *naming.Detail) instanceState {
-	out := s.before
-	o := &naming.Overlay{Enabled: s.change.Enabled, Weight: s.change.Weight}
-	if s.change.Reset || s.isUndo {
-		out, o = instanceStateOf(d.Sent), s.override
-		out.Healthy = s.before.Healthy
+func (u *updateInstance) stateAfter(d *naming.Detail) instanceState {
+	out := u.before
+	o := &naming.Overlay{Enabled: u.change.Enabled, Weight: u.change.Weight}
+	if u.change.Reset || u.isUndo {
+		out, o = instanceStateOf(d.Sent), u.override
+		out.Healthy = u.before.Healthy
 	}
 	if o != nil && o.Enabled != nil {
 		out.Enabled = *o.Enabled
@@ -179,36 +179,36 @@ func (s *Acts) warnLastInstances(acts []Act, items []Item) {
 			continue
 		}
 		for _, i := range l.at {
-			items[i].Warnings = append(items[i].Warnings, warning("last"))
+			items[i].Warnings = append(items[i].Warnings, newWarning("last"))
 		}
 	}
 }
 
 // checkUnchanged returns the instance, or an error if it has changed since planning. A change in
 // health is ignored.
-func (s *updateInstance) checkUnchanged(n *naming.Service) (naming.Detail, error) {
-	d, ok := n.DetailOf(s.key, s.in.at())
+func (u *updateInstance) checkUnchanged(n *naming.Service) (naming.Detail, error) {
+	d, ok := n.DetailOf(u.key, u.in.at())
 	if !ok {
 		return d, errStale()
 	}
 	now := instanceStateOf(d.Shown)
-	now.Healthy = s.before.Healthy
-	if now != s.before {
+	now.Healthy = u.before.Healthy
+	if now != u.before {
 		return d, errStale()
 	}
 	return d, nil
 }
 
-func (s *updateInstance) execute(ctx context.Context, acts *Acts, actor *Actor) (Act, error) {
-	d, err := s.checkUnchanged(acts.naming)
+func (u *updateInstance) execute(ctx context.Context, acts *Acts, actor *Actor) (Act, error) {
+	d, err := u.checkUnchanged(acts.naming)
 	if err != nil {
 		return nil, err
 	}
-	undo := &updateInstance{key: s.key, in: s.in, isUndo: true, override: d.Set}
-	if s.isUndo {
-		return undo, acts.naming.PutBack(ctx, s.key, s.in.at(), s.override, actor.User)
+	undo := &updateInstance{key: u.key, in: u.in, isUndo: true, override: d.Set}
+	if u.isUndo {
+		return undo, acts.naming.PutBack(ctx, u.key, u.in.at(), u.override, actor.User)
 	}
-	if err := acts.changeInstance(ctx, actor.User, s.key, s.in, s.change); err != nil || s.change.Deregister {
+	if err := acts.changeInstance(ctx, actor.User, u.key, u.in, u.change); err != nil || u.change.Deregister {
 		return nil, err
 	}
 	return undo, nil
@@ -240,12 +240,12 @@ type deleteService struct{ key naming.Key }
 // DeleteService returns an action that deletes a service if it has no instances.
 func DeleteService(k naming.Key) Act { return &deleteService{k} }
 
-func (e *deleteService) auditRecord() Record {
-	return Record{Resource: auth.Naming, Names: serviceNames(e.key)}
+func (d *deleteService) auditRecord() Record {
+	return Record{Resource: auth.Naming, Names: serviceAuditParams(d.key)}
 }
 
-func (e *deleteService) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
-	return check(e.key.Resource(), auth.Write)
+func (d *deleteService) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(d.key.Resource(), auth.Write)
 }
 
 // countSubscribers counts the subscribers of the services that the actions delete.
@@ -263,31 +263,31 @@ func (s *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]
 	return counts
 }
 
-func (e *deleteService) plan(p *planner) Item {
-	it := Item{Target: serviceTargetOf(e.key), Effect: Delete}
-	v := p.naming.View(e.key)
-	subscribers := p.subscribers[e.key]
-	if v.Exists && p.actor.Viewer.Sees(e.key.Resource()) {
+func (d *deleteService) plan(p *planner) Item {
+	it := Item{Target: serviceTargetOf(d.key), Effect: Delete}
+	v := p.naming.View(d.key)
+	subscribers := p.subscribers[d.key]
+	if v.Exists && p.actor.Viewer.Sees(d.key.Resource()) {
 		it.Before = serviceState{v.Ephemeral, len(v.Instances), subscribers, service.Float(v.Threshold())}
 	}
 	switch {
 	case !v.Exists:
-		it.Effect, it.Warnings = None, []Warning{warning("missing")}
+		it.Effect, it.Warnings = None, []Warning{newWarning("missing")}
 	case len(v.Instances) > 0:
-		it.Effect, it.Warnings = None, []Warning{warning("not_empty", "n", strconv.Itoa(len(v.Instances)))}
+		it.Effect, it.Warnings = None, []Warning{newWarning("not_empty", "n", strconv.Itoa(len(v.Instances)))}
 	default:
 		if subscribers > 0 {
-			it.Warnings = append(it.Warnings, warning("subscribed", "n", strconv.Itoa(subscribers)))
+			it.Warnings = append(it.Warnings, newWarning("subscribed", "n", strconv.Itoa(subscribers)))
 		}
 		if v.Meta != nil && len(v.Clusters()) > 0 {
-			it.Warnings = append(it.Warnings, warning("clusters"))
+			it.Warnings = append(it.Warnings, newWarning("clusters"))
 		}
 	}
 	return it
 }
 
-func (e *deleteService) execute(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
-	v := s.naming.View(e.key)
+func (d *deleteService) execute(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
+	v := s.naming.View(d.key)
 	if !v.Exists {
 		return nil, errStale()
 	}
@@ -296,9 +296,9 @@ func (e *deleteService) execute(ctx context.Context, s *Acts, _ *Actor) (Act, er
 		return nil, service.Wrap(service.Internal, err, "failed to encode the service's selector")
 	}
 	undo := &restoreService{naming.Spec{
-		Key: e.key, Ephemeral: v.Ephemeral, Threshold: v.Threshold(), Metadata: string(v.Metadata().AppendJSON(nil)), Selector: string(sel),
+		Key: d.key, Ephemeral: v.Ephemeral, Threshold: v.Threshold(), Metadata: string(v.Metadata().AppendJSON(nil)), Selector: string(sel),
 	}}
-	return undo, s.naming.DeleteService(ctx, e.key)
+	return undo, s.naming.DeleteService(ctx, d.key)
 }
 
 // restoreService recreates a deleted service with its protection threshold, metadata and selector.
@@ -306,7 +306,7 @@ func (e *deleteService) execute(ctx context.Context, s *Acts, _ *Actor) (Act, er
 type restoreService struct{ spec naming.Spec }
 
 func (r *restoreService) auditRecord() Record {
-	return Record{Resource: auth.Naming, Names: serviceNames(r.spec.Key)}
+	return Record{Resource: auth.Naming, Names: serviceAuditParams(r.spec.Key)}
 }
 
 func (r *restoreService) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
@@ -317,7 +317,7 @@ func (r *restoreService) plan(p *planner) Item {
 	k := r.spec.Key
 	it := Item{Target: serviceTargetOf(k), Effect: Create}
 	if p.naming.View(k).Exists {
-		it.Effect, it.Warnings = None, []Warning{warning("exists")}
+		it.Effect, it.Warnings = None, []Warning{newWarning("exists")}
 	}
 	if p.actor.Viewer.Sees(k.Resource()) {
 		it.After = serviceState{Ephemeral: r.spec.Ephemeral, Threshold: service.Float(r.spec.Threshold)}

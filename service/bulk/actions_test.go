@@ -56,7 +56,7 @@ func (o operator) plan(want string, acts ...bulk.Act) *bulk.Plan[bulk.Act] {
 func (o operator) apply(p *bulk.Plan[bulk.Act], want ...bulk.Outcome) []bulk.Act {
 	o.t.Helper()
 	var got []bulk.Outcome
-	servicetest.Must(o.t, o.acts.Apply(o.t.Context(), o.who, p, func(_ bulk.Record, how bulk.Outcome, _ string) { got = append(got, how) }))
+	servicetest.Must(o.t, o.acts.Apply(o.t.Context(), o.who, p, func(_ bulk.Record, outcome bulk.Outcome, _ string) { got = append(got, outcome) }))
 	servicetest.Equal(o.t, "outcomes", got, want)
 	undo, err := p.Undo()
 	servicetest.Must(o.t, err)

@@ -89,16 +89,16 @@ type Result[T any] struct {
 
 // Plan is a list of actions of type T. It is safe for concurrent use.
 type Plan[T any] struct {
-	id, user, action, undoes string
+	id, user, action, undoneID string
 
-	mu      sync.Mutex // guards the following fields
-	created time.Time
-	expires time.Time
-	state   State
-	done    int
-	items   []Item
-	acts    []T
-	undos   []T
+	mu        sync.Mutex // guards the following fields
+	created   time.Time
+	expires   time.Time
+	state     State
+	doneCount int
+	items     []Item
+	acts      []T
+	undos     []T
 }
 
 // View is a snapshot of a plan.
@@ -123,7 +123,7 @@ func (p *Plan[T]) View() View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := View{
-		ID: p.id, Action: p.action, Undoes: p.undoes, State: p.state, Made: p.created.UnixMilli(), Expires: p.expires.UnixMilli(), Done: p.done, Of: len(p.items),
+		ID: p.id, Action: p.action, Undoes: p.undoneID, State: p.state, Made: p.created.UnixMilli(), Expires: p.expires.UnixMilli(), Done: p.doneCount, Of: len(p.items),
 		Undoable: len(p.undos), Effects: map[Effect]int{}, Outcomes: map[Outcome]int{}, Items: slices.Clone(p.items),
 	}
 	for i := range p.items {
@@ -154,7 +154,7 @@ func (p *Plan[T]) Pending() (out []T) {
 // Apply calls execute for each action that has an effect, in order. A plan runs only once, so Apply
 // does nothing if the plan is running or has finished. It returns ErrExpired if the plan has
 // expired.
-func (p *Plan[T]) Apply(do func(act T) Result[T]) error {
+func (p *Plan[T]) Apply(execute func(act T) Result[T]) error {
 	p.mu.Lock()
 	switch {
 	case p.state != Planned:
@@ -171,7 +171,7 @@ func (p *Plan[T]) Apply(do func(act T) Result[T]) error {
 	for i := range acts {
 		r := Result[T]{Outcome: Skipped}
 		if p.items[i].Effect != None { // Effect never changes, so it can be read without the lock
-			r = do(acts[i])
+			r = execute(acts[i])
 		}
 		p.recordResult(i, r)
 	}
@@ -188,7 +188,7 @@ func (p *Plan[T]) finish() {
 func (p *Plan[T]) recordResult(i int, r Result[T]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.done++
+	p.doneCount++
 	p.items[i].Outcome, p.items[i].Error = r.Outcome, r.Error
 	if r.Undo != nil {
 		p.undos = append(p.undos, *r.Undo)
@@ -234,7 +234,7 @@ func New[T any]() *Plans[T] { return &Plans[T]{} }
 // MaxItems. If there are too many plans, Add drops the oldest ones that are not being applied.
 func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Plan[T], error) {
 	now := time.Now()
-	p := &Plan[T]{id: newID(), user: user, action: action, undoes: undoes, created: now, expires: now.Add(Lifetime), state: Planned, items: items, acts: acts}
+	p := &Plan[T]{id: newID(), user: user, action: action, undoneID: undoes, created: now, expires: now.Add(Lifetime), state: Planned, items: items, acts: acts}
 	for i := range p.items {
 		p.items[i].Outcome = Waiting
 		if p.items[i].Warnings == nil {

@@ -64,9 +64,9 @@ type Hub struct {
 type topic struct {
 	Pattern
 
-	text    string
-	names   nameSet           // the existing names that match
-	watches map[string]*watch // the watches on this pattern, by client ID
+	patternText string
+	names       nameSet           // the existing names that match
+	watches     map[string]*watch // the watches on this pattern, by client ID
 }
 
 func newHub(s source, kind string, l Limits) *Hub {
@@ -168,7 +168,7 @@ func (h *Hub) Watch(r Request) error {
 		w = &watch{hub: h, topic: t, send: r.Send, stopped: make(chan struct{}), known: maps.Clone(known)}
 		t.watches[r.Client] = w
 	}
-	w.hidden = r.Hidden
+	w.isHidden = r.Hidden
 	w.viewer, w.reported, w.initial = r.Viewer, known, w.initial || r.Initial
 	w.start()
 	if w.exceedsLimit() {
@@ -193,17 +193,17 @@ func (h *Hub) Reauthorize() {
 // reportedNames returns the names in r.Known that match the pattern. It retains only a limited
 // number of names that no longer exist; the client reports the rest again later.
 func (h *Hub) reportedNames(r Request) (nameSet, error) {
-	p, known, gone := Parse(r.Pattern), nameSet{}, 0
+	p, known, missingCount := Parse(r.Pattern), nameSet{}, 0
 	for _, n := range r.Known {
 		if !p.Match(n) {
 			continue
 		}
-		sees := r.Viewer.Sees(n.Resource(h.kind)) && (r.Hidden == nil || !r.Hidden(n.serviceKey()))
-		if err := h.source.checkComplete(n); sees && err != nil {
+		visible := r.Viewer.Sees(n.Resource(h.kind)) && (r.Hidden == nil || !r.Hidden(n.serviceKey()))
+		if err := h.source.checkComplete(n); visible && err != nil {
 			return nil, err
 		}
-		if !sees || !h.source.exists(n) {
-			if gone++; gone > h.limits.Matches || len(n.Group)+len(n.Name) > maxTextBytes {
+		if !visible || !h.source.exists(n) {
+			if missingCount++; missingCount > h.limits.Matches || len(n.Group)+len(n.Name) > maxTextBytes {
 				continue
 			}
 		}
@@ -214,7 +214,7 @@ func (h *Hub) reportedNames(r Request) (nameSet, error) {
 
 // addTopic starts tracking a pattern. The caller must hold h.mu.
 func (h *Hub) addTopic(text string) *topic {
-	t := &topic{Pattern: Parse(text), text: text, names: nameSet{}, watches: map[string]*watch{}}
+	t := &topic{Pattern: Parse(text), patternText: text, names: nameSet{}, watches: map[string]*watch{}}
 	h.topics[text] = t
 	h.publishTopics() // before listing the names, so that no change is missed in between
 	for _, n := range h.source.list(t.Pattern) {
@@ -258,7 +258,7 @@ func (h *Hub) removeWatch(t *topic, client string) {
 		delete(t.watches, client)
 	}
 	if len(t.watches) == 0 {
-		delete(h.topics, t.text)
+		delete(h.topics, t.patternText)
 		h.publishTopics()
 	}
 }

@@ -39,12 +39,12 @@ func (p Pattern) Match(n Name) bool {
 
 // glob is a pattern that may have a "*" wildcard at either end. The zero value matches nothing.
 type glob struct {
-	text string
-	test func(s, text string) bool
+	literal string
+	test    func(s, text string) bool
 }
 
 func newGlob(p string) glob {
-	g := glob{text: strings.ReplaceAll(p, "*", "")}
+	g := glob{literal: strings.ReplaceAll(p, "*", "")}
 	switch before, after := strings.HasPrefix(p, "*"), strings.HasSuffix(p, "*"); {
 	case before && after:
 		g.test = strings.Contains
@@ -52,10 +52,10 @@ func newGlob(p string) glob {
 		g.test = strings.HasSuffix
 	case after:
 		g.test = strings.HasPrefix
-	case g.text == p:
+	case g.literal == p:
 		g.test = func(s, text string) bool { return s == text }
 	}
 	return g
 }
 
-func (g glob) match(s string) bool { return g.test != nil && g.test(s, g.text) }
+func (g glob) match(s string) bool { return g.test != nil && g.test(s, g.literal) }

@@ -54,7 +54,7 @@ type watch struct {
 	stopped chan struct{}
 
 	viewer   auth.Viewer
-	hidden   func(naming.Key) bool
+	isHidden func(naming.Key) bool
 	known    nameSet // the names that the client will have once in-flight messages arrive
 	reported nameSet // the names in a Request that awaits its response; nil if there is none
 	initial  bool    // the Initial flag of the Request that awaits its response
@@ -85,9 +85,9 @@ func (w *watch) start() {
 
 // run sends one message at a time, so that a retried message never arrives after a newer one.
 func (w *watch) run() {
-	for all := w.nextMessages(); len(all) > 0; all = w.nextMessages() {
-		for _, m := range all {
-			m.Pattern = w.topic.text
+	for messages := w.nextMessages(); len(messages) > 0; messages = w.nextMessages() {
+		for _, m := range messages {
+			m.Pattern = w.topic.patternText
 			if !w.deliver(m) {
 				return
 			}
@@ -98,7 +98,7 @@ func (w *watch) run() {
 // deliver sends m, and retries with backoff until it is acknowledged. It returns false if the watch
 // stops first.
 func (w *watch) deliver(m Message) bool {
-	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
+	for delay := minRetryDelay; ; delay = min(2*delay, maxRetryDelay) {
 		select {
 		case <-w.stopped:
 			return false
@@ -109,28 +109,28 @@ func (w *watch) deliver(m Message) bool {
 		}
 		select {
 		case <-w.stopped:
-		case <-time.After(pause):
+		case <-time.After(delay):
 		}
 	}
 }
 
 // nextMessages returns the messages that bring the client up to date.
-func (w *watch) nextMessages() (all []Message) {
+func (w *watch) nextMessages() (messages []Message) {
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()
 	if w.reported != nil {
-		all = w.buildResponse()
+		messages = w.buildResponse()
 	} else {
 		for c := range slices.Chunk(w.reconcile(w.stale || len(w.dirty) >= maxDirty), 1) {
-			all = append(all, Message{Kind: Changed, Changes: c})
+			messages = append(messages, Message{Kind: Changed, Changes: c})
 		}
 	}
-	w.dirty, w.reported, w.initial, w.stale, w.running = nil, nil, false, false, len(all) > 0
-	return all
+	w.dirty, w.reported, w.initial, w.stale, w.running = nil, nil, false, false, len(messages) > 0
+	return messages
 }
 
 // buildResponse returns the messages that respond to a Request.
-func (w *watch) buildResponse() (all []Message) {
+func (w *watch) buildResponse() (messages []Message) {
 	// The client's report may have raced with an in-flight message. Where the report disagrees with
 	// the messages sent, assume that the client is out of date, because a duplicate notification is
 	// harmless.
@@ -150,19 +150,19 @@ func (w *watch) buildResponse() (all []Message) {
 	}
 	batches := slices.Collect(slices.Chunk(w.reconcile(true), w.hub.limits.Batch))
 	for i, b := range batches {
-		all = append(all, Message{Kind: kind, Changes: b, Batch: i + 1, Batches: len(batches)})
+		messages = append(messages, Message{Kind: kind, Changes: b, Batch: i + 1, Batches: len(batches)})
 	}
 	if w.initial {
-		all = append(all, Message{Kind: Finished})
+		messages = append(messages, Message{Kind: Finished})
 	}
-	return all
+	return messages
 }
 
 // reconcile brings w.known up to date and returns the resulting changes. It compares only the dirty
 // names unless compareAll is set.
-func (w *watch) reconcile(all bool) (changes []Change) {
+func (w *watch) reconcile(compareAll bool) (changes []Change) {
 	old, fresh, limit := w.dirty, w.dirty, w.hub.limits.Matches
-	if all {
+	if compareAll {
 		old = w.known
 	}
 	for id := range old {
@@ -173,7 +173,7 @@ func (w *watch) reconcile(all bool) (changes []Change) {
 			changes = append(changes, Change{Name: id.Value(), Gone: true})
 		}
 	}
-	if all || w.withheld && len(w.known) < limit {
+	if compareAll || w.withheld && len(w.known) < limit {
 		fresh, w.withheld = w.topic.names, false
 	}
 	for id := range fresh {
@@ -195,7 +195,7 @@ func (w *watch) reconcile(all bool) (changes []Change) {
 
 // isVisible reports whether a name exists and the client may see it.
 func (w *watch) isVisible(id unique.Handle[Name]) bool {
-	return w.topic.names[id] && w.viewer.Sees(id.Value().Resource(w.hub.kind)) && (w.hidden == nil || !w.hidden(id.Value().serviceKey()))
+	return w.topic.names[id] && w.viewer.Sees(id.Value().Resource(w.hub.kind)) && (w.isHidden == nil || !w.isHidden(id.Value().serviceKey()))
 }
 
 // exceedsLimit reports whether the client can see more names than Limits.Matches allows.

@@ -23,22 +23,22 @@ const (
 // leader does this, one request at a time, so if two requests change the same version, the second
 // writes nothing.
 func (s *Service) Run(ctx context.Context) error {
-	reseal := s.o.Keys != nil
+	reencrypt := s.o.Keys != nil
 	loop := service.LeaderLoop{Name: "drafts", Leads: s.o.Leads, Elected: s.o.Elected, Every: pollInterval, Wake: s.wake, Log: s.o.Store.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
-		err := errors.Join(s.applyAll(ctx), s.sweep(ctx, reseal))
-		reseal = reseal && err != nil
+		err := errors.Join(s.applyAll(ctx), s.expireAndReencrypt(ctx, reencrypt))
+		reencrypt = reencrypt && err != nil
 		return err
 	})
 }
 
-func (s *Service) sweep(ctx context.Context, reseal bool) (err error) {
+func (s *Service) expireAndReencrypt(ctx context.Context, reencrypt bool) (err error) {
 	for _, d := range s.drafts.All() {
 		age := time.Since(time.UnixMilli(max(d.Created, d.Decided)))
 		if age > draftTTL && !d.State.isInProgress() || age > time.Hour && d.State == saving {
 			err = s.remove(ctx, d.ID)
-		} else if reseal {
-			err = s.contents.reseal(ctx, d.ID)
+		} else if reencrypt {
+			err = s.contents.reencrypt(ctx, d.ID)
 		}
 		if err != nil {
 			return err
@@ -79,25 +79,25 @@ func (s *Service) apply(ctx context.Context, id string) error {
 	}
 	// Planning may have conflicted with the writes of an earlier attempt that the journal is still
 	// completing. In that case, the earlier attempt determines the outcome.
-	if busy := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), lockOf(d)); busy != nil {
-		return busy
+	if busyErr := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), journalLockName(d)); busyErr != nil {
+		return busyErr
 	}
 	return s.finalize(ctx, id, state, service.Text(err))
 }
 
-func lockOf(d *Draft) string { return draftKind + " " + d.ID }
+func journalLockName(d *Draft) string { return draftKind + " " + d.ID }
 
 // buildChangeSet returns the change set for a change request, and the state to give the request if
 // building or applying the set fails.
 func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, State, error) {
-	all, err := s.contents.read(ctx, d.ID)
+	body, err := s.contents.read(ctx, d.ID)
 	if err != nil {
 		return nil, Failed, err
 	}
 	author := config.Author{User: d.Author, IP: d.Address, Note: d.Note, Draft: d.ID, Approver: d.Reviewer}
-	set, run := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author), draftExtra{ID: d.ID}
-	for i := range all.Changes {
-		c, k := &all.Changes[i], d.configKey(all.Changes[i].Target)
+	set, extra := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author), draftExtra{ID: d.ID}
+	for i := range body.Changes {
+		c, k := &body.Changes[i], d.configKey(body.Changes[i].Target)
 		switch current, err := readVersion(ctx, s.o.Configs, k, c.Gray); {
 		case err != nil:
 			return nil, Failed, err
@@ -108,11 +108,11 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, St
 		case d.State == Approved:
 			return nil, Outdated, service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; submit a new change request", c.String())
 		case current.Content != c.After.Content: // if the content matches, an earlier attempt has already written it
-			run.Overtaken = append(run.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
+			extra.Overtaken = append(extra.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
 		}
 	}
-	set.Lock, err = lockOf(d), set.Add(draftKind, run)
-	set.Extras = append(set.Extras, all.Extras...)
+	set.Lock, err = journalLockName(d), set.Add(draftKind, extra)
+	set.Extras = append(set.Extras, body.Extras...)
 	return set, Outdated, err
 }
 
@@ -124,12 +124,12 @@ type draftExtra struct {
 }
 
 func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Applied) error {
-	var run draftExtra
-	if err := json.Unmarshal(data, &run); err != nil {
+	var extra draftExtra
+	if err := json.Unmarshal(data, &extra); err != nil {
 		return err
 	}
-	out.Skipped = append(out.Skipped, run.Overtaken...)
-	return s.drafts.Update(ctx, run.ID, func(d *Draft) (*Draft, error) {
+	out.Skipped = append(out.Skipped, extra.Overtaken...)
+	return s.drafts.Update(ctx, extra.ID, func(d *Draft) (*Draft, error) {
 		switch {
 		case d == nil:
 			return nil, notFoundError()
@@ -145,15 +145,15 @@ func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Appl
 }
 
 func (s *Service) afterApply(ctx context.Context, data []byte, out *config.Applied) error {
-	var run draftExtra
-	if err := json.Unmarshal(data, &run); err != nil {
+	var extra draftExtra
+	if err := json.Unmarshal(data, &extra); err != nil {
 		return err
 	}
 	if len(out.Skipped) == 0 {
-		return s.finalize(ctx, run.ID, Applied, "")
+		return s.finalize(ctx, extra.ID, Applied, "")
 	}
 	const maxListed = 10
-	return s.finalize(ctx, run.ID, Failed, fmt.Sprintf("%s; %d of %d changes were applied",
+	return s.finalize(ctx, extra.ID, Failed, fmt.Sprintf("%s; %d of %d changes were applied",
 		strings.Join(out.Skipped[:min(len(out.Skipped), maxListed)], "; "), out.Done, out.Done+len(out.Skipped)))
 }
 

@@ -123,8 +123,8 @@ func ifChanged(old, next string) *string {
 	return &next
 }
 
-// recorder collects the planned writes of a new change request as Changes.
-type recorder struct {
+// changeRecorder collects the planned writes of a new change request as Changes.
+type changeRecorder struct {
 	configs *config.Service
 	tenant  string
 	changes map[Target]Change
@@ -181,7 +181,7 @@ func (c *Change) isNoop() bool {
 	return c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
 }
 
-func (r *recorder) record(ctx context.Context, w *config.Write) error {
+func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 	var earlier *Change
 	if c, ok := r.changes[Target{w.Key.Group, w.Key.DataID, w.Gray}]; ok {
 		earlier = &c
@@ -207,7 +207,7 @@ func (r *recorder) record(ctx context.Context, w *config.Write) error {
 	return r.add(w.Key.Tenant, c)
 }
 
-func (r *recorder) add(tenant string, c *Change) error {
+func (r *changeRecorder) add(tenant string, c *Change) error {
 	if len(r.changes) > 0 && tenant != r.tenant {
 		return service.Errorf(service.BadParam, "a change request cannot span namespaces; submit a separate change request for each namespace")
 	}
@@ -224,7 +224,7 @@ func tooLargeError() error {
 
 // newDraft returns a change request for the recorded changes. A config sorts before its rollouts,
 // so that a promotion publishes the main version before it removes the rollout.
-func (r *recorder) newDraft(actor Actor, note string) (*Draft, []Change) {
+func (r *changeRecorder) newDraft(actor Actor, note string) (*Draft, []Change) {
 	const idLength = 10
 	changes := slices.SortedFunc(maps.Values(r.changes), func(a, b Change) int { return cmp.Compare(a.String(), b.String()) })
 	d := &Draft{

@@ -24,7 +24,7 @@ type contentStore struct {
 	keys  *seal.Keyring
 }
 
-func sealName(id string) []byte { return []byte(contentKind + " " + id) }
+func encryptionContext(id string) []byte { return []byte(contentKind + " " + id) }
 
 // draftBody is the content of a change request. Without extras it is stored as a plain list of
 // changes, which release 66254ba can read. With extras it is stored as an object, which that
@@ -34,10 +34,10 @@ type draftBody struct {
 	Extras  []config.Extra
 }
 
-func (c contentStore) encode(id string, all draftBody) (string, error) {
-	b, err := json.Marshal(all.Changes)
-	if len(all.Extras) > 0 {
-		b, err = json.Marshal(all)
+func (c contentStore) encode(id string, body draftBody) (string, error) {
+	b, err := json.Marshal(body.Changes)
+	if len(body.Extras) > 0 {
+		b, err = json.Marshal(body)
 	}
 	switch {
 	case len(b) > maxBytes:
@@ -45,12 +45,12 @@ func (c contentStore) encode(id string, all draftBody) (string, error) {
 	case err != nil || !c.keys.Seals():
 		return string(b), err
 	}
-	return c.keys.Seal(sealName(id), b)
+	return c.keys.Seal(encryptionContext(id), b)
 }
 
-func (c contentStore) put(ctx context.Context, id string, replaces int64, text string) error {
+func (c contentStore) put(ctx context.Context, id string, oldRevision int64, text string) error {
 	_, err := c.store.Write(ctx, persistence.PutDocument{Rows: 2 * maxTotalDrafts, Document: persistence.Document{
-		Kind: contentKind, Key: id, Revision: replaces, Modified: time.Now().UnixMilli(), Body: text,
+		Kind: contentKind, Key: id, Revision: oldRevision, Modified: time.Now().UnixMilli(), Body: text,
 	}})
 	return service.Stored(err)
 }
@@ -64,23 +64,23 @@ func (c contentStore) document(ctx context.Context, id string) (persistence.Docu
 	return all[0], nil
 }
 
-func (c contentStore) read(ctx context.Context, id string) (all draftBody, err error) {
+func (c contentStore) read(ctx context.Context, id string) (body draftBody, err error) {
 	d, err := c.document(ctx, id)
 	if err != nil {
-		return all, err
+		return body, err
 	}
 	b := []byte(d.Body)
 	if strings.HasPrefix(d.Body, seal.Prefix) {
-		b, err = c.keys.Open(sealName(id), d.Body)
+		b, err = c.keys.Open(encryptionContext(id), d.Body)
 	}
-	var into any = &all.Changes
+	var into any = &body.Changes
 	if bytes.HasPrefix(b, []byte("{")) {
-		into = &all
+		into = &body
 	}
 	if err = errors.Join(err, json.Unmarshal(b, into)); err != nil {
-		return all, service.Wrap(service.NotFound, err, "the change request's content has expired or its encryption key is missing; submit the change request again")
+		return body, service.Wrap(service.NotFound, err, "the change request's content has expired or its encryption key is missing; submit the change request again")
 	}
-	return all, nil
+	return body, nil
 }
 
 func (c contentStore) remove(ctx context.Context, id string) error {
@@ -91,14 +91,14 @@ func (c contentStore) remove(ctx context.Context, id string) error {
 	return c.put(ctx, id, d.Revision, "")
 }
 
-// reseal re-encrypts a change request's content with the current key. Content that no key can
+// reencrypt re-encrypts a change request's content with the current key. Content that no key can
 // decrypt is left unchanged.
-func (c contentStore) reseal(ctx context.Context, id string) error {
+func (c contentStore) reencrypt(ctx context.Context, id string) error {
 	d, err := c.document(ctx, id)
 	if d.Body == "" {
 		return err
 	}
-	if text, same, err := c.keys.Reseal(sealName(id), d.Body); err == nil && !same {
+	if text, same, err := c.keys.Reseal(encryptionContext(id), d.Body); err == nil && !same {
 		return c.put(ctx, id, d.Revision, text)
 	}
 	return nil

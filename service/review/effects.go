@@ -96,7 +96,7 @@ func (c *configChange) classify(x *Change, action string) (name, rollout string,
 		if i := slices.IndexFunc(c.changes, func(g *Change) bool { return c.promotes(g, action) }); i >= 0 && x.After.exists() {
 			return "rollout-promote", c.changes[i].Gray, move{}
 		}
-		return stableAction(x), "", move{}
+		return mainVersionAction(x), "", move{}
 	}
 	stable := c.changeOf("")
 	switch {
@@ -114,7 +114,7 @@ func (c *configChange) classify(x *Change, action string) (name, rollout string,
 	return "", "", move{}
 }
 
-func stableAction(x *Change) string {
+func mainVersionAction(x *Change) string {
 	switch {
 	case !x.Before.exists():
 		return "create"
@@ -230,16 +230,16 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 	if c.clients == nil {
 		return all
 	}
-	losing := 0
+	losingCount := 0
 	for _, m := range c.movesOf(x) {
 		if after := c.after(m.to); !after.exists() {
-			losing += c.moves[m]
+			losingCount += c.moves[m]
 		}
 	}
-	if losing > 0 {
+	if losingCount > 0 {
 		all = append(all, service.Warning{
-			Key: "listeners_lose_config", Params: map[string]string{"count": strconv.Itoa(losing)},
-			Message: countClients(losing) + " will be notified that the config no longer exists",
+			Key: "listeners_lose_config", Params: map[string]string{"count": strconv.Itoa(losingCount)},
+			Message: countClients(losingCount) + " will be notified that the config no longer exists",
 		})
 	}
 	if x.Gray != "" && x.After.exists() && c.clients.Total > 0 && len(c.addresses[x.Gray]) == 0 {
@@ -264,13 +264,13 @@ func (c *configChange) exclusionWarnings(stable *Change) (all []service.Warning)
 		if len(unique) > maxNamed {
 			addresses += ", …"
 		}
-		actor := "none is listening now"
+		audience := "none is listening now"
 		if count > 0 {
-			actor = countClients(count) + ": " + addresses
+			audience = countClients(count) + ": " + addresses
 		}
 		all = append(all, service.Warning{
 			Key: "rollout_excluded", Params: map[string]string{"rollout": g.Name, "count": strconv.Itoa(count), "addresses": addresses},
-			Message: fmt.Sprintf("clients of rollout %s (%s) stay on the rollout's content and do not receive this change", g.Name, actor),
+			Message: fmt.Sprintf("clients of rollout %s (%s) stay on the rollout's content and do not receive this change", g.Name, audience),
 		})
 	}
 	return all

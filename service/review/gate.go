@@ -77,7 +77,7 @@ func NewGate(ctx context.Context, store doctable.Store, foldCase bool) (*Gate, e
 	return &Gate{policies, foldCase}, err
 }
 
-func (g *Gate) policy(tenant string) *Policy {
+func (g *Gate) policyOf(tenant string) *Policy {
 	id := service.NamespaceID(config.Namespace(tenant))
 	if p := g.policies.Get(id); p != nil || !g.foldCase {
 		return p
@@ -109,7 +109,7 @@ func (g *Gate) Lift(ctx context.Context, id string) error {
 
 // Admit authorizes a direct write. It returns an error if a write to the config requires approval.
 func (g *Gate) Admit(k config.Key) error {
-	p := g.policy(k.Tenant)
+	p := g.policyOf(k.Tenant)
 	if p == nil || p.exempts(k) {
 		return nil
 	}
@@ -123,7 +123,7 @@ func (g *Gate) Admit(k config.Key) error {
 // Deprecated: doctable.Registry.RemoveNamespace performs this check.
 func (g *Gate) KeepNamespaces(write namespace.Writer) namespace.Writer {
 	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		if x, ok := op.(persistence.RemoveTenant); ok && g.policy(x.ID) != nil {
+		if x, ok := op.(persistence.RemoveTenant); ok && g.policyOf(x.ID) != nil {
 			return persistence.Result{}, service.Errorf(service.Forbidden, "changes in namespace %s %s", x.ID, deletionBlockedReason)
 		}
 		return write(ctx, op)

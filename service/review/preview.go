@@ -35,7 +35,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	if err := s.o.Configs.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	planned := &plannedWrites{configs: s.o.Configs, changes: map[copyID]*Change{}, omitted: map[config.Key]bool{}}
+	planned := &plannedWrites{configs: s.o.Configs, changes: map[versionID]*Change{}, omitted: map[config.Key]bool{}}
 	dry, run := service.WithDryRun(ctx)
 	dry, _ = s.o.Configs.Propose(dry, planned.record)
 	if err := write(dry); err != nil {
@@ -45,7 +45,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	if err := s.loadCurrent(ctx, all); err != nil {
 		return nil, err
 	}
-	p := s.describe(actor, action, namespace, all, run.Secrets())
+	p := s.buildPreview(actor, action, namespace, all, run.Secrets())
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}
@@ -58,9 +58,9 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 // previewOf describes the changes of a change request. An open request is compared with what clients
 // receive now. Any other request is compared with the content at its submission.
 func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes []Change) (*service.Preview, error) {
-	planned := &plannedWrites{changes: map[copyID]*Change{}}
+	planned := &plannedWrites{changes: map[versionID]*Change{}}
 	for _, c := range changes {
-		planned.changes[copyID{d.configKey(c.Target), c.Gray}] = &c
+		planned.changes[versionID{d.configKey(c.Target), c.Gray}] = &c
 	}
 	all := planned.byConfig()
 	load := s.loadSubmitted
@@ -70,11 +70,11 @@ func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes 
 	if err := load(ctx, all); err != nil {
 		return nil, err
 	}
-	return s.describe(actor, "approve", d.Namespace, all, nil), nil
+	return s.buildPreview(actor, "approve", d.Namespace, all, nil), nil
 }
 
 // versionID identifies the main version of a config, or one of its canary versions.
-type copyID struct {
+type versionID struct {
 	key     config.Key
 	rollout string
 }
@@ -83,13 +83,13 @@ type copyID struct {
 // namespaces and has no limit on the number of configs.
 type plannedWrites struct {
 	configs *config.Service
-	changes map[copyID]*Change
+	changes map[versionID]*Change
 	omitted map[config.Key]bool // configs whose content was dropped to limit memory
 	size    int
 }
 
 func (p *plannedWrites) record(ctx context.Context, w *config.Write) error {
-	id := copyID{w.Key, w.Gray}
+	id := versionID{w.Key, w.Gray}
 	c, err := applyWrite(ctx, p.configs, w, p.changes[id])
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (v *Version) digest() string {
 
 // byConfig groups the changes by config, in the order of their names.
 func (p *plannedWrites) byConfig() (all []*configChange) {
-	for _, id := range slices.SortedFunc(maps.Keys(p.changes), func(a, b copyID) int {
+	for _, id := range slices.SortedFunc(maps.Keys(p.changes), func(a, b versionID) int {
 		return cmp.Or(cmp.Compare(a.key.Tenant, b.key.Tenant), cmp.Compare(a.key.Group, b.key.Group), cmp.Compare(a.key.DataID, b.key.DataID), cmp.Compare(a.rollout, b.rollout))
 	}) {
 		if len(all) == 0 || all[len(all)-1].key != id.key {
@@ -226,7 +226,7 @@ func (c *configChange) setListeners(lines []listeners.Line, incomplete bool) {
 	c.addresses = map[string][]string{}
 	for i := range lines {
 		v := lines[i].Viewer()
-		m := move{copyName(c.itemBefore.View(v)), copyName(c.itemAfter.View(v))}
+		m := move{rolloutNameOf(c.itemBefore.View(v)), rolloutNameOf(c.itemAfter.View(v))}
 		c.moves[m]++
 		c.addresses[m.to] = append(c.addresses[m.to], v.IP)
 	}
@@ -239,14 +239,14 @@ func (c *configChange) setListenerCount(total int, incomplete bool) {
 
 // rolloutNameOf returns the rollout name of a canary version. It returns "" for the main version or
 // nil.
-func copyName(c *config.Copy) string {
+func rolloutNameOf(c *config.Copy) string {
 	if c == nil {
 		return ""
 	}
 	return c.Gray
 }
 
-func (s *Service) describe(actor Actor, action, namespace string, all []*configChange, secrets []string) *service.Preview {
+func (s *Service) buildPreview(actor Actor, action, namespace string, all []*configChange, secrets []string) *service.Preview {
 	p := &service.Preview{Action: action, Namespace: namespace, Effects: []service.Effect{}}
 	for _, c := range all {
 		p.RequiresApproval = p.RequiresApproval || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()

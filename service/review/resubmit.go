@@ -41,11 +41,11 @@ type Resubmission struct {
 }
 
 // checkResubmit returns an error if the actor cannot resubmit a change request.
-func (a Actor) checkResubmit(d *Draft, all draftBody) error {
+func (a Actor) checkResubmit(d *Draft, body draftBody) error {
 	switch {
 	case !d.State.Closed() || d.State == Applied:
 		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
-	case len(all.Extras) > 0:
+	case len(body.Extras) > 0:
 		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead")
 	case !a.hasPermission(d, auth.Write):
 		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs")
@@ -72,13 +72,13 @@ func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Draft, [
 	if err != nil {
 		return nil, nil, err
 	}
-	all, err := s.contents.read(ctx, id)
-	if err = cmp.Or(err, actor.checkResubmit(d, all)); err != nil {
+	body, err := s.contents.read(ctx, id)
+	if err = cmp.Or(err, actor.checkResubmit(d, body)); err != nil {
 		return nil, nil, err
 	}
-	out := make([]mergedChange, len(all.Changes))
-	for i := range all.Changes {
-		c, k := &all.Changes[i], d.configKey(all.Changes[i].Target)
+	out := make([]mergedChange, len(body.Changes))
+	for i := range body.Changes {
+		c, k := &body.Changes[i], d.configKey(body.Changes[i].Target)
 		current, err := readVersion(ctx, s.o.Configs, k, c.Gray)
 		if err != nil {
 			return nil, nil, err
@@ -103,12 +103,12 @@ func mergeVersion(c *Change, current *Version, format string) (_ Version, confli
 		return c.After, c.Before.exists()
 	}
 	b, n, a := &c.Before.Attributes, &current.Attributes, &c.After.Attributes
-	content, failure := merge.Config(format, c.DataID, c.Before.content(), current.content(), c.After.content())
+	content, mergeErr := merge.Config(format, c.DataID, c.Before.content(), current.content(), c.After.content())
 	return Version{Content: content.Text, MD5: config.Digest(content.Text), Attributes: Attributes{
 		Type: merge.Value(b.Type, n.Type, a.Type), App: merge.Value(b.App, n.App, a.App), Tags: merge.Value(b.Tags, n.Tags, a.Tags),
 		Desc: merge.Value(b.Desc, n.Desc, a.Desc), Use: merge.Value(b.Use, n.Use, a.Use), Effect: merge.Value(b.Effect, n.Effect, a.Effect),
 		Schema: merge.Value(b.Schema, n.Schema, a.Schema), Rule: merge.Value(b.Rule, n.Rule, a.Rule), DataKey: content.DataKey,
-	}}, failure != nil
+	}}, mergeErr != nil
 }
 
 // Rebase returns what Resubmit would submit without edits. Secrets are masked as in Get.

@@ -91,7 +91,7 @@ func (s *Service) Propose(ctx context.Context, actor Actor, note string, write f
 	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
 	}
-	r := &recorder{configs: s.o.Configs, changes: map[Target]Change{}}
+	r := &changeRecorder{configs: s.o.Configs, changes: map[Target]Change{}}
 	dry, set := s.o.Configs.Propose(ctx, r.record)
 	if err := write(dry); err != nil {
 		return nil, err
@@ -120,20 +120,20 @@ func (s *Service) Propose(ctx context.Context, actor Actor, note string, write f
 // namespace's oldest closed request; if only the server is full, it removes the oldest closed
 // request of any namespace.
 func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) error {
-	full, open := s.drafts.Room(namespace), 0
+	namespaceFullErr, openCount := s.drafts.Room(namespace), 0
 	var oldest *Draft
 	for _, d := range s.drafts.All() {
 		if d.State == Open && actor.isUser(d.Author) {
-			open++
+			openCount++
 		}
-		if d.State.Closed() && (full == nil || d.Namespace == namespace) && (oldest == nil || d.Decided < oldest.Decided) {
+		if d.State.Closed() && (namespaceFullErr == nil || d.Namespace == namespace) && (oldest == nil || d.Decided < oldest.Decided) {
 			oldest = d
 		}
 	}
 	switch {
-	case open >= maxOpenDrafts:
-		return service.Errorf(service.TooLarge, "you have reached the limit of %d open change requests; withdraw one or wait until one is approved or rejected", open)
-	case full == nil && s.drafts.Len() < maxTotalDrafts:
+	case openCount >= maxOpenDrafts:
+		return service.Errorf(service.TooLarge, "you have reached the limit of %d open change requests; withdraw one or wait until one is approved or rejected", openCount)
+	case namespaceFullErr == nil && s.drafts.Len() < maxTotalDrafts:
 		return nil
 	case oldest == nil:
 		return service.Errorf(service.TooLarge, "too many open change requests; approve, reject or withdraw some first")
@@ -227,19 +227,19 @@ func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err 
 	if v.Draft, err = s.find(ctx, actor, id); err != nil {
 		return v, err
 	}
-	all, err := s.contents.read(ctx, id)
-	v.CanResubmit = err == nil && actor.checkResubmit(v.Draft, all) == nil
-	for _, x := range all.Extras {
+	body, err := s.contents.read(ctx, id)
+	v.CanResubmit = err == nil && actor.checkResubmit(v.Draft, body) == nil
+	for _, x := range body.Extras {
 		v.Also = append(v.Also, x.Says...)
 	}
-	if v.Changes = all.Changes; err == nil && v.State == Open {
+	if v.Changes = body.Changes; err == nil && v.State == Open {
 		v.Stale, err = s.staleTargets(ctx, v.Draft, v.Changes)
 		v.Gray = s.unaffectedRollouts(v.Draft)
 	}
 	if err == nil {
 		v.Preview, err = s.previewOf(ctx, actor, v.Draft, v.Changes)
 	}
-	if e := actor.checkReview(v.Draft, s.o.Gate.policy(v.Namespace)); e != nil {
+	if e := actor.checkReview(v.Draft, s.o.Gate.policyOf(v.Namespace)); e != nil {
 		v.Refusal = e.Key
 	}
 	for i := range v.Changes {
@@ -257,8 +257,8 @@ func (s *Service) unaffectedRollouts(d *Draft) (names []string) {
 			continue
 		}
 		for _, g := range s.o.Configs.Cache().Get(d.configKey(t)).Grays() {
-			if copied := (Target{t.Group, t.DataID, g.Name}); !slices.Contains(d.Targets, copied) {
-				names = append(names, copied.String())
+			if canary := (Target{t.Group, t.DataID, g.Name}); !slices.Contains(d.Targets, canary) {
+				names = append(names, canary.String())
 			}
 		}
 	}
@@ -273,7 +273,7 @@ func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, 
 	if err = cmp.Or(actor.requireLogin(), checkNote(comment), err); err != nil {
 		return nil, err
 	}
-	switch denial := actor.checkReview(d, s.o.Gate.policy(d.Namespace)); {
+	switch denial := actor.checkReview(d, s.o.Gate.policyOf(d.Namespace)); {
 	case to == Withdrawn && (!actor.isUser(d.Author) || auth.Person(actor.name()) != actor.name() && actor.name() != d.Author): // a token may withdraw only the requests that it submitted itself
 		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead")
 	case to != Withdrawn && denial != nil:
@@ -291,7 +291,7 @@ func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, 
 		return d, service.Errorf(service.Conflict, "%s", d.Problem).Keyed("review_" + string(d.State))
 	}
 	if d.State.isInProgress() {
-		if err := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), lockOf(d)); persistence.IsSealed(err) {
+		if err := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), journalLockName(d)); persistence.IsSealed(err) {
 			return d, service.Wrap(service.Unavailable, err, "the change request is approved and will be applied later, but "+service.Text(err))
 		}
 	}

@@ -59,7 +59,7 @@ func baselineTerm(key string, in *naming.Instance) string {
 // returns "", which admits no later release, if the first observation would come from an incomplete
 // list or if the baseline would be too long.
 func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
-	keys, chosen := labelKeys(x.Instances), matcher(x.Instances)
+	keys, selected := labelKeys(x.Instances), selectorMatcher(x.Instances)
 	terms := slices.DeleteFunc(termsOf(x.Baseline), func(term string) bool {
 		key, _, _ := strings.Cut(term, "=")
 		return !slices.Contains(keys, key)
@@ -68,7 +68,7 @@ func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 		return ""
 	}
 	for _, in := range v.Instances {
-		if chosen(in) {
+		if selected(in) {
 			continue
 		}
 		for _, key := range keys {
@@ -76,7 +76,7 @@ func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 		}
 	}
 	slices.Sort(terms)
-	if baseline := strings.Join(slices.Compact(terms), ","); len(baseline) <= maxSelector {
+	if baseline := strings.Join(slices.Compact(terms), ","); len(baseline) <= maxSelectorBytes {
 		return baseline
 	}
 	return ""
@@ -90,14 +90,14 @@ func (x *Split) laterReleaseMatcher() func(*naming.Instance) bool {
 	if !x.isFinished() || x.Baseline == "" || x.Share == 0 && byAddress {
 		return func(*naming.Instance) bool { return false }
 	}
-	named, keys, baseline := matcher(x.Instances, x.Others, x.Out), labelKeys(x.Baseline), termsOf(x.Baseline)
+	named, keys, baseline := selectorMatcher(x.Instances, x.Others, x.Out), labelKeys(x.Baseline), termsOf(x.Baseline)
 	return func(in *naming.Instance) bool {
 		return !named(in) && !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(baseline, baselineTerm(key, in)) })
 	}
 }
 
-// laterTerms returns a selector for the enabled instances in v that belong to a later release.
-func (x *Split) laterTerms(v *naming.View) string {
+// laterReleaseSelector returns a selector for the enabled instances in v that belong to a later release.
+func (x *Split) laterReleaseSelector(v *naming.View) string {
 	var terms []string
 	later, keys := x.laterReleaseMatcher(), labelKeys(x.Baseline)
 	for _, in := range v.Instances {

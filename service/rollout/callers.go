@@ -59,19 +59,19 @@ func (s *Service) queryCallers(ctx context.Context, k naming.Key) Callers {
 }
 
 func (s *Service) localCallers(k naming.Key) Callers {
-	followers := map[string]naming.Caller{}
-	s.o.Naming.Followers(k, func(f naming.Follower) { followers[f.ClientID] = f.By })
-	all, ofDubbo := Callers{Groups: []Caller{}}, slices.ContainsFunc(s.o.Naming.View(k).Instances, isDubbo)
-	for id, caller := range followers {
+	subscribers := map[string]naming.Caller{}
+	s.o.Naming.Followers(k, func(f naming.Follower) { subscribers[f.ClientID] = f.By })
+	all, isDubboService := Callers{Groups: []Caller{}}, slices.ContainsFunc(s.o.Naming.View(k).Instances, isDubbo)
+	for id, caller := range subscribers {
 		c := Caller{App: caller.App, Weights: "unknown", Count: 1, Addresses: []string{caller.Address}}
-		own, _ := s.o.Naming.Published(id) // the client may have disconnected since
-		if (c.App == "" || c.App == "unknown" || c.App == "-") && len(own) == 1 && own[0].Key.Namespace == k.Namespace {
-			c.App = own[0].Key.Service
+		published, _ := s.o.Naming.Published(id) // the client may have disconnected since
+		if (c.App == "" || c.App == "unknown" || c.App == "-") && len(published) == 1 && published[0].Key.Namespace == k.Namespace {
+			c.App = published[0].Key.Service
 		}
 		switch {
-		case slices.ContainsFunc(own, func(p naming.Publication) bool { return isSpringCloud(p.Instance) }):
+		case slices.ContainsFunc(published, func(p naming.Publication) bool { return isSpringCloud(p.Instance) }):
 			c.Framework, c.Weights = "spring-cloud", "optional"
-		case ofDubbo:
+		case isDubboService:
 			c.Framework, c.Weights = "dubbo", "ignored"
 		}
 		all.add(c)

@@ -57,9 +57,9 @@ func (s *Service) localDelivery(q deliveryRequest) (d Delivery) {
 	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // the weights precede this revision in the Raft log
 		return Delivery{SilentNodes: 1}
 	}
-	has := s.o.Hub.Receipts(push.Topic(q.Key), q.Revision)
+	hasAcked := s.o.Hub.Receipts(push.Topic(q.Key), q.Revision)
 	s.o.Naming.Followers(q.Key, func(f naming.Follower) {
-		if d.Subscribers++; !has(f.ClientID, f.Clusters) {
+		if d.Subscribers++; !hasAcked(f.ClientID, f.Clusters) {
 			d.Pending, d.Addresses = d.Pending+1, append(d.Addresses, f.By.Address)
 		}
 	})

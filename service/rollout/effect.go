@@ -51,7 +51,7 @@ func (s *Service) planChange(k naming.Key, p Plan, steps ...int) trafficChange {
 	}
 	c.after = s.o.Naming.ViewWithOverlays(k, c.next.compile(), func(at naming.At, o *naming.Overlay) {
 		if t := targets[at]; t != nil && p.ownsOverride(t, o) {
-			last := t.settingAt(steps[len(steps)-1], p.Steps)
+			last := t.overrideAfterStep(steps[len(steps)-1], p.Steps)
 			o.Weight, o.Enabled = last.Weight, last.Enabled
 		}
 	})
@@ -73,7 +73,7 @@ func (c trafficChange) removesInstance() bool {
 
 // traffic returns the percentages of the instances that selector matches, and of all others.
 func (c trafficChange) traffic(selector string, canary bool) []service.TrafficChange {
-	selected := matcher(selector)
+	selected := selectorMatcher(selector)
 	shares := func(v *naming.View) (own, others float64) {
 		for i, share := range sharesOf(v.Served().Instances) {
 			if selected(v.Instances[i]) {
@@ -90,8 +90,8 @@ func (c trafficChange) traffic(selector string, canary bool) []service.TrafficCh
 	return []service.TrafficChange{own, others}
 }
 
-// effect returns the parts of an effect that splits and plans have in common.
-func (s *Service) effect(c trafficChange, action string, callers Callers) service.Effect {
+// baseEffect returns the parts of an effect that splits and plans have in common.
+func (s *Service) baseEffect(c trafficChange, action string, callers Callers) service.Effect {
 	k, subscribers := c.before.Key, 0
 	for _, g := range callers.Groups {
 		subscribers += g.Count
@@ -106,7 +106,7 @@ func (s *Service) effect(c trafficChange, action string, callers Callers) servic
 
 // immediateEffect is like baseEffect, for a write that removes instances without a grace period.
 func (s *Service) immediateEffect(c trafficChange, action string, callers Callers) service.Effect {
-	e := s.effect(c, action, callers)
+	e := s.baseEffect(c, action, callers)
 	if c.removesInstance() {
 		e.Warnings = append(e.Warnings, nonNilWarnings(s.callerCacheWarning(callers))...)
 	}
@@ -197,7 +197,7 @@ func (s *Service) startEffect(k naming.Key, p Plan, callers Callers) service.Eff
 		last, grace = p.Steps+1, strconv.Itoa(p.Grace)
 	}
 	c := s.planChange(k, p, 1, last) // the steps in between do not change the split
-	e := s.effect(c, actionUpdate, callers)
+	e := s.baseEffect(c, actionUpdate, callers)
 	e.Traffic, e.Warnings = c.traffic(p.Instances, p.hasTarget(true)), append(e.Warnings, p.Warnings...)
 	e.Attributes = changedAttributes([]service.AttributeChange{
 		{Name: "plan", After: p.Kind},

@@ -48,10 +48,10 @@ func lastDecisionTime(d doctable.Record[Split]) int64 {
 // isCanaryUnhealthy reports whether the canary has no serving instance, or more unhealthy instances
 // than healthy ones.
 func (x *Split) isCanaryUnhealthy(v *naming.View) bool {
-	chosen, healthy, unhealthy := matcher(x.Instances), 0, 0
+	selected, healthy, unhealthy := selectorMatcher(x.Instances), 0, 0
 	for _, in := range v.Instances {
 		switch {
-		case !in.Enabled || in.Weight <= 0 || !chosen(in):
+		case !in.Enabled || in.Weight <= 0 || !selected(in):
 		case in.Healthy:
 			healthy++
 		default:
@@ -71,30 +71,30 @@ type splitMonitor struct {
 
 // checkSplits performs the due steps of gradual increases, and stops the splits whose guards have
 // triggered.
-func (w *splitMonitor) checkSplits(ctx context.Context) error {
-	before := w.unhealthySince
-	if time.Since(w.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
+func (m *splitMonitor) checkSplits(ctx context.Context) error {
+	before := m.unhealthySince
+	if time.Since(m.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
 		before = nil
 	}
-	w.unhealthySince, w.lastCheck = map[naming.Key]time.Time{}, time.Now()
-	alarms := sync.OnceValue(w.o.Alarms)
+	m.unhealthySince, m.lastCheck = map[naming.Key]time.Time{}, time.Now()
+	alarms := sync.OnceValue(m.o.Alarms)
 	var g errgroup.Group
 	g.SetLimit(maxWorkers)
-	for key, d := range w.splits.Records {
+	for key, d := range m.splits.Records {
 		k, x := naming.KeyOf(key), d.Value
-		if x.Rise == nil && !x.isGuarded() || w.o.Naming.Incomplete() {
+		if x.Rise == nil && !x.isGuarded() || m.o.Naming.Incomplete() {
 			continue
 		}
-		if x.isCanaryUnhealthy(w.o.Naming.View(k)) {
-			if w.unhealthySince[k] = before[k]; before[k].IsZero() {
-				w.unhealthySince[k] = time.Now()
+		if x.isCanaryUnhealthy(m.o.Naming.View(k)) {
+			if m.unhealthySince[k] = before[k]; before[k].IsZero() {
+				m.unhealthySince[k] = time.Now()
 			}
 		}
-		if next, act := w.nextSplit(k, d, alarms); next != nil {
+		if next, act := m.nextSplit(k, d, alarms); next != nil {
 			g.Go(func() error {
 				ctx, cancel := context.WithTimeout(audit.With(ctx, act), stepTimeout)
 				defer cancel()
-				_, err := w.splits.Put(ctx, key, d.Revision, act.User, next)
+				_, err := m.splits.Put(ctx, key, d.Revision, act.User, next)
 				return err
 			})
 		}
@@ -107,9 +107,9 @@ func (w *splitMonitor) checkSplits(ctx context.Context) error {
 
 // nextSplit returns the value to store for a split now, and the job to attribute the write to. It
 // returns nil if no change is due.
-func (w *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms func() []Alarm) (*Split, *audit.Act) {
+func (m *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms func() []Alarm) (*Split, *audit.Act) {
 	x, since := d.Value, lastDecisionTime(d)
-	unhealthySince, unhealthy := w.unhealthySince[k]
+	unhealthySince, unhealthy := m.unhealthySince[k]
 	if x.isGuarded() {
 		reason := ""
 		if i := slices.IndexFunc(alarms(), func(a Alarm) bool { return a.Key == k && a.Fired > since }); i >= 0 {
@@ -130,7 +130,7 @@ func (w *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms 
 	next.Stepped, next.Decided = d.Revision+1, since
 	if next.Share = max(math.Round((x.Share+x.Rise.Step)*100)/100, minShare); next.Share > x.Rise.Target-x.Rise.Step/2 {
 		next.Share, next.Rise = x.Rise.Target, nil
-		next.Baseline = next.baselineWith(w.o.Naming.View(k), false)
+		next.Baseline = next.baselineWith(m.o.Naming.View(k), false)
 	}
 	return &next, &audit.Act{User: d.Author, Job: "split", ID: fmt.Sprint("split ", k, since), TimedStep: true}
 }

@@ -122,7 +122,7 @@ func addressOf(in *naming.Instance) naming.At {
 
 // overrideAfterStep returns the target's override after a step. Step 0 is the state before the
 // plan.
-func (t *Target) settingAt(step, steps int) Setting {
+func (t *Target) overrideAfterStep(step, steps int) Setting {
 	const precision = 1e4
 	weight := math.Round((t.From+(t.To-t.From)*float64(step)/float64(steps))*precision) / precision
 	switch {
@@ -142,7 +142,7 @@ func (t *Target) settingAt(step, steps int) Setting {
 // ownsOverride reports whether o is the override of the recorded step or of the next step, which a
 // leader may have written just before it crashed.
 func (p Plan) ownsOverride(t *Target, o *naming.Overlay) bool {
-	return !t.Released && (t.settingAt(p.Step, p.Steps).matches(o) || t.settingAt(p.Step+1, p.Steps).matches(o))
+	return !t.Released && (t.overrideAfterStep(p.Step, p.Steps).matches(o) || t.overrideAfterStep(p.Step+1, p.Steps).matches(o))
 }
 
 func isServing(in *naming.Instance) bool { return in.Healthy && in.Enabled && in.Weight > 0 }
@@ -160,18 +160,18 @@ func drainingInstances(plans []Plan) map[naming.At]bool {
 	return all
 }
 
-// holdReason returns the reason why the next step is unsafe, or "" if it is safe. The plans
+// pauseReason returns the reason why the next step is unsafe, or "" if it is safe. The plans
 // argument lists all plans of the service, including p.
-func (p Plan) holdReason(v *naming.View, plans []Plan) string {
-	own, leaving, named := p.activeTargets(), drainingInstances(plans), matcher(p.Instances)
+func (p Plan) pauseReason(v *naming.View, plans []Plan) string {
+	own, draining, named := p.activeTargets(), drainingInstances(plans), selectorMatcher(p.Instances)
 	var healthy, unhealthy, serving bool
 	for _, in := range v.Instances {
 		t := own[addressOf(in)]
 		rises := t != nil && t.Up && (p.Step == 0 || in.Enabled && in.Weight > 0)
 		// A target may have restarted at another address.
-		rises = rises || t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && isServing(in) && !leaving[addressOf(in)]
+		rises = rises || t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && isServing(in) && !draining[addressOf(in)]
 		healthy, unhealthy = healthy || rises && in.Healthy, unhealthy || rises && !in.Healthy
-		serving = serving || isServing(in) && !leaving[addressOf(in)]
+		serving = serving || isServing(in) && !draining[addressOf(in)]
 	}
 	switch {
 	case p.Force:

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	maxSteps    = 20
-	maxSeconds  = 86_400
-	maxSelector = 4096 // bytes
-	minWeight   = 0.01 // the same as in Nacos
+	maxSteps         = 20
+	maxSeconds       = 86_400
+	maxSelectorBytes = 4096 // bytes
+	minWeight        = 0.01 // the same as in Nacos
 )
 
 // Request specifies a rollout plan.
@@ -45,8 +45,8 @@ func (r *Request) validate() error {
 		return service.Errorf(service.BadParam, "kind must be ramp, drain, swap or zone")
 	case min(r.Seconds, r.Timeout, r.Grace) < 0 || max(r.Seconds, r.Timeout, r.Grace) > maxSeconds:
 		return service.Errorf(service.BadParam, "seconds, timeout and grace must be between 0 and %d", maxSeconds)
-	case len(r.Instances) > maxSelector || len(service.Items(r.Instances)) == 0:
-		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as 10.0.0.7:80, cluster=east or version=2", maxSelector)
+	case len(r.Instances) > maxSelectorBytes || len(service.Items(r.Instances)) == 0:
+		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as 10.0.0.7:80, cluster=east or version=2", maxSelectorBytes)
 	case r.Weight != 0 && (r.Weight < minWeight || naming.CheckWeight(r.Weight) != nil):
 		return service.Errorf(service.BadParam, "weight must be between %v and %v", minWeight, naming.MaxWeight)
 	}
@@ -68,25 +68,25 @@ func matchesTerm(term string, in *naming.Instance) bool {
 // selectInstances reports for each instance whether the request selects it. Every term must match
 // an instance, because in a swap a typo would drain instances that were meant to keep serving.
 func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
-	chosen := map[naming.At]bool{}
+	selected := map[naming.At]bool{}
 	for _, term := range service.Items(r.Instances) {
 		found := false
 		for _, in := range v.Instances {
 			at, match := addressOf(in), matchesTerm(strings.TrimSpace(term), in)
-			chosen[at], found = chosen[at] || match, found || match
+			selected[at], found = selected[at] || match, found || match
 		}
 		if !found {
 			return nil, service.Errorf(service.BadParam, "no instance of %s matches %q; select instances by ip:port, cluster=NAME or a metadata KEY=VALUE", v.Grouped, term)
 		}
 	}
-	return chosen, nil
+	return selected, nil
 }
 
 func (r *Request) buildTargets(n *naming.Service, v *naming.View) (all []Target, err error) {
-	chosen, err := r.selectInstances(v)
+	selected, err := r.selectInstances(v)
 	for i, in := range v.Instances {
-		named, first := chosen[addressOf(in)]
-		delete(chosen, addressOf(in)) // two connections may register the same address
+		named, first := selected[addressOf(in)]
+		delete(selected, addressOf(in)) // two connections may register the same address
 		up := named && (r.Kind == Ramp || r.Kind == Swap)
 		down := in.Enabled && r.Kind != Ramp && named == (r.Kind == Drain)
 		// Skip mirrored instances. They follow their originals, which are controlled by plans in

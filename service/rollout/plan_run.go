@@ -61,7 +61,7 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 		switch {
 		case !s.o.Naming.Ready() || s.o.Naming.Known(k) != nil:
 		case slices.ContainsFunc(*d.Value, Plan.isDue):
-			g.Go(func() error { return s.advanceAll(ctx, k) })
+			g.Go(func() error { return s.advancePlans(ctx, k) })
 		case !running && time.Since(time.UnixMilli(d.Modified)) > planTTL:
 			g.Go(func() error {
 				_, err := s.plans.Put(ctx, key, d.Revision, "", nil)
@@ -79,7 +79,7 @@ func (p Plan) isDue() bool {
 	return p.State == Confirming || p.isRunning() && time.Now().UnixMilli() >= p.Due
 }
 
-func (s *Service) advanceAll(ctx context.Context, k naming.Key) error {
+func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	d, err := s.plans.Latest(ctx, doctable.Ref{Key: k.Record()})
@@ -96,7 +96,7 @@ func (s *Service) advanceAll(ctx context.Context, k naming.Key) error {
 		case p.State == Undoing:
 			p.State, err = Undone, s.applyStep(ctx, k, p, 0, p.UndoneBy)
 		default:
-			if p.Held = p.holdReason(s.o.Naming.View(k), plans); p.Held == "" {
+			if p.Held = p.pauseReason(s.o.Naming.View(k), plans); p.Held == "" {
 				err = s.applyStep(ctx, k, p, p.Step+1, p.Author)
 				p.recordStep(d.Revision + 1)
 			}
@@ -129,7 +129,7 @@ func (p *Plan) recordStep(revision int64) {
 // checkAcks starts the grace period when all subscribers have acknowledged or the timeout has passed.
 func (s *Service) checkAcks(ctx context.Context, k naming.Key, p *Plan, d Delivery) {
 	if p.Delivery = d; d.Pending+d.SilentNodes == 0 || p.Timeout > 0 && time.Now().UnixMilli() >= p.Due {
-		p.allowForCache(s.callerCacheWarning(s.queryCallers(ctx, k))) // callers may have subscribed since the plan started
+		p.extendGraceForCache(s.callerCacheWarning(s.queryCallers(ctx, k))) // callers may have subscribed since the plan started
 		p.State, p.Due = Settling, unixMilliAfter(float64(p.Grace))
 	}
 }
@@ -145,7 +145,7 @@ func (s *Service) applyStep(ctx context.Context, k naming.Key, p *Plan, step int
 	ctx = audit.With(ctx, &audit.Act{User: author, Job: "plan " + strconv.FormatInt(p.ID, 10), ID: fmt.Sprint("plan ", p.Started, step == 0), NoUndo: true, TimedStep: true})
 	err := s.o.Naming.Steer(ctx, k, at, author, func(i int, o *naming.Overlay) bool {
 		t := &p.Targets[i]
-		next := t.settingAt(step, p.Steps)
+		next := t.overrideAfterStep(step, p.Steps)
 		if next.matches(o) {
 			return false
 		}

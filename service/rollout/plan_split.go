@@ -16,13 +16,13 @@ import (
 
 // prepareSplitUpdate records in a new plan how the plan will change the service's split. The
 // current split may be nil.
-func (p *Plan) prepareSplitUpdate(found *Split) error {
-	x := cmp.Or(found, &Split{})
+func (p *Plan) prepareSplitUpdate(current *Split) error {
+	x := cmp.Or(current, &Split{})
 	if p.Kind == Swap {
 		if x.hasCanary() && x.Plan == 0 {
 			return service.Errorf(service.Conflict, "cannot swap instances while a rollout controls the traffic of this service; promote the rollout to 100%% instead, or end it first").Keyed("split_stands")
 		}
-		p.Found = found
+		p.Found = current
 	}
 	switch {
 	case p.Kind == Ramp && x.Plan != 0:

@@ -22,7 +22,7 @@ func termsOf(selectors ...string) (terms []string) {
 // the front.
 func joinSelectors(selectors ...string) string {
 	all := strings.Join(termsOf(selectors...), ",")
-	for len(all) > maxSelector {
+	for len(all) > maxSelectorBytes {
 		_, all, _ = strings.Cut(all, ",")
 	}
 	return all
@@ -39,8 +39,8 @@ func matchEither(a, b func(*naming.Instance) bool) func(*naming.Instance) bool {
 	return func(in *naming.Instance) bool { return a(in) || b(in) }
 }
 
-// matcher returns a predicate for the instances that match any of the selectors.
-func matcher(selectors ...string) func(*naming.Instance) bool {
+// selectorMatcher returns a predicate for the instances that match any of the selectors.
+func selectorMatcher(selectors ...string) func(*naming.Instance) bool {
 	var labels []string
 	addresses := map[string]bool{}
 	for _, term := range termsOf(selectors...) {

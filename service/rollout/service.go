@@ -150,15 +150,15 @@ func (s *Service) addPlan(k naming.Key, plans []Plan, r Request, callers Callers
 		swapped := Split{Instances: p.Instances, Baseline: cmp.Or(p.Found, &Split{}).Baseline}
 		p.Baseline = swapped.baselineWith(v, s.o.Naming.Incomplete())
 	}
-	p.allowForCache(s.callerCacheWarning(callers))
+	p.extendGraceForCache(s.callerCacheWarning(callers))
 	plans = slices.Insert(plans, 0, p)
-	if p.hasTarget(false) && p.holdReason(v, plans) != "" { // only drains are rejected; a ramp can wait for its instances to become healthy
-		return nil, unsafeError()
+	if p.hasTarget(false) && p.pauseReason(v, plans) != "" { // only drains are rejected; a ramp can wait for its instances to become healthy
+		return nil, unsafePlanError()
 	}
 	return trimPlans(plans)
 }
 
-func unsafeError() error {
+func unsafePlanError() error {
 	return service.Errorf(service.BadParam, "the instances that would receive the traffic are missing or unhealthy; fix them, or set force=true").Keyed("plan_unsafe")
 }
 
@@ -201,7 +201,7 @@ func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, 
 		}
 		p.State, p.Held, p.Due, p.UndoneBy = Undoing, "", 0, author
 		if !force && s.undoCausesOutage(k, p, plans) {
-			return nil, unsafeError()
+			return nil, unsafePlanError()
 		}
 		undone = p
 		return plans, nil
@@ -215,9 +215,9 @@ func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, 
 // undoCausesOutage reports whether undoing p would remove the last serving instances, as it would
 // after a swap whose old instances were shut down.
 func (s *Service) undoCausesOutage(k naming.Key, p *Plan, plans []Plan) bool {
-	c, leaving := s.planChange(k, *p, 0), drainingInstances(plans)
+	c, draining := s.planChange(k, *p, 0), drainingInstances(plans)
 	return slices.ContainsFunc(c.before.Instances, isServing) &&
-		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return isServing(in) && !leaving[addressOf(in)] })
+		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return isServing(in) && !draining[addressOf(in)] })
 }
 
 // updatePlans calls edit with the latest plans and stores the result, unless it is nil. In a dry

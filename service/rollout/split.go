@@ -14,8 +14,8 @@ import (
 
 // The ways to stop a split: pause it, or roll it back. These are also the values of Split.Guard.
 const (
-	stopHold = "hold"
-	stopBack = "back"
+	stopPause    = "hold"
+	stopRollBack = "back"
 )
 
 const (
@@ -65,11 +65,11 @@ func validShare(share float64) bool { return share == 0 || share >= minShare && 
 
 func (x *Split) validate() error {
 	switch r := x.Rise; {
-	case len(termsOf(x.Instances, x.Enables)) == 0 || max(len(x.Instances), len(x.Others), len(x.Out), len(x.Enables), len(x.Baseline)) > maxSelector:
-		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelector)
+	case len(termsOf(x.Instances, x.Enables)) == 0 || max(len(x.Instances), len(x.Others), len(x.Out), len(x.Enables), len(x.Baseline)) > maxSelectorBytes:
+		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
 	case !validShare(x.Share), r != nil && !validShare(r.Target):
 		return service.Errorf(service.BadParam, "share must be 0 or a percentage between %v and 100", minShare)
-	case !slices.Contains([]string{"", stopHold, stopBack}, x.Guard):
+	case !slices.Contains([]string{"", stopPause, stopRollBack}, x.Guard):
 		return service.Errorf(service.BadParam, "guard must be none, hold or back")
 	case r != nil && (r.Target <= x.Share || r.Step < minShare || r.Every < 1 || r.Every > maxSeconds):
 		return service.Errorf(service.BadParam, "a gradual increase requires a target above the current percentage, steps of at least %v percent, and 1 to %d seconds between steps", minShare, maxSeconds)
@@ -83,14 +83,14 @@ func (x *Split) compile() *naming.Split {
 	if x == nil || x.validate() != nil {
 		return nil
 	}
-	c := &naming.Split{Share: x.Share, Enables: matcher(x.Instances, x.Others, x.Enables)}
+	c := &naming.Split{Share: x.Share, Enables: selectorMatcher(x.Instances, x.Others, x.Enables)}
 	if x.hasCanary() {
-		c.Chosen = matcher(x.Instances)
+		c.Chosen = selectorMatcher(x.Instances)
 	}
 	if x.Others != "" {
-		c.Others = matcher(x.Others)
+		c.Others = selectorMatcher(x.Others)
 	} else if x.Out != "" {
-		out := matcher(x.Out)
+		out := selectorMatcher(x.Out)
 		c.Others = func(in *naming.Instance) bool { return !out(in) }
 	}
 	if later := x.laterReleaseMatcher(); x.Share == fullShare && x.hasCanary() {
@@ -104,7 +104,7 @@ func (x *Split) compile() *naming.Split {
 func (x *Split) withStop(act, reason string) *Split {
 	next := *x
 	next.Rise, next.Stepped, next.Decided, next.Stopped = nil, 0, 0, &Stop{act, x.Share, reason}
-	if act == stopBack {
+	if act == stopRollBack {
 		next.Share = 0
 	}
 	return &next
@@ -126,7 +126,7 @@ func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Sp
 	if next.Guard == "none" {
 		next.Guard = ""
 	}
-	if err := r.setSelectors(&next, v, old.laterTerms(v)); err != nil {
+	if err := r.setSelectors(&next, v, old.laterReleaseSelector(v)); err != nil {
 		return nil, err
 	}
 	switch {
@@ -152,10 +152,10 @@ func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Sp
 
 // setSelectors sets the canary and stable selectors of x. The laterSelector argument selects the
 // releases that have taken over since x finished.
-func (r *SplitRequest) setSelectors(x *Split, v *naming.View, later string) error {
+func (r *SplitRequest) setSelectors(x *Split, v *naming.View, laterSelector string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
-	if max(len(instances), len(others)) > maxSelector || len(termsOf(instances)) == 0 {
-		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelector)
+	if max(len(instances), len(others)) > maxSelectorBytes || len(termsOf(instances)) == 0 {
+		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
 	}
 	instances, others = joinSelectors(instances), joinSelectors(others)
 	if !r.Force {
@@ -168,10 +168,10 @@ func (r *SplitRequest) setSelectors(x *Split, v *naming.View, later string) erro
 		switch former := subtractSelector(x.Instances, instances); {
 		case r.Others != nil:
 		case x.Share == fullShare: // the promoted version becomes the stable side, and older versions stay excluded
-			others = subtractSelector(joinSelectors(former, later), instances)
+			others = subtractSelector(joinSelectors(former, laterSelector), instances)
 		case x.Share == 0:
 			if x.Out = subtractSelector(joinSelectors(x.Out, former), instances); others != "" {
-				others = subtractSelector(joinSelectors(others, later), instances)
+				others = subtractSelector(joinSelectors(others, laterSelector), instances)
 			}
 		default: // the previous canary joins the stable side
 			if x.Enables = joinSelectors(x.Enables, former); others != "" {
@@ -252,7 +252,7 @@ func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
 		case old.Value.Rise == nil:
 			return old.Value, nil
 		}
-		return old.Value.withStop(stopHold, ""), nil
+		return old.Value.withStop(stopPause, ""), nil
 	})
 }
 
@@ -273,7 +273,7 @@ func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error
 		case old.Value.Share == 0 && old.Value.Rise == nil:
 			return old.Value, nil
 		}
-		return old.Value.withStop(stopBack, ""), nil
+		return old.Value.withStop(stopRollBack, ""), nil
 	})
 }
 

@@ -101,13 +101,13 @@ func sharesOf(all []*naming.Instance) []float64 {
 	return shares
 }
 
-func (s *Service) traffic(d doctable.Record[Split], v *naming.View, members bool) Traffic {
+func (s *Service) traffic(d doctable.Record[Split], v *naming.View, includeInstances bool) Traffic {
 	k, x := v.Key, cmp.Or(d.Value, &Split{})
 	t := Traffic{
 		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Split: d.Value, State: x.state(), Revision: d.Revision, Modified: d.Modified, Author: d.Author,
 		Chosen: Part{Name: x.Instances}, Others: Part{Name: x.Others}, Versions: []Part{}, Plans: []Plan{}, Warnings: x.warnings(v),
 	}
-	isChosen, served, versions := matcher(x.Instances), v.Served().Instances, map[string]*Part{}
+	isChosen, served, versions := selectorMatcher(x.Instances), v.Served().Instances, map[string]*Part{}
 	for i, share := range sharesOf(served) {
 		in, side := v.Instances[i], &t.Others
 		if isChosen(in) {
@@ -117,7 +117,7 @@ func (s *Service) traffic(d doctable.Record[Split], v *naming.View, members bool
 		version, _ := in.Metadata.Get(versionLabel)
 		versions[version] = cmp.Or(versions[version], &Part{Name: version})
 		versions[version].add(in, share)
-		if members && i < maxMembers {
+		if includeInstances && i < maxMembers {
 			t.Instances = append(t.Instances, Member{in.IP, in.Port, in.Cluster, side == &t.Chosen, in.Weight, listedWeight(served[i]), roundShare(share)})
 		}
 	}

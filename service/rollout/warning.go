@@ -16,9 +16,9 @@ const (
 	// callerCacheSeconds is the default of spring.cloud.loadbalancer.cache.ttl. That cache sits
 	// behind the Nacos SDK, so it still holds an instance after the SDK has acknowledged the
 	// instance's removal.
-	cacheSeconds = 35
+	callerCacheSeconds = 35
 	// cacheGraceSeconds is the grace period that covers the cache and then the requests in flight.
-	cacheGrace = cacheSeconds + 10
+	cacheGraceSeconds = callerCacheSeconds + 10
 
 	maxNames      = 10 // the number of names that one warning lists
 	maxNameLength = 64
@@ -26,7 +26,7 @@ const (
 
 // formatNames sorts names and joins them with commas for a message. It removes duplicates and shows
 // at most maxNames names of maxNameLength characters each.
-func nameList(names []string) string {
+func formatNames(names []string) string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	var shown []string
 	for _, name := range names[:min(len(names), maxNames)] {
@@ -40,7 +40,7 @@ func nameList(names []string) string {
 
 func formatShare(share float64) string { return strconv.FormatFloat(roundShare(share), 'f', -1, 64) }
 
-func instanceCount(n int) string {
+func formatInstanceCount(n int) string {
 	if n == 1 {
 		return "1 instance"
 	}
@@ -70,14 +70,14 @@ func (s *Service) callerCacheWarning(callers Callers) *service.Warning {
 	if len(apps) == 0 && !s.isIncomplete(callers) {
 		return nil
 	}
-	names, who := nameList(slices.DeleteFunc(apps, func(app string) bool { return app == "" })), "callers"
+	names, subject := formatNames(slices.DeleteFunc(apps, func(app string) bool { return app == "" })), "callers"
 	if names != "" {
-		who += " (" + names + ")"
+		subject += " (" + names + ")"
 	}
 	return &service.Warning{
 		Key:     "caller_cache",
-		Message: fmt.Sprintf("%s may use Spring Cloud LoadBalancer, whose cache keeps sending calls to a removed instance for up to %d seconds", who, cacheSeconds),
-		Params:  map[string]string{"seconds": strconv.Itoa(cacheSeconds), "apps": names},
+		Message: fmt.Sprintf("%s may use Spring Cloud LoadBalancer, whose cache keeps sending calls to a removed instance for up to %d seconds", subject, callerCacheSeconds),
+		Params:  map[string]string{"seconds": strconv.Itoa(callerCacheSeconds), "apps": names},
 	}
 }
 
@@ -88,15 +88,15 @@ func (s *Service) isIncomplete(callers Callers) bool {
 
 // extendGraceForCache extends the grace period of a draining plan, unless the user has set it, and
 // records the warning from callerCacheWarning, which may be nil.
-func (p *Plan) allowForCache(cache *service.Warning) {
+func (p *Plan) extendGraceForCache(cache *service.Warning) {
 	if cache == nil || !p.hasTarget(false) {
 		return
 	}
 	if p.AutoGrace {
-		p.Grace = max(p.Grace, cacheGrace)
+		p.Grace = max(p.Grace, cacheGraceSeconds)
 	}
 	w := *cache
-	if p.Grace > cacheSeconds {
+	if p.Grace > callerCacheSeconds {
 		w.Message += fmt.Sprintf("; the drain waits %d seconds", p.Grace)
 	} else {
 		w.Message += fmt.Sprintf("; with grace=%d, calls can still arrive after the drain is done, so omit grace or increase it", p.Grace)
@@ -116,7 +116,7 @@ func (x *Split) warnings(v *naming.View) []service.Warning {
 // countExcluded returns the number of instances that get traffic, and the number that could serve but
 // get none. The latter omits the selected and the rolled-back instances.
 func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
-	intended := matcher(x.Instances, x.Out)
+	intended := selectorMatcher(x.Instances, x.Out)
 	for i, served := range v.Served().Instances {
 		if in := v.Instances[i]; isServing(served) {
 			serving++
@@ -145,7 +145,7 @@ func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
 	}
 	return &service.Warning{
 		Key:     "rollout_excludes_instances",
-		Message: "the rollout withholds all traffic from " + instanceCount(count) + " that could serve; stop an old version, and start a rollout for a new version or end this rollout",
+		Message: "the rollout withholds all traffic from " + formatInstanceCount(count) + " that could serve; stop an old version, and start a rollout for a new version or end this rollout",
 		Params:  map[string]string{"count": strconv.Itoa(count)},
 	}
 }
@@ -158,7 +158,7 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 	if compiled == nil {
 		return nil
 	}
-	type sum struct{ chosen, all float64 }
+	type sum struct{ selected, all float64 }
 	overall := 0.0
 	clusters := map[string]sum{}
 	for i, share := range sharesOf(served) {
@@ -168,18 +168,18 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 		}
 		c := clusters[in.Cluster]
 		if c.all += share; compiled.Chosen(in) {
-			c.chosen, overall = c.chosen+share, overall+share
+			c.selected, overall = c.selected+share, overall+share
 		}
 		clusters[in.Cluster] = c
 	}
 	// In a cluster that gets no traffic, a lookup by cluster name ignores the rollout.
 	maps.DeleteFunc(clusters, func(_ string, c sum) bool {
-		return c.all > 0 && math.Abs(fullShare*c.chosen/c.all-overall) <= tolerance
+		return c.all > 0 && math.Abs(fullShare*c.selected/c.all-overall) <= tolerance
 	})
 	if len(clusters) == 0 {
 		return nil
 	}
-	names := nameList(slices.Collect(maps.Keys(clusters)))
+	names := formatNames(slices.Collect(maps.Keys(clusters)))
 	return &service.Warning{
 		Key:     "cluster_affinity",
 		Message: "the percentage does not hold for callers that stay in their own cluster (" + names + "), as Spring Cloud Alibaba's load balancer does; run both versions in every cluster",
@@ -194,7 +194,7 @@ func (c trafficChange) rolledBackWarning() *service.Warning {
 	if c.old.hasCanary() && c.next.hasCanary() && c.old.Stopped == nil && c.old.Instances == c.next.Instances {
 		selector = c.old.Out // a rollout that starts at 0% is not rolled back
 	}
-	rolledBack, listed := matcher(selector), map[naming.At]bool{}
+	rolledBack, listed := selectorMatcher(selector), map[naming.At]bool{}
 	for _, in := range c.before.Served().Instances {
 		listed[addressOf(in)] = listedWeight(in) > 0
 	}
@@ -213,7 +213,7 @@ func (c trafficChange) rolledBackWarning() *service.Warning {
 	}
 	return &service.Warning{
 		Key:     "rolled_back_gets_traffic",
-		Message: instanceCount(count) + " of a rolled-back version would get " + amount,
+		Message: formatInstanceCount(count) + " of a rolled-back version would get " + amount,
 		Params:  map[string]string{"instances": strconv.Itoa(count), "share": formatShare(total)},
 	}
 }

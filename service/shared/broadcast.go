@@ -32,9 +32,9 @@ type peerQueue struct {
 
 // broadcast reports this node's writes to all peers until ctx is canceled.
 func (f *Follower) broadcast(ctx context.Context) {
-	t := broadcaster{f: f, queues: map[string]*peerQueue{}}
-	defer t.group.Wait()
-	defer t.stopExcept(nil)
+	b := broadcaster{follower: f, queues: map[string]*peerQueue{}}
+	defer b.group.Wait()
+	defer b.stopExcept(nil)
 	for {
 		select {
 		case <-ctx.Done():
@@ -45,58 +45,58 @@ func (f *Follower) broadcast(ctx context.Context) {
 		if c.isEmpty() {
 			continue
 		}
-		for _, l := range t.syncPeers(ctx) {
-			l.pending.add(&c)
-			wake(l.ready)
+		for _, queue := range b.syncPeers(ctx) {
+			queue.pending.add(&c)
+			wake(queue.ready)
 		}
 	}
 }
 
 // broadcaster holds a queue for each peer. It is used by a single goroutine.
 type broadcaster struct {
-	f      *Follower
-	queues map[string]*peerQueue
-	group  sync.WaitGroup // tracks the queues' goroutines
+	follower *Follower
+	queues   map[string]*peerQueue
+	group    sync.WaitGroup // tracks the queues' goroutines
 }
 
 // syncPeers returns a queue for each current peer. Each queue has its own goroutine, so that an
 // unresponsive peer does not delay the others.
-func (t *broadcaster) syncPeers(ctx context.Context) map[string]*peerQueue {
-	peers := t.f.o.Peers()
-	t.stopExcept(peers)
+func (b *broadcaster) syncPeers(ctx context.Context) map[string]*peerQueue {
+	peers := b.follower.o.Peers()
+	b.stopExcept(peers)
 	for _, addr := range peers {
-		if t.queues[addr] != nil {
+		if b.queues[addr] != nil {
 			continue
 		}
 		peerCtx, stop := context.WithCancel(ctx)
-		l := &peerQueue{ready: make(chan struct{}, 1), stop: stop}
-		t.queues[addr] = l
-		t.group.Go(func() { t.f.sendReports(peerCtx, addr, l) })
+		queue := &peerQueue{ready: make(chan struct{}, 1), stop: stop}
+		b.queues[addr] = queue
+		b.group.Go(func() { b.follower.sendReports(peerCtx, addr, queue) })
 	}
-	return t.queues
+	return b.queues
 }
 
 // stopExcept stops the queue of every peer whose address is not in currentPeers.
-func (t *broadcaster) stopExcept(keep []string) {
-	for addr, l := range t.queues {
-		if !slices.Contains(keep, addr) {
-			l.stop()
-			delete(t.queues, addr)
+func (b *broadcaster) stopExcept(currentPeers []string) {
+	for addr, queue := range b.queues {
+		if !slices.Contains(currentPeers, addr) {
+			queue.stop()
+			delete(b.queues, addr)
 		}
 	}
 }
 
 // sendReports sends queued changes to one peer until ctx is canceled. Each call carries all changes
 // that have accumulated.
-func (f *Follower) sendReports(ctx context.Context, addr string, l *peerQueue) {
+func (f *Follower) sendReports(ctx context.Context, addr string, queue *peerQueue) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-l.ready:
+		case <-queue.ready:
 		}
 		call, cancel := context.WithTimeout(ctx, reportTimeout)
-		_, err := peer.Call[changeReport, struct{}](call, f.o.Peer, addr, rpcChanged, l.pending.drain())
+		_, err := peer.Call[changeReport, struct{}](call, f.o.Peer, addr, rpcChanged, queue.pending.drain())
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			f.stats.failedReports.Add(1)

@@ -22,38 +22,38 @@ func (c *changeReport) isEmpty() bool { return len(c.Configs) == 0 && !c.Users &
 
 // changeBuffer accumulates changes until they are drained. Its zero value is ready to use.
 type changeBuffer struct {
-	mu    sync.Mutex // guards the following fields
-	keys  map[config.Key]bool
-	users bool
-	all   bool
+	mu           sync.Mutex // guards the following fields
+	keys         map[config.Key]bool
+	usersChanged bool
+	overflowed   bool
 }
 
-func (n *changeBuffer) add(c *changeReport) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.users = n.users || c.Users
-	n.all = n.all || c.All
-	if n.keys == nil {
-		n.keys = map[config.Key]bool{}
+func (b *changeBuffer) add(c *changeReport) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.usersChanged = b.usersChanged || c.Users
+	b.overflowed = b.overflowed || c.All
+	if b.keys == nil {
+		b.keys = map[config.Key]bool{}
 	}
 	for _, k := range c.Configs {
-		n.keys[k] = true
+		b.keys[k] = true
 	}
-	if len(n.keys) > maxBufferedKeys {
-		n.all = true
+	if len(b.keys) > maxBufferedKeys {
+		b.overflowed = true
 	}
-	if n.all {
-		clear(n.keys)
+	if b.overflowed {
+		clear(b.keys)
 	}
 }
 
-func (n *changeBuffer) drain() changeReport {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	c := changeReport{Users: n.users, All: n.all}
-	for k := range n.keys {
+func (b *changeBuffer) drain() changeReport {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	c := changeReport{Users: b.usersChanged, All: b.overflowed}
+	for k := range b.keys {
 		c.Configs = append(c.Configs, k)
 	}
-	n.keys, n.users, n.all = nil, false, false
+	b.keys, b.usersChanged, b.overflowed = nil, false, false
 	return c
 }

@@ -128,11 +128,11 @@ func (f *Follower) scanModified(ctx context.Context, since time.Time) error {
 // historyTail follows the end of the config history. It does not rely on timestamps: a row is new
 // if its ID has not been seen before.
 type historyTail struct {
-	db         *persistence.DB
-	started    bool
-	from       int64          // no new row can appear at or below this ID
-	seen       map[int64]bool // the IDs greater than lowWatermark that have been read
-	watermarks []watermark    // the highest ID at each recent poll, oldest first
+	db           *persistence.DB
+	started      bool
+	lowWatermark int64          // no new row can appear at or below this ID
+	seen         map[int64]bool // the IDs greater than lowWatermark that have been read
+	watermarks   []watermark    // the highest ID at each recent poll, oldest first
 }
 
 // watermark is the highest history row ID at a point in time.
@@ -144,15 +144,15 @@ type watermark struct {
 // readNew returns the distinct configs that have new history rows. It sets compareAll if every
 // config must be compared instead. That happens if there are too many rows, and on the first call,
 // because a write may have occurred since the cache was loaded.
-func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config.Key, all bool, err error) {
+func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config.Key, compareAll bool, err error) {
 	if !t.started {
-		if t.from, err = t.db.LastHistory(ctx); err != nil {
+		if t.lowWatermark, err = t.db.LastHistory(ctx); err != nil {
 			return nil, false, err
 		}
 		t.started, t.seen, t.watermarks = true, map[int64]bool{}, nil
 		return nil, true, nil
 	}
-	rows, err := t.db.HistorySince(ctx, t.from, maxHistoryRows)
+	rows, err := t.db.HistorySince(ctx, t.lowWatermark, maxHistoryRows)
 	if err != nil {
 		return nil, false, err
 	}
@@ -161,7 +161,7 @@ func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config
 		return nil, true, nil
 	}
 	fresh := map[config.Key]bool{}
-	last := t.from
+	last := t.lowWatermark
 	for _, r := range rows {
 		last = max(last, r.NID)
 		if !t.seen[r.NID] {
@@ -180,10 +180,10 @@ func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config
 // advance moves t.lowWatermark past the rows that were seen at least commitWindow ago.
 func (t *historyTail) advance(now time.Time) {
 	for len(t.watermarks) > 0 && now.Sub(t.watermarks[0].at) >= commitWindow {
-		t.from, t.watermarks = t.watermarks[0].nid, t.watermarks[1:]
+		t.lowWatermark, t.watermarks = t.watermarks[0].nid, t.watermarks[1:]
 	}
 	for nid := range t.seen {
-		if nid <= t.from {
+		if nid <= t.lowWatermark {
 			delete(t.seen, nid)
 		}
 	}

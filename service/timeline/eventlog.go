@@ -205,34 +205,34 @@ func (l *eventLog) eventsSince(remote versionVector) eventBatch {
 	if len(local) == 0 {
 		return eventBatch{}
 	}
-	all := l.find(func(e *Event) bool {
+	events := l.find(func(e *Event) bool {
 		run, n := e.position()
 		return n > remote[run] && n <= local[run]
 	})
-	slices.SortFunc(all, func(a, b *Event) int {
+	slices.SortFunc(events, func(a, b *Event) int {
 		runA, numberA := a.position()
 		runB, numberB := b.position()
 		return cmp.Or(strings.Compare(runA, runB), cmp.Compare(numberA, numberB))
 	})
 	size := 0
-	for i, e := range all {
+	for i, e := range events {
 		if size += e.size; size > maxFetchBytes && i > 0 {
-			return eventBatch{Events: all[:i]}
+			return eventBatch{Events: events[:i]}
 		}
 	}
-	return eventBatch{all, local}
+	return eventBatch{events, local}
 }
 
 // mergeBatch adds the events that the log does not have yet, and returns them.
-func (l *eventLog) mergeBatch(n eventBatch) (added []*Event) {
+func (l *eventLog) mergeBatch(batch eventBatch) (added []*Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range n.Events {
+	for _, e := range batch.Events {
 		if run, number := e.position(); number > l.versions[run] && l.insert(e) {
 			added = append(added, e)
 		}
 	}
-	for run, number := range n.Have {
+	for run, number := range batch.Have {
 		l.versions[run] = max(l.versions[run], number)
 	}
 	return added

@@ -152,11 +152,11 @@ func (f *feed) readRows(ctx context.Context, p *feedPosition) ([]*Event, error) 
 // readRanges reads up to about feedMaxRows rows, newest first. It also returns the ranges that had
 // no rows or were not read. The readPage function returns the newest rows whose IDs are less than
 // its first argument.
-func readRanges(ranges []rowRange, page func(before int64, limit int) ([]config.HistoryRow, error)) (rows []config.HistoryRow, gaps []rowRange, _ error) {
+func readRanges(ranges []rowRange, readPage func(before int64, limit int) ([]config.HistoryRow, error)) (rows []config.HistoryRow, gaps []rowRange, _ error) {
 	for _, r := range ranges {
 		missed := cmp.Or(r.Missed, time.Now().UnixMilli())
 		for r.Before-r.After > 1 && len(rows) < feedMaxRows {
-			found, err := page(r.Before, int(min(r.Before-r.After-1, config.MaxHistoryPage)))
+			found, err := readPage(r.Before, int(min(r.Before-r.After-1, config.MaxHistoryPage)))
 			if err != nil {
 				return nil, nil, err
 			}

@@ -51,7 +51,7 @@ func changeKind(e *Event) string {
 // events that the team has permission to read.
 func (f *feed) isSubscribed(r *alarm.Receiver, e *Event) bool {
 	if e.Subject.Kind == "draft" { // only the decisions of users, not the progress of applying the request
-		if action, _ := describe(e); action == e.Action {
+		if action, _ := describeAction(e); action == e.Action {
 			return false
 		}
 	}
@@ -64,9 +64,9 @@ func (f *feed) isSubscribed(r *alarm.Receiver, e *Event) bool {
 
 // operation groups the events that one request or job caused, of one kind and in one namespace.
 type operation struct {
-	events []*Event
-	set    *Event // the change set that wrote the events, if any
-	action string // overrides the action that the events imply
+	events    []*Event
+	changeSet *Event // the change set that wrote the events, if any
+	action    string // overrides the action that the events imply
 }
 
 // operationKey identifies an operation. The config history does not record requests, but the rows of a
@@ -96,14 +96,14 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 		if e.Subject.Kind == kindChangeSet || !f.isSubscribed(r, e) {
 			continue
 		}
-		if op := published[e.Subject.configKey()]; op != nil && f.promotes(ctx, op, e) {
+		if op := published[e.Subject.configKey()]; op != nil && f.isPromotion(ctx, op, e) {
 			op.action = "rollout-promote"
 			delete(published, e.Subject.configKey())
 			continue
 		}
 		key := operationKeyOf(e, sets[e])
 		if byKey[key] == nil {
-			byKey[key] = &operation{set: sets[e]}
+			byKey[key] = &operation{changeSet: sets[e]}
 			operations = append(operations, byKey[key])
 		}
 		op := byKey[key]
@@ -119,8 +119,8 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 	return changes
 }
 
-// promotes reports whether e removes a rollout whose content op has just published to all clients.
-func (f *feed) promotes(ctx context.Context, op *operation, e *Event) bool {
+// isPromotion reports whether e removes a rollout whose content op has just published to all clients.
+func (f *feed) isPromotion(ctx context.Context, op *operation, e *Event) bool {
 	publish := op.events[0]
 	if e.Release == "" || e.Subject.Part == "" || e.Action != actionDelete || len(op.events) > 1 || publish.User != e.User {
 		return false
@@ -170,7 +170,7 @@ func (op *operation) change() alarm.Change {
 		ID: first.ID, At: first.At, Kind: changeKind(first), Namespace: first.Subject.Namespace,
 		User: first.User, Address: first.Address, Approver: first.Approver, Note: first.Note,
 	}
-	c.Action, c.Percent = describe(first)
+	c.Action, c.Percent = describeAction(first)
 	listed := map[Subject]bool{}
 	for _, e := range op.events {
 		if stable := (Subject{Subject: e.Subject.Subject}); listed[e.Subject] || e.Release != "" && listed[stable] {
@@ -178,15 +178,15 @@ func (op *operation) change() alarm.Change {
 		}
 		listed[e.Subject] = true
 		c.Subjects = append(c.Subjects, alarm.ChangeSubject{Subject: e.Subject.Subject, Part: e.Subject.Part})
-		if action, _ := describe(e); action != c.Action {
+		if action, _ := describeAction(e); action != c.Action {
 			c.Action = actionUpdate
 		}
 	}
 	if c.Count = len(c.Subjects); c.Count > 1 {
 		c.Percent = nil
 	}
-	if op.set != nil && slices.Contains([]string{"import", "clone", "apply", "replace", "copy", "restore", "promote", "undo"}, op.set.Subject.Name) {
-		c.Action = op.set.Subject.Name
+	if op.changeSet != nil && slices.Contains([]string{"import", "clone", "apply", "replace", "copy", "restore", "promote", "undo"}, op.changeSet.Subject.Name) {
+		c.Action = op.changeSet.Subject.Name
 	}
 	c.Action, c.Link = cmp.Or(op.action, c.Action), op.consoleLink()
 	return c
@@ -194,7 +194,7 @@ func (op *operation) change() alarm.Change {
 
 // consoleLink returns the console route that shows the operation with its diff expanded.
 func (op *operation) consoleLink() string {
-	head := cmp.Or(op.set, op.events[len(op.events)-1])
+	head := cmp.Or(op.changeSet, op.events[len(op.events)-1])
 	q := url.Values{
 		"open": {head.ID},
 		"from": {strconv.FormatInt(min(op.events[0].At, head.At)-timeRounding, 10)},
@@ -209,8 +209,8 @@ func (op *operation) consoleLink() string {
 	return "/changes?" + strings.ReplaceAll(q.Encode(), "+", "%20")
 }
 
-// describe returns the action of an event and, for a service rollout, the percentage of its new version.
-func describe(e *Event) (action string, percent *float64) {
+// describeAction returns the action of an event and, for a service rollout, the percentage of its new version.
+func describeAction(e *Event) (action string, percent *float64) {
 	var before, after struct {
 		State   string
 		Enabled bool

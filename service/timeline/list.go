@@ -63,11 +63,11 @@ func (q *Query) includesKind(kind string) bool {
 }
 
 func (q *Query) matches(e *Event) bool {
-	is := func(want, have string) bool { return want == "" || want == have }
+	matchesFilter := func(want, have string) bool { return want == "" || want == have }
 	x, at := &e.Subject, time.UnixMilli(e.At)
-	named := is(q.Group, x.Group) && is(q.Name, x.Name)
-	inNamespace := is(q.Namespace, x.Namespace) || slices.Contains(affectedNamespaces(e), q.Namespace)
-	return named && inNamespace && is(q.User, e.User) && q.includesKind(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
+	named := matchesFilter(q.Group, x.Group) && matchesFilter(q.Name, x.Name)
+	inNamespace := matchesFilter(q.Namespace, x.Namespace) || slices.Contains(affectedNamespaces(e), q.Namespace)
+	return named && inNamespace && matchesFilter(q.User, e.User) && q.includesKind(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
 }
 
 // canView reports whether a user may see an event. For a change set, the user must be able to read
@@ -101,16 +101,16 @@ func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page,
 		return Page{}, err
 	}
 	p := Page{Items: []*Event{}, Nodes: s.fetchFromPeers(ctx)}
-	logged := s.log.find(func(e *Event) bool { return newestFirst(&Event{At: from.at, ID: from.id}, e) < 0 && q.matches(e) })
-	logged = slices.DeleteFunc(logged, func(e *Event) bool { return !s.canView(viewer, e) || q.probesRole(e, viewer) })
-	slices.SortFunc(logged, newestFirst)
+	logEvents := s.log.find(func(e *Event) bool { return newestFirst(&Event{At: from.at, ID: from.id}, e) < 0 && q.matches(e) })
+	logEvents = slices.DeleteFunc(logEvents, func(e *Event) bool { return !s.canView(viewer, e) || q.probesRole(e, viewer) })
+	slices.SortFunc(logEvents, newestFirst)
 	h, err := s.scanConfigHistory(ctx, q, from.nid, viewer)
 	if err != nil {
 		p.Lacks = service.Text(err)
 	}
 	for len(p.Items) < q.Limit {
-		if len(logged) > 0 && logged[0].At >= h.nextTime() {
-			p.Items, from.at, from.id, logged = append(p.Items, s.listEntry(logged[0], viewer)), logged[0].At, logged[0].ID, logged[1:]
+		if len(logEvents) > 0 && logEvents[0].At >= h.nextTime() {
+			p.Items, from.at, from.id, logEvents = append(p.Items, s.listEntry(logEvents[0], viewer)), logEvents[0].At, logEvents[0].ID, logEvents[1:]
 		} else if len(h.events) > 0 {
 			from.nid, _ = strconv.ParseInt(h.events[0].Release, 10, 64)
 			p.Items, h.events = append(p.Items, h.events[0]), h.events[1:]
@@ -121,7 +121,7 @@ func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page,
 	if len(h.events) == 0 && h.resumeBefore != 0 {
 		from.nid = h.resumeBefore
 	}
-	if len(logged)+len(h.events) > 0 || h.resumeBefore != 0 {
+	if len(logEvents)+len(h.events) > 0 || h.resumeBefore != 0 {
 		p.Next = fmt.Sprintf("%d.%d.%s", from.nid, from.at, cmp.Or(from.id, "-"))
 	}
 	return p, nil
@@ -146,39 +146,39 @@ type historyScan struct {
 }
 
 // nextTime returns an upper bound for the time of the next config history event.
-func (w *historyScan) nextTime() int64 {
+func (h *historyScan) nextTime() int64 {
 	switch {
-	case len(w.events) > 0:
-		return w.events[0].At
-	case w.resumeBefore != 0:
-		return w.lastTime
+	case len(h.events) > 0:
+		return h.events[0].At
+	case h.resumeBefore != 0:
+		return h.lastTime
 	}
 	return math.MinInt64
 }
 
-func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64, viewer auth.Viewer) (w historyScan, _ error) {
+func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64, viewer auth.Viewer) (scan historyScan, _ error) {
 	if !q.includesKind(kindConfig) {
-		return w, nil
+		return scan, nil
 	}
 	f := config.HistoryFilter{Before: before, From: q.From, To: q.To}
 	if q.Namespace != "" {
 		f.Tenant = new(config.Namespace(q.Namespace))
 	}
-	var failure error
+	var promotedErr error
 	page, err := s.o.Config.FindReleases(historyContext(ctx, viewer), f, q.Limit, func(h *config.HistoryRow) bool {
 		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
 		e.Undoable = config.Revertible(h)
 		wanted := q.matches(e) && s.canView(viewer, e)
-		if w.lastTime = e.At; wanted {
-			if failure == nil {
-				e.Promoted, failure = s.o.Config.Promoted(ctx, h)
+		if scan.lastTime = e.At; wanted {
+			if promotedErr == nil {
+				e.Promoted, promotedErr = s.o.Config.Promoted(ctx, h)
 			}
-			w.events = append(w.events, e)
+			scan.events = append(scan.events, e)
 		}
 		return wanted
 	})
-	w.resumeBefore, _ = strconv.ParseInt(cmp.Or(page.Next, "0"), 10, 64)
-	return w, cmp.Or(err, failure)
+	scan.resumeBefore, _ = strconv.ParseInt(cmp.Or(page.Next, "0"), 10, 64)
+	return scan, cmp.Or(err, promotedErr)
 }
 
 // eventOf converts a config release to an event. The config history does not store the digest of

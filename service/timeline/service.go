@@ -98,11 +98,11 @@ func (s *Service) Close() error {
 func (s *Service) fetchFromPeers(ctx context.Context) (responses []peers.Answer) {
 	for more := true; more; {
 		more = false
-		responses = peers.Ask(ctx, s.o.Peers, rpcFetchEvents, s.log.cloneVersions(), func(n eventBatch) {
-			for _, e := range s.log.mergeBatch(n) {
+		responses = peers.Ask(ctx, s.o.Peers, rpcFetchEvents, s.log.cloneVersions(), func(batch eventBatch) {
+			for _, e := range s.log.mergeBatch(batch) {
 				s.o.Changed(e)
 			}
-			more = more || len(n.Events) > 0 && n.Have == nil
+			more = more || len(batch.Events) > 0 && batch.Have == nil
 		})
 	}
 	s.save()
@@ -224,7 +224,7 @@ func eventOfSet(c *config.Set) *Event {
 
 // operatorEvents returns the changes that operators made to a service's instances through this
 // node, as instance events, oldest first.
-func (s *Service) operatorEvents(k naming.Key) (all []naming.Happening) {
+func (s *Service) operatorEvents(k naming.Key) (events []naming.Happening) {
 	self := s.o.Peers.Self()
 	found := s.log.find(func(e *Event) bool {
 		return e.Subject.Kind == kindInstance && e.Action == actionUpdate && e.Node == self && e.Subject.serviceKey() == k
@@ -242,7 +242,7 @@ func (s *Service) operatorEvents(k naming.Key) (all []naming.Happening) {
 		if previous.Enabled != now.Enabled {
 			set.Enabled = &now.Enabled
 		}
-		all = append(all, naming.Happening{At: e.At, Kind: naming.Operated, Key: k, IP: at.IP, Port: at.Port, Cluster: at.Cluster, By: e.User, Set: &set})
+		events = append(events, naming.Happening{At: e.At, Kind: naming.Operated, Key: k, IP: at.IP, Port: at.Port, Cluster: at.Cluster, By: e.User, Set: &set})
 	}
-	return all
+	return events
 }

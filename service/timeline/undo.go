@@ -73,8 +73,8 @@ func (s *Service) selectEvents(ctx context.Context, u *Undoing) (configs, others
 	found := s.log.find(func(e *Event) bool { return slices.Contains(ids, e.ID) })
 	for _, id := range ids {
 		number, ok := strings.CutPrefix(id, configPrefix)
-		nid, notNumber := strconv.ParseInt(number, 10, 64)
-		if !ok || notNumber != nil {
+		nid, parseErr := strconv.ParseInt(number, 10, 64)
+		if !ok || parseErr != nil {
 			continue
 		}
 		switch r, m, err := s.o.Config.MadeBy(ctx, nid); {
@@ -130,15 +130,15 @@ func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) er
 
 // isUnchanged reports whether a subject is in the state that e left it in. If laterEvent is not
 // nil, it considers the state after laterEvent has been undone.
-func (s *Service) isUnchanged(ctx context.Context, e, later *Event) (bool, error) {
+func (s *Service) isUnchanged(ctx context.Context, e, laterEvent *Event) (bool, error) {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {
 	case x.Kind == kindZone: // a zone event holds only an excerpt of the zone
 		before, after, err := zoneExcerpts(e)
 		now, _ := s.o.Zones.Get(x.Name)
-		return later != nil || now.Has(before, after), err
-	case later != nil:
-		return bytes.Equal(later.Before, e.After), nil
+		return laterEvent != nil || now.Has(before, after), err
+	case laterEvent != nil:
+		return bytes.Equal(laterEvent.Before, e.After), nil
 	case t != nil:
 		return bytes.Equal(encode(t.Read(x.serviceKey().Record()).Value), e.After), nil
 	case s.kinds[x.Kind].read == nil:

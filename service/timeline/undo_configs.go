@@ -53,7 +53,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 
 // configChanges checks the caller's permissions, and returns the changes of events, newest first. A
 // change that was selected both by itself and with its change set appears once.
-func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event) (all []configChange, err error) {
+func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event) (changes []configChange, err error) {
 	edits := s.log.find(func(e *Event) bool { return e.Subject.Kind == kindConfigMetadata })
 	slices.SortFunc(edits, newestFirst)
 	for _, e := range events {
@@ -68,11 +68,11 @@ func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event
 				}
 			}
 			m.KeepDesc, m.KeepTags = editedSince(edits, newSubject(kindConfigMetadata, x.Namespace, x.Group, x.Name, ""), e.At)
-			all = append(all, configChange{x, m})
+			changes = append(changes, configChange{x, m})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b configChange) int { return cmp.Compare(b.made.NID, a.made.NID) })
-	return slices.CompactFunc(all, func(a, b configChange) bool { return a.made.NID != 0 && a.made.NID == b.made.NID }), nil
+	slices.SortStableFunc(changes, func(a, b configChange) int { return cmp.Compare(b.made.NID, a.made.NID) })
+	return slices.CompactFunc(changes, func(a, b configChange) bool { return a.made.NID != 0 && a.made.NID == b.made.NID }), nil
 }
 
 // editedSince reports whether the description and the tags of config x have changed since the Unix
@@ -97,12 +97,12 @@ func editedSince(edits []*Event, x Subject, at int64) (desc, tags bool) {
 
 func (s *Service) conflictError(x Subject, c *merge.ConflictError) error {
 	return service.Errorf(service.Conflict, "%s was modified again after this change, and %s, so nothing was written; include the later change in the undo, or edit the config", x, c.Reason).
-		Keyed("undo_conflict", "subject", x.String(), "line", strconv.Itoa(c.Current.From+1), "current", s.quote(c.Current), "restored", s.quote(c.Other))
+		Keyed("undo_conflict", "subject", x.String(), "line", strconv.Itoa(c.Current.From+1), "current", s.quoteExcerpt(c.Current), "restored", s.quoteExcerpt(c.Other))
 }
 
-// quote returns the first lines of an excerpt. Secrets are masked for every caller, because errors
+// quoteExcerpt returns the first lines of an excerpt. Secrets are masked for every caller, because errors
 // end up in terminals and logs.
-func (s *Service) quote(x merge.Excerpt) string {
+func (s *Service) quoteExcerpt(x merge.Excerpt) string {
 	from, to := lineOffset(x.Text, x.From), lineOffset(x.Text, min(x.To, x.From+maxConflictLines))
 	var secrets [][2]int
 	if s.o.Masker != nil {

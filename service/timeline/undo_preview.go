@@ -15,7 +15,7 @@ const kindRollout = "split"
 
 // previewReverts adds the effects of undoing events, which are not config changes, to the dry run
 // of ctx. As in a real undo, a rejected event is an error only if nothing was undone before it.
-func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Event, started bool) error {
+func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Event, anyUndone bool) error {
 	preview := service.DryRunOf(ctx)
 	for i, e := range events {
 		// The events of a zone each hold a part of it. For other subjects, the oldest event decides the result.
@@ -23,17 +23,17 @@ func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Even
 		if slices.ContainsFunc(events[:i], same) {
 			continue
 		}
-		net := *e
+		netChange := *e
 		for _, older := range events[i:] {
 			if same(older) {
-				net.Before = older.Before
+				netChange.Before = older.Before
 			}
 		}
-		if bytes.Equal(net.Before, net.After) {
+		if bytes.Equal(netChange.Before, netChange.After) {
 			continue
 		}
-		effect, err := s.effectOf(ctx, u, &net)
-		if err != nil && !started {
+		effect, err := s.effectOf(ctx, u, &netChange)
+		if err != nil && !anyUndone {
 			return err
 		}
 		if err != nil { // the checks ran against the current state, which the earlier steps would change
@@ -42,7 +42,7 @@ func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Even
 				Params: map[string]string{"reason": service.Text(err)},
 			})
 		}
-		started = true
+		anyUndone = true
 		if !slices.ContainsFunc(preview.Effects(), func(x service.Effect) bool { return x.Subject == effect.Subject && x.Kind == kindIntentions }) {
 			preview.Add(effect)
 		}
@@ -54,7 +54,7 @@ func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Even
 func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.Effect, error) {
 	x := &e.Subject
 	effect := service.Effect{
-		Subject: x.Subject, Part: x.Part, Action: actionOf(e.After, e.Before), Type: "json", Before: indented(e.After), After: indented(e.Before),
+		Subject: x.Subject, Part: x.Part, Action: actionOf(e.After, e.Before), Type: "json", Before: indentState(e.After), After: indentState(e.Before),
 	}
 	if x.Kind == kindRollout && s.o.Rollouts != nil {
 		traffic, err := s.o.Rollouts.PreviewRecord(ctx, x.serviceKey(), e.Before)
@@ -73,7 +73,7 @@ func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.E
 	return effect, nil
 }
 
-func indented(state json.RawMessage) *string {
+func indentState(state json.RawMessage) *string {
 	var b bytes.Buffer
 	if json.Indent(&b, state, "", "  ") != nil { // the subject does not exist
 		return nil

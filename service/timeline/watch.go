@@ -40,12 +40,12 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 		return write(ctx, op)
 	}
 	var annotation persistence.Annotation
-	writing := ctx
+	writeCtx := ctx
 	if !inConfigHistory(op) {
 		from.ID = s.log.reserveID()
-		annotation.Data, writing = encode(from), persistence.WithAnnotation(ctx, &annotation)
+		annotation.Data, writeCtx = encode(from), persistence.WithAnnotation(ctx, &annotation)
 	}
-	r, err := write(writing, op)
+	r, err := write(writeCtx, op)
 	if err != nil { // if the entry commits despite the error, the nodes record it when they apply it
 		return r, err
 	}
@@ -65,7 +65,7 @@ func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *ori
 	if from.Set != nil {
 		return fixedEvents(from.Set)
 	}
-	after := s.prepare(ctx, op)
+	after := s.prepareEvents(ctx, op)
 	if after == nil {
 		return nil
 	}
@@ -114,9 +114,9 @@ func encode[T any](v *T) json.RawMessage {
 	return b
 }
 
-// prepare reads the state that an op is about to change. It returns nil for an unknown op, in which
+// prepareEvents reads the state that an op is about to change. It returns nil for an unknown op, in which
 // case the request itself is recorded as the event.
-func (s *Service) prepare(ctx context.Context, op persistence.Op) eventsFunc {
+func (s *Service) prepareEvents(ctx context.Context, op persistence.Op) eventsFunc {
 	if inConfigHistory(op) {
 		return fixedEvents()
 	}
@@ -189,43 +189,43 @@ func (s *Service) prepareRecord(o *persistence.PutDocument) eventsFunc {
 }
 
 func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) eventsFunc {
-	of := func(kind string, k persistence.ServiceKey, part string) Subject {
+	subjectOf := func(kind string, k persistence.ServiceKey, part string) Subject {
 		return newSubject(kind, k.Namespace, k.Group, k.Name, part)
 	}
-	overlaid := func(k persistence.ServiceKey, rows []persistence.Overlay) (all []Subject) {
+	overlaySubjects := func(k persistence.ServiceKey, rows []persistence.Overlay) (all []Subject) {
 		for _, r := range rows {
-			all = append(all, of(kindInstance, k, formatInstancePart(r.Cluster, r.IP, r.Port)))
+			all = append(all, subjectOf(kindInstance, k, formatInstancePart(r.Cluster, r.IP, r.Port)))
 		}
 		return all
 	}
-	at := func(kind string, k persistence.ServiceKey, ip string, port uint16) (all []Subject) {
+	subjectsAt := func(kind string, k persistence.ServiceKey, ip string, port uint16) (all []Subject) {
 		for _, in := range s.o.Naming.View(naming.Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name}).Instances {
 			if in.IP == ip && in.Port == port {
-				all = append(all, of(kind, k, formatInstancePart(in.Cluster, ip, port)))
+				all = append(all, subjectOf(kind, k, formatInstancePart(in.Cluster, ip, port)))
 			}
 		}
 		return all
 	}
 	switch o := op.(type) {
 	case persistence.PutOverlays:
-		return s.trackChanges(ctx, overlaid(o.ServiceKey, o.Overlays)...)
+		return s.trackChanges(ctx, overlaySubjects(o.ServiceKey, o.Overlays)...)
 	case persistence.RemoveOverlays:
-		return s.trackChanges(ctx, overlaid(o.ServiceKey, o.Overlays)...)
+		return s.trackChanges(ctx, overlaySubjects(o.ServiceKey, o.Overlays)...)
 	case persistence.PutInstance:
-		return s.trackChanges(ctx, of(kindInstance, o.ServiceKey, formatInstancePart(o.Cluster, o.IP, o.Port)))
+		return s.trackChanges(ctx, subjectOf(kindInstance, o.ServiceKey, formatInstancePart(o.Cluster, o.IP, o.Port)))
 	case persistence.RemoveInstance:
-		return s.trackChanges(ctx, at(kindInstance, o.ServiceKey, o.IP, o.Port)...)
+		return s.trackChanges(ctx, subjectsAt(kindInstance, o.ServiceKey, o.IP, o.Port)...)
 	case persistence.SetHealth:
-		return s.trackChanges(ctx, at(kindHealth, o.ServiceKey, o.IP, o.Port)...)
+		return s.trackChanges(ctx, subjectsAt(kindHealth, o.ServiceKey, o.IP, o.Port)...)
 	case persistence.PutService:
-		return s.trackChanges(ctx, of(kindService, o.ServiceKey, ""))
+		return s.trackChanges(ctx, subjectOf(kindService, o.ServiceKey, ""))
 	case persistence.RemoveService:
 		if row, err := s.o.DB.ServiceRow(ctx, o.ServiceKey); row == nil && err == nil { // the service had no stored settings
-			return fixedEvents(&Event{Subject: of(kindService, o.ServiceKey, ""), Before: opaqueState()})
+			return fixedEvents(&Event{Subject: subjectOf(kindService, o.ServiceKey, ""), Before: opaqueState()})
 		}
-		return s.trackChanges(ctx, of(kindService, o.ServiceKey, ""))
+		return s.trackChanges(ctx, subjectOf(kindService, o.ServiceKey, ""))
 	case persistence.PutCluster:
-		return s.trackChanges(ctx, of(kindCluster, o.ServiceKey, o.Cluster.Cluster))
+		return s.trackChanges(ctx, subjectOf(kindCluster, o.ServiceKey, o.Cluster.Cluster))
 	case persistence.SetSwitch:
 		if x := newSubject(kindSwitch, "", "", listedSwitchName(o.Entry), ""); s.lookupSwitch(&x) != nil {
 			return s.trackChanges(ctx, x)
