@@ -16,8 +16,8 @@ import (
 // database it came from. Encrypted content stays encrypted.
 type Image struct{ DB *DB }
 
-// WriteImage writes a consistent backup image to a new file while writes continue. rows is the
-// database that holds configs: either embedded itself or the external database.
+// WriteImage writes a consistent backup image to a new file while writes continue. configDB is the
+// database that holds configs: either the embedded database itself or the external one.
 func WriteImage(ctx context.Context, path string, embedded, rows *DB) error {
 	if rows.external == nil {
 		return embedded.file.vacuumInto(path)
@@ -87,7 +87,8 @@ func (m Image) transact(fn func(*txn) error) error {
 	})
 }
 
-// DropShared deletes the rows that an external database holds when one is configured.
+// DropShared empties the image's shared tables, whose rows (configs, namespaces and accounts)
+// belong in the external database when one is configured.
 func (m Image) DropShared(ctx context.Context) error {
 	err := m.transact(func(tx *txn) error {
 		for _, table := range sharedTables() {

@@ -78,8 +78,8 @@ func (f *sqliteDB) copyAtSnapshot(ctx context.Context, path string, tx querier) 
 	return copyErr
 }
 
-// importSharedTables replaces the image's shared tables with those of an external database. has
-// lists that database's columns by table.
+// importSharedTables replaces the image's shared tables with those of an external database.
+// columnsByTable describes that database's schema.
 func (m Image) importSharedTables(ctx context.Context, from querier, has map[string][]string) error {
 	if err := m.DropShared(ctx); err != nil { // a migration leaves its source rows in the file
 		return err
@@ -251,8 +251,8 @@ func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
 	return to.querier().advanceSequences(ctx)
 }
 
-// loadTable inserts a table's rows, limited to the columns in has. If merge is set, existing rows
-// are preserved and the inserted rows get new IDs.
+// loadTable inserts a table's rows, limited to targetCols. If merge is set, existing rows are
+// preserved and the inserted rows get new IDs.
 func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, merge bool) error {
 	const maxStatementBytes = 256 << 10 // well below any max_allowed_packet
 	cols, err := m.querier().commonColumns(ctx, table, has)

@@ -22,7 +22,7 @@ type DB struct {
 	keyring          *seal.Keyring
 	observers        []observer
 	restoreObservers []func()
-	hooksFor         func(Op, []byte) Hooks // may be nil
+	hooksFor         func(Op, []byte) Hooks // set by ObserveAnnotated; may be nil
 
 	failures failureThrottle
 
@@ -35,7 +35,7 @@ type observer func(Op, Result)
 // Options configures an embedded database. The zero value is valid.
 type Options struct {
 	Log *slog.Logger // nil discards logs
-	// Replayed skips the fsync on each commit. Set it only if commits that a power failure loses
+	// Replayed disables the fsync on each commit. Set it only if commits that a power failure loses
 	// can be replayed, for example from the Raft log.
 	Replayed bool
 	// Keys encrypts content at rest. If it is nil, content is stored as plaintext.

@@ -10,8 +10,8 @@ import (
 // SourceState is the health of a database host at its last probe.
 type SourceState struct {
 	Host   string // "" for an SQLite file
-	Master bool   // the host is the primary, or the first choice during an outage
-	Down   error  // nil if it responds; a standby is down only while no other host accepts writes
+	Master bool   // the host is the primary; during an outage, set for the first host
+	Down   error  // the probe's error, or nil; set for a standby only if there is no primary
 	Addr   string // Host with its port
 }
 

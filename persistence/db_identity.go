@@ -24,7 +24,7 @@ const generationName = "generation"
 // replaced, for example by an empty one after a disk loss. A field is empty if the ID is unknown.
 type Identity struct {
 	Embedded string `json:"embedded"` // replicated by Raft and preserved by a restore; see DB.Generation
-	Rows     string `json:"rows"`     // ID of the database that holds configs; equals Embedded if there is no external one
+	Rows     string `json:"rows"`     // ID of the database that holds configs; Embedded if there is no external database
 }
 
 // Identity returns the database's random ID, creating it on first use. write applies ops to an

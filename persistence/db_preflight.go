@@ -11,8 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 )
 
-// Foreign reports whether the file at path is nonempty and lacks the SQLite header. Do not call it
-// while this process has the database open, because closing the file would release SQLite's locks.
+// Foreign reports whether the file at path is something other than an SQLite database: it is
+// nonempty and lacks the SQLite header. Do not call it while this process has the database open,
+// because closing the file would release SQLite's locks.
 func Foreign(path string) bool {
 	const magic = "SQLite format 3\x00"
 	f, err := os.Open(path) //nolint:gosec // the path comes from the settings

@@ -79,7 +79,7 @@ func (d *dialect) ignoreDuplicates(column string) string {
 // placeholder is the row limit.
 func (d *dialect) purgeHistorySQL(cond, order string) string {
 	rows := " FROM his_config_info WHERE " + cond + " ORDER BY " + order + " LIMIT ?"
-	if d == mysqlDialect { // MySQL allows no LIMIT in this subquery, and the others none in a DELETE
+	if d == mysqlDialect { // only MySQL allows LIMIT in a DELETE, and it forbids LIMIT in this subquery
 		return "DELETE" + rows
 	}
 	return "DELETE FROM his_config_info WHERE nid IN (SELECT nid" + rows + ")"

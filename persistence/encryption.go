@@ -13,7 +13,8 @@ func (k ConfigKey) associatedData() []byte {
 	return []byte(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID)
 }
 
-// seal returns content in its stored form, which is encrypted if encryption at rest is enabled.
+// encrypt returns content in its stored form, which is plaintext unless encryption at rest is
+// enabled.
 func (t *txn) seal(k ConfigKey, content string) (string, error) {
 	if t.keyring.Seals() {
 		return t.keyring.Seal(k.associatedData(), []byte(content))
@@ -25,7 +26,7 @@ func (t *txn) seal(k ConfigKey, content string) (string, error) {
 	return content, nil
 }
 
-// open decrypts stored content. Unencrypted content is returned unchanged.
+// decrypt returns the plaintext of stored content. Unencrypted content is returned unchanged.
 func (s querier) open(k ConfigKey, stored string) (string, error) {
 	if !strings.HasPrefix(stored, seal.Prefix) {
 		return stored, nil

@@ -112,7 +112,7 @@ func (d *DB) resealBatch(ctx context.Context, t *resealRows, done *Resealed) (mo
 // log: each node re-encrypts its own rows.
 type resealRows struct {
 	Table, ID string
-	After     int64
+	After     int64 // row ID at which the previous batch ended
 	Rows      []resealRow
 }
 
@@ -145,7 +145,8 @@ func needsResealCondition(ring *seal.Keyring) (cond string, args []any) {
 	return fmt.Sprintf(" AND substr(content, 1, %d) %s ?", len(prefix), operator), []any{prefix}
 }
 
-// read fills r.Rows with the next batch of re-encrypted rows, and reports whether more may remain.
+// readBatch fills r.Rows with the next batch of re-encrypted rows. It returns the last row ID that
+// it read, and whether more rows may remain.
 func (r *resealRows) read(ctx context.Context, s querier, failed func(error, ConfigKey)) (last int64, more bool, err error) {
 	cond, args := needsResealCondition(s.keyring)
 	q := fmt.Sprintf("SELECT %s, data_id, group_id, tenant_id, content FROM %s WHERE %s > ?%s ORDER BY %s LIMIT ?", r.ID, r.Table, r.ID, cond, r.ID)

@@ -44,14 +44,14 @@ type MySQLOptions struct {
 	// Mirror is the path of the read cache, a local file that serves reads during an outage. If it
 	// is empty, there is no read cache.
 	Mirror string
-	// OneGrayModel ignores the legacy beta and tag tables if config_info_gray exists. Otherwise,
-	// writes update both.
+	// OneGrayModel stores canary versions only in config_info_gray, if that table exists.
+	// Otherwise, writes also update the legacy beta and tag tables.
 	OneGrayModel bool
 	// Keys encrypts content at rest, including in the read cache. If it is nil, content is stored
 	// as plaintext.
 	Keys *seal.Keyring
-	// Foreign opens another server's database for reading, without creating tables or migrating
-	// rows.
+	// Foreign selects read-only mode, for another server's database: no tables are created and no
+	// rows are migrated.
 	Foreign bool
 	// Layout is "2" or "3", the Nacos version whose storage of the public namespace the database
 	// uses. With any other value the layout is detected, and opening fails if it is ambiguous.
@@ -63,7 +63,7 @@ type MySQLOptions struct {
 
 // Pool configures the connection pool of each database host. A zero field selects the default.
 type Pool struct {
-	Max      int
+	Max      int // maximum number of open connections
 	Idle     int
 	IdleTime time.Duration // how long a connection may stay idle
 	Lifetime time.Duration // maximum age of a connection
@@ -104,7 +104,7 @@ type dataSource struct {
 	probeErr  atomic.Pointer[error] // error of the last probe; nil if it succeeded
 
 	layoutSetting string      // the URL's pharosLayout parameter
-	readOnly      atomic.Bool // as of the last probe
+	readOnly      atomic.Bool // the host was read-only at the last probe
 }
 
 // primaryHost is the host in use, together with its schema layout.

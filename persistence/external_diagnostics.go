@@ -18,10 +18,10 @@ import (
 // Nacos did.
 type Doubts struct {
 	Mistaken bool          // an earlier version wrongly chose the Nacos 3 layout, which is still in use
-	Hidden   string        // configs whose row under Tenant is not served and differs from the served row
-	Tenant   string        // "" or "public"
+	Hidden   string        // names of configs whose row under Tenant is not served and differs from the served row
+	Tenant   string        // the tenant_id that is not served: "" or "public"
 	Zone     string        // UTC offset of the zone in use, if it differs from ExternalOptions.Zone
-	Ahead    time.Duration // how far the latest history row is in the future
+	Ahead    time.Duration // how far the latest history row is in the future; 0 if within 10 minutes
 }
 
 // Doubts diagnoses the layout and time zone of an external database. It returns the zero value for

@@ -193,7 +193,8 @@ func (s *dataSource) isReadOnly(ctx context.Context, pool gorm.ConnPool) (off bo
 // "on".
 func isSwitchedOn(value string) bool { return value != "0" && !strings.EqualFold(value, "OFF") }
 
-// ensureSchema creates the Nacos tables unless they exist. g must hold the schema lock.
+// ensureSchema creates the Nacos tables unless they exist. The connection g must hold the schema
+// lock.
 func (e *externalDB) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
 	if lay, hasTables, err := readLayout(ctx, g, s.loc); hasTables && err == nil || err != nil && !isSchemaPartial(ctx, g) {
 		return lay, err

@@ -18,7 +18,7 @@ import (
 type hostSetup struct {
 	*jdbc.Target
 
-	zone *zoneResolver // nil if the URL or the process determines the zone
+	zone *zoneResolver // nil if the URL specifies a time zone or the local zone is used
 
 	mu   sync.Mutex // guards the fields below; held during initialize
 	done bool

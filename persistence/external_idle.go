@@ -12,10 +12,12 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
+// idleLimitKey is the context key for a transaction's idle timeout.
+//
 // A node that loses power leaves its transactions open, and they keep their row locks until the
-// database notices, which can take hours. So each write transaction tells the database how long
-// it may be idle, and how long it may wait for a lock: otherwise the dead node's transactions
-// would get a contended lock one after the other.
+// database notices, which can take hours. Each write transaction therefore sets an idle timeout. It
+// also limits lock waits, or the dead node's transactions would acquire a contended lock one after
+// another.
 
 type idleLimitKey struct{}
 
@@ -121,8 +123,8 @@ func (t *mysqlTx) restore() {
 	}
 }
 
-// beginLimited begins a READ COMMITTED transaction with an idle limit. The settings are local to the
-// transaction, so that they also work through a connection pooler.
+// beginWithIdleLimit begins a READ COMMITTED transaction with an idle timeout. The settings are
+// local to the transaction, so that they also work through a connection pooler.
 func (c *postgresConn) beginLimited(ctx context.Context, seconds int) (driver.Tx, error) {
 	conn := c.Conn.Conn()
 	if conn.IsClosed() {

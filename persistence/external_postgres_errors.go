@@ -7,8 +7,8 @@ package persistence
 //nolint:gochecknoglobals // a table
 var sqlStates = map[string]errorInfo{
 	"23505": {class: classDuplicate}, // unique_violation
-	"42P07": {class: classDuplicate}, // duplicate_table: CREATE TABLE IF NOT EXISTS does not wait for another one
-	"42710": {class: classDuplicate}, // duplicate_object: likewise, for the type of the table
+	"42P07": {class: classDuplicate}, // duplicate_table: a concurrent CREATE TABLE IF NOT EXISTS won the race
+	"42710": {class: classDuplicate}, // duplicate_object: a concurrent CREATE TABLE has created the table's row type
 
 	"22":    {class: classBadValue}, // data_exception, such as string_data_right_truncation and character_not_in_repertoire
 	"23":    {class: classBadValue}, // integrity_constraint_violation, such as not_null_violation
@@ -33,8 +33,8 @@ var sqlStates = map[string]errorInfo{
 	"3D":    {class: classMisconfigured, reason: reasonNoDatabase},                                                // invalid_catalog_name
 	"3F":    {class: classMisconfigured, reason: "db.user has no usable schema; check currentSchema in db.url"},   // invalid_schema_name
 
-	"08":    {class: classUnavailable}, // connection_exception; with transaction_resolution_unknown a commit may have happened, so it is not repeated
-	"40003": {class: classUnavailable}, // statement_completion_unknown: likewise
+	"08":    {class: classUnavailable}, // connection_exception: a commit may have happened, so it is not retried
+	"40003": {class: classUnavailable}, // statement_completion_unknown: may have committed, so it is not retried
 	"25P03": {class: classUnavailable}, // idle_in_transaction_session_timeout
 	"25P04": {class: classUnavailable}, // transaction_timeout, since PostgreSQL 17
 	"53":    {class: classUnavailable}, // insufficient_resources, such as out_of_memory

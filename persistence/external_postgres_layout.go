@@ -44,8 +44,8 @@ func (l *layout) readPostgresLayout(ctx context.Context, s querier) error {
 	})
 }
 
-// checkPostgres detects defects that MySQL conversion tools leave behind: NULL tenants, and missing
-// keys or sequences. It writes nothing.
+// checkPostgres detects defects that tools leave behind when they convert a database from MySQL:
+// NULL tenants, and missing keys or sequences. It writes nothing.
 func (e *externalDB) checkPostgres(ctx context.Context, s querier) error {
 	if !e.wasUsedBefore(ctx) {
 		if err := s.checkTenants(ctx); err != nil {

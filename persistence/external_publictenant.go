@@ -152,8 +152,8 @@ func (all publicPairs) isMostlyPublic() bool {
 	return lead > 0
 }
 
-// wasServedAsPublic reports whether the MD5 digests that this server last served are those under
-// publicTenant.
+// wasServedAsPublic reports whether this server last served the rows under the tenant "public",
+// judging by the MD5 digests in its read cache.
 func (all publicPairs) wasServedAsPublic(served map[[2]string]string) bool {
 	if slices.ContainsFunc(all, func(p publicPair) bool { return p.publicTenant == nil }) {
 		return false // the server would have created a compatibility row

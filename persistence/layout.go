@@ -96,8 +96,8 @@ func (l *layout) truncateAddress(ip string) string {
 }
 
 // like returns a case-sensitive SQL condition that matches column against text, and its argument.
-// If star is set, "*" in text is a wildcard. If inside is set, text may match a substring. All
-// other characters match literally.
+// If wildcards is true, "*" in text matches anything. If substring is true, text may match part of
+// the value. All other characters match literally.
 func (l *layout) like(column, text string, star, inside bool) (clause, arg string) {
 	operator, anything, escape := " GLOB ?", "*", escapeGlob
 	if l.external {

@@ -31,7 +31,7 @@ type Entry struct {
 // Answer is the result of applying a log entry. It is sent between nodes.
 type Answer struct {
 	Result Result
-	Err    error // a Refusal, or nil
+	Err    error // a Refusal if the op was rejected; otherwise nil
 }
 
 type wireAnswer struct {

@@ -6,13 +6,14 @@ import (
 	"errors"
 )
 
-// Annotation is data that goes through the log together with an op, such as the op's author.
-// Every node that applies the op passes the data to the function given to ObserveAnnotated.
+// Annotation is metadata that is replicated through the Raft log with an op, such as the op's
+// author. Every node that applies the op passes the data to the function given to ObserveAnnotated.
 type Annotation struct {
 	Data []byte
 
-	// Logged is set by the writer if the op's log entry has the annotation. It stays false for a
-	// write that bypasses the log, and while a member of the cluster is older than FenceVersion.
+	// Logged is an output: the proposer sets it if the op's log entry includes the annotation. It
+	// stays false for a write that bypasses the log, and while any member's LogVersion is below
+	// FenceVersion.
 	Logged bool
 }
 
@@ -58,7 +59,8 @@ func cutAnnotation(b []byte) (annotation, entry []byte, _ error) {
 }
 
 // Hook is called before one phase of applying an op. The function that it returns is called after
-// that phase, unless the op was rejected. Both run while the log waits, so they must not block or write.
+// that phase, unless the op was rejected. Both run on the state machine's goroutine, so they must
+// not block or write.
 type Hook func(context.Context) (after func(context.Context, Result))
 
 // Hooks surround the two phases of applying an annotated op. Either may be nil.

@@ -8,15 +8,16 @@ import (
 	"math"
 )
 
-// Fence makes a write conditional on a document of the embedded database. A node that was paused
-// in the middle of a change set thus cannot write after another node has ended that change set.
+// Fence is a fencing token: it makes a write conditional on the revision of a document in the
+// embedded database. A node that was paused in the middle of a change set thus cannot write after
+// another node has ended that change set.
 type Fence struct {
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`
 	Revision int64  `json:"revision"` // must be the current revision, or the write fails with ErrConflict
 
-	// Check is used instead for a write to an external database. It is called just before the
-	// commit, while the transaction holds its row locks, and its error aborts the write.
+	// Check replaces the revision check for a write to an external database. It is called just
+	// before the commit, while the transaction holds its row locks, and its error aborts the write.
 	Check func(context.Context) error `json:"-"`
 }
 
@@ -41,7 +42,7 @@ const (
 	fenceHeader = 4
 )
 
-// Fenced returns a log entry with the fence of ctx. It returns nil if ctx has no fence.
+// Fenced wraps a log entry with the fence of ctx. It returns nil if ctx has no fence.
 func Fenced(ctx context.Context, entry []byte) ([]byte, error) {
 	f := fenceOf(ctx)
 	if f == nil {

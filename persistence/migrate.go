@@ -16,7 +16,7 @@ type Moved struct {
 
 	Roles, Permissions, History int64
 
-	Kept Contents
+	Kept Contents // rows skipped because the target already had them
 
 	// Earlier is the time of a previous migration from this file or a replica of it. If it is not
 	// zero, nothing was copied.
@@ -73,7 +73,7 @@ func (m *Moved) ignoreDenied(table string, err error) error {
 	return nil
 }
 
-// applyAndCount applies op and increments moved, or kept if the row already exists.
+// applyAndCount applies op and increments *copied, or *skipped if the row already exists.
 func applyAndCount(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
 	_, err := to.Apply(ctx, op)
 	switch {

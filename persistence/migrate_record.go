@@ -62,9 +62,9 @@ func recordMove(ctx context.Context, from, to *DB, at time.Time) error {
 	return err
 }
 
-// MovedTo returns when the rows of from, or of a replica of it, were migrated to the database to.
-// It returns the zero time if they never were. If only one database has a record of the migration,
-// MovedTo adds the record to the other.
+// MovedTo returns when the source database, or a replica of it, was migrated to the target. It
+// returns the zero time if it never was. If only one of the databases has a record of the
+// migration, MovedTo adds the record to the other.
 func MovedTo(ctx context.Context, from, to *DB) (time.Time, error) {
 	all, err := readFingerprints(ctx, from)
 	if err != nil {
@@ -97,8 +97,9 @@ func recordedMove(ctx context.Context, to *DB, all []fingerprint) (time.Time, er
 	return time.Time{}, nil
 }
 
-// adoptMove adds a migration that only the source file records, as earlier versions did, to the
-// target. That record does not name the target, so a fingerprint row must be found there first.
+// adoptMigration copies the record of a migration to the target. Earlier versions recorded
+// migrations only in the source file, without naming the target, so a fingerprint row must be found
+// in the target first.
 func adoptMove(ctx context.Context, from, to *DB, all []fingerprint, sourceTime time.Time) (time.Time, error) {
 	s, err := to.querier(liveOnly)
 	if err != nil {

@@ -5,8 +5,8 @@ import "strings"
 // mirrorRows replaces rows in the read cache with rows from the external database. Its op code is
 // 0, because it is never written to the Raft log.
 type mirrorRows struct {
-	IDs      []int64     // configs to remove
-	Keys     []ConfigKey // configs to remove
+	IDs      []int64     // IDs of the configs to remove
+	Keys     []ConfigKey // keys of the configs to remove
 	Configs  []ConfigInfo
 	GrayKeys []ConfigKey // configs whose canary versions are removed
 	Grays    []Gray

@@ -74,8 +74,8 @@ func (m *readCache) content(ctx context.Context, k ConfigKey, gray, digest strin
 	return text, err == nil
 }
 
-// Seen passes a config and its canary versions, just read after another node's write, to the read
-// cache, which can then serve their content immediately.
+// Seen updates the read cache with a config and its canary versions, which the caller has just read
+// after another node's write. The cache can then serve their content immediately.
 func (d *DB) Seen(k ConfigKey, row *ConfigInfo, grays []Gray) {
 	if d.external == nil || d.external.cache == nil {
 		return

@@ -23,8 +23,8 @@ const (
 	copyHeartbeatInterval = time.Second
 	copyHeartbeatTimeout  = 5 * time.Second
 
-	copySyncTimeout = time.Minute // for one sync, which may copy a large database in full
-	maxPartBytes    = 256 << 10   // well below any max_allowed_packet
+	copySyncTimeout = time.Minute // limits one sync, which may copy a large database in full
+	maxPartBytes    = 256 << 10   // size limit of a row's chunks; well below any max_allowed_packet
 )
 
 // ErrForeignCopy is returned if the recovery copy belongs to another embedded database, or is newer
@@ -39,7 +39,7 @@ var errCopyModified = errors.New("the copy in the external database was modified
 type copyHeader struct {
 	store     string // identity of the embedded database that wrote the copy
 	owner     string // token of that database's claim
-	index     uint64
+	index     uint64 // the embedded database's applied log index at the last sync
 	version   string // random; changes whenever the rows are written
 	heartbeat string // changes while the writer is alive; "" after a clean stop
 }
@@ -55,17 +55,17 @@ type Copy struct {
 	changed            atomic.Bool
 
 	lastSync        time.Time // when the last sync started
-	idle            bool      // the last sync found no data and no copy
+	idle            bool      // the last sync found neither embedded data nor a recovery copy
 	lastHeader      copyHeader
 	headerChangedAt time.Time         // when the header last changed
-	writerAlive     bool              // that change came from a running writer
-	version         string            // version of the copy that ids describes
+	writerAlive     bool              // the header's last change came from a running writer
+	version         string            // the copy's version when ids was computed
 	ids             map[digest]string // row IDs in the copy, by digest of the plaintext row
 	stale           []string          // IDs of rows that are unreadable, duplicated or due for re-encryption
 }
 
-// NewCopy returns a Copy that replicates the embedded database from to the external database to.
-// Call it before the first write.
+// NewCopy returns a Copy that replicates the embedded database to the external one. write applies
+// an op to the embedded database. Call NewCopy before the first write.
 func NewCopy(from, to *DB, write func(context.Context, Op) (Result, error)) *Copy {
 	c := &Copy{embedded: from, external: to, write: write}
 	c.changed.Store(true)
@@ -74,7 +74,7 @@ func NewCopy(from, to *DB, write func(context.Context, Op) (Result, error)) *Cop
 	return c
 }
 
-// Due reports whether Keep has a change to replicate or a heartbeat to send.
+// Due reports whether a sync is due: Keep has a change to replicate or a heartbeat to send.
 func (c *Copy) Due() bool {
 	return c.changed.Load() || !c.idle && time.Since(c.lastSync) >= copyHeartbeatInterval
 }

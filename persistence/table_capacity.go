@@ -10,10 +10,10 @@ import (
 // Quotas holds the default limits on the number of configs. If a new usage counter starts at or
 // above its default, it gets a quota of its usage plus Percent percent of the default.
 type Quotas struct {
-	Cluster int64 // defaultClusterQuota
-	Group   int64 // defaultGroupQuota
-	Tenant  int64 // defaultTenantQuota
-	Percent int64 // initialExpansionPercent
+	Cluster int64 // configs in the whole cluster (Nacos: defaultClusterQuota)
+	Group   int64 // configs per group (Nacos: defaultGroupQuota)
+	Tenant  int64 // configs per namespace (Nacos: defaultTenantQuota)
+	Percent int64 // headroom for a new counter (Nacos: initialExpansionPercent)
 }
 
 // CapacityOf identifies the scope of a capacity row: a namespace, a group or the whole cluster.
@@ -39,8 +39,8 @@ func (l *layout) capacityScope(k ConfigKey) CapacityOf {
 	return CapacityOf{false, k.Group}
 }
 
-// adjustUsage increments (d > 0) or decrements the usage counters of the cluster and of the
-// config's namespace or group. It does nothing if q is nil.
+// adjustUsage increments the usage counters of the cluster and of the config's namespace or group,
+// or decrements them if delta is negative. It does nothing if q is nil.
 func (q *Quotas) adjustUsage(tx *txn, k ConfigKey, d int, now time.Time) error {
 	if q == nil {
 		return nil
@@ -123,7 +123,7 @@ func (t *txn) countUsage(scope CapacityOf) (n int64, err error) {
 // EnsureCapacity inserts the capacity row of a group or namespace, with its current usage, unless
 // the row exists.
 type EnsureCapacity struct {
-	Of     CapacityOf
+	Of     CapacityOf // the group or namespace
 	Quotas Quotas
 	Time   time.Time
 }

@@ -64,9 +64,9 @@ type PublishConfig struct {
 	CAS        string  `json:",omitempty"` // MD5 that an existing config must have; "" matches any; ignored on insert
 	InsertOnly bool    `json:",omitempty"`
 	UpdateOnly bool    `json:",omitempty"` // fail with ErrConflict if the config does not exist
-	Count      *Quotas `json:",omitempty"` // if not nil, the usage counters are updated
+	Count      *Quotas `json:",omitempty"` // default quotas; if not nil, the usage counters are updated
 
-	Keep    bool   `json:",omitempty"` // nil fields keep their stored values; requires log version 2
+	Keep    bool   `json:",omitempty"` // merge mode: nil fields retain their stored values; requires log version 2
 	NewType string `json:",omitempty"` // type of a new config if Type is nil; "" stores NULL
 }
 
@@ -215,7 +215,7 @@ type RemoveConfig struct {
 	ConfigKey
 	Writer
 
-	Count *Quotas `json:",omitempty"` // if not nil, the usage counters are updated
+	Count *Quotas `json:",omitempty"` // default quotas; if not nil, the usage counters are updated
 	CAS   string  `json:",omitempty"` // MD5 that the config must have; "" matches any
 	Grays bool    `json:",omitempty"` // also delete its canary versions; requires log version 2
 }
@@ -255,8 +255,8 @@ type RemoveConfigs struct {
 	IDs []int64
 	Writer
 
-	Count *Quotas `json:",omitempty"`
-	Grays bool    `json:",omitempty"` // as in RemoveConfig
+	Count *Quotas `json:",omitempty"` // default quotas; if not nil, the usage counters are updated
+	Grays bool    `json:",omitempty"` // also delete their canary versions; requires log version 2
 }
 
 func (o RemoveConfigs) code() opCode {

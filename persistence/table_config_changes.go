@@ -23,7 +23,7 @@ func (d *DB) Shared() bool { return d.external != nil }
 type Change struct {
 	ConfigKey
 
-	NID int64
+	NID int64 // the history row's ID
 }
 
 // LastHistory returns the NID of the newest history row, or 0 if the history is empty.
@@ -36,9 +36,9 @@ func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
 	return nid, err
 }
 
-// HistorySince lists up to limit history rows whose NID is greater than after, in NID order. It
-// reads only the tail of the primary key, whereas ConfigsSince scans all configs. Transactions can
-// commit out of order, so rows with lower NIDs may still appear later.
+// HistorySince lists up to limit history rows whose NID (row ID) is greater than afterNID, in NID
+// order. It reads only the tail of the primary key, whereas ConfigsSince scans all configs.
+// Transactions can commit out of order, so rows with lower NIDs may still appear later.
 func (d *DB) HistorySince(ctx context.Context, after int64, limit int) ([]Change, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {
@@ -54,8 +54,8 @@ func (d *DB) HistorySince(ctx context.Context, after int64, limit int) ([]Change
 
 // Digest identifies the state of a config and its canary versions, without their content.
 type Digest struct {
-	Formal bool   // the config itself exists, not only canary versions
-	MD5    string // may be "" even if the config exists
+	Formal bool   // the main version exists, not only canary versions
+	MD5    string // digest of the main version; may be "" even if it exists
 	Grays  map[string]GrayDigest
 }
 

@@ -31,8 +31,9 @@ func (t *Text) Is(digest string) bool {
 	return hex.EncodeToString(sum[:]) == digest
 }
 
-// Text returns the content of the canary version named gray, or of the config itself if gray is
-// empty. It returns ErrNotFound if that does not exist, and ErrConflict if its MD5 is not digest.
+// Text returns the content of the canary version named gray, or of the main version if gray is
+// empty. It returns ErrNotFound if the version does not exist, and ErrConflict if its MD5 differs
+// from digest.
 func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
 	if d.external != nil && d.external.cache != nil {
 		if text, ok := d.external.cache.content(ctx, k, gray, digest); ok {

@@ -111,8 +111,8 @@ func (d *DB) ConfigsByIDs(ctx context.Context, ids []int64) ([]ConfigInfo, error
 	return out, nil
 }
 
-// ConfigPage returns up to limit configs whose ID is greater than after, in ID order. It reads
-// content only if content is set, and never reads tags; see [DB.TagsBetween].
+// ConfigPage returns up to limit configs whose ID is greater than afterID, in ID order. It reads
+// content only if withContent is set, and never reads tags; see [DB.TagsBetween].
 func (d *DB) ConfigPage(ctx context.Context, after int64, limit int, content bool) ([]ConfigInfo, error) {
 	return d.configs(ctx, content, false, "c.id > ?", []any{after, limit}, " ORDER BY c.id LIMIT ?")
 }
@@ -138,8 +138,9 @@ func (d *DB) ConfigSizes(ctx context.Context, after int64, limit int) ([]ConfigI
 	return out, s.addDataKeys(ctx, out)
 }
 
-// ConfigsSince returns up to limit configs modified at or after since, oldest first and without
-// content. An external database stores whole seconds, so callers should start a few seconds early.
+// ConfigsSince returns up to limit configs modified at or after the given time, oldest first and
+// without content. An external database stores whole seconds, so callers should start a few seconds
+// early.
 func (d *DB) ConfigsSince(ctx context.Context, since time.Time, limit int) ([]ConfigInfo, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {
@@ -186,14 +187,14 @@ type ConfigSearch struct {
 	Tenant  string // "" is the public namespace, not a wildcard
 	Group   string
 	DataID  string
-	Blur    bool
+	Blur    bool     // fuzzy search: "*" is a wildcard
 	AppName string   // exact match
 	Types   []string // a config must have one of these types
 	Tags    []string // a config must have one of these tags
 	// TagPatterns treats Tags as patterns, as Nacos 3 does. Without it, a config that has two of
 	// the tags is returned twice, as in Nacos 2.5.
 	TagPatterns bool
-	Detail      string // exact content, or with Blur a substring that may contain "*"
+	Detail      string // content to search for: exact, or with Blur a substring that may contain "*"
 	Content     bool   // include the content in the results
 	TagColumn   bool   // include the tags in the results
 }

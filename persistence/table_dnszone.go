@@ -24,8 +24,8 @@ type Zone struct {
 type PutZone struct {
 	Zone
 
-	Expect uint32 // 0 if the zone must not exist yet
-	Rows   int64
+	Expect uint32 // expected stored serial; 0 if the zone must not exist yet
+	Rows   int64  // maximum number of zones
 }
 
 func (PutZone) code() opCode { return opPutZone }

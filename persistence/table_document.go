@@ -36,7 +36,7 @@ type PutDocument struct {
 	Document
 
 	History int64 // number of earlier revisions to retain
-	Rows    int64
+	Rows    int64 // maximum number of documents of this kind
 }
 
 func (PutDocument) code() opCode { return opPutDocument }

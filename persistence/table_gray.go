@@ -128,7 +128,7 @@ func (o PublishGray) run(tx *txn) (Result, error) {
 	return res, o.addHistory(tx, old)
 }
 
-// put writes the canary version to config_info_gray and to the legacy tables, whichever exist.
+// upsert writes the canary version to config_info_gray and to the legacy tables, whichever exist.
 func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
 	sealed, err := tx.seal(o.ConfigKey, o.Content)
 	if err != nil {
@@ -148,7 +148,7 @@ func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
 	return res, nil
 }
 
-// putRow is like put, but skips the legacy tables.
+// upsertSkippingLegacy is like upsert, but does not write the legacy tables.
 func (o PublishGray) putRow(tx *txn, old *Gray) (int64, error) {
 	sealed, err := tx.seal(o.ConfigKey, o.Content)
 	if err != nil {
@@ -185,8 +185,8 @@ func (g *Gray) toHistoryRow(writer Writer, op string) historyRow {
 	return h
 }
 
-// write upserts the row in config_info_gray and, in the Nacos 3 layout, its compatibility row under
-// tenant "".
+// upsertGrayRows writes the row in config_info_gray and, in the Nacos 3 layout, its compatibility
+// row under tenant "".
 func (o PublishGray) write(tx *txn, old *Gray, sealed string) (id int64, err error) {
 	if id, err = o.writeRow(tx, tx.layout.storedTenant(o.Tenant), old, sealed); err != nil || tx.layout.publicID == "" || o.Tenant != "" {
 		return id, err
@@ -270,7 +270,7 @@ func (o RemoveGray) run(tx *txn) (Result, error) {
 	return Result{ID: old.ID, N: 1, Time: o.Time}, tx.addHistory(old.toHistoryRow(o.Writer, "D"))
 }
 
-// firstErr returns err, or other if err is nil.
+// firstErr returns err, or fallback if err is nil.
 func firstErr(err, other error) error {
 	if err != nil {
 		return err

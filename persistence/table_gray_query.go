@@ -61,7 +61,7 @@ func (d *DB) LiveGrays(ctx context.Context, k ConfigKey) ([]Gray, error) {
 	return d.grays(ctx, liveOnly, k.grayCondition)
 }
 
-// GrayPage returns up to limit canary versions whose ID is greater than after, in ID order.
+// GrayPage returns up to limit canary versions whose ID is greater than afterID, in ID order.
 func (d *DB) GrayPage(ctx context.Context, after int64, limit int) ([]Gray, error) {
 	return d.grays(ctx, allowCache, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, limit} })
 }
@@ -80,8 +80,8 @@ func (d *DB) GraySizes(ctx context.Context, after int64, limit int) ([]Gray, err
 		})
 }
 
-// GraysSince returns up to limit canary versions modified at or after since, oldest first and
-// without content.
+// GraysSince returns up to limit canary versions modified at or after the given time, oldest first
+// and without content.
 func (d *DB) GraysSince(ctx context.Context, since time.Time, limit int) ([]Gray, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {

@@ -19,14 +19,14 @@ type historyRow struct {
 	dataKey string
 	writer  Writer
 	op      string
-	gray    string // name of the canary version; "" for the config itself
+	gray    string // name of the canary version; "" for the main version
 	ext     *string
 }
 
 // addHistory inserts a history row whose content the caller supplies.
 func (t *txn) addHistory(h historyRow) error {
 	if h.gray != "" && !t.layout.hasHistoryExt {
-		return nil // without publish_type, the row would look like a change to the config itself
+		return nil // without publish_type, the row would look like a change to the main version
 	}
 	if !t.layout.hasHistoryExt && h.op == "I" && hasArrivalNote(withNote(h.ext, h.writer)) {
 		h.id = importedRowID
@@ -76,8 +76,8 @@ func (t *txn) copyToHistory(old *storedConfig, writer Writer, op string) error {
 // newest rows of their config. Result.N is the number of deleted rows; if it equals Limit, more may
 // remain.
 type PurgeHistory struct {
-	Before time.Time `json:",omitzero"` // zero disables deletion by age
-	Keep   int       `json:",omitempty"`
+	Before time.Time `json:",omitzero"`  // zero disables deletion by age
+	Keep   int       `json:",omitempty"` // rows to retain per config; 0 means no limit
 	Limit  int       // maximum rows to delete; Nacos uses 1000
 }
 

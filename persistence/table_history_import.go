@@ -7,13 +7,14 @@ import (
 
 const opImportHistory opCode = 225
 
-// ArrivalNote is the prefix of the change note on configs that were migrated or replicated from
-// another server. The server's name follows it.
+// ArrivalNote is the prefix of the change note on imported configs, which were migrated or
+// replicated from another server. The server's name follows it.
 const ArrivalNote = "from "
 
-// importedRowID replaces ArrivalNote in a history table without ext_info. It goes in the id column
-// of the insert's row, where Nacos writes 0, so it needs no extra table and is backed up and purged
-// with the row. No config has this ID, and JavaScript can represent it exactly.
+// importedRowID marks an imported config in a history table that has no ext_info column for
+// ArrivalNote. It goes in the id column of the insert's row, where Nacos writes 0, so it needs no
+// extra table and is backed up and purged with the row. No config has this ID, and JavaScript can
+// represent it exactly.
 const importedRowID = 1<<53 - 1
 
 // Arrived reports whether the row records a migration or replication from another server.

@@ -55,8 +55,8 @@ func (n Scope) changes(ctx context.Context, pick, relation string, t time.Time) 
 		[]any{s.layout.storedTenant(n.Tenant), s.layout.timeValue(t)}, s.scanHistory)
 }
 
-// Trimmed returns the configs that may have lost history rows after t, given that only keep rows
-// are retained per config.
+// Trimmed returns the configs that may have lost history rows newer than t, given that only
+// maxRowsPerConfig rows are retained.
 func (n Scope) Trimmed(ctx context.Context, t time.Time, keep int) ([]ConfigKey, error) {
 	return n.TrimmedBy(ctx, t, Retention{Keep: keep})
 }
@@ -80,7 +80,7 @@ const retentionsName = "retentions"
 
 // Retention is a history retention policy that is or was in effect.
 type Retention struct {
-	Days  int
+	Days  int       // maximum age of a history row
 	Keep  int       `json:",omitempty"` // rows retained per config; 0 means no limit
 	Until time.Time `json:",omitzero"`  // zero while the policy is in effect
 }

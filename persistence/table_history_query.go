@@ -130,9 +130,10 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 	return d.history(ctx, false, cond+" ORDER BY h.nid DESC LIMIT ?", append(args, limit)...)
 }
 
-// RemovedSince returns up to limit deletion rows written at or after since whose NID is greater
-// than after, in NID order and without content. Nodes use it to discover deletions by other nodes.
-// An external database stores whole seconds, so callers should start a few seconds early.
+// RemovedSince returns up to limit history rows for deletions from the given time on whose NID is
+// greater than afterNID, in NID order and without content. Nodes use it to discover deletions by
+// other nodes. An external database stores whole seconds, so callers should start a few seconds
+// early.
 func (d *DB) RemovedSince(ctx context.Context, since time.Time, after int64, limit int) ([]History, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {

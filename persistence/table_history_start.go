@@ -18,7 +18,8 @@ type HistoryStart struct {
 	LastNID int64 `json:"lastNid,omitempty"` // NID of the namespace ID's last history row at that time
 }
 
-// bounds returns the time before which all rows are excluded, and the time after which none is.
+// bounds returns the range of times in which a row's NID decides whether it is excluded. Earlier
+// rows are always excluded, and later rows never are.
 func (b HistoryStart) bounds() (earliest, latest time.Time) {
 	t := time.UnixMilli(b.Time)
 	return t.Truncate(time.Second), t.Add(clockTolerance)
@@ -30,7 +31,7 @@ func (b HistoryStart) Excludes(h *History) bool {
 	return b.Time != 0 && (h.Modified.Before(earliest) || h.NID <= b.LastNID && !h.Modified.After(latest))
 }
 
-// HistoryFrom is like HistoryOf, but omits the rows that start excludes.
+// HistoryFrom is like HistoryOf, but omits the rows for which start.Excludes is true.
 func (d *DB) HistoryFrom(ctx context.Context, k ConfigKey, start HistoryStart, pageNo, size int) (Page[History], error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 	createFence = "CREATE TABLE IF NOT EXISTS pharos_lock_fence (id INTEGER PRIMARY KEY, token INTEGER NOT NULL)"
 )
 
-// LockKey identifies a distributed lock.
+// LockKey identifies a distributed lock by its type and name.
 type LockKey struct{ Kind, Name string }
 
 // LockClaim holds the fields common to all ops on one lock. For these ops, Result.ID is the fencing
@@ -62,8 +62,8 @@ func ensureLockTables(tx *txn) error {
 	return err
 }
 
-// read returns the lock's row, or ErrConflict if another owner holds the lock. An expired lock is
-// free.
+// readLock returns the lock's row, or ErrConflict if another owner holds the lock. An expired lock
+// is free.
 func (c LockClaim) read(tx *txn) (r lockRow, err error) {
 	if err := ensureLockTables(tx); err != nil {
 		return r, err
@@ -76,7 +76,7 @@ func (c LockClaim) read(tx *txn) (r lockRow, err error) {
 	return r, err
 }
 
-// readHeld is like read, but returns ErrNotFound if the lock is free.
+// readHeldLock is like readLock, but returns ErrNotFound if the lock is free.
 func (c LockClaim) readHeld(tx *txn) (lockRow, error) {
 	r, err := c.read(tx)
 	if err == nil && r.holds == 0 {
@@ -101,8 +101,8 @@ type AcquireLock struct {
 	LockClaim
 
 	Expires   time.Time
-	Reentrant bool // the current owner may acquire the lock again
-	Rows      int64
+	Reentrant bool  // the current owner may acquire the lock again
+	Rows      int64 // maximum number of locks
 }
 
 func (AcquireLock) code() opCode { return opAcquireLock }

@@ -25,10 +25,10 @@ func (k ServiceKey) args(more ...any) []any {
 // Service holds the durable settings of a service.
 type Service struct {
 	ServiceKey
-	Ephemeral bool // whether its instances are ephemeral; immutable after creation
-	Threshold float32
-	Metadata  string // JSON
-	Selector  string // JSON
+	Ephemeral bool    // whether its instances are ephemeral; immutable after creation
+	Threshold float32 // protection threshold
+	Metadata  string  // the service's metadata as JSON
+	Selector  string  // the instance selector as JSON
 }
 
 // PutService creates or updates a service. An update does not change Ephemeral.
@@ -78,15 +78,15 @@ type Cluster struct {
 	Cluster         string
 	CheckPort       int
 	UseInstancePort bool
-	Checker         string // JSON
-	Metadata        string // JSON
+	Checker         string // the health checker's settings as JSON
+	Metadata        string // the cluster's metadata as JSON
 }
 
 // PutCluster creates or replaces a cluster's settings. If the service has no row yet, it is created
 // from New.
 type PutCluster struct {
 	Cluster
-	New Service
+	New Service // default settings for a service that has no row
 }
 
 func (PutCluster) code() opCode  { return opPutCluster }

@@ -15,7 +15,7 @@ const policiesTable = "pharos_namespace_policies"
 type PutPolicy struct {
 	Tenant string
 	Policy string `json:",omitempty"` // JSON, opaque to this package
-	Rows   int64
+	Rows   int64  // maximum number of policies
 }
 
 func (PutPolicy) code() opCode { return opPutPolicy }

@@ -17,12 +17,12 @@ const opEndSession opCode = 440
 type EndSession struct {
 	User    string
 	ID      string    `json:",omitempty"` // "" revokes all sessions issued up to Before
-	Before  time.Time `json:",omitzero"`  // compared in whole seconds
-	Kept    string    `json:",omitempty"` // if ID is "", a session to exempt unless it is already revoked
-	Since   time.Time `json:",omitzero"`  // when Kept was issued
+	Before  time.Time `json:",omitzero"`  // latest issue time to revoke, in whole seconds
+	Kept    string    `json:",omitempty"` // if ID is "", the ID of a session to exempt unless it is already revoked
+	Since   time.Time `json:",omitzero"`  // issue time of the exempt session
 	Expires time.Time // when the last revoked session would have expired
-	Now     time.Time
-	Max     int64
+	Now     time.Time // revocations that expired before this time are deleted
+	Max     int64     // maximum number of revocations per user
 }
 
 func (EndSession) code() opCode { return opEndSession }
@@ -87,8 +87,8 @@ func (o EndSession) survivingSession(tx *txn) (string, error) {
 type EndedSession struct {
 	ID      string // "" means all of the user's sessions issued up to Before, except Kept
 	User    string
-	Kept    string
-	Before  time.Time
+	Kept    string    // ID of the session that is exempt from the revocation
+	Before  time.Time // latest issue time that is revoked; zero if ID is set
 	Expires time.Time // the row has no effect after this time
 }
 

@@ -21,7 +21,7 @@ type ConfigInfo struct {
 	EncryptedDataKey string
 	AppName          string
 	Type             *string
-	SrcUser          *string // the last writer
+	SrcUser          *string // the user who last wrote the config
 	SrcIP            *string
 	Desc             *string
 	Use              *string
@@ -66,9 +66,9 @@ type History struct {
 	SrcUser          *string
 	SrcIP            *string
 	Op               string // "I" (insert), "U" (update) or "D" (delete)
-	PublishType      string // "formal" or "gray"
+	PublishType      string // "formal" for the main version, "gray" for a canary version
 	GrayName         *string
-	ExtInfo          *string // JSON
+	ExtInfo          *string // JSON with the config's attributes and the change note
 	Created          time.Time
 	Modified         time.Time
 	Err              error `json:"-"` // set if the content cannot be decrypted

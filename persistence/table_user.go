@@ -77,7 +77,7 @@ func (o UpdatePassword) run(tx *txn) (Result, error) {
 // Roles is set. Result.N is 0 if the user does not exist.
 type RemoveUser struct {
 	Name  string
-	Roles bool `json:",omitempty"`
+	Roles bool `json:",omitempty"` // also delete the user's role assignments
 }
 
 func (RemoveUser) code() opCode  { return opRemoveUser }
@@ -180,7 +180,7 @@ func (o RemovePermission) run(tx *txn) (Result, error) {
 }
 
 // RevokeTokens invalidates a user's tokens that were issued before the given time. An empty User
-// means all users. A later stored time is never lowered.
+// means all users. The stored cutoff time only ever moves forward.
 type RevokeTokens struct {
 	User   string
 	Before time.Time

@@ -57,12 +57,12 @@ func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User
 		func(r *sql.Rows, u *User) error { return r.Scan(&u.Name, &u.Password) })
 }
 
-// Usernames lists the names that contain part.
+// Usernames lists the user names that contain substring.
 func (d *DB) Usernames(ctx context.Context, part string) ([]string, error) {
 	return d.names(ctx, "username", "users", part)
 }
 
-// RoleNames lists the role names that contain part, once for each user who has the role.
+// RoleNames lists the role names that contain substring, once for each user who has the role.
 func (d *DB) RoleNames(ctx context.Context, part string) ([]string, error) {
 	return d.names(ctx, "role", "roles", part)
 }

@@ -184,8 +184,8 @@ func runtimeParamSetter(name string) func(*Target, string) error {
 	}
 }
 
-// disablePreparedStatements turns off named server-side prepared statements if on is set. Some
-// connection poolers require that.
+// disablePreparedStatements turns off named server-side prepared statements if disable is true.
+// Some connection poolers require that.
 func disablePreparedStatements(t *Target, on bool) error {
 	if on {
 		t.Postgres.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe

@@ -6,8 +6,9 @@ import (
 	"iter"
 )
 
-// Save appends the changed values, values(false). If the file is new or mostly outdated, or
-// appending fails, it rewrites the file with values(true). A nil value deletes its key.
+// Save appends the changed records, which it gets by calling values(false). If the file is new or
+// mostly outdated, or appending fails, it rewrites the file with all records, from values(true). A
+// nil value deletes its key.
 func (f *File) Save(values func(all bool) iter.Seq2[string, []byte]) error {
 	outdated, err := f.Append(values(false))
 	if outdated || err != nil {

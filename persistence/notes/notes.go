@@ -57,7 +57,7 @@ func New(path string) *File { return &File{path: path} }
 // Size returns the size of the file, in bytes.
 func (f *File) Size() int64 { return f.size }
 
-// Rewrite replaces the file's content with the records in all. The old file remains until the new
+// Rewrite replaces the file's content with the given records. The old file remains until the new
 // one is complete, and the iterator may call Append on it meanwhile.
 func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
 	tempPath := f.path + ".new"
@@ -136,7 +136,7 @@ func writeFrames(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err er
 		if len(b) > maxFrameBytes {
 			return errTooLarge
 		}
-		binary.LittleEndian.PutUint32(b, uint32(len(b)-frameHeaderBytes)) //nolint:gosec // bounded above
+		binary.LittleEndian.PutUint32(b, uint32(len(b)-frameHeaderBytes)) //nolint:gosec // the length is at most maxFrameBytes
 		binary.LittleEndian.PutUint32(b[4:], checksum(b[frameHeaderBytes:]))
 		n, err := w.Write(b)
 		size += int64(n)

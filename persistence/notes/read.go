@@ -13,9 +13,9 @@ import (
 
 // Notes holds the entire content of a key-value file.
 type Notes struct {
-	All  map[string][]byte
-	At   time.Time // time of the last write
-	Torn bool      // the file ends with an incomplete or corrupt frame, as after a crash
+	All  map[string][]byte // the latest value of each key
+	At   time.Time         // time of the last write
+	Torn bool              // the file ends with an incomplete or corrupt frame, as after a crash
 }
 
 // Read reads the file at path.

@@ -72,8 +72,8 @@ type Keyring struct {
 	decryptOnly bool
 }
 
-// NewKeyring validates keys and returns a keyring, or nil if keys is empty. If plain is set, the
-// keyring only decrypts, which allows turning encryption off.
+// NewKeyring validates keys and returns a keyring, or nil if keys is empty. If decryptOnly is set,
+// new values are stored as plaintext, which allows turning encryption off.
 func NewKeyring(keys []Key, plain bool) (*Keyring, error) {
 	if len(keys) == 0 {
 		return nil, nil //nolint:nilnil // a nil keyring is valid
@@ -116,7 +116,7 @@ func (r *Keyring) First() string {
 	return r.primaryID
 }
 
-// Seal encrypts text with name as associated data. Call it only if Seals returns true.
+// Seal encrypts plaintext with name as associated data. Call it only if Seals returns true.
 func (r *Keyring) Seal(name, text []byte) (string, error) {
 	dataKey := make([]byte, 32)
 	rand.Read(dataKey) // never fails
@@ -192,7 +192,7 @@ func (r *Keyring) Reseal(name []byte, stored string) (now string, same bool, err
 	return Prefix + r.primaryID + ":" + base64.RawStdEncoding.EncodeToString(wrapped) + ":" + text, false, nil
 }
 
-// Head is the length of the prefix of a stored value that Size needs.
+// Head is the number of leading bytes of a stored value that [Size] needs.
 const Head = len(Prefix) + maxKeyID + 1
 
 // Size returns the plaintext size of a stored value, encrypted or not, given its length n and its
