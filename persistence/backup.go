@@ -18,16 +18,16 @@ type Image struct{ DB *DB }
 
 // WriteImage writes a consistent backup image to a new file while writes continue. configDB is the
 // database that holds configs: either the embedded database itself or the external one.
-func WriteImage(ctx context.Context, path string, embedded, rows *DB) error {
-	if rows.external == nil {
+func WriteImage(ctx context.Context, path string, embedded, configDB *DB) error {
+	if configDB.external == nil {
 		return embedded.file.vacuumInto(path)
 	}
-	return rows.external.writeImage(ctx, path, embedded.file)
+	return configDB.external.writeImage(ctx, path, embedded.file)
 }
 
 // OpenImage checks the integrity of a backup image and migrates it to the current schema.
 func OpenImage(path string, keys *seal.Keyring) (Image, error) {
-	if err := checkFile(path); err != nil {
+	if err := checkSQLiteFile(path); err != nil {
 		return Image{}, err
 	}
 	db, err := OpenFile(path, Options{Keys: keys})
@@ -35,8 +35,8 @@ func OpenImage(path string, keys *seal.Keyring) (Image, error) {
 }
 
 // Counts returns the number of rows of each table.
-func (m Image) Counts(ctx context.Context) (map[string]int64, error) {
-	s := m.querier()
+func (img Image) Counts(ctx context.Context) (map[string]int64, error) {
+	s := img.querier()
 	tables, err := queryAll(ctx, s, "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB '*[^a-z0-9_]*'", nil, scanString)
 	if err != nil {
 		return nil, err
@@ -46,11 +46,11 @@ func (m Image) Counts(ctx context.Context) (map[string]int64, error) {
 
 func scanString(r *sql.Rows, s *string) error { return r.Scan(s) }
 
-func (s querier) countRows(ctx context.Context, tables []string) (map[string]int64, error) {
+func (q querier) countRows(ctx context.Context, tables []string) (map[string]int64, error) {
 	counts := map[string]int64{}
 	for _, table := range tables {
 		var n int64
-		if _, err := s.queryRow(ctx, "SELECT COUNT(*) FROM "+table, nil, &n); err != nil {
+		if _, err := q.queryRow(ctx, "SELECT COUNT(*) FROM "+table, nil, &n); err != nil {
 			return nil, err
 		}
 		counts[table] = n
@@ -58,21 +58,21 @@ func (s querier) countRows(ctx context.Context, tables []string) (map[string]int
 	return counts, nil
 }
 
-func (m Image) querier() querier {
-	return querier{run: m.DB.file.query, layout: m.DB.file.layout, keyring: m.DB.keyring}
+func (img Image) querier() querier {
+	return querier{run: img.DB.file.query, layout: img.DB.file.layout, keyring: img.DB.keyring}
 }
 
 // Unreadable counts the configs and canary versions that the configured keys cannot decrypt.
-func (m Image) Unreadable(ctx context.Context) (n int, err error) {
+func (img Image) Unreadable(ctx context.Context) (n int, err error) {
 	const cols = "SELECT tenant_id, group_id, data_id, content FROM "
-	s := m.querier()
+	s := img.querier()
 	err = s.eachRow(ctx, cols+"config_info UNION ALL "+cols+"config_info_gray", nil, func(r *sql.Rows) error {
 		var k ConfigKey
 		var stored string
 		if err := r.Scan(&k.Tenant, &k.Group, &k.DataID, &stored); err != nil {
 			return err
 		}
-		if _, err := s.open(k, stored); err != nil {
+		if _, err := s.decrypt(k, stored); err != nil {
 			n++
 		}
 		return nil
@@ -80,8 +80,8 @@ func (m Image) Unreadable(ctx context.Context) (n int, err error) {
 	return n, err
 }
 
-func (m Image) transact(fn func(*txn) error) error {
-	f := m.DB.file
+func (img Image) transact(fn func(*txn) error) error {
+	f := img.DB.file
 	return f.runExclusive(func() error {
 		return f.write.Transaction(func(g *gorm.DB) error { return fn(&txn{g, f.layout, nil}) })
 	})
@@ -89,8 +89,8 @@ func (m Image) transact(fn func(*txn) error) error {
 
 // DropShared empties the image's shared tables, whose rows (configs, namespaces and accounts)
 // belong in the external database when one is configured.
-func (m Image) DropShared(ctx context.Context) error {
-	err := m.transact(func(tx *txn) error {
+func (img Image) DropShared(ctx context.Context) error {
+	err := img.transact(func(tx *txn) error {
 		for _, table := range sharedTables() {
 			if _, err := tx.exec("DELETE FROM " + table); err != nil {
 				return err
@@ -101,21 +101,21 @@ func (m Image) DropShared(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return m.DB.file.vacuum(ctx)
+	return img.DB.file.vacuum(ctx)
 }
 
 // Install closes the image and atomically makes it the database at path. It resets the applied
 // index, so the database belongs to no Raft log.
-func (m Image) Install(path string) error {
-	err := m.transact(func(tx *txn) error {
+func (img Image) Install(path string) error {
+	err := img.transact(func(tx *txn) error {
 		_, err := tx.exec("UPDATE pharos_meta SET applied = 0, moved = 0")
 		return err
 	})
 	// SQLite would replay the write-ahead log of an earlier database into this one.
-	if err := errors.Join(err, m.DB.file.runExclusive(m.DB.file.checkpoint), m.DB.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm")); err != nil {
+	if err := errors.Join(err, img.DB.file.runExclusive(img.DB.file.checkpoint), img.DB.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm")); err != nil {
 		return err
 	}
-	return Rename(m.DB.file.path, path)
+	return Rename(img.DB.file.path, path)
 }
 
 // Rename syncs a file and renames it, so that after a power failure the new name holds either the

@@ -36,7 +36,7 @@ func (e *externalDB) writeImage(ctx context.Context, path string, embedded *sqli
 		return err
 	}
 	defer free()
-	has, err := listColumns(ctx, c.db) // inside the transaction, this would take PostgreSQL's snapshot too early
+	columnsByTable, err := listColumns(ctx, c.db) // inside the transaction, this would take PostgreSQL's snapshot too early
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (e *externalDB) writeImage(ctx context.Context, path string, embedded *sqli
 		if err != nil {
 			return err
 		}
-		return errors.Join(Image{db}.importSharedTables(ctx, from, has), db.Close())
+		return errors.Join(Image{db}.importSharedTables(ctx, from, columnsByTable), db.Close())
 	}, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true})
 }
 
@@ -80,20 +80,20 @@ func (f *sqliteDB) copyAtSnapshot(ctx context.Context, path string, tx querier) 
 
 // importSharedTables replaces the image's shared tables with those of an external database.
 // columnsByTable describes that database's schema.
-func (m Image) importSharedTables(ctx context.Context, from querier, has map[string][]string) error {
-	if err := m.DropShared(ctx); err != nil { // a migration leaves its source rows in the file
+func (img Image) importSharedTables(ctx context.Context, from querier, columnsByTable map[string][]string) error {
+	if err := img.DropShared(ctx); err != nil { // a migration leaves its source rows in the file
 		return err
 	}
-	has["config_info_gray"] = strings.Split(strings.ReplaceAll(grayCols, "g.", ""), ", ") // the columns of graySource
+	columnsByTable["config_info_gray"] = strings.Split(strings.ReplaceAll(grayCols, "g.", ""), ", ") // the columns of graySource
 	for _, table := range append(sharedTables(), "pharos_data_keys") {
-		err := m.transact(func(to *txn) error {
+		err := img.transact(func(to *txn) error {
 			switch {
-			case has[table] == nil:
+			case columnsByTable[table] == nil:
 				return nil
 			case table == "pharos_data_keys":
 				return dumpDataKeys(ctx, from, to)
 			}
-			return dumpTable(ctx, from, to, table, has[table])
+			return dumpTable(ctx, from, to, table, columnsByTable[table])
 		})
 		if err != nil {
 			return fmt.Errorf("table %s: %w", table, err)
@@ -118,7 +118,7 @@ func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceC
 	if err != nil {
 		return err
 	}
-	rows, hasCompat := table, from.layout.publicID != "" && slices.Contains(cols, "data_id")
+	rows, hasCompat := table, from.layout.publicTenantID != "" && slices.Contains(cols, "data_id")
 	if table == "config_info_gray" {
 		rows = from.layout.graySource()
 	}
@@ -157,19 +157,19 @@ func ignoreDuplicateUsers(table string) string {
 }
 
 // commonColumns returns the columns of an SQLite table that also appear in others.
-func (s querier) commonColumns(ctx context.Context, table string, others []string) ([]string, error) {
-	cols, err := queryAll(ctx, s, "SELECT name FROM pragma_table_info(?)", []any{table}, scanString)
+func (q querier) commonColumns(ctx context.Context, table string, others []string) ([]string, error) {
+	cols, err := queryAll(ctx, q, "SELECT name FROM pragma_table_info(?)", []any{table}, scanString)
 	return slices.DeleteFunc(cols, func(c string) bool { return !slices.Contains(others, c) }), err
 }
 
 // eachRawRow calls fn with the values of each row, converted to the types of the embedded schema.
 // fn must not retain the slice.
-func (s querier) eachRawRow(ctx context.Context, cols []string, from string, fn func([]any) error) error {
+func (q querier) eachRawRow(ctx context.Context, cols []string, from string, fn func([]any) error) error {
 	row, into := make([]any, len(cols)), make([]any, len(cols))
 	for i := range row {
 		into[i] = &row[i]
 	}
-	return s.run(ctx, "SELECT `"+strings.Join(cols, "`, `")+"` FROM "+from, nil, func(r *sql.Rows) error {
+	return q.run(ctx, "SELECT `"+strings.Join(cols, "`, `")+"` FROM "+from, nil, func(r *sql.Rows) error {
 		if err := r.Scan(into...); err != nil {
 			return err
 		}
@@ -178,7 +178,7 @@ func (s querier) eachRawRow(ctx context.Context, cols []string, from string, fn 
 			case []byte:
 				row[i] = string(v)
 			case time.Time:
-				if row[i] = v.UnixMilli(); !s.layout.external { // the SQLite driver parses strings in this format as times; undo that
+				if row[i] = v.UnixMilli(); !q.layout.external { // the SQLite driver parses strings in this format as times; undo that
 					row[i] = v.Format(time.RFC3339Nano)
 				}
 			}
@@ -195,12 +195,12 @@ func insertInto(table string, cols []string, rows int) string {
 // Load restores the shared tables into an empty external database in one transaction, and calls
 // begin before it writes. It returns ErrExists if the database has rows, unless resumed is set and
 // the row counts show that an earlier call committed.
-func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
+func (img Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
 	c := to.external.primary.Load()
 	if c == nil {
 		return to.external.unavailableError()
 	}
-	want, err := m.prepareLoad(ctx, to.external, c)
+	want, err := img.prepareLoad(ctx, to.external, c)
 	if err != nil {
 		return err
 	}
@@ -219,14 +219,14 @@ func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() erro
 		if err := begin(); err != nil {
 			return err
 		}
-		return g.Transaction(func(g *gorm.DB) error { return m.loadTables(ctx, &txn{g, c.layout, nil}, tables) })
+		return g.Transaction(func(g *gorm.DB) error { return img.loadTables(ctx, &txn{g, c.layout, nil}, tables) })
 	})
 }
 
 // prepareLoad creates the Pharos tables that the image has rows for. It returns the row count of
 // each table to load.
-func (m Image) prepareLoad(ctx context.Context, e *externalDB, c *primaryHost) (map[string]int64, error) {
-	want, err := m.querier().countRows(ctx, sharedTables())
+func (img Image) prepareLoad(ctx context.Context, e *externalDB, c *primaryHost) (map[string]int64, error) {
+	want, err := img.querier().countRows(ctx, sharedTables())
 	for table, rows := range want {
 		switch isPharosTable := strings.HasPrefix(table, "pharos_"); {
 		case isPharosTable && rows > 0:
@@ -238,13 +238,13 @@ func (m Image) prepareLoad(ctx context.Context, e *externalDB, c *primaryHost) (
 	return want, err
 }
 
-func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
-	has, err := listColumns(ctx, to.DB)
+func (img Image) loadTables(ctx context.Context, to *txn, tables []string) error {
+	columnsByTable, err := listColumns(ctx, to.DB)
 	if err != nil {
 		return err
 	}
 	for _, table := range tables {
-		if err := m.loadTable(ctx, to, table, has[table], false); err != nil {
+		if err := img.loadTable(ctx, to, table, columnsByTable[table], false); err != nil {
 			return fmt.Errorf("table %s: %w", table, to.layout.addValueAdvice(err))
 		}
 	}
@@ -253,9 +253,9 @@ func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
 
 // loadTable inserts a table's rows, limited to targetCols. If merge is set, existing rows are
 // preserved and the inserted rows get new IDs.
-func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, merge bool) error {
+func (img Image) loadTable(ctx context.Context, to *txn, table string, targetCols []string, merge bool) error {
 	const maxStatementBytes = 256 << 10 // well below any max_allowed_packet
-	cols, err := m.querier().commonColumns(ctx, table, has)
+	cols, err := img.querier().commonColumns(ctx, table, targetCols)
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 		args, size = args[:0], 0
 		return err
 	}
-	err = m.querier().eachRawRow(ctx, cols, table, func(row []any) (err error) {
+	err = img.querier().eachRawRow(ctx, cols, table, func(row []any) (err error) {
 		n := to.layout.convertRow(table, cols, row)
 		if ok, err := accept(row); err != nil || !ok {
 			return err

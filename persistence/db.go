@@ -148,9 +148,9 @@ const (
 )
 
 // querier returns the querier for a read in the given mode.
-func (d *DB) querier(k readMode) (querier, error) {
+func (d *DB) querier(mode readMode) (querier, error) {
 	if d.external != nil {
-		return d.external.querier(k)
+		return d.external.querier(mode)
 	}
 	return querier{run: d.file.query, layout: d.file.layout, keyring: d.keyring}, nil
 }

@@ -64,13 +64,13 @@ func (d *DB) Generation(ctx context.Context) (string, error) {
 }
 
 // BeginGeneration assigns a new generation to an image that is being restored.
-func (m Image) BeginGeneration(ctx context.Context) error {
-	doc, err := m.DB.storeDocument(ctx, generationName)
+func (img Image) BeginGeneration(ctx context.Context) error {
+	doc, err := img.DB.storeDocument(ctx, generationName)
 	if err != nil {
 		return err
 	}
 	doc.Body = rand.Text()
-	return putStoreDocument(ctx, m.DB.Apply, doc)
+	return putStoreDocument(ctx, img.DB.Apply, doc)
 }
 
 // storeDocument returns a metadata document of kindStore. A missing document has an empty Body.

@@ -29,7 +29,7 @@ type dialect struct {
 // sqlTemplate is an SQL expression in which % stands for the operand.
 type sqlTemplate string
 
-func (f sqlTemplate) apply(operand string) string { return strings.Replace(string(f), "%", operand, 1) }
+func (t sqlTemplate) apply(operand string) string { return strings.Replace(string(t), "%", operand, 1) }
 
 //nolint:gochecknoglobals // constant tables
 var (

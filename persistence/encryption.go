@@ -15,7 +15,7 @@ func (k ConfigKey) associatedData() []byte {
 
 // encrypt returns content in its stored form, which is plaintext unless encryption at rest is
 // enabled.
-func (t *txn) seal(k ConfigKey, content string) (string, error) {
+func (t *txn) encrypt(k ConfigKey, content string) (string, error) {
 	if t.keyring.Seals() {
 		return t.keyring.Seal(k.associatedData(), []byte(content))
 	}
@@ -27,11 +27,11 @@ func (t *txn) seal(k ConfigKey, content string) (string, error) {
 }
 
 // decrypt returns the plaintext of stored content. Unencrypted content is returned unchanged.
-func (s querier) open(k ConfigKey, stored string) (string, error) {
+func (q querier) decrypt(k ConfigKey, stored string) (string, error) {
 	if !strings.HasPrefix(stored, seal.Prefix) {
 		return stored, nil
 	}
-	text, err := s.keyring.Open(k.associatedData(), stored)
+	text, err := q.keyring.Open(k.associatedData(), stored)
 	return string(text), err
 }
 

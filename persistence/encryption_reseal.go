@@ -87,7 +87,7 @@ func (d *DB) resealBatch(ctx context.Context, t *resealRows, done *Resealed) (mo
 	if err != nil || !t.tableExists(s.layout) {
 		return false, err
 	}
-	last, more, err := t.read(ctx, s, func(err error, k ConfigKey) {
+	last, more, err := t.readBatch(ctx, s, func(err error, k ConfigKey) {
 		done.Failed++
 		d.log.Error("failed to re-encrypt config content", "table", t.Table, "data_id", k.DataID, "group", k.Group, "namespace", k.Tenant, "error", err)
 	})
@@ -147,7 +147,7 @@ func needsResealCondition(ring *seal.Keyring) (cond string, args []any) {
 
 // readBatch fills r.Rows with the next batch of re-encrypted rows. It returns the last row ID that
 // it read, and whether more rows may remain.
-func (r *resealRows) read(ctx context.Context, s querier, failed func(error, ConfigKey)) (last int64, more bool, err error) {
+func (r *resealRows) readBatch(ctx context.Context, s querier, failed func(error, ConfigKey)) (last int64, more bool, err error) {
 	cond, args := needsResealCondition(s.keyring)
 	q := fmt.Sprintf("SELECT %s, data_id, group_id, tenant_id, content FROM %s WHERE %s > ?%s ORDER BY %s LIMIT ?", r.ID, r.Table, r.ID, cond, r.ID)
 	last = r.After

@@ -25,7 +25,7 @@ func Advice(err error) string {
 type publicError string
 
 // Error implements error.
-func (r publicError) Error() string { return string(r) }
+func (e publicError) Error() string { return string(e) }
 
 // publicReason returns the client-safe cause of a database failure, or "" if the database is merely
 // not responding.

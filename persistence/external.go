@@ -27,8 +27,8 @@ const (
 	probeRetryInterval = time.Second
 	// writeTimeout limits one write, including the wait for other writers.
 	writeTimeout = 10 * time.Second
-	// maxAttempts limits the attempts at a transaction that conflicts with other transactions.
-	maxAttempts = 24
+	// maxTxAttempts limits the attempts at a transaction that conflicts with other transactions.
+	maxTxAttempts = 24
 	// maxRetryDelay limits the backoff between two attempts.
 	maxRetryDelay = 200 * time.Millisecond
 )
@@ -251,10 +251,10 @@ func (e *externalDB) requestProbe() {
 
 // querier returns a querier for the primary, or for the read cache if there is an outage and the
 // mode allows it.
-func (e *externalDB) querier(k readMode) (querier, error) {
+func (e *externalDB) querier(mode readMode) (querier, error) {
 	c := e.primary.Load()
 	if c == nil {
-		if k == allowCache && e.cache != nil {
+		if mode == allowCache && e.cache != nil {
 			return e.cache.db.querier(allowCache)
 		}
 		return querier{}, e.unavailableError()
@@ -351,9 +351,9 @@ func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) erro
 		ok := false
 		switch level.classify(err) {
 		case classDuplicate: // a concurrent insert, or a real duplicate that no retry fixes
-			ok = try < maxAttempts/3
+			ok = try < maxTxAttempts/3
 		case classConflict:
-			ok = try < maxAttempts && backOff(ctx, try)
+			ok = try < maxTxAttempts && backOff(ctx, try)
 		case classReadOnly:
 			ok = s.connector.recycle(generation)
 		default:

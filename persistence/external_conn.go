@@ -41,7 +41,7 @@ func newConnector(t *jdbc.Target, name string, log *slog.Logger) (*connector, er
 	c := &connector{setup: &hostSetup{Target: t}, name: name, log: log}
 	c.sockets.open = map[*socket]struct{}{}
 	if t.ReadTimeout == 0 {
-		c.sockets.limit = stallTimeout
+		c.sockets.stallTimeout = stallTimeout
 	}
 	if t.Postgres == nil {
 		t.DialFunc = c.sockets.wrapDial(t.DialFunc)
@@ -67,7 +67,7 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	}
 	m, ok := in.(driverConn)
 	if !ok {
-		return nil, errors.Join(errDriver, in.Close())
+		return nil, errors.Join(errUnsupportedDriver, in.Close())
 	}
 	return &conn{driverConn: m, connector: c, generation: generation}, nil
 }
@@ -81,7 +81,7 @@ func explainMisconfiguration(err error) error {
 		}
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Errorf("%w: %w: %w: %w", ErrUnavailable, errMisconfigured, errCertificate, err)
+		return fmt.Errorf("%w: %w: %w: %w", ErrUnavailable, errMisconfigured, errUntrustedCertificate, err)
 	}
 	return err
 }
@@ -90,7 +90,7 @@ func explainMisconfiguration(err error) error {
 // change.
 var errMisconfigured = errors.New("the db.* settings do not match the database server")
 
-var errDriver = errors.New("the database driver does not implement a required interface")
+var errUnsupportedDriver = errors.New("the database driver does not implement a required interface")
 
 // recycle makes the pool discard all existing connections, because the host name may now resolve to
 // another server. The caller passes the generation that it saw before its failure, so concurrent
@@ -124,9 +124,9 @@ type driverConn interface {
 type conn struct {
 	driverConn
 
-	connector  *connector
-	generation int64
-	idleLimit  int // the session's idle_transaction_timeout, in seconds
+	connector        *connector
+	generation       int64
+	idleLimitSeconds int // the session's idle_transaction_timeout, in seconds
 }
 
 // ResetSession implements driver.SessionResetter.

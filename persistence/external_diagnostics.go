@@ -39,7 +39,7 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		return Doubts{}, translateExternal(err)
 	}
 	found := Doubts{Zone: d.external.zone.mismatchedOffset()}
-	if c.layout.publicID == "" {
+	if c.layout.publicTenantID == "" {
 		found.Tenant, found.Hidden = publicTenant, all.summarize(func(p publicPair) bool { return p.publicTenant != nil && p.differs() })
 	} else {
 		found.Mistaken = cmp.Or(c.layoutSetting, d.external.layoutSetting) == "" && all.isMisdetected(c.layout)

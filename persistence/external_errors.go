@@ -35,8 +35,8 @@ type errorInfo struct {
 }
 
 const (
-	errCertificate publicError = "db.url requires certificate verification, but the database server's certificate is not trusted"
-	errNoTLS       publicError = "db.url requires TLS, but the database server does not support it"
+	errUntrustedCertificate publicError = "db.url requires certificate verification, but the database server's certificate is not trusted"
+	errNoTLS                publicError = "db.url requires TLS, but the database server does not support it"
 )
 
 // Explanations that several error codes share.

@@ -155,16 +155,16 @@ func (e *externalDB) checkHost(ctx context.Context, s *dataSource) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	generation := s.connector.generation.Load()
-	off, err := s.isReadOnly(ctx, s.db.Statement.ConnPool)
+	readOnly, err := s.isReadOnly(ctx, s.db.Statement.ConnPool)
 	if err != nil {
 		return translateExternal(err)
 	}
-	if off && s.isNewConnWritable(ctx) {
+	if readOnly && s.isNewConnWritable(ctx) {
 		s.connector.recycle(generation)
-		off = false
+		readOnly = false
 	}
-	s.readOnly.Store(off)
-	if off && len(e.sources) > 1 {
+	s.readOnly.Store(readOnly)
+	if readOnly && len(e.sources) > 1 {
 		return errStandby
 	}
 	return nil
@@ -174,19 +174,19 @@ func (e *externalDB) checkHost(ctx context.Context, s *dataSource) error {
 // resolve to a different server after a failover.
 func (s *dataSource) isNewConnWritable(ctx context.Context) bool {
 	pool := sql.OpenDB(s.connector)
-	off, err := s.isReadOnly(ctx, pool)
-	return errors.Join(err, pool.Close()) == nil && !off
+	readOnly, err := s.isReadOnly(ctx, pool)
+	return errors.Join(err, pool.Close()) == nil && !readOnly
 }
 
 // isReadOnly reports whether the server behind pool rejects writes.
-func (s *dataSource) isReadOnly(ctx context.Context, pool gorm.ConnPool) (off bool, err error) {
+func (s *dataSource) isReadOnly(ctx context.Context, pool gorm.ConnPool) (readOnly bool, err error) {
 	err = runQuery(ctx, pool, dialectOf(s.db).readOnlyQuery, nil, func(r *sql.Rows) error {
 		var name, value string
 		err := r.Scan(&name, &value)
-		off = off || isSwitchedOn(value)
+		readOnly = readOnly || isSwitchedOn(value)
 		return err
 	})
-	return off, err
+	return readOnly, err
 }
 
 // isSwitchedOn parses the value of a read-only variable. MariaDB 12 has several values that mean
@@ -229,7 +229,7 @@ func (e *externalDB) connect(ctx context.Context, s *dataSource) (*primaryHost, 
 		err = e.preparePostgres(ctx, (&txn{s.db, lay, nil}).querier())
 	}
 	if err == nil {
-		lay.publicID, err = e.detectPublicTenant(ctx, s, lay)
+		lay.publicTenantID, err = e.detectPublicTenant(ctx, s, lay)
 	}
 	if err != nil {
 		return nil, translateExternal(err)
@@ -252,7 +252,7 @@ func (e *externalDB) connect(ctx context.Context, s *dataSource) (*primaryHost, 
 
 // migrateRows runs the row migrations that Nacos runs at startup.
 func (e *externalDB) migrateRows(ctx context.Context, s *dataSource, lay *layout) error {
-	if lay.publicID != "" {
+	if lay.publicTenantID != "" {
 		if err := migrateCompatRows(ctx, s, lay); err != nil {
 			return err
 		}
@@ -272,5 +272,5 @@ func (e *externalDB) logConnected(s *dataSource, lay *layout) {
 	if !lay.hasHistoryExt {
 		without = append(without, "config rollout history", "config history details")
 	}
-	e.db.log.Info("connected to external database", "kind", lay.name, "database", s.name, "public_namespace", lay.publicID, "without", strings.Join(without, ", "))
+	e.db.log.Info("connected to external database", "kind", lay.name, "database", s.name, "public_namespace", lay.publicTenantID, "without", strings.Join(without, ", "))
 }

@@ -27,27 +27,27 @@ type hostSetup struct {
 
 // prepare is the MySQL driver's BeforeConnect hook. It receives a separate copy of the settings for
 // each connection, which matters because the driver removes TLS from them if the server lacks it.
-func (f *hostSetup) prepare(ctx context.Context, c *mysql.Config) error {
-	if !f.Create && !f.Zoned && f.zone == nil {
+func (h *hostSetup) prepare(ctx context.Context, c *mysql.Config) error {
+	if !h.Create && !h.Zoned && h.zone == nil {
 		return nil
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !f.done {
-		if err := f.initialize(ctx, c.Clone()); err != nil {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.done {
+		if err := h.initialize(ctx, c.Clone()); err != nil {
 			return err
 		}
-		f.done = true
+		h.done = true
 	}
-	if f.loc != nil {
-		c.Loc = f.loc
+	if h.loc != nil {
+		c.Loc = h.loc
 	}
 	return nil
 }
 
 // initialize creates the database and determines the time zone as needed, on a connection with no
 // default database.
-func (f *hostSetup) initialize(ctx context.Context, c *mysql.Config) (err error) {
+func (h *hostSetup) initialize(ctx context.Context, c *mysql.Config) (err error) {
 	c.DBName = ""
 	if err := c.Apply(mysql.BeforeConnect(func(context.Context, *mysql.Config) error { return nil })); err != nil {
 		return err
@@ -63,28 +63,28 @@ func (f *hostSetup) initialize(ctx context.Context, c *mysql.Config) (err error)
 	defer func() { err = errors.Join(err, in.Close()) }()
 	m, ok := in.(driverConn)
 	if !ok {
-		return errDriver
+		return errUnsupportedDriver
 	}
-	database := "`" + strings.ReplaceAll(f.DBName, "`", "``") + "`"
-	if f.Create {
+	database := "`" + strings.ReplaceAll(h.DBName, "`", "``") + "`"
+	if h.Create {
 		if _, err := m.ExecContext(ctx, "CREATE DATABASE IF NOT EXISTS "+database, nil); err != nil {
 			return err
 		}
 	}
-	if f.zone != nil {
+	if h.zone != nil {
 		if _, err = m.ExecContext(ctx, "USE "+database, nil); err == nil {
-			f.loc, err = f.zone.choose(ctx, &conn{driverConn: m}, mysqlDialect)
+			h.loc, err = h.zone.choose(ctx, &conn{driverConn: m}, mysqlDialect)
 		}
 		return err
 	}
-	if !f.Zoned {
+	if !h.Zoned {
 		return nil
 	}
 	name, err := (&conn{driverConn: m}).queryString(ctx, "SELECT IF(@@session.time_zone = 'SYSTEM', @@system_time_zone, @@session.time_zone)")
 	if err != nil {
 		return err
 	}
-	if f.loc = jdbc.Zone(name); f.loc == nil {
+	if h.loc = jdbc.Zone(name); h.loc == nil {
 		return fmt.Errorf("the database server's time zone %.64q is ambiguous or unknown; in the database URL, replace connectionTimeZone=SERVER with a name such as connectionTimeZone=Asia/Shanghai", name)
 	}
 	return nil

@@ -65,7 +65,7 @@ func (c *conn) discard() { c.generation = -1 }
 // which can stay set. MySQL only has wait_timeout, which would also close the connection while it
 // is idle in the pool; restore is true if that variable was changed.
 func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool, err error) {
-	if seconds == c.idleLimit {
+	if seconds == c.idleLimitSeconds {
 		return false, nil
 	}
 	n := strconv.Itoa(seconds)
@@ -74,7 +74,7 @@ func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) (restore bool,
 	if !c.connector.lacksIdleVariable.Load() {
 		_, err = c.ExecContext(ctx, "SET SESSION idle_transaction_timeout = "+n+lockWait, nil)
 		if err == nil {
-			c.idleLimit = seconds
+			c.idleLimitSeconds = seconds
 		}
 		if !rejectedByServer(err) {
 			return false, err
@@ -125,13 +125,13 @@ func (t *mysqlTx) restore() {
 
 // beginWithIdleLimit begins a READ COMMITTED transaction with an idle timeout. The settings are
 // local to the transaction, so that they also work through a connection pooler.
-func (c *postgresConn) beginLimited(ctx context.Context, seconds int) (driver.Tx, error) {
+func (c *postgresConn) beginWithIdleLimit(ctx context.Context, seconds int) (driver.Tx, error) {
 	conn := c.Conn.Conn()
 	if conn.IsClosed() {
 		return nil, driver.ErrBadConn
 	}
 	begin := fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = '%ds'", 2*seconds)
-	if c.limitsIdle {
+	if c.hasIdleTimeout {
 		begin += fmt.Sprintf("; SET LOCAL idle_in_transaction_session_timeout = '%ds'", seconds)
 	}
 	tx, err := conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin})

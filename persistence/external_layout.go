@@ -43,50 +43,50 @@ type pharosTables struct {
 	denied map[string]bool // tables that the database user is not allowed to create
 }
 
-func (o *pharosTables) has(table string) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.tables[table]
+func (p *pharosTables) has(table string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.tables[table]
 }
 
 // refresh discovers tables that other nodes have created. It does nothing once all tables exist, or
-// if o is nil.
-func (o *pharosTables) refresh(ctx context.Context, run func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error) error {
-	if o == nil {
+// if p is nil.
+func (p *pharosTables) refresh(ctx context.Context, run func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error) error {
+	if p == nil {
 		return nil
 	}
-	o.mu.Lock()
-	complete := len(o.tables) >= maxPharosTables
-	o.mu.Unlock()
+	p.mu.Lock()
+	complete := len(p.tables) >= maxPharosTables
+	p.mu.Unlock()
 	if complete {
 		return nil
 	}
 	var found []string
-	err := run(ctx, "SELECT table_name FROM information_schema.tables WHERE "+o.schemaFilter+" AND table_name LIKE 'pharos!_%' ESCAPE '!'", nil, func(r *sql.Rows) error {
+	err := run(ctx, "SELECT table_name FROM information_schema.tables WHERE "+p.schemaFilter+" AND table_name LIKE 'pharos!_%' ESCAPE '!'", nil, func(r *sql.Rows) error {
 		var t string
 		err := r.Scan(&t)
 		found = append(found, strings.ToLower(t))
 		return err
 	})
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for _, t := range found {
-		o.tables[t] = true
+		p.tables[t] = true
 	}
 	return err
 }
 
 // listColumns returns the column names of every table, with all names in lowercase.
 func listColumns(ctx context.Context, g *gorm.DB) (map[string][]string, error) {
-	all, err := columnsWhere(ctx, g, dialectOf(g).schemaFilter)
+	all, err := queryColumnsWhere(ctx, g, dialectOf(g).schemaFilter)
 	if err == nil && all["config_info"] == nil && dialectOf(g) == postgresDialect {
 		// Tables such as "users" later in the search path belong to another application.
-		return columnsWhere(ctx, g, "table_schema = current_schema()")
+		return queryColumnsWhere(ctx, g, "table_schema = current_schema()")
 	}
 	return all, err
 }
 
-func columnsWhere(ctx context.Context, g *gorm.DB, condition string) (map[string][]string, error) {
+func queryColumnsWhere(ctx context.Context, g *gorm.DB, condition string) (map[string][]string, error) {
 	out := map[string][]string{}
 	err := runQuery(ctx, g.Statement.ConnPool, "SELECT table_name, column_name FROM information_schema.columns WHERE "+condition, nil,
 		func(r *sql.Rows) error {
@@ -101,7 +101,7 @@ func columnsWhere(ctx context.Context, g *gorm.DB, condition string) (map[string
 	return out, err
 }
 
-// readLayout inspects the Nacos schema of an external database. The caller sets layout.publicID
+// readLayout inspects the Nacos schema of an external database. The caller sets layout.publicTenantID
 // from detectPublicTenant. hasTables is false if the database has no Nacos tables.
 func readLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layout, hasTables bool, err error) {
 	cols, err := listColumns(ctx, g)
@@ -269,7 +269,7 @@ func (e *externalDB) migrateLegacyGrays(ctx context.Context, s *dataSource, lay 
 			_, err = PublishGray{
 				ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: new("nacos_auto_migrate"), SrcIP: deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
 				Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
-			}.putRow(tx, have)
+			}.upsertSkippingLegacy(tx, have)
 			return err
 		})
 		if err != nil {
@@ -286,8 +286,8 @@ var errNoDatabase = errors.New("no external database is configured; set db.num a
 func isSchemaPartial(ctx context.Context, g *gorm.DB) bool {
 	text, _ := schemas.ReadFile(dialectOf(g).schemaFile) // the file is embedded
 	tables := strings.Split(string(text), "CREATE TABLE IF NOT EXISTS ")[1:]
-	has, err := listColumns(ctx, g)
-	if err != nil || len(has) >= len(tables) || slices.ContainsFunc(tables[:len(has)], func(t string) bool { return has[strings.Fields(t)[0]] == nil }) {
+	columnsByTable, err := listColumns(ctx, g)
+	if err != nil || len(columnsByTable) >= len(tables) || slices.ContainsFunc(tables[:len(columnsByTable)], func(t string) bool { return columnsByTable[strings.Fields(t)[0]] == nil }) {
 		return false
 	}
 	return runQuery(ctx, g.Statement.ConnPool, "SELECT encrypted_data_key FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return errBatchFull }) == nil

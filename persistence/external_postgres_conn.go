@@ -31,12 +31,12 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	}
 	pgxConn, ok := in.(*stdlib.Conn)
 	if !ok {
-		return nil, errors.Join(errDriver, in.Close())
+		return nil, errors.Join(errUnsupportedDriver, in.Close())
 	}
 	c := &postgresConn{Conn: pgxConn, loc: p.setup.Loc}
 	// Products that are derived from an old PostgreSQL may lack this setting.
 	_, err = c.Conn.Conn().PgConn().Exec(ctx, "SHOW idle_in_transaction_session_timeout").ReadAll()
-	if c.limitsIdle = err == nil; !c.IsValid() {
+	if c.hasIdleTimeout = err == nil; !c.IsValid() {
 		return nil, errors.Join(err, c.Close())
 	}
 	if p.setup.zone != nil {
@@ -70,8 +70,8 @@ func (p postgresConnector) simplifyError(err error) error {
 type postgresConn struct {
 	*stdlib.Conn
 
-	loc        *time.Location // time zone of timestamp columns that store no zone
-	limitsIdle bool           // the server can abort idle transactions
+	loc            *time.Location // time zone of timestamp columns that store no zone
+	hasIdleTimeout bool           // the server can abort idle transactions
 }
 
 // IsValid implements driver.Validator.
@@ -82,7 +82,7 @@ func (c *postgresConn) IsValid() bool { return !c.Conn.Conn().IsClosed() }
 func (c *postgresConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	if o.Isolation == driver.IsolationLevel(sql.LevelDefault) {
 		if seconds := idleSeconds(ctx); seconds > 0 && !o.ReadOnly {
-			return c.beginLimited(ctx, seconds)
+			return c.beginWithIdleLimit(ctx, seconds)
 		}
 		o.Isolation = driver.IsolationLevel(sql.LevelReadCommitted)
 	}
@@ -137,7 +137,7 @@ func (c *postgresConn) QueryContext(ctx context.Context, query string, args []dr
 	}
 	typedRows, ok := rows.(driver.RowsColumnTypeDatabaseTypeName)
 	if !ok {
-		return nil, errors.Join(errDriver, rows.Close())
+		return nil, errors.Join(errUnsupportedDriver, rows.Close())
 	}
 	return &postgresRows{RowsColumnTypeDatabaseTypeName: typedRows, loc: c.loc}, nil
 }

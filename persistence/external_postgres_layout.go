@@ -35,8 +35,8 @@ func (l *layout) readPostgresLayout(ctx context.Context, s querier) error {
 		case !ours:
 		case c.column == numbered:
 			l.serials = append(l.serials, c)
-		case c.column == "src_ip" && width > 0 && width < maxAddressLength && (l.addressWidth == 0 || width < l.addressWidth):
-			l.addressWidth = width
+		case c.column == "src_ip" && width > 0 && width < maxAddressLength && (l.srcIPWidth == 0 || width < l.srcIPWidth):
+			l.srcIPWidth = width
 		case c.table == "tenant_info" && c.column == "gmt_create":
 			l.hasTenantTimestamps = strings.HasPrefix(kind, "timestamp")
 		}
@@ -67,13 +67,13 @@ func (e *externalDB) checkPostgres(ctx context.Context, s querier) error {
 	return nil
 }
 
-func (s querier) checkTenants(ctx context.Context) error {
+func (q querier) checkTenants(ctx context.Context) error {
 	tables := []string{"config_info", "config_tags_relation", "his_config_info"}
-	if s.layout.hasGray {
+	if q.layout.hasGray {
 		tables = append(tables, "config_info_gray")
 	}
 	for _, table := range tables {
-		if found, err := s.queryRow(ctx, "SELECT 1 FROM "+table+" WHERE tenant_id IS NULL LIMIT 1", nil, new(int)); err != nil || found {
+		if found, err := q.queryRow(ctx, "SELECT 1 FROM "+table+" WHERE tenant_id IS NULL LIMIT 1", nil, new(int)); err != nil || found {
 			return firstErr(err, publicError(table+" contains rows with a NULL tenant_id, which belong to no namespace; "+
 				"delete them or set tenant_id to '', as the Nacos script pg-upgrade-null-tenant-id.sql does"))
 		}
@@ -94,21 +94,21 @@ func (e *externalDB) preparePostgres(ctx context.Context, s querier) error {
 
 // advanceSequences moves each sequence past the rows that were inserted with explicit IDs. It does
 // nothing for MySQL, which does this automatically.
-func (s querier) advanceSequences(ctx context.Context) error {
+func (q querier) advanceSequences(ctx context.Context) error {
 	const setvalThreshold, maxNextvalCalls = 1 << 20, 1 << 23
-	for _, c := range s.layout.serials {
+	for _, c := range q.layout.serials {
 		var top, last int64
 		var maySet bool
-		_, err := s.queryRow(ctx, "SELECT COALESCE(MAX("+c.column+"), 0), COALESCE(pg_sequence_last_value(?), 0), has_sequence_privilege(?, 'UPDATE') FROM "+c.table,
+		_, err := q.queryRow(ctx, "SELECT COALESCE(MAX("+c.column+"), 0), COALESCE(pg_sequence_last_value(?), 0), has_sequence_privilege(?, 'UPDATE') FROM "+c.table,
 			[]any{c.sequence, c.sequence}, &top, &last, &maySet)
 		switch {
 		case err != nil, top <= last:
 		case maySet && top-last > setvalThreshold:
-			_, err = s.queryRow(ctx, "SELECT setval(?, ?)", []any{c.sequence, top}, &last)
+			_, err = q.queryRow(ctx, "SELECT setval(?, ?)", []any{c.sequence, top}, &last)
 		case top-last > maxNextvalCalls:
 			err = publicError(fmt.Sprintf("the sequence is far behind the IDs in table %s, and db.user lacks permission to set it; run SELECT setval('%s', %d)", c.table, c.sequence, top))
 		default: // nextval needs only the privilege that Nacos's script grants, and never moves a sequence back
-			_, err = s.queryRow(ctx, "SELECT MAX(nextval(?)) FROM (SELECT generate_series(1, CAST(? AS bigint))) n", []any{c.sequence, top - last}, &last)
+			_, err = q.queryRow(ctx, "SELECT MAX(nextval(?)) FROM (SELECT generate_series(1, CAST(? AS bigint))) n", []any{c.sequence, top - last}, &last)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.sequence, err)

@@ -82,10 +82,10 @@ func readPublicPairs(ctx context.Context, g *gorm.DB) (publicPairs, error) {
 
 // summarize lists the names of the first five matching pairs and counts the rest. It returns "" if
 // no pair matches.
-func (all publicPairs) summarize(match func(publicPair) bool) string {
+func (ps publicPairs) summarize(match func(publicPair) bool) string {
 	const limit = 5
 	var names []string
-	for _, p := range all {
+	for _, p := range ps {
 		if match(p) {
 			names = append(names, p.name[0]+"/"+p.name[1])
 		}
@@ -96,8 +96,8 @@ func (all publicPairs) summarize(match func(publicPair) bool) string {
 	return strings.Join(names, ", ")
 }
 
-func (all publicPairs) hasCompatRows() bool {
-	return slices.ContainsFunc(all, func(p publicPair) bool {
+func (ps publicPairs) hasCompatRows() bool {
+	return slices.ContainsFunc(ps, func(p publicPair) bool {
 		return p.emptyTenant != nil && p.emptyTenant.isCompat || p.publicTenant != nil && p.publicTenant.isCompat
 	})
 }
@@ -105,13 +105,13 @@ func (all publicPairs) hasCompatRows() bool {
 // isMisdetected reports whether the first compatibility row was written by an earlier Pharos
 // version, which treated any row under publicTenant as a sign of Nacos 3. Unlike Nacos, that
 // version also copied the creation time.
-func (all publicPairs) isMisdetected(lay *layout) bool {
+func (ps publicPairs) isMisdetected(lay *layout) bool {
 	if !lay.hasGray {
-		return all.hasCompatRows()
+		return ps.hasCompatRows()
 	}
 	var first int64
 	byPharos := false
-	for _, p := range all {
+	for _, p := range ps {
 		switch {
 		case p.emptyTenant == nil:
 		case p.emptyTenant.isCompat && (first == 0 || p.emptyTenant.id < first):
@@ -125,8 +125,8 @@ func (all publicPairs) isMisdetected(lay *layout) bool {
 
 // lastModified returns the latest modification time under each tenant, or "" for a tenant without
 // rows.
-func (all publicPairs) lastModified() (blank, public string) {
-	for _, p := range all {
+func (ps publicPairs) lastModified() (blank, public string) {
+	for _, p := range ps {
 		if p.emptyTenant != nil {
 			blank = max(blank, p.emptyTenant.modified, "0")
 		}
@@ -139,9 +139,9 @@ func (all publicPairs) lastModified() (blank, public string) {
 
 // isMostlyPublic reports whether the tenant "public" has more rows than "", in which case the rows
 // under "" may be the stray ones.
-func (all publicPairs) isMostlyPublic() bool {
+func (ps publicPairs) isMostlyPublic() bool {
 	lead := 0
-	for _, p := range all {
+	for _, p := range ps {
 		switch {
 		case p.emptyTenant == nil:
 			lead++
@@ -154,14 +154,14 @@ func (all publicPairs) isMostlyPublic() bool {
 
 // wasServedAsPublic reports whether this server last served the rows under the tenant "public",
 // judging by the MD5 digests in its read cache.
-func (all publicPairs) wasServedAsPublic(served map[[2]string]string) bool {
-	if slices.ContainsFunc(all, func(p publicPair) bool { return p.publicTenant == nil }) {
+func (ps publicPairs) wasServedAsPublic(served map[[2]string]string) bool {
+	if slices.ContainsFunc(ps, func(p publicPair) bool { return p.publicTenant == nil }) {
 		return false // the server would have created a compatibility row
 	}
-	if blank, _ := all.lastModified(); blank == "" {
+	if blank, _ := ps.lastModified(); blank == "" {
 		return len(served) > 0
 	}
-	return slices.ContainsFunc(all, func(p publicPair) bool { return p.differs() && served[p.name] == p.publicTenant.md5 })
+	return slices.ContainsFunc(ps, func(p publicPair) bool { return p.differs() && served[p.name] == p.publicTenant.md5 })
 }
 
 // detectPublicTenant returns the tenant_id under which the database stores the public namespace. It
@@ -243,8 +243,8 @@ func (e *externalDB) wasUsedBefore(ctx context.Context) bool {
 }
 
 // publicDigests returns the MD5 digests of the cached public configs, by group and data ID.
-func (m *readCache) publicDigests(ctx context.Context) (map[[2]string]string, error) {
-	s, err := m.db.querier(allowCache)
+func (c *readCache) publicDigests(ctx context.Context) (map[[2]string]string, error) {
+	s, err := c.db.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}

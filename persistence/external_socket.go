@@ -22,7 +22,7 @@ type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error
 // socketTracker tracks the network connections to one database host. A host that loses power does
 // not close them, and the kernel times them out only after about 15 minutes.
 type socketTracker struct {
-	limit time.Duration // stall timeout; 0 if the driver enforces socketTimeout
+	stallTimeout time.Duration // stall timeout; 0 if the driver enforces socketTimeout
 
 	mu   sync.Mutex // guards open
 	open map[*socket]struct{}
@@ -38,7 +38,7 @@ type socket struct {
 }
 
 // wrapDial returns a dial function whose connections are tracked. dial may be nil.
-func (s *socketTracker) wrapDial(dial dialFunc) dialFunc {
+func (t *socketTracker) wrapDial(dial dialFunc) dialFunc {
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
@@ -47,10 +47,10 @@ func (s *socketTracker) wrapDial(dial dialFunc) dialFunc {
 		if err != nil {
 			return nil, err
 		}
-		c := &socket{Conn: nc, tracker: s}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.open[c] = struct{}{}
+		c := &socket{Conn: nc, tracker: t}
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.open[c] = struct{}{}
 		if _, ok := nc.(syscall.Conn); ok {
 			return rawSocket{c}, nil
 		}
@@ -59,10 +59,10 @@ func (s *socketTracker) wrapDial(dial dialFunc) dialFunc {
 }
 
 // closeWhere closes the connections that match, which fails their statements.
-func (s *socketTracker) closeWhere(match func(*socket) bool) {
-	s.mu.Lock()
-	all := slices.Collect(maps.Keys(s.open))
-	s.mu.Unlock()
+func (t *socketTracker) closeWhere(match func(*socket) bool) {
+	t.mu.Lock()
+	all := slices.Collect(maps.Keys(t.open))
+	t.mu.Unlock()
 	for _, c := range all {
 		if match(c) {
 			_ = c.Close()
@@ -70,12 +70,12 @@ func (s *socketTracker) closeWhere(match func(*socket) bool) {
 	}
 }
 
-func (s *socketTracker) closeAll() { s.closeWhere(func(*socket) bool { return true }) }
+func (t *socketTracker) closeAll() { t.closeWhere(func(*socket) bool { return true }) }
 
 // closeStalled closes the connections on which a read or write has been blocked for at least d.
-func (s *socketTracker) closeStalled(d time.Duration) {
+func (t *socketTracker) closeStalled(d time.Duration) {
 	before := time.Now().Add(-d).UnixNano()
-	s.closeWhere(func(c *socket) bool {
+	t.closeWhere(func(c *socket) bool {
 		since := c.blockedSince.Load()
 		return since != 0 && since <= before
 	})
@@ -133,8 +133,8 @@ func (e *externalDB) enforceStallLimits(ctx context.Context) {
 		case <-tick.C:
 		}
 		for _, s := range e.sources {
-			if all := &s.connector.sockets; all.limit > 0 {
-				all.closeStalled(all.limit)
+			if all := &s.connector.sockets; all.stallTimeout > 0 {
+				all.closeStalled(all.stallTimeout)
 			}
 		}
 	}

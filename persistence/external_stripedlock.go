@@ -18,17 +18,17 @@ type stripedLock struct {
 func (k ConfigKey) lockKey() ConfigKey { return k }
 
 // acquire locks the stripe for an op or a ConfigKey, or all stripes if op has no single key.
-func (o *stripedLock) acquire(op any) (release func()) {
+func (l *stripedLock) acquire(op any) (release func()) {
 	one, ok := op.(interface{ lockKey() ConfigKey })
 	if !ok {
-		o.all.Lock()
-		return o.all.Unlock
+		l.all.Lock()
+		return l.all.Unlock
 	}
-	o.all.RLock()
-	stripe := &o.stripes[maphash.Comparable(o.seed, one.lockKey())%uint64(len(o.stripes))]
+	l.all.RLock()
+	stripe := &l.stripes[maphash.Comparable(l.seed, one.lockKey())%uint64(len(l.stripes))]
 	stripe.Lock()
 	return func() {
 		stripe.Unlock()
-		o.all.RUnlock()
+		l.all.RUnlock()
 	}
 }

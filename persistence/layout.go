@@ -12,9 +12,9 @@ type layout struct {
 	external bool
 	loc      *time.Location // time zone of timestamp columns that store no zone
 
-	// publicID is the tenant_id of the public namespace: "" in Nacos 1 and 2, and "public" in Nacos
+	// publicTenantID is the tenant_id of the public namespace: "" in Nacos 1 and 2, and "public" in Nacos
 	// 3, which also keeps a compatibility row under "".
-	publicID string
+	publicTenantID string
 
 	hasConfigDataKey  bool // config_info.encrypted_data_key
 	hasHistoryDataKey bool // his_config_info.encrypted_data_key
@@ -29,7 +29,7 @@ type layout struct {
 
 	// These fields apply only to PostgreSQL.
 	hasTenantTimestamps bool           // tenant_info stores timestamps instead of milliseconds
-	addressWidth        int            // width of src_ip if it is below maxAddressLength; otherwise 0
+	srcIPWidth          int            // width of src_ip if it is below maxAddressLength; otherwise 0
 	serials             []serialColumn // auto-increment columns
 
 	pharosTables *pharosTables // nil for SQLite, which has all Pharos tables
@@ -43,14 +43,14 @@ func sqliteLayout() *layout {
 // storedTenant converts a namespace ID to its tenant_id value.
 func (l *layout) storedTenant(id string) string {
 	if id == "" {
-		return l.publicID
+		return l.publicTenantID
 	}
 	return id
 }
 
 // namespaceOf converts a tenant_id value to its namespace ID.
 func (l *layout) namespaceOf(stored string) string {
-	if stored == l.publicID {
+	if stored == l.publicTenantID {
 		return ""
 	}
 	return stored
@@ -89,29 +89,29 @@ const maxAddressLength = 50
 // truncation with "...".
 func (l *layout) truncateAddress(ip string) string {
 	const mark = "..."
-	if l.addressWidth <= len(mark) || fitsWidth(ip, l.addressWidth) {
+	if l.srcIPWidth <= len(mark) || fitsWidth(ip, l.srcIPWidth) {
 		return ip
 	}
-	return string([]rune(ip)[:l.addressWidth-len(mark)]) + mark
+	return string([]rune(ip)[:l.srcIPWidth-len(mark)]) + mark
 }
 
 // like returns a case-sensitive SQL condition that matches column against text, and its argument.
 // If wildcards is true, "*" in text matches anything. If substring is true, text may match part of
 // the value. All other characters match literally.
-func (l *layout) like(column, text string, star, inside bool) (clause, arg string) {
+func (l *layout) like(column, text string, wildcards, substring bool) (clause, arg string) {
 	operator, anything, escape := " GLOB ?", "*", escapeGlob
 	if l.external {
 		operator, anything, escape = " LIKE ?", "%", escapeLike
 	}
 	parts := []string{text}
-	if star {
+	if wildcards {
 		parts = strings.Split(text, "*")
 	}
 	for i := range parts {
 		parts[i] = escape.Replace(parts[i])
 	}
 	arg = strings.Join(parts, anything)
-	if inside {
+	if substring {
 		arg = anything + arg + anything
 	}
 	return column + operator, arg

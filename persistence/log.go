@@ -194,7 +194,7 @@ func (l Log) Restore(r io.Reader) error {
 	if err := writeFile(next, r); err != nil {
 		return err
 	}
-	if err := checkFile(next); err != nil {
+	if err := checkSQLiteFile(next); err != nil {
 		return err
 	}
 	err := f.runExclusive(func() error {
@@ -243,9 +243,9 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// checkFile returns an error if the SQLite file at path is corrupt or has a schema version that
+// checkSQLiteFile returns an error if the SQLite file at path is corrupt or has a schema version that
 // this build does not support.
-func checkFile(path string) error {
+func checkSQLiteFile(path string) error {
 	g, err := gorm.Open(gormlite.Open(fileURI(path, "mode=ro&immutable=1")), gormConfig())
 	if err != nil {
 		return fmt.Errorf("failed to open the snapshot: %w", err)

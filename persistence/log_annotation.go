@@ -35,12 +35,12 @@ const (
 	// The inner entry may be fenced.
 	annotatedOp opCode = 3
 
-	annotationHeader = 6
+	annotationHeaderBytes = 6
 )
 
 // Wrap returns a log entry with the annotation. Such an entry requires FenceVersion.
 func (a *Annotation) Wrap(entry []byte) []byte {
-	b := binary.BigEndian.AppendUint16(make([]byte, 0, annotationHeader+len(a.Data)+len(entry)), uint16(annotatedOp))
+	b := binary.BigEndian.AppendUint16(make([]byte, 0, annotationHeaderBytes+len(a.Data)+len(entry)), uint16(annotatedOp))
 	b = binary.BigEndian.AppendUint32(b, uint32(len(a.Data))) //nolint:gosec // the log rejects far smaller entries
 	return append(append(b, a.Data...), entry...)
 }
@@ -48,10 +48,10 @@ func (a *Annotation) Wrap(entry []byte) []byte {
 // cutAnnotation splits an entry that Wrap created. Any other entry is returned unchanged, with a
 // nil annotation.
 func cutAnnotation(b []byte) (annotation, entry []byte, _ error) {
-	if len(b) < annotationHeader || opCode(binary.BigEndian.Uint16(b)) != annotatedOp {
+	if len(b) < annotationHeaderBytes || opCode(binary.BigEndian.Uint16(b)) != annotatedOp {
 		return nil, b, nil
 	}
-	size, rest := binary.BigEndian.Uint32(b[2:]), b[annotationHeader:]
+	size, rest := binary.BigEndian.Uint32(b[2:]), b[annotationHeaderBytes:]
 	if int64(size) > int64(len(rest)) {
 		return nil, nil, errors.New("invalid annotation in a log entry")
 	}

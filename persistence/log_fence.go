@@ -39,7 +39,7 @@ const (
 	// FenceVersion is the first LogVersion that has fenced and annotated entries.
 	FenceVersion = 6
 
-	fenceHeader = 4
+	fenceHeaderBytes = 4
 )
 
 // Fenced wraps a log entry with the fence of ctx. It returns nil if ctx has no fence.
@@ -50,24 +50,24 @@ func Fenced(ctx context.Context, entry []byte) ([]byte, error) {
 	}
 	text, err := json.Marshal(f)
 	if err != nil || len(text) > math.MaxUint16 {
-		return nil, errors.Join(errFence, err)
+		return nil, errors.Join(errInvalidFence, err)
 	}
-	b := binary.BigEndian.AppendUint16(make([]byte, 0, fenceHeader+len(text)+len(entry)), uint16(fencedOp))
+	b := binary.BigEndian.AppendUint16(make([]byte, 0, fenceHeaderBytes+len(text)+len(entry)), uint16(fencedOp))
 	b = binary.BigEndian.AppendUint16(b, uint16(len(text))) //nolint:gosec // checked above
 	return append(append(b, text...), entry...), nil
 }
 
-var errFence = errors.New("invalid fence in a log entry")
+var errInvalidFence = errors.New("invalid fence in a log entry")
 
 // cutFence splits an entry that Fenced created. Any other entry is returned unchanged, with a nil
 // fence.
 func cutFence(b []byte) (f *Fence, entry []byte, _ error) {
-	if len(b) < fenceHeader || opCode(binary.BigEndian.Uint16(b)) != fencedOp {
+	if len(b) < fenceHeaderBytes || opCode(binary.BigEndian.Uint16(b)) != fencedOp {
 		return nil, b, nil
 	}
-	end := fenceHeader + int(binary.BigEndian.Uint16(b[2:]))
-	if end > len(b) || json.Unmarshal(b[fenceHeader:end], &f) != nil {
-		return nil, nil, errFence
+	end := fenceHeaderBytes + int(binary.BigEndian.Uint16(b[2:]))
+	if end > len(b) || json.Unmarshal(b[fenceHeaderBytes:end], &f) != nil {
+		return nil, nil, errInvalidFence
 	}
 	return f, b[end:], nil
 }

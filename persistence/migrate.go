@@ -54,7 +54,7 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	if _, err := to.Apply(ctx, CorrectUsage{now}); err != nil {
 		return m, err
 	}
-	if err := m.ignoreDenied(marksTable, recordMove(ctx, from, to, now)); err != nil {
+	if err := m.ignoreDenied(marksTable, recordMigration(ctx, from, to, now)); err != nil {
 		return m, err
 	}
 	_, err := from.Apply(ctx, markMoved{now})
@@ -74,13 +74,13 @@ func (m *Moved) ignoreDenied(table string, err error) error {
 }
 
 // applyAndCount applies op and increments *copied, or *skipped if the row already exists.
-func applyAndCount(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
+func applyAndCount(ctx context.Context, to *DB, op Op, copied, skipped *int64) error {
 	_, err := to.Apply(ctx, op)
 	switch {
 	case err == nil:
-		*moved++
+		*copied++
 	case errors.Is(err, ErrExists):
-		*kept++
+		*skipped++
 	default:
 		return fmt.Errorf("%T: %w", op, err)
 	}
@@ -198,7 +198,7 @@ func (o moveConfig) run(tx *txn) (Result, error) {
 		Content: o.Row.Content, MD5: o.Row.MD5, EncryptedDataKey: o.Row.EncryptedDataKey, AppName: &o.Row.AppName, Tags: o.Row.Tags, Type: o.Row.Type,
 		Desc: o.Row.Desc, Use: o.Row.Use, Effect: o.Row.Effect, Schema: o.Row.Schema,
 	}
-	sealed, err := tx.seal(op.ConfigKey, op.Content)
+	sealed, err := tx.encrypt(op.ConfigKey, op.Content)
 	if err != nil {
 		return Result{}, err
 	}
@@ -229,7 +229,7 @@ func (o moveGray) run(tx *txn) (Result, error) {
 	return PublishGray{
 		ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
 		Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
-	}.put(tx, nil)
+	}.upsert(tx, nil)
 }
 
 type moveHistory struct {
@@ -252,19 +252,19 @@ func (o moveHistory) run(tx *txn) (Result, error) {
 		if h.Err != nil {
 			return Result{}, h.Err
 		}
-		sealed, err := tx.seal(o.ConfigKey, h.Content)
+		sealed, err := tx.encrypt(o.ConfigKey, h.Content)
 		if err != nil {
 			return Result{}, err
 		}
 		row := historyRow{
-			key: o.ConfigKey, app: h.AppName, sealed: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
-			writer: Writer{SrcUser: h.SrcUser, SrcIP: deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), ext: h.ExtInfo,
+			key: o.ConfigKey, appName: h.AppName, storedContent: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
+			writer: Writer{SrcUser: h.SrcUser, SrcIP: deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), extInfo: h.ExtInfo,
 		}
 		if h.ID != 0 && h.ID == o.ID {
 			row.id = targetID
 		}
 		if h.PublishType == "gray" {
-			row.gray = deref(h.GrayName)
+			row.grayName = deref(h.GrayName)
 		}
 		if err := tx.addHistory(row); err != nil {
 			return Result{}, err

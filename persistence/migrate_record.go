@@ -23,41 +23,41 @@ type fingerprint struct {
 	row   []any
 }
 
-func (w fingerprint) markName() string {
-	return fmt.Sprintf("moved:%.16x", sha256.Sum256(fmt.Appendf(nil, "%s %v %v", w.table, w.row[0], w.row[1])))
+func (f fingerprint) markName() string {
+	return fmt.Sprintf("moved:%.16x", sha256.Sum256(fmt.Appendf(nil, "%s %v %v", f.table, f.row[0], f.row[1])))
 }
 
 // readFingerprints returns the oldest configs, namespaces and users, in that order.
-func readFingerprints(ctx context.Context, db *DB) (all []fingerprint, _ error) {
+func readFingerprints(ctx context.Context, db *DB) (fingerprints []fingerprint, _ error) {
 	for _, w := range []fingerprint{
 		{table: "config_info", cols: []string{"data_id", "gmt_create"}},
 		{table: "tenant_info", cols: []string{"tenant_id", "gmt_create"}},
 		{table: "users", cols: []string{"username", "password"}},
 	} {
 		err := Image{db}.querier().eachRawRow(ctx, w.cols, w.table+" ORDER BY rowid LIMIT "+strconv.Itoa(fingerprintRows), func(row []any) error {
-			all = append(all, fingerprint{w.table, w.cols, slices.Clone(row)})
+			fingerprints = append(fingerprints, fingerprint{w.table, w.cols, slices.Clone(row)})
 			return nil
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	return all, nil
+	return fingerprints, nil
 }
 
 // distinctiveFingerprints drops the users if there are other fingerprints, because servers that
 // imported the same Nacos data have the same password hashes.
-func distinctiveFingerprints(all []fingerprint) []fingerprint {
-	if i := slices.IndexFunc(all, func(w fingerprint) bool { return w.table == "users" }); i > 0 {
-		return all[:i]
+func distinctiveFingerprints(fingerprints []fingerprint) []fingerprint {
+	if i := slices.IndexFunc(fingerprints, func(w fingerprint) bool { return w.table == "users" }); i > 0 {
+		return fingerprints[:i]
 	}
-	return all
+	return fingerprints
 }
 
-func recordMove(ctx context.Context, from, to *DB, at time.Time) error {
-	all, err := readFingerprints(ctx, from)
-	for i := 0; i < len(all) && err == nil && to.external != nil; i++ {
-		_, err = to.setMark(ctx, all[i].markName(), at.UTC().Format(time.RFC3339Nano))
+func recordMigration(ctx context.Context, from, to *DB, at time.Time) error {
+	fingerprints, err := readFingerprints(ctx, from)
+	for i := 0; i < len(fingerprints) && err == nil && to.external != nil; i++ {
+		_, err = to.setMark(ctx, fingerprints[i].markName(), at.UTC().Format(time.RFC3339Nano))
 	}
 	return err
 }
@@ -65,29 +65,29 @@ func recordMove(ctx context.Context, from, to *DB, at time.Time) error {
 // MovedTo returns when the source database, or a replica of it, was migrated to the target. It
 // returns the zero time if it never was. If only one of the databases has a record of the
 // migration, MovedTo adds the record to the other.
-func MovedTo(ctx context.Context, from, to *DB) (time.Time, error) {
-	all, err := readFingerprints(ctx, from)
+func MovedTo(ctx context.Context, source, target *DB) (time.Time, error) {
+	fingerprints, err := readFingerprints(ctx, source)
 	if err != nil {
 		return time.Time{}, err
 	}
-	all = distinctiveFingerprints(all)
-	sourceTime, err := from.MovedAt(ctx)
+	fingerprints = distinctiveFingerprints(fingerprints)
+	sourceTime, err := source.MovedAt(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
-	at, err := recordedMove(ctx, to, all)
+	at, err := recordedMigrationTime(ctx, target, fingerprints)
 	switch {
 	case err != nil:
 	case !at.IsZero() && sourceTime.IsZero():
-		_, err = from.Apply(ctx, markMoved{at})
+		_, err = source.Apply(ctx, markMoved{at})
 	case at.IsZero() && !sourceTime.IsZero():
-		return adoptMove(ctx, from, to, all, sourceTime)
+		return adoptMigration(ctx, source, target, fingerprints, sourceTime)
 	}
 	return at, err
 }
 
-func recordedMove(ctx context.Context, to *DB, all []fingerprint) (time.Time, error) {
-	for _, w := range all {
+func recordedMigrationTime(ctx context.Context, to *DB, fingerprints []fingerprint) (time.Time, error) {
+	for _, w := range fingerprints {
 		if value, err := to.readMark(ctx, w.markName()); err != nil {
 			return time.Time{}, err
 		} else if value != "" {
@@ -100,12 +100,12 @@ func recordedMove(ctx context.Context, to *DB, all []fingerprint) (time.Time, er
 // adoptMigration copies the record of a migration to the target. Earlier versions recorded
 // migrations only in the source file, without naming the target, so a fingerprint row must be found
 // in the target first.
-func adoptMove(ctx context.Context, from, to *DB, all []fingerprint, sourceTime time.Time) (time.Time, error) {
+func adoptMigration(ctx context.Context, from, to *DB, fingerprints []fingerprint, sourceTime time.Time) (time.Time, error) {
 	s, err := to.querier(liveOnly)
 	if err != nil {
 		return time.Time{}, err
 	}
-	for _, w := range all {
+	for _, w := range fingerprints {
 		row := slices.Clone(w.row)
 		s.layout.convertRow(w.table, w.cols, row)
 		found, err := s.queryRow(ctx, "SELECT 1 FROM "+w.table+" WHERE "+w.cols[0]+" = ? AND "+w.cols[1]+" = ? LIMIT 1", row, new(int))
@@ -113,7 +113,7 @@ func adoptMove(ctx context.Context, from, to *DB, all []fingerprint, sourceTime 
 			return time.Time{}, err
 		}
 		if found {
-			if err = recordMove(ctx, from, to, sourceTime); errors.Is(err, ErrUnsupported) {
+			if err = recordMigration(ctx, from, to, sourceTime); errors.Is(err, ErrUnsupported) {
 				err = nil // the source file still has the record
 			}
 			return sourceTime, err

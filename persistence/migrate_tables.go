@@ -36,16 +36,16 @@ func (m *Moved) copyTables(ctx context.Context, from, to *DB) error {
 	return nil
 }
 
-func (m *Moved) recordCounts(table string, moved, kept int64) {
+func (m *Moved) recordCounts(table string, copied, skipped int64) {
 	switch table {
 	case "tenant_info":
-		m.Tenants, m.Kept.Tenants = moved, kept
+		m.Tenants, m.Kept.Tenants = copied, skipped
 	case "users":
-		m.Users, m.Kept.Users = moved, kept
+		m.Users, m.Kept.Users = copied, skipped
 	case "roles":
-		m.Roles = moved
+		m.Roles = copied
 	case "permissions":
-		m.Permissions = moved
+		m.Permissions = copied
 	}
 }
 

@@ -46,140 +46,140 @@ func openReadCache(path string, src *DB) (*readCache, error) {
 
 // isUnfilled reports whether the cache has never completed a full sync, and therefore cannot be
 // served.
-func (m *readCache) isUnfilled(ctx context.Context) bool {
-	at, err := m.db.MovedAt(ctx)
+func (c *readCache) isUnfilled(ctx context.Context) bool {
+	at, err := c.db.MovedAt(ctx)
 	return err != nil || at.IsZero()
 }
 
 // markFilled records that a full sync has completed. It reuses the column pharos_meta.moved.
-func (m *readCache) markFilled(ctx context.Context) error {
-	first := m.isUnfilled(ctx)
-	if _, err := m.db.Apply(ctx, markMoved{time.Now()}); err != nil {
+func (c *readCache) markFilled(ctx context.Context) error {
+	first := c.isUnfilled(ctx)
+	if _, err := c.db.Apply(ctx, markMoved{time.Now()}); err != nil {
 		return err
 	}
 	if first {
-		m.src.log.Info("created local copy of external database for use during outages", "file", m.db.file.path)
+		c.src.log.Info("created local copy of external database for use during outages", "file", c.db.file.path)
 	}
 	return nil
 }
 
-func (m *readCache) close() error { return m.db.Close() }
+func (c *readCache) close() error { return c.db.Close() }
 
 // recordWrite schedules the rows that a local op changed for the next sync.
-func (m *readCache) recordWrite(op Op, res Result) {
-	m.mu.Lock()
+func (c *readCache) recordWrite(op Op, res Result) {
+	c.mu.Lock()
 	switch op := op.(type) {
 	case PublishConfig:
-		m.dirty[op.ConfigKey] = true
-		m.pending.put(op.ConfigKey, "", Text{MD5: op.MD5, Content: op.Content})
+		c.dirty[op.ConfigKey] = true
+		c.pending.put(op.ConfigKey, "", Text{MD5: op.MD5, Content: op.Content})
 	case RemoveConfig:
-		m.dirty[op.ConfigKey] = true
+		c.dirty[op.ConfigKey] = true
 	case UpdateMetadata:
-		m.dirty[op.ConfigKey] = true
+		c.dirty[op.ConfigKey] = true
 	case PublishGray:
-		m.dirty[op.ConfigKey] = true
-		m.pending.put(op.ConfigKey, op.Name, Text{MD5: op.MD5, Content: op.Content})
+		c.dirty[op.ConfigKey] = true
+		c.pending.put(op.ConfigKey, op.Name, Text{MD5: op.MD5, Content: op.Content})
 	case RemoveGray:
-		m.dirty[op.ConfigKey] = true
+		c.dirty[op.ConfigKey] = true
 	case RemoveConfigs:
 		for _, k := range res.Keys {
-			m.dirty[k] = true
+			c.dirty[k] = true
 		}
 	case PurgeHistory, EnsureCapacity, UpdateCapacity, CorrectUsage, MergeAggregate:
 	default:
-		m.smallTablesDirty = true
+		c.smallTablesDirty = true
 	}
-	m.mu.Unlock()
-	m.wake()
+	c.mu.Unlock()
+	c.wake()
 }
 
-func (m *readCache) requestFullSync() {
-	m.mu.Lock()
-	m.needsFullSync = true
-	m.mu.Unlock()
-	m.wake()
+func (c *readCache) requestFullSync() {
+	c.mu.Lock()
+	c.needsFullSync = true
+	c.mu.Unlock()
+	c.wake()
 }
 
-func (m *readCache) wake() {
+func (c *readCache) wake() {
 	select {
-	case m.syncNow <- struct{}{}:
+	case c.syncNow <- struct{}{}:
 	default:
 	}
 }
 
 // run keeps the cache in sync until ctx is canceled.
-func (m *readCache) run(ctx context.Context) {
+func (c *readCache) run(ctx context.Context) {
 	follow, compare := time.NewTicker(cachePollInterval), time.NewTicker(fullSyncInterval)
 	defer follow.Stop()
 	defer compare.Stop()
 	since := time.Now()
-	m.wake()
+	c.wake()
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return
-		case <-m.syncNow:
-			err = m.sync(ctx)
+		case <-c.syncNow:
+			err = c.sync(ctx)
 		case <-compare.C:
-			m.requestFullSync()
+			c.requestFullSync()
 		case now := <-follow.C:
 			// The windows overlap, because timestamps are whole seconds and come from the clocks of
 			// several nodes.
-			if err = m.pollChanges(ctx, since.Add(-10*time.Second)); err == nil {
+			if err = c.pollChanges(ctx, since.Add(-10*time.Second)); err == nil {
 				since = now
 			}
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, ErrUnavailable) {
-			m.src.log.Warn("failed to update local copy of external database", "error", err)
+			c.src.log.Warn("failed to update local copy of external database", "error", err)
 		}
 	}
 }
 
 // sync copies the rows that are marked as changed. If it fails, the next sync is a full sync.
-func (m *readCache) sync(ctx context.Context) error {
-	m.mu.Lock()
-	dirty, small, all, seq := m.dirty, m.smallTablesDirty, m.needsFullSync, m.pending.currentSeq()
-	m.dirty, m.smallTablesDirty, m.needsFullSync = map[ConfigKey]bool{}, false, false
-	m.mu.Unlock()
+func (c *readCache) sync(ctx context.Context) error {
+	c.mu.Lock()
+	dirty, small, all, seq := c.dirty, c.smallTablesDirty, c.needsFullSync, c.pending.currentSeq()
+	c.dirty, c.smallTablesDirty, c.needsFullSync = map[ConfigKey]bool{}, false, false
+	c.mu.Unlock()
 	var err error
 	switch {
 	case all:
-		err = errors.Join(m.syncAllConfigs(ctx), m.syncAllGrays(ctx), m.syncSmallTables(ctx))
+		err = errors.Join(c.syncAllConfigs(ctx), c.syncAllGrays(ctx), c.syncSmallTables(ctx))
 		if err == nil {
-			err = m.markFilled(ctx)
+			err = c.markFilled(ctx)
 		}
 	default:
 		if small {
-			err = m.syncSmallTables(ctx)
+			err = c.syncSmallTables(ctx)
 		}
 		for k := range dirty {
 			if err == nil {
-				err = m.syncConfig(ctx, k)
+				err = c.syncConfig(ctx, k)
 			}
 		}
 	}
-	m.mu.Lock()
+	c.mu.Lock()
 	if err != nil {
-		m.needsFullSync = true // probably an outage; compare everything after it
+		c.needsFullSync = true // probably an outage; compare everything after it
 	} else {
-		m.pending.dropThrough(seq)
+		c.pending.dropThrough(seq)
 	}
-	m.mu.Unlock()
+	c.mu.Unlock()
 	return err
 }
 
 // pollChanges copies the rows that any node has changed since the given time.
-func (m *readCache) pollChanges(ctx context.Context, since time.Time) error {
-	changed, err := m.src.ConfigsSince(ctx, since, maxRows)
+func (c *readCache) pollChanges(ctx context.Context, since time.Time) error {
+	changed, err := c.src.ConfigsSince(ctx, since, maxRows)
 	if err != nil {
 		return err
 	}
-	grays, err := m.src.GraysSince(ctx, since, maxRows)
+	grays, err := c.src.GraysSince(ctx, since, maxRows)
 	if err != nil {
 		return err
 	}
-	deleted, err := m.src.RemovedSince(ctx, since, 0, maxRows)
+	deleted, err := c.src.RemovedSince(ctx, since, 0, maxRows)
 	if err != nil {
 		return err
 	}
@@ -194,20 +194,20 @@ func (m *readCache) pollChanges(ctx context.Context, since time.Time) error {
 		keys[r.ConfigKey] = true
 	}
 	for k := range keys {
-		if err := m.syncConfig(ctx, k); err != nil {
+		if err := c.syncConfig(ctx, k); err != nil {
 			return err
 		}
 	}
-	return m.syncSmallTables(ctx)
+	return c.syncSmallTables(ctx)
 }
 
 // syncConfig copies one config and its canary versions.
-func (m *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
-	row, err := m.src.LiveConfig(ctx, k)
+func (c *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
+	row, err := c.src.LiveConfig(ctx, k)
 	if err != nil {
 		return err
 	}
-	grays, err := m.src.LiveGrays(ctx, k)
+	grays, err := c.src.LiveGrays(ctx, k)
 	if err != nil {
 		return err
 	}
@@ -215,7 +215,7 @@ func (m *readCache) syncConfig(ctx context.Context, k ConfigKey) error {
 	if row != nil {
 		op.Configs = []ConfigInfo{*row}
 	}
-	_, err = m.db.Apply(ctx, op)
+	_, err = c.db.Apply(ctx, op)
 	return err
 }
 
@@ -233,12 +233,12 @@ var smallTables = []struct{ table, cols string }{
 	{policiesTable, "tenant_id, policy"},
 }
 
-func (m *readCache) syncSmallTables(ctx context.Context) error {
-	src, err := m.src.querier(liveOnly)
+func (c *readCache) syncSmallTables(ctx context.Context) error {
+	src, err := c.src.querier(liveOnly)
 	if err != nil {
 		return err
 	}
-	dst, err := m.db.querier(liveOnly)
+	dst, err := c.db.querier(liveOnly)
 	if err != nil {
 		return err
 	}
@@ -257,7 +257,7 @@ func (m *readCache) syncSmallTables(ctx context.Context) error {
 		if slices.EqualFunc(op.Rows, have, slices.Equal) {
 			continue
 		}
-		if _, err := m.db.Apply(ctx, op); err != nil {
+		if _, err := c.db.Apply(ctx, op); err != nil {
 			return err
 		}
 	}

@@ -7,16 +7,16 @@ import (
 
 // syncAllConfigs compares all configs and copies those that differ. It reads content only for
 // those.
-func (m *readCache) syncAllConfigs(ctx context.Context) error {
-	stale, gone, err := m.diffConfigs(ctx)
+func (c *readCache) syncAllConfigs(ctx context.Context) error {
+	stale, gone, err := c.diffConfigs(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := m.db.Apply(ctx, mirrorRows{IDs: gone}); err != nil {
+	if _, err := c.db.Apply(ctx, mirrorRows{IDs: gone}); err != nil {
 		return err
 	}
 	for len(stale) > 0 {
-		rows, rest, err := m.src.readConfigBatch(ctx, stale)
+		rows, rest, err := c.src.readConfigBatch(ctx, stale)
 		if err != nil {
 			return err
 		}
@@ -24,7 +24,7 @@ func (m *readCache) syncAllConfigs(ctx context.Context) error {
 		for i := range rows {
 			op.Keys = append(op.Keys, rows[i].ConfigKey)
 		}
-		if _, err := m.db.Apply(ctx, op); err != nil {
+		if _, err := c.db.Apply(ctx, op); err != nil {
 			return err
 		}
 		stale = rest
@@ -34,8 +34,8 @@ func (m *readCache) syncAllConfigs(ctx context.Context) error {
 
 // diffConfigs compares the cache with the external database in ID order. It returns the IDs of
 // configs that are missing or outdated in the cache, and of configs that exist only in the cache.
-func (m *readCache) diffConfigs(ctx context.Context) (stale, gone []int64, err error) {
-	cached, remote := configCursor{db: m.db}, configCursor{db: m.src}
+func (c *readCache) diffConfigs(ctx context.Context) (stale, gone []int64, err error) {
+	cached, remote := configCursor{db: c.db}, configCursor{db: c.src}
 	for {
 		h, err := cached.current(ctx)
 		if err != nil {
@@ -72,35 +72,35 @@ type configCursor struct {
 }
 
 // current returns the config at the cursor, or nil at the end.
-func (w *configCursor) current(ctx context.Context) (*ConfigInfo, error) {
-	if w.pos < len(w.rows) {
-		return &w.rows[w.pos], nil
+func (c *configCursor) current(ctx context.Context) (*ConfigInfo, error) {
+	if c.pos < len(c.rows) {
+		return &c.rows[c.pos], nil
 	}
-	if w.ended {
+	if c.ended {
 		return nil, nil //nolint:nilnil // nil marks the end
 	}
 	after := int64(-1)
-	if len(w.rows) > 0 {
-		after = w.rows[len(w.rows)-1].ID
+	if len(c.rows) > 0 {
+		after = c.rows[len(c.rows)-1].ID
 	}
-	rows, err := w.db.ConfigPage(ctx, after, cachePageSize, false)
+	rows, err := c.db.ConfigPage(ctx, after, cachePageSize, false)
 	if err != nil {
 		return nil, err
 	}
-	w.rows, w.pos, w.ended = rows, 0, len(rows) < cachePageSize
+	c.rows, c.pos, c.ended = rows, 0, len(rows) < cachePageSize
 	if len(rows) == 0 {
 		return nil, nil //nolint:nilnil // nil marks the end
 	}
-	return &w.rows[0], nil
+	return &c.rows[0], nil
 }
 
 // syncAllGrays recopies the canary versions of each config for which any version differs.
-func (m *readCache) syncAllGrays(ctx context.Context) error {
-	cached, err := grayFingerprints(ctx, m.db)
+func (c *readCache) syncAllGrays(ctx context.Context) error {
+	cached, err := grayFingerprints(ctx, c.db)
 	if err != nil {
 		return err
 	}
-	remote, err := grayFingerprints(ctx, m.src)
+	remote, err := grayFingerprints(ctx, c.src)
 	if err != nil {
 		return err
 	}
@@ -112,11 +112,11 @@ func (m *readCache) syncAllGrays(ctx context.Context) error {
 		}
 	}
 	for k := range cached { // configs that differ or exist only in the cache
-		grays, err := m.src.LiveGrays(ctx, k)
+		grays, err := c.src.LiveGrays(ctx, k)
 		if err != nil {
 			return err
 		}
-		if _, err := m.db.Apply(ctx, mirrorRows{GrayKeys: []ConfigKey{k}, Grays: grays}); err != nil {
+		if _, err := c.db.Apply(ctx, mirrorRows{GrayKeys: []ConfigKey{k}, Grays: grays}); err != nil {
 			return err
 		}
 	}

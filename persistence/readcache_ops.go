@@ -67,7 +67,7 @@ func (t *txn) putConfig(c ConfigInfo) error {
 	if c.Err != nil {
 		return c.Err
 	}
-	sealed, err := t.seal(c.ConfigKey, c.Content)
+	sealed, err := t.encrypt(c.ConfigKey, c.Content)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (t *txn) putGray(g Gray) error {
 	if g.Err != nil {
 		return g.Err
 	}
-	sealed, err := t.seal(g.ConfigKey, g.Content)
+	sealed, err := t.encrypt(g.ConfigKey, g.Content)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ type pendingWrites struct {
 type pendingKey struct {
 	ConfigKey
 
-	gray string
+	grayName string
 }
 
 type pendingEntry struct {
@@ -27,46 +27,46 @@ type pendingEntry struct {
 	seq uint64
 }
 
-func (h *pendingWrites) put(k ConfigKey, gray string, t Text) {
+func (p *pendingWrites) put(k ConfigKey, gray string, t Text) {
 	id := pendingKey{k, gray}
-	h.drop(id)
-	if h.bytes+len(t.Content) > maxPendingBytes {
+	p.drop(id)
+	if p.bytes+len(t.Content) > maxPendingBytes {
 		return
 	}
-	if h.entries == nil {
-		h.entries = map[pendingKey]pendingEntry{}
+	if p.entries == nil {
+		p.entries = map[pendingKey]pendingEntry{}
 	}
-	h.lastSeq++
-	h.entries[id] = pendingEntry{t, h.lastSeq}
-	h.bytes += len(t.Content)
+	p.lastSeq++
+	p.entries[id] = pendingEntry{t, p.lastSeq}
+	p.bytes += len(t.Content)
 }
 
-func (h *pendingWrites) drop(id pendingKey) {
-	h.bytes -= len(h.entries[id].Content)
-	delete(h.entries, id)
+func (p *pendingWrites) drop(id pendingKey) {
+	p.bytes -= len(p.entries[id].Content)
+	delete(p.entries, id)
 }
 
 // currentSeq returns the value to pass to dropThrough once the read cache has stored all current
 // entries.
-func (h *pendingWrites) currentSeq() uint64 { return h.lastSeq }
+func (p *pendingWrites) currentSeq() uint64 { return p.lastSeq }
 
-func (h *pendingWrites) dropThrough(mark uint64) {
-	for id, t := range h.entries {
+func (p *pendingWrites) dropThrough(mark uint64) {
+	for id, t := range p.entries {
 		if t.seq <= mark {
-			h.drop(id)
+			p.drop(id)
 		}
 	}
 }
 
 // content returns the content with the given MD5 digest from the pending writes or the cache file.
-func (m *readCache) content(ctx context.Context, k ConfigKey, gray, digest string) (string, bool) {
-	m.mu.Lock()
-	t, ok := m.pending.entries[pendingKey{k, gray}]
-	m.mu.Unlock()
+func (c *readCache) content(ctx context.Context, k ConfigKey, gray, digest string) (string, bool) {
+	c.mu.Lock()
+	t, ok := c.pending.entries[pendingKey{k, gray}]
+	c.mu.Unlock()
 	if ok && t.Is(digest) {
 		return t.Content, true
 	}
-	s, err := m.db.querier(liveOnly)
+	s, err := c.db.querier(liveOnly)
 	if err != nil {
 		return "", false
 	}

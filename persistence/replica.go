@@ -37,11 +37,11 @@ var errCopyModified = errors.New("the copy in the external database was modified
 
 // copyHeader is the metadata row of the recovery copy. The zero value means that no copy exists.
 type copyHeader struct {
-	store     string // identity of the embedded database that wrote the copy
-	owner     string // token of that database's claim
-	index     uint64 // the embedded database's applied log index at the last sync
-	version   string // random; changes whenever the rows are written
-	heartbeat string // changes while the writer is alive; "" after a clean stop
+	databaseID   string // identity of the embedded database that wrote the copy
+	owner        string // token of that database's claim
+	appliedIndex uint64 // the embedded database's applied log index at the last sync
+	version      string // random; changes whenever the rows are written
+	heartbeat    string // changes while the writer is alive; "" after a clean stop
 }
 
 type digest = [sha256.Size]byte
@@ -59,18 +59,18 @@ type Copy struct {
 	lastHeader      copyHeader
 	headerChangedAt time.Time         // when the header last changed
 	writerAlive     bool              // the header's last change came from a running writer
-	version         string            // the copy's version when ids was computed
-	ids             map[digest]string // row IDs in the copy, by digest of the plaintext row
-	stale           []string          // IDs of rows that are unreadable, duplicated or due for re-encryption
+	version         string            // the copy's version when rowIDs was computed
+	rowIDs          map[digest]string // row IDs in the copy, by digest of the plaintext row
+	staleRowIDs     []string          // IDs of rows that are unreadable, duplicated or due for re-encryption
 }
 
 // NewCopy returns a Copy that replicates the embedded database to the external one. write applies
 // an op to the embedded database. Call NewCopy before the first write.
-func NewCopy(from, to *DB, write func(context.Context, Op) (Result, error)) *Copy {
-	c := &Copy{embedded: from, external: to, write: write}
+func NewCopy(embedded, external *DB, write func(context.Context, Op) (Result, error)) *Copy {
+	c := &Copy{embedded: embedded, external: external, write: write}
 	c.changed.Store(true)
-	from.Observe(func(Op, Result) { c.changed.Store(true) })
-	from.ObserveRestore(func() { c.changed.Store(true) })
+	embedded.Observe(func(Op, Result) { c.changed.Store(true) })
+	embedded.ObserveRestore(func() { c.changed.Store(true) })
 	return c
 }
 
@@ -114,7 +114,7 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 	switch {
 	case err != nil:
 		return err
-	case head.owner == "", head.owner == held.Token && head.index <= index:
+	case head.owner == "", head.owner == held.Token && head.appliedIndex <= index:
 	default:
 		if err := c.checkTakeover(ctx, held, head); err != nil {
 			return err
@@ -147,9 +147,9 @@ func (c *Copy) readHeader(ctx context.Context) (h copyHeader, _ error) {
 	return h, err
 }
 
-func (s querier) readCopyHeader(ctx context.Context, suffix string) (h copyHeader, err error) {
-	_, err = s.queryRow(ctx, "SELECT store, owner, log_index, version, beat FROM pharos_copy WHERE id = 1"+suffix, nil,
-		&h.store, &h.owner, &h.index, &h.version, &h.heartbeat)
+func (q querier) readCopyHeader(ctx context.Context, suffix string) (h copyHeader, err error) {
+	_, err = q.queryRow(ctx, "SELECT store, owner, log_index, version, beat FROM pharos_copy WHERE id = 1"+suffix, nil,
+		&h.databaseID, &h.owner, &h.appliedIndex, &h.version, &h.heartbeat)
 	return h, err
 }
 
@@ -224,22 +224,22 @@ func (c *Copy) transactIfUnchanged(ctx context.Context, head copyHeader, fn func
 	})
 }
 
-// loadRowIDs rebuilds c.ids and c.stale from the copy, unless this process was its last writer.
+// loadRowIDs rebuilds rowIDs and staleRowIDs from the copy, unless this process was its last writer.
 func (c *Copy) loadRowIDs(ctx context.Context, head copyHeader) error {
 	if head.version == c.version && c.version != "" {
 		return nil
 	}
 	c.version = ""
 	return c.transactIfUnchanged(ctx, head, func(tx *txn) error {
-		c.ids, c.stale = map[digest]string{}, nil
+		c.rowIDs, c.staleRowIDs = map[digest]string{}, nil
 		stored, err := tx.querier().copyRows(ctx)
 		for id, body := range stored {
-			row, err := c.open(body)
+			row, err := c.decryptRow(body)
 			sum := sha256.Sum256([]byte(row))
-			if _, same, _ := c.embedded.keyring.Reseal([]byte(copyTable), body); err != nil || !same || c.ids[sum] != "" {
-				c.stale = append(c.stale, id)
+			if _, same, _ := c.embedded.keyring.Reseal([]byte(copyTable), body); err != nil || !same || c.rowIDs[sum] != "" {
+				c.staleRowIDs = append(c.staleRowIDs, id)
 			} else {
-				c.ids[sum] = id
+				c.rowIDs[sum] = id
 			}
 		}
 		return err
@@ -247,9 +247,9 @@ func (c *Copy) loadRowIDs(ctx context.Context, head copyHeader) error {
 }
 
 // copyRows returns the rows of the recovery copy by ID, without decrypting them.
-func (s querier) copyRows(ctx context.Context) (map[string]string, error) {
+func (q querier) copyRows(ctx context.Context) (map[string]string, error) {
 	all := map[string]string{}
-	err := s.eachRow(ctx, "SELECT id, body FROM pharos_copy_rows ORDER BY id, part", nil, func(r *sql.Rows) error {
+	err := q.eachRow(ctx, "SELECT id, body FROM pharos_copy_rows ORDER BY id, part", nil, func(r *sql.Rows) error {
 		var id, part string
 		err := r.Scan(&id, &part)
 		all[id] += part
@@ -267,18 +267,18 @@ type copyDiff struct {
 }
 
 func (c *Copy) diff(ctx context.Context) (d copyDiff, err error) {
-	d = copyDiff{ids: make(map[digest]string, len(c.ids)), add: map[string]string{}, remove: slices.Clone(c.stale)}
+	d = copyDiff{ids: make(map[digest]string, len(c.rowIDs)), add: map[string]string{}, remove: slices.Clone(c.staleRowIDs)}
 	d.index, err = Image{c.embedded}.querier().eachEmbeddedOnlyRow(ctx, func(row []byte) (err error) {
 		sum := sha256.Sum256(row)
-		id := c.ids[sum]
+		id := c.rowIDs[sum]
 		if id == "" {
 			id = rand.Text() // using the digest would allow guessing secrets
-			d.add[id], err = c.seal(row)
+			d.add[id], err = c.encryptRow(row)
 		}
 		d.ids[sum] = id
 		return err
 	})
-	for sum, id := range c.ids {
+	for sum, id := range c.rowIDs {
 		if d.ids[sum] == "" {
 			d.remove = append(d.remove, id)
 		}
@@ -324,7 +324,7 @@ func (c *Copy) update(ctx context.Context, head copyHeader, token string) error 
 		return err
 	})
 	if err == nil {
-		c.version, c.ids, c.stale = version, d.ids, nil
+		c.version, c.rowIDs, c.staleRowIDs = version, d.ids, nil
 	}
 	return err
 }

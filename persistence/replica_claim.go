@@ -32,7 +32,7 @@ type claim struct {
 
 func (c claim) canTakeOver(h copyHeader) bool {
 	index, ok := c.After[h.owner]
-	return ok && h.index <= index || c.Restores == h.store || c.Restores == anyStore
+	return ok && h.appliedIndex <= index || c.Restores == h.databaseID || c.Restores == anyStore
 }
 
 func (d *DB) readClaim(ctx context.Context) (c claim, _ error) {
@@ -110,15 +110,15 @@ func (d *DB) RenewClaim(ctx context.Context) error {
 
 // ClaimCopy allows a restored backup image to replace the recovery copy of the same database, even
 // if that copy is newer.
-func (m Image) ClaimCopy(ctx context.Context) error {
-	id, err := m.DB.storeDocument(ctx, identityName)
+func (img Image) ClaimCopy(ctx context.Context) error {
+	id, err := img.DB.storeDocument(ctx, identityName)
 	if err != nil {
 		return err
 	}
 	if id.Body == "" { // earlier versions assigned no identity
 		id.Body = anyStore
 	}
-	return m.DB.putClaim(ctx, m.DB.Apply, claim{Token: rand.Text(), Restores: id.Body})
+	return img.DB.putClaim(ctx, img.DB.Apply, claim{Token: rand.Text(), Restores: id.Body})
 }
 
 // Begin restores a blank embedded database from the recovery copy, and reports whether it did. It
@@ -177,13 +177,13 @@ func (c *Copy) restore(ctx context.Context, head copyHeader) error {
 	}
 	rows := make([]string, 0, len(stored))
 	for _, body := range stored {
-		row, err := c.open(body)
+		row, err := c.decryptRow(body)
 		if err != nil {
 			return fmt.Errorf("%w; set the original key in pharos.config.encryption.key or pharos.config.encryption.old-keys", err)
 		}
 		rows = append(rows, row)
 	}
-	body, err := json.Marshal(claim{Token: rand.Text(), After: map[string]uint64{head.owner: head.index}, Beat: head.heartbeat})
+	body, err := json.Marshal(claim{Token: rand.Text(), After: map[string]uint64{head.owner: head.appliedIndex}, Beat: head.heartbeat})
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func advanceFencingToken(tx *txn) error {
 	if err := ensureLockTables(tx); err != nil {
 		return err
 	}
-	token, err := nextToken(tx, time.Now())
+	token, err := nextFencingToken(tx, time.Now())
 	if err == nil {
 		_, err = tx.exec("UPDATE pharos_lock_fence SET token = ?", token+fencingTokenMargin.Microseconds())
 	}

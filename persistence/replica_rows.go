@@ -24,17 +24,17 @@ var (
 	identifierPattern = regexp.MustCompile(`^\w+$`)
 	createPattern     = regexp.MustCompile(`^CREATE (TABLE|INDEX|UNIQUE INDEX) [^;]+$`)
 
-	errCopyRow = errors.New("the copy in the external database contains a corrupt row")
+	errCorruptCopyRow = errors.New("the copy in the external database contains a corrupt row")
 )
 
-func (c *Copy) seal(row []byte) (string, error) {
+func (c *Copy) encryptRow(row []byte) (string, error) {
 	if !c.embedded.keyring.Seals() {
 		return string(row), nil
 	}
 	return c.embedded.keyring.Seal([]byte(copyTable), row)
 }
 
-func (c *Copy) open(stored string) (string, error) {
+func (c *Copy) decryptRow(stored string) (string, error) {
 	if !strings.HasPrefix(stored, seal.Prefix) {
 		return stored, nil
 	}
@@ -44,11 +44,11 @@ func (c *Copy) open(stored string) (string, error) {
 
 // embeddedOnlyColumns returns the columns of each SQLite table that stays embedded when an external
 // database is used.
-func (s querier) embeddedOnlyColumns(ctx context.Context) (map[string][]string, error) {
+func (q querier) embeddedOnlyColumns(ctx context.Context) (map[string][]string, error) {
 	all, shared := map[string][]string{}, sharedTables()
 	const tables = "(SELECT m.name AS t, p.name AS c FROM sqlite_master m, pragma_table_info(m.name) p " +
 		"WHERE m.type = 'table' AND m.name NOT GLOB 'sqlite_*' AND m.name NOT GLOB '*[^a-z0-9_]*') ORDER BY t, c"
-	err := s.eachRawRow(ctx, []string{"t", "c"}, tables, func(row []any) error {
+	err := q.eachRawRow(ctx, []string{"t", "c"}, tables, func(row []any) error {
 		table, _ := row[0].(string)
 		col, _ := row[1].(string)
 		if table != metaTable && !slices.Contains(shared, table) {
@@ -62,15 +62,15 @@ func (s querier) embeddedOnlyColumns(ctx context.Context) (map[string][]string, 
 // eachEmbeddedOnlyRow calls fn with each encoded row of the embedded-only tables, and returns the
 // applied log index. A single statement reads everything, so the result is a consistent snapshot.
 // fn must not retain the slice.
-func (s querier) eachEmbeddedOnlyRow(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
-	tables, err := s.embeddedOnlyColumns(ctx)
+func (q querier) eachEmbeddedOnlyRow(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
+	tables, err := q.embeddedOnlyColumns(ctx)
 	if err != nil {
 		return 0, err
 	}
 	tables[schemaTable], tables[metaTable] = []string{"name", "tbl_name", "sql"}, []string{"applied"}
 	cols, query := unionOf(tables)
 	var text []byte
-	err = s.eachRawRow(ctx, cols, query, func(row []any) error {
+	err = q.eachRawRow(ctx, cols, query, func(row []any) error {
 		table, _ := row[0].(string)
 		switch table {
 		case metaTable:
@@ -130,7 +130,7 @@ func appendValue(text []byte, v any) []byte {
 func parseCopyRow(row string) (table string, cols []string, values []any, _ error) {
 	fields := strings.Split(row, "\t")
 	if len(fields) < 3 || len(fields)%2 == 0 || !identifierPattern.MatchString(fields[0]) {
-		return "", nil, nil, errCopyRow
+		return "", nil, nil, errCorruptCopyRow
 	}
 	for pair := range slices.Chunk(fields[1:], 2) {
 		var v any
@@ -145,7 +145,7 @@ func parseCopyRow(row string) (table string, cols []string, values []any, _ erro
 			v, err = strconv.ParseInt(text, 10, 64)
 		}
 		if err != nil || !identifierPattern.MatchString(pair[0]) {
-			return "", nil, nil, errCopyRow
+			return "", nil, nil, errCorruptCopyRow
 		}
 		cols, values = append(cols, pair[0]), append(values, v)
 	}
@@ -186,7 +186,7 @@ func (t *txn) createIfMissing(name, statement any) error {
 	}
 	create, _ := statement.(string)
 	if !createPattern.MatchString(create) {
-		return errCopyRow
+		return errCorruptCopyRow
 	}
 	_, err := t.exec(create)
 	return err

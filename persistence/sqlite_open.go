@@ -28,7 +28,7 @@ type sqliteConns struct {
 
 // openFile opens the SQLite file at path and migrates it to the latest schema. If syncCommits is
 // false, a power failure may lose the last commits, which the Raft log then replays.
-func (h *sqliteConns) openFile(path string, syncCommits bool) (err error) {
+func (c *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 	sync := "normal"
 	if syncCommits {
 		sync = "full"
@@ -37,20 +37,20 @@ func (h *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 		"&_pragma=journal_size_limit(67108864)&_pragma=wal_autocheckpoint(4000)")
 	defer func() {
 		if err != nil {
-			err = errors.Join(fmt.Errorf("open %s: %w", path, addRecoveryAdvice(err)), h.closeFile())
+			err = errors.Join(fmt.Errorf("open %s: %w", path, addRecoveryAdvice(err)), c.closeFile())
 		}
 	}()
 	pool, err := sql.Open("sqlite3", dsn+"&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
 	if err != nil {
 		return err
 	}
-	if h.conn, err = newWriteConn(pool); err != nil {
+	if c.conn, err = newWriteConn(pool); err != nil {
 		return errors.Join(err, pool.Close())
 	}
-	if h.write, err = gorm.Open(gormlite.OpenDB(h.conn), gormConfig()); err != nil {
+	if c.write, err = gorm.Open(gormlite.OpenDB(c.conn), gormConfig()); err != nil {
 		return err
 	}
-	if err = migrateSchema(h.write); err != nil {
+	if err = migrateSchema(c.write); err != nil {
 		return err
 	}
 	r, err := sql.Open("sqlite3", dsn)
@@ -59,7 +59,7 @@ func (h *sqliteConns) openFile(path string, syncCommits bool) (err error) {
 	}
 	r.SetMaxOpenConns(maxReadConns)
 	r.SetMaxIdleConns(maxReadConns)
-	if h.read, err = gorm.Open(gormlite.OpenDB(newReadPool(r)), gormConfig()); err != nil {
+	if c.read, err = gorm.Open(gormlite.OpenDB(newReadPool(r)), gormConfig()); err != nil {
 		return errors.Join(err, r.Close())
 	}
 	return nil
@@ -85,15 +85,15 @@ func gormConfig() *gorm.Config {
 	}
 }
 
-func (h *sqliteConns) closeFile() error {
+func (c *sqliteConns) closeFile() error {
 	var err error
-	if h.read != nil {
-		err = closeDB(h.read)
+	if c.read != nil {
+		err = closeDB(c.read)
 	}
-	if h.conn != nil {
-		err = errors.Join(err, h.conn.Close())
+	if c.conn != nil {
+		err = errors.Join(err, c.conn.Close())
 	}
-	h.read, h.write, h.conn = nil, nil, nil
+	c.read, c.write, c.conn = nil, nil, nil
 	return err
 }
 
@@ -107,26 +107,26 @@ func closeDB(g *gorm.DB) error {
 
 // query runs a query on a read connection, or in the current transaction if ctx belongs to a write
 // hook.
-func (h *sqliteConns) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
+func (c *sqliteConns) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
 	if tx, _ := ctx.Value(applyingKey{}).(*txn); tx != nil { // see Hooks.Write
 		return tx.querier().run(ctx, query, args, fn)
 	}
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	if h.read == nil {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if c.read == nil {
 		return ErrClosed
 	}
-	return runQuery(ctx, h.read.Statement.ConnPool, query, args, fn)
+	return runQuery(ctx, c.read.Statement.ConnPool, query, args, fn)
 }
 
 // checkpoint copies as much of the write-ahead log into the database file as active readers allow.
-func (h *sqliteConns) checkpoint() error {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	if h.conn == nil {
+func (c *sqliteConns) checkpoint() error {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if c.conn == nil {
 		return nil
 	}
-	return runQuery(context.Background(), h.conn, "PRAGMA wal_checkpoint(PASSIVE)", nil, func(*sql.Rows) error { return nil })
+	return runQuery(context.Background(), c.conn, "PRAGMA wal_checkpoint(PASSIVE)", nil, func(*sql.Rows) error { return nil })
 }
 
 func runQuery(ctx context.Context, pool gorm.ConnPool, query string, args []any, fn func(*sql.Rows) error) (err error) {

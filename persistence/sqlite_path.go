@@ -50,7 +50,7 @@ func Reclaim(ctx context.Context, path string) (from string, err error) {
 		return "", ignoreAbsent(err)
 	}
 	next := path + reclaimSuffix
-	if err = copyFile(ctx, from, next); err == nil {
+	if err = copySQLiteFile(ctx, from, next); err == nil {
 		err = os.Rename(next, path)
 	}
 	if err == nil {
@@ -79,8 +79,8 @@ func ignoreAbsent(err error) error {
 	return err
 }
 
-// copyFile makes a consistent copy of an SQLite file that other processes may be using.
-func copyFile(ctx context.Context, from, to string) error {
+// copySQLiteFile makes a consistent copy of an SQLite file that other processes may be using.
+func copySQLiteFile(ctx context.Context, from, to string) error {
 	if err := os.RemoveAll(to); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func copyFile(ctx context.Context, from, to string) error {
 	if err := os.Chmod(to, 0o600); err != nil { // the database holds password hashes
 		return err
 	}
-	if err := checkFile(to); err != nil { //nolint:contextcheck // the check cannot be canceled
+	if err := checkSQLiteFile(to); err != nil { //nolint:contextcheck // the check cannot be canceled
 		return err
 	}
 	return syncFile(to)

@@ -39,7 +39,7 @@ func (p *readPool) QueryContext(ctx context.Context, query string, args ...any) 
 // statement returns the cached prepared statement for query, or nil if the cache is full.
 func (p *readPool) statement(ctx context.Context, query string) (*sql.Stmt, error) {
 	p.mu.RLock()
-	s, cacheFull := p.stmts[query], len(p.stmts) >= maxStatements
+	s, cacheFull := p.stmts[query], len(p.stmts) >= maxCachedStatements
 	p.mu.RUnlock()
 	if s != nil || cacheFull {
 		return s, nil

@@ -15,11 +15,11 @@ var schemas embed.FS
 // migrateSchema upgrades an SQLite file to the latest schema. It runs each schema/sqlite-NNN-*.sql
 // file once, in name order, and records the number of the last one in user_version.
 func migrateSchema(g *gorm.DB) error {
-	at, files, err := schemaVersion(g)
+	version, files, err := schemaVersion(g)
 	if err != nil {
 		return err
 	}
-	for i := at; i < len(files); i++ {
+	for i := version; i < len(files); i++ {
 		sql, err := schemas.ReadFile(files[i])
 		if err != nil {
 			return err
@@ -49,15 +49,15 @@ const createHistoryTenantIndex = "CREATE INDEX IF NOT EXISTS idx_his_tenant ON h
 
 // schemaVersion returns the schema version of an SQLite file and the list of all migration files.
 // It fails if the version is newer than this build supports.
-func schemaVersion(g *gorm.DB) (at int, files []string, err error) {
+func schemaVersion(g *gorm.DB) (version int, files []string, err error) {
 	if files, err = fs.Glob(schemas, "schema/sqlite-*.sql"); err != nil { // the result is sorted
 		return 0, nil, err
 	}
-	if err = g.Raw("PRAGMA user_version").Scan(&at).Error; err != nil {
+	if err = g.Raw("PRAGMA user_version").Scan(&version).Error; err != nil {
 		return 0, nil, err
 	}
-	if at > len(files) {
-		return 0, nil, fmt.Errorf("the database has schema version %d, but this Pharos version supports only up to %d; upgrade Pharos", at, len(files))
+	if version > len(files) {
+		return 0, nil, fmt.Errorf("the database has schema version %d, but this Pharos version supports only up to %d; upgrade Pharos", version, len(files))
 	}
-	return at, files, nil
+	return version, files, nil
 }

@@ -9,8 +9,8 @@ import (
 	"gorm.io/gorm"
 )
 
-// maxStatements limits the number of prepared statements in one cache.
-const maxStatements = 512
+// maxCachedStatements limits the number of prepared statements in one cache.
+const maxCachedStatements = 512
 
 // writeConn is the single connection that writes to an SQLite file, adapted to gorm.ConnPool.
 // Unlike sql.Tx, it reuses prepared statements across transactions. It is not safe for concurrent
@@ -40,7 +40,7 @@ func (w *writeConn) PrepareContext(ctx context.Context, query string) (*sql.Stmt
 	if s, ok := w.stmts[query]; ok {
 		return s, nil
 	}
-	if len(w.stmts) >= maxStatements {
+	if len(w.stmts) >= maxCachedStatements {
 		w.closeStatements()
 	}
 	s, err := w.conn.PrepareContext(ctx, query)

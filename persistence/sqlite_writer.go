@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// maxGroupSize limits the number of ops in one group commit.
-	maxGroupSize = 256
+	// maxGroupCommitOps limits the number of ops in one group commit.
+	maxGroupCommitOps = 256
 	// checkpointInterval is how often the write-ahead log is checkpointed if there were writes.
 	checkpointInterval = time.Minute
 )
@@ -49,7 +49,7 @@ type writeResponse struct {
 func newSQLiteDB(path string, db *DB, syncCommits bool) *sqliteDB {
 	return &sqliteDB{
 		db: db, path: path, syncCommits: syncCommits, layout: sqliteLayout(),
-		queue: make(chan writeRequest, maxGroupSize), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
+		queue: make(chan writeRequest, maxGroupCommitOps), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 }
 
@@ -82,7 +82,7 @@ func (f *sqliteDB) run() {
 	defer close(f.done)
 	tick := time.NewTicker(checkpointInterval)
 	defer tick.Stop()
-	group := make([]writeRequest, 0, maxGroupSize)
+	group := make([]writeRequest, 0, maxGroupCommitOps)
 	wrote := false
 	for {
 		select {
@@ -107,7 +107,7 @@ func (f *sqliteDB) run() {
 
 // drainQueue appends queued requests to group, without blocking.
 func (f *sqliteDB) drainQueue(group []writeRequest) []writeRequest {
-	for len(group) < maxGroupSize {
+	for len(group) < maxGroupCommitOps {
 		select {
 		case r := <-f.queue:
 			group = append(group, r)

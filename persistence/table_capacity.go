@@ -41,23 +41,23 @@ func (l *layout) capacityScope(k ConfigKey) CapacityOf {
 
 // adjustUsage increments the usage counters of the cluster and of the config's namespace or group,
 // or decrements them if delta is negative. It does nothing if q is nil.
-func (q *Quotas) adjustUsage(tx *txn, k ConfigKey, d int, now time.Time) error {
+func (q *Quotas) adjustUsage(tx *txn, k ConfigKey, delta int, now time.Time) error {
 	if q == nil {
 		return nil
 	}
 	scope := tx.layout.capacityScope(k)
-	if err := q.adjustCounter(tx, scope, d, now); err != nil {
+	if err := q.adjustCounter(tx, scope, delta, now); err != nil {
 		return err
 	}
 	// All writers contend for the cluster's row, so it is updated last to hold its lock for the
 	// shortest time.
-	return q.adjustCounter(tx, CapacityOf{}, d, now)
+	return q.adjustCounter(tx, CapacityOf{}, delta, now)
 }
 
-func (q *Quotas) adjustCounter(tx *txn, scope CapacityOf, d int, now time.Time) error {
+func (q *Quotas) adjustCounter(tx *txn, scope CapacityOf, delta int, now time.Time) error {
 	table, column := scope.table()
 	set := "`usage` + 1"
-	if d < 0 {
+	if delta < 0 {
 		set = "CASE WHEN `usage` > 0 THEN `usage` - 1 ELSE 0 END"
 	}
 	move := func() (int64, error) {

@@ -27,8 +27,8 @@ const (
 	opMergeAggregate        opCode = 240
 )
 
-// maxNote is the maximum length of a change note, in characters. The database does not enforce it.
-const maxNote = 1024
+// maxNoteLength is the maximum length of a change note, in characters. The database does not enforce it.
+const maxNoteLength = 1024
 
 // Writer records who made a change, from which address and when.
 type Writer struct {
@@ -115,7 +115,7 @@ func (o PublishConfig) insert(tx *txn) (Result, error) {
 		o.Type = &o.NewType
 	}
 	res := Result{Created: true, Time: tx.layout.truncateTime(o.Time), AppName: deref(o.AppName), Tags: normalizeTags(o.Tags), Type: o.Type, Desc: o.Desc}
-	sealed, err := tx.seal(o.ConfigKey, o.Content)
+	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
 	if err != nil {
 		return Result{}, err
 	}
@@ -126,8 +126,8 @@ func (o PublishConfig) insert(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	if err := tx.addHistory(historyRow{
-		key: o.ConfigKey, app: deref(o.AppName), sealed: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
-		writer: o.Writer, op: "I", ext: o.extInfo(),
+		key: o.ConfigKey, appName: deref(o.AppName), storedContent: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
+		writer: o.Writer, op: "I", extInfo: o.extInfo(),
 	}); err != nil {
 		return Result{}, err
 	}
@@ -159,7 +159,7 @@ func (o PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 	if err := tx.copyToHistory(old, o.Writer, "U"); err != nil {
 		return Result{}, err
 	}
-	sealed, err := tx.seal(o.ConfigKey, o.Content)
+	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
 	if err != nil {
 		return Result{}, err
 	}

@@ -39,12 +39,12 @@ func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
 // HistorySince lists up to limit history rows whose NID (row ID) is greater than afterNID, in NID
 // order. It reads only the tail of the primary key, whereas ConfigsSince scans all configs.
 // Transactions can commit out of order, so rows with lower NIDs may still appear later.
-func (d *DB) HistorySince(ctx context.Context, after int64, limit int) ([]Change, error) {
+func (d *DB) HistorySince(ctx context.Context, afterNID int64, limit int) ([]Change, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	return queryAll(ctx, s, "SELECT nid, data_id, group_id, tenant_id FROM his_config_info WHERE nid > ? ORDER BY nid LIMIT ?", []any{after, limit},
+	return queryAll(ctx, s, "SELECT nid, data_id, group_id, tenant_id FROM his_config_info WHERE nid > ? ORDER BY nid LIMIT ?", []any{afterNID, limit},
 		func(r *sql.Rows, c *Change) error {
 			err := r.Scan(&c.NID, &c.DataID, &c.Group, stringScanner{&c.Tenant})
 			c.Tenant = s.layout.namespaceOf(c.Tenant)

@@ -47,21 +47,21 @@ func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string
 	return s.content(ctx, k, gray, digest)
 }
 
-func (s querier) content(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
+func (q querier) content(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
 	const where = " WHERE data_id = ? AND group_id = ? AND tenant_id = ?"
-	query, args := "SELECT md5, content FROM config_info"+where, []any{k.DataID, k.Group, s.layout.storedTenant(k.Tenant)}
+	query, args := "SELECT md5, content FROM config_info"+where, []any{k.DataID, k.Group, q.layout.storedTenant(k.Tenant)}
 	if gray != "" {
-		query, args = "SELECT md5, content FROM "+s.layout.graySource()+where+" AND gray_name = ?", append(args, gray)
+		query, args = "SELECT md5, content FROM "+q.layout.graySource()+where+" AND gray_name = ?", append(args, gray)
 	}
 	var t Text
-	found, err := s.queryRow(ctx, query, args, stringScanner{&t.MD5}, &t.Content)
+	found, err := q.queryRow(ctx, query, args, stringScanner{&t.MD5}, &t.Content)
 	switch {
 	case err != nil:
 		return "", err
 	case !found:
 		return "", ErrNotFound
 	}
-	if t.Content, err = s.open(k, t.Content); err != nil {
+	if t.Content, err = q.decrypt(k, t.Content); err != nil {
 		return "", err
 	}
 	if !t.Is(digest) {
@@ -90,7 +90,7 @@ func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
 			return err
 		}
 		k.Tenant = s.layout.namespaceOf(k.Tenant)
-		t.Content, t.Err = s.open(k, t.Content)
+		t.Content, t.Err = s.decrypt(k, t.Content)
 		out[id] = t
 		return nil
 	})
@@ -122,11 +122,11 @@ func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
 
 // sizeExpression returns the SQL expression that parseSize needs: the column's length and, if it
 // may be encrypted, its prefix.
-func (s querier) sizeExpression(column string) string {
-	if s.keyring == nil {
-		return s.layout.byteLength.apply(column)
+func (q querier) sizeExpression(column string) string {
+	if q.keyring == nil {
+		return q.layout.byteLength.apply(column)
 	}
-	return "CONCAT(" + s.layout.byteLength.apply(column) + ", ' ', substr(" + column + ", 1, " + strconv.Itoa(seal.Head) + "))"
+	return "CONCAT(" + q.layout.byteLength.apply(column) + ", ' ', substr(" + column + ", 1, " + strconv.Itoa(seal.Head) + "))"
 }
 
 // parseSize returns the plaintext size in bytes, given the value of a sizeExpression.

@@ -34,13 +34,13 @@ func (t *txn) dataKey(k ConfigKey) (key string, err error) {
 }
 
 // addDataKeys fills in the data keys that are stored in pharos_data_keys.
-func (s querier) addDataKeys(ctx context.Context, rows []ConfigInfo) error {
-	if s.layout.hasConfigDataKey || !s.layout.hasPharosTable("pharos_data_keys") {
+func (q querier) addDataKeys(ctx context.Context, rows []ConfigInfo) error {
+	if q.layout.hasConfigDataKey || !q.layout.hasPharosTable("pharos_data_keys") {
 		return nil
 	}
 	for i := range rows {
 		k := rows[i].ConfigKey
-		if _, err := s.queryRow(ctx, "SELECT data_key FROM pharos_data_keys WHERE data_id = ? AND group_id = ? AND tenant_id = ?",
+		if _, err := q.queryRow(ctx, "SELECT data_key FROM pharos_data_keys WHERE data_id = ? AND group_id = ? AND tenant_id = ?",
 			[]any{k.DataID, k.Group, k.Tenant}, &rows[i].EncryptedDataKey); err != nil {
 			return err
 		}

@@ -52,16 +52,16 @@ func (q ConfigExport) where(l *layout) (cond string, args []any) {
 	return strings.Join(w, " AND "), args
 }
 
-func (s querier) eachKey(ctx context.Context, cond string, args []any, fn func(id int64, k ConfigKey) error) error {
-	from, and := s.layout.configSource()
+func (q querier) eachKey(ctx context.Context, cond string, args []any, fn func(id int64, k ConfigKey) error) error {
+	from, and := q.layout.configSource()
 	var stop error
-	err := s.eachRow(ctx, "SELECT c.id, c.data_id, c.group_id, c.tenant_id"+from+and+cond+" ORDER BY c.id", args, func(r *sql.Rows) error {
+	err := q.eachRow(ctx, "SELECT c.id, c.data_id, c.group_id, c.tenant_id"+from+and+cond+" ORDER BY c.id", args, func(r *sql.Rows) error {
 		var id int64
 		var k ConfigKey
 		if err := r.Scan(&id, &k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant}); err != nil {
 			return err
 		}
-		k.Tenant = s.layout.namespaceOf(k.Tenant)
+		k.Tenant = q.layout.namespaceOf(k.Tenant)
 		stop = fn(id, k)
 		return stop
 	})

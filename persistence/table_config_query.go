@@ -11,7 +11,7 @@ import (
 // configSource returns the FROM clause for config queries, and the keyword that appends a condition
 // to it. In the Nacos 3 layout, it excludes the compatibility rows under tenant "".
 func (l *layout) configSource() (from, and string) {
-	if l.publicID != "" {
+	if l.publicTenantID != "" {
 		return " FROM config_info c WHERE c.tenant_id <> ''", " AND "
 	}
 	return " FROM config_info c", " WHERE "
@@ -36,19 +36,19 @@ func (l *layout) configColsWith(body string, tags bool) string {
 		", c.app_name, c.type, c.src_user, c.src_ip, c.c_desc, c.c_use, c.effect, c.c_schema, c.gmt_create, c.gmt_modified, " + tagCol
 }
 
-func (s querier) scanConfig(r *sql.Rows, c *ConfigInfo) error {
-	if err := s.scanRawConfig(r, c); err != nil {
+func (q querier) scanConfig(r *sql.Rows, c *ConfigInfo) error {
+	if err := q.scanRawConfig(r, c); err != nil {
 		return err
 	}
-	c.Content, c.Err = s.open(c.ConfigKey, c.Content)
+	c.Content, c.Err = q.decrypt(c.ConfigKey, c.Content)
 	return nil
 }
 
 // scanRawConfig is like scanConfig, but does not decrypt the content.
-func (s querier) scanRawConfig(r *sql.Rows, c *ConfigInfo) error {
+func (q querier) scanRawConfig(r *sql.Rows, c *ConfigInfo) error {
 	err := r.Scan(&c.ID, &c.DataID, stringScanner{&c.Group}, stringScanner{&c.Tenant}, &c.Content, stringScanner{&c.MD5}, stringScanner{&c.EncryptedDataKey}, stringScanner{&c.AppName},
 		&c.Type, &c.SrcUser, &c.SrcIP, &c.Desc, &c.Use, &c.Effect, &c.Schema, timeScanner{&c.Created}, timeScanner{&c.Modified}, &c.Tags)
-	c.Tenant = s.layout.namespaceOf(c.Tenant)
+	c.Tenant = q.layout.namespaceOf(c.Tenant)
 	return err
 }
 
@@ -61,13 +61,13 @@ func (d *DB) configs(ctx context.Context, content, tags bool, cond string, args 
 	return s.configs(ctx, content, tags, cond, args, tail)
 }
 
-func (s querier) configs(ctx context.Context, content, tags bool, cond string, args []any, tail string) ([]ConfigInfo, error) {
-	from, and := s.layout.configSource()
-	out, err := queryAll(ctx, s, "SELECT "+s.layout.configCols(content, tags)+from+and+cond+tail, args, s.scanConfig)
+func (q querier) configs(ctx context.Context, content, tags bool, cond string, args []any, tail string) ([]ConfigInfo, error) {
+	from, and := q.layout.configSource()
+	out, err := queryAll(ctx, q, "SELECT "+q.layout.configCols(content, tags)+from+and+cond+tail, args, q.scanConfig)
 	if err != nil {
 		return nil, err
 	}
-	return out, s.addDataKeys(ctx, out)
+	return out, q.addDataKeys(ctx, out)
 }
 
 // Config returns a config with its content and tags, or nil if it does not exist.
@@ -88,8 +88,8 @@ func (d *DB) LiveConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	return s.config(ctx, k)
 }
 
-func (s querier) config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
-	return firstOrNil(s.configs(ctx, true, true, "c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, s.layout.storedTenant(k.Tenant)}, ""))
+func (q querier) config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
+	return firstOrNil(q.configs(ctx, true, true, "c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, q.layout.storedTenant(k.Tenant)}, ""))
 }
 
 // ConfigsByIDs returns the configs with the given IDs, including content and tags. It ignores
@@ -113,19 +113,19 @@ func (d *DB) ConfigsByIDs(ctx context.Context, ids []int64) ([]ConfigInfo, error
 
 // ConfigPage returns up to limit configs whose ID is greater than afterID, in ID order. It reads
 // content only if withContent is set, and never reads tags; see [DB.TagsBetween].
-func (d *DB) ConfigPage(ctx context.Context, after int64, limit int, content bool) ([]ConfigInfo, error) {
-	return d.configs(ctx, content, false, "c.id > ?", []any{after, limit}, " ORDER BY c.id LIMIT ?")
+func (d *DB) ConfigPage(ctx context.Context, afterID int64, limit int, withContent bool) ([]ConfigInfo, error) {
+	return d.configs(ctx, withContent, false, "c.id > ?", []any{afterID, limit}, " ORDER BY c.id LIMIT ?")
 }
 
 // ConfigSizes is like ConfigPage, but returns the size of each config instead of its content.
-func (d *DB) ConfigSizes(ctx context.Context, after int64, limit int) ([]ConfigInfo, error) {
+func (d *DB) ConfigSizes(ctx context.Context, afterID int64, limit int) ([]ConfigInfo, error) {
 	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
 	from, and := s.layout.configSource()
 	cols := s.layout.configColsWith(s.sizeExpression("c.content"), false)
-	out, err := queryAll(ctx, s, "SELECT "+cols+from+and+"c.id > ? ORDER BY c.id LIMIT ?", []any{after, limit}, func(r *sql.Rows, c *ConfigInfo) error {
+	out, err := queryAll(ctx, s, "SELECT "+cols+from+and+"c.id > ? ORDER BY c.id LIMIT ?", []any{afterID, limit}, func(r *sql.Rows, c *ConfigInfo) error {
 		if err := s.scanRawConfig(r, c); err != nil {
 			return err
 		}
@@ -215,7 +215,7 @@ func (d *DB) SearchConfigs(ctx context.Context, q ConfigSearch, pageNo, size int
 		return Page[ConfigInfo]{}, ErrSealed
 	}
 	from, w, args := q.where(s.layout)
-	p, err := queryPage(ctx, s, s.layout.configCols(q.Content, q.TagColumn), from+whereOf(w), args, " ORDER BY c.id", pageNo, size, s.scanConfig)
+	p, err := queryPage(ctx, s, s.layout.configCols(q.Content, q.TagColumn), from+whereClause(w), args, " ORDER BY c.id", pageNo, size, s.scanConfig)
 	if err != nil {
 		return p, err
 	}

@@ -61,7 +61,7 @@ func (t *txn) lockConfig(k ConfigKey) (*storedConfig, error) {
 func (t *txn) configKeyByID(id int64) (*ConfigKey, error) {
 	var k ConfigKey
 	ok, err := t.queryRow("SELECT data_id, group_id, tenant_id FROM config_info WHERE id = ?", []any{id}, &k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant})
-	if !ok || t.layout.publicID != "" && k.Tenant == "" {
+	if !ok || t.layout.publicTenantID != "" && k.Tenant == "" {
 		return nil, err // a compatibility row does not count as a config
 	}
 	k.Tenant = t.layout.namespaceOf(k.Tenant)
@@ -111,7 +111,7 @@ func (t *txn) removeConfig(old *storedConfig, k ConfigKey, writer Writer, count 
 // writeCompatRow writes the compatibility row, the duplicate under tenant "" that Nacos 3 maintains
 // for every public config. It does nothing in other layouts.
 func (t *txn) writeCompatRow(o PublishConfig, sealed string) error {
-	if t.layout.publicID == "" || o.Tenant != "" {
+	if t.layout.publicTenantID == "" || o.Tenant != "" {
 		return nil
 	}
 	if err := t.removeCompatRow(o.ConfigKey); err != nil {
@@ -127,7 +127,7 @@ func (t *txn) writeCompatRow(o PublishConfig, sealed string) error {
 const compatRowUser = "nacos_namespace_migrate"
 
 func (t *txn) removeCompatRow(k ConfigKey) error {
-	if t.layout.publicID == "" || k.Tenant != "" {
+	if t.layout.publicTenantID == "" || k.Tenant != "" {
 		return nil
 	}
 	var id int64

@@ -10,7 +10,7 @@ const opPutZone opCode = 500
 
 // The table is created by the first write instead of a migration, so that earlier versions can open
 // the file and its snapshots until then. DNS zones are always in the embedded database.
-const createZones = "CREATE TABLE IF NOT EXISTS pharos_dns_zones (name TEXT PRIMARY KEY, serial INTEGER NOT NULL, body TEXT NOT NULL)"
+const createZonesTable = "CREATE TABLE IF NOT EXISTS pharos_dns_zones (name TEXT PRIMARY KEY, serial INTEGER NOT NULL, body TEXT NOT NULL)"
 
 // Zone is a DNS zone with all its records.
 type Zone struct {
@@ -34,7 +34,7 @@ func (o PutZone) run(tx *txn) (Result, error) {
 	if tx.layout.external {
 		return Result{}, ErrUnsupported
 	}
-	if _, err := tx.exec(createZones); err != nil {
+	if _, err := tx.exec(createZonesTable); err != nil {
 		return Result{}, err
 	}
 	var rows, serial int64

@@ -12,9 +12,9 @@ const opPutDocument opCode = 700
 // the file and its snapshots until then. Documents are always in the embedded database. Each row is
 // one revision, and every revision except the latest has the state 'past'.
 const (
-	createDocuments = `CREATE TABLE IF NOT EXISTS pharos_documents (kind TEXT NOT NULL, name TEXT NOT NULL, revision INTEGER NOT NULL,
+	createDocumentsTable = `CREATE TABLE IF NOT EXISTS pharos_documents (kind TEXT NOT NULL, name TEXT NOT NULL, revision INTEGER NOT NULL,
 		state TEXT NOT NULL, modified INTEGER NOT NULL, author TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (kind, name, revision))`
-	indexDocuments = "CREATE INDEX IF NOT EXISTS pharos_documents_state ON pharos_documents (kind, state)"
+	createDocumentsIndex = "CREATE INDEX IF NOT EXISTS pharos_documents_state ON pharos_documents (kind, state)"
 )
 
 // Document is one revision of a small record. Its body is opaque to this package and belongs to the
@@ -45,7 +45,7 @@ func (o PutDocument) run(tx *txn) (Result, error) {
 	if tx.layout.external {
 		return Result{}, ErrUnsupported
 	}
-	for _, create := range []string{createDocuments, indexDocuments} {
+	for _, create := range []string{createDocumentsTable, createDocumentsIndex} {
 		if _, err := tx.exec(create); err != nil {
 			return Result{}, err
 		}

@@ -121,7 +121,7 @@ func (o PublishGray) run(tx *txn) (Result, error) {
 			return Result{}, firstErr(err, ErrTooMany)
 		}
 	}
-	res, err := o.put(tx, old)
+	res, err := o.upsert(tx, old)
 	if err != nil {
 		return Result{}, err
 	}
@@ -129,8 +129,8 @@ func (o PublishGray) run(tx *txn) (Result, error) {
 }
 
 // upsert writes the canary version to config_info_gray and to the legacy tables, whichever exist.
-func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
-	sealed, err := tx.seal(o.ConfigKey, o.Content)
+func (o PublishGray) upsert(tx *txn, old *Gray) (res Result, err error) {
+	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
 	if err != nil {
 		return Result{}, err
 	}
@@ -139,7 +139,7 @@ func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
 		res.ID, res.Time, err = o.writeLegacy(tx, sealed)
 		return res, err
 	}
-	if res.ID, err = o.write(tx, old, sealed); err != nil {
+	if res.ID, err = o.upsertGrayRows(tx, old, sealed); err != nil {
 		return Result{}, err
 	}
 	if _, _, err := o.writeLegacy(tx, sealed); err != nil && !errors.Is(err, ErrUnsupported) {
@@ -149,12 +149,12 @@ func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
 }
 
 // upsertSkippingLegacy is like upsert, but does not write the legacy tables.
-func (o PublishGray) putRow(tx *txn, old *Gray) (int64, error) {
-	sealed, err := tx.seal(o.ConfigKey, o.Content)
+func (o PublishGray) upsertSkippingLegacy(tx *txn, old *Gray) (int64, error) {
+	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
 	if err != nil {
 		return 0, err
 	}
-	return o.write(tx, old, sealed)
+	return o.upsertGrayRows(tx, old, sealed)
 }
 
 // addHistory records the new state for an insert, or the previous state for an update.
@@ -162,13 +162,13 @@ func (o PublishGray) addHistory(tx *txn, old *Gray) error {
 	if old != nil {
 		return tx.addHistory(old.toHistoryRow(o.Writer, "U"))
 	}
-	sealed, err := tx.seal(o.ConfigKey, o.Content)
+	sealed, err := tx.encrypt(o.ConfigKey, o.Content)
 	if err != nil {
 		return err
 	}
 	return tx.addHistory(historyRow{
-		key: o.ConfigKey, app: o.AppName, sealed: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
-		writer: o.Writer, op: "I", gray: o.Name, ext: o.Rule.extInfo(o.Name, o.SrcUser),
+		key: o.ConfigKey, appName: o.AppName, storedContent: sealed, md5: o.MD5, dataKey: o.EncryptedDataKey,
+		writer: o.Writer, op: "I", grayName: o.Name, extInfo: o.Rule.extInfo(o.Name, o.SrcUser),
 	})
 }
 
@@ -176,19 +176,19 @@ func (o PublishGray) addHistory(tx *txn, old *Gray) error {
 // stored form.
 func (g *Gray) toHistoryRow(writer Writer, op string) historyRow {
 	h := historyRow{
-		id: g.ID, key: g.ConfigKey, app: g.AppName, sealed: g.Content, md5: g.MD5, dataKey: g.EncryptedDataKey,
-		writer: writer, op: op, gray: g.Name,
+		id: g.ID, key: g.ConfigKey, appName: g.AppName, storedContent: g.Content, md5: g.MD5, dataKey: g.EncryptedDataKey,
+		writer: writer, op: op, grayName: g.Name,
 	}
 	if r, err := ParseGrayRule(g.Rule); err == nil {
-		h.ext = r.extInfo(g.Name, g.SrcUser)
+		h.extInfo = r.extInfo(g.Name, g.SrcUser)
 	}
 	return h
 }
 
 // upsertGrayRows writes the row in config_info_gray and, in the Nacos 3 layout, its compatibility
 // row under tenant "".
-func (o PublishGray) write(tx *txn, old *Gray, sealed string) (id int64, err error) {
-	if id, err = o.writeRow(tx, tx.layout.storedTenant(o.Tenant), old, sealed); err != nil || tx.layout.publicID == "" || o.Tenant != "" {
+func (o PublishGray) upsertGrayRows(tx *txn, old *Gray, sealed string) (id int64, err error) {
+	if id, err = o.writeRow(tx, tx.layout.storedTenant(o.Tenant), old, sealed); err != nil || tx.layout.publicTenantID == "" || o.Tenant != "" {
 		return id, err
 	}
 	var compat Gray
@@ -258,7 +258,7 @@ func (o RemoveGray) run(tx *txn) (Result, error) {
 		if _, err := tx.exec("DELETE FROM config_info_gray WHERE id = ?", old.ID); err != nil {
 			return Result{}, err
 		}
-		if tx.layout.publicID != "" && o.Tenant == "" {
+		if tx.layout.publicTenantID != "" && o.Tenant == "" {
 			if _, err := tx.exec("DELETE FROM config_info_gray WHERE data_id = ? AND group_id = ? AND tenant_id = '' AND gray_name = ?", o.DataID, o.Group, o.Name); err != nil {
 				return Result{}, err
 			}
@@ -271,9 +271,9 @@ func (o RemoveGray) run(tx *txn) (Result, error) {
 }
 
 // firstErr returns err, or fallback if err is nil.
-func firstErr(err, other error) error {
+func firstErr(err, fallback error) error {
 	if err != nil {
 		return err
 	}
-	return other
+	return fallback
 }

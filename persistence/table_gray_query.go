@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-func (s querier) scanGray(r *sql.Rows, g *Gray) error {
-	if err := s.layout.scanGray(r, g); err != nil {
+func (q querier) scanGray(r *sql.Rows, g *Gray) error {
+	if err := q.layout.scanGray(r, g); err != nil {
 		return err
 	}
-	g.Content, g.Err = s.open(g.ConfigKey, g.Content)
+	g.Content, g.Err = q.decrypt(g.ConfigKey, g.Content)
 	return nil
 }
 
-func (d *DB) grays(ctx context.Context, k readMode, cond func(l *layout) (string, []any)) ([]Gray, error) {
-	s, err := d.querier(k)
+func (d *DB) grays(ctx context.Context, mode readMode, cond func(l *layout) (string, []any)) ([]Gray, error) {
+	s, err := d.querier(mode)
 	if err != nil {
 		return nil, err
 	}
@@ -24,18 +24,18 @@ func (d *DB) grays(ctx context.Context, k readMode, cond func(l *layout) (string
 }
 
 // grays lists the matching canary versions, selecting the SQL expression body as their content.
-func (s querier) grays(ctx context.Context, body string, cond func(l *layout) (string, []any), scan func(*sql.Rows, *Gray) error) ([]Gray, error) {
+func (q querier) grays(ctx context.Context, body string, cond func(l *layout) (string, []any), scan func(*sql.Rows, *Gray) error) ([]Gray, error) {
 	where := " WHERE "
-	if s.layout.publicID != "" {
+	if q.layout.publicTenantID != "" {
 		where = " WHERE g.tenant_id <> '' AND "
 	}
-	text, args := cond(s.layout)
-	return queryAll(ctx, s, "SELECT "+strings.Replace(grayCols, "g.content", body, 1)+" FROM "+s.layout.graySource()+where+text, args, scan)
+	text, args := cond(q.layout)
+	return queryAll(ctx, q, "SELECT "+strings.Replace(grayCols, "g.content", body, 1)+" FROM "+q.layout.graySource()+where+text, args, scan)
 }
 
 // graysWithoutContent lists the matching canary versions without their content.
-func (s querier) graysWithoutContent(ctx context.Context, cond func(l *layout) (string, []any)) ([]Gray, error) {
-	return s.grays(ctx, "''", cond, s.layout.scanGray)
+func (q querier) graysWithoutContent(ctx context.Context, cond func(l *layout) (string, []any)) ([]Gray, error) {
+	return q.grays(ctx, "''", cond, q.layout.scanGray)
 }
 
 // grayCondition returns the SQL condition that selects the config's canary versions, ordered by
@@ -62,17 +62,17 @@ func (d *DB) LiveGrays(ctx context.Context, k ConfigKey) ([]Gray, error) {
 }
 
 // GrayPage returns up to limit canary versions whose ID is greater than afterID, in ID order.
-func (d *DB) GrayPage(ctx context.Context, after int64, limit int) ([]Gray, error) {
-	return d.grays(ctx, allowCache, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, limit} })
+func (d *DB) GrayPage(ctx context.Context, afterID int64, limit int) ([]Gray, error) {
+	return d.grays(ctx, allowCache, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{afterID, limit} })
 }
 
 // GraySizes is like GrayPage, but returns the size of each version instead of its content.
-func (d *DB) GraySizes(ctx context.Context, after int64, limit int) ([]Gray, error) {
+func (d *DB) GraySizes(ctx context.Context, afterID int64, limit int) ([]Gray, error) {
 	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	return s.grays(ctx, s.sizeExpression("g.content"), func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, limit} },
+	return s.grays(ctx, s.sizeExpression("g.content"), func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{afterID, limit} },
 		func(r *sql.Rows, g *Gray) error {
 			err := s.layout.scanGray(r, g)
 			g.Size, g.Content = parseSize(g.Content), ""

@@ -11,39 +11,39 @@ import (
 
 // historyRow is a row of his_config_info that an op adds.
 type historyRow struct {
-	id      int64
-	key     ConfigKey
-	app     string
-	sealed  string
-	md5     string
-	dataKey string
-	writer  Writer
-	op      string
-	gray    string // name of the canary version; "" for the main version
-	ext     *string
+	id            int64
+	key           ConfigKey
+	appName       string
+	storedContent string
+	md5           string
+	dataKey       string
+	writer        Writer
+	op            string
+	grayName      string // name of the canary version; "" for the main version
+	extInfo       *string
 }
 
 // addHistory inserts a history row whose content the caller supplies.
 func (t *txn) addHistory(h historyRow) error {
-	if h.gray != "" && !t.layout.hasHistoryExt {
+	if h.grayName != "" && !t.layout.hasHistoryExt {
 		return nil // without publish_type, the row would look like a change to the main version
 	}
-	if !t.layout.hasHistoryExt && h.op == "I" && hasArrivalNote(withNote(h.ext, h.writer)) {
+	if !t.layout.hasHistoryExt && h.op == "I" && hasArrivalNote(withNote(h.extInfo, h.writer)) {
 		h.id = importedRowID
 	}
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	at := t.layout.timeValue(t.layout.truncateTime(h.writer.Time))
-	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.layout.storedTenant(h.key.Tenant), h.app, h.sealed, h.md5, t.layout.truncateAddress(h.writer.SrcIP), h.writer.SrcUser, at, at, h.op)
+	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.layout.storedTenant(h.key.Tenant), h.appName, h.storedContent, h.md5, t.layout.truncateAddress(h.writer.SrcIP), h.writer.SrcUser, at, at, h.op)
 	marks := ") VALUES (?,?,?,?,?,?,?,?,?,?,?,?"
 	if t.layout.hasHistoryDataKey {
 		q, marks, args = q+", encrypted_data_key", marks+",?", append(args, h.dataKey)
 	}
 	if t.layout.hasHistoryExt {
 		kind := "formal"
-		if h.gray != "" {
+		if h.grayName != "" {
 			kind = "gray"
 		}
-		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.gray, withNote(h.ext, h.writer))
+		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.grayName, withNote(h.extInfo, h.writer))
 	}
 	_, err := t.exec(q+marks+")", args...)
 	return err

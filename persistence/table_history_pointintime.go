@@ -16,12 +16,12 @@ type Scope struct {
 }
 
 // Configs lists the namespace's configs, with their tags, and its canary versions.
-func (n Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
-	s, err := n.DB.querier(liveOnly)
+func (sc Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
+	s, err := sc.DB.querier(liveOnly)
 	if err != nil {
 		return nil, nil, err
 	}
-	args := []any{s.layout.storedTenant(n.Tenant)}
+	args := []any{s.layout.storedTenant(sc.Tenant)}
 	configs, err := s.configs(ctx, false, true, "c.tenant_id = ?", args, "")
 	if err != nil {
 		return nil, nil, err
@@ -32,17 +32,17 @@ func (n Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
 
 // FirstChanges returns each config's first history row after t. Unless that row is an insert, it
 // holds the config's state at t.
-func (n Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error) {
-	return n.changes(ctx, "MIN", ">", t)
+func (sc Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error) {
+	return sc.changes(ctx, "MIN", ">", t)
 }
 
 // LastChanges returns each config's last history row at or before t.
-func (n Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
-	return n.changes(ctx, "MAX", "<=", t)
+func (sc Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
+	return sc.changes(ctx, "MAX", "<=", t)
 }
 
-func (n Scope) changes(ctx context.Context, pick, relation string, t time.Time) ([]History, error) {
-	s, err := n.DB.querier(liveOnly)
+func (sc Scope) changes(ctx context.Context, pick, relation string, t time.Time) ([]History, error) {
+	s, err := sc.DB.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -52,25 +52,25 @@ func (n Scope) changes(ctx context.Context, pick, relation string, t time.Time) 
 	}
 	return queryAll(ctx, s, "SELECT "+s.layout.historyCols(false)+" FROM his_config_info h JOIN (SELECT "+pick+"(nid) AS nid FROM his_config_info"+
 		" WHERE tenant_id = ? AND gmt_modified "+relation+" ?"+formal+" GROUP BY data_id, group_id) f ON f.nid = h.nid",
-		[]any{s.layout.storedTenant(n.Tenant), s.layout.timeValue(t)}, s.scanHistory)
+		[]any{s.layout.storedTenant(sc.Tenant), s.layout.timeValue(t)}, s.scanHistory)
 }
 
 // Trimmed returns the configs that may have lost history rows newer than t, given that only
 // maxRowsPerConfig rows are retained.
-func (n Scope) Trimmed(ctx context.Context, t time.Time, keep int) ([]ConfigKey, error) {
-	return n.TrimmedBy(ctx, t, Retention{Keep: keep})
+func (sc Scope) Trimmed(ctx context.Context, t time.Time, maxRowsPerConfig int) ([]ConfigKey, error) {
+	return sc.TrimmedBy(ctx, t, Retention{Keep: maxRowsPerConfig})
 }
 
 // TrimmedBy is like Trimmed, but for a retention policy that may no longer be in effect.
-func (n Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]ConfigKey, error) {
-	s, err := n.DB.querier(liveOnly)
+func (sc Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]ConfigKey, error) {
+	s, err := sc.DB.querier(liveOnly)
 	if err != nil || r.Keep == 0 {
 		return nil, err
 	}
 	return queryAll(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE tenant_id = ? AND gmt_modified <= ?"+
 		" GROUP BY data_id, group_id HAVING COUNT(*) >= ? AND MIN(gmt_modified) > ?",
-		[]any{s.layout.storedTenant(n.Tenant), s.layout.timeValue(r.end().Add(time.Second)), r.Keep, s.layout.timeValue(t)}, func(r *sql.Rows, k *ConfigKey) error {
-			k.Tenant = n.Tenant
+		[]any{s.layout.storedTenant(sc.Tenant), s.layout.timeValue(r.end().Add(time.Second)), r.Keep, s.layout.timeValue(t)}, func(r *sql.Rows, k *ConfigKey) error {
+			k.Tenant = sc.Tenant
 			return r.Scan(&k.DataID, &k.Group)
 		})
 }

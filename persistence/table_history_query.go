@@ -26,7 +26,7 @@ func (l *layout) historyCols(content bool) string {
 		", h.src_user, h.src_ip, h.op_type, " + ext + ", h.gmt_create, h.gmt_modified"
 }
 
-func (s querier) scanHistory(r *sql.Rows, h *History) error {
+func (q querier) scanHistory(r *sql.Rows, h *History) error {
 	err := r.Scan(&h.ID, &h.NID, &h.DataID, &h.Group, stringScanner{&h.Tenant}, stringScanner{&h.AppName}, &h.Content, stringScanner{&h.MD5}, stringScanner{&h.EncryptedDataKey},
 		&h.SrcUser, &h.SrcIP, stringScanner{&h.Op}, stringScanner{&h.PublishType}, &h.GrayName, &h.ExtInfo, timeScanner{&h.Created}, timeScanner{&h.Modified})
 	if err != nil {
@@ -35,8 +35,8 @@ func (s querier) scanHistory(r *sql.Rows, h *History) error {
 	if h.ID == importedRowID { // check in every layout, because backups preserve the ID
 		h.ID, h.ExtInfo = 0, extInfo("note", ArrivalNote+"another server")
 	}
-	h.Tenant = s.layout.namespaceOf(h.Tenant)
-	h.Content, h.Err = s.open(h.ConfigKey, h.Content)
+	h.Tenant = q.layout.namespaceOf(h.Tenant)
+	h.Content, h.Err = q.decrypt(h.ConfigKey, h.Content)
 	return nil
 }
 
@@ -134,12 +134,12 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 // greater than afterNID, in NID order and without content. Nodes use it to discover deletions by
 // other nodes. An external database stores whole seconds, so callers should start a few seconds
 // early.
-func (d *DB) RemovedSince(ctx context.Context, since time.Time, after int64, limit int) ([]History, error) {
+func (d *DB) RemovedSince(ctx context.Context, since time.Time, afterNID int64, limit int) ([]History, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY h.nid LIMIT ?", s.layout.timeValue(since), after, limit)
+	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY h.nid LIMIT ?", s.layout.timeValue(since), afterNID, limit)
 }
 
 // RemovedAt returns when a config was last deleted, or the zero time if the history has no

@@ -20,15 +20,15 @@ type HistoryStart struct {
 
 // bounds returns the range of times in which a row's NID decides whether it is excluded. Earlier
 // rows are always excluded, and later rows never are.
-func (b HistoryStart) bounds() (earliest, latest time.Time) {
-	t := time.UnixMilli(b.Time)
+func (hs HistoryStart) bounds() (earliest, latest time.Time) {
+	t := time.UnixMilli(hs.Time)
 	return t.Truncate(time.Second), t.Add(clockTolerance)
 }
 
 // Excludes reports whether h belongs to the deleted namespace.
-func (b HistoryStart) Excludes(h *History) bool {
-	earliest, latest := b.bounds()
-	return b.Time != 0 && (h.Modified.Before(earliest) || h.NID <= b.LastNID && !h.Modified.After(latest))
+func (hs HistoryStart) Excludes(h *History) bool {
+	earliest, latest := hs.bounds()
+	return hs.Time != 0 && (h.Modified.Before(earliest) || h.NID <= hs.LastNID && !h.Modified.After(latest))
 }
 
 // HistoryFrom is like HistoryOf, but omits the rows for which start.Excludes is true.

@@ -33,7 +33,7 @@ func (k ConfigKey) widths() []fieldLimit {
 
 func (o PublishConfig) widths() []fieldLimit {
 	return append(
-		o.ConfigKey.widths(), fieldLimit{"srcIp", o.SrcIP, maxAddressLength}, fieldLimit{"note", o.Note, maxNote}, fieldLimit{"encryptedDataKey", o.EncryptedDataKey, 1024},
+		o.ConfigKey.widths(), fieldLimit{"srcIp", o.SrcIP, maxAddressLength}, fieldLimit{"note", o.Note, maxNoteLength}, fieldLimit{"encryptedDataKey", o.EncryptedDataKey, 1024},
 		fieldLimit{"appName", deref(o.AppName), 128}, fieldLimit{"type", deref(o.Type), 64}, fieldLimit{"desc", deref(o.Desc), 256}, fieldLimit{"use", deref(o.Use), 64},
 		fieldLimit{"effect", deref(o.Effect), 64},
 	)
@@ -41,7 +41,7 @@ func (o PublishConfig) widths() []fieldLimit {
 
 func (o PublishGray) widths() []fieldLimit {
 	return append(
-		o.ConfigKey.widths(), fieldLimit{"srcIp", o.SrcIP, 100}, fieldLimit{"note", o.Note, maxNote}, fieldLimit{"tag", o.Name, 50},
+		o.ConfigKey.widths(), fieldLimit{"srcIp", o.SrcIP, 100}, fieldLimit{"note", o.Note, maxNoteLength}, fieldLimit{"tag", o.Name, 50},
 		fieldLimit{"encryptedDataKey", o.EncryptedDataKey, 256}, fieldLimit{"appName", o.AppName, 128},
 	)
 }

@@ -17,9 +17,9 @@ const (
 // The tables are created by the first lock op instead of a migration, so that earlier versions can
 // open the file and its snapshots until then. Locks are always in the embedded database.
 const (
-	createLocks = "CREATE TABLE IF NOT EXISTS pharos_locks (kind TEXT NOT NULL, name TEXT NOT NULL, owner TEXT NOT NULL, origin TEXT NOT NULL, " +
+	createLocksTable = "CREATE TABLE IF NOT EXISTS pharos_locks (kind TEXT NOT NULL, name TEXT NOT NULL, owner TEXT NOT NULL, origin TEXT NOT NULL, " +
 		"serial INTEGER NOT NULL, holds INTEGER NOT NULL, token INTEGER NOT NULL, expires INTEGER NOT NULL, PRIMARY KEY (kind, name)) WITHOUT ROWID"
-	createFence = "CREATE TABLE IF NOT EXISTS pharos_lock_fence (id INTEGER PRIMARY KEY, token INTEGER NOT NULL)"
+	createFencingTokenTable = "CREATE TABLE IF NOT EXISTS pharos_lock_fence (id INTEGER PRIMARY KEY, token INTEGER NOT NULL)"
 )
 
 // LockKey identifies a distributed lock by its type and name.
@@ -55,16 +55,16 @@ func ensureLockTables(tx *txn) error {
 	if tx.layout.external {
 		return ErrUnsupported
 	}
-	if _, err := tx.exec(createLocks); err != nil {
+	if _, err := tx.exec(createLocksTable); err != nil {
 		return err
 	}
-	_, err := tx.exec(createFence)
+	_, err := tx.exec(createFencingTokenTable)
 	return err
 }
 
 // readLock returns the lock's row, or ErrConflict if another owner holds the lock. An expired lock
 // is free.
-func (c LockClaim) read(tx *txn) (r lockRow, err error) {
+func (c LockClaim) readLock(tx *txn) (r lockRow, err error) {
 	if err := ensureLockTables(tx); err != nil {
 		return r, err
 	}
@@ -77,15 +77,15 @@ func (c LockClaim) read(tx *txn) (r lockRow, err error) {
 }
 
 // readHeldLock is like readLock, but returns ErrNotFound if the lock is free.
-func (c LockClaim) readHeld(tx *txn) (lockRow, error) {
-	r, err := c.read(tx)
+func (c LockClaim) readHeldLock(tx *txn) (lockRow, error) {
+	r, err := c.readLock(tx)
 	if err == nil && r.holds == 0 {
 		err = ErrNotFound
 	}
 	return r, err
 }
 
-func (c LockClaim) write(tx *txn, r lockRow) (_ Result, err error) {
+func (c LockClaim) writeLock(tx *txn, r lockRow) (_ Result, err error) {
 	if r.holds == 0 {
 		_, err = tx.exec("DELETE FROM pharos_locks WHERE kind = ? AND name = ?", c.Kind, c.Name)
 	} else {
@@ -108,12 +108,12 @@ type AcquireLock struct {
 func (AcquireLock) code() opCode { return opAcquireLock }
 
 func (o AcquireLock) run(tx *txn) (Result, error) {
-	r, err := o.read(tx)
+	r, err := o.readLock(tx)
 	switch {
 	case err != nil:
 	case r.holds == 0:
 		if err = o.purgeIfFull(tx); err == nil {
-			r.token, err = nextToken(tx, o.Now)
+			r.token, err = nextFencingToken(tx, o.Now)
 		}
 	case o.isDuplicate(r):
 		return r.result(), nil
@@ -124,7 +124,7 @@ func (o AcquireLock) run(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	r.origin, r.serial, r.holds, r.expires = o.Origin, o.Serial, r.holds+1, max(r.expires, o.Expires.UnixMilli())
-	return o.write(tx, r)
+	return o.writeLock(tx, r)
 }
 
 func (o AcquireLock) purgeIfFull(tx *txn) error {
@@ -139,9 +139,9 @@ func (o AcquireLock) purgeIfFull(tx *txn) error {
 	return err
 }
 
-// nextToken returns a fencing token greater than all earlier ones. A token is at least the current
+// nextFencingToken returns a fencing token greater than all earlier ones. A token is at least the current
 // time in microseconds, so tokens keep increasing after an older backup is restored.
-func nextToken(tx *txn, now time.Time) (token int64, err error) {
+func nextFencingToken(tx *txn, now time.Time) (token int64, err error) {
 	if _, err := tx.queryRow("SELECT token FROM pharos_lock_fence", nil, &token); err != nil {
 		return 0, err
 	}
@@ -161,12 +161,12 @@ type RenewLock struct {
 func (RenewLock) code() opCode { return opRenewLock }
 
 func (o RenewLock) run(tx *txn) (Result, error) {
-	r, err := o.readHeld(tx)
+	r, err := o.readHeldLock(tx)
 	if err != nil {
 		return Result{}, err
 	}
 	r.expires = max(r.expires, o.Expires.UnixMilli())
-	return o.write(tx, r)
+	return o.writeLock(tx, r)
 }
 
 // ReleaseLock decrements the hold count, and frees the lock at zero. It fails like RenewLock.
@@ -175,7 +175,7 @@ type ReleaseLock struct{ LockClaim }
 func (ReleaseLock) code() opCode { return opReleaseLock }
 
 func (o ReleaseLock) run(tx *txn) (Result, error) {
-	r, err := o.readHeld(tx)
+	r, err := o.readHeldLock(tx)
 	switch {
 	case err != nil:
 		return Result{}, err
@@ -185,7 +185,7 @@ func (o ReleaseLock) run(tx *txn) (Result, error) {
 		return r.result(), nil
 	}
 	r.origin, r.serial, r.holds = o.Origin, o.Serial, r.holds-1
-	return o.write(tx, r)
+	return o.writeLock(tx, r)
 }
 
 // PurgeLocks deletes expired locks. Result.N is the number of deleted locks.

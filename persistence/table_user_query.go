@@ -25,7 +25,7 @@ func (m Match) where(l *layout, column string, clauses []string, args []any) ([]
 	return append(clauses, c), append(args, a)
 }
 
-func whereOf(clauses []string) string {
+func whereClause(clauses []string) string {
 	if len(clauses) == 0 {
 		return ""
 	}
@@ -53,26 +53,26 @@ func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User
 		return Page[User]{}, err
 	}
 	w, args := name.where(s.layout, "username", nil, nil)
-	return queryPage(ctx, s, "username, password", " FROM users"+whereOf(w), args, " ORDER BY username", pageNo, size,
+	return queryPage(ctx, s, "username, password", " FROM users"+whereClause(w), args, " ORDER BY username", pageNo, size,
 		func(r *sql.Rows, u *User) error { return r.Scan(&u.Name, &u.Password) })
 }
 
 // Usernames lists the user names that contain substring.
-func (d *DB) Usernames(ctx context.Context, part string) ([]string, error) {
-	return d.names(ctx, "username", "users", part)
+func (d *DB) Usernames(ctx context.Context, substring string) ([]string, error) {
+	return d.searchNames(ctx, "username", "users", substring)
 }
 
 // RoleNames lists the role names that contain substring, once for each user who has the role.
-func (d *DB) RoleNames(ctx context.Context, part string) ([]string, error) {
-	return d.names(ctx, "role", "roles", part)
+func (d *DB) RoleNames(ctx context.Context, substring string) ([]string, error) {
+	return d.searchNames(ctx, "role", "roles", substring)
 }
 
-func (d *DB) names(ctx context.Context, column, table, part string) ([]string, error) {
+func (d *DB) searchNames(ctx context.Context, column, table, substring string) ([]string, error) {
 	s, err := d.querier(allowCache)
 	if err != nil {
 		return nil, err
 	}
-	pattern, arg := s.layout.like(column, part, false, true)
+	pattern, arg := s.layout.like(column, substring, false, true)
 	return queryAll(ctx, s, "SELECT "+column+" FROM "+table+" WHERE "+pattern+" ORDER BY "+column, []any{arg},
 		func(r *sql.Rows, n *string) error { return r.Scan(n) })
 }
@@ -85,7 +85,7 @@ func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Pag
 	}
 	w, args := user.where(s.layout, "username", nil, nil)
 	w, args = role.where(s.layout, "role", w, args)
-	return queryPage(ctx, s, "role, username", " FROM roles"+whereOf(w), args, " ORDER BY role, username", pageNo, size,
+	return queryPage(ctx, s, "role, username", " FROM roles"+whereClause(w), args, " ORDER BY role, username", pageNo, size,
 		func(r *sql.Rows, v *Role) error { return r.Scan(&v.Role, &v.User) })
 }
 
@@ -96,7 +96,7 @@ func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Pag
 		return Page[Permission]{}, err
 	}
 	w, args := role.where(s.layout, "role", nil, nil)
-	return queryPage(ctx, s, "role, resource, action", " FROM permissions"+whereOf(w), args, " ORDER BY role, resource, action", pageNo, size,
+	return queryPage(ctx, s, "role, resource, action", " FROM permissions"+whereClause(w), args, " ORDER BY role, resource, action", pageNo, size,
 		func(r *sql.Rows, v *Permission) error { return r.Scan(&v.Role, &v.Resource, &v.Action) })
 }
 

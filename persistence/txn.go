@@ -64,8 +64,8 @@ type querier struct {
 	keyring *seal.Keyring
 }
 
-func (s querier) queryRow(ctx context.Context, query string, args []any, dest ...any) (found bool, err error) {
-	err = s.eachRow(ctx, query, args, func(r *sql.Rows) error {
+func (q querier) queryRow(ctx context.Context, query string, args []any, dest ...any) (found bool, err error) {
+	err = q.eachRow(ctx, query, args, func(r *sql.Rows) error {
 		if found {
 			return nil
 		}
@@ -75,8 +75,8 @@ func (s querier) queryRow(ctx context.Context, query string, args []any, dest ..
 	return found && err == nil, err
 }
 
-func (s querier) eachRow(ctx context.Context, query string, args []any, scan func(*sql.Rows) error) error {
-	return s.layout.translate(s.run(ctx, query, args, scan))
+func (q querier) eachRow(ctx context.Context, query string, args []any, scan func(*sql.Rows) error) error {
+	return q.layout.translate(q.run(ctx, query, args, scan))
 }
 
 // queryAll runs a query and returns all rows, each converted by scan.
@@ -139,9 +139,9 @@ func (s timeScanner) Scan(v any) error {
 type stringScanner struct{ s *string }
 
 // Scan implements sql.Scanner.
-func (t stringScanner) Scan(v any) error {
+func (s stringScanner) Scan(v any) error {
 	var n sql.NullString
 	err := n.Scan(v)
-	*t.s = n.String
+	*s.s = n.String
 	return err
 }

@@ -14,7 +14,7 @@ import (
 
 // keyStore is a Java keystore or certificate file that a URL refers to.
 type keyStore struct {
-	name     string // the URL property, for error messages
+	property string // the URL property, for error messages
 	url      string // a path, with an optional "file:" prefix
 	password string
 }
@@ -27,7 +27,7 @@ const maxKeyStoreBytes = 4 << 20
 func (k keyStore) read() ([]byte, error) {
 	path := strings.TrimPrefix(strings.TrimPrefix(k.url, "file:"), "//")
 	if strings.Contains(path, "://") {
-		return nil, fmt.Errorf("invalid %s %q in the database URL: expected a file path", k.name, truncate(k.url))
+		return nil, fmt.Errorf("invalid %s %q in the database URL: expected a file path", k.property, truncate(k.url))
 	}
 	info, err := os.Stat(path)
 	if err == nil && info.Size() > maxKeyStoreBytes {
@@ -38,17 +38,17 @@ func (k keyStore) read() ([]byte, error) {
 		text, err = os.ReadFile(path) //nolint:gosec // the path comes from the settings
 	}
 	if err != nil {
-		return nil, fmt.Errorf("failed to read the %s file named in the database URL: %w", k.name, err)
+		return nil, fmt.Errorf("failed to read the %s file named in the database URL: %w", k.property, err)
 	}
 	if bytes.HasPrefix(text, []byte("\xfe\xed\xfe\xed")) {
 		return nil, fmt.Errorf("%s in the database URL is a JKS keystore, which is not supported; convert it to PKCS12 with: "+
-			"keytool -importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12", k.name)
+			"keytool -importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12", k.property)
 	}
 	return text, nil
 }
 
 func (k keyStore) decodeError(err error) error {
-	return fmt.Errorf("%s in the database URL is not a PKCS12 keystore, or its password is wrong: %w", k.name, err)
+	return fmt.Errorf("%s in the database URL is not a PKCS12 keystore, or its password is wrong: %w", k.property, err)
 }
 
 // addTo adds the keystore's CA certificates to pool.
@@ -92,18 +92,18 @@ type certVerifier struct {
 
 // verify checks that a trusted CA signed the certificate and that it matches the host. Like the
 // Java driver, it falls back to the common name if there are no subject alternative names.
-func (t certVerifier) verify(s tls.ConnectionState) error {
+func (v certVerifier) verify(s tls.ConnectionState) error {
 	cert := *s.PeerCertificates[0]
-	o := x509.VerifyOptions{Intermediates: x509.NewCertPool(), Roots: t.roots}
+	o := x509.VerifyOptions{Intermediates: x509.NewCertPool(), Roots: v.roots}
 	for _, c := range s.PeerCertificates[1:] {
 		o.Intermediates.AddCert(c)
 	}
 	_, err := cert.Verify(o)
-	if t.host != "" {
+	if v.host != "" {
 		if len(cert.DNSNames) == 0 && len(cert.IPAddresses) == 0 {
 			cert.DNSNames = []string{cert.Subject.CommonName}
 		}
-		err = errors.Join(err, cert.VerifyHostname(t.host))
+		err = errors.Join(err, cert.VerifyHostname(v.host))
 	}
 	if err != nil {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}

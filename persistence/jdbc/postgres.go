@@ -186,8 +186,8 @@ func runtimeParamSetter(name string) func(*Target, string) error {
 
 // disablePreparedStatements turns off named server-side prepared statements if disable is true.
 // Some connection poolers require that.
-func disablePreparedStatements(t *Target, on bool) error {
-	if on {
+func disablePreparedStatements(t *Target, disable bool) error {
+	if disable {
 		t.Postgres.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
 	return nil

@@ -75,7 +75,7 @@ func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 // public CA.
 func (p properties) postgresRoots(verifiesHost bool) (*x509.CertPool, error) {
 	home, _ := os.UserHomeDir() // on error, the default file is simply not found
-	text, err := keyStore{name: "sslrootcert", url: cmp.Or(p["sslrootcert"], filepath.Join(home, ".postgresql", "root.crt"))}.read()
+	text, err := keyStore{property: "sslrootcert", url: cmp.Or(p["sslrootcert"], filepath.Join(home, ".postgresql", "root.crt"))}.read()
 	if p["sslfactory"] == defaultJavaFactory || verifiesHost && p["sslrootcert"] == "" && errors.Is(err, fs.ErrNotExist) {
 		return x509.SystemCertPool()
 	}
@@ -92,7 +92,7 @@ func (p properties) postgresRoots(verifiesHost bool) (*x509.CertPool, error) {
 // postgresCertificate loads the client certificate from a PKCS12 file, or from a pair of PEM or DER
 // files.
 func (p properties) postgresCertificate() (none tls.Certificate, _ error) {
-	store := keyStore{name: "sslkey", url: p["sslkey"], password: p["sslpassword"]}
+	store := keyStore{property: "sslkey", url: p["sslkey"], password: p["sslpassword"]}
 	if ext := filepath.Ext(store.url); ext == ".p12" || ext == ".pfx" {
 		return store.certificate()
 	}
@@ -103,7 +103,7 @@ func (p properties) postgresCertificate() (none tls.Certificate, _ error) {
 	if err != nil {
 		return none, err
 	}
-	chain, err := keyStore{name: "sslcert", url: p["sslcert"]}.read()
+	chain, err := keyStore{property: "sslcert", url: p["sslcert"]}.read()
 	if err != nil {
 		return none, err
 	}

@@ -27,10 +27,10 @@ type Target struct {
 	ssl    sslProperties
 }
 
-// aliases maps legacy property names to their current names.
+// propertyAliases maps legacy property names to their current names.
 //
 //nolint:gochecknoglobals // a table
-var aliases = map[string]string{
+var propertyAliases = map[string]string{
 	"servertimezone": "connectiontimezone", "enabledtlsprotocols": "tlsversions", "enabledsslciphersuites": "tlsciphersuites",
 	"password1": "password", "namedpipepath": "path",
 }
@@ -71,29 +71,29 @@ var mysqlSetters = map[string]func(t *Target, v string) error{
 	"connectiontimezone": setZone,
 	"localsocketaddress": setLocalAddress,
 	"maxallowedpacket":   validateMaxPacket,
-	"sessionvariables":   setVariables,
+	"sessionvariables":   setSessionVariables,
 
 	"usessl":                  sslBoolSetter("useSSL", func(p *sslProperties) **bool { return &p.use }),
 	"requiressl":              sslBoolSetter("requireSSL", func(p *sslProperties) **bool { return &p.require }),
 	"verifyservercertificate": sslBoolSetter("verifyServerCertificate", func(p *sslProperties) **bool { return &p.verify }),
 	"sslmode":                 func(t *Target, v string) error { t.ssl.mode = strings.ToUpper(v); return nil },
 	"trustcertificatekeystoreurl": func(t *Target, v string) error {
-		t.ssl.trust.name, t.ssl.trust.url = "trustCertificateKeyStoreUrl", v
+		t.ssl.trustStore.property, t.ssl.trustStore.url = "trustCertificateKeyStoreUrl", v
 		return nil
 	},
-	"trustcertificatekeystorepassword": func(t *Target, v string) error { t.ssl.trust.password = v; return nil },
+	"trustcertificatekeystorepassword": func(t *Target, v string) error { t.ssl.trustStore.password = v; return nil },
 	"clientcertificatekeystoreurl": func(t *Target, v string) error {
-		t.ssl.client.name, t.ssl.client.url = "clientCertificateKeyStoreUrl", v
+		t.ssl.clientStore.property, t.ssl.clientStore.url = "clientCertificateKeyStoreUrl", v
 		return nil
 	},
-	"clientcertificatekeystorepassword": func(t *Target, v string) error { t.ssl.client.password = v; return nil },
+	"clientcertificatekeystorepassword": func(t *Target, v string) error { t.ssl.clientStore.password = v; return nil },
 	"fallbacktosystemtruststore": func(t *Target, v string) error {
 		on, err := parseBool("fallbackToSystemTrustStore", v)
 		t.ssl.trustStoreOnly = !on
 		return err
 	},
 	"tlsversions":     func(t *Target, v string) error { t.ssl.versions = v; return nil },
-	"tlsciphersuites": func(t *Target, v string) error { t.ssl.suites = v; return nil },
+	"tlsciphersuites": func(t *Target, v string) error { t.ssl.cipherSuites = v; return nil },
 }
 
 // unsupportedProperties lists properties that cannot be ignored safely, with the reason for
@@ -229,8 +229,8 @@ func setLocalAddress(t *Target, v string) error {
 	return nil
 }
 
-// setVariables parses sessionVariables, such as "a=1,b='x,y';@c=2".
-func setVariables(t *Target, v string) error {
+// setSessionVariables parses sessionVariables, such as "a=1,b='x,y';@c=2".
+func setSessionVariables(t *Target, v string) error {
 	for _, one := range splitUnquoted(v, ",;", `"'(`, `"')`) {
 		k, val, ok := strings.Cut(strings.TrimSpace(one), "=")
 		k, val = strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(k), ":")), strings.TrimSpace(val)

@@ -108,7 +108,7 @@ func (p properties) parse(text, separator string) error {
 		if k == "" && v != "" {
 			return errors.New("the database URL contains a parameter without a name")
 		}
-		if name, ok := aliases[k]; ok {
+		if name, ok := propertyAliases[k]; ok {
 			k = name
 		}
 		if k != "" {

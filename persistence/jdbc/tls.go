@@ -14,11 +14,11 @@ import (
 
 // sslProperties holds the TLS properties of a MySQL URL, including those of older Java drivers.
 type sslProperties struct {
-	mode                 string // sslMode; if set, it overrides the next three fields
-	use, require, verify *bool
-	trust, client        keyStore
-	trustStoreOnly       bool // trust only the CAs in the trust store, not the system roots
-	versions, suites     string
+	mode                    string // sslMode; if set, it overrides the next three fields
+	use, require, verify    *bool
+	trustStore, clientStore keyStore
+	trustStoreOnly          bool // trust only the CAs in the trust store, not the system roots
+	versions, cipherSuites  string
 }
 
 // sslBoolSetter returns a setter for one of the legacy boolean TLS properties.
@@ -69,8 +69,8 @@ func (p *sslProperties) apply(c *mysql.Config) error {
 		return fmt.Errorf("invalid sslMode %q in the database URL: expected DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", truncate(mode))
 	}
 	c.AllowCleartextPasswords = !c.AllowFallbackToPlaintext // for LDAP or PAM accounts; the Java driver also requires TLS for this
-	if p.client.url != "" {
-		cert, err := p.client.certificate()
+	if p.clientStore.url != "" {
+		cert, err := p.clientStore.certificate()
 		if err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func (p *sslProperties) apply(c *mysql.Config) error {
 
 // newVerifier returns a verifier with the trusted CAs.
 func (p *sslProperties) newVerifier() (t certVerifier, err error) {
-	if p.trust.url == "" {
+	if p.trustStore.url == "" {
 		return certVerifier{}, nil
 	}
 	if !p.trustStoreOnly {
@@ -90,7 +90,7 @@ func (p *sslProperties) newVerifier() (t certVerifier, err error) {
 	if t.roots == nil || err != nil { // the system roots are unavailable or excluded
 		t.roots = x509.NewCertPool()
 	}
-	return t, p.trust.addTo(t.roots)
+	return t, p.trustStore.addTo(t.roots)
 }
 
 // setVersions applies tlsVersions, such as "TLSv1.2,TLSv1.3".
@@ -115,8 +115,8 @@ func (p *sslProperties) setVersions(c *tls.Config) error {
 // with Go (go-sql-driver issue 1635).
 func (p *sslProperties) setSuites(c *tls.Config) error {
 	var wanted []string
-	if p.suites != "" {
-		wanted = strings.Split(strings.ReplaceAll(p.suites, " ", ""), ",")
+	if p.cipherSuites != "" {
+		wanted = strings.Split(strings.ReplaceAll(p.cipherSuites, " ", ""), ",")
 	}
 	older := []uint16{tls.TLS_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_CBC_SHA, tls.TLS_RSA_WITH_AES_128_CBC_SHA}
 	for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
@@ -125,7 +125,7 @@ func (p *sslProperties) setSuites(c *tls.Config) error {
 		}
 	}
 	if len(c.CipherSuites) == 0 {
-		return fmt.Errorf("invalid tlsCiphersuites %q in the database URL: none of these cipher suites is supported", truncate(p.suites))
+		return fmt.Errorf("invalid tlsCiphersuites %q in the database URL: none of these cipher suites is supported", truncate(p.cipherSuites))
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (f *File) Size() int64 { return f.size }
 
 // Rewrite replaces the file's content with the given records. The old file remains until the new
 // one is complete, and the iterator may call Append on it meanwhile.
-func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
+func (f *File) Rewrite(records iter.Seq2[string, []byte]) error {
 	tempPath := f.path + ".new"
 	file, err := os.OpenFile(tempPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path comes from the settings
 	if err != nil {
@@ -68,7 +68,7 @@ func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
 	head := append([]byte(magic), version)
 	var size int64
 	if _, err = file.Write(head); err == nil {
-		size, err = writeFrames(file, all)
+		size, err = writeFrames(file, records)
 	}
 	// Windows cannot rename an open file.
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
@@ -106,11 +106,11 @@ func (f *File) Resume(r *Reader) error {
 
 // Append appends records, where a nil value deletes its key. If it fails or reports that the file
 // is mostly outdated, call Rewrite next.
-func (f *File) Append(all iter.Seq2[string, []byte]) (outdated bool, err error) {
+func (f *File) Append(records iter.Seq2[string, []byte]) (outdated bool, err error) {
 	if f.file == nil {
 		return false, errNotOpen
 	}
-	size, err := writeFrames(f.file, all)
+	size, err := writeFrames(f.file, records)
 	if err != nil { // frames after an incomplete one would not be read
 		return false, errors.Join(err, f.Close())
 	}
@@ -130,7 +130,7 @@ func (f *File) Close() error {
 
 // writeFrames writes the records as frames. It always writes at least one frame, because the
 // timestamp shows when the data was last current.
-func writeFrames(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err error) {
+func writeFrames(w io.Writer, records iter.Seq2[string, []byte]) (size int64, err error) {
 	b := appendTimestamp(make([]byte, frameHeaderBytes, 4<<10))
 	flush := func() error {
 		if len(b) > maxFrameBytes {
@@ -143,7 +143,7 @@ func writeFrames(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err er
 		b = appendTimestamp(b[:frameHeaderBytes])
 		return err
 	}
-	for key, value := range all {
+	for key, value := range records {
 		b = binary.AppendUvarint(b, uint64(len(key)))
 		b = append(b, key...)
 		if value == nil {

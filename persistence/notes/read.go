@@ -36,7 +36,7 @@ type Reader struct {
 	path     string
 	size     int64  // offset of the end of the last complete frame
 	liveSize int64  // approximate size of the records that are not outdated
-	current  []bool // for each record, whether it is its key's latest and not a deletion
+	isLive   []bool // for each record, whether it is its key's latest and not a deletion
 }
 
 // Open checks the file at path, and finds the last value of each key.
@@ -65,12 +65,12 @@ func Open(path string) (*Reader, error) {
 	if r.Torn = errors.Is(err, errTorn); err != nil && !r.Torn {
 		return nil, err
 	}
-	r.current = make([]bool, len(hashes))
+	r.isLive = make([]bool, len(hashes))
 	later := make(map[uint64]struct{}, len(hashes))
 	for i, h := range slices.Backward(hashes) {
 		known := len(later)
 		if later[h] = struct{}{}; len(later) > known {
-			r.current[i] = sizes[i] > 0
+			r.isLive[i] = sizes[i] > 0
 			r.liveSize += int64(sizes[i])
 		}
 	}
@@ -82,13 +82,13 @@ func Open(path string) (*Reader, error) {
 func (r *Reader) Each(fn func(key, value []byte)) error {
 	i := 0
 	_, err := scanFrames(r.path, func(frame []byte) bool {
-		return i < len(r.current) && eachRecord(frame, func(key, value []byte, _ int) {
-			if i++; i <= len(r.current) && r.current[i-1] {
+		return i < len(r.isLive) && eachRecord(frame, func(key, value []byte, _ int) {
+			if i++; i <= len(r.isLive) && r.isLive[i-1] {
 				fn(key, value)
 			}
 		})
 	})
-	if i >= len(r.current) {
+	if i >= len(r.isLive) {
 		return nil
 	}
 	return errors.Join(errFileChanged, err)

@@ -23,8 +23,8 @@ import (
 // Prefix starts every encrypted value.
 const Prefix = "pharos:sealed:v1:"
 
-// maxKeyID is the maximum length of a key ID.
-const maxKeyID = 64
+// maxKeyIDLength is the maximum length of a key ID.
+const maxKeyIDLength = 64
 
 // Error is the reason why a value cannot be decrypted.
 type Error string
@@ -74,14 +74,14 @@ type Keyring struct {
 
 // NewKeyring validates keys and returns a keyring, or nil if keys is empty. If decryptOnly is set,
 // new values are stored as plaintext, which allows turning encryption off.
-func NewKeyring(keys []Key, plain bool) (*Keyring, error) {
+func NewKeyring(keys []Key, decryptOnly bool) (*Keyring, error) {
 	if len(keys) == 0 {
 		return nil, nil //nolint:nilnil // a nil keyring is valid
 	}
-	r := &Keyring{primaryID: keys[0].ID, keys: map[string]cipher.AEAD{}, decryptOnly: plain}
+	r := &Keyring{primaryID: keys[0].ID, keys: map[string]cipher.AEAD{}, decryptOnly: decryptOnly}
 	for _, k := range keys {
-		if k.ID == "" || len(k.ID) > maxKeyID || strings.Trim(k.ID, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != "" {
-			return nil, fmt.Errorf("invalid encryption key ID %.64q: expected up to %d letters, digits, hyphens or underscores", k.ID, maxKeyID)
+		if k.ID == "" || len(k.ID) > maxKeyIDLength || strings.Trim(k.ID, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") != "" {
+			return nil, fmt.Errorf("invalid encryption key ID %.64q: expected up to %d letters, digits, hyphens or underscores", k.ID, maxKeyIDLength)
 		}
 		if len(k.Secret) != 32 {
 			return nil, fmt.Errorf("encryption key %q is %d bytes long; expected 32", k.ID, len(k.Secret))
@@ -117,7 +117,7 @@ func (r *Keyring) First() string {
 }
 
 // Seal encrypts plaintext with name as associated data. Call it only if Seals returns true.
-func (r *Keyring) Seal(name, text []byte) (string, error) {
+func (r *Keyring) Seal(name, plaintext []byte) (string, error) {
 	dataKey := make([]byte, 32)
 	rand.Read(dataKey) // never fails
 	aead, err := newGCM(dataKey)
@@ -126,16 +126,16 @@ func (r *Keyring) Seal(name, text []byte) (string, error) {
 	}
 	enc := base64.RawStdEncoding
 	return Prefix + r.primaryID + ":" + enc.EncodeToString(r.keys[r.primaryID].Seal(nil, nil, dataKey, name)) + //nolint:gosec // the cipher generates its own nonce
-		":" + enc.EncodeToString(aead.Seal(nil, nil, text, name)), nil //nolint:gosec // the cipher generates its own nonce
+		":" + enc.EncodeToString(aead.Seal(nil, nil, plaintext, name)), nil //nolint:gosec // the cipher generates its own nonce
 }
 
 // Open decrypts a value that Seal returned for the same name. Every error is or wraps an [Error].
 func (r *Keyring) Open(name []byte, sealed string) ([]byte, error) {
-	dataKey, text, err := r.unwrap(name, sealed)
+	dataKey, ciphertext, err := r.unwrap(name, sealed)
 	if err != nil {
 		return nil, err
 	}
-	body, err := base64.RawStdEncoding.DecodeString(text)
+	body, err := base64.RawStdEncoding.DecodeString(ciphertext)
 	if err != nil {
 		return nil, ErrMalformed
 	}
@@ -151,7 +151,7 @@ func (r *Keyring) Open(name []byte, sealed string) ([]byte, error) {
 }
 
 // unwrap returns the decrypted data key of a value, and its ciphertext in Base64.
-func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, text string, err error) {
+func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, ciphertext string, err error) {
 	rest, ok := strings.CutPrefix(sealed, Prefix)
 	parts := strings.Split(rest, ":")
 	if !ok || len(parts) != 3 {
@@ -172,14 +172,14 @@ func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, text strin
 
 // Reseal converts a stored value, encrypted or not, to the form that the keyring now uses. For a
 // value under an older key, it rewraps only the data key. same reports that the value is unchanged.
-func (r *Keyring) Reseal(name []byte, stored string) (now string, same bool, err error) {
+func (r *Keyring) Reseal(name []byte, stored string) (resealed string, same bool, err error) {
 	sealed := strings.HasPrefix(stored, Prefix)
 	switch {
 	case !sealed && !r.Seals(), r.Seals() && strings.HasPrefix(stored, Prefix+r.primaryID+":"):
 		return stored, true, nil
 	case !sealed:
-		now, err = r.Seal(name, []byte(stored))
-		return now, false, err
+		resealed, err = r.Seal(name, []byte(stored))
+		return resealed, false, err
 	case !r.Seals():
 		text, err := r.Open(name, stored)
 		return string(text), false, err
@@ -193,7 +193,7 @@ func (r *Keyring) Reseal(name []byte, stored string) (now string, same bool, err
 }
 
 // Head is the number of leading bytes of a stored value that [Size] needs.
-const Head = len(Prefix) + maxKeyID + 1
+const Head = len(Prefix) + maxKeyIDLength + 1
 
 // Size returns the plaintext size of a stored value, encrypted or not, given its length n and its
 // first Head bytes.
