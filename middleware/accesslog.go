@@ -112,7 +112,7 @@ func (a *AccessLog) add(line []byte) {
 func (a *AccessLog) Wrap(h http.Handler) http.Handler { return a.WrapRoutes(h, SafeParamsOf("", nil)) }
 
 // WrapRoutes returns a handler that logs the requests to h. It redacts the values of the query
-// parameters that safe does not list.
+// parameters that safeParams does not list.
 func (a *AccessLog) WrapRoutes(h http.Handler, safe SafeParams) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began := time.Now()
@@ -218,8 +218,8 @@ func appendHeader(b []byte, v string) []byte {
 	return appendEscaped(append(b, ' '), v[:min(len(v), maxHeaderBytes)])
 }
 
-// appendRequest appends the HTTP request line. It redacts parameters that are not in safe, and
-// truncates a long query.
+// appendRequest appends the HTTP request line. It redacts parameters that are not in safeParams,
+// and truncates a long query.
 func appendRequest(b []byte, method string, u *url.URL, proto string, safe []string) []byte {
 	b = appendEscaped(b, method)
 	b = append(b, ' ')
@@ -242,8 +242,8 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safe []str
 	return append(b, proto...)
 }
 
-// redactParam redacts the value of a URL-encoded name=value pair, unless the name is in safe. If
-// the pair does not look like a parameter, it redacts the name too.
+// redactParam redacts the value of a URL-encoded name=value pair, unless the name is in safeParams.
+// If the pair does not look like a parameter, it redacts the name too.
 func redactParam(pair string, safe []string) string {
 	name, value, _ := strings.Cut(pair, "=")
 	switch {

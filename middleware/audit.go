@@ -75,7 +75,7 @@ func (g *Guard) Acting() Middleware {
 }
 
 // completeRecord fills in rec's before and after states from the request's writes. A successful
-// management request without recorded writes is reported through l.Called instead.
+// management request without recorded writes is reported through [audit.Log.Called] instead.
 func completeRecord(l *audit.Log, q *Request, rec *audit.Record) {
 	if q.act == nil {
 		return

@@ -34,9 +34,9 @@ const (
 // GuardOptions configures a Guard.
 type GuardOptions struct {
 	Auth       *auth.Service
-	Client     Mode  // for SDK routes
-	Management Mode  // for the admin API; Observe becomes Enforce once an administrator exists
-	Console    *Mode // like Management, for the console API; nil means the same mode
+	Client     Mode  // mode of the SDK routes
+	Management Mode  // mode of the admin API; Observe becomes Enforce once an administrator exists
+	Console    *Mode // mode of the console API; nil means the same as Management
 
 	IdentityKey   string // name of the Nacos server identity header; empty disables it
 	IdentityValue string
@@ -157,7 +157,7 @@ func (g *Guard) checkRequest(q *Request) error {
 	return eachResource(q, a, func(r auth.Resource) error { return g.checkPermission(user, a, r) })
 }
 
-// checkPermission returns nil if user may perform a's action on r.
+// checkPermission returns nil if user may perform the Access's action on r.
 func (g *Guard) checkPermission(user string, a *Access, r auth.Resource) error {
 	err := g.o.Auth.Authorize(user, a.narrow(r), authAction(a.Action))
 	if err == nil && a.Discovery && a.Action == Write {
@@ -226,11 +226,11 @@ func (g *Guard) logDenial(ctx context.Context, mode Mode, reason string, now tim
 	g.o.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, attrs()...)...) //nolint:sloglint // msg is one of two constants
 }
 
-// Sees reports whether the caller may read r. Handlers use it to filter lists. Unlike May, it
-// neither counts nor logs a denial.
+// Sees reports whether the caller has read permission for r. Handlers use it to filter lists.
+// Unlike [Request.May], it neither counts nor logs a denial.
 func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 
-// Allows is like Sees, but for any action.
+// Allows reports whether the caller may perform action on r, without counting or logging a denial.
 func (q *Request) Allows(r auth.Resource, action auth.Action) bool {
 	return q.guard == nil || q.mode == Observe || q.guard.o.Auth.Authorize(q.User, q.access.narrow(r), action) == nil
 }

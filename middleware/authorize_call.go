@@ -111,7 +111,7 @@ func (g *Guard) EnforcesClients() bool { return g.o.Client == Enforce }
 func (g *Guard) UserExists(user string) bool { return g.o.Auth.Exists(user) }
 
 // MayFollow reports whether the user of an existing subscription or listener may still receive
-// changes to r. An empty user, which was admitted without authentication, always may.
+// changes to r. It returns true for an empty user, which means that no authentication was required.
 func (g *Guard) MayFollow(user string, r auth.Resource) bool {
 	if user == "" || !g.EnforcesClients() {
 		return true

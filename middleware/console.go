@@ -124,7 +124,7 @@ func Console() Middleware {
 
 // LogHostMismatch returns a middleware that logs a warning when a console write is denied and its
 // Origin does not match its Host. That includes the routes shared with Nacos, which ignore the
-// session cookie of such a request. It goes before Console.
+// session cookie of such a request. It must run before the Console middleware.
 func (g *Guard) LogHostMismatch() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Method == http.MethodGet || !r.Ours && r.Session != WithHeader {
@@ -156,8 +156,8 @@ func (q *Request) hasTokenHeader() bool {
 	return strings.HasPrefix(q.Header("Authorization"), "Bearer ") || q.Header("Accesstoken") != ""
 }
 
-// Asks returns the resource for which the request requires permission, in the syntax of
-// permissions. It returns "" before Authorize has run.
+// Asks returns the name of the resource for which the request requires permission, as it is written
+// in a permission. It returns "" before Authorize has run.
 func (q *Request) Asks() string {
 	if q.access == nil {
 		return ""

@@ -22,8 +22,8 @@ func (q *Request) May(r auth.Resource, action auth.Action) error {
 	return q.checkPermission(r, action, false)
 }
 
-// MayRequested is like May for a resource whose namespace, group and name all come from the
-// request. A denial always names r.
+// MayRequested is like [Request.May], for a resource whose namespace, group and name all come from
+// the request. A denial always names r, because the caller already knows the name.
 func (q *Request) MayRequested(r auth.Resource, action auth.Action) error {
 	return q.checkPermission(r, action, true)
 }

@@ -54,8 +54,8 @@ func (p *Params) Joined(name string) (string, bool) {
 	return v, ok
 }
 
-// Both returns the first value of name and the result of Joined. Authorization checks both, because
-// a handler may use either.
+// Both returns the first value of a parameter, and all its values joined by commas. Authorization
+// checks both, because a handler may use either.
 func (p *Params) Both(name string) (first, all string) {
 	n := 0
 	for i := range p.pairs {
@@ -176,7 +176,7 @@ const maxPreallocBytes = 64 << 10
 // Parse returns the middleware that fills Request.Params.
 //
 // A form body is limited to maxBody bytes, unless the route sets a higher limit, and a multipart
-// form to maxUpload bytes. bodyTime limits the time to receive a body. Large files are stored in
+// form to maxUpload bytes. bodyTimeout limits the time to receive a body. Large files are stored in
 // dir.
 //
 // Concurrent forms share a memory budget of a few maximum-size bodies, and uploads share another. A

@@ -46,7 +46,7 @@ type Request struct {
 	guard            *Guard  // nil if permissions are not checked for this request
 	mode             Mode
 	onGuardedConsole bool           // received on the console port while the console requires a login
-	act              *audit.Act     // set by Acting
+	act              *audit.Act     // attributes the request's writes to the caller; set by Guard.Acting
 	secretAccesses   []secretAccess // secrets in the response, for the audit log
 	configuredMode   Mode           // the configured management mode; see Guard.effectiveMode
 }

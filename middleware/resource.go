@@ -48,7 +48,7 @@ func eachNaming(q *Request, a *Access, fn func(auth.Resource) error) error {
 	return eachOf(name, all, func(name string) error { return eachService(q, a, name, fn) })
 }
 
-// eachService calls fn for each service that name could refer to.
+// eachService calls fn for each service that the serviceName value could refer to.
 func eachService(q *Request, a *Access, name string, fn func(auth.Resource) error) error {
 	ns, group, inName := trimmedParam(q, "namespaceId"), trimmedParam(q, "groupName"), ""
 	switch g, s, ok := strings.Cut(name, "@@"); {
@@ -98,7 +98,7 @@ func eachGroup(q *Request, fn func(string) error) error {
 	return eachOf(group, groups, func(g string) error { return eachOf(g, other, fn) })
 }
 
-// eachOf calls fn for each distinct nonempty value among a and b, or once with "" if both are
+// eachDistinct calls fn for each distinct nonempty value among a and b, or once with "" if both are
 // empty.
 func eachOf(a, b string, fn func(string) error) error {
 	if a == "" || a == b {

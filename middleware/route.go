@@ -55,8 +55,8 @@ type Access struct {
 	// Resource is NamingResource or ConfigResource if the request's parameters name the resource.
 	// Otherwise, it is a fixed resource such as "console/users". It is empty for a Public route.
 	Resource string
-	// Each indicates that only the handler knows which resources a request accesses. The handler
-	// must call Request.May for each of them.
+	// Each selects per-resource checks, for a route whose handler alone knows which resources a
+	// request accesses. The handler must call Request.May for each of them.
 	Each bool
 	// Self indicates that any authenticated user may call the route for their own account. The
 	// handler must enforce that restriction.
@@ -70,7 +70,8 @@ type Access struct {
 	// Discovery marks an SDK route that registers or looks up instances. An auth.Discovery
 	// permission is then accepted instead of one for NamingResource.
 	Discovery bool
-	// Early selects who may call a Management route until an administrator exists.
+	// Early is the policy during initial setup: it selects who may call a Management route until an
+	// administrator exists.
 	Early Callers
 	// Credentials marks a route that issues or sets credentials. Even if authorization is off, such
 	// a route is protected as in Observe mode.
@@ -78,8 +79,8 @@ type Access struct {
 
 	// The following flags describe how the handler of a NamingResource or ConfigResource route
 	// interprets its parameters, so that authorization checks the same resource.
-	Wide    bool // no name is read: the request covers a group's services or a namespace's configs
-	Bare    bool // in a serviceName of the form a@@b, a is the service name
+	Wide    bool // wildcard: the request covers all of a group's services or a namespace's configs
+	Bare    bool // no group prefix: in a serviceName "x@@y", "x" is the service name
 	NoGroup bool // groupName is ignored: the group comes from serviceName, or is the default
 }
 
@@ -97,27 +98,28 @@ func ManageEach(do Action, resource string) Access {
 	return a
 }
 
-// Open returns a copy of a that allows all callers until an administrator exists. Such a route must
-// not issue credentials, make the server connect to an address that the caller supplies, or change
-// anything that the Nacos 2 routes cannot change.
+// Open returns a copy of the Access that allows all callers until an administrator exists. Such a
+// route must not issue credentials, make the server connect to an address that the caller supplies,
+// or change anything that the Nacos 2 routes cannot change.
 func (a Access) Open() Access {
 	a.Early = Anybody
 	return a
 }
 
-// Closed returns a copy of a that requires authentication even before an administrator exists.
+// Closed returns a copy of the Access that requires authentication even before an administrator
+// exists.
 func (a Access) Closed() Access {
 	a.Early = Nobody
 	return a
 }
 
-// Always returns a copy of a that stays protected when authorization is off.
+// Always returns a copy of the Access that stays protected when authorization is off.
 func (a Access) Always() Access {
 	a.Credentials = true
 	return a
 }
 
-// OrOwner returns a copy of a that also admits namespace owners, for their own namespaces.
+// OrOwner returns a copy of the Access that also admits namespace owners, for their own namespaces.
 func (a Access) OrOwner() Access {
 	a.Owners = true
 	return a
@@ -176,17 +178,17 @@ type Route struct {
 	Method   string   // an HTTP method, or Any
 	Path     string   // relative to the context path, in Gin syntax
 	Paths    []string // additional paths, or all paths if Path is empty; see PerPath
-	Dialect  Dialect
+	Dialect  Dialect  // writes the response
 	Module   Module
 	Access   Access
 	Variants []Variant
-	Gate     Middleware          // optional; runs before authorization
-	Validate Middleware          // optional; runs after authorization
+	Gate     Middleware          // optional precondition check; runs before authorization
+	Validate Middleware          // optional parameter validation; runs after authorization
 	Lookup   Lookup              // set on service lookups; if nil, intentions do not apply
-	Tag      Tag                 // if nil, the request is never forwarded
+	Tag      Tag                 // returns the sharding key; if nil, the request is never forwarded
 	Copy     func(*Request) bool // optional; reports whether a non-owner may serve the request from its replica
 	MaxBody  int64               // raises the form size limit for this route, in bytes
-	Proposes bool                // all writes fit in a config change set; adds an endpoint that submits a change request
+	Proposes bool                // supports change requests: adds an endpoint that submits the writes as one
 	Safe     []string            // parameters whose values may be logged; see DeclareSafe
 	Audited  bool                // always audited, even if it is public or read-only
 	Login    bool                // a login route, whose denied requests are audited
@@ -194,8 +196,8 @@ type Route struct {
 	Session  Use                 // whether the console's session cookie is accepted
 	Ours     bool                // console-only route; writes require the X-Console header
 	Unmasked bool                // applications read configs here, so secrets are masked only on the console port
-	Stays    bool                // reports that its module is disabled, instead of becoming an unknown route
-	Do       Handler
+	Stays    bool                // stays registered when its module is disabled, and reports that instead
+	Do       Handler             // the route's handler
 
 	// Action names the operation in previews, such as "publish". A route that has an Action gets a
 	// second endpoint, ending in /dry-run, which returns a service.Preview and writes nothing.

@@ -13,7 +13,7 @@ var commonSafeParams = strings.Fields(`
 	namespaceId namespace tenant groupName group dataId serviceName username srcUser src_user
 	pageNo pageSize cursor limit sort order language note confirm masked`)
 
-// DeclareSafe sets the Safe field of each route in rows, and returns rows. names is a
+// DeclareSafe sets the Safe field of each route, and returns the routes. paramNames is a
 // space-separated list of the parameters whose values may be logged. Resource names, user names and
 // paging parameters are always included.
 //
@@ -30,8 +30,8 @@ func DeclareSafe(names string, rows []Route) []Route {
 // SafeParams returns the parameters whose values may be logged for a request.
 type SafeParams func(method, path string) []string
 
-// SafeParamsOf returns a SafeParams for the routes in rows, which are served under contextPath. For
-// a request that matches no route, only the parameters that are common to all routes are safe.
+// SafeParamsOf returns a SafeParams for the given routes, which are served under contextPath. For a
+// request that matches no route, only the parameters that are common to all routes are safe.
 func SafeParamsOf(contextPath string, rows []*Route) SafeParams {
 	type endpoint struct{ method, path string }
 	exact := map[endpoint][]string{}

@@ -15,8 +15,8 @@ type Answer[T any] struct {
 }
 
 // Ask broadcasts a request to all peers that are not down, concurrently, and returns their
-// responses sorted by address. ctx limits the wait. The peers must have registered call with
-// peer.Handle.
+// responses sorted by address. ctx limits the wait. The peers must have registered the RPC named
+// rpcName with peer.Handle.
 func Ask[Q, A any](ctx context.Context, m *Membership, n *peer.Node, call string, request Q) []Answer[A] {
 	peers := m.View().Peers()
 	responses := make([]Answer[A], len(peers))

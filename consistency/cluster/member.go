@@ -78,8 +78,8 @@ type Member struct {
 	State   State
 	Fails   int       // consecutive missed pings
 	Refresh time.Time // time of its last ping response, as of this view
-	Meta    Meta      // from its last ping response
-	Stopped bool      // it announced its shutdown and has not restarted
+	Meta    Meta      // metadata from its last ping response
+	Stopped bool      // the member announced its shutdown and has not restarted
 	Refused bool      // its host refused the last connection, so the process is probably not running
 }
 
@@ -96,7 +96,7 @@ func (m *Member) isAlive() bool { return m.State == Up || m.State == Suspicious 
 
 // View is an immutable snapshot of the membership.
 type View struct {
-	Self    string
+	Self    string   // this node's member address
 	Members []Member // sorted by address; includes this node
 	Removed bool     // this node has been removed from the cluster
 

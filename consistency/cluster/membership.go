@@ -44,10 +44,10 @@ type Options struct {
 
 	Resolver Resolver // used by Existing; nil means the system resolver
 
-	PingEvery   time.Duration // for this and the following fields, 0 selects the default
+	PingEvery   time.Duration // ping interval; here and below, 0 selects the default
 	PingTimeout time.Duration
-	FailLimit   int
-	FirstLoads  int
+	FailLimit   int // missed pings beyond which a member is down
+	FirstLoads  int // attempts to load the initial member list
 }
 
 // Membership tracks the cluster's members and their health, and publishes them as a View.
@@ -69,9 +69,9 @@ type Membership struct {
 	members    map[string]*Member
 	aliases    map[string]bool // listed addresses that turned out to be this node
 	roster     roster
-	state      State // this node's own state
-	pinging    map[string]bool
-	rerouting  map[string]bool
+	state      State           // this node's own state
+	pinging    map[string]bool // addresses with a ping in flight
+	rerouting  map[string]bool // addresses with a route search in progress
 }
 
 // New returns a Membership that contains this node and the members in the roster file. It contacts
@@ -127,8 +127,8 @@ func (m *Membership) Self() string { return m.opt.Self }
 // block or modify the membership. Call OnChange before Run.
 func (m *Membership) OnChange(fn func(before, after *View)) { m.observers = append(m.observers, fn) }
 
-// Wait blocks until ok returns true for the current view, and returns that view. If ctx is canceled
-// first, it returns the last view and the context's error.
+// Wait blocks until condition returns true for the current view, and returns that view. If ctx is
+// canceled first, it returns the last view and the context's error.
 func (m *Membership) Wait(ctx context.Context, ok func(*View) bool) (*View, error) {
 	for {
 		v := m.View()
@@ -360,7 +360,7 @@ func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 	return nil
 }
 
-// applyList replaces the member list before with list. The caller must hold m.mu.
+// applyList replaces the member list oldList with newList. The caller must hold m.mu.
 //
 // If the source is authoritative, a dropped address is removed on all nodes through the roster;
 // otherwise, it stays listed until it is down. Listing a removed address again readmits it. The

@@ -18,8 +18,8 @@ import (
 type roster map[string]rosterEntry
 
 type rosterEntry struct {
-	Stamp int64  `json:"stamp"` // Unix ms; the highest wins
-	Left  bool   `json:"left,omitempty"`
+	Stamp int64  `json:"stamp"`          // time of the change in Unix ms; the latest wins
+	Left  bool   `json:"left,omitempty"` // the member was removed
 	ID    string `json:"id,omitempty"`
 }
 
@@ -29,7 +29,7 @@ func (e rosterEntry) supersedes(old rosterEntry) bool {
 	return e.Stamp > old.Stamp || e.Stamp == old.Stamp && e.Left && !old.Left
 }
 
-// set records a join or, if left is true, a removal, with a stamp later than the previous one.
+// set records a join or, if removed is true, a removal, with a stamp later than the previous one.
 func (r roster) set(addr string, left bool, id string) {
 	r[addr] = rosterEntry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: left, ID: id}
 }

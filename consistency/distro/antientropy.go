@@ -97,8 +97,8 @@ func (s *Syncer) verifyPeer(ctx context.Context, l *link) {
 	}
 }
 
-// exchangeDigest sends the checksums of this node's records, and removes the matching buckets from
-// differ. It returns false if the call fails.
+// exchangeDigest sends the checksums of this node's records, and removes the buckets that match
+// from the mismatched set. It returns false if the call fails.
 func (s *Syncer) exchangeDigest(ctx context.Context, l *link, v *cluster.View, stamp uint64, differ *bucketSet) bool {
 	w := newWriter(8 * (numBuckets + 2))
 	w.uvarint(stamp)
@@ -148,7 +148,7 @@ func (s *Syncer) bucketsPerMessage() int {
 	return min(max(recordsPerMessage*numBuckets/(s.records.size()+s.tombstones.len()+1), 1), maxBucketsPerMessage)
 }
 
-// exchangeList sends the versions of this node's records in the buckets of part, and executes the
+// exchangeVersions sends the versions of this node's records in the given buckets, and executes the
 // peer's repairPlan. It returns false if the call fails.
 func (s *Syncer) exchangeList(ctx context.Context, l *link, v *cluster.View, stamp uint64, part *bucketSet) bool {
 	w := newWriter(initialMessageBytes)

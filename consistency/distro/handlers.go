@@ -82,11 +82,11 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 	return plan.encode(), nil
 }
 
-// planRepair compares listed, the records that the member from owns in the buckets of part, with
-// the local records. It modifies listed.
+// planRepair compares the local records in the given buckets with ownerRecords, the versions that
+// their owner has listed. It modifies ownerRecords.
 //
-// An unlisted replica is offered back to its owner only if it predates stamp, the owner's clock
-// when the round began, and is either bound to the owner or was renewed recently.
+// An unlisted replica is offered back to its owner only if it predates roundStart, the owner's
+// clock when the round began, and is either bound to the owner or was renewed recently.
 func (s *Syncer) planRepair(v *cluster.View, from string, stamp uint64, part *bucketSet, listed map[string]recordHeader) (plan repairPlan) {
 	now, remote := time.Now(), ownedBy(v, from)
 	s.records.each(anyOwner, part, func(e Entry) (confirmed bool) {

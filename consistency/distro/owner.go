@@ -100,9 +100,9 @@ func (r *Ring) add(alive []string, now time.Time) {
 // been paused.
 const pauseThreshold = 5 * time.Second
 
-// Alive detects process pauses, and must be called before each check for expired heartbeats. No
-// heartbeats are received during a pause, so after a pause Alive restarts all ownership periods at
-// now.
+// Alive is a pause detector, and must be called before each check for expired heartbeats. No
+// heartbeats are received while the process is paused, so after a pause Alive restarts all
+// ownership periods at the given time.
 func (r *Ring) Alive(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// A revision has the bit layout [time:52][node:8][quiet:4]. time is the Unix time, in microseconds,
-// of the publisher's last write, and node is a hash of the node that received the write. quiet
-// counts the changes made since then because of missed heartbeats.
+// A revision has the bit layout [time:52][node:8][quiet:4]. The time field is the Unix time, in
+// microseconds, of the publisher's last write, and the node field is a hash of the node that
+// received the write. The quiet field counts the changes that missed heartbeats have caused since
+// then.
 const (
 	quietBits = 4
 	nodeBits  = 8
@@ -30,8 +31,8 @@ type Version struct {
 	Seen time.Time
 }
 
-// Later reports whether a is newer than b. The version with the later publisher write wins. For the
-// same write, the later heartbeat wins, and then the higher revision. Equal revisions are never
+// Later reports whether v is newer than other. The version with the later publisher write wins. For
+// the same write, the later heartbeat wins, and then the higher revision. Equal revisions are never
 // newer than each other.
 func (a Version) Later(b Version) bool {
 	if a.Rev>>quietBits != b.Rev>>quietBits {
@@ -46,9 +47,9 @@ func (a Version) Later(b Version) bool {
 	return a.Rev > b.Rev
 }
 
-// Ends reports whether a tombstone with version a supersedes a record with version b. It does if
-// the publisher removed the record after b, or if the record expired and has had neither a
-// heartbeat nor a confirmation since.
+// Ends reports whether a tombstone with version v supersedes a record with version other. It does
+// if the publisher removed the record after that version, or if the record expired and has had
+// neither a heartbeat nor a confirmation since.
 func (a Version) Ends(b Version) bool {
 	if a.Rev>>quietBits != b.Rev>>quietBits {
 		return a.Rev > b.Rev
@@ -80,7 +81,7 @@ type Record struct {
 	Version
 
 	ID   string
-	Home string
+	Home string // the node that the record is bound to; see Entry.Home
 	Gone bool   // true for a tombstone; Version is that of the removal
 	Data []byte // nil when Gone
 }
@@ -93,10 +94,10 @@ type Store interface {
 	// Encode returns the current state of a record. ok is false if the record does not exist.
 	Encode(id string) (rec Record, ok bool)
 	// Merge applies records from another node, which need not be their owner. A record replaces the
-	// local one if its Version is Later, and a tombstone removes the local record if its Version
-	// Ends it. A stored record retains its Heard time. Its Seen time is set to now, which also
-	// happens if the revisions are equal. Merge returns the IDs for which it retained a local
-	// record that differs.
+	// local one if it is newer (see [Version.Later]), and a tombstone removes the local record if
+	// it supersedes it (see [Version.Ends]). A stored record retains its Heard time. Its Seen time
+	// is set to the current time, even if the revisions are equal. Merge returns the IDs for which
+	// it retained a local record that differs.
 	Merge(from string, recs []Record) (later []string)
 	// Renew sets the Seen time of all matching records, which their owner has confirmed.
 	Renew(match func(Entry) bool, at time.Time)
@@ -126,8 +127,8 @@ func (c *Clock) Next(prev uint64) uint64 {
 	}
 }
 
-// At returns a backdated revision for a write that the publisher made at when, but that this node
-// learned of later. A deregistration since then still supersedes the write.
+// At returns a backdated revision for a write that the publisher made at writtenAt, but that this
+// node learned of later. A deregistration since then still supersedes the write.
 func (c *Clock) At(prev uint64, when time.Time) uint64 {
 	const low = quietBits + nodeBits
 	return max(uint64(max(when.UnixMicro(), 0)), prev>>low+1)<<low | c.node<<quietBits

@@ -53,17 +53,17 @@ type Options struct {
 	Store   Store
 	Logger  *slog.Logger
 	// Recall, if not nil, restores the checkpoint of the previous run by passing its records to
-	// Take. It is called once, before this node becomes ready. known is how long the source of the
-	// initial load has had a complete copy, or 0 if there was no source. Recall reports whether the
-	// loaded records were complete without the checkpoint.
+	// [Syncer.Take]. It is called once, before this node becomes ready. Its argument is how long
+	// the source of the initial load has had a complete copy, or 0 if there was no source. Recall
+	// reports whether the loaded records were complete without the checkpoint.
 	Recall func(known time.Duration) (complete bool)
 
-	Batch  time.Duration // for Batch, Verify and Lost, 0 selects the default
-	Verify time.Duration
-	Lost   time.Duration
-	// Hold is how long records bound to a member are retained after its last response, because it
-	// may still be serving clients across a partition. Hold does not apply to a member that
-	// announced its shutdown. Lost applies in either case.
+	Batch  time.Duration // batching delay; 0 selects DefaultBatch
+	Verify time.Duration // anti-entropy interval; 0 selects DefaultVerify
+	Lost   time.Duration // grace period for a failed node's records; 0 selects DefaultLost
+	// Hold is the partition grace period: how long records bound to a member are retained after its
+	// last response, because it may still be serving clients. It does not apply to a member that
+	// announced its shutdown. The Lost grace period applies in either case.
 	Hold time.Duration
 }
 
@@ -76,7 +76,7 @@ type Syncer struct {
 	clock         Clock
 	tombstones    tombstoneSet
 	startedAt     time.Time
-	completeSince time.Time // since when this node has all records; written before ready
+	completeSince time.Time // when this node first had all records; written before ready is set
 	ready         atomic.Bool
 	readyCh       chan struct{} // closed when ready is set
 	loading       atomic.Bool   // an initial load is in progress
@@ -98,15 +98,15 @@ type counters struct {
 // Stats describes a Syncer's state. The counters are cumulative since startup.
 type Stats struct {
 	Ready      bool
-	Sent       uint64 // records sent, counted once per peer
-	Received   uint64 // records passed to the Store
-	Refused    uint64 // records rejected as removed or outdated
-	Errors     uint64 // failed messages
-	Digests    uint64 // digests that a peer responded to
-	Mismatches uint64 // buckets that differed in a digest
-	Repaired   uint64 // records that a peer requested after a digest
-	Adopted    uint64 // this node's own records that a peer sent back
-	Tombs      int
+	Sent       uint64         // records sent, counted once per peer
+	Received   uint64         // records passed to the Store
+	Refused    uint64         // records rejected as removed or outdated
+	Errors     uint64         // failed messages
+	Digests    uint64         // digests that a peer responded to
+	Mismatches uint64         // buckets that differed in a digest
+	Repaired   uint64         // records that a peer requested after a digest
+	Adopted    uint64         // this node's own records that a peer sent back
+	Tombs      int            // current number of tombstones
 	Pending    map[string]int // unsent changes by member address
 	Lag        time.Duration  // age of the oldest unsent change
 }
@@ -291,8 +291,8 @@ func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 	}
 }
 
-// mergeRecords applies records and tombstones from a node. It returns the local state of those that
-// it rejected, so that the sender can catch up.
+// mergeRecords applies records and tombstones that another node sent. It returns the local state of
+// the records that it rejected, so that the sender can catch up.
 func (s *Syncer) mergeRecords(from string, recs []Record) (later []Record) {
 	accepted := make([]Record, 0, len(recs))
 	now, self := time.Now(), s.opt.Members.Self()

@@ -57,7 +57,7 @@ func (w *writer) version(v Version) {
 	w.age(v.Seen)
 }
 
-// age writes the milliseconds since t, plus one. The zero time is written as 0.
+// age writes the milliseconds elapsed since t, plus one. The zero time is written as 0.
 func (w *writer) age(t time.Time) {
 	if t.IsZero() {
 		w.uvarint(0)

@@ -16,7 +16,7 @@ import (
 // least that time, which gives the sender a lower bound. A delayed response can only make the
 // deadline earlier, never later.
 
-// readingTTL is how long a clock reading takes precedence over later readings with a lower bound.
+// readingTTL is how long a reading of a peer's clock is preferred to later, less precise readings.
 // It is limited because clocks drift apart by tens of microseconds per second.
 const readingTTL = time.Minute
 
@@ -35,8 +35,8 @@ func (c clock) format(d time.Duration) string {
 	return c.processID + "-" + strconv.FormatInt(d.Milliseconds(), 10)
 }
 
-// isExpired reports whether the deadline limit has passed. A malformed deadline, or one in another
-// process's clock, counts as expired because its age is unknown.
+// isExpired reports whether a deadline, given as a timestamp, has passed. A malformed deadline, or
+// one in another process's clock, counts as expired because its age is unknown.
 func (c clock) isExpired(limit string) bool {
 	processID, at, ok := parseTimestamp(limit)
 	return !ok || processID != c.processID || time.Since(c.startedAt) > at

@@ -12,7 +12,7 @@ import (
 
 const (
 	streamHTTP     = "http"
-	headerCaller   = "Pharos-Forwarded-Caller" // base64
+	headerCaller   = "Pharos-Forwarded-Caller" // the authenticated caller, in Base64
 	headerRemote   = "Pharos-Forwarded-Remote"
 	headerDeadline = "Pharos-Forwarded-Until" // start deadline; see clock.go
 	headerClock    = "Pharos-Clock"           // in a response: the responder's clock

@@ -164,7 +164,8 @@ func (n *Node) dial(ctx context.Context, addr, purpose string) (*secureConn, err
 	return n.dialVia(ctx, addr, n.Via(addr), purpose)
 }
 
-// dialVia opens an authenticated connection through the relay via, or directly if via is empty.
+// dialVia opens an authenticated connection through the relay at relayAddr, or directly if
+// relayAddr is empty.
 func (n *Node) dialVia(ctx context.Context, addr, via, purpose string) (*secureConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

@@ -70,8 +70,8 @@ func (n *Node) Reroute(ctx context.Context, addr string, relays []string, timeou
 	return errors.Join(failures...)
 }
 
-// setRoute changes the route to addr; an empty via means direct. The old route's connections are
-// closed after DefaultTimeout, so that pending calls can finish.
+// setRoute changes the route to addr; an empty relayAddr means a direct connection. The old route's
+// connections are closed after DefaultTimeout, so that pending calls can finish.
 func (n *Node) setRoute(addr, via string) {
 	r := &n.routes
 	r.mu.Lock()
@@ -110,7 +110,7 @@ func (n *Node) setRoute(addr, via string) {
 	}
 }
 
-// openTunnel returns a connection to addr through the relay via.
+// openTunnel returns a connection to addr through the relay at relayAddr.
 func (n *Node) openTunnel(ctx context.Context, addr, via string) (net.Conn, error) {
 	sc, err := n.dialVia(ctx, via, "", streamRelay)
 	if err != nil {

@@ -59,9 +59,9 @@ type bootstrapResponse struct {
 	ID       string `json:"id"`
 	Addr     string `json:"addr"`     // the responder's peer address
 	HasState bool   `json:"hasState"` // the responder already belongs to a cluster
-	OwnData  bool   `json:"ownData"`
+	OwnData  bool   `json:"ownData"`  // see Options.OwnData
 	Joining  bool   `json:"joining"`
-	Follows  bool   `json:"follows,omitempty"`
+	Follows  bool   `json:"follows,omitempty"` // the responder may not be the candidate
 	Granted  bool   `json:"granted"`
 }
 
@@ -106,7 +106,7 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 	if n.opt.Joining || n.opt.Learner {
 		return n.checkCanJoin(nil)
 	}
-	var since time.Time // since when a quorum has been responding
+	var since time.Time // when a quorum began responding; zero without a quorum
 	for {
 		responses := n.pollMembers(ctx, bootstrapRequest{})
 		if i := slices.IndexFunc(responses, func(a bootstrapResponse) bool { return a.HasState }); i >= 0 {
@@ -221,8 +221,8 @@ func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) []bootstrapR
 	return out
 }
 
-// bootstrap writes the initial configuration if a quorum of the size listed members grants it. The
-// granting nodes become the voters.
+// bootstrap writes the initial Raft configuration if a quorum of the members grants this node the
+// right to do so. The granting nodes become the voters. memberCount is the size of the member list.
 func (n *Node) bootstrap(ctx context.Context, s *store, size int) (bool, error) {
 	servers := n.collectGrants(ctx)
 	if len(servers) > size/2 && n.opt.Seed != nil && !n.opt.OwnData {

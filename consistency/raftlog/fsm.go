@@ -116,7 +116,7 @@ type commandRun struct {
 func (n *Node) apply(logs []*raft.Log) (out []any, err error) {
 	out = make([]any, len(logs))
 	var runs []commandRun
-	var last uint64 // the last command; callers never wait for Raft's internal entries
+	var last uint64 // index of the last command; callers never wait for Raft's internal entries
 	for i, l := range logs {
 		if l.Type != raft.LogCommand {
 			continue

@@ -86,8 +86,8 @@ func (e *lazyLogStore) StoreLogs(logs []*raft.Log) (err error) {
 	return nil
 }
 
-// trimCache evicts the oldest cached entries below index last until the cache fits maxCachedBytes.
-// The caller must hold e.mu.
+// trimCache evicts the oldest cached entries below lastIndex until the cache fits maxCachedBytes.
+// The caller must hold s.mu.
 func (e *lazyLogStore) trimCache(last uint64) {
 	for ; e.cachedBytes > maxCachedBytes && e.oldestCached < last; e.oldestCached++ {
 		if k := e.commands[e.oldestCached]; k.cached != nil {
@@ -114,7 +114,7 @@ func (e *lazyLogStore) DeleteRange(first, last uint64) error {
 	return err
 }
 
-// forget drops an entry's metadata and cached data. The caller must hold e.mu.
+// forget drops an entry's metadata and cached data. The caller must hold s.mu.
 func (e *lazyLogStore) forget(index uint64) {
 	k := e.commands[index]
 	if k.cached != nil {
@@ -240,8 +240,8 @@ func (e *lazyLogStore) bytesAfter(index uint64) (bytes int) {
 	return bytes
 }
 
-// trailingCount returns how many entries, counting back from index last, fit in limit bytes. The
-// result is between 1 and maxCount.
+// trailingCount returns how many entries, counting back from lastIndex, fit in maxBytes. The result
+// is between 1 and maxCount.
 func (e *lazyLogStore) trailingCount(last, maxCount uint64, limit int) uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

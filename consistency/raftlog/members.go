@@ -14,7 +14,7 @@ import (
 
 const (
 	reconcileInterval = time.Second
-	changeTimeout     = 5 * time.Second // for one configuration change
+	changeTimeout     = 5 * time.Second // limits one Raft configuration change
 	// LearnerKey is the key in cluster.Meta.Extra with which a node asks to remain a non-voter.
 	LearnerKey = "raft.learner"
 )
@@ -210,7 +210,7 @@ func (n *Node) TakeSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// runOnLeader executes a locally if this node is the leader, and otherwise forwards it to the
+// runOnLeader executes req locally if this node is the leader, and otherwise forwards it to the
 // leader.
 func (n *Node) runOnLeader(ctx context.Context, a adminRequest) error {
 	if err := n.waitStarted(ctx); err != nil {

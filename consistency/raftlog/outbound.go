@@ -37,7 +37,7 @@ type outboundConn struct {
 
 	mu                          sync.Mutex // guards the following fields
 	readDeadline, writeDeadline time.Time  // as requested by the library
-	sent, prevSent              int        // bytes sent since the last response, and before it; two messages can be in flight
+	sent, prevSent              int        // bytes of the current and previous messages; two can be in flight @yi4none
 }
 
 // SetDeadline implements net.Conn.
@@ -70,9 +70,9 @@ func (c *outboundConn) Close() error {
 	return c.Conn.Close()
 }
 
-// deadlineFor returns the deadline for a message of the given size, replacing limit, the library's
-// deadline. A later limit identifies a snapshot. A snapshot has a dedicated connection, which
-// deadlineFor arranges to close when this node stops.
+// deadlineFor returns the deadline for a message of the given size, to use instead of
+// libraryDeadline. If the library's deadline is the later one, the message is a snapshot. A
+// snapshot has a dedicated connection, which deadlineFor arranges to close when this node stops.
 func (c *outboundConn) deadlineFor(limit time.Time, bytes int) time.Time {
 	own := time.Now().Add(timeoutFor(bytes))
 	switch {

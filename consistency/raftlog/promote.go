@@ -64,8 +64,8 @@ func (n *Node) entryChecksum(index uint64) ([]byte, error) {
 	return h[:], nil
 }
 
-// fetchProgress requests the progress of the node at addr. old is true if the node runs an earlier
-// version without this RPC; such a node is assumed to have caught up.
+// fetchProgress requests the progress of the node at addr. unsupported is true if the node runs an
+// earlier version without this RPC; such a node is assumed to have caught up.
 func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p progress, old bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()

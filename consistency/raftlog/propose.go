@@ -46,7 +46,7 @@ type outcome struct {
 
 // Propose commits a command, and returns its result after this node has applied it.
 //
-// since is the log version that introduced the command. A node that cannot apply a committed
+// minVersion is the log version that introduced the command. A node that cannot apply a committed
 // command must stop, so Propose returns ErrOldMember unless every server announces at least that
 // version in cluster.Meta. All servers support version 1.
 //
@@ -103,8 +103,8 @@ func (n *Node) awaitOutcome(ctx context.Context, p *proposal) outcome {
 	}
 }
 
-// checkVersion returns ErrOldMember unless every server in the Raft group supports log version
-// since. A server that has never responded is assumed not to. Members outside the group are
+// checkVersion returns ErrOldMember unless every server in the Raft group supports the given log
+// version. A server that has never responded is assumed not to. Members outside the group are
 // ignored; isTooOld checks them when they join.
 func (n *Node) checkVersion(since int) error {
 	v := n.opt.Members.View()
@@ -213,8 +213,8 @@ func (n *Node) runProposer(ctx context.Context) {
 	}
 }
 
-// collectBatch returns first and as many queued commands as fit in one entry. overflow is a
-// dequeued command that did not fit, or nil.
+// collectBatch returns a batch that starts with the given command and adds as many queued commands
+// as fit in one entry. overflow is a dequeued command that did not fit, or nil.
 func (n *Node) collectBatch(first *proposal) (batch []*proposal, overflow *proposal) {
 	batch = append(batch, first)
 	size := len(first.data)

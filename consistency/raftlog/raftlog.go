@@ -115,15 +115,15 @@ type Options struct {
 	// Joining makes the node wait to be added to an existing cluster. It takes no part in a
 	// bootstrap.
 	Joining bool
-	// Follows allows the node to be an initial voter, but not the node that bootstraps the cluster.
+	// Follows bars the node from being the bootstrap candidate. It can still be an initial voter.
 	Follows bool
 	// Learner makes the node replicate the log as a non-voter.
 	Learner bool
 
-	ProposeTimeout    time.Duration // default 10 s
+	ProposeTimeout    time.Duration // limits a write or a read barrier; default 10 s
 	LeaderTimeout     time.Duration // time within ProposeTimeout to find a leader; default ProposeTimeout
 	ElectionTimeout   time.Duration // default 500 ms; the leader lease is half as long
-	CommitTimeout     time.Duration // default 50 ms
+	CommitTimeout     time.Duration // idle time before the leader sends its commit index; default 50 ms
 	SnapshotEvery     time.Duration // interval between checks of SnapshotThreshold; default 30 s
 	SnapshotThreshold uint64        // number of new entries that triggers a snapshot; default 8192
 	TrailingLogs      uint64        // entries retained after compaction; default 10240
@@ -133,11 +133,11 @@ type Options struct {
 // Node is one server of a Raft group.
 type Node struct {
 	opt       Options
-	kinds     []Kind // sorted
+	kinds     []Kind // the keys of opt.Appliers, sorted
 	stream    *peer.Stream
 	queue     chan *proposal
-	inFlight  chan struct{}
-	committed chan struct{}
+	inFlight  chan struct{} // semaphore for uncommitted entries
+	committed chan struct{} // wakes runCommitNotifier
 	started   chan struct{} // closed once Raft has started
 	stopped   chan struct{} // closed when the node stops
 	stopOnce  sync.Once
@@ -148,15 +148,15 @@ type Node struct {
 	logs        *lazyLogStore
 	barrierTerm atomic.Uint64 // the last term in which this node committed a barrier
 	counters    counters
-	failure     atomic.Pointer[error]
+	failure     atomic.Pointer[error] // the apply error that stopped the node, or nil
 	retryErr    atomic.Pointer[error] // the error that applyWithRetry is retrying, or nil
 	configMu    sync.Mutex            // serializes updateConfig
 
 	grant bootstrapGrant
 
-	loggedForeign map[string]uint64    // reconcile only: applied index of nodes logged as foreign, by ID
-	loggedTooOld  map[string]bool      // reconcile only: IDs of nodes logged as too old
-	downSince     map[string]time.Time // reconcile only: since when a member outside the group is down
+	loggedForeign map[string]uint64    // applied index of each node logged as foreign, by ID; used only by reconcile
+	loggedTooOld  map[string]bool      // IDs of nodes logged as too old; used only by reconcile
+	downSince     map[string]time.Time // when each member outside the Raft group went down; used only by reconcile
 
 	mu              sync.Mutex      // guards the following fields
 	store           *store          // nil while the log is closed
@@ -227,7 +227,7 @@ func (n *Node) submit(request func() raft.Future) error {
 
 // drainRequests makes submit reject new requests, and waits for the pending ones while Raft is
 // still running. They complete quickly even without a quorum, but the wait is limited to
-// transferTimeout.
+// shutdownStepTimeout.
 func (n *Node) drainRequests() {
 	n.mu.Lock()
 	n.draining = true

@@ -15,7 +15,7 @@ import (
 // nodes are wiped and join it. Writes that only the failed nodes had are lost. The node must be
 // stopped.
 type Recovery struct {
-	Options Options // as for New
+	Options Options // the node's options, as for New
 
 	// Reachable reports whether the node at a peer address responds. Recover fails if a quorum of
 	// the voters is reachable.

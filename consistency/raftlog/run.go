@@ -12,7 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// transferTimeout limits the leadership transfer at shutdown, and the wait for pending requests.
+// shutdownStepTimeout limits the leadership transfer at shutdown, and the wait for pending
+// requests.
 const transferTimeout = 3 * time.Second
 
 func (n *Node) registerHandlers() {

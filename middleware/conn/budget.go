@@ -40,8 +40,8 @@ func NewBudget(limit int) *Budget {
 }
 
 // Limit wraps l so that its connections count against the budget. A connection over the limit is
-// sent the string rejection and closed; existing connections are unaffected. open returns the
-// listener's number of open connections.
+// sent the rejection message and closed; existing connections are unaffected. The returned function
+// reports the listener's number of open connections.
 func (b *Budget) Limit(l net.Listener, rejection string) (_ net.Listener, open func() int64) {
 	x := &limitedListener{Listener: l, budget: b, rejection: rejection}
 	b.mu.Lock()
@@ -130,7 +130,8 @@ type countedConn struct {
 // still close c to release its slot in the budget.
 func (c *countedConn) Socket() net.Conn { return c.Conn }
 
-// SyscallConn implements syscall.Conn. It fails if the underlying connection does not.
+// SyscallConn implements syscall.Conn. It fails if the underlying connection does not implement
+// that interface.
 func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 	if s, ok := c.Conn.(syscall.Conn); ok {
 		return s.SyscallConn()
