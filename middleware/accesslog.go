@@ -36,11 +36,11 @@ type AccessLog struct {
 	out      io.Writer // guarded by writeMu
 	flushNow chan struct{}
 
-	writeMu sync.Mutex // held while writing to out; acquired before mu
-	mu      sync.Mutex // guards the following fields; never held during I/O
-	buf     []byte
-	spare   []byte
-	dropped int
+	writeMu      sync.Mutex // held while writing to out; acquired before mu
+	mu           sync.Mutex // guards the following fields; never held during I/O
+	buf          []byte
+	spare        []byte
+	droppedLines int
 }
 
 // NewAccessLog returns an access log that writes to out.
@@ -70,8 +70,8 @@ func (a *AccessLog) Flush() {
 	a.writeMu.Lock()
 	defer a.writeMu.Unlock()
 	a.mu.Lock()
-	lines, dropped := a.buf, a.dropped
-	a.buf, a.spare, a.dropped = a.spare[:0], nil, 0
+	lines, dropped := a.buf, a.droppedLines
+	a.buf, a.spare, a.droppedLines = a.spare[:0], nil, 0
 	a.mu.Unlock()
 
 	lost := dropped + bytes.Count(lines, []byte{'\n'})
@@ -86,7 +86,7 @@ func (a *AccessLog) Flush() {
 
 	a.mu.Lock()
 	a.spare = lines[:0]
-	a.dropped += lost
+	a.droppedLines += lost
 	a.mu.Unlock()
 }
 
@@ -95,7 +95,7 @@ func (a *AccessLog) add(line []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.buf)+len(line) > maxAccessLogBytes {
-		a.dropped++
+		a.droppedLines++
 		return
 	}
 	a.buf = append(a.buf, line...)
@@ -113,12 +113,12 @@ func (a *AccessLog) Wrap(h http.Handler) http.Handler { return a.WrapRoutes(h, S
 
 // WrapRoutes returns a handler that logs the requests to h. It redacts the values of the query
 // parameters that safeParams does not list.
-func (a *AccessLog) WrapRoutes(h http.Handler, safe SafeParams) http.Handler {
+func (a *AccessLog) WrapRoutes(h http.Handler, safeParams SafeParams) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began := time.Now()
 		// Format the request line first, because handlers may modify the URL.
 		requestBuf := [maxRequestLineBytes]byte{}
-		request := appendRequest(requestBuf[:0], r.Method, r.URL, r.Proto, safe(r.Method, r.URL.Path))
+		request := appendRequest(requestBuf[:0], r.Method, r.URL, r.Proto, safeParams(r.Method, r.URL.Path))
 		rec := &responseRecorder{ResponseWriter: w}
 		h.ServeHTTP(rec, r)
 		line := [2 * maxRequestLineBytes]byte{}
@@ -220,7 +220,7 @@ func appendHeader(b []byte, v string) []byte {
 
 // appendRequest appends the HTTP request line. It redacts parameters that are not in safeParams,
 // and truncates a long query.
-func appendRequest(b []byte, method string, u *url.URL, proto string, safe []string) []byte {
+func appendRequest(b []byte, method string, u *url.URL, proto string, safeParams []string) []byte {
 	b = appendEscaped(b, method)
 	b = append(b, ' ')
 	b = appendEscaped(b, u.EscapedPath())
@@ -231,7 +231,7 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safe []str
 		}
 		b = append(b, sep)
 		sep = '&'
-		part = redactParam(part, safe)
+		part = redactParam(part, safeParams)
 		b = appendEscaped(b, part[:min(len(part), maxRequestLineBytes)])
 		if len(b) > maxRequestLineBytes-64 {
 			b = append(b[:maxRequestLineBytes-64], "..."...)
@@ -244,10 +244,10 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safe []str
 
 // redactParam redacts the value of a URL-encoded name=value pair, unless the name is in safeParams.
 // If the pair does not look like a parameter, it redacts the name too.
-func redactParam(pair string, safe []string) string {
+func redactParam(pair string, safeParams []string) string {
 	name, value, _ := strings.Cut(pair, "=")
 	switch {
-	case slices.Contains(safe, name):
+	case slices.Contains(safeParams, name):
 		return pair
 	case value == "" || !audit.IsParamName(name):
 		return audit.Redacted

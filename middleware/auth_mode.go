@@ -8,14 +8,14 @@ import (
 
 // consoleMode returns the configured mode of the console API.
 func (g *Guard) consoleMode() Mode {
-	if g.o.Console == nil {
-		return g.o.Management
+	if g.opts.Console == nil {
+		return g.opts.Management
 	}
-	return *g.o.Console
+	return *g.opts.Console
 }
 
 // strictestMode returns the stricter of the configured modes of the console API and the admin API.
-func (g *Guard) strictestMode() Mode { return max(g.o.Management, g.consoleMode()) }
+func (g *Guard) strictestMode() Mode { return max(g.opts.Management, g.consoleMode()) }
 
 // configuredMode returns the configured mode for management access to r. Routes that belong to both
 // APIs use the stricter mode. These are the account and credential routes, which grant access to
@@ -30,7 +30,7 @@ func (g *Guard) configuredMode(r *Route) Mode {
 	case r.Session != Ignored:
 		return g.strictestMode()
 	default:
-		return g.o.Management
+		return g.opts.Management
 	}
 }
 
@@ -40,12 +40,12 @@ func (g *Guard) configuredMode(r *Route) Mode {
 // with [Access.Closed].
 func (g *Guard) effectiveMode(configured Mode, a *Access) Mode {
 	if a.Class == Client {
-		return g.o.Client
+		return g.opts.Client
 	}
 	if a.Credentials {
 		configured = max(configured, Observe)
 	}
-	if configured == Observe && (a.Early == Nobody || g.o.Auth.Settled()) {
+	if configured == Observe && (a.Early == Nobody || g.opts.Auth.Settled()) {
 		return Enforce
 	}
 	return configured

@@ -12,9 +12,9 @@ import (
 // the corresponding header.
 func (g *Guard) authenticate(q *Request) (string, error) {
 	if c := q.sessionCookie(); c != "" && !q.hasToken() {
-		s, err := g.o.Auth.Session(c)
+		s, err := g.opts.Auth.Session(c)
 		if err == nil {
-			g.o.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
+			g.opts.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
 		}
 		return s.User, err
 	}
@@ -22,10 +22,10 @@ func (g *Guard) authenticate(q *Request) (string, error) {
 		return "", auth.ErrAnonymous // This is the common case in Observe mode.
 	}
 	if t := BearerToken(q); t != "" {
-		return g.o.Auth.Token(t)
+		return g.opts.Auth.Token(t)
 	}
 	if t := paramOrHeader(q, "accessToken", "Accesstoken"); t != "" {
-		return g.o.Auth.Token(t)
+		return g.opts.Auth.Token(t)
 	}
 	login := passwordLogin{paramOrHeader(q, "username", "Username"), paramOrHeader(q, "password", "Password"), q.Address(), q.Header("User-Agent")}
 	if user, password, ok := q.HTTP().BasicAuth(); ok && q.Route.Access.Basic {
@@ -41,16 +41,16 @@ type passwordLogin struct{ user, password, address, userAgent string }
 // checkPassword verifies a login, whose password may be a named token, and returns the user. In
 // Observe mode, wrong passwords cause no delay, because the request is allowed anyway.
 func (g *Guard) checkPassword(ctx context.Context, mode Mode, login passwordLogin) (string, error) {
-	check := g.o.Auth.Password
+	check := g.opts.Auth.Password
 	switch {
 	case auth.IsNamed(login.password):
-		return g.o.Auth.Token(login.password)
+		return g.opts.Auth.Token(login.password)
 	case mode == Observe:
-		check = g.o.Auth.Glance
+		check = g.opts.Auth.Glance
 	}
 	user, err := check(ctx, login.user, login.password, login.address)
 	if err == nil {
-		g.o.Auth.NotePassword(user, login.address, login.userAgent)
+		g.opts.Auth.NotePassword(user, login.address, login.userAgent)
 	}
 	return user, err
 }

@@ -47,9 +47,9 @@ type GuardOptions struct {
 
 // Guard authenticates callers and checks their permissions.
 type Guard struct {
-	o        GuardOptions
-	denials  *fleet.Denials // nil unless client authorization is enforced
-	counters [Management + 1][Enforce + 1]prometheus.Counter
+	opts           GuardOptions
+	denials        *fleet.Denials // nil unless client authorization is enforced
+	denialCounters [Management + 1][Enforce + 1]prometheus.Counter
 
 	lastDenialWarning   atomic.Int64 // when a denial was last logged as a warning, in Unix ns
 	denialsSinceWarning atomic.Int64 // denials since that warning
@@ -63,13 +63,13 @@ func NewGuard(o GuardOptions) *Guard {
 		Help: "Requests that were denied (mode enforce) or would have been denied (mode observe).",
 	}, []string{"class", "mode"})
 	o.Reg.MustRegister(c)
-	g := &Guard{o: o}
+	g := &Guard{opts: o}
 	if o.Client == Enforce {
 		g.denials = fleet.NewDenials()
 	}
 	for class, name := range map[Class]string{Client: "client", Management: "management"} {
-		g.counters[class][Observe] = c.WithLabelValues(name, "observe")
-		g.counters[class][Enforce] = c.WithLabelValues(name, "enforce")
+		g.denialCounters[class][Observe] = c.WithLabelValues(name, "observe")
+		g.denialCounters[class][Enforce] = c.WithLabelValues(name, "enforce")
 	}
 	return g
 }
@@ -124,9 +124,9 @@ func (g *Guard) Authorize() Middleware {
 // another node could have fixed, it refreshes the users and permissions and, if they changed, calls
 // check again.
 func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() error) error {
-	version := g.o.Auth.Version()
+	version := g.opts.Auth.Version()
 	err := check()
-	if err != nil && mode == Enforce && (service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired)) && g.o.Auth.Fresh(ctx, version) {
+	if err != nil && mode == Enforce && (service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired)) && g.opts.Auth.Fresh(ctx, version) {
 		return check()
 	}
 	return err
@@ -135,11 +135,11 @@ func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() er
 // hasServerIdentity reports whether a request has the configured Nacos server identity header. A
 // User-Agent is never accepted as proof.
 func (g *Guard) hasServerIdentity(header func(name string) string) bool {
-	if g.o.IdentityKey == "" || g.o.IdentityValue == "" {
+	if g.opts.IdentityKey == "" || g.opts.IdentityValue == "" {
 		return false
 	}
-	v := header(g.o.IdentityKey)
-	return v != "" && subtle.ConstantTimeCompare([]byte(v), []byte(g.o.IdentityValue)) == 1
+	v := header(g.opts.IdentityKey)
+	return v != "" && subtle.ConstantTimeCompare([]byte(v), []byte(g.opts.IdentityValue)) == 1
 }
 
 func (g *Guard) checkRequest(q *Request) error {
@@ -151,7 +151,7 @@ func (g *Guard) checkRequest(q *Request) error {
 	}
 	q.User = user
 	a := q.access
-	if a.Each || a.Self || a.Owners && g.o.Auth.OwnsSome(user) {
+	if a.Each || a.Self || a.Owners && g.opts.Auth.OwnsSome(user) {
 		return nil // The handler checks the permissions itself.
 	}
 	return eachResource(q, a, func(r auth.Resource) error { return g.checkPermission(user, a, r) })
@@ -159,9 +159,9 @@ func (g *Guard) checkRequest(q *Request) error {
 
 // checkPermission returns nil if user may perform the Access's action on r.
 func (g *Guard) checkPermission(user string, a *Access, r auth.Resource) error {
-	err := g.o.Auth.Authorize(user, a.narrow(r), authAction(a.Action))
+	err := g.opts.Auth.Authorize(user, a.narrow(r), authAction(a.Action))
 	if err == nil && a.Discovery && a.Action == Write {
-		g.o.Auth.Registers(user, r)
+		g.opts.Auth.Registers(user, r)
 	}
 	return err
 }
@@ -196,7 +196,7 @@ func (g *Guard) deny(ctx context.Context, class Class, mode Mode, err error, now
 	if !ok || mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden {
 		return err
 	}
-	g.counters[class][mode].Inc()
+	g.denialCounters[class][mode].Inc()
 	g.logDenial(ctx, mode, e.Msg, now, attrs)
 	if mode == Observe {
 		return nil
@@ -216,14 +216,14 @@ func (g *Guard) logDenial(ctx context.Context, mode Mode, reason string, now tim
 		g.denialsSinceWarning.Add(-n)
 		level = slog.LevelWarn
 	}
-	if !g.o.Log.Enabled(ctx, level) {
+	if !g.opts.Log.Enabled(ctx, level) {
 		return
 	}
 	msg := "calls are denied"
 	if mode == Observe {
 		msg = "calls would be denied if auth were enforced"
 	}
-	g.o.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, attrs()...)...) //nolint:sloglint // msg is one of two constants
+	g.opts.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, attrs()...)...) //nolint:sloglint // msg is one of two constants
 }
 
 // Sees reports whether the caller has read permission for r. Handlers use it to filter lists.
@@ -232,7 +232,7 @@ func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 
 // Allows reports whether the caller may perform action on r, without counting or logging a denial.
 func (q *Request) Allows(r auth.Resource, action auth.Action) bool {
-	return q.guard == nil || q.mode == Observe || q.guard.o.Auth.Authorize(q.User, q.access.narrow(r), action) == nil
+	return q.guard == nil || q.mode == Observe || q.guard.opts.Auth.Authorize(q.User, q.access.narrow(r), action) == nil
 }
 
 // Rights returns the caller's permission on r, as shown in the console: auth.ReadWrite or
@@ -251,7 +251,7 @@ func (q *Request) Viewer() auth.Viewer {
 		return auth.Viewer{}
 	}
 	user := strings.Clone(q.User) // The viewer may outlive the request.
-	return q.guard.o.Auth.Viewer(&user)
+	return q.guard.opts.Auth.Viewer(&user)
 }
 
 // StillIn reauthenticates the caller of a long-running request. It returns an error if the

@@ -43,7 +43,7 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		if user, err = g.authenticateCall(ctx, mode, c); err != nil || c.Access.Self {
 			return err
 		}
-		if ns := c.Resource.Namespace; c.Filtered && (g.o.Auth.Reach(user, ns).Reads || c.Access.Discovery && g.o.Auth.Discovers(user, ns)) {
+		if ns := c.Resource.Namespace; c.Filtered && (g.opts.Auth.Reach(user, ns).Reads || c.Access.Discovery && g.opts.Auth.Discovers(user, ns)) {
 			return nil
 		}
 		return g.checkPermission(user, c.Access, c.Resource)
@@ -73,7 +73,7 @@ func (g *Guard) Viewer(a *Access, user string) auth.Viewer {
 	if user == "" || g.callMode(a) != Enforce {
 		return auth.Viewer{}
 	}
-	return g.o.Auth.Viewer(&user)
+	return g.opts.Auth.Viewer(&user)
 }
 
 // authenticateCall returns the user identified by the credentials in c's headers.
@@ -91,7 +91,7 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 			return g.checkPassword(ctx, mode, passwordLogin{name, token, hostOf(c.Remote), "a gRPC client"})
 		}
 	}
-	user, err := g.o.Auth.Token(token)
+	user, err := g.opts.Auth.Token(token)
 	if err == nil && mode == Enforce && auth.IsNamed(token) {
 		c.Named = token
 	}
@@ -100,15 +100,15 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 
 // Holds reports whether a named token is still valid. The check counts as a use of the token.
 func (g *Guard) Holds(token string) bool {
-	_, err := g.o.Auth.Token(token)
+	_, err := g.opts.Auth.Token(token)
 	return err == nil
 }
 
 // EnforcesClients reports whether SDK calls without permission are denied.
-func (g *Guard) EnforcesClients() bool { return g.o.Client == Enforce }
+func (g *Guard) EnforcesClients() bool { return g.opts.Client == Enforce }
 
 // UserExists reports whether a user or named token that Admit returned still exists.
-func (g *Guard) UserExists(user string) bool { return g.o.Auth.Exists(user) }
+func (g *Guard) UserExists(user string) bool { return g.opts.Auth.Exists(user) }
 
 // MayFollow reports whether the user of an existing subscription or listener may still receive
 // changes to r. It returns true for an empty user, which means that no authentication was required.
@@ -117,5 +117,5 @@ func (g *Guard) MayFollow(user string, r auth.Resource) bool {
 		return true
 	}
 	sdk := Access{Discovery: true}
-	return g.o.Auth.Authorize(user, sdk.narrow(r), auth.Read) == nil
+	return g.opts.Auth.Authorize(user, sdk.narrow(r), auth.Read) == nil
 }

@@ -11,18 +11,18 @@ import (
 // registrations and nearly all other requests fit in it.
 const unmeteredBytes = maxPreallocBytes
 
-// errBusy rejects a body when the memory budget is exhausted.
-var errBusy = service.Errorf(service.TooMany, "the server is receiving too many large requests; try again shortly")
+// errBodyBudgetExhausted rejects a body when the memory budget is exhausted.
+var errBodyBudgetExhausted = service.Errorf(service.TooMany, "the server is receiving too many large requests; try again shortly")
 
 // memoryBudget limits the total size of the bodies being received. The per-request limit is not
 // enough, because a client can send many bodies concurrently and slowly.
 type memoryBudget struct{ available atomic.Int64 }
 
-func (m *memoryBudget) reserve(n int64) bool {
-	if m.available.Add(-n) >= 0 {
+func (b *memoryBudget) reserve(n int64) bool {
+	if b.available.Add(-n) >= 0 {
 		return true
 	}
-	m.available.Add(n)
+	b.available.Add(n)
 	return false
 }
 
@@ -38,24 +38,24 @@ type meteredBody struct {
 }
 
 // Read implements io.Reader.
-func (m *meteredBody) Read(p []byte) (int, error) {
-	if m.exhausted {
-		return 0, errBusy
+func (b *meteredBody) Read(p []byte) (int, error) {
+	if b.exhausted {
+		return 0, errBodyBudgetExhausted
 	}
-	n, err := m.ReadCloser.Read(p)
-	m.read += int64(n)
-	if over := m.read - unmeteredBytes - m.reserved; over > 0 {
-		if !m.budget.reserve(over) {
-			m.exhausted = true
-			return 0, errBusy
+	n, err := b.ReadCloser.Read(p)
+	b.read += int64(n)
+	if over := b.read - unmeteredBytes - b.reserved; over > 0 {
+		if !b.budget.reserve(over) {
+			b.exhausted = true
+			return 0, errBodyBudgetExhausted
 		}
-		m.reserved += over
+		b.reserved += over
 	}
 	return n, err
 }
 
 // release returns the reserved bytes to the budget.
-func (m *meteredBody) release() {
-	m.budget.available.Add(m.reserved)
-	m.reserved = 0
+func (b *meteredBody) release() {
+	b.budget.available.Add(b.reserved)
+	b.reserved = 0
 }

@@ -145,7 +145,7 @@ func (g *Guard) LogHostMismatch() Middleware {
 func (g *Guard) WarnHostMismatch(q *Request, origin string) {
 	now := q.Arrived.UnixNano()
 	if last := g.lastHostWarning.Load(); now-last >= int64(warnInterval) && g.lastHostWarning.CompareAndSwap(last, now) {
-		g.o.Log.Warn("console request has a Host header that does not match the browser's origin", "origin", truncate(origin),
+		g.opts.Log.Warn("console request has a Host header that does not match the browser's origin", "origin", truncate(origin),
 			"host", truncate(q.HTTP().Host), "address", q.Address(), "fix", forwardHostHint)
 	}
 }

@@ -33,7 +33,7 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 		return nil
 	}
 	r = q.access.narrow(r)
-	err := q.guard.o.Auth.Authorize(q.User, r, action)
+	err := q.guard.opts.Auth.Authorize(q.User, r, action)
 	if err == nil {
 		if q.access.Class == Client && q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
 			q.guard.denials.Clear(q.newAttempt(r, action))
@@ -42,7 +42,7 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 	}
 	err = q.guard.denyRequest(q, err)
 	if page, ok := errors.AsType[*PageError](err); ok {
-		page.Denial = q.guard.o.Auth.DescribeDenial(q.User, r, action, requested)
+		page.Denial = q.guard.opts.Auth.DescribeDenial(q.User, r, action, requested)
 	}
 	if q.guard.shouldRecordDenial(q.access, err) && !q.isInteractive() {
 		q.guard.denials.Record(q.newAttempt(r, action), q.User)
@@ -57,12 +57,12 @@ func (g *Guard) describeRouteDenial(q *Request, err error) error {
 	if !ok || page.Code != service.Forbidden || q.User == "" {
 		return err
 	}
-	do := authAction(q.access.Action)
+	action := authAction(q.access.Action)
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
 		r = q.access.narrow(r)
-		denied := g.o.Auth.Authorize(q.User, r, do)
+		denied := g.opts.Auth.Authorize(q.User, r, action)
 		if denied != nil {
-			page.Denial = g.o.Auth.DescribeDenial(q.User, r, do, true)
+			page.Denial = g.opts.Auth.DescribeDenial(q.User, r, action, true)
 		}
 		return denied
 	})
@@ -93,8 +93,8 @@ func (g *Guard) mayHaveDenied(remote string) bool {
 	return g.denials.Any() && g.denials.MayHave(hostOf(remote))
 }
 
-func (q *Request) newAttempt(r auth.Resource, do auth.Action) *fleet.Attempt {
-	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrow(r), Action: do}
+func (q *Request) newAttempt(r auth.Resource, action auth.Action) *fleet.Attempt {
+	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrow(r), Action: action}
 }
 
 func (c *Call) newAttempt() *fleet.Attempt {
@@ -108,7 +108,7 @@ func (g *Guard) recordRouteDenial(q *Request, err error) {
 	}
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
 		a := q.newAttempt(r, authAction(q.access.Action))
-		if q.User != "" && g.o.Auth.Authorize(q.User, a.Resource, a.Action) == nil {
+		if q.User != "" && g.opts.Auth.Authorize(q.User, a.Resource, a.Action) == nil {
 			return nil
 		}
 		g.denials.Record(a, q.User)

@@ -50,10 +50,10 @@ type DistroOptions struct {
 
 // Distro forwards writes of ephemeral data to the node that owns the data.
 type Distro struct {
-	o      DistroOptions
-	sent   prometheus.Counter
-	failed prometheus.Counter
-	served prometheus.Counter
+	opts           DistroOptions
+	forwardedTotal prometheus.Counter
+	failedTotal    prometheus.Counter
+	servedTotal    prometheus.Counter
 }
 
 // NewDistro returns a Distro and registers its counters.
@@ -64,10 +64,10 @@ func NewDistro(o DistroOptions) *Distro {
 		return c
 	}
 	return &Distro{
-		o:      o,
-		sent:   counter("pharos_distro_forwarded_total", "Requests forwarded to the node that owns the instance."),
-		failed: counter("pharos_distro_forward_failures_total", "Forwarded requests that failed with 503 because the node that owns the instance did not respond."),
-		served: counter("pharos_distro_served_total", "Requests that other nodes forwarded to this node."),
+		opts:           o,
+		forwardedTotal: counter("pharos_distro_forwarded_total", "Requests forwarded to the node that owns the instance."),
+		failedTotal:    counter("pharos_distro_forward_failures_total", "Forwarded requests that failed with 503 because the node that owns the instance did not respond."),
+		servedTotal:    counter("pharos_distro_served_total", "Requests that other nodes forwarded to this node."),
 	}
 }
 
@@ -84,10 +84,10 @@ func (d *Distro) Arrive() Middleware {
 			if r.Tag == nil {
 				return nil, service.Errorf(service.Forbidden, "this endpoint does not accept requests forwarded by other nodes")
 			}
-			if d.o.Leaving() {
+			if d.opts.Leaving() {
 				return Raw{Status: statusOwnerLeaving, ContentType: TextPlain}, nil
 			}
-			d.served.Inc()
+			d.servedTotal.Inc()
 			d.observeRevision(q.Gin.Request.Header)
 			q.FromPeer, q.User, q.Gin.Request.RemoteAddr = true, string(f.Caller), f.Remote
 			out, err := next(q)
@@ -97,12 +97,12 @@ func (d *Distro) Arrive() Middleware {
 	}
 }
 
-func (d *Distro) lastRevision() string { return strconv.FormatUint(d.o.Clock.Last(), 36) }
+func (d *Distro) lastRevision() string { return strconv.FormatUint(d.opts.Clock.Last(), 36) }
 
 // observeRevision advances the clock to the revision in h. Earlier versions send no revision.
 func (d *Distro) observeRevision(h http.Header) {
 	if rev, err := strconv.ParseUint(h.Get(headerRevision), 36, 64); err == nil {
-		d.o.Clock.See(rev)
+		d.opts.Clock.See(rev)
 	}
 }
 
@@ -118,14 +118,14 @@ func (d *Distro) Forward() Middleware {
 			if err := d.Outdated(q.Context()); err != nil {
 				return nil, err
 			}
-			if q.FromPeer || !d.o.On() {
+			if q.FromPeer || !d.opts.On() {
 				return next(q)
 			}
 			tag := r.Tag(q)
 			if tag == "" {
 				return next(q)
 			}
-			v := d.o.Members.View()
+			v := d.opts.Members.View()
 			if distro.Responsible(v, tag) || r.Copy != nil && r.Copy(q) {
 				return next(q)
 			}
@@ -143,7 +143,7 @@ func (d *Distro) Outdated(ctx context.Context) error {
 		}
 		return nil
 	}
-	if d.o.Skipped() && conn.HungUp(ctx) {
+	if d.opts.Skipped() && conn.HungUp(ctx) {
 		return service.Errorf(service.Unavailable, "the client disconnected, so the request was not processed")
 	}
 	return nil
@@ -153,7 +153,7 @@ func (d *Distro) Outdated(ctx context.Context) error {
 // owner is unreachable or leaving, it waits for a new owner, which may be this node. A timeout is
 // not retried. Forwarded requests are idempotent, so retrying is safe.
 func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) (any, error) {
-	d.sent.Inc()
+	d.forwardedTotal.Inc()
 	ctx, cancel := context.WithTimeout(q.Context(), forwardTimeout)
 	defer cancel()
 	owner := distro.Owner(v, tag)
@@ -172,7 +172,7 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 			retried = true
 			continue
 		}
-		if v, err = d.o.Members.Wait(ctx, func(v *cluster.View) bool { return distro.Owner(v, tag) != owner }); err != nil {
+		if v, err = d.opts.Members.Wait(ctx, func(v *cluster.View) bool { return distro.Owner(v, tag) != owner }); err != nil {
 			return d.failForward(err)
 		}
 		if owner, retried = distro.Owner(v, tag), true; owner == v.Self {
@@ -185,7 +185,7 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 }
 
 func (d *Distro) failForward(err error) (any, error) {
-	d.failed.Inc()
+	d.failedTotal.Inc()
 	return nil, service.Wrap(service.Unavailable, err, "the node that owns this instance is not responding; try again")
 }
 
@@ -204,7 +204,7 @@ func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, o
 		return raw, false, err
 	}
 	r.Header[headerRevision] = []string{d.lastRevision()} // Overwrite any value from the client.
-	resp, err := d.o.Peer.HTTP().RoundTrip(r)
+	resp, err := d.opts.Peer.HTTP().RoundTrip(r)
 	if err != nil {
 		return raw, ctx.Err() != nil, err
 	}

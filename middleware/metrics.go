@@ -13,7 +13,7 @@ import (
 // Metrics counts and times the requests to each route, under the metric names that Nacos dashboards
 // use.
 type Metrics struct {
-	seconds *prometheus.HistogramVec
+	latency *prometheus.HistogramVec
 
 	requests, failed, totalNanos atomic.Uint64 // across all routes; see Totals
 }
@@ -26,12 +26,12 @@ func (m *Metrics) Totals() (requests, failed, nano uint64) {
 
 // NewMetrics registers the request metrics.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
-	m := &Metrics{seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	m := &Metrics{latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "http_server_requests_seconds",
 		Help:    "HTTP request duration in seconds, by method, endpoint and status.",
 		Buckets: []float64{.0001, .0005, .001, .005, .01, .05, .1, .5, 1, 5, 30},
 	}, []string{"method", "uri", "status"})}
-	reg.MustRegister(m.seconds)
+	reg.MustRegister(m.latency)
 	return m
 }
 
@@ -39,13 +39,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 // function caches the histogram for each status.
 func (m *Metrics) Observer(method, uri string) func(status int, since time.Time) {
 	var byStatus sync.Map // map[int]prometheus.Observer
-	ok := m.seconds.WithLabelValues(method, uri, "200")
+	successLatency := m.latency.WithLabelValues(method, uri, "200")
 	return func(status int, since time.Time) {
-		o := ok
+		o := successLatency
 		if status != 200 {
 			v, found := byStatus.Load(status)
 			if !found {
-				v, _ = byStatus.LoadOrStore(status, m.seconds.WithLabelValues(method, uri, strconv.Itoa(status)))
+				v, _ = byStatus.LoadOrStore(status, m.latency.WithLabelValues(method, uri, strconv.Itoa(status)))
 			}
 			o, _ = v.(prometheus.Observer)
 		}

@@ -56,15 +56,15 @@ func (p *Params) Joined(name string) (string, bool) {
 
 // Both returns the first value of a parameter, and all its values joined by commas. Authorization
 // checks both, because a handler may use either.
-func (p *Params) Both(name string) (first, all string) {
+func (p *Params) Both(name string) (first, joined string) {
 	n := 0
 	for i := range p.pairs {
 		if p.pairs[i].name != name {
 			continue
 		}
 		if n++; n > 1 {
-			all, _ = p.Joined(name)
-			return first, all
+			joined, _ = p.Joined(name)
+			return first, joined
 		}
 		first = p.pairs[i].value
 	}
@@ -181,7 +181,7 @@ const maxPreallocBytes = 64 << 10
 //
 // Concurrent forms share a memory budget of a few maximum-size bodies, and uploads share another. A
 // request that exceeds its budget fails with service.TooMany.
-func Parse(maxBody, maxUpload int64, bodyTime time.Duration, dir string) Middleware {
+func Parse(maxBody, maxUpload int64, bodyTimeout time.Duration, dir string) Middleware {
 	const (
 		maxLargeForms     = 4
 		maxLargeUploads   = 2
@@ -200,7 +200,7 @@ func Parse(maxBody, maxUpload int64, bodyTime time.Duration, dir string) Middlew
 			if r.Body == nil || r.Body == http.NoBody {
 				return next(q)
 			}
-			limits := bodyLimits{maxBody, maxUpload, bodyTime, dir}
+			limits := bodyLimits{maxBody, maxUpload, bodyTimeout, dir}
 			if r.ContentLength >= 0 && r.ContentLength <= unmeteredBytes { // Small bodies bypass the budgets.
 				if err := q.Params.parseBody(q, &limits); err != nil {
 					return nil, err
@@ -237,16 +237,16 @@ func receiveBody(q *Request, limits *bodyLimits, forms, files *memoryBudget) (do
 		body.release() // Release early, so that a long poll does not hold the budget.
 	}
 	if body.exhausted { // Override the parser's error.
-		err = errBusy
+		err = errBodyBudgetExhausted
 	}
 	return done, err
 }
 
 // bodyLimits holds the size limits, in bytes, and the timeout for receiving a body.
 type bodyLimits struct {
-	form, upload int64
-	timeout      time.Duration
-	dir          string // directory for large uploads
+	maxFormBytes, maxUploadBytes int64
+	timeout                      time.Duration
+	dir                          string // directory for large uploads
 }
 
 // parseBody sets the read deadline and, if the body is a form, adds its parameters.
@@ -257,13 +257,13 @@ func (p *Params) parseBody(q *Request, l *bodyLimits) error {
 	// wait for the rest of the body.
 	conn := http.NewResponseController(q.Gin.Writer)
 	wait := l.timeout
-	if isMultipart(q.Header("Content-Type")) && r.ContentLength <= l.upload {
+	if isMultipart(q.Header("Content-Type")) && r.ContentLength <= l.maxUploadBytes {
 		wait += time.Duration(max(r.ContentLength, 0)/minUploadRate) * time.Second
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(wait))
 	switch {
 	case isForm(q.Header("Content-Type")):
-		body, err := readBody(r, l.form)
+		body, err := readBody(r, l.maxFormBytes)
 		if err != nil {
 			return err
 		}

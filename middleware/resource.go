@@ -24,7 +24,7 @@ func (a *Access) narrow(r auth.Resource) auth.Resource {
 func eachResource(q *Request, a *Access, fn func(auth.Resource) error) error {
 	switch a.Resource {
 	case NamingResource:
-		return eachNaming(q, a, fn)
+		return eachNamingResource(q, a, fn)
 	case ConfigResource:
 		return eachConfig(q, a, fn)
 	case RevealResource:
@@ -40,48 +40,48 @@ func eachResource(q *Request, a *Access, fn func(auth.Resource) error) error {
 	}
 }
 
-func eachNaming(q *Request, a *Access, fn func(auth.Resource) error) error {
+func eachNamingResource(q *Request, a *Access, fn func(auth.Resource) error) error {
 	name, all := trimmedBoth(q, "serviceName")
 	if a.Wide {
 		name, all = "", ""
 	}
-	return eachOf(name, all, func(name string) error { return eachService(q, a, name, fn) })
+	return eachDistinct(name, all, func(name string) error { return eachService(q, a, name, fn) })
 }
 
 // eachService calls fn for each service that the serviceName value could refer to.
-func eachService(q *Request, a *Access, name string, fn func(auth.Resource) error) error {
+func eachService(q *Request, a *Access, serviceName string, fn func(auth.Resource) error) error {
 	ns, group, inName := trimmedParam(q, "namespaceId"), trimmedParam(q, "groupName"), ""
-	switch g, s, ok := strings.Cut(name, "@@"); {
+	switch g, s, ok := strings.Cut(serviceName, "@@"); {
 	case ok && a.Bare:
-		name = g
+		serviceName = g
 	case ok:
 		if second, _, more := strings.Cut(s, "@@"); more { // Most handlers ignore a third part.
 			if err := eachService(q, a, g+"@@"+second, fn); err != nil {
 				return err
 			}
 		}
-		inName, name = g, s
+		inName, serviceName = g, s
 	}
-	if group == "" && inName == "" && name != "" {
+	if group == "" && inName == "" && serviceName != "" {
 		group = defaultGroup
 	}
-	if a.NoGroup && inName == "" && name != "" && group != defaultGroup {
+	if a.NoGroup && inName == "" && serviceName != "" && group != defaultGroup {
 		inName = defaultGroup
 	}
-	return eachOf(group, inName, func(g string) error {
-		return fn(auth.Resource{Namespace: ns, Group: g, Kind: NamingResource, Name: name})
+	return eachDistinct(group, inName, func(g string) error {
+		return fn(auth.Resource{Namespace: ns, Group: g, Kind: NamingResource, Name: serviceName})
 	})
 }
 
 // eachConfig calls fn for each config that the parameters could name. Like the handlers, it does
 // not trim data IDs or groups.
 func eachConfig(q *Request, a *Access, fn func(auth.Resource) error) error {
-	return eachOf(configNamespace(q, "namespaceId"), configNamespace(q, "tenant"), func(ns string) error {
+	return eachDistinct(configNamespace(q, "namespaceId"), configNamespace(q, "tenant"), func(ns string) error {
 		if a.Wide {
 			return fn(auth.Resource{Namespace: ns, Kind: ConfigResource})
 		}
 		name, names := q.Params.Both("dataId")
-		return eachOf(name, names, func(name string) error {
+		return eachDistinct(name, names, func(name string) error {
 			return eachGroup(q, func(g string) error {
 				return fn(auth.Resource{Namespace: ns, Group: g, Kind: ConfigResource, Name: name})
 			})
@@ -95,12 +95,12 @@ func eachGroup(q *Request, fn func(string) error) error {
 	if other == group {
 		other = ""
 	}
-	return eachOf(group, groups, func(g string) error { return eachOf(g, other, fn) })
+	return eachDistinct(group, groups, func(g string) error { return eachDistinct(g, other, fn) })
 }
 
 // eachDistinct calls fn for each distinct nonempty value among a and b, or once with "" if both are
 // empty.
-func eachOf(a, b string, fn func(string) error) error {
+func eachDistinct(a, b string, fn func(string) error) error {
 	if a == "" || a == b {
 		return fn(b)
 	}
@@ -125,7 +125,7 @@ func configNamespace(q *Request, name string) string {
 func trimmedParam(q *Request, name string) string { return strings.TrimSpace(q.Params.Get(name)) }
 
 // trimmedBoth is like Params.Both, but trims white space.
-func trimmedBoth(q *Request, name string) (first, all string) {
-	first, all = q.Params.Both(name)
-	return strings.TrimSpace(first), strings.TrimSpace(all)
+func trimmedBoth(q *Request, name string) (first, joined string) {
+	first, joined = q.Params.Both(name)
+	return strings.TrimSpace(first), strings.TrimSpace(joined)
 }

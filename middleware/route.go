@@ -86,14 +86,14 @@ type Access struct {
 
 // Manage returns the Access of a management route that requires permission for an action on
 // resource.
-func Manage(do Action, resource string) Access {
-	return Access{Class: Management, Action: do, Resource: resource}
+func Manage(action Action, resource string) Access {
+	return Access{Class: Management, Action: action, Resource: resource}
 }
 
 // ManageEach is like Manage, but the handler checks each resource itself. Use it if the resources
 // come from IDs, a file or a list, and can require different permissions.
-func ManageEach(do Action, resource string) Access {
-	a := Manage(do, resource)
+func ManageEach(action Action, resource string) Access {
+	a := Manage(action, resource)
 	a.Each = true
 	return a
 }
@@ -216,12 +216,12 @@ func (r *Route) PerPath() []Route {
 	if r.Path != "" || len(paths) == 0 {
 		paths = append([]string{r.Path}, paths...)
 	}
-	rows := make([]Route, len(paths))
+	routes := make([]Route, len(paths))
 	for i, path := range paths {
-		rows[i] = *r
-		rows[i].Path, rows[i].Paths = path, nil
+		routes[i] = *r
+		routes[i].Path, routes[i].Paths = path, nil
 	}
-	return rows
+	return routes
 }
 
 // Below returns a function that builds Route.Paths by appending a suffix to each base path.

@@ -19,12 +19,12 @@ var commonSafeParams = strings.Fields(`
 //
 // Do not declare a parameter that can carry a credential, config content, or text to search for in
 // config content.
-func DeclareSafe(names string, rows []Route) []Route {
-	safe := slices.Concat(commonSafeParams, strings.Fields(names))
-	for i := range rows {
-		rows[i].Safe = safe
+func DeclareSafe(paramNames string, routes []Route) []Route {
+	safe := slices.Concat(commonSafeParams, strings.Fields(paramNames))
+	for i := range routes {
+		routes[i].Safe = safe
 	}
-	return rows
+	return routes
 }
 
 // SafeParams returns the parameters whose values may be logged for a request.
@@ -32,11 +32,11 @@ type SafeParams func(method, path string) []string
 
 // SafeParamsOf returns a SafeParams for the given routes, which are served under contextPath. For a
 // request that matches no route, only the parameters that are common to all routes are safe.
-func SafeParamsOf(contextPath string, rows []*Route) SafeParams {
+func SafeParamsOf(contextPath string, routes []*Route) SafeParams {
 	type endpoint struct{ method, path string }
 	exact := map[endpoint][]string{}
 	var patterns []*Route
-	for _, r := range rows {
+	for _, r := range routes {
 		if strings.ContainsAny(r.Path, ":*") {
 			patterns = append(patterns, r)
 		} else {

@@ -15,7 +15,7 @@ import (
 // authentication.
 func (q *Request) Reveals(r auth.Resource, action auth.Action) bool {
 	if q.onGuardedConsole {
-		return q.guard != nil && q.User != "" && q.guard.o.Auth.Authorize(q.User, r, action) == nil
+		return q.guard != nil && q.User != "" && q.guard.opts.Auth.Authorize(q.User, r, action) == nil
 	}
 	return q.Allows(r, action)
 }
@@ -39,14 +39,14 @@ func (q *Request) Shows(r auth.Resource, paths []string) {
 
 // auditRecord returns the audit record for the access. It contains the secrets' paths, but not
 // their values.
-func (l secretAccess) auditRecord(q *Request) audit.Record {
-	slices.Sort(l.paths)
+func (a secretAccess) auditRecord(q *Request) audit.Record {
+	slices.Sort(a.paths)
 	return audit.Record{
 		Time: q.Arrived, User: truncate(q.User), Address: q.Address(), Outcome: audit.Done,
 		Method: truncate(q.Gin.Request.Method), Path: truncate(q.Gin.Request.URL.Path), Resource: RevealResource,
 		Params: map[string]string{
-			"namespaceId": service.NamespaceID(l.resource.Namespace), "groupName": l.resource.Group, "dataId": l.resource.Name,
-			"shown": truncate(strings.Join(slices.Compact(l.paths), ", ")),
+			"namespaceId": service.NamespaceID(a.resource.Namespace), "groupName": a.resource.Group, "dataId": a.resource.Name,
+			"shown": truncate(strings.Join(slices.Compact(a.paths), ", ")),
 		},
 	}
 }

@@ -67,21 +67,21 @@ func isMultipart(contentType string) bool {
 	return strings.HasPrefix(contentType, "multipart/form-data")
 }
 
-// parseMultipart adds the fields and files of a multipart form. l.upload limits the whole body, and
-// l.form limits the total size of the non-file fields.
+// parseMultipart adds the fields and files of a multipart form. l.maxUploadBytes limits the whole
+// body, and l.maxFormBytes limits the total size of the non-file fields.
 func (p *Params) parseMultipart(r *http.Request, l *bodyLimits) error {
 	tooLarge := func() error {
-		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.upload)
+		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.maxUploadBytes)
 	}
-	if r.ContentLength > l.upload {
+	if r.ContentLength > l.maxUploadBytes {
 		return tooLarge()
 	}
-	r.Body = http.MaxBytesReader(nil, r.Body, l.upload)
+	r.Body = http.MaxBytesReader(nil, r.Body, l.maxUploadBytes)
 	m, err := r.MultipartReader()
 	if err != nil {
 		return service.Wrap(service.BadParam, err, "failed to read the multipart form")
 	}
-	for remaining := l.form; ; {
+	for remaining := l.maxFormBytes; ; {
 		part, err := m.NextPart()
 		if errors.Is(err, io.EOF) {
 			return nil

@@ -18,7 +18,7 @@ type Resolver interface {
 // total number of members. A member does not exist if DNS reports its host name as not found or,
 // with a DNS source, does not list its address. In every other case, including lookup errors, it is
 // assumed to exist.
-func (m *Membership) Existing(ctx context.Context) (existing, all int) {
+func (m *Membership) Existing(ctx context.Context) (existing, total int) {
 	m.mu.Lock()
 	src := m.source
 	m.mu.Unlock()

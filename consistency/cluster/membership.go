@@ -62,16 +62,16 @@ type Membership struct {
 
 	updateMu sync.Mutex // serializes updates, including observer calls
 
-	mu         sync.Mutex // guards the following fields
-	source     Source
-	listed     []string // the member list in effect
-	lastLoaded []string // the list that the source returned last
-	members    map[string]*Member
-	aliases    map[string]bool // listed addresses that turned out to be this node
-	roster     roster
-	state      State           // this node's own state
-	pinging    map[string]bool // addresses with a ping in flight
-	rerouting  map[string]bool // addresses with a route search in progress
+	mu          sync.Mutex // guards the following fields
+	source      Source
+	listedAddrs []string // the member list in effect
+	lastLoaded  []string // the list that the source returned last
+	members     map[string]*Member
+	selfAliases map[string]bool // listed addresses that turned out to be this node
+	roster      roster
+	state       State           // this node's own state
+	pinging     map[string]bool // addresses with a ping in flight
+	rerouting   map[string]bool // addresses with a route search in progress
 }
 
 // New returns a Membership that contains this node and the members in the roster file. It contacts
@@ -96,7 +96,7 @@ func New(o Options) (*Membership, error) {
 	}
 	m := &Membership{
 		opt: o, pingNow: make(chan struct{}, 1), reloadNow: make(chan struct{}, 1),
-		source: o.Source, members: map[string]*Member{}, aliases: map[string]bool{}, roster: r, pinging: map[string]bool{},
+		source: o.Source, members: map[string]*Member{}, selfAliases: map[string]bool{}, roster: r, pinging: map[string]bool{},
 		rerouting: map[string]bool{},
 	}
 	if o.Peer == nil {
@@ -129,10 +129,10 @@ func (m *Membership) OnChange(fn func(before, after *View)) { m.observers = appe
 
 // Wait blocks until condition returns true for the current view, and returns that view. If ctx is
 // canceled first, it returns the last view and the context's error.
-func (m *Membership) Wait(ctx context.Context, ok func(*View) bool) (*View, error) {
+func (m *Membership) Wait(ctx context.Context, condition func(*View) bool) (*View, error) {
 	for {
 		v := m.View()
-		if ok(v) {
+		if condition(v) {
 			return v, nil
 		}
 		select {
@@ -186,7 +186,7 @@ func (m *Membership) Remove(addr string) error {
 // Dismiss removes the member at addr unless the source lists it, and reports whether it did.
 func (m *Membership) Dismiss(addr string) (removed bool) {
 	m.mu.Lock()
-	listed := slices.Contains(m.listed, addr)
+	listed := slices.Contains(m.listedAddrs, addr)
 	m.mu.Unlock()
 	return !listed && m.Remove(addr) == nil
 }
@@ -230,7 +230,7 @@ func (m *Membership) update(fn func()) {
 // rebuildMembers derives m.members from the member list and the roster. The caller must hold m.mu.
 func (m *Membership) rebuildMembers() {
 	want := map[string]State{}
-	for _, a := range m.listed {
+	for _, a := range m.listedAddrs {
 		if !m.roster[a].Left {
 			want[a] = Up // As in Nacos, a listed member is up until a ping shows otherwise.
 		}
@@ -241,7 +241,7 @@ func (m *Membership) rebuildMembers() {
 		}
 	}
 	delete(want, m.opt.Self)
-	for a := range m.aliases {
+	for a := range m.selfAliases {
 		delete(want, a)
 	}
 	for a := range m.members {
@@ -257,9 +257,9 @@ func (m *Membership) rebuildMembers() {
 }
 
 func (m *Membership) buildView() *View {
-	all := make([]Member, 0, len(m.members)+1)
+	members := make([]Member, 0, len(m.members)+1)
 	for _, x := range m.members {
-		all = append(all, *x)
+		members = append(members, *x)
 	}
 	self := m.selfMember()
 	removed := map[string]string{}
@@ -268,7 +268,7 @@ func (m *Membership) buildView() *View {
 			removed[a] = e.ID
 		}
 	}
-	return newView(m.opt.Self, append(all, self), removed)
+	return newView(m.opt.Self, append(members, self), removed)
 }
 
 // selfMember returns this node's own entry. The caller must hold m.mu.
@@ -337,7 +337,7 @@ func (m *Membership) pollSource(ctx context.Context) {
 // and a missing address would count as a removal by an operator.
 func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 	m.mu.Lock()
-	s, before, seen := m.source, m.listed, m.lastLoaded
+	s, before, seen := m.source, m.listedAddrs, m.lastLoaded
 	m.mu.Unlock()
 	list, err := s.Load(ctx)
 	if err != nil {
@@ -365,19 +365,19 @@ func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 // If the source is authoritative, a dropped address is removed on all nodes through the roster;
 // otherwise, it stays listed until it is down. Listing a removed address again readmits it. The
 // first list after startup never changes the roster.
-func (m *Membership) applyList(before, list []string, authoritative bool) {
-	if before == nil {
-		m.listed = list
+func (m *Membership) applyList(oldList, newList []string, authoritative bool) {
+	if oldList == nil {
+		m.listedAddrs = newList
 		return
 	}
-	for _, a := range list {
-		if !slices.Contains(before, a) && m.roster[a].Left {
+	for _, a := range newList {
+		if !slices.Contains(oldList, a) && m.roster[a].Left {
 			m.roster.set(a, false, "")
 		}
 	}
-	keep := slices.Clone(list)
-	for _, a := range before {
-		if slices.Contains(list, a) || a == m.opt.Self {
+	keep := slices.Clone(newList)
+	for _, a := range oldList {
+		if slices.Contains(newList, a) || a == m.opt.Self {
 			continue
 		}
 		if authoritative {
@@ -387,7 +387,7 @@ func (m *Membership) applyList(before, list []string, authoritative bool) {
 		}
 	}
 	slices.Sort(keep)
-	m.listed = keep
+	m.listedAddrs = keep
 }
 
 func signal(ch chan struct{}) {

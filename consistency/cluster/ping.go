@@ -20,8 +20,8 @@ const (
 	callShutdown = "cluster.bye"
 )
 
-// status is the body of both a ping and its response. It describes the sender.
-type status struct {
+// pingStatus is the body of both a ping and its response. It describes the sender.
+type pingStatus struct {
 	Addr   string `json:"addr"`
 	ID     string `json:"id"`
 	State  State  `json:"state"`
@@ -47,9 +47,9 @@ const codeRemoved = peer.FirstFree - 1
 var ErrRemoved = &peer.Error{Code: codeRemoved, Msg: "this node was removed from the cluster; restart it with --join to rejoin"}
 
 func (m *Membership) registerHandlers() {
-	peer.Handle(m.opt.Peer, callPing, func(_ context.Context, s status) (status, error) {
+	peer.Handle(m.opt.Peer, callPing, func(_ context.Context, s pingStatus) (pingStatus, error) {
 		m.mergePingRoster(s)
-		return m.status(), nil
+		return m.selfStatus(), nil
 	})
 	peer.Handle(m.opt.Peer, callJoin, m.handleJoin)
 	if m.opt.Relay {
@@ -65,16 +65,16 @@ func (m *Membership) registerHandlers() {
 	})
 }
 
-func (m *Membership) status() status {
+func (m *Membership) selfStatus() pingStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	me := m.selfMember()
-	return status{Addr: me.Addr, ID: me.ID, State: me.State, Meta: me.Meta, Roster: maps.Clone(m.roster)}
+	return pingStatus{Addr: me.Addr, ID: me.ID, State: me.State, Meta: me.Meta, Roster: maps.Clone(m.roster)}
 }
 
 // mergePingRoster merges the roster from an incoming ping. It leaves the sender's state unchanged,
 // because an incoming ping does not prove that this node can reach the sender.
-func (m *Membership) mergePingRoster(s status) {
+func (m *Membership) mergePingRoster(s pingStatus) {
 	m.mu.Lock()
 	clone := maps.Clone(m.roster)
 	changed := clone.merge(s.Roster)
@@ -126,7 +126,7 @@ func (m *Membership) runPingLoop(ctx context.Context) {
 
 func (m *Membership) pingMember(ctx context.Context, x Member) {
 	cctx, cancel := context.WithTimeout(ctx, m.opt.PingTimeout)
-	s, err := peer.Call[status, status](cctx, m.opt.Peer, x.PeerAddr(), callPing, m.status())
+	s, err := peer.Call[pingStatus, pingStatus](cctx, m.opt.Peer, x.PeerAddr(), callPing, m.selfStatus())
 	cancel()
 	m.mu.Lock()
 	delete(m.pinging, x.Addr)
@@ -181,7 +181,7 @@ func (m *Membership) handlePingFailure(addr string, err error) {
 
 // handlePingResponse updates the member at addr from its response. It publishes a new view only if
 // something other than the refresh time has changed.
-func (m *Membership) handlePingResponse(addr string, s status) {
+func (m *Membership) handlePingResponse(addr string, s pingStatus) {
 	m.mu.Lock()
 	x := m.members[addr]
 	unchanged := x != nil && x.State == s.State && x.Fails == 0 && x.ID == s.ID && equalMeta(x.Meta, s.Meta)
@@ -202,7 +202,7 @@ func (m *Membership) handlePingResponse(addr string, s status) {
 		}
 		if s.ID == m.opt.ID {
 			m.opt.Logger.Warn("member list contains another address of this node", "addr", addr)
-			m.aliases[addr] = true
+			m.selfAliases[addr] = true
 			return
 		}
 		if other := m.findDuplicateID(x, s.ID); other != "" {

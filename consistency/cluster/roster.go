@@ -30,8 +30,8 @@ func (e rosterEntry) supersedes(old rosterEntry) bool {
 }
 
 // set records a join or, if removed is true, a removal, with a stamp later than the previous one.
-func (r roster) set(addr string, left bool, id string) {
-	r[addr] = rosterEntry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: left, ID: id}
+func (r roster) set(addr string, removed bool, id string) {
+	r[addr] = rosterEntry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: removed, ID: id}
 }
 
 // merge adopts the newer entries of other, and reports whether r changed.

@@ -76,17 +76,17 @@ func (s *Syncer) verifyPeer(ctx context.Context, l *link) {
 	if !s.Ready() { // This node's records may be incomplete.
 		return
 	}
-	differ := bucketRange(0, numBuckets)
+	mismatched := bucketRange(0, numBuckets)
 	for attempt := 1; ; attempt++ {
-		v, stamp := s.opt.Members.View(), s.clock.Next(0)
-		if !s.exchangeDigest(ctx, l, v, stamp, differ) || differ.count() == 0 {
+		v, roundStart := s.opt.Members.View(), s.clock.Next(0)
+		if !s.exchangeDigest(ctx, l, v, roundStart, mismatched) || mismatched.count() == 0 {
 			return
 		}
 		// A change in flight makes its bucket differ briefly. With many records, sending another
 		// digest is cheaper than listing those buckets.
-		if attempt == maxDigestAttempts || differ.count()*s.records.size()/numBuckets <= recordsPerMessage {
-			s.counters.mismatches.Add(uint64(differ.count())) //nolint:gosec // never negative
-			s.repairBuckets(ctx, l, v, stamp, differ)
+		if attempt == maxDigestAttempts || mismatched.count()*s.records.size()/numBuckets <= recordsPerMessage {
+			s.counters.mismatches.Add(uint64(mismatched.count())) //nolint:gosec // never negative
+			s.repairBuckets(ctx, l, v, roundStart, mismatched)
 			return
 		}
 		select {
@@ -99,9 +99,9 @@ func (s *Syncer) verifyPeer(ctx context.Context, l *link) {
 
 // exchangeDigest sends the checksums of this node's records, and removes the buckets that match
 // from the mismatched set. It returns false if the call fails.
-func (s *Syncer) exchangeDigest(ctx context.Context, l *link, v *cluster.View, stamp uint64, differ *bucketSet) bool {
+func (s *Syncer) exchangeDigest(ctx context.Context, l *link, v *cluster.View, roundStart uint64, mismatched *bucketSet) bool {
 	w := newWriter(8 * (numBuckets + 2))
-	w.uvarint(stamp)
+	w.uvarint(roundStart)
 	w.checksums(s.records.checksums(ownedBy(v, v.Self)))
 	out, err := s.call(ctx, l, callDigest, w.b)
 	if err != nil {
@@ -109,7 +109,7 @@ func (s *Syncer) exchangeDigest(ctx context.Context, l *link, v *cluster.View, s
 	}
 	s.counters.digests.Add(1)
 	r := newReader(out)
-	differ.intersect(new(r.bucketSet()))
+	mismatched.intersect(new(r.bucketSet()))
 	return r.err == nil
 }
 
@@ -126,18 +126,18 @@ func (s *Syncer) call(ctx context.Context, l *link, kind string, body []byte) ([
 
 // repairBuckets reconciles the buckets that differ, several per message. A message always lists
 // whole buckets, because the peer concludes that this node lacks any unlisted record.
-func (s *Syncer) repairBuckets(ctx context.Context, l *link, v *cluster.View, stamp uint64, differ *bucketSet) {
-	var part bucketSet
-	step, remaining := s.bucketsPerMessage(), differ.count()
-	for b := range differ.all() {
-		part.add(b)
-		if remaining--; part.count() < step && remaining > 0 {
+func (s *Syncer) repairBuckets(ctx context.Context, l *link, v *cluster.View, roundStart uint64, mismatched *bucketSet) {
+	var buckets bucketSet
+	step, remaining := s.bucketsPerMessage(), mismatched.count()
+	for b := range mismatched.all() {
+		buckets.add(b)
+		if remaining--; buckets.count() < step && remaining > 0 {
 			continue
 		}
-		if !s.exchangeList(ctx, l, v, stamp, &part) {
+		if !s.exchangeVersions(ctx, l, v, roundStart, &buckets) {
 			return
 		}
-		part = bucketSet{}
+		buckets = bucketSet{}
 	}
 }
 
@@ -150,11 +150,11 @@ func (s *Syncer) bucketsPerMessage() int {
 
 // exchangeVersions sends the versions of this node's records in the given buckets, and executes the
 // peer's repairPlan. It returns false if the call fails.
-func (s *Syncer) exchangeList(ctx context.Context, l *link, v *cluster.View, stamp uint64, part *bucketSet) bool {
+func (s *Syncer) exchangeVersions(ctx context.Context, l *link, v *cluster.View, roundStart uint64, buckets *bucketSet) bool {
 	w := newWriter(initialMessageBytes)
-	w.uvarint(stamp)
-	w.bucketSet(*part)
-	s.records.each(ownedBy(v, v.Self), part, func(e Entry) bool {
+	w.uvarint(roundStart)
+	w.bucketSet(*buckets)
+	s.records.each(ownedBy(v, v.Self), buckets, func(e Entry) bool {
 		w.header(recordHeader{id: e.ID, home: e.Home, Version: e.Version})
 		return false
 	})
@@ -182,17 +182,17 @@ type repairPlan struct {
 	offers     []recordHeader // the peer's records that are unlisted or newer
 }
 
-func (a *repairPlan) encode() []byte {
+func (p *repairPlan) encode() []byte {
 	w := newWriter(initialMessageBytes)
-	w.uvarint(uint64(len(a.needed)))
-	for _, id := range a.needed {
+	w.uvarint(uint64(len(p.needed)))
+	for _, id := range p.needed {
 		w.str(id)
 	}
-	w.uvarint(uint64(len(a.tombstones)))
-	for _, r := range a.tombstones {
+	w.uvarint(uint64(len(p.tombstones)))
+	for _, r := range p.tombstones {
 		w.record(r)
 	}
-	for _, m := range a.offers {
+	for _, m := range p.offers {
 		w.header(m)
 	}
 	return w.b
@@ -296,4 +296,4 @@ func callerAddr(ctx context.Context) (string, error) {
 	return id.Member, nil
 }
 
-func badMessage(err error) error { return peer.Errorf(peer.BadRequest, "%v", err) }
+func badRequestError(err error) error { return peer.Errorf(peer.BadRequest, "%v", err) }

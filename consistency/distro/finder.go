@@ -70,9 +70,9 @@ type storeScanner struct{ store Store }
 
 func (storeScanner) size() int { return 0 }
 
-func (p storeScanner) checksums(match ownerFilter) *checksums {
+func (s storeScanner) checksums(match ownerFilter) *checksums {
 	out := new(checksums)
-	p.store.Each(func(e Entry) bool {
+	s.store.Each(func(e Entry) bool {
 		if match(ownerKeyOf(e)) {
 			out.add(e.ID, e.Rev)
 		}
@@ -81,19 +81,19 @@ func (p storeScanner) checksums(match ownerFilter) *checksums {
 	return out
 }
 
-func (p storeScanner) confirm(match ownerFilter, in *bucketSet, at time.Time) {
-	p.store.Renew(func(e Entry) bool { return match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) }, at)
+func (s storeScanner) confirm(match ownerFilter, in *bucketSet, at time.Time) {
+	s.store.Renew(func(e Entry) bool { return match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) }, at)
 }
 
-func (p storeScanner) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
+func (s storeScanner) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
 	confirmed := map[string]bool{}
-	p.store.Each(func(e Entry) bool {
+	s.store.Each(func(e Entry) bool {
 		if match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) && fn(e) {
 			confirmed[e.ID] = true
 		}
 		return true
 	})
 	if len(confirmed) > 0 {
-		p.store.Renew(func(e Entry) bool { return confirmed[e.ID] }, time.Now())
+		s.store.Renew(func(e Entry) bool { return confirmed[e.ID] }, time.Now())
 	}
 }

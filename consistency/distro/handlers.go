@@ -20,7 +20,7 @@ func (s *Syncer) handleSync(ctx context.Context, b []byte) ([]byte, error) {
 	}
 	recs, err := readRecords(b)
 	if err != nil {
-		return nil, badMessage(err)
+		return nil, badRequestError(err)
 	}
 	w := newWriter(64)
 	for _, r := range s.mergeRecords(from, recs) {
@@ -41,22 +41,22 @@ func (s *Syncer) handleDigest(ctx context.Context, b []byte) ([]byte, error) {
 	s.clock.See(r.uvarint())
 	remote := r.checksums()
 	if r.err != nil {
-		return nil, badMessage(r.err)
+		return nil, badRequestError(r.err)
 	}
-	var differ, same bucketSet
+	var mismatched, same bucketSet
 	if !s.loading.Load() { // During the initial load, a repair would only duplicate the dump.
 		match := ownedBy(s.opt.Members.View(), from)
 		for i, sum := range s.records.checksums(match) {
 			if sum == remote[i] {
 				same.add(i)
 			} else {
-				differ.add(i)
+				mismatched.add(i)
 			}
 		}
 		s.records.confirm(match, &same, time.Now())
 	}
-	w := newWriter(8 * len(differ))
-	w.bucketSet(differ)
+	w := newWriter(8 * len(mismatched))
+	w.bucketSet(mismatched)
 	return w.b, nil
 }
 
@@ -68,17 +68,17 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 		return nil, err
 	}
 	r := newReader(b)
-	stamp := r.uvarint()
-	part := r.bucketSet()
+	roundStart := r.uvarint()
+	buckets := r.bucketSet()
 	listed := map[string]recordHeader{}
 	for r.more() {
 		m := r.header()
 		listed[m.id] = m
 	}
 	if r.err != nil {
-		return nil, badMessage(r.err)
+		return nil, badRequestError(r.err)
 	}
-	plan := s.planRepair(s.opt.Members.View(), from, stamp, &part, listed)
+	plan := s.planRepair(s.opt.Members.View(), from, roundStart, &buckets, listed)
 	return plan.encode(), nil
 }
 
@@ -87,27 +87,27 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 //
 // An unlisted replica is offered back to its owner only if it predates roundStart, the owner's
 // clock when the round began, and is either bound to the owner or was renewed recently.
-func (s *Syncer) planRepair(v *cluster.View, from string, stamp uint64, part *bucketSet, listed map[string]recordHeader) (plan repairPlan) {
-	now, remote := time.Now(), ownedBy(v, from)
-	s.records.each(anyOwner, part, func(e Entry) (confirmed bool) {
-		m, ok := listed[e.ID]
-		delete(listed, e.ID)
+func (s *Syncer) planRepair(v *cluster.View, owner string, roundStart uint64, buckets *bucketSet, ownerRecords map[string]recordHeader) (plan repairPlan) {
+	now, remote := time.Now(), ownedBy(v, owner)
+	s.records.each(anyOwner, buckets, func(e Entry) (confirmed bool) {
+		m, ok := ownerRecords[e.ID]
+		delete(ownerRecords, e.ID)
 		switch {
 		case ok && m.Rev == e.Rev:
 			return true
 		case ok && m.Later(e.Version):
 			plan.needed = append(plan.needed, e.ID)
-		case ok, e.Rev < stamp && remote(ownerKeyOf(e)) && (e.Home == from || now.Sub(e.lastRenewed()) < offerWindow+s.opt.Hold):
+		case ok, e.Rev < roundStart && remote(ownerKeyOf(e)) && (e.Home == owner || now.Sub(e.lastRenewed()) < offerWindow+s.opt.Hold):
 			plan.offers = append(plan.offers, recordHeader{id: e.ID, home: e.Home, Version: e.Version})
 		}
 		return false
 	})
-	for id, m := range listed {
+	for id, m := range ownerRecords {
 		switch at, superseded := s.tombstones.superseding(id, m.Version); {
 		case !superseded:
 			plan.needed = append(plan.needed, id)
-		case m.home == from:
-			s.queueTombstone(from, id)
+		case m.home == owner:
+			s.queueTombstone(owner, id)
 		default:
 			plan.tombstones = append(plan.tombstones, Record{ID: id, Version: at, Gone: true})
 		}
@@ -139,7 +139,7 @@ func (s *Syncer) handleFetch(_ context.Context, b []byte) ([]byte, error) {
 		done++
 	}
 	if r.err != nil {
-		return nil, badMessage(r.err)
+		return nil, badRequestError(r.err)
 	}
 	w := newWriter(len(recs.b) + 16)
 	w.uvarint(done)

@@ -27,10 +27,10 @@ type indexBucket[T any] struct {
 const cellsPerBlock = 16
 
 type cell[T any] struct {
-	record T
-	owner  ownerKey     // 0 if the cell is free
-	term   uint64       // the record's contribution to the bucket checksum
-	seen   atomic.Int64 // last confirmation in Unix ms; 0 means never
+	record       T
+	owner        ownerKey     // 0 if the cell is free
+	checksumTerm uint64       // the record's contribution to the bucket checksum
+	confirmedAt  atomic.Int64 // last confirmation in Unix ms; 0 means never
 }
 
 // Listing is a record's position in an Index. The Store embeds it in the record, and must serialize
@@ -41,7 +41,7 @@ type Listing[T any] struct{ cell atomic.Pointer[cell[T]] }
 // An Index does not call Store.Renew, so the Store must include this time in the record's Version.
 func (l *Listing[T]) Seen() int64 {
 	if c := l.cell.Load(); c != nil {
-		return c.seen.Load()
+		return c.confirmedAt.Load()
 	}
 	return 0
 }
@@ -58,18 +58,18 @@ func NewIndex[T any](s *Syncer, describe func(T) (Entry, bool)) *Index[T] {
 // Put adds a record to the index, or updates it after its revision or home has changed.
 func (x *Index[T]) Put(l *Listing[T], record T, e Entry) {
 	h := fnv(e.ID)
-	holder, term := ownerKeyOf(e), checksumTerm(h, e.Rev)
+	owner, term := ownerKeyOf(e), checksumTerm(h, e.Rev)
 	p := &x.buckets[h%numBuckets]
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := l.cell.Load()
 	if c == nil {
 		c = p.allocCell()
-		c.seen.Store(0)
+		c.confirmedAt.Store(0)
 		l.cell.Store(c)
 		x.count.Add(1)
 	}
-	c.record, c.owner, c.term = record, holder, term
+	c.record, c.owner, c.checksumTerm = record, owner, term
 }
 
 // allocCell returns a free cell. The caller must hold p.mu.
@@ -121,7 +121,7 @@ func (x *Index[T]) size() int { return int(x.count.Load()) }
 func (x *Index[T]) checksums(match ownerFilter) *checksums {
 	out := new(checksums)
 	for b := range x.buckets {
-		x.buckets[b].eachCell(match, func(c *cell[T]) { out[b] += c.term })
+		x.buckets[b].eachCell(match, func(c *cell[T]) { out[b] += c.checksumTerm })
 	}
 	return out
 }
@@ -129,7 +129,7 @@ func (x *Index[T]) checksums(match ownerFilter) *checksums {
 func (x *Index[T]) confirm(match ownerFilter, in *bucketSet, at time.Time) {
 	ms := at.UnixMilli()
 	for b := range in.all() {
-		x.buckets[b].eachCell(match, func(c *cell[T]) { c.seen.Store(ms) })
+		x.buckets[b].eachCell(match, func(c *cell[T]) { c.confirmedAt.Store(ms) })
 	}
 }
 
@@ -146,7 +146,7 @@ func (x *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confir
 			// The cell may have been reused by now. Its new record has just arrived, so confirming
 			// that record is harmless.
 			if e, ok := x.describe(f.record); ok && fn(e) {
-				f.cell.seen.Store(time.Now().UnixMilli())
+				f.cell.confirmedAt.Store(time.Now().UnixMilli())
 			}
 		}
 	}

@@ -132,7 +132,7 @@ func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Du
 	}
 	r := newReader(b)
 	ms := r.uvarint()
-	return time.Duration(min(ms, maxAge)) * time.Millisecond
+	return time.Duration(min(ms, maxAgeMillis)) * time.Millisecond
 }
 
 // handleCompleteFor responds with the number of milliseconds for which this node has had a complete
@@ -166,7 +166,7 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 	r := newReader(b)
 	from := r.uvarint()
 	if r.err != nil || from >= numBuckets {
-		return nil, badMessage(errMalformedMessage)
+		return nil, badRequestError(errMalformedMessage)
 	}
 	s.noteDump()
 	next := int(from)

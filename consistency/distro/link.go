@@ -11,7 +11,7 @@ import (
 // link is the replication queue for one peer. It holds the IDs of changed records and sends their
 // current state in batches.
 type link struct {
-	s         *Syncer
+	syncer    *Syncer
 	member    string // the peer's member address
 	peerAddr  string
 	ctx       context.Context //nolint:containedctx // bounds the link's lifetime
@@ -21,7 +21,7 @@ type link struct {
 	verified  atomic.Bool   // the link's first anti-entropy round has finished
 
 	mu           sync.Mutex // guards the following fields
-	dirty        map[string]struct{}
+	dirtyIDs     map[string]struct{}
 	inFlight     int       // number of IDs in the batch being sent
 	batchStart   time.Time // when that batch started
 	oldestChange time.Time // time of the oldest unsent change; zero if none
@@ -33,8 +33,8 @@ type link struct {
 func newLink(ctx context.Context, s *Syncer, member, peerAddr string) *link {
 	ctx, cancel := context.WithCancel(ctx)
 	return &link{
-		s: s, member: member, peerAddr: peerAddr, ctx: ctx, cancel: cancel,
-		wake: make(chan struct{}, 1), skipDelay: make(chan struct{}, 1), dirty: map[string]struct{}{},
+		syncer: s, member: member, peerAddr: peerAddr, ctx: ctx, cancel: cancel,
+		wake: make(chan struct{}, 1), skipDelay: make(chan struct{}, 1), dirtyIDs: map[string]struct{}{},
 	}
 }
 
@@ -47,7 +47,7 @@ func (l *link) enqueue(ids ...string) {
 		l.oldestChange = time.Now()
 	}
 	for _, id := range ids {
-		l.dirty[id] = struct{}{}
+		l.dirtyIDs[id] = struct{}{}
 	}
 	l.mu.Unlock()
 	signal(l.wake)
@@ -65,7 +65,7 @@ func signal(c chan<- struct{}) {
 func (l *link) sendNow() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.failing || len(l.dirty)+l.inFlight == 0 {
+	if l.failing || len(l.dirtyIDs)+l.inFlight == 0 {
 		return nil
 	}
 	if l.attemptDone == nil {
@@ -79,15 +79,15 @@ func (l *link) sendNow() <-chan struct{} {
 func (l *link) pending() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.dirty) + l.inFlight
+	return len(l.dirtyIDs) + l.inFlight
 }
 
 // beginBatch removes and returns all dirty IDs, with the channel to close after the send attempt.
 func (l *link) beginBatch() (ids map[string]struct{}, waiting chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	ids, waiting = l.dirty, l.attemptDone
-	l.dirty, l.attemptDone = map[string]struct{}{}, nil
+	ids, waiting = l.dirtyIDs, l.attemptDone
+	l.dirtyIDs, l.attemptDone = map[string]struct{}{}, nil
 	l.inFlight, l.batchStart = len(ids), time.Now()
 	select {
 	case <-l.skipDelay:
@@ -101,7 +101,7 @@ func (l *link) finishBatch(sent bool) {
 	defer l.mu.Unlock()
 	l.inFlight, l.failing = 0, !sent
 	switch {
-	case len(l.dirty) == 0:
+	case len(l.dirtyIDs) == 0:
 		l.oldestChange = time.Time{}
 	case sent: // The remaining IDs changed during the send.
 		l.oldestChange = l.batchStart
@@ -133,11 +133,11 @@ func (l *link) run() {
 		ids, waiting := l.beginBatch()
 		err := l.send(ids)
 		if err != nil {
-			l.s.counters.errors.Add(1)
-			l.s.opt.Logger.Debug("failed to replicate instance changes; will retry", "to", l.member, "error", err)
+			l.syncer.counters.errors.Add(1)
+			l.syncer.opt.Logger.Debug("failed to replicate instance changes; will retry", "to", l.member, "error", err)
 			wait, retry = retry, min(2*retry, maxRetryDelay)
 		} else {
-			wait, retry = l.s.opt.Batch, minRetryDelay
+			wait, retry = l.syncer.opt.Batch, minRetryDelay
 		}
 		if l.finishBatch(err == nil); waiting != nil {
 			close(waiting)
@@ -178,7 +178,7 @@ func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] 
 	return func(yield func(string, Record) bool) {
 		var gone []Record
 		for id := range ids {
-			switch r, ok := l.s.currentState(id); {
+			switch r, ok := l.syncer.currentState(id); {
 			case !ok:
 				delete(ids, id)
 			case r.Gone:
@@ -195,17 +195,17 @@ func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] 
 	}
 }
 
-func (l *link) sendChunk(w *writer, ids map[string]struct{}, chunk []string) error {
+func (l *link) sendChunk(w *messageWriter, ids map[string]struct{}, chunk []string) error {
 	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
 	defer cancel()
-	out, err := l.s.opt.Peer.Call(ctx, l.peerAddr, callSync, w.b)
+	out, err := l.syncer.opt.Peer.Call(ctx, l.peerAddr, callSync, w.b)
 	if err != nil {
 		for id := range ids {
 			l.enqueue(id)
 		}
 		return err
 	}
-	l.s.counters.sent.Add(uint64(len(chunk)))
+	l.syncer.counters.sent.Add(uint64(len(chunk)))
 	for _, id := range chunk {
 		delete(ids, id)
 	}
@@ -214,7 +214,7 @@ func (l *link) sendChunk(w *writer, ids map[string]struct{}, chunk []string) err
 		return err
 	}
 	if len(recs) > 0 {
-		l.s.mergeRecords(l.member, recs)
+		l.syncer.mergeRecords(l.member, recs)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (s *Syncer) noteDump() {
 
 // appendRecent appends the recently changed records to the last message of a dump. A dump spans
 // several messages, so it could otherwise contain a record's tombstone but not its replacement.
-func (s *Syncer) appendRecent(w *writer) {
+func (s *Syncer) appendRecent(w *messageWriter) {
 	s.mu.Lock()
 	ids := s.recent.ids()
 	s.mu.Unlock()

@@ -34,35 +34,35 @@ type Version struct {
 // Later reports whether v is newer than other. The version with the later publisher write wins. For
 // the same write, the later heartbeat wins, and then the higher revision. Equal revisions are never
 // newer than each other.
-func (a Version) Later(b Version) bool {
-	if a.Rev>>quietBits != b.Rev>>quietBits {
-		return a.Rev > b.Rev
+func (v Version) Later(other Version) bool {
+	if v.Rev>>quietBits != other.Rev>>quietBits {
+		return v.Rev > other.Rev
 	}
-	if a.Rev == b.Rev {
+	if v.Rev == other.Rev {
 		return false
 	}
-	if d := a.Heard.Sub(b.Heard); d > timeTolerance || d < -timeTolerance {
+	if d := v.Heard.Sub(other.Heard); d > timeTolerance || d < -timeTolerance {
 		return d > 0
 	}
-	return a.Rev > b.Rev
+	return v.Rev > other.Rev
 }
 
 // Ends reports whether a tombstone with version v supersedes a record with version other. It does
 // if the publisher removed the record after that version, or if the record expired and has had
 // neither a heartbeat nor a confirmation since.
-func (a Version) Ends(b Version) bool {
-	if a.Rev>>quietBits != b.Rev>>quietBits {
-		return a.Rev > b.Rev
+func (v Version) Ends(other Version) bool {
+	if v.Rev>>quietBits != other.Rev>>quietBits {
+		return v.Rev > other.Rev
 	}
-	return b.Heard.Sub(a.Heard) <= timeTolerance && b.Seen.Sub(a.Seen) <= timeTolerance
+	return other.Heard.Sub(v.Heard) <= timeTolerance && other.Seen.Sub(v.Seen) <= timeTolerance
 }
 
 // lastRenewed returns the later of Heard and Seen.
-func (a Version) lastRenewed() time.Time {
-	if a.Heard.After(a.Seen) {
-		return a.Heard
+func (v Version) lastRenewed() time.Time {
+	if v.Heard.After(v.Seen) {
+		return v.Heard
 	}
-	return a.Seen
+	return v.Seen
 }
 
 // Entry is the metadata of a record in a Store.
@@ -129,9 +129,9 @@ func (c *Clock) Next(prev uint64) uint64 {
 
 // At returns a backdated revision for a write that the publisher made at writtenAt, but that this
 // node learned of later. A deregistration since then still supersedes the write.
-func (c *Clock) At(prev uint64, when time.Time) uint64 {
+func (c *Clock) At(prev uint64, writtenAt time.Time) uint64 {
 	const low = quietBits + nodeBits
-	return max(uint64(max(when.UnixMicro(), 0)), prev>>low+1)<<low | c.node<<quietBits
+	return max(uint64(max(writtenAt.UnixMicro(), 0)), prev>>low+1)<<low | c.node<<quietBits
 }
 
 // Quiet returns the revision for a change caused by missed heartbeats, such as marking an instance

@@ -293,7 +293,7 @@ func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 
 // mergeRecords applies records and tombstones that another node sent. It returns the local state of
 // the records that it rejected, so that the sender can catch up.
-func (s *Syncer) mergeRecords(from string, recs []Record) (later []Record) {
+func (s *Syncer) mergeRecords(sender string, recs []Record) (rejected []Record) {
 	accepted := make([]Record, 0, len(recs))
 	now, self := time.Now(), s.opt.Members.Self()
 	for _, r := range recs {
@@ -304,20 +304,20 @@ func (s *Syncer) mergeRecords(from string, recs []Record) (later []Record) {
 		if r.Gone {
 			s.tombstones.add(r.ID, r.Version, now)
 		} else if at, superseded := s.tombstones.admit(r.ID, r.Version); superseded {
-			later = append(later, Record{ID: r.ID, Version: at, Gone: true})
+			rejected = append(rejected, Record{ID: r.ID, Version: at, Gone: true})
 			continue
 		}
 		accepted = append(accepted, r)
 	}
 	s.counters.received.Add(uint64(len(accepted)))
-	for _, id := range s.opt.Store.Merge(from, accepted) {
+	for _, id := range s.opt.Store.Merge(sender, accepted) {
 		if r, ok := s.resolveRetained(id); ok {
-			later = append(later, r)
+			rejected = append(rejected, r)
 		}
 	}
-	later = append(later, s.reapplyTombstones(from, accepted)...)
-	s.counters.rejected.Add(uint64(len(later)))
-	return later
+	rejected = append(rejected, s.reapplyTombstones(sender, accepted)...)
+	s.counters.rejected.Add(uint64(len(rejected)))
+	return rejected
 }
 
 // resolveRetained returns the state of a record that the Store retained during a merge. Unlike

@@ -12,8 +12,8 @@ import (
 // and strings and byte slices have a length prefix.
 const wireVersion = 1
 
-// maxAge caps a decoded age at one day, in milliseconds.
-const maxAge = 24 * 60 * 60 * 1000
+// maxAgeMillis caps a decoded age at one day, in milliseconds.
+const maxAgeMillis = 24 * 60 * 60 * 1000
 
 var errMalformedMessage = errors.New("malformed Distro message")
 
@@ -21,19 +21,21 @@ var errMalformedMessage = errors.New("malformed Distro message")
 // records.
 const initialMessageBytes = 2 << 10
 
-// writer encodes a message.
-type writer struct{ b []byte }
+// messageWriter encodes a message.
+type messageWriter struct{ b []byte }
 
-func newWriter(size int) *writer { return &writer{append(make([]byte, 0, size), wireVersion)} }
+func newWriter(size int) *messageWriter {
+	return &messageWriter{append(make([]byte, 0, size), wireVersion)}
+}
 
-func (w *writer) uvarint(n uint64) { w.b = binary.AppendUvarint(w.b, n) }
+func (w *messageWriter) uvarint(n uint64) { w.b = binary.AppendUvarint(w.b, n) }
 
-func (w *writer) str(s string) {
+func (w *messageWriter) str(s string) {
 	w.uvarint(uint64(len(s)))
 	w.b = append(w.b, s...)
 }
 
-func (w *writer) record(r Record) {
+func (w *messageWriter) record(r Record) {
 	w.str(r.ID)
 	w.str(r.Home)
 	w.version(r.Version)
@@ -45,20 +47,20 @@ func (w *writer) record(r Record) {
 	w.b = append(w.b, r.Data...)
 }
 
-func (w *writer) header(m recordHeader) {
+func (w *messageWriter) header(m recordHeader) {
 	w.str(m.id)
 	w.str(m.home)
 	w.version(m.Version)
 }
 
-func (w *writer) version(v Version) {
+func (w *messageWriter) version(v Version) {
 	w.uvarint(v.Rev)
 	w.age(v.Heard)
 	w.age(v.Seen)
 }
 
 // age writes the milliseconds elapsed since t, plus one. The zero time is written as 0.
-func (w *writer) age(t time.Time) {
+func (w *messageWriter) age(t time.Time) {
 	if t.IsZero() {
 		w.uvarint(0)
 		return
@@ -66,27 +68,27 @@ func (w *writer) age(t time.Time) {
 	w.uvarint(uint64(max(time.Since(t).Milliseconds(), 0)) + 1)
 }
 
-func (w *writer) bucketSet(s bucketSet) {
+func (w *messageWriter) bucketSet(s bucketSet) {
 	for _, x := range s {
 		w.b = binary.BigEndian.AppendUint64(w.b, x)
 	}
 }
 
-// reader decodes a message. Errors are sticky: after the first one, all reads return zero values.
+// messageReader decodes a message. Errors are sticky: after the first one, all reads return zero values.
 // Strings are copied, but byte slices alias the message.
-type reader struct {
+type messageReader struct {
 	b   []byte
 	err error
 }
 
-func newReader(b []byte) *reader {
+func newReader(b []byte) *messageReader {
 	if len(b) == 0 || b[0] != wireVersion {
-		return &reader{err: errMalformedMessage}
+		return &messageReader{err: errMalformedMessage}
 	}
-	return &reader{b: b[1:]}
+	return &messageReader{b: b[1:]}
 }
 
-func (r *reader) uvarint() uint64 {
+func (r *messageReader) uvarint() uint64 {
 	n, size := binary.Uvarint(r.b)
 	if size <= 0 {
 		r.fail()
@@ -96,9 +98,9 @@ func (r *reader) uvarint() uint64 {
 	return n
 }
 
-func (r *reader) fail() { r.err, r.b = errMalformedMessage, nil }
+func (r *messageReader) fail() { r.err, r.b = errMalformedMessage, nil }
 
-func (r *reader) bytes(n uint64) []byte {
+func (r *messageReader) bytes(n uint64) []byte {
 	if n > uint64(len(r.b)) {
 		r.fail()
 		return nil
@@ -108,12 +110,12 @@ func (r *reader) bytes(n uint64) []byte {
 	return out
 }
 
-func (r *reader) str() string { return string(r.bytes(r.uvarint())) }
+func (r *messageReader) str() string { return string(r.bytes(r.uvarint())) }
 
 // more reports whether unread bytes remain and no error has occurred.
-func (r *reader) more() bool { return r.err == nil && len(r.b) > 0 }
+func (r *messageReader) more() bool { return r.err == nil && len(r.b) > 0 }
 
-func (r *reader) record() Record {
+func (r *messageReader) record() Record {
 	out := Record{ID: r.str(), Home: r.str(), Version: r.version()}
 	if n := r.uvarint(); n == 0 {
 		out.Gone = true
@@ -123,21 +125,23 @@ func (r *reader) record() Record {
 	return out
 }
 
-func (r *reader) version() Version { return Version{Rev: r.uvarint(), Heard: r.age(), Seen: r.age()} }
+func (r *messageReader) version() Version {
+	return Version{Rev: r.uvarint(), Heard: r.age(), Seen: r.age()}
+}
 
-func (r *reader) age() time.Time {
+func (r *messageReader) age() time.Time {
 	n := r.uvarint()
 	if n == 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(-time.Duration(min(n-1, maxAge)) * time.Millisecond)
+	return time.Now().Add(-time.Duration(min(n-1, maxAgeMillis)) * time.Millisecond)
 }
 
-func (r *reader) header() recordHeader {
+func (r *messageReader) header() recordHeader {
 	return recordHeader{id: r.str(), home: r.str(), Version: r.version()}
 }
 
-func (r *reader) bucketSet() (s bucketSet) {
+func (r *messageReader) bucketSet() (s bucketSet) {
 	for i := range s {
 		if b := r.bytes(8); b != nil {
 			s[i] = binary.BigEndian.Uint64(b)
@@ -212,9 +216,9 @@ func (s *bucketSet) count() (n int) {
 // over record IDs and revisions.
 type checksums [numBuckets]uint64
 
-func (s *checksums) add(id string, rev uint64) {
+func (c *checksums) add(id string, rev uint64) {
 	h := fnv(id)
-	s[h%numBuckets] += checksumTerm(h, rev)
+	c[h%numBuckets] += checksumTerm(h, rev)
 }
 
 // checksumTerm returns a record's contribution to its bucket's checksum. h is the hash of the
@@ -227,13 +231,13 @@ func checksumTerm(h, rev uint64) uint64 {
 	return x ^ x>>29
 }
 
-func (w *writer) checksums(s *checksums) {
+func (w *messageWriter) checksums(s *checksums) {
 	for _, x := range s {
 		w.b = binary.BigEndian.AppendUint64(w.b, x)
 	}
 }
 
-func (r *reader) checksums() (s *checksums) {
+func (r *messageReader) checksums() (s *checksums) {
 	s = new(checksums)
 	for i := range s {
 		if b := r.bytes(8); b != nil {

@@ -37,8 +37,8 @@ func (c clock) format(d time.Duration) string {
 
 // isExpired reports whether a deadline, given as a timestamp, has passed. A malformed deadline, or
 // one in another process's clock, counts as expired because its age is unknown.
-func (c clock) isExpired(limit string) bool {
-	processID, at, ok := parseTimestamp(limit)
+func (c clock) isExpired(deadline string) bool {
+	processID, at, ok := parseTimestamp(deadline)
 	return !ok || processID != c.processID || time.Since(c.startedAt) > at
 }
 
@@ -56,19 +56,19 @@ type remoteClocks struct {
 	base time.Time
 
 	mu       sync.Mutex // guards the following field
-	readings map[string]reading
+	readings map[string]clockReading
 }
 
-// reading is a lower bound on a peer's clock: at the local time remoteClocks.base + d, the peer's
+// clockReading is a lower bound on a peer's clock: at the local time remoteClocks.base + d, the peer's
 // clock shows at least offset + d.
-type reading struct {
+type clockReading struct {
 	processID string
 	offset    time.Duration
 	takenAt   time.Time
 }
 
 func newRemoteClocks() *remoteClocks {
-	return &remoteClocks{base: time.Now(), readings: map[string]reading{}}
+	return &remoteClocks{base: time.Now(), readings: map[string]clockReading{}}
 }
 
 // observe records the timestamp in a response that has just arrived from addr.
@@ -78,7 +78,7 @@ func (c *remoteClocks) observe(addr, text string) {
 		return
 	}
 	now := time.Now()
-	r := reading{processID: processID, offset: at - now.Sub(c.base), takenAt: now}
+	r := clockReading{processID: processID, offset: at - now.Sub(c.base), takenAt: now}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if old := c.readings[addr]; old.processID != processID || r.offset >= old.offset || now.Sub(old.takenAt) > readingTTL {

@@ -15,9 +15,9 @@ type callResult struct {
 
 // clientConn is a dialed connection that multiplexes concurrent calls.
 type clientConn struct {
-	sc       *secureConn
-	out      *frameWriter
-	maxFrame int
+	conn          *secureConn
+	writer        *frameWriter
+	maxFrameBytes int
 
 	mu             sync.Mutex // guards the following fields
 	lastID         uint64
@@ -27,16 +27,16 @@ type clientConn struct {
 }
 
 func newClientConn(sc *secureConn, limit int) *clientConn {
-	return &clientConn{sc: sc, out: newFrameWriter(sc), maxFrame: limit, pending: map[uint64]chan callResult{}}
+	return &clientConn{conn: sc, writer: newFrameWriter(sc), maxFrameBytes: limit, pending: map[uint64]chan callResult{}}
 }
 
 // run dispatches responses to their callers until the connection closes.
 func (c *clientConn) run() {
 	var wg sync.WaitGroup
-	wg.Go(c.out.run)
-	r := bufio.NewReaderSize(c.sc, 64<<10)
+	wg.Go(c.writer.run)
+	r := bufio.NewReaderSize(c.conn, 64<<10)
 	for {
-		f, err := readFrame(r, c.maxFrame)
+		f, err := readFrame(r, c.maxFrameBytes)
 		if err != nil {
 			c.close(wrap(ErrInterrupted, err))
 			break
@@ -67,8 +67,8 @@ func (c *clientConn) close(err error) {
 	pending := c.pending
 	c.pending = map[uint64]chan callResult{}
 	c.mu.Unlock()
-	c.out.close()
-	_ = c.sc.Close()
+	c.writer.close()
+	_ = c.conn.Close()
 	for _, ch := range pending {
 		ch <- callResult{err: err}
 	}
@@ -82,12 +82,12 @@ func (c *clientConn) isDead() bool {
 
 // call sends a request and waits for the response. sent is false only if the request certainly did
 // not leave this node.
-func (c *clientConn) call(ctx context.Context, kind, parent string, body []byte) (out []byte, sent bool, err error) {
+func (c *clientConn) call(ctx context.Context, kind, traceParent string, body []byte) (out []byte, sent bool, err error) {
 	ch := make(chan callResult, 1)
 	began := time.Now()
 	// The read loop may not have noticed yet that the peer has closed the connection. Reject new
 	// calls, but leave closing to the read loop, which may still have responses to deliver.
-	if isPeerClosed(c.sc.NetConn()) {
+	if isPeerClosed(c.conn.NetConn()) {
 		c.mu.Lock()
 		c.err = cmp.Or(c.err, error(ErrInterrupted))
 		c.mu.Unlock()
@@ -104,10 +104,10 @@ func (c *clientConn) call(ctx context.Context, kind, parent string, body []byte)
 
 	deadline, _ := ctx.Deadline() // Node.call always sets a deadline.
 	frames := encodeRequest(id, time.Until(deadline), kind, body)
-	if parent != "" {
-		frames = append(encodeFrame(frameTrace, id, []byte(parent)), frames...)
+	if traceParent != "" {
+		frames = append(encodeFrame(frameTrace, id, []byte(traceParent)), frames...)
 	}
-	if !c.out.send(ctx, frames) {
+	if !c.writer.send(ctx, frames) {
 		c.forget(id)
 		if ctx.Err() != nil {
 			return nil, false, &Error{Code: Unreachable, Msg: "connection to peer is congested", Err: ctx.Err()}
@@ -142,7 +142,7 @@ func (c *clientConn) abandon(id uint64, began time.Time) {
 		return
 	}
 	select {
-	case c.out.queue <- encodeFrame(frameCancel, id, nil):
+	case c.writer.queue <- encodeFrame(frameCancel, id, nil):
 	default: // The queue is full; the peer cancels the call at its deadline.
 	}
 }

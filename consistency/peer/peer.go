@@ -106,10 +106,10 @@ type Node struct {
 	routes    routeTable
 	mayRelay  func(addr string) bool // nil if this node does not relay
 
-	ctx           context.Context // canceled by Close
-	cancel        context.CancelFunc
-	handshakes    chan struct{}
-	inFlightBytes atomic.Int64 // total size of the requests in progress
+	ctx            context.Context // canceled by Close
+	cancel         context.CancelFunc
+	handshakeSlots chan struct{}
+	inFlightBytes  atomic.Int64 // total size of the requests in progress
 
 	mu       sync.Mutex // guards the following fields
 	listener net.Listener
@@ -135,8 +135,8 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{
 		opt: o, handlers: map[string]Handler{}, streams: map[string]*Stream{},
-		handshakes: make(chan struct{}, maxHandshakes),
-		pool:       map[string]*peerConns{}, conns: map[net.Conn]struct{}{}, clock: newClock(),
+		handshakeSlots: make(chan struct{}, maxHandshakes),
+		pool:           map[string]*peerConns{}, conns: map[net.Conn]struct{}{}, clock: newClock(),
 		routes: routeTable{via: map[string]string{}, tunnels: map[string]map[*tunnel]struct{}{}},
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())

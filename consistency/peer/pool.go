@@ -34,12 +34,12 @@ func newPeerConns() *peerConns {
 	return s
 }
 
-func (s *peerConns) close(err error) {
-	for i := range s.lanes {
-		s.lanes[i].mu.Lock()
-		c := s.lanes[i].c
-		s.lanes[i].c = nil
-		s.lanes[i].mu.Unlock()
+func (p *peerConns) close(err error) {
+	for i := range p.lanes {
+		p.lanes[i].mu.Lock()
+		c := p.lanes[i].c
+		p.lanes[i].c = nil
+		p.lanes[i].mu.Unlock()
 		if c != nil {
 			c.close(err)
 		}
@@ -66,13 +66,13 @@ func (n *Node) Call(ctx context.Context, addr, kind string, body []byte) ([]byte
 	if n.opt.Tracer == nil {
 		return n.call(ctx, addr, kind, "", body)
 	}
-	parent, end := n.opt.Tracer.Send(ctx, kind, addr)
-	out, err := n.call(ctx, addr, kind, parent, body)
+	traceParent, end := n.opt.Tracer.Send(ctx, kind, addr)
+	out, err := n.call(ctx, addr, kind, traceParent, body)
 	end(err)
 	return out, err
 }
 
-func (n *Node) call(ctx context.Context, addr, kind, parent string, body []byte) ([]byte, error) {
+func (n *Node) call(ctx context.Context, addr, kind, traceParent string, body []byte) ([]byte, error) {
 	if lengthBytes+frameHeaderBytes+maxKindBytes+len(body) > n.opt.MaxFrame {
 		return nil, Errorf(TooLarge, "request is too large (%d bytes)", len(body))
 	}
@@ -90,7 +90,7 @@ func (n *Node) call(ctx context.Context, addr, kind, parent string, body []byte)
 		if err != nil {
 			return nil, err
 		}
-		out, sent, err := c.call(ctx, kind, parent, body)
+		out, sent, err := c.call(ctx, kind, traceParent, body)
 		if err != nil && !sent && !fresh && ctx.Err() == nil {
 			continue // The pooled connection was dead, but the peer may have restarted.
 		}
@@ -166,21 +166,21 @@ func (n *Node) dial(ctx context.Context, addr, purpose string) (*secureConn, err
 
 // dialVia opens an authenticated connection through the relay at relayAddr, or directly if
 // relayAddr is empty.
-func (n *Node) dialVia(ctx context.Context, addr, via, purpose string) (*secureConn, error) {
+func (n *Node) dialVia(ctx context.Context, addr, relayAddr, purpose string) (*secureConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	stop := context.AfterFunc(n.ctx, cancel) //nolint:contextcheck // canceled by either the caller or the node
 	defer stop()
 	var nc net.Conn
 	var err error
-	if via == "" {
+	if relayAddr == "" {
 		if nc, err = n.opt.Transport.Dial(ctx, addr); err != nil {
 			return nil, wrap(ErrUnreachable, err)
 		}
-	} else if nc, err = n.openTunnel(ctx, addr, via); err != nil {
+	} else if nc, err = n.openTunnel(ctx, addr, relayAddr); err != nil {
 		// Do not wrap the cause: a connection refused by the relay must not look like one refused
 		// by addr.
-		return nil, Errorf(Unreachable, "relay %s is unreachable: %v", via, err)
+		return nil, Errorf(Unreachable, "relay %s is unreachable: %v", relayAddr, err)
 	}
 	if d, ok := ctx.Deadline(); ok {
 		_ = nc.SetDeadline(d)

@@ -72,15 +72,15 @@ func (n *Node) Reroute(ctx context.Context, addr string, relays []string, timeou
 
 // setRoute changes the route to addr; an empty relayAddr means a direct connection. The old route's
 // connections are closed after DefaultTimeout, so that pending calls can finish.
-func (n *Node) setRoute(addr, via string) {
+func (n *Node) setRoute(addr, relayAddr string) {
 	r := &n.routes
 	r.mu.Lock()
-	if r.via[addr] == via {
+	if r.via[addr] == relayAddr {
 		r.mu.Unlock()
 		return
 	}
-	if delete(r.via, addr); via != "" {
-		r.via[addr] = via
+	if delete(r.via, addr); relayAddr != "" {
+		r.via[addr] = relayAddr
 	}
 	old := r.tunnels[addr]
 	delete(r.tunnels, addr)
@@ -111,8 +111,8 @@ func (n *Node) setRoute(addr, via string) {
 }
 
 // openTunnel returns a connection to addr through the relay at relayAddr.
-func (n *Node) openTunnel(ctx context.Context, addr, via string) (net.Conn, error) {
-	sc, err := n.dialVia(ctx, via, "", streamRelay)
+func (n *Node) openTunnel(ctx context.Context, addr, relayAddr string) (net.Conn, error) {
+	sc, err := n.dialVia(ctx, relayAddr, "", streamRelay)
 	if err != nil {
 		return nil, err
 	}

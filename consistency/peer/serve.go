@@ -31,13 +31,13 @@ func (n *Node) acceptLoop(l net.Listener) error {
 			return err
 		}
 		select {
-		case n.handshakes <- struct{}{}:
+		case n.handshakeSlots <- struct{}{}:
 		default: // Too many handshakes are in progress.
 			_ = nc.Close()
 			continue
 		}
 		if !n.track(nc) || !n.spawn(func() { n.serveConn(nc) }) {
-			<-n.handshakes
+			<-n.handshakeSlots
 			n.untrack(nc)
 			_ = nc.Close()
 		}
@@ -51,7 +51,7 @@ func (n *Node) serveConn(nc net.Conn) {
 	_ = nc.SetDeadline(time.Now().Add(handshakeTimeout))
 	sc, err := serverHandshake(ctx, nc, n.opt.Credentials, n.opt.Self, n.checkPurpose)
 	cancel()
-	<-n.handshakes
+	<-n.handshakeSlots
 	if err != nil {
 		n.untrack(nc)
 		_ = nc.Close()
@@ -80,9 +80,9 @@ func (n *Node) checkPurpose(purpose string) *Error {
 
 // serverConn is an accepted connection that carries calls.
 type serverConn struct {
-	n   *Node
-	ctx context.Context
-	out *frameWriter
+	n      *Node
+	ctx    context.Context
+	writer *frameWriter
 
 	mu       sync.Mutex // guards the following field
 	inFlight map[uint64]context.CancelFunc
@@ -90,11 +90,11 @@ type serverConn struct {
 
 func (n *Node) serveCalls(sc *secureConn) {
 	ctx, cancel := context.WithCancel(context.WithValue(n.ctx, identKey{}, sc.remote))
-	s := &serverConn{n: n, ctx: ctx, out: newFrameWriter(sc), inFlight: map[uint64]context.CancelFunc{}}
+	s := &serverConn{n: n, ctx: ctx, writer: newFrameWriter(sc), inFlight: map[uint64]context.CancelFunc{}}
 	var wg sync.WaitGroup
-	wg.Go(s.out.run)
+	wg.Go(s.writer.run)
 	r := bufio.NewReaderSize(sc, 64<<10)
-	parent := ""
+	traceParent := ""
 	for {
 		f, err := readFrame(r, n.opt.MaxFrame)
 		if err != nil {
@@ -102,17 +102,17 @@ func (n *Node) serveCalls(sc *secureConn) {
 		}
 		switch f.typ {
 		case frameTrace:
-			parent = string(f.payload)
+			traceParent = string(f.payload)
 		case frameRequest:
-			s.startRequest(f, parent, &wg)
-			parent = ""
+			s.startRequest(f, traceParent, &wg)
+			traceParent = ""
 		case frameCancel:
 			s.cancel(f.id)
 		default: // Ignore unknown frame types, which a newer peer may send.
 		}
 	}
 	cancel()
-	s.out.close()
+	s.writer.close()
 	_ = sc.Close()
 	wg.Wait()
 }
@@ -128,15 +128,15 @@ func (s *serverConn) cancel(id uint64) {
 
 // startRequest runs a request's handler in a new goroutine. Under overload, it rejects the request
 // instead of waiting, because the read loop must keep receiving cancellations.
-func (s *serverConn) startRequest(f frame, parent string, wg *sync.WaitGroup) {
+func (s *serverConn) startRequest(f frame, traceParent string, wg *sync.WaitGroup) {
 	timeout, kind, body, err := decodeRequest(f.payload)
 	if err != nil {
-		s.out.send(s.ctx, encodeFrame(frameError, f.id, encodeError(Errorf(BadRequest, "malformed request"))))
+		s.writer.send(s.ctx, encodeFrame(frameError, f.id, encodeError(Errorf(BadRequest, "malformed request"))))
 		return
 	}
 	h := s.n.handlers[kind]
 	if h == nil {
-		s.out.send(s.ctx, encodeFrame(frameError, f.id, encodeError(Errorf(NoHandler, "peer does not support call %q", kind))))
+		s.writer.send(s.ctx, encodeFrame(frameError, f.id, encodeError(Errorf(NoHandler, "peer does not support call %q", kind))))
 		return
 	}
 	size := int64(len(f.payload))
@@ -150,17 +150,17 @@ func (s *serverConn) startRequest(f frame, parent string, wg *sync.WaitGroup) {
 	if busy {
 		cancel()
 		s.n.inFlightBytes.Add(-size)
-		s.out.send(s.ctx, encodeFrame(frameError, f.id, encodeError(ErrBusy)))
+		s.writer.send(s.ctx, encodeFrame(frameError, f.id, encodeError(ErrBusy)))
 		return
 	}
 	wg.Go(func() {
 		defer cancel()
-		out := s.runHandler(ctx, f.id, s.n.withSpan(kind, parent, h), body)
+		out := s.runHandler(ctx, f.id, s.n.withSpan(kind, traceParent, h), body)
 		s.n.inFlightBytes.Add(-size)
 		s.mu.Lock()
 		delete(s.inFlight, f.id)
 		s.mu.Unlock()
-		s.out.send(s.ctx, out) //nolint:contextcheck // the response is sent even if the request's context is done
+		s.writer.send(s.ctx, out) //nolint:contextcheck // the response is sent even if the request's context is done
 	})
 }
 

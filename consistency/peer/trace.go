@@ -16,20 +16,20 @@ type Tracer interface {
 
 // OnBehalf adds ctx to the trace of requestCtx. A background loop uses it for the calls that it
 // makes on a request's behalf.
-func (n *Node) OnBehalf(ctx, request context.Context) context.Context {
+func (n *Node) OnBehalf(ctx, requestCtx context.Context) context.Context {
 	if n.opt.Tracer == nil {
 		return ctx
 	}
-	return n.opt.Tracer.Join(ctx, request)
+	return n.opt.Tracer.Join(ctx, requestCtx)
 }
 
 // withSpan wraps h in a server span if tracing is enabled on both nodes.
-func (n *Node) withSpan(kind, parent string, h Handler) Handler {
-	if n.opt.Tracer == nil || parent == "" {
+func (n *Node) withSpan(kind, traceParent string, h Handler) Handler {
+	if n.opt.Tracer == nil || traceParent == "" {
 		return h
 	}
 	return func(ctx context.Context, body []byte) ([]byte, error) {
-		ctx, end := n.opt.Tracer.Receive(ctx, kind, parent)
+		ctx, end := n.opt.Tracer.Receive(ctx, kind, traceParent)
 		out, err := h(ctx, body)
 		end(err)
 		return out, err

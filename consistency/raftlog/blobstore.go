@@ -45,16 +45,16 @@ func openBlobStore(o Options, logs raft.LogStore) (blobStore, error) {
 	})
 }
 
-func (f blobStore) path(l *raft.Log) string {
-	return filepath.Join(f.dir, fmt.Sprintf("%d-%d", l.Index, l.Term))
+func (b blobStore) path(l *raft.Log) string {
+	return filepath.Join(b.dir, fmt.Sprintf("%d-%d", l.Index, l.Term))
 }
 
-func (f blobStore) each(fn func(index, term uint64, path string) error) error {
-	found, err := os.ReadDir(f.dir)
+func (b blobStore) each(fn func(index, term uint64, path string) error) error {
+	found, err := os.ReadDir(b.dir)
 	for _, x := range found {
 		var index, term uint64
 		if _, e := fmt.Sscanf(x.Name(), "%d-%d", &index, &term); e == nil {
-			err = errors.Join(err, fn(index, term, filepath.Join(f.dir, x.Name())))
+			err = errors.Join(err, fn(index, term, filepath.Join(b.dir, x.Name())))
 		}
 	}
 	return err
@@ -62,7 +62,7 @@ func (f blobStore) each(fn func(index, term uint64, path string) error) error {
 
 // store writes the data of large commands to files, and returns logs with stubs in their place. It
 // does not modify logs.
-func (f blobStore) store(logs []*raft.Log) ([]*raft.Log, error) {
+func (b blobStore) store(logs []*raft.Log) ([]*raft.Log, error) {
 	out, wrote := logs, false
 	for i, l := range logs {
 		if l.Type != raft.LogCommand || len(l.Data) <= maxInlineBytes {
@@ -71,26 +71,26 @@ func (f blobStore) store(logs []*raft.Log) ([]*raft.Log, error) {
 		if !wrote {
 			out, wrote = append([]*raft.Log(nil), logs...), true
 		}
-		if err := f.write(f.path(l), l.Data); err != nil {
+		if err := b.write(b.path(l), l.Data); err != nil {
 			return nil, fmt.Errorf("log entry %d: %w", l.Index, err)
 		}
 		stub := *l
 		stub.Data = binary.AppendUvarint([]byte{formatLarge}, uint64(len(l.Data)))
 		out[i] = &stub
 	}
-	if !wrote || f.noSync {
+	if !wrote || b.noSync {
 		return out, nil
 	}
-	return out, syncDir(f.dir)
+	return out, syncDir(b.dir)
 }
 
-func (f blobStore) write(path string, data []byte) error {
+func (b blobStore) write(path string, data []byte) error {
 	w, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path is inside the log directory
 	if err != nil {
 		return err
 	}
 	_, err = w.Write(data)
-	if err == nil && !f.noSync {
+	if err == nil && !b.noSync {
 		err = w.Sync()
 	}
 	if err = errors.Join(err, w.Close()); err != nil {
@@ -120,12 +120,12 @@ func sizeOfStub(l *raft.Log) (size int, ok bool) {
 }
 
 // load replaces a stub in l with the data from its file.
-func (f blobStore) load(l *raft.Log) error {
+func (b blobStore) load(l *raft.Log) error {
 	size, ok := sizeOfStub(l)
 	if !ok {
 		return nil
 	}
-	r, err := os.Open(f.path(l))
+	r, err := os.Open(b.path(l))
 	if errors.Is(err, fs.ErrNotExist) { // The entry was deleted after the stub was read.
 		return raft.ErrLogNotFound
 	}
@@ -139,8 +139,8 @@ func (f blobStore) load(l *raft.Log) error {
 
 // remove deletes the files of the entries in [first, last]. It ignores errors, because
 // openBlobStore removes leftovers at the next startup.
-func (f blobStore) remove(first, last uint64) {
-	_ = f.each(func(index, _ uint64, path string) error {
+func (b blobStore) remove(first, last uint64) {
+	_ = b.each(func(index, _ uint64, path string) error {
 		if index < first || index > last {
 			return nil
 		}

@@ -106,21 +106,21 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 	if n.opt.Joining || n.opt.Learner {
 		return n.checkCanJoin(nil)
 	}
-	var since time.Time // when a quorum began responding; zero without a quorum
+	var quorumSince time.Time // when a quorum began responding; zero without a quorum
 	for {
 		responses := n.pollMembers(ctx, bootstrapRequest{})
 		if i := slices.IndexFunc(responses, func(a bootstrapResponse) bool { return a.HasState }); i >= 0 {
 			return n.checkCanJoin(&responses[i])
 		}
-		size := len(n.opt.Members.View().Members)
+		memberCount := len(n.opt.Members.View().Members)
 		switch {
-		case len(responses) <= size/2:
-			since = time.Time{}
-		case since.IsZero():
-			since = time.Now()
+		case len(responses) <= memberCount/2:
+			quorumSince = time.Time{}
+		case quorumSince.IsZero():
+			quorumSince = time.Now()
 		}
-		if len(responses) == size || !since.IsZero() && time.Since(since) >= bootstrapGracePeriod {
-			if done, err := n.tryBootstrap(ctx, s, responses, size); done || err != nil {
+		if len(responses) == memberCount || !quorumSince.IsZero() && time.Since(quorumSince) >= bootstrapGracePeriod {
+			if done, err := n.tryBootstrap(ctx, s, responses, memberCount); done || err != nil {
 				return err
 			}
 		}
@@ -144,7 +144,7 @@ func (n *Node) checkCanJoin(member *bootstrapResponse) error {
 }
 
 // tryBootstrap bootstraps the cluster if this node is the candidate, and reports whether it did.
-func (n *Node) tryBootstrap(ctx context.Context, s *store, responses []bootstrapResponse, size int) (bool, error) {
+func (n *Node) tryBootstrap(ctx context.Context, s *store, responses []bootstrapResponse, memberCount int) (bool, error) {
 	first, err := chooseCandidate(responses)
 	switch {
 	case err != nil && n.opt.OwnData:
@@ -153,7 +153,7 @@ func (n *Node) tryBootstrap(ctx context.Context, s *store, responses []bootstrap
 	case err != nil || first != n.ID():
 		return false, nil //nolint:nilerr // only the nodes that have data report the conflict
 	default:
-		return n.bootstrap(ctx, s, size)
+		return n.bootstrap(ctx, s, memberCount)
 	}
 }
 
@@ -223,15 +223,15 @@ func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) []bootstrapR
 
 // bootstrap writes the initial Raft configuration if a quorum of the members grants this node the
 // right to do so. The granting nodes become the voters. memberCount is the size of the member list.
-func (n *Node) bootstrap(ctx context.Context, s *store, size int) (bool, error) {
+func (n *Node) bootstrap(ctx context.Context, s *store, memberCount int) (bool, error) {
 	servers := n.collectGrants(ctx)
-	if len(servers) > size/2 && n.opt.Seed != nil && !n.opt.OwnData {
+	if len(servers) > memberCount/2 && n.opt.Seed != nil && !n.opt.OwnData {
 		if err := n.opt.Seed(ctx); err != nil {
 			return false, err
 		}
 		servers = n.collectGrants(ctx) // The grants may have expired during seeding.
 	}
-	if len(servers) <= size/2 || ctx.Err() != nil {
+	if len(servers) <= memberCount/2 || ctx.Err() != nil {
 		return false, nil //nolint:nilerr // a shutdown is not a failure
 	}
 	n.opt.Logger.Info("bootstrapping new cluster", "voters", len(servers), "brings_data", n.opt.OwnData)
@@ -260,10 +260,10 @@ func (n *Node) writeInitialState(s *store, c raft.Configuration) error {
 	if err := createMarker(mark); err != nil {
 		return fmt.Errorf("failed to write the initial Raft configuration: %w", err)
 	}
-	if err := raft.BootstrapCluster(conf, s.logs, s.bolt, s.snaps, n.trans, c); err != nil {
+	if err := raft.BootstrapCluster(conf, s.logs, s.bolt, s.snaps, n.transport, c); err != nil {
 		return fmt.Errorf("failed to write the initial Raft configuration: %w", err)
 	}
-	if err := raft.RecoverCluster(conf, fsm{n}, s.logs, s.bolt, s.snaps, n.trans, c); err != nil {
+	if err := raft.RecoverCluster(conf, fsm{n}, s.logs, s.bolt, s.snaps, n.transport, c); err != nil {
 		return fmt.Errorf("failed to create the initial Raft snapshot: %w", err)
 	}
 	return os.Remove(mark)

@@ -80,13 +80,13 @@ func (n *Node) sendCommitIndex(s raft.Server) bool {
 		return true // There is nothing to send.
 	}
 	addr := raft.ServerAddress(n.selfPeerAddr())
-	me := n.trans.EncodePeer(raft.ServerID(n.ID()), addr)
+	me := n.transport.EncodePeer(raft.ServerID(n.ID()), addr)
 	req := &raft.AppendEntriesRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.ID()), Addr: me},
 		Term:      term, PrevLogEntry: index, PrevLogTerm: term, LeaderCommitIndex: index,
 	}
 	var resp raft.AppendEntriesResponse
-	if err := n.trans.NetworkTransport.AppendEntries(s.ID, s.Address, req, &resp); err != nil {
+	if err := n.transport.NetworkTransport.AppendEntries(s.ID, s.Address, req, &resp); err != nil {
 		return true // The library sends the commit index later.
 	}
 	return resp.Success

@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// snapshotBytes is the log growth that triggers a snapshot. It bounds the replay at startup and
+	// snapshotThresholdBytes is the log growth that triggers a snapshot. It bounds the replay at startup and
 	// the data that is on disk twice. If the last snapshot is larger, its size is the threshold
 	// instead, so that snapshots write no more than the commands do.
-	snapshotBytes = 64 << 20
-	// trailingBytes limits the entries that are retained before a snapshot for lagging followers.
-	trailingBytes = 32 << 20
+	snapshotThresholdBytes = 64 << 20
+	// maxTrailingBytes limits the entries that are retained before a snapshot for lagging followers.
+	maxTrailingBytes = 32 << 20
 
 	compactInterval = time.Second
 )
@@ -50,15 +50,15 @@ func (n *Node) runCompaction(ctx context.Context) {
 }
 
 func (n *Node) compactOnce() error {
-	keep := n.logs.trailingCount(n.raft.LastIndex(), n.opt.raftConfig().TrailingLogs, trailingBytes)
+	keep := n.logs.trailingCount(n.raft.LastIndex(), n.opt.raftConfig().TrailingLogs, maxTrailingBytes)
 	if err := n.updateConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = keep }); err != nil {
 		return err
 	}
-	if !n.logs.hasBytes(snapshotBytes) {
+	if !n.logs.hasBytes(snapshotThresholdBytes) {
 		return nil
 	}
 	index, size, err := n.latestSnapshot()
-	if err != nil || int64(n.logs.bytesAfter(index)) < max(snapshotBytes, size) {
+	if err != nil || int64(n.logs.bytesAfter(index)) < max(snapshotThresholdBytes, size) {
 		return err
 	}
 	if err := n.submit(func() raft.Future { return n.raft.Snapshot() }); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {

@@ -18,14 +18,14 @@ const (
 
 var errMalformedEntry = errors.New("malformed Raft log entry")
 
-// item is one command within a log entry.
-type item struct {
+// entryItem is one command within a log entry.
+type entryItem struct {
 	kind Kind
 	data []byte
 }
 
 // encodeEntry packs commands into one log entry.
-func encodeEntry(items []item) []byte {
+func encodeEntry(items []entryItem) []byte {
 	if len(items) == 1 {
 		b := make([]byte, 0, 2+len(items[0].data))
 		b = append(b, formatSingle, byte(items[0].kind))
@@ -45,7 +45,7 @@ func encodeEntry(items []item) []byte {
 }
 
 // decodeEntry is the inverse of encodeEntry. The items' data aliases b.
-func decodeEntry(b []byte) ([]item, error) {
+func decodeEntry(b []byte) ([]entryItem, error) {
 	if len(b) == 0 {
 		return nil, errMalformedEntry
 	}
@@ -54,7 +54,7 @@ func decodeEntry(b []byte) ([]item, error) {
 		if len(b) < 2 {
 			return nil, errMalformedEntry
 		}
-		return []item{{Kind(b[1]), b[2:]}}, nil
+		return []entryItem{{Kind(b[1]), b[2:]}}, nil
 	case formatPacked:
 		return decodePacked(b[1:])
 	default:
@@ -62,15 +62,15 @@ func decodeEntry(b []byte) ([]item, error) {
 	}
 }
 
-func decodePacked(b []byte) ([]item, error) {
-	var out []item
+func decodePacked(b []byte) ([]entryItem, error) {
+	var out []entryItem
 	for len(b) > 0 {
 		k := Kind(b[0])
 		data, rest, err := cutLengthPrefixed(b[1:])
 		if err != nil {
 			return nil, err
 		}
-		out, b = append(out, item{k, data}), rest
+		out, b = append(out, entryItem{k, data}), rest
 	}
 	if len(out) == 0 {
 		return nil, errMalformedEntry

@@ -12,12 +12,12 @@ import (
 func TestEntryRoundTrip(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
-		items  []item
+		items  []entryItem
 		format byte
 	}{
-		{"one", []item{{KindDB, []byte("data")}}, formatSingle},
-		{"one without data", []item{{KindDB, nil}}, formatSingle},
-		{"many", []item{{KindDB, []byte("a")}, {0x81, nil}, {KindDB, bytes.Repeat([]byte("b"), 300)}}, formatPacked},
+		{"one", []entryItem{{KindDB, []byte("data")}}, formatSingle},
+		{"one without data", []entryItem{{KindDB, nil}}, formatSingle},
+		{"many", []entryItem{{KindDB, []byte("a")}, {0x81, nil}, {KindDB, bytes.Repeat([]byte("b"), 300)}}, formatPacked},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := encodeEntry(tt.items)
@@ -33,10 +33,10 @@ func TestEntryRoundTrip(t *testing.T) {
 		})
 	}
 	// The on-disk format must never change.
-	if b := encodeEntry([]item{{1, []byte("x")}}); !bytes.Equal(b, []byte("\x01\x01x")) {
+	if b := encodeEntry([]entryItem{{1, []byte("x")}}); !bytes.Equal(b, []byte("\x01\x01x")) {
 		t.Errorf("%q", b)
 	}
-	if b := encodeEntry([]item{{1, []byte("x")}, {2, []byte("yz")}}); !bytes.Equal(b, []byte("\x02\x01\x01x\x02\x02yz")) {
+	if b := encodeEntry([]entryItem{{1, []byte("x")}, {2, []byte("yz")}}); !bytes.Equal(b, []byte("\x02\x01\x01x\x02\x02yz")) {
 		t.Errorf("%q", b)
 	}
 	for _, bad := range []string{"", "\x01", "\x02", "\x03\x01x", "\x02\x01\x05x", "\x02\x01"} {
@@ -90,8 +90,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 }
 
 func FuzzEntry(f *testing.F) {
-	f.Add(encodeEntry([]item{{1, []byte("a")}}))
-	f.Add(encodeEntry([]item{{1, []byte("a")}, {2, nil}}))
+	f.Add(encodeEntry([]entryItem{{1, []byte("a")}}))
+	f.Add(encodeEntry([]entryItem{{1, []byte("a")}, {2, nil}}))
 	f.Add(encodeResults(7, []Answer{{1, []byte("x")}, {}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if items, err := decodeEntry(b); err == nil {

@@ -87,7 +87,7 @@ func (n *Node) handlePropose(ctx context.Context, entry []byte) ([]byte, error) 
 	case errors.Is(r.err, ErrNoLeader):
 		return nil, peer.Errorf(codeNotLeader, "%v", r.err)
 	case r.err != nil:
-		return nil, peer.Errorf(codeUnknown, "%v", r.err)
+		return nil, peer.Errorf(codeOutcomeUnknown, "%v", r.err)
 	}
 	return encodeResults(r.index, r.results), nil
 }

@@ -284,10 +284,10 @@ func (n *Node) advanceApplied(index uint64, byKind map[Kind]uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	maps.Copy(n.appliedByKind, byKind)
-	if index <= n.applied {
+	if index <= n.appliedIndex {
 		return
 	}
-	n.applied = index
+	n.appliedIndex = index
 	for w := range n.waiters {
 		if w.index <= index {
 			close(w.done)
@@ -300,13 +300,13 @@ func (n *Node) advanceApplied(index uint64, byKind map[Kind]uint64) {
 func (n *Node) Applied() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.applied
+	return n.appliedIndex
 }
 
 // waitApplied blocks until this node has applied index.
 func (n *Node) waitApplied(ctx context.Context, index uint64) error {
 	n.mu.Lock()
-	if n.applied >= index {
+	if n.appliedIndex >= index {
 		n.mu.Unlock()
 		return nil
 	}

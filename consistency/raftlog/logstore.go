@@ -54,123 +54,123 @@ func newLazyLogStore(disk raft.LogStore, blobs blobStore, file string) *lazyLogS
 }
 
 // StoreLog implements raft.LogStore.
-func (e *lazyLogStore) StoreLog(l *raft.Log) error { return e.StoreLogs([]*raft.Log{l}) }
+func (s *lazyLogStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
 // StoreLogs implements raft.LogStore.
-func (e *lazyLogStore) StoreLogs(logs []*raft.Log) (err error) {
-	defer func() { e.appendErr.Store(new(err)) }()
-	stored, err := e.blobs.store(logs)
+func (s *lazyLogStore) StoreLogs(logs []*raft.Log) (err error) {
+	defer func() { s.appendErr.Store(new(err)) }()
+	stored, err := s.blobs.store(logs)
 	if err != nil {
 		return err
 	}
-	if err := e.LogStore.StoreLogs(stored); err != nil {
+	if err := s.LogStore.StoreLogs(stored); err != nil {
 		return err
 	}
-	defer e.accountIO(sizeOf(stored))
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	defer s.accountIO(sizeOf(stored))
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, l := range logs {
 		if l.Type != raft.LogCommand {
 			continue
 		}
 		full := *l
-		e.forget(l.Index)
-		e.commands[l.Index] = entryInfo{term: l.Term, size: len(l.Data), cached: &full}
-		e.totalBytes += len(l.Data)
-		if e.cachedBytes == 0 {
-			e.oldestCached = l.Index
+		s.forget(l.Index)
+		s.commands[l.Index] = entryInfo{term: l.Term, size: len(l.Data), cached: &full}
+		s.totalBytes += len(l.Data)
+		if s.cachedBytes == 0 {
+			s.oldestCached = l.Index
 		}
-		e.cachedBytes += len(l.Data)
-		e.trimCache(l.Index)
+		s.cachedBytes += len(l.Data)
+		s.trimCache(l.Index)
 	}
 	return nil
 }
 
 // trimCache evicts the oldest cached entries below lastIndex until the cache fits maxCachedBytes.
 // The caller must hold s.mu.
-func (e *lazyLogStore) trimCache(last uint64) {
-	for ; e.cachedBytes > maxCachedBytes && e.oldestCached < last; e.oldestCached++ {
-		if k := e.commands[e.oldestCached]; k.cached != nil {
-			e.cachedBytes -= k.size
+func (s *lazyLogStore) trimCache(lastIndex uint64) {
+	for ; s.cachedBytes > maxCachedBytes && s.oldestCached < lastIndex; s.oldestCached++ {
+		if k := s.commands[s.oldestCached]; k.cached != nil {
+			s.cachedBytes -= k.size
 			k.cached = nil
-			e.commands[e.oldestCached] = k
+			s.commands[s.oldestCached] = k
 		}
 	}
 }
 
 // DeleteRange implements raft.LogStore.
-func (e *lazyLogStore) DeleteRange(first, last uint64) error {
-	err := e.LogStore.DeleteRange(first, last)
+func (s *lazyLogStore) DeleteRange(first, last uint64) error {
+	err := s.LogStore.DeleteRange(first, last)
 	if err == nil {
-		e.blobs.remove(first, last)
+		s.blobs.remove(first, last)
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for i := range e.commands {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range s.commands {
 		if i >= first && i <= last {
-			e.forget(i)
+			s.forget(i)
 		}
 	}
 	return err
 }
 
 // forget drops an entry's metadata and cached data. The caller must hold s.mu.
-func (e *lazyLogStore) forget(index uint64) {
-	k := e.commands[index]
+func (s *lazyLogStore) forget(index uint64) {
+	k := s.commands[index]
 	if k.cached != nil {
-		e.cachedBytes -= k.size
+		s.cachedBytes -= k.size
 	}
-	e.totalBytes -= k.size
-	delete(e.commands, index)
+	s.totalBytes -= k.size
+	delete(s.commands, index)
 }
 
 // GetLog implements raft.LogStore. For a command, it sets only the index, term and type.
-func (e *lazyLogStore) GetLog(index uint64, l *raft.Log) error {
-	e.mu.Lock()
-	k, ok := e.commands[index]
-	e.mu.Unlock()
+func (s *lazyLogStore) GetLog(index uint64, l *raft.Log) error {
+	s.mu.Lock()
+	k, ok := s.commands[index]
+	s.mu.Unlock()
 	if ok {
 		*l = raft.Log{Index: index, Term: k.term, Type: raft.LogCommand}
 		return nil
 	}
-	if err := e.LogStore.GetLog(index, l); err != nil || l.Type != raft.LogCommand {
+	if err := s.LogStore.GetLog(index, l); err != nil || l.Type != raft.LogCommand {
 		return err
 	}
-	e.accountIO(len(l.Data))
+	s.accountIO(len(l.Data))
 	size, ok := sizeOfStub(l)
 	if !ok {
 		size = len(l.Data)
 	}
-	e.mu.Lock()
-	if _, ok := e.commands[index]; !ok {
-		e.commands[index] = entryInfo{term: l.Term, size: size}
-		e.totalBytes += size
+	s.mu.Lock()
+	if _, ok := s.commands[index]; !ok {
+		s.commands[index] = entryInfo{term: l.Term, size: size}
+		s.totalBytes += size
 	}
-	e.mu.Unlock()
+	s.mu.Unlock()
 	*l = raft.Log{Index: index, Term: l.Term, Type: raft.LogCommand}
 	return nil
 }
 
 // loadData returns l with its data. Commands are never empty, so empty data means that GetLog
 // omitted it.
-func (e *lazyLogStore) loadData(l *raft.Log) (*raft.Log, error) {
+func (s *lazyLogStore) loadData(l *raft.Log) (*raft.Log, error) {
 	if l.Type != raft.LogCommand || len(l.Data) > 0 {
 		return l, nil
 	}
-	e.mu.Lock()
-	full := e.commands[l.Index].cached
-	e.mu.Unlock()
+	s.mu.Lock()
+	full := s.commands[l.Index].cached
+	s.mu.Unlock()
 	if full == nil {
 		full = new(raft.Log)
-		err := e.LogStore.GetLog(l.Index, full)
+		err := s.LogStore.GetLog(l.Index, full)
 		if err == nil {
-			e.accountIO(len(full.Data))
-			err = e.blobs.load(full)
+			s.accountIO(len(full.Data))
+			err = s.blobs.load(full)
 		}
 		if err != nil {
-			e.mu.Lock() // GetLog may have cached the metadata just before the entry was deleted.
-			e.forget(l.Index)
-			e.mu.Unlock()
+			s.mu.Lock() // GetLog may have cached the metadata just before the entry was deleted.
+			s.forget(l.Index)
+			s.mu.Unlock()
 			return nil, err
 		}
 	}
@@ -182,13 +182,13 @@ func (e *lazyLogStore) loadData(l *raft.Log) (*raft.Log, error) {
 
 // loadBatch loads the longest prefix of logs that fits in limit bytes, but at least one entry. It
 // also returns the remaining entries.
-func (e *lazyLogStore) loadBatch(logs []*raft.Log, limit int) (full, rest []*raft.Log, err error) {
+func (s *lazyLogStore) loadBatch(logs []*raft.Log, limit int) (full, rest []*raft.Log, err error) {
 	size := 0
 	for i, l := range logs {
-		if size += e.size(l); i > 0 && size > limit {
+		if size += s.size(l); i > 0 && size > limit {
 			return full, logs[i:], nil
 		}
-		f, err := e.loadData(l)
+		f, err := s.loadData(l)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -197,42 +197,42 @@ func (e *lazyLogStore) loadBatch(logs []*raft.Log, limit int) (full, rest []*raf
 	return full, nil, nil
 }
 
-func (e *lazyLogStore) size(l *raft.Log) int {
+func (s *lazyLogStore) size(l *raft.Log) int {
 	if len(l.Data) > 0 {
 		return len(l.Data)
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.commands[l.Index].size
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.commands[l.Index].size
 }
 
 // accountIO counts bytes read from or written to the log file, and releases the file's mapped pages
 // after every maxResidentBytes.
-func (e *lazyLogStore) accountIO(bytes int) {
-	e.mu.Lock()
-	e.ioBytes += bytes
-	overLimit := e.ioBytes >= maxResidentBytes
+func (s *lazyLogStore) accountIO(bytes int) {
+	s.mu.Lock()
+	s.ioBytes += bytes
+	overLimit := s.ioBytes >= maxResidentBytes
 	if overLimit {
-		e.ioBytes = 0
+		s.ioBytes = 0
 	}
-	e.mu.Unlock()
+	s.mu.Unlock()
 	if overLimit {
-		releasePages(e.path)
+		releasePages(s.path)
 	}
 }
 
 // hasBytes reports whether the known commands total at least limit bytes.
-func (e *lazyLogStore) hasBytes(limit int) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.totalBytes >= limit
+func (s *lazyLogStore) hasBytes(limit int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.totalBytes >= limit
 }
 
 // bytesAfter returns the total size of the known commands after index.
-func (e *lazyLogStore) bytesAfter(index uint64) (bytes int) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for i, k := range e.commands {
+func (s *lazyLogStore) bytesAfter(index uint64) (bytes int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, k := range s.commands {
 		if i > index {
 			bytes += k.size
 		}
@@ -242,11 +242,11 @@ func (e *lazyLogStore) bytesAfter(index uint64) (bytes int) {
 
 // trailingCount returns how many entries, counting back from lastIndex, fit in maxBytes. The result
 // is between 1 and maxCount.
-func (e *lazyLogStore) trailingCount(last, maxCount uint64, limit int) uint64 {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for n := uint64(0); n < min(maxCount, last); n++ {
-		if limit -= e.commands[last-n].size; limit < 0 {
+func (s *lazyLogStore) trailingCount(lastIndex, maxCount uint64, maxBytes int) uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for n := uint64(0); n < min(maxCount, lastIndex); n++ {
+		if maxBytes -= s.commands[lastIndex-n].size; maxBytes < 0 {
 			return max(n, 1)
 		}
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	reconcileInterval = time.Second
-	changeTimeout     = 5 * time.Second // limits one Raft configuration change
+	reconcileInterval   = time.Second
+	configChangeTimeout = 5 * time.Second // limits one Raft configuration change
 	// LearnerKey is the key in cluster.Meta.Extra with which a node asks to remain a non-voter.
 	LearnerKey = "raft.learner"
 )
@@ -57,12 +57,12 @@ func (n *Node) reconcileOnce(ctx context.Context) error {
 		byID[s.ID], byAddr[s.Address] = s, s
 		if gone, reason := n.shouldRemove(v, s); gone {
 			n.opt.Logger.Info("removing node from Raft group", "id", string(s.ID), "addr", string(s.Address), "why", reason)
-			return n.raft.RemoveServer(s.ID, f.Index(), changeTimeout).Error()
+			return n.raft.RemoveServer(s.ID, f.Index(), configChangeTimeout).Error()
 		}
 	}
 	n.dismissAbandoned(v, byID)
 	for _, m := range v.Members {
-		change := n.planChange(ctx, v, m, byID, byAddr)
+		change := n.planConfigChange(ctx, v, m, byID, byAddr)
 		if change != nil {
 			return change(f.Index())
 		}
@@ -70,9 +70,9 @@ func (n *Node) reconcileOnce(ctx context.Context) error {
 	return nil
 }
 
-// planChange returns a function that makes the configuration change that m needs, given the current
+// planConfigChange returns a function that makes the configuration change that m needs, given the current
 // configuration's index. It returns nil if no change is needed, or if none is possible yet.
-func (n *Node) planChange(
+func (n *Node) planConfigChange(
 	ctx context.Context, v *cluster.View, m cluster.Member, byID map[raft.ServerID]raft.Server, byAddr map[raft.ServerAddress]raft.Server,
 ) func(index uint64) error {
 	id, addr := raft.ServerID(m.ID), raft.ServerAddress(m.PeerAddr())
@@ -81,7 +81,7 @@ func (n *Node) planChange(
 	vote := func(moved bool) func(uint64) error {
 		return func(index uint64) error {
 			n.opt.Logger.Info("adding node as Raft voter", "id", m.ID, "addr", string(addr), "moved", moved)
-			return n.raft.AddVoter(id, addr, index, changeTimeout).Error()
+			return n.raft.AddVoter(id, addr, index, configChangeTimeout).Error()
 		}
 	}
 	switch {
@@ -103,7 +103,7 @@ func (n *Node) planChange(
 	}
 	return func(index uint64) error {
 		n.opt.Logger.Info("adding node to Raft group as non-voter", "id", m.ID, "addr", string(addr))
-		return n.raft.AddNonvoter(id, addr, index, changeTimeout).Error()
+		return n.raft.AddNonvoter(id, addr, index, configChangeTimeout).Error()
 	}
 }
 
@@ -183,20 +183,20 @@ type adminRequest struct {
 }
 
 const (
-	adminTransfer = "transfer"
-	adminRemove   = "remove"
+	adminTransferLeadership = "transfer"
+	adminRemoveServer       = "remove"
 )
 
 // TransferLeadership transfers leadership to the server with the peer address addr. If addr is
 // empty, the most up-to-date server is chosen.
 func (n *Node) TransferLeadership(ctx context.Context, addr string) error {
-	return n.runOnLeader(ctx, adminRequest{Op: adminTransfer, Addr: addr})
+	return n.runOnLeader(ctx, adminRequest{Op: adminTransferLeadership, Addr: addr})
 }
 
 // RemoveServer removes the server with the peer address addr from the Raft group. The leader adds
 // it again if it is still a cluster member; see cluster.Membership.Remove.
 func (n *Node) RemoveServer(ctx context.Context, addr string) error {
-	return n.runOnLeader(ctx, adminRequest{Op: adminRemove, Addr: addr})
+	return n.runOnLeader(ctx, adminRequest{Op: adminRemoveServer, Addr: addr})
 }
 
 // TakeSnapshot creates a snapshot on this node immediately.
@@ -212,54 +212,54 @@ func (n *Node) TakeSnapshot(ctx context.Context) error {
 
 // runOnLeader executes req locally if this node is the leader, and otherwise forwards it to the
 // leader.
-func (n *Node) runOnLeader(ctx context.Context, a adminRequest) error {
+func (n *Node) runOnLeader(ctx context.Context, req adminRequest) error {
 	if err := n.waitStarted(ctx); err != nil {
 		return err
 	}
 	if n.raft.State() == raft.Leader {
-		return n.executeAdmin(a)
+		return n.executeAdmin(req)
 	}
 	_, addr := n.currentLeader()
 	if addr == "" {
 		return ErrNoLeader
 	}
-	_, err := peer.Call[adminRequest, bool](ctx, n.opt.Peer, addr, callAdmin, a)
+	_, err := peer.Call[adminRequest, bool](ctx, n.opt.Peer, addr, callAdmin, req)
 	return err
 }
 
-func (n *Node) handleAdmin(_ context.Context, a adminRequest) (bool, error) {
+func (n *Node) handleAdmin(_ context.Context, req adminRequest) (bool, error) {
 	if !n.isLeader() {
 		return false, peer.Errorf(codeNotLeader, "not the leader")
 	}
-	if err := n.executeAdmin(a); err != nil {
-		return false, peer.Errorf(codeUnknown, "%v", err)
+	if err := n.executeAdmin(req); err != nil {
+		return false, peer.Errorf(codeOutcomeUnknown, "%v", err)
 	}
 	return true, nil
 }
 
-func (n *Node) executeAdmin(a adminRequest) error {
+func (n *Node) executeAdmin(req adminRequest) error {
 	f := n.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
 		return err
 	}
 	var s raft.Server
 	for _, x := range f.Configuration().Servers {
-		if string(x.Address) == a.Addr {
+		if string(x.Address) == req.Addr {
 			s = x
 		}
 	}
-	if s.ID == "" && a.Addr != "" {
+	if s.ID == "" && req.Addr != "" {
 		return ErrNoServer
 	}
 	switch {
-	case a.Op == adminTransfer && a.Addr == "":
+	case req.Op == adminTransferLeadership && req.Addr == "":
 		return n.submit(n.raft.LeadershipTransfer)
-	case a.Op == adminTransfer && string(s.ID) == n.ID():
+	case req.Op == adminTransferLeadership && string(s.ID) == n.ID():
 		return nil
-	case a.Op == adminTransfer:
+	case req.Op == adminTransferLeadership:
 		return n.submit(func() raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) })
-	case a.Op == adminRemove && a.Addr != "":
-		return n.submit(func() raft.Future { return n.raft.RemoveServer(s.ID, f.Index(), changeTimeout) })
+	case req.Op == adminRemoveServer && req.Addr != "":
+		return n.submit(func() raft.Future { return n.raft.RemoveServer(s.ID, f.Index(), configChangeTimeout) })
 	default:
 		return errUnknownAdminOp
 	}

@@ -73,12 +73,12 @@ func (c *outboundConn) Close() error {
 // deadlineFor returns the deadline for a message of the given size, to use instead of
 // libraryDeadline. If the library's deadline is the later one, the message is a snapshot. A
 // snapshot has a dedicated connection, which deadlineFor arranges to close when this node stops.
-func (c *outboundConn) deadlineFor(limit time.Time, bytes int) time.Time {
+func (c *outboundConn) deadlineFor(libraryDeadline time.Time, bytes int) time.Time {
 	own := time.Now().Add(timeoutFor(bytes))
 	switch {
-	case limit.IsZero():
-		return limit
-	case !limit.After(own): // not a snapshot
+	case libraryDeadline.IsZero():
+		return libraryDeadline
+	case !libraryDeadline.After(own): // not a snapshot
 		return own
 	}
 	c.watchOnce.Do(func() {

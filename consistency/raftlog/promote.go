@@ -66,7 +66,7 @@ func (n *Node) entryChecksum(index uint64) ([]byte, error) {
 
 // fetchProgress requests the progress of the node at addr. unsupported is true if the node runs an
 // earlier version without this RPC; such a node is assumed to have caught up.
-func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p progress, old bool, err error) {
+func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p progress, unsupported bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
 	p, err = peer.Call[struct{}, progress](ctx, n.opt.Peer, string(addr), callProgress, struct{}{})
@@ -79,8 +79,8 @@ func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p pr
 // hasCaughtUp reports whether the node at addr is within maxPromoteLag entries of the commit index.
 func (n *Node) hasCaughtUp(ctx context.Context, addr raft.ServerAddress) bool {
 	commit := n.raft.CommitIndex()
-	p, old, err := n.fetchProgress(ctx, addr)
-	return err == nil && (old || p.Last > 0 && p.Last+maxPromoteLag >= commit)
+	p, unsupported, err := n.fetchProgress(ctx, addr)
+	return err == nil && (unsupported || p.Last > 0 && p.Last+maxPromoteLag >= commit)
 }
 
 // sharesHistory reports whether the entries that the node at addr has applied come from this log. A
@@ -88,11 +88,11 @@ func (n *Node) hasCaughtUp(ctx context.Context, addr raft.ServerAddress) bool {
 // diverge. This can happen if two of three nodes lose their data and bootstrap a new cluster while
 // the third is down.
 func (n *Node) sharesHistory(ctx context.Context, id string, addr raft.ServerAddress) bool {
-	p, old, err := n.fetchProgress(ctx, addr)
+	p, unsupported, err := n.fetchProgress(ctx, addr)
 	if err != nil {
 		return false // The next reconciliation retries.
 	}
-	if old || p.Applied == 0 {
+	if unsupported || p.Applied == 0 {
 		return true
 	}
 	local, err := n.entryChecksum(p.Applied)

@@ -23,9 +23,9 @@ const (
 
 	callProgress = "raft.progress"
 
-	codeNotLeader = peer.FirstFree + 1 // nothing was written
-	codeUnknown   = peer.FirstFree + 2 // the entry may have been written
-	codeOldMember = peer.FirstFree + 3 // nothing was written
+	codeNotLeader      = peer.FirstFree + 1 // nothing was written
+	codeOutcomeUnknown = peer.FirstFree + 2 // the entry may have been written
+	codeOldMember      = peer.FirstFree + 3 // nothing was written
 )
 
 // enqueueTimeout is how long a write waits for room in the leader's Raft queue before it fails.
@@ -33,13 +33,13 @@ const enqueueTimeout = 5 * time.Second
 
 // proposal is a command that is waiting to be committed.
 type proposal struct {
-	item
+	entryItem
 
 	ctx  context.Context //nolint:containedctx // the caller's, which may be canceled while the command is queued
-	done chan outcome
+	done chan proposalOutcome
 }
 
-type outcome struct {
+type proposalOutcome struct {
 	result Answer
 	err    error
 }
@@ -52,16 +52,16 @@ type outcome struct {
 //
 // ErrNoLeader means that nothing was written. ErrUnknown means that the command may still take
 // effect.
-func (n *Node) Propose(ctx context.Context, k Kind, since int, data []byte) (Answer, error) {
+func (n *Node) Propose(ctx context.Context, k Kind, minVersion int, data []byte) (Answer, error) {
 	if len(data) > MaxCommand {
 		return Answer{}, ErrTooLarge
 	}
-	if err := n.checkVersion(since); err != nil {
+	if err := n.checkVersion(minVersion); err != nil {
 		n.counters.failed.Add(1)
 		return Answer{}, err
 	}
 	n.counters.proposed.Add(1)
-	p := &proposal{item: item{k, data}, ctx: ctx, done: make(chan outcome, 1)}
+	p := &proposal{entryItem: entryItem{k, data}, ctx: ctx, done: make(chan proposalOutcome, 1)}
 	select {
 	case n.queue <- p:
 	case <-n.stopped:
@@ -79,7 +79,7 @@ func (n *Node) Propose(ctx context.Context, k Kind, since int, data []byte) (Ans
 // awaitOutcome waits for the outcome of a queued proposal. The Raft library blocks until the leader
 // has applied the entry, which never happens while its disk is full, so awaitOutcome also checks
 // periodically for that condition.
-func (n *Node) awaitOutcome(ctx context.Context, p *proposal) outcome {
+func (n *Node) awaitOutcome(ctx context.Context, p *proposal) proposalOutcome {
 	check := time.NewTicker(n.opt.ProposeTimeout)
 	defer check.Stop()
 	for {
@@ -88,17 +88,17 @@ func (n *Node) awaitOutcome(ctx context.Context, p *proposal) outcome {
 			return o
 		case <-check.C:
 			if err := n.retryErr.Load(); err != nil {
-				return outcome{err: fmt.Errorf("%w: %w", ErrUnknown, *err)}
+				return proposalOutcome{err: fmt.Errorf("%w: %w", ErrUnknown, *err)}
 			}
 		case <-n.stopped:
 			select {
 			case o := <-p.done:
 				return o
 			default:
-				return outcome{err: errors.Join(ErrUnknown, n.stopReason())}
+				return proposalOutcome{err: errors.Join(ErrUnknown, n.stopReason())}
 			}
 		case <-ctx.Done():
-			return outcome{err: fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())}
+			return proposalOutcome{err: fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())}
 		}
 	}
 }
@@ -106,21 +106,21 @@ func (n *Node) awaitOutcome(ctx context.Context, p *proposal) outcome {
 // checkVersion returns ErrOldMember unless every server in the Raft group supports the given log
 // version. A server that has never responded is assumed not to. Members outside the group are
 // ignored; isTooOld checks them when they join.
-func (n *Node) checkVersion(since int) error {
+func (n *Node) checkVersion(minVersion int) error {
 	v := n.opt.Members.View()
-	if since <= 1 || since <= v.LogVersion() {
+	if minVersion <= 1 || minVersion <= v.LogVersion() {
 		return nil
 	}
 	var old []string
 	for _, m := range n.groupMembers(v) {
-		if m.Meta.LogVersion < since {
+		if m.Meta.LogVersion < minVersion {
 			old = append(old, m.Addr)
 		}
 	}
 	if len(old) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: it requires log version %d, and these nodes have not reported support for it: %s", ErrOldMember, since, strings.Join(old, ", "))
+	return fmt.Errorf("%w: it requires log version %d, and these nodes have not reported support for it: %s", ErrOldMember, minVersion, strings.Join(old, ", "))
 }
 
 // groupMembers returns the members in the Raft configuration, including this node. Before Raft has
@@ -164,7 +164,7 @@ func (n *Node) isTooOld(v *cluster.View, m cluster.Member) bool {
 // checkSupported verifies on the leader that every server can apply items, because a server that
 // cannot would have to stop. The proposer's own check is not enough: its membership view may
 // differ, or a member may have joined since.
-func (n *Node) checkSupported(items []item) error {
+func (n *Node) checkSupported(items []entryItem) error {
 	for _, it := range items {
 		if n.opt.Appliers[it.kind] == nil {
 			return fmt.Errorf("%w: the leader does not support kind %d", ErrOldMember, it.kind)
@@ -172,18 +172,18 @@ func (n *Node) checkSupported(items []item) error {
 		if n.opt.Since == nil {
 			continue
 		}
-		since, err := n.opt.Since(it.kind, it.data)
+		minVersion, err := n.opt.Since(it.kind, it.data)
 		if err != nil {
 			return fmt.Errorf("%w: the leader cannot apply it: %w", ErrOldMember, err)
 		}
-		if err := n.checkVersion(since); err != nil {
+		if err := n.checkVersion(minVersion); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// runProposer packs queued commands into log entries and commits them. At most maxInFlight entries
+// runProposer packs queued commands into log entries and commits them. At most maxInFlightEntries
 // are in flight, so under load commands accumulate and share an entry.
 func (n *Node) runProposer(ctx context.Context) {
 	var wg sync.WaitGroup
@@ -236,12 +236,12 @@ func (n *Node) collectBatch(first *proposal) (batch []*proposal, overflow *propo
 func (n *Node) failQueued(overflow *proposal) {
 	n.stop()
 	if overflow != nil {
-		overflow.done <- outcome{err: n.stopReason()}
+		overflow.done <- proposalOutcome{err: n.stopReason()}
 	}
 	for {
 		select {
 		case p := <-n.queue:
-			p.done <- outcome{err: n.stopReason()}
+			p.done <- proposalOutcome{err: n.stopReason()}
 		default:
 			return
 		}
@@ -251,10 +251,10 @@ func (n *Node) failQueued(overflow *proposal) {
 // commit commits a batch of proposals as one entry, and delivers their outcomes.
 func (n *Node) commit(ctx context.Context, batch []*proposal) {
 	live := batch[:0]
-	items := make([]item, 0, len(batch))
+	items := make([]entryItem, 0, len(batch))
 	for _, p := range batch {
 		if p.ctx.Err() == nil { // The caller is still waiting.
-			live, items = append(live, p), append(items, p.item)
+			live, items = append(live, p), append(items, p.entryItem)
 			ctx = n.opt.Peer.OnBehalf(ctx, p.ctx) //nolint:fatcontext // only the first traced proposal wraps ctx
 		}
 	}
@@ -280,16 +280,16 @@ func (n *Node) commit(ctx context.Context, batch []*proposal) {
 	}
 	for i, p := range live {
 		if err != nil {
-			p.done <- outcome{err: err}
+			p.done <- proposalOutcome{err: err}
 		} else {
-			p.done <- outcome{result: results[i]}
+			p.done <- proposalOutcome{result: results[i]}
 		}
 	}
 }
 
 // submitToLeader commits items on the current leader. It retries for up to LeaderTimeout, but only
 // while it is certain that nothing was written.
-func (n *Node) submitToLeader(ctx context.Context, items []item) (index uint64, results []Answer, err error) {
+func (n *Node) submitToLeader(ctx context.Context, items []entryItem) (index uint64, results []Answer, err error) {
 	entry := encodeEntry(items)
 	leaderCtx, cancel := context.WithTimeout(ctx, n.opt.LeaderTimeout)
 	defer cancel()

@@ -86,9 +86,9 @@ const (
 	// as JSON.
 	MaxCommand = 24 << 20
 
-	maxPackedCommands = 64        // per log entry
-	maxPackedBytes    = 256 << 10 // per log entry; a single command may exceed it
-	maxInFlight       = 16        // uncommitted entries from one node; further commands are batched
+	maxPackedCommands  = 64        // per log entry
+	maxPackedBytes     = 256 << 10 // per log entry; a single command may exceed it
+	maxInFlightEntries = 16        // uncommitted entries from one node; further commands are batched
 )
 
 // Options configures a Node. Dir, Peer, Members, Appliers, Logger and Fatal are required.
@@ -143,7 +143,7 @@ type Node struct {
 	stopOnce  sync.Once
 
 	raft        *raft.Raft // set before started is closed
-	trans       transport
+	transport   transport
 	inbound     inboundSet
 	logs        *lazyLogStore
 	barrierTerm atomic.Uint64 // the last term in which this node committed a barrier
@@ -160,7 +160,7 @@ type Node struct {
 
 	mu              sync.Mutex      // guards the following fields
 	store           *store          // nil while the log is closed
-	applied         uint64          // index of the last applied command
+	appliedIndex    uint64          // index of the last applied command
 	appliedByKind   map[Kind]uint64 // applied index of each Applier
 	waiters         map[*waiter]struct{}
 	leaderCh        chan struct{} // closed and replaced when the leader changes
@@ -184,7 +184,7 @@ func New(o Options) (*Node, error) {
 		o.LeaderTimeout = o.ProposeTimeout
 	}
 	n := &Node{
-		opt: o, queue: make(chan *proposal, 1024), inFlight: make(chan struct{}, maxInFlight),
+		opt: o, queue: make(chan *proposal, 1024), inFlight: make(chan struct{}, maxInFlightEntries),
 		committed: make(chan struct{}, 1), started: make(chan struct{}), stopped: make(chan struct{}),
 		appliedByKind: map[Kind]uint64{}, waiters: map[*waiter]struct{}{}, loggedForeign: map[string]uint64{}, loggedTooOld: map[string]bool{}, leaderCh: make(chan struct{}),
 	}
@@ -239,7 +239,7 @@ func (n *Node) drainRequests() {
 	}()
 	select {
 	case <-done:
-	case <-time.After(transferTimeout):
+	case <-time.After(shutdownStepTimeout):
 		n.opt.Logger.Warn("timed out waiting for pending Raft requests during shutdown")
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // shutdownStepTimeout limits the leadership transfer at shutdown, and the wait for pending
 // requests.
-const transferTimeout = 3 * time.Second
+const shutdownStepTimeout = 3 * time.Second
 
 func (n *Node) registerHandlers() {
 	n.opt.Peer.Handle(callPropose, n.handlePropose)
@@ -41,7 +41,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		err = errors.Join(err, s.close())
 	}()
 	n.logs = s.logs
-	n.trans = n.newTransport()
+	n.transport = n.newTransport()
 	defer func() { err = errors.Join(err, n.closeTransport()) }()
 	empty, err := s.isEmpty()
 	if err != nil {
@@ -104,7 +104,7 @@ func (n *Node) startRaft(s *store) error {
 	if c.NoSnapshotRestoreOnStart, err = n.isStateCurrent(s); err != nil {
 		return err
 	}
-	if n.raft, err = raft.NewRaft(c, fsm{n}, s.logs, s.bolt, s.snaps, n.trans); err != nil {
+	if n.raft, err = raft.NewRaft(c, fsm{n}, s.logs, s.bolt, s.snaps, n.transport); err != nil {
 		return fmt.Errorf("failed to start Raft: %w", err)
 	}
 	close(n.started)
@@ -155,6 +155,6 @@ func (n *Node) transferBeforeShutdown() {
 		if err != nil {
 			n.opt.Logger.Info("failed to transfer Raft leadership", "error", err)
 		}
-	case <-time.After(transferTimeout):
+	case <-time.After(shutdownStepTimeout):
 	}
 }

@@ -162,26 +162,26 @@ type sectionReader struct {
 }
 
 // Read implements io.Reader.
-func (c *sectionReader) Read(b []byte) (int, error) {
-	for c.remaining == 0 {
-		if c.done {
+func (r *sectionReader) Read(b []byte) (int, error) {
+	for r.remaining == 0 {
+		if r.done {
 			return 0, io.EOF
 		}
 		var h [4]byte
-		if _, err := io.ReadFull(c.r, h[:]); err != nil {
+		if _, err := io.ReadFull(r.r, h[:]); err != nil {
 			return 0, noEOF(err)
 		}
-		c.remaining = binary.BigEndian.Uint32(h[:])
-		c.done = c.remaining == 0
-		if c.remaining > maxChunkBytes {
+		r.remaining = binary.BigEndian.Uint32(h[:])
+		r.done = r.remaining == 0
+		if r.remaining > maxChunkBytes {
 			return 0, errMalformedSnapshot
 		}
 	}
-	if uint32(min(len(b), maxChunkBytes)) > c.remaining {
-		b = b[:c.remaining]
+	if uint32(min(len(b), maxChunkBytes)) > r.remaining {
+		b = b[:r.remaining]
 	}
-	n, err := c.r.Read(b)
-	c.remaining -= uint32(n) //nolint:gosec // n is at most c.remaining
+	n, err := r.r.Read(b)
+	r.remaining -= uint32(n) //nolint:gosec // n is at most c.remaining
 	if n > 0 {
 		err = nil
 	}

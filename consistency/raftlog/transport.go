@@ -34,7 +34,7 @@ func (n *Node) newTransport() transport {
 // closeTransport closes the transport and waits for its connection handlers. The library does not
 // wait for them, and a late heartbeat handler would write to the closed log file.
 func (n *Node) closeTransport() error {
-	err := n.trans.Close()
+	err := n.transport.Close()
 	n.inbound.close()
 	return err
 }
@@ -49,29 +49,29 @@ type inboundSet struct {
 }
 
 // add wraps and tracks a connection. It returns false if the set is closed.
-func (i *inboundSet) add(c net.Conn, onClose func()) (*inboundConn, bool) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if i.closed {
+func (s *inboundSet) add(c net.Conn, onClose func()) (*inboundConn, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
 		return nil, false
 	}
-	if i.conns == nil {
-		i.conns = map[*inboundConn]struct{}{}
+	if s.conns == nil {
+		s.conns = map[*inboundConn]struct{}{}
 	}
-	in := &inboundConn{Conn: c, set: i, onClose: onClose}
-	i.conns[in] = struct{}{}
-	i.wg.Add(1)
+	in := &inboundConn{Conn: c, set: s, onClose: onClose}
+	s.conns[in] = struct{}{}
+	s.wg.Add(1)
 	return in, true
 }
 
-func (i *inboundSet) close() {
-	i.mu.Lock()
-	i.closed = true
-	for c := range i.conns {
+func (s *inboundSet) close() {
+	s.mu.Lock()
+	s.closed = true
+	for c := range s.conns {
 		_ = c.Conn.Close()
 	}
-	i.mu.Unlock()
-	i.wg.Wait()
+	s.mu.Unlock()
+	s.wg.Wait()
 }
 
 // streamLayer adapts a peer stream to raft.StreamLayer. Dial targets have the form id@address, and
@@ -198,7 +198,7 @@ func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, ar
 	if heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0; heartbeat {
 		return err
 	}
-	for err != nil && t.n.waitForReturn(string(id), string(target)) {
+	for err != nil && t.n.waitForMemberReturn(string(id), string(target)) {
 		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
 	}
 	for start := time.Now(); err == nil && isStoreFailure(args, resp); {
@@ -234,10 +234,10 @@ func (n *Node) isLeaderAfter(d time.Duration) bool {
 	}
 }
 
-// waitForReturn blocks while the member id is unreachable or has never responded. It returns true
+// waitForMemberReturn blocks while the member id is unreachable or has never responded. It returns true
 // only if the member was unreachable and has returned at addr. It gives up after maxFollowerWait,
 // or when this node stops or loses leadership.
-func (n *Node) waitForReturn(id, addr string) (absent bool) {
+func (n *Node) waitForMemberReturn(id, addr string) (absent bool) {
 	timeout := time.NewTimer(maxFollowerWait)
 	defer timeout.Stop()
 	for n.raft.State() == raft.Leader {
@@ -317,11 +317,11 @@ func sizeOf(logs []*raft.Log) (bytes int) {
 type addressResolver struct{ n *Node }
 
 // ServerAddr implements raft.ServerAddressProvider.
-func (w addressResolver) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	if m, ok := w.n.opt.Members.View().ByID(string(id)); ok {
+func (r addressResolver) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+	if m, ok := r.n.opt.Members.View().ByID(string(id)); ok {
 		return raft.ServerAddress(string(id) + "@" + m.PeerAddr()), nil
 	}
-	if f := w.n.raft.GetConfiguration(); f.Error() == nil {
+	if f := r.n.raft.GetConfiguration(); f.Error() == nil {
 		for _, s := range f.Configuration().Servers {
 			if s.ID == id {
 				return raft.ServerAddress(string(id) + "@" + string(s.Address)), nil

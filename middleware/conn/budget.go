@@ -27,8 +27,8 @@ const reserveDivisor = 10
 // Budget limits the total number of open connections across several listeners. It is safe for
 // concurrent use.
 type Budget struct {
-	limit   int
-	reserve int // connections reserved for each listener
+	limit               int
+	reservedPerListener int // connections reserved for each listener
 
 	mu        sync.Mutex // guards listeners, and each listener's open count
 	listeners []*limitedListener
@@ -36,7 +36,7 @@ type Budget struct {
 
 // NewBudget returns a Budget that allows limit connections.
 func NewBudget(limit int) *Budget {
-	return &Budget{limit: limit, reserve: limit / reserveDivisor}
+	return &Budget{limit: limit, reservedPerListener: limit / reserveDivisor}
 }
 
 // Limit wraps l so that its connections count against the budget. A connection over the limit is
@@ -55,7 +55,7 @@ func (b *Budget) Open() (n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, l := range b.listeners {
-		n += l.open
+		n += l.openConns
 	}
 	return n
 }
@@ -68,20 +68,20 @@ func (b *Budget) acquire(l *limitedListener) bool {
 	available := b.limit
 	for _, x := range b.listeners {
 		if x != l {
-			available -= max(x.open, b.reserve)
+			available -= max(x.openConns, b.reservedPerListener)
 		}
 	}
-	if l.open >= available {
+	if l.openConns >= available {
 		return false
 	}
-	l.open++
+	l.openConns++
 	return true
 }
 
 func (b *Budget) release(l *limitedListener) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	l.open--
+	l.openConns--
 }
 
 type limitedListener struct {
@@ -89,13 +89,13 @@ type limitedListener struct {
 
 	budget    *Budget
 	rejection string
-	open      int // guarded by budget.mu
+	openConns int // guarded by budget.mu
 }
 
 func (l *limitedListener) openCount() int64 {
 	l.budget.mu.Lock()
 	defer l.budget.mu.Unlock()
-	return int64(l.open)
+	return int64(l.openConns)
 }
 
 // Accept implements net.Listener.

@@ -43,7 +43,7 @@ type lazyConn struct {
 	watch        watchState
 	watchSeq     uint32 // number of watches so far
 	timerSeq     uint32 // watchSeq when the timer was started
-	armed        bool   // the timer is running
+	timerRunning bool   // the timer is running
 	timer        *time.Timer
 }
 
@@ -86,7 +86,7 @@ func (c *lazyConn) parkWatch() bool {
 		return false
 	}
 	c.watchSeq++
-	if !c.armed {
+	if !c.timerRunning {
 		c.startTimer()
 	}
 	c.watch = watchParked
@@ -104,7 +104,7 @@ func (c *lazyConn) isPastDeadline() bool {
 }
 
 func (c *lazyConn) startTimer() {
-	c.armed, c.timerSeq = true, c.watchSeq
+	c.timerRunning, c.timerSeq = true, c.watchSeq
 	if c.timer == nil {
 		c.timer = time.AfterFunc(watchDelay, c.onTimer)
 	} else {
@@ -118,7 +118,7 @@ func (c *lazyConn) startTimer() {
 func (c *lazyConn) onTimer() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.armed = false
+	c.timerRunning = false
 	if c.watch != watchParked {
 		return
 	}
