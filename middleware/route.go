@@ -188,7 +188,7 @@ type Route struct {
 	Tag      Tag                 // returns the sharding key; if nil, the request is never forwarded
 	Copy     func(*Request) bool // optional; reports whether a non-owner may serve the request from its replica
 	MaxBody  int64               // raises the form size limit for this route, in bytes
-	Proposes bool                // supports change requests: adds an endpoint that submits the writes as one
+	Proposes bool                // adds an endpoint that submits a change request; all writes must fit in a change set
 	Safe     []string            // parameters whose values may be logged; see DeclareSafe
 	Audited  bool                // always audited, even if it is public or read-only
 	Login    bool                // a login route, whose denied requests are audited

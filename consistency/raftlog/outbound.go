@@ -37,7 +37,7 @@ type outboundConn struct {
 
 	mu                          sync.Mutex // guards the following fields
 	readDeadline, writeDeadline time.Time  // as requested by the library
-	sent, prevSent              int        // bytes of the current and previous messages; two can be in flight @yi4none
+	sent, prevSent              int        // bytes of the current and previous messages; two can be in flight
 }
 
 // SetDeadline implements net.Conn.

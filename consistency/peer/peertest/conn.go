@@ -11,25 +11,25 @@ import (
 	"time"
 )
 
-// maxInFlight is the number of bytes that a pipe buffers before its writer blocks.
-const maxInFlight = 1 << 20
+// maxBufferedBytes is the number of bytes that a pipe buffers before its writer blocks.
+const maxBufferedBytes = 1 << 20
 
 // pipe is one direction of an in-memory connection.
 type pipe struct {
 	link *link
 
-	mu           sync.Mutex // guards the following fields
-	packets      []packet
-	size         int
-	err          error         // non-nil once writing has stopped
-	broken       bool          // the connection was reset; reads fail even during a cut
-	readerClosed bool          // the writer sees this only while the link is not cut
-	changed      chan struct{} // closed and replaced at each change
+	mu            sync.Mutex // guards the following fields
+	packets       []packet
+	bufferedBytes int
+	err           error         // non-nil once writing has stopped
+	broken        bool          // the connection was reset; reads fail even during a cut
+	readerClosed  bool          // the writer sees this only while the link is not cut
+	changed       chan struct{} // closed and replaced at each change
 }
 
 type packet struct {
 	data    []byte
-	arrival time.Time // arrival time
+	arrival time.Time // when the reader can first see the data
 }
 
 func newPipe(l *link) *pipe { return &pipe{link: l, changed: make(chan struct{})} }
@@ -53,7 +53,7 @@ func (p *pipe) closeWrite(err error) {
 func (p *pipe) fail(err error) {
 	p.mu.Lock()
 	p.err, p.broken = err, true
-	p.packets, p.size = nil, 0
+	p.packets, p.bufferedBytes = nil, 0
 	p.signal()
 	p.mu.Unlock()
 }
@@ -62,7 +62,7 @@ func (p *pipe) fail(err error) {
 // not cut.
 func (p *pipe) abort() {
 	p.mu.Lock()
-	p.err, p.packets, p.size = syscall.ECONNRESET, nil, 0
+	p.err, p.packets, p.bufferedBytes = syscall.ECONNRESET, nil, 0
 	p.signal()
 	p.mu.Unlock()
 }
@@ -107,12 +107,12 @@ func (p *pipe) tryWrite(b []byte, delay time.Duration, cut bool) (n int, changed
 	case p.readerClosed && !cut:
 		return 0, nil, syscall.EPIPE
 	}
-	n = min(maxInFlight-p.size, len(b))
+	n = min(maxBufferedBytes-p.bufferedBytes, len(b))
 	if n == 0 {
 		return 0, p.changed, nil
 	}
 	p.packets = append(p.packets, packet{data: append([]byte(nil), b[:n]...), arrival: time.Now().Add(delay)})
-	p.size += n
+	p.bufferedBytes += n
 	p.signal()
 	return n, nil, nil
 }
@@ -166,7 +166,7 @@ func (p *pipe) tryRead(b []byte, cut bool) (n int, wait time.Duration, changed <
 	}
 	n = copy(b, pkt.data)
 	pkt.data = pkt.data[n:]
-	p.size -= n
+	p.bufferedBytes -= n
 	if len(pkt.data) == 0 {
 		p.packets = p.packets[1:]
 	}

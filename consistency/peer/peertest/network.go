@@ -76,10 +76,10 @@ func (n *Network) Cut(from, to string) { n.link(from, to).update(func(l *link) {
 // Heal undoes Cut.
 func (n *Network) Heal(from, to string) { n.link(from, to).update(func(l *link) { l.cut = false }) }
 
-// Part partitions two hosts by cutting both directions.
+// Part creates a network partition between two hosts by cutting both directions.
 func (n *Network) Part(a, b string) { n.Cut(a, b); n.Cut(b, a) }
 
-// Join undoes Part.
+// Join heals the partition between two hosts; it undoes [Network.Part].
 func (n *Network) Join(a, b string) { n.Heal(a, b); n.Heal(b, a) }
 
 // Isolate partitions host from each of the others.
@@ -94,12 +94,12 @@ func (n *Network) Isolate(host string, others ...string) {
 // HealAll removes all cuts and delays.
 func (n *Network) HealAll() {
 	n.mu.Lock()
-	all := make([]*link, 0, len(n.links))
+	links := make([]*link, 0, len(n.links))
 	for _, l := range n.links {
-		all = append(all, l)
+		links = append(links, l)
 	}
 	n.mu.Unlock()
-	for _, l := range all {
+	for _, l := range links {
 		l.update(func(l *link) { l.cut, l.delay = false, 0 })
 	}
 }
